@@ -66,7 +66,7 @@ func (b *Broker) logsOf(partitions map[partitionKey]bool) (logs []*log.Log) {
 func describeDir(d log.Dir, topics map[string][]kmsg.DescribeLogDirsResponseDirTopicPartition) kmsg.DescribeLogDirsResponseDir {
 	m := kmsg.NewDescribeLogDirsResponseDir()
 	m.Dir, m.TotalBytes, m.UsableBytes, m.IsCordoned = d.Path, d.Total, d.Free, d.Cordoned
-	if d.Err != nil {
+	if d.Err != nil || d.Hung {
 		m.ErrorCode = kerr.KafkaStorageError.Code
 		return m
 	}

@@ -34,10 +34,10 @@ func (m *machine) dirsOffline(e env, b *metadata.Broker, offline [][16]byte) []m
 	return append(records, &metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, LogDirs: online})
 }
 
-// withDir restricts canLead to brokers on which the log directory of this replica is online.
+// withDir restricts canLead to brokers on which the log directory of this replica is online, and does not hang.
 func (m *machine) withDir(p *metadata.Partition, canLead func(broker int32) bool) func(broker int32) bool {
 	return func(id int32) bool {
-		return canLead(id) && m.hard.image.Broker(id).IsOnlineDir(p.Dir(id))
+		return canLead(id) && m.hard.image.Broker(id).IsOnlineDir(p.Dir(id)) && !m.isHung(p, id)
 	}
 }
 

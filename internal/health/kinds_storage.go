@@ -9,6 +9,7 @@ import (
 const (
 	DamagedRecords      Kind = "damaged_records"
 	LogDirOffline       Kind = "log_dir_offline"
+	LogDirHung          Kind = "log_dir_hung"
 	DiskFull            Kind = "disk_full"
 	FileOperationFailed Kind = "file_operation_failed"
 	SetAsideData        Kind = "set_aside_data"
@@ -49,6 +50,11 @@ func logKinds() []Description {
 		Severity: Error,
 		Summary:  "A log directory has failed, and its replicas are offline.",
 		Advice:   "Repair or replace the disk, and restart the broker.",
+	}, {
+		Kind:     LogDirHung,
+		Severity: Error,
+		Summary:  "The disk of a log directory does not answer, and its replicas are out of service.",
+		Advice:   "Check the disk, its connection and the kernel's log. The replicas return by themselves when the disk answers.",
 	}, {
 		Kind:     DiskFull,
 		Severity: Error,

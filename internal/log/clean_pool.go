@@ -53,7 +53,8 @@ func (p *cleanerPool) begin(d *Dirs) {
 	b := &d.background
 	if d.o.Stepped {
 		p.throttle = nil
-		b.every(d.cleanerConfig().Backoff, func() {
+		backoff := d.cleanerConfig().Backoff
+		b.every(nil, backoff, func() {
 			for l, dirt := p.dirtiest(); l != nil; l, dirt = p.dirtiest() {
 				p.clean(l, dirt, d.cleanerConfig())
 			}
@@ -88,7 +89,7 @@ func (p *cleanerPool) run() {
 			}
 			running++
 			go func() {
-				p.clean(l, dirt, cfg)
+				p.d.Watchdog(p.d.DirOf(l)).Await(func() { p.clean(l, dirt, cfg) }) // a hung disk keeps no thread
 				done <- struct{}{}
 			}()
 		}
@@ -110,7 +111,15 @@ func (p *cleanerPool) dirtiest() (*Log, dirtiness) {
 	largestRatio := 0.0
 	for _, placed := range d.current() {
 		l := placed.l
-		dirt, due := p.measure(l, config, now)
+		if !l.Config().CleanupCompact {
+			l.compaction.failure.Store(nil)
+			continue
+		}
+		var dirt dirtiness
+		var due bool
+		if !placed.dir.watchdog.Try(func() { dirt, due = p.measure(l, config, now) }) {
+			continue
+		}
 		largestRatio = max(largestRatio, dirt.ratio())
 		if due && (best == nil || dirt.ratio() > most.ratio()) {
 			best, most = l, dirt
@@ -184,9 +193,8 @@ func (p *cleanerPool) clean(l *Log, dirt dirtiness, cfg CleanerConfig) {
 		d.slog.Warn("records without a key were removed from a compacted log", "topic", l.Topic(), "partition", l.Partition(), "records", done.InvalidRecords)
 	}
 	if dir := d.logDirOf(l); dir != nil {
-		if err := d.checkpointCleaner(dir); err != nil && !errors.Is(err, ErrDirOffline) {
-			d.slog.Warn("cannot write a checkpoint", "dir", dir.path, "error", err)
-			d.noteFailure(dir.path, err)
+		if err := d.checkpointCleaner(dir); err != nil {
+			d.checkpointFailed(dir, err)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package log
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"iter"
@@ -38,6 +40,7 @@ type DirsOptions struct {
 	ProducerExpirationMs    int64                // producer.id.expiration.ms
 	ProducerCheckInterval   time.Duration        // producer.id.expiration.check.interval.ms
 	RetentionCheckInterval  time.Duration        // log.retention.check.interval.ms
+	InitialTaskDelay        time.Duration        // log.initial.task.delay.ms
 	CheckpointInterval      time.Duration        // log.flush.offset.checkpoint.interval.ms
 	StartCheckpointInterval time.Duration        // log.flush.start.offset.checkpoint.interval.ms
 	HighWatermarkInterval   time.Duration        // replica.high.watermark.checkpoint.interval.ms
@@ -51,6 +54,12 @@ type DirsOptions struct {
 	// Scrub returns the read rate of the scrub in bytes per second for all directories, 0 for no scrub, and the time between
 	// the starts of two passes. nil: no scrub.
 	Scrub func() (bytesPerSecond int64, interval time.Duration)
+
+	// HangTimeout is log.dir.hang.timeout.ms; 0: no disk ever counts as hung. See [vfs.Watchdog], which uses WatchdogFS, or else FS.
+	HangTimeout time.Duration
+	WatchdogFS  vfs.FS
+	// HangChanged is called on its own goroutine when a disk has begun or ceased to hang.
+	HangChanged func(hung bool)
 
 	// Tiered says that the broker has tiered storage; see Options.Tiered.
 	Tiered bool
@@ -72,6 +81,7 @@ type Dir struct {
 	Path        string
 	ID          [16]byte // directory.id of meta.properties
 	Err         error    // why it is offline; nil: in use
+	Hung        bool     // its disk does not answer at present
 	Free, Total int64    // bytes of its file system; -1 if unknown
 	Logs        int
 	Cordoned    bool // takes no new logs unless it is named
@@ -90,13 +100,14 @@ type Dirs struct {
 	files       openFiles
 	loadConfig  *Config // of logs that are loaded from disk; provisional
 
-	moving sync.RWMutex // Create holds it for reading, whoever renames logs for writing
+	moving nameLocks // held to create, open, rename or delete the directory of a log
 
 	mu      sync.Mutex // guards the maps; no log is called with it held
 	logs    map[partitionKey]placed
 	futures map[partitionKey]placed // copies on their way to another directory
 	broken  map[partitionKey]brokenLog
 	making  map[partitionKey]*logDir // logs that Create is about to make
+	planned map[partitionKey]*logDir // see Plan
 	notOpen notOpen
 
 	damaged        map[*Log]struct{} // guarded by mu; see Damaged
@@ -105,9 +116,10 @@ type Dirs struct {
 	refusals health.Recent // writes that a full disk has refused
 	failures health.Recent // of other work with files
 
-	background background
-	cleaner    cleanerPool
-	scrubbing  scrubState
+	stopWatchdogs func()
+	background    background
+	cleaner       cleanerPool
+	scrubbing     scrubState
 }
 
 // notOpen is what the directories have, or should have, besides open and broken logs. Dirs.mu guards the maps.
@@ -152,7 +164,9 @@ type logDir struct {
 
 	dirHistory
 
-	aside asideReview
+	aside    asideReview
+	work     dirWork
+	watchdog *vfs.Watchdog
 
 	pagesLost bool        // see Options.PagesLost
 	notSynced atomic.Bool // a log could not be synced after the recovery
@@ -160,14 +174,10 @@ type logDir struct {
 
 	err atomic.Pointer[error]
 
-	fullLoggedMs atomic.Int64 // when the full disk was logged last; 0: never
+	dirSpace
 
-	noSpace         atomic.Pointer[error] // why clients may not write; see watchSpace
-	writtenSince    atomic.Int64          // bytes written since the last check of the free space
-	checkAfterBytes atomic.Int64          // bytes until the next check
-	spaceMu         sync.Mutex
-
-	logs int // open, broken or being created; Dirs.mu guards it
+	planned int // see Plan; Dirs.mu guards it
+	logs    int // open, broken or being created; Dirs.mu guards it
 
 	fs   vfs.FS    // of its logs
 	late *lateSync // nil if the file system cannot sync a whole disk
@@ -229,10 +239,9 @@ func (d *Dirs) describe(dir *logDir) Dir {
 	d.mu.Lock()
 	out.Logs = dir.logs
 	d.mu.Unlock()
+	out.Hung = dir.watchdog.Hung()
 	if out.Err == nil {
-		if free, total, err := d.fs.FreeBytes(dir.path); err == nil {
-			out.Free, out.Total = free, total
-		}
+		out.Free, out.Total = d.spaceOf(dir)
 	}
 	return out
 }
@@ -318,8 +327,7 @@ func (d *Dirs) DirOf(l *Log) [16]byte {
 // cordoned. The log is not on disk before its first flush. Errors: ErrExists; ErrDirOffline if the directory, or all, are
 // offline; the error of a log on disk that cannot be opened; ErrNoSpace.
 func (d *Dirs) Create(topic string, id [16]byte, partition int32, dir [16]byte, c *Config) (*Log, error) {
-	d.moving.RLock()
-	defer d.moving.RUnlock()
+	defer d.moving.lock(Name{topic, partition})()
 	key := partitionKey{topic, partition}
 	place, err := d.reserve(key, dir)
 	if err != nil {
@@ -351,7 +359,7 @@ func (d *Dirs) reserve(key partitionKey, dir [16]byte) (*logDir, error) {
 	if copies := d.notOpen.copies[key]; len(copies) > 0 {
 		return nil, copies[0].err
 	}
-	place, err := d.choose(dir)
+	place, err := d.choose(cmp.Or(dir, d.takePlan(key)))
 	if err == nil {
 		err = d.checkCaseOfUnopened(place, key)
 	}
@@ -393,41 +401,12 @@ func (d *Dirs) makeIn(place *logDir, path string, key partitionKey, id [16]byte,
 	return l, d.explain(place, err)
 }
 
-// choose returns the directory for a new log. mu is held.
-func (d *Dirs) choose(id [16]byte) (*logDir, error) {
-	var best *logDir
-	bestCordoned := false
-	for _, dir := range d.dirs {
-		if id != [16]byte{} {
-			if dir.id == id {
-				return dir, dir.offline()
-			}
-			continue
-		}
-		if dir.offline() != nil {
-			continue
-		}
-		// All are cordoned only while the controller does not know it yet.
-		cordoned := d.isCordoned(dir)
-		if best == nil || bestCordoned && !cordoned || cordoned == bestCordoned && dir.logs < best.logs {
-			best, bestCordoned = dir, cordoned
-		}
-	}
-	if best == nil && id != [16]byte{} {
-		return nil, fmt.Errorf("%w: this node has no log directory with the id %s", ErrDirOffline, formatID(id))
-	}
-	if best == nil {
-		return nil, fmt.Errorf("%w: all log directories have failed", ErrDirOffline)
-	}
-	return best, nil
-}
-
 func (d *Dirs) options(dir *logDir, path string, key partitionKey, id [16]byte, c *Config) Options {
 	return Options{
 		Dir: path, Topic: key.topic, Partition: key.partition, TopicID: id, Config: c,
 		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, ProducerExpirationMs: d.o.ProducerExpirationMs, Tiered: d.o.Tiered,
-		Later:    d.background.removeAfter,
-		inTurn:   d.background.inTurn,
+		Later:    func(delay time.Duration, do func()) { d.background.removeAfter(dir, delay, do) },
+		inTurn:   func(work func(context.Context)) { d.background.inTurn(dir, work) },
 		files:    &d.files,
 		flushMs:  &d.background.flushMs,
 		repaired: &d.repairedRanges,

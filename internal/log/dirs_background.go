@@ -3,7 +3,6 @@ package log
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -11,40 +10,41 @@ import (
 	"time"
 )
 
-// background runs the periodic work: flushes, retention, checkpoints, removal of deleted files and of idle producers.
+// background runs the periodic work: flushes, retention, checkpoints, removal of deleted files and of idle producers. Each
+// directory has its own goroutines for all of that, so that a slow or hung disk holds up no other.
 type background struct {
 	d      *Dirs
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 	begun  chan struct{} // closed when OpenDirs has succeeded
-	turn   chan struct{} // full while work of inTurn runs
 
-	mu           sync.Mutex
-	stopped      bool
-	removes      []removal // not sorted
-	flushes      map[*logDir]*flushQueue
-	wake         chan struct{} // for the remover
-	tooManyFiles chan struct{} // for the sweeper
+	mu      sync.Mutex
+	stopped bool
 
-	flushMs atomic.Bool // a log has or had a flush.ms; until then flushDue need not visit the logs
+	flushMs  atomic.Bool  // a log has or had a flush.ms; until then flushDue need not visit the logs
+	sweeping atomic.Int32 // directories whose sweepers are at work
 
 	periodic []*periodic // when stepped
+}
+
+// dirWork is the background work of one directory.
+type dirWork struct {
+	wg   sync.WaitGroup
+	turn chan struct{} // full while work of inTurn runs
+
+	removes []removal      // not sorted; guarded by background.mu
+	flushes map[*Log]int64 // the logs to flush soon, and up to which offset; guarded by background.mu
+
+	wakeRemover, wakeFlusher, wakeSweeper chan struct{}
 
 	provisional int // logs without their topics' settings at the last retention check; only that check uses it
 }
 
 // periodic is a task that [Dirs.Step] repeats.
 type periodic struct {
-	interval time.Duration
-	due      time.Time
-	do       func()
-}
-
-// flushQueue holds the logs of one directory that should be flushed soon, and up to which offset.
-type flushQueue struct {
-	logs map[*Log]int64
-	wake chan struct{}
+	due time.Time
+	do  func() (next time.Duration)
 }
 
 type removal struct {
@@ -56,78 +56,63 @@ func (b *background) start(d *Dirs) {
 	b.d = d
 	b.ctx, b.cancel = context.WithCancel(context.Background())
 	b.begun = make(chan struct{})
-	b.turn = make(chan struct{}, 1)
-	b.wake = make(chan struct{}, 1)
-	b.tooManyFiles = make(chan struct{}, 1)
-	b.d.files.onOverLimit = func() { wakeUp(b.tooManyFiles) }
-	b.flushes = map[*logDir]*flushQueue{}
 	for _, dir := range d.dirs {
-		b.flushes[dir] = &flushQueue{logs: map[*Log]int64{}, wake: make(chan struct{}, 1)}
+		dir.watchdog = d.newWatchdog(dir)
+		dir.work.turn = make(chan struct{}, 1)
+		dir.work.flushes = map[*Log]int64{}
+		dir.work.wakeRemover = make(chan struct{}, 1)
+		dir.work.wakeFlusher = make(chan struct{}, 1)
+		dir.work.wakeSweeper = make(chan struct{}, 1)
+	}
+	d.files.onOverLimit = func() {
+		for _, dir := range d.dirs {
+			wakeUp(dir.work.wakeSweeper)
+		}
 	}
 }
 
 // begin starts the periodic work after the logs are loaded.
 func (b *background) begin() {
 	close(b.begun)
-	o := &b.d.o
-	if !o.Stepped {
-		b.run(b.remove)
-	}
 	for _, dir := range b.d.dirs {
-		b.every(o.FlushCheckInterval, func() { b.flushDue(dir) })
-		b.every(o.RetentionCheckInterval, func() { b.d.reviewSoon(dir) })
-		if !o.Stepped {
-			b.run(func() { b.flusher(dir) })
-		}
+		b.beginIn(dir)
 	}
-	if !o.Stepped {
-		b.run(b.sweeper)
-	}
-	b.every(o.HighWatermarkInterval, func() {
-		b.d.probe()
-		b.checkpoint(b.d.checkpointHighWatermarks)
-	})
-	watch := func() {
-		for _, dir := range b.d.dirs {
-			dir.spaceMu.Lock()
-			b.d.watchSpace(dir)
-			dir.spaceMu.Unlock()
-		}
-	}
-	b.run(watch)
-	b.every(spaceInterval, watch)
-	b.every(o.CheckpointInterval, func() {
-		for _, p := range b.d.list(nil) {
-			l := p.l
-			if b.ctx.Err() != nil {
-				return
-			}
-			if err := l.SaveIndexes(); err != nil && !errors.Is(err, ErrDirOffline) {
-				b.d.slog.Warn("cannot write indexes", "dir", l.Dir(), "error", err)
-				b.d.noteFailure(p.dir.path, err)
-			}
-		}
-		b.checkpoint(b.d.checkpointRecovery)
-	})
-	b.every(o.StartCheckpointInterval, func() {
-		b.saveFollowedStarts()
-		b.checkpoint(b.d.checkpointStarts)
-	})
-	b.every(o.RetentionCheckInterval, b.retention)
-	if o.RetentionCheckInterval > firstFutureReview && !o.Stepped {
-		b.run(b.reviewTimestampsEarly)
-	}
-	b.every(max(o.RetentionCheckInterval, minIdle), b.releaseIdle)
 	b.d.cleaner.begin(b.d)
-	if o.Scrub != nil && !o.Stepped {
+	if b.d.o.Scrub != nil && !b.d.o.Stepped {
 		b.run(b.scrubber)
 	}
-	b.every(o.ProducerCheckInterval, func() {
-		for _, p := range b.d.list(nil) {
-			l := p.l
-			l.ExpireProducers()
-		}
+}
+
+func (b *background) beginIn(dir *logDir) {
+	d, o := b.d, &b.d.o
+	if !o.Stepped {
+		b.runIn(dir, func() { b.remover(dir) })
+		b.runIn(dir, func() { b.flusher(dir) })
+		b.runIn(dir, func() { b.sweeper(dir) })
+	}
+	b.every(dir, o.FlushCheckInterval, func() { b.flushDue(dir) })
+	b.every(dir, o.HighWatermarkInterval, func() {
+		d.probe(dir)
+		b.checkpoint(dir, d.checkpointHighWatermarks)
 	})
+	watch := func() {
+		dir.spaceMu.Lock()
+		defer dir.spaceMu.Unlock()
+		d.watchSpace(dir)
+	}
+	b.runIn(dir, watch)
+	b.every(dir, spaceInterval, watch)
+	b.every(dir, o.CheckpointInterval, func() {
+		b.saveIndexes(dir)
+		b.checkpoint(dir, d.checkpointRecovery)
+	})
+	b.every(dir, o.StartCheckpointInterval, func() {
+		b.saveFollowedStarts(dir)
+		b.checkpoint(dir, d.checkpointStarts)
+	})
+	b.repeat(dir, min(o.InitialTaskDelay, o.RetentionCheckInterval), func() time.Duration { return b.retention(dir) })
+	b.every(dir, max(o.RetentionCheckInterval, minIdle), func() { b.releaseIdle(dir) })
+	b.every(dir, o.ProducerCheckInterval, func() { b.eachLog(dir, (*Log).ExpireProducers) })
 }
 
 // awaitBegin waits until OpenDirs has succeeded, and returns false if it has failed. A stepped task runs on its caller's
@@ -149,7 +134,9 @@ func (b *background) awaitBegin() bool {
 }
 
 // run starts a goroutine that stop waits for. After stop it does nothing.
-func (b *background) run(do func()) {
+func (b *background) run(do func()) { b.runAmong(&b.wg, do) }
+
+func (b *background) runAmong(wg *sync.WaitGroup, do func()) {
 	if b.d.o.Stepped {
 		do()
 		return
@@ -157,99 +144,138 @@ func (b *background) run(do func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.stopped {
-		b.wg.Go(do)
+		wg.Go(do)
 	}
 }
 
-// inTurn is run for work that reads much: only one runs at a time. The work must end when its context does.
-func (b *background) inTurn(work func(context.Context)) {
-	b.run(func() {
+// runIn is run for work that needs only the disk of one directory.
+func (b *background) runIn(dir *logDir, do func()) { b.runAmong(&dir.work.wg, do) }
+
+// inTurn is runIn for work that reads much: only one runs at a time on a disk. The work must end when its context does.
+func (b *background) inTurn(dir *logDir, work func(context.Context)) {
+	b.runIn(dir, func() {
 		select {
-		case b.turn <- struct{}{}:
+		case dir.work.turn <- struct{}{}:
 			work(b.ctx)
-			<-b.turn
+			<-dir.work.turn
 		case <-b.ctx.Done():
 		}
 	})
 }
 
-func (b *background) stop() {
+// interrupt tells all work to end, and does not wait.
+func (b *background) interrupt() {
 	b.mu.Lock()
 	b.stopped = true
 	b.mu.Unlock()
 	b.cancel()
-	b.wg.Wait()
 }
 
-func (b *background) every(interval time.Duration, do func()) {
+func (b *background) stop() {
+	b.interrupt()
+	b.wg.Wait()
+	for _, dir := range b.d.dirs {
+		dir.work.wg.Wait()
+	}
+}
+
+// every runs work of a directory in each interval. dir may be nil when the directories are stepped.
+func (b *background) every(dir *logDir, interval time.Duration, do func()) {
+	b.repeat(dir, interval, func() time.Duration {
+		do()
+		return interval
+	})
+}
+
+// repeat runs work after the time first. The work returns the time from its start to that of its next run.
+func (b *background) repeat(dir *logDir, first time.Duration, do func() time.Duration) {
 	if b.d.o.Stepped {
-		b.periodic = append(b.periodic, &periodic{interval, b.d.o.Clock().Add(interval), do})
+		b.periodic = append(b.periodic, &periodic{b.d.o.Clock().Add(first), do})
 		return
 	}
-	b.run(func() {
-		tick := time.NewTicker(interval)
-		defer tick.Stop()
+	b.runIn(dir, func() {
+		timer := time.NewTimer(first)
+		defer timer.Stop()
 		for {
 			select {
 			case <-b.ctx.Done():
 				return
-			case <-tick.C:
-				do()
+			case <-timer.C:
+				began := time.Now()
+				next := do()
+				timer.Reset(next - time.Since(began))
 			}
 		}
 	})
 }
 
-func (b *background) checkpoint(write func(*logDir) error) {
-	for _, dir := range b.d.dirs {
-		if dir.offline() != nil {
-			continue
+// eachLog visits the logs of a directory until the work is interrupted.
+func (b *background) eachLog(dir *logDir, do func(*Log)) {
+	for _, p := range b.d.list(dir) {
+		if b.ctx.Err() != nil {
+			return
 		}
-		if err := write(dir); err != nil && !errors.Is(err, ErrDirOffline) {
-			b.d.slog.Warn("cannot write a checkpoint", "dir", dir.path, "error", err)
-			b.d.noteFailure(dir.path, err)
-		}
+		do(p.l)
 	}
+}
+
+func (b *background) checkpoint(dir *logDir, write func(*logDir) error) {
+	if dir.offline() != nil {
+		return
+	}
+	if err := write(dir); err != nil {
+		b.d.checkpointFailed(dir, err)
+	}
+}
+
+func (b *background) saveIndexes(dir *logDir) {
+	b.eachLog(dir, func(l *Log) {
+		if err := l.SaveIndexes(); b.d.needsWarning(dir, err) {
+			b.d.slog.Warn("cannot write indexes", "dir", l.Dir(), "error", err)
+		}
+	})
 }
 
 // saveFollowedStarts prepares the checkpoint of the log starts, which counts only as far as the leader epochs confirm it.
-func (b *background) saveFollowedStarts() {
-	for _, p := range b.d.list(nil) {
-		if b.ctx.Err() != nil {
-			return
-		}
-		b.flushed(p.l, p.l.saveFollowedStart())
-	}
+func (b *background) saveFollowedStarts(dir *logDir) {
+	b.eachLog(dir, func(l *Log) { b.flushed(dir, l, l.saveFollowedStart()) })
 }
 
-func (b *background) retention() {
-	provisional := 0
-	for _, p := range b.d.list(nil) {
-		l := p.l
-		if b.ctx.Err() != nil {
-			return
-		}
+// retention deletes old segments, and returns when to do so again.
+func (b *background) retention(dir *logDir) (next time.Duration) {
+	b.d.reviewSoon(dir)
+	logs, provisional := 0, 0
+	b.eachLog(dir, func(l *Log) {
+		logs++
 		if l.Config().provisional {
 			provisional++
 		}
-		b.deleteOldSegments(l)
+		b.deleteOldSegments(dir, l)
 		if !strings.HasSuffix(l.Dir(), futureDirSuffix) {
 			l.reviewTimestamps()
 		}
+	})
+	if provisional > 0 && provisional != dir.work.provisional {
+		b.d.slog.Info("retention and compaction wait for the settings of topics", "logs", provisional, "dir", dir.path)
 	}
-	if provisional > 0 && provisional != b.provisional {
-		b.d.slog.Info("retention and compaction wait for the settings of topics", "logs", provisional)
+	dir.work.provisional = provisional
+	if logs > 0 && provisional == logs { // the broker still waits for the metadata, so this was not the first check yet
+		return min(max(b.d.o.InitialTaskDelay, time.Second), b.d.o.RetentionCheckInterval)
 	}
-	b.provisional = provisional
+	return b.d.o.RetentionCheckInterval
 }
 
-func (b *background) deleteOldSegments(l *Log) {
+func (b *background) deleteOldSegments(dir *logDir, l *Log) {
 	_, err := l.DeleteOldSegments()
 	if err == nil || errors.Is(err, ErrDirOffline) || errors.Is(err, ErrClosed) {
 		l.retention.failure.Store(nil)
 		return
 	}
-	b.d.slog.Warn("retention failed", "dir", l.Dir(), "error", err)
+	if isNoSpace(err) {
+		b.d.logDiskFull(dir, err)
+	} else {
+		b.d.slog.Warn("retention failed", "dir", l.Dir(), "error", err)
+	}
 	l.retention.failure.Store(new(err))
 }
 
@@ -258,31 +284,28 @@ func (b *background) deleteOldSegments(l *Log) {
 const minIdle = 10 * time.Second
 
 // releaseIdle releases the segments that were not used since its last call.
-func (b *background) releaseIdle() {
-	for _, p := range b.d.list(nil) {
-		if b.ctx.Err() != nil {
-			return
-		}
-		b.flushed(p.l, p.l.Sweep())
-	}
+func (b *background) releaseIdle(dir *logDir) {
+	b.eachLog(dir, func(l *Log) { b.flushed(dir, l, l.Sweep()) })
 }
 
 // sweeper closes idle files when too many are open: first those that were not used since the last sweep, then those that are
 // not used right now.
-func (b *background) sweeper() {
+func (b *background) sweeper(dir *logDir) {
 	for {
 		select {
 		case <-b.ctx.Done():
 			return
-		case <-b.tooManyFiles:
+		case <-dir.work.wakeSweeper:
 		}
 		files := &b.d.files
+		b.sweeping.Add(1)
 		for round := 0; round < 2 && files.n.Load() > files.limit*3/4; round++ {
-			for _, dir := range b.d.dirs {
-				b.sweep(dir)
-			}
+			b.sweep(dir)
 		}
-		files.swept()
+		// Those who are woken in vain ask for the next sweep at once, which would spin while a slower disk has the open files.
+		if b.sweeping.Add(-1) == 0 || !files.full() {
+			files.swept()
+		}
 	}
 }
 
@@ -303,7 +326,7 @@ func (b *background) sweep(dir *logDir) {
 			return
 		}
 		if !synced {
-			b.flushed(f.l, f.l.Flush(f.l.EndOffset()))
+			b.flushed(dir, f.l, f.l.Flush(f.l.EndOffset()))
 		}
 		f.close(synced)
 	}
@@ -311,11 +334,11 @@ func (b *background) sweep(dir *logDir) {
 
 // removeAfter runs a removal after a delay. When the directories are closed before that, the next start removes the files, which it
 // recognizes by their names.
-func (b *background) removeAfter(delay time.Duration, do func()) {
+func (b *background) removeAfter(dir *logDir, delay time.Duration, do func()) {
 	b.mu.Lock()
-	b.removes = append(b.removes, removal{b.d.o.Clock().Add(delay), do})
+	dir.work.removes = append(dir.work.removes, removal{b.d.o.Clock().Add(delay), do})
 	b.mu.Unlock()
-	wakeUp(b.wake)
+	wakeUp(dir.work.wakeRemover)
 }
 
 // wakeUp signals a goroutine that waits on c, which has room for one signal. It does not wait.
@@ -326,27 +349,27 @@ func wakeUp(c chan<- struct{}) {
 	}
 }
 
-func (b *background) remove() {
+func (b *background) remover(dir *logDir) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
-		timer.Reset(b.removeDue())
+		timer.Reset(b.removeDue(dir))
 		select {
 		case <-b.ctx.Done():
 			return
-		case <-b.wake:
+		case <-dir.work.wakeRemover:
 		case <-timer.C:
 		}
 	}
 }
 
 // removeDue runs the removals that are due, and returns how long to wait for the next one.
-func (b *background) removeDue() time.Duration {
+func (b *background) removeDue(dir *logDir) time.Duration {
 	now := b.d.o.Clock()
 	next := now.Add(time.Hour)
 	var due []func()
 	b.mu.Lock()
-	b.removes = slices.DeleteFunc(b.removes, func(r removal) bool {
+	dir.work.removes = slices.DeleteFunc(dir.work.removes, func(r removal) bool {
 		if !r.due.After(now) {
 			due = append(due, r.do)
 			return true
@@ -368,46 +391,48 @@ func (b *background) removeDue() time.Duration {
 
 // flushSoon schedules a flush of a log up to an offset, because segments below it were rolled.
 func (b *background) flushSoon(dir *logDir, l *Log, offset int64) {
-	q := b.flushes[dir]
 	b.mu.Lock()
-	q.logs[l] = max(q.logs[l], offset)
+	dir.work.flushes[l] = max(dir.work.flushes[l], offset)
 	b.mu.Unlock()
-	wakeUp(q.wake)
+	wakeUp(dir.work.wakeFlusher)
 }
 
 // flusher flushes the rolled segments of one directory, so that a slow disk holds up no other.
 func (b *background) flusher(dir *logDir) {
-	q := b.flushes[dir]
 	for {
 		select {
 		case <-b.ctx.Done():
 			return
-		case <-q.wake:
-			b.mu.Lock()
-			logs := q.logs
-			q.logs = map[*Log]int64{}
-			b.mu.Unlock()
-			for l, offset := range logs {
+		case <-dir.work.wakeFlusher:
+			for l, offset := range b.takeFlushes(dir) {
 				if b.ctx.Err() != nil {
 					return
 				}
-				b.flushQueued(l, offset)
+				b.flushQueued(dir, l, offset)
 			}
 		}
 	}
 }
 
+func (b *background) takeFlushes(dir *logDir) map[*Log]int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	logs := dir.work.flushes
+	dir.work.flushes = map[*Log]int64{}
+	return logs
+}
+
 // flushQueued does the work of flushSoon.
-func (b *background) flushQueued(l *Log, offset int64) {
+func (b *background) flushQueued(dir *logDir, l *Log, offset int64) {
 	if offset == onlyNames {
-		b.flushed(l, l.syncFirstNameEarly())
+		b.flushed(dir, l, l.syncFirstNameEarly())
 		return
 	}
 	err := l.syncInPieces(b.ctx, offset)
 	if err == nil {
 		err = l.Flush(offset)
 	}
-	b.flushed(l, err)
+	b.flushed(dir, l, err)
 }
 
 // flushDue flushes the logs with flush.ms.
@@ -416,19 +441,13 @@ func (b *background) flushDue(dir *logDir) {
 		return
 	}
 	now := b.d.o.Clock()
-	for _, p := range b.d.list(dir) {
-		if b.ctx.Err() != nil {
-			return
-		}
-		b.flushed(p.l, p.l.FlushIfDue(now))
-	}
+	b.eachLog(dir, func(l *Log) { b.flushed(dir, l, l.FlushIfDue(now)) })
 }
 
 // flushed logs why a flush failed. The flush is repeated: for a rolled segment with the next one, otherwise in the next
 // interval.
-func (b *background) flushed(l *Log, err error) {
-	if err != nil && !errors.Is(err, ErrClosed) && !errors.Is(err, ErrDirOffline) {
+func (b *background) flushed(dir *logDir, l *Log, err error) {
+	if b.d.needsWarning(dir, err) {
 		b.d.slog.Warn("flush failed", "dir", l.Dir(), "error", err)
-		b.d.noteFailure(filepath.Dir(l.Dir()), err)
 	}
 }

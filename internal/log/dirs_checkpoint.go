@@ -10,9 +10,9 @@ import (
 
 // Checkpoint writes the checkpoint files now.
 func (d *Dirs) Checkpoint() error {
-	d.background.saveFollowedStarts()
 	var errs []error
 	for _, dir := range d.dirs {
+		d.background.saveFollowedStarts(dir)
 		errs = append(errs, d.checkpoint(dir, true))
 	}
 	return errors.Join(errs...)

@@ -2,6 +2,7 @@ package log
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -12,11 +13,28 @@ import (
 
 // Close stops the background work, closes all logs, writes checkpoints and markers, and unlocks the directories. A directory
 // where something failed gets no marker, so the next start recovers it.
+//
+// A directory whose disk hangs is an error. It stays locked, and is closed if the disk answers while this process still runs.
 func (d *Dirs) Close() error {
-	d.background.stop()
+	defer d.stopWatchdogs()
+	d.background.interrupt()
+	// Work that all directories share may be stuck on one disk. It finds the other logs closed when it goes on.
+	awaitAll(d.dirs, d.background.wg.Wait)
 	errs := make([]error, len(d.dirs))
-	parallel(len(d.dirs), d.dirThreads(), func(i int) { errs[i] = d.closeDir(d.dirs[i]) })
+	parallel(len(d.dirs), d.dirThreads(), func(i int) { errs[i] = d.closeUnlessHung(d.dirs[i]) })
 	return errors.Join(errs...)
+}
+
+func (d *Dirs) closeUnlessHung(dir *logDir) error {
+	var err error
+	ended := dir.watchdog.Await(func() {
+		dir.work.wg.Wait()
+		err = d.closeDir(dir)
+	})
+	if !ended {
+		return fmt.Errorf("the log directory %s was not closed, because its disk does not answer; the next start recovers its logs", dir.path)
+	}
+	return err
 }
 
 func (d *Dirs) closeDir(dir *logDir) error {

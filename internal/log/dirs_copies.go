@@ -27,8 +27,7 @@ func (d *Dirs) Select(p Placement) error {
 	if !broken && !several {
 		return nil
 	}
-	d.moving.Lock()
-	defer d.moving.Unlock()
+	defer d.moving.lock(p.Name)()
 	if several {
 		return d.selectCopy(p)
 	}

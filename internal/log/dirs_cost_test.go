@@ -147,7 +147,7 @@ func TestRolledSegmentIsSyncedInPieces(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.background.flushQueued(l, l.EndOffset())
+		d.background.flushQueued(d.dirs[0], l, l.EndOffset())
 		flushed := l.RecoveryPoint() == l.EndOffset()
 		if len(disk.pieces) != 1 || flushed != (failure == nil) || flushed != (l.Err() == nil) {
 			t.Errorf("with the error %v: pieces %v, flushed %v, log offline: %v", failure, disk.pieces, flushed, l.Err())

@@ -3,9 +3,7 @@ package log
 import (
 	"fmt"
 	"path/filepath"
-	"time"
 
-	"gregor/internal/health"
 	"gregor/internal/log/vfs"
 )
 
@@ -27,6 +25,9 @@ func (d *Dirs) isWritable(dir *logDir) bool {
 
 // explain returns an error with one log in the form for callers, and takes its directory offline if that has failed.
 func (d *Dirs) explain(dir *logDir, err error) error {
+	if isNoSpace(err) {
+		d.logDiskFull(dir, err)
+	}
 	if again := retriable(err); again != nil {
 		return again
 	}
@@ -38,18 +39,6 @@ func (d *Dirs) explain(dir *logDir, err error) error {
 		return fmt.Errorf("%w: the file system cannot hold this name; delete the topic and choose another name, or move its replicas to other brokers", err)
 	}
 	return err
-}
-
-// fullInterval is how often a full disk is logged.
-const fullInterval = time.Minute
-
-// logDiskFull logs that a directory's disk is full, at most once per fullInterval.
-func (d *Dirs) logDiskFull(dir *logDir, cause error) {
-	d.refusals.Note(health.DiskFull, dir.path, cause.Error())
-	now := d.o.Clock().UnixMilli()
-	if said := dir.fullLoggedMs.Load(); (said == 0 || now-said >= fullInterval.Milliseconds()) && dir.fullLoggedMs.CompareAndSwap(said, now) {
-		d.slog.Error("disk full: appends are refused until there is space", "dir", dir.path, "error", cause)
-	}
 }
 
 // fail takes a directory and its logs offline.
@@ -78,15 +67,12 @@ func (d *Dirs) logFailed(l *Log, cause error) {
 	}
 }
 
-// probe checks that the directories still exist. When a directory was removed, or its disk unmounted, writes to open files
-// succeed but are lost.
-func (d *Dirs) probe() {
-	for _, dir := range d.dirs {
-		if dir.offline() != nil {
-			continue
-		}
-		if _, err := d.fs.Stat(filepath.Join(dir.path, metaPropertiesFile)); err != nil && isDiskFailure(err) {
-			d.fail(dir, err)
-		}
+// probe checks that a directory still exists. When it was removed, or its disk unmounted, writes to open files succeed but are lost.
+func (d *Dirs) probe(dir *logDir) {
+	if dir.offline() != nil {
+		return
+	}
+	if _, err := d.fs.Stat(filepath.Join(dir.path, metaPropertiesFile)); err != nil && isDiskFailure(err) {
+		d.fail(dir, err)
 	}
 }

@@ -44,8 +44,7 @@ func (d *Dirs) Futures() []*Log {
 // CreateFuture creates an empty future log for a partition in the directory with the id dir. Errors: ErrNotFound if the
 // partition has no log to copy; ErrExists if it has a future log, or if its log is already in that directory; those of Create.
 func (d *Dirs) CreateFuture(topic string, partition int32, dir [16]byte) (*Log, error) {
-	d.moving.RLock()
-	defer d.moving.RUnlock()
+	defer d.moving.lock(Name{topic, partition})()
 	key := partitionKey{topic, partition}
 	d.mu.Lock()
 	place, err := d.choose(dir)
@@ -112,8 +111,7 @@ func (d *Dirs) futureKey(path string) (key partitionKey, ok bool) {
 
 // DeleteFuture deletes a partition's future log, if there is one.
 func (d *Dirs) DeleteFuture(topic string, partition int32) error {
-	d.moving.Lock()
-	defer d.moving.Unlock()
+	defer d.moving.lock(Name{topic, partition})()
 	return d.deleteFuture(topic, partition)
 }
 
@@ -140,8 +138,7 @@ func (d *Dirs) deleteFuture(topic string, partition int32) error {
 // high watermark, and what the old one had only in memory. After an error the partition may have no log until the node restarts; then
 // Get returns nil.
 func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
-	d.moving.Lock()
-	defer d.moving.Unlock()
+	defer d.moving.lock(Name{topic, partition})()
 	key := partitionKey{topic, partition}
 	d.mu.Lock()
 	current, future := d.logs[key], d.futures[key]
@@ -174,16 +171,16 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 	}
 	retired := filepath.Join(current.dir.path, strings.TrimSuffix(filepath.Base(future.l.Dir()), futureDirSuffix)+deleteDirSuffix)
 	l, err := d.swap(current, future, key, retired, Options{LogStartOffset: start, HighWatermark: hw, Config: config})
+	path := future.l.Dir()
+	if err != nil && !exists(d.fs, path) {
+		path = future.dir.pathOf(key)
+	}
 
 	d.mu.Lock()
 	delete(d.futures, key)
 	delete(d.logs, key)
 	current.dir.logs--
 	if err != nil {
-		path := future.l.Dir()
-		if !exists(d.fs, path) {
-			path = filepath.Join(future.dir.path, PartitionDirName(topic, partition))
-		}
 		d.broken[key] = brokenLog{path: path, dir: future.dir, err: err, offsets: noOffsets, writtenByThisProcess: true}
 		d.mu.Unlock()
 		return nil, fmt.Errorf("moving a replica to %s: %w", future.dir.path, err)
@@ -191,10 +188,10 @@ func (d *Dirs) Promote(topic string, partition int32) (*Log, error) {
 	l.takeOver(current.l)
 	d.logs[key] = placed{l, future.dir}
 	d.mu.Unlock()
-	d.background.removeAfter(time.Duration(config.FileDeleteDelayMs)*time.Millisecond, func() { d.removeDir(retired) })
+	d.removeDirAfter(current.dir, time.Duration(config.FileDeleteDelayMs)*time.Millisecond, retired)
 	for _, dir := range []*logDir{future.dir, current.dir} {
 		if err := d.checkpoint(dir, true); err != nil {
-			d.slog.Warn("cannot write a checkpoint", "dir", dir.path, "error", err)
+			d.checkpointFailed(dir, err)
 		}
 	}
 	d.slog.Info("log moved to another log directory", "topic", topic, "partition", partition, "dir", l.Dir())

@@ -117,7 +117,7 @@ func (d *Dirs) listLogs(dir *logDir) (keys []partitionKey, futures map[partition
 		switch {
 		case !e.IsDir() || name == metadataTopicDir:
 		case strings.HasSuffix(name, deleteDirSuffix):
-			d.background.removeAfter(0, func() { d.removeDir(path) })
+			d.removeDirAfter(dir, 0, path)
 		case strings.HasSuffix(name, strayDirSuffix):
 			if err := d.foundSetAside(dir, path); err != nil {
 				return nil, nil, err
@@ -171,7 +171,7 @@ func (d *Dirs) loadedFuture(dir *logDir, key partitionKey, path string, l *Log, 
 		return
 	}
 	d.slog.Warn("removing an unfinished copy of a log", "dir", path, "error", fmt.Sprint(err))
-	d.background.removeAfter(0, func() { d.removeDir(path) })
+	d.removeDirAfter(dir, 0, path)
 }
 
 // loaded adds a log, or notes why it could not be opened.

@@ -54,6 +54,7 @@ func (l *LockedDirs) Open(o OpenOptions) (*Dirs, error) {
 		return nil, err
 	}
 	d.judgeLastRun(o.Unclean || o.DirMissing)
+	d.stopWatchdogs = d.startWatchdogs()
 	d.background.begin()
 	d.recheckDamage(slices.Collect(d.All())...)
 	return d, nil
@@ -62,6 +63,7 @@ func (l *LockedDirs) Open(o OpenOptions) (*Dirs, error) {
 func newDirs(o DirsOptions) *Dirs {
 	d := &Dirs{o: o, fs: o.FS, slog: o.Logger, logs: map[partitionKey]placed{}, broken: map[partitionKey]brokenLog{},
 		futures: map[partitionKey]placed{}, making: map[partitionKey]*logDir{}, loadConfig: o.Config.Provisional()}
+	d.planned = map[partitionKey]*logDir{}
 	d.notOpen.copies = map[partitionKey][]brokenLog{}
 	d.notOpen.missing = map[partitionKey]brokenLog{}
 	d.notOpen.strays = map[strayKey][]strayLog{}
@@ -79,6 +81,7 @@ func (o *DirsOptions) setDefaults() {
 	}
 	set(&o.ProducerCheckInterval, 10*time.Minute)
 	set(&o.RetentionCheckInterval, 5*time.Minute)
+	set(&o.InitialTaskDelay, 30*time.Second)
 	set(&o.CheckpointInterval, time.Minute)
 	set(&o.StartCheckpointInterval, time.Minute)
 	set(&o.HighWatermarkInterval, 5*time.Second)

@@ -18,6 +18,9 @@ func (d *Dirs) ReportProblems(report health.Report) {
 	for _, dir := range d.dirs {
 		if err := dir.offline(); err != nil {
 			report(health.Problem{Kind: health.LogDirOffline, Subject: dir.path, Detail: err.Error()})
+		} else if dir.watchdog.Hung() {
+			detail := fmt.Sprintf("a write of one byte has not ended within %v (log.dir.hang.timeout.ms)", d.o.HangTimeout)
+			report(health.Problem{Kind: health.LogDirHung, Subject: dir.path, Detail: detail})
 		} else if err := dir.noSpace.Load(); err != nil {
 			report(health.Problem{Kind: health.DiskFull, Subject: dir.path, Detail: (*err).Error()})
 		}
@@ -119,5 +122,25 @@ func (d *Dirs) noteFailure(dirPath string, err error) {
 		d.refusals.Note(health.DiskFull, dirPath, err.Error())
 	default:
 		d.failures.Note(health.FileOperationFailed, dirPath, err.Error())
+	}
+}
+
+// needsWarning notes the result of background work, and reports whether the caller must log it. What concerns the whole disk is logged
+// once for the disk, and not for each log.
+func (d *Dirs) needsWarning(dir *logDir, err error) bool {
+	switch {
+	case err == nil, errors.Is(err, ErrClosed), errors.Is(err, ErrDirOffline):
+		return false
+	case isNoSpace(err):
+		d.logDiskFull(dir, err)
+		return false
+	}
+	d.noteFailure(dir.path, err)
+	return true
+}
+
+func (d *Dirs) checkpointFailed(dir *logDir, err error) {
+	if d.needsWarning(dir, err) {
+		d.slog.Warn("cannot write a checkpoint", "dir", dir.path, "error", err)
 	}
 }

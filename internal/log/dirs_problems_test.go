@@ -345,7 +345,7 @@ func TestTimestampInTheFuture(t *testing.T) {
 				}
 				x.o.RetentionCheckInterval = time.Hour
 				x.restart(nil)
-				pass(firstFutureReview)
+				pass(30 * time.Second)
 				x.want(c.want...)
 				_, err := x.log().DeleteRecordsBefore(10)
 				x.must(err)

@@ -24,8 +24,7 @@ func (n Name) compare(o Name) int {
 // Delete removes logs, and deletes their files after file.delete.delay.ms. It writes the checkpoints once for all of them. It
 // ignores names without a log. An error about one log does not stop the others.
 func (d *Dirs) Delete(logs ...Name) error {
-	d.moving.Lock()
-	defer d.moving.Unlock()
+	defer d.moving.lock(logs...)()
 	return d.delete(logs)
 }
 
@@ -95,9 +94,8 @@ func (d *Dirs) takeOut(name Name) {
 
 // retireLater renames the directory of a log later, unless it is the partition's log again by then.
 func (d *Dirs) retireLater(dir *logDir, l removedLog) {
-	d.background.removeAfter(time.Second, func() {
-		d.moving.Lock()
-		defer d.moving.Unlock()
+	d.background.removeAfter(dir, time.Second, func() {
+		defer d.moving.lock(l.Name)()
 		inUse := slices.ContainsFunc(d.filesOf(l.Name), func(now removedLog) bool { return now.path == l.path })
 		inUse = inUse || l.path == dir.pathOf(l.key()) && errors.Is(d.checkCase(dir, l.key()), errCaseCollision)
 		if dir.offline() == nil && !inUse && exists(d.fs, l.path) {
@@ -154,7 +152,7 @@ func (d *Dirs) retired(l removedLog) {
 		if l.log != nil {
 			delay = time.Duration(l.log.Config().FileDeleteDelayMs) * time.Millisecond
 		}
-		d.background.removeAfter(delay, func() { d.removeDir(l.retired) })
+		d.removeDirAfter(l.dir, delay, l.retired)
 	case l.note.ComesBack:
 		d.slog.Info("log marked as stray", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "remove_with", RemoveSetAsideCommand)
 		if l.topicID != [16]byte{} {
@@ -201,15 +199,17 @@ func (d *Dirs) discardUnfinished(dir *logDir, key partitionKey, path string) {
 	}
 	retired := newRetiredPath(dir.path, Name{key.topic, key.partition}, deleteDirSuffix)
 	if d.fs.Rename(path, retired) == nil { // else clearLeftover finds it
-		d.background.removeAfter(time.Second, func() { d.removeDir(retired) })
+		d.removeDirAfter(dir, time.Second, retired)
 	}
 }
 
-// removeDir deletes a directory that is not used any more. If a power failure restores it, the next start deletes it again.
-func (d *Dirs) removeDir(path string) { d.removeUntilGone(path, false) }
+// removeDirAfter deletes a directory that is not used any more. If a power failure restores it, the next start deletes it again.
+func (d *Dirs) removeDirAfter(dir *logDir, delay time.Duration, path string) {
+	d.background.removeAfter(dir, delay, func() { d.removeUntilGone(dir, path, false) })
+}
 
 // removeUntilGone tries once a minute. logged says that a failure has been logged.
-func (d *Dirs) removeUntilGone(path string, logged bool) {
+func (d *Dirs) removeUntilGone(dir *logDir, path string, logged bool) {
 	removeLargeSegments(d.fs, path)
 	err := d.fs.RemoveAll(path)
 	if err == nil {
@@ -221,5 +221,5 @@ func (d *Dirs) removeUntilGone(path string, logged bool) {
 		d.slog.Warn("cannot remove the directory of a deleted partition", "dir", path, "error", err)
 		logged = true
 	}
-	d.background.removeAfter(time.Minute, func() { d.removeUntilGone(path, logged) })
+	d.background.removeAfter(dir, time.Minute, func() { d.removeUntilGone(dir, path, logged) })
 }

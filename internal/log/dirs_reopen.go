@@ -15,8 +15,7 @@ import (
 // and ignores records. Reopen then finds the next damage. The caller makes sure that another replica is intact, and that this
 // one does not lead and is not in sync.
 func (d *Dirs) RepairClosed(topic string, partition int32, damage Damage, records []byte) (more bool, err error) {
-	d.moving.RLock() // nobody deletes it meanwhile
-	defer d.moving.RUnlock()
+	defer d.moving.lock(Name{topic, partition})() // nobody deletes it meanwhile
 	b, err := d.brokenOf(topic, partition)
 	if err != nil {
 		return false, err
@@ -39,8 +38,7 @@ func (d *Dirs) RepairClosed(topic string, partition int32, damage Damage, record
 // Reopen opens a log that could not be opened before, or that failed by itself. Such a log is recovered as after the end of the
 // process. Error: why it still cannot be opened. If its files are gone, it is Missing from then on.
 func (d *Dirs) Reopen(topic string, partition int32) (*Log, error) {
-	d.moving.RLock()
-	defer d.moving.RUnlock()
+	defer d.moving.lock(Name{topic, partition})()
 	d.closeFailed(partitionKey{topic, partition})
 	l, err := d.reopen(partitionKey{topic, partition})
 	d.recheckDamage(l)

@@ -58,7 +58,7 @@ func BenchmarkTenThousandPartitions(b *testing.B) {
 			})
 		})
 		step("checkpoint", func() { d.Checkpoint() })
-		step("retention", d.background.retention)
+		step("retention", func() { d.background.retention(d.dirs[0]) })
 		step("close", func() { d.Close() })
 		step("open", func() { d = open() })
 		b.ReportMetric(float64(heap()-before)/n, "heap-opened-B/log")

@@ -225,7 +225,11 @@ func (d *Dirs) scrubLog(l *Log, pay func(int) error) error {
 		if d.o.Clock().UnixMilli()-s.position.SavedMs >= scrubSave.Milliseconds() {
 			d.saveScrub()
 		}
-		if err := l.scrubSegments(list[i:i+1], count); err != nil {
+		var err error
+		if !d.Watchdog(d.DirOf(l)).Try(func() { err = l.scrubSegments(list[i:i+1], count) }) {
+			return ErrDirOffline // the hung disk is a problem of its own, and the pass goes on with the others
+		}
+		if err != nil {
 			return err
 		}
 	}

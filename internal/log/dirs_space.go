@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/health"
@@ -22,6 +24,49 @@ const (
 	reserveShare = 100
 )
 
+// dirSpace is what is known about the space on a directory's disk.
+type dirSpace struct {
+	measured     atomic.Pointer[diskSpace] // by the last check
+	fullLoggedMs atomic.Int64              // when the full disk was logged last; 0: not since it had space
+
+	noSpace         atomic.Pointer[error] // why clients may not write; see watchSpace
+	writtenSince    atomic.Int64          // bytes written since the last check of the free space
+	checkAfterBytes atomic.Int64          // bytes until the next check
+	spaceMu         sync.Mutex
+}
+
+type diskSpace struct{ free, total int64 }
+
+// spaceOf returns the free and the total bytes of a directory's disk; -1 if unknown. A disk that may hang is not asked.
+func (d *Dirs) spaceOf(dir *logDir) (free, total int64) {
+	if last := dir.measured.Load(); last != nil && dir.watchdog != nil {
+		return last.free, last.total
+	}
+	free, total, err := d.fs.FreeBytes(dir.path)
+	if err != nil {
+		return -1, -1
+	}
+	return free, total
+}
+
+// fullInterval is how often a full disk is logged.
+const fullInterval = time.Minute
+
+// mayLogFull lets one message about a full disk through in each fullInterval, whoever notices it first.
+func (d *Dirs) mayLogFull(dir *logDir) bool {
+	now := d.o.Clock().UnixMilli()
+	said := dir.fullLoggedMs.Load()
+	return (said == 0 || now-said >= fullInterval.Milliseconds()) && dir.fullLoggedMs.CompareAndSwap(said, now)
+}
+
+// logDiskFull reports that a directory's disk has refused a write.
+func (d *Dirs) logDiskFull(dir *logDir, cause error) {
+	d.refusals.Note(health.DiskFull, dir.path, cause.Error())
+	if d.mayLogFull(dir) {
+		d.slog.Error("disk full: appends are refused until there is space", "dir", dir.path, "error", cause)
+	}
+}
+
 // If another program fills the disk completely, the reserve does not help. Then the node deletes the ballast, a file that it
 // keeps for this, so that it can start.
 
@@ -37,7 +82,7 @@ func (d *Dirs) dropBallast(dir *logDir) {
 	if free, _, err := d.fs.FreeBytes(dir.path); err != nil || free >= d.o.Ballast/4 || !exists(d.fs, path) {
 		return
 	}
-	if err := removeFile(d.fs, path); err == nil {
+	if err := removeFile(d.fs, path); err == nil && d.mayLogFull(dir) {
 		d.slog.Error("disk full: the broker's own writes use the reserved space", "dir", dir.path, "bytes", d.o.Ballast)
 	}
 }
@@ -72,6 +117,7 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	if err != nil {
 		return // a write will report it
 	}
+	dir.measured.Store(&diskSpace{free, total})
 	reserve := int64(-1)
 	if d.o.Reserve != nil {
 		reserve = d.o.Reserve()
@@ -88,11 +134,12 @@ func (d *Dirs) watchSpace(dir *logDir) {
 		err := fmt.Errorf("%w: %s of %d MB has %d MB left, of which the last %d MB are kept for the broker itself (log.dirs.reserved.bytes); free some, or lower retention",
 			ErrNoSpace, dir.path, total>>20, free>>20, reserve>>20)
 		dir.noSpace.Store(&err)
-		if was == nil {
+		if was == nil && d.mayLogFull(dir) {
 			d.slog.Error("log directory nearly full: records are refused; reads and retention continue", "dir", dir.path, "free", free, "reserved", reserve)
 		}
 	case was != nil && free >= reserve+reserve/4:
 		dir.noSpace.Store(nil)
+		dir.fullLoggedMs.Store(0)
 		d.refusals.Clear(health.DiskFull, dir.path)
 		d.slog.Info("log directory has space again: records are accepted", "dir", dir.path, "free", free, "reserved", reserve)
 	default:

@@ -5,20 +5,18 @@ package log
 func (d *Dirs) Step() {
 	b := &d.background
 	for _, dir := range d.dirs {
-		logs := b.flushes[dir].logs
-		b.flushes[dir].logs = map[*Log]int64{}
+		logs := b.takeFlushes(dir)
 		for _, p := range d.list(dir) {
 			if offset, ok := logs[p.l]; ok {
-				b.flushQueued(p.l, offset)
+				b.flushQueued(dir, p.l, offset)
 			}
 		}
+		b.removeDue(dir)
 	}
-	b.removeDue()
 	now := d.o.Clock()
 	for _, p := range b.periodic {
 		if !p.due.After(now) {
-			p.due = now.Add(p.interval)
-			p.do()
+			p.due = now.Add(p.do())
 		}
 	}
 }

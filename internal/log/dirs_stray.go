@@ -30,8 +30,7 @@ func (d *Dirs) MarkStray(topic string, partition int32) error {
 // SetAside removes a log and keeps its files, for a reason that the operator can read. It does not come back. The errors are
 // those of MarkStray.
 func (d *Dirs) SetAside(name Name, reason string) error {
-	d.moving.Lock()
-	defer d.moving.Unlock()
+	defer d.moving.lock(name)()
 	d.mu.Lock()
 	_, missing := d.notOpen.missing[name.key()]
 	hasFuture := d.futures[name.key()].l != nil
@@ -45,8 +44,7 @@ func (d *Dirs) SetAside(name Name, reason string) error {
 // MarkStrays is MarkStray for many logs, with one checkpoint. It ignores names without a log. An error about one log does not
 // stop the others.
 func (d *Dirs) MarkStrays(names ...Name) error {
-	d.moving.Lock()
-	defer d.moving.Unlock()
+	defer d.moving.lock(names...)()
 	return d.setAside(reasonStray, names...)
 }
 
@@ -173,8 +171,7 @@ func (d *Dirs) Restore(name Name, topicID [16]byte) error {
 	if !d.mayRestore(name, topicID) {
 		return nil
 	}
-	d.moving.Lock()
-	defer d.moving.Unlock()
+	defer d.moving.lock(name)()
 	if !d.mayRestore(name, topicID) {
 		return nil
 	}

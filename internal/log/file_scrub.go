@@ -20,10 +20,11 @@ type scrubPosition struct {
 
 // readScrubPosition returns the newest copy, or the zero value.
 func (d *Dirs) readScrubPosition() (newest scrubPosition) {
-	for _, path := range d.scrubFiles() {
+	for _, dir := range d.dirs {
+		var b []byte
 		var p scrubPosition
-		b, err := readFile(d.fs, path)
-		if err == nil && json.Unmarshal(b, &p) == nil && p.SavedMs > newest.SavedMs {
+		ended := dir.withScrubFile(func(path string) { b, _ = readFile(d.fs, path) })
+		if ended && json.Unmarshal(b, &p) == nil && p.SavedMs > newest.SavedMs {
 			newest = p
 		}
 	}
@@ -32,22 +33,18 @@ func (d *Dirs) readScrubPosition() (newest scrubPosition) {
 
 func (d *Dirs) writeScrubPosition(p scrubPosition) {
 	b, _ := json.Marshal(p) // numbers and a text
-	for _, path := range d.scrubFiles() {
-		_ = vfs.ReplaceFile(d.fs, path, b, false)
+	for _, dir := range d.dirs {
+		dir.withScrubFile(func(path string) { _ = vfs.ReplaceFile(d.fs, path, b, false) })
 	}
 }
 
 func (d *Dirs) removeScrubPosition() {
-	for _, path := range d.scrubFiles() {
-		_ = removeFile(d.fs, path)
+	for _, dir := range d.dirs {
+		dir.withScrubFile(func(path string) { _ = removeFile(d.fs, path) })
 	}
 }
 
-func (d *Dirs) scrubFiles() (paths []string) {
-	for _, dir := range d.dirs {
-		if dir.offline() == nil {
-			paths = append(paths, filepath.Join(dir.path, scrubFile))
-		}
-	}
-	return paths
+// withScrubFile does something with the directory's copy, unless the disk has failed or hangs.
+func (d *logDir) withScrubFile(do func(path string)) (ended bool) {
+	return d.offline() == nil && d.watchdog.Try(func() { do(filepath.Join(d.path, scrubFile)) })
 }

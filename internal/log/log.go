@@ -34,9 +34,9 @@ type Log struct {
 	start         atomic.Int64
 	end           atomic.Int64
 	highWatermark atomic.Int64
-	unconfirmed   atomic.Int64 // the records below it may be committed, whatever the high watermark says; see truncate_keep.go
-	unstable      atomic.Int64 // first unstable offset, MaxInt64 if none
-	unreplicated  atomic.Int32 // ended transactions whose marker is above the high watermark
+	unconfirmed   atomic.Int64                 // the records below it may be committed, whatever the high watermark says; see truncate_keep.go
+	unstable      atomic.Int64                 // first unstable offset, MaxInt64 if none
+	unreplicated  atomic.Pointer[unstableTxns] // nil unless the marker of an ended transaction may be above the high watermark
 	failed        atomic.Pointer[error]
 	onStartMoved  atomic.Pointer[func()] // see OnStartMoved
 
@@ -155,9 +155,18 @@ func (l *Log) SetConfig(c *Config) {
 		l.o.flushMs.Store(true)
 	}
 	switched := l.config.Swap(c).Tiering.Enabled != c.Tiering.Enabled
-	if switched || c.Tiering.Enabled != l.remote.confirmed.Load() || !c.Tiering.Enabled && l.remote.possible.Load() {
+	if switched || l.changesRemotePart(c) {
 		l.tieringChanged(switched)
 	}
+}
+
+// ConfigNeedsDisk reports whether SetConfig may wait for the disk.
+func (l *Log) ConfigNeedsDisk(c *Config) bool {
+	return l.Config().Tiering.Enabled != c.Tiering.Enabled || l.changesRemotePart(c)
+}
+
+func (l *Log) changesRemotePart(c *Config) bool {
+	return c.Tiering.Enabled != l.remote.confirmed.Load() || !c.Tiering.Enabled && l.remote.possible.Load()
 }
 
 // StartOffset is the first offset that may be read, locally or from the remote tier.
@@ -173,6 +182,9 @@ func (l *Log) HighWatermark() int64 { return l.highWatermark.Load() }
 func (l *Log) LastStableOffset() int64 {
 	// The order matters: a transaction that starts between the two loads starts above the high watermark.
 	hw := l.highWatermark.Load()
+	if txns := l.unreplicated.Load(); txns != nil {
+		return min(hw, txns.firstAt(hw))
+	}
 	return min(hw, l.unstable.Load())
 }
 
@@ -188,8 +200,8 @@ func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 			break
 		}
 	}
-	if l.unreplicated.Load() > 0 {
-		l.mu.Lock()
+	// The holder of mu may wait for a hung disk, and the callers serve other disks too. Readers do not need this tidying up.
+	if l.unreplicated.Load() != nil && l.mu.TryLock() {
 		l.producers.replicated(l.highWatermark.Load())
 		l.publishTxns()
 		l.mu.Unlock()
@@ -199,9 +211,9 @@ func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 
 // publishTxns updates the first unstable offset for readers. mu is held.
 func (l *Log) publishTxns() {
-	l.unreplicated.Store(int32(len(l.producers.unreplicated)))
 	// A transaction may have begun with records that were deleted since.
 	l.unstable.Store(max(l.producers.firstUnstable(), l.start.Load()))
+	l.unreplicated.Store(l.producers.unstableTxns(l.start.Load()))
 }
 
 // Size is the bytes of all segments.

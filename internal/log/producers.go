@@ -164,21 +164,55 @@ func (ps *producers) awaitReplication(txn completedTxn) {
 	for n > 0 && ps.unreplicated[n-1].firstOffset > txn.firstOffset {
 		n--
 	}
-	ps.unreplicated = append(ps.unreplicated[:n], endedTxn{txn.firstOffset, txn.lastOffset})
+	if n < len(ps.unreplicated) {
+		ps.unreplicated = slices.Clip(ps.unreplicated[:n]) // readers have the old entries
+	}
+	ps.unreplicated = append(ps.unreplicated, endedTxn{txn.firstOffset, txn.lastOffset})
 }
 
 // replicated removes ended transactions whose marker is below the high watermark.
 func (ps *producers) replicated(highWatermark int64) {
-	n := sort.Search(len(ps.unreplicated), func(i int) bool { return ps.unreplicated[i].markerOffset >= highWatermark })
-	ps.unreplicated = slices.Delete(ps.unreplicated, 0, n)
+	ps.unreplicated = unreplicatedAt(ps.unreplicated, highWatermark)
+}
+
+func unreplicatedAt(ended []endedTxn, highWatermark int64) []endedTxn {
+	return ended[sort.Search(len(ended), func(i int) bool { return ended[i].markerOffset >= highWatermark }):]
+}
+
+// unstableTxns is what a reader needs to find the first unstable offset for any high watermark. It is immutable.
+type unstableTxns struct {
+	logStart  int64
+	firstOpen int64
+	ended     []endedTxn
+}
+
+// unstableTxns returns nil if the first unstable offset does not depend on the high watermark.
+func (ps *producers) unstableTxns(logStart int64) *unstableTxns {
+	if len(ps.unreplicated) == 0 {
+		return nil
+	}
+	return &unstableTxns{logStart, ps.firstOpen(), ps.unreplicated}
+}
+
+func (u *unstableTxns) firstAt(highWatermark int64) int64 {
+	first := u.firstOpen
+	if ended := unreplicatedAt(u.ended, highWatermark); len(ended) > 0 {
+		first = min(first, ended[0].firstOffset)
+	}
+	return max(first, u.logStart)
+}
+
+// firstOpen is the first offset of an open transaction; MaxInt64 if none.
+func (ps *producers) firstOpen() int64 {
+	if len(ps.ongoing) == 0 {
+		return math.MaxInt64
+	}
+	return ps.ongoing[0].firstOffset
 }
 
 // firstUnstable is the first offset of a transaction that is open or not yet replicated; MaxInt64 if none.
 func (ps *producers) firstUnstable() int64 {
-	first := int64(math.MaxInt64)
-	if len(ps.ongoing) > 0 {
-		first = ps.ongoing[0].firstOffset
-	}
+	first := ps.firstOpen()
 	if len(ps.unreplicated) > 0 {
 		first = min(first, ps.unreplicated[0].firstOffset)
 	}

@@ -14,9 +14,6 @@ const (
 	// or than Kafka's default of message.timestamp.after.max.ms. A minute is left for clocks that differ.
 	minFuture = time.Minute
 	maxFuture = time.Hour
-
-	// firstFutureReview is how soon after a start the timestamps are looked at, unless retention runs before that.
-	firstFutureReview = 30 * time.Second
 )
 
 // retentionState is what the last check of a log's retention has found.
@@ -114,21 +111,4 @@ func (l *Log) futureAt(offset int64, compaction bool) *futureSegment {
 		return nil
 	}
 	return f
-}
-
-// reviewTimestampsEarly finds blocked logs soon after a start, because the first check of the retention takes minutes.
-func (b *background) reviewTimestampsEarly() {
-	timer := time.NewTimer(firstFutureReview)
-	defer timer.Stop()
-	select {
-	case <-b.ctx.Done():
-		return
-	case <-timer.C:
-	}
-	for l := range b.d.All() {
-		if b.ctx.Err() != nil {
-			return
-		}
-		l.reviewTimestamps()
-	}
 }

@@ -51,7 +51,7 @@ func (d *Dirs) reviewSoon(dir *logDir) {
 	if dir.aside.rules.Load() == nil || dir.aside.requests.Add(1) > 1 {
 		return
 	}
-	d.background.run(func() {
+	d.background.runIn(dir, func() {
 		for served := int64(1); served > 0; served = dir.aside.requests.Add(-served) {
 			d.review(dir)
 		}
@@ -104,7 +104,7 @@ func (d *Dirs) reviewOne(dir *logDir, path string, known *asideRecords) error {
 	}
 	d.forgetStray(strayKey{id, note.Partition}, path)
 	d.slog.Info("removing set-aside data", "topic", note.Topic, "partition", note.Partition, "dir", path, "reason", why)
-	d.removeDir(doomed)
+	d.removeUntilGone(dir, doomed, false)
 	return nil
 }
 

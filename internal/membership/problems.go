@@ -208,9 +208,12 @@ func (g *Registration) reportContact(report health.Report) {
 
 // noteFencing takes the controller's word on whether a broker that has started is fenced.
 func (g *Registration) noteFencing(fenced bool) {
+	hung := g.disksNeedFence()
 	switch {
 	case !fenced || !g.contact.serves():
 		g.problems.Clear(health.BrokerFenced, "")
+	case hung != nil:
+		g.problems.Set(health.BrokerFenced, "", hung.Error())
 	case g.lostZooKeeper():
 		g.problems.Set(health.BrokerFenced, "", errNoZooKeeper.Error())
 	default:

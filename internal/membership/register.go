@@ -48,6 +48,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 		m.keeper.registered(r)
 	}
 	g.request = func() *kmsg.BrokerRegistrationRequest { return m.registrationRequest(o.Dirs, g.last.Load() == nil) }
+	g.hung.dirs = o.Dirs
 	g.epoch.Store(-1)
 	m.o.Problems.Watch(g.reportContact)
 	return g

@@ -31,6 +31,7 @@ type Registration struct {
 	dirs    func() (offline [][16]byte)
 
 	cordoned func() (dirs [][16]byte) // see cordoned.log.dirs
+	hung     hungDisks
 
 	onAttempt     func(incarnation ID)            // called before the controller learns of an incarnation
 	onEpoch       func(KnownRegistration)         // called with each broker epoch that the controller assigns
@@ -157,6 +158,9 @@ func (g *Registration) unfence(ctx context.Context) error {
 		if g.lostZooKeeper() {
 			return errNoZooKeeper
 		}
+		if g.contact.serves() && g.disksNeedFence() != nil {
+			return nil // the usual heartbeats go on until the disks answer
+		}
 		resp, err := g.heartbeat(ctx, false)
 		switch {
 		case err == nil && !resp.IsFenced:
@@ -240,7 +244,8 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 			req.CordonedLogDirs = append([][16]byte{}, cordoned...)
 		}
 	}
-	req.WantFence = g.lostZooKeeper() && !shutdown
+	g.hung.tell(req)
+	req.WantFence = (g.lostZooKeeper() || g.disksNeedFence() != nil) && !shutdown
 	if req.WantFence {
 		// A delayed request must not fence the broker after it has reconnected to ZooKeeper.
 		short, cancel := context.WithTimeout(ctx, g.live.Load().Millis("broker.heartbeat.interval.ms"))
@@ -255,6 +260,7 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 	}
 	g.contact.endHeartbeat(err)
 	if err == nil {
+		g.hung.answered(req, resp)
 		g.noteFencing(resp.IsFenced && !shutdown)
 	}
 	if err == nil && !resp.IsFenced {

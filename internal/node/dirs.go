@@ -69,6 +69,7 @@ func (n *Node) lockDirs(v *config.Values) error {
 		ProducerExpirationMs:    v.Int64("producer.id.expiration.ms"),
 		ProducerCheckInterval:   v.Millis("producer.id.expiration.check.interval.ms"),
 		RetentionCheckInterval:  v.Millis("log.retention.check.interval.ms"),
+		InitialTaskDelay:        max(v.Millis("log.initial.task.delay.ms"), time.Millisecond),
 		CheckpointInterval:      v.Millis("log.flush.offset.checkpoint.interval.ms"),
 		StartCheckpointInterval: v.Millis("log.flush.start.offset.checkpoint.interval.ms"),
 		HighWatermarkInterval:   v.Millis("replica.high.watermark.checkpoint.interval.ms"),
@@ -80,9 +81,12 @@ func (n *Node) lockDirs(v *config.Values) error {
 			v := n.live.Load()
 			return v.Int64("log.scrub.io.max.bytes.per.second"), v.Millis("log.scrub.interval.ms")
 		},
-		Tiered:    n.tiering != nil,
-		Offline:   n.dirOffline,
-		LogFailed: n.logFailed,
+		HangTimeout: n.hangTimeout(),
+		WatchdogFS:  n.disk, // its syncs are not those of partitions
+		HangChanged: n.hangChanged,
+		Tiered:      n.tiering != nil,
+		Offline:     n.dirOffline,
+		LogFailed:   n.logFailed,
 	})
 	if err != nil {
 		return membership.ExplainDir(err, "log.dirs")

@@ -23,6 +23,7 @@ func (n *Node) newReplicas() {
 		Dirs:        n.storage.dirs,
 		TopicConfig: n.dynamicConfig.TopicConfig,
 		Logger:      n.logs.Part("replica"),
+		Patience:    n.diskPatience(),
 		OnLeader: func(topic string, partition, epoch int32, p *replica.Partition) {
 			switch topic {
 			case group.Topic:

@@ -24,7 +24,7 @@ func (n *Node) workingDirs() []string {
 		return paths
 	}
 	for _, d := range n.storage.dirs.Dirs() {
-		paths = slices.DeleteFunc(paths, func(path string) bool { return d.Err != nil && path == d.Path })
+		paths = slices.DeleteFunc(paths, func(path string) bool { return (d.Err != nil || d.Hung) && path == d.Path })
 	}
 	return paths
 }

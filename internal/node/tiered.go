@@ -205,7 +205,7 @@ func (n *Node) taskOptions(p *tieredParts, plugins *config.Values) tasks.Options
 func (n *Node) onlineDirs() []string {
 	var paths []string
 	for _, dir := range n.storage.dirs.Dirs() {
-		if dir.Err == nil {
+		if dir.Err == nil && !dir.Hung {
 			paths = append(paths, dir.Path)
 		}
 	}

@@ -79,6 +79,9 @@ func (a *appendArgs) checkRestored(ld *leader) error {
 }
 
 func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, error) {
+	if err := p.checkDisk(); err != nil {
+		return Appended{}, err
+	}
 	p.roleMu.RLock()
 	ld, err := p.lead(epoch)
 	if err == nil {

@@ -41,7 +41,7 @@ const (
 // place compares the directory of a replica's log with the metadata, and tells the controller if they differ.
 func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 	l := p.log.Load()
-	if l == nil || p.leaving.Load() || m.o.AssignDirs == nil || m.image == nil || !m.image.HasDirectories() {
+	if l == nil || p.leaving.Load() || m.o.AssignDirs == nil || !m.current.Load().HasDirectories() {
 		return
 	}
 	if m.awaitsLeader(p, l, mp) {

@@ -11,11 +11,11 @@ import (
 
 // configure applies changed topic configurations to their logs. For changes of the brokers' defaults, the caller uses
 // Reconfigure.
-func (m *Manager) configure(delta *metadata.Delta, image *metadata.Image) {
+func (m *Manager) configure(jobs *round, delta *metadata.Delta, image *metadata.Image) {
 	for r := range delta.Configs() {
 		if r.Kind == metadata.TopicConfig {
 			if t := m.topics[r.Name]; t != nil {
-				m.setConfig(t, image)
+				m.setConfig(jobs, t, image)
 			}
 		}
 	}
@@ -27,12 +27,15 @@ func (m *Manager) Reconfigure() {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
 	m.setRates()
+	jobs := &round{}
 	for _, t := range m.topics {
-		m.setConfig(t, m.image)
+		m.setConfig(jobs, t, m.current.Load())
 	}
+	m.workers.run(jobs, m.o.Patience)
 }
 
-func (m *Manager) setConfig(t *topic, image *metadata.Image) {
+// readConfig computes a topic's configuration. No worker may do that, because the broker's defaults are those of the newest image.
+func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 	overrides := image.Config(metadata.TopicConfig, t.name)
 	c, err := m.o.TopicConfig(t.name, overrides)
 	if err != nil {
@@ -46,13 +49,36 @@ func (m *Manager) setConfig(t *topic, image *metadata.Image) {
 	}
 	c.Validation = metadata.ValidationOf(t.name, overrides)
 	t.config = &c
+}
+
+// setConfig gives the replicas of a topic its configuration. That happens at once, also on a hung disk, whose retention must not go on
+// with the old settings later. Only a switch of tiered storage needs the disk, and the changes after it keep their order.
+func (m *Manager) setConfig(jobs *round, t *topic, image *metadata.Image) {
+	m.readConfig(t, image)
+	c := t.config
 	for _, p := range t.partitions {
-		if p != nil {
-			p.setConfig(&c)
-			m.watchAgain(p) // a lower min.insync.replicas may commit records
-			p.wakeAll()     // the end of tiered storage moves the log start, and a restore refuses reads
+		if p == nil {
+			continue
 		}
+		if p.trySetConfig(c) {
+			m.configChanged(p)
+			continue
+		}
+		p.configsQueued.Add(1)
+		jobs.add(laneKey{dir: p.dir()}, func() {
+			p.configMu.Lock()
+			p.storeConfig(c)
+			p.configMu.Unlock()
+			p.configsQueued.Add(-1)
+			m.configChanged(p)
+		}, p.name())
 	}
+}
+
+func (m *Manager) configChanged(p *Partition) {
+	p.noteTiered()
+	m.watchAgain(p) // a lower min.insync.replicas may commit records
+	p.wakeAll()     // the end of tiered storage moves the log start, and a restore refuses reads
 }
 
 // fallbackConfig returns the previous configuration of a topic, or else the defaults.
@@ -67,11 +93,21 @@ func (m *Manager) fallbackConfig(t *topic) TopicConfig {
 	return c
 }
 
-// setConfig replaces the configuration of the replica and of its log.
-func (p *Partition) setConfig(c *TopicConfig) {
-	defer p.noteTiered() // after the unlock
-	p.configMu.Lock()
+// trySetConfig replaces the configuration unless that may wait for the disk.
+func (p *Partition) trySetConfig(c *TopicConfig) bool {
+	if p.configsQueued.Load() > 0 || !p.configMu.TryLock() {
+		return false
+	}
 	defer p.configMu.Unlock()
+	if l := p.log.Load(); l != nil && l.ConfigNeedsDisk(c.Log) {
+		return false
+	}
+	p.storeConfig(c)
+	return true
+}
+
+// storeConfig replaces the configuration of the replica and of its log. configMu is held.
+func (p *Partition) storeConfig(c *TopicConfig) {
 	p.config.Store(c)
 	if l := p.log.Load(); l != nil {
 		l.SetConfig(c.Log)
@@ -89,6 +125,7 @@ func (p *Partition) use(l *log.Log) {
 	defer p.configMu.Unlock()
 	l.SetConfig(p.config.Load().Log)
 	p.log.Store(l)
+	p.disk.Store(p.manager.diskWith(p.manager.o.Dirs.DirOf(l)))
 }
 
 // releaseLog leaves the replica without a log. That log no longer learns of changed settings, so it stops acting on the old ones.

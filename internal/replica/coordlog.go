@@ -37,6 +37,9 @@ func (p *Partition) CoordinatorLog() CoordinatorLog {
 // append appends with the same requirement for the ISR as acks=all. The epoch in which the coordinator got the log stands for all
 // later epochs of the leadership.
 func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int64, err error) {
+	if err := c.p.checkDisk(); err != nil {
+		return 0, err
+	}
 	c.p.epochMu.RLock()
 	defer c.p.epochMu.RUnlock()
 	if c.leadership != nil && leaderEpoch == c.firstEpoch {

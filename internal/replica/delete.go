@@ -40,6 +40,9 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 
 // raiseStart raises the log start as the leader of an epoch, and returns that leader.
 func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
+	if err := p.checkDisk(); err != nil {
+		return nil, err
+	}
 	// Without the lock, a move to another directory would undo a deletion that comes after it has compared the two logs, and a
 	// replica that has just begun to follow would get a start that its leader does not have.
 	p.roleMu.RLock()

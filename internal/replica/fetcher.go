@@ -9,7 +9,6 @@ import (
 
 	"gregor/internal/health"
 	"gregor/internal/log"
-	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -30,9 +29,9 @@ type fetcher struct {
 	leaderLacksTiering bool
 
 	parts   map[partitionKey]*followedPartition
-	byName  map[string]metadata.UUID // for responses that name topics
-	changed []*followedPartition     // for the next request
-	forget  []*followedPartition     // to remove from the session
+	byName  map[log.Name]*followedPartition // for responses that name topics
+	changed []*followedPartition            // for the next request
+	forget  []*followedPartition            // to remove from the session
 	paused  pauseHeap
 	asking  []*followedPartition // the leader does not have their position: see fetcher_ask.go
 
@@ -93,11 +92,14 @@ const (
 const initialFetchEpoch int32 = 0
 
 func newFetcher(m *Manager, broker int32) *fetcher {
-	return &fetcher{manager: m, broker: broker, parts: make(map[partitionKey]*followedPartition), byName: make(map[string]metadata.UUID)}
+	return &fetcher{manager: m, broker: broker, parts: make(map[partitionKey]*followedPartition), byName: make(map[log.Name]*followedPartition)}
 }
 
 // add starts to follow a partition. It replaces one of an older leader epoch.
 func (m *fetcher) add(f *follower, now time.Time) {
+	if f.p.role.Load().follower != f {
+		return // its successor may have come first
+	}
 	key := f.p.key()
 	if old := m.parts[key]; old != nil {
 		if old.f == f {
@@ -107,7 +109,7 @@ func (m *fetcher) add(f *follower, now time.Time) {
 	}
 	d := &followedPartition{f: f, key: key, at: -1, leaderHW: math.MaxInt64}
 	m.parts[key] = d
-	m.byName[f.p.topic] = f.p.id
+	m.byName[f.p.name()] = d
 	m.locate(d, now)
 }
 
@@ -116,7 +118,18 @@ func (m *fetcher) remove(f *follower) {
 	if d := m.parts[f.p.key()]; d != nil && d.f == f {
 		m.take(d)
 		delete(m.parts, d.key)
+		if m.byName[f.p.name()] == d {
+			delete(m.byName, f.p.name())
+		}
 	}
+}
+
+// keyOf returns the key of a partition in a response without topic ids; zero if the partition is not followed.
+func (m *fetcher) keyOf(topic string, partition int32) partitionKey {
+	if d := m.byName[log.Name{Topic: topic, Partition: partition}]; d != nil {
+		return d.key
+	}
+	return partitionKey{}
 }
 
 // take removes a partition from the fetches.
@@ -139,12 +152,6 @@ func (m *fetcher) leave(d *followedPartition) {
 
 // locate reads the partition's position, and adds it to the next request.
 func (m *fetcher) locate(d *followedPartition, now time.Time) {
-	// The replica was added again, after a move to another directory, and its log is about to be replaced. That would drop what it
-	// fetches now, although the leader counts on it.
-	if d.f.awaitsTier.Load() {
-		m.pauseFor(d, now.Add(m.manager.fetching().Backoff))
-		return
-	}
 	at, err := d.f.position()
 	if err != nil {
 		m.fail(d, err, now)
@@ -176,6 +183,10 @@ func (m *fetcher) fail(d *followedPartition, err error, now time.Time) {
 		m.stop(d)
 		return
 	}
+	if errors.Is(err, errDiskHung) {
+		m.pauseFor(d, now.Add(m.manager.fetching().Backoff))
+		return
+	}
 	if errors.Is(err, ErrStorage) || errors.Is(err, log.ErrDirOffline) {
 		m.stop(d)
 		m.manager.logger.Error("stopped fetching for a replica: its log directory is offline", "topic", d.f.p.topic, "partition", d.f.p.index, "error", err.Error())
@@ -188,6 +199,9 @@ func (m *fetcher) fail(d *followedPartition, err error, now time.Time) {
 	d.failures++
 	m.manager.failures.Note(health.ReplicationFailed, d.f.p.subject(), fmt.Sprintf("from broker %d at offset %d: %v", m.broker, d.offset, err))
 	m.pauseFor(d, now.Add(pause))
+	if errors.Is(err, log.ErrNoSpace) {
+		return // a full disk is logged once for all its logs
+	}
 	if d.failures > quietFailures || !transient(err) {
 		m.logFailure(d, err, now, pause)
 	}

@@ -169,7 +169,7 @@ func (m *fetcher) answered(s *sentRequest, answers []leaderAnswer, now time.Time
 		}
 	}
 	for _, a := range answers {
-		d := open[partitionKey{m.byName[a.topic], a.partition}]
+		d := open[m.keyOf(a.topic, a.partition)]
 		if d == nil {
 			continue
 		}

@@ -81,12 +81,12 @@ func (m *fetcher) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 func (m *fetcher) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedPartition, *kmsg.FetchResponseTopicPartition)) {
 	for i := range r.Topics {
 		t := &r.Topics[i]
-		id := metadata.UUID(t.TopicID)
-		if id.IsZero() {
-			id = m.byName[t.Topic]
-		}
 		for j := range t.Partitions {
-			d := m.parts[partitionKey{id, t.Partitions[j].Partition}]
+			key := partitionKey{metadata.UUID(t.TopicID), t.Partitions[j].Partition}
+			if key.topic.IsZero() {
+				key = m.keyOf(t.Topic, key.index)
+			}
+			d := m.parts[key]
 			if d != nil && d.state == fetchReady && !d.queued && d.sequence <= s.sequence {
 				do(d, &t.Partitions[j])
 			}

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// fetchers are the fetchers of a Manager: for each broker that leads one of its partitions, num.replica.fetchers of them. They
-// are kept; without partitions they have no connection.
+// fetchers are the fetchers of a Manager: for each broker that leads one of its partitions, num.replica.fetchers of them for
+// each log directory, because a fetcher waits for the disk. They are kept; without partitions they have no connection.
 type fetchers struct {
 	manager     *Manager
 	brokerEpoch atomic.Int64 // at the last tick
@@ -31,6 +31,7 @@ type fetchers struct {
 type fetcherKey struct {
 	broker int32
 	index  int
+	dir    metadata.UUID
 }
 
 func (m *Manager) fetching() Fetching {
@@ -49,12 +50,6 @@ func (fs *fetchers) follow(f *follower) {
 
 // leave ends the fetches of a partition. The change of the role has waited for running appends.
 func (fs *fetchers) leave(f *follower) { fs.tell(f, false) }
-
-// tellAgain sends the leader a replica's position as if the replica began to follow.
-func (fs *fetchers) tellAgain(f *follower) {
-	fs.leave(f)
-	fs.follow(f)
-}
 
 func (fs *fetchers) tell(f *follower, follow bool) {
 	if fs.manager.o.Connect == nil && !fs.manager.o.Inline {
@@ -83,7 +78,10 @@ func (fs *fetchers) tell(f *follower, follow bool) {
 		}
 		return
 	}
-	key := fetcherKey{f.leader, index}
+	key := fetcherKey{broker: f.leader, index: index}
+	if !fs.manager.o.Inline {
+		key.dir = f.p.dir()
+	}
 	l := fs.byKey[key]
 	if l == nil {
 		l = newFetchLoop(fs.manager, f.leader)

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"sync/atomic"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -23,8 +22,7 @@ type follower struct {
 	dir metadata.UUID // its directory
 
 	firstSync  firstSync
-	awaitsTier atomic.Bool // its log is about to be replaced: see follower_tier.go
-	tierOffset int64       // the leader has local records from here on, and those before are remote; 0 unless the log was replaced
+	tierOffset int64 // the leader has local records from here on, and those before are remote; 0 unless the log was replaced
 }
 
 // errRoleEnded: the partition has another role now. The fetcher will be told.
@@ -32,6 +30,9 @@ var errRoleEnded = errors.New("the replica no longer follows this leader")
 
 // hold locks the role until release, and returns the log. release wakes the clients if the log has lost records at either end.
 func (f *follower) hold() (l *log.Log, release func(), err error) {
+	if f.p.diskHangs() {
+		return nil, nil, errDiskHung
+	}
 	f.p.roleMu.RLock()
 	if f.p.role.Load().follower != f {
 		f.p.roleMu.RUnlock()

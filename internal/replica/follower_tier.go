@@ -38,12 +38,7 @@ type tierStarts struct {
 // startAfterTier has a follower continue after a remote segment, and calls done with the result on another goroutine. An Inline
 // manager does it all before it returns.
 func (m *Manager) startAfterTier(f *follower, at tierStart, done func(error)) {
-	f.awaitsTier.Store(true)
-	job := func() {
-		err := f.continueAfter(m.ticker.ctx, at)
-		f.awaitsTier.Store(false)
-		done(err)
-	}
+	job := func() { done(f.continueAfter(m.ticker.ctx, at)) }
 	if m.o.Inline {
 		job()
 		return

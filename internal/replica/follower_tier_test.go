@@ -308,19 +308,14 @@ func TestFollowerSetsAsideRecordsThatTheStoreLacks(t *testing.T) {
 }
 
 // The leader would count on records that the follower fetches now, and drops when the store has answered.
-func TestFollowerThatAwaitsTheTierFetchesNothingWhenItIsAddedAgain(t *testing.T) {
+func TestLateAnswerOfTheTierDoesNotReplaceALogThatWasMoved(t *testing.T) {
 	w := tieredWorld(t)
 	w.addBroker(2, "/d")
 	w.settle()
 	f := w.partition(2, "t").role.Load().follower
-	f.awaitsTier.Store(true)
-	w.brokers[2].manager.followers.tellAgain(f)
+	w.brokers[2].manager.followAgain(f.p, f.p.role.Load())
 	w.fillTo(1, 3)
-	w.fetch(2, 1)
-	w.wantOffsets(2, 0, 0, 0)
-
-	f.awaitsTier.Store(false)
-	w.clock = w.clock.Add(DefaultFetching().Backoff)
 	w.settle()
+	wantErr(t, "the late answer", f.replaceLog(log.RemoteState{}), errRoleEnded)
 	w.wantOffsets(2, 0, 0, 3)
 }

@@ -25,7 +25,9 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 		return // until the partition changes
 	}
 	p.noteOffline(err)
-	m.logger.Error("partition offline", "topic", p.topic, "partition", p.index, "error", err.Error())
+	if !errors.Is(err, log.ErrNoSpace) { // a full disk is logged once for all its logs
+		m.logger.Error("partition offline", "topic", p.topic, "partition", p.index, "error", err.Error())
+	}
 	switch {
 	case errors.Is(err, log.ErrCorrupt):
 		m.noteBroken(p, err)
@@ -34,8 +36,8 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 	}
 }
 
-// findLog returns the log of a partition. It has the partition's configuration, which is provisional until use. publishing is
-// held.
+// findLog returns the log of a partition. It has the partition's configuration, which is provisional until use. The replica is
+// locked.
 func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
 	l, err := m.existingLog(p, mp)
 	if err != nil {
@@ -110,13 +112,13 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 	dir := mp.Dir(m.o.NodeID)
 	if dir.IsReserved() || m.inAbsentDir(mp) {
 		dir = metadata.DirUnassigned
-		if preferred, ok := m.preferredDir(p.topic, p.index); ok && m.o.Dirs.HasDir(preferred) {
+		if preferred := m.preferred.take(p.name()); !preferred.IsZero() && m.o.Dirs.HasDir(preferred) {
 			dir = preferred
 		}
 	}
 	l, err := m.o.Dirs.Create(p.topic, p.id, p.index, dir, p.config.Load().Log)
 	if log.Retriable(err) && !dir.IsReserved() {
-		m.preferDir(p.topic, p.index, dir) // for the next attempt
+		m.preferred.set(p.name(), dir) // for the next attempt
 	}
 	if errors.Is(err, log.ErrExists) {
 		l = m.o.Dirs.Get(p.topic, p.index)
@@ -131,13 +133,8 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 //
 // A snapshot may lack a partition that nobody has deleted: it may have been restored, or rebuilt from an older copy. So the logs are
 // treated as at a start.
-func (m *Manager) deleteRemoved(delta *metadata.Delta) {
-	gone := m.removed
-	m.removed = nil
-	if len(gone) == 0 {
-		return
-	}
-	if delta.FromSnapshot() {
+func (m *Manager) deleteRemoved(gone []log.Name, fromSnapshot bool) {
+	if fromSnapshot {
 		m.markAsStray(gone)
 		return
 	}

@@ -76,7 +76,7 @@ func isNew(mp *metadata.Partition) bool { return mp.LeaderEpoch == 0 && mp.Parti
 
 // showsLoss reports whether the metadata says that this broker's replica has lost its log, or has no way to say so.
 func (m *Manager) showsLoss(mp *metadata.Partition) bool {
-	return mp.Dir(m.o.NodeID).IsLostDir() || m.inAbsentDir(mp) || !m.image.HasDirectories()
+	return mp.Dir(m.o.NodeID).IsLostDir() || m.inAbsentDir(mp) || !m.current.Load().HasDirectories()
 }
 
 // mayRefill reports whether a lost replica may be filled from the leader. The metadata must show the loss first, because that keeps
@@ -118,8 +118,8 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 		m.logger.Warn("the log of a replica is gone, and an unclean election has given it up; the partition begins again", "topic", p.topic, "partition", p.index)
 		return nil
 	}
-	if (!shownNow || mp.Leader != metadata.NoLeader) && !dir.IsLostDir() && m.o.AssignDirs != nil && m.image.HasDirectories() {
-		m.placements.tell(p.key(), m.image.LostDir())
+	if (!shownNow || mp.Leader != metadata.NoLeader) && !dir.IsLostDir() && m.o.AssignDirs != nil && m.current.Load().HasDirectories() {
+		m.placements.tell(p.key(), m.current.Load().LostDir())
 	}
 	if mp.Leader == m.o.NodeID || mp.Leader == metadata.NoLeader {
 		m.losses.report(p)
@@ -171,7 +171,7 @@ func (ls *losses) report(p *Partition) {
 const maxNamedLosses = 20
 
 // reviewLosses logs the replicas that were found to be lost, in one line. When none is left, a new or missing directory has no
-// more consequences. publishing is held.
+// more consequences.
 func (m *Manager) reviewLosses() {
 	m.losses.mu.Lock()
 	names, left := m.losses.unlogged, len(m.losses.replicas)

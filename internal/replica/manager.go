@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/health"
 	"gregor/internal/log"
+	"gregor/internal/log/vfs"
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
@@ -36,6 +37,9 @@ type TopicConfig struct {
 type Logs interface {
 	Get(topic string, partition int32) *log.Log
 	Create(topic string, id [16]byte, partition int32, dir [16]byte, c *log.Config) (*log.Log, error)
+	Plan(name log.Name, wanted [16]byte) [16]byte
+	Unplan(name log.Name)
+	Watchdog(dir [16]byte) *vfs.Watchdog
 	Delete(logs ...log.Name) error
 	MarkStray(topic string, partition int32) error
 	MarkStrays(names ...log.Name) error
@@ -72,8 +76,12 @@ type Options struct {
 	TopicConfig func(topic string, overrides map[string]string) (TopicConfig, error)
 	Logger      *slog.Logger
 
+	// Patience is how long Publish waits for a disk; 0: without limit.
+	Patience time.Duration
+
 	// OnLeader is called for each leader epoch that begins here, OnResign for its end: in order for one partition, concurrently
-	// for several, and before Publish returns. They must return soon.
+	// for several, and before Publish returns. They must return soon. If the disk is behind, they come later, and Publish makes an
+	// additional, early call of OnResign.
 	OnLeader func(topic string, partition, epoch int32, p *Partition)
 	OnResign func(topic string, partition, epoch int32)
 	// SpansEpochs reports whether the leadership of a topic's partitions goes on when a new leader epoch has the same leader. Then
@@ -124,20 +132,21 @@ type Manager struct {
 	logger *slog.Logger
 
 	// publishing serializes Publish and Reconfigure. Only they change the fields under mu, so they may read them without mu.
+	// After the first Publish, no holder waits for a disk for longer than Options.Patience.
 	publishing sync.Mutex
-	removed    []log.Name // logs to be deleted in this step
+	workers    workers
 
 	mu     sync.RWMutex
 	topics map[string]*topic
 	byID   map[metadata.UUID]*topic
-	image  *metadata.Image // the one published last
 
-	current    atomic.Pointer[metadata.Image] // image, for code that holds other locks
+	current    atomic.Pointer[metadata.Image] // the one published last
 	proposals  proposals
 	placements placements
 	reports    reports
 	throttles  throttles
 	moves      moves
+	preferred  preferredDirs
 	repairs    repairs
 	losses     losses
 	followers  fetchers
@@ -171,6 +180,7 @@ func NewManager(o Options) *Manager {
 	}
 	m := &Manager{o: o, logger: o.Logger, topics: make(map[string]*topic), byID: make(map[metadata.UUID]*topic)}
 	m.tiered.set = make(map[*Partition]struct{})
+	m.workers = workers{manager: m, last: map[log.Name]*job{}, lanes: map[laneKey]*lane{}}
 	m.start()
 	return m
 }
@@ -182,7 +192,7 @@ func (m *Manager) Partition(topic string, partition int32) (*Partition, error) {
 	if p := m.topics[topic].find(partition); p != nil {
 		return p, nil
 	}
-	if m.image != nil && m.image.Partition(topic, partition) != nil {
+	if image := m.current.Load(); image != nil && image.Partition(topic, partition) != nil {
 		return nil, fmt.Errorf("%w: %s-%d", ErrNotLeader, topic, partition)
 	}
 	return nil, fmt.Errorf("%w: %s-%d", ErrUnknownPartition, topic, partition)
@@ -196,10 +206,11 @@ func (m *Manager) PartitionByID(id metadata.UUID, partition int32) (*Partition, 
 	if p := t.find(partition); p != nil {
 		return p, nil
 	}
-	if m.image == nil || m.image.TopicByID(id) == nil {
+	image := m.current.Load()
+	if image == nil || image.TopicByID(id) == nil {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownTopicID, id)
 	}
-	if mt := m.image.TopicByID(id); partition >= 0 && int(partition) < len(mt.Partitions) {
+	if mt := image.TopicByID(id); partition >= 0 && int(partition) < len(mt.Partitions) {
 		return nil, fmt.Errorf("%w: %s-%d", ErrNotLeader, mt.Name, partition)
 	}
 	return nil, fmt.Errorf("%w: %s-%d", ErrUnknownPartition, id, partition)
@@ -211,7 +222,7 @@ func (m *Manager) All(f func(*Partition)) {
 	var all []*Partition
 	for _, t := range m.topics {
 		for _, p := range t.partitions {
-			if p != nil {
+			if p != nil && p.begun.Load() {
 				all = append(all, p)
 			}
 		}
@@ -225,171 +236,17 @@ func (m *Manager) All(f func(*Partition)) {
 	}
 }
 
+// find returns a replica that has had its first role, or nil.
 func (t *topic) find(partition int32) *Partition {
+	if p := t.at(partition); p != nil && p.begun.Load() {
+		return p
+	}
+	return nil
+}
+
+func (t *topic) at(partition int32) *Partition {
 	if t == nil || partition < 0 || int(partition) >= len(t.partitions) {
 		return nil
 	}
 	return t.partitions[partition]
-}
-
-// Publish applies a change of the metadata: it deletes, creates and leads partitions. The files of the changed partitions are
-// ready when it returns, so whoever sees the new image finds the partitions.
-func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
-	m.publishing.Lock()
-	defer m.publishing.Unlock()
-	first := m.image == nil
-	m.mu.Lock()
-	m.image = image
-	m.mu.Unlock()
-	m.current.Store(image)
-	if first {
-		m.setRates() // NewManager may have read them before the broker had caught up with the metadata
-	}
-	m.proposals.hold() // one request for all partitions
-	defer m.proposals.release()
-	m.placements.hold()
-	defer m.placements.release()
-	var steps []*step
-	for td := range delta.Topics() {
-		if td.Deleted() {
-			m.deleteTopic(td.Old)
-			continue
-		}
-		for _, index := range td.Changed() {
-			if s := m.prepare(td.New, index); s != nil {
-				steps = append(steps, s)
-			}
-		}
-	}
-	m.deleteRemoved(delta) // before new ones of the same names are made
-	if first {
-		m.noteStart(steps)
-	}
-	m.prepareReplacing(steps)
-	m.take(steps)
-	m.configure(delta, image)
-	if first {
-		m.markStrays(image)
-	}
-	if delta.HasDeletions() {
-		m.reviewSetAside()
-	}
-	m.reviewLosses()
-	if returned(delta) {
-		m.reviewNearest()
-		m.All(m.watchAgain)
-		m.reviewWatched()
-	}
-}
-
-// step is a partition that gets the role in the metadata.
-type step struct {
-	topic *topic
-	p     *Partition
-	to    *metadata.Partition
-}
-
-// prepare returns the changed partition, and creates it if necessary. It returns nil if this broker has no replica of it.
-func (m *Manager) prepare(mt *metadata.Topic, index int32) *step {
-	mp := mt.Partitions[index]
-	t := m.byID[mt.ID]
-	p := t.find(index)
-	if !slices.Contains(mp.Replicas, m.o.NodeID) {
-		if p != nil {
-			m.put(t, index, nil)
-			m.remove(p)
-		}
-		return nil
-	}
-	if t == nil {
-		t = &topic{name: mt.Name, id: mt.ID}
-		m.setConfig(t, m.image)
-		m.mu.Lock()
-		m.topics[t.name], m.byID[t.id] = t, t
-		m.mu.Unlock()
-	}
-	if p == nil {
-		p = &Partition{topic: t.name, id: t.id, index: index, nodeID: m.o.NodeID, manager: m, traffic: &t.traffic}
-		p.config.Store(t.config)
-		p.role.Store(&role{leaderID: metadata.NoLeader, leaderEpoch: -1})
-	}
-	return &step{t, p, mp}
-}
-
-// stepsAtOnce is how many partitions do their file work at the same time. They mostly wait for the disk, which syncs many files
-// almost as fast as one.
-const stepsAtOnce = 16
-
-// take gives the partitions their roles. A partition can be found after that.
-func (m *Manager) take(steps []*step) {
-	if len(steps) == 1 || m.o.Inline {
-		for _, s := range steps {
-			m.takeOne(s)
-		}
-	} else {
-		var wg sync.WaitGroup
-		next := make(chan *step)
-		for range min(stepsAtOnce, len(steps)) {
-			wg.Go(func() {
-				for s := range next {
-					m.takeOne(s)
-				}
-			})
-		}
-		for _, s := range steps {
-			next <- s
-		}
-		close(next)
-		wg.Wait()
-	}
-	for _, s := range steps {
-		m.put(s.topic, s.p.index, s.p)
-	}
-}
-
-func (m *Manager) takeOne(s *step) {
-	if s.p.log.Load() == nil {
-		m.openLog(s.p, s.to)
-	}
-	m.place(s.p, s.to)
-	s.p.become(m, s.to)
-	m.resumeMove(s.p)
-}
-
-// put adds a partition, or removes it if p is nil.
-func (m *Manager) put(t *topic, index int32, p *Partition) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for len(t.partitions) <= int(index) {
-		t.partitions = append(t.partitions, nil)
-	}
-	t.partitions[index] = p
-}
-
-func (m *Manager) deleteTopic(mt *metadata.Topic) {
-	t := m.byID[mt.ID]
-	if t == nil {
-		return
-	}
-	m.mu.Lock()
-	delete(m.byID, t.id)
-	if m.topics[t.name] == t {
-		delete(m.topics, t.name)
-	}
-	m.mu.Unlock()
-	for _, p := range t.partitions {
-		if p != nil {
-			m.remove(p)
-		}
-	}
-}
-
-// remove removes a partition, and ends its waiting requests. deleteRemoved deletes the log.
-func (m *Manager) remove(p *Partition) {
-	p.resign(m, &role{leaderID: metadata.NoLeader, leaderEpoch: p.role.Load().leaderEpoch, gone: true})
-	p.log.Store(nil)
-	m.placements.forget(p.key())
-	m.losses.forget(p)
-	m.removed = append(m.removed, p.name())
-	p.advanced()
 }

@@ -22,8 +22,11 @@ import (
 func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) error {
 	p, err := m.Partition(topic, partition)
 	if err != nil {
-		m.preferDir(topic, partition, dir)
+		m.preferred.set(log.Name{Topic: topic, Partition: partition}, dir)
 		return fmt.Errorf("%w: %s-%d", ErrReplicaNotHere, topic, partition)
+	}
+	if p.diskHangs() || m.o.Dirs.Watchdog(dir).Hung() {
+		return p.errorf(errDiskHung)
 	}
 	p.roleMu.RLock() // the future log must not be replaced between its comparison with the log and the switch
 	defer p.roleMu.RUnlock()
@@ -56,27 +59,38 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 	return nil
 }
 
-// preferDir stores in which directory a future replica is created. As in Kafka, a restart loses this.
-func (m *Manager) preferDir(topic string, partition int32, dir metadata.UUID) {
-	m.moves.mu.Lock()
-	defer m.moves.mu.Unlock()
-	if m.moves.preferred == nil || len(m.moves.preferred) >= maxPreferred {
-		m.moves.preferred = make(map[log.Name]metadata.UUID)
-	}
-	m.moves.preferred[log.Name{Topic: topic, Partition: partition}] = dir
+// preferredDirs says in which directories future replicas are created. As in Kafka, a restart loses this.
+type preferredDirs struct {
+	mu   sync.Mutex
+	dirs map[log.Name]metadata.UUID
 }
 
 // maxPreferred limits the entries for replicas that may never come.
 const maxPreferred = 100_000
 
-// preferredDir returns and removes the entry of preferDir.
-func (m *Manager) preferredDir(topic string, partition int32) (metadata.UUID, bool) {
-	m.moves.mu.Lock()
-	defer m.moves.mu.Unlock()
-	name := log.Name{Topic: topic, Partition: partition}
-	dir, ok := m.moves.preferred[name]
-	delete(m.moves.preferred, name)
-	return dir, ok
+func (p *preferredDirs) set(name log.Name, dir metadata.UUID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.dirs == nil || len(p.dirs) >= maxPreferred {
+		p.dirs = make(map[log.Name]metadata.UUID)
+	}
+	p.dirs[name] = dir
+}
+
+// of returns an entry, or zero.
+func (p *preferredDirs) of(name log.Name) metadata.UUID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.dirs[name]
+}
+
+// take returns and removes an entry.
+func (p *preferredDirs) take(name log.Name) metadata.UUID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	dir := p.dirs[name]
+	delete(p.dirs, name)
+	return dir
 }
 
 // moves are the running moves, and the goroutine that copies while there are any.
@@ -85,7 +99,6 @@ type moves struct {
 
 	mu         sync.Mutex
 	inProgress map[partitionKey]*move
-	preferred  map[log.Name]metadata.UUID
 	running    bool
 	stepping   sync.Mutex // one step at a time
 }
@@ -231,6 +244,9 @@ func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 			m.logger.Error("replica not moved: the new log directory has failed", "topic", p.topic, "partition", p.index, "error", err.Error())
 		}
 		return true, false, nil
+	}
+	if p.diskHangs() || m.o.Dirs.Watchdog(m.o.Dirs.DirOf(f)).Hung() {
+		return false, false, errDiskHung
 	}
 	if _, found := l.Hole(); found {
 		return false, false, errHole

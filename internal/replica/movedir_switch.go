@@ -40,8 +40,7 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 
 // loseLog takes a replica offline, unless it has been removed or has got another log meanwhile.
 func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
-	m.publishing.Lock() // a change of the role relies on the log that it has seen
-	defer m.publishing.Unlock()
+	defer m.lockReplica(p)() // a change of the role relies on the log that it has seen
 	if p.log.Load() == l && !p.role.Load().gone {
 		p.noteOffline(why)
 		m.offline(p)
@@ -74,9 +73,19 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	}
 	p.use(moved)
 	if r.follower != nil {
-		m.followers.tellAgain(r.follower) // with the new directory; the role is still locked, so this cannot affect the next role
+		m.followAgain(p, r)
 	}
 	return moved, nil
+}
+
+// followAgain hands a follower to the fetcher of its new disk. It becomes another follower, so that the old fetcher cannot append a
+// late response. The role is locked.
+func (m *Manager) followAgain(p *Partition, old *role) {
+	next := *old
+	next.follower = &follower{p: p, leader: old.follower.leader, epoch: old.follower.epoch, cleanSince: old.follower.cleanSince}
+	p.role.Store(&next)
+	m.followers.leave(old.follower)
+	m.followers.follow(next.follower)
 }
 
 // switchTo continues with the copy of the leader's log. Followers have fetched while the copy was opened, and the records that this

@@ -1,6 +1,9 @@
 package replica
 
-import "gregor/internal/metadata"
+import (
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+)
 
 // DirsFailed takes the replicas of failed log directories offline. Their waiting requests end, reads and appends get
 // ErrStorage, and the controller, which learns of the directory with the heartbeat, elects other leaders. The other directories
@@ -10,21 +13,32 @@ func (m *Manager) DirsFailed() {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
 	n := 0
+	r := &round{}
 	m.All(func(p *Partition) {
 		l := p.log.Load()
 		if l == nil || l.Err() == nil {
 			return
 		}
-		p.noteOffline(l.Err())
-		m.offline(p)
-		if m.o.Dirs.Broken(p.topic, p.index) != nil {
-			m.openLater(p)
-			return
+		r.add(laneKey{dir: p.dir()}, func() { m.logFailed(p, l) }, p.name())
+		if m.o.Dirs.Broken(p.topic, p.index) == nil {
+			n++
 		}
-		n++
 	})
+	m.workers.run(r, m.o.Patience)
 	if n > 0 {
 		m.logger.Error("replicas offline: their log directory has failed", "replicas", n)
+	}
+}
+
+// logFailed takes a replica offline, if it still has a log that has failed. The replica is locked.
+func (m *Manager) logFailed(p *Partition, l *log.Log) {
+	if l == nil || p.log.Load() != l || l.Err() == nil {
+		return
+	}
+	p.noteOffline(l.Err())
+	m.offline(p)
+	if m.o.Dirs.Broken(p.topic, p.index) != nil {
+		m.openLater(p)
 	}
 }
 

@@ -21,9 +21,11 @@ type Partition struct {
 	traffic *Traffic
 
 	sinceStart bool // it was in the first metadata of this process
+	progress
 
-	configMu sync.Mutex // held to change config or log, so that the log has the newest config
-	config   atomic.Pointer[TopicConfig]
+	configMu      sync.Mutex // held to change config or log, so that the log has the newest config
+	config        atomic.Pointer[TopicConfig]
+	configsQueued atomic.Int32 // changes that wait for the disk
 
 	// epochMu is held for reading by an append of a coordinator, and for writing while a leader epoch begins. So the coordinator
 	// never meets the moment without a leader between two epochs of one leadership. The switch to another log directory holds it for
@@ -134,6 +136,9 @@ func (p *Partition) lead(epoch int32) (*leader, error) {
 	}
 	if r.leader == nil {
 		return nil, p.errorf(ErrNotLeader)
+	}
+	if err := p.checkDisk(); err != nil {
+		return nil, err
 	}
 	return r.leader, nil
 }

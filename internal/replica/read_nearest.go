@@ -67,7 +67,7 @@ func isNear(b *metadata.Broker, c *ClientRead) bool {
 // following returns the log of a follower that a client may read; nil if this broker does not follow, or if the client must ask
 // the leader.
 func (p *Partition) following(o *ReadOptions) *log.Log {
-	if r := p.role.Load(); o.Client == nil || r.follower == nil || r.gone || r.offline {
+	if r := p.role.Load(); o.Client == nil || r.follower == nil || r.gone || r.offline || p.diskHangs() {
 		return nil
 	}
 	return p.log.Load()

@@ -115,7 +115,7 @@ func (m *Manager) repairOf(p *Partition) (r *repairState, now bool) {
 		r = &repairState{}
 		m.repairs.inProgress[p.key()] = r
 	}
-	if m.now().Before(r.until) {
+	if m.now().Before(r.until) || p.diskHangs() {
 		return r, false
 	}
 	r.until = m.now().Add(repairPause)
@@ -155,12 +155,11 @@ func (m *Manager) repairPartition(ctx context.Context, p *Partition, l *log.Log)
 // sources returns the brokers that may have the damaged records: first the leader, then those in sync. It skips brokers whose
 // log directory has failed.
 func (m *Manager) sources(p *Partition) (ids []int32, mp *metadata.Partition) {
-	image := m.current.Load()
-	t := image.TopicByID(p.id)
-	if t == nil || int(p.index) >= len(t.Partitions) || t.Partitions[p.index] == nil {
+	mp = m.metadataOf(p)
+	if mp == nil {
 		return nil, nil
 	}
-	mp = t.Partitions[p.index]
+	image := m.current.Load()
 	for _, id := range append([]int32{mp.Leader}, mp.ISR...) {
 		if b := image.Broker(id); id != m.o.NodeID && b != nil && !b.Fenced && b.IsOnlineDir(mp.Dir(id)) && !slices.Contains(ids, id) {
 			ids = append(ids, id)
@@ -311,8 +310,7 @@ func (m *Manager) giveUp(p *Partition, r *repairState) {
 
 // leave takes the replica offline, and tells the controller that its log is lost.
 func (m *Manager) leave(p *Partition, r *repairState) {
-	m.publishing.Lock()
-	defer m.publishing.Unlock()
+	defer m.lockReplica(p)()
 	r.leaving = true
 	p.leaving.Store(true)
 	if now := p.role.Load(); now.follower != nil { // it must not come back into the ISR by its fetches
@@ -324,8 +322,7 @@ func (m *Manager) leave(p *Partition, r *repairState) {
 
 // copyAgain creates the replica again when it does not lead, is not in sync, and cannot be elected.
 func (m *Manager) copyAgain(p *Partition, l *log.Log) {
-	m.publishing.Lock()
-	defer m.publishing.Unlock()
+	defer m.lockReplica(p)()
 	ids, mp := m.sources(p)
 	if mp == nil || p.log.Load() != l || p.role.Load().gone || !mp.Dir(m.o.NodeID).IsLostDir() {
 		return // not yet: first the leader must learn that this replica has lost its log
@@ -339,7 +336,7 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	}
 }
 
-// recreate replaces a replica's log with an empty one, which is then filled by fetches. publishing is held.
+// recreate replaces a replica's log with an empty one, which is then filled by fetches. The replica is locked.
 //
 // The old log is deleted if it has followed the leader, which then has all its records. A log that could not be opened was never
 // compared with the leader's, and may have records that an election has lost. It is set aside.
@@ -369,7 +366,7 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 	m.backInService(p, mp)
 }
 
-// backInService gives a replica its role again. publishing is held.
+// backInService gives a replica its role again. The replica is locked.
 func (m *Manager) backInService(p *Partition, mp *metadata.Partition) {
 	p.leaving.Store(false)
 	m.place(p, mp)

@@ -112,8 +112,7 @@ func (m *Manager) repairRange(ctx context.Context, p *Partition, d log.Damage) e
 
 // useRepaired gives a replica its role after its log was opened.
 func (m *Manager) useRepaired(p *Partition) {
-	m.publishing.Lock()
-	defer m.publishing.Unlock()
+	defer m.lockReplica(p)()
 	_, mp := m.sources(p)
 	if mp == nil || p.role.Load().gone {
 		return
@@ -128,8 +127,7 @@ func (m *Manager) useRepaired(p *Partition) {
 
 // replaceBroken copies the whole replica again.
 func (m *Manager) replaceBroken(p *Partition, d log.Damage, cause error) {
-	m.publishing.Lock()
-	defer m.publishing.Unlock()
+	defer m.lockReplica(p)()
 	ids, mp := m.sources(p)
 	if p.log.Load() != nil || p.role.Load().gone || !m.hasOtherCompleteReplica(ids, mp) || m.isLeaderOrElectable(mp) {
 		return

@@ -19,7 +19,7 @@ const (
 	refillRunning
 )
 
-// awaitsLeader reports whether a log replaces a lost one, and no leader has answered yet. publishing is held.
+// awaitsLeader reports whether a log replaces a lost one, and no leader has answered yet. The replica is locked.
 func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition) bool {
 	replaces := l.EndOffset() == 0 && (mp.Dir(m.o.NodeID).IsLostDir() || m.inAbsentDir(mp))
 	switch {

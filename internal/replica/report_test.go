@@ -35,7 +35,7 @@ func (w *world) reportsOf(broker int32) *reportInbox {
 		}
 		done(&in.answer, nil)
 	}
-	m.All(func(p *Partition) { m.noteForReport(p, m.image.Partition(p.topic, p.index)) })
+	m.All(func(p *Partition) { m.noteForReport(p, m.current.Load().Partition(p.topic, p.index)) })
 	return in
 }
 

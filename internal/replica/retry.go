@@ -67,8 +67,7 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 
 // takeBack gives a replica its log and its role.
 func (m *Manager) takeBack(p *Partition) error {
-	m.publishing.Lock()
-	defer m.publishing.Unlock()
+	defer m.lockReplica(p)()
 	_, mp := m.sources(p)
 	if mp == nil || p.log.Load() != nil || p.role.Load().gone || !slices.Contains(mp.Replicas, m.o.NodeID) {
 		m.forgetClosed(p)
@@ -97,7 +96,7 @@ func (m *Manager) takeBack(p *Partition) error {
 // stillOffline makes another replica the leader, if one has all acknowledged records.
 func (m *Manager) stillOffline(p *Partition, r *repairState, cause error) {
 	p.noteOffline(cause)
-	if text := cause.Error(); text != r.lastLogged {
+	if text := cause.Error(); text != r.lastLogged && !errors.Is(cause, log.ErrNoSpace) {
 		r.lastLogged = text
 		m.logger.Warn("partition still offline; trying again every second", "topic", p.topic, "partition", p.index, "error", text)
 	}

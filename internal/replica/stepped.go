@@ -57,7 +57,7 @@ func (m *Manager) FetchBroken(broker int32) {
 func (fs *fetchers) of(broker int32) *fetchLoop {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	return fs.byKey[fetcherKey{broker, 0}]
+	return fs.byKey[fetcherKey{broker: broker}]
 }
 
 // Serve answers the requests of followers: Fetch, without sessions and long polls, ListOffsets and OffsetForLeaderEpoch. It copies

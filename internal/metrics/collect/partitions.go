@@ -184,9 +184,9 @@ func (s *scrape) diskSpace() {
 func (s *scrape) disks() {
 	offline := int64(0)
 	for _, d := range s.Broker.Dirs.Dirs() {
-		offline += one(d.Err != nil)
+		offline += one(d.Err != nil || d.Hung)
 	}
-	s.Gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed.").Int("", offline)
+	s.Gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed, or whose disks hang.").Int("", offline)
 	s.Histogram("gregor_fsync_seconds", "Time to sync a file of a partition.").Times("", timing.Read(s.Broker.Syncs))
 	s.Gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that the process has read from disks.").Int("", metrics.ProcValue("io", "read_bytes:"))
 	s.Gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that the process has written to disks.").Int("", metrics.ProcValue("io", "write_bytes:"))

@@ -1,0 +1,102 @@
+package replica
+
+import (
+	"fmt"
+	"math"
+	"sync/atomic"
+
+	"gregor/internal/log/vfs"
+	"gregor/internal/metadata"
+)
+
+// A call that waits for a disk cannot be cancelled, and it holds the locks of its replica. So a replica on a hung disk keeps its log and
+// its role. It refuses new work before that takes a lock, and the controller moves the leadership.
+
+// errDiskHung is an ErrStorage that ends by itself.
+var errDiskHung = fmt.Errorf("%w: its disk does not answer", ErrStorage)
+
+// progress is how far the workers of a replica's disk have followed the metadata.
+type progress struct {
+	disk       atomic.Pointer[disk] // where its log is, or is about to be
+	begun      atomic.Bool          // it has had its first role, and requests find it
+	stepQueued atomic.Bool          // takeStep will run
+	removed    atomic.Bool          // the metadata has removed it
+	// deposedBelow is a leader epoch in which this broker does not lead, although the role may still be that of an earlier one.
+	deposedBelow atomic.Int32
+}
+
+// disk is a log directory.
+type disk struct {
+	id       metadata.UUID
+	watchdog *vfs.Watchdog
+}
+
+func (m *Manager) diskWith(id metadata.UUID) *disk { return &disk{id, m.o.Dirs.Watchdog(id)} }
+
+// dir returns the id of the replica's log directory, or zero.
+func (p *Partition) dir() metadata.UUID {
+	if d := p.disk.Load(); d != nil {
+		return d.id
+	}
+	return metadata.UUID{}
+}
+
+func (p *Partition) diskHangs() bool {
+	d := p.disk.Load()
+	return d != nil && d.watchdog.Hung()
+}
+
+// checkDisk returns an error if the replica's disk hangs, or is so far behind that another broker leads already. It takes no lock.
+func (p *Partition) checkDisk() error {
+	r := p.role.Load()
+	switch {
+	case r.leader != nil && r.leaderEpoch < p.deposedBelow.Load():
+		return p.errorf(ErrNotLeader)
+	case p.diskHangs():
+		return p.errorf(errDiskHung)
+	}
+	return nil
+}
+
+// DiskHangs ends the long polls of the replicas on hung disks. The caller calls it when a disk has begun to hang.
+func (m *Manager) DiskHangs() {
+	m.All(func(p *Partition) {
+		if p.diskHangs() {
+			p.wakeAll()
+		}
+	})
+}
+
+// coverFor does for replicas whose workers are behind what needs no disk, and cannot wait.
+func (m *Manager) coverFor(steps []*step) {
+	for _, s := range steps {
+		if s.to == nil {
+			m.depose(s.p, math.MaxInt32)
+			continue
+		}
+		if s.to.Leader != m.o.NodeID {
+			m.depose(s.p, s.to.LeaderEpoch)
+		}
+		m.placeEarly(s.p, s.to)
+	}
+}
+
+// depose ends a leadership from before an epoch, without waiting for its appends. These are not committed any more, and the next role
+// still begins only after them.
+func (m *Manager) depose(p *Partition, epoch int32) {
+	p.deposedBelow.Store(epoch)
+	if ld := p.role.Load().leader; ld != nil && ld.epoch < epoch {
+		ld.resign()
+		p.announceEnd(m, ld)
+		p.wakeAll()
+	}
+}
+
+// placeEarly tells the controller the directory of a new replica before its log exists. Otherwise the replica would stay the leader
+// if that disk hangs. Should the log end up elsewhere, the change of the metadata has place correct it.
+func (m *Manager) placeEarly(p *Partition, mp *metadata.Partition) {
+	isUnplaced := mp.Dir(m.o.NodeID) == metadata.DirUnassigned && !p.begun.Load()
+	if isUnplaced && !p.dir().IsZero() && m.o.AssignDirs != nil && m.current.Load().HasDirectories() {
+		m.placements.tell(p.key(), p.dir())
+	}
+}

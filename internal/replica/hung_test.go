@@ -1,0 +1,121 @@
+package replica
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/log/vfs"
+	"gregor/internal/metadata"
+	"gregor/test/kit"
+)
+
+func (d *manyDirs) freeze(path string) *vfs.Freezer {
+	synctest.Wait() // background work that waits for a mutex would stop the clock
+	freezer := &vfs.Freezer{}
+	freezer.Freeze(path)
+	d.short.Store(new(freezer.Hook))
+	d.manager.o.Patience = time.Second
+	return freezer
+}
+
+func TestPublishWaitsOnlyOnceForADiskThatIsBehind(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("old", 1)
+		freezer := d.freeze("/a")
+		defer freezer.Thaw()
+		began := time.Now()
+		const partitions = 6 * workersPerLane
+		d.topic("t", partitions)
+		d.topic("u", 3)
+		d.publish(elect("old", 2, node, 2))
+		if waited := time.Since(began); waited != time.Second {
+			t.Errorf("three changes took %v, want one second", waited)
+		}
+		if leader, _ := d.partition("old", 0).Leader(); leader != 2 {
+			t.Error("a change of the role waits for the creation of other logs")
+		}
+		synctest.Wait()
+		for index := range int32(partitions) {
+			_, err := d.manager.Partition("t", index)
+			d.mu.Lock()
+			dir := d.told[partitionKey{id("t"), index}]
+			d.mu.Unlock()
+			if isBehind := dir == d.dirID("/a"); isBehind != (err != nil) {
+				t.Errorf("t-%d: %v, but the controller has heard that it is on the frozen disk: %v", index, err, isBehind)
+			}
+		}
+		freezer.Thaw()
+		synctest.Wait()
+		for index := range int32(partitions) {
+			d.wantTold("t", index)
+		}
+	})
+}
+
+func TestTopicOfTheSameNameWaitsForTheDeletionOnAHungDisk(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 1)
+		if _, err := d.partition("t", 0).Append(batch("old"), AcksLeader, NoEpoch, log.Client); err != nil {
+			t.Fatal(err)
+		}
+		freezer := d.freeze("/a/t-0")
+		defer freezer.Thaw()
+		d.publish(&metadata.RemoveTopicRecord{TopicID: id("t")})
+		d.publish(&metadata.TopicRecord{Name: "t", TopicID: id("second")}, place("second", 0, node, node))
+		d.publish(&metadata.RemoveTopicRecord{TopicID: id("second")})
+		d.publish(&metadata.TopicRecord{Name: "t", TopicID: id("third")}, place("third", 0, node, node))
+		freezer.Thaw()
+		synctest.Wait()
+		p := d.partition("t", 0)
+		info, err := p.Append(batch("new"), AcksLeader, NoEpoch, log.Client)
+		if err != nil || info.FirstOffset != 0 || p.Log().TopicID() != id("third") {
+			t.Errorf("appended at %d to a log of %q: %v; want offset 0 of the third topic", info.FirstOffset, p.Log().TopicID(), err)
+		}
+	})
+}
+
+func TestLeadershipEndsAlthoughAnAppendIsStuck(t *testing.T) {
+	var freezer vfs.Freezer
+	defer freezer.Thaw()
+	f := openFixtureOn(t, &vfs.Fault{FS: vfs.NewMem(nil), Hook: freezer.Hook}, "/a", "c")
+	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
+	f.manager.o.Patience = time.Millisecond
+	p := f.partition("t", 0)
+	freezer.Freeze("/a")
+	stuck := make(chan Appended, 1)
+	go func() {
+		info, _ := p.Append(batch("stuck"), AcksAll, NoEpoch, log.Client)
+		stuck <- info
+	}()
+	kit.Until(t, "the append waits", func() bool { return freezer.Blocks("t-0") })
+
+	f.publish(elect("t", metadata.NoLeader, node), config("t", "max.message.bytes", "777"))
+	_, err := p.Append(batch("late"), AcksLeader, NoEpoch, log.Client)
+	wantErr(t, "an append after the election", err, ErrNotLeader)
+	if !slices.Contains(f.events, "resign t-0 in 0") {
+		t.Errorf("the coordinators have heard only: %s", strings.Join(f.events, ", "))
+	}
+	if got := p.Log().Config().MaxMessageBytes; got != 777 {
+		t.Errorf("the log has max.message.bytes=%d, want the new value", got)
+	}
+	freezer.Thaw()
+	if kit.Receive(t, "the stuck append", stuck).Committed {
+		t.Error("a record was committed after the end of the leadership")
+	}
+	f.manager.Close()
+}
+
+func TestFetcherForgetsTheNamesOfDeletedTopics(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.topic("t", 1, 2)
+	w.settle()
+	w.change(&metadata.RemoveTopicRecord{TopicID: id("t")})
+	w.settle()
+	if names := w.brokers[2].manager.followers.of(1).machine.byName; len(names) > 0 {
+		t.Errorf("the fetcher still has %v", names)
+	}
+}
