@@ -46,7 +46,8 @@
 //	dirs_*       all logs of a node: locking, loading, and what goes on in the background; logs that are missing, stray or there twice
 //	             dirs_scrub.go: the scrub; dirs_problems.go: what is wrong, for package health
 //	             dirs_case.go: topics whose names differ only in upper and lower case
-//	setaside     directories that are kept but not served; summary.go: what one holds
+//	hole_*       fetching the segments that were removed by hand
+//	setaside*    directories that are kept but not served, and their removal; summary.go: what one holds
 //	inspect      what the directory of a partition says, for a recovery
 //	vfs          the file system as an interface
 package log

@@ -28,6 +28,7 @@
 //	fetcher_idle.go                                  longer polls of a follower whose partitions are idle
 //	fetcher_old_leader.go                            a tiered follower whose leader has no tiered storage
 //	follower_adding.go                               the copy of a reassignment reaches the disk before it counts
+//	setaside.go                                      which records need not be set aside, or stay so
 //	follower_hole.go                                 a log from which segments were removed by hand
 //	tier.go, tier_read.go                            tiered storage: the replicas that have it; reads and offsets below the local start
 //	follower_tier.go, tier_restore.go                a follower, or the leader of a restored topic, continues after remote records

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"slices"
-
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 )
@@ -43,23 +41,30 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 		rule.MovedFrom = max(mp.CleanSince(), 0)
 		rule.MovedTo = mp.RemovalEpoch()
 	}
-	rule.RetentionMs, rule.Expires = m.retentionOf(t, image)
+	if c := m.configForExpiry(t, image); c != nil && !c.Restoring && !c.Log.IsProvisional() {
+		rule.Expires = c.Log.CleanupDelete && c.Log.RetentionMs >= 0
+		rule.RetentionMs = c.Log.RetentionMs
+	}
 	return rule
 }
 
-// retentionOf returns the time after which a topic deletes its records; false if it does not, or if this broker cannot tell. This
-// broker's default is the topic's retention only if the topic has replicas here. Other brokers may have another one.
-func (m *Manager) retentionOf(t *metadata.Topic, image *metadata.Image) (retentionMs int64, expires bool) {
+// configForExpiry returns the settings that a replica of the topic has on this broker. Without one it returns nil, unless the topic has
+// a retention of its own: the brokers that serve the topic may have another default than this one.
+func (m *Manager) configForExpiry(t *metadata.Topic, image *metadata.Image) *TopicConfig {
+	for index, mp := range t.Partitions {
+		if !mp.IsReplica(m.o.NodeID) {
+			continue
+		}
+		if p, err := m.PartitionByID(t.ID, int32(index)); err == nil {
+			return p.config.Load()
+		}
+	}
 	overrides := image.Config(metadata.TopicConfig, t.Name)
-	isHere := func(p *metadata.Partition) bool { return p.IsReplica(m.o.NodeID) }
-	if overrides["retention.ms"] == "" && !slices.ContainsFunc(t.Partitions, isHere) {
-		return 0, false
-	}
 	c, err := m.o.TopicConfig(t.Name, overrides)
-	if err != nil || c.Restoring || c.Log.IsProvisional() {
-		return 0, false
+	if err != nil || overrides["retention.ms"] == "" {
+		return nil
 	}
-	return c.Log.RetentionMs, c.Log.CleanupDelete && c.Log.RetentionMs >= 0
+	return &c
 }
 
 // neverCommitted reports whether the records from an offset on, which the leader lacks, are proven never to have been committed.

@@ -113,6 +113,7 @@ func TestSetAsideRecordsExpireOnlyWithTheirTopicsRetention(t *testing.T) {
 			c.Log.CleanupDelete = step.deletes
 			return c, err
 		}
+		b.manager.Reconfigure()
 		b.passYears()
 		b.wantSetAside(step.want)
 	}

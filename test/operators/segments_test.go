@@ -32,6 +32,7 @@ func TestSegmentIsRemovedByHand(t *testing.T) {
 			up(other)
 			orders.awaitInSync(other)
 			orders.expect(other)
+			last.awaitNoDirs("orders-0.*") // it has made no second copy
 			stop(other)
 			orders.expectWorking(last)
 		})
