@@ -130,6 +130,7 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	}
 	// A cancelled reassignment may make a replica the leader that was never in sync.
 	unclean = unclean || leader != metadata.NoLeader && c.recovery == metadata.LeaderRecovering && !isKnownComplete(c.old, leader)
+	r.LeaderComplete = c.vouchesFor(leader, unclean)
 	departuresChanged := c.setDepartures(r, leader, unclean)
 	if isNoChange(r) && !departuresChanged {
 		return nil
