@@ -112,8 +112,8 @@ func TestScrubDoesNotBelieveBytesFromBeforeARepair(t *testing.T) {
 		repairFrom(t, l, whole)
 		return nil
 	})
-	if err != nil || len(l.Damages()) > 0 {
-		t.Errorf("got the error %v and the damage %v after the repair", err, l.Damages())
+	if repairs := l.damage.repairs.Load(); err != nil || len(l.Damages()) > 0 || repairs != 1 {
+		t.Errorf("got the error %v and the damage %v after %d repairs, want neither after one", err, l.Damages(), repairs)
 	}
 }
 
