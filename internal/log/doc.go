@@ -34,7 +34,7 @@
 //	segment_*    one .log file with its indexes: reading, rolling, deleting
 //	append_*     from a producer's or a leader's batches to the active segment
 //	read_*       by offset or by time, and sendfile; read_aborted.go: the aborted transactions of a range
-//	             read_check.go: the check of batches before they are served
+//	             read_check.go: the check of batches before they are served; read_gauge.go: exact bytes for a waiting fetch
 //	producer_*   idempotence and transactions; epochs.go: leader epochs
 //	flush_*      fsync, shared by the appends that wait for it; flush_pieces.go: large files, without holding up the disk
 //	recover_*    what a start does after a crash; truncate*: what a follower does after a change of the leader, and what it keeps
@@ -43,6 +43,7 @@
 //	             a replica that continues after remote records, indexes and slices that are bytes
 //	clean_*      compaction, with package cleaner
 //	damage_*     flipped bits: found, never served, remembered, repaired from another replica
+//	             damage_verify.go: why a change during a read is not taken for damage
 //	dirs_*       all logs of a node: locking, loading, and what goes on in the background; logs that are missing, stray or there twice
 //	             dirs_scrub.go: the scrub; dirs_problems.go: what is wrong, for package health
 //	             dirs_case.go: topics whose names differ only in upper and lower case
