@@ -103,6 +103,9 @@ func (m *machine) checkISR(req *kmsg.AlterPartitionRequest, p *metadata.Partitio
 		return isr, nil // nobody joins, and the leader may commit nothing until it has the answer
 	}
 	for _, member := range members {
+		if m.isHung(p, member.BrokerID) && !p.InISR(member.BrokerID) {
+			return nil, standardError(kerr.IneligibleReplica)
+		}
 		b := m.hard.image.Broker(member.BrokerID)
 		// A follower that restarted since the leader last heard from it may have lost records (KIP-903).
 		if b == nil || b.Fenced || b.ShuttingDown || !b.IsOnlineDir(p.Dir(member.BrokerID)) || member.BrokerEpoch != -1 && member.BrokerEpoch != b.Epoch {

@@ -36,6 +36,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
+	hungDirs := m.noteHungDirs(b, req, resp)
 	now := stateOf(b)
 	next := m.nextState(b, now, req)
 	var records []metadata.Record
@@ -62,6 +63,9 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 		}
 	}
 	records = append(records, m.dirsOffline(e, b, req.OfflineLogDirs)...)
+	if hungDirs && len(records) == 0 { // two changes of one partition must not be based on the same state
+		records = m.followHungDirs(e, b.ID)
+	}
 	if next != stateMayStop {
 		records = append(records, m.cordon(b, req.CordonedLogDirs)...)
 	}

@@ -19,7 +19,7 @@ func (d *Dirs) Close() error {
 	defer d.stopWatchdogs()
 	d.background.interrupt()
 	// Work that all directories share may be stuck on one disk. It finds the other logs closed when it goes on.
-	awaitAll(d.dirs, d.background.wg.Wait)
+	vfs.AwaitAll(d.watchdogs(), d.background.wg.Wait)
 	errs := make([]error, len(d.dirs))
 	parallel(len(d.dirs), d.dirThreads(), func(i int) { errs[i] = d.closeUnlessHung(d.dirs[i]) })
 	return errors.Join(errs...)

@@ -75,11 +75,9 @@ func (d *Dirs) Watchdog(id [16]byte) *vfs.Watchdog {
 	return nil
 }
 
-// awaitAll is [vfs.Watchdog.Await] for work that may wait for any of some directories.
-func awaitAll(dirs []*logDir, work func()) {
-	if len(dirs) == 0 {
-		work()
-		return
+func (d *Dirs) watchdogs() (all []*vfs.Watchdog) {
+	for _, dir := range d.dirs {
+		all = append(all, dir.watchdog)
 	}
-	dirs[0].watchdog.Await(func() { awaitAll(dirs[1:], work) })
+	return all
 }

@@ -28,7 +28,6 @@ type storage struct {
 }
 
 func (s *storage) close() error {
-	s.setAside.close()
 	var errs []error
 	if s.locked != nil {
 		errs = append(errs, s.locked.Close())

@@ -8,7 +8,8 @@ import (
 )
 
 // Close stops the node. It moves its leaderships to other brokers, stops accepting requests, answers the pending
-// ones, and closes its directories cleanly. It may take a little longer than ctx allows.
+// ones, and closes its directories cleanly. It may take a little longer than ctx allows, and with a hung disk
+// up to log.dir.hang.timeout.ms longer.
 func (n *Node) Close(ctx context.Context) error {
 	n.closed.Do(func() {
 		began := time.Now()
@@ -23,55 +24,54 @@ func (n *Node) Close(ctx context.Context) error {
 }
 
 func (n *Node) close(ctx context.Context) error {
-	defer n.audit.Close() // last: the console and the controller record events until they are closed
+	s := n.newStopper(ctx)
+	defer s.close()
+	defer s.do(n.audit.Close) // last: the console and the controller record events until they are closed
 	n.monitoring.Drain()
-	n.registry.Close()
-	n.audit.Stopping(ctx)
-	defer n.monitoring.Close()
+	s.do(n.registry.Close)
+	s.within(n.audit.Stopping)
+	defer s.do(n.monitoring.Close)
 	n.member.StopAsking()
 	n.listeners.StopFollowing()
-	errs := []error{n.closeBroker(ctx), n.tiering.close(), n.plane.StopServing(ctx)}
-	n.member.Close()
+	errs := []error{n.closeBroker(s), s.try(func(context.Context) error { return n.tiering.close() }), s.try(n.plane.StopServing)}
+	s.do(n.member.Close)
 	n.listeners.CloseController()
-	n.listeners.Wait()
+	s.do(n.listeners.Wait)
 	n.listeners.Logins.Close()
-	errs = append(errs, n.plane.CloseJournal())
+	errs = append(errs, s.try(func(context.Context) error { return n.plane.CloseJournal() }))
 	n.dynamicConfig.Close()
-	n.member.LeaveDirs()
+	s.do(n.member.LeaveDirs, n.storage.setAside.close)
 	errs = append(errs, n.storage.close())
 	n.plane.Leave()
 	return errors.Join(errs...)
 }
 
 // closeBroker stops the parts that serve clients, as far as they were started.
-func (n *Node) closeBroker(ctx context.Context) error {
+func (n *Node) closeBroker(s *stopper) error {
 	b := &n.broker
 	if b.server == nil { // the parts are created together
-		n.plane.BrokerStopping(ctx)
+		s.within(n.plane.BrokerStopping)
 		n.listeners.CloseBroker()
 		return nil
 	}
-	b.balancer.Close()
-	n.tiering.stopWriting()
+	s.do(b.balancer.Close)
+	s.do(n.tiering.stopWriting)
 	// Other brokers take over while this node still serves clients. A single node has no other, so it answers its
 	// clients first.
 	alone := n.member.Alone()
 	if !alone {
-		b.registration.Close(ctx)
-		b.replicas.AwaitLastReports(ctx)
+		b.registration.Close(s.ctx)
+		s.within(b.replicas.AwaitLastReports)
 	}
-	n.plane.BrokerStopping(ctx)
-	err := b.server.Close(ctx)
+	s.within(n.plane.BrokerStopping)
+	err := s.try(b.server.Close)
 	n.listeners.CloseBroker()
-	b.closeSchemas()
-	n.audit.CloseTopic(ctx)
+	s.do(b.closeSchemas)
+	s.within(n.audit.CloseTopic)
 	if alone {
-		b.registration.Close(ctx)
+		b.registration.Close(s.ctx)
 	}
-	b.shares.close()
-	b.replicas.Close()
-	b.groups.Close()
-	b.transactions.Close()
+	s.do(b.shares.close, b.replicas.Close, b.groups.Close, b.transactions.Close)
 	return err
 }
 

@@ -24,14 +24,15 @@ import (
 // manyDirs is a broker with the log directories /a, /b and /c in memory, any of which may fail, and a controller that
 // notes what it is told of them.
 type manyDirs struct {
-	t       *testing.T
-	mem     *vfs.Mem
-	fault   *vfs.Fault
-	fails   atomic.Pointer[string] // the directory that does
-	short   atomic.Pointer[func(op vfs.Op, name string) error]
-	dirs    *log.Dirs
-	manager *Manager
-	image   *metadata.Image
+	t           *testing.T
+	mem         *vfs.Mem
+	fault       *vfs.Fault
+	fails       atomic.Pointer[string] // the directory that does
+	short       atomic.Pointer[func(op vfs.Op, name string) error]
+	hangTimeout time.Duration // for the next open
+	dirs        *log.Dirs
+	manager     *Manager
+	image       *metadata.Image
 
 	mu     sync.Mutex
 	told   map[partitionKey]metadata.UUID
@@ -64,7 +65,7 @@ func withDirs(t *testing.T, do func(d *manyDirs)) {
 func (d *manyDirs) open() {
 	d.t.Helper()
 	var err error
-	d.dirs, err = log.OpenDirs(log.DirsOptions{Paths: []string{"/a", "/b", "/c"}, ClusterID: "c", NodeID: node, FS: d.fault,
+	d.dirs, err = log.OpenDirs(log.DirsOptions{Paths: []string{"/a", "/b", "/c"}, ClusterID: "c", NodeID: node, FS: d.fault, HangTimeout: d.hangTimeout,
 		Offline:   func(log.Dir, error) { d.manager.DirsFailed() },
 		LogFailed: func(string, int32, error) { d.manager.DirsFailed() }})
 	if err != nil {

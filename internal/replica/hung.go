@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"math"
+	"slices"
 	"sync/atomic"
 
 	"gregor/internal/log/vfs"
@@ -17,10 +18,11 @@ var errDiskHung = fmt.Errorf("%w: its disk does not answer", ErrStorage)
 
 // progress is how far the workers of a replica's disk have followed the metadata.
 type progress struct {
-	disk       atomic.Pointer[disk] // where its log is, or is about to be
-	begun      atomic.Bool          // it has had its first role, and requests find it
-	stepQueued atomic.Bool          // takeStep will run
-	removed    atomic.Bool          // the metadata has removed it
+	disk               atomic.Pointer[disk] // where its log is, or is about to be
+	begun              atomic.Bool          // it has had its first role, and requests find it
+	stepQueued         atomic.Bool          // takeStep will run
+	removed            atomic.Bool          // the metadata has removed it
+	repairing, copying atomic.Bool          // see unlessHung
 	// deposedBelow is a leader epoch in which this broker does not lead, although the role may still be that of an earlier one.
 	deposedBelow atomic.Int32
 }
@@ -41,9 +43,25 @@ func (p *Partition) dir() metadata.UUID {
 	return metadata.UUID{}
 }
 
-func (p *Partition) diskHangs() bool {
-	d := p.disk.Load()
-	return d != nil && d.watchdog.Hung()
+func (p *Partition) watchdog() *vfs.Watchdog {
+	if d := p.disk.Load(); d != nil {
+		return d.watchdog
+	}
+	return nil
+}
+
+func (p *Partition) diskHangs() bool { return p.watchdog().Hung() }
+
+// unlessHung does a step for one replica, on behalf of a goroutine that serves all disks. It returns false if it has skipped the step, or
+// has left it behind on a hung disk. busy keeps the replica's next step from beginning until that one has ended.
+func unlessHung(busy *atomic.Bool, step func(), disks ...*vfs.Watchdog) (ended bool) {
+	if slices.ContainsFunc(disks, (*vfs.Watchdog).Hung) || busy.Swap(true) {
+		return false
+	}
+	return vfs.AwaitAll(disks, func() {
+		defer busy.Store(false)
+		step()
+	})
 }
 
 // checkDisk returns an error if the replica's disk hangs, or is so far behind that another broker leads already. It takes no lock.

@@ -78,6 +78,46 @@ func TestTopicOfTheSameNameWaitsForTheDeletionOnAHungDisk(t *testing.T) {
 	})
 }
 
+func TestHungDiskRefusesRequestsAndHoldsUpNoOtherMove(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.close()
+		d.hangTimeout = time.Second
+		d.open()
+		d.topic("t", 3) // in /a, /b and /c
+		write := func(index int32) error {
+			_, err := d.partition("t", index).Append(batch("a"), AcksLeader, NoEpoch, log.Client)
+			return err
+		}
+		wantErr(t, "an append", write(1), nil)
+		var freezer vfs.Freezer
+		defer freezer.Thaw()
+		d.short.Store(new(func(op vfs.Op, name string) error {
+			if op == vfs.OpWrite && strings.HasPrefix(name, "/a/t-1") && strings.HasSuffix(name, ".log") {
+				freezer.Freeze("/a")
+			}
+			return freezer.Hook(op, name)
+		}))
+		wantErr(t, "the move that gets stuck", d.manager.MoveReplica("t", 1, d.dirID("/a")), nil)
+		synctest.Wait()
+		wantErr(t, "the other move", d.manager.MoveReplica("t", 2, d.dirID("/b")), nil)
+		time.Sleep(4 * time.Second)
+		if path := d.pathOf(d.partition("t", 2)); path != "/b" {
+			t.Errorf("the move between healthy disks has left the log in %s", path)
+		}
+		wantErr(t, "an append on the hung disk", write(0), ErrStorage)
+		_, err := d.partition("t", 0).Read(ReadOptions{LastFetchedEpoch: NoEpoch})
+		wantErr(t, "a read on the hung disk", err, ErrStorage)
+
+		d.short.Store(nil)
+		freezer.Thaw()
+		time.Sleep(4 * time.Second)
+		wantErr(t, "an append after the hang", write(0), nil)
+		if path := d.pathOf(d.partition("t", 1)); path != "/a" {
+			t.Errorf("after the hang the move has left the log in %s", path)
+		}
+	})
+}
+
 func TestLeadershipEndsAlthoughAnAppendIsStuck(t *testing.T) {
 	var freezer vfs.Freezer
 	defer freezer.Thaw()

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/health"
 	"gregor/internal/log"
+	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 )
 
@@ -187,7 +188,7 @@ func (ms *moves) step() (wait time.Duration, more bool) {
 			wait = min(wait, mv.until.Sub(now))
 			continue
 		}
-		done, progress, err := ms.manager.advanceMove(mv)
+		done, progress, err := ms.manager.advanceUnlessHung(mv)
 		if err == nil && mv.failed != "" {
 			mv.failed = ""
 			ms.manager.failures.Clear(health.LogMoveFailed, mv.p.subject())
@@ -232,6 +233,20 @@ const moveBytes = 1 << 20
 // errHole delays a move, because the future log would count as whole.
 var errHole = errors.New("segments of the log were removed; the move waits until the partition has a leader")
 
+// advanceUnlessHung is advanceMove, which fails if one of the two disks hangs.
+func (m *Manager) advanceUnlessHung(mv *move) (bool, bool, error) {
+	var target *vfs.Watchdog
+	if f := m.o.Dirs.Future(mv.p.topic, mv.p.index); f != nil {
+		target = m.o.Dirs.Watchdog(m.o.Dirs.DirOf(f))
+	}
+	var done, progress bool
+	var err error
+	if !unlessHung(&mv.p.copying, func() { done, progress, err = m.advanceMove(mv) }, mv.p.watchdog(), target) {
+		return false, false, errDiskHung
+	}
+	return done, progress, err
+}
+
 // advanceMove does one step of a move. done says that the move has ended: it is complete, or the replica was removed.
 func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 	p := mv.p
@@ -244,9 +259,6 @@ func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 			m.logger.Error("replica not moved: the new log directory has failed", "topic", p.topic, "partition", p.index, "error", err.Error())
 		}
 		return true, false, nil
-	}
-	if p.diskHangs() || m.o.Dirs.Watchdog(m.o.Dirs.DirOf(f)).Hung() {
-		return false, false, errDiskHung
 	}
 	if _, found := l.Hole(); found {
 		return false, false, errHole

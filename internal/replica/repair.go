@@ -28,9 +28,9 @@ import (
 type repairs struct {
 	mu         sync.Mutex
 	running    bool
-	inProgress map[partitionKey]*repairState // only the goroutine uses it
-	broken     map[*Partition]struct{}       // replicas with a damaged log that could not be opened: see repair_closed.go
-	closed     map[*Partition]struct{}       // replicas whose logs could not be opened because of a temporary error: see retry.go
+	inProgress map[partitionKey]*repairState
+	broken     map[*Partition]struct{} // replicas with a damaged log that could not be opened: see repair_closed.go
+	closed     map[*Partition]struct{} // replicas whose logs could not be opened because of a temporary error: see retry.go
 }
 
 type repairState struct {
@@ -87,7 +87,7 @@ func (m *Manager) repair() {
 func (m *Manager) repairStep(ctx context.Context) (more bool) {
 	closed := m.toOpen()
 	for _, p := range closed {
-		m.openAgain(ctx, p)
+		unlessHung(&p.repairing, func() { m.openAgain(ctx, p) }, p.watchdog())
 	}
 	if m.o.Connect == nil {
 		return len(closed) > 0
@@ -95,18 +95,20 @@ func (m *Manager) repairStep(ctx context.Context) (more bool) {
 	logs := m.o.Dirs.Damaged()
 	for _, l := range logs {
 		if p, err := m.Partition(l.Topic(), l.Partition()); err == nil && p.log.Load() == l {
-			m.repairPartition(ctx, p, l)
+			unlessHung(&p.repairing, func() { m.repairPartition(ctx, p, l) }, p.watchdog())
 		}
 	}
 	broken := m.brokenPartitions()
 	for _, p := range broken {
-		m.repairClosed(ctx, p)
+		unlessHung(&p.repairing, func() { m.repairClosed(ctx, p) }, p.watchdog())
 	}
 	return len(logs)+len(broken)+len(closed) > 0
 }
 
 // repairOf returns the state of a partition's repair, and whether its pause is over.
 func (m *Manager) repairOf(p *Partition) (r *repairState, now bool) {
+	m.repairs.mu.Lock()
+	defer m.repairs.mu.Unlock()
 	if m.repairs.inProgress == nil {
 		m.repairs.inProgress = make(map[partitionKey]*repairState)
 	}
@@ -115,7 +117,7 @@ func (m *Manager) repairOf(p *Partition) (r *repairState, now bool) {
 		r = &repairState{}
 		m.repairs.inProgress[p.key()] = r
 	}
-	if m.now().Before(r.until) || p.diskHangs() {
+	if m.now().Before(r.until) {
 		return r, false
 	}
 	r.until = m.now().Add(repairPause)
@@ -371,5 +373,7 @@ func (m *Manager) backInService(p *Partition, mp *metadata.Partition) {
 	p.leaving.Store(false)
 	m.place(p, mp)
 	p.become(m, mp)
+	m.repairs.mu.Lock()
+	defer m.repairs.mu.Unlock()
 	delete(m.repairs.inProgress, p.key())
 }

@@ -74,6 +74,16 @@ func (w *Watchdog) Await(work func()) (ended bool) {
 	}
 }
 
+// AwaitAll is Await for work that may wait for any of several disks.
+func AwaitAll(disks []*Watchdog, work func()) (ended bool) {
+	if len(disks) == 0 {
+		work()
+		return true
+	}
+	var others bool
+	return disks[0].Await(func() { others = AwaitAll(disks[1:], work) }) && others
+}
+
 // Try is Await for work that is not begun while the disk hangs.
 func (w *Watchdog) Try(work func()) (ended bool) { return !w.Hung() && w.Await(work) }
 

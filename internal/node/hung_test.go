@@ -1,0 +1,154 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/log/vfs"
+	"gregor/internal/logging"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// twoDisksCluster has two brokers. The second has the disks /data/a and /data/b, which can be frozen. No session and no follower times
+// out, so only the watchdog can move a leader or shrink an ISR.
+type twoDisksCluster struct {
+	t             *testing.T
+	healthy, sick *Node
+	disk          *vfs.Mem
+	freezer       vfs.Freezer
+	client        *kgo.Client
+}
+
+func newTwoDisksCluster(t *testing.T, onZooKeeper bool) *twoDisksCluster {
+	c := &twoDisksCluster{t: t, disk: vfs.NewMem(nil)}
+	first := newCluster(t, 1).props(1)
+	second := append(slices.Clone(first), "node.id=2", "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0", "metadata.log.dir=/metadata")
+	if onZooKeeper {
+		connect := startZooKeeper(t).connect()
+		first, second = []string{connect, "broker.id=1"}, []string{connect, "broker.id=2"}
+	}
+	c.healthy = c.start(vfs.NewMem(nil), append(first, "log.dirs=/data"))
+	c.sick = c.start(&vfs.Fault{FS: c.disk, Hook: c.freezer.Hook}, append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
+	t.Cleanup(c.freezer.Thaw)
+	c.client = kit.Client(t, c.healthy.Addr(""), kgo.ProduceRequestTimeout(10*time.Minute), kgo.MetadataMinAge(50*time.Millisecond))
+	// The disks take turns.
+	c.create("leads-a", 2, 1)
+	c.create("leads-b", 2, 1)
+	c.create("follows-a", 1, 2)
+	c.create("follows-b", 1, 2)
+	c.create("alone-a", 2)
+	return c
+}
+
+func (c *twoDisksCluster) start(disk vfs.FS, props []string) *Node {
+	m := map[string]string{
+		"listeners": "PLAINTEXT://127.0.0.1:0", "broker.session.timeout.ms": "600000", "broker.heartbeat.interval.ms": "200",
+		"replica.lag.time.max.ms": "600000", "replica.fetch.backoff.ms": "50",
+	}
+	if err := config.Override(m, props); err != nil {
+		c.t.Fatal(err)
+	}
+	hooks := Hooks{Disk: func(vfs.FS) vfs.FS { return disk }}
+	n, err := Start(kit.Context(c.t), Options{Config: values(c.t, m), Hooks: hooks, Logs: logging.New(&kit.Buffer{}, slog.LevelInfo)})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() { _ = n.Close(context.Background()) })
+	return n
+}
+
+func (c *twoDisksCluster) create(topic string, replicas ...int32) {
+	c.t.Helper()
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = []kmsg.CreateTopicsRequestTopic{{
+		Topic: topic, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
+	}}
+	resp, err := req.RequestWith(kit.Context(c.t), c.client)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+	}
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.write(topic)
+}
+
+func (c *twoDisksCluster) write(topics ...string) {
+	c.t.Helper()
+	var records []*kgo.Record
+	for _, topic := range topics {
+		records = append(records, &kgo.Record{Topic: topic})
+	}
+	done := make(chan error, 1)
+	go func() { done <- c.client.ProduceSync(c.t.Context(), records...).FirstErr() }()
+	if err := kit.Receive(c.t, fmt.Sprint("the writes to ", topics), done); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c *twoDisksCluster) await(topic string, leader int32, inSync int) {
+	c.t.Helper()
+	kit.Eventually(c.t, func() error {
+		if p := c.healthy.Image().Partition(topic, 0); p.Leader != leader || len(p.ISR) != inSync && leader >= 0 {
+			return fmt.Errorf("%s has the leader %d and the ISR %v, want the leader %d and %d in sync", topic, p.Leader, p.ISR, leader, inSync)
+		}
+		return nil
+	})
+}
+
+func TestHungDiskLosesItsLeadershipsAndComesBack(t *testing.T) {
+	t.Parallel()
+	for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newTwoDisksCluster(t, onZooKeeper)
+			c.freezer.Freeze("/data/a")
+			c.write("leads-a", "leads-b", "follows-a", "follows-b")
+			c.await("leads-a", 1, 1)
+			c.await("follows-a", 1, 1)
+			c.await("alone-a", -1, 0)
+			c.create("new", 2)
+			c.write("leads-b", "follows-b")
+			c.await("leads-b", 2, 2)
+			c.await("follows-b", 1, 2)
+
+			c.freezer.Freeze("/data")
+			c.write("leads-b", "follows-b")
+			kit.Until(t, "the broker without a working disk is fenced", func() bool { return c.healthy.Image().Broker(2).Fenced })
+
+			c.freezer.Thaw()
+			c.write("alone-a", "new")
+			for _, topic := range []string{"leads-a", "leads-b", "follows-a", "follows-b"} {
+				c.await(topic, 1, 2)
+			}
+		})
+	}
+}
+
+func TestStopWithAHungDiskHandsOverAndClosesTheOthers(t *testing.T) {
+	t.Parallel()
+	c := newTwoDisksCluster(t, false)
+	c.freezer.Freeze("/data/a")
+	c.client.Produce(t.Context(), &kgo.Record{Topic: "leads-a"}, nil)
+	kit.Until(t, "an append waits", func() bool { return c.freezer.Blocks("leads-a") || len(c.sick.storage.dirs.Hung()) > 0 })
+	stopped := make(chan error, 1)
+	go func() { stopped <- c.sick.Close(t.Context()) }()
+	if err := kit.Receive(t, "the end of the stop", stopped); err == nil || !strings.Contains(err.Error(), "/data/a") {
+		t.Errorf("the stop ended with %v, want an error about /data/a", err)
+	}
+	c.await("leads-a", 1, 1)
+	c.await("leads-b", 1, 1)
+	if _, err := c.disk.Stat("/data/b/.kafka_cleanshutdown"); err != nil {
+		t.Errorf("the healthy disk was not closed cleanly: %v", err)
+	}
+}
