@@ -82,6 +82,7 @@ type Broker struct {
 	validator    Validator
 	schemasTopic func(name string) kmsg.CreateTopicsRequestTopic
 
+	fencing     fencing
 	fetches     *fetch.Service
 	views       clientview.Cache
 	searches    searchQueue
@@ -101,11 +102,13 @@ type Broker struct {
 func New(o Options) *Broker {
 	b := &Broker{
 		node: node{
-			nodeID: o.NodeID, clusterID: o.ClusterID, config: o.Config, image: o.Image, controller: o.Controller, loggers: o.Loggers,
+			nodeID: o.NodeID, clusterID: o.ClusterID, config: o.Config, controller: o.Controller, loggers: o.Loggers,
 			isBroker: true, kraftVersion: o.KRaftVersion, checkSecurity: o.CheckSecurity, authorizer: o.Authorizer, denials: o.Denials, audit: o.Audit, log: o.Logger, now: o.Now,
 		},
 		replicas: o.Replicas, dirs: o.Dirs, groups: o.Groups, txns: o.Txns, shares: o.Shares, problems: o.Problems,
 	}
+	b.fencing.nodeID, b.fencing.published = o.NodeID, o.Image
+	b.image = b.fencing.image
 	b.askNodes = o.AskNodes
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic
 	b.fillIn()

@@ -12,8 +12,11 @@ type partitionKey struct {
 	partition int32
 }
 
-// partition returns the replica of this broker. The request names the topic by name or by id.
+// partition returns the replica of this broker for a producer. The request names the topic by name or by id.
 func (b *Broker) partition(byID bool, topic string, id [16]byte, partition int32) (*replica.Partition, error) {
+	if b.fencing.fenced.Load() {
+		return nil, replica.ErrNotLeader
+	}
 	if byID {
 		return b.replicas.PartitionByID(metadata.UUID(id), partition)
 	}

@@ -138,6 +138,7 @@ func Open(ctx context.Context, o Options) (*Controller, error) {
 	c.loader.onFail = c.fail
 	saving, cancel := context.WithCancel(context.Background())
 	c.loader.saver = saver{journal: o.Journal, config: o.Config, log: o.Logger, now: o.Now, stepped: o.Stepped, ctx: saving, cancel: cancel}
+	c.loader.saver.retry = c.loader.saveAgain
 	if err := o.Journal.Start(c.loader); err != nil {
 		cancel()
 		return nil, err

@@ -221,6 +221,14 @@ func (l *loader) publish() {
 	l.saver.maybeSave(l.image.Load(), l.last.TimestampMs)
 }
 
+// saveAgain repeats a snapshot that has failed, with the newest image.
+func (l *loader) saveAgain() {
+	l.enqueue(func() error {
+		l.saver.maybeSave(l.image.Load(), l.last.TimestampMs)
+		return nil
+	})
+}
+
 func (l *loader) notify(delta *metadata.Delta, image *metadata.Image) {
 	publishTo(l.publishers, delta, image)
 	l.image.Store(image)

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/config"
 	"gregor/internal/health"
 	"gregor/internal/journal"
@@ -22,10 +23,12 @@ type saver struct {
 	config  *config.Live
 	log     *slog.Logger
 	now     func() time.Time
-	stepped bool // write before maybeSave returns
+	stepped bool   // write before maybeSave returns
+	retry   func() // has the loader call maybeSave again
 
-	bytes   int64     // committed since the last snapshot started
-	last    time.Time // when that was
+	pause   time.Duration // after the last failure; guarded by busy
+	bytes   int64         // committed since the last snapshot started
+	last    time.Time     // when that was
 	busy    atomic.Bool
 	failure atomic.Pointer[error] // of the last snapshot
 	cancel  context.CancelFunc
@@ -44,20 +47,37 @@ func (s *saver) maybeSave(image *metadata.Image, timestampMs int64) {
 	interval := v.Int64("metadata.log.max.snapshot.interval.ms")
 	enough := s.bytes >= v.Int64("metadata.log.max.record.bytes.between.snapshots")
 	due := interval > 0 && now.Sub(s.last).Milliseconds() >= interval && s.bytes > 0
-	if !enough && !due || !s.busy.CompareAndSwap(false, true) {
+	failed := s.failure.Load() != nil
+	if !enough && !due && !failed || !s.busy.CompareAndSwap(false, true) {
 		return
 	}
 	s.bytes, s.last = 0, now
-	write := func() {
-		defer s.busy.Store(false)
-		s.save(image, timestampMs)
-	}
 	if s.stepped {
-		write()
-	} else {
-		s.writes.Go(write)
+		s.save(image, timestampMs)
+		s.busy.Store(false)
+		return
 	}
+	s.writes.Go(func() {
+		s.save(image, timestampMs)
+		if s.failure.Load() == nil {
+			s.pause = 0
+			s.busy.Store(false)
+			return
+		}
+		s.pause = min(max(2*s.pause, minSavePause), maxSavePause)
+		running := clock.Sleep(s.ctx, s.pause)
+		s.busy.Store(false)
+		if running {
+			s.retry()
+		}
+	})
 }
+
+// A snapshot that has failed is tried again after a pause. Each attempt may fill the disk for a moment, so they get rarer.
+const (
+	minSavePause = 5 * time.Second
+	maxSavePause = 10 * time.Minute
+)
 
 func (s *saver) save(image *metadata.Image, timestampMs int64) {
 	began := s.now()
@@ -67,8 +87,9 @@ func (s *saver) save(image *metadata.Image, timestampMs int64) {
 		return // there is one snapshot for all nodes, written by the leader
 	}
 	if err != nil && s.ctx.Err() == nil {
-		s.failure.Store(&err)
-		s.log.Error("cannot write a metadata snapshot; the metadata log grows until one succeeds", "offset", image.Offset(), "error", err)
+		if before := s.failure.Swap(&err); before == nil {
+			s.log.Error("cannot write a metadata snapshot; the metadata log grows until one succeeds", "offset", image.Offset(), "error", err)
+		}
 	} else if err == nil {
 		s.failure.Store(nil)
 		s.log.Info("wrote a metadata snapshot", "offset", image.Offset(), "took", s.now().Sub(began))

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 	"gregor/test/problems"
 )
 
@@ -31,4 +32,17 @@ func TestFailedSnapshotIsAProblemUntilOneIsWrittenOrAnotherNodeWritesThem(t *tes
 		c.loader.saver.save(metadata.NewImage("c"), 0)
 		problems.Want(t, c.ReportProblems)
 	}
+}
+
+func TestFailedSnapshotIsRepeatedWithoutAFurtherChange(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, j := shellOn(t, map[string]string{"metadata.log.max.record.bytes.between.snapshots": "1"}, &memJournal{unsaved: errors.New("no space left")})
+		time.Sleep(time.Minute)
+		problems.Want(t, c.ReportProblems, "metadata_files_failed snapshot: no space left")
+		j.mu.Lock()
+		j.unsaved = nil
+		j.mu.Unlock()
+		time.Sleep(time.Minute)
+		problems.Want(t, c.ReportProblems)
+	})
 }

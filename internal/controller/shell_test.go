@@ -31,6 +31,7 @@ type memJournal struct {
 	saved   []journal.Snapshot
 	values  [][]byte // of the last snapshot
 	broken  error
+	unsaved error // of Save
 }
 
 func (j *memJournal) Start(h journal.Handler) error {
@@ -102,6 +103,9 @@ func (j *memJournal) depose() {
 func (j *memJournal) Save(_ context.Context, s journal.Snapshot) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if j.unsaved != nil {
+		return j.unsaved
+	}
 	j.saved, j.values = append(j.saved, s), nil
 	for v, err := range s.Values {
 		if err != nil {

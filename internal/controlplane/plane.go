@@ -61,6 +61,8 @@ type Plane interface {
 	Journal() journal.Journal
 	// Disconnected reports whether the broker receives no metadata although it may reach the controller. It must then be fenced.
 	Disconnected() bool
+	// Stall says why this node cannot store or apply changes of the metadata, or returns nil. It needs an open Plane, and does not block.
+	Stall() *membership.Stall
 	// Probes returns what monitoring can ask. It needs an open Plane.
 	Probes() Probes
 }
@@ -69,7 +71,7 @@ type Plane interface {
 type Probes struct {
 	ControllerServer *server.Server       // serves the controller listeners
 	ZooKeeperContact func() time.Duration // see [zk.Client.Contact]
-	SilentVoter      func() error         // names a voter that is behind
+	SilentVoter      func() error         // names a controller that is behind, or does not vote
 }
 
 // Options are the arguments of New. Only Dial may be nil.
@@ -153,7 +155,7 @@ func (p *parts) openController(ctx context.Context, j journal.Journal, bootstrap
 // openForwarder opens the way to the active controller. o says where it is.
 func (p *parts) openForwarder(o forward.Options) {
 	o.NodeID = p.o.Member.ID().NodeID
-	o.Leader = func() int32 { return p.journal.Status().Leader }
+	o.Leader = p.activeController
 	o.Applied = func() int64 { return p.controller.Image().Offset() }
 	o.AfterPublished = p.controller.AfterPublished
 	o.Dial = p.o.Listeners.DialControllers

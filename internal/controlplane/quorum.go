@@ -2,9 +2,7 @@ package controlplane
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"time"
 
 	"gregor/internal/broker"
 	"gregor/internal/controller"
@@ -20,6 +18,7 @@ import (
 // quorum is a metadata log on the node's own disk, which a Raft quorum of controllers replicates.
 type quorum struct {
 	parts
+	disk   *raft.RetryingDisk
 	server *broker.ControllerListener // nil without controller listeners
 	broker *broker.Broker             // nil if the node is not a broker
 }
@@ -29,6 +28,7 @@ func (q *quorum) alone() bool { return q.o.Member.Alone() }
 func (q *quorum) Join(ctx context.Context) error { return q.o.Member.JoinQuorum(ctx) }
 
 func (q *quorum) Open(ctx context.Context) error {
+	q.disk = raft.NewRetryingDisk(q.o.Disk, q.o.Logs.Part("journal"))
 	open := q.openObserver
 	if q.o.Live.Load().Roles().Controller {
 		open = q.openMember
@@ -36,6 +36,7 @@ func (q *quorum) Open(ctx context.Context) error {
 	if err := open(ctx); err != nil {
 		return err
 	}
+	q.watchStall(q.Stall)
 	if q.alone() {
 		if err := q.controller.WaitActive(ctx); err != nil {
 			return err
@@ -62,7 +63,7 @@ func (q *quorum) openMember(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := q.openController(ctx, watchedMember{member, q.o.Member}, q.bootstrap); err != nil {
+	if err := q.openController(ctx, watchedMember{member, q.o.Member, q.disk}, q.bootstrap); err != nil {
 		return err
 	}
 	q.openForwarder(forward.Options{Endpoint: member.Address, Local: q.controller})
@@ -76,7 +77,7 @@ func (q *quorum) openObserver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := q.openController(ctx, watchedObserver{observer, q.o.Member}, q.bootstrap); err != nil {
+	if err := q.openController(ctx, watchedObserver{observer, q.o.Member, q.disk}, q.bootstrap); err != nil {
 		return err
 	}
 	q.openForwarder(forward.Options{Endpoint: observer.Address})
@@ -87,7 +88,7 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 	v := q.o.Live.Load()
 	o := raft.ObserverOptions{
 		Options: raft.Options{
-			FS:              q.o.Disk,
+			FS:              q.disk,
 			Dir:             v.MetadataDir(),
 			NodeID:          q.o.Member.ID().NodeID,
 			SegmentBytes:    v.Int64("metadata.log.segment.bytes"),
@@ -221,29 +222,4 @@ func (q *quorum) Probes() (p Probes) {
 		p.SilentVoter = q.silentVoter
 	}
 	return p
-}
-
-// silentVoter names a controller that the active one has not seen caught up for a while.
-func (q *quorum) silentVoter() error {
-	const patience = 3 * time.Second
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	answered := make(chan kmsg.Response, 1)
-	req := &kmsg.DescribeQuorumRequest{Version: 1, Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}}
-	from := controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: q.authorizer != nil}
-	q.forwarder.Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
-	resp, ok := (<-answered).(*kmsg.DescribeQuorumResponse)
-	if !ok || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 || len(resp.Topics[0].Partitions[0].CurrentVoters) == 0 {
-		return errors.New("the active controller does not answer")
-	}
-	voters, newest := resp.Topics[0].Partitions[0].CurrentVoters, int64(0)
-	for _, v := range voters {
-		newest = max(newest, v.LastCaughtUpTimestamp)
-	}
-	for _, v := range voters {
-		if newest-v.LastCaughtUpTimestamp > patience.Milliseconds() {
-			return fmt.Errorf("controller %d is behind", v.ReplicaID)
-		}
-	}
-	return nil
 }

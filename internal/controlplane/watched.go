@@ -12,18 +12,34 @@ import (
 
 type watchedMember struct {
 	*raft.Member
-	by *membership.Member
+	by   *membership.Member
+	disk *raft.RetryingDisk
 }
 
-func (w watchedMember) Start(h journal.Handler) error { return w.Member.Start(w.by.Watch(w.Member, h)) }
+func (w watchedMember) Start(h journal.Handler) error {
+	w.disk.Start()
+	return w.Member.Start(w.by.Watch(w.Member, h))
+}
+
+func (w watchedMember) Close() error {
+	w.disk.Stop()
+	return w.Member.Close()
+}
 
 type watchedObserver struct {
 	*raft.Observer
-	by *membership.Member
+	by   *membership.Member
+	disk *raft.RetryingDisk
 }
 
 func (w watchedObserver) Start(h journal.Handler) error {
+	w.disk.Start()
 	return w.Observer.Start(w.by.Watch(w.Observer, h))
+}
+
+func (w watchedObserver) Close() error {
+	w.disk.Stop()
+	return w.Observer.Close()
 }
 
 type watchedEngine struct {

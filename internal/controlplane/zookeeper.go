@@ -85,6 +85,7 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 	if err := z.openController(ctx, watchedEngine{engine, z.o.Member}, bootstrap); err != nil {
 		return err
 	}
+	z.watchStall(z.Stall)
 	// The members of this log do not talk to each other. So the log knows the address of the active controller, and must be told
 	// when the process of that controller has ended.
 	z.openForwarder(forward.Options{Endpoint: engine.Endpoint, ProcessEnded: engine.PeerEnded, Local: z.zkController()})

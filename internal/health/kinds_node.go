@@ -13,6 +13,7 @@ const (
 	ControllerUnreachable Kind = "controller_unreachable"
 	NoMetadataLeader      Kind = "no_metadata_leader"
 	MetadataLogDiffers    Kind = "metadata_log_differs"
+	MetadataStalled       Kind = "metadata_stalled"
 	QuorumDegraded        Kind = "quorum_degraded"
 	NodeStateNotStored    Kind = "node_state_not_stored"
 	ClockSkew             Kind = "clock_skew"
@@ -79,6 +80,10 @@ func membershipKinds() []Description {
 		Kind: MetadataLogDiffers, Severity: Error, Patience: 5 * time.Second,
 		Summary: "Two nodes have different metadata logs: one was restored from an old copy, or formatted again.",
 		Advice:  "Delete nothing. Put the newest directories of the controllers back. If they are lost for good, run gregor recover.",
+	}, {
+		Kind: MetadataStalled, Severity: Error, Patience: 3 * time.Second,
+		Summary: "A node cannot store or apply changes of the metadata, because a disk is full or hangs. The node steps back until the disk works.",
+		Advice:  "Make room on the disk, or repair it. The node returns by itself. Stop no controller meanwhile.",
 	}, {
 		Kind: QuorumDegraded, Severity: Warning, Patience: 30 * time.Second,
 		Summary: "A controller that should vote does not, so the quorum survives fewer failures.",

@@ -12,6 +12,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"time"
 )
 
 var (
@@ -50,7 +51,7 @@ type Snapshot struct {
 }
 
 // Handler receives the events of the log, in order and from a single goroutine of the journal. Its methods must not
-// block for long and must not call Close.
+// block for long and must not call Close. Only Follow may also come from another goroutine, while that of the journal waits for its disk.
 type Handler interface {
 	// Load replaces the whole state with a snapshot: at the start, or when this node has fallen behind the start of
 	// the log. Values must be read before Load returns. An error stops the journal.
@@ -107,4 +108,13 @@ type Status struct {
 	LeaderCommitted int64
 
 	KRaftVersion int16 // 1: the voters are stored in the log (KIP-853)
+
+	Votes bool   // this node is a voter, and takes part in elections now
+	Stall *Stall // nil unless the journal has been waiting for its disk for an election timeout
+}
+
+// Stall is the state of a journal that waits for its disk. Its offsets and its epoch stand still meanwhile.
+type Stall struct {
+	Since  time.Time
+	Leader int32 // the latest of which this node has heard, also in a later epoch; -1: none
 }

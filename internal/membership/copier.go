@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"context"
 	"path/filepath"
 	"slices"
 	"time"
@@ -15,16 +16,20 @@ import (
 // copyPauseFactor keeps a large copy of the metadata from taking more than a twentieth of the disks' time.
 const copyPauseFactor = 20
 
+// copyTimePerPartition is far more than a working disk needs.
+const copyTimePerPartition = 50 * time.Microsecond
+
 // copier keeps the MetadataCopyFile of a broker on ZooKeeper up to date, in the background.
 type copier struct {
 	k       *keeper
 	changed chan struct{} // has room for one signal
 	failing bool
+	writers dirWriters
 }
 
 // KeepMetadataCopy returns the publisher that a broker on ZooKeeper must add after LogsOpened.
 func (m *Member) KeepMetadataCopy() metadata.Publisher {
-	c := &copier{k: m.keeper, changed: make(chan struct{}, 1)}
+	c := &copier{k: m.keeper, changed: make(chan struct{}, 1), writers: dirWriters{}}
 	m.keeper.copier = c
 	m.background.Go(c.run)
 	return c
@@ -71,7 +76,7 @@ func (c *copier) run() {
 		c.write()
 		wait = max(rememberAfter, copyPauseFactor*time.Since(began))
 		if c.failing {
-			wait = max(wait, helloRepeat)
+			wait = helloRepeat // the time that a hung disk has taken must not delay the copies on the others
 			signal(c.changed)
 		}
 	}
@@ -84,8 +89,12 @@ func (c *copier) write() {
 	}
 	warned := c.failing
 	c.failing = false
-	for _, d := range c.k.onlineLogDirs() {
-		err := c.writeIn(d.Path, image)
+	ctx, cancel := context.WithTimeout(context.Background(), dirPatience+time.Duration(image.NumPartitions())*copyTimePerPartition)
+	defer cancel()
+	dirs := c.k.onlineLogDirs()
+	errs := c.writers.writeAll(ctx, dirs, func(d log.Dir) error { return c.writeIn(d.Path, image) })
+	for i, d := range dirs {
+		err := errs[i]
 		o.Problems.Track(health.NodeStateNotStored, filepath.Join(d.Path, MetadataCopyFile), err)
 		if err != nil && !warned {
 			o.Logger.Warn("cannot store a copy of the metadata, from which it could be recovered if ZooKeeper lost it", "dir", d.Path, "error", err.Error())

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -43,6 +44,7 @@ type keeper struct {
 	writing chan struct{} // holds a value during a write; no mutex, because that waits for the disk
 	written Memory        // guarded by writing
 	failing map[string]bool
+	writers dirWriters
 
 	mu     sync.Mutex
 	memory Memory
@@ -50,6 +52,7 @@ type keeper struct {
 
 func newKeeper(m *Member) *keeper {
 	k := &keeper{m: m, memory: m.facts.Disks.memory().clone(), urgent: make(chan struct{}, 1), writing: make(chan struct{}, 1), failing: map[string]bool{}}
+	k.writers = dirWriters{}
 	k.memory.ClusterID, k.memory.NodeID, k.memory.ZooKeeper = m.id.ClusterID, m.id.NodeID, m.facts.Settings.ZooKeeper != nil
 	k.memory.ProcessID, k.memory.Stopped, k.memory.OlderCopyAccepted = os.Getpid(), false, false
 	return k
@@ -99,8 +102,10 @@ func (k *keeper) start() {
 	k.started = true
 	ctx := k.m.ctx
 	k.m.background.Go(func() {
+		var retry <-chan time.Time
 		for {
 			select {
+			case <-retry:
 			case <-k.m.history.changed:
 			case <-ctx.Done():
 				return
@@ -111,7 +116,10 @@ func (k *keeper) start() {
 			case <-ctx.Done():
 				return
 			}
-			k.write()
+			retry = nil
+			if failed := k.write(); len(failed) > 0 {
+				retry = time.After(dirPatience)
+			}
 			clock.Sleep(ctx, urgentPause)
 		}
 	})
@@ -127,7 +135,7 @@ func (k *keeper) registering(incarnation ID) {
 		}
 		m.NextIncarnation = incarnation
 	})
-	for _, dir := range k.write() {
+	for _, dir := range k.writeUntil(context.Background()) {
 		_ = disownMemory(k.m.o.Disk, dir) // write has warned of this directory
 	}
 }
@@ -206,6 +214,13 @@ func (k *keeper) dirs() []log.Dir {
 
 // write stores the memory in each directory, if it has changed. It returns the directories in which that has failed.
 func (k *keeper) write() (failed []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), dirPatience)
+	defer cancel()
+	return k.writeUntil(ctx)
+}
+
+// writeUntil is write, and waits for slow directories until ctx ends.
+func (k *keeper) writeUntil(ctx context.Context) (failed []string) {
 	k.writing <- struct{}{}
 	defer func() { <-k.writing }()
 	dirs := k.dirs()
@@ -216,14 +231,11 @@ func (k *keeper) write() (failed []string) {
 	next.Sequence++
 	k.change(func(m *Memory) { m.Sequence = next.Sequence })
 	k.written = next
-	errs := make([]error, len(dirs))
-	var writes sync.WaitGroup
-	for i, d := range dirs {
+	errs := k.writers.writeAll(ctx, dirs, func(d log.Dir) error {
 		own := next
 		own.DirectoryID = d.ID
-		writes.Go(func() { errs[i] = WriteMemory(k.m.o.Disk, d.Path, &own) })
-	}
-	writes.Wait()
+		return WriteMemory(k.m.o.Disk, d.Path, &own)
+	})
 	for i, d := range dirs {
 		k.report(d.Path, errs[i])
 		if errs[i] != nil {

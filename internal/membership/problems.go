@@ -153,6 +153,7 @@ type contact struct {
 	unfenced bool      // the broker has been unfenced once
 
 	confirmed time.Time // when the last heartbeat began that found the broker in service
+	fenced    bool      // see Standing.SetFenced
 }
 
 func (c *contact) beginHeartbeat() {
@@ -190,7 +191,7 @@ func (g *Registration) reportContact(report health.Report) {
 	g.contact.mu.Lock()
 	since, refusal := g.contact.asking, g.contact.refusal
 	g.contact.mu.Unlock()
-	if since.IsZero() {
+	if since.IsZero() || g.reportsStall() {
 		return
 	}
 	detail := g.obstacle()
@@ -210,7 +211,7 @@ func (g *Registration) reportContact(report health.Report) {
 func (g *Registration) noteFencing(fenced bool) {
 	hung := g.disksNeedFence()
 	switch {
-	case !fenced || !g.contact.serves():
+	case !fenced || !g.contact.serves() || g.reportsStall():
 		g.problems.Clear(health.BrokerFenced, "")
 	case hung != nil:
 		g.problems.Set(health.BrokerFenced, "", hung.Error())

@@ -27,6 +27,8 @@ type RegistrationOptions struct {
 	LostZooKeeper func() bool
 	// Obstacle says why there is no connection to the active controller, or returns "".
 	Obstacle func() string
+	// Standing may be nil. The broker then believes its metadata.
+	Standing *Standing
 }
 
 // NewRegistration prepares the registration of this broker, without sending anything yet.
@@ -40,6 +42,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 		lostZooKeeper: o.LostZooKeeper,
 		soon:          m.heartbeatSoon,
 		obstacle:      o.Obstacle,
+		standing:      o.Standing,
 		waits:         m.waits,
 		problems:      m.o.Problems,
 	}

@@ -47,11 +47,13 @@ type Registration struct {
 	done    sync.WaitGroup
 
 	obstacle func() string // see RegistrationOptions
+	standing *Standing     // the same
 	contact  contact
 	waits    *waiting
 	problems *health.Board
 
 	warnedOfOlder time.Time // used by the one goroutine that sends heartbeats
+	lag           lag       // the same
 }
 
 const (
@@ -155,8 +157,8 @@ func (g *Registration) CaughtUp(ctx context.Context) error {
 // unfence sends heartbeats until the controller has unfenced this broker.
 func (g *Registration) unfence(ctx context.Context) error {
 	for {
-		if g.lostZooKeeper() {
-			return errNoZooKeeper
+		if err := g.whyFence(); err != nil {
+			return err
 		}
 		if g.contact.serves() && g.disksNeedFence() != nil {
 			return nil // the usual heartbeats go on until the disks answer
@@ -231,44 +233,6 @@ func isUnknown(err error) bool {
 	return errors.Is(err, kerr.StaleBrokerEpoch) || errors.Is(err, kerr.BrokerIDNotRegistered)
 }
 
-func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.BrokerHeartbeatResponse, error) {
-	req := kmsg.NewPtrBrokerHeartbeatRequest()
-	req.SetVersion(1)
-	req.BrokerID, req.BrokerEpoch, req.WantShutdown = g.id, g.epoch.Load(), shutdown
-	req.CurrentMetadataOffset = g.image().Offset()
-	req.OfflineLogDirs = g.dirs()
-	if b := g.image().Broker(g.id); b != nil {
-		// Controllers before 4.3 do not know version 2. It is needed only if there are cordoned directories.
-		if cordoned := g.cordoned(); len(cordoned) > 0 || len(b.CordonedDirs) > 0 {
-			req.SetVersion(2)
-			req.CordonedLogDirs = append([][16]byte{}, cordoned...)
-		}
-	}
-	g.hung.tell(req)
-	req.WantFence = (g.lostZooKeeper() || g.disksNeedFence() != nil) && !shutdown
-	if req.WantFence {
-		// A delayed request must not fence the broker after it has reconnected to ZooKeeper.
-		short, cancel := context.WithTimeout(ctx, g.live.Load().Millis("broker.heartbeat.interval.ms"))
-		defer cancel()
-		ctx = short
-	}
-	began := time.Now()
-	g.contact.beginHeartbeat()
-	resp, err := forward.Ask[*kmsg.BrokerHeartbeatResponse](ctx, g.to, req)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.ErrorCode)
-	}
-	g.contact.endHeartbeat(err)
-	if err == nil {
-		g.hung.answered(req, resp)
-		g.noteFencing(resp.IsFenced && !shutdown)
-	}
-	if err == nil && !resp.IsFenced {
-		g.contact.confirm(began)
-	}
-	return resp, err
-}
-
 // Start waits until the broker is unfenced, and then sends heartbeats in the background until Close. First it calls report, which tells
 // the controller what it must know before this broker may lead. It does so again if the registration has ended meanwhile.
 func (g *Registration) Start(ctx context.Context, report func(context.Context) error) error {
@@ -303,6 +267,9 @@ func (g *Registration) Start(ctx context.Context, report func(context.Context) e
 func (g *Registration) heartbeats() {
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
+	if g.standing != nil {
+		g.done.Go(func() { g.watchFencing(ctx) })
+	}
 	g.done.Go(func() {
 		for warned := false; g.waitForNext(ctx); {
 			fenced := false
@@ -310,16 +277,13 @@ func (g *Registration) heartbeats() {
 			switch {
 			case err == nil:
 				fenced = resp.IsFenced
-				before := warned
-				if fenced && g.lostZooKeeper() {
-					// Keep the usual interval until ZooKeeper is back.
-					warned, fenced = true, false
-					if !before {
-						g.log.Warn("this broker is fenced, because it lost its connection to ZooKeeper while the controller has one; it leads no partition until it has reconnected")
-					}
-				} else {
-					warned = false
+				cause := g.whyFence()
+				onRequest := fenced && cause != nil
+				if onRequest && !warned {
+					g.warnOfFencing(cause)
 				}
+				warned = onRequest
+				fenced = fenced && !onRequest // keep the usual interval until the cause has passed
 			case ctx.Err() != nil:
 				return
 			case isUnknown(err):

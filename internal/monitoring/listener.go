@@ -41,11 +41,13 @@ type Parts struct {
 	SetAside   func() (directories int, bytes int64) // counts what is kept on the disks but not served
 	// RegistrySocketURL has the numeric address at which this broker's schema registry listens; "" if it has none.
 	RegistrySocketURL string
+	// InService returns an error unless the active controller has lately confirmed the broker; nil if the node is not a broker.
+	InService func() error
 	// MetadataDisk is as in collect.Parts.
 	MetadataDisk func() (collect.Disk, bool)
 }
 
-// Listener is the HTTP listener of a node. Without web.listener and web.console.listener its methods do nothing.
+// Listener is the HTTP listener of a node. Without web.listener and web.console.listener it only answers Ready.
 type Listener struct {
 	o   Options
 	web *web.Server // nil without web.listener
@@ -58,7 +60,7 @@ type Listener struct {
 	parts     Parts
 	collector *collect.Collector
 	links     *interbroker.Links // for the metrics of other brokers
-	caughtUp  atomic.Bool        // see readiness
+	caughtUp  atomic.Bool        // see Ready
 }
 
 // New returns a Listener that is not open yet.
@@ -78,7 +80,7 @@ func (h *Listener) Open(ctx context.Context) (err error) {
 		return errors.New("web.console needs web.listener or web.console.listener, such as http://localhost:8092")
 	}
 	if v.String(listenerKey) != "" {
-		o := web.Options{Metrics: h.scrape, Health: h.o.Health, Ready: h.readiness}
+		o := web.Options{Metrics: h.scrape, Health: h.o.Health, Ready: h.Ready}
 		if v.Bool("web.debug.enable") {
 			o.Logs = h.o.Logs.Keep()
 		}
@@ -99,11 +101,12 @@ func (h *Listener) servers() []*web.Server {
 
 // Start adds what needs a running node.
 func (h *Listener) Start(ctx context.Context, parts Parts) error {
+	h.parts = parts
 	if len(h.servers()) == 0 {
+		h.running.Store(true)
 		return nil
 	}
 	v := h.o.Live.Load()
-	h.parts = parts
 	if err := h.openMetrics(ctx); err != nil {
 		return err
 	}

@@ -8,16 +8,16 @@ import (
 	"gregor/internal/metadata"
 )
 
-// readiness returns why this node should get no traffic. After a start that includes replicas that have not caught up, so a rolling
+// Ready returns why this node should get no traffic. After a start that includes replicas that have not caught up, so a rolling
 // restart waits for them. A replica that falls behind later does not take the node from its clients. Nor does an identity
 // provider that fails later, or a change at run time to one without keys, which would reach all nodes at once.
 //
 // With restart it also returns why no node of the cluster should be stopped now.
-func (h *Listener) readiness(restart bool) error {
+func (h *Listener) Ready(restart bool) error {
 	if !h.running.Load() {
 		return errors.New("the node is starting or stopping")
 	}
-	image := h.parts.Controller.Image()
+	image := h.parts.Controller.Committed()
 	switch b := image.Broker(h.parts.NodeID); {
 	case h.o.Health() != nil:
 		return h.o.Health()
@@ -25,6 +25,13 @@ func (h *Listener) readiness(restart bool) error {
 		return errors.New("the controller has fenced this broker")
 	case (restart || !h.isBroker()) && h.parts.Controller.Leader() < 0:
 		return errors.New("there is no active controller")
+	case (restart || !h.isBroker()) && h.parts.Controller.Status().Stall != nil:
+		return errors.New("the disk of the metadata log is full, or does not answer")
+	}
+	if h.isBroker() { // the metadata of this node may stand still
+		if err := h.parts.InService(); err != nil {
+			return err
+		}
 	}
 	if blocked := h.o.Live.BlockedListeners(); len(blocked) > 0 {
 		return fmt.Errorf("listener %s has a setting that cannot be resolved; the log has the cause", blocked[0])

@@ -45,7 +45,7 @@ func (n *Node) brokerDialer() interbroker.Dialer {
 func (n *Node) newRegistration() {
 	n.broker.registration = n.member.NewRegistration(membership.RegistrationOptions{
 		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs, BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
-		Obstacle: n.plane.Forwarder().Obstacle,
+		Obstacle: n.plane.Forwarder().Obstacle, Standing: n.standing(),
 	})
 }
 
@@ -86,6 +86,7 @@ func (n *Node) monitoredParts() monitoring.Parts {
 	parts.MetadataDisk = n.metadataDisk
 	parts.RegistrySocketURL = n.registry.SocketURL()
 	if b := &n.broker; b.server != nil {
+		parts.InService = b.registration.InService
 		parts.Broker = &collect.Broker{
 			Address: func() string { return n.Addr("") }, Server: b.server.Server(), Replicas: b.replicas, Dirs: n.storage.dirs, Syncs: &n.storage.syncs,
 			Groups: b.groups, Transactions: b.transactions.Service, Shares: b.shares.manager, Telemetry: b.server.Telemetry(),

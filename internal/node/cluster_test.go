@@ -26,6 +26,7 @@ type cluster struct {
 	clients []int
 	extra   []string
 	own     map[int][]string // settings of single nodes
+	hooks   Hooks
 	nodes   []*Node
 }
 
@@ -66,7 +67,7 @@ func (c *cluster) start(id int, extra ...string) (*Node, error) {
 	}
 	ctx, cancel := context.WithTimeout(c.t.Context(), kit.Patience)
 	defer cancel()
-	return Start(ctx, Options{Config: v, Logs: logging.New(prefixed{fmt.Sprintf("%d ", id), c.t}, slog.LevelInfo)})
+	return Start(ctx, Options{Config: v, Hooks: c.hooks, Logs: logging.New(prefixed{fmt.Sprintf("%d ", id), c.t}, slog.LevelInfo)})
 }
 
 // run starts all nodes that are not running.

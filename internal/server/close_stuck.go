@@ -13,10 +13,19 @@ import (
 // the client would notice only after its own timeout. A long poll looks the same, and its client connects again.
 func (s *Server) CloseStuck(silence time.Duration) (closed int) {
 	before := int64(time.Since(s.began) - silence)
+	return s.closeWhere("a disk does not answer", func(c *Conn) bool { return !c.replies.allSent() && c.active.Load() <= before })
+}
+
+// CloseConnections closes the connections that are open now, without their pending responses. It does not wait.
+func (s *Server) CloseConnections(reason string) {
+	s.closeWhere(reason, func(*Conn) bool { return true })
+}
+
+func (s *Server) closeWhere(reason string, selects func(*Conn) bool) (closed int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.conns {
-		if c.replies.allSent() || c.active.Load() > before {
+		if !selects(c) {
 			continue
 		}
 		closed++
@@ -24,7 +33,7 @@ func (s *Server) CloseStuck(silence time.Duration) (closed int) {
 			if tcp := wire.TCP(c.net); tcp != nil {
 				_ = tcp.CloseWrite() // Close tells the client nothing until a running sendfile has returned
 			}
-			c.close("a disk does not answer")
+			c.close(reason)
 		}()
 	}
 	return closed

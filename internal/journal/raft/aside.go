@@ -37,7 +37,7 @@ func (a *aside) ensure(o *Options, l *metaLog, why string) bool {
 	if a.left > 0 {
 		return false
 	}
-	name, err := copyAside(l.fs, l.dir)
+	name, err := copyAside(withoutRetries(l.fs), l.dir)
 	if err != nil {
 		a.pause = min(max(2*a.pause, electionTicks), maxAsidePause)
 		a.left = a.pause

@@ -28,5 +28,6 @@
 //	snapshot_wait.go                                              the wait for observers before a snapshot
 //	rebuild.go, rebuild_read.go                                   the log of a stopped node, for gregor recover
 //	seed.go                                                       the first log of a voter that comes from ZooKeeper
+//	stall.go, fulldisk.go                                         a disk that hangs, or is full
 //	problems.go                                                   what is wrong, for the metrics and gregor doctor
 package raft

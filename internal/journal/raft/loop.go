@@ -16,6 +16,8 @@ import (
 
 // run is the goroutine that owns the Raft state machine and the files.
 func (e *Engine) run() {
+	e.watch = &stallWatch{period: e.o.ElectionTimeout, report: e.noteStall}
+	e.probe.last = time.Now()
 	var ticker *time.Ticker // nil while this node is the only voter
 	var ticks <-chan time.Time
 	for ok := e.begin(); ok; ok = e.turn() {
@@ -28,6 +30,7 @@ func (e *Engine) run() {
 		case <-e.wake:
 		case <-ticks:
 			e.Tick()
+			e.enqueue(e.probeDisk)
 		}
 	}
 }
@@ -71,7 +74,7 @@ func (e *Engine) turn() (ok bool) {
 	if closed {
 		return e.end(nil)
 	}
-	if err := e.work(queue); err != nil {
+	if err := e.watch.run(func() error { return e.work(queue) }); err != nil {
 		return e.end(err)
 	}
 	return true
@@ -129,6 +132,7 @@ func (e *Engine) end(err error) bool {
 	if e.links != nil {
 		e.links.cancel()
 	}
+	e.probe.wait()
 	e.log.close()
 	close(e.done)
 	e.notify()
@@ -390,7 +394,7 @@ func (e *Engine) setStatus() {
 	s := journal.Status{
 		Leader: e.shownLeader(), Epoch: e.quorum.LeaderEpoch, Voters: e.voters.ids(),
 		StartOffset: e.log.startOffset(), EndOffset: e.log.endOffset(), Committed: committed, Snapshot: e.log.snapshot.end,
-		KRaftVersion: e.voters.version, Vote: e.quorum.VotedID, LeaderCommitted: e.leaderCommitted(),
+		KRaftVersion: e.voters.version, Vote: e.quorum.VotedID, LeaderCommitted: e.leaderCommitted(), Votes: e.votes(committed),
 	}
 	e.mu.Lock()
 	old := e.status
@@ -399,6 +403,15 @@ func (e *Engine) setStatus() {
 	if old.Leader != s.Leader || old.Epoch != s.Epoch || old.Committed != s.Committed || old.LeaderCommitted != s.LeaderCommitted {
 		e.notify()
 	}
+}
+
+// votes returns Status.Votes.
+func (e *Engine) votes(committed int64) bool {
+	self := e.voters.find(e.o.NodeID)
+	if self == nil || e.join != nil || e.awaitsLog() {
+		return false
+	}
+	return e.voters.version == 0 || self.DirectoryID == e.o.DirectoryID && e.voters.offset < committed
 }
 
 // raftLogger logs the library's messages. Its Info messages become Debug.

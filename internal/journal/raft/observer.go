@@ -18,7 +18,7 @@ import (
 
 // ObserverOptions are the options of OpenObserver.
 type ObserverOptions struct {
-	Options             // ElectionTimeout, Joining and Stepped have no meaning
+	Options             // Joining and Stepped have no meaning
 	Bootstrap  []string // "host:port" of controllers (controller.quorum.bootstrap.servers), beside Voters
 	FetchWait  time.Duration
 	committed  int64         // after a change from voter to observer: the known committed offset
@@ -51,7 +51,8 @@ type Observer struct {
 	closed  bool                       // accepts no more tasks
 	failed  error
 
-	finished bool // Close was called
+	finished     bool      // Close was called
+	stalledSince time.Time // see stallWatch
 
 	// lacksSeenRecords says that the log has lacked Options.Seen, and has not caught up since. Such a controller must not vote.
 	lacksSeenRecords atomic.Bool
@@ -129,6 +130,7 @@ func (e *Observer) Start(h journal.Handler) error {
 func (e *Observer) run() {
 	unwatch := e.o.Problems.Watch(e.problems.ReportTo)
 	defer unwatch()
+	watch := &stallWatch{period: e.o.ElectionTimeout, report: e.noteStall}
 	err := e.begin()
 	for err == nil {
 		select {
@@ -146,7 +148,7 @@ func (e *Observer) run() {
 		}
 		for i := 0; i < len(queue); i++ {
 			if err == nil {
-				err = queue[i].do()
+				err = watch.run(queue[i].do)
 			} else if queue[i].drop != nil {
 				queue[i].drop()
 			}
@@ -332,7 +334,11 @@ func (e *Observer) Save(ctx context.Context, s journal.Snapshot) error {
 func (e *Observer) Status() journal.Status {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.status
+	status := e.status
+	if !e.stalledSince.IsZero() {
+		status.Stall = &journal.Stall{Since: e.stalledSince, Leader: status.Leader}
+	}
+	return status
 }
 
 // Voters returns the known controllers, with their endpoints if those are known.

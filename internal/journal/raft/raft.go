@@ -102,6 +102,7 @@ type Engine struct {
 	queue       []func() error // work for the goroutine, in order; an error stops it
 	inboxBytes  int            // of messages in queue
 	status      journal.Status
+	stall       voterStall
 	known       voterSet      // voters
 	changed     chan struct{} // closed when the status changes; nil if nobody waits
 	leads       bool          // Append is allowed, at status.Epoch
@@ -136,6 +137,8 @@ type Engine struct {
 	join         *joining
 	guard        guard
 	leaderless   leaderless
+	watch        *stallWatch // nil when Stepped
+	probe        diskProbe
 	fetch        *fetching   // of a snapshot of the leader
 	fetched      *checkpoint // a complete one that still has its temporary name
 	wasRemoved   bool
@@ -367,7 +370,7 @@ func (e *Engine) checkpointAt(c checkpoint) (checkpoint, error) {
 func (e *Engine) Status() journal.Status {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.status
+	return e.stall.correct(e.status)
 }
 
 // Close implements journal.Journal.

@@ -39,7 +39,8 @@ func (e *Engine) Receive(r *MessageRequest) error {
 		size += len(data)
 	}
 	e.mu.Lock()
-	full := e.inboxBytes > 0 && e.inboxBytes+size > maxInboxBytes
+	full := e.inboxBytes > 0 && e.inboxBytes+size > maxInboxBytes || !e.stall.since.IsZero() && len(e.queue) > maxStalledQueue
+	e.stall.hear(r.From, messages)
 	if !full {
 		e.inboxBytes += size
 		e.directory[r.From] = r.FromDirectory

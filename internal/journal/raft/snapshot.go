@@ -22,6 +22,7 @@ const snapshotBatchBytes = 64 << 10
 // writeCheckpoint writes a snapshot under a temporary name, syncs it and renames it. voters are those at that offset; they are
 // written if they come from the log (KIP-853).
 func writeCheckpoint(fsys vfs.FS, dir string, c checkpoint, voters voterSet, s journal.Snapshot, nowMs int64) error {
+	fsys = withoutRetries(fsys)
 	final := filepath.Join(dir, c.name())
 	part := final + ".part"
 	f, err := fsys.Create(part)

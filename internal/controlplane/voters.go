@@ -1,0 +1,61 @@
+package controlplane
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/controller"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	voterPatience = 3 * time.Second // for the active controller to hear from each voter
+	voterPoll     = 50 * time.Millisecond
+)
+
+type voterState = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
+
+// silentVoter names a controller on whose vote the quorum cannot count: this one, or one that the active controller does not see
+// caught up after the call. What it has seen before proves nothing, because a voter can stop and lose its disk within a second.
+func (q *quorum) silentVoter() error {
+	if q.o.Live.Load().Roles().Controller && !q.journal.Status().Votes {
+		return errors.New("this controller does not vote; it must catch up with the metadata log, or be added with gregor metadata-quorum add-controller")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), voterPatience)
+	defer cancel()
+	voters := q.describeVoters(ctx)
+	calledMs := int64(0) // by the clock of the active controller, which is always caught up
+	for _, v := range voters {
+		calledMs = max(calledMs, v.LastCaughtUpTimestamp)
+	}
+	err := errors.New("the active controller does not answer")
+	for ; len(voters) > 0; voters = q.describeVoters(ctx) {
+		i := slices.IndexFunc(voters, func(v voterState) bool { return v.LastCaughtUpTimestamp < calledMs })
+		if i < 0 {
+			return nil
+		}
+		err = fmt.Errorf("controller %d is behind", voters[i].ReplicaID)
+		if calledMs-voters[i].LastCaughtUpTimestamp > voterPatience.Milliseconds() || !clock.Sleep(ctx, voterPoll) {
+			break
+		}
+	}
+	return err
+}
+
+// describeVoters returns the voters as the active controller sees them, or none if it does not answer.
+func (q *quorum) describeVoters(ctx context.Context) []voterState {
+	answered := make(chan kmsg.Response, 1)
+	req := &kmsg.DescribeQuorumRequest{Version: 1, Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}}
+	from := controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: q.authorizer != nil}
+	q.forwarder.Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
+	resp, ok := (<-answered).(*kmsg.DescribeQuorumResponse)
+	if !ok || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+		return nil
+	}
+	return resp.Topics[0].Partitions[0].CurrentVoters
+}
