@@ -282,3 +282,20 @@ func TestUncleanSettingGivesUpLostLogs(t *testing.T) {
 		})
 	}
 }
+
+// A replica whose directory a broker of Apache Kafka with two disks has never named joins the ISR, and leads.
+func TestUnassignedReplicaOfApacheKafkaLeads(t *testing.T) {
+	inEachCluster(t, func(w *logsWorld) {
+		w.silent = []int32{2}
+		w.create(1, 2)
+		twoDisks := w.m.hard.image.Broker(2).Record()
+		twoDisks.LogDirs = []metadata.UUID{dirID(2), dirID(102)}
+		added := metadata.NewPartitionChangeRecord()
+		added.TopicID, added.PartitionID = w.m.hard.image.Topic("t").ID, 0
+		added.ISR, added.Directories = []int32{1}, []metadata.UUID{dirID(1), {15: 1}}
+		w.apply(decision{records: []metadata.Record{twoDisks, added}})
+		w.tellProgress(0, 10, 1, 2)
+		w.kill(1)
+		w.wantLeader(2, "after broker 1 has failed")
+	})
+}

@@ -103,10 +103,11 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 	}
 	c := m.changeOf(e, at)
 	wasLost := at.p.Dir(b.ID).IsLostDir()
+	online := b.IsOnlineDir(dir) && !dir.IsLostDir() // no broker sends UNASSIGNED, unless it means a loss
 	switch {
-	case !b.IsOnlineDir(dir) && at.p.InISR(b.ID): // directory offline or lost: remove the replica from the ISR
+	case !online && at.p.InISR(b.ID): // directory offline or lost: remove the replica from the ISR
 		c = m.withoutReplica(e, at, b.ID)
-	case wasLost && b.IsOnlineDir(dir): // back online; it may be the only replica that can lead
+	case wasLost && online: // back online; it may be the only replica that can lead
 		canLead := c.canLead
 		c.canLead = func(id int32) bool { return canLead(id) || id == b.ID && m.hard.isActive(id) }
 	}

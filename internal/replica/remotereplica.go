@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 )
 
@@ -176,7 +175,7 @@ func (ld *leader) assign(mp *metadata.Partition) {
 			}
 			ld.remote[id] = r
 		}
-		lost := mp.Dir(id).IsLostDir()
+		lost := ld.p.manager.broker(id).HasLost(mp.Dir(id))
 		if lost && !r.lost {
 			r.lose()
 		}
@@ -201,10 +200,5 @@ func (ld *leader) hasLog(b *metadata.Broker, r *remoteReplica) bool {
 		return true
 	}
 	dir := mp.Dir(b.ID)
-	// A broker of Apache Kafka with several directories does not name the one of a replica that a reassignment adds. Waiting for that
-	// would keep the reassignment from its end. Such a broker never marks a replica as lost with that id.
-	if dir.IsLostDir() && dir != metadata.DirLost && slices.Contains(mp.Adding, b.ID) && b.Features[logreport.Feature].Max < 1 {
-		return true
-	}
 	return b.IsOnlineDir(dir) && (dir.IsReserved() || r.dir.IsZero() || dir == r.dir)
 }

@@ -7,11 +7,13 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A replica that is added on a broker of Apache Kafka may join the ISR while its directory is UNASSIGNED. A lost one may not.
+// A replica that is added on a broker of Apache Kafka may join the ISR while its directory is UNASSIGNED, also after the
+// reassignment has ended. A lost one may not.
 func TestAddedReplicaOfApacheKafkaNeedsNoDirectory(t *testing.T) {
 	unassigned := metadata.UUID{15: 1}
-	apache := &metadata.Broker{ID: 2}
-	ours := &metadata.Broker{ID: 2, Features: map[string]metadata.VersionRange{logreport.Feature: {Max: 1}}}
+	disks := []metadata.UUID{{1}, {2}}
+	apache := &metadata.Broker{ID: 2, Dirs: disks}
+	ours := &metadata.Broker{ID: 2, Dirs: disks, Features: map[string]metadata.VersionRange{logreport.Feature: {Max: 1}}}
 	for name, c := range map[string]struct {
 		broker *metadata.Broker
 		dir    metadata.UUID
@@ -28,7 +30,6 @@ func TestAddedReplicaOfApacheKafkaNeedsNoDirectory(t *testing.T) {
 			move.TopicID = id("t")
 			move.PartitionID = 0
 			move.Replicas = []int32{1, 2}
-			move.AddingReplicas = []int32{2}
 			move.Directories = []metadata.UUID{metadata.DirUnassigned, c.dir}
 			w.change(move)
 			w.deliver(1)
