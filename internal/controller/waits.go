@@ -91,7 +91,7 @@ func (m *machine) waitWarnings(e env) []warning {
 	if lost.count > 0 {
 		warnings = append(warnings, warning{
 			"partitions have no leader, because all their replicas have lost their logs; start these brokers with the disks that had them. " +
-				"If the disks are gone for good, `gregor recover --bootstrap-server HOST:PORT` gives the records up",
+				"To begin anew without their records, run `gregor recover --bootstrap-server HOST:PORT --execute`",
 			append(lost.attrs(), "brokers", slices.Sorted(maps.Keys(lostOn)))})
 	}
 	if split.count > 0 {

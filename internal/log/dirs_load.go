@@ -146,6 +146,7 @@ func (d *Dirs) openWith(key partitionKey, b brokenLog) (*Log, error) {
 	o.unconfirmed = b.dir.unconfirmed
 	o.atStop = b.atStop
 	o.epochsShowStart = b.dir.epochsShowStart && !b.writtenByThisProcess
+	o.movedIn = b.dir.isMovedIn(b)
 	o.mustExist = true
 	o.hadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot) // a power failure can lose files
 	l, err := Open(o)

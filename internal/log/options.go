@@ -77,6 +77,7 @@ type Options struct {
 
 	unconfirmed bool // the high watermark is not to be trusted although the log was closed
 	mustExist   bool // Open returns errNoLog if the directory is missing
+	movedIn     bool // see Log.MovedIn
 	hadRecords  bool // Open returns errNoLog if there are no segments
 
 	startCheckpointed bool // the checkpoint has a line for LogStartOffset, even if that is 0

@@ -16,7 +16,8 @@ import (
 // So a lost replica gets a new log in two cases only:
 //
 //   - Another broker leads, and the controller no longer counts on this replica. It is filled from the leader.
-//   - The controller knew of the loss, and has elected this replica uncleanly. The operator has given the records up.
+//   - The controller knew of the loss, and has elected this replica uncleanly. The operator has given the records up, by a command
+//     or with unclean.leader.election.enable.
 //
 // Otherwise it stays offline, and is whole again when the broker starts with the log back in its place.
 
@@ -49,10 +50,16 @@ func (m *Manager) noteStart(steps []*step) {
 
 // isLost reports whether a replica's log is gone. l is the log that it has now, or nil.
 func (m *Manager) isLost(p *Partition, mp *metadata.Partition, l *log.Log) bool {
-	if l != nil && l.EndOffset() > 0 {
+	if l != nil && (l.EndOffset() > 0 || isOriginal(p, mp, l)) {
 		return false // somebody has moved it here, or the controller has not heard of a move yet
 	}
 	return m.inAbsentDir(mp) || l == nil && m.o.Dirs.Missing(p.name(), p.id)
+}
+
+// isOriginal reports whether an empty log is the replica's own, and not one that this broker has made in the place of a lost log. It
+// makes those only to fill them from another replica.
+func isOriginal(p *Partition, mp *metadata.Partition, l *log.Log) bool {
+	return metadata.UUID(l.TopicID()) == p.id && (l.MovedIn() || len(mp.Replicas) == 1)
 }
 
 // inAbsentDir reports whether the metadata places this broker's replica in a directory that the broker does not have.
@@ -180,7 +187,8 @@ func (m *Manager) reviewLosses() {
 	if len(names) > 0 {
 		slices.Sort(names)
 		m.logger.Error("replicas offline: their logs are gone, and no other replica leads to fill them again; mount the disk, put the entry of log.dirs or "+
-			"the partition's directory back, and restart the broker; if the records are gone for good, see `gregor recover --bootstrap-server HOST:PORT`",
+			"the partition's directory back, and restart the broker; "+
+			"to begin anew without their records, run `gregor recover --bootstrap-server HOST:PORT --execute`, or set unclean.leader.election.enable=true",
 			"replicas", len(names), "partitions", names[:min(len(names), maxNamedLosses)])
 	}
 	if left == 0 && m.o.Dirs.DirMayBeMissing() && len(m.o.Dirs.Offline()) == 0 {

@@ -292,3 +292,28 @@ func TestNewLogCountsAsLostUntilALeaderAnswers(t *testing.T) {
 		}
 	})
 }
+
+// The empty log that replaces one on a missing disk does not pass for a moved one at the next start, however the process has ended.
+func TestReplacementIsNotTakenForAMovedLog(t *testing.T) {
+	for name, end := range map[string]func(*testBroker){
+		"stop":          func(b *testBroker) { b.w.stop(b.id) },
+		"kill":          (*testBroker).kill,
+		"power failure": func(b *testBroker) { b.cut(nil) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := worldWithDirs(t, 1, 2)
+			b := w.stop(1)
+			b.paths = []string{"/d"}
+			w.publish(elect("t", 2, 2))
+			w.brokers[2].kill()
+			b.start()
+			w.wantLost(1, false)
+			end(b)
+			w.change(elect("t", metadata.NoLeader))
+			b.start()
+			if end, err := w.partition(1, "t").LocalEnd(); !errors.Is(err, ErrLogLost) {
+				t.Errorf("the replica says %+v and %v of its log, want that it is lost", end, err)
+			}
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package operators
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -155,6 +157,62 @@ func TestUncleanSettingServesWithoutTheLogs(t *testing.T) {
 			}
 			orders.records[0] = nil
 			orders.expectWorking(only)
+		})
+	}
+}
+
+// A learner deletes the log folders of all brokers, and keeps ZooKeeper. The command in the message gives a working cluster.
+func TestMessageSaysHowToBeginAnewWithoutTheLogFolders(t *testing.T) {
+	t.Parallel()
+	_, brokers := onZooKeeper(t, 3)
+	orders := createTopic(t, brokers[0], "orders", "1:2:3")
+	for _, n := range brokers {
+		stop(n)
+		must(t, os.RemoveAll(n.dataDir()))
+	}
+	up(brokers...)
+	brokers[0].await("to begin anew without their records, run `gregor recover --bootstrap-server HOST:PORT --execute`")
+	kit.MustTool(t, "recover", "--bootstrap-server", brokers[0].addr, "--execute")
+	orders.records[0] = nil
+	orders.awaitInSync(brokers[0])
+	orders.expectWorking(brokers[0])
+}
+
+// The operator retires one disk of each broker, and moves its partitions by hand. Those without records are served like the others.
+func TestPartitionsAreMovedToAnotherDisk(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(...*node){"stop": stop, "crash": crash} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := newNodes(t, 3)
+			nodes[0].configure(controller, voters(nodes[0]))
+			brokers := nodes[1:]
+			for _, n := range brokers {
+				n.configure(broker, voters(nodes[0]), logDirs(n.path("old")), "metadata.log.dir="+n.path("metadata"))
+			}
+			up(nodes...)
+			var topics []*topic
+			for i, assignment := range []string{"2", "2:3"} {
+				quiet := &topic{t: t, name: fmt.Sprint("quiet", i), records: make([][]*kgo.Record, 1)}
+				kit.MustTool(t, "topics", "--bootstrap-server", brokers[0].addr, "--create", "--topic", quiet.name, "--replica-assignment", assignment)
+				topics = append(topics, quiet)
+			}
+			topics = append(topics, createTopic(t, brokers[0], "orders", "2:3"))
+			end(brokers...)
+			for _, n := range brokers {
+				must(t, os.Mkdir(n.path("new"), 0o755))
+				partitions, err := filepath.Glob(filepath.Join(n.path("old"), "*-0"))
+				must(t, err)
+				for _, path := range partitions {
+					must(t, os.Rename(path, filepath.Join(n.path("new"), filepath.Base(path))))
+				}
+				n.set(logDirs(n.path("new")))
+			}
+			up(brokers...)
+			for _, topic := range topics {
+				topic.awaitInSync(brokers[0])
+				topic.expectWorking(brokers[0])
+			}
 		})
 	}
 }
