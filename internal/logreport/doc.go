@@ -9,4 +9,5 @@
 //
 //	request.go       the request and its response
 //	registration.go  the feature and the tagged field of BrokerRegistration
+//	progress.go      the tagged field of AlterPartition
 package logreport

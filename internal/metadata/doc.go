@@ -12,6 +12,7 @@
 //	tree.go, tree_node.go                    its immutable maps
 //	indexes.go                               what it counts and finds without a search
 //	delta.go, apply.go, between.go           the changes from one image to the next
+//	departure.go                             what is known about the replicas outside the ISR
 //	deleted.go, history.go                   what an image remembers of deleted topics, and of the elections of a partition
 //	snapshot.go                              an image as a list of records
 //	versions.go, releases.go                 feature levels, and the releases of Kafka that have them

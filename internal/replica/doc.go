@@ -18,11 +18,11 @@
 //	logs.go, lost.go                                 finds the log of a replica; replicas whose logs are gone
 //	config.go                                        gives logs their topics' settings; only then retention and compaction begin
 //	partition.go, become.go                          a replica and its role
-//	report.go, report_log.go, report_filling.go      tells the controller how complete the logs are
+//	report.go, report_*.go                           tells the controller how complete the logs are
 //	append.go, read.go, offsets.go, delete.go        requests of clients
 //	acks.go, waiters.go                              requests that wait: acks=all, long polls
 //	leader.go, remotereplica.go                      the leader: high watermark, followers
-//	isr.go, proposals.go                             the leader: changes of the ISR
+//	isr.go, isr_departures.go, proposals.go          the leader: changes of the ISR
 //	follower.go, fetcher.go, fetchers.go, remote.go  the follower
 //	fetcher_ask.go                                   a follower whose position the leader does not have
 //	fetcher_idle.go                                  longer polls of a follower whose partitions are idle
