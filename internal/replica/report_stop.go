@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"gregor/internal/clock"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +26,9 @@ func (m *Manager) AwaitLastReports(ctx context.Context) {
 	defer cancel()
 	m.All(func(p *Partition) {
 		for m.owesLastReport(p) {
-			if !clock.Sleep(ctx, lastReportsPoll) {
+			select {
+			case <-time.After(lastReportsPoll):
+			case <-ctx.Done():
 				return
 			}
 		}
