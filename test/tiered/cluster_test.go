@@ -24,6 +24,8 @@ type cluster struct {
 	store     store
 	login     []kgo.Opt
 	toolLogin []string
+
+	controller *kit.Server // nil unless it is a node of its own
 }
 
 // quickSettings let a broker do in a moment what it does every few minutes.
@@ -66,7 +68,7 @@ func startWithOwnController(t *testing.T, s store) *cluster {
 	c := &cluster{store: s}
 	port := kit.FreePort(t)
 	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
-	kit.Start(t, kit.Options{Port: port, Extra: append(slices.Clone(quorum),
+	c.controller = kit.Start(t, kit.Options{Port: port, Extra: append(slices.Clone(quorum),
 		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port), "auto.leader.rebalance.enable=false")})
 	for range 3 {
 		c.add(t, 3, kit.Options{Env: s.env(), Extra: append(slices.Clone(quorum), "process.roles=broker", c.store.url())})

@@ -13,7 +13,7 @@ import (
 // noteMissedDeletions takes up the deletions that only the metadata remembers, because no broker has recorded them in the catalog.
 //
 // A cluster that only read the prefix at that time has deleted its own topic, not the owner's, and must not delete the objects after
-// it has taken the prefix over. The metadata does not say when a topic was deleted. But if the catalog has got a segment of the topic
+// it has taken the prefix over. The metadata does not say when a topic was deleted. But if a broker has copied a segment of the topic
 // since this cluster's claim, then the topic existed under that claim, and its deletion came later.
 func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, marked map[metadata.UUID]bool) {
 	if t.o.TopicDeleted == nil {
@@ -22,7 +22,7 @@ func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, m
 	ownerSince := sync.OnceValues(func() (time.Time, error) {
 		ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
 		defer cancel()
-		// The segments may be those of a restore whose topic this broker has yet to learn of.
+		// The topic may have been restored since, and this broker may have yet to learn of that.
 		if t.o.AwaitMetadata != nil {
 			if err := t.o.AwaitMetadata(ctx); err != nil {
 				return time.Time{}, err
@@ -45,9 +45,11 @@ func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, m
 	}
 }
 
+// hasCopySince does not count the records of a restore, which name no broker. A restore writes them before it creates the topic, so
+// the metadata may still remember that a rehearsal's topic with this id was deleted.
 func hasCopySince(view catalog.View, since time.Time) bool {
 	for s := range view.All() {
-		if s.State != tiered.DeleteStarted && s.EventMs >= since.UnixMilli() {
+		if s.Broker >= 0 && s.State != tiered.DeleteStarted && s.EventMs >= since.UnixMilli() {
 			return true
 		}
 	}

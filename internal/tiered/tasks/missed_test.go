@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -25,7 +26,16 @@ func TestDeletionThatNoBrokerHasSeenCountsOnlyUnderTheClustersOwnClaim(t *testin
 			pass(interval + soon)
 		}
 		restart(time.Time{}, owner.ErrNotOwner)
-		restart(time.Now(), nil)
+		// A restore takes the prefix over, and records a segment before it creates the topic.
+		takenOver := time.Now()
+		view, _ := leader.b.View(orders)
+		restored := slices.Collect(view.All())[0]
+		restored.Broker = -1
+		restored.EventMs = takenOver.UnixMilli()
+		if err := leader.b.Update(t.Context(), restored); err != nil {
+			t.Fatal(err)
+		}
+		restart(takenOver, nil)
 		c.wantSegments("0-9", "10-19", "20-29")
 		restart(claimed, nil)
 		c.wantSegments()
