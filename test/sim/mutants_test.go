@@ -17,7 +17,7 @@ type mutation struct {
 	name     string
 	file     string // below internal
 	old, new string // old is there exactly once
-	args     string // of the simulation, besides the number of worlds; separated by "; ". A rare mistake names a seed that finds it.
+	args     string // of the simulation, besides the number of worlds; separated by "; ". A rare mistake names a test that finds it.
 }
 
 // Three mistakes were tried and not found in a thousand worlds. A voter that lost its disk and does not join above a leader
@@ -62,9 +62,9 @@ var mutations = []mutation{
 	{"found: leave what a crash left in memory there", "log/flush.go",
 		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false", "-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
 	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
-		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.seed=1037902524872"},
-	{"found: a later epoch wins against the intact last leader", "controller/completeness.go",
-		" || c.isOverruled(id, l, candidate) {", " || false && c.isOverruled(id, l, candidate) {", "-sim.power=1; -sim.faults=fuse,demote; -sim.seed=1037902524930"},
+		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.every=400ms"},
+	{"found: a later epoch wins against committed records", "controller/completeness.go",
+		" || c.isOverruled(id, l, candidate) {", " || false && c.isOverruled(id, l, candidate) {", "-run=TestCommittedRecordsOutliveALaterEpoch"},
 	{"found: leave the replicas of a replaced disk offline", "replica/lost.go",
 		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }

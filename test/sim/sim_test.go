@@ -29,20 +29,6 @@ func run(t *testing.T, seed uint64, o Options) Result {
 	return Run(seed, o)
 }
 
-// TestSeedsThatFailed replays worlds in which something was found that other tests do not find. A change of the simulation gives
-// a seed another world, so each has a mutation in mutants_test.go that shows whether it still finds its fault.
-func TestSeedsThatFailed(t *testing.T) {
-	// The last leader commits records of an old epoch and is killed. Another replica has uncommitted records of a later epoch.
-	const seed = 1037902524930
-	o := RandomOptions(seed)
-	o.Power = powerFlushed
-	o.Kinds = []fault{faultFuse, faultDemote}
-	r := run(t, seed, o)
-	if r.Err != nil {
-		t.Errorf("seed %d: %v", uint64(seed), r.Err)
-	}
-}
-
 // TestSeeds simulates worlds, each with other faults. A seed that fails is printed; -sim.seed and -sim.seeds=1 replay it.
 func TestSeeds(t *testing.T) {
 	n := *seeds
