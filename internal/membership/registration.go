@@ -345,9 +345,9 @@ func (g *Registration) Publish(delta *metadata.Delta, image *metadata.Image) {
 
 // Close stops the heartbeats and asks the controller to move this broker's leaderships to other brokers. It stops
 // waiting when ctx ends or no controller answers.
-func (g *Registration) Close(ctx context.Context) {
+func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 	if g.cancel == nil {
-		return
+		return false
 	}
 	g.cancel()
 	g.done.Wait()
@@ -359,11 +359,11 @@ func (g *Registration) Close(ctx context.Context) {
 			if err != nil {
 				g.log.Warn("stopping without a controlled shutdown: the controller does not answer; partitions led by this broker are unavailable until it has been fenced", "error", err.Error())
 			}
-			return
+			return err == nil
 		}
 		if !clock.Sleep(ctx, shutdownRetry) {
 			g.log.Warn("stopping before all leaderships were moved; those partitions are unavailable until the controller has elected other leaders")
-			return
+			return false
 		}
 	}
 }

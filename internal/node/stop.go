@@ -59,8 +59,7 @@ func (n *Node) closeBroker(s *stopper) error {
 	// Other brokers take over while this node still serves clients. A single node has no other, so it answers its
 	// clients first.
 	alone := n.member.Alone()
-	if !alone {
-		b.registration.Close(s.ctx)
+	if !alone && b.registration.Close(s.ctx) {
 		s.within(b.replicas.AwaitLastReports)
 	}
 	s.within(n.plane.BrokerStopping)
