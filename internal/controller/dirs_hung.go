@@ -16,36 +16,70 @@ import (
 // costs time until the next heartbeat, but no records. If the disk returns during a failover, the reports of the replicas lead to the
 // election.
 
-// noteHungDirs stores the hung directories of a heartbeat, and reports whether the broker has any or had any until now.
+// sickDisks are the directories that a broker's last heartbeat has named.
+type sickDisks struct{ hung, full []metadata.UUID }
+
+// noteHungDirs stores the hung and the full directories of a heartbeat, and reports whether the broker has any or had any until now.
 func (m *machine) noteHungDirs(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest, resp *kmsg.BrokerHeartbeatResponse) bool {
-	had := len(m.soft.hungDirs[b.ID]) > 0
-	delete(m.soft.hungDirs, b.ID)
-	named := logreport.HungDirs(&req.UnknownTags)
+	hung := logreport.HungDirs(&req.UnknownTags)
+	if len(b.Dirs) > 0 {
+		logreport.SetHungDirs(&resp.UnknownTags, hung)
+	}
+	now := sickDisks{hung: dirsAmong(b, hung), full: dirsAmong(b, logreport.FullDirs(&req.UnknownTags))}
+	if len(now.hung)+len(now.full) > 0 {
+		m.soft.disks[b.ID] = now
+		return true
+	}
+	_, had := m.soft.disks[b.ID]
+	delete(m.soft.disks, b.ID)
+	return had
+}
+
+func dirsAmong(b *metadata.Broker, named [][16]byte) (dirs []metadata.UUID) {
 	for _, dir := range b.Dirs {
 		if slices.Contains(named, [16]byte(dir)) {
-			m.soft.hungDirs[b.ID] = append(m.soft.hungDirs[b.ID], dir)
+			dirs = append(dirs, dir)
 		}
 	}
-	if len(b.Dirs) > 0 {
-		logreport.SetHungDirs(&resp.UnknownTags, named)
-	}
-	return had || len(m.soft.hungDirs[b.ID]) > 0
+	return dirs
 }
 
 // isHung reports whether the disk of a broker's replica hangs.
 func (m *machine) isHung(p *metadata.Partition, broker int32) bool {
-	dirs := m.soft.hungDirs[broker]
-	return len(dirs) > 0 && slices.Contains(dirs, p.Dir(broker))
+	return slices.Contains(m.soft.disks[broker].hung, p.Dir(broker))
 }
 
-// followHungDirs takes a broker's replicas on hung disks out of their ISRs, and elects the others where there is no leader.
+func (m *machine) isFull(p *metadata.Partition, broker int32) bool {
+	return slices.Contains(m.soft.disks[broker].full, p.Dir(broker))
+}
+
+// blocksWrites reports whether a replica's disk is full, and the others in the ISR could take writes without it. Otherwise it stays,
+// because it still serves reads. A leader of Apache Kafka would take it back at once.
+func (m *machine) blocksWrites(at partitionAt, broker int32) bool {
+	if !m.isFull(at.p, broker) {
+		return false
+	}
+	canLead := m.withDir(at.p, m.hard.isActive)
+	able := 0
+	for _, id := range at.p.ISR {
+		if neverReports(m.hard.image.Broker(id)) {
+			return false
+		}
+		if canLead(id) && !m.isFull(at.p, id) {
+			able++
+		}
+	}
+	return able >= max(at.minISR, 1)
+}
+
+// followHungDirs takes a broker's replicas on hung or full disks out of their ISRs, and elects the others where there is no leader.
 func (m *machine) followHungDirs(e env, broker int32) (records []metadata.Record) {
 	for at := range m.partitions(e, m.hard.replicasOn[broker]) {
 		if at.p.Leader == metadata.NoLeader {
 			records = m.changeOf(e, at).appendTo(records)
 			continue
 		}
-		if !at.p.InISR(broker) || !m.isHung(at.p, broker) {
+		if !at.p.InISR(broker) || !m.isHung(at.p, broker) && !m.blocksWrites(at, broker) {
 			continue
 		}
 		r := m.withoutReplica(e, at, broker).record()

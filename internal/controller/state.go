@@ -152,8 +152,8 @@ type softState struct {
 	tokensDueMs int64
 	mutations   quota.Buckets
 	reports     reports
-	hungDirs    map[int32][]metadata.UUID // by broker; see dirs_hung.go
-	warnAtMs    int64                     // no warning about waiting partitions before this
+	disks       map[int32]sickDisks // by broker; see dirs_hung.go
+	warnAtMs    int64               // no warning about waiting partitions before this
 }
 
 type session struct {
@@ -167,7 +167,7 @@ type session struct {
 
 func newSoftState(image *metadata.Image, nowMs int64) *softState {
 	s := &softState{
-		sessions: map[int32]*session{}, lastTickMs: nowMs, hungDirs: map[int32][]metadata.UUID{},
+		sessions: map[int32]*session{}, lastTickMs: nowMs, disks: map[int32]sickDisks{},
 		preferred: balanceState{kind: electPreferred}, unclean: balanceState{kind: electUnclean},
 		reports: reports{partitions: partitionSet{}, logs: map[partitionID]map[int32]report{}},
 	}

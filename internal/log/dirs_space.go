@@ -33,6 +33,9 @@ type dirSpace struct {
 	writtenSince    atomic.Int64          // bytes written since the last check of the free space
 	checkAfterBytes atomic.Int64          // bytes until the next check
 	spaceMu         sync.Mutex
+
+	fullSince time.Time   // when noSpace was set; guarded by spaceMu
+	staysFull atomic.Bool // see Dirs.Full
 }
 
 type diskSpace struct{ free, total int64 }
@@ -145,6 +148,20 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	default:
 		d.keepBallast(dir, free-reserve)
 	}
+	if was == nil {
+		dir.fullSince = d.o.Clock()
+	}
+	dir.staysFull.Store(dir.noSpace.Load() != nil && d.o.HangTimeout > 0 && d.o.Clock().Sub(dir.fullSince) >= d.o.HangTimeout)
+}
+
+// Full lists the ids of the directories that have refused records for lack of space for DirsOptions.HangTimeout. It touches no disk.
+func (d *Dirs) Full() (ids [][16]byte) {
+	for _, dir := range d.dirs {
+		if dir.staysFull.Load() {
+			ids = append(ids, dir.id)
+		}
+	}
+	return ids
 }
 
 // spaceCheck returns a function that says why a log's directory refuses so many bytes of clients; nil for internal topics. The

@@ -6,21 +6,34 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // repeats it in the response. Others ignore it.
 const hungTag = 26495
 
+// fullTag is the tagged field of BrokerHeartbeat with the ids of the log directories whose disks stay full.
+const fullTag = 26496
+
 // SetHungDirs adds directories to the tags of a heartbeat or of its response.
-func SetHungDirs(tags *kmsg.Tags, dirs [][16]byte) {
+func SetHungDirs(tags *kmsg.Tags, dirs [][16]byte) { setDirs(tags, hungTag, dirs) }
+
+// HungDirs returns the directories that were passed to [SetHungDirs].
+func HungDirs(tags *kmsg.Tags) [][16]byte { return dirsOf(tags, hungTag) }
+
+// SetFullDirs adds directories to the tags of a heartbeat.
+func SetFullDirs(tags *kmsg.Tags, dirs [][16]byte) { setDirs(tags, fullTag, dirs) }
+
+// FullDirs returns the directories that were passed to [SetFullDirs].
+func FullDirs(tags *kmsg.Tags) [][16]byte { return dirsOf(tags, fullTag) }
+
+func setDirs(tags *kmsg.Tags, tag uint32, dirs [][16]byte) {
 	var value []byte
 	for _, dir := range dirs {
 		value = append(value, dir[:]...)
 	}
 	if len(value) > 0 {
-		tags.Set(hungTag, value)
+		tags.Set(tag, value)
 	}
 }
 
-// HungDirs returns the directories that were passed to [SetHungDirs].
-func HungDirs(tags *kmsg.Tags) (dirs [][16]byte) {
+func dirsOf(tags *kmsg.Tags, wanted uint32) (dirs [][16]byte) {
 	tags.Each(func(tag uint32, value []byte) {
-		for ; tag == hungTag && len(value) >= 16; value = value[16:] {
+		for ; tag == wanted && len(value) >= 16; value = value[16:] {
 			dirs = append(dirs, [16]byte(value))
 		}
 	})

@@ -16,10 +16,11 @@ var (
 	errHangIgnored  = errors.New("the disk of a log directory does not answer, and the controller cannot move the leaderships of a single disk")
 )
 
-// hungDisks tells the controller which disks hang. Its zero value knows of no disks.
+// hungDisks tells the controller which disks hang or stay full. Its zero value knows of no disks.
 type hungDisks struct {
 	dirs interface { // a *log.Dirs
 		Hung() [][16]byte
+		Full() [][16]byte
 		AnyWorks() bool
 	}
 	ignoredSince atomic.Pointer[time.Time] // nil unless the controller has ignored a hung disk in its last answer
@@ -33,7 +34,10 @@ func (h *hungDisks) list() [][16]byte {
 }
 
 func (h *hungDisks) tell(req *kmsg.BrokerHeartbeatRequest) {
-	logreport.SetHungDirs(&req.UnknownTags, h.list())
+	if h.dirs != nil {
+		logreport.SetHungDirs(&req.UnknownTags, h.dirs.Hung())
+		logreport.SetFullDirs(&req.UnknownTags, h.dirs.Full())
+	}
 }
 
 func (h *hungDisks) answered(req *kmsg.BrokerHeartbeatRequest, resp *kmsg.BrokerHeartbeatResponse) {

@@ -14,6 +14,7 @@ import (
 type twoDisks int
 
 func (d twoDisks) Hung() [][16]byte { return make([][16]byte, d) }
+func (d twoDisks) Full() [][16]byte { return nil }
 func (d twoDisks) AnyWorks() bool   { return d < 2 }
 
 func TestBrokerAsksForTheFenceIfNothingElseHelpsAgainstAHungDisk(t *testing.T) {

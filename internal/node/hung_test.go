@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,6 +27,7 @@ type twoDisksCluster struct {
 	healthy, sick *Node
 	disk          *vfs.Mem
 	freezer       vfs.Freezer
+	full          atomic.Bool // /data/a is
 	client        *kgo.Client
 }
 
@@ -38,7 +40,7 @@ func newTwoDisksCluster(t *testing.T, onZooKeeper bool) *twoDisksCluster {
 		first, second = []string{connect, "broker.id=1"}, []string{connect, "broker.id=2"}
 	}
 	c.healthy = c.start(vfs.NewMem(nil), append(first, "log.dirs=/data"))
-	c.sick = c.start(&vfs.Fault{FS: c.disk, Hook: c.freezer.Hook}, append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
+	c.sick = c.start(&vfs.Fault{FS: fillable{c.disk, &c.full}, Hook: c.freezer.Hook}, append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
 	t.Cleanup(c.freezer.Thaw)
 	c.client = kit.Client(t, c.healthy.Addr(""), kgo.ProduceRequestTimeout(10*time.Minute), kgo.MetadataMinAge(50*time.Millisecond))
 	// The disks take turns.
@@ -151,4 +153,36 @@ func TestStopWithAHungDiskHandsOverAndClosesTheOthers(t *testing.T) {
 	if _, err := c.disk.Stat("/data/b/.kafka_cleanshutdown"); err != nil {
 		t.Errorf("the healthy disk was not closed cleanly: %v", err)
 	}
+}
+
+type fillable struct {
+	vfs.FS
+	full *atomic.Bool
+}
+
+func (f fillable) FreeBytes(name string) (free, total int64, err error) {
+	if name == "/data/a" && f.full.Load() {
+		return 0, 1 << 30, nil
+	}
+	return 1 << 30, 1 << 30, nil
+}
+
+func TestDiskThatStaysFullGivesWayAndStillServesReads(t *testing.T) {
+	t.Parallel()
+	c := newTwoDisksCluster(t, false)
+	c.full.Store(true)
+	c.await("leads-a", 1, 1)
+	c.await("follows-a", 1, 1)
+	epoch := c.healthy.Image().Partition("leads-a", 0).LeaderEpoch
+	c.write("follows-a", "leads-b")
+	c.await("alone-a", 2, 1)
+	kit.ReadPartition(t, c.healthy.Addr(""), "alone-a", 0, 1)
+	if p := c.healthy.Image().Partition("leads-a", 0); p.InISR(2) || p.LeaderEpoch != epoch {
+		t.Errorf("the idle replica on the full disk has come back: %+v", p)
+	}
+
+	c.full.Store(false)
+	c.write("alone-a")
+	c.await("leads-a", 1, 2)
+	c.await("follows-a", 1, 2)
 }

@@ -37,7 +37,7 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 	case old.follower != nil && old.leaderEpoch == mp.LeaderEpoch:
 		return
 	default:
-		f := &follower{p: p, leader: mp.Leader, epoch: mp.LeaderEpoch, cleanSince: mp.CleanSince()}
+		f := &follower{p: p, leader: mp.Leader, epoch: mp.LeaderEpoch, cleanSince: mp.CleanSince(), staysOut: m.mustStayOut(p)}
 		p.resign(m, &role{follower: f, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
 		m.followers.follow(f)
 	}

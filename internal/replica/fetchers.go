@@ -22,6 +22,7 @@ import (
 type fetchers struct {
 	manager     *Manager
 	brokerEpoch atomic.Int64 // at the last tick
+	anyStaysOut atomic.Bool  // see full.go
 
 	mu     sync.Mutex
 	byKey  map[fetcherKey]*fetchLoop
@@ -43,6 +44,9 @@ func (m *Manager) fetching() Fetching {
 
 // follow starts the fetches of a partition.
 func (fs *fetchers) follow(f *follower) {
+	if f.staysOut {
+		fs.anyStaysOut.Store(true)
+	}
 	if f.leader != metadata.NoLeader && f.leader != f.p.nodeID {
 		fs.tell(f, true)
 	}

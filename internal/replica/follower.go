@@ -17,6 +17,7 @@ type follower struct {
 	epoch  int32
 
 	cleanSince int32 // see [metadata.Partition.CleanSince]
+	staysOut   bool  // its disk is full: see full.go
 
 	log *log.Log      // for which dir was looked up
 	dir metadata.UUID // its directory
@@ -78,6 +79,9 @@ func (f *follower) position() (position, error) {
 	}
 	if f.log != l {
 		f.log, f.dir = l, f.p.manager.o.Dirs.DirOf(l)
+	}
+	if f.staysOut {
+		f.dir = metadata.DirLost
 	}
 	if next, lastEpoch, found := l.NextMissing(); found {
 		return position{offset: next, lastEpoch: lastEpoch, start: min(next, l.StartOffset()), dir: f.dir, inHole: true}, nil

@@ -78,11 +78,11 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	return moved, nil
 }
 
-// followAgain hands a follower to the fetcher of its new disk. It becomes another follower, so that the old fetcher cannot append a
+// followAgain has the fetcher of its present disk send a follower's position. It becomes another follower, so that the old fetcher cannot append a
 // late response. The role is locked.
 func (m *Manager) followAgain(p *Partition, old *role) {
 	next := *old
-	next.follower = &follower{p: p, leader: old.follower.leader, epoch: old.follower.epoch, cleanSince: old.follower.cleanSince}
+	next.follower = &follower{p: p, leader: old.follower.leader, epoch: old.follower.epoch, cleanSince: old.follower.cleanSince, staysOut: m.mustStayOut(p)}
 	p.role.Store(&next)
 	m.followers.leave(old.follower)
 	m.followers.follow(next.follower)

@@ -104,6 +104,7 @@ func (m *Manager) Tick() time.Duration {
 	m.followers.noticeBrokerEpoch()
 	m.sendReports()
 	m.startRepairs()
+	m.reviewFullDisks()
 	if m.o.Inline {
 		m.moves.step()
 	}
