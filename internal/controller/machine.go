@@ -30,6 +30,8 @@ type env struct {
 	hosts map[string]bool
 	// mayPostpone says that the request may wait for reports: see decision.awaitsReports.
 	mayPostpone bool
+	// mayLackRecords says that a silent voter may have committed records that this controller lacks: see firstProducerID.
+	mayLackRecords bool
 }
 
 // wallMs returns the time for timestamps that are stored or shown. It may step at any moment.
@@ -108,7 +110,7 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 	case *kmsg.IncrementalAlterConfigsRequest:
 		return m.incrementalAlterConfigs(e, r)
 	case *kmsg.AllocateProducerIDsRequest:
-		return m.allocateProducerIDs(r)
+		return m.allocateProducerIDs(e, r)
 	case *kmsg.BrokerRegistrationRequest:
 		return m.registerBroker(e, from, r)
 	case *kmsg.BrokerHeartbeatRequest:

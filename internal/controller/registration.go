@@ -185,13 +185,13 @@ func (m *machine) unregisterBroker(e env, req *kmsg.UnregisterBrokerRequest) dec
 const producerIDBlock = 1000
 
 // allocateProducerIDs handles AllocateProducerIds (KIP-730).
-func (m *machine) allocateProducerIDs(req *kmsg.AllocateProducerIDsRequest) decision {
+func (m *machine) allocateProducerIDs(e env, req *kmsg.AllocateProducerIDsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AllocateProducerIDsResponse)
 	if _, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch); err != nil {
 		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
-	first := m.hard.image.NextProducerID()
+	first := m.firstProducerID(e)
 	if first > 1<<63-1-producerIDBlock {
 		resp.ErrorCode = kerr.UnknownServerError.Code // all ids are used up
 		return decision{reply: resp}
