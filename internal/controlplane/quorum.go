@@ -118,9 +118,9 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 	return o
 }
 
-// self says how the other controllers reach this one.
+// self is what the journal needs to know of this node.
 func (q *quorum) self() raft.Self {
-	self := raft.Self{Identity: q.o.Member.Hello}
+	self := raft.Self{Identity: q.o.Member.Hello, Witnesses: q.o.Member.Witnesses, BeginAnew: q.o.Member.BeginAnew()}
 	for _, l := range q.o.Listeners.AdvertisedController() {
 		self.Endpoints = append(self.Endpoints, journal.Endpoint{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
 	}
@@ -160,7 +160,9 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		Private: []broker.PrivateAPI{q.helloAPI(), {
 			New: func() kmsg.Request { return &raft.MessageRequest{} },
 			Serve: func(_ context.Context, req kmsg.Request, reply func(kmsg.Response)) {
-				reply(member.Handle(req.(*raft.MessageRequest)))
+				messages := req.(*raft.MessageRequest)
+				q.o.Member.CalledByVoter(messages)
+				reply(member.Handle(messages))
 			},
 		}},
 		AskNodes:   q.askNodes,

@@ -11,7 +11,7 @@ import (
 // The facts grow during a start, and the table is read again with each new one. A case never applies before the facts that it needs
 // are there. So the first three parts decide before anything is written, and the last before any partition is touched.
 var cases = []startCase{
-	// The directories and the settings. See decide_disks.go.
+	// The directories and the settings. See decide_disks.go and decide_anew.go.
 	{"the metadata directory, or every log directory, cannot be read", Refuse, neededDirectoryUnreadable},
 	{"switched between ZooKeeper and controllers", Refuse, otherKindOfCluster},
 	{"a directory of another cluster", Refuse, directoryOfOtherCluster},
@@ -25,6 +25,7 @@ var cases = []startCase{
 	{"the only voter has an older metadata log than it has seen", Refuse, onlyVoterWithOlderLog},
 	{"the only voter has lost its cluster id", Refuse, onlyVoterWithoutClusterID},
 	{"a new cluster beside an unreadable directory", Refuse, foundingBesideUnreadable},
+	{"a cluster that was begun beside an older one", Refuse, begunBesideOlderCluster},
 	{"a metadata log that is not used", Serve, unusedMetadataLog},
 	{"meta.properties is missing beside data", Serve, missingMetaProperties},
 	{"the memory is damaged", Serve, damagedMemory},

@@ -86,9 +86,9 @@ func otherKindOfCluster(s *situation) *Finding {
 		switch {
 		case err == nil:
 		case s.Settings.ZooKeeper != nil:
-			return because("%v", err).as(ErrIdentity).advise("after gregor migrate to-controllers, start the node with the file that this command has written")
+			return because("%v", err).as(ErrIdentity).advise("after gregor migrate to-controllers, start the node with the file that this command has written").orBeginAnew(s)
 		default:
-			return because("%v", err).as(ErrIdentity).advise("to leave ZooKeeper, or to finish that, run gregor migrate to-controllers --config FILE with the broker's old file")
+			return because("%v", err).as(ErrIdentity).advise("to leave ZooKeeper, or to finish that, run gregor migrate to-controllers --config FILE with the broker's old file").orBeginAnew(s)
 		}
 	}
 	return nil
@@ -101,9 +101,9 @@ func directoryOfOtherCluster(s *situation) *Finding {
 		}
 		found := because("%s belongs to cluster %s, but %s says cluster %s", c.dir.Path, c.clusterID, s.clusterIDFrom, s.clusterID).as(ErrIdentity)
 		if d := s.Disks.first((*Directory).rewritten); d != nil {
-			return found.advise("%s", undoRewrite(d))
+			return found.advise("%s", undoRewrite(d)).orBeginAnew(s)
 		}
-		return found.advise("mount the right disk there, or correct log.dirs or cluster.id")
+		return found.advise("mount the right disk there, or correct log.dirs or cluster.id").orBeginAnew(s)
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func noValidNodeID(s *situation) *Finding {
 		return because("broker.id=%d is above reserved.broker.max.id=%d, in the range of generated ids", s.nodeID, z.ReservedMaxID).
 			advise("use a smaller number, raise reserved.broker.max.id, or set broker.id.generation.enable=false")
 	case z != nil && s.nodeID == noNodeID && s.past != nil:
-		return because("%s has partitions, but no file says which broker they belong to", s.past.Path).advise("set broker.id to the id that this broker had")
+		return because("%s has partitions, but no file says which broker they belong to", s.past.Path).advise("set broker.id to the id that this broker had").orBeginAnew(s)
 	case z == nil && s.nodeID == noNodeID:
 		return because("node.id is not set").advise("each node of a cluster needs its own number")
 	}
@@ -209,7 +209,7 @@ func onlyVoterWithoutLog(s *situation) *Finding {
 		was = " (it was in " + s.memory.Directories[i].Path + ")"
 	}
 	return because("%s has no metadata log%s, but %s shows that this node has been part of a cluster, and the settings name no other voter", s.own.Path, was, s.past.Path).
-		advise("mount the disk with the metadata log, or correct log.dirs, metadata.log.dir or the controller.quorum settings; if that log is lost for good, run %s", recoverCommand)
+		advise("mount the disk with the metadata log, or correct log.dirs, metadata.log.dir or the controller.quorum settings; if that log is lost for good, run %s", recoverCommand).orBeginAnew(s)
 }
 
 // The only voter would lead at once, and append to the older log.
@@ -219,7 +219,7 @@ func onlyVoterWithOlderLog(s *situation) *Finding {
 		return nil
 	}
 	return because("the metadata log in %s is older than what this node has seen, or of another history: it ends before offset %d, and lacks the batch at offset %d of epoch %d",
-		s.own.Path, held.EndOffset, seen.Offset, seen.Epoch).advise(restoreOwnLog)
+		s.own.Path, held.EndOffset, seen.Offset, seen.Epoch).advise(restoreOwnLog).orBeginAnew(s)
 }
 
 const restoreOwnLog = "put the newest copy of that directory back; if it is lost for good, run " + recoverCommand
@@ -229,7 +229,7 @@ func onlyVoterWithoutClusterID(s *situation) *Finding {
 		return nil
 	}
 	return because("%s has data, but no meta.properties says which cluster it belongs to", s.past.Path).
-		advise("put that file back, or set cluster.id to the id that the cluster had")
+		advise("put that file back, or set cluster.id to the id that the cluster had").orBeginAnew(s)
 }
 
 // The unreadable directory may be the one that has the partitions.

@@ -23,8 +23,12 @@ func metadataNotCurrent(s *situation) *Finding {
 	if len(s.controllers()) == 0 {
 		return because(cause)
 	}
-	return because("%s; controllers: %s", cause, s.statusOf(s.controllers())).
+	found := because("%s; controllers: %s", cause, s.statusOf(s.controllers())).
 		advise("start most of the voters, with their newest disks; if those are lost for good, run %s on one voter", recoverCommand)
+	if s.mostControllersAreEmpty() {
+		return found.orBeginAnew(s)
+	}
+	return found
 }
 
 // registration returns this broker's in the current metadata, or nil.
@@ -114,7 +118,7 @@ func onlyVoterHasOlderMetadata(s *situation) *Finding {
 	if s.whyOlder() == "" || !s.onlyVoter() {
 		return nil
 	}
-	return because("the metadata log in %s is older than what this node has seen, or of another history: %s", s.own.Path, s.whyOlder()).advise(restoreOwnLog)
+	return because("the metadata log in %s is older than what this node has seen, or of another history: %s", s.own.Path, s.whyOlder()).advise(restoreOwnLog).orBeginAnew(s)
 }
 
 // With older metadata the broker would set newer topics aside, apply old retention settings, and accept producer ids twice.
@@ -123,7 +127,7 @@ func controllersHaveOlderMetadata(s *situation) *Finding {
 		return nil
 	}
 	return because("waiting, because the metadata of the controllers is older than what this node has seen, or of another history: %s", s.whyOlder()).
-		advise("put the newest data of the controllers back; if it is lost for good, run %s on one voter, with this broker's directories as --from", recoverCommand)
+		advise("put the newest data of the controllers back; if it is lost for good, run %s on one voter, with this broker's directories as --from", recoverCommand).orBeginAnew(s)
 }
 
 // OlderCopies returns the log directories that were replaced by an older copy of themselves, according to the current metadata.

@@ -63,7 +63,12 @@ func (s *situation) onlyVoter() bool {
 	if voters := s.own.MetadataLog.Voters; len(voters) > 0 {
 		return len(voters) == 1 && s.isDynamicVoter()
 	}
-	return s.Settings.Alone || s.bootstrapsFromItself() && s.own.Meta == nil && !s.own.MetadataLog.Used
+	return s.Settings.Alone || s.bootstrapsFromItself() && (s.own.Meta == nil && !s.own.MetadataLog.Used || s.lostLogOfOnlyVoter())
+}
+
+// lostLogOfOnlyVoter reports whether the metadata log is gone, and the memory says that no other node has voted.
+func (s *situation) lostLogOfOnlyVoter() bool {
+	return !s.own.hasMetadata() && s.past != nil && s.memory.Voter && len(s.memory.Voters) == 1
 }
 
 // foundsAlone reports whether this node is about to begin a new metadata log by itself.
@@ -165,7 +170,7 @@ func (s *situation) ownVoterAddress() (own Peer, ok bool) {
 	if i := slices.IndexFunc(voters, func(p Peer) bool { return p.ID == s.nodeID }); i >= 0 {
 		return voters[i], s.ownAddressMustMatch() || s.Settings.Callable && s.own.hasMetadata()
 	}
-	if q := s.Settings.Quorum; len(q.Bootstrap) == 1 && !s.Settings.Alone && s.own.Meta == nil {
+	if q := s.Settings.Quorum; len(q.Bootstrap) == 1 && !s.Settings.Alone && (s.own.Meta == nil || s.lostLogOfOnlyVoter()) {
 		return Peer{ID: noNodeID, Addr: q.Bootstrap[0]}, true // see bootstrapsFromItself
 	}
 	return own, false
@@ -238,7 +243,7 @@ func mostControllersForeign(s *situation) *Finding {
 		found = because("%s says cluster %s, but the controllers are not those of that cluster: %s", s.clusterIDFrom, s.clusterID, s.statusOf(foreign))
 	}
 	return found.as(ErrIdentity).advise("correct controller.quorum.voters, controller.quorum.bootstrap.servers or log.dirs; "+
-		"if the controllers were started with empty disks, mount their old ones, or run %s on one of them", recoverCommand)
+		"if the controllers were started with empty disks, mount their old ones, or run %s on one of them", recoverCommand).orJoinEmpty(s)
 }
 
 // namesController reports whether one of the controller.quorum settings has an address.
@@ -274,7 +279,7 @@ func calledByExistingCluster(s *situation) *Finding {
 	}
 	return because("%s has no metadata log, so this node would begin a new cluster, but node %d knows it as a controller of an existing one", s.own.Path, callers[i].NodeID).
 		advise("mount the disk with the metadata log; if it is lost and other voters run, name them in controller.quorum.bootstrap.servers in place of this node, "+
-			"and start it with a directory that is not formatted; if it was the only voter, run %s; for a new cluster, stop the old nodes first", recoverCommand)
+			"and start it with a directory that is not formatted; if it was the only voter, run %s", recoverCommand).orBeginAnew(s)
 }
 
 func calledByOtherCluster(s *situation) *Finding {

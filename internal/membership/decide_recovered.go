@@ -42,7 +42,7 @@ func formerVotersNotAsked(s *situation) *Finding {
 // no way to choose between them. Both nodes answer Hello before they ask, so at least one of them sees the other.
 //
 // Voters with logs from before the recovery are no danger: they follow the recovered log when they hear of it. An only voter never
-// does, whatever its log is.
+// does, whatever its log is, and neither does the leader of a quorum without this node.
 func formerVoterHasOwnQuorum(s *situation) *Finding {
 	for _, p := range s.formerVoters() {
 		who, ok := s.heard(p.Addr)
@@ -50,13 +50,11 @@ func formerVoterHasOwnQuorum(s *situation) *Finding {
 			continue
 		}
 		isFromBefore := int64(who.SeenEpoch)+raft.RecoveryEpochGap <= int64(s.own.MetadataLog.LastEpoch)
-		if isFromBefore && len(who.Quorum) > 1 {
+		if isFromBefore && len(who.Quorum) > 1 && !who.Leads {
 			continue
 		}
 		return because("a recovery has made this node the only voter, but %s has a quorum of its own, with the voters %v, so the cluster would have two leaders", p, who.Quorum).
-			advise("keep only one metadata log: to keep the other node's, move %s out of this node's directories and start this node again; to keep this node's, stop the other node and do the same there; "+
-				"if both have served clients, first stop all nodes, and run %s on the one that you keep, with --from for the other",
-				filepath.Join(s.own.Path, raft.TopicDir), recoverCommand)
+			advise("%s", raft.TwoLeadersAdvice(filepath.Join(s.own.Path, raft.TopicDir)))
 	}
 	return nil
 }

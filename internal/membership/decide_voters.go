@@ -215,8 +215,7 @@ func noVoterHasTheLog(s *situation) *Finding {
 		return nil
 	}
 	return because("waiting for a voter that has the metadata log: %s has none, but %s has been part of a cluster; asked %s", s.own.Path, witness, s.statusOf(s.controllers())).
-		advise("start the other voters, or mount the disks with their metadata logs; if all of those are lost for good, run %s on one voter; "+
-			"for a new cluster, stop the old nodes, and start all with new directories", recoverCommand)
+		advise("start the other voters, or mount the disks with their metadata logs; if all of those are lost for good, run %s on one voter", recoverCommand).orBeginAnew(s)
 }
 
 // A new quorum needs the answers of all voters, because a silent one may have a log. Only the voter with the lowest id creates the

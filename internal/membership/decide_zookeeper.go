@@ -14,7 +14,7 @@ func zooKeeperHasOtherCluster(s *situation) *Finding {
 		return nil
 	}
 	return because("%s says cluster %s, but ZooKeeper at %s holds cluster %s", s.clusterIDFrom, s.clusterID, s.Settings.ZooKeeper.Connect, s.ZooKeeper.ID).
-		advise("correct zookeeper.connect or log.dirs; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).as(ErrIdentity)
+		advise("correct zookeeper.connect or log.dirs; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).orJoinEmpty(s).as(ErrIdentity)
 }
 
 // The broker would begin an empty cluster on top of its data. cluster.id lets only a directory without any data do that.
@@ -34,7 +34,7 @@ func zooKeeperHasNoCluster(s *situation) *Finding {
 	default:
 		return nil
 	}
-	return found.advise("correct zookeeper.connect; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).as(ErrIdentity)
+	return found.advise("correct zookeeper.connect; if ZooKeeper has lost its data, restore it, or run %s", recoverCommand).orBeginAnew(s).as(ErrIdentity)
 }
 
 // An older ZooKeeper that defines the same as the broker's copy lacks only leaders, epochs and producer ids. The replicas know those
@@ -63,7 +63,7 @@ func olderZooKeeperDiffers(s *situation) *Finding {
 		return nil
 	}
 	return because("the metadata in ZooKeeper at %s is older than what this broker has seen (%s), and differs: %s", s.Settings.ZooKeeper.Connect, s.whyOlder(), someOf(differences)).
-		advise("put the newest data of ZooKeeper back; if it is lost for good, stop all brokers and run %s", recoverCommand)
+		advise("put the newest data of ZooKeeper back; if it is lost for good, stop all brokers and run %s", recoverCommand).orBeginAnew(s)
 }
 
 func olderZooKeeper(s *situation) *Finding {

@@ -14,6 +14,7 @@
 //	decide_voters.go     those of a changed list of voters, and of a voter with an empty log
 //	decide_recovered.go  those of a node on which gregor recover has run
 //	decide_metadata.go   those of older metadata, an older directory and a clone
+//	decide_anew.go       that of a cluster which was begun by mistake, and the advice on how to begin anew
 //	decide_zookeeper.go  those of ZooKeeper
 //
 // Its facts:
@@ -21,6 +22,7 @@
 //	survey.go, identity.go           what the directories hold, and the ids that follow from it
 //	hello.go, peers.go               what other nodes answer
 //	greeter.go, unauthenticated.go   answers to other nodes until the controller's server runs
+//	callers.go                       which callers count, and what they have seen of the metadata
 //	greeter_logins.go                the logins of that time, in the log and the audit log
 //	greeter_doctor.go                what the greeter tells gregor doctor
 //	history.go                       whether the metadata log has the batch that the directories have seen
@@ -34,6 +36,8 @@
 //
 //	member.go               Member: what this node tells others about itself
 //	start.go, zookeeper.go  the steps of a start
+//	founding.go             a new cluster that hears of an older one
+//	autojoin.go             a controller that adds itself to the voters
 //	selfcheck.go            does the advertised address lead to this broker?
 //	register.go             what a broker and a controller register
 //	registration.go         registration and heartbeats of the broker

@@ -53,6 +53,9 @@ type Member struct {
 	waits   *waiting
 	relay   relay
 
+	witnesses witnesses
+	founding  atomic.Pointer[founding] // nil unless this process has begun a cluster by itself
+
 	news          chan struct{} // another node has answered or called; has room for one signal
 	imported      metadata.UUID // the incarnation that a migration has registered for this process, or zero
 	heartbeatSoon chan struct{} // see HeartbeatNow
@@ -74,6 +77,7 @@ func New(id Identity, o Options) *Member {
 	}
 	m.waits = &waiting{problems: o.Problems, greet: m.greetDoctor}
 	m.peers = newPeers(m)
+	m.witnesses.byNode = map[int32]testimony{}
 	m.history = newHistory()
 	m.who.Store(&peer.Identity{
 		ClusterID: id.ClusterID, NodeID: id.NodeID, Process: m.facts.Process, Controller: m.facts.Settings.Roles.Controller, Voters: m.facts.Settings.configuredVoters(),
@@ -117,6 +121,7 @@ func (m *Member) Hello() peer.Identity {
 	if j := m.journal.Load(); j != nil {
 		s := (*j).Status()
 		who.HasLog, who.Quorum = who.HasLog || s.EndOffset > 0 || s.Epoch > 0, s.Voters
+		who.Leads = s.Leader == who.NodeID
 	}
 	return who
 }

@@ -67,6 +67,8 @@ type Memory struct {
 
 	// OlderCopyAccepted is the operator's decision to serve this directory although a later copy has existed. It holds for one start.
 	OlderCopyAccepted bool `json:"olderCopyAccepted,omitempty"`
+	// SecondCluster says that the node has begun its cluster on an empty disk, and has then heard of an older one. It refuses to start.
+	SecondCluster bool `json:"secondCluster,omitempty"`
 }
 
 // KnownDirectory is a directory that the node has used.

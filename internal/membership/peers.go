@@ -102,6 +102,7 @@ func (p *peers) keepAsking(ctx context.Context, other Peer) {
 			return
 		}
 		if err == nil {
+			p.m.noteWitness(who)
 			skewed = p.compareClocks(other, who, asked, skewed)
 		}
 		started := p.store(other.Addr, Answer{who, err})

@@ -46,10 +46,11 @@ func (m *Member) self() health.Node {
 	return health.Node{ID: who.NodeID, Role: m.role, Problems: m.o.Problems.Found()}
 }
 
-// helloWhileStarting is Hello, with the problems of a node that has not started yet.
+// helloWhileStarting is Hello for the controllers, with the problems of a node that has not started yet.
 func (m *Member) helloWhileStarting() peer.Identity {
 	who := m.Hello()
 	if m.peers.hasStarted() {
+		who.HadLeader = (*m.journal.Load()).Status().LeaderCommitted >= 0
 		return who
 	}
 	if self := m.self(); len(self.Problems) > 0 {
@@ -65,6 +66,8 @@ func (m *Member) Answer(from peer.Identity) peer.Identity {
 	if from.ClusterID == "" || who.ClusterID == "" || from.ClusterID == who.ClusterID {
 		m.relay.noteCaller(from, who)
 	}
+	m.noteWitness(from)
+	m.noteLateCaller(from)
 	if from.WantsProblems {
 		who.Problems = health.EncodeNodes(m.ownAndCallers(), peer.MaxHelloProblems)
 	}

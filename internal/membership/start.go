@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/format"
+	"gregor/internal/journal/raft"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
@@ -15,8 +16,8 @@ import (
 // This file gathers the facts of a start, and does what Decide says.
 
 const (
-	// listenForCallers is how long a node listens before it begins a cluster by itself. Other nodes call at least every half second.
-	listenForCallers = 700 * time.Millisecond
+	// listenForCallers is how long a node listens before it begins a cluster by itself.
+	listenForCallers = raft.ListenForCallers
 	// surveyAgain is how often a node that waits for its cluster looks whether a disk was mounted meanwhile.
 	surveyAgain = 2 * time.Second
 	// A waiting node is woken by answers and by batches. But a batch is applied a moment later, so it also looks by itself: first soon,
@@ -96,6 +97,9 @@ func (m *Member) JoinQuorum(ctx context.Context) error {
 		return err
 	}
 	clusterID := m.plan.ClusterID
+	if m.facts.Settings.Callable && newSituation(m.facts).foundsAlone() {
+		m.founding.Store(&founding{at: time.Now(), inventedID: clusterID == "", callers: make(chan lateCaller, 1)})
+	}
 	if clusterID == "" {
 		clusterID = metadata.NewUUID().String()
 		if !m.plan.Alone && !m.plan.Standalone {
@@ -115,6 +119,7 @@ func (m *Member) joined(clusterID string) {
 // DirsLocked says that this process has locked its directories. It formats the metadata directory if that is new.
 func (m *Member) DirsLocked() error {
 	m.keeper = newKeeper(m)
+	m.keeper.change(func(memory *Memory) { memory.SecondCluster = false }) // the operator has settled that
 	if m.facts.Settings.ZooKeeper != nil {
 		m.updateIdentity(func(who *peer.Identity) { who.ClusterID = m.id.ClusterID })
 		return nil
@@ -203,6 +208,7 @@ func (m *Member) AwaitMetadata(ctx context.Context, image func() *metadata.Image
 	m.facts.Metadata, m.facts.MetadataCopy = nil, nil
 	if !m.facts.Settings.Roles.Broker {
 		m.keeper.start()
+		m.watchFounding()
 		if m.facts.HadLeader && !m.facts.Disks.memory().hasPast() { // a broker does this before it registers
 			m.keeper.write()
 		}
@@ -257,6 +263,7 @@ func (m *Member) watchControllers() {
 func (m *Member) LogsOpened(dirs *log.Dirs) {
 	m.keeper.logDirs = dirs.Dirs
 	m.keeper.start()
+	m.watchFounding()
 }
 
 // LeaveDirs writes what the directories must remember. The caller must have closed the Member and the metadata log, and must not have

@@ -15,6 +15,7 @@ import (
 // the cluster id from there, and the node id if neither the configuration nor a directory has one. The caller must close the client,
 // also if there is an error beside it.
 func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, error) {
+	o.BeginAnew = m.BeginAnew()
 	o.Check = func(found zk.Cluster) error {
 		m.facts.ZooKeeper = &found
 		return m.decide(ctx, func() {})

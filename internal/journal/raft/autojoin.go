@@ -18,6 +18,8 @@ import (
 const (
 	// notJoined is the subject of the problem that AutoJoin does not succeed.
 	notJoined = "this controller cannot add itself to the voters"
+	// joinCheck is how often AutoJoin looks whether this node has caught up, or has become a voter.
+	joinCheck = 50 * time.Millisecond
 	// longestJoinPause is the time between two attempts that keep failing.
 	longestJoinPause = 2 * time.Second
 )
@@ -30,26 +32,25 @@ const (
 func (m *Member) AutoJoin(ctx context.Context) {
 	defer m.o.Problems.Clear(health.QuorumDegraded, notJoined)
 	var problem repeatedProblem
-	pause := updatePause
-	for {
+	var due time.Time // of the next attempt
+	for pause := joinCheck; ctx.Err() == nil; clock.Sleep(ctx, joinCheck) {
 		e, o := m.now()
 		if e != nil && e.await(ctx, e.isConfirmedVoter) == nil {
 			return
 		}
-		var err error
-		if o != nil {
-			err = o.askToJoin(ctx)
+		if o == nil || time.Now().Before(due) {
+			continue
 		}
+		err := o.askToJoin(ctx)
 		m.o.Problems.Track(health.QuorumDegraded, notJoined, err)
 		if err == nil {
-			pause = minRedial
-		} else if problem.isDue() && ctx.Err() == nil {
+			continue
+		}
+		if problem.isDue() && ctx.Err() == nil {
 			o.o.Logger.Warn("this controller cannot add itself to the voters yet; it follows as an observer, and tries again", "error", err.Error())
 		}
 		pause = min(2*pause, longestJoinPause)
-		if !clock.Sleep(ctx, pause) {
-			return
-		}
+		due = time.Now().Add(pause)
 	}
 }
 

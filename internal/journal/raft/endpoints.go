@@ -17,12 +17,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Self says how other nodes reach this voter. With the zero value the voter leaves its endpoints in the log as they are, and as
+// Self is what the node around the journal knows. With the zero value a voter leaves its endpoints in the log as they are, and as
 // a leader it does not look at the nodes that a change of the voters is about.
 type Self struct {
 	Endpoints []journal.Endpoint   // of all controller listeners, in the order of controller.listener.names
 	Given     bool                 // advertised.listeners has the first one; otherwise it follows from listeners
 	Identity  func() peer.Identity // what this process answers to Hello
+	Witnesses func() []Witness     // must not block
+	BeginAnew string               // how to get an empty cluster, for warnings
 
 	bootstrap []string // controller.quorum.bootstrap.servers
 }

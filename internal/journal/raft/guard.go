@@ -2,6 +2,7 @@ package raft
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"gregor/internal/journal"
 
@@ -29,6 +30,9 @@ type guard struct {
 	told    int64 // Status.LeaderCommitted
 	refused map[int32]*refusedLeader
 	reports map[int32]voterReport
+
+	allHeardTicks   int          // for which no voter has been silent, see witness.go
+	followedByAllIn atomic.Int32 // the last epoch in which all voters have followed this node; any goroutine may read it
 
 	outsiderTerm  uint64 // of the last leader of another quorum that a warning has named
 	outsiderUntil int    // the tick until which that leader counts as running
@@ -137,7 +141,7 @@ func (e *Engine) admits(m *pb.Message, at Offsets) (bool, error) {
 	case pb.MsgVote, pb.MsgPreVote:
 		return e.admitsCandidate(m, at)
 	case pb.MsgPreVoteResp:
-		return m.GetReject() || e.asking() || !e.awaitsLog(), nil
+		return m.GetReject() || e.asking() || !e.awaitsLog() && e.witnessesAllow(e.log.lastEpoch(), e.log.endOffset()), nil
 	case pb.MsgTimeoutNow:
 		return !e.isRefused(m) && !e.awaitsLog(), nil
 	}
@@ -245,13 +249,14 @@ func (e *Engine) refuse(m *pb.Message, why string) error {
 
 func (e *Engine) warnOfRefusal(id int32, r *refusedLeader) {
 	e.o.Logger.Warn("the leader has an older or another metadata log; this voter keeps its own, and takes no part", "leader", id, "epoch", r.term,
-		"cause", r.why, "directory", e.dir, "action", otherHistoryAction)
+		"cause", r.why, "directory", e.dir, "action", e.o.orBeginAnew(otherHistoryAction))
 }
 
 // tickGuard ends refusals whose leaders are gone, and repeats the warning for the others.
 func (e *Engine) tickGuard() {
 	e.guard.ticks++
 	e.guard.aside.tick()
+	e.tickWitnesses()
 	for id, r := range e.guard.refused {
 		r.silent++
 		r.ticks++
@@ -344,6 +349,8 @@ func (e *Engine) mayVoteFor(m *pb.Message, at Offsets) bool {
 	case m.GetLogTerm() == 0 && e.awaitsLog():
 		return false
 	case at.End >= 0 && at.End < max(e.requiredEnd(), e.reportedEnd()):
+		return false
+	case !e.witnessesAllow(int32(m.GetLogTerm()), at.End):
 		return false
 	}
 	return e.guard.refused[nodeID(m.GetFrom())] == nil && !e.contradicts(subject(m, at)) && !e.senderContradicts(at.Report)

@@ -29,6 +29,14 @@ const otherHistoryAction = "if controllers were formatted again or restored from
 	"if those are gone, stop all controllers and run gregor recover --config FILE on the one with the newest metadata log, " +
 	"with --from for the log directories of other nodes"
 
+// orBeginAnew adds to an advice how to get an empty cluster.
+func (o *Options) orBeginAnew(action string) string {
+	if o.Self.BeginAnew == "" {
+		return action
+	}
+	return action + "; " + o.Self.BeginAnew
+}
+
 // batchID is what is known about one batch of some log.
 type batchID struct {
 	start, end  int64 // offsets of its first record, and after its last; start is end-1 if it is not known

@@ -33,7 +33,7 @@ func (e *Engine) tickLeaderless() {
 		e.leaderless.next = ticks + reminderTicks
 		e.o.Logger.Warn("no leader can be elected: too many voters have lost their metadata log, and do not vote", "voters", e.voters.ids(),
 			"joining", joining, "with_log", e.votersWithLog(),
-			"action", "put their directories back; if those are gone, stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log")
+			"action", e.o.orBeginAnew("put their directories back; if those are gone, stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log"))
 	case !hopeless && ticks%reminderTicks == leaderlessTicks:
 		e.o.Logger.Warn("waiting for a leader of the metadata log; a majority of the voters must run, and have their logs", "voters", e.voters.ids(),
 			"joining", joining, "with_log", e.votersWithLog(),

@@ -220,9 +220,9 @@ func (e *Observer) warnOfSnapshot() {
 
 func (e *Observer) waitAction() string {
 	if e.takeover != nil {
-		return "if this node was a voter, start it with its previous process.roles and controller.quorum.voters; " + otherHistoryAction
+		return "if this node was a voter, start it with its previous process.roles and controller.quorum.voters; " + e.o.orBeginAnew(otherHistoryAction)
 	}
-	return otherHistoryAction
+	return e.o.orBeginAnew(otherHistoryAction)
 }
 
 // distrust leaves a leader, and forgets its epoch: the right controllers may have a lower one.
@@ -307,7 +307,7 @@ func (e *Observer) remind(round, times int) {
 				"directory", e.dir, "end", e.log.endOffset(), "epoch", e.lowestEpoch(), "action", e.waitAction())
 		case c.withheld:
 			e.o.Logger.Warn("the metadata log lacks records that this node has used; waiting for a leader that has them", "directory", e.dir,
-				"end", e.log.endOffset(), "used_offset", c.seen.Offset, "action", "start the controllers; "+otherHistoryAction)
+				"end", e.log.endOffset(), "used_offset", c.seen.Offset, "action", "start the controllers; "+e.o.orBeginAnew(otherHistoryAction))
 		case e.takeover != nil:
 			e.o.Logger.Warn("waiting for a leader that confirms this node's metadata log; the node does not vote, and keeps the log unchanged",
 				"directory", e.dir, "end", e.log.endOffset(), "confirmed", e.takeover.from.Offset, "leader", e.leader,

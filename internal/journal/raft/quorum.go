@@ -24,6 +24,7 @@ type replica struct {
 	lastFetchMs    int64
 	lastCaughtUpMs int64
 	end            int64 // this node's log end at its last fetch
+	followsIn      int32 // the last epoch in which it has accepted entries as a voter
 }
 
 // observerMs is how long a silent observer is still listed, as in Kafka.
@@ -42,6 +43,7 @@ func (e *Engine) heard(m *pb.Message) {
 	}
 	if m.GetType() == pb.MsgAppResp && !m.GetReject() {
 		r.offset = e.offsetAfter(m.GetIndex())
+		e.noteFollower(r)
 	}
 	if r.offset >= e.log.endOffset() {
 		r.lastCaughtUpMs = now

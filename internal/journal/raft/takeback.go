@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -47,6 +48,13 @@ func (s *links) takeBack(ctx context.Context) {
 		}
 		for _, v := range left {
 			err := s.addFormerVoter(ctx, status.Leader, v)
+			if errors.Is(err, errGivesWay) {
+				e.enqueue(func() error { return err })
+				return
+			}
+			if errors.Is(err, errTwoLeaders) {
+				e.failures.Note(health.MetadataLogDiffers, errTwoLeaders.Error(), err.Error())
+			}
 			e.problems.Track(health.QuorumDegraded, missingVoter(v), err)
 			if err == nil {
 				e.o.Logger.Info("a former voter has caught up and votes again", "voter", v.ID)
@@ -106,7 +114,7 @@ func (e *Engine) findFormerVoter(ctx context.Context, former journal.Voter) (jou
 		who, err := e.o.identify(ctx, v.Addr(e.o.Listener))
 		if err == nil && who.Controller && e.o.isVoter(who, v) && who.DirectoryID != (journal.DirectoryID{}) {
 			v.DirectoryID = who.DirectoryID
-			return v, nil
+			return v, e.checkRival(who)
 		}
 		if err == nil {
 			err = fmt.Errorf("the process at %s does not say that it is controller %d of this cluster", v.Addr(e.o.Listener), v.ID)

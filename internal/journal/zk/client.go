@@ -33,6 +33,8 @@ type Options struct {
 	Now               func() time.Time // for timestamps in znodes
 	// Check may refuse what the path holds. Connect calls it before it creates a znode.
 	Check func(Cluster) error
+	// BeginAnew says how to get an empty cluster, for the warning that ZooKeeper has lost its data.
+	BeginAnew string
 }
 
 func (o *Options) setDefaults() {

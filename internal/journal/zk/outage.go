@@ -107,3 +107,9 @@ func (c *Client) noteResult(task string, err error) {
 	}
 	c.o.Problems.Track(health.ZooKeeperRequestsFail, task, err)
 }
+
+// outdatedAction is the advice if ZooKeeper is older than what this broker has seen.
+func (c *Client) outdatedAction() string {
+	const action = "start ZooKeeper with its newest dataDir and dataLogDir; if those are lost for good, stop the brokers and run gregor recover --config FILE"
+	return strings.TrimSuffix(action+"; "+c.o.BeginAnew, "; ")
+}

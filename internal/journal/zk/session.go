@@ -175,7 +175,7 @@ func (c *Client) watch(s *session) {
 				warnedOfAge = time.Now()
 				c.log.Warn("ZooKeeper has lost its data, or is older than what this broker has seen; this broker continues with its current metadata, which cannot change",
 					"connect", c.o.Connect, "cause", outdated,
-					"action", "start ZooKeeper with its newest dataDir and dataLogDir; if those are lost for good, stop the brokers and run gregor recover --config FILE")
+					"action", c.outdatedAction())
 			}
 		case away >= firstReminder && time.Since(reminded) >= nextReminders:
 			reminded = time.Now()

@@ -1,0 +1,70 @@
+package raft
+
+import "testing"
+
+// witnessedScene has three stopped voters. Only a and b have the second value, and a broker has seen it. restore takes it from b.
+func witnessedScene(t *testing.T) (s *scene, restore func(), witnesses *[]Witness) {
+	s, a, b, c := newScene(t, "")
+	s.start(a, b, c)
+	s.write("first")
+	s.stop(a, b, c)
+	restore = s.backup(b)
+	s.start(a, b)
+	s.write("second")
+	s.stop(a, b)
+	witnesses = &[]Witness{{NodeID: 9, Seen: a.o.Seen}}
+	for _, v := range s.voters {
+		v.o.Self.Witnesses = func() []Witness { return *witnesses }
+	}
+	return s, restore, witnesses
+}
+
+// A restored voter and one that is behind wait for the third, also if the broker calls half a second after their start.
+func TestRestoredVoterHeedsAWitness(t *testing.T) {
+	s, restore, witnesses := witnessedScene(t)
+	restore()
+	broker := *witnesses
+	*witnesses = nil
+	s.start(s.voters[1:]...)
+	s.run(electionTicks / 2)
+	*witnesses = broker
+	s.run(4 * deferTicks)
+	if l := s.leader(); l != nil {
+		t.Fatalf("node %d leads with %v", l.o.NodeID, l.state)
+	}
+	s.voters[1].expectSaid("has seen committed metadata that this voter lacks", "node=9", "gregor recover")
+	s.start(s.voters[0])
+	for _, v := range s.voters {
+		s.awaitState(v, "first", "second")
+	}
+}
+
+func TestWitnessDoesNotStopAMajorityThatHasForgottenNothing(t *testing.T) {
+	s, _, _ := witnessedScene(t)
+	s.start(s.voters[1:]...)
+	s.awaitState(s.voters[2], "first", "second")
+}
+
+func TestWrongWitnessDoesNotStopAllVoters(t *testing.T) {
+	s, _, witnesses := witnessedScene(t)
+	(*witnesses)[0].Seen.Offset += 1000
+	s.start(s.voters...)
+	s.awaitState(s.voters[2], "first", "second")
+}
+
+func TestLeaderMayLackRecordsUntilAllVotersFollow(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	expect := func(want bool) {
+		t.Helper()
+		if got := (&Member{engine: s.propose("value").e}).MayLackRecords(); got != want {
+			t.Fatalf("MayLackRecords is %v, want %v", got, want)
+		}
+	}
+	s.start(a, b)
+	expect(true)
+	s.start(c)
+	s.awaitState(c, "value")
+	expect(false)
+	s.stop(s.leader())
+	expect(true)
+}

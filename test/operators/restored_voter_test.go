@@ -1,0 +1,78 @@
+package operators
+
+import (
+	"testing"
+
+	"gregor/test/kit"
+)
+
+// restoreBesideALaggingVoter leaves three stopped voters, of which only the first has what happens in between. The second is restored
+// from a backup, and the third has been down.
+func restoreBesideALaggingVoter(t *testing.T, voters []*node, between func()) {
+	t.Helper()
+	stop(voters...)
+	backup := backUp(t, voters[1].dataDir())
+	up(voters[:2]...)
+	between()
+	stop(voters[:2]...)
+	putInPlace(t, voters[1].dataDir(), backup)
+}
+
+// A broker has seen metadata that the restored and the lagging voter lack. They wait for the third voter, and nothing is lost.
+func TestRestoredVoterDoesNotElectALaggingOne(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 4)
+	controllers, b := nodes[:3], nodes[3]
+	b.configure(broker, voters(controllers...))
+	for _, n := range controllers {
+		n.configure(controller, voters(controllers...), "controller.quorum.election.timeout.ms=1000")
+	}
+	up(nodes...)
+	createTopic(t, b, "orders", "4")
+	for _, n := range controllers {
+		kit.AwaitMatch(t, n.dumpMetadata, "orders")
+	}
+	var newer *topic
+	restoreBesideALaggingVoter(t, controllers, func() { newer = createTopic(t, b, "newer", "4") })
+	for _, n := range controllers[1:] {
+		up(n)
+		n.await(`has seen committed metadata that this voter lacks.* node=4`)
+	}
+	up(controllers[0])
+	createTopic(t, b, "later", "4")
+	newer.expectWorking(b)
+}
+
+// No running node knows better, so the old history leads. It repeats no producer id, and a recovery brings the topics of both back.
+func TestRestoredVoterWithoutAWitness(t *testing.T) {
+	t.Parallel()
+	nodes := threeVoters(t)
+	createTopic(t, nodes[0], "orders", "1:2:3")
+	producerID := func() int64 {
+		client := clientOf(t, nodes[1])
+		defer client.Close()
+		id, _, err := client.ProducerID(kit.Context(t))
+		must(t, err)
+		return id
+	}
+	var newer *topic
+	var given int64
+	restoreBesideALaggingVoter(t, nodes, func() {
+		newer = createTopic(t, nodes[0], "newer", "1:2")
+		given = producerID()
+	})
+	up(nodes[1:]...)
+	if id := producerID(); id <= given {
+		t.Errorf("got the producer id %d, although those up to %d were given out", id, given)
+	}
+	forked := createTopic(t, nodes[1], "forked", "2:3")
+
+	launch(nodes[0])
+	nodes[0].await(`gregor recover`)
+	stop(nodes...)
+	recoverOn(nodes[0], nodes, fromDirs(nodes[1:]...))
+	up(nodes[0])
+	up(nodes[1:]...)
+	newer.expectWorking(nodes[0])
+	forked.expectWorking(nodes[0])
+}
