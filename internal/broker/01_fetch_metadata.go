@@ -106,12 +106,10 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 	}
 	p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.Leader, s.Epoch
 	p.ErrorCode = l.checkMetadataLeader(s, requested.CurrentLeaderEpoch)
+	if p.ErrorCode != 0 || requested.FetchOffset == 0 {
+		l.addLeaderEndpoint(resp, s.Leader, listener)
+	}
 	if p.ErrorCode != 0 {
-		if at, ok := l.voterEndpoint(s.Leader, listener); ok {
-			n := kmsg.NewFetchResponseBroker()
-			n.NodeID, n.Host, n.Port = s.Leader, at.Host, int32(at.Port)
-			resp.Brokers = append(resp.Brokers, n)
-		}
 		return resp, false
 	}
 	from := journal.FetchPosition{Offset: requested.FetchOffset, LastEpoch: requested.LastFetchedEpoch}
@@ -154,6 +152,16 @@ func (l *ControllerListener) voterEndpoint(id int32, listener string) (journal.E
 		}
 	}
 	return journal.Endpoint{}, false
+}
+
+// addLeaderEndpoint says where the leader is. Apache Kafka stops if an answer names a leader without an endpoint, unless its log or its
+// settings have that voter.
+func (l *ControllerListener) addLeaderEndpoint(resp *kmsg.FetchResponse, leader int32, listener string) {
+	if at, ok := l.voterEndpoint(leader, listener); ok {
+		n := kmsg.NewFetchResponseBroker()
+		n.NodeID, n.Host, n.Port = leader, at.Host, int32(at.Port)
+		resp.Brokers = append(resp.Brokers, n)
+	}
 }
 
 // checkMetadataLeader returns an error if this node is not the leader, or if the reader has another leader epoch

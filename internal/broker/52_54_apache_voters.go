@@ -25,7 +25,15 @@ func (l *ControllerListener) serveApacheVoter(ctx context.Context, r *server.Req
 }
 
 func (l *ControllerListener) answerApacheVoter(ctx context.Context, r *server.Request, req kmsg.Request) {
-	if !l.server.Start(func() { r.Reply(l.quorum.AnswerApache(ctx, req)) }) {
+	listener := r.Conn.Listener()
+	answer := func() {
+		resp := l.quorum.AnswerApache(ctx, req)
+		if fetched, ok := resp.(*kmsg.FetchResponse); ok && len(fetched.Topics) > 0 { // the voter may have a new, empty disk
+			l.addLeaderEndpoint(fetched, fetched.Topics[0].Partitions[0].CurrentLeader.LeaderID, listener)
+		}
+		r.Reply(resp)
+	}
+	if !l.server.Start(answer) {
 		r.Reply(protocol.WithCode(req.ResponseKind(), kerr.BrokerNotAvailable))
 	}
 }

@@ -267,10 +267,18 @@ func (q *testQuorum) ObserverFetched(id int32, _ journal.DirectoryID, offset, _ 
 	q.fetched = append(q.fetched, id, int32(offset))
 }
 
-func (q *testQuorum) RunsApache(int32) bool { return false }
+const testApacheVoter = 3002
+
+func (q *testQuorum) RunsApache(id int32) bool { return id == testApacheVoter }
 
 func (q *testQuorum) AnswerApache(_ context.Context, req kmsg.Request) kmsg.Response {
-	return req.ResponseKind()
+	resp := req.ResponseKind()
+	if fetched, ok := resp.(*kmsg.FetchResponse); ok {
+		p := kmsg.NewFetchResponseTopicPartition()
+		p.CurrentLeader.LeaderID = q.Status().Leader
+		fetched.Topics = []kmsg.FetchResponseTopic{{Partitions: []kmsg.FetchResponseTopicPartition{p}}}
+	}
+	return resp
 }
 
 func (q *testQuorum) ChangeVoters(context.Context, journal.VoterChange) error { return nil }
@@ -424,6 +432,18 @@ func TestFetchMetadata(t *testing.T) {
 		}
 		if !c1.want(resp, p) {
 			t.Errorf("%s: %+v", name, resp)
+		}
+	}
+}
+
+// A node with an empty log knows no voters. It learns where the leader is, also if it has the id of a voter that runs Apache Kafka.
+func TestFetchMetadataTellsAnEmptyNodeWhereTheLeaderIs(t *testing.T) {
+	c := startController(t).dial()
+	for _, id := range []int32{7, testApacheVoter} {
+		req := metadataFetch(17, 0, 0)
+		req.ReplicaState.ID = id
+		if got := kit.Do[*kmsg.FetchResponse](c.Conn, req).Brokers; len(got) != 1 || got[0].Host != "c0" {
+			t.Errorf("node %d got the endpoints %+v, want that of the leader", id, got)
 		}
 	}
 }
