@@ -12,6 +12,8 @@
 //	member.go, observer.go, observer_fetch.go, observer_route.go  a node that may vote, or only follows
 //	observer_takeover.go                                          an observer that starts with the log of a voter
 //	history.go, guard.go, report.go, observer_check.go            leaders with an older or another log
+//	witness.go                                                    elections after a voter was restored from a backup
+//	rival.go                                                      two recovered nodes that both lead
 //	aside.go                                                      copies of a log whose records are replaced
 //	elect.go, join.go, leaderless.go                              elections; a voter whose disk was replaced; why nobody leads
 //	voters.go, change.go                                          who votes, and changes of that
