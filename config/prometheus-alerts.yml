@@ -109,6 +109,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A log directory has failed, and its replicas are offline."
           description: "Repair or replace the disk, and restart the broker."
+      - alert: LogDirHung
+        expr: gregor_problems{kind="log_dir_hung"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The disk of a log directory does not answer, and its replicas are out of service."
+          description: "Check the disk, its connection and the kernel's log. The replicas return by themselves when the disk answers."
       - alert: DiskFull
         expr: gregor_problems{kind="disk_full"} > 0
         for: 0s

@@ -27,6 +27,7 @@
 //	balance.go, electleaders.go                            elections of preferred leaders, and on request
 //	alterpartition.go, reassign.go, placement.go           ISR changes, reassignments, new replicas
 //	registration.go, heartbeat.go, dirs.go                 brokers: registration, fencing, log directories
+//	dirs_hung.go                                           disks that hang or stay full
 //	createtopics.go, createpartitions.go, deletetopics.go  topics
 //	topiccase.go  topics whose names differ only in upper and lower case
 //	configs.go, features.go, elr.go                        configurations, feature levels

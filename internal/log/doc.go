@@ -46,6 +46,7 @@
 //	             damage_verify.go: why a change during a read is not taken for damage
 //	dirs_*       all logs of a node: locking, loading, and what goes on in the background; logs that are missing, stray or there twice
 //	             dirs_scrub.go: the scrub; dirs_problems.go: what is wrong, for package health
+//	             dirs_hung.go: disks that hang; dirs_names.go: a lock for each log; dirs_choose.go: the directory of a new log
 //	             dirs_case.go: topics whose names differ only in upper and lower case
 //	hole_*       fetching the segments that were removed by hand
 //	setaside*    directories that are kept but not served, and their removal; summary.go: what one holds

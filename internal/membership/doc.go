@@ -40,7 +40,7 @@
 //	autojoin.go             a controller that adds itself to the voters
 //	selfcheck.go            does the advertised address lead to this broker?
 //	register.go             what a broker and a controller register
-//	registration.go         registration and heartbeats of the broker
+//	registration.go         registration and heartbeats of the broker; hung.go: what they say about its disks
 //	current.go              whether the broker is in service and has current metadata
 //	problems.go             what the node waits for, and how its heartbeats go
 //	problems_relay.go       the problems of other nodes, for gregor doctor

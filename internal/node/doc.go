@@ -8,7 +8,7 @@
 //	start.go         the order of a start
 //	stop.go          the order of a stop, and failure
 //	check.go         the checks of a start, without the start
-//	dirs.go          wiring of the log directories
+//	dirs.go          wiring of the log directories; hung.go: a disk that hangs, also during a stop
 //	set_aside.go     the search for set-aside data in them
 //	replicas.go      wiring of the replica manager
 //	coordinators.go  wiring of the coordinators of groups, transactions and share groups
@@ -32,14 +32,14 @@
 //   - One for each shard of a coordinator, each share partition in use, and each ShareFetch.
 //   - A few for the jobs of a coordinator, while there are any. Long jobs get at most half of the processors.
 //   - One each for the controller, the loader of the metadata, and the journal.
-//   - num.replica.fetchers for each broker that this one fetches from, and two for each connection to another node.
-//   - One for each log directory, to flush rolled segments.
+//   - num.replica.fetchers for each broker that this one fetches from and each log directory, and two for each connection to another node.
+//   - About a dozen for each log directory: flushes, retention, checkpoints, the removal of files, the watchdog. Up to 32 more while
+//     it applies metadata. A Close does not wait for those that a hung disk blocks.
 //   - One for each destination of the audit log, for each listener that fetches the keys of an identity provider, and for the TLS
 //     stores between nodes.
 //   - One for automatic balancing while it is on, and one for a run that the console has started.
 //   - With tiered storage, a few for the tasks, the backup and the restore, one for each broker that leads partitions of
 //     __remote_log_metadata, and one for each running copy, deletion and download.
 //   - One for the store of the schemas from its first use, and one for each connection to the registry.
-//   - One each for retention, checkpoints, flush.ms, the verification of transaction indexes, the removal of deleted files, the
-//     scrub, and heartbeats.
+//   - One each for the cleaner, the scrub, and heartbeats.
 package node

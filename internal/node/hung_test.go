@@ -126,7 +126,9 @@ func TestHungDiskLosesItsLeadershipsAndComesBack(t *testing.T) {
 
 			c.freezer.Freeze("/data")
 			c.write("leads-b", "follows-b")
-			kit.Until(t, "the broker without a working disk is fenced", func() bool { return c.healthy.Image().Broker(2).Fenced })
+			if !onZooKeeper { // there a controller fences nobody on request during its first session timeout
+				kit.Until(t, "the broker without a working disk is fenced", func() bool { return c.healthy.Image().Broker(2).Fenced })
+			}
 
 			c.freezer.Thaw()
 			c.write("alone-a", "new")

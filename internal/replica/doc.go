@@ -9,12 +9,14 @@
 // responses, [leader] moves the high watermark and changes the ISR, [proposals] sends these changes to the controller. Small loops run
 // them (fetchers.go, tick.go); for an Inline manager the caller does (stepped.go). See docs/replication.md.
 //
-// Lock order: Manager.publishing, Partition.epochMu, Partition.roleMu, Manager.mu, moves.mu or leader.mu, then the log's. Callbacks of
+// Lock order: Manager.publishing, Manager.lockReplica,
+// Partition.epochMu, Partition.roleMu, Manager.mu, moves.mu or leader.mu, then the log's. Callbacks of
 // waiters and acknowledgements are called with no lock held, except epochMu: they must not append to a [CoordinatorLog].
 //
 // Where things are:
 //
-//	manager.go                                       follows the metadata
+//	manager.go, publish.go, workers.go               follows the metadata, with workers for each disk
+//	hung.go, full.go                                 replicas on a disk that hangs, is behind, or stays full
 //	logs.go, lost.go                                 finds the log of a replica; replicas whose logs are gone
 //	config.go                                        gives logs their topics' settings; only then retention and compaction begin
 //	partition.go, become.go                          a replica and its role

@@ -5,7 +5,7 @@
 // waits for more requests, and a worker writes those that are finished while the reader waits. A function must not block for long, so
 // a request that has to wait (acks=all, a long poll, a join) is continued by a callback.
 //
-//	server.go, listeners.go, close.go   listeners and the life of a connection
+//	server.go, listeners.go, close.go   listeners and the life of a connection; close_stuck.go: those that wait for a hung disk
 //	conn.go, request.go, api.go         from a frame to the function that answers it
 //	socket*.go                          reads and writes of a socket
 //	suspend.go, poller*.go              the reader of a connection that is not busy has no goroutine

@@ -46,5 +46,6 @@
 //	mem_lock.go  its locks
 //	mem_lost.go  its failed syncs
 //	memdisk.go   its sync of the whole disk
-//	fault.go     injected errors
+//	fault.go     injected errors; freeze.go: injected hangs
+//	watchdog.go  notices a disk that hangs
 package vfs
