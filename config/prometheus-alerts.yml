@@ -298,6 +298,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: Two nodes have different metadata logs: one was restored from an old copy, or formatted again."
           description: "Delete nothing. Put the newest directories of the controllers back. If they are lost for good, run gregor recover."
+      - alert: MetadataStalled
+        expr: gregor_problems{kind="metadata_stalled"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A node cannot store or apply changes of the metadata, because a disk is full or hangs. The node steps back until the disk works."
+          description: "Make room on the disk, or repair it. The node returns by itself. Stop no controller meanwhile."
       - alert: QuorumDegraded
         expr: gregor_problems{kind="quorum_degraded"} > 0
         for: 0s
