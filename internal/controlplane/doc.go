@@ -6,6 +6,8 @@
 //	quorum.go          the metadata log in a Raft quorum, and the controller's server
 //	zookeeper.go       the metadata log in ZooKeeper, where every broker may be the controller
 //	watched.go         each engine of the log, with the Member between it and its handler
+//	stall.go           why the metadata of this node stands still
+//	voters.go          whether the quorum can spare a voter
 //	zookeeper_dial.go  how a broker connects to ZooKeeper
 //	zookeeper_configs.go  users and settings of brokers that are written into ZooKeeper before a start
 //	zookeeper_fencing.go  a broker that has lost ZooKeeper asks to be fenced

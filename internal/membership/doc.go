@@ -31,6 +31,7 @@
 //
 //	memory.go, memory_accept.go, keeper.go  gregor-node.json
 //	metadatacopy.go, copier.go              gregor-metadata.checkpoint, on ZooKeeper
+//	dirwriters.go                           writes that do not wait for a hung directory
 //
 // The node in its cluster:
 //
@@ -41,6 +42,8 @@
 //	selfcheck.go            does the advertised address lead to this broker?
 //	register.go             what a broker and a controller register
 //	registration.go         registration and heartbeats of the broker; hung.go: what they say about its disks
+//	heartbeat.go            one heartbeat
+//	standing.go             a broker whose metadata stands still
 //	current.go              whether the broker is in service and has current metadata
 //	problems.go             what the node waits for, and how its heartbeats go
 //	problems_relay.go       the problems of other nodes, for gregor doctor

@@ -33,7 +33,8 @@ type standingScene struct {
 
 func (s *standingScene) Do(_ context.Context, _ controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
 	s.beats.Add(1)
-	if r := req.(*kmsg.BrokerHeartbeatRequest); !s.silent.Load() {
+	r := req.(*kmsg.BrokerHeartbeatRequest)
+	if !s.silent.Load() {
 		done(&kmsg.BrokerHeartbeatResponse{IsFenced: r.WantFence, ShouldShutdown: r.WantShutdown})
 	}
 }

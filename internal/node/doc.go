@@ -13,6 +13,7 @@
 //	replicas.go      wiring of the replica manager
 //	coordinators.go  wiring of the coordinators of groups, transactions and share groups
 //	broker.go        wiring of the broker's server, its registration and its monitoring
+//	standing.go      wiring of readiness, and of a broker whose metadata stands still
 //	audit.go         wiring of the audit log
 //	balancer.go      wiring of automatic balancing
 //	tiered.go        wiring of tiered storage; tiered_links.go: between it and the replicas; tiered_metrics.go: its figures
@@ -31,7 +32,7 @@
 //     share one.
 //   - One for each shard of a coordinator, each share partition in use, and each ShareFetch.
 //   - A few for the jobs of a coordinator, while there are any. Long jobs get at most half of the processors.
-//   - One each for the controller, the loader of the metadata, and the journal.
+//   - One each for the controller, the loader of the metadata, the broker's publishers, and the journal.
 //   - num.replica.fetchers for each broker that this one fetches from and each log directory, and two for each connection to another node.
 //   - About a dozen for each log directory: flushes, retention, checkpoints, the removal of files, the watchdog. Up to 32 more while
 //     it applies metadata. A Close does not wait for those that a hung disk blocks.

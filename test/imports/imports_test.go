@@ -37,7 +37,7 @@ var rules = []rule{
 	{"internal/audit/topic", []string{"internal/audit", "internal/log", "internal/metadata", "internal/record", "internal/replica"},
 		"it appends to the replicas of its broker; the ways to other nodes come to it"},
 	{"internal/logging", nil, "a leaf: lines and levels, whichever part writes them"},
-	{"internal/controlplane", []string{"internal/audit", "internal/auth/acl", "internal/broker", "internal/config", "internal/controller", "internal/forward", "internal/journal", "internal/listeners", "internal/log", "internal/logging", "internal/membership", "internal/metadata", "internal/peer", "internal/server", "internal/zookeeper/secure"},
+	{"internal/controlplane", []string{"internal/audit", "internal/auth/acl", "internal/broker", "internal/clock", "internal/config", "internal/controller", "internal/forward", "internal/journal", "internal/listeners", "internal/log", "internal/logging", "internal/membership", "internal/metadata", "internal/peer", "internal/server", "internal/zookeeper/secure"},
 		"it chooses the engine of the metadata log, and knows no partition and no coordinator"},
 	{"internal/listeners", []string{"internal/auth", "internal/config", "internal/holder", "internal/log/vfs", "internal/metadata", "internal/peer", "internal/wire"},
 		"ports, TLS and logins, whichever server accepts the connections"},
