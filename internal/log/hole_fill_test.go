@@ -140,3 +140,16 @@ func TestOldestSegmentIsMissedAfterACrash(t *testing.T) {
 		f.openWithHole(Hole{})
 	}
 }
+
+func TestHoleThatTheLeaderHasCompactedAway(t *testing.T) {
+	for removed, want := range map[int64]string{0: "2:c 3:d 4:e 5:f 6:g", 2: "1:b 4:e 5:f 6:g"} {
+		f := stoppedWithFourSegments(t)
+		f.moveSegments("/a/t-0", "/away", removed)
+		l := f.open().Get("t", 0)
+		_, err := fillFrom(l, batchesOfLog(f, l))
+		f.must(err)
+		wantValues(t, l, want)
+		f.powerFails()
+		wantValues(t, f.openWithHole(Hole{}).Get("t", 0), want)
+	}
+}
