@@ -198,9 +198,13 @@ func TestPartitionsAreMovedToAnotherDisk(t *testing.T) {
 				topics = append(topics, quiet)
 			}
 			topics = append(topics, createTopic(t, brokers[0], "orders", "2:3"))
+			stop(brokers...)
+			for _, n := range brokers {
+				n.set(logDirs(n.path("old"), n.path("new")))
+			}
+			up(brokers...)
 			end(brokers...)
 			for _, n := range brokers {
-				must(t, os.Mkdir(n.path("new"), 0o755))
 				partitions, err := filepath.Glob(filepath.Join(n.path("old"), "*-0"))
 				must(t, err)
 				for _, path := range partitions {
