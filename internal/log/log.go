@@ -160,6 +160,16 @@ func (l *Log) SetConfig(c *Config) {
 	}
 }
 
+// MakeProvisional stops retention and compaction until the next SetConfig. It never waits for the disk.
+func (l *Log) MakeProvisional() {
+	for {
+		c := l.config.Load()
+		if l.config.CompareAndSwap(c, c.Provisional()) {
+			return
+		}
+	}
+}
+
 // ConfigNeedsDisk reports whether SetConfig may wait for the disk.
 func (l *Log) ConfigNeedsDisk(c *Config) bool {
 	return l.Config().Tiering.Enabled != c.Tiering.Enabled || l.changesRemotePart(c)

@@ -51,7 +51,7 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	defer p.epochMu.Unlock()
 	l := p.log.Load()
 	previous := p.endRole(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, continues: p.role.Load().leader})
-	goesOn := previous != nil && previous.log.load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
+	goesOn := previous != nil && !p.isDeposed(previous) && previous.log.load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
 	if !goesOn {
 		p.announceEnd(m, previous)
 	}

@@ -65,13 +65,23 @@ func (m *Manager) setConfig(jobs *round, t *topic, image *metadata.Image) {
 			continue
 		}
 		p.configsQueued.Add(1)
+		p.pauseRetention()
 		jobs.add(laneKey{dir: p.dir()}, func() {
 			p.configMu.Lock()
 			p.storeConfig(c)
 			p.configMu.Unlock()
-			p.configsQueued.Add(-1)
+			if p.configsQueued.Add(-1) > 0 {
+				p.pauseRetention()
+			}
 			m.configChanged(p)
 		}, p.name())
+	}
+}
+
+// pauseRetention is for a log whose newer settings wait in a queue. They may keep records that the present ones delete.
+func (p *Partition) pauseRetention() {
+	if l := p.log.Load(); l != nil {
+		l.MakeProvisional()
 	}
 }
 

@@ -66,15 +66,17 @@ func unlessHung(busy *atomic.Bool, step func(), disks ...*vfs.Watchdog) (ended b
 
 // checkDisk returns an error if the replica's disk hangs, or is so far behind that another broker leads already. It takes no lock.
 func (p *Partition) checkDisk() error {
-	r := p.role.Load()
 	switch {
-	case r.leader != nil && r.leaderEpoch < p.deposedBelow.Load():
+	case p.isDeposed(p.role.Load().leader):
 		return p.errorf(ErrNotLeader)
 	case p.diskHangs():
 		return p.errorf(errDiskHung)
 	}
 	return nil
 }
+
+// isDeposed reports whether depose has ended a leadership. It is false for nil.
+func (p *Partition) isDeposed(ld *leader) bool { return ld != nil && ld.epoch < p.deposedBelow.Load() }
 
 // DiskHangs ends the long polls of the replicas on hung disks. The caller calls it when a disk has begun to hang.
 func (m *Manager) DiskHangs() {
@@ -103,9 +105,10 @@ func (m *Manager) coverFor(steps []*step) {
 // still begins only after them.
 func (m *Manager) depose(p *Partition, epoch int32) {
 	p.deposedBelow.Store(epoch)
-	if ld := p.role.Load().leader; ld != nil && ld.epoch < epoch {
+	if ld := p.role.Load().leader; p.isDeposed(ld) {
 		ld.resign()
 		p.announceEnd(m, ld)
+		p.noteTiered()
 		p.wakeAll()
 	}
 }

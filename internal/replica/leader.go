@@ -280,8 +280,10 @@ func (ld *leader) awaitFlush(offset int64, done func(error)) (cancel func() bool
 // resign ends the waiting requests with an error. The next leader may still commit their records.
 func (ld *leader) resign() {
 	ld.mu.Lock()
+	if !ld.resigned { // at a second call the log may already have the high watermark of another leader
+		ld.last = ld.log.HighWatermark()
+	}
 	ld.resigned = true
-	ld.last = ld.log.HighWatermark()
 	ld.proposed = nil
 	due := slices.Concat(ld.acks.all(), ld.deletions.all(), ld.flushes.all())
 	ld.mu.Unlock()

@@ -98,9 +98,9 @@ type Leadership struct {
 func (p *Partition) Leadership() Leadership {
 	r := p.role.Load()
 	if r.continues != nil {
-		return Leadership{Leads: true, Epoch: r.continues.epoch, Term: r.otherLeaders}
+		return Leadership{Leads: !p.isDeposed(r.continues), Epoch: r.continues.epoch, Term: r.otherLeaders}
 	}
-	return Leadership{Leads: r.leaderID == p.nodeID, Epoch: r.leaderEpoch, Term: r.otherLeaders}
+	return Leadership{Leads: r.leaderID == p.nodeID && !p.isDeposed(r.leader), Epoch: r.leaderEpoch, Term: r.otherLeaders}
 }
 
 // StartOffset is where the log starts; -1 if its directory is offline.
