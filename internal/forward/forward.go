@@ -19,7 +19,7 @@ const (
 
 	retryAfter    = 20 * time.Millisecond  // pause before a refused request is sent again
 	leaderCheck   = 20 * time.Millisecond  // how often to check for a new leader while requests wait
-	appliedWithin = 2 * time.Second        // how long an answer waits for the metadata log
+	appliedWithin = 4 * time.Second        // how long an answer waits for the metadata log; one slow disk delays that by 3 s
 	dialTimeout   = 3 * time.Second        // so that a dead address does not delay the connection to the next leader
 	redialAfter   = 100 * time.Millisecond // pause after a failed connection attempt
 )
@@ -157,7 +157,7 @@ func (f *Forwarder) ask(c *call) {
 			f.retry(c)
 			return
 		}
-		if own(c.req) || f.o.AfterPublished == nil {
+		if own(c.req) || c.req.Key() == kmsg.DescribeQuorum.Int16() || f.o.AfterPublished == nil {
 			f.finish(c, resp)
 			return
 		}

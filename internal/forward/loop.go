@@ -193,7 +193,7 @@ func (f *Forwarder) send(conn *peer.Conn, c *call) {
 			resp, err = unwrap(c.req, e)
 		}
 		if err != nil || f.o.Applied == nil || f.o.Applied() >= offset || !f.later(func() {
-			f.awaitApplied(c.ctx, offset)
+			f.awaitApplied(c, offset)
 			f.answered(conn, c, resp, nil)
 		}) {
 			f.answered(conn, c, resp, err)
@@ -212,8 +212,8 @@ func (f *Forwarder) later(do func()) bool {
 }
 
 // awaitApplied waits until this node has applied the metadata log up to an offset, or a timeout.
-func (f *Forwarder) awaitApplied(ctx context.Context, offset int64) {
-	ctx, cancel := context.WithTimeout(ctx, appliedWithin)
+func (f *Forwarder) awaitApplied(c *call, offset int64) {
+	ctx, cancel := context.WithTimeout(c.ctx, min(appliedWithin, time.Until(c.deadline)/2))
 	defer cancel()
 	look := time.NewTicker(time.Millisecond)
 	defer look.Stop()
