@@ -33,7 +33,7 @@ func (b *Broker) mayLackNewTopic(req *kmsg.MetadataRequest) bool {
 }
 
 func isUnheardOf(image *metadata.Image, id metadata.UUID) bool {
-	return !id.IsZero() && image.TopicByID(id) == nil
+	return !id.IsZero() && image.TopicByID(id) == nil && !image.WasDeleted(id)
 }
 
 // awaitNewTopics blocks until this broker knows all topic ids of a request, but not for long.
