@@ -349,8 +349,9 @@ func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 	if g.cancel == nil {
 		return false
 	}
-	g.cancel()
-	g.done.Wait()
+	if !g.stopHeartbeats() {
+		return false
+	}
 	for {
 		asking, cancel := context.WithTimeout(ctx, lostAfter)
 		resp, err := g.heartbeat(asking, true)
@@ -365,5 +366,22 @@ func (g *Registration) Close(ctx context.Context) (handedOver bool) {
 			g.log.Warn("stopping before all leaderships were moved; those partitions are unavailable until the controller has elected other leaders")
 			return false
 		}
+	}
+}
+
+// stopHeartbeats returns false if the goroutine does not end. It then waits for a hung disk in order to register again, so the broker
+// has no registration, and nothing to hand over.
+func (g *Registration) stopHeartbeats() bool {
+	g.cancel()
+	ended := make(chan struct{})
+	go func() {
+		g.done.Wait()
+		close(ended)
+	}()
+	select {
+	case <-ended:
+		return true
+	case <-time.After(dirPatience):
+		return false
 	}
 }

@@ -38,12 +38,34 @@ func (n *Node) close(ctx context.Context) error {
 	n.listeners.CloseController()
 	s.do(n.listeners.Wait)
 	n.listeners.Logins.Close()
-	errs = append(errs, s.try(func(context.Context) error { return n.plane.CloseJournal() }))
+	journalClosed := make(chan struct{})
+	errs = append(errs, s.try(func(context.Context) error {
+		defer close(journalClosed)
+		return n.plane.CloseJournal()
+	}))
 	n.dynamicConfig.Close()
 	s.do(n.member.LeaveDirs, n.storage.setAside.close)
-	errs = append(errs, n.storage.close())
+	errs = append(errs, n.storage.keepMetadataLocked(journalClosed), n.storage.close())
 	n.plane.Leave()
 	return errors.Join(errs...)
+}
+
+// keepMetadataLocked returns an error if the stop has left the metadata log open. Its own directory then stays locked until the log is
+// closed, so that a node which the same program starts next does not share the files.
+func (s *storage) keepMetadataLocked(journalClosed <-chan struct{}) error {
+	select {
+	case <-journalClosed:
+		return nil
+	default:
+	}
+	if lock := s.metadata; lock != nil {
+		s.metadata = nil
+		go func() {
+			<-journalClosed
+			_ = lock.Close() // nobody is left to be told
+		}()
+	}
+	return errors.New("the metadata log is not closed, because a disk does not answer; the next start recovers the log")
 }
 
 // closeBroker stops the parts that serve clients, as far as they were started.
