@@ -22,6 +22,11 @@ func (c *partitionChange) vouchesFor(leader int32, unclean bool) bool {
 	if !unclean {
 		return isKnownComplete(c.old, leader)
 	}
+	// The last leader has gone on without this replica, and may have taken records with acks=1 for hours. Without eligible leader
+	// replicas Apache Kafka waits for that leader, so its users do not expect to lose them.
+	if d, _ := c.old.Departure(leader); !c.hasELR && d.HasEnd() && !c.old.InISR(leader) {
+		return false
+	}
 	elected := c.logOf(leader)
 	if elected.state != logPresent || elected.holeEnd > 0 {
 		return false

@@ -422,5 +422,6 @@ func (d *Dirs) options(dir *logDir, path string, key partitionKey, id [16]byte, 
 				d.logFailed(l, err)
 			}
 		},
+		epochsOverdue: func(change int) { d.countOverdueEpochs(dir, change) },
 	}
 }

@@ -31,6 +31,7 @@ type dirHistory struct {
 	run         runFile
 
 	epochsShowStart bool // see leaveEmptyList
+	overdueEpochs   overdueEpochs
 }
 
 // PreviousBrokerEpoch is the broker epoch of the last stop if that was clean (KIP-966), else -1. It was clean if all

@@ -406,12 +406,14 @@ func TestFullDiskIsSaid(t *testing.T) {
 		l := f.create(d, "t", 0)
 		put(t, l, "fits")
 		f.disk.SetLimit(f.disk.Used() + 10)
-		for range 3 {
+		for round := range 3 {
+			if round > 0 { // not after the last round, or a checkpoint may find the disk full in a fourth minute
+				pass(fullInterval)
+			}
 			for range 5 {
 				_, err := l.AppendLeader(batchAt(time.Now().UnixMilli(), "x"), 0, Client)
 				expectError(t, err, ErrNoSpace)
 			}
-			time.Sleep(fullInterval)
 		}
 		f.disk.SetLimit(0)
 		put(t, l, "fits again")

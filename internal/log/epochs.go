@@ -29,6 +29,7 @@ type epochs struct {
 
 	compared atomic.Bool // the entries match the records, see compareEpochs
 	followed atomic.Bool // the file may lack the start that FollowStart has set
+	overdue  atomic.Bool // trySaveEpochs has failed; changed with writing held
 
 	writing sync.Mutex   // guards what follows, and the file; taken after the log's mutex
 	saved   []epochEntry // the entries in the file

@@ -6,6 +6,7 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"gregor/internal/record"
 )
@@ -21,7 +22,14 @@ type refill struct {
 	ranges   []Hole // ascending; each ends at the base of a segment
 	patch    *Log   // for the first range; nil until the leader has sent records
 	unsynced int    // bytes of the patch
+
+	// After a patch has found no room, the next one waits for so many free bytes, or until that time.
+	wantFree int64
+	retryAt  time.Time
 }
+
+// patchRetryDelay limits that wait, because the free bytes do not show that a quota or the reserve has changed.
+const patchRetryDelay = 5 * time.Minute
 
 // patchSyncBytes is how much of a patch is synced at a time, because the fetcher's other partitions wait for that.
 const patchSyncBytes = 16 << 20
@@ -58,19 +66,47 @@ func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 		return err
 	}
 	if l.refill.patch == nil {
+		if err := l.checkRoomForPatch(); err != nil {
+			return err
+		}
 		if err := l.beginPatch(missing.From, record.Batch(records).BaseOffset()); err != nil {
 			return l.writeFailed(err)
 		}
 	}
 	err = l.appendToPatch(records[:bytes])
-	if errors.Is(err, ErrNoSpace) { // the leader has just sent what replaces these segments, so they are not the last copy
-		return errors.Join(err, l.dropReplaced(l.refill.patch.EndOffset()))
+	if err == nil && complete {
+		defer l.discardPatch()
+		err = l.installPatch(missing)
 	}
-	if err != nil || !complete {
-		return err
+	if isNoSpace(err) {
+		l.postponePatch()
 	}
-	defer l.discardPatch()
-	return l.installPatch(missing)
+	return err
+}
+
+// postponePatch gives the space of a patch that has found no room back to the other logs. The segments that the patch would replace
+// stay: they may be the last copy, because no patch survives a restart.
+func (l *Log) postponePatch() {
+	patch := l.refill.patch
+	if patch == nil || patch.Size() == 0 {
+		return
+	}
+	free, _, _ := l.fs.FreeBytes(l.dir) // if that is unknown, only the time ends the wait
+	l.refill.wantFree = free + 2*patch.Size()
+	l.refill.retryAt = l.now().Add(patchRetryDelay)
+	l.discardPatch()
+}
+
+// checkRoomForPatch returns ErrNoSpace while a new patch would only fill the disk again.
+func (l *Log) checkRoomForPatch() error {
+	if !l.now().Before(l.refill.retryAt) {
+		return nil
+	}
+	if free, _, err := l.fs.FreeBytes(l.dir); err == nil && free >= l.refill.wantFree {
+		l.refill.retryAt = time.Time{}
+		return nil
+	}
+	return fmt.Errorf("%w: the removed segments of %s do not fit on its disk; free some space, or move the replica", ErrNoSpace, l.dir)
 }
 
 // rangeToFetch returns the first missing range, together with the compacted segments after it. Those may have lost tombstones and

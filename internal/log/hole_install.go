@@ -17,7 +17,8 @@ func (l *Log) installPatch(missing Hole) error {
 	if err := patch.Close(); err != nil {
 		return err
 	}
-	if err := l.dropReplaced(missing.To); err != nil {
+	replaced, err := l.setReplacedAside(patch, missing.To)
+	if err != nil {
 		return err
 	}
 	segments := *patch.segments.Load()
@@ -35,6 +36,7 @@ func (l *Log) installPatch(missing Hole) error {
 		}
 	}
 	l.publishPatch(patch, missing.From)
+	replaced.removeCopied()
 	l.slog.Info("removed segments were copied from the leader", "from", missing.From, "to", missing.To)
 	if err := l.missNothingBelow(missing.To); err != nil {
 		return err
@@ -58,33 +60,6 @@ func (l *Log) compareOpenTxns(patch *Log, end int64) error {
 		}
 	}
 	return nil
-}
-
-// dropReplaced adds the segments that follow the first missing range, and end at or below an offset, to that range. See rangeToFetch.
-func (l *Log) dropReplaced(end int64) error {
-	first := l.refill.ranges[0]
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	list := *l.segments.Load()
-	from, to := floor(list, first.To), floor(list, end)
-	if to <= from {
-		return nil
-	}
-	first.To = list[to].base
-	later := slices.DeleteFunc(slices.Clone(l.refill.ranges), func(r Hole) bool { return r.To <= first.To })
-	l.setMissing(slices.Insert(later, 0, first))
-	if from == 0 && !l.remote.possible.Load() {
-		l.moveStart(first.To)
-	}
-	l.setSegments(slices.Concat(list[:from], list[to:]))
-	err := l.removeSnapshots(func(at int64) bool { return first.From < at && at < first.To })
-	for i := from; i < to && err == nil; i++ { // in order, so that a power failure leaves one range
-		err = l.dropSegments(list[i : i+1])
-		if err == nil {
-			err = l.fs.SyncDir(l.dir)
-		}
-	}
-	return l.patchFailed(err)
 }
 
 // prepareForPatch stores the leader epochs of a patch, and that its records have not been compacted with the others.

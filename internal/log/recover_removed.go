@@ -56,7 +56,7 @@ func (l *Log) setMissing(ranges []Hole) {
 // saveMissing stores the missing ranges for the next start. structure is held.
 func (l *Log) saveMissing(ranges []Hole) error {
 	if len(ranges) == 0 {
-		if err := l.epochs.save(); err != nil && retriable(err) == nil { // they would show the hole again after a crash
+		if err := l.trySaveEpochs(); err != nil { // they would show the hole again after a crash
 			return err
 		}
 		return l.removeHoleFile()

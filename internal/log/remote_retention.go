@@ -142,7 +142,7 @@ func (l *Log) takeTiered(cfg *Config, n int) (snapshots []int64, taken bool) {
 
 // dropTiered deletes the files of the segments that takeTiered has removed.
 func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
-	if err := l.epochs.save(); err != nil && retriable(err) == nil {
+	if err := l.trySaveEpochs(); err != nil {
 		return err
 	}
 	if err := l.trySaveRemoteNote(); err != nil {

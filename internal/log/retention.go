@@ -77,7 +77,7 @@ func (l *Log) raiseStart(offset int64) error {
 	if !l.moveStart(offset) {
 		return nil
 	}
-	if err := l.epochs.save(); err != nil && retriable(err) == nil {
+	if err := l.trySaveEpochs(); err != nil {
 		return l.writeFailed(err)
 	}
 	return l.writeFailed(l.trySaveRemoteNote())
@@ -118,6 +118,11 @@ func (l *Log) DeleteOldSegments() (n int, err error) {
 	defer l.announceStart(l.StartOffset())
 	l.structure.Lock()
 	defer l.structure.Unlock()
+	defer func() {
+		if err == nil {
+			err = l.saveOverdueEpochs()
+		}
+	}()
 	defer l.flush.endRemoval()
 	if l.remote.possible.Load() {
 		return l.deleteTiered()
@@ -127,7 +132,7 @@ func (l *Log) DeleteOldSegments() (n int, err error) {
 		return 0, err
 	}
 	// If the epochs began below the first segment after a crash, the start would suspect a remote part or removed segments.
-	if err := l.epochs.save(); err != nil && retriable(err) == nil {
+	if err := l.trySaveEpochs(); err != nil {
 		return 0, l.writeFailed(err)
 	}
 	// Appends do not wait for these file operations. After a crash before their end, the next start finds the old segments

@@ -20,8 +20,18 @@ import (
 // TruncateAndKeep is TruncateTo, but sets aside what it removes if any of that may be committed. reason is for the operator.
 // If the disk has no space for that, the error is ErrNoSpace, and the log stays as it is.
 func (l *Log) TruncateAndKeep(offset int64, reason string) error {
+	return l.truncateKeepingBelow(offset, reason, func() int64 { return max(l.highWatermark.Load(), l.unconfirmed.Load()) })
+}
+
+// TruncateAndKeepAll is TruncateAndKeep, but also sets aside records that were acknowledged only with acks=1.
+func (l *Log) TruncateAndKeepAll(offset int64, reason string) error {
+	return l.truncateKeepingBelow(offset, reason, l.end.Load)
+}
+
+// truncateKeepingBelow sets aside what it removes if any of that is below a limit, which it asks for with mu held.
+func (l *Log) truncateKeepingBelow(offset int64, reason string, limit func() int64) error {
 	return l.truncateTo(offset, func(list []*segment) error {
-		if committed := max(l.highWatermark.Load(), l.unconfirmed.Load()); max(offset, l.start.Load()) >= committed {
+		if max(offset, l.start.Load()) >= limit() {
 			return l.truncateAndDrop(list, offset)
 		}
 		return l.truncateAndKeep(list, offset, reason)

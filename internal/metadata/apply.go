@@ -76,7 +76,7 @@ func (d *Delta) addTopic(r *TopicRecord) error {
 		return fmt.Errorf("%w: topic %s (%s) already exists", ErrInconsistent, r.Name, r.TopicID)
 	}
 	d.forgetDeleted(r.TopicID)
-	t := &Topic{Name: r.Name, ID: r.TopicID}
+	t := &Topic{Name: r.Name, ID: r.TopicID, Restored: r.Restored}
 	d.topics[t.ID] = &TopicDelta{New: t}
 	d.storeTopic(t)
 	return nil
@@ -98,7 +98,7 @@ func (d *Delta) ownTopic(id UUID) (*TopicDelta, error) {
 	}
 	t := &TopicDelta{
 		Old: old,
-		New: &Topic{Name: old.Name, ID: old.ID, Partitions: slices.Clone(old.Partitions)},
+		New: &Topic{Name: old.Name, ID: old.ID, Partitions: slices.Clone(old.Partitions), Restored: old.Restored},
 	}
 	d.topics[id] = t
 	d.storeTopic(t.New)
@@ -219,6 +219,9 @@ func (d *Delta) setConfig(r *ConfigRecord) {
 		values[r.Name] = *r.Value
 	}
 	d.configs[resource] = values
+	if resource.Kind == TopicConfig && r.Name == RestoreKey && r.Value != nil {
+		d.markRestored(d.next.Topic(resource.Name))
+	}
 }
 
 func (d *Delta) setFeature(r *FeatureLevelRecord) {

@@ -68,6 +68,9 @@ func (d *Delta) topicsTo(target *Image) {
 			d.storeTopic(want)
 			continue
 		}
+		if want.Restored {
+			d.markRestored(old)
+		}
 		for id, p := range want.Partitions {
 			if id < len(old.Partitions) && old.Partitions[id].same(p) {
 				continue

@@ -34,22 +34,22 @@ func (i *Image) DeletedTopics() iter.Seq[UUID] { return i.deleted.inOrder.values
 // HasDeletions reports whether the image may know of deleted topics that the base did not know of.
 func (d *Delta) HasDeletions() bool { return d.deletions }
 
-// deleteTopic applies the record of a deletion. That of a topic whose restore has not ended only takes the restore back. It says
-// nothing about the records that the id had before, so it is not remembered.
+// deleteTopic applies the record of a deletion. That of a restored topic is not remembered: the next restore uses the id again, and a
+// backup of the metadata from the time between the two would then give up the records of that topic.
 func (d *Delta) deleteTopic(r *RemoveTopicRecord) error {
-	if t := d.next.TopicByID(r.TopicID); t != nil && !d.isRestoring(t.Name) {
+	if t := d.next.TopicByID(r.TopicID); t != nil && !t.Restored {
 		d.rememberDeleted(t.ID)
 		d.deletions = d.deletions || d.base.TopicByID(t.ID) != nil
 	}
 	return d.removeTopic(r)
 }
 
-func (d *Delta) isRestoring(topic string) bool {
-	values, changed := d.configs[ConfigResource{TopicConfig, topic}]
-	if !changed {
-		values = d.base.Config(TopicConfig, topic)
+// markRestored sets Topic.Restored. The topic may be nil.
+func (d *Delta) markRestored(topic *Topic) {
+	if topic != nil && !topic.Restored {
+		t, _ := d.ownTopic(topic.ID) // the topic exists, so this cannot fail
+		t.New.Restored = true
 	}
-	return values[RestoreKey] != ""
 }
 
 // loadDeleted applies the ids of a snapshot.

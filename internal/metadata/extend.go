@@ -7,10 +7,16 @@ import (
 
 // Extend adds the changes of the next delta to a finished one, as if the records of both had been applied to it. The cost is that of
 // the later delta. Nobody else may use d meanwhile. Extend changes nothing and returns false if one of the two comes from a snapshot,
-// because a snapshot says less about what it removes than a record does.
+// because a snapshot says less about what it removes than a record does. It also does so if a deleted topic id is used again, because
+// a delta has only one change for each id.
 func (d *Delta) Extend(later *Delta) bool {
 	if d.snapshot || later.snapshot || d.allTopicsNew || later.allTopicsNew {
 		return false
+	}
+	for id := range later.topics {
+		if earlier := d.topics[id]; earlier != nil && earlier.Deleted() {
+			return false
+		}
 	}
 	for id, change := range later.topics {
 		d.extendTopic(id, change)

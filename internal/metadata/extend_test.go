@@ -57,3 +57,16 @@ func TestExtendedDeltaEqualsOneOfAllRecords(t *testing.T) {
 		t.Errorf("a Delta has %d fields now; let Extend combine the new ones, and correct this number", got)
 	}
 }
+
+func TestExtendKeepsADeletionWhoseIDIsUsedAgain(t *testing.T) {
+	topic := &TopicRecord{Name: "t", TopicID: UUID{1}}
+	first := NewDelta(imageAfter(t, NewImage("c"), topic))
+	apply(t, first, &RemoveTopicRecord{topic.TopicID})
+	second := NewDelta(first.Image(1, 0))
+	apply(t, second, topic)
+	apply(t, second, &TopicRecord{Name: "u", TopicID: UUID{2}})
+	second.Image(2, 0)
+	if first.Extend(second) || !first.Topic(topic.TopicID).Deleted() || first.Topic(UUID{2}) != nil {
+		t.Error("the delta of a deletion was extended by the creation of the same id")
+	}
+}

@@ -8,16 +8,26 @@ import "slices"
 // PartitionRecord begins a new history: that of a recovery, that of a controller which has found a log that is newer than the metadata,
 // and that in a snapshot of Apache Kafka or of an older release.
 type history struct {
-	cleanEpochs  int32 // how many of the latest leader epochs have begun without the risk of losing a committed record
-	removalEpoch int32 // the leader epoch after the latest removal of a replica
+	cleanEpochs int32     // how many of the latest leader epochs have begun without the risk of losing a committed record
+	removals    []Removal // the latest removed replicas, the oldest first, each with the leader epoch after its removal
 }
+
+// maxRemovals is how many removed replicas a partition remembers.
+const maxRemovals = 8
 
 // CleanSince returns the leader epoch since which all elections are known to be clean. The present leader has every record that was
 // committed in the log of the leader of that epoch, or of a later one.
 func (p *Partition) CleanSince() int32 { return p.LeaderEpoch - p.history.cleanEpochs }
 
-// RemovalEpoch returns the leader epoch that began with the latest removal of a replica; 0 if none is known.
-func (p *Partition) RemovalEpoch() int32 { return p.history.removalEpoch }
+// RemovalEpoch returns the leader epoch that began with the latest removal of a broker's replica; 0 if none is known.
+func (p *Partition) RemovalEpoch(broker int32) int32 {
+	for _, r := range slices.Backward(p.history.removals) {
+		if r.BrokerID == broker {
+			return r.LeaderEpoch
+		}
+	}
+	return 0
+}
 
 // historyAfter returns the history of next, which a record has made of p.
 func (p *Partition) historyAfter(r *PartitionChangeRecord, next *Partition) history {
@@ -29,8 +39,11 @@ func (p *Partition) historyAfter(r *PartitionChangeRecord, next *Partition) hist
 	default:
 		h.cleanEpochs = 0
 	}
-	if r.Replicas != nil && slices.ContainsFunc(p.Replicas, func(id int32) bool { return !next.IsReplica(id) }) {
-		h.removalEpoch = next.LeaderEpoch
+	for _, id := range p.Replicas {
+		if r.Replicas != nil && !next.IsReplica(id) {
+			kept := h.removals[max(len(h.removals)+1-maxRemovals, 0):]
+			h.removals = slices.Concat(kept, []Removal{{BrokerID: id, LeaderEpoch: next.LeaderEpoch}})
+		}
 	}
 	return h
 }
@@ -54,6 +67,6 @@ func (p *Partition) isCleanElection(r *PartitionChangeRecord, next *Partition) b
 func (p *Partition) snapshotRecord(topic UUID, id int32) *PartitionRecord {
 	r := p.Record(topic, id)
 	r.CleanEpochs = p.history.cleanEpochs
-	r.RemovalEpoch = p.history.removalEpoch
+	r.Removals = p.history.removals
 	return r
 }

@@ -271,14 +271,14 @@ func checkBetween(t *rapid.T, before, after *Image) {
 func TestInconsistentRecords(t *testing.T) {
 	id := UUID{1, 15: 200}
 	for name, records := range map[string][]Record{
-		"topic twice":            {&TopicRecord{"t", id}, &TopicRecord{"t", UUID{2, 15: 200}}},
-		"id twice":               {&TopicRecord{"t", id}, &TopicRecord{"u", id}},
+		"topic twice":            {&TopicRecord{Name: "t", TopicID: id}, &TopicRecord{Name: "t", TopicID: UUID{2, 15: 200}}},
+		"id twice":               {&TopicRecord{Name: "t", TopicID: id}, &TopicRecord{Name: "u", TopicID: id}},
 		"partition of nothing":   {&PartitionRecord{TopicID: id}},
-		"partition after a gap":  {&TopicRecord{"t", id}, &PartitionRecord{TopicID: id, PartitionID: 1}},
-		"negative partition":     {&TopicRecord{"t", id}, &PartitionRecord{TopicID: id, PartitionID: -1}},
-		"change of nothing":      {&TopicRecord{"t", id}, &PartitionChangeRecord{TopicID: id}},
+		"partition after a gap":  {&TopicRecord{Name: "t", TopicID: id}, &PartitionRecord{TopicID: id, PartitionID: 1}},
+		"negative partition":     {&TopicRecord{Name: "t", TopicID: id}, &PartitionRecord{TopicID: id, PartitionID: -1}},
+		"change of nothing":      {&TopicRecord{Name: "t", TopicID: id}, &PartitionChangeRecord{TopicID: id}},
 		"removal of nothing":     {&RemoveTopicRecord{id}},
-		"removal twice":          {&TopicRecord{"t", id}, &RemoveTopicRecord{id}, &RemoveTopicRecord{id}},
+		"removal twice":          {&TopicRecord{Name: "t", TopicID: id}, &RemoveTopicRecord{id}, &RemoveTopicRecord{id}},
 		"broker that is not":     {&FenceBrokerRecord{1, 1}},
 		"another broker's epoch": {&RegisterBrokerRecord{BrokerID: 1, BrokerEpoch: 5}, &UnregisterBrokerRecord{1, 4}},
 	} {
@@ -299,9 +299,9 @@ func TestInconsistentRecords(t *testing.T) {
 // A name that was deleted and made again within one delta is told of as two topics, the old one first.
 func TestDeleteAndCreateAgain(t *testing.T) {
 	first := NewDelta(NewImage(""))
-	apply(t, first, &TopicRecord{"t", UUID{1, 15: 200}})
+	apply(t, first, &TopicRecord{Name: "t", TopicID: UUID{1, 15: 200}})
 	d := NewDelta(first.Image(1, 1))
-	apply(t, d, &RemoveTopicRecord{UUID{1, 15: 200}}, &TopicRecord{"t", UUID{2, 15: 200}})
+	apply(t, d, &RemoveTopicRecord{UUID{1, 15: 200}}, &TopicRecord{Name: "t", TopicID: UUID{2, 15: 200}})
 	var got []string
 	for td := range d.Topics() {
 		got = append(got, fmt.Sprintf("%s created=%t", td.Name(), td.Created()))
@@ -311,7 +311,7 @@ func TestDeleteAndCreateAgain(t *testing.T) {
 	}
 	// And what was made and deleted within one is told of to nobody.
 	d = NewDelta(NewImage(""))
-	apply(t, d, &TopicRecord{"t", UUID{1, 15: 200}}, &RemoveTopicRecord{UUID{1, 15: 200}})
+	apply(t, d, &TopicRecord{Name: "t", TopicID: UUID{1, 15: 200}}, &RemoveTopicRecord{UUID{1, 15: 200}})
 	if !d.IsEmpty() {
 		t.Fatal("a delta that changes nothing is not empty")
 	}
@@ -331,7 +331,7 @@ func imageOf(t testing.TB, partitions int) *Image {
 	d := NewDelta(NewImage(""))
 	for i := range partitions / 10 {
 		id := UUID{byte(i >> 16), byte(i >> 8), byte(i), 15: 200}
-		apply(t, d, &TopicRecord{fmt.Sprintf("topic-%06d", i), id})
+		apply(t, d, &TopicRecord{Name: fmt.Sprintf("topic-%06d", i), TopicID: id})
 		for p := range int32(10) {
 			apply(t, d, &PartitionRecord{TopicID: id, PartitionID: p, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}, Leader: 1})
 		}

@@ -237,8 +237,9 @@ func (r *UnregisterBrokerRecord) appendJSON(w *jsonWriter, version int16) {
 
 // TopicRecord is type 2 of the metadata log, versions 0 to 0.
 type TopicRecord struct {
-	Name    string
-	TopicID UUID
+	Name     string
+	TopicID  UUID
+	Restored bool
 }
 
 // NewTopicRecord returns a record with default values in all fields.
@@ -260,7 +261,11 @@ func (r *TopicRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.String(r.Name)
 	e.UUID(r.TopicID)
-	e.Tags()
+	var tags []codec.Tagged
+	if r.Restored {
+		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { e.Bool(r.Restored) }))
+	}
+	e.Tags(tags...)
 	return e.B
 }
 
@@ -270,7 +275,15 @@ func (r *TopicRecord) ReadFrom(b []byte, version int16) error {
 	d := &codec.Decoder{B: b}
 	r.Name = d.String()
 	r.TopicID = d.UUID()
-	d.Tags(codec.NoTags)
+	d.Tags(func(tag int, d *codec.Decoder) bool {
+		switch {
+		case tag == 26500:
+			r.Restored = d.Bool()
+		default:
+			return false
+		}
+		return true
+	})
 	return d.End()
 }
 
@@ -300,7 +313,7 @@ type PartitionRecord struct {
 	LastKnownELR           []int32 // since version 2, nil means null
 	Departures             []Departure
 	CleanEpochs            int32
-	RemovalEpoch           int32
+	Removals               []Removal
 }
 
 // NewPartitionRecord returns a record with default values in all fields.
@@ -348,8 +361,8 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	if r.CleanEpochs != 0 {
 		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { e.Int32(r.CleanEpochs) }))
 	}
-	if r.RemovalEpoch != 0 {
-		tags = append(tags, codec.Tag(26501, func(e *codec.Encoder) { e.Int32(r.RemovalEpoch) }))
+	if len(r.Removals) > 0 {
+		tags = append(tags, codec.Tag(26502, func(e *codec.Encoder) { codec.Array(e, r.Removals, writeRemoval) }))
 	}
 	e.Tags(tags...)
 	return e.B
@@ -383,8 +396,8 @@ func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 			r.Departures = codec.ReadArray(d, readDeparture)
 		case tag == 26500:
 			r.CleanEpochs = d.Int32()
-		case tag == 26501:
-			r.RemovalEpoch = d.Int32()
+		case tag == 26502:
+			r.Removals = codec.ReadArray(d, readRemoval)
 		default:
 			return false
 		}
@@ -1917,4 +1930,23 @@ func (w *jsonWriter) quotaEntity(r QuotaEntity) {
 	w.key("entityName")
 	w.nullString(r.EntityName)
 	w.close('}')
+}
+
+// Removal is a structure in records.
+type Removal struct {
+	BrokerID    int32
+	LeaderEpoch int32
+}
+
+func writeRemoval(e *codec.Encoder, r Removal) {
+	e.Int32(r.BrokerID)
+	e.Int32(r.LeaderEpoch)
+	e.Tags()
+}
+
+func readRemoval(d *codec.Decoder) (r Removal) {
+	r.BrokerID = d.Int32()
+	r.LeaderEpoch = d.Int32()
+	d.Tags(codec.NoTags)
+	return r
 }

@@ -54,7 +54,7 @@ func (i *Image) featureRecords(yield func(Record) bool) bool {
 
 func (i *Image) topicRecords(yield func(Record) bool) bool {
 	for t := range i.Topics() {
-		if !yield(&TopicRecord{Name: t.Name, TopicID: t.ID}) {
+		if !yield(&TopicRecord{Name: t.Name, TopicID: t.ID, Restored: t.Restored}) {
 			return false
 		}
 		for id, p := range t.Partitions {

@@ -19,6 +19,7 @@ type Topic struct {
 	Name       string
 	ID         UUID
 	Partitions []*Partition // by partition id
+	Restored   bool         // a restore from the remote tier has created it, with the id of an earlier topic
 }
 
 // Partition is a partition of a Topic. It is immutable.
@@ -82,7 +83,7 @@ func partitionOf(r *PartitionRecord) *Partition {
 		Adding: r.AddingReplicas, Removing: r.RemovingReplicas, Dirs: r.Directories, Departures: r.Departures,
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
 		RecoveryState: LeaderRecoveryState(r.LeaderRecoveryState),
-		history:       history{r.CleanEpochs, r.RemovalEpoch},
+		history:       history{r.CleanEpochs, r.Removals},
 	}
 }
 

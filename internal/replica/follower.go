@@ -211,7 +211,11 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 	if f.neverCommitted(l, to) {
 		return l.TruncateTo(to)
 	}
-	return l.TruncateAndKeep(to, fmt.Sprintf("broker %d, the leader in epoch %d, did not have these records", f.leader, f.epoch))
+	reason := fmt.Sprintf("broker %d, the leader in epoch %d, did not have these records", f.leader, f.epoch)
+	if l.EpochForOffset(to) < f.cleanSince { // an election may have passed over hours of records with acks=1
+		return l.TruncateAndKeepAll(to, reason)
+	}
+	return l.TruncateAndKeep(to, reason)
 }
 
 // truncateToLeaderEnd truncates the log to the end of the leader's, which is shorter. done is false if it is not shorter.

@@ -36,10 +36,10 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 		return log.AsideRule{Deleted: image.WasDeleted(topicID)}
 	}
 	// A log is a prefix of the log of the leader that wrote its last record. If all elections since then were clean, the present leader
-	// has what was committed of it. A replica must also have been removed since: restored metadata only lacks this broker.
+	// has what was committed of it. This broker's replica must also have been removed since: restored metadata may only lack it.
 	if mp := t.Partitions[partition]; mp.Leader != metadata.NoLeader && !mp.IsReplica(m.o.NodeID) {
 		rule.MovedFrom = max(mp.CleanSince(), 0)
-		rule.MovedTo = mp.RemovalEpoch()
+		rule.MovedTo = mp.RemovalEpoch(m.o.NodeID)
 	}
 	if c := m.configForExpiry(t, image); c != nil && !c.Restoring && !c.Log.IsProvisional() {
 		rule.Expires = c.Log.CleanupDelete && c.Log.RetentionMs >= 0
@@ -49,7 +49,7 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 }
 
 // configForExpiry returns the settings that a replica of the topic has on this broker. Without one it returns nil, unless the topic has
-// a retention of its own: the brokers that serve the topic may have another default than this one.
+// a retention and a cleanup policy of its own: the brokers that serve the topic may have other defaults than this one.
 func (m *Manager) configForExpiry(t *metadata.Topic, image *metadata.Image) *TopicConfig {
 	for index, mp := range t.Partitions {
 		if !mp.IsReplica(m.o.NodeID) {
@@ -61,7 +61,7 @@ func (m *Manager) configForExpiry(t *metadata.Topic, image *metadata.Image) *Top
 	}
 	overrides := image.Config(metadata.TopicConfig, t.Name)
 	c, err := m.o.TopicConfig(t.Name, overrides)
-	if err != nil || overrides["retention.ms"] == "" {
+	if err != nil || overrides["retention.ms"] == "" || overrides["cleanup.policy"] == "" {
 		return nil
 	}
 	return &c

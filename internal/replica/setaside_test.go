@@ -118,3 +118,42 @@ func TestSetAsideRecordsExpireOnlyWithTheirTopicsRetention(t *testing.T) {
 		b.wantSetAside(step.want)
 	}
 }
+
+// strayAfterRestoredMetadata returns a broker whose replica the metadata has never had. Another replica was removed since.
+func strayAfterRestoredMetadata(t *testing.T) *testBroker {
+	w := worldWithDirs(t, 1, 2)
+	b := w.stop(1)
+	move := elect("t", 2, 2)
+	move.Replicas = []int32{2}
+	w.publish(&metadata.PartitionRecord{TopicID: id("t"), Replicas: []int32{2, 9}, ISR: []int32{2}, Leader: 2}, move)
+	b.start()
+	return b
+}
+
+func TestRemovalOfAnotherReplicaFreesNoStrayLog(t *testing.T) {
+	strayAfterRestoredMetadata(t).wantSetAside(1)
+}
+
+func TestStrayLogExpiresOnlyByItsTopicsOwnPolicy(t *testing.T) {
+	b := strayAfterRestoredMetadata(t)
+	set := func(name, value string) {
+		b.w.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: name, Value: &value})
+		b.passYears()
+	}
+	set("retention.ms", "1000")
+	b.wantSetAside(1)
+	set("cleanup.policy", "delete")
+	b.wantSetAside(0)
+}
+
+func TestUnprovenElectionSetsRecordsAsideAfterACleanStopToo(t *testing.T) {
+	w := worldWithDirs(t, 1, 2)
+	w.produce(1, "t", AcksLeader, nil, "c")
+	b := w.stop(1)
+	w.publish(electUncleanly("t", 2))
+	w.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: 2, LeaderRecoveryState: int8(metadata.LeaderRecovered)})
+	b.start()
+	w.settle()
+	w.same("t", []string{"a@0", "b@0"}, 1, 2)
+	b.wantSetAside(1)
+}

@@ -270,7 +270,8 @@ func (b *builder) keptRecords() (records []metadata.Record) {
 }
 
 func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
-	records := []metadata.Record{&metadata.TopicRecord{Name: t.name, TopicID: t.id}}
+	old := b.base.TopicByID(t.id)
+	records := []metadata.Record{&metadata.TopicRecord{Name: t.name, TopicID: t.id, Restored: old != nil && old.Restored}}
 	for i, p := range t.partitions {
 		r := p.Record(t.id, int32(i))
 		controller.ForRecovery(b.base, r)
