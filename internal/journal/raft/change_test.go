@@ -10,9 +10,14 @@ import (
 	"gregor/internal/journal"
 	"gregor/internal/log/vfs"
 	"gregor/test/kit"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 var addedVoter = journal.Voter{ID: 2, DirectoryID: journal.DirectoryID{2}, Endpoints: []journal.Endpoint{{Name: "C", Host: "c2", Port: 1}}}
+
+func reachNobody(context.Context, string) (net.Conn, error) { return nil, errors.New("no network") }
 
 // leadingAlone returns the only voter of a quorum, which reaches no other node.
 func leadingAlone(t *testing.T, stepped bool) (*Engine, *keeper) {
@@ -20,7 +25,7 @@ func leadingAlone(t *testing.T, stepped bool) (*Engine, *keeper) {
 	e, err := Open(Options{
 		FS: vfs.NewMem(nil), Dir: "/data", NodeID: 1, DirectoryID: [16]byte{1}, Stepped: stepped,
 		Voters: []journal.Voter{{ID: 1, Endpoints: []journal.Endpoint{{Name: "C", Host: "c1", Port: 1}}}},
-		Dial:   func(context.Context, string) (net.Conn, error) { return nil, errors.New("no network") },
+		Dial:   reachNobody,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -69,5 +74,31 @@ func TestFirstMessageToANewVoterNamesItsDirectory(t *testing.T) {
 	sent := e.Outgoing()
 	if len(sent) == 0 || sent[0].ToDirectory != addedVoter.DirectoryID {
 		t.Fatalf("the first of %d messages does not name the directory of the new voter", len(sent))
+	}
+}
+
+// A voter with a new disk asks for pre-votes, and learns that it is only an observer. A late answer must not make it a voter again.
+func TestOnlyARequestMakesAnObserverAVoter(t *testing.T) {
+	m, err := OpenMember(ObserverOptions{
+		Options:   Options{FS: vfs.NewMem(nil), Dir: "/data", NodeID: addedVoter.ID, DirectoryID: addedVoter.DirectoryID, Dial: reachNobody},
+		Bootstrap: []string{"c1:1"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	if err := m.Start(new(keeper)); err != nil {
+		t.Fatal(err)
+	}
+	for _, kind := range []pb.MessageType{pb.MsgPreVoteResp, pb.MsgHeartbeat} {
+		data, err := proto.Marshal(&pb.Message{Type: &kind})
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.Handle(&MessageRequest{From: 1, To: addedVoter.ID, ToDirectory: addedVoter.DirectoryID, Messages: [][]byte{data}})
+		_, observer := m.now()
+		if got, want := observer != nil, kind == pb.MsgPreVoteResp; got != want {
+			t.Fatalf("after %s the node is an observer: got %v, want %v", kind, got, want)
+		}
 	}
 }

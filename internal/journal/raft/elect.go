@@ -122,7 +122,7 @@ func (e *Engine) peerUp(id int32) {
 // newer change in this log may contain it again.
 func (e *Engine) leftOutBy(id int32, offset int64) {
 	e.enqueue(func() error {
-		if e.voters.find(e.o.NodeID) != nil && offset < e.committedEnd() {
+		if e.voters.has(e.o.NodeID, e.o.DirectoryID) && offset < e.committedEnd() {
 			return nil // this log would have that change, so the other node has another history: it was formatted as a quorum of its own
 		}
 		if e.isRemovedAt(offset) {

@@ -228,7 +228,9 @@ func (m *Member) Handle(r *MessageRequest) *MessageResponse {
 	err := errChanging
 	if o != nil {
 		if err = checkAddressee(&m.o.Options, r); err == nil && r.ToDirectory == m.o.DirectoryID {
-			m.change(true)
+			if !r.hasOnlyResponses() {
+				m.change(true)
+			}
 			return resp
 		} else if err == nil {
 			err = fmt.Errorf("%w: node %d %s", kerr.InconsistentVoterSet, m.o.NodeID, doesNotVote)

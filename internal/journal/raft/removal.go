@@ -6,6 +6,9 @@ import (
 	"gregor/internal/journal"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	etcd "go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // A voter may have its own removal in its log before that is committed: a leader that runs Apache Kafka sends it. The change can
@@ -41,7 +44,7 @@ func opensAsVoter(o *Options, l *metaLog) bool {
 // An older set than the newest one of this log proves nothing: it may be from before this node was added.
 func (e *Engine) isRemovedAt(offset int64) bool {
 	switch {
-	case e.removalPending():
+	case e.removalPending(), e.voters.find(e.o.NodeID) != nil && !e.voters.has(e.o.NodeID, e.o.DirectoryID): // or the log names its old disk
 		return offset >= e.voters.offset
 	case e.voters.find(e.o.NodeID) == nil, e.voters.version == 0:
 		return true
@@ -77,4 +80,16 @@ func (e *Engine) askWhetherLeftOut() {
 			}
 		})
 	}
+}
+
+// hasOnlyResponses reports whether all messages answer earlier ones of the receiver. An answer names the directory of whoever has
+// asked, and may arrive when that node has become an observer. So it does not show that the sender counts the node as a voter.
+func (r *MessageRequest) hasOnlyResponses() bool {
+	for _, data := range r.Messages {
+		var m pb.Message
+		if proto.Unmarshal(data, &m) != nil || !etcd.IsResponseMsg(m.GetType()) {
+			return false
+		}
+	}
+	return len(r.Messages) > 0
 }
