@@ -2,14 +2,11 @@ package nodes
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"gregor/test/mutants"
 )
 
 var exact = flag.Bool("nodes.exact", false, "run the worlds on a runtime that makes the same choices each time; the first build takes minutes")
@@ -17,7 +14,7 @@ var exact = flag.Bool("nodes.exact", false, "run the worlds on a runtime that ma
 // runtimeChange replaces a text in a file of Go's standard library.
 type runtimeChange struct {
 	file     string // below GOROOT/src
-	old, new string // old is there exactly once
+	old, new string // old is replaced wherever it is
 }
 
 // runtimeChanges take out of Go's runtime what makes two runs of a seed differ. The program under test stays as it is, and each
@@ -59,6 +56,54 @@ func synctestRun(f func()) {
 	{"runtime/alg.go", "hashkey[i] = uintptr(bootstrapRand())", "hashkey[i] = uintptr(scramble(uint64(i + 1)))"},
 	{"runtime/alg.go", "key[i] = bootstrapRand()", "key[i] = scramble(uint64(i + 1))"},
 
+	// Addresses differ between runs, so all keys that hold one get the same hash. The order of such a map then depends only on what
+	// was added and removed. The program could not avoid these maps: a context keeps its children in one. Equal hashes cannot be
+	// split over two tables, so a table may grow larger.
+	{"internal/runtime/maps/map.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/runtime.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/runtime_fast32.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/runtime_fast64.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/table.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/table.go", "const maxTableCapacity = 1024", `const maxTableCapacity = 8192
+
+func hashKey(typ *abi.MapType, key unsafe.Pointer, seed uintptr) uintptr {
+	if holdsAddress(typ.Key) {
+		return seed
+	}
+	return typ.Hasher(key, seed)
+}
+
+func holdsAddress(t *abi.Type) bool {
+	if !t.Pointers() || t.Kind() == abi.String {
+		return false
+	}
+	if t.Kind() == abi.Array {
+		return holdsAddress(t.Elem())
+	}
+	if t.Kind() != abi.Struct {
+		return true
+	}
+	for _, field := range t.StructType().Fields {
+		if holdsAddress(field.Typ) {
+			return true
+		}
+	}
+	return false
+}`},
+	{"internal/runtime/maps/table.go", "func (t *table) split(typ *abi.MapType, m *Map) {", `func (t *table) split(typ *abi.MapType, m *Map) {
+	if holdsAddress(typ.Key) {
+		fatal("a map has more addresses as keys than the runtime of -nodes.exact allows")
+	}`},
+
+	// A mutex changes its order when a goroutine has waited for a millisecond. That must be simulated time.
+	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", `func internal_sync_nanotime() int64 {
+	if bubble := getg().bubble; bubble != nil {
+		return bubble.now
+	}`},
+
+	// A goroutine outside the world, such as the one that runs finalizers, does not push aside the one that would run next.
+	{"runtime/proc.go", "if !haveSysmon && next {", "if gp.bubble == nil {"},
+
 	// A goroutine runs until it blocks, however slow the machine is. Only after many seconds is it preempted, so that the
 	// watchdog can report a busy loop. A goroutine that has yielded runs when all others have blocked.
 	{"runtime/proc.go", "func retake(now int64) uint32 {", `var lastRetake int64
@@ -87,44 +132,12 @@ func changedRuntime(t *testing.T) map[string]string {
 			}
 			sources[path] = string(content)
 		}
-		if n := strings.Count(sources[path], c.old); n != 1 {
-			t.Fatalf("runtimeChanges do not fit this version of Go: %s has this text %d times, want once: %s", path, n, c.old)
+		if !strings.Contains(sources[path], c.old) {
+			t.Fatalf("runtimeChanges do not fit this version of Go: %s lacks this text: %s", path, c.old)
 		}
-		sources[path] = strings.Replace(sources[path], c.old, c.new, 1)
+		sources[path] = strings.ReplaceAll(sources[path], c.old, c.new)
 	}
 	return sources
-}
-
-// buildExact builds this test with the changed runtime, and returns the program. The go command gets the changed files as an
-// overlay, so the installation of Go stays as it is.
-func buildExact(t *testing.T) string {
-	dir := t.TempDir()
-	overlay, err := mutants.WriteOverlay(dir, changedRuntime(t))
-	if err != nil {
-		t.Fatal(err)
-	}
-	program := filepath.Join(dir, "nodes.test")
-	build := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-c", "-o", program, "-overlay", overlay, ".")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("cannot build with the changed runtime: %v\n%s", err, out)
-	}
-	return program
-}
-
-// runExact runs this test once more, with the same flags of the simulation, on the changed runtime.
-func runExact(t *testing.T) {
-	args := []string{"-test.run=^" + t.Name() + "$", fmt.Sprint("-test.v=", testing.Verbose()), "-nodes.runtime-is-exact"}
-	flag.Visit(func(f *flag.Flag) {
-		if strings.HasPrefix(f.Name, "nodes.") && f.Name != "nodes.exact" {
-			args = append(args, "-"+f.Name+"="+f.Value.String())
-		}
-	})
-	child := exec.CommandContext(t.Context(), buildExact(t), args...)
-	child.Stdout = os.Stdout
-	child.Stderr = os.Stderr
-	if err := child.Run(); err != nil {
-		t.Errorf("on the changed runtime: %v", err)
-	}
 }
 
 var runtimeIsExact = flag.Bool("nodes.runtime-is-exact", false, "set by -nodes.exact for the program that it has built")
@@ -132,8 +145,7 @@ var runtimeIsExact = flag.Bool("nodes.runtime-is-exact", false, "set by -nodes.e
 // TestSameSeedSameHistory simulates worlds twice. On the changed runtime, each line of the history must be the same. On the usual
 // one, the operator must at least build the same cluster and make the same first mistake.
 func TestSameSeedSameHistory(t *testing.T) {
-	if *exact {
-		runExact(t)
+	if ranRebuilt(t) {
 		return
 	}
 	count := uint64(5)

@@ -1,7 +1,6 @@
 package nodes
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -52,8 +51,7 @@ func TestMutantsOfGroups(t *testing.T) {
 	}
 	for _, m := range groupMutations {
 		t.Run(m.name, func(t *testing.T) {
-			out, _ := mutants.GoTestAll(t, moduleRoot, m.changes, "-run", "TestGroups$", "./test/sim/nodes", "-nodes.brief",
-				fmt.Sprint("-nodes.seeds=", *mutantWorlds))
+			out := testMutant(t, m.changes, "TestGroups")
 			found := failedCheck.FindString(out)
 			if found == "" {
 				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)

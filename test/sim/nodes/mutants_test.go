@@ -2,7 +2,6 @@ package nodes
 
 import (
 	"flag"
-	"fmt"
 	"regexp"
 	"slices"
 	"testing"
@@ -135,8 +134,7 @@ func TestMutants(t *testing.T) {
 	}
 	for _, m := range mutations {
 		t.Run(m.name, func(t *testing.T) {
-			out, _ := mutants.GoTestAll(t, moduleRoot, m.changes, "-run", "TestSeeds$", "./test/sim/nodes", "-nodes.brief",
-				fmt.Sprint("-nodes.seeds=", *mutantWorlds), "-nodes.mistakes="+m.mistakes, "-nodes.layouts="+m.layouts)
+			out := testMutant(t, m.changes, "TestSeeds", "-nodes.mistakes="+m.mistakes, "-nodes.layouts="+m.layouts)
 			found := failedCheck.FindString(out)
 			if found == "" {
 				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)

@@ -28,8 +28,8 @@ var (
 	tries        = flag.Int("nodes.tries", 1, "simulate each world up to so many times, until it fails")
 )
 
-// hangLimit is the real time after which a world counts as hung. A bubble's clock stands still while a goroutine is busy or
-// waits for a mutex, so nothing inside the world can notice that.
+// hangLimit is the real time after which a world counts as hung. A bubble's clock stands still while a goroutine is busy,
+// so nothing inside the world can notice that.
 const hangLimit = 2 * time.Minute
 
 func isSet(name string) (set bool) {
@@ -67,7 +67,7 @@ func simulate(t *testing.T, seed uint64, o Options) (result Result) {
 	runtime.GC()
 	watchdog := time.AfterFunc(hangLimit, func() {
 		_ = pprof.Lookup("goroutine").WriteTo(os.Stdout, 2)
-		panic(fmt.Sprintf("seed %d hangs: a goroutine is in a busy loop, or holds a mutex while it waits", seed))
+		panic(fmt.Sprintf("seed %d hangs: a goroutine is in a busy loop", seed))
 	})
 	defer watchdog.Stop()
 	cryptotest.SetGlobalRandom(t, seed)
@@ -99,8 +99,7 @@ func checkSeeds(t *testing.T, count int, o Options) {
 	} else if isSet("nodes.seed") {
 		count = 1
 	}
-	if *exact {
-		runExact(t)
+	if ranRebuilt(t) {
 		return
 	}
 	if *processes > 1 && count > 1 {
@@ -115,6 +114,9 @@ func checkSeeds(t *testing.T, count int, o Options) {
 // TestSeedsThatFailed replays worlds that have found a fault which few seeds find. A change of the operator's choices gives a seed
 // another world.
 func TestSeedsThatFailed(t *testing.T) {
+	if ranRebuilt(t) {
+		return
+	}
 	withoutMoves := Options{Mistakes: slices.DeleteFunc(MistakeNames(), func(name string) bool { return slices.Contains(movingMistakes, name) })}
 	// A voter with a new disk could not be added to a quorum that was upgraded to kraft.version 1.
 	checkSeed(t, 37, Options{Mistakes: []string{"replaced-disk"}, Layouts: []string{"combined", "controllers-and-brokers"}})

@@ -1,7 +1,6 @@
 package nodes
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -48,8 +47,7 @@ func TestMutantsOfTieredStorage(t *testing.T) {
 	}
 	for _, m := range tieredMutations {
 		t.Run(m.name, func(t *testing.T) {
-			out, _ := mutants.GoTestAll(t, moduleRoot, m.changes, "-run", "TestTiered$", "./test/sim/nodes", "-nodes.brief",
-				fmt.Sprint("-nodes.seeds=", *mutantWorlds), "-nodes.mistakes="+m.troubles)
+			out := testMutant(t, m.changes, "TestTiered", "-nodes.mistakes="+m.troubles)
 			found := failedCheck.FindString(out)
 			if found == "" {
 				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)

@@ -1,0 +1,105 @@
+package nodes
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+	"gregor/test/mutants"
+)
+
+// buildFlags make a program that can simulate worlds. See mutexes_test.go.
+var buildFlags = []string{"-tags=idlemutexes", "-ldflags=-s -checklinkname=0"}
+
+var (
+	mutexesAreIdle bool   // this program was built with buildFlags
+	rebuiltProgram string // "": no test has needed it yet
+)
+
+func TestMain(m *testing.M) {
+	m.Run()
+	if rebuiltProgram != "" {
+		_ = os.RemoveAll(filepath.Dir(rebuiltProgram))
+	}
+}
+
+// ranRebuilt runs a test in a program that is built for it, with the same flags of the simulation. It returns false, and does nothing,
+// if this program is the right one.
+func ranRebuilt(t *testing.T) bool {
+	if mutexesAreIdle && !*exact {
+		return false
+	}
+	args := []string{"-test.run=^" + t.Name() + "$", fmt.Sprint("-test.v=", testing.Verbose()), fmt.Sprint("-nodes.runtime-is-exact=", *exact)}
+	flag.Visit(func(f *flag.Flag) {
+		if strings.HasPrefix(f.Name, "nodes.") && f.Name != "nodes.exact" || f.Name == "test.failfast" || f.Name == "test.timeout" {
+			args = append(args, "-"+f.Name+"="+f.Value.String())
+		}
+	})
+	child := exec.CommandContext(t.Context(), rebuild(t), args...)
+	child.Stdout = os.Stdout
+	child.Stderr = os.Stderr
+	if err := child.Run(); err != nil {
+		t.Errorf("in the rebuilt program: %v", err)
+	}
+	return true
+}
+
+// rebuild builds these tests with buildFlags, once. For -nodes.exact the go command gets the changed runtime as an overlay, so the
+// installation of Go stays as it is.
+func rebuild(t *testing.T) string {
+	if rebuiltProgram != "" {
+		return rebuiltProgram
+	}
+	dir, err := os.MkdirTemp("", "gregor-sim-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rebuiltProgram = filepath.Join(dir, "nodes.test.exe")
+	args := slices.Concat([]string{"test", "-vet=off", "-c", "-o", rebuiltProgram, fmt.Sprint("-race=", kit.Race)}, buildFlags)
+	if *exact {
+		overlay, err := mutants.WriteOverlay(dir, changedRuntime(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		args = append(args, "-overlay", overlay)
+	}
+	if out, err := exec.CommandContext(t.Context(), "go", args...).CombinedOutput(); err != nil {
+		t.Fatalf("cannot build the simulation: %v\n%s", err, out)
+	}
+	return rebuiltProgram
+}
+
+// testMutant runs a test of this package on a changed program, and returns its output.
+func testMutant(t *testing.T, changes []mutants.Change, test string, flags ...string) string {
+	run := []string{"-run", test + "$", "./test/sim/nodes", "-nodes.brief", fmt.Sprint("-nodes.seeds=", *mutantWorlds)}
+	out, _ := mutants.GoTestAll(t, moduleRoot, changes, slices.Concat(buildFlags, run, flags)...)
+	return out
+}
+
+func TestTimePassesWhileAGoroutineWaitsForAMutex(t *testing.T) {
+	if ranRebuilt(t) {
+		return
+	}
+	kit.Bubble(t, func(t *testing.T) {
+		var plain sync.Mutex
+		var written, read sync.RWMutex
+		began := time.Now()
+		for _, pair := range [][2]sync.Locker{{&plain, &plain}, {&written, written.RLocker()}, {read.RLocker(), &read}} {
+			holder, waiter := pair[0], pair[1]
+			holder.Lock()
+			time.AfterFunc(time.Hour, holder.Unlock)
+			waiter.Lock()
+		}
+		if took := time.Since(began); took != 3*time.Hour {
+			t.Errorf("three waits of an hour took %v", took)
+		}
+	})
+}
