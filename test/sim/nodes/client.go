@@ -97,6 +97,12 @@ func (c *client) disconnect(addr string) {
 	}
 }
 
+func (c *client) close() {
+	for addr := range c.conns {
+		c.disconnect(addr)
+	}
+}
+
 // roundTrip returns the body of the response.
 func roundTrip(conn net.Conn, req kmsg.Request, timeout time.Duration) ([]byte, error) {
 	headerBytes := 4 // the correlation id
@@ -209,16 +215,9 @@ func (c *client) fetch(addr string, name partitionName, epoch int32, offset int6
 
 // fetchWithin is fetch that waits for a first batch.
 func (c *client) fetchWithin(addr string, name partitionName, epoch int32, offset int64, wait time.Duration) ([]byte, int64, error) {
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition = name.index
-	wanted.CurrentLeaderEpoch = epoch
-	wanted.FetchOffset = offset
-	wanted.PartitionMaxBytes = 1 << 20
-	req := kmsg.NewPtrFetchRequest()
-	req.Version = 12
+	req := fetchRequest(name, epoch, offset)
 	req.MaxWaitMillis = milliseconds(wait)
 	req.MinBytes = min(req.MaxWaitMillis, 1)
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: name.topic, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
 	resp, err := ask[*kmsg.FetchResponse](c, addr, req)
 	if err != nil {
 		return nil, 0, err
@@ -228,6 +227,18 @@ func (c *client) fetchWithin(addr string, name partitionName, epoch int32, offse
 	}
 	got := resp.Topics[0].Partitions[0]
 	return got.RecordBatches, got.HighWatermark, kerr.ErrorForCode(got.ErrorCode)
+}
+
+func fetchRequest(name partitionName, epoch int32, offset int64) *kmsg.FetchRequest {
+	wanted := kmsg.NewFetchRequestTopicPartition()
+	wanted.Partition = name.index
+	wanted.CurrentLeaderEpoch = epoch
+	wanted.FetchOffset = offset
+	wanted.PartitionMaxBytes = 1 << 20
+	req := kmsg.NewPtrFetchRequest()
+	req.Version = 12
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: name.topic, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+	return req
 }
 
 // leads reports whether a broker takes itself for the leader of a partition in exactly this epoch.

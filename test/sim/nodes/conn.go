@@ -26,6 +26,7 @@ type conn struct {
 	local, remote *net.TCPAddr
 	delays        *rand.PCG
 	alarm         alarm
+	hasDialed     bool
 
 	incoming      []packet
 	readDeadline  time.Time
@@ -58,7 +59,8 @@ func (c *conn) Read(b []byte) (int, error) {
 			return 0, err
 		}
 		wakeAt := earliest(c.readDeadline, c.endsAt())
-		held := !c.cutSince.IsZero() || n.stalled[c.port.host] || n.stalled[c.peer.port.host]
+		lost := !c.cutSince.IsZero() && n.loses(c.peer.port.host, c.port.host, c.peer.hasDialed)
+		held := lost || n.stalled[c.port.host] || n.stalled[c.peer.port.host]
 		if len(c.incoming) > 0 && !held {
 			if isDue(c.incoming[0].arrival) {
 				return c.take(b)
@@ -149,7 +151,7 @@ func (c *conn) failAt(t time.Time) {
 }
 
 func (c *conn) networkChanged() {
-	separated := c.port.network.separated(c.port.host, c.peer.port.host)
+	separated := c.port.network.separated(c.port.host, c.peer.port.host, c.hasDialed)
 	switch {
 	case isDue(c.endsAt()):
 		c.failsAt = c.endsAt()

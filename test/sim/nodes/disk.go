@@ -3,7 +3,6 @@ package nodes
 import (
 	"io/fs"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"syscall"
 
@@ -22,9 +21,14 @@ type processDisk struct {
 	changesToEnd atomic.Int64 // the process is killed instead of making the change that brings this to 0
 }
 
-// access returns why a path cannot be used.
+// access takes the time of a call that changes nothing, and returns why its path cannot be used.
 func (d *processDisk) access(op, name string) error {
-	if d.process.ended.Load() || d.unreadable != "" && strings.HasPrefix(name+"/", d.unreadable+"/") {
+	d.wait(allCalls, name)
+	return d.usable(op, name)
+}
+
+func (d *processDisk) usable(op, name string) error {
+	if d.process.ended.Load() || d.unreadable != "" && isBelow(name, d.unreadable) {
 		return &fs.PathError{Op: op, Path: name, Err: syscall.EIO}
 	}
 	return nil
@@ -32,11 +36,19 @@ func (d *processDisk) access(op, name string) error {
 
 // change is access for an operation that changes the disk.
 func (d *processDisk) change(op, name string) error {
+	if op == "sync" {
+		d.wait(syncs, name)
+	} else {
+		d.wait(changes, name)
+	}
 	if d.changesToEnd.Add(-1) == 0 {
 		d.process.log("is killed before it can %s %s", op, name)
 		d.process.end(false)
 	}
-	return d.access(op, name)
+	if (op == "open" || op == "mkdir") && d.isFull(name) && !exists(d.Mem, name) {
+		return noSpace(op, name)
+	}
+	return d.usable(op, name)
 }
 
 // descriptors returns an error if the process cannot open so many more files.
@@ -168,14 +180,37 @@ func (d *processDisk) OpenDisk(name string) (vfs.Disk, error) {
 	return wholeDisk{whole, d, name}, nil
 }
 
+func (d *processDisk) FreeBytes(name string) (free, total int64, err error) {
+	d.wait(allCalls, name)
+	free, total, err = d.Mem.FreeBytes(name)
+	if d.isFull(name) {
+		free = 0
+	}
+	return free, total, err
+}
+
 type processFile struct {
 	vfs.File
 	disk *processDisk
 }
 
+func (f *processFile) ReadAt(b []byte, offset int64) (int, error) {
+	f.disk.wait(allCalls, f.Name())
+	return f.File.ReadAt(b, offset)
+}
+
 func (f *processFile) WriteAt(b []byte, offset int64) (int, error) {
 	if err := f.disk.change("write", f.Name()); err != nil {
 		return 0, err
+	}
+	if f.disk.isFull(f.Name()) {
+		// What fits into the last block of the file is written.
+		const block = 512
+		size, _ := f.Size()
+		if fits := (size+block-1)/block*block - offset; fits < int64(len(b)) {
+			n, _ := f.File.WriteAt(b[:max(fits, 0)], offset)
+			return n, noSpace("write", f.Name())
+		}
 	}
 	return f.File.WriteAt(b, offset)
 }

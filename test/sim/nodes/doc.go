@@ -1,5 +1,5 @@
-// Package nodes simulates clusters of whole nodes: with an operator who makes mistakes, with groups of all types, or with tiered
-// storage.
+// Package nodes simulates clusters of whole nodes: with outages and an operator who makes mistakes, with groups of all types, or with
+// tiered storage.
 //
 // What runs is node.Start, from the text of a properties file on, and the ZooKeeper server. The network and the disks are in
 // memory, and the clock is that of testing/synctest. A seed chooses a layout and one or two mistakes. Clients write all the time.
@@ -9,11 +9,32 @@
 //   - No epoch of a partition or of the metadata log has two leaders, all nodes serve one cluster id, and no producer id repeats.
 //   - A node for which the operator has made no mistake does not exit. A start that is refused changes no data.
 //   - The cluster serves again: all nodes run, all replicas are in sync, all controllers vote, and it takes topics and records.
+//   - If a majority of the voters works, and enough replicas that provably have all acknowledged records, a partition takes records
+//     within three session timeouts, without the operator. mustServe has the proofs, which rest only on what the operator has done.
+//   - No log is called damaged. A topic that is deleted, or whose records expire, leaves no record on any disk.
 //
 // A seed that fails prints its history, which has the steps of the operator and the log lines of all nodes.
 //
 //	go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seeds=2000 -nodes.processes=2 -nodes.mistakes=lost-voters
 //	go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seed=17 -nodes.exact -nodes.trace -nodes.debug -v
+//
+// # Outages
+//
+// Some of the mistakes are nobody's fault. Any one disk of a node is slow, hangs or is full: a data disk, the disk of the metadata log,
+// or the only one. A machine goes silent, also while all others are killed or lose their power. A link works in one direction only. A
+// leader dies with records that no follower has, or a broker misses a deletion. An outage lasts until the cluster has shown that it
+// serves, so no node can wait it out. These things must hold too:
+//
+//   - No broker is fenced for the disk or the death of another machine, nor for one of its two data disks.
+//   - A fenced broker is not ready, and a healthy node is. No controller allows a restart while a voter is down, or before it votes.
+//   - A node whose disk works again returns by itself.
+//   - Nothing is set aside that was never committed, or that a replica can fetch again.
+//
+// In half of the worlds in which the operator takes no file from a broker, a member of a consumer group runs transactions. They must
+// commit whenever their partitions must serve. In the end read_committed shows all of each committed transaction and nothing of an
+// aborted one, and the group has the offset of the last.
+//
+//	go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seeds=100 -nodes.mistakes=hung-disk,one-way-link
 //
 // # Moves
 //
@@ -65,13 +86,17 @@
 // The seed decides the operator's steps, the delays of the network, what a power failure leaves, and all ids. But Go's runtime
 // chooses by itself among ready channels, orders maps at random, and preempts goroutines. So two runs of a seed tell the same
 // story with other details, and a failure that needs a certain order takes several tries (-nodes.tries). With -nodes.exact, as in
-// make sim, the test builds itself with a runtime whose choices depend only on the world, and a seed repeats line by line. The
-// exception is code that depends on the order of a large map with pointers as keys.
+// make sim, the test builds itself with a runtime whose choices depend only on the world, and a seed repeats line by line.
+//
+// Also without -nodes.exact the tests link themselves once more, so that time passes while a goroutine waits for a mutex. For a
+// profile or a debugger, build that program yourself:
+//
+//	go test -c -tags=idlemutexes -ldflags=-checklinkname=0 ./test/sim/nodes
 //
 // # What is not simulated
 //
-// A disk takes no time. A process cannot be paused, only its connections. Sockets need no file descriptors. There are no TLS,
-// logins, transactions or dead-letter topics, and no nodes of other versions.
+// A healthy disk takes no time. ZooKeeper's disk is always healthy. A process cannot be paused, only its connections. Sockets need no
+// file descriptors. There are no TLS, logins or dead-letter topics, and no nodes of other versions.
 //
 // The operator leaves out a few combinations against which no node can guard. Each has a comment where it is left out. The main
 // one is a voter that is restored from a backup and elects a leader with one that is behind, while the third is down.
@@ -83,13 +108,15 @@
 //	machine.go            a computer with its disk, clock and properties file
 //	process.go            one run of a server
 //	network.go, conn.go   TCP in memory
-//	disk.go, files.go     the disk as a process sees it, and as the operator does
+//	disk.go, files.go     the disk as a process sees it, and as the operator does; disk_faults.go: slow, hung and full disks
 //	history.go            what has happened
 //	client.go             requests; producer.go: the writers
 //	ledger.go             what was acknowledged, and which of it has lost its last copy
-//	checks.go             what must hold
+//	checks.go             what must hold; checks_health.go: fencing, readiness and damage; checks_space.go: disk use
+//	availability.go       which partitions must take records, and whether they do
+//	application.go        a member of a group with transactions; application_checks.go: what must hold for them
 //	operator.go           the operator's ordinary steps; voters.go: those for the quorum
-//	mistakes.go           the table of mistakes; mistakes_*.go: one function for each
+//	mistakes.go           the table of mistakes; mistakes_*.go, outages.go: one function for each
 //	advice.go, tools.go   following what the nodes advise, with gregor recover
 //
 //	moves_world.go        a cluster in which replicas move, and what disturbs that
@@ -111,5 +138,6 @@
 //	tiered_checks.go      what must hold for records, disks and objects
 //
 // To add a mistake, write a function that makes it and then takes the way out, and give it a row in mistakes.go. Wrap each step
-// that may take a copy of a record in destroy, and blame the nodes that may refuse to start.
+// that may take a copy of a record in destroy, and blame the nodes that may refuse to start. A new kind of step must note its
+// effect in world.known.
 package nodes

@@ -95,6 +95,14 @@ func holdsAddress(t *abi.Type) bool {
 		fatal("a map has more addresses as keys than the runtime of -nodes.exact allows")
 	}`},
 
+	// A select goes through its channels in the order of their addresses, and so starts their timers. Their age takes that place.
+	{"runtime/chan.go", "type hchan struct {", `var channelCount atomic.Uintptr
+
+type hchan struct {`},
+	{"runtime/chan.go", "bubble   *synctestBubble", "bubble *synctestBubble; number uintptr"},
+	{"runtime/chan.go", "c.dataqsiz = uint(size)", "c.dataqsiz, c.number = uint(size), channelCount.Add(1)"},
+	{"runtime/select.go", "return uintptr(unsafe.Pointer(c))", "return c.number"},
+
 	// A mutex changes its order when a goroutine has waited for a millisecond. That must be simulated time.
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", `func internal_sync_nanotime() int64 {
 	if bubble := getg().bubble; bubble != nil {

@@ -28,7 +28,7 @@ type groupClient struct {
 	losesAnswer func() bool // reports whether to hang up on the next request; may be nil
 }
 
-func (w *groupWorld) newGroupClient(p *port, random *rand.Rand) *groupClient {
+func (w *world) newGroupClient(p *port, random *rand.Rand) *groupClient {
 	return &groupClient{client: newClientAt(p), bootstrap: &w.bootstrap, random: random, coordinators: map[string]string{}}
 }
 
@@ -82,10 +82,13 @@ func firstErrorCode(part reflect.Value) int16 {
 	return 0
 }
 
-// askCoordinator is askBroker for the coordinator of a group.
+// askCoordinator is askBroker for the coordinator of a group, or of transactionalID.
 func askCoordinator[R kmsg.Response](c *groupClient, group string, req kmsg.Request) (R, error) {
 	if c.coordinators[group] == "" {
 		find := &kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{group}}
+		if group == transactionalID {
+			find.CoordinatorType = 1
+		}
 		found, err := askBroker[*kmsg.FindCoordinatorResponse](c, c.anyBroker(), find)
 		if err != nil {
 			return req.ResponseKind().(R), err

@@ -137,7 +137,7 @@ func (w *groupWorld) groupSettings() map[string]string {
 }
 
 // minISR is also the least number of replicas. With 2, a power failure of one broker takes nothing that was acknowledged.
-func (w *groupWorld) minISR() int { return (len(w.brokers()) + 1) / 2 }
+func (w *world) minISR() int { return (len(w.brokers()) + 1) / 2 }
 
 // startClients creates the topics, and starts the producer and the first members.
 func (w *groupWorld) startClients() {

@@ -39,6 +39,8 @@ var commonSettings = map[string]string{
 	"broker.session.timeout.ms":          "2000",
 	"replica.lag.time.max.ms":            "3000",
 	"replica.fetch.wait.max.ms":          "1000",
+	"log.dir.hang.timeout.ms":            "2000",
+	"log.segment.delete.delay.ms":        "1000",
 	"log.index.size.max.bytes":           "1024",
 	"log.retention.ms":                   "1000",
 	"log.retention.check.interval.ms":    "2000",
@@ -55,6 +57,9 @@ var variations = []map[string]string{
 
 // sessionTimeout is broker.session.timeout.ms and zookeeper.session.timeout.ms.
 const sessionTimeout = 2 * time.Second
+
+// electionTimeoutMs is for the worlds that measure a failover in sessions. It is a quarter of a session, and by default a ninth.
+const electionTimeoutMs = "500"
 
 // build makes the machines and their files. It starts nothing.
 func (w *world) build(l layout) {

@@ -39,7 +39,8 @@ type machine struct {
 	unreadable  string   // a directory on a dead disk; "": none
 	process     *process // the last one; nil before the first start
 
-	clockOffset atomic.Int64 // of its wall clock, in nanoseconds
+	diskFault   atomic.Pointer[diskFault] // nil: all disks work
+	clockOffset atomic.Int64              // of its wall clock, in nanoseconds
 	// suspect means that the operator has made a mistake for which this node may refuse to start, or exit.
 	suspect atomic.Bool
 	// foreign means that the operator has made this node a cluster of its own. Clients and checks leave it alone.

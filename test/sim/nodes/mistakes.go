@@ -11,7 +11,9 @@ type mistake struct {
 }
 
 // mistakes are all that a seed chooses from.
-var mistakes = []mistake{
+var mistakes = slices.Concat(operatorMistakes, losses, outages)
+
+var operatorMistakes = []mistake{
 	{"faults", always, faultsOnly},
 	{"early-start", hasSeveralServers, earlyStart},
 	{"clock-step", always, clockStep},
@@ -56,9 +58,28 @@ var mistakes = []mistake{
 // none of the layouts, so no other follows them.
 var movingMistakes = []string{"balance", "decommission", "replication-factor", "decommission-log-dir", "automatic-balancing"}
 
+// onlyByName are the worlds that the program does not pass. They run only if Options.Mistakes names them.
+var onlyByName = []string{
+	"unreachable-broker", "slow-disk", "hung-disk", "full-disk", "silent-machine", "all-killed", "stale-replica", "one-way-link",
+	"removed-all-replicas", "emptied-voter",
+}
+
+// harmlessMistakes take no file from a broker.
+var harmlessMistakes = []string{
+	"faults", "early-start", "swapped-disks", "changed-node-id", "moved-broker", "wrong-chroot", "voters-to-bootstrap", "wrong-voter-list",
+	"moved-controller",
+}
+
+// keepsData reports whether all records that were synced outlast a mistake. Only then can transactions be judged.
+func (m mistake) keepsData() bool {
+	return slices.Contains(harmlessMistakes, m.name) || slices.Contains(namesOf(outages), m.name)
+}
+
 // MistakeNames returns the names for Options.Mistakes.
-func MistakeNames() (names []string) {
-	for _, m := range mistakes {
+func MistakeNames() []string { return namesOf(mistakes) }
+
+func namesOf(list []mistake) (names []string) {
+	for _, m := range list {
 		names = append(names, m.name)
 	}
 	return names
@@ -73,7 +94,9 @@ func LayoutNames() (names []string) {
 }
 
 func (w *world) allowedMistakes() []mistake {
-	return slices.DeleteFunc(slices.Clone(mistakes), func(m mistake) bool { return !isAllowed(w.options.Mistakes, m.name) })
+	return slices.DeleteFunc(slices.Clone(mistakes), func(m mistake) bool {
+		return !isAllowed(w.options.Mistakes, m.name) || len(w.options.Mistakes) == 0 && slices.Contains(onlyByName, m.name)
+	})
 }
 
 func isAllowed(allowed []string, name string) bool {

@@ -53,6 +53,7 @@ func (w *world) brokersWithTwoDisks() []*machine {
 // erase removes files or directories of a machine for good.
 func (w *world) erase(m *machine, names ...string) {
 	w.logf("erase %v at %v", names, m)
+	w.noteAltered(m)
 	w.destroy(func() {
 		for _, name := range names {
 			remove(m.disk, name)
@@ -63,6 +64,7 @@ func (w *world) erase(m *machine, names ...string) {
 // restore replaces a directory by a copy.
 func (w *world) restore(p place, backup tree) {
 	w.logf("replace %v by a copy", p)
+	w.noteAltered(p.machine)
 	w.destroy(func() { writeTree(p.machine.disk, p.dir, backup) })
 }
 
@@ -71,6 +73,7 @@ func (w *world) unmount(p place) (mount func()) {
 	onShelf := path.Join(shelf, path.Base(p.dir))
 	earlier := w.ledger.allTopics()
 	w.logf("unmount %v", p)
+	w.noteAltered(p.machine)
 	w.destroy(func() {
 		move(p.machine.disk, p.dir, onShelf)
 		writeTree(p.machine.disk, p.dir, nil)

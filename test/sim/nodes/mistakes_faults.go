@@ -26,6 +26,7 @@ func faultsOnly(w *world) {
 }
 
 func (w *world) liveWithFault() {
+	w.perhapsCheckAvailability()
 	w.pause(w.upTo(3 * sessionTimeout))
 	w.tryToWrite()
 }
@@ -37,18 +38,25 @@ func (w *world) cutOff(machines []*machine) {
 		hosts = append(hosts, m.host)
 	}
 	w.network.setCut(hosts...)
+	if w.known.hasMajority(func(m *machine) bool { return slices.Contains(machines, m) }) {
+		machines = without(w.machines, machines...)
+	}
+	w.isolate(machines...)
 	w.liveWithFault()
 	w.logf("heal the network")
 	w.network.setCut()
+	w.isolate()
 }
 
 // stall is what the others see of a paused process. Its own timers go on, because a goroutine cannot be paused from outside.
 func (w *world) stall(m *machine) {
 	w.logf("stall the connections of %v", m)
 	w.network.setStalled(m.host, true)
+	w.isolate(m)
 	w.liveWithFault()
 	w.logf("resume the connections of %v", m)
 	w.network.setStalled(m.host, false)
+	w.isolate()
 }
 
 // killDuringStart restarts a server, and kills it between two changes of its disk. Half of the time the power fails then.

@@ -32,6 +32,7 @@ type network struct {
 	off       map[string]bool // hosts without power
 	cut       map[string]bool // hosts that are cut off from the hosts that are not; clients reach both sides
 	stalled   map[string]bool // hosts that accept connections, but neither send nor receive
+	oneWay    oneWay
 	dials     map[[2]string]uint64
 }
 
@@ -89,10 +90,49 @@ func (p *port) close(powerLost bool) {
 	}
 }
 
-// separated reports whether packets between two hosts are lost.
-func (n *network) separated(a, b string) bool {
-	return a != clientHost && b != clientHost && n.cut[a] != n.cut[b]
+// oneWay is a fault of one direction between a host and all other servers. The zero value is no fault.
+type oneWay struct {
+	host    string
+	inbound bool
+	// byConnection is a firewall: connections that were opened in the other direction work. Otherwise all packets of this direction
+	// are lost. Data then flows the other way on open connections, until these end for lack of acknowledgements.
+	byConnection bool
 }
+
+func (o oneWay) String() string {
+	what, direction := "the packets", "from"
+	if o.byConnection {
+		what = "the connections"
+	}
+	if o.inbound {
+		direction = "to"
+	}
+	return what + " " + direction
+}
+
+// loses reports whether the packets from one host to another are lost, on a connection that the first or the second has opened.
+func (n *network) loses(from, to string, senderHasDialed bool) bool {
+	if from == clientHost || to == clientHost || from == to {
+		return false
+	}
+	if n.cut[from] != n.cut[to] {
+		return true
+	}
+	if n.oneWay.byConnection && !senderHasDialed {
+		from, to = to, from
+	}
+	if n.oneWay.inbound {
+		return to == n.oneWay.host
+	}
+	return from == n.oneWay.host
+}
+
+// separated reports whether a connection between two hosts loses the packets of any direction.
+func (n *network) separated(a, b string, firstHasDialed bool) bool {
+	return n.loses(a, b, firstHasDialed) || n.loses(b, a, !firstHasDialed)
+}
+
+func (n *network) setOneWay(o oneWay) { n.update(func() { n.oneWay = o }) }
 
 // setCut cuts these hosts off from the others, and heals the cut before.
 func (n *network) setCut(hosts ...string) {
@@ -152,7 +192,7 @@ func (p *port) connect(to netip.AddrPort) (*conn, error) {
 	if p.closed {
 		return nil, syscall.ENETDOWN
 	}
-	if n.off[host] || n.separated(p.host, host) {
+	if n.off[host] || n.separated(p.host, host, true) {
 		return nil, nil
 	}
 	l := n.listeners[to.String()]
@@ -167,6 +207,7 @@ func (p *port) connect(to netip.AddrPort) (*conn, error) {
 	from := netip.AddrPortFrom(netip.MustParseAddr(p.host), uint16(20000+name.Sum64()%40000))
 	near := newConn(p, from, to, rand.NewPCG(n.seed, name.Sum64()))
 	far := newConn(l.port, to, from, rand.NewPCG(name.Sum64(), n.seed))
+	near.hasDialed = true
 	near.peer, far.peer = far, near
 	l.waiting = append(l.waiting, far)
 	l.alarm.ring()

@@ -95,3 +95,33 @@ func TestConnectionOutlivesOnlyAShortCut(t *testing.T) {
 		}
 	})
 }
+
+func TestOneWayLinkLosesOnlyItsDirection(t *testing.T) {
+	arrives := func(from, to net.Conn) bool {
+		_, _ = io.WriteString(from, "x")
+		_ = to.SetReadDeadline(time.Now().Add(time.Second))
+		_, err := to.Read(make([]byte, 1))
+		return err == nil
+	}
+	type works struct{ request, answer, dial bool }
+	for link, want := range map[oneWay]works{
+		{inbound: true}:                      {answer: true},
+		{inbound: false}:                     {request: true},
+		{inbound: true, byConnection: true}:  {},
+		{inbound: false, byConnection: true}: {request: true, answer: true, dial: true},
+	} {
+		kit.Bubble(t, func(t *testing.T) {
+			p := connectPair(t)
+			link.host = p.serverPort.host
+			p.network.setOneWay(link)
+			got := works{request: arrives(p.client, p.server), answer: arrives(p.server, p.client)}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			_, err := p.clientPort.dial(ctx, serverAddress)
+			got.dial = err == nil
+			if got != want {
+				t.Errorf("without %v the server: got %+v, want %+v", link, got, want)
+			}
+		})
+	}
+}

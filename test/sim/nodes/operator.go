@@ -47,14 +47,21 @@ func (w *world) startInAnyOrder() {
 	}
 }
 
-// stop sends SIGTERM to servers, and waits until they have ended.
-func (w *world) stop(machines ...*machine) {
+// terminate sends SIGTERM to servers.
+func (w *world) terminate(machines ...*machine) {
 	w.logf("stop %v", machines)
+	w.interrupt(machines...)
 	for _, m := range machines {
 		if m.isRunning() {
+			m.process.stopping = true
 			m.process.terminate()
 		}
 	}
+}
+
+// stop sends SIGTERM to servers, and waits until they have ended.
+func (w *world) stop(machines ...*machine) {
+	w.terminate(machines...)
 	for _, m := range machines {
 		if m.isRunning() && sleep(m.process.killed, 2*stopLimit) {
 			w.fail("%v does not stop", m)
@@ -65,6 +72,7 @@ func (w *world) stop(machines ...*machine) {
 // kill sends SIGKILL to servers.
 func (w *world) kill(machines ...*machine) {
 	w.logf("kill %v", machines)
+	w.interrupt(machines...)
 	synctest.Wait()
 	for _, m := range machines {
 		if m.process != nil {
@@ -76,6 +84,8 @@ func (w *world) kill(machines ...*machine) {
 // cutPower takes the power from machines until their next start. Their disks lose some of what was not synced.
 func (w *world) cutPower(machines ...*machine) {
 	w.logf("the power fails at %v", machines)
+	w.interrupt(machines...)
+	w.known.powerLost = append(w.known.powerLost, machines...)
 	w.destroy(func() {
 		for _, m := range machines {
 			if m.process != nil {
@@ -145,6 +155,9 @@ func (w *world) forgive() {
 func (w *world) edit(m *machine, change func()) (undo func()) {
 	before := maps.Clone(m.settings)
 	w.destroy(change)
+	if m.settings["log.dirs"] != before["log.dirs"] {
+		w.noteAltered(m)
+	}
 	w.logf("edit the file of %v: %s", m, describeSettings(m.settings, before))
 	return func() {
 		w.logf("put the old file of %v back", m)
@@ -155,6 +168,7 @@ func (w *world) edit(m *machine, change func()) (undo func()) {
 // liveWithMistake starts all servers while a mistake is in effect, and lets clients use whatever serves.
 func (w *world) liveWithMistake() {
 	w.startInAnyOrder()
+	w.perhapsCheckAvailability()
 	w.pause(pick(w, []time.Duration{300 * time.Millisecond, time.Second, 4 * time.Second}))
 	if w.oneIn(3) {
 		w.tryToCreateTopic()
@@ -174,7 +188,10 @@ func (w *world) undo(takeBack func(), machines ...*machine) {
 }
 
 // awaitService waits until the cluster serves without any further step of the operator.
-func (w *world) awaitService() { w.await("the cluster does not serve", w.inService) }
+func (w *world) awaitService() {
+	w.await("the cluster does not serve", w.inService)
+	w.known = knowledge{voters: w.metadataServers()}
+}
 
 func (w *world) awaitStart(m *machine) {
 	w.await("a node does not start", func() error {

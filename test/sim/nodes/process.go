@@ -23,7 +23,8 @@ type process struct {
 	machine   *machine
 	port      *port
 	disk      *processDisk
-	firstLine int // the position in the history at which it began
+	firstLine int  // the position in the history at which it began
+	stopping  bool // the operator has sent SIGTERM
 
 	node      atomic.Pointer[node.Node] // nil until a node has started
 	terminate context.CancelFunc        // sends SIGTERM
@@ -158,6 +159,8 @@ func (p *process) Write(output []byte) (int, error) {
 
 func (p *process) log(format string, args ...any) {
 	if !p.ended.Load() {
-		p.world.history.add(p.machine, fmt.Sprintf(format, args...))
+		text := fmt.Sprintf(format, args...)
+		p.world.history.add(p.machine, text)
+		p.world.checkLogLine(p, text)
 	}
 }

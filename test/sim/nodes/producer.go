@@ -84,14 +84,28 @@ func (p *producer) begin(addr string) error {
 }
 
 func (p *producer) produce(addr string, name partitionName, value string) (offset int64, err error) {
-	batch := record.NewBuilder(record.BuilderOptions{Producer: &record.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: p.sequences[name]}})
-	batch.Append(time.Now().UnixMilli(), p.key, []byte(value))
+	batch := newBatch(&record.Producer{ID: p.id, Epoch: p.epoch, BaseSequence: p.sequences[name]}, false, p.key, value)
+	return p.client.produce(addr, produceRequest(name, -1, batch))
+}
+
+// newBatch returns a batch of one record.
+func newBatch(by *record.Producer, transactional bool, key []byte, value string) []byte {
+	batch := record.NewBuilder(record.BuilderOptions{Producer: by, Transactional: transactional})
+	batch.Append(time.Now().UnixMilli(), key, []byte(value))
+	return batch.Build()
+}
+
+func produceRequest(name partitionName, acks int16, batch []byte) *kmsg.ProduceRequest {
 	req := kmsg.NewPtrProduceRequest()
 	req.Version = 9
-	req.Acks = -1
+	req.Acks = acks
 	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
-	req.Topics = []kmsg.ProduceRequestTopic{{Topic: name.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: name.index, Records: batch.Build()}}}}
-	resp, err := ask[*kmsg.ProduceResponse](p.client, addr, req)
+	req.Topics = []kmsg.ProduceRequestTopic{{Topic: name.topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: name.index, Records: batch}}}}
+	return req
+}
+
+func (c *client) produce(addr string, req *kmsg.ProduceRequest) (offset int64, err error) {
+	resp, err := ask[*kmsg.ProduceResponse](c, addr, req)
 	if err != nil {
 		return 0, err
 	}

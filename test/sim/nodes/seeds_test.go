@@ -117,7 +117,7 @@ func TestSeedsThatFailed(t *testing.T) {
 	if ranRebuilt(t) {
 		return
 	}
-	withoutMoves := Options{Mistakes: slices.DeleteFunc(MistakeNames(), func(name string) bool { return slices.Contains(movingMistakes, name) })}
+	withoutMoves := Options{Mistakes: slices.DeleteFunc(namesOf(operatorMistakes), func(name string) bool { return slices.Contains(movingMistakes, name) })}
 	// A voter with a new disk could not be added to a quorum that was upgraded to kraft.version 1.
 	checkSeed(t, 37, Options{Mistakes: []string{"replaced-disk"}, Layouts: []string{"combined", "controllers-and-brokers"}})
 	// Voters refused each other for what they had seen before a recovery.

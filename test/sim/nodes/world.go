@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -50,11 +51,16 @@ type world struct {
 	client     *client   // the operator's
 	producer   *producer // the operator's
 	topicCount int
+	probeCount int
+
+	application      *application // nil: the world has no transactions
+	waitsForFailover bool         // see perhapsCheckAvailability
 
 	bucket *bucket // nil without tiered storage
 
 	ledger ledger
 	seen   observations
+	known  knowledge
 
 	goroutines sync.WaitGroup
 	processes  []*process
@@ -114,11 +120,23 @@ func (w *world) play(seed uint64, result *Result) {
 func (w *world) playMistakes(seed uint64, result *Result) {
 	first := w.chooseFirstMistake()
 	result.Layout = w.layout
+	clients := rand.New(rand.NewPCG(seed, 3))
+	w.waitsForFailover = clients.IntN(2) == 0
+	hasApplication := first.keepsData() && clients.IntN(2) == 0
+	for _, m := range w.nodes() {
+		m.settings["controller.quorum.election.timeout.ms"] = electionTimeoutMs
+		if hasApplication {
+			maps.Copy(m.settings, w.applicationSettings())
+		}
+	}
 	w.setUp()
+	if hasApplication {
+		w.startApplication(clients)
+	}
 	w.goroutines.Go(func() { w.newProducer("b").keepWriting(w.failed, rand.New(rand.NewPCG(seed, 2))) })
 	w.make(first, result)
 	if w.oneIn(4) && !slices.Contains(movingMistakes, first.name) {
-		possible := slices.DeleteFunc(w.allowedMistakes(), func(m mistake) bool { return !m.applies(w) })
+		possible := slices.DeleteFunc(w.allowedMistakes(), func(m mistake) bool { return !m.applies(w) || hasApplication && !m.keepsData() })
 		if len(possible) > 0 {
 			w.make(pick(w, possible), result)
 		}
@@ -133,12 +151,19 @@ func (w *world) playMistakes(seed uint64, result *Result) {
 	}
 	w.createTopic(w.newTopic())
 	w.checkRecords()
+	if hasApplication {
+		w.application.finish()
+	}
+	if w.oneIn(2) {
+		w.checkSpaceReturns(w.ledger.allTopics()[0])
+	}
 }
 
 func (w *world) make(m mistake, result *Result) {
 	w.logf("MISTAKE %s", m.name)
 	result.Mistakes = append(result.Mistakes, m.name)
 	m.play(w)
+	w.checkAvailability()
 	w.awaitService()
 	w.checkRecords()
 }

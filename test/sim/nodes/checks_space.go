@@ -1,0 +1,66 @@
+package nodes
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"gregor/internal/metadata"
+)
+
+// directoriesOf returns all directories that the brokers have for a topic: its logs, and what is set aside or waits for its deletion.
+func (w *world) directoriesOf(t *topic) (found []place) {
+	for _, m := range w.brokers() {
+		for _, logDir := range m.logDirs() {
+			for _, dir := range subdirectories(m.disk, logDir) {
+				if strings.HasPrefix(path.Base(dir), t.name+"-") {
+					found = append(found, place{m, dir})
+				}
+			}
+		}
+	}
+	return found
+}
+
+// recordBytes returns the size of the segments in a directory, including those that are renamed for their deletion.
+func (p place) recordBytes() (bytes int) {
+	for name, content := range readTree(p.machine.disk, p.dir) {
+		if strings.Contains(name, ".log") {
+			bytes += len(content)
+		}
+	}
+	return bytes
+}
+
+// awaitSpace waits until each directory of a topic is one that may stay.
+func (w *world) awaitSpace(t *topic, why string, mayStay func(place) bool) {
+	w.await("disk space does not come back", func() error {
+		if left := slices.DeleteFunc(w.directoriesOf(t), mayStay); len(left) > 0 {
+			return fmt.Errorf("%v stays with %d bytes of records, although %s", left[0], left[0].recordBytes(), why)
+		}
+		return nil
+	})
+}
+
+func (w *world) checkDeleted(t *topic) {
+	w.awaitSpace(t, "its topic is deleted", func(place) bool { return false })
+}
+
+// checkNothingSetAside is for a cluster in which each partition has always had a replica that was known to be complete.
+func (w *world) checkNothingSetAside(t *topic) {
+	w.awaitSpace(t, "no committed record was in doubt", func(p place) bool { return path.Ext(p.dir) == "" })
+}
+
+// checkSpaceReturns deletes a topic, or lets all its records expire. Whatever has happened before, none may stay on any disk.
+func (w *world) checkSpaceReturns(t *topic) {
+	hasWrongClock := slices.ContainsFunc(w.machines, func(m *machine) bool { return m.clockOffset.Load() != 0 })
+	if hasWrongClock || w.oneIn(2) {
+		w.deleteTopic(t)
+		w.checkDeleted(t)
+		return
+	}
+	w.ledger.removeTopic(t)
+	w.setSettings(metadata.TopicConfig, t.name, map[string]string{"retention.ms": "1"})
+	w.awaitSpace(t, "they have expired", func(p place) bool { return p.recordBytes() == 0 })
+}

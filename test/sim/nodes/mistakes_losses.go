@@ -1,0 +1,91 @@
+package nodes
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"time"
+)
+
+// losses are mistakes that take data from a node, after which the cluster must need little or no help.
+var losses = []mistake{
+	{"removed-segments", hasSeveralBrokers, removedSegments},
+	{"removed-all-replicas", always, removedAllReplicas},
+	{"emptied-voter", hasThreeDynamicVoters, emptiedVoter},
+}
+
+func hasThreeDynamicVoters(w *world) bool { return hasThreeVoters(w) && w.dynamic }
+
+// removedSegments removes an old segment of one replica. The replica must get those records again, and keep no second copy of the rest.
+func removedSegments(w *world) {
+	t := w.newTopicWith(len(w.brokers()))
+	t.settings = map[string]string{"segment.ms": "100"}
+	w.createTopic(t)
+	for range 5 {
+		w.write()
+		w.pause(150 * time.Millisecond)
+	}
+	m := pick(w, w.brokers())
+	w.stop(m)
+	name := partitionName{t.name, 0}
+	segments := slices.DeleteFunc(subdirectories(m.disk, m.logOf(name)), func(file string) bool { return path.Ext(file) != ".log" })
+	w.erase(m, segments[w.random.IntN(2)])
+	w.start(m)
+	w.checkAvailability()
+	owed := w.ledger.owed(name)
+	w.await("a replica is not repaired", func() error {
+		values := map[string]bool{}
+		readLog(m.disk, m.logOf(name), 0, values)
+		if i := slices.IndexFunc(owed, func(r *ackedRecord) bool { return !values[r.value] }); i >= 0 {
+			return fmt.Errorf("%v lacks offset %d of %v", m, owed[i].offset, name)
+		}
+		return nil
+	})
+	w.checkNothingSetAside(t)
+}
+
+// removedAllReplicas removes all logs of a partition whose topic allows unclean elections. It must take records again by itself.
+func removedAllReplicas(w *world) {
+	t := w.newTopic()
+	t.replicas = t.replicas[:1]
+	t.settings = map[string]string{"unclean.leader.election.enable": "true"}
+	w.createTopic(t)
+	w.write()
+	w.age()
+	w.halt(w.brokers()...)
+	for _, p := range w.directoriesOf(t) {
+		w.erase(p.machine, p.dir)
+	}
+	w.startInAnyOrder()
+	w.expectWrites([]partitionName{{t.name, 0}}, w.brokers())
+	w.awaitService()
+	w.checkRecords()
+	w.deleteTopic(t) // with that setting, any later fault may lose records
+}
+
+// emptiedVoter restarts a voter of a dynamic quorum at once with empty disks. It joins by itself if its file says so. Otherwise it
+// must allow no further restart until the operator has made it a voter.
+func emptiedVoter(w *world) {
+	m := pick(w, w.controllers())
+	w.stop(m)
+	w.erase(m, m.allDirs()...)
+	lost := w.partitionsWithoutLog()
+	const autoJoin = "controller.quorum.auto.join.enable"
+	if w.oneIn(2) {
+		w.edit(m, func() {
+			m.settings[autoJoin] = "true"
+			m.setQuorum(true, w.controllers())
+		})
+	}
+	w.start(m)
+	if m.settings[autoJoin] == "" {
+		for end := time.Now().Add(2 * sessionTimeout); !isDue(end); w.pause(50 * time.Millisecond) {
+			if m.ready(true) == nil {
+				w.fail("readiness is not true: %v allows a restart, but does not vote", m)
+			}
+		}
+		w.makeVoter(m)
+	}
+	w.giveUp(lost)
+	w.awaitReadiness()
+}

@@ -1,0 +1,247 @@
+package nodes
+
+import (
+	"slices"
+	"time"
+)
+
+// outages are no mistakes of the operator. Something fails, and the rest of the cluster must serve without any help.
+var outages = []mistake{
+	{"slow-disk", always, slowDisk},
+	{"hung-disk", always, hungDisk},
+	{"full-disk", always, fullDisk},
+	{"silent-machine", hasSeveralBrokers, silentMachine},
+	{"all-killed", hasSeveralBrokers, allKilled},
+	{"stale-replica", hasSeveralBrokers, staleReplica},
+	{"one-way-link", hasSeveralServers, oneWayLink},
+	{"unreachable-broker", hasSeveralBrokers, unreachableBroker},
+	{"crashed-leader", hasSeveralBrokers, crashedLeader},
+	{"missed-deletion", hasSeveralBrokers, missedDeletion},
+}
+
+func hasSeveralBrokers(w *world) bool { return len(w.brokers()) > 1 }
+
+// liveWithOutage checks that the cluster comes to serve, and still does when all timeouts have passed.
+func (w *world) liveWithOutage() {
+	settled := time.Now().Add(failoverLimit)
+	w.checkAvailability()
+	if w.oneIn(4) { // the outage ends while the cluster reacts to it
+		w.pause(w.upTo(sessionTimeout))
+		return
+	}
+	w.pause(time.Until(settled))
+	if working := w.workingBrokers(); w.hasQuorum() && len(working) > 0 {
+		t := w.newTopicWith(1)
+		t.replicas = [][]int32{idsOf(shuffled(w, working))}
+		w.awaitCreation(t, pick(w, working))
+	}
+	w.checkAvailability()
+	w.checkReadiness()
+	w.checkApplicationWorks()
+}
+
+func (w *world) checkApplicationWorks() {
+	if w.application != nil && w.application.mustWork() {
+		w.application.awaitCommit()
+	}
+}
+
+func (w *world) workingBrokers() []*machine {
+	return w.machinesThat(func(m *machine) bool { return m.isBroker() && w.works(m) })
+}
+
+func idsOf(machines []*machine) (ids []int32) {
+	for _, m := range machines {
+		ids = append(ids, m.id)
+	}
+	return ids
+}
+
+// pickVictim draws a node. Half of the time it is the active controller.
+func (w *world) pickVictim() *machine {
+	m := pick(w, w.nodes())
+	active := slices.DeleteFunc(w.nodes(), func(m *machine) bool { return !m.process.node.Load().IsActiveController() })
+	if w.oneIn(2) && len(active) > 0 {
+		return active[0]
+	}
+	return m
+}
+
+func slowDisk(w *world) {
+	longest := pick(w, []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 200 * time.Millisecond})
+	w.liveWithDisk(&diskFault{affects: pick(w, []operations{syncs, changes, allCalls}), longest: longest})
+}
+
+func hungDisk(w *world) {
+	w.liveWithDisk(&diskFault{affects: pick(w, []operations{syncs, changes, allCalls})})
+}
+
+func fullDisk(w *world) { w.liveWithDisk(&diskFault{full: true}) }
+
+// liveWithDisk gives any disk of a node a fault for a while. That must harm only what is on this disk, and the node must come back by
+// itself. Meanwhile the node may get many new replicas, or SIGTERM.
+func (w *world) liveWithDisk(f *diskFault) {
+	w.awaitReadiness()
+	m := w.pickVictim()
+	heal := w.impairDisk(place{m, pick(w, m.allDirs())}, f)
+	stops := w.oneIn(5)
+	healthy := w.workingBrokers()
+	if stops {
+		healthy = without(healthy, m)
+	}
+	allowFencing := w.forbidFencing(healthy)
+	defer allowFencing()
+	var burden *topic
+	if m.isBroker() && w.oneIn(2) {
+		burden = w.burden(m)
+	}
+	w.liveWithOutage()
+	if stops {
+		w.terminate(m)
+		w.checkAvailability()
+	}
+	heal()
+	if stops {
+		w.stop(m)
+		w.start(m)
+	}
+	w.checkAvailability()
+	w.awaitService()
+	if burden != nil {
+		w.deleteTopic(burden)
+	}
+}
+
+// burden asks for a topic with many partitions on one broker, and does not wait for the answer. Nobody writes to that topic.
+func (w *world) burden(m *machine) *topic {
+	t := w.newTopicWith(1)
+	t.replicas = slices.Repeat([][]int32{{m.id}}, 12)
+	addr := pick(w, w.brokers()).brokerAddress()
+	w.goroutines.Go(func() {
+		_, err := w.newClient().createTopic(addr, t)
+		w.logf("create topic %s on %v: %v", t.name, m, err)
+	})
+	return t
+}
+
+// silentMachine lets a machine die without a word. It returns only when the cluster has shown that it can do without.
+func silentMachine(w *world) {
+	w.awaitReadiness()
+	m := w.pickVictim()
+	w.cutPower(m)
+	allowFencing := w.forbidFencing(w.workingBrokers())
+	w.liveWithOutage()
+	allowFencing()
+	if others := w.workingBrokers(); w.hasQuorum() && w.oneIn(2) { // a start must not wait for the silent machine
+		other := pick(w, others)
+		w.halt(other)
+		w.start(other)
+		w.checkAvailability()
+	}
+	w.start(m)
+}
+
+// allKilled kills all brokers or all servers at once. The machine of one broker stays silent, and the others start again.
+func allKilled(w *world) {
+	silent := pick(w, w.brokers())
+	killed := pick(w, [][]*machine{w.brokers(), w.machines})
+	w.cutPower(silent)
+	w.kill(without(killed, silent)...)
+	w.known.notAhead = []*machine{silent} // it has never served without the others
+	w.pause(w.upTo(2 * sessionTimeout))
+	w.start(shuffled(w, without(killed, silent))...)
+	w.liveWithOutage()
+	w.start(silent)
+}
+
+// staleReplica lets a broker go silent, and the others go on without it. Then their power fails. They must not wait for the first.
+func staleReplica(w *world) {
+	stale := pick(w, w.brokers())
+	w.cutPower(stale)
+	w.checkAvailability()
+	w.checkApplicationWorks()
+	// Each partition that can serve without that broker has now acknowledged a record without it. If the others lost that record
+	// again, the stale replica might be the most complete one.
+	w.syncDisks()
+	w.known.notAhead = []*machine{stale}
+	w.pause(w.upTo(sessionTimeout))
+	others := without(pick(w, [][]*machine{w.brokers(), w.machines}), stale)
+	w.cutPower(others...)
+	w.pause(w.upTo(2 * sessionTimeout))
+	w.start(shuffled(w, others)...)
+	w.liveWithOutage()
+	w.start(stale)
+}
+
+// oneWayLink breaks one direction between a node and all other servers.
+func oneWayLink(w *world) {
+	m := w.pickVictim()
+	links := []oneWay{{}, {inbound: true}, {byConnection: true}}
+	if !m.isBroker() { // for a broker this is unreachableBroker
+		links = append(links, oneWay{inbound: true, byConnection: true})
+	}
+	w.liveWithLink(m, pick(w, links))
+}
+
+// unreachableBroker puts a broker behind a firewall that lets no other server in. Its heartbeats arrive, but nobody can fetch from it.
+func unreachableBroker(w *world) {
+	w.liveWithLink(pick(w, w.brokers()), oneWay{inbound: true, byConnection: true})
+}
+
+func (w *world) liveWithLink(m *machine, link oneWay) {
+	w.awaitReadiness()
+	link.host = m.host
+	w.logf("the network loses %v %v", link, m)
+	w.network.setOneWay(link)
+	w.isolate(m)
+	w.liveWithOutage()
+	w.logf("heal the network")
+	w.network.setOneWay(oneWay{})
+	w.isolate()
+}
+
+// crashedLeader kills a leader that has records which no follower has. It truncates them on a slow disk, while the scrub reads them.
+// They were never committed, so nothing of them may stay.
+func crashedLeader(w *world) {
+	brokers := shuffled(w, w.brokers())
+	m := brokers[0]
+	t := w.newTopicWith(1)
+	t.replicas = slices.Repeat([][]int32{idsOf(brokers)}, 3)
+	w.createTopic(t)
+	w.write()
+	w.logf("cut %v off, and write to it with acks=1", m)
+	w.network.setCut(m.host)
+	for i := range 5 * len(t.replicas) {
+		batch := newBatch(nil, false, make([]byte, 500), "never committed")
+		_, _ = w.client.produce(m.brokerAddress(), produceRequest(partitionName{t.name, int32(i % len(t.replicas))}, 1, batch))
+	}
+	w.kill(m)
+	w.network.setCut()
+	w.checkAvailability()
+	m.settings["log.scrub.interval.ms"] = "1"
+	m.settings["log.scrub.io.max.bytes.per.second"] = pick(w, []string{"2000", "1000000"})
+	slow := &diskFault{affects: pick(w, []operations{syncs, allCalls}), longest: 100 * time.Millisecond}
+	w.start(m)
+	heal := w.impairDisk(place{m, pick(w, m.logDirs())}, slow)
+	_ = w.within(4*failoverLimit, w.inService) // a slow disk may need longer
+	heal()
+	w.awaitService()
+	w.checkNothingSetAside(t)
+}
+
+// missedDeletion deletes a topic while one of its brokers is away. That broker must free the space when it returns.
+func missedDeletion(w *world) {
+	t := w.newTopicWith(len(w.brokers()))
+	w.createTopic(t)
+	w.write()
+	w.age()
+	m := pick(w, w.brokers())
+	w.halt(m)
+	w.deleteTopicVia(t, pick(w, w.workingBrokers()))
+	w.liveWithFault()
+	if w.oneIn(2) {
+		w.halt(without(w.machines, m)...)
+	}
+	w.startInAnyOrder()
+	w.checkDeleted(t)
+}
