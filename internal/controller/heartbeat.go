@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -58,6 +59,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 		delete(m.soft.sessions, b.ID)
 	} else {
 		it := m.soft.renew(b.ID, e.nowMs, req.CurrentMetadataOffset)
+		it.unreached = logreport.UnreachedLeaders(&req.UnknownTags)
 		if next == stateShuttingDown && (next != now || m.leads(b.ID)) {
 			it.shutdownOffset = m.nextOffset() + int64(len(records)) - 1
 		}
@@ -65,6 +67,9 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	records = append(records, m.dirsOffline(e, b, req.OfflineLogDirs)...)
 	if hungDirs && len(records) == 0 { // two changes of one partition must not be based on the same state
 		records = m.followHungDirs(e, b.ID)
+	}
+	if len(records) == 0 { // a change of a partition must not be based on the state before another one
+		records = m.replaceUnreachedLeaders(e, b.ID)
 	}
 	if next != stateMayStop {
 		records = append(records, m.cordon(b, req.CordonedLogDirs)...)

@@ -163,6 +163,8 @@ type session struct {
 	// shutdownOffset is the end of the metadata log when leaderships were last moved away from a broker in controlled
 	// shutdown. The broker may stop when all others have reached this offset.
 	shutdownOffset int64
+	// unreached are the leaders to which the broker cannot connect. See unreached.go.
+	unreached []int32
 }
 
 func newSoftState(image *metadata.Image, nowMs int64) *softState {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/forward"
+	"gregor/internal/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -82,6 +83,9 @@ func (g *Registration) heartbeatRequest(shutdown, wantFence bool) *kmsg.BrokerHe
 	req.BrokerID, req.BrokerEpoch, req.WantShutdown, req.WantFence = g.id, g.epoch.Load(), shutdown, wantFence
 	req.CurrentMetadataOffset = g.image().Offset()
 	req.OfflineLogDirs = g.dirs()
+	if g.unreached != nil {
+		logreport.SetUnreachedLeaders(&req.UnknownTags, g.unreached())
+	}
 	if b := g.image().Broker(g.id); b != nil {
 		// Controllers before 4.3 do not know version 2. It is needed only if there are cordoned directories.
 		if cordoned := g.cordoned(); len(cordoned) > 0 || len(b.CordonedDirs) > 0 {

@@ -27,6 +27,8 @@ type RegistrationOptions struct {
 	LostZooKeeper func() bool
 	// Obstacle says why there is no connection to the active controller, or returns "".
 	Obstacle func() string
+	// UnreachedLeaders returns the brokers from which this one should fetch, but to which it cannot connect.
+	UnreachedLeaders func() []int32
 	// Standing may be nil. The broker then believes its metadata.
 	Standing *Standing
 }
@@ -42,6 +44,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 		lostZooKeeper: o.LostZooKeeper,
 		soon:          m.heartbeatSoon,
 		obstacle:      o.Obstacle,
+		unreached:     o.UnreachedLeaders,
 		standing:      o.Standing,
 		waits:         m.waits,
 		problems:      m.o.Problems,

@@ -30,8 +30,9 @@ type Registration struct {
 	image   func() *metadata.Image
 	dirs    func() (offline [][16]byte)
 
-	cordoned func() (dirs [][16]byte) // see cordoned.log.dirs
-	hung     hungDisks
+	cordoned  func() (dirs [][16]byte) // see cordoned.log.dirs
+	unreached func() (leaders []int32) // may be nil
+	hung      hungDisks
 
 	onAttempt     func(incarnation ID)            // called before the controller learns of an incarnation
 	onEpoch       func(KnownRegistration)         // called with each broker epoch that the controller assigns

@@ -46,6 +46,9 @@ func (n *Node) newRegistration() {
 	n.broker.registration = n.member.NewRegistration(membership.RegistrationOptions{
 		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs, BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
 		Obstacle: n.plane.Forwarder().Obstacle, Standing: n.standing(),
+		UnreachedLeaders: func() []int32 {
+			return n.broker.replicas.UnreachedLeaders(n.live.Load().Millis("broker.session.timeout.ms") / 4)
+		},
 	})
 }
 

@@ -123,6 +123,16 @@ func (fs *fetchers) all() []*fetchLoop {
 	return list
 }
 
+// UnreachedLeaders returns the brokers to which a fetcher has tried to connect for at least this long. It waits for no disk.
+func (m *Manager) UnreachedLeaders(atLeast time.Duration) (brokers []int32) {
+	for _, l := range m.followers.all() {
+		if since := l.connectingSince.Load(); since != nil && time.Since(*since) >= atLeast {
+			brokers = append(brokers, l.machine.broker)
+		}
+	}
+	return slices.Compact(brokers)
+}
+
 // fetchLoop runs one fetcher over a connection, in a goroutine that sleeps until something happens. The connection's goroutine
 // handles ordinary responses itself and sends the next fetch: a switch between the two threads would delay requests with
 // acks=all.
@@ -133,6 +143,8 @@ type fetchLoop struct {
 	ctx     context.Context
 	woken   chan struct{}
 	wg      sync.WaitGroup
+
+	connectingSince atomic.Pointer[time.Time] // nil while it has a connection, or needs none
 
 	mu             sync.Mutex
 	pendingChanges []followChange
@@ -332,6 +344,7 @@ const connectTimeout = 5 * time.Second
 func (l *fetchLoop) drive() time.Time {
 	if !l.machine.wanted() {
 		l.withdrawFailure()
+		l.connectingSince.Store(nil)
 		if l.remote != nil {
 			l.disconnect(nil)
 		}
@@ -360,11 +373,13 @@ func (l *fetchLoop) connect() bool {
 	}
 	ctx, cancel := context.WithTimeout(l.ctx, connectTimeout)
 	defer cancel()
+	l.connectingSince.CompareAndSwap(nil, new(time.Now()))
 	remote, err := l.manager.o.Connect(ctx, l.machine.broker)
 	if err != nil {
 		l.pause(err)
 		return false
 	}
+	l.connectingSince.Store(nil)
 	l.remote = remote
 	l.generation++
 	l.machine.connected(remote.LacksTiering())
