@@ -115,7 +115,7 @@ var mutations = []mutation{
 const moduleRoot = "../../.."
 
 func TestMutationsFitTheSource(t *testing.T) {
-	for _, m := range mutations {
+	for _, m := range slices.Concat(mutations, outageMutations) {
 		if _, err := mutants.ApplyAll(moduleRoot, m.changes); err != nil {
 			t.Errorf("%s: %v", m.name, err)
 		}
@@ -132,7 +132,7 @@ func TestMutants(t *testing.T) {
 	if *mutantWorlds == 0 {
 		t.Skip("needs -nodes.mutants=N")
 	}
-	for _, m := range mutations {
+	for _, m := range slices.Concat(mutations, outageMutations) {
 		t.Run(m.name, func(t *testing.T) {
 			out := testMutant(t, m.changes, "TestSeeds", "-nodes.mistakes="+m.mistakes, "-nodes.layouts="+m.layouts)
 			found := failedCheck.FindString(out)
