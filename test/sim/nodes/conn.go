@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"math/rand/v2"
@@ -142,7 +143,7 @@ func (c *conn) endsAt() time.Time {
 	if c.cutSince.IsZero() {
 		return c.failsAt
 	}
-	return earliest(c.failsAt, c.cutSince.Add(silenceLimit))
+	return earliest(c.failsAt, c.cutSince.Add(cmp.Or(c.port.network.oneWay.silenceLimit, silenceLimit)))
 }
 
 func (c *conn) failAt(t time.Time) {

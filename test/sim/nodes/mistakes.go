@@ -60,8 +60,9 @@ var movingMistakes = []string{"balance", "decommission", "replication-factor", "
 
 // onlyByName are the worlds that the program does not pass. They run only if Options.Mistakes names them.
 var onlyByName = []string{
-	"unreachable-broker", "slow-disk", "hung-disk", "full-disk", "silent-machine", "all-killed", "stale-replica", "one-way-link",
-	"removed-all-replicas", "emptied-voter",
+	// One follower cannot tell on which side a link is broken, so its leader stays. The partition takes records, but the markers of
+	// transactions do not reach it.
+	"unreachable-broker-of-two",
 }
 
 // harmlessMistakes take no file from a broker.

@@ -11,6 +11,7 @@ import (
 var losses = []mistake{
 	{"removed-segments", hasSeveralBrokers, removedSegments},
 	{"removed-all-replicas", always, removedAllReplicas},
+	{"unclean-election", hasSeveralBrokers, uncleanElection},
 	{"emptied-voter", hasThreeDynamicVoters, emptiedVoter},
 }
 
@@ -61,6 +62,29 @@ func removedAllReplicas(w *world) {
 	w.awaitService()
 	w.checkRecords()
 	w.deleteTopic(t) // with that setting, any later fault may lose records
+}
+
+// uncleanElection leaves only a stale replica of a topic that allows unclean elections. It must lead. The records that the other
+// replica sets aside when it returns must not stay longer than their topic keeps records.
+func uncleanElection(w *world) {
+	pair := shuffled(w, w.brokers())[:2]
+	ahead, stale := pair[0], pair[1]
+	t := w.newTopicWith(1)
+	t.replicas = [][]int32{idsOf(pair)}
+	t.settings = map[string]string{"unclean.leader.election.enable": "true"}
+	w.createTopic(t)
+	w.write()
+	w.stop(stale)
+	w.checkAvailability()
+	w.syncDisks()
+	w.cutPower(ahead)
+	w.ledger.removeTopic(t)
+	w.start(stale)
+	w.expectWrites([]partitionName{{t.name, 0}}, w.workingBrokers())
+	w.start(ahead)
+	w.awaitService()
+	w.checkSpaceReturns(t)
+	w.deleteTopic(t)
 }
 
 // emptiedVoter restarts a voter of a dynamic quorum at once with empty disks. It joins by itself if its file says so. Otherwise it

@@ -97,6 +97,7 @@ type oneWay struct {
 	// byConnection is a firewall: connections that were opened in the other direction work. Otherwise all packets of this direction
 	// are lost. Data then flows the other way on open connections, until these end for lack of acknowledgements.
 	byConnection bool
+	silenceLimit time.Duration // 0: the usual one
 }
 
 func (o oneWay) String() string {

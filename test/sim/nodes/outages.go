@@ -14,12 +14,15 @@ var outages = []mistake{
 	{"all-killed", hasSeveralBrokers, allKilled},
 	{"stale-replica", hasSeveralBrokers, staleReplica},
 	{"one-way-link", hasSeveralServers, oneWayLink},
-	{"unreachable-broker", hasSeveralBrokers, unreachableBroker},
+	{"unreachable-broker", hasThreeBrokers, unreachableBroker},
+	{"unreachable-broker-of-two", hasTwoBrokers, unreachableBroker},
 	{"crashed-leader", hasSeveralBrokers, crashedLeader},
 	{"missed-deletion", hasSeveralBrokers, missedDeletion},
 }
 
 func hasSeveralBrokers(w *world) bool { return len(w.brokers()) > 1 }
+func hasTwoBrokers(w *world) bool     { return len(w.brokers()) == 2 }
+func hasThreeBrokers(w *world) bool   { return len(w.brokers()) == 3 }
 
 // liveWithOutage checks that the cluster comes to serve, and still does when all timeouts have passed.
 func (w *world) liveWithOutage() {
@@ -184,8 +187,11 @@ func oneWayLink(w *world) {
 }
 
 // unreachableBroker puts a broker behind a firewall that lets no other server in. Its heartbeats arrive, but nobody can fetch from it.
+//
+// With the default settings, followers give up a silent connection after half a session, long before their leader takes them out of the
+// ISR. That order holds here too. In the other order only eligible leader replicas can take over, and not all clusters have them.
 func unreachableBroker(w *world) {
-	w.liveWithLink(pick(w, w.brokers()), oneWay{inbound: true, byConnection: true})
+	w.liveWithLink(pick(w, w.brokers()), oneWay{inbound: true, byConnection: true, silenceLimit: sessionTimeout / 2})
 }
 
 func (w *world) liveWithLink(m *machine, link oneWay) {

@@ -5,7 +5,7 @@ import "slices"
 // outageMutations lose no record. They make a cluster wait, waste its disks, or say what is not true.
 var outageMutations = []mutation{
 	{"the controller waits for the disks of its broker", "hung-disk,slow-disk", "combined,zookeeper-and-brokers", slices.Concat(
-		change("controller/publishing.go", "stepped: o.Stepped, wake", "stepped: true || o.Stepped, wake"),
+		change("controller/publishing.go", "if p.stepped {", "if true || p.stepped {"),
 		change("replica/publish.go", "patience := m.o.Patience", "patience := m.o.Patience; if true { patience = 0 }"))},
 	{"a leader whose metadata disk hangs keeps its brokers", "hung-disk", "controllers-and-brokers",
 		change("journal/raft/stall.go", "w.report(w.began)", "if false { w.report(w.began) }")},
@@ -27,7 +27,7 @@ var outageMutations = []mutation{
 		change("metadata/deleted.go", "d.rememberDeleted(t.ID)", "if false { d.rememberDeleted(t.ID) }")},
 	{"records that were never committed are set aside", "crashed-leader", "",
 		change("replica/follower.go", "if f.neverCommitted(l, to) {", "if false && f.neverCommitted(l, to) {")},
-	{"set-aside data never expires", "restored-node,unmounted-disk", "",
+	{"set-aside data never expires", "unclean-election", "",
 		change("log/setaside_review.go", "if !rule.Expires ||", "if true || !rule.Expires ||")},
 	{"a repair makes a second copy", "removed-segments", "",
 		change("replica/follower_hole.go", "err := l.FillHole(records, f.epoch)", "err := log.ErrNoFit; if false { err = l.FillHole(records, f.epoch) }")},
