@@ -28,6 +28,7 @@
 //	alterpartition.go, reassign.go, placement.go           ISR changes, reassignments, new replicas
 //	registration.go, heartbeat.go, dirs.go                 brokers: registration, fencing, log directories
 //	dirs_hung.go                                           disks that hang or stay full
+//	unreached.go                                           leaders to which no follower can connect
 //	createtopics.go, createpartitions.go, deletetopics.go  topics
 //	topiccase.go  topics whose names differ only in upper and lower case
 //	configs.go, features.go, elr.go                        configurations, feature levels

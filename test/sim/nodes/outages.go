@@ -16,13 +16,15 @@ var outages = []mistake{
 	{"one-way-link", hasSeveralServers, oneWayLink},
 	{"unreachable-broker", hasThreeBrokers, unreachableBroker},
 	{"unreachable-broker-of-two", hasTwoBrokers, unreachableBroker},
+	{"unreachable-controller-on-zookeeper", hasBrokersOnZooKeeper, unreachableController},
 	{"crashed-leader", hasSeveralBrokers, crashedLeader},
 	{"missed-deletion", hasSeveralBrokers, missedDeletion},
 }
 
-func hasSeveralBrokers(w *world) bool { return len(w.brokers()) > 1 }
-func hasTwoBrokers(w *world) bool     { return len(w.brokers()) == 2 }
-func hasThreeBrokers(w *world) bool   { return len(w.brokers()) == 3 }
+func hasSeveralBrokers(w *world) bool     { return len(w.brokers()) > 1 }
+func hasTwoBrokers(w *world) bool         { return len(w.brokers()) == 2 }
+func hasThreeBrokers(w *world) bool       { return len(w.brokers()) == 3 }
+func hasBrokersOnZooKeeper(w *world) bool { return hasSeveralBrokers(w) && w.onZooKeeper() }
 
 // liveWithOutage checks that the cluster comes to serve, and still does when all timeouts have passed.
 func (w *world) liveWithOutage() {
@@ -60,10 +62,14 @@ func idsOf(machines []*machine) (ids []int32) {
 	return ids
 }
 
+func (w *world) activeControllers() []*machine {
+	return slices.DeleteFunc(w.nodes(), func(m *machine) bool { return !m.process.node.Load().IsActiveController() })
+}
+
 // pickVictim draws a node. Half of the time it is the active controller.
 func (w *world) pickVictim() *machine {
 	m := pick(w, w.nodes())
-	active := slices.DeleteFunc(w.nodes(), func(m *machine) bool { return !m.process.node.Load().IsActiveController() })
+	active := w.activeControllers()
 	if w.oneIn(2) && len(active) > 0 {
 		return active[0]
 	}
@@ -186,13 +192,22 @@ func oneWayLink(w *world) {
 	w.liveWithLink(m, pick(w, links))
 }
 
-// unreachableBroker puts a broker behind a firewall that lets no other server in. Its heartbeats arrive, but nobody can fetch from it.
-//
-// With the default settings, followers give up a silent connection after half a session, long before their leader takes them out of the
-// ISR. That order holds here too. In the other order only eligible leader replicas can take over, and not all clusters have them.
+// firewall lets no other server in. With the default settings, followers give up a silent connection after half a session, long before
+// their leader takes them out of the ISR. That order holds here too. In the other order only eligible leader replicas can take over,
+// and not all clusters have them.
+var firewall = oneWay{inbound: true, byConnection: true, silenceLimit: sessionTimeout / 2}
+
+// unreachableBroker puts a broker behind a firewall. Its heartbeats arrive, but nobody can fetch from it.
 func unreachableBroker(w *world) {
-	w.liveWithLink(pick(w, w.brokers()), oneWay{inbound: true, byConnection: true, silenceLimit: sessionTimeout / 2})
+	brokers := w.brokers()
+	if w.onZooKeeper() { // that is unreachableController
+		brokers = without(brokers, w.activeControllers()...)
+	}
+	w.liveWithLink(pick(w, brokers), firewall)
 }
+
+// unreachableController puts the active controller behind a firewall, through which it still reaches ZooKeeper.
+func unreachableController(w *world) { w.liveWithLink(pick(w, w.activeControllers()), firewall) }
 
 func (w *world) liveWithLink(m *machine, link oneWay) {
 	w.awaitReadiness()

@@ -33,6 +33,6 @@ var outageMutations = []mutation{
 		change("replica/follower_hole.go", "err := l.FillHole(records, f.epoch)", "err := log.ErrNoFit; if false { err = l.FillHole(records, f.epoch) }")},
 	{"the scrub takes a truncation for damage", "crashed-leader", "",
 		change("log/truncate.go", "defer l.damage.rewrites.Add(1)", "if false { defer l.damage.rewrites.Add(1) }")},
-	{"a leader that nobody reaches stays", "unreachable-broker", "",
+	{"a leader that nobody reaches stays", "unreachable-broker", "controller-and-brokers",
 		change("controller/unreached.go", "if session == nil ||", "if true || session == nil ||")},
 }
