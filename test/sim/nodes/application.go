@@ -95,6 +95,7 @@ func (a *application) run(ctx context.Context) {
 			a.world.logf("the application begins anew: %v", err)
 			a.lastErr.Store(&err)
 			a.producer = nil
+			clear(a.client.coordinators) // as in Kafka, a coordinator that is cut off does not know that it has a successor
 		}
 	}
 }

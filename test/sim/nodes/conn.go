@@ -1,7 +1,6 @@
 package nodes
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"math/rand/v2"
@@ -32,9 +31,10 @@ type conn struct {
 	incoming      []packet
 	readDeadline  time.Time
 	writeDeadline time.Time
-	cutSince      time.Time // zero while packets get through
-	failsAt       time.Time // when the connection ends because the peer is silent; zero: never
-	isReset       bool      // it fails because the peer's machine runs again, and does not know it
+	cutSince      time.Time     // zero while packets get through
+	cutLimit      time.Duration // how long it outlives that cut
+	failsAt       time.Time     // when the connection ends because the peer is silent; zero: never
+	isReset       bool          // it fails because the peer's machine runs again, and does not know it
 	closed        bool
 	peerClosed    bool // the end of the stream has been read
 }
@@ -143,7 +143,7 @@ func (c *conn) endsAt() time.Time {
 	if c.cutSince.IsZero() {
 		return c.failsAt
 	}
-	return earliest(c.failsAt, c.cutSince.Add(cmp.Or(c.port.network.oneWay.silenceLimit, silenceLimit)))
+	return earliest(c.failsAt, c.cutSince.Add(c.cutLimit))
 }
 
 func (c *conn) failAt(t time.Time) {
@@ -160,6 +160,10 @@ func (c *conn) networkChanged() {
 		c.cutSince = time.Time{}
 	case c.cutSince.IsZero():
 		c.cutSince = time.Now()
+		c.cutLimit = silenceLimit
+		if c.port.network.oneWay != (oneWay{}) {
+			c.cutLimit = oneWaySilenceLimit
+		}
 	}
 	c.alarm.ring()
 }

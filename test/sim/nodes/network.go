@@ -17,6 +17,9 @@ import (
 const (
 	// silenceLimit is how long a connection outlives a cut or the power of the other machine, as with peer.NoticeLoss.
 	silenceLimit = 4 * time.Second
+	// oneWaySilenceLimit takes its place for a one-way link, over which heartbeats still arrive. There a failover begins only when the
+	// connection ends, so this time must be to the short sessions of a world what 4 s are to the default of 9 s.
+	oneWaySilenceLimit = sessionTimeout / 2
 	// redialAfter is how often a dial tries again while the other machine is silent.
 	redialAfter = time.Second
 )
@@ -97,7 +100,6 @@ type oneWay struct {
 	// byConnection is a firewall: connections that were opened in the other direction work. Otherwise all packets of this direction
 	// are lost. Data then flows the other way on open connections, until these end for lack of acknowledgements.
 	byConnection bool
-	silenceLimit time.Duration // 0: the usual one
 }
 
 func (o oneWay) String() string {

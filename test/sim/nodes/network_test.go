@@ -99,7 +99,7 @@ func TestConnectionOutlivesOnlyAShortCut(t *testing.T) {
 func TestOneWayLinkLosesOnlyItsDirection(t *testing.T) {
 	arrives := func(from, to net.Conn) bool {
 		_, _ = io.WriteString(from, "x")
-		_ = to.SetReadDeadline(time.Now().Add(time.Second))
+		_ = to.SetReadDeadline(time.Now().Add(2 * maxDelay))
 		_, err := to.Read(make([]byte, 1))
 		return err == nil
 	}

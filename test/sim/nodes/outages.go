@@ -192,10 +192,8 @@ func oneWayLink(w *world) {
 	w.liveWithLink(m, pick(w, links))
 }
 
-// firewall lets no other server in. With the default settings, followers give up a silent connection after half a session, long before
-// their leader takes them out of the ISR. That order holds here too. In the other order only eligible leader replicas can take over,
-// and not all clusters have them.
-var firewall = oneWay{inbound: true, byConnection: true, silenceLimit: sessionTimeout / 2}
+// firewall lets no other server in.
+var firewall = oneWay{inbound: true, byConnection: true}
 
 // unreachableBroker puts a broker behind a firewall. Its heartbeats arrive, but nobody can fetch from it.
 func unreachableBroker(w *world) {
