@@ -43,8 +43,12 @@ func (w *world) awaitSpace(t *topic, why string, mayStay func(place) bool) {
 	})
 }
 
+// checkDeleted excuses a stray log whose topic id a power failure has taken in its first seconds. Its name does not prove its topic.
 func (w *world) checkDeleted(t *topic) {
-	w.awaitSpace(t, "its topic is deleted", func(place) bool { return false })
+	w.awaitSpace(t, "its topic is deleted", func(p place) bool {
+		file := string(readFile(p.machine.disk, path.Join(p.dir, "partition.metadata")))
+		return strings.HasSuffix(p.dir, "-stray") && !strings.Contains(file, metadata.UUID(t.id).String())
+	})
 }
 
 // checkNothingSetAside is for a cluster in which each partition has always had a replica that was known to be complete.
