@@ -107,6 +107,9 @@ func (w *world) giveUp(lost []partitionName) {
 	if len(lost) == 0 {
 		return
 	}
+	if w.within(failoverLimit, w.inService) == nil { // the operator must not do what an election would have done
+		return
+	}
 	since := w.history.end()
 	for _, m := range w.nodes() {
 		since = min(since, m.process.firstLine)

@@ -68,7 +68,7 @@ func (w *world) applicationSettings() map[string]string {
 func (w *world) startApplication(random *rand.Rand) {
 	durable := map[string]string{"flush.messages": "1", "min.insync.replicas": strconv.Itoa(w.minISR())}
 	t := &topic{name: "results", minISR: w.minISR(), settings: durable}
-	t.replicas = [][]int32{idsOf(w.brokers()), idsOf(w.brokers())}
+	t.replicas = [][]int32{nodeIDs(w.brokers()), nodeIDs(w.brokers())}
 	slices.Reverse(t.replicas[1])
 	w.await("the cluster creates no topic", func() (err error) {
 		t.id, err = w.client.createTopic(w.brokers()[0].brokerAddress(), t)

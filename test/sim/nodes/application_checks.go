@@ -10,8 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// mustWork reports whether all partitions that the application needs must serve.
+// mustWork reports whether all partitions that the application needs must serve. A slow disk keeps its leaderships while it answers,
+// and on the slowest one a synced write takes longer than the application waits for an answer.
 func (a *application) mustWork() bool {
+	for _, m := range a.world.brokers() {
+		if f := m.diskFault.Load(); f != nil && f.longest == slowestCall {
+			return false
+		}
+	}
 	names := a.partitions()
 	for _, topic := range coordinatorTopics {
 		names = append(names, partitionName{topic, 0})

@@ -196,7 +196,7 @@ func removedPartition(w *world) {
 		w.restore(place{m, dir}, backup)
 	}
 	w.startInAnyOrder()
-	if len(t.replicas[index]) == 1 {
+	if w.mayHaveServedAlone(t, index, func(other *machine) bool { return other == m }) {
 		w.giveUp([]partitionName{name})
 	}
 }
@@ -211,11 +211,24 @@ func (m *machine) logOf(name partitionName) string {
 	return ""
 }
 
-// partitionsWithoutLog returns the partitions for which no broker has a directory.
-func (w *world) partitionsWithoutLog() []partitionName {
-	return slices.DeleteFunc(w.ledger.partitions(), func(name partitionName) bool {
-		return slices.ContainsFunc(w.brokers(), func(m *machine) bool { return m.logOf(name) != "" })
-	})
+// partitionsWithoutLog returns the partitions for which no broker has a directory, or perhaps none that was in sync at the end.
+func (w *world) partitionsWithoutLog() (lost []partitionName) {
+	for _, t := range w.ledger.allTopics() {
+		for i := range t.replicas {
+			name := partitionName{t.name, int32(i)}
+			lacksLog := func(m *machine) bool { return m.logOf(name) == "" }
+			if countOf(w.brokers(), lacksLog) == len(w.brokers()) || w.mayHaveServedAlone(t, i, lacksLog) {
+				lost = append(lost, name)
+			}
+		}
+	}
+	return lost
+}
+
+// mayHaveServedAlone reports whether the replicas of a partition that match may have acknowledged records without the others.
+func (w *world) mayHaveServedAlone(t *topic, index int, match func(*machine) bool) bool {
+	replicas := w.machinesThat(func(m *machine) bool { return slices.Contains(t.replicas[index], m.id) })
+	return countOf(replicas, match) >= t.minISR && len(without(replicas, w.known.interrupted...)) == 0
 }
 
 // removedMetaProperties removes meta.properties from one directory of a node, or from all. The node must start all the same.

@@ -70,7 +70,7 @@ func uncleanElection(w *world) {
 	pair := shuffled(w, w.brokers())[:2]
 	ahead, stale := pair[0], pair[1]
 	t := w.newTopicWith(1)
-	t.replicas = [][]int32{idsOf(pair)}
+	t.replicas = [][]int32{nodeIDs(pair)}
 	t.settings = map[string]string{"unclean.leader.election.enable": "true"}
 	w.createTopic(t)
 	w.write()

@@ -32,6 +32,7 @@ func wrongVoterList(w *world) {
 		switch w.random.IntN(4) {
 		case 0:
 			m.setQuorum(false, voters[:2])
+			w.isolate(voters[2]) // if this voter is elected, it sends that one nothing
 		case 1:
 			m.setQuorum(false, []*machine{m, {id: voters[1].id, settings: voters[2].settings}, {id: voters[2].id, settings: voters[1].settings}})
 		default:

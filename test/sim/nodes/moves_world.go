@@ -34,6 +34,7 @@ type moveWorld struct {
 
 // beginMoves adds a topic with more partitions and bytes than the others have, and begins to watch the metadata.
 func (w *world) beginMoves() *moveWorld {
+	w.waitsForFailover = false // the ledger does not know where the replicas move; moveWatch checks the ISRs instead
 	m := &moveWorld{world: w}
 	factor := max(1, min(len(w.brokers()), 3)-w.random.IntN(2))
 	m.bulk = w.newTopicWith(factor)

@@ -37,7 +37,7 @@ func (w *world) liveWithOutage() {
 	w.pause(time.Until(settled))
 	if working := w.workingBrokers(); w.hasQuorum() && len(working) > 0 {
 		t := w.newTopicWith(1)
-		t.replicas = [][]int32{idsOf(shuffled(w, working))}
+		t.replicas = [][]int32{nodeIDs(shuffled(w, working))}
 		w.awaitCreation(t, pick(w, working))
 	}
 	w.checkAvailability()
@@ -55,13 +55,6 @@ func (w *world) workingBrokers() []*machine {
 	return w.machinesThat(func(m *machine) bool { return m.isBroker() && w.works(m) })
 }
 
-func idsOf(machines []*machine) (ids []int32) {
-	for _, m := range machines {
-		ids = append(ids, m.id)
-	}
-	return ids
-}
-
 func (w *world) activeControllers() []*machine {
 	return slices.DeleteFunc(w.nodes(), func(m *machine) bool { return !m.process.node.Load().IsActiveController() })
 }
@@ -76,8 +69,11 @@ func (w *world) pickVictim() *machine {
 	return m
 }
 
+// slowestCall is well below log.dir.hang.timeout.ms, but a new segment takes tens of calls.
+const slowestCall = 200 * time.Millisecond
+
 func slowDisk(w *world) {
-	longest := pick(w, []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, 200 * time.Millisecond})
+	longest := pick(w, []time.Duration{10 * time.Millisecond, 50 * time.Millisecond, slowestCall})
 	w.liveWithDisk(&diskFault{affects: pick(w, []operations{syncs, changes, allCalls}), longest: longest})
 }
 
@@ -225,7 +221,7 @@ func crashedLeader(w *world) {
 	brokers := shuffled(w, w.brokers())
 	m := brokers[0]
 	t := w.newTopicWith(1)
-	t.replicas = slices.Repeat([][]int32{idsOf(brokers)}, 3)
+	t.replicas = slices.Repeat([][]int32{nodeIDs(brokers)}, 3)
 	w.createTopic(t)
 	w.write()
 	w.logf("cut %v off, and write to it with acks=1", m)
