@@ -9,7 +9,8 @@ import (
 
 // losses are mistakes that take data from a node, after which the cluster must need little or no help.
 var losses = []mistake{
-	{"removed-segments", hasSeveralBrokers, removedSegments},
+	{"removed-segments", hasSeveralBrokers, func(w *world) { removedSegments(w, false) }},
+	{"removed-segments-and-killed-start", hasSeveralBrokers, func(w *world) { removedSegments(w, true) }},
 	{"removed-all-replicas", always, removedAllReplicas},
 	{"unclean-election", hasSeveralBrokers, uncleanElection},
 	{"emptied-voter", hasThreeDynamicVoters, emptiedVoter},
@@ -18,7 +19,7 @@ var losses = []mistake{
 func hasThreeDynamicVoters(w *world) bool { return hasThreeVoters(w) && w.dynamic }
 
 // removedSegments removes an old segment of one replica. The replica must get those records again, and keep no second copy of the rest.
-func removedSegments(w *world) {
+func removedSegments(w *world, killsStart bool) {
 	t := w.newTopicWith(len(w.brokers()))
 	t.settings = map[string]string{"segment.ms": "100"}
 	w.createTopic(t)
@@ -31,7 +32,7 @@ func removedSegments(w *world) {
 	name := partitionName{t.name, 0}
 	segments := slices.DeleteFunc(subdirectories(m.disk, m.logOf(name)), func(file string) bool { return path.Ext(file) != ".log" })
 	w.erase(m, segments[w.random.IntN(2)])
-	w.start(m)
+	w.startOne(m, killsStart)
 	w.checkAvailability()
 	owed := w.ledger.owed(name)
 	w.await("a replica is not repaired", func() error {

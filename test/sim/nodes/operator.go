@@ -15,17 +15,20 @@ import (
 // start starts the servers that do not run, at once. Now and then a start is killed halfway, and repeated.
 func (w *world) start(machines ...*machine) {
 	for _, m := range machines {
-		if m.isRunning() {
-			continue
+		if !m.isRunning() {
+			w.startOne(m, w.oneIn(20))
 		}
-		if w.oneIn(20) {
-			w.startToBeKilled(m)
-			w.kill(m)
-		}
-		w.logf("start %v", m)
-		w.launch(m)
-		w.pause(w.upTo(5 * time.Millisecond))
 	}
+}
+
+func (w *world) startOne(m *machine, killsFirstTry bool) {
+	if killsFirstTry {
+		w.startToBeKilled(m)
+		w.kill(m)
+	}
+	w.logf("start %v", m)
+	w.launch(m)
+	w.pause(w.upTo(5 * time.Millisecond))
 }
 
 // startToBeKilled starts a server that is killed between two changes of its disk. It returns then, or when that takes too long.

@@ -11,7 +11,8 @@ var outages = []mistake{
 	{"hung-disk", always, hungDisk},
 	{"full-disk", always, fullDisk},
 	{"silent-machine", hasSeveralBrokers, silentMachine},
-	{"all-killed", hasSeveralBrokers, allKilled},
+	{"all-killed", hasSeveralBrokers, func(w *world) { allKilled(w, false) }},
+	{"all-killed-twice", hasSeveralBrokers, func(w *world) { allKilled(w, true) }},
 	{"stale-replica", hasSeveralBrokers, staleReplica},
 	{"one-way-link", hasSeveralServers, oneWayLink},
 	{"unreachable-broker", hasThreeBrokers, unreachableBroker},
@@ -137,8 +138,8 @@ func silentMachine(w *world) {
 	allowFencing := w.forbidFencing(w.workingBrokers())
 	w.liveWithOutage()
 	allowFencing()
-	if others := w.workingBrokers(); w.hasQuorum() && w.oneIn(2) { // a start must not wait for the silent machine
-		other := pick(w, others)
+	if w.hasQuorum() && w.oneIn(2) { // a start must not wait for the silent machine
+		other := pick(w, w.workingBrokers())
 		w.halt(other)
 		w.start(other)
 		w.checkAvailability()
@@ -147,14 +148,16 @@ func silentMachine(w *world) {
 }
 
 // allKilled kills all brokers or all servers at once. The machine of one broker stays silent, and the others start again.
-func allKilled(w *world) {
+func allKilled(w *world, killsStart bool) {
 	silent := pick(w, w.brokers())
 	killed := pick(w, [][]*machine{w.brokers(), w.machines})
 	w.cutPower(silent)
 	w.kill(without(killed, silent)...)
 	w.known.notAhead = []*machine{silent} // it has never served without the others
 	w.pause(w.upTo(2 * sessionTimeout))
-	w.start(shuffled(w, without(killed, silent))...)
+	for _, m := range shuffled(w, without(killed, silent)) {
+		w.startOne(m, killsStart)
+	}
 	w.liveWithOutage()
 	w.start(silent)
 }
