@@ -12,7 +12,7 @@ import (
 // cluster may call later: they have not yet noticed the loss, or wait for the timeout of a connection. So a process that has begun a
 // cluster keeps listening.
 //
-// It stops for a node that still runs in the old cluster, while the new one is young or has no topics. Clients would otherwise write
+// It stops for a node that still runs and has lost its leader, while the new cluster is young or has no topics. Clients would otherwise write
 // to both. It only reports a node that is starting, which is refused and may merely have wrong settings. And it only reports when the
 // new cluster is in use, because one wrong node must not stop a healthy cluster.
 
@@ -51,7 +51,7 @@ func (m *Member) noteLateCaller(from peer.Identity) {
 		isOlder = len(s.Voters) == 1 && s.Leader == m.who.Load().NodeID && (from.SeenOffset >= s.EndOffset || from.SeenEpoch > s.Epoch)
 	}
 	if isOlder {
-		f.note(lateCaller{from.NodeID, from.HadLeader})
+		f.note(lateCaller{from.NodeID, from.LostLeader})
 	}
 }
 

@@ -50,7 +50,9 @@ func (m *Member) self() health.Node {
 func (m *Member) helloWhileStarting() peer.Identity {
 	who := m.Hello()
 	if m.peers.hasStarted() {
-		who.HadLeader = (*m.journal.Load()).Status().LeaderCommitted >= 0
+		// A node that has a leader is no orphan of the controller that it calls: that address is only wrong or stale.
+		s := (*m.journal.Load()).Status()
+		who.LostLeader = s.LeaderCommitted >= 0 && s.Leader < 0
 		return who
 	}
 	if self := m.self(); len(self.Problems) > 0 {

@@ -32,6 +32,7 @@ type guard struct {
 	reports map[int32]voterReport
 
 	allHeardTicks   int          // for which no voter has been silent, see witness.go
+	sawEmptyVoter   atomic.Bool  // after a restart, before there was a leader; any goroutine may read it
 	followedByAllIn atomic.Int32 // the last epoch in which all voters have followed this node; any goroutine may read it
 
 	outsiderTerm  uint64 // of the last leader of another quorum that a warning has named

@@ -121,6 +121,10 @@ func (e *Engine) noteReport(m *pb.Message, r *Report) {
 		}
 		next.hasLog, next.joining = r.has(reportsLog), r.has(reportsJoining)
 	}
+	isEmpty := next.joining || r != nil && !next.hasLog
+	if isEmpty && e.guard.told < 0 && !e.guard.seen.IsZero() {
+		e.guard.sawEmptyVoter.Store(true)
+	}
 	e.guard.reports[from] = next
 }
 

@@ -24,13 +24,14 @@ func TwoLeadersAdvice(logDir string) string {
 // checkRival returns errTwoLeaders if a former voter leads a quorum without this node, and errGivesWay if this node must stop for that.
 //
 // An only voter gives way to several. Of two only voters that were recovered, the one with the higher id gives way. So one side goes on,
-// and the start of the other is refused from then on. Neither log is changed.
+// and the start of the other is refused from then on. Neither log is changed. A quorum that was never recovered stops nobody: its
+// voters may have been formatted again, and have nothing.
 func (e *Engine) checkRival(who identity) error {
 	if !who.Leads || slices.Contains(who.Quorum, e.o.NodeID) {
 		return nil
 	}
 	err := errTwoLeaders
-	wins := len(who.Quorum) > 1 || who.NodeID < e.o.NodeID && who.SeenEpoch >= RecoveryEpochGap
+	wins := who.SeenEpoch >= RecoveryEpochGap && (len(who.Quorum) > 1 || who.NodeID < e.o.NodeID)
 	if wins && len(e.Voters()) == 1 {
 		err = errGivesWay
 	}

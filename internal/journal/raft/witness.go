@@ -58,11 +58,20 @@ func (e *Engine) witnessesAllow(epoch int32, end int64) bool {
 func (e *Engine) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 	for _, w := range e.o.Self.Witnesses() {
 		lacks := epoch < w.Seen.Epoch || end >= 0 && end <= w.Seen.Offset
-		if lacks && !w.Seen.IsZero() && !e.contradicts(idOfMark(w.Seen)) {
+		if lacks && !w.Seen.IsZero() && !e.isOfEarlierCluster(w) && !e.contradicts(idOfMark(w.Seen)) {
 			return w, true
 		}
 	}
 	return Witness{}, false
+}
+
+// maxClockDifference is by how much the clocks of two leaders may differ without making a witness look stale.
+const maxClockDifference = time.Minute
+
+// isOfEarlierCluster reports whether the batch of a witness is too old to follow those of this voter.
+func (e *Engine) isOfEarlierCluster(w Witness) bool {
+	own := e.guard.seen
+	return !own.IsZero() && w.Seen.TimestampMs != 0 && w.Seen.TimestampMs < own.TimestampMs-maxClockDifference.Milliseconds()
 }
 
 // tickWitnesses counts the time for which all voters are heard, and says what this voter waits for.
@@ -79,7 +88,7 @@ func (e *Engine) tickWitnesses() {
 	}
 	if w, found := e.witnessAgainst(e.log.lastEpoch(), e.log.endOffset()); found {
 		e.o.Logger.Warn("another node has seen committed metadata that this voter lacks; waiting for a voter that has it", "node", w.NodeID,
-			"offset", w.Seen.Offset, "epoch", w.Seen.Epoch, "end", e.log.endOffset(), "action", "start all voters; "+e.o.orBeginAnew(otherHistoryAction))
+			"offset", w.Seen.Offset, "epoch", w.Seen.Epoch, "end", e.log.endOffset(), "action", "start all voters, or stop that node if it is left over from an earlier cluster; "+e.o.orBeginAnew(otherHistoryAction))
 	}
 }
 
@@ -96,12 +105,13 @@ func (e *Engine) noteFollower(r *replica) {
 }
 
 // MayLackRecords reports whether some voter has not followed this leader yet. Such a voter may have committed records that the leader
-// lacks, if the leader was elected with the vote of a restored voter and there was no witness.
+// lacks, if the leader was elected with the vote of a restored voter and there was no witness. A voter that was empty at that
+// election follows any leader, and so proves nothing.
 func (m *Member) MayLackRecords() bool {
 	e, _ := m.now()
 	if e == nil {
 		return true
 	}
 	s := e.Status()
-	return len(s.Voters) > 1 && e.guard.followedByAllIn.Load() != s.Epoch
+	return len(s.Voters) > 1 && (e.guard.sawEmptyVoter.Load() || e.guard.followedByAllIn.Load() != s.Epoch)
 }

@@ -68,3 +68,23 @@ func TestLeaderMayLackRecordsUntilAllVotersFollow(t *testing.T) {
 	s.stop(s.leader())
 	expect(true)
 }
+
+func TestWitnessOfAnEarlierClusterDoesNotStopAMajority(t *testing.T) {
+	s, _, witnesses := witnessedScene(t)
+	(*witnesses)[0].Seen.Offset += 1000
+	(*witnesses)[0].Seen.TimestampMs -= 3_600_000
+	s.start(s.voters[1:]...)
+	s.awaitState(s.voters[2], "first", "second")
+}
+
+func TestEmptyVoterDoesNotProveThatTheLeaderHasAll(t *testing.T) {
+	s, restore, witnesses := witnessedScene(t)
+	restore()
+	*witnesses = nil
+	s.format(s.voters[0])
+	s.start(s.voters...)
+	s.awaitState(s.voters[0], "first")
+	if !(&Member{engine: s.propose("value").e}).MayLackRecords() {
+		t.Error("the leader is sure of its log, although it lacks the second value")
+	}
+}
