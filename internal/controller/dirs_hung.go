@@ -69,7 +69,7 @@ func (m *machine) blocksWrites(at partitionAt, broker int32) bool {
 			able++
 		}
 	}
-	return able >= max(at.minISR, 1)
+	return able >= logreport.NeededBesideFull(at.topic.Name, at.minISR)
 }
 
 // followHungDirs takes a broker's replicas on hung or full disks out of their ISRs, and elects the others where there is no leader.

@@ -172,6 +172,11 @@ func (f fillable) FreeBytes(name string) (free, total int64, err error) {
 func TestDiskThatStaysFullGivesWayAndStillServesReads(t *testing.T) {
 	t.Parallel()
 	c := newTwoDisksCluster(t, false)
+	offsets := kmsg.NewPtrCreateTopicsRequest()
+	offsets.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "__consumer_offsets", NumPartitions: 2, ReplicationFactor: 2}}
+	if _, err := offsets.RequestWith(kit.Context(t), c.client); err != nil {
+		t.Fatal(err)
+	}
 	c.full.Store(true)
 	c.await("leads-a", 1, 1)
 	c.await("follows-a", 1, 1)
@@ -181,6 +186,11 @@ func TestDiskThatStaysFullGivesWayAndStillServesReads(t *testing.T) {
 	kit.ReadPartition(t, c.healthy.Addr(""), "alone-a", 0, 1)
 	if p := c.healthy.Image().Partition("leads-a", 0); p.InISR(2) || p.LeaderEpoch != epoch {
 		t.Errorf("the idle replica on the full disk has come back: %+v", p)
+	}
+	for _, p := range c.healthy.Image().Topic("__consumer_offsets").Partitions {
+		if len(p.ISR) != 2 {
+			t.Errorf("the offsets of groups have only one copy: %+v", p)
+		}
 	}
 
 	c.full.Store(false)

@@ -1,6 +1,10 @@
 package replica
 
-import "slices"
+import (
+	"slices"
+
+	"gregor/internal/logreport"
+)
 
 // The controller takes a replica out of the ISR whose disk stays full, if the others can take writes without it. Such a follower goes on
 // fetching, because the leader's log start may free its space. But as long as it has all records, the leader would take it back, and would
@@ -12,7 +16,11 @@ func (m *Manager) mustStayOut(p *Partition) bool {
 		return false
 	}
 	mp := m.metadataOf(p)
-	return mp != nil && !mp.InISR(m.o.NodeID) && len(mp.ISR) >= p.Config().MinInSyncReplicas
+	minISR := p.Config().MinInSyncReplicas
+	if !m.current.Load().HasELR() {
+		minISR = 1 // the controller may not know the value in this broker's file, and would take the replica out again and again
+	}
+	return mp != nil && !mp.InISR(m.o.NodeID) && len(mp.ISR) >= logreport.NeededBesideFull(p.topic, minISR)
 }
 
 // reviewFullDisks has those followers tell their leaders again for which mustStayOut has changed. It does not wait.
