@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/log"
@@ -333,6 +334,7 @@ func (h *history) createTopicAgain() {
 }
 
 func (h *history) compare() error {
+	synctest.Wait() // retention may be due at this very moment, and must not run between the two fetches
 	full := h.f.sendOn(&testRequest{denied: h.denied}, h.full)
 	for partition, p := range h.told { // all but the offsets must be told every time
 		p.ErrorCode = 0
