@@ -13,7 +13,7 @@ import (
 // TestSchemasSurviveARollback turns the registry on in a cluster of a release, and lets that release lead its topic again. Meanwhile
 // the registry only reads, because the release would append without comparing the offset.
 func TestSchemasSurviveARollback(t *testing.T) {
-	fromReleases(t, func(t *testing.T, old release) {
+	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)
 		s := startCluster(t, old, false)
 		s.tool("topics", "--create --topic _schemas --replica-assignment 2 --config cleanup.policy=compact --config min.insync.replicas=1")

@@ -16,13 +16,16 @@ type release struct {
 	commit string
 	// oldFormat says that it writes format 1 of docs/upgrade.md, and refuses to start once the features are raised.
 	oldFormat bool
-	binary    string
+	// hasTiering says that it has tiered storage. The schema registry and the move to controllers came with the same release.
+	hasTiering bool
+	binary     string
 }
 
 // releases are all released versions, the oldest first.
 var releases = []release{
 	{commit: "6450c97ef8f84442d4b87d39a8f16b0373e786af", oldFormat: true},
 	{commit: "c09a720542af603a481969bfefac7cf9b1887b59"},
+	{commit: "988d7466ed3488e268cc9e334fcd6451ae406727", hasTiering: true},
 }
 
 func TestMain(m *testing.M) {
@@ -43,8 +46,19 @@ func TestMain(m *testing.M) {
 
 // fromReleases runs a test for each released version.
 func fromReleases(t *testing.T, test func(t *testing.T, old release)) {
+	fromSomeReleases(t, func(release) bool { return true }, test)
+}
+
+func withTiering(r release) bool    { return r.hasTiering }
+func withoutTiering(r release) bool { return !r.hasTiering }
+
+// fromSomeReleases is for a test of what only some versions have, or lack.
+func fromSomeReleases(t *testing.T, applies func(release) bool, test func(t *testing.T, old release)) {
 	t.Parallel()
 	for _, old := range releases {
+		if !applies(old) {
+			continue
+		}
 		t.Run(old.commit[:7], func(t *testing.T) {
 			t.Parallel()
 			test(t, old)

@@ -16,7 +16,7 @@ import (
 // TestOldRecordsMoveToTieredStorage turns tiered storage on for the topics of a release, and has all their records served from the
 // store. Then the operator goes back to that release by mistake, which must cost no remote record.
 func TestOldRecordsMoveToTieredStorage(t *testing.T) {
-	fromReleases(t, func(t *testing.T, old release) {
+	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)
 		d := fill(startNode(t, old))
 		node := d.nodes[0]
@@ -24,13 +24,7 @@ func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 		d.stop()
 		node.Set(tiering...)
 		d.start(current)
-		d.carryOn() // an open transaction would keep its segment from being copied
-		for _, topic := range []string{"plain", "stamped", "transactions"} {
-			d.tool("configs", "--alter --topic "+topic+" --add-config remote.storage.enable=true")
-			d.seen = append(d.seen, "config "+topic+" remote.storage.enable=true DYNAMIC_TOPIC_CONFIG")
-			d.awaitNothingLocal(topic)
-		}
-		slices.Sort(d.seen)
+		d.moveToStore()
 		d.verify("from the store")
 
 		d.stop()
@@ -49,10 +43,38 @@ func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 	})
 }
 
+// moveToStore turns tiered storage on for the topics that allow it, and waits until their records have left the disk.
+func (d *data) moveToStore() {
+	d.carryOn() // an open transaction would keep its segment from being copied
+	for _, topic := range []string{"plain", "stamped", "transactions"} {
+		d.tool("configs", "--alter --topic "+topic+" --add-config remote.storage.enable=true")
+		d.seen = append(d.seen, "config "+topic+" remote.storage.enable=true DYNAMIC_TOPIC_CONFIG")
+		d.awaitNothingLocal(topic)
+	}
+	slices.Sort(d.seen)
+}
+
+// TestRemoteRecordsOfAReleaseAreServed reads what a release has copied to the store, and then goes back to that release.
+func TestRemoteRecordsOfAReleaseAreServed(t *testing.T) {
+	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
+		d := fill(startNode(t, old))
+		d.stop()
+		d.nodes[0].Set(tieringSettings(t)...)
+		d.start(old.binary)
+		d.moveToStore()
+		d.nodes[0].Kill()
+		d.start(kit.Binary(t))
+		d.verify("after the upgrade")
+		d.stop()
+		d.start(old.binary)
+		d.verify("after the rollback")
+	})
+}
+
 // TestRollbackCostsNoRemoteRecords lets a release lead a tiered partition by mistake. It says that the log starts with its local
 // records. A follower of this version must not believe that, nor one of that release when it is upgraded again.
 func TestRollbackCostsNoRemoteRecords(t *testing.T) {
-	fromReleases(t, func(t *testing.T, old release) {
+	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)
 		s := startCluster(t, old, false)
 		s.stop()

@@ -28,7 +28,11 @@ func toControllers(t *testing.T, old release) {
 	quorum := "--voters=" + strings.Join(voters, ",")
 	d.onAll((*kit.Server).Stop)
 	migrate(quorum, files[:1])
-	if err := d.nodes[1].RestartAs(t, old.binary); err == nil || !strings.Contains(err.Error(), " version 2,") {
+	refusal := " version 2,"
+	if old.hasTiering {
+		refusal = "to-controllers"
+	}
+	if err := d.nodes[1].RestartAs(t, old.binary); err == nil || !strings.Contains(err.Error(), refusal) {
 		t.Fatalf("the start of the release on a closed ZooKeeper gives %v, want a refusal", err)
 	}
 	migrate(quorum, files)

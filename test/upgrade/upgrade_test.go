@@ -75,7 +75,7 @@ func onClusters(t *testing.T, gate []string, test func(t *testing.T, d *data, cu
 }
 
 func TestRollingUpgrade(t *testing.T) {
-	onClusters(t, []string{"6450c97/zookeeper", "c09a720/controllers"}, func(t *testing.T, d *data, current string) {
+	onClusters(t, []string{"6450c97/zookeeper", "c09a720/controllers", "988d746/controllers"}, func(t *testing.T, d *data, current string) {
 		l := startLoad(d.site)
 		roll := func(binary, step string) {
 			if d.zoo != nil {
