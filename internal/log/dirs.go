@@ -422,6 +422,8 @@ func (d *Dirs) options(dir *logDir, path string, key partitionKey, id [16]byte, 
 				d.logFailed(l, err)
 			}
 		},
+		foundLoss:     func() { dir.lastRunFile.setSince(-1) },
+		gotIdentity:   func() { dir.run.add(path) },
 		epochsOverdue: func(change int) { d.countOverdueEpochs(dir, change) },
 	}
 }

@@ -28,6 +28,7 @@ type dirHistory struct {
 	unconfirmed bool                    // it had unconfirmedFile
 	atStop      map[string]segmentList  // by the names of the partitions' directories; nil after the start
 	identities  map[partitionKey]string // of the logs before they were loaded; nil after the start
+	lastRunFile runFile                 // written only during the start, see noteChanged
 	run         runFile
 
 	epochsShowStart bool // see leaveEmptyList
@@ -55,6 +56,22 @@ func (d *Dirs) SetBrokerEpoch(epoch int64) {
 	}
 }
 
+// noteChanged ends the time since which the logs are intact. It must come before the start removes the traces of a loss, because the
+// start may be killed before it has said what it found. One that is killed without having found a loss leaves the logs intact, so that
+// no election waits because of that kill.
+func (h *dirHistory) noteChanged() {
+	h.changed.Store(true)
+	h.lastRunFile.setSince(-1)
+}
+
+// noteCut is called when a log that is being opened lacks records, before its files are changed.
+func (l *Log) noteCut() {
+	l.cut = true
+	if l.o.foundLoss != nil {
+		l.o.foundLoss()
+	}
+}
+
 // compareWithCheckpoints notes a log that has lost records. Those below the recovery point were on disk, so a crash cannot have lost them.
 func (d *Dirs) compareWithCheckpoints(dir *logDir, l *Log) {
 	end := l.EndOffset()
@@ -63,7 +80,7 @@ func (d *Dirs) compareWithCheckpoints(dir *logDir, l *Log) {
 			"dir", l.Dir(), "log_end", end, "was", l.o.RecoveryPoint)
 	}
 	if l.cut || end < max(l.o.RecoveryPoint, l.o.HighWatermark) {
-		dir.changed.Store(true)
+		dir.noteChanged()
 	}
 }
 
@@ -87,6 +104,7 @@ func (d *Dirs) judgeLastRun(unclean bool) {
 	d.last.stopEpoch, d.last.intactSince = stopEpoch, since
 	d.last.notedSince.Store(since)
 	for _, dir := range d.dirs {
+		dir.lastRunFile.release()
 		if dir.offline() == nil {
 			dir.run.begin(d.fs, dir.path, runRecord{dirs: dirs, since: since, logs: d.logIdentities(dir)})
 		}

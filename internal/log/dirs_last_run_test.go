@@ -207,3 +207,19 @@ func TestCopyOnARealDiskIsNotIntact(t *testing.T) {
 		t.Errorf("a copy is intact since %d, want -1", d.IntactSince())
 	}
 }
+
+// A power failure may take the topic id of a log. The file that replaces it does not make the log look like a copy.
+func TestLogThatGetsItsTopicIDAgainStaysIntact(t *testing.T) {
+	f := newSteppedFixture(t)
+	d := f.open()
+	f.committed(d, "/a", 0, "a")
+	f.close(d)
+	f.must(f.disk.Remove("/a/t-0/" + partitionMetadataFile))
+	d = f.open()
+	d.SetBrokerEpoch(5)
+	f.must(d.Get("t", 0).AssignTopicID(idOfT))
+	f.disk.Kill()
+	if got := f.open().IntactSince(); got != 5 {
+		t.Errorf("intact since %d, want 5", got)
+	}
+}

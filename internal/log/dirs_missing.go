@@ -52,7 +52,7 @@ func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[partitionKey]boo
 			key := partitionKey{topic, partition}
 			listed[key] = listed[key] || !dir.clean || identity == missingIdentity
 			if d.identityAtStart(dir, key) != identity {
-				dir.changed.Store(true)
+				dir.noteChanged()
 			}
 		}
 	}
@@ -60,7 +60,7 @@ func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[partitionKey]boo
 		if here[key] || PartitionDirName(key.topic, key.partition) == metadataTopicDir {
 			continue
 		}
-		dir.changed.Store(true)
+		dir.noteChanged()
 		if hadRecords && places[key] == 0 {
 			d.noteMissing(key, brokenLog{path: dir.pathOf(key), dir: dir, offsets: c.of(key)})
 		}
@@ -68,7 +68,7 @@ func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[partitionKey]boo
 }
 
 func (d *Dirs) noteMissing(key partitionKey, m brokenLog) {
-	m.dir.changed.Store(true)
+	m.dir.noteChanged()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.notOpen.missing[key] = m
@@ -181,7 +181,7 @@ func (d *Dirs) ForgetMissingDir() {
 func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
 	path := filepath.Join(dir.path, dirMissingFile)
 	if dir.isNew {
-		dir.changed.Store(true) // rm * leaves the marker of a clean shutdown, whose name begins with a dot
+		dir.noteChanged() // rm * leaves the marker of a clean shutdown, whose name begins with a dot
 	}
 	if exists(d.fs, path) {
 		d.notOpen.dirMissing.Store(true)

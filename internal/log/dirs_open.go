@@ -141,6 +141,10 @@ func (d *Dirs) prepareDirs(o OpenOptions) error {
 // prepareDir writes the files that a directory lacks, and removes its marker of a clean shutdown.
 func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	d.dropBallast(dir)
+	dir.lastRun = dir.lastRunFile.resume(d.fs, dir.path)
+	if o.Unclean || o.DirMissing || !dir.boot || dir.pagesLost { // the next start may not learn of these, see noteChanged
+		dir.lastRunFile.setSince(-1)
+	}
 	if err := d.format(dir, o.DirectoryIDs); err != nil {
 		return err
 	}
@@ -158,13 +162,15 @@ func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 			return err
 		}
 	}
-	dir.lastRun = takeRunFile(d.fs, dir.path)
-	marker, found, err := takeCleanShutdown(d.fs, dir.path)
+	marker, found, err := readCleanShutdown(d.fs, dir.path)
 	dir.clean, dir.stopEpoch = found, marker.BrokerEpoch
 	if err != nil {
 		return err
 	}
-	return d.takeSegmentLists(dir)
+	if err := d.takeSegmentLists(dir); err != nil || !dir.clean {
+		return err
+	}
+	return removeCleanShutdown(d.fs, dir.path)
 }
 
 // format writes meta.properties unless it is complete.

@@ -32,18 +32,19 @@ func decodeCleanShutdown(b []byte) cleanShutdown {
 	return c
 }
 
-// takeCleanShutdown reads and removes a directory's marker, so that the next start notices a crash.
-func takeCleanShutdown(fsys vfs.FS, dir string) (c cleanShutdown, found bool, err error) {
-	path := filepath.Join(dir, cleanShutdownFile)
-	b, err := readFile(fsys, path)
+// readCleanShutdown reads a directory's marker.
+func readCleanShutdown(fsys vfs.FS, dir string) (c cleanShutdown, found bool, err error) {
+	b, err := readFile(fsys, filepath.Join(dir, cleanShutdownFile))
 	if isNotExist(err) {
 		return cleanShutdown{BrokerEpoch: -1}, false, nil
 	}
-	if err == nil {
-		err = fsys.Remove(path)
-	}
-	if err == nil {
-		err = fsys.SyncDir(dir)
-	}
 	return decodeCleanShutdown(b), err == nil, err
+}
+
+// removeCleanShutdown removes a directory's marker, so that the next start notices a crash.
+func removeCleanShutdown(fsys vfs.FS, dir string) error {
+	if err := fsys.Remove(filepath.Join(dir, cleanShutdownFile)); err != nil {
+		return err
+	}
+	return fsys.SyncDir(dir)
 }

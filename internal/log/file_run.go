@@ -76,24 +76,31 @@ func decodeRun(b []byte, boot string) *runRecord {
 	return r
 }
 
-// takeRunFile reads the run file of the last process; nil if there is none that counts. It ends the time since which the logs
-// are intact: the recovery removes the traces of a loss, and may be killed before it has said what it found.
-func takeRunFile(fsys vfs.FS, dir string) *runRecord {
+// resume reads the run file of the last process, so that lines can be added. It returns nil if there is none that counts.
+func (f *runFile) resume(fsys vfs.FS, dir string) *runRecord {
 	path := filepath.Join(dir, runFileName)
 	b, err := readFile(fsys, path)
 	if isNotExist(err) {
 		return nil
 	}
-	f := runFile{fs: fsys, path: path, size: int64(len(b))}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.fs, f.path, f.size = fsys, path, int64(len(b))
 	if err != nil {
 		f.discard()
 		return nil
 	}
-	f.setSince(-1)
 	return decodeRun(b, fsys.BootID())
 }
 
-// runFile is the run file of this process. Its zero value writes nothing. After an error the file is removed, so that the next
+// release ends the writes to the file.
+func (f *runFile) release() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.fs = nil
+}
+
+// runFile is a run file that this process writes. Its zero value writes nothing. After an error the file is removed, so that the next
 // start knows nothing instead of something wrong.
 type runFile struct {
 	mu   sync.Mutex

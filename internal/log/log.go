@@ -136,10 +136,14 @@ func (l *Log) AssignTopicID(id [16]byte) error {
 		return err
 	}
 	err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, partitionMetadataFile), encodePartitionMetadata(id), true)
-	if err == nil {
-		l.id = id
+	if err != nil {
+		return l.writeFailed(err)
 	}
-	return l.writeFailed(err)
+	l.id = id
+	if l.o.gotIdentity != nil {
+		l.o.gotIdentity()
+	}
+	return nil
 }
 
 // Dir is the partition's directory.

@@ -86,6 +86,8 @@ type Options struct {
 	atStop          segmentList // the segments at the last stop, if they are known
 	epochsShowStart bool        // also after a crash, see recover_removed.go
 
+	foundLoss     func()           // see dirHistory.noteChanged; may be nil
+	gotIdentity   func()           // it has a new partition.metadata, see logIdentity; may be nil
 	epochsOverdue func(change int) // see Dirs.countOverdueEpochs; may be nil
 
 	inTurn func(work func(context.Context)) // see background.inTurn; nil: there is no background

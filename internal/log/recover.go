@@ -234,7 +234,7 @@ func (r *recovery) dropBehind() error {
 	l := r.l
 	l.slog.Warn("removing segments after a gap: a power failure lost unflushed records before them",
 		"dir", l.dir, "segments", len(r.later), "end_offset", r.next)
-	l.cut = true
+	l.noteCut()
 	later := slices.Clone(r.later)
 	r.later = nil
 	slices.Reverse(later) // the last first: a crash must not leave a hole

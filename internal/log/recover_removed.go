@@ -2,6 +2,7 @@ package log
 
 import (
 	"io/fs"
+	"maps"
 	"math"
 	"path/filepath"
 	"slices"
@@ -129,7 +130,7 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry) error {
 	l.slog.Warn("segments of a log were removed; if other replicas have the records, they are copied from there; if this is the only replica, "+
 		"stop the broker and put the segments back; to free space, use kafka-delete-records or a shorter retention",
 		"dir", l.dir, "from", h.From, "to", h.To)
-	l.cut = true
+	l.noteCut()
 	// Only the missing ones: retention and compaction may remove others.
 	had.bases = slices.DeleteFunc(slices.Compact(slices.Clone(had.bases)), func(base int64) bool {
 		i := floor(list, base)
@@ -212,7 +213,36 @@ func (d *Dirs) takeSegmentLists(dir *logDir) error {
 	if dir.clean {
 		dir.atStop = decodeSegmentLists(b, dir.stopEpoch)
 	}
+	// The start may be killed before it has loaded a log, and the next one has neither the marker nor the lists.
+	names := slices.Sorted(maps.Keys(dir.atStop))
+	parallel(len(names), d.loadThreads(dir, len(names)), func(i int) {
+		d.keepListOfHole(filepath.Join(dir.path, names[i]), dir.atStop[names[i]])
+	})
 	return removeFile(d.fs, path)
+}
+
+// keepListOfHole gives a partition's directory its own list if segments are missing there. findHole deals with it, and with any error.
+func (d *Dirs) keepListOfHole(path string, had segmentList) {
+	entries, _ := d.fs.ReadDir(path)
+	present := map[int64]bool{}
+	for _, e := range entries {
+		if e.Name() == holeFile {
+			return
+		}
+		base, suffix, ok := parseSegmentName(e.Name())
+		if !ok || suffix != logSuffix {
+			continue
+		}
+		if _, listed := slices.BinarySearch(had.bases, base); !listed {
+			return // see segmentsAtStop
+		}
+		present[base] = true
+	}
+	had.bases = slices.DeleteFunc(slices.Clone(had.bases), func(base int64) bool { return present[base] })
+	if len(present) > 0 && len(had.bases) > 0 {
+		lists := map[string]segmentList{filepath.Base(path): had}
+		_ = vfs.ReplaceFile(d.fs, filepath.Join(path, holeFile), encodeSegmentLists(-1, lists), true)
+	}
 }
 
 // leaveEmptyList tells the next start that the leader epochs of all logs show where they start. After an error that start only knows less.

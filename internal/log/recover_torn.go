@@ -30,7 +30,7 @@ func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
 	if !found && zeroed(f, pos, size) {
 		return nil // zeroAhead, or preallocate
 	}
-	r.l.cut = true
+	r.l.noteCut()
 	if found {
 		r.l.slog.Warn("log truncated after a power failure: unflushed records are lost on this replica",
 			"file", path, "position", pos, "bytes", r.cut, "end_offset", r.next, "behind", what, "cause", cause)

@@ -231,7 +231,7 @@ func (t *TopicDelta) OldPartition(id int32) *Partition {
 
 // Publisher is a part of the process that follows the metadata.
 type Publisher interface {
-	// Publish is called for each change of the metadata, in order, in the loader's goroutine. It must return quickly.
+	// Publish is called for each change of the metadata, in order, and never twice at a time. Later changes wait for it.
 	// The delta of the first call starts from the empty image.
 	Publish(delta *Delta, image *Image)
 }

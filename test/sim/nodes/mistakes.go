@@ -65,10 +65,6 @@ var onlyByName = []string{
 	"unreachable-broker-of-two",
 	// The controller keeps its place in ZooKeeper, and fences all brokers whose heartbeats it does not get.
 	"unreachable-controller-on-zookeeper",
-	// After a start that was killed while it loaded the logs, an intact replica waits for the silent one.
-	"all-killed-twice",
-	// A start that is killed before it has loaded the logs uses up the clean stop. The next one misses that segments were removed.
-	"removed-segments-and-killed-start",
 }
 
 // harmlessMistakes take no file from a broker.
