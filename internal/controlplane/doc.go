@@ -11,4 +11,5 @@
 //	zookeeper_dial.go  how a broker connects to ZooKeeper
 //	zookeeper_configs.go  users and settings of brokers that are written into ZooKeeper before a start
 //	zookeeper_fencing.go  a broker that has lost ZooKeeper asks to be fenced
+//	zookeeper_unreached.go  an active controller that no broker reaches gives way
 package controlplane

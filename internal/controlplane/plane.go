@@ -181,11 +181,11 @@ func (p *parts) addPublishers(ctx context.Context, list ...metadata.Publisher) e
 }
 
 // helloAPI answers Hello requests with the identity of this node.
-func (p *parts) helloAPI() broker.PrivateAPI {
+func helloAPI(answer func(from peer.Identity) peer.Identity) broker.PrivateAPI {
 	return broker.PrivateAPI{
 		New: func() kmsg.Request { return &peer.HelloRequest{} },
 		Serve: func(_ context.Context, req kmsg.Request, reply func(kmsg.Response)) {
-			reply(&peer.HelloResponse{Version: req.GetVersion(), Identity: p.o.Member.Answer(req.(*peer.HelloRequest).From)})
+			reply(&peer.HelloResponse{Version: req.GetVersion(), Identity: answer(req.(*peer.HelloRequest).From)})
 		},
 	}
 }

@@ -157,7 +157,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		Controller: q.controller,
 		Quorum:     member,
 		Logins:     q.o.Listeners.Logins,
-		Private: []broker.PrivateAPI{q.helloAPI(), {
+		Private: []broker.PrivateAPI{helloAPI(q.o.Member.Answer), {
 			New: func() kmsg.Request { return &raft.MessageRequest{} },
 			Serve: func(_ context.Context, req kmsg.Request, reply func(kmsg.Response)) {
 				messages := req.(*raft.MessageRequest)
@@ -181,7 +181,7 @@ func (q *quorum) serveControllers(member *raft.Member) {
 }
 
 func (q *quorum) NewBroker(o broker.Options) *broker.Broker {
-	o.Private = append(o.Private, q.helloAPI())
+	o.Private = append(o.Private, helloAPI(q.o.Member.Answer))
 	o.AskNodes = q.askNodes
 	q.broker = broker.New(o)
 	return q.broker

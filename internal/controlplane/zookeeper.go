@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"gregor/internal/broker"
 	"gregor/internal/controller"
@@ -25,6 +27,11 @@ type zooKeeper struct {
 	engine    *zk.Engine
 	mirror    *zk.Mirror
 	broker    *broker.Broker
+
+	// These are for giveWayWhenUnreached.
+	heard        atomic.Bool // another broker has sent a heartbeat or a registration
+	watching     sync.WaitGroup
+	stopWatching context.CancelFunc
 }
 
 // Join starts the session. It waits for ZooKeeper, which may be started after the brokers.
@@ -131,7 +138,7 @@ func lockedDirectory(dirs *log.Dirs) string {
 }
 
 func (z *zooKeeper) NewBroker(o broker.Options) *broker.Broker {
-	o.Private = append(o.Private, z.helloAPI())
+	o.Private = append(o.Private, helloAPI(z.answerHello))
 	o.ControlPlane = &broker.ControlPlane{
 		Listener: z.o.Listeners.Configured.ControlPlane, Controller: z.zkController(), Leader: z.controller.Leader, Dial: z.o.Dial,
 		Committed: z.controller.Committed,
@@ -145,6 +152,9 @@ func (z *zooKeeper) NewBroker(o broker.Options) *broker.Broker {
 // AdmitBroker serves the listeners early: the other brokers may need this one as the active controller before it can serve clients.
 func (z *zooKeeper) AdmitBroker(ctx context.Context) error {
 	z.o.Listeners.ServeBroker(z.broker, z.o.Member.LeaveBrokerListeners())
+	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
+	z.stopWatching = stop
+	z.watching.Go(func() { z.giveWayWhenUnreached(serving) })
 	return z.o.Member.RegisterInZooKeeper(ctx, z.client, z.directory)
 }
 
@@ -176,6 +186,10 @@ func (z *zooKeeper) hasSuccessor() bool {
 }
 
 func (z *zooKeeper) StopServing(context.Context) error {
+	if z.stopWatching != nil {
+		z.stopWatching()
+		z.watching.Wait()
+	}
 	z.closeForwarder()
 	return nil
 }

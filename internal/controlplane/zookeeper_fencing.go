@@ -29,9 +29,17 @@ type zkController struct {
 	// contact is how long this node has been connected to ZooKeeper. It is negative while the node is disconnected.
 	contact func() time.Duration
 	session time.Duration
+	// heardFrom is told the sender of each heartbeat and registration.
+	heardFrom func(broker int32)
 }
 
 func (c zkController) Do(ctx context.Context, from controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
+	switch r := req.(type) {
+	case *kmsg.BrokerHeartbeatRequest:
+		c.heardFrom(r.BrokerID)
+	case *kmsg.BrokerRegistrationRequest:
+		c.heardFrom(r.BrokerID)
+	}
 	if r, ok := req.(*kmsg.BrokerHeartbeatRequest); ok && r.WantFence && !r.WantShutdown && c.contact() < c.session {
 		changed := *r
 		changed.WantFence = false
@@ -41,5 +49,5 @@ func (c zkController) Do(ctx context.Context, from controller.Caller, req kmsg.R
 }
 
 func (z *zooKeeper) zkController() zkController {
-	return zkController{z.controller, z.client.Contact, z.o.Live.Load().ZooKeeper().SessionTimeout}
+	return zkController{z.controller, z.client.Contact, z.o.Live.Load().ZooKeeper().SessionTimeout, z.heardFrom}
 }

@@ -49,6 +49,11 @@ func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
 	return h.Identity, nil
 }
 
+// AskCandidate asks a node for its identity, at the address at which it would serve as the active controller.
+func (m *Member) AskCandidate(ctx context.Context, addr string) (peer.Identity, error) {
+	return asker{dial: m.o.Listeners.DialControllers, self: m.Hello}.hello(ctx, addr)
+}
+
 // errApacheWithoutMetadata is the answer of a controller of Apache Kafka that has not had a leader since its start.
 var errApacheWithoutMetadata = errors.New("a controller of Apache Kafka that has no metadata yet")
 

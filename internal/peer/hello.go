@@ -58,6 +58,8 @@ type Identity struct {
 	Leads      bool    // it is the leader of those voters
 	LostLeader bool    // of a request to one of its controllers: it has followed a leader since its start, and has none now
 
+	CanTakeOver bool // of an answer to the active controller: it has just read its own registration from ZooKeeper
+
 	WantsProblems bool   // of a request: the answer should have Problems
 	Problems      []byte // what is wrong with it, and in an answer also with the nodes that call it; package health has the form
 }
@@ -93,7 +95,8 @@ func (i *Identity) appendTo(b []byte) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(i.NodeID))
 	b = append(b, i.DirectoryID[:]...)
 	b = append(b, i.Process[:]...)
-	b = append(b, flag(i.HasLog)|flag(i.Controller)<<1|flag(i.HasPast)<<2|flag(i.WantsProblems)<<3|flag(i.Leads)<<4|flag(i.LostLeader)<<5)
+	b = append(b, flag(i.HasLog)|flag(i.Controller)<<1|flag(i.HasPast)<<2|flag(i.WantsProblems)<<3|flag(i.Leads)<<4|flag(i.LostLeader)<<5|
+		flag(i.CanTakeOver)<<6)
 	b = binary.BigEndian.AppendUint64(b, uint64(i.ClockMs))
 	b = appendIDs(b, i.Voters)
 	b = appendIDs(b, i.Newcomers)
@@ -154,6 +157,7 @@ func (i *Identity) readFrom(b []byte) error {
 	b = b[copy(i.Process[:], b):]
 	i.HasLog, i.Controller, i.HasPast = b[0]&1 != 0, b[0]&2 != 0, b[0]&4 != 0
 	i.WantsProblems, i.Leads, i.LostLeader = b[0]&8 != 0, b[0]&16 != 0, b[0]&32 != 0
+	i.CanTakeOver = b[0]&64 != 0
 	i.ClockMs, b = int64(binary.BigEndian.Uint64(b[1:])), b[9:]
 	if len(b) == 0 {
 		return nil // an older version

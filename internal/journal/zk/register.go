@@ -81,6 +81,15 @@ func (c *Client) Register(ctx context.Context, info BrokerInfo) error {
 	}
 }
 
+// IsRegistered asks ZooKeeper whether a broker has its znode. It returns false if there is no answer before ctx ends.
+func (c *Client) IsRegistered(ctx context.Context, id int32) bool {
+	s, err := c.live(ctx)
+	if err == nil {
+		_, err = s.get(ctx, brokerPath(id))
+	}
+	return err == nil
+}
+
 // reregister registers the broker again after a session has ended.
 func (c *Client) reregister(r *registration, s *session) {
 	for {

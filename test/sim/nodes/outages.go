@@ -204,7 +204,13 @@ func unreachableBroker(w *world) {
 }
 
 // unreachableController puts the active controller behind a firewall, through which it still reaches ZooKeeper.
-func unreachableController(w *world) { w.liveWithLink(pick(w, w.activeControllers()), firewall) }
+func unreachableController(w *world) {
+	w.awaitReadiness()
+	m := pick(w, w.activeControllers())
+	allowFencing := w.forbidFencing(without(w.brokers(), m))
+	defer allowFencing()
+	w.liveWithLink(m, firewall)
+}
 
 func (w *world) liveWithLink(m *machine, link oneWay) {
 	w.awaitReadiness()
