@@ -63,8 +63,6 @@ var onlyByName = []string{
 	// One follower cannot tell on which side a link is broken, so its leader stays. The partition takes records, but the markers of
 	// transactions do not reach it.
 	"unreachable-broker-of-two",
-	// The controller keeps its place in ZooKeeper, and fences all brokers whose heartbeats it does not get.
-	"unreachable-controller-on-zookeeper",
 }
 
 // harmlessMistakes take no file from a broker.
