@@ -106,6 +106,7 @@ func decommission(world *world) {
 		mayLeave := !m.isController() || w.dynamic && len(w.controllers()) > 2
 		return m.isBroker() && mayLeave
 	}))
+	w.leaving = leaving
 	if replicaCounts(w.image())[leaving.id] == 0 {
 		w.moveBulkTo(leaving)
 	}

@@ -24,6 +24,7 @@ const (
 // moveWorld is a world in which replicas move.
 type moveWorld struct {
 	*world
+	leaving  *machine // it is decommissioned, so its cordon refuses new topics; may be nil
 	watch    *moveWatch
 	bulk     *topic
 	settings map[metadata.ConfigResource]map[string]string // as the operator has set them
@@ -208,7 +209,8 @@ func (w *moveWorld) deleteBulk() {
 	via := pick(w.world, w.machinesThat(isServingBroker))
 	w.deleteTopicVia(w.bulk, via)
 	if w.oneIn(2) {
-		w.bulk = &topic{name: w.bulk.name, minISR: 1, replicas: [][]int32{{w.machinesThat(isServingBroker)[0].id}}}
+		host := without(w.machinesThat(isServingBroker), w.leaving)[0]
+		w.bulk = &topic{name: w.bulk.name, minISR: 1, replicas: [][]int32{{host.id}}}
 		w.awaitCreation(w.bulk, via)
 		resource := metadata.ConfigResource{Kind: metadata.TopicConfig, Name: w.bulk.name}
 		w.settings[resource] = map[string]string{"retention.ms": "-1", "min.insync.replicas": "1"}

@@ -120,6 +120,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	withoutMoves := Options{Mistakes: slices.DeleteFunc(namesOf(operatorMistakes), func(name string) bool { return slices.Contains(movingMistakes, name) })}
 	// A voter with a new disk could not be added to a quorum that was upgraded to kraft.version 1.
 	checkSeed(t, 37, Options{Mistakes: []string{"replaced-disk"}, Layouts: []string{"combined", "controllers-and-brokers"}})
+	// The operator placed a new topic on the broker that was being decommissioned.
+	checkSeed(t, 503823833390, Options{})
 	// Voters refused each other for what they had seen before a recovery.
 	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})
 	// The only controller took a metadata log from before a topic that was created less than a second before its end.
