@@ -22,21 +22,21 @@ type mutation struct {
 	test     string
 }
 
-func (m mutation) change() Change { return Change{File: m.file, Old: m.old, New: m.new} }
-
 var mutations = slices.Concat(durability, permissions, remoteData, schemas, toControllers)
+
+func allMutants() (all []Mutant) {
+	for _, m := range mutations {
+		all = append(all, Mutant{Name: m.name, Changes: []Change{{File: m.file, Old: m.old, New: m.new}}})
+	}
+	return all
+}
 
 // Each mutation has a name of its own, still fits the source, and names a test that exists.
 func TestMutationsFit(t *testing.T) {
-	names := map[string]bool{}
+	if _, err := WithSwitches(root, allMutants()); err != nil {
+		t.Error(err)
+	}
 	for _, m := range mutations {
-		if names[m.name] {
-			t.Errorf("two mutations are named %q", m.name)
-		}
-		names[m.name] = true
-		if _, err := m.change().Apply(root); err != nil {
-			t.Errorf("%s: %v", m.name, err)
-		}
 		if !hasTest(t, m.pkg, m.test) {
 			t.Errorf("%s: package %s has no test %s", m.name, m.pkg, m.test)
 		}
@@ -63,9 +63,11 @@ func TestMutants(t *testing.T) {
 	if !*play {
 		t.Skip("needs -mutants")
 	}
+	program := NewProgram(t, root, allMutants())
 	for _, m := range mutations {
 		t.Run(m.name, func(t *testing.T) {
-			output, passed := GoTest(t, root, m.change(), "-run", "^"+m.test+"$", "./"+m.pkg)
+			t.Parallel()
+			output, passed := program.Test(t, m.name, m.pkg, "-test.run=^"+m.test+"$")
 			if passed {
 				t.Fatalf("%s of %s passes although internal/%s has\n\t%s\nin place of\n\t%s", m.test, m.pkg, m.file, m.new, m.old)
 			}

@@ -64,38 +64,41 @@ var mutations = []mutation{
 	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
 		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.every=400ms"},
 	{"found: a later epoch wins against committed records", "controller/completeness.go",
-		" || c.isOverruled(id, l, candidate) {", " || false && c.isOverruled(id, l, candidate) {", "-run=TestCommittedRecordsOutliveALaterEpoch"},
+		" || c.isOverruled(id, l, candidate) {", " || false && c.isOverruled(id, l, candidate) {", "-test.run=TestCommittedRecordsOutliveALaterEpoch"},
 	{"found: leave the replicas of a replaced disk offline", "replica/lost.go",
 		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }
 
 const moduleRoot = "../.."
 
-func (m mutation) change() mutants.Change {
-	return mutants.Change{File: m.file, Old: m.old, New: m.new}
+func allMutants() (all []mutants.Mutant) {
+	for _, m := range mutations {
+		all = append(all, mutants.Mutant{Name: m.name, Changes: []mutants.Change{{File: m.file, Old: m.old, New: m.new}}})
+	}
+	return all
 }
 
 // Each mutation still fits the source.
 func TestMutationsFit(t *testing.T) {
-	for _, m := range mutations {
-		if _, err := m.change().Apply(moduleRoot); err != nil {
-			t.Errorf("%s: %v", m.name, err)
-		}
+	if _, err := mutants.WithSwitches(moduleRoot, allMutants()); err != nil {
+		t.Error(err)
 	}
 }
 
-// TestMutants builds the simulation with one mistake at a time and looks whether it is found. It takes minutes.
+// TestMutants runs the simulation with one mistake at a time and looks whether it is found. It takes minutes.
 func TestMutants(t *testing.T) {
 	if *mutantWorlds == 0 {
 		t.Skip("needs -sim.mutants=N")
 	}
+	program := mutants.NewProgram(t, moduleRoot, allMutants())
 	for _, m := range mutations {
 		t.Run(m.name, func(t *testing.T) {
-			args := []string{"-run", "TestSeeds", "./test/sim", fmt.Sprintf("-sim.seeds=%d", *mutantWorlds)}
+			t.Parallel()
+			args := []string{"-test.run=TestSeeds", fmt.Sprintf("-sim.seeds=%d", *mutantWorlds)}
 			if m.args != "" {
 				args = append(args, strings.Split(m.args, "; ")...)
 			}
-			out, _ := mutants.GoTest(t, moduleRoot, m.change(), args...)
+			out, _ := program.Test(t, m.name, "test/sim", args...)
 			found := regexp.MustCompile(`seed \d+: .*|panic: .*`).FindString(out)
 			if found == "" {
 				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)

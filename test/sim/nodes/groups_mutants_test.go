@@ -1,12 +1,6 @@
 package nodes
 
-import (
-	"slices"
-	"strings"
-	"testing"
-
-	"gregor/test/mutants"
-)
+import "gregor/test/mutants"
 
 // groupMutation is a fault of groups, and the check that must find it.
 type groupMutation struct {
@@ -34,32 +28,4 @@ var groupMutations = []groupMutation{
 			"func (g *epochGroup) isFree(t assign.Task, mb *epochMember) bool { if g.kind != Streams { return true }")},
 	{"a partition that is added starts at its end", []string{"a record is skipped"},
 		change("coordinator/group/share_state.go", "return sharePartitions(topic, missing, 0)", "return sharePartitions(topic, missing, noStartOffset)")},
-}
-
-func TestGroupMutationsFitTheSource(t *testing.T) {
-	for _, m := range groupMutations {
-		if _, err := mutants.ApplyAll(moduleRoot, m.changes); err != nil {
-			t.Errorf("%s: %v", m.name, err)
-		}
-	}
-}
-
-// TestMutantsOfGroups builds the simulation with one fault at a time, and looks whether the right check fails. It takes minutes.
-func TestMutantsOfGroups(t *testing.T) {
-	if *mutantWorlds == 0 {
-		t.Skip("needs -nodes.mutants=N")
-	}
-	for _, m := range groupMutations {
-		t.Run(m.name, func(t *testing.T) {
-			out := testMutant(t, m.changes, "TestGroups")
-			found := failedCheck.FindString(out)
-			if found == "" {
-				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)
-			}
-			if !slices.ContainsFunc(m.findings, func(text string) bool { return strings.Contains(found, text) }) {
-				t.Fatalf("got %q, want one of %q", found, m.findings)
-			}
-			t.Log(found)
-		})
-	}
 }

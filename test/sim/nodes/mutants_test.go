@@ -1,15 +1,10 @@
 package nodes
 
 import (
-	"flag"
-	"regexp"
 	"slices"
-	"testing"
 
 	"gregor/test/mutants"
 )
-
-var mutantWorlds = flag.Int("nodes.mutants", 0, "in how many worlds each mutation of the program has to be found; 0: leave them out")
 
 // mutation takes the guards against one mistake of an operator out of the program. Most mistakes have several guards, and a
 // world that passes with one of them gone shows only that the next one holds.
@@ -79,7 +74,9 @@ var mutations = []mutation{
 	{"the first voter of a grown quorum thinks that it is alone", "grown-quorum", "", slices.Concat(
 		change("membership/decide_plan.go", "s.Settings.Alone && s.onlyVoter(),", "s.Settings.Alone,"),
 		change("membership/member.go", "(j == nil ||", "(true ||"))},
-	{"the first voter of a grown quorum founds a second cluster", "grown-quorum", "", withoutCases("calledByExistingCluster", "stillListening")},
+	{"the first voter of a grown quorum founds a second cluster", "grown-quorum", "", slices.Concat(
+		withoutCases("calledByExistingCluster", "stillListening"),
+		change("membership/founding.go", "c.running && m.mayGiveUp(f)", "false && c.running && m.mayGiveUp(f)"))},
 	{"a controller does not tell its new address", "moved-controller", "combined,controllers-and-brokers",
 		change("journal/raft/links.go", "s.wg.Go(func() { s.keepEndpoints(s.ctx) })", "")},
 
@@ -110,39 +107,4 @@ var mutations = []mutation{
 		change("balance/auto/policy/decide.go", "nowMs-b.sinceMs >= s.DeadBrokerMs", "nowMs-b.sinceMs >= 0")},
 	{"the automatic mode forgets that a broker was emptied by hand", "automatic-balancing", "",
 		change("balance/auto/policy/policy.go", "want = Emptied", "want = Ordinary")},
-}
-
-const moduleRoot = "../../.."
-
-func TestMutationsFitTheSource(t *testing.T) {
-	for _, m := range slices.Concat(mutations, outageMutations) {
-		if _, err := mutants.ApplyAll(moduleRoot, m.changes); err != nil {
-			t.Errorf("%s: %v", m.name, err)
-		}
-	}
-}
-
-// failedCheck matches a world that has failed. A panic does not count: it shows that the mutation is wrong.
-var failedCheck = regexp.MustCompile(`seed \d+: .*`)
-
-var failedBeforeMistake = regexp.MustCompile(`\([a-z-]+: ; \w+\)$`)
-
-// TestMutants builds the simulation with one mutation at a time, and looks whether a world fails. It takes minutes.
-func TestMutants(t *testing.T) {
-	if *mutantWorlds == 0 {
-		t.Skip("needs -nodes.mutants=N")
-	}
-	for _, m := range slices.Concat(mutations, outageMutations) {
-		t.Run(m.name, func(t *testing.T) {
-			out := testMutant(t, m.changes, "TestSeeds", "-nodes.mistakes="+m.mistakes, "-nodes.layouts="+m.layouts)
-			found := failedCheck.FindString(out)
-			if found == "" {
-				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)
-			}
-			if failedBeforeMistake.MatchString(found) {
-				t.Fatalf("the mutation breaks a cluster in which no mistake was made: %s", found)
-			}
-			t.Log(found)
-		})
-	}
 }

@@ -77,13 +77,6 @@ func rebuild(t *testing.T) string {
 	return rebuiltProgram
 }
 
-// testMutant runs a test of this package on a changed program, and returns its output.
-func testMutant(t *testing.T, changes []mutants.Change, test string, flags ...string) string {
-	run := []string{"-run", test + "$", "./test/sim/nodes", "-nodes.brief", fmt.Sprint("-nodes.seeds=", *mutantWorlds)}
-	out, _ := mutants.GoTestAll(t, moduleRoot, changes, slices.Concat(buildFlags, run, flags)...)
-	return out
-}
-
 func TestTimePassesWhileAGoroutineWaitsForAMutex(t *testing.T) {
 	if ranRebuilt(t) {
 		return

@@ -1,12 +1,6 @@
 package nodes
 
-import (
-	"slices"
-	"strings"
-	"testing"
-
-	"gregor/test/mutants"
-)
+import "gregor/test/mutants"
 
 // tieredMutation is a fault of tiered storage, the troubles in which it shows, and the check that must find it.
 type tieredMutation struct {
@@ -30,32 +24,4 @@ var tieredMutations = []tieredMutation{
 		change("tiered/tasks/delete.go", "err = t.o.Bucket.Delete(ctx, segments...)", "_ = t.o.Bucket.Delete(ctx, segments...)")},
 	{"a log starts at its first segment after a restart", "power-failure", []string{"the log start is too high", "deleted without a copy"},
 		change("log/remote_start.go", "l.applyRemoteNote(note, list[0].base)", "l.start.Store(list[0].base)")},
-}
-
-func TestTieredMutationsFitTheSource(t *testing.T) {
-	for _, m := range tieredMutations {
-		if _, err := mutants.ApplyAll(moduleRoot, m.changes); err != nil {
-			t.Errorf("%s: %v", m.name, err)
-		}
-	}
-}
-
-// TestMutantsOfTieredStorage builds the simulation with one fault at a time, and looks whether the right check fails. It takes minutes.
-func TestMutantsOfTieredStorage(t *testing.T) {
-	if *mutantWorlds == 0 {
-		t.Skip("needs -nodes.mutants=N")
-	}
-	for _, m := range tieredMutations {
-		t.Run(m.name, func(t *testing.T) {
-			out := testMutant(t, m.changes, "TestTiered", "-nodes.mistakes="+m.troubles)
-			found := failedCheck.FindString(out)
-			if found == "" {
-				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)
-			}
-			if !slices.ContainsFunc(m.findings, func(text string) bool { return strings.Contains(found, text) }) {
-				t.Fatalf("got %q, want one of %q", found, m.findings)
-			}
-			t.Log(found)
-		})
-	}
 }

@@ -1,0 +1,79 @@
+package nodes
+
+import (
+	"flag"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"gregor/test/mutants"
+)
+
+var mutantWorlds = flag.Int("nodes.mutants", 0, "in how many worlds each mutation of the program has to be found; 0: leave them out")
+
+const moduleRoot = "../../.."
+
+// search says in which worlds a mutant must be found.
+type search struct {
+	flags    []string
+	findings []string // the failure has one of these texts; nil: any check may fail
+}
+
+// allMutants returns the mutants of all kinds of worlds, and the search for each by its name.
+func allMutants() (all []mutants.Mutant, searches map[string]search) {
+	searches = map[string]search{}
+	add := func(name string, changes []mutants.Change, findings []string, flags ...string) {
+		all = append(all, mutants.Mutant{Name: name, Changes: changes})
+		searches[name] = search{flags, findings}
+	}
+	for _, m := range slices.Concat(mutations, outageMutations) {
+		add(m.name, m.changes, nil, "-test.run=TestSeeds$", "-nodes.mistakes="+m.mistakes, "-nodes.layouts="+m.layouts)
+	}
+	for _, m := range groupMutations {
+		add(m.name, m.changes, m.findings, "-test.run=TestGroups$")
+	}
+	for _, m := range tieredMutations {
+		add(m.name, m.changes, m.findings, "-test.run=TestTiered$", "-nodes.mistakes="+m.troubles)
+	}
+	return all, searches
+}
+
+func TestMutationsFitTheSource(t *testing.T) {
+	all, _ := allMutants()
+	if _, err := mutants.WithSwitches(moduleRoot, all); err != nil {
+		t.Error(err)
+	}
+}
+
+// failedCheck matches a world that has failed. A panic does not count: it shows that the mutation is wrong.
+var failedCheck = regexp.MustCompile(`seed \d+: .*`)
+
+var failedBeforeMistake = regexp.MustCompile(`\([a-z-]+: ; \w+\)$`)
+
+// TestMutants runs the simulation with one mutation at a time, and looks whether the right check fails. It takes minutes.
+func TestMutants(t *testing.T) {
+	if *mutantWorlds == 0 {
+		t.Skip("needs -nodes.mutants=N")
+	}
+	all, searches := allMutants()
+	program := mutants.NewProgram(t, moduleRoot, all, buildFlags...)
+	for _, m := range all {
+		t.Run(m.Name, func(t *testing.T) {
+			t.Parallel()
+			s := searches[m.Name]
+			out, _ := program.Test(t, m.Name, "test/sim/nodes", append(s.flags, "-nodes.brief", fmt.Sprint("-nodes.seeds=", *mutantWorlds))...)
+			found := failedCheck.FindString(out)
+			switch {
+			case found == "":
+				t.Fatalf("not found in %d worlds:\n%s", *mutantWorlds, out)
+			case s.findings == nil && failedBeforeMistake.MatchString(found):
+				t.Fatalf("the mutation breaks a cluster in which no mistake was made: %s", found)
+			case s.findings != nil && !slices.ContainsFunc(s.findings, func(text string) bool { return strings.Contains(found, text) }):
+				t.Fatalf("got %q, want one of %q", found, s.findings)
+			}
+			t.Log(found)
+		})
+	}
+}
