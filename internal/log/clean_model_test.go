@@ -121,7 +121,8 @@ func readKeyed(l *Log, committed bool, maxBytes int) (list []keyed, err error) {
 func contiguous(l *Log) error {
 	list := *l.segments.Load()
 	for i, s := range list[:len(list)-1] {
-		end, err := l.nextOffsetOf(s.path(logSuffix), s.base)
+		end, _, err := lastBatchOf(l.fs, s.path(logSuffix))
+		end = max(end, s.base)
 		if err != nil {
 			return err
 		}

@@ -192,6 +192,7 @@ func (p *cleanerPool) clean(l *Log, dirt dirtiness, cfg CleanerConfig) {
 	if done.InvalidRecords > 0 {
 		d.slog.Warn("records without a key were removed from a compacted log", "topic", l.Topic(), "partition", l.Partition(), "records", done.InvalidRecords)
 	}
+	l.saveSuccessors()
 	if dir := d.logDirOf(l); dir != nil {
 		if err := d.checkpointCleaner(dir); err != nil {
 			d.checkpointFailed(dir, err)

@@ -116,6 +116,8 @@ type Dirs struct {
 	refusals health.Recent // writes that a full disk has refused
 	failures health.Recent // of other work with files
 
+	metadataClosed <-chan struct{} // see KeepMetadataDirLocked
+
 	stopWatchdogs func()
 	background    background
 	cleaner       cleanerPool

@@ -230,6 +230,7 @@ func (b *background) checkpoint(dir *logDir, write func(*logDir) error) {
 
 func (b *background) saveIndexes(dir *logDir) {
 	b.eachLog(dir, func(l *Log) {
+		l.saveSuccessors()
 		if err := l.SaveIndexes(); b.d.needsWarning(dir, err) {
 			b.d.slog.Warn("cannot write indexes", "dir", l.Dir(), "error", err)
 		}
@@ -432,6 +433,7 @@ func (b *background) flushQueued(dir *logDir, l *Log, offset int64) {
 	if err == nil {
 		err = l.Flush(offset)
 	}
+	l.saveSuccessors()
 	b.flushed(dir, l, err)
 }
 

@@ -37,12 +37,24 @@ func (d *Dirs) closeUnlessHung(dir *logDir) error {
 	return err
 }
 
-func (d *Dirs) closeDir(dir *logDir) error {
-	defer func() {
-		if dir.lock != nil {
+// KeepMetadataDirLocked lets the directory of the metadata log stay locked after Close, until a channel is closed.
+func (d *Dirs) KeepMetadataDirLocked(until <-chan struct{}) { d.metadataClosed = until }
+
+func (d *Dirs) unlockClosed(dir *logDir) {
+	switch {
+	case dir.lock == nil:
+	case d.metadataClosed != nil && d.hasMetadataLog(dir):
+		go func() {
+			<-d.metadataClosed
 			dir.lock.Close()
-		}
-	}()
+		}()
+	default:
+		dir.lock.Close()
+	}
+}
+
+func (d *Dirs) closeDir(dir *logDir) error {
+	defer d.unlockClosed(dir)
 	list := d.list(dir)
 	sortPlaced(list) // the logs of a topic are neighbours on the disk, so their writes merge and share blocks of inodes
 	if dir.offline() == nil {

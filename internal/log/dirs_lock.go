@@ -56,7 +56,11 @@ func (d *Dirs) lockDirs() error {
 		}
 		d.dirs = append(d.dirs, &logDir{path: path, fs: d.fs, written: noneWritten})
 	}
-	return d.takeDirs(func(dir *logDir) bool { return d.o.MetadataDir != "" && samePath(dir.path, d.o.MetadataDir) })
+	return d.takeDirs(d.hasMetadataLog)
+}
+
+func (d *Dirs) hasMetadataLog(dir *logDir) bool {
+	return d.o.MetadataDir != "" && samePath(dir.path, d.o.MetadataDir)
 }
 
 func samePath(a, b string) bool { return filepath.Clean(a) == filepath.Clean(b) }

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/health"
 	"gregor/internal/log/vfs"
+	"gregor/internal/logreport"
 )
 
 // When a disk is completely full, the broker cannot write the metadata log, committed offsets and checkpoints, and cannot even
@@ -167,8 +168,7 @@ func (d *Dirs) Full() (ids [][16]byte) {
 // spaceCheck returns a function that says why a log's directory refuses so many bytes of clients; nil for internal topics. The
 // function checks the disk again after enough bytes were written.
 func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int) error {
-	switch {
-	case strings.HasPrefix(topic, "__cluster_metadata"), topic == "__consumer_offsets", topic == "__transaction_state", topic == "__share_group_state":
+	if strings.HasPrefix(topic, "__cluster_metadata") || logreport.UsesReserve(topic) {
 		return nil
 	}
 	return func(bytes int) error {

@@ -44,6 +44,7 @@ const (
 	damagedFile     = "gregor-damaged-segments" // in the directory of a partition; see damage_remember.go
 	remoteNoteFile  = "gregor-remote-part"      // in the directory of a partition; see file_remote_note.go
 	txnChecksumFile = "gregor-txn-checksums"    // in the directory of a partition; see file_txn_checksums.go
+	successorsFile  = ".gregor_successors"      // in the directory of a partition; see file_successors.go
 	scrubFile       = ".gregor_scrub"           // see file_scrub.go
 	probeFile       = ".gregor_probe"           // exists for a moment; see Dirs.isWritable
 	setAsideFile    = "gregor-set-aside.json"   // in a directory named -stray; see file_set_aside.go

@@ -68,6 +68,7 @@ type Log struct {
 	damage     damageState
 	remote     remotePart
 	refill     refill
+	successors successorsFileState
 
 	recompressor record.Recompressor
 }

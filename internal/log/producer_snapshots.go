@@ -128,16 +128,9 @@ func (s *segment) hasTransactionalBatch() bool {
 		return true
 	}
 	defer f.release()
-	w := record.NewScanner(f, lookChunk)
-	defer w.Close()
-	for pos, size := int64(0), s.size.Load(); pos < size; {
-		b, bytes, err := w.Header(pos, size)
-		if err != nil || b.IsTransactional() {
-			return !record.IsBadBatch(err)
-		}
-		pos += bytes
-	}
-	return false
+	size := s.size.Load()
+	reached, err := eachHeader(f, lookChunk, 0, size, func(b record.Batch) bool { return !b.IsTransactional() })
+	return reached < size && !record.IsBadBatch(err)
 }
 
 // removeSnapshots deletes the snapshots that which selects. mu is held.

@@ -71,15 +71,5 @@ func (s *segment) searchPosition(offset int64) (int64, error) {
 		return 0, err
 	}
 	defer f.release()
-	w := record.NewScanner(f, lookChunk)
-	defer w.Close()
-	position := s.positionNear(offset)
-	for size := s.size.Load(); position < size; {
-		b, bytes, err := w.Header(position, size)
-		if err != nil || b.LastOffset() >= offset {
-			return position, err
-		}
-		position += bytes
-	}
-	return position, nil
+	return eachHeader(f, lookChunk, s.positionNear(offset), s.size.Load(), func(b record.Batch) bool { return b.LastOffset() < offset })
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"gregor/internal/log/vfs"
-	"gregor/internal/record"
 )
 
 // load reads the directory, and recovers the log after a crash.
@@ -55,11 +54,15 @@ func (l *Log) load() error {
 	if err != nil {
 		return err
 	}
+	list, emptied := l.withoutEmptied(list)
 	l.loadTxnChecksums(list, names)
 	if err := l.loadRemotePart(list, names); err != nil {
 		return err
 	}
-	if err := l.findHole(list, names); err != nil {
+	if err := l.findHole(list, names, emptied); err != nil {
+		return err
+	}
+	if err := l.removeEmptied(emptied); err != nil {
 		return err
 	}
 	return l.recover(list, lost || l.remote.epochsIncomplete)
@@ -217,7 +220,7 @@ func (l *Log) swapIn(swaps []string, names []fs.DirEntry) error {
 			continue
 		}
 		logs = append(logs, name)
-		next, err := l.nextOffsetOf(filepath.Join(l.dir, name), base)
+		next, _, err := lastBatchOf(l.fs, filepath.Join(l.dir, name))
 		if err != nil {
 			return err
 		}
@@ -246,31 +249,6 @@ func (l *Log) swapIn(swaps []string, names []fs.DirEntry) error {
 	}
 	l.slog.Info("finished an interrupted compaction", "dir", l.dir, "from", from, "to", to)
 	return l.fs.SyncDir(l.dir)
-}
-
-// nextOffsetOf returns the offset after the last batch of a file.
-func (l *Log) nextOffsetOf(path string, base int64) (int64, error) {
-	f, err := l.fs.Open(path)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return 0, err
-	}
-	w := record.NewScanner(f, scanChunk)
-	defer w.Close()
-	next := base
-	for pos := int64(0); pos < size; {
-		b, bytes, err := w.Header(pos, size)
-		if err != nil {
-			return next, nil
-		}
-		next = b.NextOffset()
-		pos += bytes
-	}
-	return next, nil
 }
 
 func isSegmentSuffix(suffix string) bool {

@@ -19,6 +19,7 @@ import (
 //
 // After a crash the leader epochs show that the oldest segments are missing: they begin at the log start, and retention stores them before
 // it deletes a segment. Older versions do not, so this counts only beside an empty list, which a start leaves and which they remove.
+// Segments in the middle are missed by those before them, see file_successors.go.
 //
 // The log then keeps its own part of the list, until the segments are back or the replica has dealt with the loss.
 
@@ -75,6 +76,9 @@ func (l *Log) writeHoleFile(had segmentList) error {
 }
 
 func (l *Log) removeHoleFile() error {
+	if err := l.forgetSuccessors(); err != nil {
+		return err
+	}
 	if err := removeFile(l.fs, filepath.Join(l.dir, holeFile)); err != nil {
 		return err
 	}
@@ -99,12 +103,20 @@ func (had segmentList) missingIn(list []*segment) (ranges []Hole) {
 }
 
 // findHole compares the segments with those that the log has had. names are the files in its directory.
-func (l *Log) findHole(list []*segment, names []fs.DirEntry) error {
+func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) error {
 	if len(list) == 0 || !l.o.mustExist { // only the logs of Dirs have replicas that deal with holes
 		return nil
 	}
 	path, name := filepath.Join(l.dir, holeFile), PartitionDirName(l.o.Topic, l.o.Partition)
 	had, known := l.segmentsAtStop(list)
+	if len(had.bases) == 0 {
+		had.bases = slices.Concat(emptied, l.missingSuccessors(list))
+		slices.Sort(had.bases)
+	}
+	if !known && len(had.bases) > 0 {
+		had.start = max(min(list[0].base, had.bases[0]), l.o.LogStartOffset)
+		known = true
+	}
 	noted := slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == holeFile })
 	if noted {
 		b, err := readFile(l.fs, path)

@@ -126,3 +126,49 @@ func TestOtherChangesAreNoHole(t *testing.T) {
 		})
 	}
 }
+
+// runningWithSuccessors is stoppedWithFourSegments for a broker that has started again, and has rolled a fifth segment at offset 7.
+func runningWithSuccessors(t *testing.T) *dirsFixture {
+	f := stoppedWithFourSegments(t)
+	d := f.openWithHole(Hole{})
+	f.must(d.Get("t", 0).Roll())
+	d.Step()
+	return f
+}
+
+func TestMiddleSegmentsAreMissedAfterACrash(t *testing.T) {
+	f := runningWithSuccessors(t)
+	f.disk.Kill()
+	f.moveSegments("/a/t-0", "/away", 2, 4)
+	f.openWithHole(Hole{2, 6})
+	f.disk.Kill()
+	f.must(f.openWithHole(Hole{2, 6}).Get("t", 0).ForgetHole())
+	f.disk.Kill()
+	f.openWithHole(Hole{})
+}
+
+// The merged segment has the same bytes as the first of those that it replaces.
+func TestCompactionByAnotherProgramIsNoHoleAfterACrash(t *testing.T) {
+	f := runningWithSuccessors(t)
+	f.disk.Kill()
+	records, err := readFile(f.disk, segmentPath("/a/t-0", 2, logSuffix))
+	f.must(err)
+	f.must(vfs.ReplaceFile(f.disk, segmentPath("/a/t-0", 2, logSuffix), records, true))
+	f.moveSegments("/a/t-0", "/away", 4)
+	f.openWithHole(Hole{})
+}
+
+func TestEmptiedSegmentIsAHole(t *testing.T) {
+	for base, want := range map[int64]Hole{0: {1, 2}, 2: {2, 4}} {
+		for _, killed := range []bool{false, true} {
+			f := stoppedWithFourSegments(t)
+			if killed {
+				f.openWithHole(Hole{})
+				f.disk.Kill()
+			}
+			f.must(cutFile(f.disk, segmentPath("/a/t-0", base, logSuffix), 0))
+			f.close(f.openWithHole(want))
+			f.openWithHole(want)
+		}
+	}
+}

@@ -70,6 +70,8 @@ type segment struct {
 	producers bool  // a batch that was appended, or read by the start, has a producer id
 	tooLong   bool  // the file may be longer than its records: it was preallocated, or truncated without a sync
 	zeroedTo  int64 // end of the zeros after the records, if there are any; see zeroAhead
+
+	savedSuccessor int64 // what the file of successors says; guarded by Log.structure
 }
 
 // segmentFile is an open segment file. The segment and each slice of it hold a reference.
@@ -345,6 +347,7 @@ func (s *segment) truncate(position, offset int64, now time.Time) error {
 	}
 	s.useSavedChecksum()
 	s.lastBatch = headerSum{}
+	s.savedSuccessor = 0
 	s.size.Store(min(s.size.Load(), position))
 	f.cut(position)
 	err = f.Truncate(position)

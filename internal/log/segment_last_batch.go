@@ -2,7 +2,7 @@ package log
 
 import (
 	"encoding/binary"
-	"slices"
+	"io"
 
 	"gregor/internal/record"
 )
@@ -18,15 +18,15 @@ func (s *segment) lastHeader(end int64) (record.Batch, error) {
 		return nil, err
 	}
 	defer f.release()
-	w := record.NewScanner(f, lookChunk)
-	defer w.Close()
-	for pos := s.indexedBefore(end); ; {
-		b, bytes, err := w.Header(pos, end)
-		pos += bytes
-		if err != nil || pos == end {
-			return slices.Clone(b), err
-		}
+	var last record.Batch
+	_, err = eachHeader(f, lookChunk, s.indexedBefore(end), end, func(b record.Batch) bool {
+		last = append(last[:0], b...)
+		return true
+	})
+	if err == nil && last == nil {
+		err = io.EOF
 	}
+	return last, err
 }
 
 // indexedBefore returns the position of a batch before a position near the end of the segment; 0 if the index has none.

@@ -59,35 +59,6 @@ func lastBatchOf(fsys vfs.FS, path string) (end int64, epoch int32, err error) {
 	return end, epoch, err
 }
 
-// eachHeaderOf calls do with the headers of the batches in a file. whole is false if it has stopped at one that cannot be read.
-func eachHeaderOf(fsys vfs.FS, path string, do func(record.Batch) error) (whole bool, err error) {
-	f, err := fsys.Open(path)
-	if err != nil {
-		return false, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return false, err
-	}
-	w := record.NewScanner(f, scanChunk)
-	defer w.Close()
-	for pos := int64(0); pos < size; {
-		b, bytes, err := w.Header(pos, size)
-		if record.IsBadBatch(err) {
-			return false, nil
-		}
-		if err == nil {
-			err = do(b)
-		}
-		if err != nil {
-			return false, err
-		}
-		pos += bytes
-	}
-	return true, nil
-}
-
 // readTopicID returns the topic id of a partition's directory; zero if it has none that can be decoded.
 func readTopicID(fsys vfs.FS, dir string) ([16]byte, error) {
 	path := filepath.Join(dir, partitionMetadataFile)

@@ -29,6 +29,11 @@ func Announce(req *kmsg.BrokerRegistrationRequest, intactSince int64) {
 	}
 }
 
+// AnnounceController says in a registration that the controller records the [Progress] of leaders.
+func AnnounceController(req *kmsg.ControllerRegistrationRequest) {
+	req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: Feature, MaxSupportedVersion: ProgressLevel})
+}
+
 // IntactSince returns the broker epoch that was passed to [Announce], or -1.
 func IntactSince(req *kmsg.BrokerRegistrationRequest) int64 {
 	epoch := int64(-1)

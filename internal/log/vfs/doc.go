@@ -47,5 +47,5 @@
 //	mem_lost.go  its failed syncs
 //	memdisk.go   its sync of the whole disk
 //	fault.go     injected errors; freeze.go: injected hangs
-//	watchdog.go  notices a disk that hangs
+//	watchdog.go  notices a disk that hangs; without.go: keeps all calls away from one
 package vfs

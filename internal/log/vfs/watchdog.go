@@ -158,3 +158,16 @@ func (w *Watchdog) set(hung bool) {
 		w.hangs = make(chan struct{})
 	}
 }
+
+// Probe returns when the disk of a file has answered a write and a sync, with or without an error. Unlike a Watchdog it creates nothing
+// and changes no content. The first byte of the file must not change meanwhile.
+func Probe(fsys FS, path string) {
+	f, err := fsys.Reopen(path)
+	if err == nil {
+		defer f.Close()
+		err = Rewrite(f, 0, 1)
+	}
+	if err != nil {
+		_ = fsys.Remove(path + ".absent") // a frozen file system blocks this before it looks for the name
+	}
+}
