@@ -193,6 +193,11 @@ func (c *partitionChange) mayHaveAll(id int32) bool {
 	return c.logOf(id).state == logPresent && !c.departureOf(id).Behind || c.isProvenComplete(id)
 }
 
+// standsInFor reports whether an election that has a log need not wait for a missing replica.
+func (c *partitionChange) standsInFor(l replicaLog, missing int32) bool {
+	return l.graceOver && l.reaches(c.departureOf(missing))
+}
+
 // electMostComplete compares the logs when none is known to be complete. It returns none while a missing log may have more.
 func (c *partitionChange) electMostComplete() int32 {
 	if !slices.ContainsFunc(c.replicas, c.mayHaveAll) {
@@ -206,7 +211,7 @@ func (c *partitionChange) electMostComplete() int32 {
 		case logLost:
 			anyLost = true
 		case logNotReported, logUnreadable:
-			if !bestLog.graceOver || !bestLog.reaches(c.departureOf(id)) {
+			if !c.standsInFor(bestLog, id) {
 				return none
 			}
 		case logNeverReported:

@@ -36,6 +36,13 @@ func (w *logsWorld) shutDown(id int32) {
 
 func (w *logsWorld) unregister(id int32) { w.ask(&kmsg.UnregisterBrokerRequest{BrokerID: id}) }
 
+// followOlderController is a failover from a controller that keeps no departures.
+func (w *logsWorld) followOlderController() {
+	w.ask(&kmsg.ControllerRegistrationRequest{ControllerID: 101})
+	w.failover()
+	w.apply(decision{records: w.m.markMissedDepartures(w.e)})
+}
+
 // permutations returns all orders of some steps.
 func permutations(steps []string) (all [][]string) {
 	if len(steps) == 0 {
@@ -106,6 +113,8 @@ func TestOnlyAProvenReplicaLeadsWithoutTheLastLeader(t *testing.T) {
 			w.tellProgress(0, 50)
 			w.configure(keyMinISR, "1")
 		}, intact, logWith(0, 50), none},
+		"an older controller may have let the leader go on": {"1", (*logsWorld).followOlderController, intact, logWith(0, 50), none},
+		"an older controller could not let it go on":        {"2", (*logsWorld).followOlderController, intact, logWith(0, 50), 1},
 		"an older controller changed the partition": {"1", func(w *logsWorld) {
 			r := metadata.NewPartitionChangeRecord()
 			r.TopicID, r.PartitionID = w.m.hard.image.Topic("t").ID, 0

@@ -22,7 +22,7 @@
 //	machine.go, state.go, replicaindex.go                  the state machine
 //	partitionchange.go                                     who leads: leader, ISR and ELR of a partition
 //	completeness.go                                        who leads when no replica is known to be complete
-//	departures.go                                          which replicas outside the ISR an election waits for
+//	departures.go, departures_takeover.go                  which replicas outside the ISR an election waits for
 //	reportlogs.go, postponed.go, waits.go                  the brokers' reports of their logs, and what waits for them
 //	balance.go, electleaders.go                            elections of preferred leaders, and on request
 //	alterpartition.go, reassign.go, placement.go           ISR changes, reassignments, new replicas

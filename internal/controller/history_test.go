@@ -401,12 +401,13 @@ func (h *history) checkStep(topic *metadata.Topic, id int32, was, p *metadata.Pa
 		}
 	}
 	switch {
-	case p.LeaderEpoch == was.LeaderEpoch || p.Leader < 0 || !h.brokers[p.Leader].up: // a broker that is down serves nobody
+	case p.LeaderEpoch == was.LeaderEpoch || p.Leader < 0:
 	case p.RecoveryState == metadata.LeaderRecovering:
 		data.acked = min(data.acked, data.has[p.Leader]) // the loss was accepted by an unclean election, or the last leader's disk lost records
 		for member, has := range data.has {
 			data.has[member] = min(has, data.acked)
 		}
+	case !h.brokers[p.Leader].up: // a broker that is down serves nobody
 	case data.has[p.Leader] < data.acked:
 		t.Fatalf("%s: broker %d became leader with %d of %d acknowledged records: %+v after %+v", name, p.Leader, data.has[p.Leader], data.acked, p, was)
 	}

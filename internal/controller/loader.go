@@ -187,12 +187,12 @@ func (l *loader) add(b journal.Batch) error {
 		if err != nil {
 			return err
 		}
+		if l.reusesTopicID(r.Record) {
+			l.beginDelta()
+		}
 		switch r.Record.(type) {
 		case *metadata.BeginTransactionRecord:
-			l.publish()
-			if l.delta == nil {
-				l.delta = metadata.NewDelta(l.image.Load())
-			}
+			l.beginDelta()
 			l.inTxn = true
 		case *metadata.EndTransactionRecord:
 			l.inTxn = false
@@ -208,6 +208,21 @@ func (l *loader) add(b journal.Batch) error {
 	l.last = b
 	l.saver.grow(b.SizeBytes)
 	return nil
+}
+
+// reusesTopicID reports whether a record restores a topic that the delta has deleted. A delta has only one change for each id, and the
+// brokers would keep the old logs if they missed the deletion.
+func (l *loader) reusesTopicID(r metadata.Record) bool {
+	created, ok := r.(*metadata.TopicRecord)
+	return ok && l.delta.Topic(created.TopicID) != nil
+}
+
+// beginDelta publishes the changes so far, unless a transaction is open.
+func (l *loader) beginDelta() {
+	l.publish()
+	if l.delta == nil {
+		l.delta = metadata.NewDelta(l.image.Load())
+	}
 }
 
 // publish passes the delta to the publishers, unless a transaction is open.

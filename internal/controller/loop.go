@@ -248,6 +248,9 @@ func (c *Controller) lead(epoch int32, nextOffset int64, image *metadata.Image, 
 	}
 	c.decide(event{}, decision{records: records})
 	if c.machine != nil {
+		c.decide(event{}, decision{records: m.markMissedDepartures(c.env()), splittable: true})
+	}
+	if c.machine != nil {
 		c.waiting = append(c.waiting, pendingReply{offset: c.machine.hard.image.Offset(), event: event{done: func(kmsg.Response) { c.becameActive() }}})
 		c.releaseReplies(c.committed)
 	}

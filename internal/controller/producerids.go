@@ -1,12 +1,6 @@
 package controller
 
-// The floor of the producer ids grows with the clock, faster than any cluster uses them. It is the one that gregor recover uses, so
-// a later recovery lies above it.
-const (
-	producerIDFloorBeginsMs = 1_767_225_600_000 // 2026-01-01
-	producerIDsPerMs        = 100
-	maxProducerIDFloorMs    = 1000 << 30
-)
+import "gregor/internal/metadata"
 
 // firstProducerID returns where the next block of producer ids begins.
 //
@@ -19,7 +13,7 @@ func (m *machine) firstProducerID(e env) int64 {
 	if !e.mayLackRecords {
 		return next
 	}
-	return max(next, min(e.wallMs()-producerIDFloorBeginsMs, maxProducerIDFloorMs)*producerIDsPerMs)
+	return max(next, metadata.Floor(metadata.ProducerIDsPerSecond, e.wallMs()))
 }
 
 // mayLackRecords asks a journal that has voters whether all of them have followed this leader.

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/journal"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -103,6 +104,30 @@ func TestSlowCommitEndsNoSession(t *testing.T) {
 		time.Sleep(4 * time.Second)
 		if !c.Committed().Broker(1).Fenced {
 			t.Fatal("the broker is not fenced a session after that answer")
+		}
+	})
+}
+
+func TestBrokerSeesTheDeletionBeforeARestoreOfTheSameID(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, _ := shell(t, nil)
+		registerOne(t, c)
+		do[*kmsg.CreateTopicsResponse](t, c, createRequest("a"))
+		p := &publications{c: c}
+		if err := c.AddPublisher(t.Context(), p); err != nil {
+			t.Fatal(err)
+		}
+		image := c.Committed()
+		id := image.Topic("a").ID
+		var batches []journal.Batch
+		for i, r := range []metadata.Record{&metadata.RemoveTopicRecord{TopicID: id}, &metadata.TopicRecord{Name: "a", TopicID: id}} {
+			offset := image.Offset() + 1 + int64(i)
+			batches = append(batches, journal.Batch{Offset: offset, LastOffset: offset, Epoch: image.Epoch(), Values: encode(image, []metadata.Record{r})})
+		}
+		c.loader.enqueue(batches)
+		synctest.Wait()
+		if got := fmt.Sprint(p.topics); got != "[created a deleted a created a]" {
+			t.Errorf("the broker has seen %s", got)
 		}
 	})
 }

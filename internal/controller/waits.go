@@ -126,7 +126,7 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 		switch state := c.logOf(id).state; {
 		case state == logLost:
 			lost = append(lost, id)
-		case state != logPresent && bestLog.graceOver && bestLog.reaches(c.departureOf(id)):
+		case state != logPresent && c.standsInFor(bestLog, id):
 		case state != logPresent || !c.canLead(id):
 			ids = append(ids, id)
 		}

@@ -1,5 +1,7 @@
 package metadata
 
+import "gregor/internal/logreport"
+
 // SecurityProtocol is Kafka's number for the protocol of a listener.
 type SecurityProtocol int16
 
@@ -48,16 +50,13 @@ func (b *Broker) Endpoint(listener string) (Endpoint, bool) {
 	return Endpoint{}, false
 }
 
-// reportsFeature is logreport.Feature, which no broker of Apache Kafka has.
-const reportsFeature = "gregor.log.reports"
-
 // HasLost reports whether the directory that the metadata has for a replica of this broker says that the replica is lost. b may be nil.
 //
 // What format version 1 has for a loss is UNASSIGNED to Apache Kafka. A broker of Apache Kafka with several directories leaves it at that
 // for a replica that a reassignment adds, until it restarts.
 func (b *Broker) HasLost(dir UUID) bool {
 	if dir == dirLostInFormat1 && b != nil && len(b.Dirs) > 1 {
-		return b.Features[reportsFeature].Max >= 1
+		return b.Features[logreport.Feature].Max >= 1
 	}
 	return dir.IsLostDir()
 }

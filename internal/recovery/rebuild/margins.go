@@ -22,14 +22,8 @@ type counter struct {
 var (
 	// Floors of the 64-bit numbers stay below 2^53 for centuries, so that JSON and metrics show them exactly.
 	offsets     = counter{name: "offset of the metadata log", margin: 1e9, perSecond: 1e5, limit: 1 << 62}
-	producerIDs = counter{name: "producer id", margin: 1e9, perSecond: 1e5, limit: math.MaxInt64 - 1<<40}
+	producerIDs = counter{name: "producer id", margin: 1e9, perSecond: metadata.ProducerIDsPerSecond, limit: math.MaxInt64 - 1<<40}
 	epochs      = counter{name: "epoch", margin: 1e5, perSecond: 1, limit: math.MaxInt32 - 1<<21}
-)
-
-const (
-	floorsBeginMs = 1_767_225_600_000 // 2026-01-01
-	// maxFloorSeconds is 34 years. A clock that is far ahead uses up at most half of the epochs.
-	maxFloorSeconds = 1 << 30
 )
 
 // IsRecovered reports whether metadata has numbers that only a recovery reaches.
@@ -45,6 +39,5 @@ func (c counter) above(highest, nowMs int64) (int64, error) {
 	if margin < c.margin/100 {
 		return 0, fmt.Errorf("a source has the %s %d, and there is no room above it; that source is probably damaged, so leave it out", c.name, highest)
 	}
-	floor := min((nowMs-floorsBeginMs)/1000, maxFloorSeconds) * c.perSecond
-	return max(highest+margin, floor), nil
+	return max(highest+margin, metadata.Floor(c.perSecond, nowMs)), nil
 }

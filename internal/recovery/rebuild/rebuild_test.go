@@ -222,7 +222,7 @@ func TestAllNumbersRiseAboveEverySource(t *testing.T) {
 }
 
 func TestASecondRecoveryFromTheSameBackupRepeatsNoNumber(t *testing.T) {
-	const hourMs, nowMs = 3_600_000, floorsBeginMs + 1e10
+	const hourMs, nowMs = 3_600_000, 1_777_225_600_000
 	for _, c := range []counter{offsets, producerIDs, epochs} {
 		first, _ := c.above(7, nowMs)
 		second, _ := c.above(7, nowMs+hourMs)

@@ -20,7 +20,7 @@ var outageMutations = []mutation{
 	{"intact replicas wait for a silent one", "all-killed", "",
 		change("controller/completeness.go", "&& c.isProvenComplete(id) {", "&& c.isProvenComplete(id) && false {")},
 	{"an election waits for a stale replica", "stale-replica", "",
-		change("controller/completeness.go", "if !bestLog.graceOver ||", "if true || !bestLog.graceOver ||")},
+		change("controller/completeness.go", "return l.graceOver &&", "return false && l.graceOver &&")},
 	{"an unclean election waits for logs that are gone", "removed-all-replicas", "",
 		change("controller/completeness.go", "(forced || allLost || l.graceOver)", "(forced || false && (allLost || l.graceOver))")},
 	{"the metadata forgets deleted topics", "missed-deletion", "",
