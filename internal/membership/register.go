@@ -53,7 +53,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 		o.Dirs.SetBrokerEpoch(r.BrokerEpoch)
 		m.keeper.registered(r)
 	}
-	g.request = func() *kmsg.BrokerRegistrationRequest { return m.registrationRequest(o.Dirs, g.last.Load() == nil) }
+	g.request = func() *kmsg.BrokerRegistrationRequest { return m.registrationRequest(o.Dirs) }
 	g.hung.dirs = o.Dirs
 	g.epoch.Store(-1)
 	m.o.Problems.Watch(g.reportContact)
@@ -64,12 +64,12 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 // not a broker.
 func (m *Member) HeartbeatNow() { signal(m.heartbeatSoon) }
 
-func (m *Member) registrationRequest(dirs *log.Dirs, first bool) *kmsg.BrokerRegistrationRequest {
+func (m *Member) registrationRequest(dirs *log.Dirs) *kmsg.BrokerRegistrationRequest {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.SetVersion(4)
 	req.BrokerID, req.ClusterID = m.id.NodeID, m.id.ClusterID
 	req.IncarnationID = metadata.NewUUID()
-	if !m.imported.IsZero() && first {
+	if !m.imported.IsZero() {
 		req.IncarnationID = m.imported // so the broker keeps its place in the ISRs
 	}
 	for _, a := range m.o.Listeners.Advertised() {
@@ -141,6 +141,7 @@ func (m *Member) RegisterController(to forward.Controller) {
 				f.Name, f.MinSupportedVersion, f.MaxSupportedVersion = name, r.Min, r.Max
 				req.Features = append(req.Features, f)
 			}
+			logreport.AnnounceController(req)
 			resp, err := forward.Ask[*kmsg.ControllerRegistrationResponse](ctx, to, req)
 			if err == nil {
 				err = kerr.ErrorForCode(resp.ErrorCode)

@@ -72,7 +72,12 @@ func (g *Registration) Register(ctx context.Context) error {
 	began, warned := time.Now(), time.Time{}
 	patience := g.live.Load().Millis("initial.broker.registration.timeout.ms")
 	req := g.request()
-	g.onAttempt(req.IncarnationID)
+	if last := g.last.Load(); last != nil {
+		// A process keeps its incarnation, as in Kafka. The directories know that one, so a hung disk need not be waited for.
+		req.IncarnationID = last.IncarnationID
+	} else {
+		g.onAttempt(req.IncarnationID)
+	}
 	g.waits.begin(forRegistration, "the active controller has not answered the registration of this broker")
 	defer g.waits.end()
 	for {

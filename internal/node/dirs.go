@@ -25,6 +25,7 @@ type storage struct {
 	reportFailure atomic.Pointer[func()] // see watchDirs
 	syncs         timing.Histogram       // of the files in the log directories
 	setAside      diskSearch
+	leftOut       []string // see leaveOutHungDirs
 }
 
 func (s *storage) close() error {
@@ -56,7 +57,7 @@ func (n *Node) lockDirs(v *config.Values) error {
 		metadataDir = ""
 	}
 	n.storage.locked, err = log.LockDirs(log.DirsOptions{
-		FS:                      n.hooks.disk(vfs.Timed{Synced: n.storage.syncs.Add}),
+		FS:                      vfs.Without(n.hooks.disk(vfs.Timed{Synced: n.storage.syncs.Add}), n.storage.leftOut),
 		Paths:                   v.LogDirs(),
 		MetadataDir:             metadataDir,
 		ClusterID:               n.ClusterID(),

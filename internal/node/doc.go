@@ -8,7 +8,7 @@
 //	start.go         the order of a start
 //	stop.go          the order of a stop, and failure
 //	check.go         the checks of a start, without the start
-//	dirs.go          wiring of the log directories; hung.go: a disk that hangs, also during a stop
+//	dirs.go          wiring of the log directories; hung.go, hung_start.go: a disk that hangs
 //	set_aside.go     the search for set-aside data in them
 //	replicas.go      wiring of the replica manager
 //	coordinators.go  wiring of the coordinators of groups, transactions and share groups

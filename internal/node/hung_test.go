@@ -29,6 +29,7 @@ type twoDisksCluster struct {
 	freezer       vfs.Freezer
 	full          atomic.Bool // /data/a is
 	client        *kgo.Client
+	startSick     func()
 }
 
 func newTwoDisksCluster(t *testing.T, onZooKeeper bool) *twoDisksCluster {
@@ -40,7 +41,10 @@ func newTwoDisksCluster(t *testing.T, onZooKeeper bool) *twoDisksCluster {
 		first, second = []string{connect, "broker.id=1"}, []string{connect, "broker.id=2"}
 	}
 	c.healthy = c.start(vfs.NewMem(nil), append(first, "log.dirs=/data"))
-	c.sick = c.start(&vfs.Fault{FS: fillable{c.disk, &c.full}, Hook: c.freezer.Hook}, append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
+	c.startSick = func() {
+		c.sick = c.start(&vfs.Fault{FS: fillable{c.disk, &c.full}, Hook: c.freezer.Hook}, append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
+	}
+	c.startSick()
 	t.Cleanup(c.freezer.Thaw)
 	c.client = kit.Client(t, c.healthy.Addr(""), kgo.ProduceRequestTimeout(10*time.Minute), kgo.MetadataMinAge(50*time.Millisecond))
 	// The disks take turns.
@@ -155,6 +159,40 @@ func TestStopWithAHungDiskHandsOverAndClosesTheOthers(t *testing.T) {
 	if _, err := c.disk.Stat("/data/b/.kafka_cleanshutdown"); err != nil {
 		t.Errorf("the healthy disk was not closed cleanly: %v", err)
 	}
+}
+
+func TestStartLeavesAHungDiskOut(t *testing.T) {
+	t.Parallel()
+	for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newTwoDisksCluster(t, onZooKeeper)
+			restart := func(between func()) {
+				if err := c.sick.Close(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				between()
+				c.startSick()
+			}
+			restart(func() { c.freezer.Freeze("/data/a") })
+			c.await("follows-b", 1, 2)
+			c.await("alone-a", -1, 0)
+			restart(c.freezer.Thaw)
+			c.await("follows-a", 1, 2)
+			kit.ReadPartition(t, c.healthy.Addr(""), "alone-a", 0, 1)
+		})
+	}
+}
+
+func TestBrokerWithAHungDiskRegistersAgain(t *testing.T) {
+	t.Parallel()
+	c := newTwoDisksCluster(t, false)
+	c.freezer.Freeze("/data/a")
+	c.await("leads-a", 1, 1)
+	if _, err := c.client.Broker(1).Request(kit.Context(t), &kmsg.UnregisterBrokerRequest{BrokerID: 2}); err != nil {
+		t.Fatal(err)
+	}
+	c.await("leads-b", 1, 2)
 }
 
 type fillable struct {

@@ -21,6 +21,9 @@ import (
 func Start(ctx context.Context, o Options) (*Node, error) {
 	began := time.Now()
 	n := newNode(o)
+	if err := n.leaveOutHungDirs(ctx, o.Config); err != nil {
+		return nil, err
+	}
 	if err := n.configure(o); err != nil {
 		return nil, err
 	}

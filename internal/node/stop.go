@@ -50,13 +50,16 @@ func (n *Node) close(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// keepMetadataLocked returns an error if the stop has left the metadata log open. Its own directory then stays locked until the log is
+// keepMetadataLocked returns an error if the stop has left the metadata log open. Its directory then stays locked until the log is
 // closed, so that a node which the same program starts next does not share the files.
 func (s *storage) keepMetadataLocked(journalClosed <-chan struct{}) error {
 	select {
 	case <-journalClosed:
 		return nil
 	default:
+	}
+	if s.dirs != nil {
+		s.dirs.KeepMetadataDirLocked(journalClosed)
 	}
 	if lock := s.metadata; lock != nil {
 		s.metadata = nil

@@ -162,10 +162,7 @@ func (e *Engine) probeDisk() error {
 	go func() {
 		defer close(done)
 		// This file never changes, so its first byte can be written again at any time. Errors are left to the log's own writes.
-		if f, err := withoutRetries(e.o.FS).Reopen(filepath.Join(e.dir, "partition.metadata")); err == nil {
-			_ = vfs.Rewrite(f, 0, 1)
-			_ = f.Close()
-		}
+		vfs.Probe(withoutRetries(e.o.FS), filepath.Join(e.dir, "partition.metadata"))
 	}()
 	return nil
 }

@@ -1,0 +1,51 @@
+package node
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/log/vfs"
+)
+
+// leaveOutHungDirs keeps a hung disk from holding up the start of a broker that has others. Its directory then counts as failed until the
+// next start, so it gets twice the time that it has in a running broker. The start waits on if it cannot do without that disk.
+func (n *Node) leaveOutHungDirs(ctx context.Context, v *config.Values) error {
+	dirs, timeout := v.LogDirs(), v.Millis("log.dir.hang.timeout.ms")
+	if len(dirs) < 2 || timeout == 0 || !v.OnZooKeeper() && v.Roles().Controller && !v.Roles().Broker {
+		return nil
+	}
+	disk, answered := n.disk, make(chan string, len(dirs))
+	for _, dir := range dirs {
+		go func() {
+			vfs.Probe(disk, filepath.Join(dir, vfs.WatchdogFile))
+			answered <- dir
+		}()
+	}
+	hasMetadata := func(dir string) bool {
+		return !v.OnZooKeeper() && filepath.Clean(dir) == filepath.Clean(v.MetadataDir())
+	}
+	silent := slices.Clone(dirs)
+	for timeouts := 0; len(silent) > 0; {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case dir := <-answered:
+			silent = slices.DeleteFunc(silent, func(other string) bool { return other == dir })
+			continue
+		case <-time.After(timeout):
+			timeouts++
+		}
+		if timeouts == 1 {
+			n.log.Warn("the start waits for disks that do not answer; check them", "dirs", silent)
+		} else if len(silent) < len(dirs) && !slices.ContainsFunc(silent, hasMetadata) {
+			n.log.Error("starting without disks that do not answer; repair them, and restart the broker", "dirs", silent)
+			n.storage.leftOut = silent
+			n.disk = vfs.Without(disk, silent)
+			break
+		}
+	}
+	return nil
+}
