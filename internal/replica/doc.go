@@ -9,7 +9,7 @@
 // responses, [leader] moves the high watermark and changes the ISR, [proposals] sends these changes to the controller. Small loops run
 // them (fetchers.go, tick.go); for an Inline manager the caller does (stepped.go). See docs/replication.md.
 //
-// Lock order: Manager.publishing, Manager.lockReplica,
+// Lock order: Manager.publishing, Manager.lockReplica, Partition.futureMu,
 // Partition.epochMu, Partition.roleMu, Manager.mu, moves.mu or leader.mu, then the log's. Callbacks of
 // waiters and acknowledgements are called with no lock held, except epochMu: they must not append to a [CoordinatorLog].
 //

@@ -19,6 +19,7 @@ var errDiskHung = fmt.Errorf("%w: its disk does not answer", ErrStorage)
 // progress is how far the workers of a replica's disk have followed the metadata.
 type progress struct {
 	disk               atomic.Pointer[disk] // where its log is, or is about to be
+	switchingTo        atomic.Pointer[disk] // nil except in the last step of a move, which needs two disks
 	begun              atomic.Bool          // it has had its first role, and requests find it
 	stepQueued         atomic.Bool          // takeStep will run
 	removed            atomic.Bool          // the metadata has removed it
@@ -50,7 +51,10 @@ func (p *Partition) watchdog() *vfs.Watchdog {
 	return nil
 }
 
-func (p *Partition) diskHangs() bool { return p.watchdog().Hung() }
+func (p *Partition) diskHangs() bool {
+	target := p.switchingTo.Load()
+	return p.watchdog().Hung() || target != nil && target.watchdog.Hung()
+}
 
 // unlessHung does a step for one replica, on behalf of a goroutine that serves all disks. It returns false if it has skipped the step, or
 // has left it behind on a hung disk. busy keeps the replica's next step from beginning until that one has ended.

@@ -159,3 +159,75 @@ func TestFetcherForgetsTheNamesOfDeletedTopics(t *testing.T) {
 		t.Errorf("the fetcher still has %v", names)
 	}
 }
+
+func TestHangAtTheBeginningOfAMoveHoldsUpNothingElse(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 3) // in /a, /b and /c
+		d.topic("u", 1) // in /a
+		freezer := d.freeze("/b")
+		defer freezer.Thaw()
+		go func() { _ = d.manager.MoveReplica("u", 0, d.dirID("/b")) }() // it fails if the test has ended
+		synctest.Wait()
+		wantErr(t, "the other move", d.manager.MoveReplica("t", 2, d.dirID("/a")), nil)
+		d.publish(elect("u", 2, node, 2))
+		time.Sleep(time.Second)
+		if leader, _ := d.partition("u", 0).Leader(); leader != 2 || d.pathOf(d.partition("t", 2)) != "/a" {
+			t.Errorf("u-0 has the leader %d, and t-2 is in %s; want 2 and /a", leader, d.pathOf(d.partition("t", 2)))
+		}
+		freezer.Thaw()
+		synctest.Wait()
+	})
+}
+
+func TestHangAtTheEndOfAMoveReachesTheController(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.close()
+		d.hangTimeout = time.Second
+		d.open()
+		d.topic("t", 1)
+		d.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: metadata.NoLeaderChange, Directories: []metadata.UUID{d.dirID("/a")}})
+		var freezer vfs.Freezer
+		defer freezer.Thaw()
+		d.short.Store(new(func(op vfs.Op, name string) error {
+			if op == vfs.OpRename && strings.HasSuffix(name, "-future") {
+				freezer.Freeze("/b")
+			}
+			return freezer.Hook(op, name)
+		}))
+		p := d.partition("t", 0)
+		wantErr(t, "the move", d.manager.MoveReplica("t", 0, d.dirID("/b")), nil)
+		time.Sleep(3 * time.Second)
+		d.mu.Lock()
+		told := d.told[p.key()]
+		d.mu.Unlock()
+		if told != d.dirID("/b") {
+			t.Fatal("the controller has not heard that the replica depends on the hung disk")
+		}
+		_, err := p.Append(batch("a"), AcksLeader, NoEpoch, log.Client)
+		wantErr(t, "an append during the hang", err, ErrStorage)
+		d.short.Store(nil)
+		freezer.Thaw()
+		time.Sleep(3 * time.Second)
+		_, err = p.Append(batch("a"), AcksLeader, NoEpoch, log.Client)
+		wantErr(t, "an append after the hang", err, nil)
+	})
+}
+
+func TestJobsForOneNameKeepTheirOrder(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		ran := make(chan string, 3)
+		thaw := make(chan struct{})
+		r := &round{}
+		r.add(laneKey{dir: d.dirID("/a")}, func() {
+			<-thaw
+			ran <- "deletion"
+		}, log.Name{Topic: "t"})
+		r.add(laneKey{dir: d.dirID("/b")}, func() { ran <- "namesake" }, log.Name{Topic: "T"})
+		r.add(laneKey{dir: d.dirID("/b")}, func() { ran <- "other" }, log.Name{Topic: "u"})
+		d.manager.workers.run(r, time.Second)
+		close(thaw)
+		if got := []string{<-ran, <-ran, <-ran}; !slices.Equal(got, []string{"other", "deletion", "namesake"}) {
+			t.Errorf("the jobs ran in the order %v", got)
+		}
+	})
+}

@@ -29,20 +29,18 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 	if p.diskHangs() || m.o.Dirs.Watchdog(dir).Hung() {
 		return p.errorf(errDiskHung)
 	}
-	p.roleMu.RLock() // the future log must not be replaced between its comparison with the log and the switch
-	defer p.roleMu.RUnlock()
+	p.futureMu.Lock()
+	defer p.futureMu.Unlock()
 	l := p.log.Load()
 	if l == nil {
 		return p.errorf(ErrStorage)
 	}
-	m.moves.mu.Lock()
-	defer m.moves.mu.Unlock()
 	if f := m.o.Dirs.Future(topic, partition); f != nil {
 		if metadata.UUID(m.o.Dirs.DirOf(f)) == dir {
 			m.moves.add(p)
 			return nil
 		}
-		delete(m.moves.inProgress, p.key())
+		m.moves.remove(p)
 		m.failures.Clear(health.LogMoveFailed, p.subject())
 		if err := m.o.Dirs.DeleteFuture(topic, partition); err != nil && f.Err() == nil {
 			return err
@@ -51,11 +49,12 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 	if metadata.UUID(m.o.Dirs.DirOf(l)) == dir {
 		return nil
 	}
-	if _, err := m.o.Dirs.CreateFuture(topic, partition, dir); err != nil {
+	future, err := m.o.Dirs.CreateFuture(topic, partition, dir)
+	if err != nil {
 		return err
 	}
-	m.logger.Info("moving a replica to another log directory", "topic", topic, "partition", partition, "from", l.Dir(), "to", m.o.Dirs.Future(topic, partition).Dir())
-	delete(m.moves.inProgress, p.key()) // a move that has just finished may still be listed, and would take this one with it
+	m.logger.Info("moving a replica to another log directory", "topic", topic, "partition", partition, "from", l.Dir(), "to", future.Dir())
+	m.moves.remove(p) // a move that has just finished may still be listed, and would take this one with it
 	m.moves.add(p)
 	return nil
 }
@@ -112,8 +111,16 @@ type move struct {
 	begun  bool // the first step is done
 }
 
-// add starts or continues a move. mu is held.
+func (ms *moves) remove(p *Partition) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	delete(ms.inProgress, p.key())
+}
+
+// add starts or continues a move.
 func (ms *moves) add(p *Partition) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
 	if ms.inProgress == nil {
 		ms.inProgress = make(map[partitionKey]*move)
 	}
@@ -128,12 +135,14 @@ func (ms *moves) add(p *Partition) {
 
 // resumeMove continues a move that an earlier process began, or deletes the copy if it is not needed.
 func (m *Manager) resumeMove(p *Partition) {
+	if !p.futureMu.TryLock() {
+		return // the holder deals with the copy, and may wait for another disk
+	}
+	defer p.futureMu.Unlock()
 	f, l := m.o.Dirs.Future(p.topic, p.index), p.log.Load()
 	if f == nil || l == nil {
 		return
 	}
-	m.moves.mu.Lock()
-	defer m.moves.mu.Unlock()
 	if m.o.Dirs.DirOf(f) == m.o.Dirs.DirOf(l) || metadata.UUID(f.TopicID()) != p.id {
 		if err := m.o.Dirs.DeleteFuture(p.topic, p.index); err != nil {
 			m.logger.Warn("cannot remove an unfinished copy of a log", "dir", f.Dir(), "error", err.Error())
@@ -242,6 +251,7 @@ func (m *Manager) advanceUnlessHung(mv *move) (bool, bool, error) {
 	var done, progress bool
 	var err error
 	if !unlessHung(&mv.p.copying, func() { done, progress, err = m.advanceMove(mv) }, mv.p.watchdog(), target) {
+		m.reportStuckSwitch(mv.p)
 		return false, false, errDiskHung
 	}
 	return done, progress, err

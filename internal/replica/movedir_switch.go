@@ -8,7 +8,7 @@ import (
 )
 
 // The last step of a move to another log directory closes the replica's log and opens the copy in its place. Clients notice only a
-// pause. Requests that change the log or the move hold roleMu, and so wait for the switch. Reads hold no lock; one that meets the closed
+// pause. Requests that change the log or the move wait for the switch. Reads hold no lock; one that meets the closed
 // log is repeated. Retention does not wait: what it deletes meanwhile, it deletes again from the copy.
 
 // errLogLostInSwitch says that the switch has failed half way, so that the replica has neither log until the broker restarts.
@@ -38,6 +38,18 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	return true, nil
 }
 
+// reportStuckSwitch places a replica in its new directory early if that disk hangs during the switch, so that the controller moves the
+// leadership. The copy has all records by then.
+func (m *Manager) reportStuckSwitch(p *Partition) {
+	target, mp := p.switchingTo.Load(), m.metadataOf(p)
+	if target == nil || !target.watchdog.Hung() || mp == nil || m.o.AssignDirs == nil {
+		return
+	}
+	if mp.Dir(m.o.NodeID) == p.dir() && mp.InISR(m.o.NodeID) {
+		m.placements.tell(p.key(), target.id)
+	}
+}
+
 // loseLog takes a replica offline, unless it has been removed or has got another log meanwhile.
 func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
 	defer m.lockReplica(p)() // a change of the role relies on the log that it has seen
@@ -49,6 +61,10 @@ func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
 
 // switchLogs returns the log that has replaced l, or nil if there is none yet.
 func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
+	if !p.futureMu.TryLock() {
+		return nil, nil // the move is being changed, which may wait for a third disk
+	}
+	defer p.futureMu.Unlock()
 	p.epochMu.RLock() // a leader epoch that is just beginning has chosen its log, and does not hold roleMu all the time
 	defer p.epochMu.RUnlock()
 	p.lockRole() // blocks appends and changes of the role
@@ -61,6 +77,8 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	if err := follow(l, f); err != nil || f.EndOffset() != l.EndOffset() {
 		return nil, err
 	}
+	p.switchingTo.Store(m.diskWith(m.o.Dirs.DirOf(f)))
+	defer p.switchingTo.Store(nil)
 	moved, err := m.o.Dirs.Promote(p.topic, p.index)
 	if err != nil && m.o.Dirs.Get(p.topic, p.index) != l {
 		return nil, fmt.Errorf("%w: %w", errLogLostInSwitch, err)

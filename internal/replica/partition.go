@@ -27,6 +27,9 @@ type Partition struct {
 	config        atomic.Pointer[TopicConfig]
 	configsQueued atomic.Int32 // changes that wait for the disk
 
+	// futureMu is held while the future log is created or deleted, and from its last comparison with the log to the end of the switch.
+	futureMu sync.Mutex
+
 	// epochMu is held for reading by an append of a coordinator, and for writing while a leader epoch begins. So the coordinator
 	// never meets the moment without a leader between two epochs of one leadership. The switch to another log directory holds it for
 	// reading too.

@@ -194,6 +194,13 @@ func (p *Partition) IsReadable(o *ReadOptions) bool {
 	return o.Offset < limit
 }
 
+// CanWait reports whether records may still come for a Read. They cannot if the disk hangs, another broker leads, or the log has been
+// truncated below the offset.
+func (p *Partition) CanWait(o *ReadOptions) bool {
+	l, _ := p.readable(o)
+	return l != nil && o.Offset <= l.EndOffset()
+}
+
 // readable returns the log and the offset up to which it may be read; -1 if it cannot be read here.
 func (p *Partition) readable(o *ReadOptions) (l *log.Log, limit int64) {
 	l = p.following(o)

@@ -117,3 +117,15 @@ func TestMinBytesCountOnlyStableRecordsForReadCommitted(t *testing.T) {
 		waiting.expect("0: records", 0)
 	})
 }
+
+func TestPollEndsWhenItsOffsetIsTruncatedAway(t *testing.T) {
+	forEachSender(t, 1<<20, func(f *fixture, ask func(int, int, ...int64) *testRequest) {
+		f.produceMany(0, 5)
+		waiting := ask(1, testMaxBytes, f.replica(0).Log().EndOffset())
+		if err := f.replica(0).Log().TruncateTo(0); err != nil {
+			f.t.Fatal(err)
+		}
+		f.produce(0)
+		waiting.expect("0: OFFSET_OUT_OF_RANGE", 0)
+	})
+}

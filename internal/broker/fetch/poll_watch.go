@@ -50,7 +50,7 @@ func (p *poll) count(w *watch, partition *replica.Partition, offset int64, maxBy
 	options := replica.ReadOptions{Offset: offset, MaxBytes: int(maxBytes), Committed: c.committed, Client: c.client, Replica: c.follower}
 	switch {
 	case !partition.IsReadable(&options):
-		return false
+		return !partition.CanWait(&options)
 	case p.minBytes <= 1:
 		return true
 	}
