@@ -247,6 +247,10 @@ func (r *runner) cleanUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	err = r.unthrottleAgain(ctx)
+	if err != nil {
+		return err
+	}
 	found, err := r.marker.read(ctx)
 	if err != nil {
 		return err

@@ -22,11 +22,12 @@ type runner struct {
 	planner *planner
 	result  Result
 
-	queue   []*move          // not requested yet, in the order of the plan
-	running []*move          // requested, or adopted
-	ended   []*move          // their throttle entries may still be in the lists
-	awaited []*move          // other people's, on which the goal depends
-	marked  map[string]*move // by the names of their marks
+	queue       []*move          // not requested yet, in the order of the plan
+	running     []*move          // requested, or adopted
+	ended       []*move          // their throttle entries may still be in the lists
+	unthrottled []*move          // whose entries have been removed
+	awaited     []*move          // other people's, on which the goal depends
+	marked      map[string]*move // by the names of their marks
 
 	up        map[int32]bool
 	downSince map[int32]time.Time // of the brokers that were up when the plan was made

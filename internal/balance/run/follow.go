@@ -261,8 +261,31 @@ func (r *runner) keepOnlyNearest(ctx context.Context, copying []*move) error {
 // unthrottleEnded removes the throttle entries of the moves that are over. A new replica that stayed throttled could fall out of sync.
 func (r *runner) unthrottleEnded(ctx context.Context, f *facts) error {
 	err := r.limiter.removeEntries(ctx, r.ended, r.running, f.reassignments)
-	if err == nil {
-		r.ended = nil
+	if err != nil {
+		return err
 	}
-	return err
+	r.unthrottled = append(r.unthrottled, atRest(r.ended, f.reassignments)...)
+	r.ended = nil
+	return nil
+}
+
+// unthrottleAgain looks once more at the entries of all moves of this run. A request that a stalled broker has passed on late may have
+// added them again, or a broker that was behind may not have shown them.
+func (r *runner) unthrottleAgain(ctx context.Context) error {
+	if len(r.unthrottled) == 0 {
+		return nil
+	}
+	reassignments, err := r.client.reassignments(ctx)
+	if err != nil {
+		return err
+	}
+	return r.limiter.removeEntries(ctx, atRest(r.unthrottled, reassignments), nil, nil)
+}
+
+// atRest leaves out the moves whose partitions are being reassigned. Somebody else may need the same entries for that.
+func atRest(moves []*move, reassignments map[partition]reassignment) []*move {
+	return slices.DeleteFunc(slices.Clone(moves), func(m *move) bool {
+		_, reassigning := reassignments[m.partition]
+		return reassigning
+	})
 }

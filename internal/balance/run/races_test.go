@@ -71,3 +71,23 @@ func TestLookKnowsAReassignmentThatBeginsRightBeforeItsMetadata(t *testing.T) {
 		}
 	})
 }
+
+func TestThrottleThatArrivesAfterItsMoveIsRemoved(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFake(t, 4, 3, 100*mib)
+		o := slow()
+		o.Parallel = 1
+		var first string
+		lists := f.topics["t"].settings
+		early := changingBefore(f, kmsg.AlterPartitionAssignments, 1, func() { first = lists[followerList] })
+		late := changingBefore(f, kmsg.AlterPartitionAssignments, 2, func() { lists[followerList] += "," + first })
+		client := func(broker int32) kmsg.Requestor {
+			if first == "" {
+				return early(broker)
+			}
+			return late(broker)
+		}
+		begin(client, emptyThird, o).end(t, nil)
+		f.wantRemains()
+	})
+}
