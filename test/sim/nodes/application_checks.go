@@ -11,8 +11,12 @@ import (
 )
 
 // mustWork reports whether all partitions that the application needs must serve. A slow disk keeps its leaderships while it answers,
-// and on the slowest one a synced write takes longer than the application waits for an answer.
+// and on the slowest one a synced write takes longer than the application waits for an answer. A leader that no broker reaches takes
+// records, but a transaction needs connections in both directions between its coordinator and its leaders, as in Kafka.
 func (a *application) mustWork() bool {
+	if a.world.known.leaderStays {
+		return false
+	}
 	for _, m := range a.world.brokers() {
 		if f := m.diskFault.Load(); f != nil && f.longest == slowestCall {
 			return false

@@ -24,6 +24,7 @@ type knowledge struct {
 	altered     []*machine // the operator has removed or replaced files, or changed where the node looks for them
 	unreachable []*machine // the network is in their way now
 	notAhead    []*machine // the metadata proves that they have no acknowledged record which the others did not get
+	leaderStays bool       // a broker that only clients reach keeps its leaderships: its one follower cannot tell on which side the fault is
 }
 
 func (k *knowledge) hasMajority(counts func(*machine) bool) bool {

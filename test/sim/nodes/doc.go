@@ -23,7 +23,7 @@
 // Some of the mistakes are nobody's fault. Any one disk of a node is slow, hangs or is full: a data disk, the disk of the metadata log,
 // or the only one. A machine goes silent, also while all others are killed or lose their power. A link works in one direction only. A
 // leader dies with records that no follower has, or a broker misses a deletion. An outage lasts until the cluster has shown that it
-// serves, so no node can wait it out. These things must hold too, except in the worlds of onlyByName:
+// serves, so no node can wait it out. These things must hold too:
 //
 //   - No broker is fenced for the disk or the death of another machine, nor for one of its two data disks.
 //   - A fenced broker is not ready, and a healthy node is. No controller allows a restart while a voter is down, or before it votes.

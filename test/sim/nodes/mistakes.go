@@ -58,13 +58,6 @@ var operatorMistakes = []mistake{
 // none of the layouts, so no other follows them.
 var movingMistakes = []string{"balance", "decommission", "replication-factor", "decommission-log-dir", "automatic-balancing"}
 
-// onlyByName are the worlds that the program does not pass. They run only if Options.Mistakes names them.
-var onlyByName = []string{
-	// One follower cannot tell on which side a link is broken, so its leader stays. The partition takes records, but the markers of
-	// transactions do not reach it.
-	"unreachable-broker-of-two",
-}
-
 // harmlessMistakes take no file from a broker.
 var harmlessMistakes = []string{
 	"faults", "early-start", "swapped-disks", "changed-node-id", "moved-broker", "wrong-chroot", "voters-to-bootstrap", "wrong-voter-list",
@@ -96,7 +89,7 @@ func LayoutNames() (names []string) {
 
 func (w *world) allowedMistakes() []mistake {
 	return slices.DeleteFunc(slices.Clone(mistakes), func(m mistake) bool {
-		return !isAllowed(w.options.Mistakes, m.name) || len(w.options.Mistakes) == 0 && slices.Contains(onlyByName, m.name)
+		return !isAllowed(w.options.Mistakes, m.name)
 	})
 }
 

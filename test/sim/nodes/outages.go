@@ -200,7 +200,9 @@ func unreachableBroker(w *world) {
 	if w.onZooKeeper() { // that is unreachableController
 		brokers = without(brokers, w.activeControllers()...)
 	}
+	w.known.leaderStays = hasTwoBrokers(w)
 	w.liveWithLink(pick(w, brokers), firewall)
+	w.known.leaderStays = false
 }
 
 // unreachableController puts the active controller behind a firewall, through which it still reaches ZooKeeper.
