@@ -89,7 +89,7 @@ func (p *cleanerPool) run() {
 			}
 			running++
 			go func() {
-				p.d.Watchdog(p.d.DirOf(l)).Await(func() { p.clean(l, dirt, cfg) }) // a hung disk keeps no thread
+				l.Watchdog().Await(func() { p.clean(l, dirt, cfg) }) // a hung disk keeps no thread
 				done <- struct{}{}
 			}()
 		}

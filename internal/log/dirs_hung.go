@@ -75,6 +75,9 @@ func (d *Dirs) Watchdog(id [16]byte) *vfs.Watchdog {
 	return nil
 }
 
+// Watchdog returns the watchdog of the log's disk, or nil.
+func (l *Log) Watchdog() *vfs.Watchdog { return l.o.watchdog }
+
 func (d *Dirs) watchdogs() (all []*vfs.Watchdog) {
 	for _, dir := range d.dirs {
 		all = append(all, dir.watchdog)

@@ -226,7 +226,7 @@ func (d *Dirs) scrubLog(l *Log, pay func(int) error) error {
 			d.saveScrub()
 		}
 		var err error
-		if !d.Watchdog(d.DirOf(l)).Try(func() { err = l.scrubSegments(list[i:i+1], count) }) {
+		if !l.Watchdog().Try(func() { err = l.scrubSegments(list[i:i+1], count) }) {
 			return ErrDirOffline // the hung disk is a problem of its own, and the pass goes on with the others
 		}
 		if err != nil {

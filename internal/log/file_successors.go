@@ -32,7 +32,7 @@ func (l *Log) saveSuccessors() {
 		return
 	}
 	defer l.structure.Unlock()
-	if l.gone() != nil {
+	if l.gone() != nil || l.hole.Load() != nil { // on a full disk the old lines may be the only trace of the hole
 		return
 	}
 	list, state := *l.segments.Load(), l.successors

@@ -90,6 +90,8 @@ type Options struct {
 	gotIdentity   func()           // it has a new partition.metadata, see logIdentity; may be nil
 	epochsOverdue func(change int) // see Dirs.countOverdueEpochs; may be nil
 
+	watchdog *vfs.Watchdog // may be nil
+
 	inTurn func(work func(context.Context)) // see background.inTurn; nil: there is no background
 
 	files    *openFiles    // of all logs of a node; nil: not counted

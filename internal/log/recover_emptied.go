@@ -29,7 +29,7 @@ func (l *Log) wasOnDisk(from int64, next *segment) bool {
 	return err == nil && !lost
 }
 
-// removeEmptied removes the files of emptied segments, which a repair would take for its own. findHole has noted the loss.
+// removeEmptied removes the files of emptied segments, when the loss is noted elsewhere or lies below the log start.
 func (l *Log) removeEmptied(bases []int64) error {
 	for _, base := range bases {
 		for _, suffix := range [...]string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {

@@ -62,9 +62,6 @@ func (l *Log) load() error {
 	if err := l.findHole(list, names, emptied); err != nil {
 		return err
 	}
-	if err := l.removeEmptied(emptied); err != nil {
-		return err
-	}
 	return l.recover(list, lost || l.remote.epochsIncomplete)
 }
 

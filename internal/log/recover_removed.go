@@ -110,9 +110,10 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 	path, name := filepath.Join(l.dir, holeFile), PartitionDirName(l.o.Topic, l.o.Partition)
 	had, known := l.segmentsAtStop(list)
 	if len(had.bases) == 0 {
-		had.bases = slices.Concat(emptied, l.missingSuccessors(list))
-		slices.Sort(had.bases)
+		had.bases = l.missingSuccessors(list)
 	}
+	had.bases = slices.Concat(had.bases, emptied)
+	slices.Sort(had.bases)
 	if !known && len(had.bases) > 0 {
 		had.start = max(min(list[0].base, had.bases[0]), l.o.LogStartOffset)
 		known = true
@@ -134,10 +135,10 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 	}
 	h, found := l.Hole()
 	if !found {
-		if noted {
-			return l.removeHoleFile()
+		if err := l.removeEmptied(emptied); err != nil || !noted {
+			return err
 		}
-		return nil
+		return l.removeHoleFile()
 	}
 	l.slog.Warn("segments of a log were removed; if other replicas have the records, they are copied from there; if this is the only replica, "+
 		"stop the broker and put the segments back; to free space, use kafka-delete-records or a shorter retention",
@@ -149,10 +150,13 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 		return base >= h.To || i >= 0 && list[i].base == base
 	})
 	err := l.writeHoleFile(had)
-	if isNoSpace(err) { // only this process knows then
+	if isNoSpace(err) { // the other traces stay for the next start
 		return nil
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return l.removeEmptied(emptied)
 }
 
 // restoreStart keeps records deleted that were below the log start when their segment, which is back now, was removed. With

@@ -72,3 +72,21 @@ func (w *without) FreeBytes(name string) (free, total int64, err error) {
 	}
 	return w.FS.FreeBytes(name)
 }
+
+func (w *without) ReadSmall(name string) ([]byte, error) {
+	return get(w, name, func(name string) ([]byte, error) { return ReadSmall(w.FS, name) })
+}
+
+func (w *without) RemoveInPieces(name string) error { return w.do(name, InPieces(w.FS).RemoveInPieces) }
+
+func (w *without) SyncPiece(name string, position int64) error {
+	return w.do(name, func(name string) error { return InPieces(w.FS).SyncPiece(name, position) })
+}
+
+func (w *without) OpenDisk(name string) (Disk, error) {
+	opener, ok := w.FS.(interface{ OpenDisk(string) (Disk, error) })
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return get(w, name, opener.OpenDisk)
+}
