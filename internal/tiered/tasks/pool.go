@@ -2,9 +2,12 @@ package tasks
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"gregor/internal/log/vfs"
 )
 
 // pool runs the steps of jobs, a limited number at a time. There is one job for each key at most. A job with more to do goes to the
@@ -14,6 +17,7 @@ type pool[K comparable] struct {
 	size    func() int
 	backoff Backoff
 	step    func(context.Context, K) (more bool, err error)
+	disk    func(K) *vfs.Watchdog // that a step may wait for; it may return nil
 	workers sync.WaitGroup
 
 	mu      sync.Mutex // a leaf
@@ -41,7 +45,8 @@ type failure struct {
 
 // newPool returns a pool that runs until ctx ends.
 func newPool[K comparable](ctx context.Context, size func() int, backoff Backoff, step func(context.Context, K) (bool, error)) *pool[K] {
-	return &pool[K]{ctx: ctx, size: size, backoff: backoff, step: step, jobs: map[K]*job[K]{}}
+	noDisk := func(K) *vfs.Watchdog { return nil }
+	return &pool[K]{ctx: ctx, size: size, backoff: backoff, step: step, disk: noDisk, jobs: map[K]*job[K]{}}
 }
 
 // add sees to it that a step for the key begins after this call. It does not shorten the wait after a failure.
@@ -86,14 +91,24 @@ func (p *pool[K]) startWorker() {
 	}
 }
 
+var errDiskHung = errors.New("the disk of the log does not answer")
+
 func (p *pool[K]) work() {
 	for {
 		ctx, j := p.take()
 		if j == nil {
 			return
 		}
-		more, err := p.step(ctx, j.key)
-		p.finish(j, more, err)
+		disk := p.disk(j.key)
+		if disk.Hung() {
+			p.finish(j, false, errDiskHung)
+			continue
+		}
+		// A step that is left behind on a hung disk keeps its job, so no second one begins for that key.
+		disk.Await(func() {
+			more, err := p.step(ctx, j.key)
+			p.finish(j, more, err)
+		})
 	}
 }
 
@@ -128,6 +143,9 @@ func (p *pool[K]) finish(j *job[K], more bool, err error) {
 	case more:
 		j.failure = failure{}
 		p.queue = append(p.queue, j)
+		if p.running == 0 { // the step was left behind
+			p.startWorker()
+		}
 	default:
 		delete(p.jobs, j.key)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/log"
+	"gregor/internal/log/vfs"
 	"gregor/internal/logging"
 	"gregor/internal/tiered"
 )
@@ -95,6 +96,9 @@ func New(o Options) *Tasks {
 	t.probes = newPool(ctx, func() int { return probesAtOnce }, o.Backoff, t.probe)
 	t.startedMs = o.Now().UnixMilli()
 	t.confirmations = newPool(ctx, o.Copiers, o.Backoff, t.confirmEarlierCopy)
+	for _, p := range []*pool[tiered.Partition]{t.surveys, t.copies, t.deletions, t.confirmations} {
+		p.disk = t.diskOf
+	}
 	t.unwatch = o.Board.Watch(t.reportProblems)
 	t.loops.Go(func() { t.watchReplicas(ctx) })
 	t.loops.Go(func() { t.sweepCatalog(ctx) })
@@ -137,6 +141,16 @@ func signal(c chan<- struct{}) {
 
 // partition returns nil if this broker has no such replica.
 func (t *Tasks) partition(id tiered.Partition) *partition { return (*t.partitions.Load())[id] }
+
+// diskOf returns nil if this broker has no log of a partition.
+func (t *Tasks) diskOf(id tiered.Partition) *vfs.Watchdog {
+	if p := t.partition(id); p != nil {
+		if l := p.currentReplica().Log(); l != nil {
+			return l.Watchdog()
+		}
+	}
+	return nil
+}
 
 func (p *partition) currentReplica() Replica { return *p.replica.Load() }
 
