@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -182,14 +183,18 @@ func (l *loader) add(b journal.Batch) error {
 	if l.delta == nil {
 		l.delta = metadata.NewDelta(l.image.Load())
 	}
-	for _, value := range b.Values {
+	records := make([]metadata.Versioned, len(b.Values))
+	for i, value := range b.Values {
 		r, err := metadata.Parse(value)
 		if err != nil {
 			return err
 		}
-		if l.reusesTopicID(r.Record) {
-			l.beginDelta()
-		}
+		records[i] = r
+	}
+	if slices.ContainsFunc(records, l.reusesTopicID) {
+		l.beginDelta() // before the batch, because a snapshot must not have half of one
+	}
+	for _, r := range records {
 		switch r.Record.(type) {
 		case *metadata.BeginTransactionRecord:
 			l.beginDelta()
@@ -212,8 +217,8 @@ func (l *loader) add(b journal.Batch) error {
 
 // reusesTopicID reports whether a record restores a topic that the delta has deleted. A delta has only one change for each id, and the
 // brokers would keep the old logs if they missed the deletion.
-func (l *loader) reusesTopicID(r metadata.Record) bool {
-	created, ok := r.(*metadata.TopicRecord)
+func (l *loader) reusesTopicID(r metadata.Versioned) bool {
+	created, ok := r.Record.(*metadata.TopicRecord)
 	return ok && l.delta.Topic(created.TopicID) != nil
 }
 

@@ -18,7 +18,7 @@ var durability = []mutation{
 		"if allKeepDepartures(m.hard.image) {", "if true {",
 		"internal/controller", "TestOnlyAProvenReplicaLeadsWithoutTheLastLeader"},
 	{"hide the deletion before a restore", "controller/loader.go",
-		"if l.reusesTopicID(r.Record) {", "if false {",
+		"if slices.ContainsFunc(records, l.reusesTopicID) {", "if false {",
 		"internal/controller", "TestBrokerSeesTheDeletionBeforeARestoreOfTheSameID"},
 	{"let the jobs for one name overtake each other", "replica/workers.go",
 		"earlier != nil && earlier != j {", "false {",
