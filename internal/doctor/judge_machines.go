@@ -53,7 +53,8 @@ func judgeDisks(f *facts) (found findings) {
 
 func judgeDisk(b *broker, d logDir, bytesPerSecond float64) (found findings) {
 	if d.Offline {
-		found.add(StatusError, fmt.Sprintf("Directory %q of %s is offline.", d.Path, b), "Repair or replace the disk, and restart the broker.")
+		found.add(StatusError, fmt.Sprintf("Directory %q of %s is offline.", d.Path, b),
+			"Repair or replace the disk. A disk that only hangs (log_dir_hung) returns by itself; otherwise restart the broker.")
 	}
 	if d.Offline || d.TotalBytes <= 0 {
 		return found

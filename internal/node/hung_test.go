@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/log/vfs"
 	"gregor/internal/logging"
+	"gregor/internal/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -222,6 +224,11 @@ func TestDiskThatStaysFullGivesWayAndStillServesReads(t *testing.T) {
 	c.write("follows-a", "leads-b")
 	c.await("alone-a", 2, 1)
 	kit.ReadPartition(t, c.healthy.Addr(""), "alone-a", 0, 1)
+	kit.Until(t, "the former leader sends its consumers away", func() bool {
+		p, _ := c.sick.broker.replicas.Partition("leads-a", 0)
+		_, err := p.Read(replica.ReadOptions{Client: &replica.ClientRead{}, LeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch})
+		return errors.Is(err, replica.ErrNotLeader)
+	})
 	if p := c.healthy.Image().Partition("leads-a", 0); p.InISR(2) || p.LeaderEpoch != epoch {
 		t.Errorf("the idle replica on the full disk has come back: %+v", p)
 	}

@@ -44,6 +44,10 @@ func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 	if l == nil || p.leaving.Load() || m.o.AssignDirs == nil || !m.current.Load().HasDirectories() {
 		return
 	}
+	if target := p.switchingTo.Load(); target != nil && target.id == mp.Dir(m.o.NodeID) {
+		m.placements.known(p.key(), target.id) // see reportStuckSwitch
+		return
+	}
 	if m.awaitsLeader(p, l, mp) {
 		m.placements.known(p.key(), mp.Dir(m.o.NodeID))
 		return

@@ -41,6 +41,7 @@ func (m *Manager) reviewFullDisks() {
 			return
 		}
 		r.add(laneKey{dir: p.dir()}, func() {
+			defer p.wakeClients() // see following
 			p.lockRole()
 			defer p.roleMu.Unlock()
 			if now := p.role.Load(); now.follower == f {

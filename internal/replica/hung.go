@@ -20,6 +20,7 @@ var errDiskHung = fmt.Errorf("%w: its disk does not answer", ErrStorage)
 type progress struct {
 	disk               atomic.Pointer[disk] // where its log is, or is about to be
 	switchingTo        atomic.Pointer[disk] // nil except in the last step of a move, which needs two disks
+	placedEarly        atomic.Bool          // see reportStuckSwitch
 	begun              atomic.Bool          // it has had its first role, and requests find it
 	stepQueued         atomic.Bool          // takeStep will run
 	removed            atomic.Bool          // the metadata has removed it

@@ -197,11 +197,14 @@ func TestHangAtTheEndOfAMoveReachesTheController(t *testing.T) {
 		p := d.partition("t", 0)
 		wantErr(t, "the move", d.manager.MoveReplica("t", 0, d.dirID("/b")), nil)
 		time.Sleep(3 * time.Second)
-		d.mu.Lock()
-		told := d.told[p.key()]
-		d.mu.Unlock()
-		if told != d.dirID("/b") {
-			t.Fatal("the controller has not heard that the replica depends on the hung disk")
+		for _, when := range []string{"at the hang", "after its answer"} {
+			d.mu.Lock()
+			told := d.told[p.key()]
+			d.mu.Unlock()
+			if told != d.dirID("/b") {
+				t.Fatalf("%s the controller has not heard that the replica depends on the hung disk", when)
+			}
+			d.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: metadata.NoLeaderChange, Directories: []metadata.UUID{told}})
 		}
 		_, err := p.Append(batch("a"), AcksLeader, NoEpoch, log.Client)
 		wantErr(t, "an append during the hang", err, ErrStorage)

@@ -246,7 +246,7 @@ var errHole = errors.New("segments of the log were removed; the move waits until
 func (m *Manager) advanceUnlessHung(mv *move) (bool, bool, error) {
 	var target *vfs.Watchdog
 	if f := m.o.Dirs.Future(mv.p.topic, mv.p.index); f != nil {
-		target = m.o.Dirs.Watchdog(m.o.Dirs.DirOf(f))
+		target = f.Watchdog()
 	}
 	var done, progress bool
 	var err error

@@ -20,6 +20,9 @@ var errMoveEnded = errors.New("the move has ended")
 // finishMove replaces the log with the future log, if that is complete. done says that the move has ended, with or without success.
 func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	moved, err := m.switchLogs(p, l)
+	if p.placedEarly.Swap(false) && moved == nil && !errors.Is(err, errLogLostInSwitch) {
+		m.placements.tell(p.key(), p.dir())
+	}
 	switch {
 	case errors.Is(err, errLogLostInSwitch):
 		m.logger.Error("replica offline: its move to another log directory failed; restart the broker to finish it",
@@ -39,13 +42,14 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 }
 
 // reportStuckSwitch places a replica in its new directory early if that disk hangs during the switch, so that the controller moves the
-// leadership. The copy has all records by then.
+// leadership. After a crash the old log still counts, unless the switch has retired it.
 func (m *Manager) reportStuckSwitch(p *Partition) {
 	target, mp := p.switchingTo.Load(), m.metadataOf(p)
 	if target == nil || !target.watchdog.Hung() || mp == nil || m.o.AssignDirs == nil {
 		return
 	}
 	if mp.Dir(m.o.NodeID) == p.dir() && mp.InISR(m.o.NodeID) {
+		p.placedEarly.Store(true)
 		m.placements.tell(p.key(), target.id)
 	}
 }
@@ -74,11 +78,11 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	if p.log.Load() != l || r.gone || r.offline || f == nil {
 		return nil, errMoveEnded
 	}
+	p.switchingTo.Store(m.diskWith(m.o.Dirs.DirOf(f)))
+	defer p.switchingTo.Store(nil)
 	if err := follow(l, f); err != nil || f.EndOffset() != l.EndOffset() {
 		return nil, err
 	}
-	p.switchingTo.Store(m.diskWith(m.o.Dirs.DirOf(f)))
-	defer p.switchingTo.Store(nil)
 	moved, err := m.o.Dirs.Promote(p.topic, p.index)
 	if err != nil && m.o.Dirs.Get(p.topic, p.index) != l {
 		return nil, fmt.Errorf("%w: %w", errLogLostInSwitch, err)

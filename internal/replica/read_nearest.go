@@ -65,9 +65,9 @@ func isNear(b *metadata.Broker, c *ClientRead) bool {
 }
 
 // following returns the log of a follower that a client may read; nil if this broker does not follow, or if the client must ask
-// the leader.
+// the leader. A follower with a full disk gets no records, and some clients stay with a former leader for as long as it answers.
 func (p *Partition) following(o *ReadOptions) *log.Log {
-	if r := p.role.Load(); o.Client == nil || r.follower == nil || r.gone || r.offline || p.diskHangs() {
+	if r := p.role.Load(); o.Client == nil || r.follower == nil || r.follower.staysOut || r.gone || r.offline || p.diskHangs() {
 		return nil
 	}
 	return p.log.Load()

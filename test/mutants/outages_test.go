@@ -2,6 +2,12 @@ package mutants
 
 // outages has mistakes that make others wait, and that the simulations do not reach.
 var outages = []mutation{
+	{"let a hung disk take the workers of tiered storage", "tiered/tasks/pool.go",
+		"disk := p.disk(j.key)", "var disk *vfs.Watchdog",
+		"internal/tiered/tasks", "TestPoolLeavesAHungDiskBehind"},
+	{"keep consumers at a follower with a full disk", "replica/read_nearest.go",
+		" || r.follower.staysOut", "",
+		"internal/node", "TestDiskThatStaysFullGivesWayAndStillServesReads"},
 	{"wait for a hung disk at the start", "node/hung_start.go",
 		"} else if len(silent) < len(dirs) &&", "} else if false &&",
 		"internal/node", "TestStartLeavesAHungDiskOut"},
