@@ -33,7 +33,7 @@ var mutations = []mutation{
 	{"count only the ISR, not who is about to be in it", "replica/leader.go",
 		"|| ld.proposed != nil && slices.Contains(ld.proposed.isr, id)", "", ""},
 	{"an offset's commit acknowledges whatever epoch it was written in", "replica/append.go",
-		"ld.epoch != epoch", "false", "-sim.faults=isolate,pause,elect"},
+		"ld.epoch != epoch", "false", "-sim.nodes=3; -sim.faults=isolate,pause,elect; -sim.await=0.5; -sim.every=400ms"},
 	{"never tell a follower that its log diverges", "replica/read.go",
 		"if found < epoch || end < offset {", "if false {", ""},
 	{"a broker that comes back stays in the ISR", "controller/registration.go",

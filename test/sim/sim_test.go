@@ -19,6 +19,7 @@ var (
 	kinds = flag.String("sim.faults", "", "only these kinds of faults, separated by commas")
 	loses = flag.Int("sim.power", -1, "0: no machine loses power; 1: any does, with flushes; 2: one at a time, without")
 	late  = flag.Float64("sim.late", -1, "the share of messages that come when nobody waits for them any more")
+	stand = flag.Float64("sim.await", -1, "the share of produce requests that stand still before they wait for their commit")
 	every = flag.Duration("sim.every", 0, "the average time between two faults")
 	meta  = flag.Bool("sim.metafuse", false, "a node that dies while writing does so in its metadata log")
 	trace = flag.Bool("sim.trace", false, "print everything that happens")
@@ -63,6 +64,9 @@ func focus(t *testing.T, o Options) Options {
 	}
 	if o.Power == powerLost {
 		o.MinISR = min(2, o.Replicas)
+	}
+	if *stand >= 0 {
+		o.SlowAwait = *stand
 	}
 	if *late >= 0 {
 		o.Late = *late

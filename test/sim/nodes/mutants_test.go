@@ -58,7 +58,8 @@ var mutations = []mutation{
 
 	{"a metadata disk that is not mounted is formatted", "unmounted-disk", "single", beginEmptyMetadataLog},
 	{"reordered log.dirs begin a new metadata log", "reordered-log-dirs", "single", beginEmptyMetadataLog},
-	{"the logs of a missing disk begin again at offset 0", "unmounted-disk,dropped-log-dir", "single,controller-and-broker", electLostReplica},
+	{"the logs of a missing disk begin again at offset 0", "unmounted-disk,dropped-log-dir", "single,controller-and-broker", slices.Concat(
+		electLostReplica, change("controller/completeness.go", "if !slices.ContainsFunc(c.replicas, c.mayHaveAll) {", "if false {"))},
 	{"a removed partition directory is not noticed", "removed-partition", "combined,controller-and-brokers", slices.Concat(
 		change("log/dirs_missing.go", "if hadRecords && places[key] == 0 {", "if false && hadRecords {"),
 		change("log/dirs_last_run.go", " && !dir.changed.Load()", ""))},
