@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -96,7 +97,10 @@ func (b *budget) grantFirst(queue []*budgetWait) []*budgetWait {
 }
 
 // connBudget is the budget as the frame reader of one connection uses it.
-type connBudget struct{ conn *Conn }
+type connBudget struct {
+	conn *Conn
+	held atomic.Int64
+}
 
 // Acquire takes n bytes. Without a limit it counts nothing, so that a limit which is set later does not include
 // requests that were read before.
@@ -111,6 +115,7 @@ func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	if err := c.conn.server.budget.acquire(c.conn.ctx, int64(n), begun); err != nil {
 		return 0, errConnClosing
 	}
+	c.held.Add(int64(n))
 	c.conn.limitFrameTime(n)
 	return n, nil
 }
@@ -128,5 +133,22 @@ func (c *Conn) limitFrameTime(n int) {
 	c.setReadTimeout(min(l.idle, l.frameGrace+time.Duration(n)*time.Second/slowestBytesPerSecond))
 }
 
-func (c *connBudget) Charge(n int)  { c.conn.server.budget.charge(int64(n)) }
-func (c *connBudget) Release(n int) { c.conn.server.budget.release(int64(n)) }
+func (c *connBudget) Charge(n int) {
+	c.conn.server.budget.charge(int64(n))
+	c.held.Add(int64(n))
+}
+
+// Release returns n bytes, as far as writeOff has not returned them.
+func (c *connBudget) Release(n int) {
+	for {
+		held := c.held.Load()
+		part := min(held, int64(n))
+		if c.held.CompareAndSwap(held, held-part) {
+			c.conn.server.budget.release(part)
+			return
+		}
+	}
+}
+
+// writeOff returns the bytes of requests that may wait for a hung disk for ever.
+func (c *connBudget) writeOff() { c.conn.server.budget.release(c.held.Swap(0)) }

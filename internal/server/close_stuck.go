@@ -30,6 +30,7 @@ func (s *Server) closeWhere(reason string, selects func(*Conn) bool) (closed int
 		}
 		closed++
 		go func() {
+			c.budget.writeOff()
 			if tcp := wire.TCP(c.net); tcp != nil {
 				_ = tcp.CloseWrite() // Close tells the client nothing until a running sendfile has returned
 			}

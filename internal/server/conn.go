@@ -27,6 +27,7 @@ type Conn struct {
 
 	server    *Server
 	number    uint64
+	budget    connBudget
 	net       net.Conn
 	received  []byte // see wire.EarlyConn
 	host      string // client address in Kafka's form: "/127.0.0.1"
@@ -131,7 +132,7 @@ func (c *Conn) start() {
 	if len(c.received) > 0 {
 		source = io.MultiReader(bytes.NewReader(c.received), source)
 	}
-	c.frames = wire.NewFrameReader(source, &c.server.pool, &connBudget{conn: c})
+	c.frames = wire.NewFrameReader(source, &c.server.pool, &c.budget)
 	c.read()
 }
 

@@ -215,6 +215,7 @@ func (s *Server) accept(name string, nc net.Conn) {
 		}
 	}
 	c := &Conn{server: s, net: nc, received: received, host: clientHost(nc.RemoteAddr()), listener: name, principal: Anonymous}
+	c.budget.conn = c
 	c.number = s.lastNumber.Add(1)
 	if s.newState != nil {
 		c.State = s.newState()

@@ -54,18 +54,32 @@ func (s *store) put(ctx context.Context, key string, body io.Reader, size int64)
 	if err != nil {
 		return err
 	}
-	if err := acquire(ctx, s.parts); err != nil {
-		return err
-	}
-	content, last, err := source.next()
-	if err == nil && !last {
-		return s.putInParts(ctx, key, content, source)
-	}
-	defer func() { <-s.parts }()
+	content, last, err := s.readPart(ctx, source)
 	if err != nil {
 		return err
 	}
+	if !last {
+		return s.putInParts(ctx, key, content, source)
+	}
+	defer func() { <-s.parts }()
 	return s.call(ctx, s.putRequest(key, content, options))
+}
+
+// readPart takes one of the places for parts in memory, which the caller gives back unless there is an error. A body on a hung disk
+// keeps its place only until ctx ends, because the other uploads need the places.
+func (s *store) readPart(ctx context.Context, source *partReader) (content []byte, last bool, err error) {
+	if err := acquire(ctx, s.parts); err != nil {
+		return nil, false, err
+	}
+	keepPlace := context.AfterFunc(ctx, func() { <-s.parts })
+	content, last, err = source.next()
+	if !keepPlace() {
+		return nil, false, context.Cause(ctx)
+	}
+	if err != nil {
+		<-s.parts
+	}
+	return content, last, err
 }
 
 // putRequest stores an object with one request.
@@ -179,13 +193,12 @@ func (s *store) sendParts(ctx context.Context, key, id string, content []byte, s
 			fail(fmt.Errorf("%w: the object needs more than %d parts; raise their size", objstore.ErrRefused, maxParts))
 			break
 		}
-		if acquire(ctx, own) != nil || acquire(ctx, s.parts) != nil {
+		if acquire(ctx, own) != nil {
 			break
 		}
 		var err error
-		content, last, err = source.next()
+		content, last, err = s.readPart(ctx, source)
 		if err != nil {
-			<-s.parts
 			fail(err)
 			break
 		}
