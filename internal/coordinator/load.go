@@ -18,6 +18,10 @@ var errStopped = errors.New("coordinator: stopped")
 func (s *Shard[E, R]) load() error {
 	s.machine = s.options.New(s.partition)
 	s.batch = batch{}
+	// An append that was left behind on a hung disk may still extend the log, also an empty one. Reads fail until that append has ended.
+	if _, err := s.log.Read(s.log.EndOffset(), loadBytes); err != nil {
+		return fmt.Errorf("cannot read the log: %w", err)
+	}
 	offset := s.log.StartOffset()
 	for offset < s.log.EndOffset() {
 		select {

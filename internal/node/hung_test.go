@@ -77,6 +77,12 @@ func (c *twoDisksCluster) start(disk vfs.FS, props []string) *Node {
 
 func (c *twoDisksCluster) create(topic string, replicas ...int32) {
 	c.t.Helper()
+	c.createEmpty(topic, replicas...)
+	c.write(topic)
+}
+
+func (c *twoDisksCluster) createEmpty(topic string, replicas ...int32) {
+	c.t.Helper()
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: topic, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
@@ -88,7 +94,6 @@ func (c *twoDisksCluster) create(topic string, replicas ...int32) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	c.write(topic)
 }
 
 func (c *twoDisksCluster) write(topics ...string) {
@@ -195,6 +200,31 @@ func TestBrokerWithAHungDiskRegistersAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.await("leads-b", 1, 2)
+}
+
+// The coordinators of a broker send its own markers one request at a time, so a request without an answer would stop them all.
+func TestMarkerForAHungDiskGetsAnAnswer(t *testing.T) {
+	t.Parallel()
+	for _, topic := range []string{"leads-a", "__consumer_offsets"} {
+		t.Run(topic, func(t *testing.T) {
+			t.Parallel()
+			c := newTwoDisksCluster(t, false)
+			c.create("alone-b", 2)
+			c.createEmpty("__consumer_offsets", 2)
+			mark := func() int16 {
+				topics := []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: topic, Partitions: []int32{0}}}
+				req := &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 1000, Topics: topics}}}
+				answers := make(chan *kmsg.WriteTxnMarkersResponse, 1)
+				go c.sick.broker.server.WriteTxnMarkers(req, func(resp *kmsg.WriteTxnMarkersResponse) { answers <- resp })
+				return kit.Receive(t, "the answer to a marker", answers).Markers[0].Topics[0].Partitions[0].ErrorCode
+			}
+			kit.Until(t, "a marker is written", func() bool { return mark() == 0 })
+			c.freezer.Freeze("/data/a")
+			if err := kerr.ErrorForCode(mark()); !kerr.IsRetriable(err) {
+				t.Errorf("got %v, want an error after which the marker is sent again", err)
+			}
+		})
+	}
 }
 
 type fillable struct {

@@ -1,6 +1,10 @@
 package replica
 
-import "gregor/internal/log"
+import (
+	"slices"
+
+	"gregor/internal/log"
+)
 
 // Acks values of a Produce request.
 const (
@@ -38,13 +42,23 @@ func (p *Partition) RefuseUnlessDuplicate(batch []byte, acks int16, refusal erro
 
 // AppendAt is Append with acks=all, for a batch that must get a certain offset. It can also return log.ErrUnexpectedOffset.
 func (p *Partition) AppendAt(batch []byte, epoch int32, offset int64) (Appended, error) {
-	return p.append(AcksAll, epoch, appendArgs{records: batch, at: &offset})
+	return p.appendUnlessHung(epoch, appendArgs{records: slices.Clone(batch), at: &offset})
 }
 
 // AppendMarker ends a producer's transaction in this partition, with acks=all. The last stable offset moves when the marker is
 // committed, see [Partition.AwaitCommit]. Errors: log.ErrInvalidProducerEpoch, log.ErrCoordinatorFenced, those of Append.
 func (p *Partition) AppendMarker(m log.Marker, epoch int32) (Appended, error) {
-	return p.append(AcksAll, epoch, appendArgs{marker: &m})
+	return p.appendUnlessHung(epoch, appendArgs{marker: &m})
+}
+
+// AppendOwn is Append with acks=all, for records that this broker produces itself.
+func (p *Partition) AppendOwn(records []byte) (Appended, error) {
+	return p.appendUnlessHung(NoEpoch, appendArgs{records: slices.Clone(records), origin: log.Client, guard: log.Unverified})
+}
+
+// appendUnlessHung is for callers without a connection that could be closed. See OnDisk.
+func (p *Partition) appendUnlessHung(epoch int32, a appendArgs) (Appended, error) {
+	return OnDisk(p, func() (Appended, error) { return p.append(AcksAll, epoch, a) })
 }
 
 // appendArgs is the argument of an append: batches or a marker.

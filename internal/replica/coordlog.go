@@ -35,18 +35,20 @@ func (p *Partition) CoordinatorLog() CoordinatorLog {
 }
 
 // append appends with the same requirement for the ISR as acks=all. The epoch in which the coordinator got the log stands for all
-// later epochs of the leadership.
+// later epochs of the leadership. After ErrStorage the coordinator must give up the batch, and load the log again.
 func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int64, err error) {
 	if err := c.p.checkDisk(); err != nil {
 		return 0, err
 	}
-	c.p.epochMu.RLock()
-	defer c.p.epochMu.RUnlock()
-	if c.leadership != nil && leaderEpoch == c.firstEpoch {
-		leaderEpoch = c.leadership.newest.Load().epoch
-	}
-	info, err := c.p.append(AcksAll, leaderEpoch, a)
-	return info.LastOffset, err
+	return OnDisk(c.p, func() (int64, error) {
+		c.p.epochMu.RLock()
+		defer c.p.epochMu.RUnlock()
+		if c.leadership != nil && leaderEpoch == c.firstEpoch {
+			leaderEpoch = c.leadership.newest.Load().epoch
+		}
+		info, err := c.p.append(AcksAll, leaderEpoch, a)
+		return info.LastOffset, err
+	})
 }
 
 // Append appends batches as the leader of an epoch. It returns the last offset.
@@ -83,11 +85,13 @@ func (c CoordinatorLog) OnCommitted(f func(offset int64)) {
 
 // Read returns whole batches up to the log's end, or nothing at the end.
 func (c CoordinatorLog) Read(from int64, maxBytes int) ([]byte, error) {
-	batches, err := c.read(from, maxBytes)
-	if c.p.awaitSwitch(err) {
-		return c.read(from, maxBytes)
-	}
-	return batches, err
+	return OnDisk(c.p, func() ([]byte, error) {
+		batches, err := c.read(from, maxBytes)
+		if c.p.awaitSwitch(err) {
+			return c.read(from, maxBytes)
+		}
+		return batches, err
+	})
 }
 
 func (c CoordinatorLog) read(from int64, maxBytes int) ([]byte, error) {

@@ -30,7 +30,7 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 		done(-1, p.errorf(log.ErrOffsetOutOfRange))
 		return
 	}
-	ld, err = p.raiseStart(before, NoEpoch)
+	ld, err = OnDisk(p, func() (*leader, error) { return p.raiseStart(before, NoEpoch) })
 	if err != nil {
 		done(-1, err)
 		return

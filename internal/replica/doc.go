@@ -16,7 +16,7 @@
 // Where things are:
 //
 //	manager.go, publish.go, workers.go               follows the metadata, with workers for each disk
-//	hung.go, full.go                                 replicas on a disk that hangs, is behind, or stays full
+//	hung.go, hung_calls.go, full.go                  replicas on a disk that hangs, is behind, or stays full
 //	logs.go, lost.go                                 finds the log of a replica; replicas whose logs are gone
 //	config.go                                        gives logs their topics' settings; only then retention and compaction begin
 //	partition.go, become.go                          a replica and its role

@@ -21,6 +21,7 @@ type progress struct {
 	disk               atomic.Pointer[disk] // where its log is, or is about to be
 	switchingTo        atomic.Pointer[disk] // nil except in the last step of a move, which needs two disks
 	placedEarly        atomic.Bool          // see reportStuckSwitch
+	leftBehind         atomic.Int32         // calls of OnDisk that have not returned
 	begun              atomic.Bool          // it has had its first role, and requests find it
 	stepQueued         atomic.Bool          // takeStep will run
 	removed            atomic.Bool          // the metadata has removed it
@@ -54,7 +55,7 @@ func (p *Partition) watchdog() *vfs.Watchdog {
 
 func (p *Partition) diskHangs() bool {
 	target := p.switchingTo.Load()
-	return p.watchdog().Hung() || target != nil && target.watchdog.Hung()
+	return p.watchdog().Hung() || p.leftBehind.Load() > 0 || target != nil && target.watchdog.Hung()
 }
 
 // unlessHung does a step for one replica, on behalf of a goroutine that serves all disks. It returns false if it has skipped the step, or

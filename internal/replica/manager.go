@@ -79,6 +79,8 @@ type Options struct {
 
 	// Patience is how long Publish waits for a disk; 0: without limit.
 	Patience time.Duration
+	// SeveralDisks says that the broker has more than one log directory. See [OnDisk].
+	SeveralDisks bool
 
 	// OnLeader is called for each leader epoch that begins here, OnResign for its end: in order for one partition, concurrently
 	// for several, and before Publish returns. They must return soon. If the disk is behind, they come later, and Publish makes an

@@ -26,12 +26,15 @@ func (ld *leader) awaitsRestore() bool {
 // ContinueAfter makes the empty log of a leader continue after remote records. A partition without any gets a state whose Start is its
 // End. It does nothing unless AwaitsRestore is true.
 func (p *Partition) ContinueAfter(state log.RemoteState, leaderEpoch int32) error {
-	if err := p.continueAfter(state, leaderEpoch); err != nil {
-		return err
-	}
-	p.noteTiered()
-	p.advanced()
-	return nil
+	_, err := OnDisk(p, func() (none struct{}, err error) {
+		err = p.continueAfter(state, leaderEpoch)
+		if err == nil {
+			p.noteTiered()
+			p.advanced()
+		}
+		return none, err
+	})
+	return err
 }
 
 func (p *Partition) continueAfter(state log.RemoteState, leaderEpoch int32) error {

@@ -52,7 +52,13 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	var asked []*heldQueue
 	for i := range batches {
 		o := &batches[i]
-		q, err := o.Partition.holdOpening(o, add)
+		var q *heldQueue
+		var err error
+		if m.o.SeveralDisks && len(asked) > 0 && !o.Partition.diskHangs() {
+			q, err = o.holdBehind(&asked, add)
+		} else {
+			q, err = o.Partition.holdOpening(o, add)
+		}
 		if err != nil || q == nil {
 			if err != nil {
 				o.Append(0, err)
@@ -60,11 +66,13 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 			continue
 		}
 		v.ProducerID, v.ProducerEpoch = o.ProducerID, o.ProducerEpoch
-		v.Partitions = append(v.Partitions, TopicPartition{o.Partition.topic, o.Partition.index})
 		asked = append(asked, q)
 	}
 	if len(asked) == 0 {
 		return
+	}
+	for _, q := range asked {
+		v.Partitions = append(v.Partitions, TopicPartition{q.p.topic, q.p.index})
 	}
 	m.o.Verify(v, func(errs []error) {
 		for i, q := range asked {
@@ -72,9 +80,31 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 			if i < len(errs) && errs[i] != nil {
 				err = errors.Join(ErrNotVerified, errs[i])
 			}
-			q.answered(err)
+			if m.o.SeveralDisks {
+				q.p.watchdog().Await(func() { q.answered(err) })
+			} else {
+				q.answered(err)
+			}
 		}
 	})
+}
+
+// holdBehind is holdOpening while earlier queues wait for their question to the coordinator. If the disk hangs, it refuses those and
+// takes them from the list. Otherwise the producer's retries for healthy disks would join them, and wait too.
+func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err error) {
+	returned := make(chan struct{})
+	ended := o.Partition.watchdog().Await(func() {
+		defer close(returned)
+		q, err = o.Partition.holdOpening(o, add)
+	})
+	if !ended {
+		for _, other := range *earlier {
+			go other.answered(errDiskHung) // it may be on the same disk
+		}
+		*earlier = nil
+	}
+	<-returned
+	return q, err
 }
 
 // heldAppends are the appends of a partition that wait for the coordinators of their transactions.

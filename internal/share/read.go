@@ -36,7 +36,9 @@ func (p *partition) available() int64 {
 	if !ok {
 		return 0
 	}
-	return p.replica.Available(new(p.readOptions(offset, 0, false)))
+	o := p.readOptions(offset, 0, false)
+	bytes, _ := replica.OnDisk(p.replica, func() (int64, error) { return p.replica.Available(&o), nil }) // a hung disk has none
+	return bytes
 }
 
 // read acquires records, and returns the batches that contain them. If it fails after it has acquired some, their locks expire.
@@ -79,7 +81,7 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if offset < p.replica.LocalStartOffset() {
 			o.MaxBytes = min(maxBytes, max(2*p.remoteBytesUsed, minRemoteBytes))
 		}
-		res, err := p.replica.Read(o)
+		res, err := p.replica.ReadUnlessHung(o)     // sessions with other partitions need mu
 		if errors.Is(err, replica.ErrFencedEpoch) { // the replica wakes the poll when it has its new role
 			err = nil
 		}
@@ -143,7 +145,7 @@ func (p *partition) forgetPending() {
 
 // scan offers the batches of a read to the window. It looks at their headers only.
 func (p *partition) scan(g *flight.Grant, res *replica.ReadResult, offset int64) (extents []extent, err error) {
-	scanner := record.NewScanner(res.Slice, headerChunk)
+	scanner := record.NewScanner(p.replica.RecordsUnlessHung(res), headerChunk)
 	defer scanner.Close()
 	for at, end, more := int64(0), int64(res.Slice.Len()), true; at < end && more; {
 		b, size, err := scanner.Header(at, end)

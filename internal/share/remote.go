@@ -12,7 +12,6 @@ import (
 	"gregor/internal/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/sharestate"
-	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
 )
@@ -141,7 +140,7 @@ func (m *Manager) produce(ctx context.Context, topic *metadata.Topic, partition 
 	if err != nil {
 		return err
 	}
-	a, err := p.Append(batch, replica.AcksAll, replica.NoEpoch, log.Client)
+	a, err := p.AppendOwn(batch)
 	if err != nil || a.Committed {
 		return err
 	}

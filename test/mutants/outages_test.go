@@ -2,6 +2,21 @@ package mutants
 
 // outages has mistakes that make others wait, and that the simulations do not reach.
 var outages = []mutation{
+	{"let markers and coordinators wait for a hung disk", "node/replicas.go",
+		"len(n.live.Load().LogDirs()) > 1", "false",
+		"internal/node", "TestMarkerForAHungDiskGetsAnAnswer"},
+	{"let a repetition overtake a call on a hung disk", "replica/hung.go",
+		" || p.leftBehind.Load() > 0", "",
+		"internal/replica", "TestNothingOvertakesACallThatWasLeftBehind"},
+	{"append the verified batches behind one that hangs", "replica/verify.go",
+		"q.p.watchdog().Await(func() { q.answered(err) })", "q.answered(err)",
+		"internal/replica", "TestTransactionOpensBesideAnAppendThatHangs"},
+	{"count the memory of stuck requests for ever", "server/close_stuck.go",
+		"c.budget.writeOff()", "",
+		"internal/server", "TestStuckRequestGivesItsMemoryBack"},
+	{"keep the place of a part whose body hangs", "objstore/s3/upload.go",
+		"context.AfterFunc(ctx, func() { <-s.parts })", "func() bool { return true }",
+		"internal/objstore/s3", "TestBodyThatHangsGivesItsPlaceBack"},
 	{"let a hung disk take the workers of tiered storage", "tiered/tasks/pool.go",
 		"disk := p.disk(j.key)", "var disk *vfs.Watchdog",
 		"internal/tiered/tasks", "TestPoolLeavesAHungDiskBehind"},

@@ -143,7 +143,7 @@ func (t *Topic) append(ctx context.Context, topic *metadata.Topic, index int32, 
 	if err != nil {
 		return err
 	}
-	info, err := part.Append(builder.Build(), replica.AcksAll, replica.NoEpoch, log.Client)
+	info, err := part.AppendOwn(builder.Build())
 	if err != nil || info.Committed {
 		return err
 	}

@@ -39,6 +39,10 @@ func (l Local) Read(ctx context.Context, of Leadership, from Position) ([]byte, 
 	if err != nil {
 		return nil, err
 	}
+	return replica.OnDisk(partition, func() ([]byte, error) { return readLocal(ctx, partition, of, from) })
+}
+
+func readLocal(ctx context.Context, partition *replica.Partition, of Leadership, from Position) ([]byte, error) {
 	result, err := partition.ReadWaiting(ctx, replica.ReadOptions{
 		Offset: from.Offset, LastFetchedEpoch: from.LastEpoch, LeaderEpoch: of.Epoch, MaxBytes: readBytes, AtLeastOne: true,
 	})
