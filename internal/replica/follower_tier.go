@@ -45,7 +45,7 @@ func (m *Manager) startAfterTier(f *follower, at tierStart, done func(error)) {
 	}
 	q := &m.tierStarts
 	q.mu.Lock()
-	q.waiting = append(q.waiting, func() { f.p.watchdog().Await(job) })
+	q.waiting = append(q.waiting, func() { f.p.awaitDisk(job) })
 	needsWorker := q.workers < tierStartsAtOnce
 	if needsWorker {
 		q.workers++

@@ -1,12 +1,18 @@
 package replica
 
 import (
+	"cmp"
+	"fmt"
 	"io"
 	"sync/atomic"
+	"time"
 )
 
+// ErrLeftBehind is the ErrStorage of a call that has begun, and may still have its effect.
+var ErrLeftBehind = fmt.Errorf("%w, and the call has not returned", errDiskHung)
+
 // OnDisk makes a call that needs the disk of a replica, for a caller on which replicas of other disks depend: a coordinator, the sender
-// of markers, or the holder of a shared lock. If the disk hangs, OnDisk leaves the call behind, and returns ErrStorage.
+// of markers, or the holder of a shared lock. If the disk hangs, OnDisk leaves the call behind, and returns ErrLeftBehind.
 //
 // That call may still have its effect, so the caller must not use its arguments again. The replica refuses all work until the call has
 // returned. Therefore a repetition cannot overtake it: a late marker would end the producer's next transaction.
@@ -22,12 +28,12 @@ func onDisk[T any](p *Partition, call func() (T, error), discard func(T)) (none 
 		return call()
 	}
 	if p.diskHangs() {
-		return none, p.errorf(errDiskHung)
+		return none, cmp.Or(p.checkDisk(), p.errorf(errDiskHung))
 	}
 	var result T
 	var err error
 	var settled atomic.Bool // by the end of the call or by the hang, whichever comes first
-	ended := p.watchdog().Await(func() {
+	ended := p.awaitDisk(func() {
 		result, err = call()
 		if settled.Swap(true) {
 			discard(result)
@@ -42,7 +48,26 @@ func onDisk[T any](p *Partition, call func() (T, error), discard func(T)) (none 
 		p.leftBehind.Add(-1)
 		return result, err
 	}
-	return none, p.errorf(errDiskHung)
+	return none, p.errorf(ErrLeftBehind)
+}
+
+// awaitDisk is [vfs.Watchdog.Await] for a replica. The last step of a move can begin at any time, and then the work depends on a second
+// disk. That is rare, so awaitDisk only looks for it once a second.
+func (p *Partition) awaitDisk(work func()) (ended bool) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		work()
+	}()
+	for !p.diskHangs() {
+		select {
+		case <-done:
+			return true
+		case <-p.watchdog().Hangs():
+		case <-time.After(time.Second):
+		}
+	}
+	return false
 }
 
 // ReadUnlessHung is Read by the rules of OnDisk.

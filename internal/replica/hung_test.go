@@ -195,7 +195,11 @@ func TestHangAtTheEndOfAMoveReachesTheController(t *testing.T) {
 			return freezer.Hook(op, name)
 		}))
 		p := d.partition("t", 0)
+		d.manager.o.SeveralDisks = true
 		wantErr(t, "the move", d.manager.MoveReplica("t", 0, d.dirID("/b")), nil)
+		synctest.Wait()
+		_, err := OnDisk(p, func() (int, error) { return 0, freezer.Hook(vfs.OpWrite, "/b") })
+		wantErr(t, "a call that waits for the switch", err, ErrLeftBehind)
 		time.Sleep(3 * time.Second)
 		for _, when := range []string{"at the hang", "after its answer"} {
 			d.mu.Lock()
@@ -206,7 +210,7 @@ func TestHangAtTheEndOfAMoveReachesTheController(t *testing.T) {
 			}
 			d.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: metadata.NoLeaderChange, Directories: []metadata.UUID{told}})
 		}
-		_, err := p.Append(batch("a"), AcksLeader, NoEpoch, log.Client)
+		_, err = p.Append(batch("a"), AcksLeader, NoEpoch, log.Client)
 		wantErr(t, "an append during the hang", err, ErrStorage)
 		d.short.Store(nil)
 		freezer.Thaw()

@@ -81,7 +81,7 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 				err = errors.Join(ErrNotVerified, errs[i])
 			}
 			if m.o.SeveralDisks {
-				q.p.watchdog().Await(func() { q.answered(err) })
+				q.p.awaitDisk(func() { q.answered(err) })
 			} else {
 				q.answered(err)
 			}
@@ -93,7 +93,7 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 // takes them from the list. Otherwise the producer's retries for healthy disks would join them, and wait too.
 func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err error) {
 	returned := make(chan struct{})
-	ended := o.Partition.watchdog().Await(func() {
+	ended := o.Partition.awaitDisk(func() {
 		defer close(returned)
 		q, err = o.Partition.holdOpening(o, add)
 	})

@@ -98,7 +98,7 @@ func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log
 		if res.Remote {
 			p.remoteBytesUsed = bytesUsed(res.Slice, extents)
 		}
-		if extents != nil {
+		if extents != nil && !errors.Is(err, replica.ErrStorage) { // on a hung disk the records could not be read either
 			return res.Slice, extents, nil
 		}
 		res.Slice.Close()

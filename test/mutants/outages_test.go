@@ -9,7 +9,7 @@ var outages = []mutation{
 		" || p.leftBehind.Load() > 0", "",
 		"internal/replica", "TestNothingOvertakesACallThatWasLeftBehind"},
 	{"append the verified batches behind one that hangs", "replica/verify.go",
-		"q.p.watchdog().Await(func() { q.answered(err) })", "q.answered(err)",
+		"q.p.awaitDisk(func() { q.answered(err) })", "q.answered(err)",
 		"internal/replica", "TestTransactionOpensBesideAnAppendThatHangs"},
 	{"count the memory of stuck requests for ever", "server/close_stuck.go",
 		"c.budget.writeOff()", "",

@@ -59,7 +59,7 @@ func (s *Sequencer) append(ctx context.Context, req *Request) *Response {
 	appended, err := partition.AppendAt(req.Batch, req.LeaderEpoch, req.Offset)
 	if err != nil {
 		// The error may be that of the flush. After a disk has failed, nobody knows how far the append got.
-		return answer(err, appended.Batches > 0 || errors.Is(err, log.ErrDirOffline) || errors.Is(err, replica.ErrStorage))
+		return answer(err, appended.Batches > 0 || errors.Is(err, log.ErrDirOffline) || errors.Is(err, replica.ErrLeftBehind))
 	}
 	committed := make(chan error, 1)
 	stopWaiting := partition.AwaitCommit(appended.LastOffset, appended.LeaderEpoch, func(err error) { committed <- err })
