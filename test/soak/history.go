@@ -39,8 +39,15 @@ func readHistory(path, commit string) (*history, error) {
 	return h, nil
 }
 
-// note stores a result at once, because the soak may be killed during its next job.
+// note stores a result at once, because the soak may be killed during its next job. It keeps what a soak in another clone has stored.
 func (h *history) note(r result) error {
+	if stored, err := readHistory(h.path, h.commit); err == nil {
+		for name, run := range stored.last {
+			if run.Ended.After(h.last[name].Ended) {
+				h.last[name] = run
+			}
+		}
+	}
 	h.last[r.job.name] = lastRun{Ended: time.Now(), Commit: h.commit, Passed: r.err == nil}
 	text, err := json.MarshalIndent(h.last, "", "\t")
 	if err != nil {
