@@ -206,7 +206,7 @@ func more(t *testing.T, s *kit.Server, want content) {
 	t.Helper()
 	c := kit.Client(t, s.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	fresh := fmt.Sprintf("later-%d", len(want))
-	kit.CreateTopic(t, s.Addr, fresh, 1)
+	kit.CreateTopic(t, s.Addr, fresh, 1, "retention.ms", "-1") // its records have old timestamps
 	for _, topic := range []string{"kept-zstd", fresh} {
 		for range 3 {
 			r := &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "later %d", len(want[topic][0])), Timestamp: time.UnixMilli(1_750_000_000_000)}

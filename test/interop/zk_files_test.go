@@ -135,14 +135,17 @@ func TestZooKeeperDamage(t *testing.T) {
 			s := zkStartOn(t, data, apache)
 			zkHistory(t, s, kit.Seed()+7, 1100)
 			s.Kill()
+			tear := func(dir string) { zkCut(t, zkNewest(t, dir, "log."), 400) }
+			empty := func(dir string) { zkTruncate(t, zkNewest(t, dir, "snapshot."), 0) }
+			flip := func(dir string) { zkFlip(t, zkNewest(t, dir, "snapshot."), 10) }
 			for _, damage := range []struct {
 				name string
-				do   func(version2 string)
+				do   [2]func(version2 string) // to our copy, and to Apache's
 			}{
-				{"torn log", func(dir string) { zkCut(t, zkNewest(t, dir, "log."), 400) }},
-				{"empty snapshot", func(dir string) { zkTruncate(t, zkNewest(t, dir, "snapshot."), 0) }},
-				// In the checksum itself: what Apache's read before it found a damage stays in its memory.
-				{"snapshot with a wrong byte", func(dir string) { zkFlip(t, zkNewest(t, dir, "snapshot."), 10) }},
+				{"torn log", [2]func(string){tear, tear}},
+				{"empty snapshot", [2]func(string){empty, empty}},
+				// Apache's server keeps parts of a snapshot that it has rejected, and may then fail to serve some nodes.
+				{"snapshot with a wrong byte", [2]func(string){flip, empty}},
 			} {
 				var dumps [2][]string
 				for i, apache := range []bool{false, true} {
@@ -150,7 +153,7 @@ func TestZooKeeperDamage(t *testing.T) {
 					if err := os.CopyFS(copied, os.DirFS(data)); err != nil {
 						t.Fatal(err)
 					}
-					damage.do(filepath.Join(copied, "version-2"))
+					damage.do[i](filepath.Join(copied, "version-2"))
 					opened := zkStartOn(t, copied, apache)
 					dumps[i] = zkDump(t, opened)
 					opened.Kill()

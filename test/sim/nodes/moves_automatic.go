@@ -214,4 +214,5 @@ func (w *moveWorld) fullDisk(m *machine) {
 	for _, m := range w.brokers() {
 		_ = m.disk.Remove("/other") // not all have it
 	}
+	w.pause(3 * autoInterval) // each broker measures its disks at its own time, so one may still seem full when another has room
 }

@@ -122,6 +122,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 37, Options{Mistakes: []string{"replaced-disk"}, Layouts: []string{"combined", "controllers-and-brokers"}})
 	// The operator placed a new topic on the broker that was being decommissioned.
 	checkSeed(t, 503823833390, Options{})
+	// The check began while the brokers still disagreed on which disks were full.
+	checkSeed(t, 1514, Options{})
 	// Voters refused each other for what they had seen before a recovery.
 	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})
 	// The only controller took a metadata log from before a topic that was created less than a second before its end.
