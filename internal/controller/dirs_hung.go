@@ -17,7 +17,7 @@ import (
 // election.
 
 // sickDisks are the directories that a broker's last heartbeat has named.
-type sickDisks struct{ hung, full []metadata.UUID }
+type sickDisks struct{ hung, full, exhausted []metadata.UUID }
 
 // noteHungDirs stores the hung and the full directories of a heartbeat, and reports whether the broker has any or had any until now.
 func (m *machine) noteHungDirs(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest, resp *kmsg.BrokerHeartbeatResponse) bool {
@@ -25,7 +25,8 @@ func (m *machine) noteHungDirs(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequ
 	if len(b.Dirs) > 0 {
 		logreport.SetHungDirs(&resp.UnknownTags, hung)
 	}
-	now := sickDisks{hung: dirsAmong(b, hung), full: dirsAmong(b, logreport.FullDirs(&req.UnknownTags))}
+	full, exhausted := logreport.FullDirs(&req.UnknownTags)
+	now := sickDisks{hung: dirsAmong(b, hung), full: dirsAmong(b, full), exhausted: dirsAmong(b, exhausted)}
 	if len(now.hung)+len(now.full) > 0 {
 		m.soft.disks[b.ID] = now
 		return true
@@ -69,7 +70,8 @@ func (m *machine) blocksWrites(at partitionAt, broker int32) bool {
 			able++
 		}
 	}
-	return able >= logreport.NeededBesideFull(at.topic.Name, at.minISR)
+	exhausted := slices.Contains(m.soft.disks[broker].exhausted, at.p.Dir(broker))
+	return able >= logreport.NeededBesideFull(at.topic.Name, at.minISR, exhausted)
 }
 
 // followHungDirs takes a broker's replicas on hung or full disks out of their ISRs, and elects the others where there is no leader.

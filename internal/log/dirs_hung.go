@@ -46,9 +46,13 @@ func (d *Dirs) hangChanged(dir *logDir) {
 }
 
 // Hung lists the ids of the directories whose disks hang. It touches no disk.
-func (d *Dirs) Hung() (ids [][16]byte) {
+func (d *Dirs) Hung() [][16]byte {
+	return d.idsWhere(func(dir *logDir) bool { return dir.watchdog.Hung() })
+}
+
+func (d *Dirs) idsWhere(matches func(*logDir) bool) (ids [][16]byte) {
 	for _, dir := range d.dirs {
-		if dir.watchdog.Hung() {
+		if matches(dir) {
 			ids = append(ids, dir.id)
 		}
 	}

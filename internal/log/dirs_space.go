@@ -37,6 +37,7 @@ type dirSpace struct {
 
 	fullSince time.Time   // when noSpace was set; guarded by spaceMu
 	staysFull atomic.Bool // see Dirs.Full
+	exhausted atomic.Bool // see Dirs.Exhausted
 }
 
 type diskSpace struct{ free, total int64 }
@@ -153,16 +154,20 @@ func (d *Dirs) watchSpace(dir *logDir) {
 		dir.fullSince = d.o.Clock()
 	}
 	dir.staysFull.Store(dir.noSpace.Load() != nil && d.o.HangTimeout > 0 && d.o.Clock().Sub(dir.fullSince) >= d.o.HangTimeout)
+	dir.exhausted.Store(dir.staysFull.Load() && (dir.exhausted.Load() || free < min(reserve/8, exhaustedBytes)))
 }
 
+// exhaustedBytes is the free space with which one more batch may not fit.
+const exhaustedBytes = 1 << 20
+
 // Full lists the ids of the directories that have refused records for lack of space for DirsOptions.HangTimeout. It touches no disk.
-func (d *Dirs) Full() (ids [][16]byte) {
-	for _, dir := range d.dirs {
-		if dir.staysFull.Load() {
-			ids = append(ids, dir.id)
-		}
-	}
-	return ids
+func (d *Dirs) Full() [][16]byte {
+	return d.idsWhere(func(dir *logDir) bool { return dir.staysFull.Load() })
+}
+
+// Exhausted lists those of Full that have used up their reserve too. They stay in the list until they take records again.
+func (d *Dirs) Exhausted() [][16]byte {
+	return d.idsWhere(func(dir *logDir) bool { return dir.exhausted.Load() })
 }
 
 // spaceCheck returns a function that says why a log's directory refuses so many bytes of clients; nil for internal topics. The

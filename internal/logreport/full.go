@@ -6,9 +6,9 @@ func UsesReserve(topic string) bool {
 }
 
 // NeededBesideFull returns how many other in-sync replicas a partition needs to do without one on a full disk. A replica that uses the
-// reserve probably still keeps up, so its partition is never reduced to one copy.
-func NeededBesideFull(topic string, minISR int) int {
-	if UsesReserve(topic) {
+// reserve still keeps up, so its partition is not reduced to one copy until that is exhausted too.
+func NeededBesideFull(topic string, minISR int, exhausted bool) int {
+	if UsesReserve(topic) && !exhausted {
 		return max(minISR, 2)
 	}
 	return max(minISR, 1)

@@ -9,6 +9,9 @@ const hungTag = 26495
 // fullTag is the tagged field of BrokerHeartbeat with the ids of the log directories whose disks stay full.
 const fullTag = 26496
 
+// exhaustedTag has those of the full directories that have used up their reserve too.
+const exhaustedTag = 26497
+
 // SetHungDirs adds directories to the tags of a heartbeat or of its response.
 func SetHungDirs(tags *kmsg.Tags, dirs [][16]byte) { setDirs(tags, hungTag, dirs) }
 
@@ -16,10 +19,15 @@ func SetHungDirs(tags *kmsg.Tags, dirs [][16]byte) { setDirs(tags, hungTag, dirs
 func HungDirs(tags *kmsg.Tags) [][16]byte { return dirsOf(tags, hungTag) }
 
 // SetFullDirs adds directories to the tags of a heartbeat.
-func SetFullDirs(tags *kmsg.Tags, dirs [][16]byte) { setDirs(tags, fullTag, dirs) }
+func SetFullDirs(tags *kmsg.Tags, full, exhausted [][16]byte) {
+	setDirs(tags, fullTag, full)
+	setDirs(tags, exhaustedTag, exhausted)
+}
 
 // FullDirs returns the directories that were passed to [SetFullDirs].
-func FullDirs(tags *kmsg.Tags) [][16]byte { return dirsOf(tags, fullTag) }
+func FullDirs(tags *kmsg.Tags) (full, exhausted [][16]byte) {
+	return dirsOf(tags, fullTag), dirsOf(tags, exhaustedTag)
+}
 
 func setDirs(tags *kmsg.Tags, tag uint32, dirs [][16]byte) {
 	var value []byte

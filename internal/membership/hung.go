@@ -21,6 +21,7 @@ type hungDisks struct {
 	dirs interface { // a *log.Dirs
 		Hung() [][16]byte
 		Full() [][16]byte
+		Exhausted() [][16]byte
 		AnyWorks() bool
 	}
 	ignoredSince atomic.Pointer[time.Time] // nil unless the controller has ignored a hung disk in its last answer
@@ -36,7 +37,7 @@ func (h *hungDisks) list() [][16]byte {
 func (h *hungDisks) tell(req *kmsg.BrokerHeartbeatRequest) {
 	if h.dirs != nil {
 		logreport.SetHungDirs(&req.UnknownTags, h.dirs.Hung())
-		logreport.SetFullDirs(&req.UnknownTags, h.dirs.Full())
+		logreport.SetFullDirs(&req.UnknownTags, h.dirs.Full(), h.dirs.Exhausted())
 	}
 }
 

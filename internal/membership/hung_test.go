@@ -13,9 +13,10 @@ import (
 // twoDisks has the number of disks that hang.
 type twoDisks int
 
-func (d twoDisks) Hung() [][16]byte { return make([][16]byte, d) }
-func (d twoDisks) Full() [][16]byte { return nil }
-func (d twoDisks) AnyWorks() bool   { return d < 2 }
+func (d twoDisks) Hung() [][16]byte      { return make([][16]byte, d) }
+func (d twoDisks) Exhausted() [][16]byte { return nil }
+func (d twoDisks) Full() [][16]byte      { return nil }
+func (d twoDisks) AnyWorks() bool        { return d < 2 }
 
 func TestBrokerAsksForTheFenceIfNothingElseHelpsAgainstAHungDisk(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {

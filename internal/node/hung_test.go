@@ -29,7 +29,7 @@ type twoDisksCluster struct {
 	healthy, sick *Node
 	disk          *vfs.Mem
 	freezer       vfs.Freezer
-	full          atomic.Bool // /data/a is
+	used          atomic.Int64 // bytes of /data/a
 	client        *kgo.Client
 	startSick     func()
 }
@@ -44,7 +44,7 @@ func newTwoDisksCluster(t *testing.T, onZooKeeper bool) *twoDisksCluster {
 	}
 	c.healthy = c.start(vfs.NewMem(nil), append(first, "log.dirs=/data"))
 	c.startSick = func() {
-		c.sick = c.start(&vfs.Fault{FS: fillable{c.disk, &c.full}, Hook: c.freezer.Hook}, append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
+		c.sick = c.start(&vfs.Fault{FS: fillable{c.disk, &c.used}, Hook: c.freezer.Hook}, append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
 	}
 	c.startSick()
 	t.Cleanup(c.freezer.Thaw)
@@ -229,12 +229,12 @@ func TestMarkerForAHungDiskGetsAnAnswer(t *testing.T) {
 
 type fillable struct {
 	vfs.FS
-	full *atomic.Bool
+	used *atomic.Int64
 }
 
 func (f fillable) FreeBytes(name string) (free, total int64, err error) {
-	if name == "/data/a" && f.full.Load() {
-		return 0, 1 << 30, nil
+	if name == "/data/a" {
+		return 1<<30 - f.used.Load(), 1 << 30, nil
 	}
 	return 1 << 30, 1 << 30, nil
 }
@@ -247,7 +247,7 @@ func TestDiskThatStaysFullGivesWayAndStillServesReads(t *testing.T) {
 	if _, err := offsets.RequestWith(kit.Context(t), c.client); err != nil {
 		t.Fatal(err)
 	}
-	c.full.Store(true)
+	c.used.Store(1<<30 - 5<<20)
 	c.await("leads-a", 1, 1)
 	c.await("follows-a", 1, 1)
 	epoch := c.healthy.Image().Partition("leads-a", 0).LeaderEpoch
@@ -268,7 +268,13 @@ func TestDiskThatStaysFullGivesWayAndStillServesReads(t *testing.T) {
 		}
 	}
 
-	c.full.Store(false)
+	c.used.Store(1 << 30)
+	kit.Until(t, "the offsets do without the disk whose reserve is used up", func() bool {
+		partitions := c.healthy.Image().Topic("__consumer_offsets").Partitions
+		return !partitions[0].InISR(2) || !partitions[1].InISR(2)
+	})
+
+	c.used.Store(0)
 	c.write("alone-a")
 	c.await("leads-a", 1, 2)
 	c.await("follows-a", 1, 2)

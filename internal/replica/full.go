@@ -20,7 +20,8 @@ func (m *Manager) mustStayOut(p *Partition) bool {
 	if !m.current.Load().HasELR() {
 		minISR = 1 // the controller may not know the value in this broker's file, and would take the replica out again and again
 	}
-	return mp != nil && !mp.InISR(m.o.NodeID) && len(mp.ISR) >= logreport.NeededBesideFull(p.topic, minISR)
+	exhausted := slices.Contains(m.o.Dirs.Exhausted(), [16]byte(p.dir()))
+	return mp != nil && !mp.InISR(m.o.NodeID) && len(mp.ISR) >= logreport.NeededBesideFull(p.topic, minISR, exhausted)
 }
 
 // reviewFullDisks has those followers tell their leaders again for which mustStayOut has changed. It does not wait.

@@ -57,6 +57,7 @@ type Logs interface {
 	All() iter.Seq[*log.Log]
 	DirOf(l *log.Log) [16]byte
 	Full() [][16]byte
+	Exhausted() [][16]byte
 	Offline() [][16]byte
 	Future(topic string, partition int32) *log.Log
 	CreateFuture(topic string, partition int32, dir [16]byte) (*log.Log, error)

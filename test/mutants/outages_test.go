@@ -2,6 +2,9 @@ package mutants
 
 // outages has mistakes that make others wait, and that the simulations do not reach.
 var outages = []mutation{
+	{"keep a coordinator on a disk without any space", "logreport/full.go",
+		" && !exhausted", "",
+		"internal/node", "TestDiskThatStaysFullGivesWayAndStillServesReads"},
 	{"let markers and coordinators wait for a hung disk", "node/replicas.go",
 		"len(n.live.Load().LogDirs()) > 1", "false",
 		"internal/node", "TestMarkerForAHungDiskGetsAnAnswer"},

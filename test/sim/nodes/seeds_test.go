@@ -124,6 +124,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 503823833390, Options{})
 	// The check began while the brokers still disagreed on which disks were full.
 	checkSeed(t, 1514, Options{})
+	// A coordinator with one other replica stayed on a disk that had no space at all.
+	checkSeed(t, 7763, Options{})
 	// Voters refused each other for what they had seen before a recovery.
 	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})
 	// The only controller took a metadata log from before a topic that was created less than a second before its end.
