@@ -22,7 +22,12 @@ type slowLog struct {
 	refuses bool
 }
 
-func (l *slowLog) Read(int64, int) ([]byte, error) { <-l.reads; return nil, nil }
+func (l *slowLog) Read(from int64, _ int) ([]byte, error) {
+	if from < l.EndOffset() {
+		<-l.reads
+	}
+	return nil, nil
+}
 
 func (l *slowLog) Append(epoch int32, b []byte) (int64, error) {
 	if l.refuses {

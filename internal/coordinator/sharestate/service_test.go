@@ -14,12 +14,14 @@ import (
 
 // countingLog starts empty, and keeps only its offsets. It commits when the test says so.
 type countingLog struct {
-	coordinator.Log // the coordinator reads nothing from an empty log, and has no transactions
+	coordinator.Log // the coordinator has no transactions
 
 	mu                    sync.Mutex
 	start, committed, end int64
 	listener              func(int64)
 }
+
+func (l *countingLog) Read(int64, int) ([]byte, error) { return nil, nil }
 
 func (l *countingLog) Append(_ int32, batch []byte) (int64, error) {
 	l.mu.Lock()

@@ -217,7 +217,8 @@ func TestAnotherTopicDoesNotWaitBehindManyPartitions(t *testing.T) {
 		}
 		begin := time.Now()
 		other.mustConsume(0, 1000)
-		if took := time.Since(begin); took > 6*time.Second {
+		// Each request may wait a second for the jobs that run.
+		if took := time.Since(begin).Round(time.Millisecond); took > 6*time.Second {
 			w.t.Errorf("three requests of a second have taken %v", took)
 		}
 	})
