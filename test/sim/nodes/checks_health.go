@@ -64,7 +64,7 @@ func (w *world) checkReadiness() {
 	for _, m := range w.nodes() {
 		err := w.within(failoverLimit, func() error {
 			switch err := m.ready(false); {
-			case err == nil && w.isFenced(m):
+			case err == nil && m.isBroker() && w.isFenced(m):
 				return fmt.Errorf("%v is ready, but fenced", m)
 			case lacksVoter && m.isController() && m.ready(true) == nil:
 				return fmt.Errorf("%v allows a restart, but a voter is down", m)

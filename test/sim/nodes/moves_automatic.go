@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -9,6 +10,8 @@ import (
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -23,6 +26,7 @@ const (
 // automaticBalancing turns the automatic mode on, adds a broker, and then lets one more thing happen.
 func automaticBalancing(world *world) {
 	w := world.beginMoves()
+	w.unregisterFormerBrokers()
 	w.turnOn(map[string]string{
 		"balance.auto.enable":         "true",
 		"balance.auto.interval.ms":    fmt.Sprint(autoInterval.Milliseconds()),
@@ -36,6 +40,20 @@ func automaticBalancing(world *world) {
 	w.withoutMoves("in a settled cluster", func() { w.pause(4 * autoInterval) })
 	w.setSettings(metadata.BrokerConfig, "", map[string]string{"balance.auto.enable": "false"})
 	w.endMoves()
+}
+
+// unregisterFormerBrokers does what the automatic mode advises. A controller that has been a broker by mistake counts as a broker
+// that is down.
+func (w *moveWorld) unregisterFormerBrokers() {
+	for _, m := range without(w.controllers(), w.brokers()...) {
+		w.await("a former broker cannot be unregistered", func() error {
+			if w.image().Broker(m.id) == nil {
+				return nil
+			}
+			req := &kmsg.UnregisterBrokerRequest{BrokerID: m.id}
+			return errors.Join(fmt.Errorf("%v is still registered", m), w.client.exchange(w.brokers()[0].brokerAddress(), req, req.ResponseKind()))
+		})
+	}
 }
 
 // turnOn makes settings for the whole cluster, or puts them into the files of the controllers only.

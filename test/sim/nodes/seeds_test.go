@@ -126,6 +126,9 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 1514, Options{})
 	// A coordinator with one other replica stayed on a disk that had no space at all.
 	checkSeed(t, 7763, Options{})
+	// The checks took a controller for a broker, because it had been one for a while.
+	checkSeed(t, 13666, Options{})
+	checkSeed(t, 13781, Options{})
 	// Voters refused each other for what they had seen before a recovery.
 	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})
 	// The only controller took a metadata log from before a topic that was created less than a second before its end.
