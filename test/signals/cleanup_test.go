@@ -27,10 +27,6 @@ func TestToolsCleanUpOrSayWhatIsLeft(t *testing.T) {
 		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, startPeer(t, broker, f)) }) })
 	}
 	healthy := fault{at: func(int, kmsg.Key) bool { return false }}
-	run("a consumer commits and leaves", healthy, commitsAndLeaves)
-	run("a consumer leaves during a rebalance", healthy, leavesDuringRebalance)
-	run("a producer sends what it has read", healthy, sendsWhatItHasRead)
-	run("a producer aborts its transaction", healthy, abortsItsTransaction)
 	run("no tool waits for its input", healthy, endsWithoutInput)
 	for how, dies := range map[string]bool{"freezes": false, "dies": true} {
 		for key, want := range map[kmsg.Key]string{kmsg.OffsetCommit: "could not be committed", kmsg.LeaveGroup: "total of 1 messages"} {
@@ -56,6 +52,19 @@ func TestToolsCleanUpOrSayWhatIsLeft(t *testing.T) {
 		}
 	}
 	all.Wait()
+}
+
+// A tool has only a few seconds after an interrupt. So this test does not run beside the others, which start many tools at once.
+func TestToolsCleanUpAtAHealthyBroker(t *testing.T) {
+	broker := startBroker(t)
+	run := func(name string, test func(*testing.T, *peer)) {
+		healthy := fault{at: func(int, kmsg.Key) bool { return false }}
+		t.Run(name, func(t *testing.T) { test(t, startPeer(t, broker, healthy)) })
+	}
+	run("a consumer commits and leaves", commitsAndLeaves)
+	run("a consumer leaves during a rebalance", leavesDuringRebalance)
+	run("a producer sends what it has read", sendsWhatItHasRead)
+	run("a producer aborts its transaction", abortsItsTransaction)
 }
 
 func commitsAndLeaves(t *testing.T, p *peer) {
