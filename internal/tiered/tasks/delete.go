@@ -121,11 +121,7 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 	}
 	t.endGivingUp(id)
 	t.counters.add(id.Topic, Counters{DeleteRequests: int64(len(segments))})
-	err := t.o.Guard.Allow(ctx) // the catalog may have taken longer than the first answer holds
-	if err == nil {
-		err = t.o.Bucket.Delete(ctx, segments...)
-	}
-	if err != nil {
+	if err := t.deleteObjects(ctx, id, segments); err != nil {
 		if ctx.Err() == nil {
 			t.counters.add(id.Topic, Counters{DeleteErrors: int64(len(segments))})
 		}
@@ -138,6 +134,37 @@ func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view ca
 	t.Changed(id)
 	return nil
 }
+
+// deleteObjects removes the objects of a batch. Some stores need a request for each object. If such a store fails now and then, a
+// deletion that always began anew might never end. So each failed step halves the size of the parts in which the next step deletes,
+// and each deleted part earns one retry. A store that is down gets no retries.
+//
+// The catalog still learns of the batch as a whole: Apache Kafka takes the first segment that is left there for the log start.
+func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments []tiered.Segment) error {
+	partSize := max(len(segments)>>t.deletions.failureOf(id).count, 1)
+	retries := 0
+	for len(segments) > 0 {
+		err := t.o.Guard.Allow(ctx) // the work so far may have taken longer than the last answer holds
+		if err != nil {
+			return err
+		}
+		part := segments[:min(partSize, len(segments))]
+		err = t.o.Bucket.Delete(ctx, part...)
+		switch {
+		case err == nil:
+			segments = segments[len(part):]
+			retries = min(retries+1, maxRetriesOfPart)
+		case retries == 0:
+			return err
+		default:
+			retries--
+		}
+	}
+	return nil
+}
+
+// maxRetriesOfPart ends a step soon if the store goes down in the middle of it.
+const maxRetriesOfPart = 3
 
 // endGivingUp lets a replica count on the catalog again, which now shows all deletions that this broker has begun.
 func (t *Tasks) endGivingUp(id tiered.Partition) {

@@ -437,6 +437,24 @@ func TestManySegmentsAreDeletedInBatches(t *testing.T) {
 	})
 }
 
+func TestDeletionEndsAlthoughNoWholeBatchGetsThrough(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, follower := newPair(t)
+		produce(1, 20, leader, follower)
+		pass(soon)
+		c.store.SetPageSize(1)
+		leader.b.store.SetFaults(func(r objstore.Request) objstore.Fault {
+			if r.Op == objstore.OpDelete && c.store.Count(objstore.OpDelete)%10 == 0 {
+				return objstore.Fault{Err: objstore.ErrThrottled}
+			}
+			return objstore.Fault{}
+		})
+		leader.configure(switchOff)
+		pass(2 * time.Minute)
+		c.wantSegments()
+	})
+}
+
 func TestDeletionOfATopicIsRecordedWhileAllExpirersHang(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)

@@ -176,15 +176,23 @@ func (p *pool[K]) failures() map[K]failure {
 	return failed
 }
 
-// failingFor returns for how long the steps of a job have failed; 0 if the last one has not.
-func (p *pool[K]) failingFor(key K) time.Duration {
+// failureOf returns the zero value unless the last step of a job has failed.
+func (p *pool[K]) failureOf(key K) failure {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	j := p.jobs[key]
-	if j == nil || j.failure.count == 0 {
+	if j := p.jobs[key]; j != nil {
+		return j.failure
+	}
+	return failure{}
+}
+
+// failingFor returns for how long the steps of a job have failed; 0 if the last one has not.
+func (p *pool[K]) failingFor(key K) time.Duration {
+	f := p.failureOf(key)
+	if f.count == 0 {
 		return 0
 	}
-	return time.Since(j.failure.since)
+	return time.Since(f.since)
 }
 
 // idleShare returns the share of the workers that have nothing to do, from 0 to 1.

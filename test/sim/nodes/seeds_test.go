@@ -143,6 +143,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 371987660750, Options{Tiered: true})
 	// A check wrote with a producer whose last record a power failure had taken.
 	checkSeed(t, 19582105115, Options{Tiered: true})
+	// Each retry of a large deletion began anew, and the store failed again before its end.
+	checkSeed(t, 753812256555, Options{Tiered: true})
 	// The operator's malformed JoinGroup took the name of a share group before its first member came.
 	checkSeed(t, 769888689996, Options{Groups: true})
 }

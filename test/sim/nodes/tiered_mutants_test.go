@@ -21,7 +21,7 @@ var tieredMutations = []tieredMutation{
 		[]string{"a wrong record is served", "deleted without a copy", "records stay on a disk", "does not serve its records"},
 		change("tiered/catalog/lineage.go", "if ours != theirs {", "if false && ours != theirs {")},
 	{"a deletion counts as finished although the store has failed", "store-faults", []string{"objects stay in the store"},
-		change("tiered/tasks/delete.go", "err = t.o.Bucket.Delete(ctx, segments...)", "_ = t.o.Bucket.Delete(ctx, segments...)")},
+		change("tiered/tasks/delete.go", "err = t.o.Bucket.Delete(ctx, part...)", "_ = t.o.Bucket.Delete(ctx, part...)")},
 	{"a log starts at its first segment after a restart", "power-failure", []string{"the log start is too high", "deleted without a copy"},
 		change("log/remote_start.go", "l.applyRemoteNote(note, list[0].base)", "l.start.Store(list[0].base)")},
 }
