@@ -46,7 +46,7 @@ func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool,
 		return false, err
 	}
 	t.abandoned.remove(id, abandoned)
-	return len(due) == deletionBatch, planErr
+	return len(due) >= deletionBatch, planErr
 }
 
 // expire raises the start of a log that this broker leads, and returns the segments that must be deleted.

@@ -19,6 +19,7 @@
 //	missed.go        deletions of topics that only the metadata remembers
 //	trust.go         whether this broker has the same store as those that copied
 //	earlier.go       whether the store still has the copies from before the start of this process
+//	given_up.go      copies that may still be deleted because tiering was switched off
 //	pool.go          queues of jobs, with their limits and retries
 //	quota.go         the limit of copied bytes
 //	stats.go         counters and figures for the metrics

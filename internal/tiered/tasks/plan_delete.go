@@ -6,7 +6,7 @@ import (
 	"gregor/internal/tiered"
 )
 
-// deletionBatch is how many segments one step deletes at most. Each has three objects, and S3 deletes 1,000 with one request.
+// deletionBatch is how many segments one step usually deletes. Each has three objects, and S3 deletes 1,000 with one request.
 const deletionBatch = 300
 
 // deletionPlan is what a leader must do, and what it has found.
@@ -57,9 +57,7 @@ func planDeletion(f facts) deletionPlan {
 	if f.mode == switchedOff {
 		plan.start = f.localStart
 		if plan.start == f.lineage.Start {
-			for s := range f.view.All() {
-				plan.delete(s)
-			}
+			plan.deleteAll(f)
 		}
 		return plan
 	}
@@ -74,6 +72,19 @@ func (p *deletionPlan) delete(s tiered.Segment) {
 	p.due.add(s)
 	if len(p.segments) < deletionBatch {
 		p.segments = append(p.segments, s)
+	}
+}
+
+// deleteAll does not end the batch among the copies of local segments. If tiering were switched on again between two such batches, a
+// leader of Apache Kafka would take the first copy that is left for the log start.
+func (p *deletionPlan) deleteAll(f facts) {
+	hasLocal := false
+	for s := range f.view.All() {
+		p.due.add(s)
+		if hasLocal || len(p.segments) < deletionBatch {
+			p.segments = append(p.segments, s)
+			hasLocal = hasLocal || s.Last >= f.localStart
+		}
 	}
 }
 

@@ -34,6 +34,9 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		p.forgetFindings()
 		return false, nil
 	}
+	if viewErr == nil {
+		p.givenUp.note(f)
+	}
 	copied := f.localStart
 	untrusted := noBroker
 	if viewErr != nil || f.mode == switchedOff || p.givingUp.Load() {
@@ -42,7 +45,7 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		l.SetCopied(-1, -1)
 	} else {
 		copied, untrusted = copiedEnd(f, t.trust.has)
-		setCopied(l, f, t.confirmedEnd(p, f, copied))
+		setCopied(l, f, t.confirmedEnd(p, f, p.givenUp.safeEnd(f, copied)))
 	}
 	t.awaitTrust(id, untrusted)
 	if copied == f.highWatermark && copied > f.localStart {

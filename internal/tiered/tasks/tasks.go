@@ -60,6 +60,7 @@ type partition struct {
 	givingUp     atomic.Bool // a deletion of all segments may be on its way to the catalog
 
 	plannedAt time.Time // only surveys use it
+	givenUp   givenUp   // only surveys use it
 	copier    copier    // only copies use it
 
 	mu       sync.Mutex // a leaf

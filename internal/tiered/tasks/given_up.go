@@ -1,0 +1,51 @@
+package tasks
+
+import (
+	"time"
+
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+)
+
+// Switching tiering off deletes the copies of local segments too. The leader's record of that can reach the catalog after its write has
+// timed out, and after tiering was switched on again. Kafka's format has no way to fence that record. So a replica that has seen tiering
+// switched off keeps its local segments until their old copies are replaced, or until such a record is long overdue.
+
+// lateDeletion is much longer than a broker can hang and still lead a partition of the catalog.
+const lateDeletion = 5 * time.Minute
+
+// givenUp has the segments that a partition had while its tiering was switched off.
+type givenUp struct {
+	view    catalog.View
+	isOff   bool // at the last survey
+	lastOff time.Time
+}
+
+func (g *givenUp) note(f facts) {
+	wasOff := g.isOff
+	g.isOff = f.mode == switchedOff
+	if !g.isOff {
+		if time.Since(g.lastOff) > lateDeletion {
+			g.view = catalog.View{}
+		}
+		return
+	}
+	g.lastOff = time.Now()
+	// A follower keeps its first view, because it may see new copies before it learns that tiering is on again.
+	if !wasOff || f.role.Leads {
+		g.view = f.view
+	}
+}
+
+// safeEnd returns how much of the copied part of a log does not depend on those segments.
+func (g *givenUp) safeEnd(f facts, copied int64) int64 {
+	if g.view.Len() == 0 {
+		return copied
+	}
+	for s := range f.view.From(f.lineage, f.localStart) {
+		if old, found := g.view.Get(s.First, s.ID); found && old.State == tiered.CopyFinished {
+			return min(copied, max(s.First, f.localStart))
+		}
+	}
+	return copied
+}
