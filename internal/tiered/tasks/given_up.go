@@ -3,7 +3,6 @@ package tasks
 import (
 	"time"
 
-	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -24,13 +23,15 @@ type givenUp struct {
 func (g *givenUp) note(f facts) {
 	wasOff := g.isOff
 	g.isOff = f.mode == switchedOff
+	if wasOff || g.isOff { // deletions are also sent between two surveys, which may be far apart
+		g.lastOff = time.Now()
+	}
 	if !g.isOff {
 		if time.Since(g.lastOff) > lateDeletion {
 			g.view = catalog.View{}
 		}
 		return
 	}
-	g.lastOff = time.Now()
 	// A follower keeps its first view, because it may see new copies before it learns that tiering is on again.
 	if !wasOff || f.role.Leads {
 		g.view = f.view
@@ -43,7 +44,7 @@ func (g *givenUp) safeEnd(f facts, copied int64) int64 {
 		return copied
 	}
 	for s := range f.view.From(f.lineage, f.localStart) {
-		if old, found := g.view.Get(s.First, s.ID); found && old.State == tiered.CopyFinished {
+		if _, found := g.view.Get(s.First, s.ID); found { // the deletion includes copies that were not finished yet
 			return min(copied, max(s.First, f.localStart))
 		}
 	}
