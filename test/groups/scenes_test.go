@@ -362,6 +362,9 @@ func standalone(s *script) {
 
 func leaving(s *script) {
 	r := s.do("a", "invite", 9, s.join(joinOptions{})).(*kmsg.JoinGroupResponse)
+	s.until("the new group", func() bool { // Kafka can send the invitation before it shows the group
+		return quietly[*kmsg.DescribeGroupsResponse](s, 6, s.describe(s.group)).Groups[0].ErrorCode == 0
+	})
 	s.do("a", "describe", 6, s.describe(s.group))
 	s.do("a", "an invited member leaves", 5, s.leave(who(r.MemberID, nil)))
 	s.do("a", "it joins after that", 9, s.join(joinOptions{member: r.MemberID}))
