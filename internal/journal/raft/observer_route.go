@@ -24,6 +24,7 @@ type route struct {
 	next    int             // in the list of candidates
 	tried   int             // attempts since the last leader
 	slow    string          // address that did not answer in time; "" for none
+	slowAt  time.Time       // when that was
 	avoided int             // attempts since then
 	logged  map[string]bool // failures that were logged since the last leader
 }
@@ -38,6 +39,7 @@ const (
 	observerDialTimeout = 2 * time.Second
 	minLook             = 20 * time.Millisecond // between two attempts
 	maxLook             = 500 * time.Millisecond
+	maxAvoidance        = 2 * time.Second // of a slow controller
 	maxLogged           = 100
 )
 
@@ -65,11 +67,17 @@ func (e *Observer) connect() {
 	})
 }
 
-func (e *Observer) nextTarget() (target, bool) {
-	e.route.avoided++
-	if e.route.slow != "" && e.route.avoided > 4*len(e.candidates()) {
-		e.route.slow = "" // it may work again, and may be the leader that the others name
+// countAttempt soon gives a slow controller another chance: it may work again, and may be the leader that the others name. The time
+// counts too, because after a long outage the attempts are far apart.
+func (r *route) countAttempt(candidates int) {
+	r.avoided++
+	if r.avoided > 4*candidates || time.Since(r.slowAt) >= maxAvoidance {
+		r.slow = ""
 	}
+}
+
+func (e *Observer) nextTarget() (target, bool) {
+	e.route.countAttempt(len(e.candidates()))
 	if e.leader >= 0 {
 		if addr, ok := e.Address(e.leader); ok {
 			return target{e.leader, addr}, true
@@ -145,6 +153,7 @@ func (e *Observer) connected(to target, conn *peer.Conn, err error) error {
 func (e *Observer) noteSlow(to target, err error) {
 	if errors.Is(err, peer.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) {
 		e.route.slow, e.route.avoided = to.addr, 0
+		e.route.slowAt = time.Now()
 	}
 }
 

@@ -147,6 +147,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 753812256555, Options{Tiered: true})
 	// The operator's malformed JoinGroup took the name of a share group before its first member came.
 	checkSeed(t, 769888689996, Options{Groups: true})
+	// After a long cut a broker avoided the active controller for six seconds.
+	checkSeed(t, 395247226042, Options{})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
