@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -21,14 +22,8 @@ func (t *Tasks) deleteStep(ctx context.Context, id tiered.Partition) (more bool,
 }
 
 func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool, err error) {
-	if err := t.reachable(id); err != nil {
-		return false, err
-	}
 	abandoned := t.abandoned.of(id) // before the view is taken, so that the view has them
-	if err := t.synced(ctx, id); err != nil {
-		return false, fmt.Errorf("cannot read %s: %w", tiered.MetadataTopic, err)
-	}
-	view, err := t.o.Catalog.View(id)
+	view, err := t.currentView(ctx, id)
 	if err != nil {
 		return false, err
 	}
@@ -60,36 +55,52 @@ func (t *Tasks) expire(ctx context.Context, id tiered.Partition, view catalog.Vi
 	if l == nil || !planDeletion(f).hasWork(f) {
 		return nil, nil
 	}
-	// Switching off deletes the copies of local segments too. The topic may be switched on again before the catalog shows that.
-	planned := f.mode
-	if planned == switchedOff {
-		p.givingUp.Store(true)
-	}
 	// A broker that is cut off from the controllers may still think that it leads, and have settings that were changed long ago:
 	// a short retention, or tiering switched off. It would delete what the real leader has copied. So the plan that counts is
 	// made with metadata that is newer than the view.
-	if t.o.AwaitMetadata != nil {
-		if err := withTimeout(ctx, t.o.AwaitMetadata); err != nil {
-			return nil, fmt.Errorf("cannot tell whether this broker still leads: %w", err)
-		}
+	if err := t.awaitMetadata(ctx); err != nil {
+		return nil, err
 	}
 	f, l = t.readFacts(replica, view)
-	if l == nil || f.mode != planned {
+	if l == nil {
 		return nil, nil
 	}
 	plan := planDeletion(f)
-	if plan.start == f.lineage.Start {
-		return plan.segments, nil
+	if plan.start > f.lineage.Start {
+		if err := replica.RaiseStart(plan.start, f.role.Epoch); err != nil {
+			return nil, fmt.Errorf("cannot raise the log start to %d: %w", plan.start, ofCluster(err))
+		}
+		t.o.Log.Info("raised the log start past remote segments", "topic", id.Topic, "partition", id.Index, "log_start", plan.start)
+		f, l = t.readFacts(replica, view)
+		if l == nil {
+			return nil, nil
+		}
+		plan = planDeletion(f)
 	}
-	if err := replica.RaiseStart(plan.start, f.role.Epoch); err != nil {
-		return nil, fmt.Errorf("cannot raise the log start to %d: %w", plan.start, ofCluster(err))
+	if plan.needsNotice {
+		return nil, t.giveUpCopies(ctx, p, f)
 	}
-	t.o.Log.Info("raised the log start past remote segments", "topic", id.Topic, "partition", id.Index, "log_start", plan.start)
-	f, l = t.readFacts(replica, view)
-	if l == nil || f.mode != planned {
-		return nil, nil
+	return plan.segments, nil
+}
+
+// awaitMetadata returns when this broker has the metadata that was committed before the call.
+func (t *Tasks) awaitMetadata(ctx context.Context) error {
+	if t.o.AwaitMetadata == nil {
+		return nil
 	}
-	return planDeletion(f).segments, nil
+	if err := withTimeout(ctx, t.o.AwaitMetadata); err != nil {
+		return fmt.Errorf("cannot tell whether this broker still leads: %w", err)
+	}
+	return nil
+}
+
+// allowDeletion asks the guard before a deletion is recorded, and counts a refusal.
+func (t *Tasks) allowDeletion(ctx context.Context, id tiered.Partition) error {
+	err := t.o.Guard.Allow(ctx)
+	if err != nil && ctx.Err() == nil && !isPassing(t.deletions, id, err) {
+		t.counters.add(id.Topic, Counters{DeleteErrors: 1})
+	}
+	return err
 }
 
 // deleteSegments deletes segments in three steps, after each of which any broker can go on. No object goes before the catalog has
@@ -97,82 +108,69 @@ func (t *Tasks) expire(ctx context.Context, id tiered.Partition, view catalog.Vi
 // view, it deletes only the objects.
 func (t *Tasks) deleteSegments(ctx context.Context, id tiered.Partition, view catalog.View, segments []tiered.Segment) error {
 	if len(segments) == 0 {
-		t.endGivingUp(id)
 		return nil
 	}
-	var known, unmarked []tiered.Segment
-	for _, s := range segments {
-		recorded, found := view.Get(s.First, s.ID)
-		if found {
-			known = append(known, s)
-		}
-		if found && recorded.State != tiered.DeleteStarted {
-			unmarked = append(unmarked, s)
-		}
-	}
-	if err := t.o.Guard.Allow(ctx); err != nil {
-		if ctx.Err() == nil && !isPassing(t.deletions, id, err) {
-			t.counters.add(id.Topic, Counters{DeleteErrors: 1})
-		}
+	if err := t.allowDeletion(ctx, id); err != nil {
 		return err
 	}
-	if err := t.record(ctx, tiered.DeleteStarted, unmarked...); err != nil {
+	if err := t.record(ctx, tiered.DeleteStarted, notYet(tiered.DeleteStarted, view, segments)...); err != nil {
 		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
 	}
-	t.endGivingUp(id)
-	t.counters.add(id.Topic, Counters{DeleteRequests: int64(len(segments))})
-	if err := t.deleteObjects(ctx, id, segments); err != nil {
+	copies := slices.DeleteFunc(slices.Clone(segments), isNotice)
+	t.counters.add(id.Topic, Counters{DeleteRequests: int64(len(copies))})
+	deleted, storeErr := t.deleteObjects(ctx, id, copies)
+	if storeErr != nil {
+		segments = copies[:deleted] // the catalog keeps the progress for the next step
 		if ctx.Err() == nil {
-			t.counters.add(id.Topic, Counters{DeleteErrors: int64(len(segments))})
+			t.counters.add(id.Topic, Counters{DeleteErrors: int64(len(copies) - deleted)})
 		}
-		return err
 	}
-	if err := t.record(ctx, tiered.DeleteFinished, known...); err != nil {
-		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+	if err := t.record(ctx, tiered.DeleteFinished, notYet(tiered.DeleteFinished, view, segments)...); err != nil {
+		return cmp.Or(storeErr, fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err))
 	}
-	t.o.Log.Info("deleted segments from the remote store", "topic", id.Topic, "partition", id.Index, "segments", len(segments))
-	t.Changed(id)
-	return nil
+	if deleted > 0 {
+		t.o.Log.Info("deleted segments from the remote store", "topic", id.Topic, "partition", id.Index, "segments", deleted)
+		t.Changed(id)
+	}
+	return storeErr
 }
 
-// deleteObjects removes the objects of a batch. Some stores need a request for each object. If such a store fails now and then, a
-// deletion that always began anew might never end. So each failed step halves the size of the parts in which the next step deletes,
-// and each deleted part earns one retry. A store that is down gets no retries.
-//
-// The catalog still learns of the batch as a whole: Apache Kafka takes the first segment that is left there for the log start.
-func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments []tiered.Segment) error {
+// notYet returns the segments that a view has in an earlier state than the given one.
+func notYet(state tiered.State, view catalog.View, segments []tiered.Segment) []tiered.Segment {
+	return slices.DeleteFunc(slices.Clone(segments), func(s tiered.Segment) bool {
+		recorded, found := view.Get(s.First, s.ID)
+		return !found || recorded.State >= state
+	})
+}
+
+// deleteObjects removes the objects of a batch, and returns how many of the first segments are gone. Some stores need a request for each
+// object. If such a store fails now and then, a large call might never succeed. So each failed step halves the size of the parts in which
+// the next step deletes, and each deleted part earns one retry. A store that is down gets no retries.
+func (t *Tasks) deleteObjects(ctx context.Context, id tiered.Partition, segments []tiered.Segment) (deleted int, err error) {
 	partSize := max(len(segments)>>t.deletions.failureOf(id).count, 1)
 	retries := 0
-	for len(segments) > 0 {
-		err := t.o.Guard.Allow(ctx) // the work so far may have taken longer than the last answer holds
+	for deleted < len(segments) {
+		err = t.o.Guard.Allow(ctx) // the work so far may have taken longer than the last answer holds
 		if err != nil {
-			return err
+			return deleted, err
 		}
-		part := segments[:min(partSize, len(segments))]
+		part := segments[deleted:min(deleted+partSize, len(segments))]
 		err = t.o.Bucket.Delete(ctx, part...)
 		switch {
 		case err == nil:
-			segments = segments[len(part):]
+			deleted += len(part)
 			retries = min(retries+1, maxRetriesOfPart)
 		case retries == 0:
-			return err
+			return deleted, err
 		default:
 			retries--
 		}
 	}
-	return nil
+	return deleted, nil
 }
 
 // maxRetriesOfPart ends a step soon if the store goes down in the middle of it.
 const maxRetriesOfPart = 3
-
-// endGivingUp lets a replica count on the catalog again, which now shows all deletions that this broker has begun.
-func (t *Tasks) endGivingUp(id tiered.Partition) {
-	p := t.partition(id)
-	if p != nil && p.givingUp.Swap(false) {
-		t.Changed(id)
-	}
-}
 
 // withAbandoned adds the abandoned copies to a batch that lacks them.
 func withAbandoned(batch, abandoned []tiered.Segment) []tiered.Segment {

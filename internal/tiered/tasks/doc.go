@@ -19,7 +19,8 @@
 //	missed.go        deletions of topics that only the metadata remembers
 //	trust.go         whether this broker has the same store as those that copied
 //	earlier.go       whether the store still has the copies from before the start of this process
-//	given_up.go      copies that may still be deleted because tiering was switched off
+//	notice.go        pure: the entry of the catalog that warns of deleting the copies of local segments
+//	switch_off.go    writes such a notice, and keeps local segments while one is open
 //	pool.go          queues of jobs, with their limits and retries
 //	quota.go         the limit of copied bytes
 //	stats.go         counters and figures for the metrics

@@ -16,6 +16,8 @@ type deletionPlan struct {
 	start    int64
 	segments []tiered.Segment // the first of those that must be deleted now
 	due      amount           // all of them
+	// needsNotice says that the segments must wait until their deletion is recorded under a notice.
+	needsNotice bool
 
 	laterEpoch int32   // of a segment, if that is above the leader's epoch; else -1
 	gap        offsets // the first records above start that are neither local nor remote
@@ -75,17 +77,15 @@ func (p *deletionPlan) delete(s tiered.Segment) {
 	}
 }
 
-// deleteAll does not end the batch among the copies of local segments. If tiering were switched on again between two such batches, a
-// leader of Apache Kafka would take the first copy that is left for the log start.
+// deleteAll is for a topic whose tiering is switched off.
 func (p *deletionPlan) deleteAll(f facts) {
-	hasLocal := false
 	for s := range f.view.All() {
-		p.due.add(s)
-		if hasLocal || len(p.segments) < deletionBatch {
-			p.segments = append(p.segments, s)
-			hasLocal = hasLocal || s.Last >= f.localStart
+		if !isNotice(s) {
+			p.delete(s)
 		}
 	}
+	p.segments = withLastNotices(p.segments, f.view)
+	p.needsNotice = needsNotice(f)
 }
 
 // piece is the part of a finished segment that belongs to the log, and that no earlier segment has.
@@ -211,6 +211,10 @@ func (p *deletionPlan) chooseSegments(f facts) {
 	coveredEnd := int64(-1) // finished segments have all records from the last unfinished one up to here
 	for s := range f.view.OutsideRuns(f.lineage) {
 		switch {
+		case isNotice(s):
+			if isSpent(f, s) {
+				p.delete(s)
+			}
 		case s.State == tiered.DeleteStarted || s.Last < start:
 			p.delete(s)
 		case s.State == tiered.CopyStarted:
@@ -223,14 +227,18 @@ func (p *deletionPlan) chooseSegments(f facts) {
 			if s.Last < coveredEnd {
 				p.delete(s)
 			}
-		case f.lineage.ValidEnd(s) > max(s.First, start):
-			// It has records of the log.
+		case hasRecordsOfLog(f, s):
+			// The segment stays.
 		case isExpired(f, s) || isLeftBehind(f, s):
 			p.delete(s)
 		default:
 			p.foreign.add(s)
 		}
 	}
+}
+
+func hasRecordsOfLog(f facts, s tiered.Segment) bool {
+	return f.lineage.ValidEnd(s) > max(s.First, f.lineage.Start)
 }
 
 // isLeftBehind reports whether the log has moved on from the time of a segment of another lineage: all epochs of the segment are

@@ -27,25 +27,26 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 	}
 	planDue := p.planDue.Swap(false)
 	p.awaited.Store(0)
+	hasAllNotices := p.hasAllNotices() // before the view is taken
 	view, viewErr := t.o.Catalog.View(id)
 	f, l := t.readFacts(p.currentReplica(), view)
+	if l != nil && !f.config.Tiering.Enabled {
+		p.onPeriod.Store(nil)
+	}
 	if l == nil || f.mode == keeping {
 		t.trust.stopWaiting(id)
 		p.forgetFindings()
 		return false, nil
 	}
-	if viewErr == nil {
-		p.givenUp.note(f)
-	}
 	copied := f.localStart
 	untrusted := noBroker
-	if viewErr != nil || f.mode == switchedOff || p.givingUp.Load() {
+	if viewErr != nil || f.mode == switchedOff {
 		// What the log was told before may no longer hold: the catalog is read anew after it has lost records, and the segments of
 		// a topic that is switched off are gone when it is switched on again. A leader's copy then waits for the catalog.
 		l.SetCopied(-1, -1)
 	} else {
 		copied, untrusted = copiedEnd(f, t.trust.has)
-		setCopied(l, f, t.confirmedEnd(p, f, p.givenUp.safeEnd(f, copied)))
+		setCopied(l, f, t.confirmedEnd(p, f, t.undisputedEnd(p, f, copied, hasAllNotices)))
 	}
 	t.awaitTrust(id, untrusted)
 	if copied == f.highWatermark && copied > f.localStart {

@@ -256,14 +256,14 @@ func (t *Tasks) forgottenDeletions(view catalog.View) []tiered.Segment {
 	var segments []tiered.Segment
 	longAgoMs := t.o.Now().Add(-forgottenAfter).UnixMilli()
 	for s := range view.Unfinished() {
-		if s.State == tiered.DeleteStarted && s.EventMs <= longAgoMs {
+		if s.State == tiered.DeleteStarted && s.EventMs <= longAgoMs && !isNotice(s) {
 			segments = append(segments, s)
 		}
 		if len(segments) == deletionBatch {
 			break
 		}
 	}
-	return segments
+	return withLastNotices(segments, view)
 }
 
 // abortOldUploads removes the parts of uploads whose brokers were killed. S3 charges for them, and lists them nowhere else.

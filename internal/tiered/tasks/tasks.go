@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"gregor/internal/log/vfs"
 	"gregor/internal/logging"
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
 )
 
 const (
@@ -37,6 +39,7 @@ type Tasks struct {
 
 	startedMs     int64
 	confirmations *pool[tiered.Partition] // of copies from before that time
+	noticeChecks  *pool[tiered.Partition]
 
 	quota     *copyQuota
 	pace      pace
@@ -56,11 +59,10 @@ type partition struct {
 	awaited atomic.Int64 // a survey is due when the last stable offset has reached this; 0 if none is awaited
 	planDue atomic.Bool  // something has changed since the last plan of deletions
 
-	earlierFound atomic.Bool // the store has shown a copy from before the start of this process
-	givingUp     atomic.Bool // a deletion of all segments may be on its way to the catalog
+	earlierFound atomic.Bool              // the store has shown a copy from before the start of this process
+	onPeriod     atomic.Pointer[onPeriod] // nil until a survey finds tiering on
 
 	plannedAt time.Time // only surveys use it
-	givenUp   givenUp   // only surveys use it
 	copier    copier    // only copies use it
 
 	mu       sync.Mutex // a leaf
@@ -97,6 +99,7 @@ func New(o Options) *Tasks {
 	t.probes = newPool(ctx, func() int { return probesAtOnce }, o.Backoff, t.probe)
 	t.startedMs = o.Now().UnixMilli()
 	t.confirmations = newPool(ctx, o.Copiers, o.Backoff, t.confirmEarlierCopy)
+	t.noticeChecks = newPool(ctx, o.Expirers, o.Backoff, t.checkNotices)
 	for _, p := range []*pool[tiered.Partition]{t.surveys, t.copies, t.deletions, t.confirmations} {
 		p.disk = t.diskOf
 	}
@@ -119,6 +122,7 @@ func (t *Tasks) Close() {
 	t.deletions.close()
 	t.probes.close()
 	t.confirmations.close()
+	t.noticeChecks.close()
 	t.logLimit.Close()
 }
 
@@ -207,6 +211,7 @@ func (t *Tasks) listReplicas() {
 			t.copies.stop(id)
 			t.surveys.stop(id)
 			t.confirmations.stop(id)
+			t.noticeChecks.stop(id)
 			t.trust.stopWaiting(id)
 		}
 	}
@@ -247,6 +252,17 @@ func (t *Tasks) reachable(id tiered.Partition) error {
 // synced returns when the catalog on this broker has all that was committed for a partition.
 func (t *Tasks) synced(ctx context.Context, id tiered.Partition) error {
 	return withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Sync(ctx, id) })
+}
+
+// currentView returns a view that has all that was committed before the call.
+func (t *Tasks) currentView(ctx context.Context, id tiered.Partition) (catalog.View, error) {
+	if err := t.reachable(id); err != nil {
+		return catalog.View{}, err
+	}
+	if err := t.synced(ctx, id); err != nil {
+		return catalog.View{}, fmt.Errorf("cannot read %s: %w", tiered.MetadataTopic, err)
+	}
+	return t.o.Catalog.View(id)
 }
 
 // record commits a new state of segments.

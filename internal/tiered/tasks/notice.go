@@ -1,0 +1,101 @@
+package tasks
+
+import (
+	"bytes"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+)
+
+// Switching tiering off deletes the copies of local segments too. The record of that deletion can reach the catalog after its write has
+// timed out, and after tiering was switched on again. Kafka's format has no way to fence that record. So the leader first commits a
+// notice, which is harmless if it is late itself.
+//
+// A notice is a segment without objects. It repeats the first copy of a local segment under a special id, so Apache Kafka and older
+// releases take it for a copy that has failed. A notice has two effects:
+//   - While the notice is open (CopyStarted), no replica deletes local segments. The last record of the deletion closes the notice.
+//   - A closed notice (DeleteStarted) stays in the catalog until all copies are gone, or until the log start is copied anew. A new
+//     leader of Apache Kafka takes the first segment of the catalog for the log start, and would else skip records that are local.
+
+// noticeSuffix ends the id of a notice. The rest of the id is random.
+const noticeSuffix = "tier-off"
+
+// lateDeletion is much longer than a leader tries to record a deletion, and than a broker can hang and still lead a partition of the catalog.
+const lateDeletion = 5 * time.Minute
+
+func isNotice(s tiered.Segment) bool { return bytes.HasSuffix(s.ID[:], []byte(noticeSuffix)) }
+
+// needsNotice reports whether switching off would begin the deletion of a copy that has local records.
+func needsNotice(f facts) bool {
+	for s := range f.view.Reaching(f.lineage.Start) {
+		if s.State != tiered.DeleteStarted && !isNotice(s) {
+			return true
+		}
+	}
+	return false
+}
+
+// describeNotice returns the notice for a partition that needs one. It prefers to repeat a copy of the log's own lineage.
+func describeNotice(f facts, random metadata.UUID) tiered.Segment {
+	var notice tiered.Segment
+	for s := range f.view.Reaching(f.lineage.Start) {
+		notice = s
+		if hasRecordsOfLog(f, s) {
+			break
+		}
+	}
+	notice.ID = random
+	copy(notice.ID[len(notice.ID)-len(noticeSuffix):], noticeSuffix)
+	notice.State = tiered.CopyStarted
+	notice.Custom = nil
+	notice.EventMs = f.nowMs
+	return notice
+}
+
+// openNotices returns the notices whose deletions may still arrive.
+func openNotices(view catalog.View) []tiered.Segment {
+	var open []tiered.Segment
+	for s := range view.Unfinished() {
+		if s.State == tiered.CopyStarted && isNotice(s) {
+			open = append(open, s)
+		}
+	}
+	return open
+}
+
+// overdueNotices returns the open notices whose deletions are no longer expected. A time far in the future comes from a wrong clock,
+// and must not fill the disks.
+func overdueNotices(view catalog.View, nowMs int64) []tiered.Segment {
+	var overdue []tiered.Segment
+	for _, s := range openNotices(view) {
+		if max(nowMs-s.EventMs, s.EventMs-nowMs) > lateDeletion.Milliseconds() {
+			overdue = append(overdue, s)
+		}
+	}
+	return overdue
+}
+
+// isSpent reports whether a topic whose tiering is on again has no more use for a notice.
+func isSpent(f facts, notice tiered.Segment) bool {
+	if notice.State == tiered.CopyStarted {
+		return false
+	}
+	_, isCopied := f.view.Find(f.lineage, max(notice.First, f.lineage.Start))
+	return isCopied || !hasRecordsOfLog(f, notice)
+}
+
+// withLastNotices appends the notices to a batch of deletions, if that batch has all other segments of the partition.
+func withLastNotices(batch []tiered.Segment, view catalog.View) []tiered.Segment {
+	var notices []tiered.Segment
+	for s := range view.Unfinished() {
+		if isNotice(s) {
+			notices = append(notices, s)
+		}
+	}
+	if len(batch)+len(notices) < view.Len() {
+		return batch
+	}
+	return append(batch, notices...)
+}

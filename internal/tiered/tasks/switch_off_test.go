@@ -1,0 +1,162 @@
+package tasks
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/test/kit"
+)
+
+// switchOffAndOnInVain leaves the segments 0-9 and 10-19 both local and remote, after a write of their deletion has timed out.
+// That write reaches the catalog when arrive is called. The follower never sees tiering off.
+func switchOffAndOnInVain(t *testing.T) (leader, follower *testReplica, arrive func()) {
+	c, leader, follower := newPair(t)
+	produce(1, 2, leader, follower)
+	pass(soon)
+	leader.b.failAt("before DeleteStarted", context.DeadlineExceeded)
+	leader.configure(switchOff)
+	pass(soon)
+	var late []tiered.Segment
+	for s := range c.view(orders).All() {
+		late = append(late, withState(s, tiered.DeleteStarted))
+	}
+	leader.log.SetConfig(tieredConfig())
+	leader.b.setHook(nil)
+	pass(interval + soon)
+	return leader, follower, func() { leader.check(c.apply(catalog.UpdateSegment, late...)) }
+}
+
+func TestLateDeletionAfterSwitchingOnAgainLosesNothing(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		leader, follower, arrive := switchOffAndOnInVain(t)
+		leader.b.stop()
+		leader.b.start()
+		pass(interval + soon)
+		leader.trim()
+		follower.trim()
+		arrive()
+		pass(interval + soon)
+		leader.wantStart(0)
+		if start := follower.log.LocalStartOffset(); start != 0 {
+			t.Errorf("the follower has deleted its records before offset %d", start)
+		}
+		leader.b.c.wantSegments("0-9", "10-19")
+		follower.wantCopied(20)
+	})
+}
+
+func TestGivenUpCopiesCountAgainIfNoDeletionArrives(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		leader, follower, _ := switchOffAndOnInVain(t)
+		leader.b.stop()
+		follower.b.failAt("before DeleteStarted", context.DeadlineExceeded)
+		pass(time.Hour)
+		follower.wantCopied(0) // the catalog commits nothing, so the deletion may still wait in its log
+		follower.b.setHook(nil)
+		pass(2 * interval)
+		follower.wantCopied(20)
+		leader.b.start()
+		pass(soon)
+		leader.b.c.wantSegments("0-9", "10-19")
+	})
+}
+
+func TestCatalogKeepsTheLogStartUntilItIsCopiedAnew(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		leader, follower, arrive := switchOffAndOnInVain(t)
+		produce(1, 1, leader, follower)
+		pass(soon)
+		leader.b.failAt("before Add", errFailing)
+		arrive()
+		pass(2 * forgottenAfter)
+		leader.b.c.wantFirstSegmentAtZero()
+		leader.b.setHook(nil)
+		pass(2 * interval)
+		leader.b.c.wantSegments("0-9", "10-19", "20-29")
+	})
+}
+
+func TestFollowerThatLearnsLateOfSwitchingOnCountsOnTheNewCopies(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		_, leader, follower := newPair(t)
+		produce(1, 2, leader, follower)
+		pass(soon)
+		leader.configure(switchOff)
+		follower.configure(switchOff)
+		pass(soon)
+		leader.log.SetConfig(tieredConfig())
+		pass(soon)
+		follower.log.SetConfig(tieredConfig())
+		pass(soon)
+		follower.wantCopied(20)
+	})
+}
+
+func TestFollowerWithALaggingCatalogWaitsAfterSwitchingOn(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		_, leader, follower := newPair(t)
+		produce(1, 2, leader, follower)
+		pass(soon)
+		release := follower.b.holdAt("Sync")
+		follower.configure(func(c *log.Config) { c.Tiering.Enabled = false })
+		pass(soon)
+		follower.log.SetConfig(tieredConfig())
+		pass(soon)
+		follower.wantCopied(0)
+		release()
+		pass(soon)
+		follower.wantCopied(20)
+	})
+}
+
+func TestSwitchingOnDuringTheNoticeDeletesNothing(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newPair(t)
+		produce(1, 2, leader)
+		pass(soon)
+		release := leader.b.holdAt("before Add")
+		leader.configure(switchOff)
+		pass(soon)
+		leader.log.SetConfig(tieredConfig())
+		pass(soon)
+		leader.trim()
+		release()
+		pass(soon)
+		c.wantSegments("0-9", "10-19")
+		leader.wantStart(0)
+	})
+}
+
+func TestLargeDeletionEndsInAFlakyStore(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newPair(t)
+		produce(1, 2*deletionBatch, leader)
+		pass(soon)
+		calls := 0
+		leader.b.setHook(func(_ context.Context, point string) error {
+			if point != "before Delete" {
+				return nil
+			}
+			c.wantFirstSegmentAtZero()
+			calls++
+			if calls%20 <= 10 {
+				return errFailing
+			}
+			return nil
+		})
+		leader.configure(switchOff)
+		pass(8 * time.Hour)
+		c.wantSegments()
+	})
+}
+
+// wantFirstSegmentAtZero checks what a new leader of Apache Kafka would take for the log start.
+func (c *cluster) wantFirstSegmentAtZero() {
+	if view := c.view(orders); view.Len() > 0 && view.At(0).First != 0 {
+		c.t.Errorf("the catalog begins at offset %d, and the log at 0", view.At(0).First)
+	}
+}
