@@ -38,16 +38,16 @@ var remoteData = []mutation{{
 	test: "TestLeaderDiesAtEachStepOfADeletion",
 }, {
 	name: "local segments go while the deletion of their copies is on its way",
-	file: "tiered/tasks/switch_off.go",
+	file: "tiered/tasks/switch_on.go",
 	old:  "len(openNotices(f.view)) > 0",
 	new:  "false",
 	pkg:  "internal/tiered/tasks",
 	test: "TestLateDeletionAfterSwitchingOnAgainLosesNothing",
 }, {
 	name: "time alone ends a notice",
-	file: "tiered/tasks/switch_off.go",
+	file: "tiered/tasks/switch_on.go",
 	old:  "len(openNotices(f.view)) > 0",
-	new:  "len(openNotices(f.view)) > len(overdueNotices(f.view, f.nowMs))",
+	new:  "len(openNotices(f.view)) > len(p.overdueNotices(f.view))",
 	pkg:  "internal/tiered/tasks",
 	test: "TestGivenUpCopiesCountAgainIfNoDeletionArrives",
 }, {
@@ -77,7 +77,7 @@ var remoteData = []mutation{{
 	old:  "len(batch)+len(notices) < view.Len()",
 	new:  "false",
 	pkg:  "internal/tiered/tasks",
-	test: "TestLargeDeletionEndsInAFlakyStore",
+	test: "TestDeletionThatAnOlderLeaderBeganKeepsTheLogStartToo",
 }, {
 	name: "a failed deletion begins anew",
 	file: "tiered/tasks/delete.go",

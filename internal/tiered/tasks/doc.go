@@ -20,7 +20,8 @@
 //	trust.go         whether this broker has the same store as those that copied
 //	earlier.go       whether the store still has the copies from before the start of this process
 //	notice.go        pure: the entry of the catalog that warns of deleting the copies of local segments
-//	switch_off.go    writes such a notice, and keeps local segments while one is open
+//	switch_off.go    writes such a notice, and then the deletion
+//	switch_on.go     keeps local segments while a notice is open
 //	pool.go          queues of jobs, with their limits and retries
 //	quota.go         the limit of copied bytes
 //	stats.go         counters and figures for the metrics

@@ -2,7 +2,7 @@ package tasks
 
 import (
 	"bytes"
-	"time"
+	"slices"
 
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
@@ -15,22 +15,20 @@ import (
 //
 // A notice is a segment without objects. It repeats the first copy of a local segment under a special id, so Apache Kafka and older
 // releases take it for a copy that has failed. A notice has two effects:
-//   - While the notice is open (CopyStarted), no replica deletes local segments. The last record of the deletion closes the notice.
-//   - A closed notice (DeleteStarted) stays in the catalog until all copies are gone, or until the log start is copied anew. A new
+//   - A replica that sees an open notice (CopyStarted) keeps its local segments. The last record of the deletion closes the notice.
+//   - This release keeps a closed notice (DeleteStarted) until all copies are gone, or until the log start is copied anew. A new
 //     leader of Apache Kafka takes the first segment of the catalog for the log start, and would else skip records that are local.
 
 // noticeSuffix ends the id of a notice. The rest of the id is random.
 const noticeSuffix = "tier-off"
 
-// lateDeletion is much longer than a leader tries to record a deletion, and than a broker can hang and still lead a partition of the catalog.
-const lateDeletion = 5 * time.Minute
-
 func isNotice(s tiered.Segment) bool { return bytes.HasSuffix(s.ID[:], []byte(noticeSuffix)) }
 
-// needsNotice reports whether switching off would begin the deletion of a copy that has local records.
+// needsNotice reports whether switching off would delete a copy of local records that no notice covers yet.
 func needsNotice(f facts) bool {
+	hasNone := len(noticesOf(f.view)) == 0 // Apache Kafka and older releases begin deletions without a notice
 	for s := range f.view.Reaching(f.lineage.Start) {
-		if s.State != tiered.DeleteStarted && !isNotice(s) {
+		if hasNone || s.State != tiered.DeleteStarted && !isNotice(s) {
 			return true
 		}
 	}
@@ -54,27 +52,19 @@ func describeNotice(f facts, random metadata.UUID) tiered.Segment {
 	return notice
 }
 
-// openNotices returns the notices whose deletions may still arrive.
-func openNotices(view catalog.View) []tiered.Segment {
-	var open []tiered.Segment
+func noticesOf(view catalog.View) []tiered.Segment {
+	var notices []tiered.Segment
 	for s := range view.Unfinished() {
-		if s.State == tiered.CopyStarted && isNotice(s) {
-			open = append(open, s)
+		if isNotice(s) {
+			notices = append(notices, s)
 		}
 	}
-	return open
+	return notices
 }
 
-// overdueNotices returns the open notices whose deletions are no longer expected. A time far in the future comes from a wrong clock,
-// and must not fill the disks.
-func overdueNotices(view catalog.View, nowMs int64) []tiered.Segment {
-	var overdue []tiered.Segment
-	for _, s := range openNotices(view) {
-		if max(nowMs-s.EventMs, s.EventMs-nowMs) > lateDeletion.Milliseconds() {
-			overdue = append(overdue, s)
-		}
-	}
-	return overdue
+// openNotices returns the notices whose deletions may still arrive.
+func openNotices(view catalog.View) []tiered.Segment {
+	return slices.DeleteFunc(noticesOf(view), func(s tiered.Segment) bool { return s.State != tiered.CopyStarted })
 }
 
 // isSpent reports whether a topic whose tiering is on again has no more use for a notice.
@@ -88,12 +78,7 @@ func isSpent(f facts, notice tiered.Segment) bool {
 
 // withLastNotices appends the notices to a batch of deletions, if that batch has all other segments of the partition.
 func withLastNotices(batch []tiered.Segment, view catalog.View) []tiered.Segment {
-	var notices []tiered.Segment
-	for s := range view.Unfinished() {
-		if isNotice(s) {
-			notices = append(notices, s)
-		}
-	}
+	notices := noticesOf(view)
 	if len(batch)+len(notices) < view.Len() {
 		return batch
 	}

@@ -6,7 +6,7 @@ import (
 	"gregor/internal/tiered"
 )
 
-// deletionBatch is how many segments one step usually deletes. Each has three objects, and S3 deletes 1,000 with one request.
+// deletionBatch is how many copies one plan deletes at most. Each has three objects, and S3 deletes 1,000 with one request.
 const deletionBatch = 300
 
 // deletionPlan is what a leader must do, and what it has found.

@@ -53,6 +53,7 @@ func (t *Tasks) reportProblems(report health.Report) {
 	reportFailures(report, health.RemoteCopyFailing, t.surveys.failures())
 	reportFailures(report, health.RemoteDeletionFailing, t.deletions.failures())
 	reportFailures(report, health.RemoteCopiesNotFound, t.confirmations.failures())
+	reportFailures(report, health.RemoteMetadataUnavailable, t.noticeChecks.failures())
 	for broker, f := range t.probes.failures() {
 		report(health.Problem{Kind: health.RemoteCopiesNotFound, Subject: fmt.Sprint("broker ", broker), Detail: f.last.Error(), Since: f.since})
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -34,7 +35,7 @@ func TestLateDeletionAfterSwitchingOnAgainLosesNothing(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		leader, follower, arrive := switchOffAndOnInVain(t)
 		leader.b.stop()
-		leader.b.start()
+		leader.b.start(func(o *Options) { o.Now = func() time.Time { return time.Now().Add(time.Hour) } })
 		pass(interval + soon)
 		leader.trim()
 		follower.trim()
@@ -56,6 +57,7 @@ func TestGivenUpCopiesCountAgainIfNoDeletionArrives(t *testing.T) {
 		follower.b.failAt("before DeleteStarted", context.DeadlineExceeded)
 		pass(time.Hour)
 		follower.wantCopied(0) // the catalog commits nothing, so the deletion may still wait in its log
+		follower.b.wantProblems(health.RemoteMetadataUnavailable)
 		follower.b.setHook(nil)
 		pass(2 * interval)
 		follower.wantCopied(20)
@@ -150,6 +152,26 @@ func TestLargeDeletionEndsInAFlakyStore(t *testing.T) {
 		})
 		leader.configure(switchOff)
 		pass(8 * time.Hour)
+		c.wantSegments()
+	})
+}
+
+func TestDeletionThatAnOlderLeaderBeganKeepsTheLogStartToo(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newPair(t)
+		produce(1, deletionBatch+1, leader)
+		pass(soon)
+		leader.b.stop()
+		leader.configure(switchOff)
+		for s := range c.view(orders).All() {
+			leader.check(c.apply(catalog.UpdateSegment, withState(s, tiered.DeleteStarted)))
+		}
+		leader.b.setHook(func(context.Context, string) error {
+			c.wantFirstSegmentAtZero()
+			return nil
+		})
+		leader.b.start()
+		pass(soon)
 		c.wantSegments()
 	})
 }

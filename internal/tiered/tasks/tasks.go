@@ -10,6 +10,7 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
 	"gregor/internal/logging"
+	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
@@ -65,8 +66,9 @@ type partition struct {
 	plannedAt time.Time // only surveys use it
 	copier    copier    // only copies use it
 
-	mu       sync.Mutex // a leaf
-	findings findings
+	mu          sync.Mutex // a leaf
+	findings    findings
+	noticesSeen map[metadata.UUID]time.Time // when each open notice was first seen
 }
 
 // observation has what the loop can see of a replica at little cost. A survey is due when it changes.
