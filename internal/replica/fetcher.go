@@ -162,7 +162,7 @@ func (m *fetcher) locate(d *followedPartition, now time.Time) {
 		m.pauseFor(d, now.Add(syncPoll))
 		return
 	}
-	if pause := d.f.throttled(at.offset < d.leaderHW); pause > 0 {
+	if pause := d.f.throttled(d.isLagging()); pause > 0 {
 		m.pauseFor(d, now.Add(pause))
 		return
 	}
@@ -171,6 +171,15 @@ func (m *fetcher) locate(d *followedPartition, now time.Time) {
 		d.queued = true
 		m.changed = append(m.changed, d)
 	}
+}
+
+// isLagging reports whether the follower lacks committed records. Until the leader of a new epoch has answered, the ISR tells that.
+// A throttle must not pause a member of the ISR, because requests with acks=all wait for its fetch.
+func (d *followedPartition) isLagging() bool {
+	if d.leaderHW == math.MaxInt64 {
+		return !d.f.p.inISR.Load()
+	}
+	return d.offset < d.leaderHW
 }
 
 // minFetchPause is the first pause of a partition that failed. It is short: usually the leader does not know yet that it leads,

@@ -39,6 +39,7 @@ type Partition struct {
 	role         atomic.Pointer[role]
 	log          atomic.Pointer[log.Log] // nil while its directory is offline
 	leaving      atomic.Bool             // it must be copied again: see giveUp
+	inISR        atomic.Bool             // by the metadata that this broker has
 	adding       atomic.Bool             // a reassignment adds it, and it is not in the ISR yet
 	lost         atomic.Bool             // see LogLost
 	offlineCause atomic.Pointer[error]   // why it went offline last

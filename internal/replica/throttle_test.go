@@ -156,3 +156,20 @@ func TestThrottledReplication(t *testing.T) {
 		})
 	}
 }
+
+func TestFollowerInSyncIsNotThrottledInANewLeaderEpoch(t *testing.T) {
+	w := newWorld(t, 1, 2, 3)
+	w.throttle(unlimited, 1)
+	w.topic("t", 1, 2, 3)
+	w.settle()
+	w.produce(1, "t", AcksLeader, nil, strings.Repeat("x", 1000))
+	w.settle()
+	w.brokers[1].kill()
+	w.fence(1)
+	w.settle()
+	w.produce(2, "t", AcksLeader, nil, "x")
+	w.settle()
+	if got := w.partition(2, "t").Log().HighWatermark(); got != 2 {
+		t.Errorf("the follower holds the high watermark at %d, want 2", got)
+	}
+}
