@@ -338,6 +338,9 @@ func (w *tierWorld) forgetStore() {
 func (w *tierWorld) nameWrongBucket() {
 	m := pick(w.world, w.brokers())
 	w.stop(m)
+	// If the only broker of a cluster without remote segments gets another bucket, the cluster has moved there. That is allowed.
+	hasCopies := func(name partitionName) bool { return len(w.remoteSegments(name)) > 0 }
+	isMove := len(w.brokers()) == 1 && !slices.ContainsFunc(w.ledger.partitions(), hasCopies)
 	w.logf("%v gets another bucket", m)
 	m.wrongBucket.Store(true)
 	w.blame(m)
@@ -349,8 +352,23 @@ func (w *tierWorld) nameWrongBucket() {
 	w.live(12 * time.Second)
 	w.stop(m)
 	w.logf("%v gets the right bucket again; the other one has %q", m, w.bucket.other.Keys(""))
+	if isMove {
+		w.moveSegmentsBack()
+	}
 	m.wrongBucket.Store(false)
 	w.forgive()
+}
+
+// moveSegmentsBack empties the other bucket, and puts its segments into the right one.
+func (w *tierWorld) moveSegmentsBack() {
+	b := w.bucket
+	for _, key := range b.other.Keys("") {
+		if _, _, isSegment := b.layout.ParseKey(key); isSegment {
+			content, _ := b.other.Bytes(key)
+			b.objects.SetBytes(key, content)
+		}
+		b.other.Remove(key)
+	}
 }
 
 // removeSmallFiles removes a kind of file that operators remove when a broker does not start.
