@@ -16,6 +16,7 @@ import (
 )
 
 func main() {
+	limitPauses()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A later signal ends the process at once. One that follows immediately does not, because the program timeout sends each twice.
 	context.AfterFunc(ctx, func() { time.AfterFunc(500*time.Millisecond, stop) })
