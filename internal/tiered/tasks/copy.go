@@ -87,10 +87,7 @@ func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) er
 	if p.copier.checkedRole == role {
 		return p.copier.refusal
 	}
-	if err := t.synced(ctx, p.id); err != nil {
-		return fmt.Errorf("cannot read %s: %w", tiered.MetadataTopic, err)
-	}
-	view, err := t.o.Catalog.View(p.id)
+	view, err := t.currentView(ctx, p.id)
 	if err != nil {
 		return err
 	}

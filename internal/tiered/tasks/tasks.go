@@ -251,17 +251,13 @@ func (t *Tasks) reachable(id tiered.Partition) error {
 	return ofCluster(t.o.Catalog.Reachable(id))
 }
 
-// synced returns when the catalog on this broker has all that was committed for a partition.
-func (t *Tasks) synced(ctx context.Context, id tiered.Partition) error {
-	return withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Sync(ctx, id) })
-}
-
 // currentView returns a view that has all that was committed before the call.
 func (t *Tasks) currentView(ctx context.Context, id tiered.Partition) (catalog.View, error) {
 	if err := t.reachable(id); err != nil {
 		return catalog.View{}, err
 	}
-	if err := t.synced(ctx, id); err != nil {
+	err := withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Sync(ctx, id) })
+	if err != nil {
 		return catalog.View{}, fmt.Errorf("cannot read %s: %w", tiered.MetadataTopic, err)
 	}
 	return t.o.Catalog.View(id)
