@@ -22,6 +22,7 @@
 //	notice.go        pure: the entry of the catalog that warns of deleting the copies of local segments
 //	switch_off.go    writes such a notice, and then the deletion
 //	switch_on.go     keeps local segments while a notice is open
+//	given_up.go      keeps local segments if the leader writes no notice
 //	pool.go          queues of jobs, with their limits and retries
 //	quota.go         the limit of copied bytes
 //	stats.go         counters and figures for the metrics

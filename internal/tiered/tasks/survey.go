@@ -38,6 +38,9 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 		p.forgetFindings()
 		return false, nil
 	}
+	if viewErr == nil {
+		p.givenUp.note(f)
+	}
 	copied := f.localStart
 	untrusted := noBroker
 	if viewErr != nil || f.mode == switchedOff {

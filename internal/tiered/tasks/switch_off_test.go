@@ -120,6 +120,7 @@ func TestSwitchingOnDuringTheNoticeDeletesNothing(t *testing.T) {
 		c, leader, _ := newPair(t)
 		produce(1, 2, leader)
 		pass(soon)
+		first := c.view(orders).At(0).ID
 		release := leader.b.holdAt("before Add")
 		leader.configure(switchOff)
 		pass(soon)
@@ -130,6 +131,11 @@ func TestSwitchingOnDuringTheNoticeDeletesNothing(t *testing.T) {
 		pass(soon)
 		c.wantSegments("0-9", "10-19")
 		leader.wantStart(0)
+		if c.view(orders).At(0).ID != first {
+			t.Error("the first copy was deleted and made anew")
+		}
+		pass(lateDeletion + interval)
+		leader.wantCopied(20)
 	})
 }
 

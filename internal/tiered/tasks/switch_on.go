@@ -33,7 +33,7 @@ func (t *Tasks) undisputedEnd(p *partition, f facts, copied int64, hasAllNotices
 	if !hasAllNotices || len(openNotices(f.view)) > 0 {
 		return f.localStart
 	}
-	return copied
+	return p.givenUp.safeEnd(f, copied)
 }
 
 // checkNotices lets the catalog catch up, and closes the overdue notices. Each replica does so, because a leader of Apache Kafka would not.

@@ -64,6 +64,7 @@ type partition struct {
 	onPeriod     atomic.Pointer[onPeriod] // nil until a survey finds tiering on
 
 	plannedAt time.Time // only surveys use it
+	givenUp   givenUp   // only surveys use it
 	copier    copier    // only copies use it
 
 	mu          sync.Mutex // a leaf
