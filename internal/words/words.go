@@ -1,4 +1,4 @@
-// Package words puts numbers and lists into the sentences of logs, errors and tools.
+// Package words puts numbers, lists and commands into the sentences of logs, errors and tools.
 package words
 
 import (

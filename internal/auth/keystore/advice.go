@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+
+	"gregor/internal/words"
 )
 
 // An error that has a command ends with it, after "run: ", so that it can be copied. The commands ask for passwords, and never contain one.
@@ -16,16 +18,13 @@ func (e unsupportedError) Error() string { return string(e) }
 
 // convert refuses a file, and names the command that makes a usable one beside it. The command has a %s for each of the two files.
 func (r *reader) convert(cause, extension, settings, command string) error {
-	from := r.Path
+	from := words.Path(r.Path)
 	if from == "" {
 		from = "saved.pem"
 		cause += "; save the text as " + from
 	}
-	if strings.HasPrefix(from, "-") {
-		from = "./" + from
-	}
 	to := strings.TrimSuffix(from, filepath.Ext(from)) + "-converted" + extension
-	command = fmt.Sprintf(command, shellWord(from), shellWord(to))
+	command = fmt.Sprintf(command, words.Command(from), words.Command(to))
 	return fmt.Errorf("%s; use %s instead%s. To make it, run: %s", cause, to, settings, command)
 }
 
@@ -83,13 +82,4 @@ func (r *reader) refuseDamagedBlock(b block) error {
 func needsNewKey(cause string) error {
 	return errors.New(cause + "; no conversion helps, so get a new certificate for a key of RSA, EC (P-256, P-384, P-521) or Ed25519." +
 		" To make a key and the request for your authority, run: openssl req -newkey rsa:3072 -nodes -keyout new.key -out new.csr")
-}
-
-// shellWord quotes a text for a shell, if it needs that.
-func shellWord(text string) string {
-	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./"
-	if strings.Trim(text, plain) == "" {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
