@@ -19,6 +19,7 @@
 //	balancing.go                      how the settings balance.auto.* of a separate controller reach the brokers
 //	listeners.go, quorum.go, zookeeper.go  groups of settings with a type of their own
 //	topic.go                          topics, groups, client metrics
+//	removal.go                        whether a change of settings can remove records
 //	tiered.go, tieredtopic.go         tiered storage: the store and its plugin; what a topic may have
 //	internaltopics.go                 how the topics of the coordinators are created
 //	describe.go, secret.go            the answers to DescribeConfigs; which values are never shown

@@ -1,0 +1,162 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// DeletionProtectionKey is the topic setting that refuses whatever would remove the topic's records before their time.
+const DeletionProtectionKey = "deletion.protection"
+
+// IsProtected reports whether the overrides of a topic turn [DeletionProtectionKey] on.
+func IsProtected(overrides map[string]string) bool { return isTrue(overrides[DeletionProtectionKey]) }
+
+// cleanupKeys are the topic settings that say how long a record is kept. Settings that only say how promptly an expired or replaced
+// record goes, such as segment.ms, are not among them. Neither is local.retention.*, which removes only what the store has.
+var cleanupKeys = [...]string{
+	"cleanup.policy", "retention.ms", "retention.bytes", "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms", TieredKey,
+}
+
+// IsCleanupKey reports whether a topic setting is part of a [Cleanup].
+func IsCleanupKey(name string) bool { return slices.Contains(cleanupKeys[:], name) }
+
+// BrokerCleanupKeys returns the broker settings from which topics inherit their [Cleanup].
+func BrokerCleanupKeys() []string {
+	var names []string
+	for _, name := range cleanupKeys {
+		for _, inherited := range Lookup(ScopeTopic, name).Inherits {
+			names = append(names, inherited.Name)
+		}
+	}
+	return names
+}
+
+// Cleanup has the effective settings that say how long the records of a topic are kept, as they were written.
+type Cleanup struct {
+	texts [len(cleanupKeys)]string
+}
+
+// InheritedCleanup returns the cleanup of a topic without overrides. layers are the settings of a broker, the strongest first. Without
+// layers the result has Kafka's defaults.
+func InheritedCleanup(layers ...map[string]string) Cleanup {
+	broker := &Values{scope: ScopeBroker}
+	for _, props := range layers {
+		broker.layers = append(broker.layers, layer{SourceStatic, props})
+	}
+	return broker.InheritedCleanup()
+}
+
+// InheritedCleanup returns the cleanup that this broker gives a topic without overrides.
+func (v *Values) InheritedCleanup() Cleanup {
+	topic := Values{scope: ScopeTopic, parent: v}
+	var c Cleanup
+	for i, name := range cleanupKeys {
+		c.texts[i], _ = topic.Text(name)
+	}
+	return c
+}
+
+// StaticCleanupSettings returns those of the [BrokerCleanupKeys] that the broker's file sets, also if a change at run time hides them.
+func (v *Values) StaticCleanupSettings() map[string]string {
+	settings := map[string]string{}
+	for _, name := range BrokerCleanupKeys() {
+		if text, isSet := v.layer(SourceStatic)[name]; isSet {
+			settings[name] = trim(text)
+		}
+	}
+	return settings
+}
+
+// With returns the cleanup of a topic that inherits c and has these settings.
+func (c Cleanup) With(topic map[string]string) Cleanup {
+	for i, name := range cleanupKeys {
+		if text, isSet := topic[name]; isSet {
+			c.texts[i] = text
+		}
+	}
+	return c
+}
+
+// Settings returns the cleanup as the overrides of a topic.
+func (c Cleanup) Settings() map[string]string {
+	settings := map[string]string{}
+	for i, name := range cleanupKeys {
+		settings[name] = c.texts[i]
+	}
+	return settings
+}
+
+func (c Cleanup) text(name string) string { return trim(c.texts[slices.Index(cleanupKeys[:], name)]) }
+
+// value returns nil for a text that is not valid, such as a reference that only the broker can resolve.
+func (c Cleanup) value(name string) any {
+	text := c.text(name)
+	value, err := Lookup(ScopeTopic, name).parseType(text)
+	if err != nil || strings.Contains(text, "${") {
+		return nil
+	}
+	return value
+}
+
+// hasPolicy reports whether cleanup.policy has a policy. It returns inDoubt if the setting cannot be read.
+func (c Cleanup) hasPolicy(policy string, inDoubt bool) bool {
+	policies, isKnown := c.value("cleanup.policy").([]string)
+	if !isKnown {
+		return inDoubt
+	}
+	return slices.Contains(policies, policy)
+}
+
+func (c Cleanup) isUnlimited(name string) bool {
+	limit, isKnown := c.value(name).(int64)
+	return isKnown && limit < 0
+}
+
+// Removal is the change of one topic setting that can remove records sooner.
+type Removal struct {
+	Key    string
+	Before string
+	After  string
+}
+
+// String returns a part of a sentence, such as "retention.ms=1000 instead of -1".
+func (r *Removal) String() string {
+	return fmt.Sprintf("%s=%s instead of %s", r.Key, r.After, r.Before)
+}
+
+// RemovesSooner returns a setting with which after can remove a record that before keeps, or nil if there is none. A changed value
+// that cannot be read counts as such a setting.
+//
+// A limit counts only under the policy that applies it. No series of changes gets around that, because turning the policy on counts.
+func RemovesSooner(before, after Cleanup) *Removal {
+	for _, name := range cleanupKeys {
+		if before.text(name) != after.text(name) && changeRemovesSooner(name, before, after) {
+			return &Removal{Key: name, Before: before.text(name), After: after.text(name)}
+		}
+	}
+	return nil
+}
+
+func changeRemovesSooner(name string, before, after Cleanup) bool {
+	deletes := after.hasPolicy("delete", true) && !(after.isUnlimited("retention.ms") && after.isUnlimited("retention.bytes"))
+	compacts := after.hasPolicy("compact", true)
+	switch name {
+	case "cleanup.policy":
+		return deletes && !before.hasPolicy("delete", false) || compacts && !before.hasPolicy("compact", false)
+	case TieredKey:
+		return isTrue(before.text(name)) && !isTrue(after.text(name))
+	case "retention.ms", "retention.bytes":
+		return deletes && isLower(name, before, after)
+	}
+	return compacts && isLower(name, before, after)
+}
+
+func isLower(name string, before, after Cleanup) bool {
+	if after.isUnlimited(name) {
+		return false
+	}
+	was, wasKnown := before.value(name).(int64)
+	is, isKnown := after.value(name).(int64)
+	return !wasKnown || !isKnown || was < 0 || is < was
+}

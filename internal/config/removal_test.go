@@ -1,0 +1,57 @@
+package config
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestOnlyChangesThatShortenTheLifeOfARecordRemoveSooner(t *testing.T) {
+	// cleanup takes the settings of a broker and of a topic from one list.
+	cleanup := func(list string) Cleanup {
+		settings := map[string]string{}
+		for pair := range strings.FieldsSeq(list) {
+			name, value, _ := strings.Cut(pair, "=")
+			settings[name] = value
+		}
+		return InheritedCleanup(settings).With(settings)
+	}
+	const compact = "cleanup.policy=compact "
+	for _, c := range []struct{ before, after, want string }{
+		{"", "retention.ms=1000", "retention.ms"},
+		{"", "retention.ms=-1", ""},
+		{"retention.ms=-1", "", "retention.ms"},
+		{"retention.ms=1000", "", ""},
+		{"", "retention.bytes=0", "retention.bytes"},
+		{"", "retention.bytes=-2", ""},
+		{"log.retention.hours=1", "log.retention.minutes=60", ""},
+		{"log.retention.hours=1", "log.retention.minutes=59", "retention.ms"},
+		{"log.retention.hours=-1", "log.retention.hours=-1 log.retention.ms=9", "retention.ms"},
+		{"retention.ms=5", "retention.ms=5 log.retention.ms=1", ""},
+		{"", "log.retention.ms=${env:KEEP}", "retention.ms"},
+		{"log.retention.ms=${env:KEEP}", "retention.ms=-1", ""},
+		{"", "log.cleanup.policy=${env:POLICY}", "cleanup.policy"},
+		{"", compact, "cleanup.policy"},
+		{compact, "", "cleanup.policy"},
+		{compact, "retention.ms=-1", ""},
+		{compact, compact + "retention.ms=1", ""},
+		{compact, "cleanup.policy=compact,delete", "cleanup.policy"},
+		{"cleanup.policy=compact,delete", "cleanup.policy=delete,compact", ""},
+		{"cleanup.policy=compact,delete", compact, ""},
+		{"", "cleanup.policy=", ""},
+		{"cleanup.policy=", "", "cleanup.policy"},
+		{compact, compact + "delete.retention.ms=1", "delete.retention.ms"},
+		{compact, compact + "max.compaction.lag.ms=1", "max.compaction.lag.ms"},
+		{compact + "log.cleaner.min.compaction.lag.ms=9", compact, "min.compaction.lag.ms"},
+		{"", "delete.retention.ms=1 segment.ms=1", ""},
+		{"remote.storage.enable=TRUE", "", TieredKey},
+		{"", "remote.storage.enable=true local.retention.ms=1", ""},
+	} {
+		got := ""
+		if removal := RemovesSooner(cleanup(c.before), cleanup(c.after)); removal != nil {
+			got = removal.Key
+		}
+		if got != c.want {
+			t.Errorf("from %q to %q: got the setting %q, want %q", c.before, c.after, got, c.want)
+		}
+	}
+}
