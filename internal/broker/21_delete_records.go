@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/broker/protocol"
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/registry/usage"
 	"gregor/internal/server"
@@ -56,6 +57,8 @@ func (b *Broker) deletePartitionRecords(d *deleteRecordsState, topic string, in 
 	case protocol.IsInternal(topic), topic == metadata.RemoteLogTopic:
 		err = kerr.InvalidTopicException
 	case usage.Of(b.image(), topic) != nil: // also if the topic of the schemas is not compacted
+		err = kerr.PolicyViolation
+	case config.IsProtected(b.image().Config(metadata.TopicConfig, topic)):
 		err = kerr.PolicyViolation
 	default:
 		d.open.Add(1)

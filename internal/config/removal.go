@@ -6,12 +6,6 @@ import (
 	"strings"
 )
 
-// DeletionProtectionKey is the topic setting that refuses whatever would remove the topic's records before their time.
-const DeletionProtectionKey = "deletion.protection"
-
-// IsProtected reports whether the overrides of a topic turn [DeletionProtectionKey] on.
-func IsProtected(overrides map[string]string) bool { return isTrue(overrides[DeletionProtectionKey]) }
-
 // cleanupKeys are the topic settings that say how long a record is kept. Settings that only say how promptly an expired or replaced
 // record goes, such as segment.ms, are not among them. Neither is local.retention.*, which removes only what the store has.
 var cleanupKeys = [...]string{

@@ -19,6 +19,7 @@ func (m *machine) alterConfigs(e env, req *kmsg.AlterConfigsRequest) decision {
 	resp := req.ResponseKind().(*kmsg.AlterConfigsResponse)
 	var records []metadata.Record
 	seen := map[metadata.ConfigResource]bool{}
+	pending := m.newPendingSettings()
 	for _, r := range req.Resources {
 		resource := metadata.ConfigResource{Kind: metadata.ConfigKind(r.ResourceType), Name: r.ResourceName}
 		next := map[string]string{}
@@ -32,7 +33,7 @@ func (m *machine) alterConfigs(e env, req *kmsg.AlterConfigsRequest) decision {
 		}
 		if err == nil {
 			var made []metadata.Record
-			made, err = m.changeConfig(e, resource, next, slices.Collect(maps.Keys(next)))
+			made, err = m.changeConfig(e, pending, resource, next, slices.Collect(maps.Keys(next)))
 			records = append(records, made...)
 		}
 		if len(records) > maxRecordsPerRequest {
@@ -51,12 +52,13 @@ func (m *machine) incrementalAlterConfigs(e env, req *kmsg.IncrementalAlterConfi
 	resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 	var records []metadata.Record
 	seen := map[metadata.ConfigResource]bool{}
+	pending := m.newPendingSettings()
 	for _, r := range req.Resources {
 		resource := metadata.ConfigResource{Kind: metadata.ConfigKind(r.ResourceType), Name: r.ResourceName}
 		err := duplicate(seen, resource)
 		if err == nil {
 			var made []metadata.Record
-			made, err = m.alterResource(e, resource, r.Configs)
+			made, err = m.alterResource(e, pending, resource, r.Configs)
 			records = append(records, made...)
 		}
 		if len(records) > maxRecordsPerRequest {
@@ -104,7 +106,7 @@ func duplicate(seen map[metadata.ConfigResource]bool, resource metadata.ConfigRe
 	return nil
 }
 
-func (m *machine) alterResource(e env, resource metadata.ConfigResource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) ([]metadata.Record, *apiError) {
+func (m *machine) alterResource(e env, pending pendingSettings, resource metadata.ConfigResource, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) ([]metadata.Record, *apiError) {
 	scope, err := configScope(resource)
 	if err != nil {
 		return nil, err
@@ -128,13 +130,13 @@ func (m *machine) alterResource(e env, resource metadata.ConfigResource, ops []k
 			return nil, configError(cerr)
 		}
 	}
-	return m.changeConfig(e, resource, next, slices.Collect(maps.Keys(named)))
+	return m.changeConfig(e, pending, resource, next, slices.Collect(maps.Keys(named)))
 }
 
 // changeConfig returns the records that change the configuration of a resource to next. named are the keys in the
 // request. Those of a broker are written even if the value is the same, so that the broker reloads files that they
 // point to (KAFKA-14136).
-func (m *machine) changeConfig(e env, resource metadata.ConfigResource, next map[string]string, named []string) ([]metadata.Record, *apiError) {
+func (m *machine) changeConfig(e env, pending pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string) ([]metadata.Record, *apiError) {
 	old := m.hard.image.Config(resource.Kind, resource.Name)
 	if resource.Kind == metadata.TopicConfig {
 		if err := applyRestoreChange(old, next); err != nil {
@@ -169,6 +171,9 @@ func (m *machine) changeConfig(e env, resource metadata.ConfigResource, next map
 			return nil, err
 		}
 		records = append(records, r)
+	}
+	if err := m.acceptUnlessProtected(pending, resource, next, named); err != nil {
+		return nil, err
 	}
 	return records, nil
 }

@@ -186,6 +186,9 @@ func (b *topicBatch) checkConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]
 		}
 		b.valid = configs
 	}
+	if err := b.checkProtectionIsHonoured(configs); err != nil {
+		return nil, err
+	}
 	return configs, b.checkValidation(b.config, t.Topic, nil, configs)
 }
 

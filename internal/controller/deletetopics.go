@@ -91,6 +91,10 @@ func (d *topicDeletion) remove(topic *metadata.Topic) {
 		return
 	}
 	d.deleted[topic.ID] = true
+	if d.isProtected(topic.Name) {
+		d.answer(&topic.Name, topic.ID, refuseProtected(topic.Name, "so it cannot be deleted"))
+		return
+	}
 	if err := d.checkRemoteLogDeletion(topic.Name); err != nil {
 		d.answer(&topic.Name, topic.ID, err)
 		return

@@ -33,6 +33,7 @@
 //	topiccase.go  topics whose names differ only in upper and lower case
 //	configs.go, features.go, elr.go                        configurations, feature levels
 //	tiered.go                                              guards __remote_log_metadata
+//	protection.go                                          deletion.protection
 //	schemas.go                                             guards _schemas, and checks where schemas can be validated
 //	restore.go                                             a new topic that continues an old one in the remote tier
 //	quotas.go, quotahosts.go, scram.go, acls.go            client quotas, users, ACLs

@@ -58,6 +58,9 @@ func (m *machine) reassign(e env, name string, want *kmsg.AlterPartitionAssignme
 	if err := m.checkNotCordoned(difference(want.Replicas, at.p.Replicas)); err != nil {
 		return nil, err
 	}
+	if err := m.checkProtectedMove(name, at.p.Replicas, difference(want.Replicas, at.p.Replicas)); err != nil {
+		return nil, err
+	}
 	if n := len(difference(at.p.Replicas, at.p.Removing)); !anyFactor && len(want.Replicas) != n {
 		return nil, refuse(kerr.InvalidReplicationFactor, "The replication factor is changed from %d to %d", n, len(want.Replicas))
 	}

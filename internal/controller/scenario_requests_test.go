@@ -37,12 +37,15 @@ func (s *scenario) registration(d *datadriven.TestData) kmsg.Request {
 		}
 		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max})
 	}
-	if flagged(d, "schemas") { // the lines are properties of the broker
+	if flagged(d, "schemas") || flagged(d, "protection") { // the lines are properties of the broker
 		broker, _, err := config.ParseBroker(pairs(d.Input))
 		if err != nil {
 			panic(err)
 		}
 		usage.Announce(req, broker)
+		if flagged(d, "protection") {
+			AnnounceProtection(req, broker)
+		}
 	}
 	return req
 }
@@ -151,6 +154,11 @@ func alterConfigOf(d *datadriven.TestData) kmsg.Request {
 	ops := map[string]kmsg.IncrementalAlterConfigOp{"set": 0, "delete": 1, "append": 2, "subtract": 3}
 	for line := range strings.Lines(d.Input) {
 		words := strings.Fields(line)
+		if words[0] == "defaults:" { // the other lines are a second resource
+			req.Resources = append(req.Resources, resource)
+			resource = kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
+			continue
+		}
 		c := kmsg.IncrementalAlterConfigsRequestResourceConfig{Op: ops[words[0]], Name: words[1]}
 		if len(words) > 2 {
 			c.Value = &words[2]

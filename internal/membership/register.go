@@ -93,6 +93,7 @@ func (m *Member) registrationRequest(dirs *log.Dirs) *kmsg.BrokerRegistrationReq
 	req.PreviousBrokerEpoch = dirs.PreviousBrokerEpoch()
 	logreport.Announce(req, dirs.IntactSince())
 	usage.Announce(req, m.o.Live.Load())
+	controller.AnnounceProtection(req, m.o.Live.Load())
 	controller.AnnounceCase(req, dirs.IgnoresCase())
 	return req
 }
@@ -142,6 +143,7 @@ func (m *Member) RegisterController(to forward.Controller) {
 				req.Features = append(req.Features, f)
 			}
 			logreport.AnnounceController(req)
+			req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: metadata.ProtectionFeature, MaxSupportedVersion: 1})
 			resp, err := forward.Ask[*kmsg.ControllerRegistrationResponse](ctx, to, req)
 			if err == nil {
 				err = kerr.ErrorForCode(resp.ErrorCode)

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -107,12 +108,13 @@ func deleteRecords(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets
 		}
 	}
 	done := []deletion{}
+	refusals := protectionRefusals(ctx, admin, responses)
 	offsets.Each(func(o kadm.Offset) {
 		d := deletion{Topic: o.Topic, Partition: o.Partition}
 		if r, ok := responses.Lookup(o.Topic, o.Partition); !ok {
 			d.Error = tool.JavaError(cmp.Or[error](err, kerr.UnknownTopicOrPartition), nil)
 		} else if r.Err != nil {
-			d.Error = tool.JavaError(r.Err, nil)
+			d.Error = tool.JavaError(r.Err, refusals[o.Topic])
 		} else {
 			d.LowWatermark = r.LowWatermark
 		}
@@ -133,4 +135,25 @@ func deleteRecords(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets
 		fmt.Fprintf(io.Out, "partition: %s-%d\tlow_watermark: %d\n", d.Topic, d.Partition, d.LowWatermark)
 	}
 	return nil
+}
+
+// protectionRefusals returns a message for each topic that has refused because it is protected. If the settings cannot be read, Kafka's
+// general message stands.
+func protectionRefusals(ctx context.Context, admin *kadm.Client, responses kadm.DeleteRecordsResponses) map[string]*string {
+	var topics []string
+	for _, r := range responses.Sorted() {
+		if errors.Is(r.Err, kerr.PolicyViolation) {
+			topics = append(topics, r.Topic)
+		}
+	}
+	described, _ := admin.DescribeTopicConfigs(ctx, slices.Compact(topics)...)
+	refusals := map[string]*string{}
+	for _, topic := range described {
+		for _, c := range topic.Configs {
+			if c.Key == config.DeletionProtectionKey && c.MaybeValue() == "true" {
+				refusals[topic.Name] = new(config.DeleteRecordsRefusal(topic.Name))
+			}
+		}
+	}
+	return refusals
 }

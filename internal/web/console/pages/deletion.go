@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/config"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 	"gregor/internal/words"
@@ -115,6 +116,9 @@ func deleteRecords(ctx context.Context, r *Request) error {
 	r.next = view.URL("/topic", "name", t.Name)
 	err = r.Kafka.DeleteRecords(ctx, t, offsets, changeTimeoutMs)
 	if errors.Is(err, kerr.PolicyViolation) {
+		if values, _ := topicValues(ctx, r); config.IsProtected(values) {
+			return invalid("%s", config.DeleteRecordsRefusal(t.Name))
+		}
 		return invalid("records can be deleted only if the topic's cleanup.policy has delete; in a compacted topic, produce null for a key")
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/config"
 	"gregor/internal/web/console/cluster"
 	"gregor/internal/web/console/view"
 )
@@ -121,21 +122,55 @@ func (s settings) showOne(r *Request, p *view.Page, c setting) {
 		input.Type = "password"
 	}
 	forms := []view.Section{view.Act("set", "Change setting", "", input)}
+	if config.IsCleanupKey(c.Name) {
+		forms[0].Form.ConfirmFor = "a value that removes records sooner"
+	}
 	if source(c.Source).Text == "this "+string(s) {
 		forms = append(forms, view.Act("unset", "Remove this value", "The value of the next source will count."))
 	}
 	for _, form := range forms {
-		if s.risky(c.Name) {
+		if s.risky(c.Name) || config.IsCleanupKey(c.Name) {
 			form = form.Confirmed(r.name())
 		}
 		p.Add(form)
 	}
 }
 
-// risky reports whether a change can cost records, or shut out clients.
+// risky reports whether each change of a setting must be confirmed, because it can shut out clients or take a guard away.
 func (s settings) risky(key string) bool {
-	return s == brokerSettings || strings.Contains(key, "retention") || strings.Contains(key, "compaction") ||
-		key == "cleanup.policy" || key == "unclean.leader.election.enable"
+	return s == brokerSettings || key == "unclean.leader.election.enable" || key == config.DeletionProtectionKey
+}
+
+// topicValues returns the effective settings of the request's topic.
+func topicValues(ctx context.Context, r *Request) (map[string]string, error) {
+	all, err := topicSettings.describe(ctx, r, r.name())
+	values := map[string]string{}
+	for _, c := range all {
+		values[c.Name] = text(c.Value)
+	}
+	return values, err
+}
+
+// confirmChange returns an error if a change needs a confirmation, and the request has none. value is nil for a removal.
+func (s settings) confirmChange(ctx context.Context, r *Request, key string, value *string) error {
+	unconfirmed := r.confirmed(r.name())
+	switch {
+	case unconfirmed == nil || s.risky(key):
+		return unconfirmed
+	case !config.IsCleanupKey(key):
+		return nil
+	case value == nil: // each broker may have another default
+		return unconfirmed
+	}
+	values, err := topicValues(ctx, r)
+	if err != nil {
+		return err
+	}
+	before := config.InheritedCleanup().With(values)
+	if removal := config.RemovesSooner(before, before.With(map[string]string{key: *value})); removal != nil {
+		return invalid("%s can remove records, so %v", removal, unconfirmed)
+	}
+	return nil
 }
 
 func (s settings) alter(ctx context.Context, r *Request) error {
@@ -144,8 +179,8 @@ func (s settings) alter(ctx context.Context, r *Request) error {
 		change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, new(r.field("value"))
 	}
 	kind, at, err := s.resource(r, r.name())
-	if err == nil && s.risky(change.Name) {
-		err = r.confirmed(r.name())
+	if err == nil {
+		err = s.confirmChange(ctx, r, change.Name, change.Value)
 	}
 	if err != nil {
 		return err

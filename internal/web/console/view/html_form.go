@@ -14,8 +14,8 @@ func (f *Form) node() g.Node {
 		h.ID(cmp.Or(f.ID, f.Action, "ask")), g.Attr("autocapitalize", "off"), g.Attr("spellcheck", "false"),
 		g.Map(f.Fields, Field.node),
 		g.If(confirms, h.Label(
-			h.Span(g.Text("Type "), h.Kbd(g.Text(f.Confirm)), g.Text(" to confirm")),
-			h.Input(h.Name("confirm"), h.Required(), h.AutoComplete("off")),
+			h.Span(g.Text("Type "), h.Kbd(g.Text(f.Confirm)), g.Text(" to confirm"), g.If(f.ConfirmFor != "", g.Text(" "+f.ConfirmFor))),
+			h.Input(h.Name("confirm"), g.If(f.ConfirmFor == "", h.Required()), h.AutoComplete("off")),
 		)),
 		h.Button(g.If(confirms, h.Class("danger")), g.If(!confirms && !acts, h.Class("quiet")), g.Text(f.Button)),
 		g.If(f.Trial != "", h.Button(h.Class("quiet"), h.Name("action"), h.Value(f.Trial), g.Text("Only check"))),

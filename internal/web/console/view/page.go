@@ -88,6 +88,8 @@ type Form struct {
 	Button  string
 	Fields  []Field
 	Confirm string // what the user must type, from Confirmation
+	// ConfirmFor names the values that need the confirmation, if not all do.
+	ConfirmFor string
 }
 
 // Confirmation is a name in a form that can be typed, whatever characters it has.

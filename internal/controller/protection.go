@@ -1,0 +1,173 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A topic with deletion.protection=true loses no record to a request. What a topic does not set itself, each replica takes from its own
+// broker, whose file the controller cannot read. So brokers put those settings into their registration, and a change is judged for each
+// broker that has a replica.
+
+// AnnounceProtection adds to a broker's registration that it honours the protection, and how long its file keeps records.
+func AnnounceProtection(req *kmsg.BrokerRegistrationRequest, broker *config.Values) {
+	add := func(name string) {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MaxSupportedVersion: 1})
+	}
+	add(metadata.ProtectionFeature)
+	settings := broker.StaticCleanupSettings()
+	for _, name := range sortedNames(settings) {
+		add(metadata.CleanupFeaturePrefix + name + "=" + settings[name])
+	}
+}
+
+// refuseProtected returns the error for a protected topic. reason continues the first sentence.
+func refuseProtected(topic, reason string) *apiError {
+	return refuse(kerr.PolicyViolation, "%s", config.ProtectionRefusal(topic, reason))
+}
+
+func (m *machine) isProtected(topic string) bool {
+	return config.IsProtected(m.hard.image.Config(metadata.TopicConfig, topic))
+}
+
+// checkProtectionIsHonoured refuses to turn the protection on while a node would ignore it. Any broker may come to lead the topic, and
+// any controller may become the active one.
+func (m *machine) checkProtectionIsHonoured(overrides map[string]string) *apiError {
+	if !config.IsProtected(overrides) {
+		return nil
+	}
+	const text = "%s cannot be turned on: %s %d runs Apache Kafka or an older release, and would ignore it. Upgrade that node, or unregister it if it is gone."
+	for b := range m.hard.image.Brokers() {
+		if !b.HonoursProtection() {
+			return refuse(kerr.InvalidConfig, text, config.DeletionProtectionKey, "broker", b.ID)
+		}
+	}
+	for c := range m.hard.image.Controllers() {
+		if c.Features[metadata.ProtectionFeature].Max == 0 {
+			return refuse(kerr.InvalidConfig, text, config.DeletionProtectionKey, "controller", c.ID)
+		}
+	}
+	return nil
+}
+
+// checkProtectedMove refuses to give a partition of a protected topic to a broker that would keep less of it. As the leader, that broker
+// would raise the log start for all replicas.
+func (m *machine) checkProtectedMove(topic string, replicas, added []int32) *apiError {
+	if !m.isProtected(topic) {
+		return nil
+	}
+	overrides := m.hard.image.Config(metadata.TopicConfig, topic)
+	settings := m.newPendingSettings()
+	for _, target := range added {
+		if b := m.hard.image.Broker(target); b != nil && !b.HonoursProtection() {
+			return refuseProtected(topic, fmt.Sprintf("which broker %d would ignore, because it runs Apache Kafka or an older release", target))
+		}
+		for _, source := range replicas {
+			if m.hard.image.Broker(source) == nil {
+				continue // its file is not known, and its replica must be replaced
+			}
+			removal := config.RemovesSooner(settings.inherited(source).With(overrides), settings.inherited(target).With(overrides))
+			if removal != nil {
+				return refuseProtected(topic, fmt.Sprintf("and broker %d would remove its records sooner than broker %d, with %s", target, source, removal))
+			}
+		}
+	}
+	return nil
+}
+
+// pendingSettings are the settings after the resources of a request that were accepted so far. Each resource is judged on top of those.
+// Otherwise one request could remove an override that equals the default, and lower that default, each of which is harmless alone.
+type pendingSettings struct {
+	image    *metadata.Image
+	accepted map[metadata.ConfigResource]map[string]string
+}
+
+func (m *machine) newPendingSettings() pendingSettings {
+	return pendingSettings{image: m.hard.image, accepted: map[metadata.ConfigResource]map[string]string{}}
+}
+
+func (s pendingSettings) of(kind metadata.ConfigKind, name string) map[string]string {
+	if next, isChanged := s.accepted[metadata.ConfigResource{Kind: kind, Name: name}]; isChanged {
+		return next
+	}
+	return s.image.Config(kind, name)
+}
+
+// inherited returns what a broker gives the topics without overrides.
+func (s pendingSettings) inherited(broker int32) config.Cleanup {
+	var file map[string]string
+	if b := s.image.Broker(broker); b != nil {
+		file = b.StaticCleanupSettings()
+	}
+	return config.InheritedCleanup(s.of(metadata.BrokerConfig, strconv.Itoa(int(broker))), s.of(metadata.BrokerConfig, ""), file)
+}
+
+// acceptUnlessProtected adds a valid change to the pending settings, or refuses it. named are the keys in the request. The protection
+// that counts is the one before the request, so lifting it is always a step of its own.
+func (m *machine) acceptUnlessProtected(s pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string) *apiError {
+	var err *apiError
+	switch {
+	case resource.Kind == metadata.BrokerConfig:
+		err = m.checkProtectedDefaults(s, resource, next)
+	case resource.Kind != metadata.TopicConfig:
+	case !m.isProtected(resource.Name):
+		err = m.checkProtectionIsHonoured(next)
+	case !config.IsProtected(next) && !slices.Contains(named, config.DeletionProtectionKey):
+		err = refuseProtected(resource.Name, "and this request replaces all its settings without naming that one")
+	default:
+		err = m.checkProtectedOverrides(s, resource.Name, next)
+	}
+	if err == nil {
+		s.accepted[resource] = next
+	}
+	return err
+}
+
+func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next map[string]string) *apiError {
+	old := m.hard.image.Config(metadata.TopicConfig, topic)
+	var brokers []int32
+	for _, p := range m.hard.image.Topic(topic).Partitions {
+		brokers = append(brokers, difference(p.Replicas, brokers)...)
+	}
+	for _, broker := range brokers {
+		inherited := s.inherited(broker)
+		if removal := config.RemovesSooner(inherited.With(old), inherited.With(next)); removal != nil {
+			return refuseProtected(topic, fmt.Sprintf("and %s would remove its records sooner", removal))
+		}
+	}
+	return nil
+}
+
+// checkProtectedDefaults looks at the topics only for a broker whose cleanup changes, so a new throttle costs nothing for each topic.
+func (m *machine) checkProtectedDefaults(s pendingSettings, resource metadata.ConfigResource, next map[string]string) *apiError {
+	for b := range m.hard.image.Brokers() {
+		if resource.Name != "" && resource.Name != strconv.Itoa(int(b.ID)) {
+			continue
+		}
+		before := s.inherited(b.ID)
+		s.accepted[resource] = next
+		after := s.inherited(b.ID)
+		delete(s.accepted, resource)
+		if before == after {
+			continue
+		}
+		for _, topic := range m.sortedTopics(m.hard.replicasOn[b.ID]) {
+			if !m.isProtected(topic.Name) {
+				continue
+			}
+			overrides := s.of(metadata.TopicConfig, topic.Name)
+			if removal := config.RemovesSooner(before.With(overrides), after.With(overrides)); removal != nil {
+				return refuseProtected(topic.Name, fmt.Sprintf("and would inherit %s on broker %d, which removes records sooner. "+
+					"The default can change if the topic sets %s itself", removal, b.ID, removal.Key))
+			}
+		}
+	}
+	return nil
+}
