@@ -51,7 +51,7 @@ var rules = []rule{
 		"a node and the storage tool format directories in the same way"},
 	{"internal/standby", []string{"internal/clock", "internal/config", "internal/journal/zk", "internal/listeners", "internal/log", "internal/membership", "internal/metadata", "internal/record"},
 		"it runs before the parts of a node, and changes nothing that Apache Kafka reads"},
-	{"internal/cli", []string{"internal/registry/client", "internal/registry/framing", "internal/registry/schema", "internal/registry/serde", "internal/recordjson", "internal/auth/acl", "internal/javahash", "internal/javaregex", "internal/log", "internal/metadata", "internal/placement", "internal/record", "internal/tiered", "internal/zookeeper"},
+	{"internal/cli", []string{"internal/config", "internal/registry/client", "internal/registry/framing", "internal/registry/schema", "internal/registry/serde", "internal/recordjson", "internal/auth/acl", "internal/javahash", "internal/javaregex", "internal/log", "internal/metadata", "internal/placement", "internal/record", "internal/tiered", "internal/zookeeper"},
 		"a tool is a client of a broker or a reader of its files; it never reaches into a running broker"},
 	{"internal/cli/server", []string{"internal/cli", "internal/config", "internal/controlplane", "internal/metadata", "internal/logging", "internal/node", "internal/properties", "internal/zookeeper", "internal/web", "internal/metrics"},
 		"the commands that run a server are the only tools that start a node"},
