@@ -259,6 +259,10 @@ func (l *loader) notify(delta *metadata.Delta, image *metadata.Image) {
 // delta are older than the snapshot and are dropped.
 func (l *loader) replace(image *metadata.Image) error {
 	l.delta, l.inTxn = nil, false
+	before := l.image.Load()
+	if missed := metadata.MissedTrash(before, image); !missed.IsEmpty() {
+		l.notify(missed, missed.Image(before.Offset(), before.Epoch()))
+	}
 	delta := metadata.DeltaBetween(l.image.Load(), image)
 	l.notify(delta, delta.Image(image.Offset(), image.Epoch()))
 	return nil

@@ -62,6 +62,7 @@ func (d *Delta) Apply(record Record) error {
 		d.next.tokens.delete(d.owner, r.TokenID)
 	case *NoOpRecord:
 		d.loadDeleted(r.DeletedTopics)
+		return d.applyTrash(r)
 	case *ZkMigrationStateRecord:
 	case *BeginTransactionRecord, *EndTransactionRecord, *AbortTransactionRecord:
 		// The reader of the log handles transactions, see controller.loader.
@@ -76,7 +77,8 @@ func (d *Delta) addTopic(r *TopicRecord) error {
 		return fmt.Errorf("%w: topic %s (%s) already exists", ErrInconsistent, r.Name, r.TopicID)
 	}
 	d.forgetDeleted(r.TopicID)
-	t := &Topic{Name: r.Name, ID: r.TopicID, Restored: r.Restored}
+	d.takeFromTrash(r.TopicID)
+	t := topicOf(r)
 	d.topics[t.ID] = &TopicDelta{New: t}
 	d.storeTopic(t)
 	return nil
@@ -98,7 +100,7 @@ func (d *Delta) ownTopic(id UUID) (*TopicDelta, error) {
 	}
 	t := &TopicDelta{
 		Old: old,
-		New: &Topic{Name: old.Name, ID: old.ID, Partitions: slices.Clone(old.Partitions), Restored: old.Restored},
+		New: &Topic{Name: old.Name, ID: old.ID, Partitions: slices.Clone(old.Partitions), Restored: old.Restored, Comeback: old.Comeback},
 	}
 	d.topics[id] = t
 	d.storeTopic(t.New)

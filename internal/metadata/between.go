@@ -14,6 +14,7 @@ func DeltaBetween(base, target *Image) *Delta {
 	d.snapshot = true
 	d.topicsTo(target)
 	d.deletedTo(target)
+	d.next.trash = target.trash
 	d.brokersTo(target)
 	d.configsTo(target)
 	for name, level := range target.features {

@@ -25,7 +25,8 @@ type deletedTopics struct {
 	count   uint64       // of all deletions so far
 }
 
-// WasDeleted reports whether a topic is known to be deleted, so that its records may be removed wherever they are.
+// WasDeleted reports whether a topic is known to be deleted, so that its records may be removed wherever they are. That is not so
+// while it is in the trash.
 func (i *Image) WasDeleted(id UUID) bool { return i.deleted.numbers.get(string(id[:])) != "" }
 
 // DeletedTopics returns the ids for which WasDeleted is true, the oldest first.
@@ -37,9 +38,13 @@ func (d *Delta) HasDeletions() bool { return d.deletions }
 // deleteTopic applies the record of a deletion. That of a restored topic is not remembered: the next restore uses the id again, and a
 // backup of the metadata from the time between the two would then give up the records of that topic.
 func (d *Delta) deleteTopic(r *RemoveTopicRecord) error {
-	if t := d.next.TopicByID(r.TopicID); t != nil && !t.Restored {
+	switch t := d.next.TopicByID(r.TopicID); {
+	case t == nil:
+	case r.ExpiresMs != 0:
+		d.putInTrash(t, r)
+	case !t.Restored:
 		d.rememberDeleted(t.ID)
-		d.deletions = d.deletions || d.base.TopicByID(t.ID) != nil
+		d.deletions = d.deletions || d.base.TopicByID(t.ID) != nil || d.base.Trashed(t.ID) != nil
 	}
 	return d.removeTopic(r)
 }

@@ -90,7 +90,7 @@ func (d *Delta) Image(offset int64, epoch int32) *Image {
 // IsEmpty reports whether no record changed anything.
 func (d *Delta) IsEmpty() bool {
 	return len(d.topics)+len(d.brokers)+len(d.configs)+len(d.features)+len(d.acls) == 0 &&
-		!d.allTopicsNew && !d.quotas && !d.scram && !d.tokens && !d.deletions
+		!d.allTopicsNew && !d.quotas && !d.scram && !d.tokens && !d.deletions && !d.TrashChanged()
 }
 
 // Topics returns the changed topics: first the deleted ones, then the others, each sorted by name. So if a topic was

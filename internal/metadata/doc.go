@@ -15,6 +15,8 @@
 //	delta.go, apply.go, between.go           the changes from one image to the next
 //	departure.go                             what is known about the replicas outside the ISR
 //	deleted.go, history.go                   what an image remembers of deleted topics, and of the elections of a partition
+//	trash.go, trash_records.go               deleted topics that can still be restored
+//	comeback.go                              what a topic remembers of its time in the trash
 //	floor.go                                 numbers that must not repeat after a loss of metadata
 //	snapshot.go                              an image as a list of records
 //	versions.go, releases.go                 feature levels, and the releases of Kafka that have them

@@ -61,7 +61,7 @@ func TestExtendedDeltaEqualsOneOfAllRecords(t *testing.T) {
 func TestExtendKeepsADeletionWhoseIDIsUsedAgain(t *testing.T) {
 	topic := &TopicRecord{Name: "t", TopicID: UUID{1}}
 	first := NewDelta(imageAfter(t, NewImage("c"), topic))
-	apply(t, first, &RemoveTopicRecord{topic.TopicID})
+	apply(t, first, &RemoveTopicRecord{TopicID: topic.TopicID})
 	second := NewDelta(first.Image(1, 0))
 	apply(t, second, topic)
 	apply(t, second, &TopicRecord{Name: "u", TopicID: UUID{2}})

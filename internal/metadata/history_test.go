@@ -53,13 +53,13 @@ func TestTheLatestDeletionsAreRemembered(t *testing.T) {
 	}
 	image := NewImage("c")
 	for n := range MaxDeletedTopics + 2 {
-		image = imageAfter(t, image, &TopicRecord{Name: "t", TopicID: idOf(n)}, &RemoveTopicRecord{idOf(n)})
+		image = imageAfter(t, image, &TopicRecord{Name: "t", TopicID: idOf(n)}, &RemoveTopicRecord{TopicID: idOf(n)})
 		if n == MaxDeletedTopics {
 			image = throughSnapshot(t, image)
 		}
 	}
 	image = imageAfter(t, image, &TopicRecord{Name: "back", TopicID: idOf(5)},
-		&TopicRecord{Name: "t", TopicID: idOf(6)}, &ConfigRecord{int8(TopicConfig), "t", RestoreKey, new("x")}, &RemoveTopicRecord{idOf(6)})
+		&TopicRecord{Name: "t", TopicID: idOf(6)}, &ConfigRecord{int8(TopicConfig), "t", RestoreKey, new("x")}, &RemoveTopicRecord{TopicID: idOf(6)})
 	for n, want := range map[int]bool{0: false, 1: false, 2: true, 5: false, 6: false, MaxDeletedTopics + 1: true} {
 		if got := image.WasDeleted(idOf(n)); got != want {
 			t.Errorf("topic %d counts as deleted: %v, want %v", n, got, want)
@@ -80,7 +80,7 @@ func TestDeletionOfARestoredTopicIsNotRemembered(t *testing.T) {
 		"from a snapshot":      throughSnapshot(t, restored),
 		"after falling behind": DeltaBetween(created, restored).Image(0, 0),
 	} {
-		if imageAfter(t, image, &RemoveTopicRecord{id}).WasDeleted(id) {
+		if imageAfter(t, image, &RemoveTopicRecord{TopicID: id}).WasDeleted(id) {
 			t.Errorf("%s: the id of a restored topic counts as deleted", name)
 		}
 	}

@@ -22,6 +22,7 @@ type Image struct {
 	features       map[string]int16
 	nextProducerID int64
 	deleted        deletedTopics
+	trash          trash
 
 	// These follow from the others, see indexes.go.
 	partitions partitionCounts

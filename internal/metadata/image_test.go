@@ -170,7 +170,7 @@ func (n *naive) step(t *rapid.T) Record {
 	case kind == 7 && there:
 		delete(n.topics, name)
 		delete(n.configs, ConfigResource{TopicConfig, name})
-		return &RemoveTopicRecord{n.ids[name]}
+		return &RemoveTopicRecord{TopicID: n.ids[name]}
 	case kind == 8:
 		resource := ConfigResource{TopicConfig, name}
 		key := rapid.SampledFrom([]string{"x", "y"}).Draw(t, "key")
@@ -277,8 +277,8 @@ func TestInconsistentRecords(t *testing.T) {
 		"partition after a gap":  {&TopicRecord{Name: "t", TopicID: id}, &PartitionRecord{TopicID: id, PartitionID: 1}},
 		"negative partition":     {&TopicRecord{Name: "t", TopicID: id}, &PartitionRecord{TopicID: id, PartitionID: -1}},
 		"change of nothing":      {&TopicRecord{Name: "t", TopicID: id}, &PartitionChangeRecord{TopicID: id}},
-		"removal of nothing":     {&RemoveTopicRecord{id}},
-		"removal twice":          {&TopicRecord{Name: "t", TopicID: id}, &RemoveTopicRecord{id}, &RemoveTopicRecord{id}},
+		"removal of nothing":     {&RemoveTopicRecord{TopicID: id}},
+		"removal twice":          {&TopicRecord{Name: "t", TopicID: id}, &RemoveTopicRecord{TopicID: id}, &RemoveTopicRecord{TopicID: id}},
 		"broker that is not":     {&FenceBrokerRecord{1, 1}},
 		"another broker's epoch": {&RegisterBrokerRecord{BrokerID: 1, BrokerEpoch: 5}, &UnregisterBrokerRecord{1, 4}},
 	} {
@@ -301,7 +301,7 @@ func TestDeleteAndCreateAgain(t *testing.T) {
 	first := NewDelta(NewImage(""))
 	apply(t, first, &TopicRecord{Name: "t", TopicID: UUID{1, 15: 200}})
 	d := NewDelta(first.Image(1, 1))
-	apply(t, d, &RemoveTopicRecord{UUID{1, 15: 200}}, &TopicRecord{Name: "t", TopicID: UUID{2, 15: 200}})
+	apply(t, d, &RemoveTopicRecord{TopicID: UUID{1, 15: 200}}, &TopicRecord{Name: "t", TopicID: UUID{2, 15: 200}})
 	var got []string
 	for td := range d.Topics() {
 		got = append(got, fmt.Sprintf("%s created=%t", td.Name(), td.Created()))
@@ -311,7 +311,7 @@ func TestDeleteAndCreateAgain(t *testing.T) {
 	}
 	// And what was made and deleted within one is told of to nobody.
 	d = NewDelta(NewImage(""))
-	apply(t, d, &TopicRecord{Name: "t", TopicID: UUID{1, 15: 200}}, &RemoveTopicRecord{UUID{1, 15: 200}})
+	apply(t, d, &TopicRecord{Name: "t", TopicID: UUID{1, 15: 200}}, &RemoveTopicRecord{TopicID: UUID{1, 15: 200}})
 	if !d.IsEmpty() {
 		t.Fatal("a delta that changes nothing is not empty")
 	}

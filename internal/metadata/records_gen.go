@@ -237,9 +237,12 @@ func (r *UnregisterBrokerRecord) appendJSON(w *jsonWriter, version int16) {
 
 // TopicRecord is type 2 of the metadata log, versions 0 to 0.
 type TopicRecord struct {
-	Name     string
-	TopicID  UUID
-	Restored bool
+	Name       string
+	TopicID    UUID
+	Restored   bool
+	FormerName *string // nil means null
+	DeletedMs  int64
+	RestoredMs int64
 }
 
 // NewTopicRecord returns a record with default values in all fields.
@@ -265,6 +268,15 @@ func (r *TopicRecord) AppendTo(b []byte, version int16) []byte {
 	if r.Restored {
 		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { e.Bool(r.Restored) }))
 	}
+	if r.FormerName != nil {
+		tags = append(tags, codec.Tag(26520, func(e *codec.Encoder) { e.NullString(r.FormerName) }))
+	}
+	if r.DeletedMs != 0 {
+		tags = append(tags, codec.Tag(26521, func(e *codec.Encoder) { e.Int64(r.DeletedMs) }))
+	}
+	if r.RestoredMs != 0 {
+		tags = append(tags, codec.Tag(26522, func(e *codec.Encoder) { e.Int64(r.RestoredMs) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -279,6 +291,12 @@ func (r *TopicRecord) ReadFrom(b []byte, version int16) error {
 		switch {
 		case tag == 26500:
 			r.Restored = d.Bool()
+		case tag == 26520:
+			r.FormerName = d.NullString()
+		case tag == 26521:
+			r.DeletedMs = d.Int64()
+		case tag == 26522:
+			r.RestoredMs = d.Int64()
 		default:
 			return false
 		}
@@ -314,6 +332,9 @@ type PartitionRecord struct {
 	Departures             []Departure
 	CleanEpochs            int32
 	Removals               []Removal
+	ComebackEpoch          int32
+	ComebackPending        bool
+	TxnEnds                []TxnEnd
 }
 
 // NewPartitionRecord returns a record with default values in all fields.
@@ -364,6 +385,15 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	if len(r.Removals) > 0 {
 		tags = append(tags, codec.Tag(26502, func(e *codec.Encoder) { codec.Array(e, r.Removals, writeRemoval) }))
 	}
+	if r.ComebackEpoch != 0 {
+		tags = append(tags, codec.Tag(26520, func(e *codec.Encoder) { e.Int32(r.ComebackEpoch) }))
+	}
+	if r.ComebackPending {
+		tags = append(tags, codec.Tag(26521, func(e *codec.Encoder) { e.Bool(r.ComebackPending) }))
+	}
+	if len(r.TxnEnds) > 0 {
+		tags = append(tags, codec.Tag(26522, func(e *codec.Encoder) { codec.Array(e, r.TxnEnds, writeTxnEnd) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -398,6 +428,12 @@ func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 			r.CleanEpochs = d.Int32()
 		case tag == 26502:
 			r.Removals = codec.ReadArray(d, readRemoval)
+		case tag == 26520:
+			r.ComebackEpoch = d.Int32()
+		case tag == 26521:
+			r.ComebackPending = d.Bool()
+		case tag == 26522:
+			r.TxnEnds = codec.ReadArray(d, readTxnEnd)
 		default:
 			return false
 		}
@@ -758,7 +794,9 @@ func (r *UnfenceBrokerRecord) appendJSON(w *jsonWriter, version int16) {
 
 // RemoveTopicRecord is type 9 of the metadata log, versions 0 to 0.
 type RemoveTopicRecord struct {
-	TopicID UUID
+	TopicID   UUID
+	DeletedMs int64
+	ExpiresMs int64
 }
 
 // NewRemoveTopicRecord returns a record with default values in all fields.
@@ -779,7 +817,14 @@ func (*RemoveTopicRecord) MaxVersion() int16 { return 0 }
 func (r *RemoveTopicRecord) AppendTo(b []byte, version int16) []byte {
 	e := &codec.Encoder{B: b}
 	e.UUID(r.TopicID)
-	e.Tags()
+	var tags []codec.Tagged
+	if r.DeletedMs != 0 {
+		tags = append(tags, codec.Tag(26520, func(e *codec.Encoder) { e.Int64(r.DeletedMs) }))
+	}
+	if r.ExpiresMs != 0 {
+		tags = append(tags, codec.Tag(26521, func(e *codec.Encoder) { e.Int64(r.ExpiresMs) }))
+	}
+	e.Tags(tags...)
 	return e.B
 }
 
@@ -788,7 +833,17 @@ func (r *RemoveTopicRecord) ReadFrom(b []byte, version int16) error {
 	*r = RemoveTopicRecord{}
 	d := &codec.Decoder{B: b}
 	r.TopicID = d.UUID()
-	d.Tags(codec.NoTags)
+	d.Tags(func(tag int, d *codec.Decoder) bool {
+		switch {
+		case tag == 26520:
+			r.DeletedMs = d.Int64()
+		case tag == 26521:
+			r.ExpiresMs = d.Int64()
+		default:
+			return false
+		}
+		return true
+	})
 	return d.End()
 }
 
@@ -1317,7 +1372,12 @@ func (r *RemoveAccessControlEntryRecord) appendJSON(w *jsonWriter, version int16
 
 // NoOpRecord is type 20 of the metadata log, versions 0 to 0.
 type NoOpRecord struct {
-	DeletedTopics []UUID
+	DeletedTopics   []UUID
+	TrashEntries    []TrashEntry
+	TrashPartitions []TrashPartition
+	TrashChanges    []TrashChange
+	TrashExpiries   []TrashExpiry
+	PurgedTopics    []UUID
 }
 
 // NewNoOpRecord returns a record with default values in all fields.
@@ -1341,6 +1401,21 @@ func (r *NoOpRecord) AppendTo(b []byte, version int16) []byte {
 	if len(r.DeletedTopics) > 0 {
 		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { codec.Array(e, r.DeletedTopics, codec.UUID[UUID]) }))
 	}
+	if len(r.TrashEntries) > 0 {
+		tags = append(tags, codec.Tag(26520, func(e *codec.Encoder) { codec.Array(e, r.TrashEntries, writeTrashEntry) }))
+	}
+	if len(r.TrashPartitions) > 0 {
+		tags = append(tags, codec.Tag(26521, func(e *codec.Encoder) { codec.Array(e, r.TrashPartitions, writeTrashPartition) }))
+	}
+	if len(r.TrashChanges) > 0 {
+		tags = append(tags, codec.Tag(26522, func(e *codec.Encoder) { codec.Array(e, r.TrashChanges, writeTrashChange) }))
+	}
+	if len(r.TrashExpiries) > 0 {
+		tags = append(tags, codec.Tag(26523, func(e *codec.Encoder) { codec.Array(e, r.TrashExpiries, writeTrashExpiry) }))
+	}
+	if len(r.PurgedTopics) > 0 {
+		tags = append(tags, codec.Tag(26524, func(e *codec.Encoder) { codec.Array(e, r.PurgedTopics, codec.UUID[UUID]) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -1353,6 +1428,16 @@ func (r *NoOpRecord) ReadFrom(b []byte, version int16) error {
 		switch {
 		case tag == 26500:
 			r.DeletedTopics = codec.ReadArray(d, codec.ReadUUID[UUID])
+		case tag == 26520:
+			r.TrashEntries = codec.ReadArray(d, readTrashEntry)
+		case tag == 26521:
+			r.TrashPartitions = codec.ReadArray(d, readTrashPartition)
+		case tag == 26522:
+			r.TrashChanges = codec.ReadArray(d, readTrashChange)
+		case tag == 26523:
+			r.TrashExpiries = codec.ReadArray(d, readTrashExpiry)
+		case tag == 26524:
+			r.PurgedTopics = codec.ReadArray(d, codec.ReadUUID[UUID])
 		default:
 			return false
 		}
@@ -1947,6 +2032,141 @@ func writeRemoval(e *codec.Encoder, r Removal) {
 func readRemoval(d *codec.Decoder) (r Removal) {
 	r.BrokerID = d.Int32()
 	r.LeaderEpoch = d.Int32()
+	d.Tags(codec.NoTags)
+	return r
+}
+
+// TrashEntry is a structure in records.
+type TrashEntry struct {
+	Name      string
+	TopicID   UUID
+	Restored  bool
+	DeletedMs int64
+	ExpiresMs int64
+	Settings  []TrashSetting
+}
+
+func writeTrashEntry(e *codec.Encoder, r TrashEntry) {
+	e.String(r.Name)
+	e.UUID(r.TopicID)
+	e.Bool(r.Restored)
+	e.Int64(r.DeletedMs)
+	e.Int64(r.ExpiresMs)
+	codec.Array(e, r.Settings, writeTrashSetting)
+	e.Tags()
+}
+
+func readTrashEntry(d *codec.Decoder) (r TrashEntry) {
+	r.Name = d.String()
+	r.TopicID = d.UUID()
+	r.Restored = d.Bool()
+	r.DeletedMs = d.Int64()
+	r.ExpiresMs = d.Int64()
+	r.Settings = codec.ReadArray(d, readTrashSetting)
+	d.Tags(codec.NoTags)
+	return r
+}
+
+// TrashSetting is a structure in records.
+type TrashSetting struct {
+	Name  string
+	Value string
+}
+
+func writeTrashSetting(e *codec.Encoder, r TrashSetting) {
+	e.String(r.Name)
+	e.String(r.Value)
+	e.Tags()
+}
+
+func readTrashSetting(d *codec.Decoder) (r TrashSetting) {
+	r.Name = d.String()
+	r.Value = d.String()
+	d.Tags(codec.NoTags)
+	return r
+}
+
+// TrashPartition is a structure in records.
+type TrashPartition struct {
+	Record []byte
+}
+
+func writeTrashPartition(e *codec.Encoder, r TrashPartition) {
+	e.Bytes(r.Record)
+	e.Tags()
+}
+
+func readTrashPartition(d *codec.Decoder) (r TrashPartition) {
+	r.Record = d.Bytes()
+	d.Tags(codec.NoTags)
+	return r
+}
+
+// TrashChange is a structure in records.
+type TrashChange struct {
+	TopicID     UUID
+	PartitionID int32
+	Departures  []Departure
+	TxnEnds     []TxnEnd
+}
+
+func writeTrashChange(e *codec.Encoder, r TrashChange) {
+	e.UUID(r.TopicID)
+	e.Int32(r.PartitionID)
+	codec.Array(e, r.Departures, writeDeparture)
+	codec.Array(e, r.TxnEnds, writeTxnEnd)
+	e.Tags()
+}
+
+func readTrashChange(d *codec.Decoder) (r TrashChange) {
+	r.TopicID = d.UUID()
+	r.PartitionID = d.Int32()
+	r.Departures = codec.ReadArray(d, readDeparture)
+	r.TxnEnds = codec.ReadArray(d, readTxnEnd)
+	d.Tags(codec.NoTags)
+	return r
+}
+
+// TrashExpiry is a structure in records.
+type TrashExpiry struct {
+	TopicID   UUID
+	ExpiresMs int64
+}
+
+func writeTrashExpiry(e *codec.Encoder, r TrashExpiry) {
+	e.UUID(r.TopicID)
+	e.Int64(r.ExpiresMs)
+	e.Tags()
+}
+
+func readTrashExpiry(d *codec.Decoder) (r TrashExpiry) {
+	r.TopicID = d.UUID()
+	r.ExpiresMs = d.Int64()
+	d.Tags(codec.NoTags)
+	return r
+}
+
+// TxnEnd is a structure in records.
+type TxnEnd struct {
+	ProducerID         int64
+	ProducerEpoch      int16
+	TransactionVersion int8
+	Commit             bool
+}
+
+func writeTxnEnd(e *codec.Encoder, r TxnEnd) {
+	e.Int64(r.ProducerID)
+	e.Int16(r.ProducerEpoch)
+	e.Int8(r.TransactionVersion)
+	e.Bool(r.Commit)
+	e.Tags()
+}
+
+func readTxnEnd(d *codec.Decoder) (r TxnEnd) {
+	r.ProducerID = d.Int64()
+	r.ProducerEpoch = d.Int16()
+	r.TransactionVersion = d.Int8()
+	r.Commit = d.Bool()
 	d.Tags(codec.NoTags)
 	return r
 }

@@ -20,6 +20,7 @@ func (i *Image) eachRecord(yield func(Record) bool) bool {
 		all(i.Controllers(), yield, func(c *Controller) Record { return c.Record() }) &&
 		i.topicRecords(yield) &&
 		i.deletedRecords(yield) &&
+		i.trashRecords(yield) &&
 		i.configRecords(yield) &&
 		i.quotaRecords(yield) &&
 		(i.nextProducerID == 0 || yield(&ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.nextProducerID})) &&
@@ -54,7 +55,7 @@ func (i *Image) featureRecords(yield func(Record) bool) bool {
 
 func (i *Image) topicRecords(yield func(Record) bool) bool {
 	for t := range i.Topics() {
-		if !yield(&TopicRecord{Name: t.Name, TopicID: t.ID, Restored: t.Restored}) {
+		if !yield(t.Record()) {
 			return false
 		}
 		for id, p := range t.Partitions {

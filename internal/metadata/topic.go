@@ -20,6 +20,24 @@ type Topic struct {
 	ID         UUID
 	Partitions []*Partition // by partition id
 	Restored   bool         // a restore from the remote tier has created it, with the id of an earlier topic
+	Comeback   *Comeback    // its latest restore from the trash, or nil
+}
+
+// Record returns the record that creates this topic, without its partitions.
+func (t *Topic) Record() *TopicRecord {
+	r := &TopicRecord{Name: t.Name, TopicID: t.ID, Restored: t.Restored}
+	if c := t.Comeback; c != nil {
+		r.FormerName, r.DeletedMs, r.RestoredMs = &c.FormerName, c.DeletedMs, c.RestoredMs
+	}
+	return r
+}
+
+func topicOf(r *TopicRecord) *Topic {
+	t := &Topic{Name: r.Name, ID: r.TopicID, Restored: r.Restored}
+	if r.FormerName != nil {
+		t.Comeback = &Comeback{FormerName: *r.FormerName, DeletedMs: r.DeletedMs, RestoredMs: r.RestoredMs}
+	}
+	return t
 }
 
 // Partition is a partition of a Topic. It is immutable.
@@ -32,7 +50,8 @@ type Partition struct {
 	Removing     []int32 // replicas removed by a reassignment
 	Dirs         []UUID  // log directory of each replica, in the order of Replicas; nil if unknown (KIP-858)
 
-	Departures []Departure // see departure.go
+	Departures []Departure        // see departure.go
+	Comeback   *PartitionComeback // nil unless it is or was in the trash
 
 	Leader         int32 // NoLeader if offline
 	LeaderEpoch    int32
@@ -68,13 +87,17 @@ func (p *Partition) IsReassigning() bool { return len(p.Adding)+len(p.Removing) 
 
 // Record returns the record that creates this partition.
 func (p *Partition) Record(topic UUID, id int32) *PartitionRecord {
-	return &PartitionRecord{
+	r := &PartitionRecord{
 		PartitionID: id, TopicID: topic,
 		Replicas: p.Replicas, ISR: p.ISR, RemovingReplicas: p.Removing, AddingReplicas: p.Adding,
 		Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		LeaderRecoveryState: int8(p.RecoveryState), Directories: p.Dirs,
 		EligibleLeaderReplicas: p.ELR, LastKnownELR: p.LastKnownELR, Departures: p.Departures,
 	}
+	if c := p.Comeback; c != nil {
+		r.ComebackEpoch, r.ComebackPending, r.TxnEnds = c.LeaderEpoch, c.Pending, c.TxnEnds
+	}
+	return r
 }
 
 func partitionOf(r *PartitionRecord) *Partition {
@@ -84,6 +107,7 @@ func partitionOf(r *PartitionRecord) *Partition {
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
 		RecoveryState: LeaderRecoveryState(r.LeaderRecoveryState),
 		history:       history{r.CleanEpochs, r.Removals},
+		Comeback:      comebackOf(r),
 	}
 }
 
@@ -129,6 +153,9 @@ func (p *Partition) Merge(r *PartitionChangeRecord) *Partition {
 	}
 	if r.LastKnownELR != nil {
 		next.LastKnownELR = r.LastKnownELR
+	}
+	if p.IsComingBack() && next.Leader != NoLeader {
+		next.Comeback = &PartitionComeback{LeaderEpoch: p.Comeback.LeaderEpoch, TxnEnds: p.Comeback.TxnEnds}
 	}
 	next.history = p.historyAfter(r, &next)
 	return &next

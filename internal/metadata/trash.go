@@ -1,0 +1,137 @@
+package metadata
+
+import (
+	"iter"
+	"slices"
+)
+
+// TrashedTopic is a deleted topic that can still be restored (docs/decisions/0041). It is immutable.
+type TrashedTopic struct {
+	Name      string
+	ID        UUID
+	Restored  bool // see Topic.Restored
+	DeletedMs int64
+	ExpiresMs int64
+	Settings  map[string]string
+	// Partitions are as a restore creates them: without a leader, in the next leader epoch, and with a departure for each replica.
+	Partitions []*Partition
+
+	owner *owner // the delta that may still change it
+}
+
+type trash struct {
+	byID   tree[*TrashedTopic]
+	byName tree[*TrashedTopic] // by nameKey
+}
+
+func (t *TrashedTopic) nameKey() string { return t.Name + "\x00" + string(t.ID[:]) }
+
+// Trashed returns a topic of the trash, or nil.
+func (i *Image) Trashed(id UUID) *TrashedTopic { return i.trash.byID.get(string(id[:])) }
+
+// Trash returns the topics of the trash, sorted by name. Several may have the same one.
+func (i *Image) Trash() iter.Seq[*TrashedTopic] { return i.trash.byName.values() }
+
+// TrashedNamed returns the topics of the trash that had a name.
+func (i *Image) TrashedNamed(name string) (found []*TrashedTopic) {
+	for t := range i.trash.byName.valuesFrom(name) {
+		if t.Name != name {
+			break
+		}
+		found = append(found, t)
+	}
+	return found
+}
+
+// TrashChanged reports whether anything in the trash may have changed.
+func (d *Delta) TrashChanged() bool { return d.base.trash.byID != d.next.trash.byID }
+
+// Trash returns the topics of the trash that may have changed, old and new. One of the two is nil if the topic has entered or left it.
+func (d *Delta) Trash() iter.Seq2[*TrashedTopic, *TrashedTopic] {
+	return changes(d.base.trash.byID, d.next.trash.byID)
+}
+
+// Purged returns the topics that were in the trash, and are now known to be deleted for good.
+func (d *Delta) Purged() (purged []*TrashedTopic) {
+	for old, now := range d.Trash() {
+		if now == nil && d.next.TopicByID(old.ID) == nil && (!d.snapshot || d.next.WasDeleted(old.ID)) {
+			purged = append(purged, old)
+		}
+	}
+	return purged
+}
+
+// putInTrash is called before the topic and its settings are removed.
+func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
+	settings, changed := d.configs[ConfigResource{TopicConfig, topic.Name}]
+	if !changed {
+		settings = d.base.Config(TopicConfig, topic.Name)
+	}
+	t := &TrashedTopic{Name: topic.Name, ID: topic.ID, Restored: topic.Restored, DeletedMs: r.DeletedMs, ExpiresMs: r.ExpiresMs, Settings: settings}
+	for _, p := range topic.Partitions {
+		t.Partitions = append(t.Partitions, d.trashedPartition(p))
+	}
+	d.storeTrashed(t)
+}
+
+// trashedPartition turns the ISR and the ELR into departures, because nothing keeps them true while the topic is in the trash.
+//
+// A member of either has all committed records, and goes on having them: a leader that does not know of the deletion yet cannot shrink
+// its ISR any more. Beside such a replica all others count as behind. Without one, the departures say already what is known.
+func (d *Delta) trashedPartition(p *Partition) *Partition {
+	next := &Partition{
+		Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing, Dirs: p.Dirs, ISR: []int32{},
+		Leader: NoLeader, LeaderEpoch: p.LeaderEpoch + 1, PartitionEpoch: p.PartitionEpoch + 1, RecoveryState: LeaderRecovering,
+		Comeback: &PartitionComeback{LeaderEpoch: p.LeaderEpoch + 1, Pending: true},
+		history:  history{cleanEpochs: p.history.cleanEpochs + 1, removals: p.history.removals},
+	}
+	if p.IsComingBack() {
+		next.Comeback.TxnEnds = p.Comeback.TxnEnds
+	}
+	complete := p.ELR
+	if p.Leader != NoLeader || p.RecoveryState == LeaderRecovered { // else the ISR only names the last leader
+		complete = slices.Concat(p.ISR, p.ELR)
+	}
+	for _, id := range p.Replicas {
+		departure, _ := p.Departure(id)
+		switch b := d.next.Broker(id); {
+		case slices.Contains(complete, id):
+			departure = Departure{BrokerID: id, EndOffset: -1, LastEpoch: -1}
+			if b != nil {
+				departure.Incarnation = b.Incarnation
+			}
+		case len(complete) > 0:
+			departure.Behind, departure.Incarnation = true, ZeroUUID
+		}
+		next.Departures = append(next.Departures, departure)
+	}
+	return next
+}
+
+func (d *Delta) storeTrashed(t *TrashedTopic) {
+	t.owner = d.owner
+	d.next.trash.byID.set(d.owner, string(t.ID[:]), t)
+	d.next.trash.byName.set(d.owner, t.nameKey(), t)
+}
+
+// ownTrashed returns a topic of the trash that only this delta has, so that it may be changed, or nil.
+func (d *Delta) ownTrashed(id UUID) *TrashedTopic {
+	t := d.next.Trashed(id)
+	if t == nil || t.owner == d.owner {
+		return t
+	}
+	own := *t
+	own.Partitions = slices.Clone(t.Partitions)
+	d.storeTrashed(&own)
+	return &own
+}
+
+// takeFromTrash returns the topic that it has removed, or nil.
+func (d *Delta) takeFromTrash(id UUID) *TrashedTopic {
+	t := d.next.Trashed(id)
+	if t != nil {
+		d.next.trash.byID.delete(d.owner, string(id[:]))
+		d.next.trash.byName.delete(d.owner, t.nameKey())
+	}
+	return t
+}
