@@ -86,12 +86,13 @@ func (p telemetryPublisher) Publish(delta *metadata.Delta, image *metadata.Image
 type groupPublisher struct {
 	groups interface { // a *group.Service
 		SetPartitions(n int32)
-		OnTopicsDeleted(names []string)
+		OnTopicsDeleted(names []string, trashed map[string]metadata.UUID)
 	}
 }
 
 func (p *groupPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 	var deleted []string
+	trashed := map[string]metadata.UUID{}
 	for td := range delta.Topics() {
 		if td.Old != nil && td.Old.Name == group.Topic || td.New != nil && td.New.Name == group.Topic {
 			n := 0
@@ -103,9 +104,12 @@ func (p *groupPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 		// A topic with the same name may exist again. It is a different topic, without committed offsets.
 		if td.Deleted() && td.Old.Name != group.Topic {
 			deleted = append(deleted, td.Old.Name)
+			if image.Trashed(td.Old.ID) != nil {
+				trashed[td.Old.Name] = td.Old.ID
+			}
 		}
 	}
-	if len(deleted) > 0 {
-		p.groups.OnTopicsDeleted(deleted)
+	if len(deleted) > 0 || settings.ChangesTrash(delta) {
+		p.groups.OnTopicsDeleted(deleted, trashed)
 	}
 }

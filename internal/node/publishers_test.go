@@ -13,8 +13,10 @@ type topicEvents struct {
 	deleted    []string
 }
 
-func (g *topicEvents) SetPartitions(n int32)          { g.partitions = append(g.partitions, n) }
-func (g *topicEvents) OnTopicsDeleted(names []string) { g.deleted = append(g.deleted, names...) }
+func (g *topicEvents) SetPartitions(n int32) { g.partitions = append(g.partitions, n) }
+func (g *topicEvents) OnTopicsDeleted(names []string, _ map[string]metadata.UUID) {
+	g.deleted = append(g.deleted, names...)
+}
 
 // A topic that is deleted and created again within one metadata change is a different topic. The groups' offsets of
 // the old topic are deleted.

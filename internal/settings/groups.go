@@ -68,6 +68,9 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 	} else if names := changedTopics(delta); names != nil {
 		view.NoteTopicChanges(version, names)
 	}
+	if ChangesTrash(delta) {
+		view.TrashVersion++
+	}
 	for range delta.ACLs() {
 		view.AccessVersion++
 	}
@@ -76,6 +79,13 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 
 func (c *Groups) store(view *groupView) {
 	view.Topics = view.image
+	view.Trashed = func(id metadata.UUID) *metadata.Topic {
+		t := view.image.Trashed(id)
+		if t == nil {
+			return nil
+		}
+		return &metadata.Topic{Name: t.Name, ID: id, Partitions: t.Partitions}
+	}
 	view.offsetsBatchBytes = ownBatchBytes(view.image, group.Topic)
 	view.ByGroup = func(id string) *group.Settings { return view.of(id).coordinator }
 	c.now.Store(view)
@@ -92,6 +102,16 @@ func changedTopics(delta *metadata.Delta) (names []string) {
 		}
 	}
 	return names
+}
+
+// ChangesTrash reports whether a topic enters or leaves the trash.
+func ChangesTrash(delta *metadata.Delta) bool {
+	for before, after := range delta.Trash() {
+		if before == nil || after == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // ChangesConfigs reports whether a delta changes the settings of a resource of this kind.

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"slices"
 	"unicode/utf16"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,6 +21,11 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 		m.out.ReplyNow(t, refuseCommit(req, err))
 		return
 	}
+	moving := m.movingTopics(req.Group)
+	if moving != nil && slices.ContainsFunc(req.Topics, func(t kmsg.OffsetCommitRequestTopic) bool { return moving[t.Topic] }) {
+		m.out.ReplyNow(t, refuseCommit(req, kerr.CoordinatorLoadInProgress))
+		return
+	}
 	config := m.config()
 	expiresMs := int64(-1)
 	if req.RetentionTimeMillis >= 0 {
@@ -30,6 +36,9 @@ func (m *Machine) commitOffsets(t coordinator.Token, c Caller, req *kmsg.OffsetC
 	size, maxBytes := 0, m.maxRecordBytes()
 	for i := range req.Topics {
 		topic := &req.Topics[i]
+		if m.cluster.trashedTopic(topic.TopicID) != nil { // the request was checked before the deletion
+			m.noteMisplaced(req.Group)
+		}
 		rt := &r.Topics[i]
 		rt.Topic, rt.TopicID = topic.Topic, topic.TopicID
 		rt.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(topic.Partitions))

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/records"
 )
 
 // deletion is the reply to DeleteGroups, with work for each share group that still has state. That must be deleted first.
@@ -39,7 +40,7 @@ func (m *Machine) deleteGroup(id string, work *[]Work) *kerr.Error {
 	case !m.isEmpty(g):
 		return kerr.NonEmptyGroup
 	case e != nil && e.kind == Share:
-		if w := m.deleteState(e, func(string) bool { return true }); !w.IsEmpty() {
+		if w := m.deleteState(e, func(records.UUID) bool { return true }); !w.IsEmpty() {
 			*work = append(*work, w)
 			return kerr.CoordinatorNotAvailable
 		}
@@ -102,6 +103,8 @@ func (m *Machine) deleteOffsets(t coordinator.Token, req *kmsg.OffsetDeleteReque
 		r.ErrorCode = kerr.GroupIDNotFound.Code
 	} else if g.live.state != Empty && !g.live.usesConsumerProtocol() {
 		r.ErrorCode = kerr.NonEmptyGroup.Code
+	} else if m.movingTopics(req.Group) != nil {
+		r.ErrorCode = kerr.CoordinatorLoadInProgress.Code
 	}
 	if r.ErrorCode != 0 {
 		m.out.ReplyNow(t, r)

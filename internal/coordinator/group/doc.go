@@ -16,6 +16,7 @@
 //	rebalance.go, protocol.go, static.go                      rebalances, the choice of an assignor, static members
 //	commit.go, txncommit.go, fetch.go, offsets.go, expire.go  committed offsets
 //	describe.go, delete.go, deleted_topics.go                 requests of administrators
+//	trash.go                                                  the offsets of topics in the trash
 //	summary.go, figures.go, problems.go                       what metrics read
 //	list_partition.go                                         what the backup in the remote tier reads
 //	records.go, load.go                                       stored offsets and classic groups; which type a loaded group has

@@ -1,6 +1,10 @@
 package group
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/metadata"
+)
 
 // Event is an event for the state machine of one partition.
 type Event struct {
@@ -12,6 +16,8 @@ type Event struct {
 	Guard uint64
 	// DeletedTopics are topics whose offsets must be deleted. Request is nil then.
 	DeletedTopics []string
+	// Trashed has the ids of those of them that went to the trash.
+	Trashed map[string]metadata.UUID
 	// Finished is work that has been done. Request is nil then.
 	Finished *Work
 	// Result is the result of a job. Request is nil then.

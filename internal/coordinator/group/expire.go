@@ -29,7 +29,7 @@ func (m *Machine) expireGroup(g *group) {
 			if s.latest == nil {
 				continue
 			}
-			if !s.latest.expired(m.retentionNowMs(), retentionMs, since) || reads(topic) || m.inOpenTxn(g, topic, p) {
+			if !s.latest.expired(m.retentionNowMs(), retentionMs, since) || reads(topic) || m.inOpenTxn(g, topic, p) || m.isKeptByTrash(topic, s.latest) {
 				kept = true
 				continue
 			}

@@ -55,6 +55,10 @@ func (m *fetchingOffsets) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFe
 		r.ErrorCode = err.Code
 		return r
 	}
+	if m.fetchMustWait(req) {
+		r.ErrorCode = kerr.CoordinatorLoadInProgress.Code
+		return r
+	}
 	if req.Topics == nil {
 		if !m.all[req.Group] {
 			r.Topics = m.fetchAll(req.Group)

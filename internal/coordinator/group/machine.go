@@ -36,8 +36,9 @@ type Machine struct {
 	timers    timers
 	expiry    timer
 	stalls    stalls
-	// deletedTopics are topics whose offsets are being deleted, with the position at which the machine heard of it.
-	deletedTopics map[string]int64
+	// deletedTopics are topics whose offsets are being deleted.
+	deletedTopics map[string]topicDeletion
+	trashSweep    trashSweep
 
 	regexWork regexWork
 	oversized map[oversizedKey]oversized
@@ -58,7 +59,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	return &Machine{
 		config: config, logger: logger, countRebalance: func(string) {},
 		groups: map[string]*group{}, offsets: map[string]offsets{}, epochGroups: map[string]*epochGroup{}, transactions: map[int64]transaction{},
-		inTransactions: map[string]map[place]producers{}, deletedTopics: map[string]int64{}, groupsByTopic: map[string]map[string]struct{}{},
+		inTransactions: map[string]map[place]producers{}, deletedTopics: map[string]topicDeletion{}, groupsByTopic: map[string]map[string]struct{}{},
 	}
 }
 
@@ -170,6 +171,8 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[kmsg.Response
 			m.expectRevocation(g, mb)
 		}
 	}
+	m.trashSweep.version = -1
+	m.sweepSoon()
 	m.scheduleExpiry(m.now + m.config().OffsetsRetentionCheckMs)
 	m.divideIfLarge()
 	m.out = nil
@@ -222,7 +225,8 @@ func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coor
 		case e.Finished != nil:
 			m.finished(e.Finished)
 		default:
-			m.topicsDeleted(e.DeletedTopics)
+			m.topicsDeleted(e.DeletedTopics, e.Trashed)
+			m.sweepSoon()
 		}
 		m.out.Reply(t, nil)
 	default:

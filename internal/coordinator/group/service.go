@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/metadata"
 )
 
 // Topic is the internal topic that stores groups and offsets.
@@ -124,10 +125,11 @@ func (s *Service) PartitionFor(group string) int32 {
 	return coordinator.PartitionOf(group, n)
 }
 
-// OnTopicsDeleted deletes the offsets of deleted topics.
-func (s *Service) OnTopicsDeleted(names []string) {
+// OnTopicsDeleted deletes the offsets of deleted topics, or parks them for those that went to the trash. It must also be called,
+// without names, after any other change of the trash.
+func (s *Service) OnTopicsDeleted(names []string, trashed map[string]metadata.UUID) {
 	for _, p := range s.runtime.Partitions() {
-		s.runtime.Submit(p, Event{DeletedTopics: names}, func(kmsg.Response, error) {})
+		s.runtime.Submit(p, Event{DeletedTopics: names, Trashed: trashed}, func(kmsg.Response, error) {})
 	}
 }
 

@@ -25,6 +25,10 @@ type Cluster struct {
 	// TopicsVersion changes when a topic is created, deleted or gets partitions. It only rises, and it is not 0.
 	TopicsVersion int64
 	Changes       TopicChanges
+	// Trashed returns a topic in the trash, or nil. It may be nil itself.
+	Trashed func(id metadata.UUID) *metadata.Topic
+	// TrashVersion rises when a topic enters or leaves the trash.
+	TrashVersion int64
 	// AccessVersion changes when ACLs change.
 	AccessVersion int64
 

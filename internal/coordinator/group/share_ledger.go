@@ -101,11 +101,11 @@ func (t *ledgerTopic) endInitializing(partitions []int32) {
 	t.initializing = waiting
 }
 
-// ledger returns the ledger of a group, without the topics that no longer exist.
+// ledger returns the ledger of a group, without the topics that are gone for good.
 func (m *Machine) ledger(g *epochGroup) stateLedger {
 	l := readLedger(&g.shared)
 	for id, t := range l {
-		if topic := m.cluster.Topics.TopicByID(id); topic != nil {
+		if topic := m.cluster.keptTopic(id); topic != nil {
 			t.name = topic.Name
 		} else {
 			delete(l, id)

@@ -105,11 +105,13 @@ func (m *Machine) deleteShareOffsets(req *kmsg.DeleteShareGroupOffsetsRequest, r
 	case len(g.members) > 0:
 		return fail(kerr.NonEmptyGroup, notEmptyText)
 	}
-	chosen := map[string]bool{}
+	chosen := map[records.UUID]bool{} // by id, because a topic in the trash may have the same name
 	for _, t := range req.Topics {
-		chosen[t.Topic] = true
+		if topic := m.cluster.Topics.Topic(t.Topic); topic != nil {
+			chosen[topic.ID] = true
+		}
 	}
-	*work = m.deleteState(g, func(topic string) bool { return chosen[topic] })
+	*work = m.deleteState(g, func(id records.UUID) bool { return chosen[id] })
 	hasState := map[string]bool{}
 	for _, p := range work.Delete {
 		hasState[p.Topic] = true

@@ -143,12 +143,12 @@ func (m *Machine) stateChanged(g *epochGroup, w *Work) {
 }
 
 // deleteState starts to delete the state of the chosen topics.
-func (m *Machine) deleteState(g *epochGroup, isChosen func(topic string) bool) Work {
+func (m *Machine) deleteState(g *epochGroup, isChosen func(id records.UUID) bool) Work {
 	l := m.ledger(g)
 	w := Work{Group: g.id}
 	for _, id := range sortedIDs(l) {
-		if name := l[id].name; isChosen(name) {
-			l[id] = &ledgerTopic{name: name, deleting: true}
+		if isChosen(id) {
+			l[id] = &ledgerTopic{name: l[id].name, deleting: true}
 			w.Delete = append(w.Delete, m.allSharePartitions(id)...)
 		}
 	}
@@ -169,12 +169,12 @@ func partitionsOf(topic *metadata.Topic) []int32 {
 
 // areAllPartitions reports whether a list without duplicates has all partitions of a topic in the ledger.
 func (m *Machine) areAllPartitions(id records.UUID, partitions []int32) bool {
-	return len(partitions) >= len(m.cluster.Topics.TopicByID(id).Partitions)
+	return len(partitions) >= len(m.cluster.keptTopic(id).Partitions)
 }
 
 // allSharePartitions returns the partitions of a topic in the ledger.
 func (m *Machine) allSharePartitions(id records.UUID) []SharePartition {
-	topic := m.cluster.Topics.TopicByID(id)
+	topic := m.cluster.keptTopic(id)
 	return sharePartitions(topic, partitionsOf(topic), noStartOffset)
 }
 

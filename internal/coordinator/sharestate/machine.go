@@ -71,7 +71,7 @@ type Config struct {
 	PruneInterval      time.Duration // share.coordinator.state.topic.prune.interval.ms
 	MaxBatchBytes      int           // max.message.bytes of the topic
 
-	// Exists reports whether the cluster has a partition.
+	// Exists reports whether the cluster has a partition, also in the trash.
 	Exists func(topicID [16]byte, partition int32) bool
 	// CoordinatorEpoch returns the leader epoch of a group's partition of __consumer_offsets in this broker's metadata.
 	CoordinatorEpoch func(group string) int32
