@@ -198,6 +198,8 @@ func (m *machine) allocateProducerIDs(e env, req *kmsg.AllocateProducerIDsReques
 	}
 	resp.ProducerIDStart, resp.ProducerIDLen = first, producerIDBlock
 	return decision{reply: resp, records: []metadata.Record{
-		&metadata.ProducerIdsRecord{BrokerID: req.BrokerID, BrokerEpoch: req.BrokerEpoch, NextProducerID: first + producerIDBlock},
+		&metadata.ProducerIdsRecord{
+			BrokerID: req.BrokerID, BrokerEpoch: req.BrokerEpoch, NextProducerID: first + producerIDBlock, HighestSchemas: metadata.SchemaIDsIn(req),
+		},
 	}}
 }

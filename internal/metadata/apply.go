@@ -42,6 +42,7 @@ func (d *Delta) Apply(record Record) error {
 		d.setQuota(r)
 	case *ProducerIdsRecord:
 		d.next.nextProducerID = r.NextProducerID
+		d.next.schemaIDs = raiseSchemaIDs(d.next.schemaIDs, r.HighestSchemas)
 	case *AccessControlEntryRecord:
 		d.acls[r.ID] = struct{}{}
 		d.next.acls.set(d.owner, string(r.ID[:]), r)

@@ -33,6 +33,7 @@ func DeltaBetween(base, target *Image) *Delta {
 	d.tokens = !sameTree(base.tokens, target.tokens)
 	d.next.quotas, d.next.scram = target.quotas, target.scram
 	d.next.controllers, d.next.tokens, d.next.nextProducerID = target.controllers, target.tokens, target.nextProducerID
+	d.next.schemaIDs = target.schemaIDs
 	return d
 }
 

@@ -22,6 +22,7 @@
 //	versions.go, releases.go                 feature levels, and the releases of Kafka that have them
 //	uuid.go, validname.go                    Kafka's ids, valid topic names
 //	schema_validation.go                     the settings of a topic whose records must name a registered schema
+//	schema_ids.go                            the highest ids that the schema registry has given
 //	restore.go                               the setting of a topic that is being restored
 package metadata
 

@@ -21,6 +21,7 @@ type Image struct {
 
 	features       map[string]int16
 	nextProducerID int64
+	schemaIDs      []SchemaID // see schema_ids.go
 	deleted        deletedTopics
 	trash          trash
 

@@ -1106,6 +1106,7 @@ type ProducerIdsRecord struct {
 	BrokerID       int32
 	BrokerEpoch    int64 // default -1
 	NextProducerID int64
+	HighestSchemas []SchemaID
 }
 
 // NewProducerIdsRecord returns a record with default values in all fields.
@@ -1128,7 +1129,11 @@ func (r *ProducerIdsRecord) AppendTo(b []byte, version int16) []byte {
 	e.Int32(r.BrokerID)
 	e.Int64(r.BrokerEpoch)
 	e.Int64(r.NextProducerID)
-	e.Tags()
+	var tags []codec.Tagged
+	if len(r.HighestSchemas) > 0 {
+		tags = append(tags, codec.Tag(26550, func(e *codec.Encoder) { codec.Array(e, r.HighestSchemas, writeSchemaID) }))
+	}
+	e.Tags(tags...)
 	return e.B
 }
 
@@ -1139,7 +1144,15 @@ func (r *ProducerIdsRecord) ReadFrom(b []byte, version int16) error {
 	r.BrokerID = d.Int32()
 	r.BrokerEpoch = d.Int64()
 	r.NextProducerID = d.Int64()
-	d.Tags(codec.NoTags)
+	d.Tags(func(tag int, d *codec.Decoder) bool {
+		switch {
+		case tag == 26550:
+			r.HighestSchemas = codec.ReadArray(d, readSchemaID)
+		default:
+			return false
+		}
+		return true
+	})
 	return d.End()
 }
 
@@ -2015,6 +2028,25 @@ func (w *jsonWriter) quotaEntity(r QuotaEntity) {
 	w.key("entityName")
 	w.nullString(r.EntityName)
 	w.close('}')
+}
+
+// SchemaID is a structure in records.
+type SchemaID struct {
+	Context string
+	Highest int32
+}
+
+func writeSchemaID(e *codec.Encoder, r SchemaID) {
+	e.String(r.Context)
+	e.Int32(r.Highest)
+	e.Tags()
+}
+
+func readSchemaID(d *codec.Decoder) (r SchemaID) {
+	r.Context = d.String()
+	r.Highest = d.Int32()
+	d.Tags(codec.NoTags)
+	return r
 }
 
 // Removal is a structure in records.

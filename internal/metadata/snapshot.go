@@ -23,7 +23,7 @@ func (i *Image) eachRecord(yield func(Record) bool) bool {
 		i.trashRecords(yield) &&
 		i.configRecords(yield) &&
 		i.quotaRecords(yield) &&
-		(i.nextProducerID == 0 || yield(&ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.nextProducerID})) &&
+		(i.nextProducerID == 0 || yield(&ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: i.nextProducerID, HighestSchemas: i.schemaIDs})) &&
 		all(i.ACLs(), yield, func(r *AccessControlEntryRecord) Record { return r }) &&
 		all(i.ScramCredentials(), yield, func(r *UserScramCredentialRecord) Record { return r }) &&
 		all(i.DelegationTokens(), yield, func(r *DelegationTokenRecord) Record { return r })

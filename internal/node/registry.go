@@ -26,6 +26,7 @@ func (n *Node) newSchemas() {
 		Topic:             topic,
 		ReplicationFactor: v.SchemasReplicationFactor(),
 		Group:             v.String("schema.registry.group.id"),
+		UnrelatedGroups:   v.List("schema.registry.unrelated.groups"),
 		Image:             n.Image,
 		AwaitMetadata:     n.awaitMetadata,
 		Broker: func(id int32) store.Broker {
@@ -33,6 +34,9 @@ func (n *Node) newSchemas() {
 				return store.Local{Replicas: b.replicas, Groups: b.groups, Sequencer: b.sequencer}
 			}
 			return store.Remote{Reads: reads.To(id), Writes: writes.To(id)}
+		},
+		Allocate: func(ctx context.Context, req *kmsg.AllocateProducerIDsRequest, done func(kmsg.Response)) {
+			n.plane.Forwarder().Do(ctx, broker.Caller{Principal: "User:gregor"}, req, done)
 		},
 		Create:        n.createOwnTopic,
 		CleanupPolicy: func() ([]string, error) { return n.cleanupPolicy(topic) },

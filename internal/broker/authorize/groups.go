@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gregor/internal/broker/protocol"
+	"gregor/internal/registry/usage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,7 +49,11 @@ func OnListedGroups(c *Caller, _ kmsg.Request) (kmsg.Response, func(kmsg.Respons
 	}
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.ListGroupsResponse)
-		r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.Sees(toDescribe, groups, g.Group) })
+		r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool {
+			// The schema registry of a broker looks for other registries.
+			isForBroker := g.ProtocolType == usage.GroupProtocol && c.isBroker()
+			return !isForBroker && !c.Sees(toDescribe, groups, g.Group)
+		})
 	}
 }
 

@@ -232,7 +232,7 @@ func (b *builder) makeImage() error {
 	if err != nil {
 		return err
 	}
-	records := append(b.keptRecords(), &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: producerID})
+	records := append(b.keptRecords(), &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: producerID, HighestSchemas: b.base.SchemaIDs()})
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		of, err := b.topicRecords(b.topics[name], h)
 		if err != nil {

@@ -173,7 +173,7 @@ func (d Decider) chooseID(v *subjects.Version) (int32, error) {
 	if same := cmp.Or(d.State.FirstUseOfGUID(v.Subject, v.GUID), d.State.FirstUseOfGUID(context, v.GUID)); same != nil {
 		return same.ID, nil // checkGUID makes sure that it is the same schema.
 	}
-	highest := d.State.HighestID(context)
+	highest := max(d.State.HighestID(context), d.State.HighestID(subjects.GlobalContext))
 	if highest == math.MaxInt32 {
 		return 0, Errorf(NotPermitted, "%s has had the highest possible id. Choose a free one in mode IMPORT, or use another context.", describe(context))
 	}
@@ -198,7 +198,7 @@ func (d Decider) checkImport(v *subjects.Version, force bool) error {
 		return Errorf(NotPermitted, "%s has another schema under id %d. Choose another id.", describe(context), v.ID)
 	}
 	guid, isRetired := d.State.Retired(context, v.ID)
-	if owner == nil && isRetired && guid != v.GUID && !force {
+	if owner == nil && isRetired && guid != v.GUID && !guid.IsLost() && !force {
 		return Errorf(NotPermitted, "Id %d once belonged to another schema, which records may still name. Choose another id, or add force=true.", v.ID)
 	}
 	replaced := d.State.Version(v.Subject, v.Number, subjects.All)

@@ -41,6 +41,7 @@ type Broker interface {
 	Read(ctx context.Context, of Leadership, from Position) ([]byte, error)
 	Sequence(ctx context.Context, req *sequencer.Request) (*sequencer.Response, error)
 	DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error)
+	ListGroups(ctx context.Context, req *kmsg.ListGroupsRequest) (*kmsg.ListGroupsResponse, error)
 }
 
 // await starts something that calls done once, and waits for that or for the end of ctx.

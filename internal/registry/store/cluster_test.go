@@ -35,18 +35,20 @@ type cluster struct {
 	t         *testing.T
 	sequencer *sequencer.Sequencer
 
-	mu        sync.Mutex
-	image     *metadata.Image
-	frozen    map[int32]*metadata.Image // of brokers whose metadata lags
-	batches   []record.Batch
-	end       int64
-	epoch     int32
-	policy    string
-	members   int
-	down      bool
-	lagging   bool // the leader does not know yet what was committed before it
-	commitErr error
-	requests  int
+	mu           sync.Mutex
+	image        *metadata.Image
+	frozen       map[int32]*metadata.Image // of brokers whose metadata lags
+	batches      []record.Batch
+	end          int64
+	epoch        int32
+	policy       string
+	members      int
+	down         bool
+	lagging      bool // the leader does not know yet what was committed before it
+	commitErr    error
+	requests     int
+	groups       []kmsg.ListGroupsResponseGroup
+	noController bool
 	// beforeAppend runs once, before the next append of the sequencer.
 	beforeAppend func()
 }
@@ -232,7 +234,7 @@ func (c *cluster) broker(id int32) *broker {
 			defer c.mu.Unlock()
 			return []string{c.policy}, nil
 		},
-		Broker: func(int32) Broker { return c }, Create: c.create, Problems: &b.board, Logger: slog.New(slog.DiscardHandler),
+		Broker: func(int32) Broker { return c }, Create: c.create, Allocate: c.allocate, Problems: &b.board, Logger: slog.New(slog.DiscardHandler),
 	})
 	c.t.Cleanup(b.Close)
 	return b

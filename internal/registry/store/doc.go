@@ -10,4 +10,6 @@
 //	write.go    from a decision to a committed batch
 //	topic.go    the topic's creation and settings, and other registries on it
 //	broker.go   what the store asks of a broker; local.go: of its own; remote.go: of another
+//	highest_ids.go   saves the highest ids in the metadata, and reserves those that the topic has lost
+//	other_groups.go  finds a registry whose group is not the configured one
 package store

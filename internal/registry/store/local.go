@@ -67,3 +67,8 @@ func (l Local) Sequence(ctx context.Context, req *sequencer.Request) (*sequencer
 func (l Local) DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error) {
 	return await(ctx, func(done func(*kmsg.DescribeGroupsResponse)) { l.Groups.DescribeGroups(group.Caller{}, req, done) })
 }
+
+// ListGroups implements [Broker].
+func (l Local) ListGroups(ctx context.Context, req *kmsg.ListGroupsRequest) (*kmsg.ListGroupsResponse, error) {
+	return await(ctx, func(done func(*kmsg.ListGroupsResponse)) { l.Groups.ListGroups(group.Caller{}, req, done) })
+}

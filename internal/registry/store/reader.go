@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/health"
+	"gregor/internal/metadata"
 	"gregor/internal/record"
 	"gregor/internal/registry/subjects"
 	"gregor/internal/replica"
@@ -37,6 +38,9 @@ type reader struct {
 	loading  bool  // the machine has not reached the end of the log yet
 	skipped  int   // records that the machine could not use
 	cause    error // of the first of them
+
+	otherWrites int64              // counts the records of other writers that were ever read
+	compared    *metadata.SchemaID // the first of the saved ids that the machine has
 
 	// The last state that has reached the end of the log.
 	state      *subjects.State
@@ -119,6 +123,7 @@ func (r *reader) restartAt(offset int64) {
 	r.position = Position{Offset: offset, LastEpoch: replica.NoEpoch}
 	r.loading = true
 	r.skipped = 0
+	r.compared = nil
 }
 
 func (r *reader) readTo(ctx context.Context, leader Broker, l Leadership, end int64) error {
@@ -178,6 +183,9 @@ func (r *reader) applyRecords(b record.Batch) {
 		if rec.Offset < r.position.Offset {
 			continue
 		}
+		if isOfOtherWriter(b, rec) {
+			r.otherWrites++
+		}
 		if err := r.machine.Apply(subjects.Record{Key: rec.Key, Value: rec.Value, Offset: rec.Offset, TimestampMs: rec.Timestamp}); err != nil {
 			r.skip(rec.Offset, err)
 		}
@@ -212,9 +220,12 @@ func (r *reader) finish(l Leadership) {
 }
 
 func (r *reader) reportLoss(how string) {
-	if r.stateEnd == 0 {
-		return
+	if r.stateEnd > 0 {
+		r.report(how)
 	}
+}
+
+func (r *reader) report(how string) {
 	r.problems.Set(health.SchemasLost, r.topic, how)
 	r.log.Error("the schema registry has lost records, so consumers may not find their schemas; register them again under their old ids in mode IMPORT",
 		"topic", r.topic, "cause", how)

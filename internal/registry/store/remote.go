@@ -108,3 +108,8 @@ func (r Remote) Sequence(ctx context.Context, req *sequencer.Request) (*sequence
 func (r Remote) DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error) {
 	return request.Send[*kmsg.DescribeGroupsResponse](ctx, r.Writes, answerTimeout, req)
 }
+
+// ListGroups implements [Broker].
+func (r Remote) ListGroups(ctx context.Context, req *kmsg.ListGroupsRequest) (*kmsg.ListGroupsResponse, error) {
+	return request.Send[*kmsg.ListGroupsResponse](ctx, r.Writes, answerTimeout, req)
+}

@@ -66,12 +66,19 @@ func (s *Store) round(r *reader) error {
 	v := &view{round: s.rounds.Add(1), began: time.Now(), replaced: make(chan struct{})}
 	s.awaitMetadataAfterPause()
 	v.leadership = s.leadership()
+	savedIDs := s.o.Image().SchemaIDs()
 	if err := s.catchUp(r, v.leadership); err != nil {
 		if s.view.Load().state == nil && r.state != nil {
 			s.publish(&view{state: r.state, replaced: v.replaced}) // of no round, so it is only the last known state
 		}
 		return err
 	}
+	// A former leader still answers, without the ids that its successor has given.
+	if v.leadership != s.leadership() {
+		savedIDs = nil
+	}
+	r.reserveSaved(savedIDs)
+	v.otherWrites = r.otherWrites
 	v.state = r.state
 	v.end = r.position.Offset
 	s.silence.Store(nil)

@@ -32,15 +32,17 @@ var errClosed = fmt.Errorf("%w: this broker is stopping", registry.ErrNoLeader)
 type Options struct {
 	NodeID            int32
 	Topic             string
-	ReplicationFactor int16  // of a new topic
-	Group             string // in which other registries elect their writer
+	ReplicationFactor int16    // of a new topic
+	Group             string   // in which other registries elect their writer
+	UnrelatedGroups   []string // of registries that use other topics
 
 	Image func() *metadata.Image
 	// AwaitMetadata returns when the controller has confirmed that Image is current.
 	AwaitMetadata func(context.Context) error
 	Broker        func(id int32) Broker
-	// Create passes a request of the broker itself to the active controller.
-	Create func(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response))
+	// Create and Allocate pass a request of the broker itself to the active controller.
+	Create   func(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response))
+	Allocate func(ctx context.Context, req *kmsg.AllocateProducerIDsRequest, done func(kmsg.Response))
 	// CleanupPolicy returns the policy in force for the topic.
 	CleanupPolicy func() ([]string, error)
 	Problems      *health.Board
@@ -61,17 +63,20 @@ type Store struct {
 	silence   atomic.Pointer[silence] // nil after a round has succeeded, until the next begins
 	lastRound time.Time               // when it began; only the goroutine of the rounds uses it
 
-	writing chan struct{} // has a value while a write of this broker has the turn, or waits for it
+	writing    chan struct{} // has a value while a write of this broker has the turn, or waits for it
+	searchedAt int64         // view.otherWrites when no other registry was found; only that write uses it
+	saved      atomic.Pointer[savedIDs]
 }
 
 // view is the result of a round: a state with all that was committed when the round began. It is immutable.
 type view struct {
-	state      *subjects.State // nil before the first round
-	leadership Leadership
-	end        int64 // the state has the records below this offset
-	round      uint64
-	began      time.Time
-	replaced   chan struct{} // closed when there is a newer view
+	state       *subjects.State // nil before the first round
+	leadership  Leadership
+	end         int64 // the state has the records below this offset
+	otherWrites int64 // see reader
+	round       uint64
+	began       time.Time
+	replaced    chan struct{} // closed when there is a newer view
 }
 
 // silence is a time in which rounds have begun, and none has succeeded.
@@ -85,12 +90,16 @@ func New(o Options) *Store {
 	s := &Store{o: o, wanted: make(chan struct{}, 1), writing: make(chan struct{}, 1)}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.view.Store(&view{replaced: make(chan struct{})})
+	s.saved.Store(&savedIDs{byContext: map[string]int32{}})
 	return s
 }
 
 // Start begins to read the topic, unless it has begun. It does not wait.
 func (s *Store) Start() {
-	s.start.Do(func() { s.running.Go(s.run) })
+	s.start.Do(func() {
+		s.running.Go(s.run)
+		s.running.Go(s.keepSavingIDs)
+	})
 }
 
 // Close ends all calls, and waits for the reading.

@@ -59,6 +59,7 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 	if err != nil {
 		return nil, fmt.Errorf("%w: the change is stored, but cannot be read back: %v", registry.ErrTimeout, err)
 	}
+	s.saveBeforeAnswer(state)
 	return state, nil
 }
 
@@ -113,6 +114,9 @@ func (w *write) attempt(ctx context.Context) error {
 		return err
 	}
 	if err := w.s.checkAlone(ctx); err != nil {
+		return err
+	}
+	if err := w.s.checkOtherGroups(ctx, w.basis); err != nil {
 		return err
 	}
 	return w.append(ctx)

@@ -15,6 +15,7 @@
 //	state.go     a snapshot, with its configs and modes
 //	versions.go  questions by subject
 //	ids.go       questions by id, guid and reference
+//	lost_ids.go  keeps the ids of lost schemas from being given again
 //	batch.go     turns changes into records
 //	table.go     the sorted map that all of this is made of
 package subjects

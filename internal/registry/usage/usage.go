@@ -21,6 +21,9 @@ const (
 	validatesPrefix = "gregor.schema.validation."
 )
 
+// GroupProtocol is the protocol type of the groups in which Confluent's registry and Karapace elect their writer.
+const GroupProtocol = "sr"
+
 // OtherRegistryKey names the registry against which Confluent Server validates. This program asks no other registry, and the same id
 // may mean another schema there. So a broker with this setting does not validate against its own.
 const OtherRegistryKey = "confluent.schema.registry.url"

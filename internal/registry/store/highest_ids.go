@@ -1,0 +1,106 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/metadata"
+	"gregor/internal/registry/subjects"
+	"gregor/internal/registry/usage"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The topic can lose its last records, in an unclean election or with its only disk, while no broker runs that has read them. So the
+// controllers learn of a new id after its commit and before its client does. Metadata that has a later election then has the id too,
+// and a reader that finds only lower ids knows that the topic has lost some.
+//
+// The registry must outlast an outage of the controllers. Then only the first write waits for them, and the ids are saved afterwards.
+
+const (
+	saveTimeout    = 2 * time.Second
+	contextsAtOnce = 64
+)
+
+// savedIDs is what a broker has told the controllers. Its metadata may not show that yet, or never if they are of Apache Kafka.
+type savedIDs struct {
+	byContext map[string]int32
+	failing   bool
+}
+
+// saveBeforeAnswer is for a write.
+func (s *Store) saveBeforeAnswer(state *subjects.State) {
+	if !s.saved.Load().failing {
+		s.saveIDs(state)
+	}
+}
+
+// keepSavingIDs saves the ids of other registries, of older releases, and of writes that could not wait.
+func (s *Store) keepSavingIDs() {
+	for clock.Sleep(s.ctx, idleInterval) {
+		if state := s.view.Load().state; state != nil {
+			s.saveIDs(state)
+		}
+	}
+}
+
+// saveIDs may run on several goroutines. If one forgets what another has sent, that is only sent again.
+func (s *Store) saveIDs(state *subjects.State) {
+	image := s.o.Image()
+	if !usage.IsServed(image, s.o.Topic) {
+		return
+	}
+	sent := s.saved.Load().byContext
+	news := map[string]int32{}
+	for context, id := range state.HighestIDs() {
+		if id > max(sent[context], image.SchemaID(context)) && len(news) < contextsAtOnce {
+			news[context] = id
+		}
+	}
+	failing := len(news) > 0 && s.tellController(image, news) != nil
+	if !failing && len(news) > 0 {
+		sent = maps.Clone(sent)
+		maps.Copy(sent, news)
+	}
+	s.saved.Store(&savedIDs{byContext: sent, failing: failing})
+}
+
+func (s *Store) tellController(image *metadata.Image, ids map[string]int32) error {
+	ctx, cancel := context.WithTimeout(s.ctx, saveTimeout)
+	defer cancel()
+	req := kmsg.NewPtrAllocateProducerIDsRequest()
+	req.BrokerID = s.o.NodeID
+	if self := image.Broker(s.o.NodeID); self != nil {
+		req.BrokerEpoch = self.Epoch
+	}
+	metadata.AddSchemaIDs(req, ids)
+	answer, err := await(ctx, func(done func(kmsg.Response)) { s.o.Allocate(ctx, req, done) })
+	if err != nil {
+		return err
+	}
+	resp, ok := answer.(*kmsg.AllocateProducerIDsResponse)
+	if !ok {
+		return errNoAnswer
+	}
+	return kerr.ErrorForCode(resp.ErrorCode)
+}
+
+// reserveSaved is for a reader that has reached the end of the log. The ids must be from before it has asked where that is, so that
+// the log has them all unless it has lost them.
+func (r *reader) reserveSaved(ids []metadata.SchemaID) {
+	// The slice is the same until an id changes.
+	if len(ids) == 0 || r.compared == &ids[0] {
+		return
+	}
+	r.compared = &ids[0]
+	for _, id := range ids {
+		if r.machine.ReserveUpTo(id.Context, id.Highest) && r.leadership.exists() {
+			r.report(fmt.Sprintf("the topic lacks id %d, which was given in context %s", id.Highest, subjects.ContextName(id.Context)))
+		}
+	}
+	r.state = r.machine.State()
+}

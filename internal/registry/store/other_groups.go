@@ -1,0 +1,66 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+
+	"gregor/internal/coordinator/group"
+	"gregor/internal/metadata"
+	"gregor/internal/record"
+	"gregor/internal/registry"
+	"gregor/internal/registry/usage"
+	"gregor/internal/request"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// isOfOtherWriter reports whether a record has something that this registry never writes. Confluent's registry writes a NOOP before its
+// first decision, and Karapace gives each record a header.
+func isOfOtherWriter(b record.Batch, r record.Record) bool {
+	return b.HasProducerID() || len(r.Headers) > 0 || bytes.Contains(r.Key, []byte(`"keytype":"NOOP"`))
+}
+
+// checkOtherGroups is checkAlone for a registry whose group is not the configured one. A group does not say which topic it is for, so
+// any registry counts once somebody else has written to this topic. One that starts later writes before it decides, so the search is
+// only repeated after such a record. The caller has the turn.
+func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
+	if basis.otherWrites == s.searchedAt {
+		return nil
+	}
+	for _, broker := range coordinators(s.o.Image()) {
+		resp, err := s.o.Broker(broker).ListGroups(ctx, kmsg.NewPtrListGroupsRequest())
+		if err == nil {
+			err = request.Answer(resp.ErrorCode, nil)
+		}
+		if err != nil {
+			return request.Passing(fmt.Errorf("cannot tell whether another registry is active in a group of broker %d: %w", broker, err))
+		}
+		if i := slices.IndexFunc(resp.Groups, s.isOtherRegistry); i >= 0 {
+			return fmt.Errorf("%w: group %.200q is that of a registry, so this one only reads. Send changes to the other one, or stop it. "+
+				"If it does not use topic %s, name its group in schema.registry.unrelated.groups", registry.ErrOtherRegistry, resp.Groups[i].Group, s.o.Topic)
+		}
+	}
+	s.searchedAt = basis.otherWrites
+	return nil
+}
+
+func (s *Store) isOtherRegistry(g kmsg.ListGroupsResponseGroup) bool {
+	hasMembers := g.GroupState != "Empty" && g.GroupState != "Dead"
+	return g.ProtocolType == usage.GroupProtocol && hasMembers && !slices.Contains(s.o.UnrelatedGroups, g.Group)
+}
+
+// coordinators returns the brokers that coordinate groups.
+func coordinators(image *metadata.Image) (brokers []int32) {
+	offsets := image.Topic(group.Topic)
+	if offsets == nil {
+		return nil
+	}
+	for _, p := range offsets.Partitions {
+		if p.Leader != metadata.NoLeader && !slices.Contains(brokers, p.Leader) {
+			brokers = append(brokers, p.Leader)
+		}
+	}
+	return brokers
+}
