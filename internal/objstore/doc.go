@@ -3,6 +3,7 @@
 //
 //	store.go            the interface, and its errors
 //	check.go            the checks of keys, ranges and bodies that all stores share
+//	short_lived.go      marks writes that should not get a cheap storage class
 //	directory.go        a directory as a store: its root, and calls that may hang
 //	directory_read.go   reading and listing files
 //	directory_write.go  writing and deleting files

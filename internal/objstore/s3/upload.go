@@ -40,8 +40,15 @@ func (s *store) Put(ctx context.Context, key string, body io.Reader, size int64)
 	return s.describe("writing", key, s.put(ctx, key, body, size))
 }
 
+func (s *store) storageClass(ctx context.Context) string {
+	if objstore.IsShortLived(ctx) {
+		return ""
+	}
+	return s.o.StorageClass
+}
+
 func (s *store) put(ctx context.Context, key string, body io.Reader, size int64) error {
-	options := minio.PutObjectOptions{StorageClass: s.o.StorageClass}
+	options := minio.PutObjectOptions{StorageClass: s.storageClass(ctx)}
 	lookAhead := int64(smallBytes)
 	if size >= 0 {
 		lookAhead = min(lookAhead, size+1)
@@ -139,7 +146,7 @@ func (r *partReader) next() (content []byte, last bool, err error) {
 func (s *store) putInParts(ctx context.Context, key string, first []byte, source *partReader) error {
 	var id string
 	err := s.call(ctx, func(ctx context.Context, c *client) (err error) {
-		id, err = c.NewMultipartUpload(ctx, s.o.Bucket, key, minio.PutObjectOptions{StorageClass: s.o.StorageClass})
+		id, err = c.NewMultipartUpload(ctx, s.o.Bucket, key, minio.PutObjectOptions{StorageClass: s.storageClass(ctx)})
 		if err == nil && id == "" {
 			return fmt.Errorf("%w: the answer names no upload, so it is not an S3 response; check the endpoint", objstore.ErrRefused)
 		}
