@@ -149,6 +149,7 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	if err := l.verifyTxns(context.Background(), list, i); err != nil {
 		return nil, err
 	}
+	c.Committed = l.committedAfter(sealed.End, c.Indexes.Producers)
 	records := &checkedRecords{l: l, s: s, sealed: sealed, epochs: epochs, seen: seen, next: base, maxTimestampMs: -1}
 	if err := records.open(&c.Indexes); err != nil {
 		return nil, err

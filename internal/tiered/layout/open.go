@@ -79,11 +79,20 @@ func (b *Bucket) Open(ctx context.Context, s tiered.Segment, wanted ...Index) (*
 // HasChecksums reports whether the segment has a trailer. Then every byte that Records yields is the one that was uploaded.
 func (o *Opened) HasChecksums() bool { return o.trailer != nil }
 
+// Committed returns the producers whose transactions are open at the end of the segment, and were committed after it. Segments of the
+// plugin and of older releases name none.
+func (o *Opened) Committed() []int64 {
+	if o.trailer == nil {
+		return nil
+	}
+	return o.trailer.committed
+}
+
 // MemoryBytes returns about how much memory o takes.
 func (o *Opened) MemoryBytes() int64 {
 	size := 2048 + 8*len(o.chunks.ends) + 16*len(o.Segment.Epochs) + len(o.wrappedKey) + len(o.aad)
 	if o.trailer != nil {
-		size += 4 * len(o.trailer.blocks)
+		size += 4*len(o.trailer.blocks) + 8*len(o.trailer.committed)
 	}
 	return int64(size)
 }

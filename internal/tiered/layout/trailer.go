@@ -15,6 +15,8 @@ const (
 	trailerMagic = "gregor\x00\x01"
 	// maxTrailerBytes is far more than the checksums of the largest segment take.
 	maxTrailerBytes = 1 << 20
+	// maxCommitted is the number of producers for which that leaves room.
+	maxCommitted = 100_000
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -26,12 +28,13 @@ func checksum(data []byte) uint32 { return crc32.Checksum(data, castagnoli) }
 //
 // The trailer follows the last index. The plugin reads only the ranges that the manifest lists, so it never sees it. After
 // trailerMagic come big-endian CRC-32C values: of the manifest's facts, of each index, of each block of the records, and of all the
-// values before. They are encrypted if the segment is, since a checksum tells something about the plain text. A later version may add
-// values before the last one.
+// values before. They are encrypted if the segment is, since a checksum tells something about the plain text. Before the last value may come a
+// count and that many 64-bit producer ids, which older releases skip. A later version may add values after those.
 type trailer struct {
-	facts   uint32
-	indexes [indexCount]uint32
-	blocks  []uint32
+	facts     uint32
+	indexes   [indexCount]uint32
+	blocks    []uint32
+	committed []int64 // see [Opened.Committed]
 }
 
 // factsChecksum covers what the manifest says about its segment, and not its text, so that a tool may still replace the encrypted
@@ -49,6 +52,12 @@ func (t *trailer) appendTo(dst []byte, s *sealer) []byte {
 	values := binary.BigEndian.AppendUint32(nil, t.facts)
 	for _, sum := range append(t.indexes[:], t.blocks...) {
 		values = binary.BigEndian.AppendUint32(values, sum)
+	}
+	if len(t.committed) > 0 {
+		values = binary.BigEndian.AppendUint32(values, uint32(len(t.committed)))
+	}
+	for _, id := range t.committed {
+		values = binary.BigEndian.AppendUint64(values, uint64(id))
 	}
 	values = binary.BigEndian.AppendUint32(values, checksum(values))
 	return s.seal(append(dst, trailerMagic...), values)
@@ -68,6 +77,7 @@ func decodeTrailer(data []byte, s *sealer, recordBytes int64) (*trailer, error) 
 	if end < 4*(1+int(indexCount)+blocks) || checksum(values[:end]) != binary.BigEndian.Uint32(values[end:]) {
 		return nil, errors.New("its checksums are damaged")
 	}
+	values = values[:end]
 	next := func() uint32 {
 		value := binary.BigEndian.Uint32(values)
 		values = values[4:]
@@ -79,6 +89,16 @@ func decodeTrailer(data []byte, s *sealer, recordBytes int64) (*trailer, error) 
 	}
 	for i := range t.blocks {
 		t.blocks[i] = next()
+	}
+	if len(values) < 4 {
+		return t, nil
+	}
+	count := int64(next())
+	if 8*count > int64(len(values)) {
+		return nil, errors.New("its list of committed transactions is cut short")
+	}
+	for i := range count {
+		t.committed = append(t.committed, int64(binary.BigEndian.Uint64(values[8*i:])))
 	}
 	return t, nil
 }

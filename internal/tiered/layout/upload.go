@@ -36,7 +36,7 @@ func (b *Bucket) Upload(ctx context.Context, s tiered.Segment, c *log.SegmentCop
 	if err != nil {
 		return nil, err
 	}
-	indexes, err := joinIndexes(m, sealer, c.Indexes, blocks)
+	indexes, err := joinIndexes(m, sealer, c, blocks)
 	if err != nil {
 		return nil, err
 	}
@@ -155,11 +155,11 @@ func (e *chunkEncoder) encodeNext() error {
 }
 
 // joinIndexes returns the object with the indexes and the trailer, and notes in the manifest where each index is.
-func joinIndexes(m *Manifest, s *sealer, indexes log.SegmentIndexes, blocks []uint32) ([]byte, error) {
-	t := trailer{facts: factsChecksum(m), blocks: blocks}
+func joinIndexes(m *Manifest, s *sealer, c *log.SegmentCopy, blocks []uint32) ([]byte, error) {
+	t := trailer{facts: factsChecksum(m), blocks: blocks, committed: c.Committed[:min(len(c.Committed), maxCommitted)]}
 	var object []byte
 	for i := range indexCount {
-		index := *i.In(&indexes)
+		index := *i.In(&c.Indexes)
 		if i == Transactions && len(index) == 0 {
 			continue
 		}
