@@ -91,8 +91,8 @@ func (p *tieredParts) publishForBackup(delta *metadata.Delta, image *metadata.Im
 	for resource := range delta.Configs() {
 		if resource.Kind == metadata.TopicConfig {
 			wakeResumer(resource.Name)
-			p.backup.Wake()
 		}
+		p.backup.Wake()
 	}
 }
 

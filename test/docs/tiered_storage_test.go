@@ -26,6 +26,7 @@ func TestTieredStoragePage(t *testing.T) {
 	p.Broker("remote.log.storage.url=file://"+p.Path("data-tiered"), p.Block("encryption.enabled"))
 	p.Await("tiered restore", "MISSING", "events")
 	p.Run("--execute", "This cluster now owns the prefix")
+	p.Run("tiered generations", "Damaged objects: 0.")
 	p.Run("--delete-orphans", "Missing segments: 0.")
 	consumer.Again().Exits(0).Prints(firstRecord)
 }

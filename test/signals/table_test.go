@@ -89,6 +89,7 @@ var rows = []row{
 	{line: "streams-application-reset --application-id $NAME --bootstrap-server $PEER --config-file $DIR/client"},
 	{line: "streams-groups --list" + toBroker},
 	{line: "tiered check" + toBroker, outlastsOutages: true},
+	{line: "tiered generations" + toBroker, outlastsOutages: true},
 	{line: "tiered claim" + toBroker, outlastsOutages: true},
 	{line: "tiered restore" + toBroker, outlastsOutages: true},
 	{line: "topics --describe" + toBroker},

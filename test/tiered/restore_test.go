@@ -102,13 +102,14 @@ func (c *cluster) crash() {
 // oldTopics are the topics of the cluster that is lost.
 type oldTopics struct {
 	orders   *topic // starts at ordersStart, and has groups
-	payments *topic // its copied records end inside a transaction
+	payments *topic // its copied records end inside a transaction that is committed, and one that is aborted
 }
 
 const (
 	ordersStart = 21
-	// settledPayments is the number of records before that transaction.
+	// settledPayments is the number of records before those transactions.
 	settledPayments = 4
+	abortedPayments = 2
 )
 
 func fillOldCluster(t *testing.T, c *cluster) oldTopics {
@@ -121,12 +122,19 @@ func fillOldCluster(t *testing.T, c *cluster) oldTopics {
 	orders.commit("behind", 30)
 	orders.commit("ahead", someSegments)
 	kit.Eventually(t, func() error { return setShareStart(t, orders, "queue", 40) })
+	c.tool(t, "configs", "--alter", "--group", "queue", "--add-config", "share.isolation.level=read_committed")
 
 	payments := c.newTopic(t, "payments", onlyFirst)
 	payments.fill(settledPayments)
 	producer := c.client(t, append(smallBatches(payments.name), kgo.TransactionalID("cut"))...)
 	must(t, producer.BeginTransaction())
-	kit.Produce(t, producer, payments.newRecords(perSegment, "cut")...)
+	aborter := c.client(t, append(smallBatches(payments.name), kgo.TransactionalID("aborted"))...)
+	must(t, aborter.BeginTransaction())
+	kit.Produce(t, aborter, payments.newRecords(abortedPayments, "aborted")...)
+	committed := payments.newRecords(perSegment, "cut")
+	kit.Produce(t, producer, committed...)
+	payments.records = append(payments.records, committed...)
+	must(t, aborter.EndTransaction(kit.Context(t), kgo.TryAbort))
 	must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	payments.awaitOffset("the last copied offset", latestTiered, settledPayments)
 
@@ -154,7 +162,7 @@ func TestRestore(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
 	schemas := newRegistry(t)
-	lost := startSingle(t, s, "log.retention.hours=999", schemas.setting())
+	lost := startSingle(t, s, "log.retention.hours=999", "log.roll.hours=1000", schemas.setting())
 	lost.newSchemasTopic(t, "int", "long")
 	schemas.wantID(t, "string", 3)
 	old := fillOldCluster(t, lost)
@@ -174,7 +182,7 @@ func TestRestore(t *testing.T) {
 	again := orders.in(third, 2*copiedEnd)
 	again.wantRecordsFrom(ordersStart)
 	again.wantCommitted("behind", 70)
-	schemas.wantID(t, "double", 4)
+	schemas.wantID(t, "double", 300_004)
 	schemas.wantID(t, "string", 3)
 	schemas.wantID(t, "long", 2)
 }
@@ -206,7 +214,7 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 		t.Errorf("the plan for orders is %+v, want the offsets %d to %d, and the rest missing", p, ordersStart, copiedEnd)
 	}
 
-	c.tiered(t, 0, "restore --execute --replication-factor 2 --local-topics", "Restored 3 topics and the schemas", "Aborted: 1 transaction")
+	c.tiered(t, 0, "restore --execute --replication-factor 2 --local-topics", "Restored 3 topics and the schemas", "Aborted: 1 transaction", "Committed again: 1")
 	c.tiered(t, 0, "restore --execute", "nothing to restore")
 	if got := c.tool(t, "configs", "--describe", "--topic", "local"); !strings.Contains(got, "confluent.value.schema.validation=true") {
 		t.Errorf("a topic has lost its schema validation in a cluster that serves no registry:\n%s", got)
@@ -217,16 +225,21 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 	if got := c.tool(t, "share-groups", "--describe", "--group", "queue", "--offsets"); !strings.Contains(got, " 40 ") {
 		t.Errorf("the share group does not start at 40:\n%s", got)
 	}
+	if got := c.tool(t, "configs", "--describe", "--group", "queue"); !strings.Contains(got, "share.isolation.level=read_committed") {
+		t.Errorf("the share group would get aborted records:\n%s", got)
+	}
 	settings := c.tool(t, "configs", "--describe", "--topic", orders.name)
-	if !strings.Contains(settings, "max.message.bytes=77777") || !strings.Contains(settings, "retention.ms=3596400000") {
-		t.Errorf("orders lacks its own setting, or the retention of the old brokers:\n%s", settings)
+	for _, want := range []string{"max.message.bytes=77777", "retention.ms=3596400000", "retention.bytes=-1", "segment.ms=3600000000"} {
+		if !strings.Contains(settings, "  "+want) {
+			t.Errorf("orders lacks %s, which it had itself or from the old brokers:\n%s", want, settings)
+		}
 	}
 
 	// New producers must not pass for old ones, and the open transaction must not hold consumers up.
-	payments := old.payments.in(c, settledPayments)
+	payments := old.payments.in(c, perSegment-abortedPayments)
 	payments.fill(2)
 	kit.SameRecords(t, payments.records, payments.read(kgo.FetchIsolationLevel(kgo.ReadCommitted())))
-	if id := payments.records[settledPayments].ProducerID; id < 10_000 {
+	if id := payments.records[perSegment-abortedPayments].ProducerID; id < 10_000 {
 		t.Errorf("a new producer has the id %d, which the old cluster may have given out", id)
 	}
 

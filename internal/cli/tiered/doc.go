@@ -5,5 +5,6 @@
 //	check.go    gregor tiered check
 //	restore.go  gregor tiered restore
 //	plan.go     the text of a restore's plan
+//	generations.go  gregor tiered generations
 //	claim.go    gregor tiered claim
 package tiered

@@ -86,13 +86,13 @@ func partitionRows(plan *restore.Plan) [][]string {
 
 // totals add up the partitions of a plan.
 type totals struct {
-	partitions, unknown    int
-	offsets, bytes         int64
-	missing, missingBefore int64
-	transactions           int
-	groups                 map[string]bool
-	movedOffsets           int
-	localTopics            []string
+	partitions, unknown     int
+	offsets, bytes          int64
+	missing, missingBefore  int64
+	transactions, committed int
+	groups                  map[string]bool
+	movedOffsets            int
+	localTopics             []string
 }
 
 func totalsOf(plan *restore.Plan) totals {
@@ -119,6 +119,7 @@ func (t *totals) add(p *restore.Partition) {
 	t.bytes += p.Bytes
 	t.missingBefore += p.MissingBefore
 	t.transactions += p.OpenTransactions
+	t.committed += p.CommittedTransactions
 	if p.Missing == restore.Unknown {
 		t.unknown++
 	} else {
@@ -139,15 +140,19 @@ func (t totals) sentences(plan *restore.Plan) []string {
 	add(t.unknown > 0, "Missing in %s: all after the newest record. The store does not show how much that is.", words.Count(t.unknown, "partition"))
 	add(t.missingBefore > 0, "Missing at the start: %s that the last backup still knew. Retention may have deleted them since.",
 		words.Count(t.missingBefore, "offset"))
-	add(t.transactions > 0, "Aborted: %s whose outcome had not been copied. Consumers with read_committed skip those records.",
+	add(t.transactions > 0, "Aborted: %s of which the store has no commit. Consumers with read_committed skip those records.",
 		words.Count(t.transactions, "transaction"))
+	add(t.committed > 0, "Committed again: %s whose end had not been copied. Records that they had among the missing ones are lost.",
+		words.Count(t.committed, "transaction"))
+	add(len(plan.GroupSettings) > 0, "Settings of groups: those of %s.", words.Count(len(plan.GroupSettings), "group"))
 	add(len(t.groups) > 0 && t.movedOffsets == 0, "Committed offsets: those of %s.", words.Count(len(t.groups), "group"))
 	add(t.movedOffsets > 0, "Committed offsets: those of %s, with %s moved to the nearest end of the restored records.",
 		words.Count(len(t.groups), "group"), words.Count(t.movedOffsets, "offset"))
 	add(len(t.localTopics) > 0, "Empty, because they had no tiered storage: %s.", words.SomeNamed("topic", t.localTopics, shownNames))
 	if s := plan.Schemas; s != nil {
-		add(true, "Schemas: %s of topic %s, with their old ids. Schemas that were registered after %s are missing, and their ids are given again.",
+		add(s.Records > 0, "Schemas: %s of topic %s, with their old ids. Schemas that were registered after %s are missing.",
 			words.Count(s.Records, "record"), s.Topic, timeText(s.SavedAt))
+		add(s.SkippedTo > 0, "New schemas get ids above %d, so that none gets the id of a missing one.", s.SkippedTo)
 	}
 	return lines
 }
@@ -168,6 +173,12 @@ func skippedLines(skipped []restore.Skipped) []string {
 	var lines []string
 	for _, reason := range reasons {
 		lines = append(lines, fmt.Sprintf("Left out, because %s: %s.", reason, words.Some(names[reason], shownNames)))
+		switch reason {
+		case restore.SkippedLocal:
+			lines = append(lines, "--local-topics creates those with their settings, and without records.")
+		case restore.SkippedDeleted:
+			lines = append(lines, "--topic restores a deleted topic while the store has its segments, as it does for one in the trash.")
+		}
 	}
 	return lines
 }

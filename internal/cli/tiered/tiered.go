@@ -28,6 +28,7 @@ func commands() []tool.Command {
 	return []tool.Command{
 		{Name: "tiered check", Summary: "List missing and orphaned objects", Build: buildCheck},
 		{Name: "tiered restore", Summary: "Recreate the topics of the store in a new cluster", Build: buildRestore},
+		{Name: "tiered generations", Summary: "List the times to which a restore can go back", Build: buildGenerations},
 		{Name: "tiered claim", Summary: "Make a cluster the owner of its prefix, and restore nothing", Build: buildClaim},
 	}
 }
@@ -42,12 +43,17 @@ type options struct {
 }
 
 func newOptions(f *tool.Flags, executeHelp string) *options {
+	o := newReadingOptions(f)
+	o.execute = f.Switch("execute", executeHelp)
+	return o
+}
+
+func newReadingOptions(f *tool.Flags) *options {
 	o := &options{flags: f, connection: client.NewConnection(f)}
 	o.connection.Bootstrap.Required()
 	o.config = f.String("config", "file", "The properties of a broker, for the store and its credentials. Without this option and --url, "+
 		"the brokers are asked where the store is, and the credentials come from the environment.")
 	o.url = f.String("url", "url", "The store, as in "+config.StoreURLKey+".")
-	o.execute = f.Switch("execute", executeHelp)
 	f.Output()
 	f.TakesWords()
 	return o

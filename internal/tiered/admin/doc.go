@@ -5,6 +5,6 @@
 //	records.go  reads and writes the records of a partition
 //	catalog.go  reads and writes __remote_log_metadata
 //	topics.go   creates topics, and reads and removes settings
-//	groups.go   sets the offsets of groups
-//	abort.go    aborts open transactions
+//	groups.go   sets the offsets and settings of groups
+//	transactions.go  ends open transactions
 package admin

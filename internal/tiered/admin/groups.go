@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"gregor/internal/request"
 	"gregor/internal/tiered"
@@ -108,4 +109,38 @@ func (c Client) alterShareOffsets(ctx context.Context, coordinator int32, group 
 		}
 	}
 	return answer(resp.ErrorCode, resp.ErrorMessage, "Read on the group and on its topics")
+}
+
+// GroupSettings returns the settings that a group has of its own.
+func (c Client) GroupSettings(ctx context.Context, group string) (settings map[string]string, err error) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}}
+	err = request.Retry(ctx, Patience, func() error {
+		resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, AnyBroker, req)
+		if err != nil {
+			return err
+		}
+		if len(resp.Resources) != 1 {
+			return errors.New("the broker has not answered for the group")
+		}
+		r := resp.Resources[0]
+		r.Configs = slices.DeleteFunc(r.Configs, func(s kmsg.DescribeConfigsResponseResourceConfig) bool {
+			return s.Source != kmsg.ConfigSourceGroupConfig
+		})
+		settings, _ = settingsOf(r)
+		return answer(r.ErrorCode, r.ErrorMessage, "DescribeConfigs on the group")
+	})
+	return settings, err
+}
+
+// AlterGroup sets some settings of a group.
+func (c Client) AlterGroup(ctx context.Context, group string, set map[string]string) error {
+	return c.alter(ctx, alteration(kmsg.ConfigResourceTypeGroupConfig, group, set), "the group")
+}
+
+// ValidateGroup asks whether AlterGroup would succeed.
+func (c Client) ValidateGroup(ctx context.Context, group string, set map[string]string) error {
+	req := alteration(kmsg.ConfigResourceTypeGroupConfig, group, set)
+	req.ValidateOnly = true
+	return c.alter(ctx, req, "the group")
 }

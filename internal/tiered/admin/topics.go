@@ -145,21 +145,29 @@ func settingsOf(r kmsg.DescribeConfigsResponseResource) (settings map[string]str
 
 // AlterTopic sets some settings of a topic.
 func (c Client) AlterTopic(ctx context.Context, topic string, set map[string]string) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}
+	return c.alter(ctx, alteration(kmsg.ConfigResourceTypeTopic, topic, set), "topic "+topic)
+}
+
+func alteration(kind kmsg.ConfigResourceType, name string, set map[string]string) *kmsg.IncrementalAlterConfigsRequest {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(set[key])})
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{resource}
+	return req
+}
+
+func (c Client) alter(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest, what string) error {
 	return request.Retry(ctx, Patience, func() error {
 		resp, err := send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, AnyBroker, req)
 		if err != nil {
 			return err
 		}
 		if len(resp.Resources) != 1 {
-			return fmt.Errorf("the broker has not answered for topic %s", topic)
+			return fmt.Errorf("the broker has not answered for %s", what)
 		}
-		return answer(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage, "AlterConfigs on topic "+topic)
+		return answer(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage, "AlterConfigs on "+what)
 	})
 }
 

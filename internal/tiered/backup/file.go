@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/tiered/catalog"
 )
 
 const (
@@ -43,12 +45,17 @@ type File struct {
 	Broker     int32     `json:"broker"`
 	At         time.Time `json:"at"`
 	IntervalMs int64     `json:"interval_ms"` // after which the broker writes again, if it runs
+	// Generation is the number of the generation that says the same. It is 0 in the files of older releases.
+	Generation int64 `json:"generation,omitempty"`
 
 	MetadataOffset int64   `json:"metadata_offset"`
 	NextProducerID int64   `json:"next_producer_id"`
 	Topics         []Topic `json:"topics"`
 	Logs           []Log   `json:"logs"`
 	Shards         []Shard `json:"group_shards"`
+
+	TopicDefaults map[string]string            `json:"topic_defaults,omitempty"` // what a topic without settings has on this broker
+	GroupSettings map[string]map[string]string `json:"group_settings,omitempty"` // by group
 
 	SchemasTopic string       `json:"schemas_topic,omitempty"` // schema.registry.topic, which need not exist
 	Schemas      *SchemasCopy `json:"schemas,omitempty"`       // the last copy that this broker has made of it
@@ -61,7 +68,7 @@ type Topic struct {
 	Partitions int32             `json:"partitions"`
 	Replicas   int16             `json:"replication_factor"`
 	Settings   map[string]string `json:"settings,omitempty"` // the topic's own
-	// Inherited has the values of [InheritedKeys] that the topic gets from the broker.
+	// Inherited has the values of [InheritedKeys] that the topic gets from the broker. Older releases know no File.TopicDefaults.
 	Inherited map[string]string `json:"inherited,omitempty"`
 	Tiered    bool              `json:"tiered,omitempty"`
 	Deleted   time.Time         `json:"deleted,omitzero"` // when the broker found it gone
@@ -81,6 +88,15 @@ type Log struct {
 	Start       int64     `json:"start"`
 	End         int64     `json:"end"`    // the high watermark
 	Copied      int64     `json:"copied"` // the store had the records from Start to below here
+	// Epochs are those of the last copied record and of all later ones.
+	Epochs []int32 `json:"epochs,omitempty"`
+
+	Lineage catalog.Lineage `json:"-"` // only in a Sight
+}
+
+// HasSkipped reports whether the log has gone past an epoch without any record of it. Such records are of another history.
+func (l *Log) HasSkipped(epoch int32) bool {
+	return len(l.Epochs) > 0 && l.Epochs[0] < epoch && epoch < l.LeaderEpoch && !slices.Contains(l.Epochs, epoch)
 }
 
 // Shard has all groups of one partition of __consumer_offsets, as its leader saw them.
@@ -89,6 +105,9 @@ type Shard struct {
 	LeaderEpoch int32     `json:"leader_epoch"`
 	At          time.Time `json:"at"`
 	Groups      []Group   `json:"groups,omitempty"`
+	End         int64     `json:"end,omitempty"` // the high watermark
+
+	Lineage catalog.Lineage `json:"-"` // only in a Sight
 }
 
 // Group has the offsets of a group in topics with tiered storage.
@@ -108,11 +127,35 @@ type Offset struct {
 	Metadata  []byte `json:"metadata,omitempty"` // bytes, because clients need not send UTF-8
 }
 
+// fingerprint is the same for files from which a restore makes the same.
+func (f *File) fingerprint() (string, error) {
+	timeless := *f
+	timeless.At = time.Time{}
+	timeless.Generation = 0
+	timeless.MetadataOffset = 0
+	timeless.Logs = slices.Clone(f.Logs)
+	for i := range timeless.Logs {
+		timeless.Logs[i].At = time.Time{}
+	}
+	timeless.Shards = slices.Clone(f.Shards)
+	for i := range timeless.Shards {
+		timeless.Shards[i].At = time.Time{}
+		timeless.Shards[i].End = 0
+	}
+	if f.Schemas != nil {
+		timeless.Schemas = &SchemasCopy{Segment: f.Schemas.Segment}
+	}
+	text, err := json.Marshal(timeless)
+	return checksumOf(text), err
+}
+
 // Encode returns the content of the object: JSON in gzip, which adds a checksum.
-func (f *File) Encode() ([]byte, error) {
+func (f *File) Encode() ([]byte, error) { return pack(f) }
+
+func pack(value any) ([]byte, error) {
 	var packed bytes.Buffer
 	packer := gzip.NewWriter(&packed)
-	text, err := json.Marshal(f)
+	text, err := json.Marshal(value)
 	if err != nil {
 		return nil, err
 	}
@@ -126,37 +169,36 @@ func (f *File) Encode() ([]byte, error) {
 
 // Decode reads the content of an object.
 func Decode(content []byte) (*File, error) {
-	f, err := decode(content)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %v", ErrUnreadable, err)
-	}
-	return f, nil
-}
-
-func decode(content []byte) (*File, error) {
-	unpacker, err := gzip.NewReader(bytes.NewReader(content))
-	if err != nil {
-		return nil, err
-	}
-	text, err := io.ReadAll(io.LimitReader(unpacker, maxFileBytes+1))
-	if err != nil {
-		return nil, err
-	}
-	if len(text) > maxFileBytes {
-		return nil, fmt.Errorf("it has more than %d bytes", maxFileBytes)
-	}
 	var f File
-	err = json.Unmarshal(text, &f)
+	err := unpack(content, &f)
 	if err != nil {
 		return nil, err
 	}
 	if f.Version != fileVersion {
-		return nil, fmt.Errorf("it has the version %d, and this program knows only %d", f.Version, fileVersion)
+		return nil, fmt.Errorf("%w: it has the version %d, and this program knows only %d", ErrUnreadable, f.Version, fileVersion)
 	}
 	for _, t := range f.Topics {
 		if t.Partitions < 1 || t.Partitions > maxPartitions {
-			return nil, fmt.Errorf("topic %q has %d partitions", t.Name, t.Partitions)
+			return nil, fmt.Errorf("%w: topic %q has %d partitions", ErrUnreadable, t.Name, t.Partitions)
 		}
 	}
 	return &f, nil
+}
+
+func unpack(content []byte, into any) error {
+	var text []byte
+	unpacker, err := gzip.NewReader(bytes.NewReader(content))
+	if err == nil {
+		text, err = io.ReadAll(io.LimitReader(unpacker, maxFileBytes+1))
+	}
+	if len(text) > maxFileBytes {
+		return fmt.Errorf("%w: it has more than %d bytes", ErrUnreadable, maxFileBytes)
+	}
+	if err == nil {
+		err = json.Unmarshal(text, into)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %v", ErrUnreadable, err)
+	}
+	return nil
 }

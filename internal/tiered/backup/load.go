@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	"gregor/internal/metadata"
@@ -25,16 +27,26 @@ func fileName(broker int32) string { return fmt.Sprintf("%s%d%s", namePrefix, br
 // Cluster has the objects of one cluster.
 type Cluster struct {
 	MetadataTopic metadata.UUID
-	Restored      bool // it has taken the prefix over from another one
-	Files         []*File
+	Restored      bool    // it has taken the prefix over from another one
+	Files         []*File // one of each broker
+	Losses        []*Loss
 	// Unreadable has an error for each object that is damaged.
 	Unreadable []error
+
+	series map[int32]series // by broker
 }
 
 // Load reads the backups of all clusters that have owned a prefix.
 func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster, error) {
 	var clusters []*Cluster
 	byID := map[metadata.UUID]*Cluster{}
+	clusterOf := func(id metadata.UUID) *Cluster {
+		if byID[id] == nil {
+			byID[id] = &Cluster{MetadataTopic: id}
+			clusters = append(clusters, byID[id])
+		}
+		return byID[id]
+	}
 	for object, err := range store.List(ctx, prefix+owner.ClustersFolder) {
 		if err != nil {
 			return nil, fmt.Errorf("listing %s: %w", store, err)
@@ -44,18 +56,78 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 		if err != nil {
 			continue
 		}
-		c := byID[id]
-		if c == nil {
-			c = &Cluster{MetadataTopic: id}
-			byID[id] = c
-			clusters = append(clusters, c)
-		}
-		err = c.add(ctx, store, object.Key, name)
+		err = clusterOf(id).add(ctx, store, object.Key, name)
 		if err != nil {
 			return nil, err
 		}
 	}
+	// A loss is stored before the file that shows it, so it is listed afterwards.
+	listed, err := listGenerations(ctx, store, prefix, "")
+	if err != nil {
+		return nil, err
+	}
+	for id, all := range listed {
+		c := clusterOf(id)
+		c.series = all
+		for _, broker := range slices.Sorted(maps.Keys(all)) {
+			err := c.addSeries(ctx, store, prefix, broker)
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
 	return clusters, nil
+}
+
+// addSeries reads the losses of a broker, and its newest generation if its latest file is damaged or gone.
+func (c *Cluster) addSeries(ctx context.Context, store objstore.Store, prefix string, broker int32) error {
+	for _, g := range c.series[broker].losses {
+		loss, err := readChecked(ctx, store, prefix, g, decodeLoss)
+		switch {
+		case err == nil:
+			c.Losses = append(c.Losses, loss)
+		case errors.Is(err, ErrUnreadable):
+			c.Losses = append(c.Losses, &Loss{Before: g.At, Unknown: true})
+			c.Unreadable = append(c.Unreadable, err)
+		case !errors.Is(err, objstore.ErrNotFound):
+			return err
+		}
+	}
+	if c.fileOf(broker) != nil {
+		return nil
+	}
+	f, unreadable, err := c.series[broker].readNewest(ctx, store, prefix)
+	c.Unreadable = append(c.Unreadable, unreadable...)
+	if f != nil {
+		c.Files = append(c.Files, f)
+	}
+	return err
+}
+
+// readNewest returns the newest generation that can be read, or nil, and what is wrong with the newer ones.
+func (s series) readNewest(ctx context.Context, store objstore.Store, prefix string) (f *File, unreadable []error, err error) {
+	for _, g := range slices.Backward(s.files) {
+		f, err := g.Read(ctx, store, prefix)
+		if !isUseless(err) {
+			return f, unreadable, err
+		}
+		unreadable = append(unreadable, err)
+	}
+	return nil, unreadable, nil
+}
+
+func (c *Cluster) fileOf(broker int32) *File {
+	for _, f := range c.Files {
+		if f.Broker == broker {
+			return f
+		}
+	}
+	return nil
+}
+
+// isUseless reports whether an error is about an object, and not about the way to the store.
+func isUseless(err error) bool {
+	return errors.Is(err, ErrUnreadable) || errors.Is(err, objstore.ErrNotFound)
 }
 
 func (c *Cluster) add(ctx context.Context, store objstore.Store, key, name string) error {
@@ -65,7 +137,7 @@ func (c *Cluster) add(ctx context.Context, store objstore.Store, key, name strin
 	if !strings.HasPrefix(name, namePrefix) || !strings.HasSuffix(name, nameSuffix) {
 		return nil
 	}
-	f, err := read(ctx, store, key)
+	f, err := read(ctx, store, key, Decode)
 	switch {
 	case err == nil:
 		c.Files = append(c.Files, f)
@@ -77,9 +149,9 @@ func (c *Cluster) add(ctx context.Context, store objstore.Store, key, name strin
 	return nil
 }
 
-func read(ctx context.Context, store objstore.Store, key string) (f *File, err error) {
+func read[T any](ctx context.Context, store objstore.Store, key string, decode func([]byte) (*T, error)) (f *T, err error) {
 	for range readTries {
-		f, err = readOnce(ctx, store, key)
+		f, err = readOnce(ctx, store, key, decode)
 		if !errors.Is(err, ErrUnreadable) {
 			break
 		}
@@ -90,7 +162,7 @@ func read(ctx context.Context, store objstore.Store, key string) (f *File, err e
 	return f, nil
 }
 
-func readOnce(ctx context.Context, store objstore.Store, key string) (*File, error) {
+func readOnce[T any](ctx context.Context, store objstore.Store, key string, decode func([]byte) (*T, error)) (*T, error) {
 	body, err := store.Get(ctx, key, 0, -1)
 	if err != nil {
 		return nil, err
@@ -100,7 +172,7 @@ func readOnce(ctx context.Context, store objstore.Store, key string) (*File, err
 	if err != nil {
 		return nil, err
 	}
-	return Decode(content)
+	return decode(content)
 }
 
 // Read is Load and Merge for a tool. It repeats a request that fails.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"gregor/internal/metadata"
@@ -24,6 +25,8 @@ type Backup struct {
 	// segments and is not in Topics had been deleted by then.
 	CompleteAt time.Time
 	Unreadable []error
+	// AbsentBrokers have no generation that is as old as the time of [ReadAt].
+	AbsentBrokers []int32
 }
 
 // Saved is a topic as the last cluster that had it saw it.
@@ -34,6 +37,11 @@ type Saved struct {
 	Groups []Group       // by id, each with its offsets in this topic
 	// Schemas are those of its cluster, or else of the last one before it that had some. It may be nil.
 	Schemas *SavedSchemas
+
+	// All topics of a cluster share these.
+	Defaults      map[string]string // for the settings of topics; nil if only older releases have written
+	GroupSettings map[string]map[string]string
+	Losses        []*Loss
 }
 
 // Merge returns what the objects say together.
@@ -67,7 +75,7 @@ func (c *Cluster) LastWritten() time.Time {
 
 func (b *Backup) add(c *Cluster) {
 	b.At = c.LastWritten()
-	current := best(c.Files, func(f *File) (time.Time, int64) { return f.At, f.MetadataOffset })
+	current := withNewestMetadata(c.Files)
 	if !c.Restored {
 		b.CompleteAt = current.At
 	}
@@ -85,12 +93,17 @@ func (b *Backup) add(c *Cluster) {
 	for _, t := range current.Topics {
 		topics[t.ID] = &Saved{Topic: t, At: current.At, Logs: map[int32]Log{}}
 	}
+	dateDeletions(topics, c.Files)
 	addLogs(topics, c.Files)
 	addGroups(topics, c.Files)
 	if schemas := c.schemas(current); schemas != nil {
 		b.Schemas = append(b.Schemas, schemas)
 	}
+	defaults, groupSettings := sharedSettings(c.Files, current)
 	for id, saved := range topics {
+		saved.Defaults = defaults
+		saved.GroupSettings = groupSettings
+		saved.Losses = c.Losses
 		if len(b.Schemas) > 0 {
 			saved.Schemas = b.Schemas[len(b.Schemas)-1]
 		}
@@ -101,7 +114,51 @@ func (b *Backup) add(c *Cluster) {
 	}
 }
 
-func addLogs(topics map[ID]*Saved, files []*File) {
+// dateDeletions gives each deleted topic the first time at which a broker found it gone, so that all earlier generations have it.
+func dateDeletions(topics map[ID]*Saved, files []*File) {
+	for _, f := range files {
+		for _, t := range f.Topics {
+			if saved := topics[t.ID]; saved != nil && !t.Deleted.IsZero() && t.Deleted.Before(saved.Deleted) {
+				saved.Deleted = t.Deleted
+			}
+		}
+	}
+}
+
+func withNewestMetadata(files []*File) *File {
+	return best(files, func(f *File) (time.Time, int64) { return f.At, f.MetadataOffset })
+}
+
+// sharedSettings returns the defaults of topics and the settings of groups, which older releases do not save. Where the brokers differ
+// in their retention it takes the longest, because any of them may have led.
+func sharedSettings(files []*File, current *File) (defaults map[string]string, ofGroups map[string]map[string]string) {
+	files = slices.DeleteFunc(slices.Clone(files), func(f *File) bool { return f.TopicDefaults == nil })
+	if len(files) == 0 {
+		return nil, nil
+	}
+	newest := withNewestMetadata(files)
+	if current.At.Sub(newest.At) > rivalWindow {
+		return nil, newest.GroupSettings // the cluster was rolled back
+	}
+	defaults = maps.Clone(newest.TopicDefaults)
+	for _, f := range files {
+		for _, key := range []string{"retention.ms", "retention.bytes"} {
+			if newest.At.Sub(f.At) <= rivalWindow && limitOf(f.TopicDefaults[key]) > limitOf(defaults[key]) {
+				defaults[key] = f.TopicDefaults[key]
+			}
+		}
+	}
+	return defaults, newest.GroupSettings
+}
+
+// limitOf orders the values of a retention. A negative one means no limit, and becomes higher than all others.
+func limitOf(value string) uint64 {
+	n, _ := strconv.ParseInt(value, 10, 64)
+	return uint64(n)
+}
+
+// bestLogs returns what the last leader of each log has saved.
+func bestLogs(files []*File) map[logKey]Log {
 	rivals := map[logKey][]Log{}
 	for _, f := range files {
 		for _, l := range f.Logs {
@@ -109,24 +166,41 @@ func addLogs(topics map[ID]*Saved, files []*File) {
 			rivals[key] = append(rivals[key], l)
 		}
 	}
+	winners := map[logKey]Log{}
 	for key, logs := range rivals {
+		winners[key] = best(logs, func(l Log) (time.Time, int64) { return l.At, int64(l.LeaderEpoch) })
+	}
+	return winners
+}
+
+func addLogs(topics map[ID]*Saved, files []*File) {
+	for key, l := range bestLogs(files) {
 		if saved := topics[key.topic]; saved != nil {
-			saved.Logs[key.partition] = best(logs, func(l Log) (time.Time, int64) { return l.At, int64(l.LeaderEpoch) })
+			saved.Logs[key.partition] = l
 		}
 	}
 }
 
-func addGroups(topics map[ID]*Saved, files []*File) {
+// bestShards returns what the last leader of each shard has saved.
+func bestShards(files []*File) map[int32]Shard {
 	rivals := map[int32][]Shard{}
 	for _, f := range files {
 		for _, s := range f.Shards {
 			rivals[s.Partition] = append(rivals[s.Partition], s)
 		}
 	}
+	winners := map[int32]Shard{}
+	for partition, shards := range rivals {
+		winners[partition] = best(shards, func(s Shard) (time.Time, int64) { return s.At, int64(s.LeaderEpoch) })
+	}
+	return winners
+}
+
+func addGroups(topics map[ID]*Saved, files []*File) {
 	var groups []Group
-	for _, partition := range slices.Sorted(maps.Keys(rivals)) {
-		shard := best(rivals[partition], func(s Shard) (time.Time, int64) { return s.At, int64(s.LeaderEpoch) })
-		groups = append(groups, shard.Groups...)
+	shards := bestShards(files)
+	for _, partition := range slices.Sorted(maps.Keys(shards)) {
+		groups = append(groups, shards[partition].Groups...)
 	}
 	slices.SortStableFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
 	for _, g := range groups {

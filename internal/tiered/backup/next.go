@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"gregor/internal/tiered/catalog"
 )
 
 const (
@@ -22,8 +24,9 @@ type Sight struct {
 	LogLedElsewhere   func(topic ID, partition int32) bool
 	ShardLedElsewhere func(partition int32) bool
 	// LedSchemas is zero unless this broker leads the topic of the schemas. ReadSchemas then returns its batches.
-	LedSchemas  SchemasLog
-	ReadSchemas func(ctx context.Context) ([]byte, error)
+	LedSchemas     SchemasLog
+	SchemasLineage catalog.Lineage
+	ReadSchemas    func(ctx context.Context) ([]byte, error)
 	// Lacks says why something that this broker leads is not in File.
 	Lacks error
 }

@@ -55,6 +55,7 @@ type SavedSchemas struct {
 	Topic
 	Cluster metadata.UUID // its Cluster.MetadataTopic
 	Copy    *SchemasCopy  // nil if no leader has made one
+	Losses  []*Loss       // of its cluster
 
 	broker int32 // that has made it
 }
@@ -66,18 +67,28 @@ func (c *Cluster) schemas(current *File) *SavedSchemas {
 	if i < 0 {
 		return nil
 	}
-	saved := &SavedSchemas{Topic: current.Topics[i], Cluster: c.MetadataTopic}
-	leaders := slices.DeleteFunc(slices.Clone(c.Files), func(f *File) bool { return f.Schemas == nil || f.Schemas.Topic != saved.ID })
-	if len(leaders) > 0 {
-		last := best(leaders, func(f *File) (time.Time, int64) { return f.Schemas.At, int64(f.Schemas.LeaderEpoch) })
+	saved := &SavedSchemas{Topic: current.Topics[i], Cluster: c.MetadataTopic, Losses: c.Losses}
+	if last := lastSchemasLeader(c.Files, saved.ID); last != nil {
 		saved.Copy = last.Schemas
 		saved.broker = last.Broker
 	}
 	return saved
 }
 
-// Batches downloads the copy. It repeats a request that fails.
+// lastSchemasLeader returns the file that names the last copy of a topic, or nil.
+func lastSchemasLeader(files []*File, topic ID) *File {
+	leaders := slices.DeleteFunc(slices.Clone(files), func(f *File) bool { return f.Schemas == nil || f.Schemas.Topic != topic })
+	if len(leaders) == 0 {
+		return nil
+	}
+	return best(leaders, func(f *File) (time.Time, int64) { return f.Schemas.At, int64(f.Schemas.LeaderEpoch) })
+}
+
+// Batches downloads the copy, if there is one. It repeats a request that fails.
 func (s *SavedSchemas) Batches(ctx context.Context, bucket *layout.Bucket) (batches []byte, err error) {
+	if s.Copy == nil {
+		return nil, nil
+	}
 	err = inventory.Retry(ctx, func() error {
 		batches, err = download(ctx, bucket, s.Copy.segmentIn(schemasFolder(s.Cluster, s.broker)))
 		return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,8 +73,12 @@ func TestSchemasAreCopiedOnlyWhenTheyChange(t *testing.T) {
 	}
 	must(t, writeAsLeader(t, w, 1, "ab"))
 	wantSchemas(t, bucket, "after a change", "ab")
-	if keys := store.Keys(""); len(keys) != 4 {
-		t.Errorf("the store has %q, want the broker's object and one segment", keys)
+	for n := range 2 * keptLatest {
+		must(t, writeAsLeader(t, w, 1, strings.Repeat("a", 3+n)))
+	}
+	generations := len(store.Keys(generationsFolder))
+	if keys := store.Keys(w.schemasFolder()); len(keys) != 3*generations || generations > keptLatest+1 {
+		t.Errorf("the store has %d objects of schemas for %d generations, want one segment for each of the latest", len(keys), generations)
 	}
 	listed, err := inventory.Take(t.Context(), bucket)
 	if err != nil || len(listed.Segments)+listed.Others > 0 {
@@ -93,7 +98,7 @@ func TestGoodSchemasAreNotReplaced(t *testing.T) {
 }
 
 func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
-	const requests = 6 // the segment, the broker's object, the listing and the deletion
+	const requests = 7 // the segment, the generation, the latest file and two listings
 	for failing := 1; failing <= requests; failing++ {
 		store := objstore.NewMemory()
 		bucket := layout.New(store, layout.Options{})
@@ -114,7 +119,7 @@ func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
 		must(t, err)
 		must(t, writeAsLeader(t, w, 1, "ab"))
 		wantSchemas(t, bucket, "after the next backup", "ab")
-		if keys := store.Keys(""); len(keys) != 4 {
+		if keys := store.Keys(w.schemasFolder()); len(keys) != 6 {
 			t.Errorf("the failure of request %d leaves %q", failing, keys)
 		}
 	}

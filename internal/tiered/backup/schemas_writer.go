@@ -5,14 +5,16 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path"
 	"slices"
+	"strings"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 )
 
-// A copy of the schemas is never written over. A broker uploads a new one, then names it in its object, and only then deletes its own
-// older ones. So its object names a complete copy wherever it stops, and it never touches that of another broker or cluster.
+// A copy of the schemas is never written over. A broker uploads a new one before a file names it, and deletes it after the last
+// generation that does. So each file names a complete copy wherever the broker stops. It never touches that of another broker or cluster.
 
 func (w *Writer) schemasFolder() string {
 	return schemasFolder(w.o.Cluster().MetadataTopic, w.o.Broker)
@@ -50,35 +52,22 @@ func (w *Writer) uploadSchemas(ctx context.Context, sight *Sight, fresh SchemasC
 	segment.Size = int64(len(batches))
 	content := &log.SegmentCopy{Records: io.NopCloser(bytes.NewReader(batches))}
 	content.Size = segment.Size
-	w.hasOldSchemas = true
+	w.untilThin = 0 // a failed upload leaves objects
 	_, err = w.o.Bucket.Upload(ctx, segment, content)
 	return err
 }
 
-// deleteOldSchemas deletes the copies, whole or not, that w.last does not name. The store must have w.last.
-func (w *Writer) deleteOldSchemas(ctx context.Context) error {
-	if !w.hasOldSchemas {
-		return nil
-	}
-	var named, old []string
-	if w.last.Schemas != nil {
-		named = w.o.Bucket.Keys(w.last.Schemas.segmentIn(w.schemasFolder())).All()
-	}
+// deleteOldSchemas deletes the copies, whole or not, that no kept generation names.
+func (w *Writer) deleteOldSchemas(ctx context.Context, kept []Generation) error {
+	var old []string
 	for object, err := range w.store.List(ctx, w.o.Bucket.Prefix()+w.schemasFolder()+"-") {
 		if err != nil {
 			return fmt.Errorf("listing %s: %w", w.store, err)
 		}
-		if !slices.Contains(named, object.Key) {
+		name := path.Base(object.Key)
+		if !slices.ContainsFunc(kept, func(g Generation) bool { return strings.Contains(name, g.label) }) {
 			old = append(old, object.Key)
 		}
 	}
-	err := w.o.Allow(ctx)
-	if err == nil && len(old) > 0 {
-		err = w.store.Delete(ctx, old...)
-	}
-	if err != nil {
-		return fmt.Errorf("deleting old copies of the schemas in %s: %w", w.store, err)
-	}
-	w.hasOldSchemas = false
-	return nil
+	return w.delete(ctx, old)
 }

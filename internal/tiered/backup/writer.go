@@ -37,18 +37,16 @@ type Options struct {
 	Board *health.Board
 }
 
-// Writer writes the object of one broker.
+// Writer writes the objects of one broker.
 type Writer struct {
-	o     Options
-	store objstore.Store
-	wake  chan struct{}
+	o       Options
+	store   objstore.Store
+	wake    chan struct{}
+	started time.Time
 
 	// Only Run uses these.
-	last          *File
-	lastKey       string
-	logged        time.Time
-	schemas       SchemasCopy // the last that this process has uploaded
-	hasOldSchemas bool        // the store may have copies besides that of last
+	written
+	logged time.Time
 }
 
 // NewWriter returns a Writer. It starts nothing.
@@ -56,7 +54,7 @@ func NewWriter(o Options) *Writer {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Writer{o: o, store: o.Bucket.Store(), wake: make(chan struct{}, 1)}
+	return &Writer{o: o, store: o.Bucket.Store(), wake: make(chan struct{}, 1), started: time.Now().UTC()}
 }
 
 // Wake asks for the next object before the interval has passed, because a topic has changed. It does not block.
@@ -104,14 +102,14 @@ func (w *Writer) report(err error) {
 }
 
 func (w *Writer) write(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	ctx, cancel := context.WithTimeout(objstore.ShortLived(ctx), writeTimeout)
 	defer cancel()
 	err := w.o.Allow(ctx)
 	if err != nil {
 		return err
 	}
 	key := w.o.Cluster().Key(w.o.Bucket.Prefix(), fileName(w.o.Broker))
-	err = w.readLast(ctx, key)
+	err = w.resume(ctx, key)
 	if err != nil {
 		return err
 	}
@@ -120,15 +118,31 @@ func (w *Writer) write(ctx context.Context) error {
 	sight := w.o.Look(lookCtx)
 	stopLooking()
 	sight.IntervalMs = w.o.Interval.Milliseconds()
+	err = w.recordLoss(ctx, sight)
+	if err != nil {
+		return err
+	}
 	unsavedSchemas := w.saveSchemas(ctx, sight)
 	// The new object counts as the last one even if the write fails: it may have been stored, and it lacks nothing of the old one.
 	w.last = next(w.last, sight)
+	err = w.addGeneration(ctx)
+	if err != nil {
+		return err
+	}
 	content, err := w.last.Encode()
 	if err != nil {
 		return err
 	}
+	err = w.put(ctx, key, content)
+	if err != nil {
+		return err
+	}
+	undeleted := w.thin(ctx)
+	return cmp.Or(unsavedSchemas, sight.Lacks, undeleted)
+}
 
-	err = w.o.Allow(ctx)
+func (w *Writer) put(ctx context.Context, key string, content []byte) error {
+	err := w.o.Allow(ctx)
 	if err != nil {
 		return err
 	}
@@ -136,10 +150,22 @@ func (w *Writer) write(ctx context.Context) error {
 	if err != nil {
 		err = fmt.Errorf("writing %s in %s: %w", key, w.store, err)
 		w.logFailure(ctx, err)
-		return err
 	}
-	undeleted := w.deleteOldSchemas(ctx)
-	return cmp.Or(unsavedSchemas, sight.Lacks, undeleted)
+	return err
+}
+
+func (w *Writer) delete(ctx context.Context, keys []string) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	err := w.o.Allow(ctx)
+	if err == nil {
+		err = w.store.Delete(ctx, keys...)
+	}
+	if err != nil {
+		return fmt.Errorf("deleting old generations of the backup in %s: %w", w.store, err)
+	}
+	return nil
 }
 
 func (w *Writer) logFailure(ctx context.Context, err error) {
@@ -148,21 +174,4 @@ func (w *Writer) logFailure(ctx context.Context, err error) {
 	}
 	w.logged = time.Now()
 	w.o.Log.Warn("cannot save topic settings and committed offsets in the remote store, so a restore would use older ones", "error", err)
-}
-
-// readLast reads what an earlier process of this broker has written.
-func (w *Writer) readLast(ctx context.Context, key string) error {
-	if w.lastKey == key {
-		return nil
-	}
-	last, err := read(ctx, w.store, key)
-	if errors.Is(err, objstore.ErrNotFound) || errors.Is(err, ErrUnreadable) {
-		last = &File{}
-	} else if err != nil {
-		return err
-	}
-	w.last = last
-	w.lastKey = key
-	w.schemas = SchemasCopy{}
-	return nil
 }

@@ -32,6 +32,8 @@ type Options struct {
 	MinAge time.Duration
 	// UnknownTopics allows to delete the objects of topics that the cluster neither has nor is known to have deleted.
 	UnknownTopics bool
+	// EarlierGenerations allows to delete the orphans that only a restore to an earlier time needs.
+	EarlierGenerations bool
 }
 
 // Check is a check that has run.
@@ -45,6 +47,7 @@ type Check struct {
 	before  map[tiered.Partition]catalog.View // the catalog before the listing
 	listed  *inventory.Inventory
 	backup  *backup.Backup
+	writers []*backup.Cluster // of the backup
 	cluster *admin.Cluster
 	logs    logs
 }
@@ -75,7 +78,7 @@ func Run(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Opti
 		}
 	}
 	c.findOrphans()
-	return c, nil
+	return c, c.keepForGenerations(ctx)
 }
 
 func (c *Check) note(format string, args ...any) {
@@ -113,7 +116,7 @@ func (c *Check) readStore(ctx context.Context) (err error) {
 	} else if err != nil {
 		return err
 	}
-	c.backup, _, err = backup.Read(ctx, c.bucket.Store(), c.Prefix)
+	c.backup, c.writers, err = backup.Read(ctx, c.bucket.Store(), c.Prefix)
 	if err != nil {
 		return err
 	}

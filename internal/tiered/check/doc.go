@@ -4,4 +4,5 @@
 //	check.go    the order of its steps, and missing and damaged objects
 //	gaps.go     offsets that are neither local nor in a segment
 //	orphans.go  objects that no partition needs, which of them may go, and their deletion
+//	generations.go  the orphans that a restore to an earlier time needs
 package check

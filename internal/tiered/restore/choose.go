@@ -17,6 +17,7 @@ const clockSlack = 15 * time.Minute
 // candidate is a topic that the store knows.
 type candidate struct {
 	name     string
+	keyName  string // the name in its keys and in the catalog, if it has come back from the trash under another one
 	id       metadata.UUID
 	saved    *backup.Saved                 // nil if no backup has it
 	stored   map[int32][]*inventory.Stored // its segments, by partition
@@ -27,7 +28,7 @@ type candidate struct {
 func candidatesOf(b *backup.Backup, listed *inventory.Inventory) []*candidate {
 	byID := map[metadata.UUID]*candidate{}
 	for id, saved := range b.Topics {
-		byID[id] = &candidate{name: saved.Name, id: id, saved: saved, stored: map[int32][]*inventory.Stored{}}
+		byID[id] = &candidate{name: saved.Name, keyName: saved.Settings[keyNameKey], id: id, saved: saved, stored: map[int32][]*inventory.Stored{}}
 	}
 	for _, stored := range listed.Segments {
 		p := stored.Partition
@@ -36,10 +37,10 @@ func candidatesOf(b *backup.Backup, listed *inventory.Inventory) []*candidate {
 			continue
 		}
 		if c == nil {
-			c = &candidate{name: p.Topic, id: p.TopicID, stored: map[int32][]*inventory.Stored{}}
+			c = &candidate{name: p.Topic, keyName: p.Topic, id: p.TopicID, stored: map[int32][]*inventory.Stored{}}
 			byID[p.TopicID] = c
 		}
-		if c.name != p.Topic {
+		if c.inStore(p.Index) != p {
 			continue
 		}
 		c.stored[p.Index] = append(c.stored[p.Index], stored)

@@ -73,6 +73,11 @@ func (r *restorer) carryOut(ctx context.Context, plan *Plan) error {
 	if len(plan.Topics) == 0 {
 		return nil
 	}
+	// Nor does a group read a record before it has its isolation level.
+	err := r.restoreGroupSettings(ctx, plan.GroupSettings)
+	if err != nil {
+		return err
+	}
 	return r.restoreTopics(ctx, plan)
 }
 
@@ -106,7 +111,7 @@ func (r *restorer) restoreTopics(ctx context.Context, plan *Plan) error {
 	if err != nil {
 		return err
 	}
-	err = r.abortTransactions(ctx, partitions)
+	err = r.endTransactions(ctx, partitions)
 	if err != nil {
 		return err
 	}
@@ -189,23 +194,26 @@ func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) er
 	return nil
 }
 
-// abortTransactions ends the transactions whose markers were lost. No coordinator knows them, so they would hold up consumers with
-// read_committed for ever. They may have been committed, but only an abort never shows records that must stay hidden.
-func (r *restorer) abortTransactions(ctx context.Context, partitions []*Partition) error {
+// endTransactions ends the transactions whose markers were lost. No coordinator knows them, so they would hold up consumers with
+// read_committed for ever. Where the store lacks the outcome, only an abort never shows records that must stay hidden.
+func (r *restorer) endTransactions(ctx context.Context, partitions []*Partition) error {
 	return inventory.InParallel(ctx, len(partitions), changesAtOnce, func(ctx context.Context, i int) error {
 		p := partitions[i]
-		if p.OpenTransactions == 0 {
+		if p.OpenTransactions+p.CommittedTransactions == 0 {
 			return nil
 		}
-		return r.client.AbortOpen(ctx, p.name, p.End)
+		return r.client.EndOpen(ctx, p.name, p.End, p.committed)
 	})
 }
 
 // release opens topics to producers and to retention.
 func (r *restorer) release(ctx context.Context, topics []*Topic) error {
-	settings := map[string]string{metadata.RestoreKey: metadata.RestoreDone}
-	maps.Copy(settings, r.Settings)
 	return inventory.InParallel(ctx, len(topics), changesAtOnce, func(ctx context.Context, i int) error {
+		settings := map[string]string{metadata.RestoreKey: metadata.RestoreDone}
+		if value, isSet := topics[i].Settings[protectionKey]; isSet {
+			settings[protectionKey] = value
+		}
+		maps.Copy(settings, r.Settings)
 		err := r.client.AlterTopic(ctx, topics[i].Name, settings)
 		if err != nil {
 			return fmt.Errorf("cannot end the restore of topic %s: %w", topics[i].Name, err)

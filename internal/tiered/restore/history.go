@@ -101,6 +101,12 @@ func (h *history) stemsFrom(origin *history) bool {
 	})
 }
 
+// deletesFrom reports whether there is a tombstone from an offset on.
+func (h *history) deletesFrom(offset int64) bool {
+	next, _ := h.find(offset)
+	return slices.ContainsFunc(h.records[next:], func(r record.Record) bool { return r.Value == nil })
+}
+
 func (h *history) has(r record.Record) bool {
 	i, found := h.find(r.Offset)
 	return found && bytes.Equal(h.records[i].Key, r.Key) && bytes.Equal(h.records[i].Value, r.Value)
@@ -111,6 +117,7 @@ type schemasSource struct {
 	saved   *backup.SavedSchemas
 	history *history
 	needed  bool // a topic that is restored comes from this cluster
+	isLater bool // than the time that the user has chosen, so it may add schemas, but take none away
 }
 
 // chooseSource takes the sources in the order of their clusters, from the first that is needed. A later one takes its place only if it
@@ -122,7 +129,8 @@ func chooseSource(sources []schemasSource) (schemasSource, error) {
 		if !continues && later.needed {
 			return chosen, errOtherHistories
 		}
-		if continues && chosen.history.countFrom(later.history.end) == 0 {
+		takesAway := later.isLater && later.history.deletesFrom(chosen.history.end)
+		if continues && !takesAway && chosen.history.countFrom(later.history.end) == 0 {
 			chosen = later
 		}
 	}

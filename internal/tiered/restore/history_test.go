@@ -86,8 +86,8 @@ func TestAPlanSaysThatAnOlderBackupLacksTheSchemas(t *testing.T) {
 	file := &backup.File{Topics: []backup.Topic{{Name: "orders", ID: backup.ID(id), Tiered: true}, {Name: "_schemas"}}}
 	b := backup.Merge([]*backup.Cluster{{MetadataTopic: metadata.UUID{1: 9}, Files: []*backup.File{file}}})
 	var plan Plan
-	(&restorer{catalog: &admin.Catalog{}, backup: b}).planSchemas(t.Context(), &plan, []*candidate{{saved: b.Topics[id]}})
-	if len(plan.Notes) != 1 || !strings.Contains(plan.Notes[0], "has no schemas") || len(plan.Obstacles) > 0 {
-		t.Errorf("the plan is %+v, want only a note that the schemas are missing", plan)
+	sources := (&restorer{catalog: &admin.Catalog{}, backup: b}).schemasSources(&plan, []*candidate{{saved: b.Topics[id]}})
+	if len(plan.Notes) != 1 || !strings.Contains(plan.Notes[0], "has no schemas") || len(sources) != 1 {
+		t.Errorf("the plan is %+v, want a note that the schemas are missing, and an empty source for skipping their ids", plan)
 	}
 }

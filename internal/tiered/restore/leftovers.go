@@ -78,7 +78,7 @@ func (r *restorer) wouldDelete(c *candidate) bool {
 func (r *restorer) hasGoneOn(c *candidate) bool {
 	for index, segments := range c.stored {
 		lastKnown := int64(-1)
-		for s := range r.catalog.View(c.partition(index)).All() {
+		for s := range r.catalog.View(c.inStore(index)).All() {
 			lastKnown = max(lastKnown, s.Last)
 		}
 		for _, stored := range segments {

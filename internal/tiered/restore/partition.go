@@ -61,16 +61,18 @@ type ending struct {
 	last      tiered.Segment
 	epochs    []log.EpochStart
 	producers []log.ProducerState
+	committed []int64
 }
 
 func readEnding(ctx context.Context, bucket *layout.Bucket, last tiered.Segment) (ending, error) {
 	e := ending{last: last}
 	name := bucket.Keys(last).Indexes
 	err := inventory.Retry(ctx, func() error {
-		_, indexes, err := bucket.Open(ctx, last, layout.Producers, layout.Epochs)
+		opened, indexes, err := bucket.Open(ctx, last, layout.Producers, layout.Epochs)
 		if err != nil {
 			return err
 		}
+		e.committed = opened.Committed()
 		e.epochs, err = log.ParseEpochs(name, indexes.Epochs)
 		if err == nil {
 			e.producers, err = log.ParseProducers(name, indexes.Producers)
@@ -93,6 +95,11 @@ type partitionSource struct {
 	unusable []error
 	saved    *backup.Log  // nil if no backup has it
 	recorded catalog.View // what an earlier run has written to the catalog
+	losses   []*backup.Loss
+	// latestEpoch is the leader epoch in the latest backup, whichever time is restored.
+	latestEpoch int32
+	// isChosen says that an earlier run has chosen the segments.
+	isChosen bool
 }
 
 func (s partitionSource) isRecorded(segment tiered.Segment) bool {
@@ -105,12 +112,51 @@ func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) && s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
 }
 
+// isGivenUp reports whether a segment is of a history that the old cluster had left, although its epoch makes it look the newest.
+func (s partitionSource) isGivenUp(segment tiered.Segment) bool {
+	isDisowned := slices.ContainsFunc(s.losses, func(l *backup.Loss) bool { return l.Disowns(segment) })
+	return isDisowned || s.saved != nil && s.saved.HasSkipped(resume.LastEpoch(segment))
+}
+
+// planHistory is planPartition for the segments of the history that is meant.
+func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *Partition, notes []string, err error) {
+	if source.isChosen {
+		return planPartition(ctx, r.bucket, source, r.WithGaps)
+	}
+	all := source.segments
+	source.segments = slices.DeleteFunc(slices.Clone(all), source.isGivenUp)
+	if !r.At.IsZero() {
+		source.segments, err = r.segmentsOfTime(ctx, source)
+	}
+	if err == nil {
+		p, notes, err = planPartition(ctx, r.bucket, source, r.WithGaps)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if leftOut := len(all) - len(source.segments); leftOut > 0 {
+		notes = append(notes, fmt.Sprintf("The restore of %s leaves out %s of another history, or from after a gap or a deletion. "+
+			"They stay in the store, and a restore with another --at into another cluster reads them.", p.name, words.Count(leftOut, "segment")))
+	}
+	// No epoch of any history may repeat.
+	p.lastEpoch = max(p.lastEpoch, source.latestEpoch)
+	for _, s := range all {
+		p.lastEpoch = max(p.lastEpoch, resume.LastEpoch(s))
+	}
+	return p, notes, nil
+}
+
+// isOverruled reports whether the leader would continue after another segment than the plan does, because the catalog has it already.
+func (p *Partition) isOverruled(source partitionSource) bool {
+	return !source.isChosen && slices.ContainsFunc(source.segments, func(s tiered.Segment) bool {
+		isNewer := len(p.segments) == 0 || resume.CompareNewest(s, p.segments[len(p.segments)-1]) > 0
+		return isNewer && s.Last >= p.Start && source.isRecorded(s)
+	})
+}
+
 // planPartition returns the partition that the store has, and notes about it.
 func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionSource, withGaps bool) (*Partition, []string, error) {
 	p := &Partition{Index: source.name.Index, Missing: Unknown, name: source.name, lastEpoch: -1, lastProducer: -1}
-	for _, s := range source.segments {
-		p.lastEpoch = max(p.lastEpoch, resume.LastEpoch(s))
-	}
 	if source.saved != nil {
 		p.lastEpoch = max(p.lastEpoch, source.saved.LeaderEpoch)
 		p.Start = max(source.saved.Start, 0)
@@ -164,6 +210,7 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 		}
 	}
 	if c.foreign > 0 {
+		p.otherHistory = time.UnixMilli(c.foreignMs)
 		notes = append(notes, fmt.Sprintf("%s had lost %s in an unclean election. The store still has them, but they are not restored.",
 			p.name, words.Count(c.foreign, "offset")))
 	}
@@ -174,6 +221,7 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 	}
 
 	p.segments = c.segments
+	p.committed = e.committed
 	p.Segments = len(c.segments)
 	p.Gaps = c.gaps
 	p.naturalStart = max(c.segments[0].First, e.epochs[0].Start)
@@ -190,7 +238,11 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 	}
 	for _, producer := range e.producers {
 		p.lastProducer = max(p.lastProducer, producer.ProducerID)
-		if producer.CurrentTxnStartOffset >= 0 {
+		switch {
+		case producer.CurrentTxnStartOffset < 0:
+		case slices.Contains(e.committed, producer.ProducerID):
+			p.CommittedTransactions++
+		default:
 			p.OpenTransactions++
 		}
 	}

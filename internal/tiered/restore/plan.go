@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/registry/subjects"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/backup"
 )
 
 // Options say what to restore, and how.
@@ -20,6 +22,13 @@ type Options struct {
 	AfterGaps   bool              // they are given up; without either option a gap is an obstacle
 	NoOffsets   bool              // the offsets of groups are not restored
 	NoSchemas   bool              // nor are the records of the schema registry
+
+	NoGroupSettings bool
+
+	// At chooses the generation of the backup, and the history that each partition had then. Zero is the latest.
+	At time.Time
+	// Latest is the user's word that the latest is meant, even if the cluster had lost something by then.
+	Latest bool
 
 	ReadOnly bool // the prefix keeps its owner
 	Force    bool // the prefix is taken over even if its owner runs
@@ -37,10 +46,12 @@ type Plan struct {
 	// BackupAt is when the settings and offsets of the topics were last saved. It is zero if they never were.
 	BackupAt time.Time `json:"backupAt,omitzero"`
 
-	Topics  []*Topic  `json:"topics"`
-	Schemas *Schemas  `json:"schemas,omitempty"` // nil if none are written
-	Skipped []Skipped `json:"skipped"`
-	Notes   []string  `json:"notes"`
+	Topics  []*Topic `json:"topics"`
+	Schemas *Schemas `json:"schemas,omitempty"` // nil if none are written
+	// GroupSettings are those that the cluster lacks, by group.
+	GroupSettings map[string]map[string]string `json:"groupSettings,omitempty"`
+	Skipped       []Skipped                    `json:"skipped"`
+	Notes         []string                     `json:"notes"`
 	// Obstacles keep the plan from being carried out. Each says what to do.
 	Obstacles []string `json:"obstacles"`
 	Executed  bool     `json:"executed"`
@@ -62,8 +73,12 @@ type Schemas struct {
 	Topic   string    `json:"topic"`
 	Records int       `json:"records"`
 	SavedAt time.Time `json:"savedAt"` // what was registered later is lost
+	// SkippedTo is the id above which new schemas of the default context get theirs; 0 in a read-only restore.
+	SkippedTo int32 `json:"newIdsAbove,omitempty"`
 
 	history *history
+	skips   []subjects.Record // follow the history, and retire the ids that may have been given after it
+	losses  []*backup.Loss
 	from    int64           // where the topic ends in the cluster
 	create  *admin.NewTopic // nil if the cluster has it
 }
@@ -81,6 +96,7 @@ const (
 	SkippedDeleted = "it was deleted"
 	SkippedLocal   = "it had no tiered storage, so the store has none of its records"
 	SkippedOlder   = "a newer topic has the same name"
+	SkippedLater   = "it is newer than the chosen time"
 )
 
 // Topic is a topic that is restored.
@@ -115,8 +131,10 @@ type Partition struct {
 	MissingBefore int64 `json:"missingOffsetsBefore"`
 	// Gaps are the ranges between Start and End that the store lacks.
 	Gaps []Range `json:"gaps,omitempty"`
-	// OpenTransactions have records below End, and their outcome is not in the store. They are aborted.
+	// OpenTransactions have records below End, and the store does not say that they were committed. They are aborted.
 	OpenTransactions int `json:"abortedTransactions"`
+	// CommittedTransactions were committed after End, and are so again. They lack the records that they had after End.
+	CommittedTransactions int `json:"committedTransactions"`
 
 	name           tiered.Partition
 	segments       []tiered.Segment // by offset
@@ -124,6 +142,8 @@ type Partition struct {
 	startsAfterGap bool             // segments before a missing one are left out
 	lastEpoch      int32            // the highest that the old partition is known to have had
 	lastProducer   int64            // the highest id in its last snapshot
+	committed      []int64          // the producers of CommittedTransactions
+	otherHistory   time.Time        // when the last segment was copied that an election has taken from it; zero if there is none
 }
 
 // Range is the offsets from First to Last, both included.

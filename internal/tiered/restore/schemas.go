@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/metadata"
+	"gregor/internal/registry/subjects"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
@@ -35,9 +36,9 @@ func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate
 		plan.note("The schemas of topic %s are left out: %s.", name, idsAreReused)
 		return due
 	}
-	source, err := r.readSchemas(ctx, sources)
+	sources, err := r.readSchemas(ctx, sources)
 	if err == nil {
-		plan.Schemas, err = r.lackingSchemas(ctx, plan, source)
+		plan.Schemas, err = r.lackingSchemas(ctx, plan, sources)
 	}
 	switch {
 	case err == nil:
@@ -57,10 +58,11 @@ func (r *restorer) schemasSources(plan *Plan, due []*candidate) []schemasSource 
 		switch {
 		case saved.Cluster == r.catalog.Cluster.MetadataTopic:
 		case saved.Copy != nil:
-			sources = append(sources, schemasSource{saved: saved, needed: needed})
+			sources = append(sources, schemasSource{saved: saved, needed: needed, isLater: r.isLater(saved)})
 		case needed:
 			plan.note("The old cluster had topic %s, but its backup has no schemas: the topic was empty, or its leader has not saved it. "+
-				"Before the clients start, register the schemas under their old ids in mode IMPORT. If you do not, %s.", saved.Name, idsAreReused)
+				"Before the clients start, register the schemas under their old ids in mode IMPORT.", saved.Name)
+			sources = append(sources, schemasSource{saved: saved, needed: true})
 		}
 	}
 	if len(sources) == 0 {
@@ -69,12 +71,15 @@ func (r *restorer) schemasSources(plan *Plan, due []*candidate) []schemasSource 
 	first := slices.IndexFunc(sources, func(s schemasSource) bool { return s.needed })
 	if first < 0 {
 		first = len(sources) - 1
+		for first > 0 && sources[first].isLater {
+			first--
+		}
 		sources[first].needed = true
 	}
 	return sources[first:]
 }
 
-func (r *restorer) readSchemas(ctx context.Context, sources []schemasSource) (schemasSource, error) {
+func (r *restorer) readSchemas(ctx context.Context, sources []schemasSource) ([]schemasSource, error) {
 	var readable []schemasSource
 	for _, s := range sources {
 		batches, err := s.saved.Batches(ctx, r.bucket)
@@ -86,27 +91,42 @@ func (r *restorer) readSchemas(ctx context.Context, sources []schemasSource) (sc
 			readable = append(readable, s)
 		case !s.needed:
 		case errors.Is(err, layout.ErrNoKey):
-			return s, fmt.Errorf("%w. Give the properties of a broker that has it with --config", err)
+			return nil, fmt.Errorf("%w. Give the properties of a broker that has it with --config", err)
 		default:
-			return s, fmt.Errorf("their copy cannot be read: %w. If the old cluster runs, it may just have replaced it, so try again", err)
+			return nil, fmt.Errorf("their copy cannot be read: %w. Another generation may have a sound one, which --at chooses", err)
 		}
 	}
-	return chooseSource(readable)
+	return readable, nil
 }
 
-// lackingSchemas returns nil if the cluster has all records of the source.
-func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, source schemasSource) (*Schemas, error) {
-	s := &Schemas{Topic: source.saved.Name, SavedAt: source.saved.Copy.At, history: source.history}
+// lackingSchemas returns nil if the cluster has all records of the right source, and gives no id of any source again.
+func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []schemasSource) (*Schemas, error) {
+	source, err := chooseSource(sources)
+	if err != nil {
+		return nil, err
+	}
+	s := &Schemas{Topic: source.saved.Name, history: source.history, losses: source.saved.Losses}
+	if source.saved.Copy != nil {
+		s.SavedAt = source.saved.Copy.At
+	}
 	cluster, err := r.client.Describe(ctx, s.Topic)
 	if err != nil {
 		return nil, err
 	}
 	existing := cluster.Topics[s.Topic]
+	present := &history{}
 	if existing != nil {
-		s.from, err = r.restoredEnd(ctx, tiered.Partition{Topic: s.Topic, TopicID: existing.ID}, s.history)
+		present, err = r.restoredPart(ctx, tiered.Partition{Topic: s.Topic, TopicID: existing.ID}, s.history)
 	}
+	s.from = present.end
 	s.Records = s.history.countFrom(s.from)
-	if err != nil || s.Records == 0 {
+	// After a drill the owner goes on, and a real restore needs the next offsets for its newer records.
+	if !r.ReadOnly {
+		used := usedIDs(sources, r.formerClusters())
+		s.skips = present.state().SkipIDs(used)
+		s.SkippedTo = used[subjects.DefaultContext]
+	}
+	if err != nil || s.Records+len(s.skips) == 0 {
 		return nil, err
 	}
 	err = r.checkSchemasName(ctx, plan, s.Topic)
@@ -125,15 +145,15 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, source schema
 	return s, err
 }
 
-// restoredEnd returns where an earlier restore has stopped, and an error if the topic has other records.
-func (r *restorer) restoredEnd(ctx context.Context, p tiered.Partition, saved *history) (int64, error) {
+// restoredPart returns what an earlier restore has written, and an error if the topic has other records.
+func (r *restorer) restoredPart(ctx context.Context, p tiered.Partition, saved *history) (*history, error) {
 	var present history
 	err := r.client.ReadAll(ctx, p, present.add)
 	if err == nil && !present.stemsFrom(saved) {
 		err = errors.New("the cluster has other records in that topic, and two registries cannot be merged. " +
 			"Stop the clients and any registry, and delete the topic, or restore into an empty cluster")
 	}
-	return present.end, err
+	return &present, err
 }
 
 // checkSchemasName refuses a topic that the brokers would not read.
@@ -194,5 +214,5 @@ func (r *restorer) restoreSchemas(ctx context.Context, s *Schemas) error {
 	if err != nil {
 		return err
 	}
-	return r.client.AppendAt(ctx, tiered.Partition{Topic: s.Topic, TopicID: id}, s.history.from(s.from))
+	return r.client.AppendAt(ctx, tiered.Partition{Topic: s.Topic, TopicID: id}, s.records())
 }

@@ -13,7 +13,8 @@ type chain struct {
 	segments []tiered.Segment // by offset
 	gaps     []Range          // between them, by offset
 	// foreign counts the offsets from the start on in segments of other lineages.
-	foreign int64
+	foreign   int64
+	foreignMs int64 // when the last of those was copied
 }
 
 // chainOf returns as few segments as cover the lineage, which ends with last. A segment may belong to the lineage only in part, and
@@ -27,7 +28,10 @@ func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage)
 	var waiting []usable
 	for _, s := range all {
 		end := lineage.ValidEnd(s)
-		c.foreign += max(s.Last+1-max(end, lineage.Start), 0)
+		if foreign := s.Last + 1 - max(end, lineage.Start); foreign > 0 {
+			c.foreign += foreign
+			c.foreignMs = max(c.foreignMs, s.EventMs)
+		}
 		if end > s.First {
 			waiting = append(waiting, usable{s, end})
 		}
@@ -67,5 +71,5 @@ func (c chain) afterLastGap() (rest chain, before []tiered.Segment) {
 	}
 	gap := c.gaps[len(c.gaps)-1]
 	i := slices.IndexFunc(c.segments, func(s tiered.Segment) bool { return s.First > gap.Last })
-	return chain{segments: c.segments[i:], foreign: c.foreign}, c.segments[:i]
+	return chain{segments: c.segments[i:], foreign: c.foreign, foreignMs: c.foreignMs}, c.segments[:i]
 }

@@ -23,6 +23,8 @@ const (
 	retentionKey       = "retention.ms"
 	retentionBytesKey  = "retention.bytes"
 	minISRKey          = "min.insync.replicas"
+	protectionKey      = "deletion.protection"
+	keyNameKey         = "remote.log.topic.name"
 )
 
 // The old cluster may have had elections and new producers after its last backup. Their records are not in the store, but its clients
@@ -82,6 +84,8 @@ func (t *Topic) newTopic() admin.NewTopic {
 	settings := maps.Clone(t.Settings)
 	if !t.Local {
 		settings[metadata.RestoreKey] = t.restore.String()
+		// It comes last, so that an unfinished restore can still be changed or taken back.
+		delete(settings, protectionKey)
 	}
 	return admin.NewTopic{Name: t.Name, Partitions: int32(len(t.Partitions)), Replicas: t.Replicas, Settings: settings}
 }
@@ -137,32 +141,6 @@ func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
 		settings[tieredKey] = "true"
 	}
 	return settings
-}
-
-// validate returns the settings that the topic will have. Where it had a default of the old cluster that the new one lacks, it gets
-// the old value as its own: a shorter default for retention must not delete what was restored.
-func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *backup.Saved) (map[string]string, error) {
-	replicas, effective, err := r.client.Validate(ctx, plan.trialOf(t))
-	if saved == nil || err != nil && !errors.Is(err, kerr.InvalidConfig) {
-		t.Replicas = replicas
-		return effective, err
-	}
-	var kept []string
-	for _, key := range backup.InheritedKeys() {
-		old, inherited := saved.Inherited[key]
-		_, isOwn := t.Settings[key]
-		isGivenUp := key == minISRKey && t.Replicas < saved.Replicas
-		if inherited && !isOwn && !isGivenUp && effective[key] != old {
-			t.Settings[key] = old
-			kept = append(kept, key+"="+old)
-		}
-	}
-	if len(kept) == 0 {
-		return effective, err
-	}
-	plan.note("Topic %s gets %s, because the old cluster had other defaults.", t.Name, words.Some(kept, len(kept)))
-	_, effective, err = r.client.Validate(ctx, plan.trialOf(t))
-	return effective, err
 }
 
 // checkBegun is for a topic that exists. It keeps its settings, but for those of the options.

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -30,7 +31,9 @@ type restorer struct {
 	catalog *admin.Catalog
 
 	manifests map[inventory.Key]described
-	backup    *backup.Backup
+	clusters  []*backup.Cluster
+	latest    *backup.Backup
+	backup    *backup.Backup // that of Options.At
 }
 
 func newRestorer(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*restorer, error) {
@@ -61,10 +64,11 @@ func Prepare(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 // also while the owner runs.
 func (r *restorer) readStore(ctx context.Context) (*inventory.Inventory, error) {
 	var err error
-	r.backup, _, err = backup.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
+	r.latest, r.clusters, err = backup.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
 	if err != nil {
 		return nil, err
 	}
+	r.backup = r.latest
 	return inventory.Take(ctx, r.bucket)
 }
 
@@ -78,6 +82,7 @@ func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
 		Prefix:    r.bucket.Prefix(),
 		BackupAt:  r.backup.At,
 		Topics:    []*Topic{},
+		Skipped:   []Skipped{},
 		Notes:     []string{},
 		Obstacles: []string{},
 	}
@@ -88,15 +93,21 @@ func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
 	if len(all) == 0 {
 		return nil, nothingThere(plan, listed)
 	}
-	chosen, skipped, unknown := choose(all, r.backup, r.Options)
-	if len(unknown) > 0 {
-		return nil, fmt.Errorf("the store has no %s", words.Named("topic", unknown))
-	}
-	plan.Skipped = append([]Skipped{}, skipped...)
 	err = r.checkLeftovers(ctx, plan, all)
+	if err == nil && !r.At.IsZero() {
+		all, err = r.goBack(ctx, plan, listed)
+	}
 	if err != nil {
 		return nil, err
 	}
+	chosen, skipped, unknown := choose(all, r.backup, r.Options)
+	if len(unknown) > 0 && !r.At.IsZero() {
+		return nil, fmt.Errorf("the store has no %s from %s or earlier", words.Named("topic", unknown), backup.TimeText(r.At))
+	}
+	if len(unknown) > 0 {
+		return nil, fmt.Errorf("the store has no %s", words.Named("topic", unknown))
+	}
+	plan.Skipped = append(plan.Skipped, skipped...)
 	return plan, r.planTopics(ctx, plan, chosen)
 }
 
@@ -148,7 +159,12 @@ func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candida
 	if err != nil {
 		return err
 	}
+	r.checkLosses(plan, due)
 	r.checkGaps(plan, due)
+	err = r.planGroupSettings(ctx, plan, due)
+	if err != nil {
+		return err
+	}
 	return r.settle(ctx, plan, due, cluster)
 }
 
@@ -157,7 +173,7 @@ func (r *restorer) planTopics(ctx context.Context, plan *Plan, chosen []*candida
 func savedAt(topics []*candidate) time.Time {
 	var times []time.Time
 	for _, c := range topics {
-		if c.saved == nil {
+		if c.saved == nil || c.saved.At.IsZero() {
 			continue
 		}
 		times = append(times, c.saved.At)
@@ -174,7 +190,7 @@ func savedAt(topics []*candidate) time.Time {
 // wasDeletedHere reports whether the brokers delete the segments of a topic, so that they would also delete restored ones.
 func (r *restorer) wasDeletedHere(c *candidate) bool {
 	for index := range c.partitions() {
-		if r.catalog.View(c.partition(index)).PartitionDeleted() {
+		if r.catalog.View(c.inStore(index)).PartitionDeleted() {
 			return true
 		}
 	}
@@ -183,6 +199,11 @@ func (r *restorer) wasDeletedHere(c *candidate) bool {
 
 func (c *candidate) partition(index int32) tiered.Partition {
 	return tiered.Partition{Topic: c.name, TopicID: c.id, Index: index}
+}
+
+// inStore returns a partition as the keys and the catalog name it.
+func (c *candidate) inStore(index int32) tiered.Partition {
+	return tiered.Partition{Topic: cmp.Or(c.keyName, c.name), TopicID: c.id, Index: index}
 }
 
 // partitions returns their number. Some may have been added after the last backup.
@@ -229,13 +250,18 @@ func (r *restorer) readManifests(ctx context.Context, topics []*candidate) error
 
 // sourceOf returns what is known about a partition. Once its topic exists, the catalog says which segments it has.
 func (r *restorer) sourceOf(c *candidate, index int32, begun bool) partitionSource {
-	source := partitionSource{name: c.partition(index), recorded: r.catalog.View(c.partition(index))}
+	source := partitionSource{name: c.partition(index), recorded: r.catalog.View(c.inStore(index))}
 	if c.saved != nil {
 		if saved, has := c.saved.Logs[index]; has {
 			source.saved = &saved
 		}
 	}
+	source.losses = c.losses()
+	if latest := r.latest.Topics[c.id]; latest != nil {
+		source.latestEpoch = latest.Logs[index].LeaderEpoch
+	}
 	if begun {
+		source.isChosen = true
 		source.segments = slices.Collect(source.recorded.All())
 		return source
 	}
@@ -280,11 +306,15 @@ func (r *restorer) addTopics(ctx context.Context, plan *Plan, due []*candidate, 
 		if j.topic.Local {
 			j.source = partitionSource{name: j.source.name}
 		}
-		j.topic.Partitions[j.source.name.Index], j.notes, err = planPartition(ctx, r.bucket, j.source, r.WithGaps)
+		j.topic.Partitions[j.source.name.Index], j.notes, err = r.planHistory(ctx, j.source)
 		return err
 	})
 	for _, j := range jobs {
 		plan.Notes = append(plan.Notes, j.notes...)
+		if err == nil && j.topic.Partitions[j.source.name.Index].isOverruled(j.source) {
+			plan.obstacle("An earlier restore has given this cluster newer segments of %s than those of the chosen time. "+
+				"Choose the same time as then, or restore into a new cluster.", j.source.name)
+		}
 	}
 	return err
 }
@@ -296,6 +326,10 @@ func (r *restorer) settle(ctx context.Context, plan *Plan, due []*candidate, clu
 		t := plan.Topics[i]
 		if c.saved == nil {
 			unsaved = append(unsaved, t.Name)
+		}
+		if c.saved != nil && !c.saved.Deleted.IsZero() {
+			plan.note("Topic %s was deleted, and the offsets of its groups with it. %s restores it with them.",
+				t.Name, words.Command("--at", backup.TimeText(c.saved.Deleted.Add(-time.Millisecond))))
 		}
 		r.continueOld(plan, t, c.id)
 		err := r.chooseSettings(ctx, plan, t, c.saved, len(cluster.Brokers))

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,7 +23,7 @@ const (
 )
 
 // shards returns the groups that this broker coordinates. A shard is complete or left out, and the error says why one is.
-func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[string]backup.ID) ([]backup.Shard, error) {
+func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[string]backup.ID, now time.Time) ([]backup.Shard, error) {
 	offsets := image.Topic(offsetsTopic)
 	if offsets == nil {
 		return nil, nil
@@ -34,7 +35,12 @@ func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[st
 		if p.Leader != b.ID {
 			continue
 		}
-		shard := backup.Shard{Partition: int32(i), LeaderEpoch: p.LeaderEpoch, At: time.Now().UTC()}
+		l, leads := b.ledLog(offsets.ID, int32(i))
+		if !leads {
+			lacks = fmt.Errorf("the groups of %s-%d cannot be read: this broker does not serve its log", offsetsTopic, i)
+			continue
+		}
+		shard := backup.Shard{Partition: int32(i), LeaderEpoch: l.LeaderEpoch, At: now, End: l.End, Lineage: l.Lineage}
 		shared, err := b.readShard(ctx, &shard, topics)
 		if err != nil {
 			lacks = fmt.Errorf("the groups of %s-%d cannot be read: %w", offsetsTopic, i, err)
@@ -55,8 +61,19 @@ func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[st
 				shards[i].Groups = append(shards[i].Groups, g)
 			}
 		}
+		sortGroups(shards[i].Groups)
 	}
 	return shards, lacks
+}
+
+// sortGroups gives the same offsets the same order, so that they make no new generation.
+func sortGroups(groups []backup.Group) {
+	slices.SortFunc(groups, func(a, b backup.Group) int { return cmp.Compare(a.ID, b.ID) })
+	for _, g := range groups {
+		slices.SortFunc(g.Offsets, func(a, b backup.Offset) int {
+			return cmp.Or(slices.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
+		})
+	}
 }
 
 // readShard adds the groups that commit offsets to a shard, and returns its share groups.

@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"gregor/internal/config"
@@ -30,6 +31,11 @@ func (b Broker) lookAtSchemas(image *metadata.Image, s *backup.Sight) error {
 	if err != nil {
 		return err
 	}
+	l, leads := b.ledLog(topic.ID, 0)
+	if !leads {
+		return errors.New("this broker no longer leads it")
+	}
+	s.SchemasLineage = l.Lineage
 	s.LedSchemas = backup.SchemasLog{Topic: backup.ID(topic.ID), LeaderEpoch: epoch, End: end.Offset}
 	s.ReadSchemas = func(ctx context.Context) ([]byte, error) { return readLog(ctx, partition, epoch, end.Offset) }
 	return nil

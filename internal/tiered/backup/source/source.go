@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"gregor/internal/config"
@@ -14,6 +13,7 @@ import (
 	"gregor/internal/replica"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/catalog"
 )
 
 // Broker has the parts of a broker.
@@ -46,13 +46,14 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 			return b.isLedElsewhere(image.Topic(offsetsTopic), partition)
 		},
 	}
-	defaults := b.topicDefaults()
+	s.TopicDefaults = b.topicDefaults()
+	s.GroupSettings = maps.Collect(image.ConfigsOf(metadata.GroupConfig))
 	tieredTopics := map[string]backup.ID{}
 	for topic := range image.Topics() {
 		if isInternal(topic.Name) || len(topic.Partitions) == 0 {
 			continue
 		}
-		saved := savedTopic(image, topic, defaults)
+		saved := savedTopic(image, topic, s.TopicDefaults)
 		s.Topics = append(s.Topics, saved)
 		if saved.Tiered {
 			tieredTopics[topic.Name] = saved.ID
@@ -60,7 +61,7 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 		}
 	}
 	if len(tieredTopics) > 0 {
-		s.Shards, s.Lacks = b.shards(ctx, image, tieredTopics)
+		s.Shards, s.Lacks = b.shards(ctx, image, tieredTopics, s.At)
 	}
 	err := b.lookAtSchemas(image, s)
 	if err != nil {
@@ -94,16 +95,18 @@ func savedTopic(image *metadata.Image, topic *metadata.Topic, defaults map[strin
 		Partitions: int32(len(topic.Partitions)),
 		Replicas:   int16(len(first.Replicas) - len(first.Adding)),
 		Settings:   own,
-		Inherited:  maps.Clone(defaults),
+		Inherited:  map[string]string{},
 		Tiered:     config.IsTiered(own),
 	}
-	for key := range own {
-		delete(saved.Inherited, key)
+	for _, key := range backup.InheritedKeys() {
+		if _, isOwn := own[key]; !isOwn && defaults[key] != "" {
+			saved.Inherited[key] = defaults[key]
+		}
 	}
 	return saved
 }
 
-// topicDefaults returns the values of [backup.InheritedKeys] for a topic without settings.
+// topicDefaults returns the values that a topic without settings has.
 func (b Broker) topicDefaults() map[string]string {
 	effective, err := config.Topic(b.Settings(), nil)
 	if err != nil {
@@ -111,7 +114,7 @@ func (b Broker) topicDefaults() map[string]string {
 	}
 	defaults := map[string]string{}
 	for _, entry := range effective.Describe() {
-		if entry.Value != nil && slices.Contains(backup.InheritedKeys(), entry.Name) {
+		if entry.Value != nil {
 			defaults[entry.Name] = *entry.Value
 		}
 	}
@@ -123,24 +126,41 @@ func (b Broker) appendLogs(logs []backup.Log, topic *metadata.Topic, now time.Ti
 		if p.Leader != b.ID {
 			continue
 		}
-		replica, err := b.Replicas.PartitionByID(topic.ID, int32(i))
-		if err != nil {
-			continue
+		if l, leads := b.ledLog(topic.ID, int32(i)); leads {
+			l.At = now
+			logs = append(logs, l)
 		}
-		leadership := replica.Leadership()
-		log := replica.Log()
-		if !leadership.Leads || log == nil {
-			continue
-		}
-		logs = append(logs, backup.Log{
-			Topic:       backup.ID(topic.ID),
-			Partition:   int32(i),
-			LeaderEpoch: leadership.Epoch,
-			At:          now,
-			Start:       log.StartOffset(),
-			End:         log.HighWatermark(),
-			Copied:      max(log.Copied(), log.LocalStartOffset()),
-		})
 	}
 	return logs
+}
+
+// ledLog describes a log that this broker leads. One that is still to continue after its remote segments has not lost them.
+func (b Broker) ledLog(topic metadata.UUID, index int32) (l backup.Log, leads bool) {
+	partition, err := b.Replicas.PartitionByID(topic, index)
+	if err != nil {
+		return l, false
+	}
+	leadership := partition.Leadership()
+	log := partition.Log()
+	if !leadership.Leads || log == nil || partition.AwaitsRestore() {
+		return l, false
+	}
+	l = backup.Log{
+		Topic:       backup.ID(topic),
+		Partition:   index,
+		LeaderEpoch: leadership.Epoch,
+		Start:       log.StartOffset(),
+		End:         log.HighWatermark(),
+		Copied:      max(log.Copied(), log.LocalStartOffset()),
+		Lineage:     catalog.LineageOf(log),
+	}
+	lastCopied := l.Lineage.EpochAt(l.Copied - 1)
+	for _, e := range l.Lineage.Epochs {
+		if e.Epoch >= lastCopied {
+			l.Epochs = append(l.Epochs, e.Epoch)
+		}
+	}
+	// The offsets must be those of this epoch.
+	after := partition.Leadership()
+	return l, after.Leads && after.Epoch == leadership.Epoch
 }

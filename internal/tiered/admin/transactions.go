@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"gregor/internal/request"
 	"gregor/internal/tiered"
@@ -10,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AbortOpen aborts the transactions of a partition that began below an offset and are still open.
-func (c Client) AbortOpen(ctx context.Context, p tiered.Partition, below int64) error {
+// EndOpen ends the transactions of a partition that began below an offset and are still open. It commits those of some producers, and
+// aborts the others.
+func (c Client) EndOpen(ctx context.Context, p tiered.Partition, below int64, committed []int64) error {
 	err := c.atLeader(ctx, p, func(leader int32) error {
 		producers, err := c.producers(ctx, leader, p)
 		if err != nil {
@@ -21,7 +23,7 @@ func (c Client) AbortOpen(ctx context.Context, p tiered.Partition, below int64) 
 			if producer.CurrentTxnStartOffset < 0 || producer.CurrentTxnStartOffset >= below {
 				continue
 			}
-			err := c.abort(ctx, leader, p, producer)
+			err := c.writeMarker(ctx, leader, p, producer, slices.Contains(committed, producer.ProducerID))
 			if err != nil {
 				return err
 			}
@@ -29,7 +31,7 @@ func (c Client) AbortOpen(ctx context.Context, p tiered.Partition, below int64) 
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("cannot abort the open transactions of %s: %w", p, err)
+		return fmt.Errorf("cannot end the open transactions of %s: %w", p, err)
 	}
 	return nil
 }
@@ -50,8 +52,9 @@ func (c Client) producers(ctx context.Context, leader int32, p tiered.Partition)
 	return result.ActiveProducers, answer(result.ErrorCode, result.ErrorMessage, "Read on topic "+p.Topic)
 }
 
-func (c Client) abort(ctx context.Context, leader int32, p tiered.Partition, producer activeProducer) error {
+func (c Client) writeMarker(ctx context.Context, leader int32, p tiered.Partition, producer activeProducer, commit bool) error {
 	marker := kmsg.NewWriteTxnMarkersRequestMarker()
+	marker.Committed = commit
 	marker.ProducerID = producer.ProducerID
 	marker.ProducerEpoch = int16(producer.ProducerEpoch)
 	marker.CoordinatorEpoch = max(producer.CoordinatorEpoch, 0)

@@ -1,0 +1,140 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered/owner"
+)
+
+const (
+	generationsFolder = owner.Folder + "generations/"
+	keyTimeFormat     = "20060102T150405.000Z"
+
+	// The last part of a key is one of these, or the id of the copy of the schemas that the file names.
+	plainLabel = "plain"
+	lossLabel  = "loss"
+)
+
+// TimeText returns a time as a restore takes it, so exactly that it chooses one generation.
+func TimeText(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// Generation is the key of a File or of a Loss. A listing is enough to choose generations and to thin them out. The key has a checksum
+// of the content, so no write can give it another one, even if a broker repeats a number and a time.
+type Generation struct {
+	Cluster metadata.UUID
+	Broker  int32
+	Number  int64     // rises with each generation of the broker, whatever its clock does; a loss has that of the next one
+	At      time.Time // File.At or Loss.Before, in whole milliseconds
+
+	checksum string
+	label    string
+}
+
+func checksumOf(content []byte) string {
+	sum := sha256.Sum256(content)
+	return hex.EncodeToString(sum[:16])
+}
+
+func labelOf(f *File) string {
+	if f.Schemas == nil {
+		return plainLabel
+	}
+	return metadata.UUID(f.Schemas.Segment).String()
+}
+
+func (g Generation) isLoss() bool { return g.label == lossLabel }
+
+// Key returns the key of the object.
+func (g Generation) Key(prefix string) string {
+	return fmt.Sprintf("%s%s%s/%s%d/%012d_%s_%s_%s%s",
+		prefix, generationsFolder, g.Cluster, namePrefix, g.Broker, g.Number, g.At.UTC().Format(keyTimeFormat), g.checksum, g.label, nameSuffix)
+}
+
+func parseGeneration(prefix, key string) (g Generation, ok bool) {
+	path := strings.Split(strings.TrimPrefix(key, prefix+generationsFolder), "/")
+	parts := strings.SplitN(strings.TrimSuffix(path[len(path)-1], nameSuffix), "_", 4)
+	if len(path) != 3 || len(parts) != 4 {
+		return g, false
+	}
+	// A part that cannot be parsed gives another key.
+	broker, _ := strconv.ParseInt(strings.TrimPrefix(path[1], namePrefix), 10, 32)
+	g = Generation{Broker: int32(broker), checksum: parts[2], label: parts[3]}
+	g.Cluster, _ = metadata.ParseUUID(path[0])
+	g.Number, _ = strconv.ParseInt(parts[0], 10, 64)
+	g.At, _ = time.Parse(keyTimeFormat, parts[1])
+	return g, g.Key(prefix) == key
+}
+
+// series has the generations and the losses of one broker, each by number.
+type series struct {
+	files, losses []Generation
+}
+
+// listGenerations returns the series by cluster and broker. folder is that of one cluster, or "" for all.
+func listGenerations(ctx context.Context, store objstore.Store, prefix, folder string) (map[metadata.UUID]map[int32]series, error) {
+	all := map[metadata.UUID]map[int32]series{}
+	for object, err := range store.List(ctx, prefix+generationsFolder+folder) {
+		if err != nil {
+			return nil, fmt.Errorf("listing %s: %w", store, err)
+		}
+		g, ok := parseGeneration(prefix, object.Key)
+		if !ok {
+			continue
+		}
+		if all[g.Cluster] == nil {
+			all[g.Cluster] = map[int32]series{}
+		}
+		s := all[g.Cluster][g.Broker]
+		if g.isLoss() {
+			s.losses = append(s.losses, g)
+		} else {
+			s.files = append(s.files, g)
+		}
+		all[g.Cluster][g.Broker] = s
+	}
+	return all, nil
+}
+
+// at returns the generation that counts at a time. The time before a loss never gives one that was written after that loss, however
+// far the clock of this broker is behind that of the former leader.
+func (s series) at(t time.Time) (g Generation, found bool) {
+	earlier := slices.DeleteFunc(slices.Clone(s.files), func(g Generation) bool {
+		return g.At.After(t) || slices.ContainsFunc(s.losses, func(l Generation) bool { return l.At.Equal(t) && l.Number <= g.Number })
+	})
+	if len(earlier) == 0 {
+		return g, false
+	}
+	return slices.MaxFunc(earlier, func(a, b Generation) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Number, b.Number)) }), true
+}
+
+// lastNumber returns 0 if there is no generation.
+func (s series) lastNumber() int64 {
+	if len(s.files) == 0 {
+		return 0
+	}
+	return s.files[len(s.files)-1].Number
+}
+
+// Read downloads the file of a generation. A damaged one gives ErrUnreadable.
+func (g Generation) Read(ctx context.Context, store objstore.Store, prefix string) (*File, error) {
+	return readChecked(ctx, store, prefix, g, Decode)
+}
+
+func readChecked[T any](ctx context.Context, store objstore.Store, prefix string, g Generation, decode func([]byte) (*T, error)) (*T, error) {
+	return read(ctx, store, g.Key(prefix), func(content []byte) (*T, error) {
+		if checksumOf(content) != g.checksum {
+			return nil, fmt.Errorf("%w: it does not have the checksum that its key states", ErrUnreadable)
+		}
+		return decode(content)
+	})
+}

@@ -1,0 +1,95 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+)
+
+// KeptForGeneration is why an orphan is kept that has records of an earlier state of its topic.
+const KeptForGeneration = "a restore of an earlier generation of the backup may need it"
+
+type savedLog struct {
+	topic     backup.ID
+	partition int32
+}
+
+// keepForGenerations keeps the whole orphans that a restore to an earlier time can reach, unless the cluster has another copy of their
+// records. Such a restore goes on past the end that its generation knows, so only the start counts.
+func (c *Check) keepForGenerations(ctx context.Context) error {
+	var due []*Orphan
+	for i := range c.Orphans {
+		o := &c.Orphans[i]
+		isGivenUp := c.o.EarlierGenerations || c.o.UnknownTopics && !c.cluster.Has(o.segment.Partition)
+		if (o.Kept == "" || o.Kept == KeptYoung) && len(o.Keys) == objectsPerSegment && !isGivenUp {
+			due = append(due, o)
+		}
+	}
+	if len(due) == 0 {
+		return nil
+	}
+	starts, err := c.lowestStarts(ctx)
+	if err != nil {
+		return err
+	}
+	return inventory.InParallel(ctx, len(due), segmentsAtOnce, func(ctx context.Context, i int) error {
+		p := due[i].segment.Partition
+		start, isSaved := starts[savedLog{backup.ID(p.TopicID), p.Index}]
+		if !isSaved {
+			return nil
+		}
+		var m *layout.Manifest
+		err := inventory.Retry(ctx, func() (err error) {
+			m, err = c.bucket.Manifest(ctx, due[i].segment)
+			return err
+		})
+		if errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound) {
+			return nil // no restore can use it
+		}
+		if err == nil && m.Segment.Last >= start && !c.hasOtherCopy(m.Segment) {
+			due[i].Kept = KeptForGeneration
+		}
+		return err
+	})
+}
+
+// lowestStarts returns where each log starts in the generation that reaches furthest back.
+func (c *Check) lowestStarts(ctx context.Context) (map[savedLog]int64, error) {
+	starts := map[savedLog]int64{}
+	err := backup.VisitGenerations(ctx, c.bucket.Store(), c.Prefix, c.writers, func(_ backup.Generation, f *backup.File, err error) {
+		if err != nil {
+			c.note("A restore cannot use this object: %v.", err)
+			return
+		}
+		for _, l := range f.Logs {
+			key := savedLog{l.Topic, l.Partition}
+			if start, isKnown := starts[key]; !isKnown || l.Start < start {
+				starts[key] = l.Start
+			}
+		}
+	})
+	return starts, err
+}
+
+// hasOtherCopy reports whether the catalog has all records of a segment, in segments whose objects exist.
+func (c *Check) hasOtherCopy(s tiered.Segment) bool {
+	saved := c.backup.Topics[s.Partition.TopicID]
+	if saved != nil && slices.ContainsFunc(saved.Losses, func(l *backup.Loss) bool { return l.Disowns(s) }) {
+		return false
+	}
+	lineage := catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}
+	end := s.First
+	for other := range c.catalog.View(s.Partition).From(lineage, s.First) {
+		if other.First <= end && other.ID != s.ID && c.listed.Find(inventory.KeyOf(other)).IsComplete() {
+			end = max(end, lineage.ValidEnd(other))
+		}
+	}
+	return end > s.Last
+}

@@ -1,0 +1,109 @@
+package restore
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/record"
+	"gregor/internal/registry/subjects"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/inventory"
+)
+
+func copiedAt(ms, first, last int64, epoch int32) tiered.Segment {
+	s := segment(first, last, epoch)
+	s.EventMs = ms
+	return s
+}
+
+func TestATimeChoosesOneHistoryAsFarAsItGoes(t *testing.T) {
+	saved := &backup.Log{LeaderEpoch: 1, End: 15}
+	for name, c := range map[string]struct {
+		later []tiered.Segment
+		want  string
+	}{
+		"clean elections":                 {[]tiered.Segment{copiedAt(6, 10, 19, 1), copiedAt(7, 20, 29, 2)}, "[1 6 7]"},
+		"an emptied log has overtaken":    {[]tiered.Segment{copiedAt(6, 10, 19, 1), copiedAt(7, 0, 19, 2), copiedAt(8, 20, 29, 2)}, "[1 6]"},
+		"its clock is behind":             {[]tiered.Segment{copiedAt(2, 0, 19, 2)}, "[1]"},
+		"the uncopied end was replaced":   {[]tiered.Segment{copiedAt(6, 10, 19, 2)}, "[1]"},
+		"older directories repeat epochs": {[]tiered.Segment{copiedAt(6, 0, 9, 1), copiedAt(7, 10, 19, 1)}, "[1]"},
+		"a gap":                           {[]tiered.Segment{copiedAt(6, 20, 29, 1)}, "[1]"},
+	} {
+		earlier, continuing := segmentsAt(append(c.later, copiedAt(1, 0, 9, 1)), time.UnixMilli(5), saved)
+		var times []int64
+		for _, s := range append(earlier, continuing...) {
+			times = append(times, s.EventMs)
+		}
+		if got := fmt.Sprint(times); got != c.want {
+			t.Errorf("%s: the segments are those of the times %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestAHistoryThatWasLeftDoesNotWinByItsEpoch(t *testing.T) {
+	restored := partitionSource{saved: &backup.Log{LeaderEpoch: 103, Epochs: []int32{0}}}
+	if !restored.isGivenUp(segment(0, 9, 2)) || restored.isGivenUp(segment(0, 9, 0)) || restored.isGivenUp(segment(10, 19, 103)) {
+		t.Error("after a restore of epoch 0, exactly the segment of epoch 2 must be given up")
+	}
+	putBack := partitionSource{losses: []*backup.Loss{{Started: time.UnixMilli(5), Logs: []backup.LostLog{{LeaderEpoch: 2}}}}}
+	if !putBack.isGivenUp(copiedAt(4, 10, 19, 2)) || putBack.isGivenUp(copiedAt(6, 10, 19, 2)) || putBack.isGivenUp(copiedAt(3, 0, 9, 1)) {
+		t.Error("after older directories were put back, exactly the earlier segment of the repeated epoch must be given up")
+	}
+}
+
+func TestALossNeedsTheUsersChoice(t *testing.T) {
+	before := time.UnixMilli(5000)
+	ofOffsets := []*backup.Loss{{Before: before, Offsets: []backup.ID{{}}}}
+	for name, c := range map[string]struct {
+		losses  []*backup.Loss
+		forked  time.Time
+		o       Options
+		age     time.Duration
+		refuses bool
+	}{
+		"lost offsets":              {losses: ofOffsets, refuses: true},
+		"only the segments show it": {forked: before, refuses: true},
+		"its object is damaged":     {losses: []*backup.Loss{{Before: before, Unknown: true}}, refuses: true},
+		"the user has chosen":       {losses: ofOffsets, o: Options{Latest: true}},
+		"it was long ago":           {losses: ofOffsets, age: 2 * settledAfter},
+	} {
+		plan := &Plan{BackupAt: before.Add(c.age), Topics: []*Topic{{Name: "events", Partitions: []*Partition{{otherHistory: c.forked}}}}}
+		(&restorer{Options: c.o}).checkLosses(plan, []*candidate{{saved: &backup.Saved{Losses: c.losses}}})
+		text := fmt.Sprint(plan.Obstacles, plan.Notes)
+		if len(plan.Obstacles) > 0 != c.refuses || !strings.Contains(text, "--at 1970-01-01T00:00:05.000Z") {
+			t.Errorf("%s: the obstacles and notes are %s, want the time, and a refusal: %t", name, text, c.refuses)
+		}
+	}
+}
+
+func TestATopicFromTheTrashHasItsSegmentsUnderItsFirstName(t *testing.T) {
+	first := tiered.Partition{Topic: "first", TopicID: metadata.UUID{1: 1}}
+	saved := &backup.Saved{Topic: backup.Topic{Name: "second", Settings: map[string]string{keyNameKey: "first"}}}
+	listed := &inventory.Inventory{Segments: []*inventory.Stored{{Key: inventory.Key{Partition: first}}}}
+	all := candidatesOf(&backup.Backup{Topics: map[metadata.UUID]*backup.Saved{first.TopicID: saved}}, listed)
+	if len(all) != 1 || all[0].name != "second" || len(all[0].stored[0]) != 1 {
+		t.Errorf("the first of %d topics is %+v, want only second, with its segment", len(all), all[0])
+	}
+}
+
+func TestEachRestoreSkipsTheIDsThatTheOneBeforeMayHaveGiven(t *testing.T) {
+	saved := &history{records: []record.Record{{
+		Key:   []byte(`{"keytype":"SCHEMA","subject":":.c:a","version":1,"magic":1}`),
+		Value: []byte(`{"subject":":.c:a","version":1,"id":7,"schema":"\"int\""}`),
+	}}}
+	used := usedIDs([]schemasSource{{history: saved}}, 2)
+	if used[":.c:"] != 7+2*schemaIDMargin || used[subjects.GlobalContext] != 2*schemaIDMargin {
+		t.Errorf("the used ids are %v, want two margins, also for contexts that are not known", used)
+	}
+	var restored history
+	for r := range (&Schemas{history: saved, skips: saved.state().SkipIDs(used)}).records() {
+		restored.records = append(restored.records, r)
+	}
+	if again := restored.state().SkipIDs(used); len(again) > 0 || !restored.stemsFrom(saved) {
+		t.Errorf("a second run would write %d records, or would not know its own", len(again))
+	}
+}

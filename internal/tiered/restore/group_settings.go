@@ -1,0 +1,72 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// planGroupSettings adds the settings of groups that the cluster lacks. A group that has not read anything yet needs them too, so
+// all groups count unless the user has named topics.
+func (r *restorer) planGroupSettings(ctx context.Context, plan *Plan, due []*candidate) error {
+	saved := map[string]map[string]string{}
+	for _, c := range due {
+		if c.saved == nil || r.NoGroupSettings {
+			continue
+		}
+		if len(r.Topics) == 0 {
+			maps.Copy(saved, c.saved.GroupSettings)
+		}
+		for _, g := range c.saved.Groups {
+			if settings := c.saved.GroupSettings[g.ID]; len(settings) > 0 {
+				saved[g.ID] = settings
+			}
+		}
+	}
+	plan.GroupSettings = map[string]map[string]string{}
+	for _, id := range slices.Sorted(maps.Keys(saved)) {
+		lacking, err := r.lackingSettings(ctx, plan, id, saved[id])
+		switch {
+		case isRefusal(err):
+			plan.obstacle("The cluster does not accept the settings of group %q: %v. Correct that, or give the group another value first. "+
+				"--no-group-settings goes on without the settings of groups.", id, err)
+		case err != nil:
+			return fmt.Errorf("the settings of group %q: %w", id, err)
+		case len(lacking) > 0:
+			plan.GroupSettings[id] = lacking
+		}
+	}
+	return nil
+}
+
+// lackingSettings leaves what somebody has set in this cluster as it is.
+func (r *restorer) lackingSettings(ctx context.Context, plan *Plan, group string, saved map[string]string) (map[string]string, error) {
+	present, err := r.client.GroupSettings(ctx, group)
+	if err != nil {
+		return nil, err
+	}
+	lacking := map[string]string{}
+	for _, key := range slices.Sorted(maps.Keys(saved)) {
+		value, isSet := present[key]
+		if !isSet {
+			lacking[key] = saved[key]
+		} else if value != saved[key] {
+			plan.note("Group %q keeps %s=%s, although it had %s.", group, key, value, saved[key])
+		}
+	}
+	if len(lacking) == 0 {
+		return nil, nil
+	}
+	return lacking, r.client.ValidateGroup(ctx, group, lacking)
+}
+
+func (r *restorer) restoreGroupSettings(ctx context.Context, byGroup map[string]map[string]string) error {
+	for _, id := range slices.Sorted(maps.Keys(byGroup)) {
+		err := r.client.AlterGroup(ctx, id, byGroup[id])
+		if err != nil {
+			return fmt.Errorf("cannot restore the settings of group %q: %w", id, err)
+		}
+	}
+	return nil
+}

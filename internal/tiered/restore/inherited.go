@@ -1,0 +1,71 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"gregor/internal/tiered/backup"
+	"gregor/internal/words"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// validate returns the settings that the topic will have. Where it had a default of the old cluster that the new one lacks, it gets
+// the old value as its own.
+//
+// The answer has the defaults of the controller. A broker may have others, and may be away. So the settings that delete records always
+// become the topic's own.
+func (r *restorer) validate(ctx context.Context, plan *Plan, t *Topic, saved *backup.Saved) (map[string]string, error) {
+	inherited := inheritedBy(t, saved)
+	for _, key := range []string{cleanupPolicyKey, retentionKey, retentionBytesKey} {
+		if old, has := inherited[key]; has && !t.Local {
+			t.Settings[key] = old
+		}
+	}
+	replicas, effective, err := r.client.Validate(ctx, plan.trialOf(t))
+	if saved == nil || err != nil && !errors.Is(err, kerr.InvalidConfig) {
+		t.Replicas = replicas
+		return effective, err
+	}
+	var kept []string
+	for _, key := range slices.Sorted(maps.Keys(inherited)) {
+		// After a refusal the new defaults are not known, and one of them may be its cause.
+		if now, isKnown := effective[key]; isKnown && now != inherited[key] || err != nil && inherited[key] != "" {
+			t.Settings[key] = inherited[key]
+			kept = append(kept, key+"="+inherited[key])
+		}
+	}
+	if len(kept) == 0 {
+		return effective, err
+	}
+	_, effective, err = r.client.Validate(ctx, plan.trialOf(t))
+	if err == nil {
+		plan.note("Topic %s gets %s, because the old cluster had other defaults.", t.Name, words.Some(kept, len(kept)))
+	}
+	return effective, err
+}
+
+// inheritedBy returns the defaults of the old cluster that still apply to a topic.
+func inheritedBy(t *Topic, saved *backup.Saved) map[string]string {
+	if saved == nil {
+		return nil
+	}
+	inherited := map[string]string{}
+	maps.Copy(inherited, saved.Inherited)
+	maps.Copy(inherited, saved.Defaults)
+	for key := range t.Settings {
+		delete(inherited, key)
+	}
+	if t.Replicas < saved.Replicas {
+		delete(inherited, minISRKey)
+	}
+	// A local retention must not be above the one that the user has chosen.
+	for _, key := range []string{retentionKey, retentionBytesKey} {
+		if chosen := t.Settings[key]; chosen != saved.Settings[key] && chosen != "-1" {
+			delete(inherited, "local."+key)
+		}
+	}
+	return inherited
+}

@@ -1,0 +1,113 @@
+package restore
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/tiered/backup"
+	"gregor/internal/words"
+)
+
+// settledAfter is how long a cluster must have gone on after a loss for the history since to count as the one that is meant.
+const settledAfter = 30 * 24 * time.Hour
+
+// damage is what the old cluster has lost after one time.
+type damage struct {
+	records, offsets []string // topics
+	schemas          bool
+}
+
+// damages are by that time, in milliseconds.
+type damages map[int64]*damage
+
+func (all damages) after(t time.Time) *damage {
+	if all[t.UnixMilli()] == nil {
+		all[t.UnixMilli()] = &damage{}
+	}
+	return all[t.UnixMilli()]
+}
+
+func (d *damage) String() string {
+	var parts []string
+	if len(d.records) > 0 {
+		parts = append(parts, "records of "+words.SomeNamed("topic", slices.Compact(slices.Clone(d.records)), shownTopics))
+	}
+	if len(d.offsets) > 0 {
+		parts = append(parts, "offsets of groups in "+words.SomeNamed("topic", slices.Compact(slices.Clone(d.offsets)), shownTopics))
+	}
+	if d.schemas {
+		parts = append(parts, "schemas")
+	}
+	return strings.Join(parts, " and ")
+}
+
+// checkLosses demands that the user chooses a time, if the store has both what the old cluster has lost and what it has become since.
+// Only the user knows which of the two the applications go on with.
+func (r *restorer) checkLosses(plan *Plan, due []*candidate) {
+	all := damages{}
+	for i, c := range due {
+		r.addDamage(all, plan.Topics[i], c)
+	}
+	if plan.Schemas != nil {
+		for _, loss := range plan.Schemas.losses {
+			if loss.Schemas || loss.Unknown {
+				all.after(loss.Before).schemas = true
+			}
+		}
+	}
+	mustChoose := false
+	for _, ms := range slices.Sorted(maps.Keys(all)) {
+		before := time.UnixMilli(ms)
+		sentence := fmt.Sprintf("The old cluster had lost %s, and went on without them. %s restores what it had before.",
+			all[ms], words.Command("--at", backup.TimeText(before)))
+		if r.Latest || !r.At.IsZero() || plan.BackupAt.Sub(before) > settledAfter {
+			plan.note("%s", sentence)
+		} else {
+			plan.obstacle("%s", sentence)
+			mustChoose = true
+		}
+	}
+	if mustChoose {
+		plan.obstacle("Choose such a time, or the state at the end with --at latest. With --topic, each topic can have a time of its own.")
+	}
+}
+
+func (r *restorer) addDamage(all damages, t *Topic, c *candidate) {
+	if t.Local {
+		return
+	}
+	// The segments show a loss also if no broker has recorded it.
+	var forked time.Time
+	for _, p := range t.Partitions {
+		if p.otherHistory.After(forked) {
+			forked = p.otherHistory
+		}
+	}
+	for _, loss := range c.losses() {
+		if loss.HasRecordsOf(backup.ID(c.id)) {
+			d := all.after(loss.Before)
+			d.records = append(d.records, t.Name)
+			if forked.Sub(loss.Before) < clockSlack {
+				forked = time.Time{}
+			}
+		}
+		if !r.NoOffsets && slices.Contains(loss.Offsets, backup.ID(c.id)) {
+			d := all.after(loss.Before)
+			d.offsets = append(d.offsets, t.Name)
+		}
+	}
+	if !forked.IsZero() {
+		d := all.after(forked)
+		d.records = append(d.records, t.Name)
+	}
+}
+
+func (c *candidate) losses() []*backup.Loss {
+	if c.saved == nil {
+		return nil
+	}
+	return c.saved.Losses
+}

@@ -1,0 +1,68 @@
+package restore
+
+import (
+	"iter"
+	"math"
+	"time"
+
+	"gregor/internal/record"
+	"gregor/internal/registry/subjects"
+)
+
+// schemaIDMargin is more ids than a cluster gives between its last backup and its end. Records in the store and clients that still
+// run may have them.
+const schemaIDMargin = 100_000
+
+func (h *history) state() *subjects.State {
+	machine := subjects.NewMachine()
+	for _, r := range h.records {
+		// A registry skips the same records.
+		_ = machine.Apply(subjects.Record{Key: r.Key, Value: r.Value, Offset: r.Offset, TimestampMs: r.Timestamp})
+	}
+	return machine.State()
+}
+
+// usedIDs returns the id up to which some clusters may have given ids, by context. That of the global context is for those that no
+// copy knows. There is a margin for each cluster, because each may have been restored from the same copy, and saved nothing since.
+func usedIDs(sources []schemasSource, clusters int) map[string]int32 {
+	highest := map[string]int32{subjects.DefaultContext: 0, subjects.GlobalContext: 0}
+	for _, s := range sources {
+		for context, id := range s.history.state().HighestIDs() {
+			highest[context] = max(highest[context], id)
+		}
+	}
+	used := map[string]int32{}
+	for context, id := range highest {
+		id = max(id, highest[subjects.GlobalContext])
+		used[context] = int32(min(int64(id)+int64(clusters)*schemaIDMargin, math.MaxInt32))
+	}
+	return used
+}
+
+// formerClusters counts the other clusters that have used the prefix.
+func (r *restorer) formerClusters() (n int) {
+	for _, c := range r.clusters {
+		if c.MetadataTopic != r.catalog.Cluster.MetadataTopic {
+			n++
+		}
+	}
+	return n
+}
+
+// records yields what the topic lacks, with the offsets that it must get.
+func (s *Schemas) records() iter.Seq[record.Record] {
+	return func(yield func(record.Record) bool) {
+		next := s.from
+		for r := range s.history.from(s.from) {
+			if !yield(r) {
+				return
+			}
+			next++
+		}
+		for i, r := range s.skips {
+			if !yield(record.Record{Offset: next + int64(i), Timestamp: time.Now().UnixMilli(), Key: r.Key, Value: r.Value}) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package tiered
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"gregor/internal/tiered/backup"
+	"gregor/test/kit"
+)
+
+// TestADamagedClusterDoesNotSpoilTheBackup: the only broker loses its disk, and goes on without its offsets and schemas.
+func TestADamagedClusterDoesNotSpoilTheBackup(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	port := kit.FreePort(t)
+	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
+	kit.Start(t, kit.Options{Port: port, Extra: append(quorum,
+		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port))})
+	schemas := newRegistry(t)
+	damaged := startSingle(t, s, append(quorum, "process.roles=broker", schemas.setting())...)
+	damaged.awaitWhole(t)
+	old := damaged.newTopic(t, "events", onlyFirst)
+	old.offload()
+	old.commit("billing", 30)
+	schemas.wantID(t, "int", 1)
+	damaged.awaitBackup(t)
+
+	must(t, damaged.broker(1).Stop())
+	must(t, os.RemoveAll(damaged.broker(1).Dir))
+	damaged.broker(1).Restart(t)
+	admin := kadm.NewClient(damaged.client(t))
+	kit.Eventually(t, func() error {
+		kit.Tool(kit.Context(t), t, "", "recover", "--execute", "--bootstrap-server", damaged.seed())
+		return kit.Whole(kit.Context(t), admin, 1)
+	})
+	schemas.wantID(t, "long", 2)
+	old.commit("billing", 0)
+	damaged.tiered(t, 0, "claim --own-topics --give-up-segments --force --execute")
+	damaged.awaitBackup(t)
+	damaged.crash()
+
+	schemas = newRegistry(t)
+	c := startSingle(t, s, schemas.setting())
+	refusal := c.tiered(t, 1, "restore --execute", "offsets of groups in topic events", "schemas, and went on", "--at latest")
+	at := regexp.MustCompile(`--at \d\S+`).FindString(refusal)
+	c.tiered(t, 0, "generations", at, "Damaged objects: 0")
+	c.tiered(t, 0, "restore --at latest", at)
+	c.tiered(t, 0, "restore --execute "+at, "Restored 1 topic and the schemas")
+	events := old.in(c, copiedEnd)
+	events.wantRecordsFrom(0)
+	events.wantCommitted("billing", 30)
+	schemas.wantID(t, "int", 1)
+	schemas.wantID(t, "double", 100_003)
+}
+
+// TestRestoreFromBeforeAMistake: records are deleted, and older versions of the objects are put back.
+func TestRestoreFromBeforeAMistake(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst)
+	old.offload()
+	old.commit("billing", 30)
+	lost.awaitBackup(t)
+	at := " --at " + backup.TimeText(time.Now())
+
+	versions := map[string][]byte{}
+	for _, path := range s.keys(t, old.name) {
+		content, err := os.ReadFile(path)
+		must(t, err)
+		versions[path] = content
+	}
+	var start kadm.Offsets
+	start.AddOffset(old.name, 0, copiedEnd, -1)
+	deleted, err := old.admin.DeleteRecords(kit.Context(t), start)
+	must(t, errors.Join(err, deleted.Error()))
+	kit.Eventually(t, func() error {
+		if left := s.keys(t, old.name); len(left) > 0 {
+			return fmt.Errorf("the store still has %q", left)
+		}
+		return nil
+	})
+	old.offload()
+	old.commit("billing", 70)
+	lost.newTopic(t, "later", onlyFirst).offload()
+	for path, content := range versions {
+		must(t, os.WriteFile(path, content, 0o644))
+	}
+	lost.tiered(t, 0, "check --older-than 0s --earlier-generations", "deletes 4 orphans")
+	lost.tiered(t, 0, "check --older-than 0s --delete-orphans --execute", "earlier generation of the backup may need it")
+	lost.awaitBackup(t)
+	lost.crash()
+
+	c := startSingle(t, s)
+	c.tiered(t, 1, "restore --at yesterday", "a time with its zone")
+	c.tiered(t, 1, "restore --at 2001-01-01T00:00:00Z", "no topic from")
+	c.tiered(t, 0, "restore --execute"+at, "Restored 1 topic", "newer than the chosen time: later", "leaves out 4 segments")
+	events := old.in(c, copiedEnd)
+	events.wantRecordsFrom(0)
+	events.wantCommitted("billing", 30)
+	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
+}
