@@ -452,6 +452,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: A reassignment makes no progress: its new replicas do not get closer to their leaders."
           description: "Start the brokers of the new replicas. If they run, raise the throttle above the rate of the producers. gregor balance --cancel stops the moves that it has started, and kafka-reassign-partitions --cancel any others."
+      - alert: SettingsDiffer
+        expr: gregor_problems{kind="settings_differ"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: A broker differs from the others in how it keeps records, in its store, or in security or audit."
+          description: "Give all brokers the same value, in their files or with kafka-configs. Until then a change of leader may delete records, and what a client may do depends on the broker that it asks."
       - alert: AutomaticBalancingBlocked
         expr: gregor_problems{kind="automatic_balancing_blocked"} > 0
         for: 5m

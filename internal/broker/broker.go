@@ -65,6 +65,7 @@ type Options struct {
 	Audit      *audit.Log // nil: off
 	Problems   *health.Board
 	AskNodes   AskNodes
+	TellStore  func(question, answer *kmsg.Tags) // adds to the description of this broker's settings; may be nil
 	Logger     *slog.Logger
 	Now        func() time.Time
 }
@@ -110,6 +111,7 @@ func New(o Options) *Broker {
 	b.fencing.nodeID, b.fencing.published = o.NodeID, o.Image
 	b.image = b.fencing.image
 	b.askNodes = o.AskNodes
+	b.tellStore = o.TellStore
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic
 	b.fillIn()
 	b.quotas = newQuotas(o.Config.Load())

@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"gregor/internal/balance/differ"
+	"gregor/internal/config"
 )
 
 func judgeSettings(f *facts) findings {
-	return slices.Concat(openListeners(f), brokerContradictions(f), tooManyReplicas(f), brokerDifferences(f), topicContradictions(f))
+	return slices.Concat(openListeners(f), brokerContradictions(f), tooManyReplicas(f), cleanupDifferences(f), brokerDifferences(f), topicContradictions(f))
 }
 
 // above reports whether both settings are limits, and the first is larger. A negative value means no limit.
@@ -73,13 +76,33 @@ func tooManyReplicas(f *facts) (found findings) {
 	return found
 }
 
+// cleanupDifferences compares what topics inherit, so log.retention.hours does not count where log.retention.ms hides it.
+func cleanupDifferences(f *facts) (found findings) {
+	values := map[string][]string{}
+	affected := map[string][]string{}
+	for _, b := range f.Brokers {
+		if b.settings == nil {
+			continue
+		}
+		for key, value := range differ.Normalized(config.InheritedCleanup(b.settings)) {
+			values[key] = append(values[key], value)
+			affected[key] = append(affected[key], fmt.Sprintf("%s (%s)", b, differ.Origin(key, b.settings)))
+		}
+	}
+	for _, key := range differ.TopicKeys() {
+		if len(slices.Compact(values[key])) > 1 {
+			found.addFor(affected[key], StatusWarning, differ.BrokerKey(key)+" differs between brokers.", "Give it the same value on all brokers.")
+		}
+	}
+	return found
+}
+
 // brokerDifferences looks at the settings with which a result would depend on the broker that leads or is asked.
 func brokerDifferences(f *facts) (found findings) {
 	for _, name := range []string{
 		"allow.everyone.if.no.acl.found", "authorizer.class.name", "auto.create.topics.enable", "default.replication.factor",
-		"log.cleanup.policy", "log.message.timestamp.type", "log.retention.bytes", "log.retention.hours", "log.retention.minutes",
-		"log.retention.ms", "message.max.bytes", "min.insync.replicas", "num.partitions", "offsets.retention.minutes",
-		"offsets.topic.num.partitions", "transaction.max.timeout.ms", "unclean.leader.election.enable",
+		"log.message.timestamp.type", "message.max.bytes", "min.insync.replicas", "num.partitions", "offsets.retention.minutes",
+		"offsets.topic.num.partitions", config.TieringKey, "transaction.max.timeout.ms", "unclean.leader.election.enable",
 	} {
 		values := map[string]bool{}
 		var affected []string

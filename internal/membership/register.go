@@ -29,6 +29,8 @@ type RegistrationOptions struct {
 	Obstacle func() string
 	// UnreachedLeaders returns the brokers from which this one should fetch, but to which it cannot connect.
 	UnreachedLeaders func() []int32
+	// Announced are more features for the registration. They are never finalized, and only tell other nodes about this broker.
+	Announced []string
 	// Standing may be nil. The broker then believes its metadata.
 	Standing *Standing
 }
@@ -53,7 +55,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 		o.Dirs.SetBrokerEpoch(r.BrokerEpoch)
 		m.keeper.registered(r)
 	}
-	g.request = func() *kmsg.BrokerRegistrationRequest { return m.registrationRequest(o.Dirs) }
+	g.request = func() *kmsg.BrokerRegistrationRequest { return m.registrationRequest(o.Dirs, o.Announced) }
 	g.hung.dirs = o.Dirs
 	g.epoch.Store(-1)
 	m.o.Problems.Watch(g.reportContact)
@@ -64,7 +66,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 // not a broker.
 func (m *Member) HeartbeatNow() { signal(m.heartbeatSoon) }
 
-func (m *Member) registrationRequest(dirs *log.Dirs) *kmsg.BrokerRegistrationRequest {
+func (m *Member) registrationRequest(dirs *log.Dirs, announced []string) *kmsg.BrokerRegistrationRequest {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.SetVersion(4)
 	req.BrokerID, req.ClusterID = m.id.NodeID, m.id.ClusterID
@@ -81,6 +83,9 @@ func (m *Member) registrationRequest(dirs *log.Dirs) *kmsg.BrokerRegistrationReq
 		f := kmsg.NewBrokerRegistrationRequestFeature()
 		f.Name, f.MinSupportedVersion, f.MaxSupportedVersion = name, r.Min, r.Max
 		req.Features = append(req.Features, f)
+	}
+	for _, name := range announced {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MaxSupportedVersion: 1})
 	}
 	if rack := m.o.Live.Load().String("broker.rack"); rack != "" {
 		req.Rack = &rack

@@ -13,6 +13,11 @@ const (
 	SASLSSL       SecurityProtocol = 3
 )
 
+// Name returns the name of the protocol in settings, or "" if it is unknown.
+func (p SecurityProtocol) Name() string {
+	return map[SecurityProtocol]string{Plaintext: "PLAINTEXT", SSL: "SSL", SASLPlaintext: "SASL_PLAINTEXT", SASLSSL: "SASL_SSL"}[p]
+}
+
 // Endpoint is an advertised listener.
 type Endpoint struct {
 	Name             string // name of the listener, as in `listeners`

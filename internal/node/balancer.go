@@ -3,7 +3,9 @@ package node
 import (
 	"gregor/internal/balance/auto"
 	"gregor/internal/balance/auto/policy"
+	"gregor/internal/balance/differ"
 	balancerun "gregor/internal/balance/run"
+	"gregor/internal/tiered/setup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -45,4 +47,16 @@ func (n *Node) sayWhoBalances() {
 	if !v.Roles().Broker && v.Bool(auto.EnableKey) {
 		n.log.Info("automatic balancing is on; this node is only a controller, so the running broker with the lowest id acts for it, and logs the decisions")
 	}
+}
+
+// storeIdentity returns nil for a broker without a store.
+func (n *Node) storeIdentity() *setup.Identity {
+	if n.tiering == nil {
+		return nil
+	}
+	return n.tiering.identity
+}
+
+func (n *Node) tellStore(question, answer *kmsg.Tags) {
+	differ.TellStore(n.storeIdentity(), question, answer)
 }

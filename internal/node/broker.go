@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"gregor/internal/balance/auto"
+	"gregor/internal/balance/watch"
 	"gregor/internal/broker"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/interbroker"
@@ -46,6 +47,7 @@ func (n *Node) newRegistration() {
 	n.broker.registration = n.member.NewRegistration(membership.RegistrationOptions{
 		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs, BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
 		Obstacle: n.plane.Forwarder().Obstacle, Standing: n.standing(),
+		Announced: watch.Features(n.live.Load().Static(), n.storeIdentity()),
 		UnreachedLeaders: func() []int32 {
 			return n.broker.replicas.UnreachedLeaders(n.live.Load().Millis("broker.session.timeout.ms") / 4)
 		},
@@ -79,6 +81,7 @@ func (n *Node) newBroker() {
 		Denials:       n.logs.Denials(),
 		Audit:         n.audit,
 		Problems:      &n.problems,
+		TellStore:     n.tellStore,
 		Logger:        n.logs.Part("broker"),
 	})
 }

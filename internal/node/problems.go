@@ -25,11 +25,12 @@ func (n *Node) watchBroker() {
 	n.problems.Watch(n.broker.groupSettings.ReportProblems)
 }
 
-// watchBalance has the board ask for reassignments that stall, and for brokers with too little to do. The broker follows the metadata.
+// watchBalance has the board ask for reassignments that stall, and for brokers with too little to do or with other settings.
+// The broker follows the metadata.
 func (n *Node) watchBalance() {
-	var imbalance watch.Imbalance
+	var watcher watch.Watcher
 	n.problems.Watch(n.broker.replicas.ReportMoves)
-	n.problems.Watch(func(report health.Report) { imbalance.Report(n.Image(), n.NodeID(), report) })
+	n.problems.Watch(func(report health.Report) { watcher.Report(n.Image(), n.NodeID(), report) })
 }
 
 // watchStorage has the board ask the directories, the replicas and the coordinators. These parts have been started.

@@ -33,8 +33,9 @@ var ErrTieringOff = errors.New("you have to delete all topics with the property 
 // because they are clients of the brokers.
 type tiering struct {
 	setup.Storage
-	bucket *layout.Bucket
-	parts  atomic.Pointer[tieredParts] // nil until they are started
+	identity *setup.Identity
+	bucket   *layout.Bucket
+	parts    atomic.Pointer[tieredParts] // nil until they are started
 	// image is the last one that was published to it. The node's own image is still the one before while the parts are woken.
 	image atomic.Pointer[metadata.Image]
 }
@@ -64,7 +65,8 @@ func (n *Node) configureTiering(v *config.Values, instead objstore.Store) error 
 		return err
 	}
 	n.tiering = &tiering{Storage: storage, bucket: layout.New(storage.Store, storage.Layout)}
-	return nil
+	n.tiering.identity, err = storage.Identify(v, os.Getenv)
+	return err
 }
 
 // tieredTopics returns the topics with tiered storage of which this broker has a replica.

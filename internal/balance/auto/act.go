@@ -2,6 +2,7 @@ package auto
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -94,10 +95,15 @@ func (w *worker) execute(d policy.Decision) (run.Result, error) {
 	result, err := run.Execute(w.ctx, w.client, g.Goal, o)
 	switch {
 	case err != nil:
+	case result.Withheld != "":
+		err = errors.New(result.Withheld)
 	case g.left != nil:
 		err = g.left
 	case d.Action == policy.Relieve && result.Moves == 0:
 		err = errNoRoom
+		if slices.ContainsFunc(result.Cluster.Topics, func(t plan.Topic) bool { return t.Differences != nil }) {
+			err = fmt.Errorf("%w. %s", errNoRoom, strings.Join(notes, " "))
+		}
 	case d.Action == policy.Fill && result.Moves == 0 && hasEmptyBroker(result.Cluster, d.Brokers):
 		err = errors.New("no replica can move there; cordon the broker if it is to stay empty. " + strings.Join(notes, " "))
 	}

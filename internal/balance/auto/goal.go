@@ -51,7 +51,7 @@ func (w *worker) prepare(d policy.Decision) (goal, error) {
 
 // replacing returns the goal that empties a dead broker as far as that is possible.
 func replacing(image *metadata.Image, dead int32) (goal, error) {
-	g := goal{Goal: plan.Goal{Empty: []int32{dead}}}
+	g := goal{Goal: plan.Goal{Empty: []int32{dead}, Partial: true}}
 	movable, left := replaceableTopics(image, dead)
 	if left == nil {
 		return g, nil

@@ -114,6 +114,7 @@ func (m *model) addTopics() {
 	for i, given := range m.cluster.Topics {
 		t := &m.topics[i]
 		t.selected = len(selected) == 0 || selected[given.Name]
+		t.differences = given.Differences
 		t.firstPartition = int32(len(m.partitions))
 		t.firstReplica = int32(len(m.replicas))
 		if t.selected && len(given.Partitions) > 0 {

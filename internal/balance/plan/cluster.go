@@ -12,6 +12,8 @@ type Broker struct {
 	Rack string // "" if it has none, or if that is unknown
 	Down bool   // it is fenced, or not registered
 	Dirs []Dir  // by path; empty if the broker has not described them
+	// HidesStore says that it has a store for tiered topics, but does not tell which.
+	HidesStore bool
 }
 
 // Dir is a log directory.
@@ -37,6 +39,9 @@ type Topic struct {
 	ID         [16]byte
 	MinISR     int         // min.insync.replicas
 	Partitions []Partition // by number
+	Tiered     bool
+	// Differences is nil if all running brokers keep its records alike.
+	Differences *Differences
 }
 
 // Partition is a partition as it will be when its reassignment, if it has one, is complete.

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"errors"
 	"math"
 	"slices"
 )
@@ -33,7 +34,10 @@ func (m *model) meetDemands() error {
 	targets := newRanking(binsOf(m.open), countOf)
 	for _, p := range incomplete {
 		err := m.complete(p, targets)
-		if err != nil {
+		refusal, isRefused := errors.AsType[*Refusal](err)
+		if isRefused && refusal.isAboutSettings && m.goal.Partial {
+			m.withhold(p, refusal)
+		} else if err != nil {
 			return err
 		}
 	}
@@ -84,16 +88,18 @@ func (m *model) vacate(p int32) {
 // rack: as long as one is left, dropping another would cost an in-sync replica that need not be lost.
 func (m *model) mostDispensable(p int32) int32 {
 	best := int32(none)
-	var bestReasons [5]float64
+	var bestReasons [7]float64
 	for i, replica := range m.replicasOf(p) {
 		r := m.partitions[p].first + int32(i)
 		d := m.diskAt(replica.disk)
 		if d == nil {
 			continue
 		}
-		reasons := [5]float64{
+		reasons := [7]float64{
 			oneIf(m.isOutOfSync(p, d.broker)),
 			oneIf(d.leaving),
+			oneIf(m.leadsWorse(p, d.broker)),
+			oneIf(m.isBarred(p, d.broker)),
 			float64(m.othersInRack(r, d.broker.rack)),
 			d.broker.count.value,
 			d.broker.bytes.value,
@@ -121,6 +127,9 @@ func (m *model) complete(p int32, targets *ranking) error {
 		r := m.partitions[p].first + int32(i)
 		if replica.disk != none || replica.tie == tiedToDisk {
 			continue
+		}
+		if err := m.refuseBarred(p, m.successorOf(r)); err != nil {
+			return err
 		}
 		switch {
 		case m.placeOnOwnBroker(r, targets):
@@ -170,16 +179,25 @@ func (m *model) placeOnOwnBroker(r int32, targets *ranking) bool {
 	return true
 }
 
-func (m *model) placeOnSuccessor(r int32, targets *ranking) bool {
+// successorOf returns the broker that the goal names for a replica, or nil.
+func (m *model) successorOf(r int32) *broker {
 	home := m.diskAt(m.replicas[r].home)
 	if home == nil || !home.broker.leaving {
-		return false
+		return nil
 	}
 	id, named := m.goal.Successors[home.broker.id]
-	if !named || m.byID[id] == nil {
+	if !named {
+		return nil
+	}
+	return m.byID[id]
+}
+
+func (m *model) placeOnSuccessor(r int32, targets *ranking) bool {
+	successor := m.successorOf(r)
+	if successor == nil {
 		return false
 	}
-	s, allowed := m.stepTo(r, &m.byID[id].bin, true)
+	s, allowed := m.stepTo(r, &successor.bin, true)
 	if allowed {
 		m.takeAndRank(s, targets)
 		m.replicas[r].tie = tiedToBroker

@@ -41,6 +41,7 @@
 //	topics.go    the share of each broker in a topic
 //	step.go      one replica goes to another disk: whether it may, and what that changes
 //	score.go     how far the model is from the rules
+//	differences.go  brokers that would not keep the records of a topic as well as others
 //	draw.go      samples that are the same each time
 //
 //	demands.go   the moves that a goal demands

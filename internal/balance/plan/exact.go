@@ -150,7 +150,7 @@ func (e *exactSearch) placementsOf(p int32) placements {
 
 // isCandidate reports whether a partition may have a replica on a disk. Whether all that go there fit is checked at the end.
 func (e *exactSearch) isCandidate(p int32, d *disk, current []*disk) bool {
-	if e.wasDroppedOutOfSync(p, d.broker) {
+	if e.isExcluded(p, d.broker) {
 		return false
 	}
 	if !e.needsCopy(p, d) {

@@ -37,6 +37,7 @@ type model struct {
 	neededSteps      int    // an estimate for this round
 	work             int    // the number of steps that were considered
 	isCutShort       bool   // the search has ended at one of its limits
+	withheld         string // why the first partition that Goal.Partial has left is not moved
 }
 
 // bin is something that holds replicas and has a share of them: a broker or a disk.

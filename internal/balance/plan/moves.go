@@ -52,13 +52,24 @@ func (m *model) heirOf(id int32, replicas []replica, added *[]replica) replica {
 	return replica{disk: none}
 }
 
-// chooseFirstLeader passes over replicas that have only come first because the preferred leader was dropped, and cannot lead.
+// chooseFirstLeader passes over replicas that have only come first because the preferred leader was dropped, and cannot lead. It also
+// replaces a preferred leader that would keep the records worse than the leader does, because the controller elects it sooner or later.
 func (m *model) chooseFirstLeader(p int32) {
 	replicas := m.replicasOf(p)[:m.partitions[p].factor]
-	if len(replicas) == 0 || m.brokers[replicas[0].broker].id == m.given(p).Replicas[0].Broker {
+	if len(replicas) == 0 || m.partitions[p].frozen {
+		return
+	}
+	first := m.brokers[replicas[0].broker]
+	mustGiveWay := m.leadsWorse(p, first) && (m.goal.Even || m.hasOtherBrokers(p))
+	if first.id == m.given(p).Replicas[0].Broker && !mustGiveWay {
 		return
 	}
 	slot := slices.IndexFunc(replicas, func(r replica) bool { return m.mayLead(p, m.brokers[r.broker]) })
+	if slot < 0 { // a cordoned broker is the lesser evil
+		slot = slices.IndexFunc(replicas, func(r replica) bool {
+			return !m.leadsWorse(p, m.brokers[r.broker]) && !m.isOutOfSync(p, m.brokers[r.broker])
+		})
+	}
 	m.partitions[p].leader = int16(max(slot, 0))
 }
 
@@ -110,6 +121,7 @@ func (m *model) plan() *Plan {
 	for _, p := range moved {
 		plan.Moves = append(plan.Moves, m.moveOf(p))
 	}
+	plan.Withheld = m.whatIsWithheld()
 	plan.Notes = m.notes(plan.After)
 	return plan
 }

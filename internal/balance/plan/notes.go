@@ -11,7 +11,7 @@ import (
 
 // notes says what the plan leaves alone, and what stays uneven.
 func (m *model) notes(after []Load) []string {
-	notes := []string{m.noteOnMoving(), m.noteOnLostRacks()}
+	notes := append(m.notesOnDifferences(m.open), m.noteOnMoving(), m.noteOnLostRacks())
 	if m.goal.Even || m.goal.Relieve || m.hasDemands() {
 		notes = append(notes, m.noteOnFullDisks())
 	}
@@ -105,7 +105,7 @@ func (m *model) notesOnRacks() []string {
 	missing := m.noteOnBrokers("The brokers without broker.rack count as one rack: %s.", func(b *broker) bool {
 		return b.open && m.rackName(b) == ""
 	})
-	spread := m.noteOnPartitions("Disk space, or a replica that cannot move, prevents a better spread over the racks for %s.",
+	spread := m.noteOnPartitions("Disk space, a broker's settings or a replica that cannot move prevents a better spread over the racks for %s.",
 		func(p int32) bool {
 			for i := range m.replicasOf(p) {
 				if !m.partitions[p].frozen && m.isBadlySpread(m.partitions[p].first+int32(i)) {
@@ -140,6 +140,8 @@ func (m *model) extremes(of func(b *broker) float64) (least, most *broker) {
 // obstacle names what keeps two brokers from being even.
 func (m *model) obstacle(least, most *broker) string {
 	switch {
+	case len(m.notesOnDifferences([]*broker{least})) > 0:
+		return fmt.Sprintf("broker %d has other settings", least.id)
 	case len(m.goal.Topics) > 0:
 		return "only some topics may move"
 	case least.rack != most.rack && len(m.racks[least.rack]) != len(m.racks[most.rack]):
@@ -192,7 +194,7 @@ func (m *model) noteOnDisks() string {
 func (m *model) noteOnTopics() string {
 	var names []string
 	for i, t := range m.topics {
-		if t.wasUneven {
+		if t.wasUneven && t.differences == nil {
 			names = append(names, m.cluster.Topics[i].Name)
 		}
 	}

@@ -7,6 +7,7 @@ type Plan struct {
 	Copies        int      // replicas that are copied, between brokers or between the disks of one
 	Bytes         int64    // of those
 	Notes         []string // what stays uneven and why, as sentences
+	Withheld      string   // sentences: which settings keep the plan from a part of Fill, or of Empty with Partial
 }
 
 // Move is the change of one partition. If only the order of its replicas changes, nothing is copied.
@@ -42,6 +43,8 @@ type DirLoad struct {
 // Refusal is the error of a goal that the cluster does not allow.
 type Refusal struct {
 	Reason string // sentences: what is in the way, and what to do
+
+	isAboutSettings bool
 }
 
 func (r *Refusal) Error() string { return r.Reason }

@@ -87,6 +87,9 @@ func (m *model) checkFactor(p int32) error {
 // refuseWithoutPlace explains why no broker can take a replica.
 func (m *model) refuseWithoutPlace(r int32) error {
 	p := m.replicas[r].partition
+	if err := m.refuseBarred(p, m.open...); err != nil {
+		return err
+	}
 	usable := 0
 	var down, cordoned, full []int32
 	for _, b := range m.brokers {
@@ -164,7 +167,13 @@ func (m *model) checkRacks(p int32, moved int32) error {
 	}
 	var full []int32
 	for _, b := range m.open {
-		if !m.hasReplica(p, b) && m.othersInRack(moved, b.rack) == 0 && m.canCopyWithin(p, b) && !m.wasDroppedOutOfSync(p, b) {
+		if m.othersInRack(moved, b.rack) > 0 {
+			continue
+		}
+		if err := m.refuseBarred(p, b); err != nil {
+			return err
+		}
+		if !m.hasReplica(p, b) && m.canCopyWithin(p, b) && !m.wasDroppedOutOfSync(p, b) {
 			full = append(full, b.id)
 		}
 	}

@@ -29,7 +29,12 @@ func (m *model) mayGoToBroker(r int32, to *broker) bool {
 	case replica.disk != none && m.rackChange(r, to) > 0:
 		return false
 	}
-	return !m.wasDroppedOutOfSync(replica.partition, to)
+	return !m.isExcluded(replica.partition, to)
+}
+
+// isExcluded reports whether a broker must not get a replica of a partition, whatever room it has.
+func (m *model) isExcluded(p int32, b *broker) bool {
+	return m.wasDroppedOutOfSync(p, b) || m.isBarred(p, b)
 }
 
 // wasDroppedOutOfSync reports whether a lower replication factor has cost a broker a replica that is out of sync. It must not get it

@@ -14,6 +14,8 @@ type topic struct {
 	factor   int     // the number of replicas of a partition after the plan; 0 if it is not selected
 	counts   []int32 // its replicas on each broker; nil for a small topic
 
+	differences *Differences
+
 	replicas    float64   // those that are shared among the open brokers
 	parts       []float64 // each broker's part of them; nil if it is not selected
 	wasUneven   bool      // a broker had much more or less than its share at the beginning of the round

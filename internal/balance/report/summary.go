@@ -82,6 +82,7 @@ func PendingIn(c *plan.Cluster, g plan.Goal) Pending {
 			switch {
 			case p.Moving:
 				pending.Moving++
+			case len(p.Replicas) > 0 && t.Differences.Between(p.Leader, p.Replicas[0].Broker) != nil:
 			case g.Even && chosen && len(p.Replicas) > 0 && p.Replicas[0].InSync && p.Leader != p.Replicas[0].Broker:
 				pending.Elections++
 			}

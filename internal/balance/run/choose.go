@@ -8,9 +8,10 @@ import (
 )
 
 // pick returns the next moves of a queue, in its order, and the rest. At most parallel moves copy at a time. The throttle is for each
-// broker, so one broker receives only some of them, and the others can use their own.
+// broker, so one broker receives only some of them, and the others can use their own. Moves that are stuck do not count.
 func pick(queue, running []*move, parallel int, up map[int32]bool) (next, rest []*move) {
 	perBroker := max(parallel/2, 5)
+	room := min(movesPerPlace*parallel, MaxParallel)
 	copying := 0
 	receiving := map[int32]int{}
 	count := func(receivers []int32) {
@@ -22,12 +23,16 @@ func pick(queue, running []*move, parallel int, up map[int32]bool) (next, rest [
 		}
 	}
 	for _, m := range running {
-		count(m.receivers())
+		if !m.stuck {
+			count(m.receivers())
+			continue
+		}
+		room--
 	}
 	isBusy := func(broker int32) bool { return !up[broker] || receiving[broker] >= perBroker }
 	for i, m := range queue {
 		// Moves that copy nothing wait for a free place too. So a long queue is not searched at every look.
-		if copying >= parallel || len(next) >= batchSize {
+		if copying >= min(parallel, room) || len(next) >= batchSize {
 			return next, joinQueue(rest, queue, i)
 		}
 		receivers := m.receivers()
@@ -177,6 +182,7 @@ func electionsDue(c *plan.Cluster, g plan.Goal, moved map[partition][]int32) (re
 			wanted := moved[name] != nil || covered && (g.Even || slices.Contains(g.Fill, preferred.Broker))
 			switch {
 			case !wanted || slices.Contains(g.Empty, preferred.Broker):
+			case topic.Differences.Between(p.Leader, preferred.Broker) != nil:
 			case preferred.InSync && p.Leader >= 0:
 				ready = append(ready, name)
 			default:

@@ -68,7 +68,7 @@ func (r *runner) hasWork() bool {
 
 // conclude is the step of a run that has no move left. It looks at the whole cluster, and finds more to do or the end.
 func (r *runner) conclude(ctx context.Context) (done bool, err error) {
-	if r.stop != nil {
+	if r.stop != nil || r.unfinished != nil {
 		return true, nil
 	}
 	if time.Now().Before(r.planner.notBefore) {
@@ -118,6 +118,7 @@ func (r *runner) conclude(ctx context.Context) (done bool, err error) {
 }
 
 func (r *runner) noteWhatStays() {
+	r.result.Withheld = r.planner.withheld
 	for _, sentence := range r.planner.notes {
 		r.note("%s", sentence)
 	}

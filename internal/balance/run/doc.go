@@ -32,6 +32,8 @@
 //	conclude.go  plans, and the last elections
 //	start.go     the start of moves
 //	follow.go    the running moves
+//	compare.go   whether the brokers of a move keep its records alike
+//	stuck.go     moves that give way to others, and why they are stuck
 //	limiter.go   the throttle
 //
 // The requests:

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,17 +37,21 @@ type runner struct {
 	said      map[string]bool
 	// stop is the error with which the run ends when its running moves have. No move starts once it is set.
 	stop error
+	// unfinished is the error with which it ends after the rest of its plan.
+	unfinished   error
+	movesAtStall int // that were complete when it last gave up stalled moves; -1 before
 }
 
 func newRunner(client Client, goal plan.Goal, o Options, role role) *runner {
 	r := &runner{
-		client:    client,
-		o:         o.withDefaults(),
-		marker:    newMarker(client, role),
-		planner:   newPlanner(goal),
-		marked:    map[string]*move{},
-		downSince: map[int32]time.Time{},
-		said:      map[string]bool{},
+		client:       client,
+		movesAtStall: -1,
+		o:            o.withDefaults(),
+		marker:       newMarker(client, role),
+		planner:      newPlanner(goal),
+		marked:       map[string]*move{},
+		downSince:    map[int32]time.Time{},
+		said:         map[string]bool{},
 	}
 	r.limiter = newLimiter(r.marker, r.o, r.sayOnce)
 	return r
@@ -71,10 +76,7 @@ func Execute(ctx context.Context, client Client, goal plan.Goal, o Options) (Res
 
 func (r *runner) execute(ctx context.Context) error {
 	found, err := r.marker.read(ctx)
-	if isDenied(err) && r.o.Throttle == 0 {
-		r.doWithoutMarks(err)
-		found = &marks{}
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 
@@ -146,7 +148,7 @@ func (r *runner) work(ctx context.Context) error {
 			return ctx.Err()
 		case err == nil && done:
 			r.report()
-			return r.stop
+			return cmp.Or(r.stop, r.unfinished)
 		case err == nil:
 			lastSuccess = time.Now()
 		case !request.IsPassing(err):

@@ -13,6 +13,7 @@ type facts struct {
 	reassignments map[partition]reassignment // all of the cluster
 	partitions    map[partition]partitionState
 	disks         map[int32]*disks // of the brokers that were asked and have answered
+	settings      *comparison      // nil unless moves may begin or leaders be elected after this look
 	// current says that partitions is no older than reassignments. Otherwise it may be, because a broker follows the controller.
 	current bool
 }

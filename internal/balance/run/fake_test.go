@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/health"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -65,6 +67,7 @@ type fakePartition struct {
 	leader                          int32
 	inSyncBefore                    int
 
+	stuck            string // why its new replicas copy nothing
 	bytes, writeRate int64
 	copied           map[int32]int64 // by new replicas
 	dir              map[int32]int
@@ -196,7 +199,7 @@ func (f *fake) catchUp() {
 		f.each(func(name partition, p *fakePartition) {
 			p.bytes += p.writeRate / stepsPerSecond
 			for _, id := range without(p.adding, p.isr) {
-				if !f.up[id] || p.leader < 0 {
+				if !f.up[id] || p.leader < 0 || p.stuck != "" {
 					continue
 				}
 				rate := f.limit(name, id, followerList, followerRate)
@@ -370,6 +373,13 @@ func (f *fake) describeCluster() kmsg.Response {
 	for id, up := range f.view().up {
 		resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: id, IsFenced: !up})
 	}
+	failures := health.Tally{Kind: health.ReplicationFailed}
+	f.each(func(name partition, p *fakePartition) {
+		if p.stuck != "" && p.isReassigning() {
+			failures.Examples = append(failures.Examples, health.Example{Subject: name.String(), Detail: p.stuck})
+		}
+	})
+	health.Answer{Problems: []health.Tally{failures}}.Put(&resp.UnknownTags)
 	return resp
 }
 
@@ -481,8 +491,14 @@ func (f *fake) describeConfigs(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 		if values == nil {
 			result.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		}
+		if r.ResourceType == kmsg.ConfigResourceTypeBroker && f.denied[Denied{Operation: toDescribeConfigs}] {
+			result.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		}
 		for name, value := range values {
 			config := kmsg.DescribeConfigsResponseResourceConfig{Name: name, Source: kmsg.ConfigSourceDynamicBrokerConfig}
+			if r.ResourceType == kmsg.ConfigResourceTypeTopic {
+				config.Source = kmsg.ConfigSourceDynamicTopicConfig
+			}
 			if !IsMark(name) {
 				config.Value = &value
 			}
@@ -556,6 +572,8 @@ func (f *fake) alterReassignments(req *kmsg.AlterPartitionAssignmentsRequest) km
 			switch {
 			case p == nil:
 				result.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			case f.topics[t.Topic].settings["refused"] != "":
+				result.ErrorCode = kerr.PolicyViolation.Code
 			case wanted.Replicas == nil && !p.isReassigning():
 				result.ErrorCode = kerr.NoReassignmentInProgress.Code
 			case !req.AllowReplicationFactorChange && len(wanted.Replicas) != len(without(p.replicas, p.removing)):

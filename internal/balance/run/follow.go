@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -15,8 +16,11 @@ const unclearPatience = time.Second
 func (r *runner) adopt(found *marks) {
 	for _, m := range found.moves {
 		name := m.markName()
-		if r.marked[name] == nil {
-			r.marked[name] = m
+		if r.marked[name] != nil {
+			continue
+		}
+		r.marked[name] = m
+		if len(m.from) > 0 && len(m.to) > 0 { // else somebody has edited the mark, which is only removed
 			r.running = append(r.running, m)
 		}
 	}
@@ -25,6 +29,10 @@ func (r *runner) adopt(found *marks) {
 // follow looks at the running moves, and deals with what has happened to them.
 func (r *runner) follow(ctx context.Context) error {
 	f, err := r.observeRunning(ctx, r.needsCurrentFacts())
+	if err != nil {
+		return err
+	}
+	f.settings, err = r.client.compareFor(ctx, r.running, f)
 	if err != nil {
 		return err
 	}
@@ -39,6 +47,10 @@ func (r *runner) follow(ctx context.Context) error {
 		r.result.Elections += elected
 	}
 	r.followAwaited(f)
+	err = r.takeBackHarmful(ctx, f)
+	if err != nil {
+		return err
+	}
 	err = r.followCopies(ctx, f, now)
 	if err != nil {
 		return err
@@ -127,7 +139,7 @@ func (r *runner) settle(f *facts, now time.Time) (elections []partition, cancell
 		switch {
 		case result == complete:
 			r.count(m, now)
-			if state.leader != m.to[0] && slices.Contains(state.isr, m.to[0]) {
+			if r.mayElect(m, f) && state.leader != m.to[0] && slices.Contains(state.isr, m.to[0]) {
 				elections = append(elections, m.partition)
 			}
 		case result == undone:
@@ -210,11 +222,12 @@ func (r *runner) followCopies(ctx context.Context, f *facts, now time.Time) erro
 	if err != nil {
 		return err
 	}
-	return r.followStall(ctx, copying, now)
+	r.giveWay(now)
+	return r.followStall(ctx, copying, f, now)
 }
 
 // followStall acts when no copy comes nearer to its end.
-func (r *runner) followStall(ctx context.Context, copying []*move, now time.Time) error {
+func (r *runner) followStall(ctx context.Context, copying []*move, f *facts, now time.Time) error {
 	stage := r.pace.escalate(copying, now, r.o.StallPatience)
 	if r.pace.stage == flowing {
 		return nil
@@ -223,7 +236,7 @@ func (r *runner) followStall(ctx context.Context, copying []*move, now time.Time
 	throttled := r.pace.isLimitedBy(limit)
 	copied, written := r.pace.rates()
 	diagnosis := fmt.Sprintf("producers write %s to %s, and %s are copied", perSecond(written), someOf(partitionsOf(copying)), perSecond(copied))
-	advice := "The logs of the brokers that get the copies may say why."
+	advice := ""
 	switch {
 	case throttled && limit < r.limiter.throttle:
 		diagnosis += fmt.Sprintf("; the brokers' own throttle of %s is too low", perSecond(limit))
@@ -231,6 +244,11 @@ func (r *runner) followStall(ctx context.Context, copying []*move, now time.Time
 	case throttled:
 		diagnosis += fmt.Sprintf("; the throttle of %s is too low", perSecond(limit))
 		advice = fmt.Sprintf("Run the command again with a higher throttle, such as --throttle %d.", r.pace.sufficientThrottle(limit))
+	case stage == noticed || stage == hopeless:
+		advice = r.stallCause(ctx, copying, f)
+	}
+	if throttled && stage == hopeless {
+		advice = strings.TrimSpace(r.client.reportedCause(ctx, copying, f) + " " + advice) // the throttle may only seem to be the cause
 	}
 	r.waiting = "the copies to catch up: " + diagnosis
 
@@ -244,7 +262,7 @@ func (r *runner) followStall(ctx context.Context, copying []*move, now time.Time
 	case stage == halfTime && throttled && len(copying) > 1:
 		return r.keepOnlyNearest(ctx, copying)
 	case stage == hopeless:
-		return fmt.Errorf("%w: %s. %s", ErrStalled, diagnosis, advice)
+		return r.giveUpStalled(ctx, copying, fmt.Errorf("%w: %s. %s", ErrStalled, diagnosis, advice))
 	}
 	return nil
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strconv"
 	"time"
 
+	"gregor/internal/balance/differ"
 	"gregor/internal/balance/plan"
 	"gregor/internal/request"
 
@@ -18,7 +20,7 @@ const lookPatience = 30 * time.Second
 const minISRSetting = "min.insync.replicas"
 
 // Look returns the cluster with all its topics. It changes nothing. It fails rather than return a part: with a *Denied if the user
-// may not see a topic, and if a broker that the cluster takes for up does not answer for half a minute.
+// may not see a topic or the settings, and if a broker that the cluster takes for up does not answer for half a minute.
 func Look(ctx context.Context, client Client) (*plan.Cluster, error) {
 	s, err := client.patientSurvey(ctx)
 	if err != nil {
@@ -77,8 +79,17 @@ func (c Client) survey(ctx context.Context) (*survey, error) {
 	for i, t := range s.metadata.Topics {
 		names[i] = *t.Topic
 	}
-	s.settings, err = c.topicSettings(ctx, names, minISRSetting)
-	return s, err
+	s.minISR = map[string]int{}
+	topics := map[string]differ.Topic{}
+	err = c.describeTopics(ctx, names, append(differ.TopicKeys(), minISRSetting), func(r kmsg.DescribeConfigsResponseResource) {
+		s.minISR[r.ResourceName], _ = strconv.Atoi(settingsIn(r)[minISRSetting])
+		topics[r.ResourceName] = differ.ReadTopic(r.Configs)
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.settings = c.compareBrokers(ctx, topics, sortedKeys(s.disks))
+	return s, s.settings.failure()
 }
 
 // allDisks asks each broker that is up for all its logs.

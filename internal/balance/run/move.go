@@ -28,6 +28,10 @@ type move struct {
 	amount
 	hinderedSince time.Time // zero unless it has an obstacle
 	unclearSince  time.Time // zero unless the answers about it disagree
+
+	tiered    bool
+	stuck     bool // it runs, but holds no place
+	likeStuck int  // how much it has in common with the moves that have got stuck
 }
 
 // newMove prepares a move of a plan for a cluster.
@@ -39,6 +43,7 @@ func newMove(planned plan.Move, c *plan.Cluster) *move {
 	}
 	if topic := findTopic(c, planned.Topic); topic != nil {
 		m.topicID = topic.ID
+		m.tiered = topic.Tiered
 	}
 	for _, place := range planned.To {
 		broker := findBroker(c, place.Broker)

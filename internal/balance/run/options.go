@@ -107,6 +107,8 @@ type Result struct {
 	Cancelled int   // moves that were taken back
 	// Notes are sentences about what stays as it is, and why.
 	Notes []string
+	// Withheld is that of the last plan for the whole goal.
+	Withheld string
 	// Cluster is the last complete look; nil if there was none. When Execute succeeds, it is from after the last move.
 	Cluster *plan.Cluster
 }

@@ -14,6 +14,7 @@ type amount struct {
 	// closest is the least that has remained so far. It counts only once the move is measured.
 	closest  int64
 	measured bool
+	advanced time.Time // when closest was reached
 	// atHalfTime is what remained when half of the patience with a stall had passed.
 	atHalfTime int64
 }
@@ -92,6 +93,7 @@ func (p *pace) update(a *amount, total, copied int64, now time.Time) {
 	// A copy can outgrow an original that was compacted meanwhile. Then its growth is the only sign.
 	if !a.measured || a.remaining() < a.closest || copied > total && grown {
 		a.closest = a.remaining()
+		a.advanced = now
 		p.advance(now)
 	}
 	a.measured = true
@@ -178,6 +180,7 @@ func (p *pace) escalate(moves []*move, now time.Time, patience time.Duration) st
 func (p *pace) startOver(moves []*move, now time.Time) {
 	for _, m := range moves {
 		m.closest = m.remaining()
+		m.advanced = now
 	}
 	p.advance(now)
 }

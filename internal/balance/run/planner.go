@@ -19,10 +19,11 @@ const (
 
 // planner decides what a run plans for, and remembers what that depends on. It asks nobody.
 type planner struct {
-	goal    plan.Goal
-	cluster *plan.Cluster // of the last plan
-	plans   int           // that had new moves
-	notes   []string      // of the last plan for the whole goal
+	goal     plan.Goal
+	cluster  *plan.Cluster // of the last plan
+	plans    int           // that had new moves
+	notes    []string      // of the last plan for the whole goal
+	withheld string        // likewise
 
 	moved     map[partition][]int32 // the replicas that the run has left each partition with
 	pinned    map[partition]bool    // others have reassigned them during the run
@@ -89,6 +90,7 @@ func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
 	next, err := plan.Make(withPinned(c, p.pinned, goal), goal)
 	if err == nil && whole {
 		p.notes = next.Notes
+		p.withheld = next.Withheld
 	}
 	return next, err
 }

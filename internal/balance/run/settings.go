@@ -40,6 +40,20 @@ func resourceName(broker int32) string {
 // topicSettings returns some settings of those topics that exist.
 func (c Client) topicSettings(ctx context.Context, topics []string, names ...string) (map[string]settings, error) {
 	all := make(map[string]settings, len(topics))
+	err := c.describeTopics(ctx, topics, names, func(r kmsg.DescribeConfigsResponseResource) { all[r.ResourceName] = settingsIn(r) })
+	return all, err
+}
+
+func settingsIn(r kmsg.DescribeConfigsResponseResource) settings {
+	values := settings{}
+	for _, setting := range r.Configs {
+		values[setting.Name] = valueOf(setting)
+	}
+	return values
+}
+
+// describeTopics calls use with some settings of each of the topics that exists.
+func (c Client) describeTopics(ctx context.Context, topics, names []string, use func(kmsg.DescribeConfigsResponseResource)) error {
 	for batch := range slices.Chunk(topics, batchSize) {
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		for _, topic := range batch {
@@ -51,7 +65,7 @@ func (c Client) topicSettings(ctx context.Context, topics []string, names ...str
 		}
 		resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, AnyBroker, req)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, r := range resp.Resources {
 			if r.ErrorCode == kerr.UnknownTopicOrPartition.Code {
@@ -59,15 +73,12 @@ func (c Client) topicSettings(ctx context.Context, topics []string, names ...str
 			}
 			err := answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toDescribeConfigs, Topic: r.ResourceName})
 			if err != nil {
-				return nil, err
+				return err
 			}
-			all[r.ResourceName] = settings{}
-			for _, setting := range r.Configs {
-				all[r.ResourceName][setting.Name] = valueOf(setting)
-			}
+			use(r)
 		}
 	}
-	return all, nil
+	return nil
 }
 
 // layers are the settings of a broker. Each overrides those after it.

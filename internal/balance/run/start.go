@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,10 @@ func (r *runner) start(ctx context.Context) error {
 		return err
 	}
 	f, err := r.client.observe(ctx, next)
+	if err != nil {
+		return err
+	}
+	f.settings, err = r.client.compareFor(ctx, next, f)
 	if err != nil {
 		return err
 	}
@@ -130,7 +135,11 @@ func (r *runner) obsoleteMarks(needed []*move) []string {
 func (r *runner) admit(moves []*move, f *facts) []*move {
 	var admitted []*move
 	for _, m := range moves {
-		reason := m.objection(f)
+		if f.settings.harm(m.topic, m.source(f), m.gainers()...) != "" {
+			r.planner.disturbed = true // the next plan names the setting, or has the move again if that was corrected
+			continue
+		}
+		reason := cmp.Or(m.objection(f), f.settings.objection(m.topic, m.source(f), m.gainers()...))
 		if slices.ContainsFunc(r.running, func(other *move) bool { return other.partition == m.partition }) {
 			reason = "an earlier run is still moving it"
 		}
@@ -197,6 +206,9 @@ func (r *runner) reassign(ctx context.Context, moves []*move) error {
 			switch {
 			case err == nil:
 				m.confirmed = true
+			case errors.Is(err, kerr.PolicyViolation): // it is about this topic, so the other moves go on
+				r.unfinished = &plan.Refusal{Reason: fmt.Sprintf("The controller refuses to move %s: %v", m.partition, err)}
+				r.retire(m)
 			case isOutdated(err):
 				r.giveUp(m, time.Now(), "the controller refuses: "+err.Error())
 			default:

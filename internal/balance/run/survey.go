@@ -3,7 +3,6 @@ package run
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"gregor/internal/balance/plan"
 
@@ -15,8 +14,9 @@ type survey struct {
 	registered    []kmsg.DescribeClusterResponseBroker
 	metadata      *kmsg.MetadataResponse
 	reassignments map[partition]reassignment
-	disks         map[int32]*disks    // of the brokers that are up
-	settings      map[string]settings // by topic
+	disks         map[int32]*disks // of the brokers that are up
+	minISR        map[string]int   // by topic
+	settings      *comparison
 }
 
 // unlistedTopics returns the topics that brokers store, but that the metadata lacks.
@@ -84,13 +84,18 @@ func (s *survey) brokers() []plan.Broker {
 // cluster returns the cluster as it will be when the running moves are complete.
 func (s *survey) cluster() *plan.Cluster {
 	c := &plan.Cluster{Brokers: s.brokers()}
+	for i, b := range c.Brokers {
+		store := s.settings.brokers[b.ID].Store
+		c.Brokers[i].HidesStore = store != nil && store.Place == ""
+	}
 	for _, t := range s.metadata.Topics {
-		values, exists := s.settings[*t.Topic]
+		minISR, exists := s.minISR[*t.Topic]
 		if !exists {
 			continue // it was deleted during the survey
 		}
-		minISR, _ := strconv.Atoi(values[minISRSetting])
 		topic := plan.Topic{Name: *t.Topic, ID: t.TopicID, MinISR: max(minISR, 1), Partitions: make([]plan.Partition, len(t.Partitions))}
+		topic.Tiered = s.settings.topics[topic.Name].IsTiered()
+		topic.Differences = s.settings.differences[topic.Name]
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			if p.Partition >= 0 && int(p.Partition) < len(topic.Partitions) {

@@ -6,12 +6,18 @@ import (
 	"gregor/internal/balance/plan"
 )
 
-// Warnings returns sentences about what clients will notice while a plan is carried out. Execute says them too.
+// Warnings returns sentences about what clients will notice while a plan is carried out, and about what could not be checked. Execute
+// says them too.
+func Warnings(c *plan.Cluster, p *plan.Plan) []string {
+	return append(minISRWarnings(c, p), hiddenStoreWarnings(c, p)...)
+}
+
+// minISRWarnings is about the partitions that refuse writes while they move.
 //
 // A partition with fewer replicas than min.insync.replicas accepts acks=all when all of them are in sync. A new replica counts from
 // the start of its move, so until it has caught up the partition has too few. Only a lower min.insync.replicas avoids that. A run
 // does not lower it: after a crash the topic would stay less protected than its owner thinks.
-func Warnings(c *plan.Cluster, p *plan.Plan) []string {
+func minISRWarnings(c *plan.Cluster, p *plan.Plan) []string {
 	var affected []partition
 	var first plan.Move
 	for _, m := range p.Moves {

@@ -3,8 +3,6 @@ package watch
 import (
 	"fmt"
 	"slices"
-	"sync"
-	"weak"
 
 	"gregor/internal/health"
 	"gregor/internal/metadata"
@@ -25,34 +23,13 @@ type share struct {
 	replicas, leaders int
 }
 
-// Imbalance finds the brokers that have too little to do. That takes a walk over all partitions of the cluster, so it keeps its
-// result until the metadata changes. The zero value is ready for use.
-type Imbalance struct {
-	mu    sync.Mutex
-	image weak.Pointer[metadata.Image] // weak, so that an old image does not stay in memory until the next question
-	found []health.Problem
-}
-
-// Report reports them. The result is the same on all brokers, so only the first broker that runs has it.
-func (i *Imbalance) Report(image *metadata.Image, self int32, report health.Report) {
-	for _, p := range i.find(image, self) {
-		report(p)
-	}
-}
-
-func (i *Imbalance) find(image *metadata.Image, self int32) []health.Problem {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if i.image.Value() == image {
-		return i.found
-	}
-	i.image = weak.Make(image)
-	i.found = nil
+// imbalance returns the brokers that have too little to do. The result is the same on all brokers, so only the first that runs has it.
+func imbalance(image *metadata.Image, self int32) (found []health.Problem) {
 	if shares := eligible(image); len(shares) > 1 && shares[0].broker == self {
 		count(image, shares)
-		judge(shares, func(p health.Problem) { i.found = append(i.found, p) })
+		judge(shares, func(p health.Problem) { found = append(found, p) })
 	}
-	return i.found
+	return found
 }
 
 // eligible returns the brokers that could take replicas, by id.

@@ -53,7 +53,7 @@ func TestImbalanceIsCountedOnceForEachImage(t *testing.T) {
 	for partition := range int32(minIdleGap) {
 		add(partition, 1)
 	}
-	var imbalance Imbalance
+	var imbalance Watcher
 	look := func(report health.Report) { imbalance.Report(image, 1, report) }
 	problems.Want(t, look, "imbalance broker 2")
 	if first, again := imbalance.find(image, 1), imbalance.find(image, 1); &first[0] != &again[0] {

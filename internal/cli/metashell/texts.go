@@ -69,12 +69,9 @@ func provenanceText(s state) string {
 }
 
 func listenersText(endpoints []metadata.Endpoint) string {
-	protocols := map[metadata.SecurityProtocol]string{
-		metadata.Plaintext: "PLAINTEXT", metadata.SSL: "SSL", metadata.SASLPlaintext: "SASL_PLAINTEXT", metadata.SASLSSL: "SASL_SSL",
-	}
 	var texts []string
 	for _, e := range endpoints {
-		texts = append(texts, fmt.Sprintf("Endpoint(listenerName='%s', securityProtocol=%s, host='%s', port=%d)", e.Name, protocols[e.SecurityProtocol], e.Host, e.Port))
+		texts = append(texts, fmt.Sprintf("Endpoint(listenerName='%s', securityProtocol=%s, host='%s', port=%d)", e.Name, e.SecurityProtocol.Name(), e.Host, e.Port))
 	}
 	slices.Sort(texts)
 	return listText(texts)

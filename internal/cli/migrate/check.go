@@ -99,6 +99,7 @@ func (g goal) judge(c *cluster, all []resource) *report {
 		g.judgeFeatures(r, c)
 		g.judgeReplicas(r, c, all)
 		g.judgeSettings(r, c, all)
+		g.judgeSuccessors(r, c, all)
 	}
 	return r
 }

@@ -10,6 +10,7 @@
 //	reassign_verify.go    --verify, --cancel, --list
 //	reassign_moves.go     moves between log directories
 //	reassign_throttle.go  --throttle
+//	reassign_warn.go      brokers that would not keep the records as they are kept now
 //
 // The others:
 //

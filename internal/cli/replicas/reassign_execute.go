@@ -48,6 +48,7 @@ func (c *reassigner) execute(ctx context.Context, plan *reassignment, o executeO
 	if err != nil {
 		return err
 	}
+	c.warnOfDifferences(ctx, current, proposed)
 	fmt.Fprintf(c.IO.Out, "Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n", input.JSONText(current.file(dirs)))
 	if o.throttle >= 0 || o.dirThrottle >= 0 {
 		fmt.Fprintln(c.IO.Out, "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")

@@ -82,6 +82,7 @@ func (c *reassigner) generate(ctx context.Context, topics []string, brokers []in
 	if err != nil {
 		return err
 	}
+	c.warnOfDifferences(ctx, current, proposed)
 	if c.asJSON {
 		return tool.PrintJSON(c.IO.Out, map[string]planFile{"current": current.file(dirs), "proposed": proposed.file(nil)})
 	}

@@ -105,7 +105,7 @@ func brokerJSON(b BrokerInfo, nowMs int64) []byte {
 	// Kafka uses null if there is no PLAINTEXT listener.
 	host, port := []byte("null"), int64(-1)
 	for i, e := range b.Endpoints {
-		protocols.text(e.Name, protocolNames[e.SecurityProtocol])
+		protocols.text(e.Name, e.SecurityProtocol.Name())
 		if i > 0 {
 			endpoints = append(endpoints, ',')
 		}
@@ -120,10 +120,6 @@ func brokerJSON(b BrokerInfo, nowMs int64) []byte {
 		o.text("rack", b.Rack)
 	}
 	return o.number("jmx_port", -1).number("port", port).raw("host", host).number("version", 5).text("timestamp", strconv.FormatInt(nowMs, 10)).end()
-}
-
-var protocolNames = map[metadata.SecurityProtocol]string{
-	metadata.Plaintext: "PLAINTEXT", metadata.SSL: "SSL", metadata.SASLPlaintext: "SASL_PLAINTEXT", metadata.SASLSSL: "SASL_SSL",
 }
 
 // endpointURL formats an endpoint like Kafka, with brackets around an IPv6 address.

@@ -19,6 +19,12 @@ type KeyPair struct {
 	private *rsa.PrivateKey
 }
 
+// Fingerprint tells key pairs apart. It is made from the public key alone.
+func (k KeyPair) Fingerprint() string {
+	sum := sha3.Sum256(k.private.N.Bytes())
+	return fmt.Sprintf("%x", sum[:8])
+}
+
 // LoadKeyPair reads an RSA key pair from the contents of two PEM files. It refuses keys that do not belong together, because
 // nothing that was written with them could be read.
 func LoadKeyPair(publicPEM, privatePEM []byte) (KeyPair, error) {

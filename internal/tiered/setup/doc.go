@@ -3,6 +3,7 @@
 //
 //	setup.go     from the settings to a Storage
 //	location.go  which store: remote.log.storage.url, or the settings of Aiven's plugin
+//	identity.go  whether two brokers have the same store
 //	s3.go        the options of S3
 //	layout.go    chunks, compression and encryption
 package setup

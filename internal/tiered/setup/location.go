@@ -48,7 +48,13 @@ func locate(plugins *config.Values) (location, error) {
 	return at, nil
 }
 
-func locateStore(plugins *config.Values) (location, error) {
+// texts are the settings of a store, of this broker or of another.
+type texts interface {
+	Has(name string) bool
+	String(name string) string
+}
+
+func locateStore(plugins texts) (location, error) {
 	if !plugins.Has(config.StoreURLKey) {
 		return pluginLocation(plugins)
 	}
@@ -78,7 +84,7 @@ func locateStore(plugins *config.Values) (location, error) {
 }
 
 // pluginLocation reads the settings of Aiven's plugin. Its prefix is used as it is written, also without a last '/'.
-func pluginLocation(plugins *config.Values) (location, error) {
+func pluginLocation(plugins texts) (location, error) {
 	at := location{prefix: plugins.String(prefixKey)}
 	var needed string
 	switch backend := plugins.String(backendKey); backend {

@@ -1,0 +1,91 @@
+package differ
+
+import (
+	"strings"
+	"testing"
+
+	"gregor/internal/tiered/setup"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// answer has settings such as "a=1 b". One without a value is hidden.
+func answer(text string, source kmsg.ConfigSource) (r kmsg.DescribeConfigsResponseResource) {
+	for setting := range strings.FieldsSeq(text) {
+		name, value, isShown := strings.Cut(setting, "=")
+		c := kmsg.DescribeConfigsResponseResourceConfig{Name: name, Source: source}
+		if isShown {
+			c.Value = &value
+		}
+		r.Configs = append(r.Configs, c)
+	}
+	return r
+}
+
+func TestHarmNamesTheSettingThatTheTopicInherits(t *testing.T) {
+	const (
+		tiered = "remote.storage.enable=true"
+		on     = "remote.log.storage.system.enable=true "
+		url    = on + "remote.log.storage.url="
+		aiven  = on + "rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.s3.S3Storage rsm.config.storage.s3.bucket.name=b "
+		apache = on + "rsm.config.storage.backend.class rsm.config.storage.s3.bucket.name "
+		key    = " rsm.config.encryption.key.pairs=k"
+	)
+	for _, c := range []struct{ topic, from, to, want string }{
+		{"", "log.retention.hours=8760", "log.retention.ms", "log.retention.hours=168 instead of log.retention.hours=8760"},
+		{"", "log.retention.hours=1", "log.retention.minutes=60", ""},
+		{"", "log.retention.hours=1", "log.retention.ms=-1", ""},
+		{"", "log.retention.hours=-1", "log.retention.hours=-1 log.retention.ms=5", "log.retention.ms=5"},
+		{"retention.ms=9", "", "log.retention.ms=5", ""},
+		{"retention.ms=9", "", "log.retention.bytes=5", "log.retention.bytes=5"},
+		{"cleanup.policy=compact", "", "log.retention.ms=5", ""},
+		{"cleanup.policy=compact", "log.cleaner.min.compaction.lag.ms=5", "", "log.cleaner.min.compaction.lag.ms=0"},
+		{"", "", "log.cleanup.policy=compact", "log.cleanup.policy=compact"},
+		{"", "log.cleanup.policy=compact", "", "log.cleanup.policy=delete"},
+		{"", "log.cleanup.policy=compact,delete", "", "log.cleanup.policy=delete"},
+		{"", "log.cleanup.policy=compact,delete", "log.cleanup.policy=delete,compact", ""},
+		{"", url + "s3://b/p", "", ""},
+		{tiered, url + "s3://b/p", "", "no store (remote.log.storage.url"},
+		{"deletion.protection=true", "", "", "ignores deletion.protection"},
+		{tiered, "", "", "no store"},
+		{tiered, "", url + "s3://b/p", ""},
+		{tiered, url + "s3://b/p", url + "s3://c/p", "s3://c/p/ instead of s3://b/p/"},
+		{tiered, url + "s3://b/p", url + "S3://b/p/?region=eu-west-1", ""},
+		{tiered, url + "s3://b/p", aiven + "rsm.config.key.prefix=p/", ""},
+		{tiered, url + "s3://b/p", aiven + "rsm.config.key.prefix=p", "s3://b/p instead"},
+		{tiered, url + "s3://b?endpoint=https://One:443/", aiven + "rsm.config.storage.s3.endpoint.url=https://one", ""},
+		{tiered, url + "s3://b?endpoint=https://one", url + "s3://b?endpoint=https://two", "two instead of one"},
+		{tiered, url + "file:///a/b", url + "file:///a/./b/", ""},
+		{tiered, url + "s3://b" + key, url + "s3://b", "no key pair k"},
+		{tiered, url + "s3://b", url + "s3://b" + key, ""},
+		{tiered, apache, url + "s3://b", ""},
+		{tiered, apache + "rsm.config.encryption.key.pairs.k.public.key.file", url + "s3://b", "no key pair k"},
+		{tiered, url + "s3://b" + key, apache, "no key pair k"},
+	} {
+		brokers := map[int32]Broker{1: ReadBroker(answer(c.from, 0)), 2: ReadBroker(answer(c.to, 0))}
+		inherited := answer("retention.ms=1 cleanup.policy=delete", kmsg.ConfigSourceStaticBrokerConfig).Configs
+		topic := ReadTopic(append(inherited, answer(c.topic, kmsg.ConfigSourceDynamicTopicConfig).Configs...))
+		harm := Compare(brokers, map[string]Topic{"t": topic})["t"].Between(1, 2)
+		if (harm == nil) != (c.want == "") || harm != nil && !strings.Contains(harm.Has, c.want) {
+			t.Errorf("%q from %q to %q: got %+v, want %q", c.topic, c.from, c.to, harm, c.want)
+		}
+	}
+}
+
+func TestBrokerTellsWhatItsSettingsDoNotShow(t *testing.T) {
+	told := func(store setup.Identity) Broker {
+		question := AskBroker(1, true)
+		var r kmsg.DescribeConfigsResponseResource
+		TellStore(&store, &question.UnknownTags, &r.UnknownTags)
+		return ReadBroker(r)
+	}
+	d := Compare(map[int32]Broker{
+		1: told(setup.Identity{Place: "/a/", Encrypts: "true", Keys: map[string]string{"k": "1"}}),
+		2: told(setup.Identity{Place: "/link/", RealPlace: "/a/", Encrypts: "true", Keys: map[string]string{"k": "1"}}),
+		3: told(setup.Identity{Place: "/a/", Encrypts: "true", Keys: map[string]string{"k": "2"}}),
+		4: told(setup.Identity{Place: "/a/", Encrypts: "false", Keys: map[string]string{"k": "1"}}),
+	}, map[string]Topic{"t": {"remote.storage.enable": "true", "deletion.protection": "true"}})["t"]
+	if d.Between(1, 2) != nil || d.Between(1, 3) == nil || d.Between(1, 4) == nil {
+		t.Errorf("got %v for a link, %v for other keys and %v without encryption, want only the last two", d.Between(1, 2), d.Between(1, 3), d.Between(1, 4))
+	}
+}

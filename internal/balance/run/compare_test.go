@@ -1,0 +1,79 @@
+package run
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"gregor/internal/balance/plan"
+	"gregor/test/kit"
+)
+
+func TestRunThatNeedsABrokerWithAShorterRetentionChangesNothing(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFake(t, 4, 2, mib)
+		f.prepare(func() { f.brokers[4]["log.retention.ms"] = "1000" })
+		j := begin(f.client, emptyThird, slow())
+		<-j.done
+		j.wantSaid(t, "broker 4 has log.retention.ms=1000 instead of log.retention.hours=168")
+		if !errors.As(j.err, new(*plan.Refusal)) || f.writes > 0 {
+			t.Errorf("got %v after %d changes, want a refusal before any", j.err, f.writes)
+		}
+		f.prepare(func() { f.topics["t"].settings["retention.ms"] = "-1" })
+		begin(f.client, emptyThird, slow()).end(t, nil)
+		f.wantReplicas(4, 2)
+	})
+}
+
+func TestTargetThatRestartsWithAShorterRetentionGetsNothing(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFake(t, 4, 4, 100*mib)
+		f.prepare(func() { f.createTopic("u", 1, 0) }) // it would be there before the next look
+		j := begin(f.client, emptyThird, slow())
+		time.Sleep(3 * time.Second)
+		f.change(func() {
+			f.kill(4)
+			f.brokers[4]["log.retention.ms"] = "1000"
+		})
+		time.Sleep(3 * time.Second)
+		f.change(func() {
+			f.revive(4)
+		})
+		<-j.done
+		j.wantSaid(t, "t-0 is given up", "log.retention.ms=1000")
+		f.wantReplicas(4, 0)
+		f.wantRemains("4 log.retention.ms=1000")
+		if j.result.Cancelled != 2 {
+			t.Errorf("%d moves were taken back, want the two that ran, and no other to begin", j.result.Cancelled)
+		}
+	})
+}
+
+func TestBrokerWithAShorterRetentionIsNotElected(t *testing.T) {
+	for _, goal := range []plan.Goal{{Even: true}, {Fill: []int32{3}}} {
+		kit.Bubble(t, func(t *testing.T) {
+			f := newFake(t, 3, 6, mib)
+			f.prepare(func() {
+				f.kill(3)
+				f.revive(3)
+				f.brokers[3]["log.retention.ms"] = "1000"
+			})
+			begin(f.client, goal, slow()).end(t, nil).wantSaid(t, "log.retention.ms=1000")
+			f.each(func(name partition, p *fakePartition) {
+				if p.leader == 3 {
+					t.Errorf("%+v: broker 3 leads %s", goal, name)
+				}
+			})
+		})
+	}
+}
+
+func TestLookFailsIfTheSettingsOfBrokersAreHidden(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFake(t, 4, 1, mib)
+		f.denied[Denied{Operation: toDescribeConfigs}] = true
+		if _, err := Look(t.Context(), f.client); !isDenied(err) {
+			t.Errorf("got %v, want the missing permission", err)
+		}
+	})
+}

@@ -1,0 +1,41 @@
+package migrate
+
+import (
+	"maps"
+	"slices"
+
+	"gregor/internal/balance/differ"
+	"gregor/internal/words"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// judgeSuccessors finds the new brokers that would not keep the records as those do which they replace. It knows only brokers that run
+// already, and may take two paths of one store for two stores. So it only warns, and the step that moves the replicas decides.
+func (g goal) judgeSuccessors(r *report, c *cluster, all []resource) {
+	brokers := map[int32]differ.Broker{}
+	topics := map[string]differ.Topic{}
+	for _, res := range all {
+		if res.topic == "" {
+			b := differ.ReadBroker(kmsg.DescribeConfigsResponseResource{Configs: res.configs})
+			b.Protects = c.node(res.node).Program == gregor
+			brokers[res.node] = b
+		} else {
+			topics[res.topic] = differ.ReadTopic(res.configs)
+		}
+	}
+	differences := differ.Compare(brokers, topics)
+	for _, pair := range g.replace {
+		affected := map[string][]string{}
+		for _, p := range c.partitions {
+			harm := differences[p.Topic].Between(pair.old, pair.new)
+			if harm != nil && slices.Contains(p.replicas, pair.old) {
+				cause := harm.Explain(pair.old, pair.new)
+				affected[cause] = append(affected[cause], p.Topic)
+			}
+		}
+		for _, cause := range slices.Sorted(maps.Keys(affected)) {
+			r.warn("The replicas of %s will not be moved. %s", words.SomeNamed("topic", slices.Compact(affected[cause]), 5), cause)
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package replicas
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/balance/connect"
+	"gregor/internal/balance/run"
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+	"gregor/internal/words"
+)
+
+// compareTimeout keeps a silent broker from holding up the reassignment that takes its replicas away.
+const compareTimeout = 5 * time.Second
+
+// warnOfDifferences warns of the brokers that would not keep the records as they are kept now. Kafka's tool does not, so this changes
+// neither the standard output nor the exit code.
+func (c *reassigner) warnOfDifferences(ctx context.Context, current, proposed assignment) {
+	topics := map[string]bool{}
+	brokers := map[int32]bool{}
+	for tp, replicas := range proposed {
+		if len(gainers(current[tp], replicas)) == 0 {
+			continue
+		}
+		topics[tp.Topic] = true
+		for _, id := range slices.Concat(current[tp], replicas) {
+			brokers[id] = true
+		}
+	}
+	if len(topics) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, compareTimeout)
+	defer cancel()
+	warn := func(format string, args ...any) {
+		fmt.Fprintln(c.IO.Err, "Warning:", tool.Cell(fmt.Sprintf(format, args...)))
+	}
+	const unknown = "The retention, the cleanup policy and the store of the brokers cannot be compared: %v"
+	up, err := c.BrokerIDs(ctx)
+	if err != nil {
+		warn(unknown, err)
+		return
+	}
+	up = slices.DeleteFunc(up, func(id int32) bool { return !brokers[id] })
+	differences, err := run.Compare(ctx, connect.Through(c.Seeds), slices.Sorted(maps.Keys(topics)), up)
+	if err != nil {
+		warn(unknown, err)
+	}
+	affected := map[string][]client.TopicPartition{}
+	for _, tp := range client.SortedPartitions(proposed) {
+		for _, to := range gainers(current[tp], proposed[tp]) {
+			cause := ""
+			if !slices.ContainsFunc(current[tp], func(id int32) bool { return slices.Contains(up, id) }) {
+				cause = "No broker that has them runs, so the settings cannot be compared."
+			}
+			for _, from := range slices.Sorted(slices.Values(current[tp])) {
+				if harm := differences[tp.Topic].Between(from, to); harm != nil {
+					cause = harm.Explain(from, to)
+					break
+				}
+			}
+			if cause != "" {
+				affected[cause] = append(affected[cause], tp)
+			}
+		}
+	}
+	for _, cause := range slices.Sorted(maps.Keys(affected)) {
+		warn("This reassignment may lose records of %s. %s", words.SomeNamed("partition", slices.Compact(affected[cause]), 5), cause)
+	}
+}
+
+// gainers returns the brokers that get a replica, and the preferred leader if it is new, or may have to take over from one that leaves.
+func gainers(before, after []int32) (ids []int32) {
+	someLeaves := slices.ContainsFunc(before, func(id int32) bool { return !slices.Contains(after, id) })
+	for i, id := range after {
+		if !slices.Contains(before, id) || i == 0 && (id != before[0] || someLeaves) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

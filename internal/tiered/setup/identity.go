@@ -1,0 +1,164 @@
+package setup
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/config"
+)
+
+// Identity says which store a broker has, however its settings spell that. It has no secret. An empty text is not known, and differs
+// from nothing. A nil *Identity is a broker without a store.
+type Identity struct {
+	Place     string `json:"place,omitempty"`     // s3://BUCKET/PREFIX, or a directory with the prefix
+	RealPlace string `json:"realPlace,omitempty"` // the same without symbolic links
+	Server    string `json:"server,omitempty"`
+	Encrypts  string `json:"encrypts,omitempty"` // "true" or "false"
+	// Keys has a fingerprint of the public key for the id of each key pair. It is nil if the ids are not known.
+	Keys map[string]string `json:"keys"`
+}
+
+// Lacks says why a broker with this store cannot go on with the segments of a broker with another. It returns what it has, such as
+// "no store (remote.log.storage.url)", or "" if it can.
+func (id *Identity) Lacks(other *Identity) string {
+	switch {
+	case other == nil:
+		return ""
+	case id == nil:
+		return fmt.Sprintf("no store (%s, or %s with the plugin's settings)", config.StoreURLKey, config.TieringKey)
+	case differ(id.Place, other.Place) && differ(cmp.Or(id.RealPlace, id.Place), cmp.Or(other.RealPlace, other.Place)):
+		return fmt.Sprintf("the store %s instead of %s (%s, or rsm.config.storage.* and %s)", id.Place, other.Place, config.StoreURLKey, prefixKey)
+	case differ(id.Server, other.Server):
+		return fmt.Sprintf("its store at %s instead of %s (the endpoint of %s, or %s)", id.Server, other.Server, config.StoreURLKey, endpointKey)
+	}
+	for _, name := range slices.Sorted(maps.Keys(other.Keys)) {
+		fingerprint, has := id.Keys[name]
+		if !has && id.Keys != nil {
+			return fmt.Sprintf("no key pair %s (%s)", name, keyPairsKey)
+		}
+		if differ(fingerprint, other.Keys[name]) {
+			return fmt.Sprintf("other keys in the key pair %s (%s)", name, keyPairsKey)
+		}
+	}
+	if id.Encrypts == "false" && other.Encrypts == "true" {
+		return encryptKey + "=false instead of true"
+	}
+	return ""
+}
+
+func differ(a, b string) bool { return a != "" && b != "" && a != b }
+
+// Identify returns the identity of a storage that FromValues has made from these arguments.
+func (s Storage) Identify(v *config.Values, getenv func(string) string) (*Identity, error) {
+	plugins, err := v.Plugins()
+	if err != nil {
+		return nil, err
+	}
+	at, err := locate(plugins)
+	if err != nil {
+		return nil, err
+	}
+	id := &Identity{Place: at.place(), Encrypts: fmt.Sprint(s.Layout.Encrypt), Keys: map[string]string{}}
+	for name, pair := range s.Layout.Keys {
+		id.Keys[name] = pair.Fingerprint()
+	}
+	if at.directory == "" {
+		id.Server = serverOf(cmp.Or(at.endpoint, getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"), "https://s3."+amazon))
+		return id, nil
+	}
+	at.directory = realPath(at.directory)
+	id.RealPlace = at.place()
+	return id, nil
+}
+
+// described are the settings of a broker as DescribeConfigs gives them. A hidden value is empty.
+type described map[string]string
+
+func (d described) Has(name string) bool      { return d[name] != "" }
+func (d described) String(name string) string { return d[name] }
+
+var publicKeyFile = regexp.MustCompile(`encryption\.key\.pairs\.(.+)\.public\.key\.file$`)
+
+// IdentifyDescribed returns what the answer to DescribeConfigs tells of a broker's store. A hidden value is empty. Apache Kafka hides
+// all values of its plugin, but the names have the ids of the key pairs.
+func IdentifyDescribed(settings map[string]string) *Identity {
+	if settings[config.TieringKey] != "true" {
+		return nil
+	}
+	id := &Identity{Encrypts: settings[encryptKey], Keys: map[string]string{}}
+	for name := range strings.FieldsFuncSeq(settings[keyPairsKey], func(r rune) bool { return r == ',' }) {
+		id.Keys[name] = ""
+	}
+	namesPlace := false
+	for name := range settings {
+		namesPlace = namesPlace || name == config.StoreURLKey || strings.HasSuffix(name, "storage.backend.class")
+		match := publicKeyFile.FindStringSubmatch(name)
+		if match != nil && settings[keyPairsKey] == "" {
+			id.Keys[match[1]] = ""
+		}
+	}
+	if !namesPlace {
+		return &Identity{} // it does not even tell the names
+	}
+	if len(id.Keys) == 0 {
+		id.Encrypts = "false"
+	}
+	at, err := locateStore(described(settings))
+	if err == nil {
+		id.Place = at.place()
+		id.Server = serverOf(at.endpoint)
+	}
+	return id
+}
+
+func (at location) place() string {
+	if at.directory == "" {
+		return "s3://" + at.bucket + "/" + at.prefix
+	}
+	return filepath.ToSlash(filepath.Clean(at.directory)) + "/" + at.prefix
+}
+
+const amazon = "amazonaws.com"
+
+// serverOf returns the host and the port of an endpoint. The name of a bucket means the same at all endpoints of Amazon's S3.
+func serverOf(endpoint string) string {
+	u, err := url.Parse(endpoint)
+	if err != nil {
+		return ""
+	}
+	host := strings.TrimSuffix(strings.ToLower(u.Hostname()), ".")
+	switch {
+	case strings.HasSuffix(host, "."+amazon) && strings.Contains("."+host, ".s3"):
+		return amazon
+	case net.ParseIP(host).IsLoopback():
+		host = "localhost"
+	}
+	if slices.Contains([]string{"", "80", "443"}, u.Port()) {
+		return host
+	}
+	return net.JoinHostPort(host, u.Port())
+}
+
+// realPath resolves symbolic links if it can. A store that hangs must not hold up the start of the broker.
+func realPath(directory string) string {
+	found := make(chan string, 1)
+	go func() {
+		absolute, _ := filepath.Abs(directory)
+		resolved, _ := filepath.EvalSymlinks(absolute)
+		found <- cmp.Or(resolved, absolute, directory)
+	}()
+	select {
+	case path := <-found:
+		return path
+	case <-time.After(time.Second):
+		return directory
+	}
+}

@@ -1,0 +1,60 @@
+package mutants
+
+// balancing has mistakes with which moves of replicas would lose records, or leave them at risk.
+var balancing = []mutation{{
+	name: "a replica goes to a broker with a shorter retention",
+	file: "balance/plan/step.go",
+	old:  "|| m.isBarred(p, b)",
+	new:  "|| false",
+	pkg:  "internal/balance/plan",
+	test: "TestBrokerThatDiffersGetsOnlyTheTopicsThatItKeepsAlike",
+}, {
+	name: "a lower factor keeps the replica with the shorter retention",
+	file: "balance/plan/demands.go",
+	old:  "oneIf(m.isBarred(p, d.broker)),",
+	new:  "0,",
+	pkg:  "internal/balance/plan",
+	test: "TestLowerFactorDropsTheReplicasThatAreKeptWorse",
+}, {
+	name: "a broker with a shorter retention becomes the preferred leader",
+	file: "balance/plan/leaders.go",
+	old:  "if m.leadsWorse(p, b) {",
+	new:  "if false {",
+	pkg:  "internal/balance/plan",
+	test: "TestNoPlanGivesRecordsToABrokerThatKeepsThemWorse",
+}, {
+	name: "a tiered replica goes to a broker without its store",
+	file: "balance/differ/compare.go",
+	old:  "if t.IsTiered() && lack != \"\" {",
+	new:  "if false {",
+	pkg:  "internal/balance/differ",
+	test: "TestHarmNamesTheSettingThatTheTopicInherits",
+}, {
+	name: "a move goes on to a broker that has restarted with a shorter retention",
+	file: "balance/run/compare.go",
+	old:  "r.takeBack(ctx, harmful)",
+	new:  "r.takeBack(ctx, harmful[:0])",
+	pkg:  "internal/balance/run",
+	test: "TestTargetThatRestartsWithAShorterRetentionGetsNothing",
+}, {
+	name: "a broker with a shorter retention is elected",
+	file: "balance/run/choose.go",
+	old:  "topic.Differences.Between(p.Leader, preferred.Broker) != nil",
+	new:  "false",
+	pkg:  "internal/balance/run",
+	test: "TestBrokerWithAShorterRetentionIsNotElected",
+}, {
+	name: "settings that cannot be read count as the same",
+	file: "balance/run/look.go",
+	old:  "return s, s.settings.failure()",
+	new:  "return s, nil",
+	pkg:  "internal/balance/run",
+	test: "TestLookFailsIfTheSettingsOfBrokersAreHidden",
+}, {
+	name: "stuck moves keep their places",
+	file: "balance/run/stuck.go",
+	old:  "m.stuck = true",
+	new:  "m.stuck = false",
+	pkg:  "internal/balance/run",
+	test: "TestStuckMovesGiveWayAndTheEndNamesTheirCause",
+}}
