@@ -32,7 +32,8 @@
 //	zookeeper-shell                                                            zkshell
 //
 // Shared by them: tool (options, output, errors), client (the connection to a cluster), input (files that people write), java
-// (formats of Java), process (child processes), screen (lines over a status).
+// (formats of Java), process (child processes), screen (lines over a status), clusterdir (the files of the nodes of gregor up and
+// gregor secure).
 //
 //	table.go       the commands
 //	execute.go     the one binary: which command runs

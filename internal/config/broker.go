@@ -112,7 +112,9 @@ func (v *Values) NodeID() (id int32, ok bool) {
 }
 
 // LogDirs returns log.dirs, or log.dir if log.dirs is not set.
-func (v *Values) LogDirs() []string {
+func (v *Values) LogDirs() []string { return decodeDirs(v.logDirsAsWritten()) }
+
+func (v *Values) logDirsAsWritten() []string {
 	if v.Has("log.dirs") {
 		return v.List("log.dirs")
 	}
@@ -122,7 +124,7 @@ func (v *Values) LogDirs() []string {
 // CordonedLogDirs returns the log directories that get no new replicas (KIP-1066).
 func (v *Values) CordonedLogDirs() []string {
 	if cordoned := v.List(cordonedKey); !slices.Equal(cordoned, []string{"*"}) {
-		return cordoned
+		return decodeDirs(cordoned)
 	}
 	return v.LogDirs()
 }
@@ -142,7 +144,7 @@ func (v *Values) CheckCordoned(props map[string]string) error {
 		return whole(cordonedKey, "When %s is set to *, it must not contain other values", cordonedKey)
 	}
 	for _, dir := range cordoned {
-		if !slices.Contains(v.LogDirs(), dir) {
+		if !slices.Contains(v.LogDirs(), decodeDir(dir)) {
 			return whole(cordonedKey, "All entries in %s must be present in log.dirs or log.dir. Missing entries : %s", cordonedKey, dir)
 		}
 	}
@@ -152,7 +154,7 @@ func (v *Values) CheckCordoned(props map[string]string) error {
 // MetadataDir returns the directory that contains __cluster_metadata-0.
 func (v *Values) MetadataDir() string {
 	if dir := v.String("metadata.log.dir"); dir != "" {
-		return dir
+		return decodeDir(dir)
 	}
 	return v.LogDirs()[0]
 }
@@ -292,7 +294,7 @@ func checkBroker(v *Values) error {
 }
 
 func checkDirs(v *Values) error {
-	for _, dir := range append(slices.Clone(v.LogDirs()), v.String("metadata.log.dir")) {
+	for _, dir := range append(slices.Clone(v.logDirsAsWritten()), v.String("metadata.log.dir")) {
 		if strings.Contains(dir, "${") {
 			return whole("log.dirs", "%s is not a directory: ${...} in a properties file is replaced only by a provider. Write the path, or use ${env:NAME} with config.providers=env and config.providers.env.class=%sEnvVarConfigProvider", dir, kafkaProvider)
 		}
@@ -301,7 +303,7 @@ func checkDirs(v *Values) error {
 		if !v.Has(key) {
 			continue
 		}
-		dirs := v.List(key)
+		dirs := decodeDirs(v.List(key))
 		text, _ := v.Text(key)
 		if len(dirs) == 0 {
 			return &Error{Key: key, Value: &text, Reason: "at least one directory is required"}

@@ -26,6 +26,7 @@
 //	describe.go, secret.go            the answers to DescribeConfigs; which values are never shown
 //	properties.go, providers.go       properties files, and values from elsewhere (KIP-297)
 //	backslashes.go                    paths that lose their backslashes in a properties file
+//	dirlist.go                        log directories whose paths cannot stand in a list
 //	providerfiles.go                  how providers read files, with limits
 //	references.go                     values from elsewhere in settings that are made at run time (KIP-421)
 //	placeholders.go                   security settings in which a ${...} is left

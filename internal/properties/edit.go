@@ -9,6 +9,11 @@ import (
 // Without returns the text of a file in UTF-8, without the entries whose keys drop accepts. Comments and all other lines stay. More
 // entries can be appended to the result, also if the last line of the file is continued.
 func Without(data []byte, drop func(key string) bool) (string, error) {
+	return Edit(data, func(key, _ string) (string, bool) { return "", drop(key) })
+}
+
+// Edit is like [Without], but puts the lines that replace returns in the place of an entry.
+func Edit(data []byte, replace func(key, value string) (lines string, ok bool)) (string, error) {
 	text, err := Decode(data)
 	if err != nil {
 		return "", err
@@ -21,13 +26,14 @@ func Without(data []byte, drop func(key string) bool) (string, error) {
 		if !ok {
 			return strings.TrimRight(strings.Join(physical, ""), "\n") + "\n\n", nil
 		}
-		escaped, _ := split(line)
+		escaped, value := split(line)
 		key, err := unescape(escaped)
 		if err != nil {
 			return "", fmt.Errorf("line %d: %w", first, err)
 		}
-		if drop(key) {
+		if replacement, ok := replace(key, Unescape(value)); ok {
 			clear(physical[first-1 : lines.line-1])
+			physical[first-1] = replacement
 		}
 	}
 }

@@ -111,7 +111,7 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 	if !r.Config.Roles().Controller {
 		return fmt.Errorf("%w on this node: it is only a broker, and its directories are not known to be an older copy. To rebuild the metadata, "+
 			"run `gregor recover --config %s --export OUT` here, and `gregor recover --config FILE --from OUT` on one controller. "+
-			"For partitions without a leader, run `gregor recover --bootstrap-server HOST:PORT`", ErrNotNeeded, r.ConfigFile)
+			"For partitions without a leader, run `gregor recover --bootstrap-server HOST:PORT`", ErrNotNeeded, words.Command(r.ConfigFile))
 	}
 	return r.prepareQuorum(ctx)
 }

@@ -60,7 +60,7 @@ func (s *survey) planRollback(ctx context.Context) error {
 	if awaited := awaitedVoters(move); len(awaited) > 0 {
 		s.plan.found("These logs are not enough to open ZooKeeper. The rollback will wait for those of %s, and cannot be cancelled.", words.Named("voter", awaited))
 		s.plan.next("ZooKeeper stays closed, because other voters may have newer metadata. Run this command for %s, and then for all other brokers.", words.Named("broker", awaited))
-		s.plan.next("If those voters are lost for good, run: gregor recover --config %s", s.nodes[0].file)
+		s.plan.next("If those voters are lost for good, run: gregor recover --config %s", words.Command(s.nodes[0].file))
 	} else {
 		s.plan.step(s.write(zk.MoveStep{}), "Open the metadata in ZooKeeper for brokers.")
 		s.describeRestart(newest)

@@ -33,6 +33,7 @@ func TestSecurityPage(t *testing.T) {
 	p.Sh(added.Find(`(\S*(?:kafka-configs\.sh|gregor configs) (?:.*\\\n)*.*)`))
 	p.Run("--add-node", "node-4.properties")
 	p.Run("--renew")
+	p.Run("--relocate", "has not moved")
 	p.Await("--list", "User:ann", "billing")
 	p.Sh("cp " + secureDir + "/clients/ann.properties .")
 	p.Background("kafka-topics.sh --list" + asAnn).Until("orders")

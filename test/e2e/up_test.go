@@ -69,6 +69,10 @@ func TestUpCluster(t *testing.T) {
 	tool("--create", "--topic", "t", "--partitions", "6")
 	next(`topics 1 \| under-replicated 0\n`)
 
+	if r := kit.Tool(kit.Context(t), t, "", "up", "--brokers", "3", "--data", data, "--port", "0"); !strings.Contains(r.Stderr, "still runs") {
+		t.Errorf("a second start is not refused before it changes the files: %s", r.Stderr)
+	}
+
 	// By its id; but ids of other brokers of this machine may be the same, so not by kafka-server-stop.
 	file := filepath.Join(data, "broker-2.properties")
 	pid := regexp.MustCompile(`(?m)^(\d+)$`).FindString(run(t, "pgrep", "-f", "server-start "+file))

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -14,6 +15,7 @@ import (
 )
 
 // TestUpTiered moves records into the store of gregor up --tiered. A start that forgets the option is refused, and loses nothing.
+// A link to the data has the same store, and renamed data gets a copy of it.
 func TestUpTiered(t *testing.T) {
 	parallelInGate(t)
 	if kit.Apache() || runtime.GOOS == "windows" {
@@ -22,7 +24,7 @@ func TestUpTiered(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "my data")
 	start := func() (*kit.Process, string) {
 		up := startUp(t, "--tiered", "--data", data, "--port", "0")
-		return up, kit.AwaitMatch(t, up.Out.String, `(?s)listens at (localhost:\d+).*my data-tiered`)[1]
+		return up, kit.AwaitMatch(t, up.Out.String, `(?s)listens at (localhost:\d+).*-tiered`)[1]
 	}
 	up, addr := start()
 	kit.CreateTopic(t, addr, "t", 1, "remote.storage.enable", "true", "local.retention.bytes", "0", "internal.segment.bytes", "1000")
@@ -45,6 +47,25 @@ func TestUpTiered(t *testing.T) {
 	if code := forgetful.Wait(t); code != 1 {
 		t.Errorf("the exit code without --tiered is %d, want 1", code)
 	}
+	original := data
+	data = original + " link"
+	if err := os.Symlink(original, data); err != nil {
+		t.Fatal(err)
+	}
+	up, addr = start()
+	kit.SameRecords(t, sent, kit.ReadPartition(t, addr, "t", 0, 3))
+	interrupt(t, up, 5*time.Second)
+	if exists(data + "-tiered") {
+		t.Error("the link has got a store of its own")
+	}
+
+	data = filepath.Join(t.TempDir(), kit.OddName)
+	if err := os.Rename(original, data); err != nil {
+		t.Fatal(err)
+	}
 	_, addr = start()
+	if err := os.Rename(original+"-tiered", original+"-gone"); err != nil {
+		t.Fatal(err)
+	}
 	kit.SameRecords(t, sent, kit.ReadPartition(t, addr, "t", 0, 3))
 }

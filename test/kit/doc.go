@@ -10,6 +10,7 @@
 //	conn.go                 raw requests, in exactly the version that the test says
 //	certificates.go         an authority and its certificates
 //	secured.go              the files that `gregor secure` writes
+//	shell.go                printed commands, as a shell reads them
 //	wait.go                 waiting for a condition
 //	problems.go             comparing the problems of a part
 //	bubble.go               goroutines on a simulated clock

@@ -45,7 +45,7 @@ func readConfiguration(s Settings) (*configuration, error) {
 	}
 	for name, realm := range profile.sub("realms").sections {
 		if name != s(realmKey) {
-			c.Realms = append(c.Realms, config.Realm{Realm: name, KDC: kdcAddresses(words(strings.Join(realm.values["kdc"], " ")))})
+			c.Realms = append(c.Realms, config.Realm{Realm: name, KDC: kdcAddresses(listItems(strings.Join(realm.values["kdc"], " ")))})
 		}
 	}
 	if (s(realmKey) == "") != (s(kdcKey) == "") {
@@ -73,7 +73,7 @@ func (c *configuration) readDefaults(s *section) error {
 	d.DefaultTGSEnctypeIDs = slices.DeleteFunc(requested("default_tgs_enctypes"), func(id int32) bool { return !isAES(id) }) // see session.sign
 	d.Canonicalize = s.boolean("canonicalize", false) && !c.noReferrals
 	d.NoAddresses = s.boolean("noaddresses", true) && s.boolean("no_addresses", true)
-	for _, word := range words(s.value("extra_addresses")) {
+	for _, word := range listItems(s.value("extra_addresses")) {
 		if ip := net.ParseIP(word); ip != nil {
 			d.ExtraAddresses = append(d.ExtraAddresses, ip)
 		}
@@ -104,8 +104,8 @@ func (s *section) boolean(name string, otherwise bool) bool {
 	return otherwise
 }
 
-// words splits a list at blanks and commas.
-func words(list string) []string {
+// listItems splits a list at blanks and commas.
+func listItems(list string) []string {
 	return strings.FieldsFunc(list, func(c rune) bool { return c == ',' || unicode.IsSpace(c) })
 }
 
@@ -141,7 +141,7 @@ func parseDuration(text string) (d time.Duration, ok bool) {
 
 // kdcsOfProperty splits Java's list, which has colons between the hosts. A number is the port of the host before it.
 func kdcsOfProperty(list string) (kdcs []string) {
-	for _, word := range words(strings.ReplaceAll(list, ":", " ")) {
+	for _, word := range listItems(strings.ReplaceAll(list, ":", " ")) {
 		if _, err := strconv.ParseUint(word, 10, 16); err == nil && len(kdcs) > 0 {
 			kdcs[len(kdcs)-1] += ":" + word
 			continue

@@ -196,7 +196,7 @@ func FuzzProfile(f *testing.F) {
 		if parseProfile(text, c.profile, func(string, bool) error { return nil }) != nil || c.readDefaults(c.profile.sub("libdefaults")) != nil {
 			return
 		}
-		kdcAddresses(words(c.profile.sub("realms").sub("A").value("kdc")))
+		kdcAddresses(listItems(c.profile.sub("realms").sub("A").value("kdc")))
 		d := c.LibDefaults
 		if d.Clockskew < 0 || !d.AllowWeakCrypto && slices.ContainsFunc(d.PermittedEnctypeIDs, func(id int32) bool { return !isAES(id) }) {
 			t.Fatalf("got the clock skew %v and the types %v", d.Clockskew, d.PermittedEnctypeIDs)

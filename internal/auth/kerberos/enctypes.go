@@ -30,7 +30,7 @@ var enctypes = []enctype{
 // so the result is never more than the list allows.
 func parseEnctypes(list string, allowWeak bool) []int32 {
 	var ids []int32
-	for _, word := range words(strings.ToLower(cmp.Or(list, "default"))) {
+	for _, word := range listItems(strings.ToLower(cmp.Or(list, "default"))) {
 		name := strings.TrimLeft(word, "+-")
 		for _, t := range enctypes {
 			switch {

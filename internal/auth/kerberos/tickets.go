@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/words"
+
 	"github.com/jcmturner/gokrb5/v8/client"
 	"github.com/jcmturner/gokrb5/v8/credentials"
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
@@ -163,7 +165,7 @@ func (id identity) fromCache() (*client.Client, ticket, error) {
 		return nil, ticket{}, fmt.Errorf("the ticket cache cannot be read; run kinit: %w", err)
 	}
 	if id.principal != "" && (!cache.GetClientPrincipalName().Equal(id.name) || cache.GetClientRealm() != id.realm) {
-		return nil, ticket{}, fmt.Errorf("%s has the tickets of another principal; run kinit %s", path, id)
+		return nil, ticket{}, fmt.Errorf("%s has the tickets of another principal; run kinit %s", path, words.Command(id.String()))
 	}
 	entry, ok := cache.GetEntry(types.NewPrincipalName(nametype.KRB_NT_SRV_INST, "krbtgt/"+cache.GetClientRealm()))
 	if !ok || time.Now().After(entry.EndTime) {

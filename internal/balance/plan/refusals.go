@@ -123,7 +123,7 @@ func (m *model) refuseWithoutPlace(r int32) error {
 		return refuse("%s Add a broker first.", reason)
 	}
 	return refuse("%s Add a broker first, or lower the factor with `gregor balance --replication-factor %d --topic %s`.",
-		reason, max(usable, 1), m.cluster.Topics[m.partitions[p].topic].Name)
+		reason, max(usable, 1), words.Command(m.cluster.Topics[m.partitions[p].topic].Name))
 }
 
 func (m *model) refuseWithoutSpace(p int32, full []int32) error {

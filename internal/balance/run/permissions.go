@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"gregor/internal/balance/plan"
+	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +29,7 @@ type Denied struct {
 
 func (d *Denied) Error() string {
 	what := "the topic " + d.Topic
-	resource := "--topic '*'"
+	resource := words.Command("--topic", "*")
 	switch d.Topic {
 	case "":
 		what = "the cluster"
@@ -37,7 +38,7 @@ func (d *Denied) Error() string {
 		what = "all topics"
 	}
 	const grant = "kafka-acls --bootstrap-server HOST:PORT --add --allow-principal User:NAME"
-	return fmt.Sprintf("This user lacks the permission %s on %s. To grant it: %s --operation %s %s", d.Operation, what, grant, d.Operation, resource)
+	return fmt.Sprintf("This user lacks the permission %s on %s. To grant it: %s --operation %s %s", d.Operation, what, grant, words.Command(d.Operation), resource)
 }
 
 func isDenied(err error) bool { return errors.As(err, new(*Denied)) }

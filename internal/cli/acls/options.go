@@ -8,6 +8,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -47,7 +48,7 @@ func build(flags *tool.Flags) tool.Action {
 	f.transactionalID = f.String("transactional-id", "id", "A transactional id. '*' stands for all.").Repeatable()
 	f.delegationToken = f.String("delegation-token", "id", "A delegation token. '*' stands for all.").Repeatable()
 	f.user = f.String("user-principal", "principal", "A user as the resource: for CreateTokens and DescribeTokens.").Repeatable()
-	f.subject = f.String("subject", "subject", "A subject of the schema registry: short for --topic "+acl.SubjectPrefix+"NAME. '*' stands for all subjects.").Repeatable()
+	f.subject = f.String("subject", "subject", "A subject of the schema registry: short for --topic "+words.Command(acl.SubjectPrefix+"NAME")+". '*' stands for all subjects.").Repeatable()
 	f.pattern = f.String("resource-pattern-type", "type", "literal: the resource of this name. prefixed: all whose names begin with it. With --list and --remove also any: ACLs "+
 		"with this name in either type; and match: all ACLs that affect the resource.").Default("literal")
 	f.allowPrincipal = f.String("allow-principal", "principal", "Who is allowed to do it, as User:ann. User:* stands for everybody.").Repeatable()

@@ -7,17 +7,19 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/cli/tool"
+	"gregor/internal/words"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/cli/tool"
 )
 
 // ShareOptions are the settings of a member of a share group (KIP-932), those of ConsumerOptions included.
 func ShareOptions(props map[string]string) ([]kgo.Opt, error) {
 	if err := refuseSettings(props, "using a share group", "auto.offset.reset", "isolation.level", "session.timeout.ms", "heartbeat.interval.ms"); err != nil {
-		return nil, fmt.Errorf(tool.Advice("%w. Set it for the whole group: kafka-configs.sh --alter --group %s --add-config share.KEY=VALUE"), err, props["group.id"])
+		return nil, fmt.Errorf(tool.Advice("%w. Set it for the whole group: kafka-configs.sh --bootstrap-server HOST:PORT --alter --group %s --add-config share.KEY=VALUE"),
+			err, words.Command(props["group.id"]))
 	}
 	if err := refuseSettings(props, "using a share group", "enable.auto.commit", "group.instance.id", "group.protocol", "group.remote.assignor", "partition.assignment.strategy"); err != nil {
 		return nil, fmt.Errorf("%w. Remove it from the consumer's settings", err)

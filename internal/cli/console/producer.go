@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -79,7 +80,7 @@ func (f *producerFlags) newReader(ctx context.Context, io tool.IO, kafka kafkaCl
 	kind := typeOfClass(readerClass, f.reader.Value())
 	if _, hasRegistry := props[client.RegistryURLKey]; kind == "" && !hasRegistry {
 		if len(tool.Below(props, "value.schema")) > 0 {
-			fmt.Fprintf(io.Err, "WARN The lines are sent as they are, in spite of the schema. Add --reader-property %s=URL.\n", client.RegistryURLKey)
+			fmt.Fprintf(io.Err, "WARN The lines are sent as they are, in spite of the schema. Add --reader-property %s.\n", words.Command(client.RegistryURLKey+"=URL"))
 		}
 		return newLineReader(&markWarner{Reader: io.In, log: io.Err}, f.topic.Value(), props, prompter(io))
 	}

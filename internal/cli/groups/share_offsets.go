@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -133,7 +134,7 @@ func (f *shareTool) runDeleteOffsets(ctx context.Context, c *groupsClient) error
 	req.GroupID = f.group.Value()
 	for _, topic := range topics {
 		if name, _, some := strings.Cut(topic, ":"); some {
-			return tool.Usagef("The offsets of a share group are deleted for whole topics: give --topic %s without partitions.", name)
+			return tool.Usagef("The offsets of a share group are deleted for whole topics: give --topic %s without partitions.", words.Command(name))
 		}
 		req.Topics = append(req.Topics, kmsg.DeleteShareGroupOffsetsRequestTopic{Topic: topic})
 	}

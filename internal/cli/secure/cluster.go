@@ -8,59 +8,28 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"time"
+	"unicode/utf8"
 
+	"gregor/internal/cli/clusterdir"
 	"gregor/internal/metadata"
 )
 
-// Cluster is a cluster and where its files are. Dir and Data are absolute.
+// Cluster is a secured cluster: the files of its nodes, and the certificates and users beside them.
 type Cluster struct {
-	Dir   string
-	Data  string   // each node has a directory below it
-	Names []string // more host names and addresses for the certificates of all nodes
-	Days  int      // how long certificates of nodes are valid
-	Nodes []Node
+	*clusterdir.Cluster
+	Names []string // more host names and addresses for new certificates
+	Days  int      // how long new certificates of nodes are valid
 }
 
-// Node is one node, and its ports.
-type Node struct {
-	ID                            int
-	Host                          string
-	Clients, Brokers, Controllers int
-	Controller                    bool
+func (c *Cluster) keyStore(n *clusterdir.Node) string { return filepath.Join(c.Dir, n.Name+".pem") }
+
+// FormatArgs is the file with arguments for kafka-storage, which the operator deletes when the first nodes are formatted.
+func (c *Cluster) FormatArgs() (file string, exists bool) {
+	file = filepath.Join(c.Dir, "format.args")
+	_, err := os.Stat(file)
+	return file, !errors.Is(err, fs.ErrNotExist)
 }
-
-// The first nodes are controllers, too; of more than these only the first.
-const maxControllers = 5
-
-// NewNodes gives each host a node. Each node has three ports from a first one on; those that share a host come one after the other.
-func NewNodes(hosts []string, port int) (nodes []Node) {
-	for i, host := range hosts {
-		nodes = append(nodes, newNode(nodes, i+1, host, port))
-		nodes[i].Controller = i < maxControllers
-	}
-	return nodes
-}
-
-func newNode(others []Node, id int, host string, port int) Node {
-	for _, o := range others {
-		if o.Host == host {
-			port = max(port, o.Clients+3, o.Brokers+2, o.Controllers+1)
-		}
-	}
-	return Node{ID: id, Host: host, Clients: port, Brokers: port + 1, Controllers: port + 2}
-}
-
-func (n Node) name() string { return "node-" + strconv.Itoa(n.ID) }
-
-// File is where the settings of a node are.
-func (c *Cluster) File(id int) string {
-	return filepath.Join(c.Dir, fmt.Sprintf("node-%d.properties", id))
-}
-
-// FormatArgs is the file with arguments for kafka-storage.
-func (c *Cluster) FormatArgs() string { return filepath.Join(c.Dir, "format.args") }
 
 // Client is where the settings of a client are.
 func (c *Cluster) Client(user string) string {
@@ -78,26 +47,21 @@ func (c *Cluster) Create() error {
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(c.Dir), 0o755); err != nil {
+	if err := checkDir(c.Dir); err != nil {
 		return err
 	}
-	part, err := os.MkdirTemp(filepath.Dir(c.Dir), filepath.Base(c.Dir)+".*.tmp") // only for its owner
-	if err != nil {
-		return err
+	return clusterdir.CreateWhole(c.Dir, c.writeAll)
+}
+
+func checkDir(dir string) error {
+	if !utf8.ValidString(dir) {
+		return fmt.Errorf("the path %q is not UTF-8, so no properties file can name the certificates in it; use another directory", dir)
 	}
-	defer os.RemoveAll(part) // nothing is there after the rename
-	if err := c.writeAll(part); err != nil {
-		return err
-	}
-	if err := os.Remove(c.Dir); err != nil && !errors.Is(err, fs.ErrNotExist) { // it is empty
-		return err
-	}
-	return os.Rename(part, c.Dir)
+	return nil
 }
 
 func (c *Cluster) writeAll(dir string) error {
-	now := time.Now()
-	ca, err := newAuthority(c.Days, now)
+	ca, err := newAuthority(c.Days, time.Now())
 	if err != nil {
 		return err
 	}
@@ -111,43 +75,42 @@ func (c *Cluster) writeAll(dir string) error {
 		text []byte
 		mode fs.FileMode
 	}{
-		{"ca.key", key, secret},
-		{"ca.pem", ca.CertPEM(), public},
-		{"format.args", fmt.Appendf(nil, "--cluster-id\n%s\n--add-scram\n%s=[name=%s,password=%s]\n", metadata.NewUUID(), mechanism, adminUser, password), secret},
-		{filepath.Join("clients", adminUser+".properties"), c.clientProperties(adminUser, password, ca.CertPEM()), secret},
+		{"ca.key", key, clusterdir.Secret},
+		{"ca.pem", ca.CertPEM(), clusterdir.Public},
+		{"format.args", fmt.Appendf(nil, "--cluster-id\n%s\n--add-scram\n%s=[name=%s,password=%s]\n", metadata.NewUUID(), mechanism, adminUser, password), clusterdir.Secret},
+		{filepath.Join("clients", adminUser+".properties"), c.clientProperties(adminUser, password, ca.CertPEM()), clusterdir.Secret},
 	}
 	if err := os.Mkdir(filepath.Join(dir, "clients"), 0o700); err != nil {
 		return err
 	}
 	for _, f := range files {
-		if err := writeNew(filepath.Join(dir, f.name), f.text, f.mode); err != nil {
+		if err := clusterdir.WriteNew(filepath.Join(dir, f.name), f.text, f.mode); err != nil {
 			return err
 		}
 	}
 	for _, n := range c.Nodes {
-		if err := c.writeNode(dir, n, ca, now); err != nil {
+		if err := c.writeKeyStore(filepath.Join(dir, n.Name+".pem"), n.Host(), ca); err != nil {
+			return err
+		}
+		if err := clusterdir.WriteNew(filepath.Join(dir, filepath.Base(n.File)), n.Text(), clusterdir.Public); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// writeNode writes the certificate and the settings of a node.
-func (c *Cluster) writeNode(dir string, n Node, ca *authority, now time.Time) error {
-	store, err := ca.issue(c.namesFor(n), c.Days, now)
+func (c *Cluster) writeKeyStore(file, host string, ca *authority) error {
+	store, err := ca.issue(c.namesFor(host), c.Days, time.Now())
 	if err != nil {
 		return err
 	}
-	if err := writeNew(filepath.Join(dir, n.name()+".pem"), store, secret); err != nil {
-		return err
-	}
-	return writeNew(filepath.Join(dir, n.name()+".properties"), c.nodeProperties(n), public)
+	return clusterdir.WriteNew(file, store, clusterdir.Secret)
 }
 
 // namesFor are the host names and addresses that a node's certificate is for.
-func (c *Cluster) namesFor(n Node) []string {
-	names := []string{n.Host}
-	if isLocal(n.Host) {
+func (c *Cluster) namesFor(host string) []string {
+	names := []string{host}
+	if clusterdir.IsLocal(host) {
 		names = append(names, "localhost", "127.0.0.1", "::1")
 	}
 	names = append(names, c.Names...)

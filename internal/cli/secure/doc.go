@@ -1,12 +1,11 @@
 // Package secure is gregor secure: it makes what a cluster with TLS, SCRAM and ACLs needs, in one directory. Apache Kafka can use the
-// same files.
+// same files. Package clusterdir reads and changes the nodes' settings.
 //
-//	options.go      the options, and what to do next
-//	cluster.go      the nodes, and the files of a new cluster
+//	options.go      the options; next.go: what to do next
+//	cluster.go      the files of a new cluster
 //	later.go        what is added or renewed later
 //	properties.go   the settings of nodes and clients
 //	authority.go    the authority and the certificates
-//	files.go        files that only their owner may read
 //
 // The directory has:
 //

@@ -5,81 +5,69 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
+	"gregor/internal/cli/clusterdir"
 	"gregor/internal/config"
 )
 
 // Open finds the nodes of a cluster that Create has made.
 func Open(dir string) (*Cluster, error) {
-	c := &Cluster{Dir: dir}
-	files, err := filepath.Glob(filepath.Join(dir, "node-*.properties"))
+	c, err := clusterdir.Open(dir, clusterdir.Secured)
 	if err != nil {
 		return nil, err
 	}
-	for _, file := range files {
-		n, data, err := readNode(file)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
-		}
-		c.Nodes, c.Data = append(c.Nodes, n), data
+	if len(c.Brokers()) == 0 {
+		return nil, fmt.Errorf("%s has no cluster of gregor secure: %w", c.NewNode(1).File, fs.ErrNotExist)
 	}
-	if len(c.Nodes) == 0 {
-		return nil, fmt.Errorf("%s has no cluster of gregor secure: %w", filepath.Join(dir, "node-1.properties"), fs.ErrNotExist)
-	}
-	slices.SortFunc(c.Nodes, func(a, b Node) int { return a.ID - b.ID })
-	return c, nil
+	return &Cluster{Cluster: c}, checkDir(dir)
 }
 
-func readNode(file string) (n Node, data string, err error) {
-	props, err := config.ReadProperties(file)
-	if err != nil {
-		return n, "", err
-	}
-	if n.ID, err = strconv.Atoi(props["node.id"]); err != nil {
-		return n, "", errors.New("node.id is not a number")
-	}
-	for _, l := range strings.Split(props["advertised.listeners"]+","+props["listeners"], ",") {
-		name, address, _ := strings.Cut(strings.TrimSpace(l), "://")
-		host, port, err := net.SplitHostPort(address)
-		number, _ := strconv.Atoi(port)
-		if err != nil || number == 0 {
-			return n, "", fmt.Errorf("listener %q has no host and port", l)
-		}
-		switch name {
-		case clientsListener:
-			n.Clients = number
-			if n.Host == "" {
-				n.Host = host
-			}
-		case brokersListener:
-			n.Brokers = number
-		case controllersListener:
-			n.Controllers, n.Controller = number, true
-		}
-	}
-	if n.Host == "" {
-		return n, "", errors.New("there is no listener " + clientsListener)
-	}
-	return n, filepath.Dir(props["log.dirs"]), nil
-}
-
-// AddNode writes the files of one more broker.
-func (c *Cluster) AddNode(host string, port int) (Node, error) {
+// AddNode writes the files of one more broker. Its directory is below data, or where the others have theirs if that is "".
+func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Node, notes []string, err error) {
 	ca, err := readAuthority(c.Dir)
 	if err != nil {
-		return Node{}, err
+		return nil, nil, err
 	}
-	n := newNode(c.Nodes, c.Nodes[len(c.Nodes)-1].ID+1, host, port)
-	c.Nodes = append(c.Nodes, n)
-	return n, c.writeNode(c.Dir, n, ca, time.Now())
+	c.Names = append(c.Names, c.sharedNames()...)
+	n, notes, err = c.Add(a)
+	if errors.Is(err, clusterdir.ErrBrokersDiffer) {
+		err = fmt.Errorf("%w. Nothing was changed. Make them agree, or say whose settings the new broker gets with --like ID", err)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if data != "" {
+		n.Set("log.dirs", config.JoinDirs(filepath.Join(data, n.Name)))
+	}
+	if filepath.Base(n.Get(clusterdir.KeyStoreKey)) != n.Name+".pem" {
+		notes = append(notes, "The other brokers have key stores that this command has not made. If they do not trust ca.pem, give this one such a key store too.")
+	}
+	n.Remove("ssl.keystore.password", "ssl.key.password", "ssl.keystore.key", "ssl.keystore.certificate.chain")
+	n.Set("ssl.keystore.type", "PEM")
+	n.Set(clusterdir.KeyStoreKey, filepath.ToSlash(c.keyStore(n)))
+	n.AllowOwnPaths()
+	if err := c.writeKeyStore(c.keyStore(n), a.Host, ca); err != nil {
+		return nil, nil, err
+	}
+	if err := c.Save(); err != nil {
+		return nil, nil, errors.Join(err, os.Remove(c.keyStore(n)))
+	}
+	return n, notes, nil
+}
+
+// sharedNames are those of --names when the cluster was made: what the certificate of its first node has beside that node's host.
+func (c *Cluster) sharedNames() []string {
+	first := c.Nodes[0]
+	cert, err := readCertificate(c.keyStore(first))
+	if err != nil { // the key may be only on its machine
+		return nil
+	}
+	return slices.DeleteFunc(namesOf(cert), func(name string) bool { return slices.Contains(c.namesFor(first.Host()), name) })
 }
 
 // userName are names that can be the name of a file, and need no quotes in properties.
@@ -98,10 +86,10 @@ func (c *Cluster) AddClient(user string) error {
 		return err
 	}
 	password := rand.Text()
-	if err := writeNew(c.Client(user), c.clientProperties(user, password, ca), secret); err != nil {
+	if err := clusterdir.WriteNew(c.Client(user), c.clientProperties(user, password, ca), clusterdir.Secret); err != nil {
 		return err
 	}
-	return writeNew(c.UserFile(user), []byte(mechanism+"=password="+password+"\n"), secret)
+	return clusterdir.WriteNew(c.UserFile(user), []byte(mechanism+"=password="+password+"\n"), clusterdir.Secret)
 }
 
 // Renew replaces the keys and certificates of all nodes. They are for the same hosts as before.
@@ -111,7 +99,7 @@ func (c *Cluster) Renew() error {
 		return err
 	}
 	for _, n := range c.Nodes {
-		file := filepath.Join(c.Dir, n.name()+".pem")
+		file := c.keyStore(n)
 		old, err := readCertificate(file)
 		if errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("%s does not exist; renew certificates where all files of the cluster are", file)
@@ -123,7 +111,7 @@ func (c *Cluster) Renew() error {
 		if err != nil {
 			return err
 		}
-		if err := replace(file, store); err != nil {
+		if err := clusterdir.Replace(file, store); err != nil {
 			return err
 		}
 	}

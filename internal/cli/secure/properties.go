@@ -1,128 +1,87 @@
 package secure
 
 import (
-	"bytes"
 	"fmt"
-	"net"
 	"path/filepath"
-	"strconv"
 	"strings"
 
+	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
+	"gregor/internal/properties"
 )
 
-// The listeners of a node.
+// The listeners at which nodes show their certificates. Users log in at [clusterdir.ClientsListener].
 const (
-	clientsListener     = "CLIENTS"    // users log in with SCRAM
-	brokersListener     = "BROKERS"    // brokers show their certificates
-	controllersListener = "CONTROLLER" // all nodes show their certificates
+	brokersListener     = "BROKERS"
+	controllersListener = "CONTROLLER"
 )
 
-// adminUser is the user that may do everything.
-const adminUser = "admin"
-
-type properties struct{ bytes.Buffer }
-
-func (p *properties) set(key, value string) { fmt.Fprintf(p, "%s=%s\n", key, escape(value)) }
-
-// escape writes a value as Java reads it.
-func escape(value string) string {
-	return strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(value)
-}
-
-// nodeProperties are the settings of a node. They have no secrets, only where these are.
-func (c *Cluster) nodeProperties(n Node) []byte {
-	p := &properties{}
-	p.WriteString("# A node of a secured Kafka cluster, made by `gregor secure`. Apache Kafka can use this file, too.\n")
-	p.set("node.id", strconv.Itoa(n.ID))
-	listeners := []string{clientsListener + "://" + n.at(n.Clients, n.bind()), brokersListener + "://" + n.at(n.Brokers, n.bind())}
-	if n.Controller {
-		p.set("process.roles", "broker,controller")
-		listeners = append(listeners, controllersListener+"://"+n.at(n.Controllers, n.bind()))
-	} else {
-		p.set("process.roles", "broker")
-	}
-	p.set("controller.quorum.voters", c.voters())
-	p.set("controller.listener.names", controllersListener)
-	p.set("listeners", strings.Join(listeners, ","))
-	p.set("advertised.listeners", clientsListener+"://"+n.at(n.Clients, n.Host)+","+brokersListener+"://"+n.at(n.Brokers, n.Host))
-	p.set("listener.security.protocol.map", clientsListener+":SASL_SSL,"+brokersListener+":SSL,"+controllersListener+":SSL")
-	p.set("inter.broker.listener.name", brokersListener)
-	p.set("log.dirs", filepath.ToSlash(filepath.Join(c.Data, n.name())))
-
-	p.WriteString("\n# Nodes show their certificates to each other. Clients log in with a user and a password.\n")
-	p.set("ssl.keystore.type", "PEM")
-	p.set("ssl.keystore.location", filepath.ToSlash(filepath.Join(c.Dir, n.name()+".pem")))
-	p.set("ssl.truststore.type", "PEM")
-	p.set("ssl.truststore.location", filepath.ToSlash(filepath.Join(c.Dir, "ca.pem")))
-	p.set("ssl.client.auth", "required")
-	p.set("sasl.enabled.mechanisms", mechanism)
-	p.set("listener.name."+strings.ToLower(clientsListener)+"."+strings.ToLower(mechanism)+".sasl.jaas.config", scramModule+" required;")
-
-	p.WriteString(tool.Advice("\n# Users other than super users may do only what ACLs allow: see kafka-acls.sh.\n"))
-	p.set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
-	p.set("super.users", "User:"+adminUser+";User:CN="+nodeName)
-
-	replicas := min(3, len(c.Nodes))
-	p.WriteString("\n# Every record is on this many brokers.\n")
-	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "share.coordinator.state.topic.replication.factor"} {
-		p.set(key, strconv.Itoa(replicas))
-	}
-	for _, key := range []string{"min.insync.replicas", "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr"} {
-		p.set(key, strconv.Itoa(max(1, replicas-1)))
-	}
-	return p.Bytes()
-}
-
-// at is an address; host may be empty.
-func (n Node) at(port int, host string) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
-
-// bind is the host that a node listens at: localhost only, or all addresses of a machine that others know by a name.
-func (n Node) bind() string {
-	if isLocal(n.Host) {
-		return n.Host
-	}
-	return ""
-}
-
-func isLocal(host string) bool {
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
-}
-
-func (c *Cluster) voters() string {
-	var list []string
-	for _, n := range c.Nodes {
-		if n.Controller {
-			list = append(list, fmt.Sprintf("%d@%s", n.ID, n.at(n.Controllers, n.Host)))
-		}
-	}
-	return strings.Join(list, ",")
-}
-
-// Bootstrap are the addresses for clients.
-func (c *Cluster) Bootstrap() string {
-	var list []string
-	for _, n := range c.Nodes {
-		list = append(list, n.at(n.Clients, n.Host))
-	}
-	return strings.Join(list, ",")
-}
-
 const (
+	adminUser   = "admin" // may do everything
 	mechanism   = "SCRAM-SHA-512"
 	scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule"
 )
 
+// Place is the machine and the ports of a node.
+type Place struct {
+	Host                          string
+	Clients, Brokers, Controllers int
+}
+
+// Places gives each node three ports from a first one on; those that share a host come one after the other.
+func Places(hosts []string, first int) (places []Place) {
+	used := map[string]int{}
+	for _, host := range hosts {
+		port := first + used[host]
+		used[host] += 3
+		places = append(places, Place{host, port, port + 1, port + 2})
+	}
+	return places
+}
+
+// New describes a cluster, and writes nothing. Each node has a directory below data. Its settings have no secrets, only where these are.
+func New(dir, data string, places []Place) *Cluster {
+	c := &Cluster{Cluster: &clusterdir.Cluster{Dir: dir, Kind: clusterdir.Secured}}
+	var controllers []clusterdir.Listener
+	for _, p := range places {
+		controllers = append(controllers, clusterdir.Listener{Name: controllersListener, Host: p.Host, Port: p.Controllers})
+	}
+	for i, p := range places {
+		n := c.NewNode(i + 1)
+		clients := clusterdir.Listener{Name: clusterdir.ClientsListener, Host: p.Host, Port: p.Clients}
+		brokers := clusterdir.Listener{Name: brokersListener, Host: p.Host, Port: p.Brokers}
+		n.Append("A node of a secured Kafka cluster, made by `gregor secure`. Apache Kafka can use this file, too.", append(
+			clusterdir.Quorum(n.ID, controllers, clients, brokers),
+			"advertised.listeners="+clusterdir.JoinListeners(clients, brokers),
+			"listener.security.protocol.map="+clients.Name+":SASL_SSL,"+brokersListener+":SSL,"+controllersListener+":SSL",
+			"inter.broker.listener.name="+brokersListener,
+			"log.dirs="+config.JoinDirs(filepath.Join(data, n.Name)))...)
+		n.Append("Nodes show their certificates to each other. Clients log in with a user and a password.",
+			"ssl.keystore.type=PEM",
+			clusterdir.KeyStoreKey+"="+filepath.ToSlash(c.keyStore(n)),
+			"ssl.truststore.type=PEM",
+			clusterdir.TrustStoreKey+"="+filepath.ToSlash(filepath.Join(dir, "ca.pem")),
+			"ssl.client.auth=required",
+			"sasl.enabled.mechanisms="+mechanism,
+			"listener.name."+strings.ToLower(clients.Name+"."+mechanism)+".sasl.jaas.config="+scramModule+" required;")
+		n.Append(tool.Advice("Users other than super users may do only what ACLs allow: see kafka-acls.sh."),
+			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+			"super.users=User:"+adminUser+";User:CN="+nodeName)
+		n.Append("Every record is on this many brokers.", clusterdir.Replication(len(places))...)
+		n.AllowOwnPaths()
+		c.Nodes = append(c.Nodes, n)
+	}
+	return c
+}
+
 // clientProperties are all that a client needs, also on another machine.
 func (c *Cluster) clientProperties(user, password string, ca []byte) []byte {
-	p := &properties{}
-	fmt.Fprintf(p, "# The client %s of a secured Kafka cluster, made by `gregor secure`. Tools take this file with --command-config.\n", user)
-	p.set("bootstrap.servers", c.Bootstrap())
-	p.set("security.protocol", "SASL_SSL")
-	p.set("sasl.mechanism", mechanism)
-	p.set("sasl.jaas.config", fmt.Sprintf(`%s required username="%s" password="%s";`, scramModule, user, password))
-	p.set("ssl.truststore.type", "PEM")
-	p.set("ssl.truststore.certificates", string(ca))
-	return p.Bytes()
+	return []byte("# The client " + user + " of a secured Kafka cluster, made by `gregor secure`. Tools take this file with --command-config.\n" +
+		properties.Line("bootstrap.servers", strings.Join(c.Bootstrap(), ",")) +
+		properties.Line("security.protocol", "SASL_SSL") +
+		properties.Line("sasl.mechanism", mechanism) +
+		properties.Line("sasl.jaas.config", fmt.Sprintf(`%s required username="%s" password="%s";`, scramModule, user, password)) +
+		properties.Line("ssl.truststore.type", "PEM") +
+		properties.Line("ssl.truststore.certificates", string(ca)))
 }

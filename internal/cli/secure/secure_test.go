@@ -120,8 +120,8 @@ func TestLater(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []Node{{1, "localhost", 9092, 9093, 9094, true}, {2, "localhost", 9095, 9096, 9097, true}, {3, "kafka9", 9092, 9093, 0, false}}; !slices.Equal(c.Nodes, want) {
-		t.Errorf("%v, want %v", c.Nodes, want)
+	if got, want := c.Bootstrap(), []string{"localhost:9092", "localhost:9095", "kafka9:9092"}; !slices.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
 	}
 	same, err := readCertificate(file)
 	if err != nil || !same.Equal(before) {

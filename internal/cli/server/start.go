@@ -17,6 +17,7 @@ import (
 	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/node"
+	"gregor/internal/words"
 )
 
 // shutdownTimeout is how long a broker that shuts down may take to send its last replies.
@@ -129,7 +130,7 @@ func leftBehind(f serverFlags, v *config.Values) string {
 		moved := a
 		moved.Port = ls.Broker[i].Port
 		return fmt.Sprintf("--override moves listener %s to port %d, but %s still sends clients to %s; add --override advertised.listeners=%s",
-			a.Name, moved.Port, f.file, a, moved)
+			a.Name, moved.Port, f.file, a, words.Command(moved.String()))
 	}
 	return ""
 }

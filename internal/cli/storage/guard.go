@@ -12,6 +12,7 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
 	"gregor/internal/membership"
+	"gregor/internal/words"
 )
 
 // metadataLog is the directory of the metadata log.
@@ -106,7 +107,7 @@ func checkNewQuorum(v *config.Values, f options) error {
 			return fmt.Errorf("%s is not formatted with --standalone or --initial-controllers, which begin a new quorum, because %s has %s. "+
 				"If the disk with the metadata log is not mounted, mount it; if the log is in another directory, set metadata.log.dir to that one. "+
 				"If it is lost and the other controllers work, format with --no-initial-controllers, start the node, and run remove-controller and add-controller of kafka-metadata-quorum. "+
-				"If there are none, run: gregor recover --config %s", v.MetadataDir(), dir, u.what, f.config)
+				"If there are none, run: gregor recover --config %s", v.MetadataDir(), dir, u.what, words.Command(f.config))
 		}
 	}
 	return nil

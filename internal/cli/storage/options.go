@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
+	"gregor/internal/properties"
 )
 
 // Command is kafka-storage. Its flags follow a subcommand, as Kafka's do (argparse4j, not joptsimple).
@@ -105,7 +106,7 @@ type options struct {
 	features                           []string
 }
 
-// withFiles puts the lines of files in the place of arguments such as @FILE.
+// withFiles puts the lines of files in the place of arguments such as @FILE. Blank lines are left out.
 func withFiles(args []string) ([]string, error) {
 	var all []string
 	for _, arg := range args {
@@ -114,12 +115,18 @@ func withFiles(args []string) ([]string, error) {
 			all = append(all, arg)
 			continue
 		}
-		text, err := os.ReadFile(file)
+		var text string
+		data, err := os.ReadFile(file)
+		if err == nil {
+			text, err = properties.Decode(data)
+		}
 		if err != nil {
 			return nil, fmt.Errorf("Could not read arguments from file '%s': %w", file, err)
 		}
-		for line := range strings.Lines(string(text)) {
-			all = append(all, strings.TrimRight(line, "\r\n"))
+		for line := range strings.Lines(text) {
+			if strings.TrimSpace(line) != "" {
+				all = append(all, strings.TrimRight(line, "\r\n"))
+			}
 		}
 	}
 	return all, nil

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+
+	"gregor/internal/words"
 )
 
 var fileNames = sync.OnceValue(func() *regexp.Regexp {
@@ -18,7 +20,7 @@ func Advice(text string) string {
 	return fileNames().ReplaceAllStringFunc(text, func(name string) string {
 		if sample, ok := strings.CutPrefix(name, "config/"); ok {
 			if file, ok := installed("config", sample); ok {
-				return FromHere(file)
+				return words.Command(FromHere(file))
 			}
 			return path.Base(sample)
 		}

@@ -6,12 +6,14 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+
+	"gregor/internal/words"
 )
 
 // Advice names commands and files that exist: a checkout has Kafka's scripts in bin/, a package may have them beside the
 // program, and some users have only the program.
 
-// ScriptPath is what to type here for one of Kafka's scripts: its path, or the program with the script's name.
+// ScriptPath is what to type here for one of Kafka's scripts: its path, or the program with the script's name. It is quoted.
 func ScriptPath(script string) string {
 	program, err := ThisProgram()
 	if err != nil {
@@ -21,13 +23,28 @@ func ScriptPath(script string) string {
 		return script
 	}
 	if file, ok := installedScript(script); ok {
-		return FromHere(file)
+		return programWord(file)
 	}
-	name := "gregor"
-	if found, err := exec.LookPath(name); err != nil || !SameFile(found, program) {
-		name = FromHere(program)
+	return ProgramPath() + " " + strings.TrimSuffix(script, ".sh")
+}
+
+// ProgramPath is what to type here for gregor itself. It is quoted.
+func ProgramPath() string {
+	program, err := ThisProgram()
+	found, _ := exec.LookPath("gregor")
+	script, _ := installed("bin", "gregor") // of a checkout
+	if err != nil || SameFile(found, program) || SameFile(found, script) {
+		return "gregor"
 	}
-	return name + " " + strings.TrimSuffix(script, ".sh")
+	return programWord(program)
+}
+
+func programWord(file string) string {
+	file = FromHere(file)
+	if strings.Contains(file, "=") && filepath.IsLocal(file) { // a shell would take it for an assignment
+		file = "." + string(filepath.Separator) + file
+	}
+	return words.Command(file)
 }
 
 // NoSuchFile says that a properties file is missing, and which one is there to begin with.
@@ -85,7 +102,7 @@ func FromHere(path string) string {
 	if !strings.ContainsRune(short, filepath.Separator) { // a shell would look for a bare name in PATH
 		short = "." + string(filepath.Separator) + short
 	}
-	return short
+	return words.Path(short)
 }
 
 // ThisProgram is the file that this process runs.

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 )
 
 const maxPort = 65535
@@ -54,7 +55,7 @@ func (p place) makeDir() (dir string, created bool, err error) {
 func (p place) choosePorts() ([]int, error) {
 	switch {
 	case p.zookeeperPort != 0 && p.foreign != "":
-		return nil, tool.Usagef("--zookeeper-port is for the server that the tutorial starts; give either it or --zookeeper %s", p.foreign)
+		return nil, tool.Usagef("--zookeeper-port is for the server that the tutorial starts; give either it or --zookeeper %s", words.Command(p.foreign))
 	case p.zookeeperPort < 0 || p.zookeeperPort > maxPort:
 		return nil, tool.Usagef("--zookeeper-port %d: must be from 0 to %d", p.zookeeperPort, maxPort)
 	case p.port < 0 || p.port > maxPort-brokerCount:

@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/cli/install"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 )
 
 // samples are copies of the sample files, for a program that was installed without them.
@@ -178,5 +179,5 @@ func (s *stage) command(script string, args []string) (cmd *exec.Cmd, typed stri
 		typed = `bin\windows\` + strings.TrimSuffix(script, ".sh") + ".bat"
 	}
 	cmd.Dir = s.dir
-	return cmd, strings.Join(append([]string{typed}, args...), " ")
+	return cmd, words.Command(append([]string{typed}, args...)...)
 }

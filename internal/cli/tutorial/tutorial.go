@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -205,6 +206,6 @@ func (t *tutorial) lookAt(failure error) {
 func (t *tutorial) sweep() {
 	server, node, _ := strings.Cut(t.stage.zookeeper, "/")
 	if o, err := t.ask(context.Background(), "zookeeper-shell.sh", server, "deleteall", "/"+node); err != nil || o.code != 0 {
-		t.say.text("The node /%s of ZooKeeper at %s could not be removed: %s %[2]s deleteall /%[1]s", node, server, tool.ScriptPath("zookeeper-shell.sh"))
+		t.say.text("The node /%s of ZooKeeper at %s could not be removed: %s %s", node, server, tool.ScriptPath("zookeeper-shell.sh"), words.Command(server, "deleteall", "/"+node))
 	}
 }

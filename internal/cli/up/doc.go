@@ -3,6 +3,7 @@
 //	options.go  the options
 //	up.go       one broker, in this process
 //	cluster.go  several, each a process; node.go: one of them
+//	layout.go   their files, which package clusterdir reads and changes; ports.go: their ports
 //	secured.go  the same with TLS, SCRAM and ACLs
 //	tiered.go   a directory as the store of tiered storage
 //	web.go      the ports of their consoles

@@ -16,12 +16,8 @@ type broker struct {
 }
 
 // startNode starts a broker whose output goes to w.
-func startNode(self string, id int, file, level string, overrides []string, w io.Writer, end func()) (*broker, error) {
-	args := []string{"server-start", file, "--log-level", level}
-	for _, pair := range overrides { // the files of a secured cluster are not written anew
-		args = append(args, "--override", pair)
-	}
-	c, err := process.Start(exec.Command(self, args...), w, end)
+func startNode(self string, id int, file, level string, w io.Writer, end func()) (*broker, error) {
+	c, err := process.Start(exec.Command(self, "server-start", file, "--log-level", level), w, end)
 	if err != nil {
 		return nil, fmt.Errorf("broker %d: %w", id, err)
 	}

@@ -1,10 +1,14 @@
 package up
 
 import (
+	"cmp"
 	"context"
+	"slices"
 
+	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
+	"gregor/internal/words"
 )
 
 // Command is `gregor up`. It calls serve before a broker starts.
@@ -28,11 +32,32 @@ func newOptions() *options {
 	f.port = f.Int("port", "N", "The port to listen at on localhost; 0 takes a free one.").Default("9092")
 	f.brokers = f.Int("brokers", "N", "How many brokers. Each is a process of its own. They listen on --port and the ports after it.").Default("1")
 	f.secure = f.Switch("secure", "Encrypt connections, have clients log in, and check permissions. The first start makes certificates and a user in the directory secure below --data.")
-	f.tiered = f.Switch("tiered", "Turn tiered storage on, with a directory as the bucket: that of --data, with "+storeSuffix+" after its name.")
+	f.tiered = f.Switch("tiered", "Turn tiered storage on, with a directory as the bucket: that of --data, with "+clusterdir.StoreSuffix+" after its name.")
 	f.registry = f.String("registry-port", "N", "The port of the schema registry; 0 takes a free one, and off turns it off. By default it is as far below --port as 8081 is below 9092, or a free one if that is busy.")
 	f.level = f.String("log-level", "LEVEL", "What to log on standard error: TRACE, DEBUG, INFO, WARN or ERROR.").Default("WARN")
 	f.Examples = []string{"gregor up", "gregor up --data /tmp/k --port 19092", "gregor up --brokers 3", "gregor up --brokers 3 --secure", "gregor up --tiered"}
 	return f
+}
+
+// commandWith returns the command that the user has typed, with other values of some options. changes are pairs of a name and a
+// value, which is "" for a switch.
+func (f *options) commandWith(changes ...string) string {
+	changed := map[string]string{}
+	for pair := range slices.Chunk(changes, 2) {
+		changed[pair[0]] = pair[1]
+	}
+	args := []string{"up"}
+	for _, flag := range []*tool.Flag{f.secure, f.tiered, f.brokers, f.port, f.registry, f.level, f.data} {
+		value, isChanged := changed[flag.Names[0]]
+		if !isChanged && !flag.Seen() {
+			continue
+		}
+		args = append(args, "--"+flag.Names[0])
+		if flag != f.secure && flag != f.tiered {
+			args = append(args, words.Path(cmp.Or(value, flag.Value())))
+		}
+	}
+	return "gregor " + words.Command(args...)
 }
 
 // words are the options, for completion.

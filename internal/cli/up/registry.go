@@ -56,12 +56,12 @@ func (c registryChoice) urls(clientPort int, webURLs []string) (urls []string, e
 	return urls, nil
 }
 
-// registrySettings returns the settings of a broker for its schema registry, as key=value.
-func registrySettings(urls []string, id int) []string {
+// registrySettings returns the settings of the broker with an index for its schema registry, as key=value.
+func registrySettings(urls []string, i int) []string {
 	if urls == nil {
 		return nil
 	}
-	return []string{"schema.registry.listener=" + urls[id-1]}
+	return []string{"schema.registry.listener=" + urls[i]}
 }
 
 // withRegistry adds the address of the registry to the text after a start, below that of the console.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,68 +21,68 @@ const secureDir = "secure"
 // certificateDays is how long the certificates of a cluster to try things out are valid.
 const certificateDays = 3650
 
-// runSecure starts a cluster with TLS, SCRAM and ACLs. The first start makes its certificates; later ones have the same brokers and ports.
-func runSecure(ctx context.Context, f *options, dir string, s store, registry registryChoice, io tool.IO) int {
-	l, err := securedLayout(f, dir)
+// securedLayout describes a cluster with TLS, SCRAM and ACLs. After its first start it always has the same brokers and ports.
+func (s *start) securedLayout() (*layout, error) {
+	c, err := secure.Open(filepath.Join(s.dir, secureDir))
+	isNew := errors.Is(err, fs.ErrNotExist)
+	if isNew {
+		c, err = s.newSecured()
+	} else if err == nil {
+		err = s.reuseSecured(c)
+	}
 	if err != nil {
-		return tool.Report(err, f.Flags, io)
+		return nil, err
 	}
-	l.store, l.registry = s, registry
-	return runCluster(ctx, l, f.data.Value(), f.level.Value(), io)
+	return &layout{Cluster: c.Cluster, secured: c, isNew: isNew, forStart: make([][]string, len(c.Nodes))}, nil
 }
 
-func securedLayout(f *options, dir string) (l layout, err error) {
-	l = layout{dir: dir, anyPorts: f.port.Int() == 0}
-	switch l.secured, err = secure.Open(filepath.Join(dir, secureDir)); {
-	case errors.Is(err, fs.ErrNotExist):
-		if l.secured, err = newSecured(f, dir); err != nil {
-			return l, err
-		}
-	case err != nil:
-		return l, err
-	case f.brokers.Seen() && f.brokers.Int() != len(l.secured.Nodes):
-		return l, fmt.Errorf("%s holds the data of a secured cluster of %d; start as many again, or use another directory (gregor up --data DIR)", dir, len(l.secured.Nodes))
-	case f.port.Seen() && f.port.Int() != l.secured.Nodes[0].Clients:
-		return l, fmt.Errorf("%s holds the data of a secured cluster that listens at port %d; leave out --port, or use another directory (gregor up --data DIR)", dir, l.secured.Nodes[0].Clients)
+func (s *start) newSecured() (*secure.Cluster, error) {
+	if exists(s.dir, "meta.properties") || exists(s.dir, "broker-1.properties") {
+		return nil, fmt.Errorf("%s holds data without security; use another directory (%s)", s.dir, s.commandWith("data", "DIR"))
 	}
-	l.brokers = len(l.secured.Nodes)
-	for _, n := range l.secured.Nodes {
-		l.clientPorts = append(l.clientPorts, n.Clients)
-		l.quorumPorts = append(l.quorumPorts, n.Brokers)
-		if n.Controller {
-			l.quorumPorts = append(l.quorumPorts, n.Controllers)
+	if highest := 65536 - 3*s.brokers.Int(); s.port.Int() > highest {
+		return nil, tool.Usagef("--port %d: a secured broker has three ports, so it must be at most %d", s.port.Int(), highest)
+	}
+	places := secure.Places(slices.Repeat([]string{"localhost"}, s.brokers.Int()), s.port.Int())
+	for i := range places {
+		p := &places[i]
+		if err := s.chooseFree(&p.Clients, &p.Brokers, &p.Controllers); err != nil {
+			return nil, err
 		}
 	}
-	return l, nil
+	c := secure.New(filepath.Join(s.dir, secureDir), s.dir, places)
+	c.Days = certificateDays
+	return c, nil
 }
 
-// newSecured makes the certificates and settings of a new cluster.
-func newSecured(f *options, dir string) (*secure.Cluster, error) {
-	for _, file := range []string{"meta.properties", "broker-1.properties"} {
-		if _, err := os.Stat(filepath.Join(dir, file)); err == nil {
-			return nil, fmt.Errorf("%s holds data without security; use another directory (gregor up --secure --data DIR)", dir)
-		}
+// reuseSecured checks the options against a cluster that exists.
+func (s *start) reuseSecured(c *secure.Cluster) error {
+	elsewhere := s.commandWith("secure", "", "data", "DIR")
+	if s.brokers.Seen() && s.brokers.Int() != len(c.Nodes) {
+		return fmt.Errorf("%s holds the data of a secured cluster of %d; start as many again, or use another directory (%s)", s.dir, len(c.Nodes), elsewhere)
 	}
-	hosts := slices.Repeat([]string{"localhost"}, f.brokers.Int())
-	c := &secure.Cluster{Dir: filepath.Join(dir, secureDir), Data: dir, Days: certificateDays, Nodes: secure.NewNodes(hosts, f.port.Int())}
-	if f.port.Int() == 0 {
-		for i := range c.Nodes {
-			n := &c.Nodes[i]
-			if err := chooseFree(&n.Clients, &n.Brokers, &n.Controllers); err != nil {
-				return nil, err
-			}
-		}
-	} else if last := c.Nodes[len(c.Nodes)-1].Controllers; last > 65535 {
-		return nil, tool.Usagef("--port %d: a secured broker has three ports, so it must be at most %d", f.port.Int(), 65536-3*len(hosts))
+	if port := c.Nodes[0].ForClients().Port; s.port.Seen() && s.port.Int() != 0 && s.port.Int() != port {
+		return fmt.Errorf("%s holds the data of a secured cluster that listens at port %d; leave out --port, or use another directory (%s)", s.dir, port, elsewhere)
 	}
-	return c, c.Create()
+	return relocate(c.Cluster)
 }
 
-// format prepares the directories of brokers that have not run yet, with the first user.
-func (l layout) format(ctx context.Context, io tool.IO) error {
-	for _, n := range l.secured.Nodes {
+// prepareSecured writes the files, and formats the directories of brokers that have not run yet, with the first user.
+func (l *layout) prepareSecured(ctx context.Context, io tool.IO) error {
+	write := l.Save
+	if l.isNew {
+		write = l.secured.Create
+	}
+	if err := write(); err != nil {
+		return err
+	}
+	formatArgs, isKept := l.secured.FormatArgs()
+	if !isKept {
+		return nil
+	}
+	for _, n := range l.Nodes {
 		var out bytes.Buffer
-		args := []string{"format", "--ignore-formatted", "--config", l.secured.File(n.ID), "@" + l.secured.FormatArgs()}
+		args := []string{"format", "--ignore-formatted", "--config", n.File, "@" + formatArgs}
 		if code := storage.Command().Exec(ctx, args, tool.IO{In: io.In, Out: &out, Err: &out}); code != 0 {
 			return fmt.Errorf("cannot format the directory of broker %d: %s", n.ID, strings.TrimSpace(out.String()))
 		}

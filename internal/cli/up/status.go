@@ -58,7 +58,7 @@ const (
 )
 
 // watchCluster shows the status of a cluster until ctx ends.
-func watchCluster(ctx context.Context, l layout, show func(clusterStatus)) {
+func watchCluster(ctx context.Context, l *layout, show func(clusterStatus)) {
 	props := map[string]string{}
 	if l.secured != nil {
 		var err error
@@ -68,7 +68,7 @@ func watchCluster(ctx context.Context, l layout, show func(clusterStatus)) {
 	}
 	// A node that does not answer yet is no news here.
 	quiet := tool.IO{Out: io.Discard, Err: io.Discard}
-	cl, err := client.New(quiet, strings.Join(l.seeds(), ","), props, kgo.ClientID("gregor-up"), kgo.RetryTimeout(statusTimeout))
+	cl, err := client.New(quiet, strings.Join(l.Bootstrap(), ","), props, kgo.ClientID("gregor-up"), kgo.RetryTimeout(statusTimeout))
 	if err != nil {
 		return
 	}
@@ -77,7 +77,7 @@ func watchCluster(ctx context.Context, l layout, show func(clusterStatus)) {
 	defer tick.Stop()
 	for {
 		asking, cancel := context.WithTimeout(ctx, statusTimeout)
-		s := askStatus(asking, cl, l.brokers)
+		s := askStatus(asking, cl, len(l.Brokers()))
 		cancel()
 		if ctx.Err() != nil {
 			return

@@ -8,10 +8,12 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
@@ -19,112 +21,148 @@ import (
 	"gregor/internal/config/jvm"
 	"gregor/internal/logging"
 	"gregor/internal/node"
+	"gregor/internal/words"
 )
+
+// noRebalanceDelay is set because a group on one machine need not wait for members that join later.
+const noRebalanceDelay = "group.initial.rebalance.delay.ms=0"
+
+// start is one run of the command.
+type start struct {
+	*options
+	io             tool.IO
+	began          time.Time
+	dir            string // --data as an absolute path
+	logLevel       slog.Level
+	registryChoice registryChoice
+}
 
 // run starts a broker, or a cluster of several, to try things out. All settings are defaults, except those that suit a
 // single machine better.
 func run(ctx context.Context, args []string, io tool.IO, serve func()) int {
-	began := time.Now()
+	s := &start{options: newOptions(), io: io, began: time.Now()}
 	ctx, release := process.AcceptStop(ctx)
 	defer release()
-	f := newOptions()
-	data, port, brokers, level := f.data, f.port, f.brokers, f.level
-	if err := f.Parse(args); err != nil {
-		return tool.Report(err, f.Flags, io)
+	if err := s.parse(args); err != nil {
+		return tool.Report(err, s.Flags, io)
 	}
-	if len(f.Rest) > 0 {
-		return tool.Report(tool.Usagef("%s: no such argument", f.Rest[0]), f.Flags, io)
-	}
-	if n := port.Int(); n < 0 || n > 65535 {
-		return tool.Report(tool.Usagef("--port %d: must be from 0 to 65535", n), f.Flags, io)
-	}
-	var lv slog.Level
-	lv, err := logging.ParseLevel(level.Value())
+	l, err := s.layOut()
 	if err != nil {
-		return tool.Report(tool.Usagef("%v", err), f.Flags, io)
+		return s.fail(err)
 	}
-	dir, err := filepath.Abs(data.Value())
-	if err != nil {
-		return tool.Report(err, f.Flags, io)
+	if l == nil {
+		return s.runSingle(ctx, serve)
 	}
-	if n := brokers.Int(); n < 1 || n > maxBrokers {
-		return tool.Report(tool.Usagef("--brokers %d: must be from 1 to %d", n, maxBrokers), f.Flags, io)
+	return s.runCluster(ctx, l)
+}
+
+func (s *start) parse(args []string) (err error) {
+	if err := s.Parse(args); err != nil {
+		return err
 	}
-	registry, err := readRegistryChoice(f)
-	if err != nil {
-		return tool.Report(err, f.Flags, io)
+	if len(s.Rest) > 0 {
+		return tool.Usagef("%s: no such argument", s.Rest[0])
 	}
-	store, err := makeStore(f, dir)
-	if err != nil {
-		return tool.Report(err, f.Flags, io)
+	if n := s.port.Int(); n < 0 || n > 65535 {
+		return tool.Usagef("--port %d: must be from 0 to 65535", n)
 	}
-	if _, err := os.Stat(filepath.Join(dir, secureDir)); f.secure.Seen() || err == nil {
-		return runSecure(ctx, f, dir, store, registry, io)
+	if s.logLevel, err = logging.ParseLevel(s.level.Value()); err != nil {
+		return tool.Usagef("%v", err)
 	}
-	if n := brokers.Int(); n > 1 {
-		l, err := layOut(n, port.Int(), dir)
-		if err != nil {
-			return tool.Report(err, f.Flags, io)
-		}
-		l.store, l.registry = store, registry
-		return runCluster(ctx, l, data.Value(), level.Value(), io)
+	if n := s.brokers.Int(); n < 1 || n > clusterdir.MaxNodes {
+		return tool.Usagef("--brokers %d: must be from 1 to %d", n, clusterdir.MaxNodes)
 	}
-	if _, err := os.Stat(filepath.Join(dir, "broker-1.properties")); err == nil {
-		fmt.Fprintf(io.Err, "gregor up: %s holds the data of a cluster; start it with --brokers, or use another directory (gregor up --data DIR)\n", data.Value())
-		return 1
+	if s.dir, err = filepath.Abs(s.data.Value()); err != nil {
+		return err
 	}
+	if former := s.leftStore(); tool.SameFile(former, s.dir) { // a link is no copy: keep the name beside which the store is
+		s.dir = former
+	}
+	s.registryChoice, err = readRegistryChoice(s.options)
+	return err
+}
+
+// layOut returns nil for a single broker without security, which needs no file.
+func (s *start) layOut() (*layout, error) {
+	switch {
+	case s.secure.Seen() || exists(s.dir, secureDir):
+		return s.securedLayout()
+	case s.brokers.Int() > 1 || exists(s.dir, "broker-1.properties"):
+		return s.plainLayout()
+	}
+	return nil, nil
+}
+
+// logDirs returns log.dirs of a single broker. Earlier versions took a path with a comma for a list, and what they wrote stays in use.
+func (s *start) logDirs() string {
+	parts := config.SplitDirs(s.dir)
+	if len(parts) < 2 || exists(s.dir, "meta.properties") || slices.ContainsFunc(parts, func(dir string) bool { return !exists(dir, "meta.properties") }) {
+		return config.JoinDirs(s.dir)
+	}
+	fmt.Fprintf(s.io.Err, "gregor up: an earlier version has split the path at its comma, so the data is in %s. To begin anew, move these away.\n", strings.Join(parts, " and "))
+	return s.dir
+}
+
+// runSingle runs one broker in this process.
+func (s *start) runSingle(ctx context.Context, serve func()) int {
+	io, port := s.io, s.port.Int()
 	props := map[string]string{
-		"listeners":    "PLAINTEXT://localhost:" + strconv.Itoa(port.Int()),
-		"log.dirs":     dir,
-		"web.listener": webURL(port.Int()),
+		"listeners":    "PLAINTEXT://localhost:" + strconv.Itoa(port),
+		"log.dirs":     s.logDirs(),
+		"web.listener": webURL(port),
 		"web.console":  "open",
-		// A group on one machine need not wait for members that join later.
-		"group.initial.rebalance.delay.ms": "0",
 	}
-	registryURLs, err := registry.urls(port.Int(), []string{props["web.listener"]})
+	registryURLs, err := s.registryChoice.urls(port, []string{props["web.listener"]})
 	if err != nil {
-		return tool.Report(err, f.Flags, io)
+		return s.fail(err)
 	}
-	for _, pair := range append(store.settings(), registrySettings(registryURLs, 1)...) {
+	if err := s.prepareStore(); err != nil {
+		return s.fail(err)
+	}
+	for _, pair := range slices.Concat([]string{noRebalanceDelay}, s.storeSettings(), registrySettings(registryURLs, 0)) {
 		key, value, _ := strings.Cut(pair, "=")
 		props[key] = value
 	}
 	config.AddJava(props, jvm.Read(jvm.Broker, os.Getenv))
 	values, _, err := config.ParseBroker(props)
 	if err != nil {
-		return tool.Report(err, f.Flags, io)
+		return tool.Report(err, s.Flags, io)
 	}
 	service := process.StartService(ctx, serve)
 	defer service.Close()
-	n, err := node.Start(ctx, node.Options{Config: values, Logs: logging.New(io.Err, lv)})
+	n, err := node.Start(ctx, node.Options{Config: values, Logs: logging.New(io.Err, s.logLevel)})
 	if ctx.Err() != nil && n == nil {
 		fmt.Fprintln(io.Out, "Stopped during startup.")
 		return 0
 	}
 	if err != nil {
-		fmt.Fprintln(io.Err, "gregor up:", upHint(err, port.Int()))
-		return 1
+		return s.fail(err)
 	}
-	text := store.mention(upText(n.Addr(""), data.Value(), time.Since(began)))
+	text := s.withStore(upText(n.Addr(""), s.data.Value(), time.Since(s.began)))
 	fmt.Fprint(io.Out, withRegistry(withConsole(text, n.WebURL()), registryURLs))
 	service.Ready()
 	code := server.ServeUntil(ctx, n, io)
 	if code == 0 {
-		fmt.Fprintln(io.Out, "Stopped. The data is kept in "+data.Value()+".")
+		fmt.Fprintln(io.Out, "Stopped. The data is kept in "+s.data.Value()+".")
 	}
 	return code
 }
 
-// upHint makes an error's advice name the options of this command.
-func upHint(err error, port int) string {
-	text := err.Error()
-	if i := strings.Index(text, "; stop it, or use another port"); i >= 0 {
-		text = text[:i] + fmt.Sprintf("; stop it, or use another port: gregor up --port %d", port+1)
+// fail prints an error, whose advice then names the options of this command, and returns the exit code.
+func (s *start) fail(err error) int {
+	var usage *tool.UsageError
+	if errors.As(err, &usage) {
+		return tool.Report(err, s.Flags, s.io)
+	}
+	text := strings.ReplaceAll(err.Error(), "use another directory in log.dirs", "use another directory ("+s.commandWith("data", "DIR")+")")
+	if cause, _, found := strings.Cut(text, "; stop it, or use another port"); found {
+		text = cause + "; stop it, or use another port: " + s.commandWith("port", nextFreePort(s.port.Int()))
 	}
 	if errors.Is(err, node.ErrTieringOff) {
-		return "the data has topics with tiered storage; start it with gregor up --tiered"
+		text = "the data has topics with tiered storage; start it with " + s.commandWith("tiered", "")
 	}
-	return strings.ReplaceAll(text, "use another directory in log.dirs", "use another directory (gregor up --data DIR)")
+	fmt.Fprintln(s.io.Err, "gregor up:", text)
+	return 1
 }
 
 func upText(addr, data string, took time.Duration) string {
@@ -136,10 +174,10 @@ func upText(addr, data string, took time.Duration) string {
 
 Type next, in a second terminal:
 
-  %[4]s --bootstrap-server %[1]s --create --topic hello
-  echo "hello, world" | %[5]s --bootstrap-server %[1]s --topic hello
-  %[6]s --bootstrap-server %[1]s --topic hello --from-beginning
+  %[4]s --bootstrap-server %[7]s --create --topic hello
+  echo "hello, world" | %[5]s --bootstrap-server %[7]s --topic hello
+  %[6]s --bootstrap-server %[7]s --topic hello --from-beginning
 
 Ctrl-C ends the broker.
-`, addr, data, took.Milliseconds(), tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-console-producer.sh"), tool.ScriptPath("kafka-console-consumer.sh"))
+`, addr, data, took.Milliseconds(), tool.ScriptPath("kafka-topics.sh"), tool.ScriptPath("kafka-console-producer.sh"), tool.ScriptPath("kafka-console-consumer.sh"), words.Command(addr))
 }

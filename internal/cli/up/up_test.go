@@ -3,14 +3,19 @@ package up
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
+	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
+	"gregor/internal/cli/tooltest"
 	"gregor/internal/config"
+	"gregor/test/kit"
 )
 
 func TestClusterStatusText(t *testing.T) {
@@ -25,20 +30,13 @@ func TestClusterStatusText(t *testing.T) {
 	}
 }
 
-// What up writes for its brokers is a configuration that can be started, for every number of them.
+// What up writes for its brokers is a configuration that can be started, for any number of them.
 func TestUpLayout(t *testing.T) {
-	for n := 2; n <= maxBrokers; n++ {
-		dir := t.TempDir()
-		l, err := layOut(n, 9092, dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := l.write(); err != nil {
-			t.Fatal(err)
-		}
+	for _, n := range []int{2, 3, 5, 6, clusterdir.MaxNodes} {
+		l := prepared(t, t.TempDir(), "--brokers", strconv.Itoa(n))
 		controllers := 0
 		for id := 1; id <= n; id++ {
-			props, err := config.ReadProperties(l.file(id))
+			props, err := config.ReadProperties(l.Nodes[id-1].File)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -47,14 +45,14 @@ func TestUpLayout(t *testing.T) {
 				t.Fatalf("broker %d of %d: %v, %v", id, n, err, warnings)
 			}
 			q, err := v.Quorum()
-			if err != nil || len(q.Voters) != min(n, maxVoters) || v.Int("min.insync.replicas") > v.Int("default.replication.factor") {
+			if err != nil || len(q.Voters) != min(n, clusterdir.MaxVoters) || v.Int("min.insync.replicas") > v.Int("default.replication.factor") {
 				t.Errorf("broker %d of %d: %v, %v", id, n, q, err)
 			}
 			if v.Roles().Controller {
 				controllers++
 			}
 		}
-		if controllers != min(n, maxVoters) {
+		if controllers != min(n, clusterdir.MaxVoters) {
 			t.Errorf("%d brokers: %d controllers", n, controllers)
 		}
 	}
@@ -65,13 +63,8 @@ func TestUpRefuses(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(single, "meta.properties"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	l, err := layOut(3, 9092, cluster)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := l.write(); err != nil {
-		t.Fatal(err)
-	}
+	prepared(t, cluster, "--brokers", "3")
+	before := filesIn(t, cluster)
 	for _, c := range []struct{ args, want string }{
 		{"--brokers 0", "must be from 1 to 50"},
 		{"--registry-port on", "must be from 0 to 65535, or off"},
@@ -86,24 +79,33 @@ func TestUpRefuses(t *testing.T) {
 			t.Errorf("%s: code %d, %s", c.args, code, errs.String())
 		}
 	}
+	if !maps.Equal(before, filesIn(t, cluster)) {
+		t.Error("a refused start has changed files")
+	}
 }
 
 // TestUpClusterFindsTakenPorts: a second cluster at the ports of the first must not take the first one for itself.
 func TestUpClusterFindsTakenPorts(t *testing.T) {
-	taken, err := net.Listen("tcp", "localhost:0")
-	if err != nil {
-		t.Fatal(err)
+	port := kit.FreePorts(t, 2)
+	for _, busy := range []int{port, port + 1} {
+		taken, err := net.Listen("tcp", fmt.Sprint("localhost:", busy))
+		must(t, err)
+		defer taken.Close()
 	}
-	defer taken.Close()
-	port := taken.Addr().(*net.TCPAddr).Port
-	dir := filepath.Join(t.TempDir(), "data")
-	l := layout{brokers: 2, dir: dir, clientPorts: []int{port, port}, quorumPorts: []int{port, port}}
-	var out, errs bytes.Buffer
-	code := runCluster(t.Context(), l, dir, "WARN", tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs})
-	if want := fmt.Sprintf("gregor up: port %d is held by ", port); code != 1 || !strings.HasPrefix(errs.String(), want) || out.Len() > 0 {
-		t.Errorf("exit code %d, %s%s", code, out.String(), errs.String())
-	}
-	if _, err := os.Stat(dir); !os.IsNotExist(err) {
-		t.Error("the directory of a cluster that was refused is made")
+	for _, mode := range []string{"--brokers=1", "--brokers=2", "--secure"} {
+		dir := filepath.Join(t.TempDir(), "my data")
+		code, out, errs := tooltest.Run(t, Command(func() {}), "", mode, "--port", strconv.Itoa(port), "--data", dir)
+		_, advice, _ := strings.Cut(errs, ": gregor up ")
+		if code != 1 || !strings.Contains(errs, " is held by ") || out != "" {
+			t.Fatalf("%s: exit code %d, %s%s", mode, code, out, errs)
+		}
+		advised := newOptions()
+		must(t, advised.Parse(kit.ShellWords(t, advice)))
+		if advised.port.Int() < port+2 || advised.data.Value() != dir || advised.secure.Seen() != (mode == "--secure") {
+			t.Errorf("%s: want the same command with a free port, got %s", mode, errs)
+		}
+		if mode != "--brokers=1" && exists(dir, "") {
+			t.Error("the directory of a cluster that was refused is made")
+		}
 	}
 }

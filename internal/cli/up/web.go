@@ -2,7 +2,6 @@ package up
 
 import (
 	"fmt"
-	"net"
 	"strings"
 
 	"gregor/internal/freeport"
@@ -19,14 +18,6 @@ func webURL(clientPort int) string {
 	return freeURL()
 }
 
-func isFree(port int) bool {
-	l, err := net.Listen("tcp", fmt.Sprint("localhost:", port))
-	if err == nil {
-		l.Close()
-	}
-	return err == nil
-}
-
 func freeURL() string {
 	port, _ := freeport.Next() // after an error it is 0, and the broker will say what is wrong
 	return localURL(port)
@@ -35,15 +26,15 @@ func freeURL() string {
 func localURL(port int) string { return fmt.Sprint("http://localhost:", port) }
 
 // chooseHTTP chooses the addresses of the consoles and the schema registries.
-func (l *layout) chooseHTTP() (err error) {
-	ports := l.clientPorts
-	if l.anyPorts {
-		ports = make([]int, len(ports))
+func (s *start) chooseHTTP(l *layout) (err error) {
+	ports := make([]int, len(l.Nodes))
+	for i, n := range l.Nodes {
+		if s.port.Int() != 0 {
+			ports[i] = n.ForClients().Port
+		}
+		l.webURLs = append(l.webURLs, webURL(ports[i]))
 	}
-	for _, port := range ports {
-		l.webURLs = append(l.webURLs, webURL(port))
-	}
-	l.registryURLs, err = l.registry.urls(ports[0], l.webURLs)
+	l.registryURLs, err = s.registryChoice.urls(ports[0], l.webURLs)
 	if l.secured != nil {
 		for i, url := range l.registryURLs {
 			l.registryURLs[i] = strings.Replace(url, "http:", "https:", 1)
@@ -52,15 +43,12 @@ func (l *layout) chooseHTTP() (err error) {
 	return err
 }
 
-// webSettings returns the settings of a broker of a cluster for its console.
-func (l layout) webSettings(id int) []string {
-	switch {
-	case l.webURLs == nil:
-		return nil
-	case l.secured != nil:
-		return []string{"web.listener=" + l.webURLs[id-1], "web.console=login"}
+// webSettings returns the settings of the broker with an index for its console.
+func (l *layout) webSettings(i int) []string {
+	if l.secured != nil {
+		return []string{"web.listener=" + l.webURLs[i], "web.console=login"}
 	}
-	return []string{"web.listener=" + l.webURLs[id-1], "web.console=open"}
+	return []string{"web.listener=" + l.webURLs[i], "web.console=open"}
 }
 
 // withConsole adds the address of the console to the text after a start.

@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/registry"
+	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -62,9 +63,9 @@ func whereToAllow(subject string) string {
 	if subject == registry.Whole {
 		return "the whole registry; it needs an ACL for --cluster"
 	}
-	text := fmt.Sprintf("subject '%s'; it needs an ACL for --topic '%s'", subject, acl.SubjectPrefix+subject)
+	text := fmt.Sprintf("subject '%s'; it needs an ACL for --topic %s", subject, words.Command(acl.SubjectPrefix+subject))
 	if topic := acl.TopicOfSubject(subject); topic != "" {
-		text += " or --topic " + topic
+		text += " or --topic " + words.Command(topic)
 	}
 	return text
 }

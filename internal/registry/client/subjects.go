@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"gregor/internal/words"
 )
 
 // ErrAlias is wrapped by the refusal of CheckDeletable.
@@ -44,6 +46,6 @@ func (c *Client) CheckDeletable(ctx context.Context, subject string) error {
 	case own.Alias == "" || target == subject:
 		return nil
 	}
-	return fmt.Errorf("%s %w of %s, so nothing was deleted; name %[3]s to delete its versions, or remove the alias with gregor schemas config --reset --subject %[1]s",
-		subject, ErrAlias, target)
+	return fmt.Errorf("%s %w of %s, so nothing was deleted; name %[3]s to delete its versions, or remove the alias with gregor schemas config --reset --subject %s",
+		subject, ErrAlias, target, words.Command(subject))
 }

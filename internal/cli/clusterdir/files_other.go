@@ -1,6 +1,6 @@
 //go:build !unix
 
-package secure
+package clusterdir
 
 import "io/fs"
 

@@ -1,0 +1,215 @@
+package clusterdir
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Addition is a broker to add.
+type Addition struct {
+	ID   int // 0: the next one
+	Host string
+	Port int // the lowest port for its clients; 0: as the cluster has it
+	Like int // the id of the broker whose settings it gets; 0: any, if the choice is safe
+}
+
+const rackKey = "broker.rack"
+
+// Add gives the cluster one more broker. Its file is that of another broker, in which only what belongs to one node is changed. So it
+// also has the settings that this program does not know. The notes are sentences about what the operator should check.
+func (c *Cluster) Add(a Addition) (n *Node, notes []string, err error) {
+	id := 0
+	for _, other := range c.Nodes {
+		inFile, _ := strconv.Atoi(other.Get("node.id"))
+		id = max(id, other.ID+1, inFile+1)
+	}
+	id = cmp.Or(a.ID, id)
+	drafts := c.draftsOf(id, a.Host)
+	chosen, notes, err := choose(drafts, a.Like)
+	if err != nil {
+		return nil, nil, err
+	}
+	n = chosen.Node
+	n.Remove("broker.id", "cordoned.log.dirs")
+	n.Set("node.id", strconv.Itoa(id))
+	n.Set("process.roles", "broker")
+	rack := n.Get(rackKey)
+	if !allAgree(drafts, rackKey) || rack != "" && len(drafts) == 1 && !hasReference(rack) {
+		n.Remove(rackKey)
+		notes = append(notes, "Other brokers have a rack. Set "+rackKey+" for this one.")
+	}
+	neighbours := slices.DeleteFunc(slices.Clone(c.Nodes), func(other *Node) bool { return !sameMachine(other.Host(), a.Host) })
+	chosen.separateFiles(neighbours)
+	notes = append(notes, chosen.placeListeners(a, c.portsFor(a, chosen.model, neighbours))...)
+	c.insert(n)
+	return n, notes, nil
+}
+
+// draft is the file that a new broker would get from one model.
+type draft struct {
+	*Node
+	model *Node
+}
+
+func (c *Cluster) draftsOf(id int, host string) (drafts []draft) {
+	for _, model := range c.Brokers() {
+		d := draft{c.NewNode(id), model}
+		d.mode = model.mode // the operator may have put a password into it
+		d.setText(model.text)
+		if former := c.formerDir(model); former != "" {
+			d.follow(move{former, c.Dir})
+		}
+		drafts = append(drafts, d)
+	}
+	for _, key := range keysOf(drafts) {
+		// What several brokers have alike belongs to the cluster, even if it names one of them.
+		isShared := allAgree(drafts, key) && (len(drafts) > 1 || !isOwnFile(key) && !isKeyStore(key))
+		if isShared || isOfStore(key) || isAddress(key) || strings.HasPrefix(key, "controller.quorum.") {
+			continue
+		}
+		for _, d := range drafts {
+			if value, isSet := d.props[key]; isSet {
+				d.Set(key, d.renamed(key, drafts, value, host))
+			}
+		}
+	}
+	return drafts
+}
+
+// renamed puts the new broker's name, host and id in the place of the model's. It leaves alone what all models have in the same
+// place, such as the first 1 in /disk-1/kafka-1 beside /disk-1/kafka-2.
+func (d draft) renamed(key string, drafts []draft, value, host string) string {
+	separators := regexp.MustCompile(`[^/\\,;:@"= ]+`)
+	own := separators.FindAllString(d.model.props[key], -1)
+	fromEnd := len(separators.FindAllString(value, -1)) + 1 // the beginning may have been relocated
+	return separators.ReplaceAllStringFunc(value, func(part string) string {
+		fromEnd--
+		varies := slices.ContainsFunc(drafts, func(other draft) bool {
+			parts := separators.FindAllString(other.model.props[key], -1)
+			return len(parts) == len(own) && fromEnd <= len(own) && parts[len(own)-fromEnd] != own[len(own)-fromEnd]
+		})
+		if !varies && fromEnd > 1 && !strings.Contains(value, part+",") {
+			return part
+		}
+		if changed := replaceWord(replaceWord(part, d.model.Name, d.Name), d.model.Host(), host); changed != part {
+			return changed
+		}
+		if varies && strings.ContainsAny(value, `/\$`) { // a number by itself is no name
+			return replaceBetween(`\D`, part, strconv.Itoa(d.model.ID), strconv.Itoa(d.ID))
+		}
+		return part
+	})
+}
+
+func replaceWord(text, old, new string) string { return replaceBetween(`[^A-Za-z0-9]`, text, old, new) }
+
+func replaceBetween(border, text, old, new string) string {
+	if old == "" {
+		return text
+	}
+	word := regexp.MustCompile(`(^|` + border + `)` + regexp.QuoteMeta(old) + `($|` + border + `)`)
+	return word.ReplaceAllString(text, "${1}"+strings.ReplaceAll(new, "$", "$$")+"${2}")
+}
+
+// separateFiles keeps the broker from writing where another node of its machine writes.
+func (d draft) separateFiles(neighbours []*Node) {
+	var taken []string
+	for _, other := range neighbours {
+		taken = slices.Concat(taken, other.Dirs(), []string{other.Get(auditKey)})
+	}
+	separate := func(path string) string {
+		if path == "" || strings.HasPrefix(path, "/dev/") || !slices.Contains(taken, path) {
+			return path
+		}
+		return strings.TrimRight(path, `/\`) + "-" + d.Name
+	}
+	d.change(func(key, value string) string {
+		switch {
+		case !isOwnFile(key) || hasReference(value):
+			return value
+		case key == auditKey:
+			return separate(strings.TrimSpace(value))
+		}
+		return changeDirs(value, separate)
+	})
+}
+
+// portsFor returns a port of the new broker for each port of its model. It is the first one from the lowest that the cluster has for
+// that purpose which no other node of the machine uses.
+func (c *Cluster) portsFor(a Addition, model *Node, neighbours []*Node) map[int]int {
+	keys := append([]string{"listeners"}, httpKeys...)
+	taken := map[int]bool{}
+	for _, other := range neighbours {
+		for _, l := range other.Listeners(keys...) {
+			taken[l.Port] = true
+		}
+		taken[other.ForClients().Port+2] = true // each node has three ports, also if it is no controller yet
+	}
+	ports := map[int]int{0: 0}
+	for _, key := range keys {
+		for _, l := range model.Listeners(key) {
+			if _, isPlaced := ports[l.Port]; isPlaced {
+				continue
+			}
+			port := l.Port
+			for _, first := range c.Brokers()[0].Listeners(key) {
+				if first.Name == l.Name {
+					port = first.Port
+				}
+			}
+			if a.Port != 0 && key == "listeners" {
+				port = a.Port
+			}
+			for taken[port] {
+				port++
+			}
+			taken[port] = true
+			ports[l.Port] = port
+		}
+	}
+	return ports
+}
+
+// placeListeners moves the model's listeners to the new broker's host and ports, and leaves out those of a controller.
+func (d draft) placeListeners(a Addition, ports map[int]int) (notes []string) {
+	ofControllers := strings.Split(strings.ToUpper(strings.ReplaceAll(d.Get("controller.listener.names"), " ", "")), ",")
+	d.change(func(key, value string) string {
+		if !isAddress(key) || value == "" {
+			return value
+		}
+		var entries []string
+		for entry := range strings.SplitSeq(value, ",") {
+			l, ok := parseListener(entry)
+			if slices.Contains(ofControllers, strings.ToUpper(l.Name)) {
+				continue
+			}
+			host, isSure := d.hostFor(key, l, a.Host)
+			port, isBound := ports[l.Port]
+			if ok {
+				entry = JoinListeners(Listener{l.Name, host, cmp.Or(port, l.Port)})
+			}
+			if !ok || !isSure || !isBound {
+				notes = append(notes, fmt.Sprintf("Check %s in %s: node %d does not have its own host and port there.", entry, key, d.model.ID))
+			}
+			entries = append(entries, entry)
+		}
+		return strings.Join(entries, ",")
+	})
+	return notes
+}
+
+func (d draft) hostFor(key string, l Listener, host string) (_ string, isSure bool) {
+	isNeededByOthers := l.Name == d.model.ForClients().Name || strings.EqualFold(l.Name, d.Get("inter.broker.listener.name"))
+	switch {
+	case key == "listeners" && isNeededByOthers && l.Host == bindHost(d.model.Host()):
+		return bindHost(host), true
+	case l.Host == "" || net.ParseIP(l.Host).IsUnspecified() || hasReference(l.Host) || IsLocal(l.Host) && !isNeededByOthers:
+		return l.Host, true
+	}
+	return host, sameMachine(l.Host, d.model.Host())
+}

@@ -1,0 +1,118 @@
+package clusterdir
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/config"
+)
+
+// ErrBrokersDiffer is returned if only the operator can say whose settings a new broker gets.
+var ErrBrokersDiffer = errors.New("the files of the brokers differ")
+
+const auditKey = "audit.log.file"
+
+func isAddress(key string) bool {
+	return key == "listeners" || key == "advertised.listeners" || slices.Contains(httpKeys, key)
+}
+
+// isOwnFile reports whether a setting names something that only one node may write.
+func isOwnFile(key string) bool { return slices.Contains(dataKeys, key) || key == auditKey }
+
+func isKeyStore(key string) bool {
+	return strings.Contains(key, "ssl.keystore.") || strings.HasSuffix(key, "ssl.key.password")
+}
+
+func isOfStore(key string) bool { return hasPrefix(key, "remote.log.storage.", "rsm.config.") }
+
+// mustAgree reports whether the wrong choice for a setting can let somebody in, leave that unrecorded, or lose remote segments.
+func mustAgree(key string) bool {
+	return isOfStore(key) || key == "web.console" || !isKeyStore(key) && hasPrefix(key, "ssl.", "sasl.", "listener.", "super.users", "authorizer.",
+		"allow.", "principal.", "delegation.", "audit.", "schema.registry.authentication", "schema.registry.allow.")
+}
+
+func hasPrefix(key string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+}
+
+// compared returns what brokers should have alike of a setting.
+func (d draft) compared(key string) string {
+	value := d.Get(key)
+	switch {
+	case isDirList(key) || slices.Contains([]string{"node.id", "broker.id", "process.roles", rackKey, KeyStoreKey}, key):
+		return ""
+	case isAddress(key) || key == auditKey:
+		return strconv.FormatBool(value != "")
+	}
+	return value
+}
+
+func keysOf(drafts []draft) []string {
+	all := map[string]string{}
+	for _, d := range drafts {
+		maps.Copy(all, d.props)
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+func allAgree(drafts []draft, key string) bool {
+	return !slices.ContainsFunc(drafts, func(d draft) bool { return d.Get(key) != drafts[0].Get(key) })
+}
+
+// dissenters returns the ids of the other models that differ from this one, by setting.
+func (d draft) dissenters(drafts []draft) (ids map[string][]string, total int) {
+	ids = map[string][]string{}
+	for _, key := range keysOf(drafts) {
+		for _, other := range drafts {
+			if other.compared(key) != d.compared(key) {
+				ids[key] = append(ids[key], strconv.Itoa(other.model.ID))
+				total++
+			}
+		}
+	}
+	return ids, total
+}
+
+func (d draft) keepsLongest(drafts []draft) bool {
+	return !slices.ContainsFunc(drafts, func(other draft) bool {
+		return config.RemovesSooner(config.InheritedCleanup(other.props), config.InheritedCleanup(d.props)) != nil
+	})
+}
+
+// choose takes one whole file, because a mixture of several is a configuration that nobody has tried. A leader that removes records
+// does so for all replicas, so the model must keep every record that any broker keeps. Of such brokers the most typical one is taken.
+// No value is shown, since it may be a password.
+func choose(drafts []draft, like int) (chosen draft, notes []string, err error) {
+	candidates := slices.DeleteFunc(slices.Clone(drafts), func(d draft) bool {
+		return d.model.ID != like && (like != 0 || !d.keepsLongest(drafts))
+	})
+	var undecided []string
+	if len(candidates) == 0 && (like != 0 || len(drafts) == 0) {
+		return chosen, nil, fmt.Errorf("the directory has no file of a broker with the id %d", like)
+	} else if len(candidates) == 0 {
+		candidates = drafts
+		undecided = config.BrokerCleanupKeys()
+	}
+	chosen = slices.MinFunc(candidates, func(a, b draft) int {
+		_, ofA := a.dissenters(drafts)
+		_, ofB := b.dissenters(drafts)
+		return ofA - ofB
+	})
+	var conflicts []string
+	dissenters, _ := chosen.dissenters(drafts)
+	for _, key := range slices.Sorted(maps.Keys(dissenters)) {
+		difference := fmt.Sprintf("%s (node %d and node %s)", key, chosen.model.ID, strings.Join(dissenters[key], ", "))
+		notes = append(notes, fmt.Sprintf("The brokers differ in %s. The new one is like node %d.", difference, chosen.model.ID))
+		if like == 0 && (mustAgree(key) || slices.Contains(undecided, key)) {
+			conflicts = append(conflicts, difference)
+		}
+	}
+	if len(conflicts) > 0 {
+		return chosen, nil, fmt.Errorf("%w in %s", ErrBrokersDiffer, strings.Join(conflicts, ", "))
+	}
+	return chosen, notes, nil
+}
