@@ -46,6 +46,12 @@ func (c *Cluster) Add(a Addition) (n *Node, notes []string, err error) {
 	neighbours := slices.DeleteFunc(slices.Clone(c.Nodes), func(other *Node) bool { return !sameMachine(other.Host(), a.Host) })
 	chosen.separateFiles(neighbours)
 	notes = append(notes, chosen.placeListeners(a, c.portsFor(a, chosen.model, neighbours))...)
+	for _, key := range keysOf(drafts) {
+		namesModel := replaceWord(n.Get(key), chosen.model.Host(), a.Host) != n.Get(key)
+		if len(drafts) == 1 && namesModel && !isAddress(key) && !strings.HasPrefix(key, "controller.quorum.") {
+			notes = append(notes, fmt.Sprintf("Check %s: it names %s, as it does for the only other broker.", key, chosen.model.Host()))
+		}
+	}
 	c.insert(n)
 	return n, notes, nil
 }

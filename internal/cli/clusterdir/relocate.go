@@ -64,27 +64,39 @@ func (c *Cluster) Relocate(n *Node) (former string) {
 	}
 	moves := []move{{former, c.Dir}}
 	for _, dir := range n.Dirs() {
-		if whole, ok := movedWithData(moves[0], dir); ok {
-			moves = append(moves, whole, move{whole.from + StoreSuffix, whole.to + StoreSuffix})
-		}
+		moves = append(moves, movesOfData(moves[0], dir, IsLocal(n.Host()))...)
 	}
 	n.follow(moves...)
 	return former
 }
 
-// movedWithData returns the move of the folder that has both the files and a directory with data, if the data has come along. If it
-// has stayed behind, the node must find it there. Data that does not exist yet comes along if it is in one of the usual places.
-func movedWithData(files move, data string) (whole move, ok bool) {
-	whole = files
+// movesOfData returns the moves in the folder that had both the files and a directory with data, if the data has come along. What
+// has stayed behind, the node must find where it was. Data on this machine that does not exist yet comes along from the usual places.
+func movesOfData(files move, data string, isLocal bool) (moves []move) {
+	whole := files
 	for !isBelow(data, whole.from) {
 		whole = move{filepath.Dir(whole.from), filepath.Dir(whole.to)}
 		if whole.from == filepath.Dir(whole.from) {
-			return whole, false
+			return nil
 		}
 	}
-	parent := filepath.Dir(data)
-	isUsual := parent == whole.from || parent == filepath.Join(files.from, "..", "data")
-	return whole, exists(movePath(data, whole)) || isUsual && !exists(data)
+	isOfUp := filepath.Dir(data) == whole.from
+	isUsual := isOfUp || filepath.Dir(data) == filepath.Join(files.from, "..", "data")
+	comesAlong := exists(movePath(data, whole)) || isLocal && isUsual && !exists(data)
+	if !comesAlong {
+		return nil
+	}
+	entries, _ := os.ReadDir(whole.from) // none after a rename
+	for _, entry := range entries {
+		path := filepath.Join(whole.from, entry.Name())
+		if !exists(movePath(path, whole)) {
+			moves = append(moves, move{path, path})
+		}
+	}
+	if isOfUp {
+		moves = append(moves, move{whole.from + StoreSuffix, whole.to + StoreSuffix})
+	}
+	return append(moves, whole)
 }
 
 // follow changes all paths in a file, also those in URLs, in JAAS entries and in references to config providers. The first move that

@@ -50,7 +50,15 @@ func (c *Cluster) Create() error {
 	if err := checkDir(c.Dir); err != nil {
 		return err
 	}
-	return clusterdir.CreateWhole(c.Dir, c.writeAll)
+	err := clusterdir.CreateWhole(c.Dir, c.writeAll)
+	if err != nil {
+		return err
+	}
+	written, err := clusterdir.Open(c.Dir, c.Kind)
+	if err == nil {
+		c.Nodes = written.Nodes
+	}
+	return err
 }
 
 func checkDir(dir string) error {

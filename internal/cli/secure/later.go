@@ -64,7 +64,7 @@ func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Nod
 func (c *Cluster) sharedNames() []string {
 	first := c.Nodes[0]
 	cert, err := readCertificate(c.keyStore(first))
-	if err != nil { // the key may be only on its machine
+	if err != nil || cert.VerifyHostname(first.Host()) != nil { // the key is only on its machine, or its own name is not known
 		return nil
 	}
 	return slices.DeleteFunc(namesOf(cert), func(name string) bool { return slices.Contains(c.namesFor(first.Host()), name) })

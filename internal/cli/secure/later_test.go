@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -139,4 +140,16 @@ func TestRenewSaysWhichFileGoesWhere(t *testing.T) {
 	if want := "safe/node-2.pem to " + filepath.ToSlash(onMachine) + " on k2"; !strings.Contains(out, want) || strings.Contains(out, "node-1.pem") {
 		t.Errorf("want only %q in:\n%s", want, out)
 	}
+}
+
+func TestADiskThatStaysBehindStaysInUse(t *testing.T) {
+	root := filepath.ToSlash(t.TempDir())
+	t.Chdir(root)
+	succeeds(t, "--dir", "a/secure")
+	c, err := Open(root + "/a/secure")
+	must(t, err)
+	c.Nodes[0].Set("log.dirs", root+"/a/data/node-1,"+root+"/a/disk/node-1")
+	must(t, errors.Join(c.Save(), os.MkdirAll("b/data/node-1", 0o755), os.MkdirAll("a/disk/node-1", 0o755), os.Rename("a/secure", "b/secure")))
+	succeeds(t, "--dir", "b/secure", "--relocate")
+	wantSettings(t, "b/secure/node-1.properties", "log.dirs="+root+"/b/data/node-1,"+root+"/a/disk/node-1")
 }

@@ -1,0 +1,39 @@
+package mutants
+
+// folders has mistakes with which gregor up or gregor secure would give a node the wrong settings, or the wrong data.
+var folders = []mutation{{
+	name: "an added broker follows one that removes records sooner",
+	file: "cli/clusterdir/model.go",
+	old:  "!d.keepsLongest(drafts)",
+	new:  "false",
+	pkg:  "internal/cli/secure",
+	test: "TestAnAddedNodeKeepsWhatAnyBrokerKeeps",
+}, {
+	name: "an added broker gets one of two security settings",
+	file: "cli/clusterdir/model.go",
+	old:  "len(conflicts) > 0",
+	new:  "false",
+	pkg:  "internal/cli/secure",
+	test: "TestTheOperatorDecidesBetweenFilesWithoutASafeChoice",
+}, {
+	name: "a disk that has stayed behind is looked for at the new place",
+	file: "cli/clusterdir/relocate.go",
+	old:  "!exists(movePath(path, whole))",
+	new:  "false",
+	pkg:  "internal/cli/secure",
+	test: "TestADiskThatStaysBehindStaysInUse",
+}, {
+	name: "a copied folder keeps the paths of its original",
+	file: "cli/clusterdir/relocate.go",
+	old:  "n.follow(moves...)",
+	new:  "n.follow(moves[0])",
+	pkg:  "internal/cli/up",
+	test: "TestACopiedOrRenamedClusterUsesOnlyItsOwnFiles",
+}, {
+	name: "a copied folder may share data with its original",
+	file: "cli/up/layout.go",
+	old:  "return tool.SameFile(old, dir)",
+	new:  "return false",
+	pkg:  "internal/cli/up",
+	test: "TestACopyThatSharesDataWithItsOriginalIsRefused",
+}}
