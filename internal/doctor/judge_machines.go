@@ -66,7 +66,7 @@ func judgeDisk(b *broker, d logDir, bytesPerSecond float64) (found findings) {
 	if fullWithin(diskNoteTime) {
 		problem += fmt.Sprintf(" At %s/s it is full in %s, unless retention deletes segments first.", words.Size(bytesPerSecond), roughly(free/bytesPerSecond))
 	}
-	const advice = "Lower retention.ms or retention.bytes of the largest topics (kafka-log-dirs.sh --describe), move partitions, or add space."
+	advice := spaceAdvice(b)
 	switch {
 	case share < diskErrorShare:
 		found.add(StatusError, problem, advice)
@@ -76,6 +76,16 @@ func judgeDisk(b *broker, d logDir, bytesPerSecond float64) (found findings) {
 		found.add(StatusNote, problem, advice)
 	}
 	return found
+}
+
+// spaceAdvice says how to free a broker's disks. The usual way would first delete the whole remote part of a tiered topic.
+func spaceAdvice(b *broker) string {
+	if len(b.Samples[0].tieredBytes) == 0 && len(b.Samples[1].tieredBytes) == 0 {
+		return "Lower retention.ms or retention.bytes of the largest topics (kafka-log-dirs.sh --describe), move partitions, or add space."
+	}
+	return "For tiered topics, lower local.retention.ms or local.retention.bytes, and repair the remote store if copies fail. " +
+		"Their total retention frees the disk only after it has deleted all remote records. " +
+		"Lower the retention of other large topics (kafka-log-dirs.sh --describe), move partitions, or add space."
 }
 
 // judgeClocks reports only differences that a slow answer cannot explain.

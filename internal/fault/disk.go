@@ -28,7 +28,7 @@ type fillable struct {
 func (d fillable) FreeBytes(name string) (free, total int64, err error) {
 	free, total, err = d.FS.FreeBytes(name)
 	if d.machine.DiskFull.Load() {
-		free = 0
+		free = min(free, 1<<20) // with less, the offsets of groups would be refused too
 	}
 	return free, total, err
 }

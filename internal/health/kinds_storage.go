@@ -59,7 +59,9 @@ func logKinds() []Description {
 		Kind:     DiskFull,
 		Severity: Error,
 		Summary:  "A disk is full, and records are refused.",
-		Advice:   "Delete topics, lower their retention, enlarge the disk, or move replicas with gregor balance.",
+		Advice: "Delete topics, lower their retention, enlarge the disk, or move replicas with gregor balance. " +
+			"For a tiered topic, lower only local.retention.ms or local.retention.bytes, and repair the store if copies fail: " +
+			"its total retention deletes the remote records first.",
 	}, {
 		Kind:     FileOperationFailed,
 		Severity: Warning,

@@ -32,10 +32,10 @@ func copyKinds() []Description {
 		Kind:     RemoteCopiesNotFound,
 		Severity: Error,
 		Patience: 30 * time.Second,
-		Summary:  "A broker does not find segments in its store that were copied there, so it keeps its local segments, and may not copy after them.",
-		Advice: "Check that the store can be reached, and that all brokers have the same bucket and prefix. " +
-			"A directory must be one that all of them share. If the objects are gone for good, give up the remote records of the topic " +
-			"with remote.storage.enable=false and remote.log.delete.on.disable=true, and then switch tiered storage on again.",
+		Summary:  "A broker cannot read the remote copies of its local segments, so it keeps those on its disk.",
+		Advice: "Check that the store can be reached, and that all brokers have the same bucket, prefix and key pairs. " +
+			"A leader copies lost segments again, after gregor tiered claim if the bucket was emptied. If only a follower has the records, " +
+			"make it the leader. If no replica has them, put the objects back, or give those records up with kafka-delete-records.",
 	}, {
 		Kind:     RemoteDeletionFailing,
 		Severity: Warning,

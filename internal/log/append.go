@@ -34,7 +34,7 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, t appendOptions) (
 	cfg := l.config.Load()
 	nowMs := l.now().UnixMilli()
 	origin := t.origin
-	if err := l.hasRoom(len(records), origin); err != nil {
+	if err := l.hasRoom(records, origin); err != nil {
 		return AppendInfo{}, err
 	}
 	records, err := l.prepare(records, cfg, origin, nowMs)
@@ -110,7 +110,7 @@ func (l *Log) AppendFollower(records []byte) (AppendInfo, error) {
 // Such a batch can be in the response: a leader that is deposed while it sends truncates its log and appends the batches of its
 // successor.
 func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, error) {
-	if err := l.hasRoom(len(records), Replication); err != nil {
+	if err := l.hasRoom(records, Replication); err != nil {
 		return AppendInfo{}, err
 	}
 	first, last := int64(-1), int64(-1)
@@ -269,6 +269,7 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t appendOptio
 	s.written = position + int64(len(records))
 	if position == 0 {
 		s.firstTs = info.MaxTimestampMs
+		s.begunMs = l.now().UnixMilli()
 	}
 	l.next = info.LastOffset + 1
 	l.prepareRoll(s, position, cfg)

@@ -111,6 +111,7 @@ func (b *background) beginIn(dir *logDir) {
 		b.checkpoint(dir, d.checkpointStarts)
 	})
 	b.repeat(dir, min(o.InitialTaskDelay, o.RetentionCheckInterval), func() time.Duration { return b.retention(dir) })
+	b.every(dir, fullRetentionInterval, func() { b.retentionIfFull(dir) })
 	b.every(dir, max(o.RetentionCheckInterval, minIdle), func() { b.releaseIdle(dir) })
 	b.every(dir, o.ProducerCheckInterval, func() { b.eachLog(dir, (*Log).ExpireProducers) })
 }

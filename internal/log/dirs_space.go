@@ -11,11 +11,15 @@ import (
 	"gregor/internal/health"
 	"gregor/internal/log/vfs"
 	"gregor/internal/logreport"
+	"gregor/internal/record"
 )
 
 // When a disk is completely full, the broker cannot write the metadata log, committed offsets and checkpoints, and cannot even
 // delete topics to free space. So a part of the disk is reserved for these writes. When less is free, clients' records are
 // refused, on leaders and followers, until there is space again.
+//
+// Clients also cause the writes of groups, which could use up the reserve. So its last part is only for the writes that free space:
+// the metadata, the list of remote segments, the ends of transactions, and the small files of the logs.
 
 const (
 	// spaceInterval is how often the free space of a directory is checked.
@@ -31,6 +35,7 @@ type dirSpace struct {
 	fullLoggedMs atomic.Int64              // when the full disk was logged last; 0: not since it had space
 
 	noSpace         atomic.Pointer[error] // why clients may not write; see watchSpace
+	lastPart        atomic.Bool           // only the last part of the reserve is free
 	writtenSince    atomic.Int64          // bytes written since the last check of the free space
 	checkAfterBytes atomic.Int64          // bytes until the next check
 	spaceMu         sync.Mutex
@@ -131,7 +136,9 @@ func (d *Dirs) watchSpace(dir *logDir) {
 		reserve = min(total/reserveShare, maxReserve)
 	}
 	dir.writtenSince.Store(0)
-	dir.checkAfterBytes.Store(reserve / 8)
+	lastPart := min(reserve/8, lastPartBytes)
+	dir.lastPart.Store(free < lastPart)
+	dir.checkAfterBytes.Store(min(reserve/8, max(free, lastPart)/4))
 	d.dropBallast(dir)
 	was := dir.noSpace.Load()
 	switch {
@@ -154,11 +161,11 @@ func (d *Dirs) watchSpace(dir *logDir) {
 		dir.fullSince = d.o.Clock()
 	}
 	dir.staysFull.Store(dir.noSpace.Load() != nil && d.o.HangTimeout > 0 && d.o.Clock().Sub(dir.fullSince) >= d.o.HangTimeout)
-	dir.exhausted.Store(dir.staysFull.Load() && (dir.exhausted.Load() || free < min(reserve/8, exhaustedBytes)))
+	dir.exhausted.Store(dir.staysFull.Load() && (dir.exhausted.Load() || free < lastPart))
 }
 
-// exhaustedBytes is the free space with which one more batch may not fit.
-const exhaustedBytes = 1 << 20
+// lastPartBytes is the most that is kept for the writes that free space.
+const lastPartBytes = 1 << 20
 
 // Full lists the ids of the directories that have refused records for lack of space for DirsOptions.HangTimeout. It touches no disk.
 func (d *Dirs) Full() [][16]byte {
@@ -170,13 +177,13 @@ func (d *Dirs) Exhausted() [][16]byte {
 	return d.idsWhere(func(dir *logDir) bool { return dir.exhausted.Load() })
 }
 
-// spaceCheck returns a function that says why a log's directory refuses so many bytes of clients; nil for internal topics. The
-// function checks the disk again after enough bytes were written.
-func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int) error {
-	if strings.HasPrefix(topic, "__cluster_metadata") || logreport.UsesReserve(topic) {
+// spaceCheck returns the Options.Room of a log. That checks the disk again after enough bytes were written.
+func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int, origin Origin) error {
+	if strings.HasPrefix(topic, "__cluster_metadata") || logreport.FreesSpace(topic) {
 		return nil
 	}
-	return func(bytes int) error {
+	usesReserve := logreport.UsesReserve(topic)
+	return func(bytes int, origin Origin) error {
 		if after := dir.checkAfterBytes.Load(); dir.writtenSince.Add(int64(bytes)) > after && after > 0 {
 			dir.spaceMu.Lock()
 			if dir.writtenSince.Load() > after {
@@ -184,17 +191,60 @@ func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int) error {
 			}
 			dir.spaceMu.Unlock()
 		}
-		if err := dir.noSpace.Load(); err != nil {
-			return *err
+		if usesReserve && !dir.lastPart.Load() || !usesReserve && origin == Coordinator {
+			return nil
 		}
-		return nil
+		return dir.whyFull()
 	}
 }
 
-// hasRoom returns an error if the log's directory refuses records of an origin.
-func (l *Log) hasRoom(bytes int, origin Origin) error {
-	if l.o.Room == nil || origin != Client && origin != Replication {
+func (dir *logDir) whyFull() error {
+	if err := dir.noSpace.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// CheckSpace returns ErrNoSpace while the log's directory refuses the records of clients, also if its topic may use the reserve.
+func (l *Log) CheckSpace() error {
+	if l.o.whyFull == nil {
 		return nil
 	}
-	return l.o.Room(bytes)
+	return l.o.whyFull()
+}
+
+// hasRoom returns an error if the log's directory refuses batches of an origin. It takes markers: no segment with an open transaction
+// is copied or compacted, and a marker counts only when the followers have it.
+func (l *Log) hasRoom(batches []byte, origin Origin) error {
+	if l.o.Room == nil {
+		return nil
+	}
+	err := l.o.Room(len(batches), origin)
+	if err != nil && origin != Client && areMarkers(batches) {
+		return nil
+	}
+	return err
+}
+
+func areMarkers(batches []byte) bool {
+	for len(batches) > 0 {
+		b, rest, err := record.Next(batches)
+		if err != nil || !b.IsControl() {
+			return false
+		}
+		batches = rest
+	}
+	return true
+}
+
+// fullRetentionInterval is how often the retention is checked on a full disk, where producers wait for it.
+const fullRetentionInterval = 5 * time.Second
+
+func (b *background) retentionIfFull(dir *logDir) {
+	if dir.whyFull() == nil {
+		return
+	}
+	b.eachLog(dir, func(l *Log) {
+		_, _ = l.DeleteOldSegments() // the regular check reports a failure
+	})
 }

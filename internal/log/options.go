@@ -68,9 +68,10 @@ type Options struct {
 	// Full is called each time that a write fails because the disk is full; may be nil.
 	Full func(l *Log, err error)
 
-	// Room returns an error if so many bytes of clients or leaders must be refused, though the disk may not be full; nil:
+	// Room returns an error if so many bytes of an origin must be refused, though the disk may not be full; nil:
 	// never.
-	Room func(bytes int) error
+	Room    func(bytes int, origin Origin) error
+	whyFull func() error // see CheckSpace
 
 	// Damaged is called each time that damaged records are found; may be nil. It must return at once.
 	Damaged func(l *Log)

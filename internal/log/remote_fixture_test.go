@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"testing"
+	"time"
 
 	"gregor/internal/health"
 	"gregor/internal/log/vfs"
@@ -134,9 +135,15 @@ func (n *tieredNode) moveToRemote(end int64) *tieredNode {
 	return n
 }
 
+// seenNow is a look at all copies.
+func (n *tieredNode) seenNow() SeenCopies {
+	end := n.l.Copied()
+	return SeenCopies{End: end, LastEpoch: n.l.epochs.forOffset(end - 1), Until: time.Now().Add(time.Hour)}
+}
+
 func (n *tieredNode) retain() {
 	n.t.Helper()
-	_, err := n.l.DeleteOldSegments()
+	_, err := n.l.DeleteSeen(n.seenNow())
 	n.must(err)
 }
 

@@ -9,6 +9,8 @@ import (
 // remotePart is what a log knows of its records in the remote tier.
 type remotePart struct {
 	copied atomic.Int64 // see SetCopied; changed with mu held
+	due    atomic.Int64 // see DueEnd
+	lost   atomic.Bool  // see SetCopyLost
 
 	// possible says that the log may start below its first segment, now or later. confirmed says that this is more than a suspicion.
 	// Both are changed with mu held. See remote_start.go.
@@ -51,7 +53,7 @@ func (l *Log) LocalAborted(from, end int64) ([]AbortedTxn, error) {
 }
 
 // SetCopied says that every local record below end is in the remote tier, and that the last of them has a leader epoch. Local
-// retention deletes only below end. It is kept in memory only.
+// retention deletes only below end, and only in DeleteSeen. The offset is kept in memory only.
 //
 // The caller has compared the remote segments with the epochs of this log, but a truncation may have come in between. So the call
 // is ignored unless the record before end is committed and has that epoch: two logs that have the same epoch at an offset are the
@@ -73,3 +75,9 @@ func (l *Log) SetCopied(end int64, lastEpoch int32) {
 
 // Copied is the offset below which every local record is known to be in the remote tier; -1 if nothing is known.
 func (l *Log) Copied() int64 { return l.remote.copied.Load() }
+
+// SetCopyLost says whether the last look at the store has missed a copy of local records. The leader may have deleted its own.
+func (l *Log) SetCopyLost(lost bool) { l.remote.lost.Store(lost) }
+
+// CopyLost reports whether this log may be the last that has some records: see SetCopyLost.
+func (l *Log) CopyLost() bool { return l.remote.lost.Load() }

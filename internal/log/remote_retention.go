@@ -2,17 +2,45 @@ package log
 
 import (
 	"errors"
+	"time"
 
 	"gregor/internal/log/vfs"
 )
 
-// deleteTiered is DeleteOldSegments for a log that has tiered storage, or may have a remote part. structure is held.
+// Local retention has two steps, because a check of the retention must not wait for the store. DeleteOldSegments only notes which
+// copied segments are due. Tiered storage then looks at their copies, and calls DeleteSeen.
+
+// SeenCopies says that the store has just shown copies of all local records below an offset.
+type SeenCopies struct {
+	End       int64
+	LastEpoch int32     // of the record before End: a truncation may have replaced it since
+	Until     time.Time // by time.Now; the look is too old after that
+}
+
+// DueEnd returns the offset below which the last check of the retention would have deleted the local segments, had it seen their copies.
+// Nothing is due unless that is above the local start.
+func (l *Log) DueEnd() int64 { return min(l.remote.due.Load(), l.Copied()) }
+
+// FirstSegmentEnd returns the offset after the segment that has the local start.
+func (l *Log) FirstSegmentEnd() int64 {
+	list := *l.segments.Load()
+	next := max(floor(list, l.start.Load()), 0) + 1
+	if next == len(list) {
+		return l.EndOffset()
+	}
+	return list[next].base
+}
+
+// DeleteSeen is DeleteOldSegments for a caller that has looked at the copies.
+func (l *Log) DeleteSeen(seen SeenCopies) (int, error) { return l.deleteOld(seen) }
+
+// deleteTiered is deleteOld for a log that has tiered storage, or may have a remote part. structure is held.
 //
 // What it deletes may still be served, from the remote tier. So unlike other retention it must leave a whole log after a power
 // failure: with the leader epochs and the producers of the deleted records, and without a gap between the local segments.
-func (l *Log) deleteTiered() (int, error) {
+func (l *Log) deleteTiered(seen SeenCopies) (int, error) {
 	cfg := l.config.Load()
-	n, err := l.countTiered(cfg)
+	n, err := l.countTiered(cfg, seen)
 	if err != nil || cfg.provisional {
 		return 0, err
 	}
@@ -27,7 +55,7 @@ func (l *Log) deleteTiered() (int, error) {
 	if err := l.secureBoundaries(list[:n+1]); err != nil && !isNoSpace(err) {
 		return 0, err
 	}
-	snapshots, taken := l.takeTiered(cfg, n)
+	snapshots, taken := l.takeTiered(cfg, n, seen)
 	if !taken {
 		return 0, nil
 	}
@@ -40,7 +68,7 @@ func (l *Log) deleteTiered() (int, error) {
 
 // countTiered returns how many sealed segments from the first on may be deleted. If the active segment is overdue too, it is rolled,
 // so that it gets copied.
-func (l *Log) countTiered(cfg *Config) (int, error) {
+func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.usable(); err != nil || cfg.provisional {
@@ -55,24 +83,32 @@ func (l *Log) countTiered(cfg *Config) (int, error) {
 		return 0, err
 	}
 	// While earlier segments wait for their copy, a roll would only make small segments.
-	if sealed := l.Segments() - 1; n > sealed && l.countDispensable(cfg) == sealed {
+	if sealed := l.Segments() - 1; n > sealed && l.countDispensable(cfg, l.Copied()) == sealed {
 		if _, err := l.roll(l.next, cfg); err != nil && !(isNoSpace(err) && sealed > 0) {
 			return 0, l.writeFailed(err)
 		}
 	}
-	return min(n, l.countDispensable(cfg)), nil
+	n = min(n, l.countDispensable(cfg, l.Copied()))
+	l.remote.due.Store((*l.segments.Load())[n].base)
+	return min(n, l.countDispensable(cfg, l.seenEnd(seen))), nil
 }
 
-// countDispensable returns how many sealed segments from the first on the log can do without, once they are old enough. mu is held.
-//
-// With local retention a record must stay readable, so its segment must end at or below Copied or the log start. Nothing else
-// counts, not even that this process has uploaded it: see SetCopied.
-func (l *Log) countDispensable(cfg *Config) int {
+// seenEnd returns how far a look at the copies still holds. mu is held.
+func (l *Log) seenEnd(seen SeenCopies) int64 {
+	if time.Now().After(seen.Until) || l.epochs.forOffset(seen.End-1) != seen.LastEpoch {
+		return -1
+	}
+	return min(seen.End, l.Copied())
+}
+
+// countDispensable returns how many sealed segments from the first on the log can do without, if the store has its records below an
+// offset. With local retention a record must stay readable, so its segment must end at or below that offset or the log start. mu is held.
+func (l *Log) countDispensable(cfg *Config, stored int64) int {
 	list := *l.segments.Load()
 	if !cfg.Tiering.copies() {
 		return len(list) - 1
 	}
-	return max(floor(list, max(l.remote.copied.Load(), l.start.Load())), 0)
+	return max(floor(list, max(stored, l.start.Load())), 0)
 }
 
 // copies reports whether segments are copied to the remote tier, so that local retention applies.
@@ -123,11 +159,11 @@ func (l *Log) secureSnapshot(list []*segment, end int64) error {
 }
 
 // takeTiered removes the first n segments from the list, and returns the snapshots that go with them. It does nothing if the settings
-// or Copied have changed since the segments were counted.
-func (l *Log) takeTiered(cfg *Config, n int) (snapshots []int64, taken bool) {
+// or Copied have changed since the segments were counted, or if a slow disk has let the look at the copies grow old.
+func (l *Log) takeTiered(cfg *Config, n int, seen SeenCopies) (snapshots []int64, taken bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.usable() != nil || *l.config.Load() != *cfg || l.countDispensable(cfg) < n {
+	if l.usable() != nil || *l.config.Load() != *cfg || l.countDispensable(cfg, l.seenEnd(seen)) < n {
 		return nil, false
 	}
 	list := *l.segments.Load()
@@ -161,4 +197,31 @@ func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
 		return err
 	}
 	return l.refreshRemoteNote() // a full disk may have room now
+}
+
+// ExpiredEnd returns how far retention.ms and retention.bytes pass the sealed segments, once they have passed all records below a local
+// offset. It stops at a segment whose age cannot be read: its copy fails too, and reports why.
+func (l *Log) ExpiredEnd(cfg *Config, from, nowMs int64) int64 {
+	list := *l.segments.Load()
+	first := floor(list, from)
+	if first < 0 {
+		return from
+	}
+	var bytesAfter int64
+	for _, s := range list[first:] {
+		bytesAfter += s.size.Load()
+	}
+	isTooOld := func(s *segment) bool {
+		timestampMs, err := l.ageTimestamp(s)
+		return err == nil && nowMs-timestampMs > cfg.RetentionMs
+	}
+	for i := first; i+1 < len(list) && list[i+1].base <= l.HighWatermark(); i++ {
+		bytesAfter -= list[i].size.Load()
+		isExpired := cfg.RetentionBytes >= 0 && bytesAfter >= cfg.RetentionBytes || cfg.RetentionMs >= 0 && isTooOld(list[i])
+		if !isExpired {
+			break
+		}
+		from = list[i+1].base
+	}
+	return from
 }

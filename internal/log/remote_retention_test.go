@@ -4,6 +4,7 @@ import (
 	"errors"
 	"syscall"
 	"testing"
+	"time"
 
 	"gregor/internal/health"
 	"gregor/internal/log/vfs"
@@ -69,7 +70,7 @@ func TestLocalRetentionRollsAnOverdueSegmentOnceTheOthersAreCopied(t *testing.T)
 	n.wantOpenTransaction()
 }
 
-func TestWithoutCopyingTheTotalRetentionRaisesTheStart(t *testing.T) {
+func TestWithoutCopyingTheTotalRetentionGoesFromTheStartOfTheLog(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
 	cfg := tieredConfig(func(cfg *Config) { cfg.Tiering.CopyDisabled = true })
 	n.l.SetConfig(cfg)
@@ -78,6 +79,11 @@ func TestWithoutCopyingTheTotalRetentionRaisesTheStart(t *testing.T) {
 	n.wantStarts(0, 4)
 
 	n.clock.ms += cfg.RetentionMs + 9
+	n.retain()
+	n.wantStarts(0, 4) // the remote records may be younger
+
+	_, err := n.l.DeleteRecordsBefore(4)
+	n.must(err)
 	n.retain()
 	n.wantStarts(8, 8)
 	n.losePower(n.disk.Crash(nil))
@@ -185,5 +191,63 @@ func TestLocalRetentionFollowsAChangeWhileItRuns(t *testing.T) {
 			n.retain()
 			n.wantStarts(0, 0)
 		})
+	}
+}
+
+func TestLocalRetentionNeedsAFreshLookAtItsOwnRecords(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetCopied(8, 3)
+	later := time.Now().Add(time.Hour)
+	for _, seen := range []SeenCopies{{}, {End: 8, LastEpoch: 3, Until: time.Now().Add(-time.Second)}, {End: 8, LastEpoch: 2, Until: later}} {
+		_, err := n.l.DeleteSeen(seen)
+		n.must(err)
+		n.wantStarts(0, 0)
+	}
+	if got := n.l.DueEnd(); got != 8 {
+		t.Errorf("the segments below %d are due, want 8", got)
+	}
+	_, err := n.l.DeleteSeen(SeenCopies{End: 5, LastEpoch: 2, Until: later})
+	n.must(err)
+	n.wantStarts(0, 4)
+}
+
+func TestTimestampInTheFutureDoesNotStopLocalRetention(t *testing.T) {
+	n := newTieredNode(t)
+	n.l.SetConfig(tieredConfig(func(cfg *Config) {
+		cfg.Tiering = Tiering{Enabled: true, LocalRetentionMs: 1000, LocalRetentionBytes: -1}
+	}))
+	_, err := n.l.AppendLeader(batchAt(testEpochMs+3_000_000, "early"), 0, Client)
+	n.must(err)
+	n.must(n.l.Roll())
+	n.l.SetHighWatermark(1)
+	n.l.SetCopied(1, 0)
+	n.retain()
+	n.wantStarts(0, 0)
+	n.clock.ms += 1001
+	n.retain()
+	n.wantStarts(0, 1)
+}
+
+func TestIdleSegmentIsRolledByTheClockAlsoAfterARestart(t *testing.T) {
+	for _, c := range []struct {
+		aheadMs int64
+		restart bool
+	}{{0, false}, {-3_000_000, false}, {3_000_000, false}, {0, true}, {3_000_000, true}} {
+		n := newTieredNode(t)
+		n.clock.ms += 5000 // the time of an empty segment does not count
+		_, err := n.l.AppendLeader(batchAt(n.clock.ms+c.aheadMs, "only"), 0, Client)
+		n.must(err)
+		if c.restart {
+			n.stop()
+			n.start()
+		}
+		n.l.SetConfig(tieredConfig(func(cfg *Config) { cfg.SegmentMs = 1000 }))
+		for i, want := range []int{1, 2, 2, 2} {
+			n.clock.ms += 600
+			n.must(n.l.RollIfOld())
+			if got := n.l.Segments(); got != want {
+				t.Errorf("%+v: after %d ms the log has %d segments, want %d", c, 600*(i+1), got, want)
+			}
+		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 // first segment or later; a log with it must never conclude that from its files. Only these raise its start:
 //
 //   - DeleteRecordsBefore, SetStartOffset, FollowStart, TruncateFullyAndStartAt and ContinueAfter, to the offset that the caller names;
-//   - retention.ms and retention.bytes, while copying is disabled;
+//   - retention.ms and retention.bytes, while copying is disabled and the log has no remote part;
 //   - remote.log.delete.on.disable.
 //
 // A log is opened before its topic's settings are known, and these may be wrong after a recovery of the metadata. So the directory
@@ -211,6 +211,7 @@ func (l *Log) tieringChanged(switched bool) {
 	defer l.mu.Unlock()
 	if switched {
 		l.remote.copied.Store(-1)
+		l.remote.lost.Store(false)
 	}
 	if l.usable() == nil {
 		// After a temporary error the next check of the retention tries again. Any other takes the log offline.

@@ -113,8 +113,10 @@ func (l *Log) moveStart(offset int64) bool {
 // DeleteOldSegments deletes old segments from the beginning of the log: those beyond retention.ms or retention.bytes, and those
 // below the log start, but no record at or above the high watermark. It returns how many. If all are deleted, an empty one
 // remains. It deletes nothing while the configuration is provisional. With tiered storage, local retention applies instead, and the
-// log start stays.
-func (l *Log) DeleteOldSegments() (n int, err error) {
+// log start stays: see DeleteSeen.
+func (l *Log) DeleteOldSegments() (int, error) { return l.deleteOld(SeenCopies{}) }
+
+func (l *Log) deleteOld(seen SeenCopies) (n int, err error) {
 	defer l.announceStart(l.StartOffset())
 	l.structure.Lock()
 	defer l.structure.Unlock()
@@ -125,7 +127,7 @@ func (l *Log) DeleteOldSegments() (n int, err error) {
 	}()
 	defer l.flush.endRemoval()
 	if l.remote.possible.Load() {
-		return l.deleteTiered()
+		return l.deleteTiered(seen)
 	}
 	old, snapshots, err := l.takeDeletable()
 	if len(old) == 0 || err != nil {
@@ -182,13 +184,19 @@ func (l *Log) takeDeletable() (old []*segment, snapshots []int64, err error) {
 }
 
 // retentionLimits say how much of a log stays on the disk; -1 is no limit.
-type retentionLimits struct{ bytes, ms int64 }
+type retentionLimits struct {
+	bytes, ms int64
+	local     bool // the records stay in the remote tier
+}
 
 // retentionOf returns the limits for the local segments.
 func (l *Log) retentionOf(cfg *Config) retentionLimits {
 	switch {
 	case cfg.Tiering.copies(): // also with an empty cleanup.policy, as in Apache Kafka
-		return retentionLimits{bytes: cfg.Tiering.LocalRetentionBytes, ms: cfg.Tiering.LocalRetentionMs}
+		return retentionLimits{bytes: cfg.Tiering.LocalRetentionBytes, ms: cfg.Tiering.LocalRetentionMs, local: true}
+	case cfg.Tiering.Enabled && l.HasRemotePart():
+		// Retention goes from the start of the log, and the remote records may be younger than the local ones. The leader raises the start.
+		return retentionLimits{bytes: -1, ms: -1}
 	case !cfg.CleanupDelete || l.keepsRemotePart(cfg):
 		return retentionLimits{bytes: -1, ms: -1}
 	}
@@ -220,11 +228,11 @@ func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 		bySize := over >= 0 && over >= size
 		byTime := false
 		if !byStart && !bySize && limits.ms >= 0 {
-			ts, err := l.ageTimestamp(s)
+			var err error
+			byTime, err = l.isOverAge(s, limits, nowMs)
 			if err != nil {
 				return 0, err
 			}
-			byTime = nowMs-ts > limits.ms
 		}
 		if !byStart && !bySize && !byTime {
 			return i, nil
@@ -236,12 +244,26 @@ func (l *Log) countDeletable(limits retentionLimits) (int, error) {
 	return len(list), nil
 }
 
+// isOverAge reports whether a segment is beyond the limit of time. Local retention gives up no record, so for it the time of the file
+// is enough, and a timestamp in the future keeps nothing on the disk.
+func (l *Log) isOverAge(s *segment, limits retentionLimits, nowMs int64) (bool, error) {
+	ts, err := l.ageTimestamp(s)
+	if err == nil && limits.local && nowMs-ts <= limits.ms {
+		ts, err = l.fileTimestamp(s)
+	}
+	return nowMs-ts > limits.ms, err
+}
+
 // ageTimestamp returns the largest timestamp of a segment, or the time of its file if the records have no timestamps.
 func (l *Log) ageTimestamp(s *segment) (int64, error) {
 	ts, err := s.largestTimestamp()
 	if err != nil || ts >= 0 {
 		return ts, err
 	}
+	return l.fileTimestamp(s)
+}
+
+func (l *Log) fileTimestamp(s *segment) (int64, error) {
 	info, err := l.fs.Stat(s.path(logSuffix))
 	if err != nil {
 		return 0, err

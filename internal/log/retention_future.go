@@ -49,8 +49,11 @@ func (l *Log) waitMs(cfg *Config, compaction bool) (int64, bool) {
 	if compaction {
 		return cfg.MinCompactionLagMs, cfg.CleanupCompact && cfg.MinCompactionLagMs > 0
 	}
-	ms := l.retentionOf(cfg).ms
-	return ms, ms >= 0
+	limits := l.retentionOf(cfg)
+	if limits.local { // only the total retention waits for a timestamp
+		return cfg.RetentionMs, cfg.CleanupDelete && cfg.RetentionMs >= 0
+	}
+	return limits.ms, limits.ms >= 0
 }
 
 // stillBlocks reports whether the segment is in the log, and far enough in the future for the current settings.

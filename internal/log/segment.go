@@ -64,6 +64,7 @@ type segment struct {
 	// For the active segment, under the log's mutex.
 	createdMs int64
 	firstTs   int64 // largest timestamp of the first append; -1 if none
+	begunMs   int64 // the clock at the first append; 0 if an earlier process has made that
 	jitterMs  int64
 	flushed   bool  // sealed, and synced with its indexes
 	appending bool  // see beginAppends; until it is sealed

@@ -30,6 +30,31 @@ func (l *Log) waited(s *segment, maxTimestampMs, nowMs int64) int64 {
 	return nowMs - s.createdMs
 }
 
+// RollIfOld seals the active segment if its first record was appended more than segment.ms ago. Otherwise only the next append would,
+// which may never come. The clock counts, so that old timestamps make no small segments, and future ones delay nothing.
+func (l *Log) RollIfOld() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	cfg := l.config.Load()
+	s := l.active()
+	if l.usable() != nil || s.written == 0 || l.now().UnixMilli()-s.firstAppendMs() <= cfg.segmentMs()-s.jitterMs {
+		return nil
+	}
+	_, err := l.roll(l.next, cfg)
+	return l.writeFailed(err)
+}
+
+// firstAppendMs is an estimate after a restart, when createdMs is the time of the last write.
+func (s *segment) firstAppendMs() int64 {
+	switch {
+	case s.begunMs != 0:
+		return s.begunMs
+	case s.firstTs >= 0:
+		return min(s.firstTs, s.createdMs)
+	}
+	return s.createdMs
+}
+
 func (s *segment) full(cfg *Config) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -190,10 +190,7 @@ func (n *Node) taskOptions(p *tieredParts, plugins *config.Values) tasks.Options
 	o.TopicExists = func(id metadata.UUID) bool { return t.image.Load().TopicByID(id) != nil }
 	o.TopicDeleted = func(id metadata.UUID) bool { return t.image.Load().WasDeleted(id) }
 	o.OwnerSince = p.guard.OwnerSince
-	o.FindManifest = func(ctx context.Context, s tiered.Segment) error {
-		_, err := t.bucket.Manifest(ctx, s)
-		return err
-	}
+	o.LateDeletions = func(id tiered.Partition) tasks.LateDeletions { return lateDeletions(t.image.Load(), id) }
 	o.AwaitMetadata = n.awaitMetadata
 	o.AbortUploads = func(ctx context.Context, before time.Time) (int, error) {
 		return t.Store.AbortUploads(ctx, t.Layout.Prefix, before)

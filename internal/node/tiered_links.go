@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/tasks"
 )
 
@@ -48,6 +50,27 @@ func (t *tiering) StateAt(ctx context.Context, l *log.Log, offset int64, epoch i
 		return log.RemoteState{}, errTieringNotStarted
 	}
 	return p.reader.StateAt(ctx, l, offset, epoch)
+}
+
+// LostEnd implements [replica.Tier].
+func (t *tiering) LostEnd(ctx context.Context, l *log.Log, epochs []log.EpochStart, from, end int64) (int64, error) {
+	p := t.running()
+	if p == nil {
+		return 0, errTieringNotStarted
+	}
+	return p.reader.LostEnd(ctx, tiered.PartitionOf(l), catalog.Lineage{Epochs: epochs, Start: from, End: end})
+}
+
+// lateDeletions knows the brokers that write notices by deletion.protection, which came with the same release.
+func lateDeletions(image *metadata.Image, id tiered.Partition) (late tasks.LateDeletions) {
+	_, late.MayHaveBeenOff = image.Config(metadata.TopicConfig, id.Topic)["remote.log.delete.on.disable"]
+	if p := image.Partition(id.Topic, id.Index); p != nil {
+		late.OldReplica = slices.ContainsFunc(p.Replicas, func(replica int32) bool {
+			b := image.Broker(replica)
+			return b != nil && !b.HonoursProtection()
+		})
+	}
+	return late
 }
 
 // wake has the tasks look at the replicas again.

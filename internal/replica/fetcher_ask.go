@@ -15,7 +15,7 @@ import (
 //	fetchAskEnd      Where does the log end? A longer log is truncated, and that is all.
 //	fetchAskStart    Where does it start? Without tiering the follower continues there, and that is all.
 //	fetchAskPending  What is the first offset that is not copied? Only for an empty log, with Fetching.FromLastTiered.
-//	fetchAskLocal    Otherwise, or if the leader cannot say: where do its local records begin?
+//	fetchAskLocal    Where do its local records begin? The follower continues at the higher of the two.
 //	fetchAskEpoch    In which leader epoch is the record before that offset? Offset and epoch name a remote segment.
 //
 // Then the partition is in fetchAwaitsTier until follower_tier.go has replaced its log. After an error it pauses, fetches, and begins
@@ -202,6 +202,15 @@ func (m *fetcher) answeredPartition(d *followedPartition, a leaderAnswer, now ti
 		return m.learnedEnd(d, a.offset, now)
 	case d.state == fetchAskStart:
 		return m.learnedStart(d, a.offset, now)
+	case d.state == fetchAskPending:
+		d.tierStart.offset = a.offset
+		d.tierStart.epoch = a.epoch
+		m.askNext(d, fetchAskLocal)
+		return nil
+	case d.tierStart.offset > a.offset:
+		d.tierStart.skipped = d.tierStart.offset - a.offset
+		a.offset = d.tierStart.offset
+		a.epoch = d.tierStart.epoch
 	}
 	return m.learnedFirstWanted(d, a, now)
 }

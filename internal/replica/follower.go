@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -24,6 +25,8 @@ type follower struct {
 
 	firstSync  firstSync
 	tierOffset int64 // the leader has local records from here on, and those before are remote; 0 unless the log was replaced
+
+	skipsNothing atomic.Bool // see errSkippedCopyLost
 }
 
 // errRoleEnded: the partition has another role now. The fetcher will be told.
@@ -109,11 +112,19 @@ func (f *follower) appendFetched(records []byte, highWatermark, leaderStart int6
 				err = f.cutOverlap(l, records, err)
 			}
 		}
+		if errors.Is(err, log.ErrNoSpace) { // these offsets may free the space
+			return errors.Join(err, f.followOffsets(l, highWatermark, leaderStart))
+		}
 		if err != nil {
 			return err
 		}
 	}
 	f.p.noteAnswer(l, highWatermark)
+	return f.followOffsets(l, highWatermark, leaderStart)
+}
+
+// followOffsets takes over the high watermark and the log start of a leader that has all records of this log.
+func (f *follower) followOffsets(l *log.Log, highWatermark, leaderStart int64) error {
 	moved := l.SetHighWatermark(highWatermark)
 	if leaderStart > l.StartOffset() {
 		if err := l.FollowStart(leaderStart); err != nil {

@@ -19,6 +19,7 @@ type tierStart struct {
 	logStart int64 // of the leader
 	offset   int64 // the segment has the record before it
 	epoch    int32 // of that record
+	skipped  int64 // so many offsets before it are on the leader's disk too
 }
 
 const (
@@ -110,17 +111,40 @@ func (f *follower) remoteState(ctx context.Context, at tierStart) (log.RemoteSta
 	if l == nil {
 		return log.RemoteState{}, f.p.errorf(ErrStorage)
 	}
-	ctx, cancel := context.WithTimeout(ctx, tierStartTimeout)
+	limited, cancel := context.WithTimeout(ctx, tierStartTimeout)
 	defer cancel()
-	state, err := tier.StateAt(ctx, l, at.offset-1, at.epoch)
+	state, err := tier.StateAt(limited, l, at.offset-1, at.epoch)
 	if err == nil && state.End < at.offset {
 		err = fmt.Errorf("the segment for offset %d ends at %d", at.offset-1, state.End)
+	}
+	if err == nil {
+		err = lookAtCopies(ctx, tier, l, at, &state)
+	}
+	if errors.Is(err, errSkippedCopyLost) {
+		f.skipsNothing.Store(true)
 	}
 	if err != nil {
 		return log.RemoteState{}, f.p.tierFailed(err)
 	}
 	state.Start = at.logStart
 	return state, nil
+}
+
+var errSkippedCopyLost = errors.New("the store has lost records that the leader still has, so this replica fetches them")
+
+// lookAtCopies looks at the copies of the records that a follower is about to drop, and raises state.LacksBelow. It also looks at those of
+// the leader's local records that it skips, because a reassignment may remove the other replicas as soon as this one is in sync.
+func lookAtCopies(ctx context.Context, tier Tier, l *log.Log, at tierStart, state *log.RemoteState) error {
+	lost, err := tier.LostEnd(ctx, l, state.Epochs, at.offset-at.skipped, at.offset)
+	if err != nil {
+		return err
+	}
+	if lost > 0 {
+		return errSkippedCopyLost
+	}
+	lost, err = tier.LostEnd(ctx, l, l.Epochs(), max(at.logStart, l.LocalStartOffset()), min(l.EndOffset(), state.End))
+	state.LacksBelow = max(state.LacksBelow, lost)
+	return err
 }
 
 // errTierGivenUp: this broker has older or newer settings than the leader. A log with them would give the remote part up at once, and
@@ -179,5 +203,22 @@ func shortenRemotePart(l *log.Log, offset int64) error {
 func (f *follower) skipsCopiedRecords(at position) bool {
 	m := f.p.manager
 	c := f.p.config.Load().Log
-	return at.start == at.offset && m.o.Tier != nil && c != nil && c.Tiering.Enabled && m.fetching().FromLastTiered
+	return at.start == at.offset && m.o.Tier != nil && c != nil && c.Tiering.Enabled && m.fetching().FromLastTiered && !f.skipsNothing.Load()
+}
+
+// setLastCopiesAside sets aside the logs of replicas that were moved away, if they have kept records whose copies are lost. The new
+// replicas have only what was on the leader's disk. It returns the other names.
+func (m *Manager) setLastCopiesAside(removed []log.Name) (others []log.Name) {
+	for _, name := range removed {
+		l := m.o.Dirs.Get(name.Topic, name.Partition)
+		if l == nil || !l.CopyLost() || m.current.Load().TopicByID(l.TopicID()) == nil {
+			others = append(others, name)
+			continue
+		}
+		err := m.o.Dirs.SetAside(name, "the replica was moved away, and the remote store had lost copies of its records")
+		if err != nil {
+			m.logger.Error("cannot delete logs", "error", err.Error())
+		}
+	}
+	return others
 }

@@ -114,7 +114,7 @@ func TestFollowerContinuesInsideASegmentWithALostEnd(t *testing.T) {
 	w.fillTo(1, 5)
 	l := w.partition(1, "t").Log()
 	l.SetCopied(3, 0)
-	_, err := l.DeleteOldSegments()
+	_, err := deleteCopied(l)
 	w.must(err)
 	w.wantOffsets(1, 0, 3, 5)
 

@@ -140,7 +140,7 @@ func (m *Manager) addRemovals(r *round, removed []*step, fromSnapshot bool) {
 			for _, s := range group {
 				m.remove(s.p)
 			}
-			m.deleteRemoved(names, fromSnapshot)
+			m.deleteRemoved(m.setLastCopiesAside(names), fromSnapshot)
 		}, names...)
 	}
 }

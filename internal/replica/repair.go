@@ -346,7 +346,7 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 	old := p.log.Load()
 	m.offline(p)
 	var err error
-	if old == nil || old.Unconfirmed() {
+	if old == nil || old.Unconfirmed() || old.CopyLost() {
 		err = m.o.Dirs.SetAside(p.name(), "the log was damaged, and the replica was copied again from another one")
 	} else {
 		err = m.o.Dirs.Delete(p.name())

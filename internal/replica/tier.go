@@ -20,6 +20,9 @@ type Tier interface {
 	// StateAt returns the state after the finished segment that has an offset in a leader epoch. The caller sets Start. The records
 	// of l count only for LacksBelow.
 	StateAt(ctx context.Context, l *log.Log, offset int64, epoch int32) (log.RemoteState, error)
+	// LostEnd looks at the copies of the records between two offsets, which have the given leader epochs. It returns the offset after
+	// the last record whose copy is lost; 0 if there is none.
+	LostEnd(ctx context.Context, l *log.Log, epochs []log.EpochStart, from, end int64) (int64, error)
 }
 
 // tier returns the remote tier, or an error on a broker without one.

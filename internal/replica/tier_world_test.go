@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"testing"
+	"time"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -21,6 +22,7 @@ type fakeTier struct {
 	onSearch func()        // is called by OffsetForTimestamp
 
 	lacksBelow int64 // for StateAt
+	lostEnd    int64 // the copy of the record before it is lost
 }
 
 type remoteSegment struct {
@@ -34,6 +36,18 @@ func (s *remoteSegment) has(offset int64, epoch int32) bool {
 	return slices.ContainsFunc(s.batches, func(b record.Batch) bool {
 		return b.BaseOffset() <= offset && offset < b.NextOffset() && b.LeaderEpoch() == epoch
 	})
+}
+
+func (t *fakeTier) LostEnd(_ context.Context, _ *log.Log, _ []log.EpochStart, from, end int64) (int64, error) {
+	if from < t.lostEnd && t.lostEnd <= end {
+		return t.lostEnd, t.err
+	}
+	return 0, t.err
+}
+
+// deleteCopied applies the local retention as if all copies had just been seen.
+func deleteCopied(l *log.Log) (int, error) {
+	return l.DeleteSeen(log.SeenCopies{End: l.Copied(), LastEpoch: l.EpochForOffset(l.Copied() - 1), Until: time.Now().Add(time.Hour)})
 }
 
 func (t *fakeTier) Notify(ready func()) (stop func() bool) {
@@ -193,7 +207,7 @@ func (w *world) offloadTo(leader int32, end int64) {
 	w.t.Helper()
 	w.copyTo(leader, end)
 	l := w.partition(leader, "t").Log()
-	_, err := l.DeleteOldSegments()
+	_, err := deleteCopied(l)
 	w.must(err)
 	if got := l.LocalStartOffset(); got != end {
 		w.t.Fatalf("the local start is %d after local retention, want %d", got, end)

@@ -62,6 +62,10 @@ func (t *fakeTier) StateAt(context.Context, *log.Log, int64, int32) (log.RemoteS
 	return log.RemoteState{}, errors.New("this broker does not follow")
 }
 
+func (t *fakeTier) LostEnd(context.Context, *log.Log, []log.EpochStart, int64, int64) (int64, error) {
+	return 0, errors.New("this broker does not follow")
+}
+
 // withRemoteRecords gives t0 the remote records 0-2 and the local records 3-4.
 func withRemoteRecords(t *testing.T, test func(f *fixture)) {
 	withBroker(t, func(f *fixture) {

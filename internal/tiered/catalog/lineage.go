@@ -56,11 +56,12 @@ func (l Lineage) validEnd(first, last int64, epochs []log.EpochStart) int64 {
 	for offset < limit {
 		ours, ourEnd := epochAt(l.Epochs, offset)
 		theirs, theirEnd := epochAt(epochs, offset)
-		if ours != theirs {
-			break
-		}
 		offset = min(ourEnd, theirEnd, limit)
-		valid = offset
+		// A difference does not end the search. A replica that has fetched a compacted log sees an epoch begin with its first remaining
+		// record, and the same epoch at a later offset proves that the history is the same.
+		if ours == theirs {
+			valid = offset
+		}
 	}
 	return valid
 }

@@ -14,16 +14,17 @@ func TestASegmentIsValidAsFarAsItsEpochsAreThoseOfTheLog(t *testing.T) {
 		s    tiered.Segment
 		want int64
 	}{
-		"within an epoch":                 {segment(1, 20, 29, 1, 20), 30},
-		"over an epoch without records":   {segment(1, 40, 59, 1, 40, 3, 50), 60},
-		"with an epoch without records":   {segment(1, 70, 89, 3, 70, 4, 80, 5, 80), 90},
-		"over the log start":              {segment(1, 0, 19, 0, 0, 1, 10), 20},
-		"copied at a higher log start":    {segment(1, 10, 59, 3, 55), 60},
-		"below the log start":             {segment(1, 0, 9, 1, 0), 0},
-		"the loser of an election":        {segment(1, 40, 59, 1, 40), 50},
-		"an epoch that the log never had": {segment(1, 60, 69, 4, 60), 60},
-		"an epoch that begins earlier":    {segment(1, 40, 59, 1, 40, 3, 45), 45},
-		"beyond the end":                  {segment(1, 90, 109, 5, 90), 100},
+		"within an epoch":                  {segment(1, 20, 29, 1, 20), 30},
+		"over an epoch without records":    {segment(1, 40, 59, 1, 40, 3, 50), 60},
+		"with an epoch without records":    {segment(1, 70, 89, 3, 70, 4, 80, 5, 80), 90},
+		"over the log start":               {segment(1, 0, 19, 0, 0, 1, 10), 20},
+		"copied at a higher log start":     {segment(1, 10, 59, 3, 55), 60},
+		"below the log start":              {segment(1, 0, 9, 1, 0), 0},
+		"the loser of an election":         {segment(1, 40, 59, 1, 40), 50},
+		"an epoch that the log never had":  {segment(1, 60, 69, 4, 60), 60},
+		"an epoch that begins earlier":     {segment(1, 40, 59, 1, 40, 3, 45), 60},
+		"an epoch that was compacted away": {segment(1, 70, 89, 3, 70, 4, 75, 5, 78), 90},
+		"beyond the end":                   {segment(1, 90, 109, 5, 90), 100},
 	} {
 		got := l.ValidEnd(c.s)
 		if got != c.want || l.Has(c.s) != (c.want > c.s.Last) {

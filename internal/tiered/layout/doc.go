@@ -19,5 +19,6 @@
 //	upload.go         writes a segment
 //	open.go           reads the manifest and the indexes
 //	records.go        reads a range of the records
+//	look.go           whether the store serves a segment now
 //	verify.go         checks batches against their segment
 package layout

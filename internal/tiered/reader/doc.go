@@ -21,6 +21,7 @@
 //	aborted.go   the aborted transactions of a read
 //	search.go    a search by time
 //	state.go     the epochs and producers with which a follower continues
+//	lost.go      whether the store has the records that a follower drops
 //	segments.go  the cache of opened segments
 //	pages.go     the cache of records
 //	jobs.go      what is asked of the store, and in which order

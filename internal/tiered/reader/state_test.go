@@ -28,3 +28,23 @@ func TestStateSaysWhichLocalRecordsTheStoreLacks(t *testing.T) {
 		expect("after retention", 0)
 	})
 }
+
+func TestLostEndFindsTheLastCopyOfARangeThatTheStoreLacks(t *testing.T) {
+	for _, plugin := range []bool{false, true} {
+		run(t, setup{plugin: plugin}, func(w *world) {
+			l := w.newLog("t", 0)
+			l.write(8, 10, 0)
+			for first := int64(0); first < 16; first += 2 {
+				if s := l.copyRange(first, first+2); first < 4 {
+					w.store.Remove(w.bucket.Keys(s).Log)
+				}
+			}
+			for _, c := range []struct{ from, end, want int64 }{{0, 16, 4}, {0, 3, 3}, {4, 16, 0}, {3, 3, 0}} {
+				got, err := w.reader.LostEnd(w.t.Context(), l.partition, catalog.Lineage{Epochs: l.Epochs(), Start: c.from, End: c.end})
+				if err != nil || got != c.want {
+					w.t.Errorf("%+v: got %d, %v", c, got, err)
+				}
+			}
+		})
+	}
+}

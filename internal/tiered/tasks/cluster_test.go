@@ -101,10 +101,6 @@ func (b *broker) start(change ...func(*Options)) {
 		Replicas:      b.listReplicas,
 		TopicExists:   b.c.topicExists,
 		AwaitMetadata: func(ctx context.Context) error { return b.at(ctx, "AwaitMetadata") },
-		FindManifest: func(ctx context.Context, s tiered.Segment) error {
-			_, err := b.bucket.Manifest(ctx, s)
-			return err
-		},
 	}
 	for _, f := range change {
 		f(&o)
@@ -288,6 +284,14 @@ func (b *broker) Upload(ctx context.Context, s tiered.Segment, source *log.Segme
 	return custom, err
 }
 
+func (b *broker) Look(ctx context.Context, s tiered.Segment) error {
+	return b.call(ctx, "Look", func() error { return b.bucket.Look(ctx, s) })
+}
+
+func (b *broker) Open(ctx context.Context, s tiered.Segment, wanted ...layout.Index) (*layout.Opened, log.SegmentIndexes, error) {
+	return b.bucket.Open(ctx, s, wanted...)
+}
+
 // Delete fails the test if the catalog does not know of the deletion.
 func (b *broker) Delete(ctx context.Context, segments ...tiered.Segment) error {
 	return b.call(ctx, "Delete", func() error {
@@ -403,6 +407,8 @@ func produce(epoch int32, segments int, replicas ...*testReplica) {
 func (r *testReplica) trim() {
 	_, err := r.log.DeleteOldSegments()
 	r.check(err)
+	r.b.c.wake()
+	synctest.Wait()
 }
 
 // segmentBytes is the size of each segment of produce.
@@ -460,6 +466,13 @@ func (r *testReplica) wantStart(want int64) {
 	r.b.c.t.Helper()
 	if got := r.log.StartOffset(); got != want {
 		r.b.c.t.Fatalf("the log of broker %d starts at %d, want %d", r.b.id, got, want)
+	}
+}
+
+func (r *testReplica) wantLocalStart(want int64) {
+	r.b.c.t.Helper()
+	if got := r.log.LocalStartOffset(); got != want {
+		r.b.c.t.Fatalf("the local records of broker %d start at %d, want %d", r.b.id, got, want)
 	}
 }
 

@@ -21,6 +21,7 @@ type copier struct {
 	checkedRole Role            // the role in which checkLeadership has last succeeded
 	refusal     error           // stops the copies for as long as that role lasts
 	uploaded    *tiered.Segment // its objects are complete, and the catalog has not confirmed that it knows
+	renewal     *renewal        // nil unless lost copies are being made again
 }
 
 // copyStep copies the next segment of a partition, if that is due.
@@ -59,27 +60,29 @@ func (t *Tasks) copyNext(ctx context.Context, p *partition) (more bool, err erro
 	if l == nil || f.role != role {
 		return false, nil // the survey after that change queues the copy again
 	}
-	copied, untrusted := copiedEnd(f, t.trust.has)
-	if untrusted != noBroker {
-		// To go on after that broker's segments, or to copy them again, would spread the log over two stores.
-		t.awaitTrust(p.id, untrusted)
-		return false, nil
+	next, due, err := nextSegment(l, f, copiedEnd(f))
+	if !due && err == nil && f.mode == copying {
+		return t.renewNext(ctx, p, l, f)
 	}
-	next, due, err := nextSegment(l, f, copied)
 	if !due {
 		return false, err
 	}
+	return true, t.tryCopy(ctx, p, l, f, next)
+}
+
+// tryCopy copies a segment unless an outage forbids that, and counts a failure.
+func (t *Tasks) tryCopy(ctx context.Context, p *partition, l *log.Log, f facts, next log.SealedSegment) error {
 	if err := t.outage.admit(p.id); err != nil {
-		return false, err
+		return err
 	}
-	err = t.copySegment(ctx, p, l, f, next)
+	err := t.copySegment(ctx, p, l, f, next)
 	if err != nil && l.LocalStartOffset() >= next.End {
-		return true, nil // its records were deleted meanwhile
+		return nil // its records were deleted meanwhile
 	}
 	if err != nil && ctx.Err() == nil && !isPassing(t.copies, p.id, err) {
 		t.counters.add(p.id.Topic, Counters{CopyErrors: 1})
 	}
-	return true, err
+	return err
 }
 
 // checkLeadership reads the catalog to its end once in each leader epoch, so that a leader goes on where the one before it ended.
@@ -93,6 +96,7 @@ func (t *Tasks) checkLeadership(ctx context.Context, p *partition, role Role) er
 	}
 	p.copier.checkedRole = role
 	p.copier.refusal = nil
+	p.copier.renewal = nil
 	// After a loss of the metadata, this leader would give epochs and offsets to its records that other records have in the store.
 	if highest := view.HighestEpoch(); highest > role.Epoch {
 		p.copier.refusal = errors.New(laterEpochText(highest, role.Epoch))
@@ -140,6 +144,9 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 			len(s.Custom), t.o.MaxCustomBytes)
 		p.copier.refusal = err
 		s.Custom = nil
+	}
+	if err == nil && p.copier.renewal != nil {
+		err = t.look(ctx, s) // a store that loses or archives everything at once must not get ever more copies
 	}
 	if err != nil {
 		t.abandon(s)

@@ -265,8 +265,8 @@ func TestIdleBrokerMakesNoRequest(t *testing.T) {
 		c, leader, follower := newPair(t)
 		produce(1, 3, leader, follower)
 		pass(soon)
-		if got := c.store.Count(); got != 3*3+2 {
-			t.Errorf("three segments took %d requests, want three each, and one for each broker to find a manifest", got)
+		if got := c.store.Count(); got != 3*3+2*3 {
+			t.Errorf("three segments took %d requests, want three each, and three for each broker to look at one", got)
 		}
 		before := c.store.Count()
 		refuse := func(_ context.Context, point string) error {
@@ -397,8 +397,11 @@ func TestBrokerWithAnotherStoreKeepsItsSegmentsAndDoesNotGoOn(t *testing.T) {
 		follower := c.addBrokerOn(other).addReplica(orders)
 		leader.lead(1)
 		produce(1, 2, leader, follower)
+		pass(soon)
+		follower.trim()
 		pass(time.Minute)
-		follower.wantCopied(0)
+		follower.wantLocalStart(0)
+		follower.b.failAt("Allow", owner.ErrOtherStore)
 		follower.b.wantProblems(health.RemoteCopiesNotFound)
 
 		leader.b.stop()
@@ -411,6 +414,7 @@ func TestBrokerWithAnotherStoreKeepsItsSegmentsAndDoesNotGoOn(t *testing.T) {
 			content, _ := c.store.Bytes(key)
 			other.SetBytes(key, content)
 		}
+		follower.b.setHook(nil)
 		pass(2 * interval)
 		follower.wantCopied(30)
 		follower.b.wantProblems()

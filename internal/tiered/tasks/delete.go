@@ -14,11 +14,15 @@ import (
 // deleteStep deletes one batch of the segments of a partition. This broker need not have a replica of it.
 func (t *Tasks) deleteStep(ctx context.Context, id tiered.Partition) (more bool, err error) {
 	more, err = t.deleteNext(ctx, id)
-	if err != nil && ctx.Err() == nil && !isPassing(t.deletions, id, err) && t.mayLog("failed deletions", id) {
+	t.logFailedDeletion(ctx, t.deletions, id, err)
+	return more, err
+}
+
+func (t *Tasks) logFailedDeletion(ctx context.Context, jobs *pool[tiered.Partition], id tiered.Partition, err error) {
+	if err != nil && ctx.Err() == nil && !isPassing(jobs, id, err) && t.mayLog("failed deletions", id) {
 		t.o.Log.Warn("cannot delete segments from the remote store; the deletion is retried",
 			"topic", id.Topic, "partition", id.Index, "error", err)
 	}
-	return more, err
 }
 
 func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool, err error) {
@@ -32,7 +36,7 @@ func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool,
 	if t.isDeleted(id, view) {
 		due, planErr = t.segmentsOfDeletedTopic(ctx, id, view)
 	} else {
-		due, planErr = t.expire(ctx, id, view)
+		due, planErr = t.unneededSegments(ctx, id, view)
 	}
 	if len(due) == 0 && t.o.Catalog.Leads(id) {
 		due = t.forgottenDeletions(view)
@@ -44,43 +48,65 @@ func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool,
 	return len(due) >= deletionBatch, planErr
 }
 
-// expire raises the start of a log that this broker leads, and returns the segments that must be deleted.
-func (t *Tasks) expire(ctx context.Context, id tiered.Partition, view catalog.View) ([]tiered.Segment, error) {
+// unneededSegments returns the segments that must be deleted, if this broker leads their partition.
+func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view catalog.View) ([]tiered.Segment, error) {
 	p := t.partition(id)
 	if p == nil {
 		return nil, nil
 	}
-	replica := p.currentReplica()
-	f, l := t.readFacts(replica, view)
-	if l == nil || !planDeletion(f).hasWork(f) {
-		return nil, nil
-	}
-	// A broker that is cut off from the controllers may still think that it leads, and have settings that were changed long ago:
-	// a short retention, or tiering switched off. It would delete what the real leader has copied. So the plan that counts is
-	// made with metadata that is newer than the view.
-	if err := t.awaitMetadata(ctx); err != nil {
-		return nil, err
-	}
-	f, l = t.readFacts(replica, view)
-	if l == nil {
-		return nil, nil
-	}
-	plan := planDeletion(f)
-	if plan.start > f.lineage.Start {
-		if err := replica.RaiseStart(plan.start, f.role.Epoch); err != nil {
-			return nil, fmt.Errorf("cannot raise the log start to %d: %w", plan.start, ofCluster(err))
-		}
-		t.o.Log.Info("raised the log start past remote segments", "topic", id.Topic, "partition", id.Index, "log_start", plan.start)
-		f, l = t.readFacts(replica, view)
-		if l == nil {
-			return nil, nil
-		}
-		plan = planDeletion(f)
-	}
+	f, plan, err := t.confirmedPlan(ctx, p, view)
 	if plan.needsNotice {
 		return nil, t.giveUpCopies(ctx, p, f)
 	}
-	return plan.segments, nil
+	return plan.segments, err
+}
+
+// expireStep raises the start of a log that this broker leads. It has workers of its own, because it must not wait for the store.
+func (t *Tasks) expireStep(ctx context.Context, id tiered.Partition) (more bool, err error) {
+	p := t.partition(id)
+	if p == nil {
+		return false, nil
+	}
+	err = t.raiseStart(ctx, p)
+	t.logFailedDeletion(ctx, t.expiries, id, err)
+	return false, err
+}
+
+func (t *Tasks) raiseStart(ctx context.Context, p *partition) error {
+	view, err := t.currentView(ctx, p.id)
+	if err != nil {
+		return err
+	}
+	f, plan, err := t.confirmedPlan(ctx, p, view)
+	if plan.start <= f.lineage.Start {
+		return err
+	}
+	if err := p.currentReplica().RaiseStart(plan.start, f.role.Epoch); err != nil {
+		return fmt.Errorf("cannot raise the log start to %d: %w", plan.start, ofCluster(err))
+	}
+	t.o.Log.Info("raised the log start past remote segments", "topic", p.id.Topic, "partition", p.id.Index, "log_start", plan.start)
+	t.deletions.add(p.id)
+	return nil
+}
+
+// confirmedPlan returns zero values if there is nothing to do, and with an error.
+//
+// A broker that is cut off from the controllers may still think that it leads, and have settings that were changed long ago:
+// a short retention, or tiering switched off. It would delete what the real leader has copied. So the plan that counts is
+// made with metadata that is newer than the view.
+func (t *Tasks) confirmedPlan(ctx context.Context, p *partition, view catalog.View) (facts, deletionPlan, error) {
+	f, l := t.readFacts(p.currentReplica(), view)
+	if l == nil || !planDeletion(f).hasWork(f) {
+		return facts{}, deletionPlan{}, nil
+	}
+	if err := t.awaitMetadata(ctx); err != nil {
+		return facts{}, deletionPlan{}, err
+	}
+	f, l = t.readFacts(p.currentReplica(), view)
+	if l == nil {
+		return facts{}, deletionPlan{}, nil
+	}
+	return f, planDeletion(f), nil
 }
 
 // awaitMetadata returns when this broker has the metadata that was committed before the call.

@@ -17,12 +17,13 @@
 //	delete.go        raises the log start, and deletes segments
 //	sweep.go         work without a replica: deleted topics, forgotten deletions, unfinished uploads
 //	missed.go        deletions of topics that only the metadata remembers
-//	trust.go         whether this broker has the same store as those that copied
-//	earlier.go       whether the store still has the copies from before the start of this process
+//	offload.go       looks at the copies of local segments that are due, and then has the log delete those
+//	renew.go         copies local records again whose copies are lost
+//	compacted.go     recognizes the copies of a log that was compacted once
 //	notice.go        pure: the entry of the catalog that warns of deleting the copies of local segments
 //	switch_off.go    writes such a notice, and then the deletion
 //	switch_on.go     keeps local segments while a notice is open
-//	given_up.go      keeps local segments if the leader writes no notice
+//	grace.go         delays local retention if a leader may write no notice
 //	pool.go          queues of jobs, with their limits and retries
 //	quota.go         the limit of copied bytes
 //	stats.go         counters and figures for the metrics

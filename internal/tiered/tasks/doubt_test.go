@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
 	"gregor/internal/tiered"
@@ -17,7 +16,7 @@ import (
 )
 
 // A backup of the directories brings back a catalog that lists segments which the store has deleted since.
-func TestRestoredBrokerKeepsLocalSegmentsWhoseCopiesAreGone(t *testing.T) {
+func TestRestoredBrokerCopiesAgainWhatTheStoreHasDeletedSince(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
 		b := c.addBroker()
@@ -36,15 +35,7 @@ func TestRestoredBrokerKeepsLocalSegmentsWhoseCopiesAreGone(t *testing.T) {
 		produce(1, 1, restored)
 		pass(2 * time.Minute)
 		intact.wantCopied(30)
-		restored.wantCopied(0)
-		c.wantCatalog("0-9", "10-19", "20-29", "30-39")
-		b.wantProblems(health.RemoteCopiesNotFound)
-
-		// This is the advice of the problem.
-		restored.configure(switchOff)
-		pass(soon)
-		restored.log.SetConfig(tieredConfig())
-		pass(2 * interval)
+		restored.check(b.bucket.Verify(t.Context(), c.view(orders).At(0)))
 		restored.wantCopied(40)
 		c.wantCatalog("0-9", "10-19", "20-29", "30-39")
 		b.wantProblems()
@@ -111,7 +102,7 @@ func TestFailuresThatARestartOfAnotherBrokerCausesAreReportedOnlyIfTheyLast(t *t
 			produce(1, 1, r)
 			pass(soon)
 			b.failAt(failure.point, failure.err)
-			r.configure(func(c *log.Config) { c.RetentionMs = 1000 })
+			r.configure(func(c *log.Config) { c.RetentionBytes = r.segmentBytes() })
 			produce(1, 1, r)
 			pass(10 * time.Second)
 			total := b.tasks.Stats().Total

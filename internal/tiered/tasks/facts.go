@@ -44,6 +44,8 @@ type facts struct {
 	localBytes    int64 // of the local segments that have records at or above the log start
 	highWatermark int64
 	stable        int64 // the last stable offset
+
+	expiredEnd func(cfg *log.Config, from, nowMs int64) int64 // see [log.Log.ExpiredEnd]
 }
 
 // readFacts reads the state of a replica. The log is nil if the replica is offline, or has changed meanwhile.
@@ -57,6 +59,7 @@ func (t *Tasks) readFacts(replica Replica, view catalog.View) (facts, *log.Log) 
 	if l == nil {
 		return facts{}, nil
 	}
+	f.expiredEnd = l.ExpiredEnd
 	f.config = l.Config()
 	f.mode = modeOf(f.config, f.role)
 	f.stable = l.LastStableOffset()

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/quota"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/layout"
 )
 
 // Replica is a replica on this broker.
@@ -55,6 +56,8 @@ type Catalog interface {
 type Bucket interface {
 	Upload(context.Context, tiered.Segment, *log.SegmentCopy) (custom []byte, err error)
 	Delete(context.Context, ...tiered.Segment) error
+	Look(context.Context, tiered.Segment) error
+	Open(context.Context, tiered.Segment, ...layout.Index) (*layout.Opened, log.SegmentIndexes, error)
 }
 
 // Guard says whether this cluster may write and delete in the bucket now.
@@ -78,8 +81,8 @@ type Options struct {
 	TopicDeleted func(metadata.UUID) bool
 	// OwnerSince returns since when this cluster owns the prefix, or why it does not. TopicDeleted needs it.
 	OwnerSince func(context.Context) (time.Time, error)
-	// FindManifest reads the manifest of a segment from the store. Error: objstore.ErrNotFound.
-	FindManifest func(context.Context, tiered.Segment) error
+	// LateDeletions says what the metadata knows about deletions without a notice. It may be nil.
+	LateDeletions func(tiered.Partition) LateDeletions
 	// AwaitMetadata returns when the replicas have the roles and the settings that were committed before the call. It fails on a
 	// broker that is cut off from the controllers. It is called only when there is something to delete. It may be nil.
 	AwaitMetadata func(context.Context) error

@@ -5,39 +5,17 @@ import (
 	"gregor/internal/tiered"
 )
 
-// noBroker is in the place of a broker's id if there is none. Tools write -1 into the catalog.
-const noBroker int32 = -2
-
-// copiedEnd returns the offset below which the store has every local record. If a segment would reach further whose broker is not
-// trusted, it also returns that broker, or else noBroker.
+// copiedEnd returns the offset below which the catalog lists a copy of every local record.
 //
-// Local retention deletes below this offset, so it counts only what is certain:
+// Local retention deletes only below this offset, so it counts only what is certain:
 //   - finished segments of the catalog, because a new leader would copy anything else again, or delete it;
 //   - records of the replica's own lineage, because other records may have the same offsets after an unclean election;
 //   - up to the first gap, because the highest copied offset says nothing about those before it.
-func copiedEnd(f facts, trusts func(broker int32) bool) (end int64, untrusted int32) {
+func copiedEnd(f facts) int64 {
 	committed := f.lineage
 	committed.End = min(committed.End, f.highWatermark)
-	end = f.localStart
-	untrusted = noBroker
-	var untrustedEnd int64
-	for s := range f.view.From(committed, f.localStart) {
-		if s.First > end {
-			break
-		}
-		validEnd := committed.ValidEnd(s)
-		switch {
-		case trusts(s.Broker):
-			end = max(end, validEnd)
-		case validEnd > untrustedEnd:
-			untrusted = s.Broker
-			untrustedEnd = validEnd
-		}
-	}
-	if untrustedEnd <= end {
-		return end, noBroker
-	}
-	return end, untrusted
+	end, _ := f.view.CopiedEnd(committed, f.localStart)
+	return end
 }
 
 // copyIsDue reports whether a leader must copy a segment now. newerBytes is the size of the local segments after it.

@@ -148,8 +148,9 @@ func totalBytes(f facts) int64 {
 	return total
 }
 
-// startAfterRetention returns the log start that retention.ms and retention.bytes ask for. It passes only records that are in the
-// store, so it stops at a gap: what is not copied yet stays, and what is missing may be found again.
+// startAfterRetention returns the log start that retention.ms and retention.bytes ask for. It goes from the start of the log, and
+// stops at a gap, because what is missing may be found again. Records that are not copied expire too: else no limit could free a disk
+// while the store is down.
 func startAfterRetention(f facts, totalBytes int64) int64 {
 	start := f.lineage.Start
 	if !f.config.CleanupDelete {
@@ -163,12 +164,15 @@ func startAfterRetention(f facts, totalBytes int64) int64 {
 		size := p.bytesBelow(p.end)
 		tooLarge := excess > 0 && excess >= size
 		if p.end > f.highWatermark || !tooLarge && !isExpired(f, p.segment) {
-			break
+			return start
 		}
 		excess -= size
 		start = p.end
 	}
-	return start
+	if start < f.localStart {
+		return start
+	}
+	return f.expiredEnd(f.config, start, f.nowMs)
 }
 
 func isExpired(f facts, s tiered.Segment) bool {

@@ -49,6 +49,7 @@ func leaderFacts(view catalog.View) facts {
 		view: view, role: Role{Leads: true, Epoch: 5}, mode: copying, config: tieredConfig(), nowMs: planNowMs,
 		lineage:    catalog.Lineage{Epochs: []log.EpochStart{{Epoch: 1}}, End: 100},
 		localStart: 50, localBytes: 50, highWatermark: 100, stable: 100,
+		expiredEnd: func(_ *log.Config, from, _ int64) int64 { return from },
 	}
 }
 
@@ -68,6 +69,8 @@ func history(start int64, epochs ...int64) func(*facts) {
 		}
 	}
 }
+
+func localExpired(f *facts) { f.expiredEnd = func(*log.Config, int64, int64) int64 { return 90 } }
 
 func allLocal(f *facts) { f.localStart = f.lineage.Start }
 
@@ -108,7 +111,10 @@ func TestPlanOfDeletions(t *testing.T) {
 		{"no limit", whole, nil, "start 0"},
 		{"as old as the limit", whole, changes{expireBelow(19)}, "start 0"},
 		{"older than the limit", whole, changes{expireBelow(20)}, "start 20"},
-		{"uncopied records stay", whole, changes{expireBelow(1000), keepBytes(0)}, "start 60"},
+		{"uncopied segments expire too", whole, changes{expireBelow(1000), localExpired}, "start 90"},
+		{"but not before a young copy", whole, changes{expireBelow(40), localExpired}, "start 40"},
+		{"nor after a gap", segments{a, b}, changes{expireBelow(1000), localExpired}, "start 40, gap 40-49"},
+		{"the active segment stays", whole, changes{expireBelow(1000), keepBytes(0)}, "start 60"},
 		{"a young segment protects those after it", segments{future, b, c}, changes{expireBelow(1000)}, "start 0"},
 		{"size passes a young segment, and time goes on", segments{future, b, c}, changes{expireBelow(40), keepBytes(80)}, "start 40"},
 		{"what remains is at least the limit", whole, changes{keepBytes(61)}, "start 20"},
@@ -290,19 +296,14 @@ func forRandomWorlds(t *testing.T, check func(w randomWorld) error) {
 	}
 }
 
-func TestCopiedEndIsTheFirstLocalRecordThatNoTrustedSegmentHas(t *testing.T) {
-	trusts := func(broker int32) bool { return broker != 0 }
+func TestCopiedEndIsTheFirstLocalRecordThatNoSegmentHas(t *testing.T) {
 	forRandomWorlds(t, func(w randomWorld) error {
 		want := w.localStart
-		for want < w.highWatermark && slices.ContainsFunc(w.holders(want), func(s tiered.Segment) bool { return trusts(s.Broker) }) {
+		for want < w.highWatermark && len(w.holders(want)) > 0 {
 			want++
 		}
-		wantUntrusted := noBroker
-		if want < w.highWatermark && len(w.holders(want)) > 0 {
-			wantUntrusted = 0
-		}
-		if got, untrusted := copiedEnd(w.facts, trusts); got != want || untrusted != wantUntrusted {
-			return fmt.Errorf("copied up to %d, waiting for broker %d; want %d and %d", got, untrusted, want, wantUntrusted)
+		if got := copiedEnd(w.facts); got != want {
+			return fmt.Errorf("copied up to %d, want %d", got, want)
 		}
 		return nil
 	})

@@ -1,12 +1,15 @@
 package tasks
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"gregor/internal/health"
 	"gregor/internal/logging"
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/owner"
 	"gregor/internal/words"
 )
 
@@ -51,12 +54,18 @@ func laterEpochText(remote, leader int32) string {
 func (t *Tasks) reportProblems(report health.Report) {
 	reportFailures(report, health.RemoteCopyFailing, t.copies.failures())
 	reportFailures(report, health.RemoteCopyFailing, t.surveys.failures())
-	reportFailures(report, health.RemoteDeletionFailing, t.deletions.failures())
-	reportFailures(report, health.RemoteCopiesNotFound, t.confirmations.failures())
-	reportFailures(report, health.RemoteMetadataUnavailable, t.noticeChecks.failures())
-	for broker, f := range t.probes.failures() {
-		report(health.Problem{Kind: health.RemoteCopiesNotFound, Subject: fmt.Sprint("broker ", broker), Detail: f.last.Error(), Since: f.since})
+	deletions := t.deletions.failures()
+	maps.Copy(deletions, t.expiries.failures())
+	reportFailures(report, health.RemoteDeletionFailing, deletions)
+	ofCatalog := t.noticeChecks.failures()
+	for id, f := range t.offloads.failures() {
+		if errors.As(f.last, &clusterError{}) {
+			ofCatalog[id] = f
+		} else if !owner.IsRefusal(f.last) { // the guard reports that
+			finding{f.last.Error(), f.since}.report(report, health.RemoteCopiesNotFound, id)
+		}
 	}
+	reportFailures(report, health.RemoteMetadataUnavailable, ofCatalog)
 	for topic, since := range t.sweeper.unknownTopics() {
 		const detail = "the topic is not in the metadata, and no broker has recorded its deletion"
 		report(health.Problem{Kind: health.RemoteTopicUnknown, Subject: topic, Detail: detail, Since: since})

@@ -27,31 +27,30 @@ func (t *Tasks) survey(_ context.Context, id tiered.Partition) (more bool, err e
 	}
 	planDue := p.planDue.Swap(false)
 	p.awaited.Store(0)
-	hasAllNotices := p.hasAllNotices() // before the view is taken
 	view, viewErr := t.o.Catalog.View(id)
 	f, l := t.readFacts(p.currentReplica(), view)
 	if l != nil && !f.config.Tiering.Enabled {
-		p.onPeriod.Store(nil)
+		p.grace.noteOff()
 	}
 	if l == nil || f.mode == keeping {
-		t.trust.stopWaiting(id)
 		p.forgetFindings()
 		return false, nil
 	}
-	if viewErr == nil {
-		p.givenUp.note(f)
-	}
 	copied := f.localStart
-	untrusted := noBroker
 	if viewErr != nil || f.mode == switchedOff {
 		// What the log was told before may no longer hold: the catalog is read anew after it has lost records, and the segments of
 		// a topic that is switched off are gone when it is switched on again. A leader's copy then waits for the catalog.
 		l.SetCopied(-1, -1)
 	} else {
-		copied, untrusted = copiedEnd(f, t.trust.has)
-		setCopied(l, f, t.confirmedEnd(p, f, t.undisputedEnd(p, f, copied, hasAllNotices)))
+		copied = copiedEnd(f)
+		setCopied(l, f, undisputedEnd(f, copied))
+		if len(p.overdueNotices(view)) > 0 {
+			t.noticeChecks.add(id)
+		}
+		if t.hasOffloadWork(p, l, f, copied) {
+			t.offloads.add(id)
+		}
 	}
-	t.awaitTrust(id, untrusted)
 	if copied == f.highWatermark && copied > f.localStart {
 		p.awaited.Store(copied + 1) // the store may have more than this replica knows to be committed
 	}
@@ -84,6 +83,9 @@ func (t *Tasks) surveyCopies(p *partition, l *log.Log, f facts, copied int64) er
 	next, due, err := nextSegment(l, f, copied)
 	if next.End > f.stable {
 		p.awaited.CompareAndSwap(0, next.End)
+	}
+	if err == nil && f.mode == copying && lag.segments == 0 { // while others wait for their copy, a roll would only make small segments
+		err = l.RollIfOld()
 	}
 	if due {
 		t.copies.add(p.id)
@@ -128,7 +130,10 @@ func (t *Tasks) surveyDeletions(p *partition, f facts) {
 	}
 	p.plannedAt = began
 	plan := planDeletion(f)
-	if plan.hasWork(f) {
+	if plan.start > f.lineage.Start {
+		t.expiries.add(p.id)
+	}
+	if len(plan.segments) > 0 {
 		t.deletions.add(p.id)
 	}
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gregor/internal/health"
-	"gregor/internal/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/test/kit"
@@ -93,23 +92,6 @@ func TestFollowerThatLearnsLateOfSwitchingOnCountsOnTheNewCopies(t *testing.T) {
 		leader.log.SetConfig(tieredConfig())
 		pass(soon)
 		follower.log.SetConfig(tieredConfig())
-		pass(soon)
-		follower.wantCopied(20)
-	})
-}
-
-func TestFollowerWithALaggingCatalogWaitsAfterSwitchingOn(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
-		_, leader, follower := newPair(t)
-		produce(1, 2, leader, follower)
-		pass(soon)
-		release := follower.b.holdAt("Sync")
-		follower.configure(func(c *log.Config) { c.Tiering.Enabled = false })
-		pass(soon)
-		follower.log.SetConfig(tieredConfig())
-		pass(soon)
-		follower.wantCopied(0)
-		release()
 		pass(soon)
 		follower.wantCopied(20)
 	})

@@ -33,19 +33,16 @@ type Tasks struct {
 
 	partitions atomic.Pointer[map[tiered.Partition]*partition] // replaced by the loop, never changed in place
 
-	surveys   *pool[tiered.Partition]
-	copies    *pool[tiered.Partition]
-	deletions *pool[tiered.Partition]
-	probes    *pool[int32] // by broker
-
-	startedMs     int64
-	confirmations *pool[tiered.Partition] // of copies from before that time
-	noticeChecks  *pool[tiered.Partition]
+	surveys      *pool[tiered.Partition]
+	copies       *pool[tiered.Partition]
+	deletions    *pool[tiered.Partition]
+	expiries     *pool[tiered.Partition]
+	offloads     *pool[tiered.Partition]
+	noticeChecks *pool[tiered.Partition]
 
 	quota     *copyQuota
 	pace      pace
 	outage    outage
-	trust     trust
 	abandoned abandonedCopies
 	sweeper   sweeper
 	counters  counters
@@ -60,12 +57,13 @@ type partition struct {
 	awaited atomic.Int64 // a survey is due when the last stable offset has reached this; 0 if none is awaited
 	planDue atomic.Bool  // something has changed since the last plan of deletions
 
-	earlierFound atomic.Bool              // the store has shown a copy from before the start of this process
-	onPeriod     atomic.Pointer[onPeriod] // nil until a survey finds tiering on
+	hasLooked  atomic.Bool // the store has shown this process a copy of local records
+	renewalDue atomic.Bool // a copy of local records is lost: see renew.go
+	grace      grace
 
-	plannedAt time.Time // only surveys use it
-	givenUp   givenUp   // only surveys use it
-	copier    copier    // only copies use it
+	plannedAt time.Time     // only surveys use it
+	lastLost  metadata.UUID // the copy that was last found lost; only offloads use it
+	copier    copier        // only copies use it
 
 	mu          sync.Mutex // a leaf
 	findings    findings
@@ -78,6 +76,7 @@ type observation struct {
 	config            *log.Config
 	role              Role
 	start, localStart int64
+	dueEnd            int64
 	segments          int
 	loaded            bool // the catalog has the partition
 }
@@ -99,11 +98,10 @@ func New(o Options) *Tasks {
 	t.surveys = newPool(ctx, o.Followers, o.Backoff, t.survey)
 	t.copies = newPool(ctx, o.Copiers, o.Backoff, t.copyStep)
 	t.deletions = newPool(ctx, o.Expirers, o.Backoff, t.deleteStep)
-	t.probes = newPool(ctx, func() int { return probesAtOnce }, o.Backoff, t.probe)
-	t.startedMs = o.Now().UnixMilli()
-	t.confirmations = newPool(ctx, o.Copiers, o.Backoff, t.confirmEarlierCopy)
+	t.expiries = newPool(ctx, o.Expirers, o.Backoff, t.expireStep)
+	t.offloads = newPool(ctx, o.Copiers, o.Backoff, t.offloadStep)
 	t.noticeChecks = newPool(ctx, o.Expirers, o.Backoff, t.checkNotices)
-	for _, p := range []*pool[tiered.Partition]{t.surveys, t.copies, t.deletions, t.confirmations} {
+	for _, p := range []*pool[tiered.Partition]{t.surveys, t.copies, t.deletions, t.expiries, t.offloads} {
 		p.disk = t.diskOf
 	}
 	t.unwatch = o.Board.Watch(t.reportProblems)
@@ -123,8 +121,8 @@ func (t *Tasks) Close() {
 	t.surveys.close()
 	t.copies.close()
 	t.deletions.close()
-	t.probes.close()
-	t.confirmations.close()
+	t.expiries.close()
+	t.offloads.close()
 	t.noticeChecks.close()
 	t.logLimit.Close()
 }
@@ -213,9 +211,9 @@ func (t *Tasks) listReplicas() {
 		if listed[id] == nil {
 			t.copies.stop(id)
 			t.surveys.stop(id)
-			t.confirmations.stop(id)
+			t.offloads.stop(id)
 			t.noticeChecks.stop(id)
-			t.trust.stopWaiting(id)
+			t.expiries.stop(id)
 		}
 	}
 }
@@ -230,6 +228,7 @@ func (t *Tasks) observe(p *partition, always bool) {
 		now.config = l.Config()
 		now.start = l.StartOffset()
 		now.localStart = l.LocalStartOffset()
+		now.dueEnd = l.DueEnd()
 		now.segments = l.Segments()
 		awaited := p.awaited.Load()
 		reached = awaited > 0 && l.LastStableOffset() >= awaited

@@ -1,0 +1,84 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/config"
+	"gregor/internal/log/vfs"
+	"gregor/internal/logging"
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/test/kit"
+)
+
+// The regular check of the retention comes only after minutes here.
+func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	var used atomic.Int64
+	var storeWorks atomic.Bool
+	store := objstore.NewMemory()
+	start := func(disk vfs.FS, props []string) *Node {
+		m := map[string]string{
+			"remote.log.storage.url": "file:///store", "remote.log.manager.task.interval.ms": "200",
+			"remote.log.manager.task.retry.backoff.max.ms": "500", "replica.fetch.backoff.ms": "50",
+			"rlmm.config.remote.log.metadata.topic.num.partitions": "1", "rlmm.config.remote.log.metadata.topic.replication.factor": "2",
+		}
+		must(config.Override(m, append(props, "log.dirs=/data/a")))
+		client := store.Client()
+		client.SetFaults(func(objstore.Request) objstore.Fault {
+			if storeWorks.Load() {
+				return objstore.Fault{}
+			}
+			return objstore.Fault{Err: objstore.ErrDown}
+		})
+		hooks := Hooks{Disk: func(vfs.FS) vfs.FS { return fillable{disk, &used} }}
+		n, err := Start(kit.Context(t), Options{Config: values(t, m), Hooks: hooks, Store: client, Logs: logging.New(&kit.Buffer{}, slog.LevelInfo)})
+		must(err)
+		t.Cleanup(func() { _ = n.Close(context.Background()) })
+		return n
+	}
+	firstProps := newCluster(t, 1).props(1)
+	secondProps := append(slices.Clone(firstProps), "node.id=2", "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0")
+	secondDisk := vfs.NewMem(nil)
+	first := start(vfs.NewMem(nil), firstProps)
+	second := start(secondDisk, secondProps)
+	client := kit.Client(t, first.Addr(""), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	settings := map[string]*string{"remote.storage.enable": new("true"), "local.retention.bytes": new("1"), "internal.segment.bytes": new("8192")}
+	_, err := kadm.NewClient(client).CreateTopic(kit.Context(t), 1, 2, settings, "events")
+	must(err)
+	for range 4 {
+		must(client.ProduceSync(kit.Context(t), &kgo.Record{Topic: "events", Value: bytes.Repeat([]byte("x"), 5000)}).FirstErr())
+	}
+
+	used.Store(1<<30 - 5<<20)
+	must(second.Close(kit.Context(t)))
+	second = start(secondDisk, secondProps)
+	for _, n := range []*Node{first, second} {
+		kit.Until(t, "the disk is full", func() bool { return n.storage.dirs.Get("events", 0).CheckSpace() != nil })
+	}
+	storeWorks.Store(true)
+	for _, n := range []*Node{first, second} {
+		kit.Until(t, "the copied segments have left the disk", func() bool { return n.storage.dirs.Get("events", 0).LocalStartOffset() == 3 })
+	}
+	once := kit.Client(t, first.Addr(""), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0))
+	err = once.ProduceSync(kit.Context(t), &kgo.Record{Topic: metadata.RemoteLogTopic}).FirstErr()
+	if !errors.Is(err, kerr.KafkaStorageError) {
+		t.Errorf("a producer that writes into the reserve gets %v, want KAFKA_STORAGE_ERROR", err)
+	}
+}

@@ -1,0 +1,63 @@
+package replica
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestFollowerThatStartsOverSetsAsideRecordsWhoseCopyIsLost(t *testing.T) {
+	w := tieredWorld(t)
+	w.addBroker(2, "/d")
+	w.fillTo(1, 3)
+	w.settle()
+	w.publish(elect("t", 1, 1))
+	w.fillTo(1, 9)
+	w.offloadTo(1, 6)
+	w.tier.lostEnd = 2
+	w.settle()
+	w.wantOffsets(2, 0, 6, 9)
+	if aside := w.brokers[2].setAside(); len(aside) != 1 {
+		t.Errorf("set aside: %+v, want one log", aside)
+	}
+}
+
+func TestNewReplicaSkipsNoRecordWhoseCopyIsLost(t *testing.T) {
+	w, _ := offloadedWorld(t)
+	w.copyTo(1, 8)
+	w.tier.lostEnd = 6
+	w.addBroker(2, "/d")
+	fetching := DefaultFetching()
+	fetching.FromLastTiered = true
+	w.brokers[2].manager.o.Fetching = func() Fetching { return fetching }
+	w.settle()
+	w.wantOffsets(2, 0, 4, w.partition(1, "t").Log().EndOffset())
+}
+
+func TestReplicaThatIsMovedAwaySetsAsideRecordsWhoseCopyIsLost(t *testing.T) {
+	for _, isLost := range []bool{false, true} {
+		w := tieredWorld(t)
+		w.addBroker(2, "/d")
+		w.fillTo(1, 3)
+		w.settle()
+		w.partition(2, "t").Log().SetCopyLost(isLost)
+		move := elect("t", 1, 1)
+		move.Replicas = []int32{1}
+		w.publish(move)
+		if aside := w.brokers[2].setAside(); (len(aside) == 1) != isLost {
+			t.Errorf("a copy is lost: %t; set aside: %+v", isLost, aside)
+		}
+	}
+}
+
+func TestFollowerWithAFullDiskTakesTheLogStartOfItsLeader(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	w.topic("t", 1, 2)
+	w.produce(1, "t", AcksLeader, nil, "a", "b", "c")
+	w.settle()
+	disk := w.brokers[2].fs
+	disk.SetLimit(disk.Used())
+	w.produce(1, "t", AcksLeader, nil, strings.Repeat("d", 10_000))
+	w.must(w.partition(1, "t").RaiseStart(2, NoEpoch))
+	w.fetch(2, 1)
+	w.wantOffsets(2, 2, 2, 3)
+}

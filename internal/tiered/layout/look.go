@@ -1,0 +1,45 @@
+package layout
+
+import (
+	"context"
+	"errors"
+
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+)
+
+// lookAttempts is how often the store must return wrong bytes before a copy counts as damaged.
+const lookAttempts = 3
+
+// Look returns nil if the store serves a segment now. With three requests it reads the manifest, the end of the indexes and the last
+// block of the records, so it finds an object that is missing, cut short or archived. Only Verify finds damage in the middle.
+func (b *Bucket) Look(ctx context.Context, s tiered.Segment) (err error) {
+	for range lookAttempts {
+		err = b.readEnds(ctx, s)
+		if !errors.Is(err, ErrCorrupt) {
+			break
+		}
+	}
+	return err
+}
+
+func (b *Bucket) readEnds(ctx context.Context, s tiered.Segment) error {
+	o, _, err := b.Open(ctx, s)
+	if err != nil || o.Segment.Size == 0 {
+		return err
+	}
+	size := o.Segment.Size
+	from := (size - 1) / BlockSize * BlockSize
+	records, err := o.Records(ctx, from, size)
+	if err != nil {
+		return err
+	}
+	defer records.Close()
+	_, err = records.Fill(make([]byte, size-from))
+	return err
+}
+
+// IsLost reports whether an error of Look is about the copy itself, and not about the way to it.
+func IsLost(err error) bool {
+	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, ErrCorrupt)
+}

@@ -1,0 +1,66 @@
+package tasks
+
+import (
+	"sync"
+	"time"
+
+	"gregor/internal/log"
+)
+
+// A leader of Apache Kafka or of an older release deletes the copies of local segments without a notice (see notice.go), and its
+// deletion can be late too. A replica that has restarted or was away does not even know that tiering was off. So wherever that is
+// possible, a local segment stays for lateDeletion after it has become due. Then there are two cases:
+//   - A deletion was sent before the segment was due. It has arrived, the catalog shows it, and the segment stays.
+//   - It was sent later. So tiering was off when the records were beyond their local retention, and the operator has given them up.
+
+// LateDeletions is what the metadata says about such deletions in a partition.
+type LateDeletions struct {
+	OldReplica     bool // a broker with a replica writes no notices
+	MayHaveBeenOff bool // the topic sets remote.log.delete.on.disable, to any value
+}
+
+// grace is the wait of one replica.
+type grace struct {
+	mu      sync.Mutex // a leaf
+	wasOff  bool       // this process has seen tiering off; the setting may have been removed since
+	lastOld time.Time  // when an old broker last had a replica; its deletion may outlast its upgrade
+	dueEnd  int64      // the segments below it wait
+	since   time.Time
+}
+
+func (g *grace) noteOff() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.wasOff = true
+	g.dueEnd = 0
+}
+
+// waitedEnd returns how much of the part of a log that is due has waited long enough.
+func (g *grace) waitedEnd(late LateDeletions, localStart, dueEnd int64) int64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if late.OldReplica {
+		g.lastOld = time.Now()
+	}
+	if time.Since(g.lastOld) > lateDeletion || !late.MayHaveBeenOff && !g.wasOff {
+		return dueEnd
+	}
+	g.dueEnd = min(g.dueEnd, dueEnd)
+	if g.dueEnd <= localStart {
+		g.dueEnd = dueEnd
+		g.since = time.Now()
+	}
+	if time.Since(g.since) <= lateDeletion {
+		return localStart
+	}
+	return g.dueEnd
+}
+
+// dueEnd returns the offset below which the local segments may go once their copies are seen.
+func (t *Tasks) dueEnd(p *partition, l *log.Log) int64 {
+	var late LateDeletions
+	if t.o.LateDeletions != nil {
+		late = t.o.LateDeletions(p.id)
+	}
+	return p.grace.waitedEnd(late, l.LocalStartOffset(), l.DueEnd())
+}

@@ -1,0 +1,56 @@
+package tasks
+
+import (
+	"testing"
+
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/test/kit"
+)
+
+// restartKnowing restarts a broker whose metadata says something about late deletions.
+func (b *broker) restartKnowing(late LateDeletions) {
+	b.stop()
+	b.start(func(o *Options) { o.LateDeletions = func(tiered.Partition) LateDeletions { return late } })
+	pass(soon)
+}
+
+func TestLateDeletionOfALeaderThatWritesNoNoticeLosesNothing(t *testing.T) {
+	for name, wasAway := range map[string]bool{"the replica was away": true, "it has seen the switch, and the setting is removed": false} {
+		inBubble(t, name, func(t *testing.T) {
+			c, leader, follower := newPair(t)
+			produce(1, 2, leader, follower)
+			pass(soon)
+			leader.b.stop()
+			follower.b.restartKnowing(LateDeletions{OldReplica: true, MayHaveBeenOff: wasAway})
+			if !wasAway {
+				follower.configure(switchOff)
+				pass(2 * lateDeletion)
+				follower.log.SetConfig(tieredConfig())
+			}
+			follower.lead(2)
+			pass(soon)
+			follower.trim()
+			pass(lateDeletion - interval)
+			for s := range c.view(orders).All() {
+				follower.check(c.apply(catalog.UpdateSegment, withState(s, tiered.DeleteStarted)))
+			}
+			pass(3 * lateDeletion)
+			follower.wantStart(0)
+			c.wantSegments("0-9", "10-19")
+			follower.wantLocalStart(20)
+		})
+	}
+}
+
+func TestLocalRetentionDoesNotWaitWhereNoDeletionCanLackItsNotice(t *testing.T) {
+	for _, late := range []LateDeletions{{OldReplica: true}, {MayHaveBeenOff: true}} {
+		kit.Bubble(t, func(t *testing.T) {
+			_, leader, _ := newPair(t)
+			produce(1, 2, leader)
+			leader.b.restartKnowing(late)
+			leader.trim()
+			leader.wantLocalStart(20)
+		})
+	}
+}
