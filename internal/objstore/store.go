@@ -15,6 +15,8 @@ var (
 	// ErrRefused means that the store has answered, and will answer the same until a setting or a permission is changed: the bucket
 	// does not exist, or the key is wrong.
 	ErrRefused = errors.New("the store refuses the request")
+	// ErrArchived comes with ErrRefused for an object that cannot be read until somebody brings it back from an archive.
+	ErrArchived = errors.New("the object has been moved to an archive")
 )
 
 // Store holds objects under keys, whose parts are separated by '/'. Its methods may be called from any goroutine, and return soon
@@ -49,4 +51,16 @@ type Object struct {
 	Key      string
 	Size     int64
 	Modified time.Time
+	// Archived says that its storage class is an archive. It may still be readable, if it was brought back for a while.
+	Archived bool
+}
+
+// Find returns the entry of one object in a listing. Error: ErrNotFound.
+func Find(ctx context.Context, store Store, key string) (Object, error) {
+	for object, err := range store.List(ctx, key) {
+		if err != nil || object.Key == key {
+			return object, err
+		}
+	}
+	return Object{}, ErrNotFound
 }

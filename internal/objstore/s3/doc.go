@@ -4,6 +4,7 @@
 //	options.go    what can be set, and its checks
 //	store.go      the store, and the tries of one request
 //	transport.go  connections, TLS, and the watch for requests that stall
+//	answers.go    redirects, and listings that are none
 //	errors.go     what an answer means, and what to do about it
 //	read.go       Get, Load and List
 //	upload.go     Put, in one request or in parts, and unfinished uploads

@@ -22,6 +22,10 @@ type answerError struct {
 func (e *answerError) Error() string { return e.text }
 func (e *answerError) Unwrap() error { return e.answer }
 
+func (e *answerError) Is(target error) bool {
+	return target == objstore.ErrArchived && e.answer.Code == "InvalidObjectState"
+}
+
 // answerOf returns the answer of the store that an error stands for; the zero value if there was none.
 func answerOf(err error) minio.ErrorResponse {
 	var answer minio.ErrorResponse

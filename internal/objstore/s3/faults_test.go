@@ -75,7 +75,7 @@ func TestErrorsNameTheirCauseAndOnlyPassingOnesAreTriedAgain(t *testing.T) {
 		{403, "InvalidAccessKeyId", true, 1, "does not know the access key from the settings"},
 		{403, "SignatureDoesNotMatch", true, 1, "the secret key from the settings"},
 		{400, "ExpiredToken", true, 1, "has expired"},
-		{403, "AccessDenied", true, 1, "s3:ListBucket"},
+		{403, "AccessDenied", true, 2, "s3:ListBucket"},
 		{403, "RequestTimeTooSkewed", true, 1, "the clock"},
 		{403, "InvalidObjectState", true, 1, "archive"},
 		{404, "", true, 1, "not an S3 response"},

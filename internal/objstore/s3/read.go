@@ -51,10 +51,22 @@ func (s *store) Get(ctx context.Context, key string, offset, length int64) (io.R
 	})
 	if err != nil {
 		release()
-		return nil, s.describe("reading", key, err)
+		return nil, s.readError(ctx, key, err)
 	}
 	body.release = release
 	return body, nil
+}
+
+// readError describes the failure to open an object. A store answers 403 for a missing object unless the user may list the whole
+// bucket, and many policies allow that only below a prefix. A listing then tells the two apart.
+func (s *store) readError(ctx context.Context, key string, err error) error {
+	if answer := answerOf(err); answer.Code == "AccessDenied" && isFromS3(answer) {
+		_, listErr := objstore.Find(ctx, s, key)
+		if listErr != nil && !errors.Is(listErr, objstore.ErrRefused) {
+			err = listErr
+		}
+	}
+	return s.describe("reading", key, err)
 }
 
 // bodyLength checks that an answer has the range that was asked for. It returns how much of its body is to be read; -1 for all of a body
@@ -136,7 +148,7 @@ func (s *store) Load(ctx context.Context, key string) ([]byte, string, error) {
 		return err
 	})
 	if err != nil {
-		return nil, "", s.describe("reading", key, err)
+		return nil, "", s.readError(ctx, key, err)
 	}
 	return content, version, nil
 }
@@ -180,7 +192,8 @@ func (s *store) listPage(ctx context.Context, prefix, after string) ([]objstore.
 				return fmt.Errorf("the listing has the key %.200q twice or outside of its prefix", object.Key)
 			}
 			seen[object.Key] = true
-			page = append(page, objstore.Object{Key: object.Key, Size: object.Size, Modified: object.LastModified})
+			archived := object.StorageClass == "GLACIER" || strings.Contains(strings.ToUpper(object.StorageClass), "ARCHIVE")
+			page = append(page, objstore.Object{Key: object.Key, Size: object.Size, Modified: object.LastModified, Archived: archived})
 			if len(page) == keysPerRequest {
 				return nil
 			}

@@ -42,6 +42,8 @@ type store struct {
 	// What the server has turned out to lack.
 	conditions   atomic.Int32 // one of the conditions* constants
 	noBulkDelete atomic.Bool
+	bareETags    atomic.Bool // If-Match has last worked without quotes
+	hasMatched   atomic.Bool // If-Match has worked at all
 
 	mu     sync.Mutex
 	region string
@@ -116,7 +118,7 @@ func (s *store) clientFor(keys credentials.Keys) (*client, error) {
 	core, err := minio.NewCore(s.endpoint.Host, &minio.Options{
 		Creds:        signing.NewStaticV4(keys.Access, keys.Secret, keys.Token),
 		Secure:       s.endpoint.Scheme == "https",
-		Transport:    &stallWatch{next: s.transports.store, timeout: s.o.StallTimeout},
+		Transport:    answerCheck{next: &stallWatch{next: s.transports.store, timeout: s.o.StallTimeout}, region: s.region},
 		Region:       s.region,
 		BucketLookup: s.o.lookup(s.endpoint),
 		MaxRetries:   1,
@@ -220,7 +222,7 @@ func (s *store) mayPassNextTime(ctx context.Context, err error, c *client) bool 
 		keys, err := s.credentials.Renew(ctx)
 		return err == nil && !keys.SameAs(c.keys)
 	}
-	return !isLasting(err)
+	return !isLasting(err) && !errors.Is(err, errRedirected)
 }
 
 // describe adds to an error what was being done.

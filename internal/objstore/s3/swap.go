@@ -42,24 +42,23 @@ func (s *store) Swap(ctx context.Context, key string, content []byte, version st
 // learns of it with its next Load.
 func (s *store) swap(ctx context.Context, key string, content []byte, version string) error {
 	if s.conditions.Load() == conditionsEnforced {
-		return s.putIf(ctx, key, content, version)
+		return s.swapAtomically(ctx, key, content, version)
 	}
-	_, current, err := s.Load(ctx, key)
-	if err != nil && !errors.Is(err, objstore.ErrNotFound) {
+	if err := s.compare(ctx, key, version); err != nil {
 		return err
 	}
-	if current != version {
-		return objstore.ErrChanged
-	}
 	if s.conditions.Load() == conditionsUnknown {
-		err := s.putIf(ctx, key, content, impossibleVersion)
+		err := s.putIf(ctx, key, content, impossibleVersion, false)
 		switch {
 		case errors.Is(err, objstore.ErrChanged):
 			s.conditions.Store(conditionsEnforced)
-			return s.putIf(ctx, key, content, version)
+			return s.swapAtomically(ctx, key, content, version)
 		case err == nil:
 			s.conditions.Store(conditionsMissing)
 			return s.confirmLater(ctx, key, content)
+		case version == "" && answerOf(err).Code == "AccessDenied":
+			// The server may say that of any missing object. It has not ignored the condition, at least.
+			return s.swapAtomically(ctx, key, content, version)
 		case !isUnsupported(answerOf(err)):
 			return err
 		}
@@ -71,13 +70,64 @@ func (s *store) swap(ctx context.Context, key string, content []byte, version st
 	return s.confirmLater(ctx, key, content)
 }
 
+// compare returns ErrChanged unless an object has a version.
+func (s *store) compare(ctx context.Context, key, version string) error {
+	_, current, err := s.Load(ctx, key)
+	if err != nil && !errors.Is(err, objstore.ErrNotFound) {
+		return err
+	}
+	if current != version {
+		return objstore.ErrChanged
+	}
+	return nil
+}
+
+// swapAtomically is for a server that refuses a wrong condition. It may turn out to refuse a right one too, and then has no conditions.
+func (s *store) swapAtomically(ctx context.Context, key string, content []byte, version string) (err error) {
+	if version == "" {
+		err = s.putIf(ctx, key, content, version, false)
+	} else {
+		err = s.replace(ctx, key, content, version)
+	}
+	if isUnsupported(answerOf(err)) || errors.Is(err, errNoMatch) && !s.hasMatched.Load() {
+		s.conditions.Store(conditionsMissing)
+		return s.swap(ctx, key, content, version)
+	}
+	return err
+}
+
+var errNoMatch = errors.New("the store refuses If-Match with the ETag that it reports, with and without quotes")
+
+// replace tries both forms of If-Match. HTTP wants the ETag in quotes, but some releases of Ceph compare those too.
+func (s *store) replace(ctx context.Context, key string, content []byte, version string) error {
+	known := s.bareETags.Load()
+	for _, bare := range []bool{known, !known} {
+		err := s.putIf(ctx, key, content, version, bare)
+		if err == nil {
+			s.bareETags.Store(bare)
+			s.hasMatched.Store(true)
+		}
+		if !errors.Is(err, objstore.ErrChanged) {
+			return err
+		}
+		if err := s.compare(ctx, key, version); err != nil {
+			return err
+		}
+	}
+	return errNoMatch
+}
+
 // putIf writes an object under the condition that it has a version.
-func (s *store) putIf(ctx context.Context, key string, content []byte, version string) error {
+func (s *store) putIf(ctx context.Context, key string, content []byte, version string, bare bool) error {
 	var options minio.PutObjectOptions
 	if version == "" {
 		options.SetMatchETagExcept("*")
 	} else {
 		options.SetMatchETag(version)
+	}
+	if bare {
+		// minio-go has no option for this, and signs the header. Header shares its values with the options.
+		options.Header()["If-Match"][0] = version
 	}
 	put := s.putRequest(key, content, options)
 	tries := 0

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
@@ -38,6 +39,8 @@ type Stored struct {
 	Modified               time.Time // of the newest one
 	// Foreign says that its keys also begin with the longer prefix of another cluster.
 	Foreign bool
+	// Archived says that the storage class of one of its objects is an archive.
+	Archived bool
 }
 
 // IsComplete reports whether all objects of the segment exist.
@@ -113,7 +116,7 @@ func take(ctx context.Context, bucket *layout.Bucket) (*Inventory, error) {
 			last = s.Partition
 		}
 		s.Partition = last
-		inv.add(KeyOf(s), kind, object.Size, object.Modified)
+		inv.add(KeyOf(s), kind, object)
 	}
 	if len(otherPrefixes) > 0 {
 		inv.markForeign(bucket, otherPrefixes)
@@ -131,7 +134,7 @@ func (inv *Inventory) addOther(bucket *layout.Bucket, key string) {
 	inv.Others++
 }
 
-func (inv *Inventory) add(key Key, kind layout.Kind, size int64, modified time.Time) {
+func (inv *Inventory) add(key Key, kind layout.Kind, object objstore.Object) {
 	stored := inv.Find(key)
 	if inv.byKey[key] == nil {
 		inv.byKey[key] = stored
@@ -139,14 +142,15 @@ func (inv *Inventory) add(key Key, kind layout.Kind, size int64, modified time.T
 	}
 	switch kind {
 	case layout.LogObject:
-		stored.Log = size
+		stored.Log = object.Size
 	case layout.IndexesObject:
-		stored.Indexes = size
+		stored.Indexes = object.Size
 	case layout.ManifestObject:
-		stored.Manifest = size
+		stored.Manifest = object.Size
 	}
-	if modified.After(stored.Modified) {
-		stored.Modified = modified
+	stored.Archived = stored.Archived || object.Archived
+	if object.Modified.After(stored.Modified) {
+		stored.Modified = object.Modified
 	}
 }
 

@@ -1,0 +1,105 @@
+package s3
+
+import (
+	"bytes"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+const (
+	regionHeader = "X-Amz-Bucket-Region"
+	// maxPrologBytes is how far the first element of a listing is looked for.
+	maxPrologBytes = 64 << 10
+)
+
+// errRedirected is not repeated at once, because the same address would answer the same. It may pass by itself later.
+var errRedirected = errors.New("the store redirects the request")
+
+// answerCheck handles the answers that minio-go would misread.
+type answerCheck struct {
+	next   http.RoundTripper
+	region string
+}
+
+func (a answerCheck) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := a.next.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	query := request.URL.Query()
+	isListing := request.Method == http.MethodGet && (query.Has("list-type") || query.Has("uploads"))
+	switch {
+	case response.StatusCode == http.StatusTemporaryRedirect:
+		err = a.checkRedirect(response)
+	case response.StatusCode == http.StatusOK && isListing:
+		err = checkListing(response)
+	}
+	if err != nil {
+		_ = response.Body.Close()
+		return nil, err
+	}
+	return response, nil
+}
+
+// checkRedirect lets a redirect to another region pass, which Amazon sends for a new bucket. No other one is followed: records and
+// session tokens go only to the endpoint that the operator has named.
+func (a answerCheck) checkRedirect(response *http.Response) error {
+	target, err := response.Location()
+	if err != nil {
+		return nil // it names no other address, so the same one is tried again
+	}
+	if response.Header.Get(regionHeader) == "" {
+		response.Header.Set(regionHeader, s3utils.GetRegionFromURL(withoutBucket(*target)))
+	}
+	region := response.Header.Get(regionHeader)
+	if region != "" && region != a.region || target.String() == response.Request.URL.String() {
+		return nil
+	}
+	return fmt.Errorf("%w to %.200q; if that lasts, and the server is your store, make it the endpoint", errRedirected, target.Scheme+"://"+target.Host)
+}
+
+// withoutBucket turns the address of a bucket at Amazon into that of its endpoint.
+func withoutBucket(address url.URL) url.URL {
+	address.Host = address.Host[strings.LastIndex(address.Host, ".s3")+1:]
+	return address
+}
+
+// checkListing looks at the first element of a listing. minio-go takes any XML document for a complete listing without objects.
+func checkListing(response *http.Response) error {
+	var prolog bytes.Buffer
+	body := response.Body
+	name, err := firstElement(io.TeeReader(io.LimitReader(body, maxPrologBytes), &prolog))
+	response.Body = struct {
+		io.Reader
+		io.Closer
+	}{io.MultiReader(&prolog, body), body}
+	switch {
+	case err != nil:
+		return fmt.Errorf("the answer is not a listing: %v", err)
+	case name == "Error":
+		response.StatusCode = http.StatusInternalServerError // the server has failed after it has sent the status
+	case !strings.HasPrefix(name, "List"):
+		return fmt.Errorf("the answer is not a listing, but a document %.40q; check the endpoint and any proxy", name)
+	}
+	return nil
+}
+
+func firstElement(document io.Reader) (string, error) {
+	decoder := xml.NewDecoder(document)
+	for {
+		token, err := decoder.Token()
+		if err != nil {
+			return "", err
+		}
+		if start, isStart := token.(xml.StartElement); isStart {
+			return start.Name.Local, nil
+		}
+	}
+}
