@@ -6,6 +6,7 @@ import "time"
 const (
 	RemoteStoreUnusable  Kind = "remote_store_unusable"
 	RemotePrefixNotOwned Kind = "remote_prefix_not_owned"
+	RemoteClusterBehind  Kind = "remote_cluster_behind"
 	RemoteBackupFailing  Kind = "remote_backup_failing"
 	RestoreUnfinished    Kind = "restore_unfinished"
 )
@@ -23,6 +24,12 @@ func restoreKinds() []Description {
 		Summary:  "The cluster does not own its prefix in the remote store, so the broker copies nothing and deletes nothing there.",
 		Advice: "Check that all brokers have the same store, and that no other cluster has it. If this cluster replaces another one, " +
 			"run gregor tiered restore. gregor tiered claim takes the prefix over without restoring anything.",
+	}, {
+		Kind:     RemoteClusterBehind,
+		Severity: Error,
+		Summary:  "The remote store has gone on without this cluster, so the broker only reads there, and keeps its local segments.",
+		Advice: "That is right for a copy of a cluster that is still in use. If older directories were put back, or __remote_log_metadata " +
+			"has lost records, stop all copies and run gregor tiered claim. It shows what a takeover costs, and the options for it.",
 	}, {
 		Kind:     RemoteBackupFailing,
 		Severity: Warning,

@@ -129,6 +129,9 @@ func (g *Registration) Register(ctx context.Context) error {
 // Epoch returns the broker epoch, or -1 before the first registration.
 func (g *Registration) Epoch() int64 { return g.epoch.Load() }
 
+// Incarnation returns the id that this process has drawn for its registration. Register must have succeeded.
+func (g *Registration) Incarnation() metadata.UUID { return g.last.Load().IncarnationID }
+
 // Update tells the controller what has changed about this broker. It registers the same incarnation
 // again, so the broker keeps its epoch.
 func (g *Registration) Update(ctx context.Context) error {

@@ -146,18 +146,41 @@ func (n *Node) feedOptions(plugins *config.Values) feed.Options {
 }
 
 func (n *Node) guardOptions(p *tieredParts) owner.Options {
-	evidence := owner.Evidence{Bucket: n.tiering.bucket, Catalog: p.feed, Image: n.tiering.image.Load, Broker: n.NodeID()}
-	return owner.Options{
-		Store:    n.tiering.Store,
-		Prefix:   n.tiering.Layout.Prefix,
-		Cluster:  n.owningCluster,
-		MayClaim: evidence.MayClaim,
-		Needed:   func() bool { return len(n.tieredTopics()) > 0 },
-		Broker:   n.NodeID(),
-		Lease:    min(owner.DefaultLease, n.live.Load().Millis("remote.log.manager.task.interval.ms")),
-		Log:      n.logs.Part("tiered"),
-		Board:    &n.problems,
+	evidence := &owner.Evidence{
+		Bucket:         n.tiering.bucket,
+		Catalog:        p.feed,
+		Image:          n.tiering.image.Load,
+		Broker:         n.NodeID(),
+		BackupInterval: settings.BackupInterval(n.live.Load()),
 	}
+	return owner.Options{
+		Store:      n.tiering.Store,
+		Prefix:     n.tiering.Layout.Prefix,
+		Cluster:    n.owningCluster,
+		Self:       n.ownProcess(),
+		Registered: n.tiering.isRegistered,
+		Tokens:     p.feed,
+		MayClaim:   evidence.MayClaim,
+		MayResume:  evidence.MayResume,
+		Needed:     func() bool { return len(n.tieredTopics()) > 0 },
+		Lease:      min(owner.DefaultLease, n.live.Load().Millis("remote.log.manager.task.interval.ms")),
+		Log:        n.logs.Part("tiered"),
+		Board:      &n.problems,
+	}
+}
+
+// ownProcess returns who this process is for the store.
+func (n *Node) ownProcess() owner.Process {
+	self := owner.Process{Broker: n.NodeID(), Incarnation: n.broker.registration.Incarnation()}
+	if b := n.Image().Broker(self.Broker); b != nil && len(b.Endpoints) > 0 {
+		self.Address = fmt.Sprint(b.Endpoints[0].Host, ":", b.Endpoints[0].Port)
+	}
+	return self
+}
+
+func (t *tiering) isRegistered(p owner.Process) bool {
+	b := t.image.Load().Broker(p.Broker)
+	return b != nil && b.Incarnation == p.Incarnation
 }
 
 // owningCluster returns who this cluster is for the store.
@@ -221,6 +244,7 @@ func (t *tiering) stopWriting() {
 	p.stop()
 	p.background.Wait()
 	p.tasks.Close()
+	p.guard.Leave()
 }
 
 // close ends the rest. Nobody reads any more.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/metadata"
 	"gregor/internal/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -31,6 +32,7 @@ type Catalog struct {
 	client     Client
 	partitions []tiered.Partition
 	next       []int64
+	tokens     map[metadata.UUID]bool
 }
 
 // OpenCatalog reads the catalog of a cluster.
@@ -39,7 +41,7 @@ func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Catalog{Cluster: who, client: client, next: make([]int64, n)}
+	c := &Catalog{Cluster: who, client: client, next: make([]int64, n), tokens: map[metadata.UUID]bool{}}
 	for i := range n {
 		c.partitions = append(c.partitions, tiered.Partition{Topic: tiered.MetadataTopic, TopicID: who.MetadataTopic, Index: i})
 	}
@@ -96,6 +98,9 @@ func (c *Catalog) applyRecord(p tiered.Partition, value []byte) error {
 	}
 	if home := c.homeOf(r.Segment.Partition); home != p {
 		return fmt.Errorf("it belongs in %s", home)
+	}
+	if r.IsToken() {
+		c.tokens[r.Segment.ID] = true
 	}
 	err = c.Apply(r)
 	if errors.Is(err, catalog.ErrIgnored) {

@@ -4,6 +4,7 @@
 //	cluster.go  brokers, topics, and the offsets of partitions
 //	records.go  reads and writes the records of a partition
 //	catalog.go  reads and writes __remote_log_metadata
+//	token.go    compares the claim of a prefix with that topic
 //	topics.go   creates topics, and reads and removes settings
 //	groups.go   sets the offsets and settings of groups
 //	transactions.go  ends open transactions

@@ -4,6 +4,7 @@
 // Files:
 //
 //	record.go     the records of the topic, in Kafka's format
+//	token.go      the record by which a cluster shows that it is not behind its store
 //	text.go       the records as Kafka's tools print them
 //	partition.go  which partition of the topic has the records of a partition
 //	state.go      the state machine that applies records

@@ -130,15 +130,10 @@ func (c *Check) readStore(ctx context.Context) (err error) {
 // checkOwner returns nil if the cluster owns the prefix. Unlike a broker it never claims it.
 func (c *Check) checkOwner(ctx context.Context) error {
 	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case claim.Free():
-		return fmt.Errorf("%w: %s has no %s", owner.ErrNotYet, c.Store, c.Prefix+owner.ClaimName)
-	case claim.Cluster != c.catalog.Cluster:
-		return owner.NotOwnedError(c.bucket.Store(), c.Prefix, claim)
 	}
-	return nil
+	return c.catalog.CheckClaim(ctx, c.bucket, claim)
 }
 
 func (c *Check) readCatalogAgain(ctx context.Context) error {
@@ -250,16 +245,19 @@ func (c *Check) record(s tiered.Segment, f finding) {
 
 func (c *Check) examine(ctx context.Context, s tiered.Segment) (f finding, err error) {
 	stored := c.listed.Find(inventory.KeyOf(s))
-	if keys := c.bucket.Keys(s); keys == c.bucket.Keys(stored.Segment()) {
+	if keys := c.bucket.Keys(s); keys == c.bucket.Keys(stored.Segment()) && !stored.Archived {
 		_, f.missing = stored.Objects(c.bucket)
 	} else {
 		f.missing, err = c.lookFor(ctx, keys.All())
+	}
+	if errors.Is(err, objstore.ErrArchived) {
+		return finding{damage: err}, nil
 	}
 	if err != nil || f.missing != nil || !c.o.Verify {
 		return f, err
 	}
 	err = inventory.Retry(ctx, func() error { return c.bucket.Verify(ctx, s) })
-	if errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound) {
+	if errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrArchived) {
 		return finding{damage: err}, nil
 	}
 	if err != nil {
@@ -268,7 +266,7 @@ func (c *Check) examine(ctx context.Context, s tiered.Segment) (f finding, err e
 	return f, nil
 }
 
-// lookFor is for a segment whose custom metadata names keys outside the listing.
+// lookFor is for a segment whose custom metadata names keys outside the listing, or that may be in an archive.
 func (c *Check) lookFor(ctx context.Context, keys []string) (missing []string, err error) {
 	for _, key := range keys {
 		err := inventory.Retry(ctx, func() error {

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/owner"
 )
 
 // deletionsAtOnce is the number of segments that are deleted after one look at the claim.
@@ -93,6 +94,12 @@ func (c *Check) DeleteOrphans(ctx context.Context) error {
 			due = append(due, &c.Orphans[i])
 		}
 	}
+	if len(due) == 0 {
+		return nil
+	}
+	if err := c.challengeOwner(ctx); err != nil {
+		return fmt.Errorf("nothing was deleted: %w", err)
+	}
 	for orphans := range slices.Chunk(due, deletionsAtOnce) {
 		err := c.delete(ctx, orphans)
 		if err != nil {
@@ -100,6 +107,19 @@ func (c *Check) DeleteOrphans(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// challengeOwner makes checkOwner fail if the cluster is a copy that was taken a moment ago. Its orphans are the original's newest segments.
+func (c *Check) challengeOwner(ctx context.Context) error {
+	var answer owner.Answer
+	err := inventory.Retry(ctx, func() (err error) {
+		answer, err = owner.Challenge(ctx, c.bucket.Store(), c.Prefix)
+		return err
+	})
+	if answer == owner.Stuck {
+		return owner.ErrStuck
+	}
+	return err
 }
 
 func (c *Check) delete(ctx context.Context, orphans []*Orphan) error {

@@ -17,6 +17,7 @@
 //	fetcher.go   reads the partitions that one broker leads
 //	shard.go     what is known of one partition of the topic
 //	write.go     appends records, and waits until they are applied
+//	token.go     writes and finds the tokens of the owner
 //	requests.go  Kafka's requests
 //	snapshot.go  the file, and when it is written
 package feed

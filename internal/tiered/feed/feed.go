@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/health"
@@ -74,6 +75,7 @@ type Feed struct {
 	saveDue      chan struct{}
 	problems     health.Board
 	stopWatching func()
+	tokenHome    atomic.Int32 // the partition that gets the next token, modulo their number
 
 	mu       sync.Mutex // a leaf; guards the rest, and the shards
 	topicID  metadata.UUID
@@ -81,6 +83,7 @@ type Feed struct {
 	progress chan struct{} // closed and replaced when the shards have changed
 	unsaved  int           // records that were read since the last snapshot
 	read     int64         // records that were read since New
+	changes  int64         // those of them that have had an effect
 }
 
 // New returns a Feed. In the background it creates the topic if that is missing, and reads it.

@@ -74,7 +74,11 @@ func (f *Feed) apply(s *shard, b record.Batch, changed changes) {
 	f.mu.Lock()
 	for _, r := range records {
 		// The decoder has checked the record, so an error only says that it does not fit the state. Kafka ignores it too.
-		if s.state.Apply(r) == nil && s.loaded {
+		if s.state.Apply(r) != nil {
+			continue
+		}
+		f.changes++
+		if s.loaded {
 			changed[r.Segment.Partition] = struct{}{}
 		}
 	}

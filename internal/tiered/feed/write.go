@@ -32,7 +32,7 @@ func (f *Feed) Add(ctx context.Context, s tiered.Segment) error {
 	}
 	ctx, cancel := f.withTimeout(ctx)
 	defer cancel()
-	err = f.appendOnce(ctx, s.Partition, [][]byte{value})
+	_, err = f.appendOnce(ctx, s.Partition, [][]byte{value})
 	if errors.Is(err, errLeaderChanged) {
 		err = f.Sync(ctx, s.Partition)
 	}
@@ -115,13 +115,17 @@ func (f *Feed) checkState(want tiered.Segment) error {
 func (f *Feed) appendUntilDone(ctx context.Context, p tiered.Partition, values [][]byte) error {
 	ctx, cancel := f.withTimeout(ctx)
 	defer cancel()
-	return f.retry(ctx, func() error { return f.appendOnce(ctx, p, values) })
+	return f.retry(ctx, func() error {
+		_, err := f.appendOnce(ctx, p, values)
+		return err
+	})
 }
 
-func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]byte) error {
+// appendOnce returns the offset after the records.
+func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]byte) (int64, error) {
 	to, err := f.awaitLeader(ctx, p)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	builder := record.NewBuilder(record.BuilderOptions{})
 	now := time.Now().UnixMilli()
@@ -130,9 +134,9 @@ func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]by
 	}
 	end, err := produce(ctx, f.client(to.broker), to.topicID, to.partition, builder.Build())
 	if err != nil {
-		return to.wrap(err)
+		return 0, to.wrap(err)
 	}
-	return f.awaitOffset(ctx, to, end)
+	return end, f.awaitOffset(ctx, to, end)
 }
 
 // retry repeats try until it succeeds, it fails in a way that lasts, or ctx ends. It returns the error that says most.

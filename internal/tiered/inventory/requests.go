@@ -10,6 +10,7 @@ import (
 	"gregor/internal/clock"
 	"gregor/internal/objstore"
 	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner"
 )
 
 const (
@@ -39,7 +40,8 @@ func Retry(ctx context.Context, request func() error) error {
 }
 
 func isFinal(err error) bool {
-	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrRefused) || errors.Is(err, layout.ErrNoKey)
+	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrRefused) || errors.Is(err, layout.ErrNoKey) ||
+		errors.Is(err, owner.ErrBehind)
 }
 
 // InParallel calls work for 0 to n-1 on some goroutines. The first error ends it.

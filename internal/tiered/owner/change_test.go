@@ -10,6 +10,7 @@ import (
 	"gregor/internal/health"
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
+	"gregor/internal/tiered/owner/ownertest"
 	"gregor/test/kit"
 )
 
@@ -18,7 +19,7 @@ func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
 		store := objstore.NewMemory()
 		withTopic := func(id byte) Cluster { return Cluster{ID: "same", MetadataTopic: metadata.UUID{id}} }
 		cluster := withTopic(1)
-		g := New(Options{Store: store, Cluster: func() Cluster { return cluster }, Board: &health.Board{}})
+		g := New(Options{Store: store, Cluster: func() Cluster { return cluster }, Tokens: &ownertest.Tokens{}, Board: &health.Board{}})
 		for _, id := range []byte{1, 2} {
 			cluster = withTopic(id)
 			if err := g.Allow(t.Context()); err != nil {
@@ -31,7 +32,7 @@ func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
 		}
 
 		// It does not take back what a restore has taken over.
-		if _, err := Replace(t.Context(), store, "", claim, withTopic(3), time.Second); err != nil {
+		if _, err := Replace(t.Context(), store, "", claim, withTopic(3), claim.Token); err != nil {
 			t.Fatal(err)
 		}
 		cluster = withTopic(4)
@@ -48,7 +49,7 @@ func TestAPrefixThatAnotherBrokerMustClaimIsAProblemOnlyWhenATopicNeedsIt(t *tes
 		g := New(Options{
 			Store:    objstore.NewMemory(),
 			Cluster:  func() Cluster { return Cluster{MetadataTopic: metadata.UUID{1}} },
-			MayClaim: func(context.Context, Cluster) error { return ErrNotYet },
+			MayClaim: func(context.Context, Cluster, Past) (bool, error) { return false, ErrNotYet },
 			Needed:   needed.Load,
 			Board:    &health.Board{},
 		})

@@ -2,6 +2,7 @@ package owner
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/logging"
+	"gregor/internal/objstore"
 )
 
 const (
@@ -20,17 +22,7 @@ const (
 	claimPatience = 20 * time.Second
 )
 
-// Run checks the store, and says in the log and on the board why it cannot be used. It repeats the check until it passes. After
-// that it asks the store only while the prefix is somebody else's, to notice when that ends. It returns when ctx ends.
-func (g *Guard) Run(ctx context.Context) {
-	g.checkUntilPassed(ctx)
-	for clock.Sleep(ctx, longestPause) {
-		if last := g.last.Load(); last != nil && isForeign(last.err) {
-			_ = g.Allow(ctx) // it reports by itself
-		}
-	}
-}
-
+// checkUntilPassed says in the log and on the board why the store cannot be used.
 func (g *Guard) checkUntilPassed(ctx context.Context) {
 	began := time.Now()
 	var logged time.Time
@@ -63,37 +55,76 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 
 // Check tries what tiered storage needs from the store: to read and list, and, if this cluster owns the prefix, to write and delete.
 func (g *Guard) Check(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
+	listCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	for _, err := range g.Store.List(ctx, g.Prefix+ClaimName) {
-		if err != nil {
-			return fmt.Errorf("listing %s: %w", g.Store, err)
-		}
+	_, err := modified(listCtx, g.Store, g.Prefix+ClaimName)
+	if err != nil {
+		return err
 	}
-	err := g.Allow(ctx)
+	err = g.Allow(ctx)
+	for errors.Is(err, ErrWaiting) && clock.Sleep(ctx, shortestPause) {
+		err = g.Allow(ctx)
+	}
 	if err != nil {
 		return err
 	}
 	return g.probe(ctx)
 }
 
-// probe writes, reads and deletes an object. Each broker always uses the same key, so crashes leave at most one object behind.
+// probe tries each kind of request that a restore needs, so that a store which lacks one is found before the disaster.
+// Each broker always uses the same key, so crashes leave at most one object behind.
 func (g *Guard) probe(ctx context.Context) error {
-	key := fmt.Sprintf("%s%sprobe-%d", g.Prefix, Folder, g.Broker)
+	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
+	defer cancel()
+	key := fmt.Sprintf("%s%sprobe-%d", g.Prefix, Folder, g.Self.Broker)
 	content := []byte("A broker writes and deletes this object when it starts.\n")
-	err := g.Store.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
-	if err != nil {
-		return fmt.Errorf("writing %s in %s: %w", key, g.Store, err)
-	}
-	err = g.expect(ctx, key, content)
-	if err != nil {
-		return fmt.Errorf("reading %s in %s: %w", key, g.Store, err)
-	}
-	err = g.Store.Delete(ctx, key)
-	if err != nil {
-		return fmt.Errorf("deleting %s in %s: %w", key, g.Store, err)
+	for _, step := range []struct {
+		action string
+		try    func() error
+	}{
+		{"writing", func() error { return g.Store.Put(ctx, key, bytes.NewReader(content), int64(len(content))) }},
+		{"reading", func() error { return g.expect(ctx, key, content) }},
+		{"listing", func() error { return g.expectListed(ctx, key) }},
+		{"replacing", func() error { return g.replace(ctx, key, content[1:]) }},
+		{"deleting", func() error { return g.Store.Delete(ctx, key, key+"-missing") }}, // several keys take another kind of request
+		{"reading the deleted object", func() error { return g.expectMissing(ctx, key) }},
+		{"creating", func() error { return g.Store.Swap(ctx, key, content, "") }},
+		{"deleting", func() error { return g.Store.Delete(ctx, key) }},
+	} {
+		if err := step.try(); err != nil {
+			return fmt.Errorf("%s %s in %s: %w", step.action, key, g.Store, err)
+		}
 	}
 	return nil
+}
+
+func (g *Guard) expectListed(ctx context.Context, key string) error {
+	_, err := objstore.Find(ctx, g.Store, key)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return errors.New("the listing lacks an object that was just written, so a restore could miss segments")
+	}
+	return err
+}
+
+// replace writes under a condition, as a takeover does.
+func (g *Guard) replace(ctx context.Context, key string, content []byte) error {
+	_, version, err := g.Store.Load(ctx, key)
+	if err != nil {
+		return err
+	}
+	err = g.Store.Swap(ctx, key, content, version)
+	if err != nil {
+		return err
+	}
+	return g.expect(ctx, key, content)
+}
+
+func (g *Guard) expectMissing(ctx context.Context, key string) error {
+	_, _, err := g.Store.Load(ctx, key)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return nil
+	}
+	return cmp.Or(err, errors.New("the store still has it"))
 }
 
 // expect reads a range of an object, as readers of segments do.

@@ -2,13 +2,14 @@ package owner
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
+	"gregor/internal/tiered/catalog"
 )
 
 // Folder follows the prefix in the keys of all objects that are not parts of segments. The folder of a topic ends with its id, so
@@ -28,7 +29,8 @@ const (
 )
 
 const (
-	claimVersion = 1
+	// maxApplicants bounds the claim while brokers crash again and again before they are admitted.
+	maxApplicants = 1000
 	// maxLease is the longest lease that a claim may have, and so the longest that a restore waits.
 	maxLease = time.Minute
 )
@@ -37,7 +39,20 @@ const (
 var (
 	ErrNotOwner   = errors.New("another cluster owns this place in the store")
 	ErrUnreadable = errors.New("the object that names the owner cannot be read")
+	// ErrBehind is the ErrNotOwner of a cluster that has the ids of the owner.
+	ErrBehind error = &specialError{ErrNotOwner, "the store has gone on without this cluster, which is a copy, or has lost its newest state"}
+	// ErrWaiting is an ErrNotYet that ends by itself.
+	ErrWaiting error = &specialError{ErrNotYet, "this broker waits to see whether other brokers with the ids of its cluster use the store"}
 )
+
+// specialError is a case of another error, with a text of its own.
+type specialError struct {
+	general error
+	text    string
+}
+
+func (e *specialError) Error() string { return e.text }
+func (e *specialError) Unwrap() error { return e.general }
 
 // Cluster tells clusters apart. The cluster id alone does not: people format a new cluster with the id of the old one.
 type Cluster struct {
@@ -62,49 +77,57 @@ type Claim struct {
 	Lease time.Duration
 	// Version is that of the object in the store. It is empty if the prefix is free.
 	Version string
+	// Token is in the owner's catalog. It is zero if an older release has written the claim.
+	Token catalog.Token
+
+	moved      time.Time // when the token last did
+	revision   int64     // rises with each write, because a version may depend only on the content
+	writers    []Process // the last one of each broker
+	applicants []Process
 }
 
-type storedClaim struct {
-	Version         int       `json:"version"`
-	ClusterID       string    `json:"cluster_id"`
-	MetadataTopicID string    `json:"metadata_topic_id"`
-	Since           time.Time `json:"since"`
-	LeaseMs         int64     `json:"lease_ms"`
+// Process is one run of a broker.
+type Process struct {
+	Broker      int32
+	Incarnation metadata.UUID // of its registration
+	Address     string        // one that it advertises
+
+	stopped bool // it was a writer
 }
 
-func (c Claim) encode() []byte {
-	stored := storedClaim{
-		Version:         claimVersion,
-		ClusterID:       c.Cluster.ID,
-		MetadataTopicID: c.Cluster.MetadataTopic.String(),
-		Since:           c.Since.UTC(),
-		LeaseMs:         c.Lease.Milliseconds(),
-	}
-	text, _ := json.MarshalIndent(stored, "", "  ") // texts and numbers cannot fail
-	return append(text, '\n')
+// HasWriters reports whether a process may still write.
+func (c Claim) HasWriters() bool {
+	return slices.ContainsFunc(c.writers, func(p Process) bool { return !p.stopped })
 }
 
-func decodeClaim(text []byte) (Claim, error) {
-	var stored storedClaim
-	err := json.Unmarshal(text, &stored)
-	if err != nil {
-		return Claim{}, err
+func (c Claim) withApplicant(p Process) Claim {
+	c.applicants = append(slices.Clone(c.applicants[max(len(c.applicants)+1-maxApplicants, 0):]), p)
+	return c
+}
+
+func (c Claim) withWriter(p Process) Claim {
+	others := slices.DeleteFunc(slices.Clone(c.writers), func(w Process) bool { return w.Broker == p.Broker })
+	c.writers = append(others, p)
+	return c
+}
+
+func (c Claim) withStopped(which func(Process) bool) Claim {
+	c.writers = slices.Clone(c.writers)
+	for i, p := range c.writers {
+		c.writers[i].stopped = p.stopped || which(p)
 	}
-	if stored.Version != claimVersion {
-		return Claim{}, fmt.Errorf("it has the version %d, and this program knows only %d", stored.Version, claimVersion)
+	return c
+}
+
+// answered admits the applicants that are registered in this cluster, and removes the others.
+func (c Claim) answered(registered func(Process) bool) Claim {
+	for _, p := range c.applicants {
+		if registered(p) {
+			c = c.withWriter(p)
+		}
 	}
-	id, err := metadata.ParseUUID(stored.MetadataTopicID)
-	if err != nil {
-		return Claim{}, fmt.Errorf("metadata_topic_id: %w", err)
-	}
-	if stored.LeaseMs < 0 || stored.LeaseMs > maxLease.Milliseconds() {
-		return Claim{}, fmt.Errorf("lease_ms is %d, and must be between 0 and %d", stored.LeaseMs, maxLease.Milliseconds())
-	}
-	return Claim{
-		Cluster: Cluster{ID: stored.ClusterID, MetadataTopic: id},
-		Since:   stored.Since,
-		Lease:   time.Duration(stored.LeaseMs) * time.Millisecond,
-	}, nil
+	c.applicants = nil
+	return c
 }
 
 // Free reports whether nobody has claimed the prefix.
@@ -127,19 +150,33 @@ func Read(ctx context.Context, store objstore.Store, prefix string) (Claim, erro
 	return claim, nil
 }
 
-// Replace makes a cluster the owner if the prefix still has the claim old, and returns the claim that the prefix has afterwards.
-// Brokers of the former owner may begin writes and deletions for another old.Lease.
-func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim, cluster Cluster, lease time.Duration) (Claim, error) {
-	wanted := Claim{Cluster: cluster, Since: time.Now(), Lease: min(lease, maxLease)}
-	writeErr := store.Swap(ctx, prefix+ClaimName, wanted.encode(), old.Version)
+// write stores a claim if the prefix still has its Version. Error: objstore.ErrChanged.
+func write(ctx context.Context, store objstore.Store, prefix string, claim Claim) error {
+	claim.revision++
+	err := store.Swap(ctx, prefix+ClaimName, claim.encode(), claim.Version)
+	if err != nil {
+		return fmt.Errorf("writing %s in %s: %w", prefix+ClaimName, store, err)
+	}
+	return nil
+}
 
-	// Only reading tells who has won: the answer may have been lost, or another broker of the same cluster may have been first.
+// Replace makes the cluster that has a token the owner, if the prefix still has the claim old. It returns the claim that the prefix has
+// afterwards, also with ErrNotOwner. Brokers of the former owner may begin writes and deletions for another old.Lease, which the new claim keeps.
+func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim, cluster Cluster, token catalog.Token) (Claim, error) {
+	wanted := Claim{Cluster: cluster, Since: time.Now(), Lease: old.Lease, Version: old.Version, Token: token, revision: old.revision}
+	wanted.moved = wanted.Since
+	if old.Free() {
+		wanted.Lease = DefaultLease
+	}
+	writeErr := write(ctx, store, prefix, wanted)
+
+	// Only reading tells who has won, because the answer may have been lost. The new owner may have moved the token already.
 	claim, err := Read(ctx, store, prefix)
-	if err == nil && claim.Cluster == cluster {
+	if err == nil && claim.Cluster == cluster && claim.Since.Equal(wanted.Since) {
 		return claim, nil
 	}
 	if writeErr != nil && !errors.Is(writeErr, objstore.ErrChanged) {
-		return Claim{}, fmt.Errorf("writing %s in %s: %w", prefix+ClaimName, store, writeErr)
+		return Claim{}, writeErr
 	}
 	if err != nil {
 		return Claim{}, err
@@ -153,4 +190,9 @@ func Replace(ctx context.Context, store objstore.Store, prefix string, old Claim
 // NotOwnedError returns the ErrNotOwner for a claim of another cluster.
 func NotOwnedError(store objstore.Store, prefix string, claim Claim) error {
 	return fmt.Errorf("%w: %s in %s names %s, since %s", ErrNotOwner, prefix+ClaimName, store, claim.Cluster, claim.Since.UTC().Format(time.RFC3339))
+}
+
+// BehindError returns the ErrBehind for a claim whose token the cluster lacks.
+func BehindError(store objstore.Store, prefix string, claim Claim) error {
+	return fmt.Errorf("%w: %s in %s names %s, which this cluster does not have", ErrBehind, prefix+ClaimName, store, claim.Token)
 }

@@ -1,11 +1,14 @@
 package owner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
+	"time"
 
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
@@ -29,6 +32,7 @@ var (
 // Catalog has the remote segments of the cluster.
 type Catalog interface {
 	Loaded(ctx context.Context) error
+	Sync(ctx context.Context, p tiered.Partition) error
 	Partitions() []tiered.Partition
 	View(p tiered.Partition) (catalog.View, error)
 }
@@ -40,67 +44,149 @@ type Evidence struct {
 	Catalog Catalog
 	Image   func() *metadata.Image
 	Broker  int32
+	// BackupInterval is how often this broker writes its backup.
+	BackupInterval time.Duration
+
+	older olderWatch // the guard makes one call at a time
 }
 
+// Past is what the last claim that a process has seen made of it.
+type Past int
+
+// The pasts of a process.
+const (
+	SawNoClaim Past = iota
+	WasWriter
+	WasReader
+)
+
 // MayClaim is for [Options].
-func (e Evidence) MayClaim(ctx context.Context, cluster Cluster) error {
+func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error) {
 	store := e.Bucket.Store()
 	marker := cluster.Key(e.Bucket.Prefix(), ReadOnlyName)
-	_, _, err := store.Load(ctx, marker)
+	_, _, err = store.Load(ctx, marker)
 	if err == nil {
-		return fmt.Errorf("%w: %s in %s says that this cluster was restored with --read-only", ErrNotOwner, marker, store)
+		return false, fmt.Errorf("%w: %s in %s says that this cluster was restored with --read-only", ErrNotOwner, marker, store)
 	}
 	if !errors.Is(err, objstore.ErrNotFound) {
-		return fmt.Errorf("reading %s in %s: %w", marker, store, err)
+		return false, fmt.Errorf("reading %s in %s: %w", marker, store, err)
 	}
-	err = e.Catalog.Loaded(ctx)
+	views, err := e.views(ctx)
 	if err != nil {
-		return fmt.Errorf("%w: this broker has not read %s: %v", ErrNotYet, tiered.MetadataTopic, err)
+		return false, err
 	}
-	manifests := e.sampleManifests()
-	if len(manifests) > 0 {
-		if err := e.findOne(ctx, manifests); err != nil {
-			return err
-		}
-		return e.checkLastWriter(ctx, cluster)
+	if segments := lastFinished(views); len(segments) > 0 {
+		return true, e.checkSegments(ctx, cluster, past, segments)
 	}
 	err = e.checkUnused(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	// No segment tells yet which store is the cluster's. If each broker claimed its own, one with a wrong address would copy
 	// segments to where the others cannot read them.
 	first := firstToClaim(e.Image())
 	if first != e.Broker {
-		return fmt.Errorf("%w: broker %d does that, and this broker does not find %s in %s; all brokers need the same store",
+		return false, fmt.Errorf("%w: broker %d does that, and this broker does not find %s in %s; all brokers need the same store",
 			ErrNotYet, first, e.Bucket.Prefix()+ClaimName, store)
 	}
-	return nil
+	return false, nil
 }
 
-// sampleManifests returns the keys of the newest finished segments of some partitions.
-func (e Evidence) sampleManifests() []string {
-	var keys []string
+// MayResume is for [Options].
+func (e *Evidence) MayResume(ctx context.Context, claim Claim) error {
+	if claim.Token.IsZero() {
+		return e.checkOlderRelease(ctx, claim)
+	}
+	if len(claim.writers) == 0 {
+		return nil // the operator has decided
+	}
+	if err := e.checkStoreIsCurrent(ctx, claim); err != nil {
+		return err
+	}
+	return e.checkOlderRelease(ctx, claim)
+}
+
+// checkStoreIsCurrent returns ErrOtherStore for an old copy of the bucket. The catalog has its token too, and the writers are silent
+// there because they use the real one. But it lacks what was copied after that token.
+func (e *Evidence) checkStoreIsCurrent(ctx context.Context, claim Claim) error {
+	loading, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = e.Catalog.Loaded(loading) // a partition without a leader must not stop the copies of the others
+	segments := lastFinished(e.loadedViews())
+	if len(segments) == 0 {
+		return nil
+	}
+	newest := slices.MaxFunc(segments, func(a, b tiered.Segment) int { return cmp.Compare(a.EventMs, b.EventMs) })
+	if newest.EventMs <= claim.moved.UnixMilli() {
+		return nil
+	}
+	key := e.Bucket.Keys(newest).Manifest
+	written, err := modified(ctx, e.Bucket.Store(), key)
+	if err == nil && written.IsZero() {
+		return fmt.Errorf("%w: %s lacks %s, and may be an old copy of the cluster's store", ErrOtherStore, e.Bucket.Store(), key)
+	}
+	return err
+}
+
+// views returns all partitions of the catalog.
+func (e *Evidence) views(ctx context.Context) ([]catalog.View, error) {
+	err := e.Catalog.Loaded(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("%w: this broker has not read %s: %v", ErrNotYet, tiered.MetadataTopic, err)
+	}
+	return e.loadedViews(), nil
+}
+
+func (e *Evidence) loadedViews() []catalog.View {
+	var views []catalog.View
 	for _, p := range e.Catalog.Partitions() {
-		view, err := e.Catalog.View(p)
-		if err != nil {
-			continue
+		if view, err := e.Catalog.View(p); err == nil {
+			views = append(views, view)
 		}
+	}
+	return views
+}
+
+// lastFinished returns the newest finished segment of each partition.
+func lastFinished(views []catalog.View) []tiered.Segment {
+	var segments []tiered.Segment
+	for _, view := range views {
 		for i := view.Len() - 1; i >= 0; i-- {
-			s := view.At(i)
-			if s.State == tiered.CopyFinished {
-				keys = append(keys, e.Bucket.Keys(s).Manifest)
+			if s := view.At(i); s.State == tiered.CopyFinished {
+				segments = append(segments, s)
 				break
 			}
 		}
-		if len(keys) == sampledSegments {
-			break
-		}
 	}
-	return keys
+	return segments
 }
 
-func (e Evidence) findOne(ctx context.Context, keys []string) error {
+// checkSegments returns nil if the store has the segments of the catalog, and they are this cluster's own. A drill, a former owner and
+// a copy know them too, and all objects that say so may have been deleted together with the claim.
+func (e *Evidence) checkSegments(ctx context.Context, cluster Cluster, past Past, segments []tiered.Segment) error {
+	var manifests []string
+	for _, s := range segments[:min(len(segments), sampledSegments)] {
+		manifests = append(manifests, e.Bucket.Keys(s).Manifest)
+	}
+	if err := e.findOne(ctx, manifests); err != nil {
+		return err
+	}
+	if err := e.checkLastWriter(ctx, cluster); err != nil {
+		return err
+	}
+	missing := fmt.Errorf("%w: %s has no %s", ErrNotOwner, e.Bucket.Store(), e.Bucket.Prefix()+ClaimName)
+	switch {
+	case past == WasWriter:
+		return nil
+	case past == WasReader:
+		return fmt.Errorf("%w, but the last one was not this cluster's", missing)
+	case !slices.ContainsFunc(segments, func(s tiered.Segment) bool { return s.Broker >= 0 }):
+		return fmt.Errorf("%w, but this cluster has its segments only from a restore", missing)
+	}
+	return e.compareOnce(ctx, "")
+}
+
+func (e *Evidence) findOne(ctx context.Context, keys []string) error {
 	store := e.Bucket.Store()
 	for _, key := range keys {
 		body, err := store.Get(ctx, key, 0, 1)
@@ -117,7 +203,7 @@ func (e Evidence) findOne(ctx context.Context, keys []string) error {
 // checkLastWriter returns an error if another cluster was the last to write its backup, which only an owner does. Somebody has then
 // removed that cluster's claim. This one knows the segments from a drill or from its own time as the owner, and would apply its own
 // retention and deletions to them.
-func (e Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
+func (e *Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
 	store := e.Bucket.Store()
 	prefix := e.Bucket.Prefix()
 	var newest objstore.Object
@@ -136,7 +222,7 @@ func (e Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
 }
 
 // checkUnused returns an error if the prefix has segments, and the cluster knows none of their topics.
-func (e Evidence) checkUnused(ctx context.Context) error {
+func (e *Evidence) checkUnused(ctx context.Context) error {
 	known := map[metadata.UUID]bool{}
 	for _, p := range e.Catalog.Partitions() {
 		known[p.TopicID] = true

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/objstore"
 )
@@ -19,6 +21,8 @@ const (
 	requestTimeout = 30 * time.Second
 	// failureLease is how long a failure to read the claim is repeated to callers, so that they do not all ask a store that is down.
 	failureLease = time.Second
+	// shortestPause limits the requests if the lease is tiny.
+	shortestPause = 50 * time.Millisecond
 )
 
 // ErrClusterUnknown means that the broker cannot tell yet whose claim it would be.
@@ -30,11 +34,16 @@ type Options struct {
 	Prefix string
 	// Cluster returns who this cluster is. Its MetadataTopic is zero while that topic does not exist.
 	Cluster func() Cluster
-	// MayClaim returns why a free prefix must not be claimed: see [Evidence]. With nil it always is.
-	MayClaim func(ctx context.Context, cluster Cluster) error
+	Self    Process
+	// Registered reports whether the metadata has a process as the present one of its broker.
+	Registered func(Process) bool
+	Tokens     Tokens
+	// MayClaim returns why a free prefix must not be claimed, and else whether it has segments: see [Evidence]. With nil it always is.
+	MayClaim func(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error)
+	// MayResume returns why this process must not replace writers that have stopped: see [Evidence]. It may be nil.
+	MayResume func(ctx context.Context, claim Claim) error
 	// Needed reports whether a topic has tiered storage. With nil one always has.
 	Needed func() bool
-	Broker int32
 	Lease  time.Duration // how long a reading of the claim is trusted; 0 is DefaultLease
 
 	Log   *slog.Logger // may be nil
@@ -44,15 +53,17 @@ type Options struct {
 // Guard tells a broker whether it may write and delete.
 type Guard struct {
 	Options
-	turn  chan struct{} // holds a token while somebody reads the claim
-	last  atomic.Pointer[verdict]
-	owned Cluster // who this cluster was when it last owned the prefix; the token guards it
+	turn       chan struct{} // is full while somebody reads the claim
+	admission  admission     // the turn guards it
+	problem    health.Kind   // the one that is reported; the same
+	last       atomic.Pointer[verdict]
+	moveWanted chan struct{}
 }
 
 // verdict is the result of one reading of the claim.
 type verdict struct {
 	cluster Cluster
-	since   time.Time // of the claim
+	claim   Claim
 	expires time.Time
 	err     error
 }
@@ -66,10 +77,36 @@ func New(o Options) *Guard {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Guard{Options: o, turn: make(chan struct{}, 1)}
+	return &Guard{Options: o, turn: make(chan struct{}, 1), moveWanted: make(chan struct{}, 1)}
 }
 
-// Allow returns nil if this cluster may write and delete now. It claims a free prefix. Call it right before each write or deletion;
+// Run checks the store, answers applicants and moves the token, until ctx ends. Without it, others take this process for dead.
+func (g *Guard) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	running.Go(func() { g.checkUntilPassed(ctx) })
+	running.Go(func() { g.moveTokens(ctx) })
+	for ctx.Err() == nil {
+		err := g.Allow(ctx) // it reports by itself
+		clock.Sleep(ctx, max(g.pauseAfter(err), shortestPause))
+	}
+	running.Wait()
+}
+
+// pauseAfter returns when the claim must be read again, if nobody else asks.
+func (g *Guard) pauseAfter(err error) time.Duration {
+	last := g.last.Load()
+	switch {
+	case last == nil || errors.Is(err, ErrClusterUnknown):
+		return firstPause
+	case err == nil || errors.Is(err, ErrWaiting):
+		return time.Until(last.expires) + time.Millisecond
+	case IsRefusal(err) && last.claim.Free():
+		return 6 * g.Lease // the evidence takes listings
+	}
+	return g.Lease
+}
+
+// Allow returns nil if this process may write and delete now. It claims a free prefix. Call it right before each write or deletion;
 // it costs one request for each lease, however many call it.
 //
 // A reading counts from the moment at which it began, and at most for the lease in the claim. So a call that begins a lease after
@@ -99,17 +136,23 @@ func (g *Guard) Allow(ctx context.Context) error {
 		return ctx.Err()
 	}
 	g.last.Store(next)
-	g.report(last, next)
+	g.report(next.err)
 	return next.err
 }
 
 // OwnerSince is Allow, and also returns the time of this cluster's claim.
 func (g *Guard) OwnerSince(ctx context.Context) (time.Time, error) {
+	claim, err := g.current(ctx)
+	return claim.Since, err
+}
+
+// current is Allow, and also returns the claim.
+func (g *Guard) current(ctx context.Context) (Claim, error) {
 	if err := g.Allow(ctx); err != nil {
-		return time.Time{}, err
+		return Claim{}, err
 	}
 	last := g.last.Load()
-	return last.since, last.err
+	return last.claim, last.err
 }
 
 func (v *verdict) answers(cluster Cluster, asked time.Time) bool {
@@ -119,21 +162,9 @@ func (v *verdict) answers(cluster Cluster, asked time.Time) bool {
 func (g *Guard) read(ctx context.Context, cluster Cluster) *verdict {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	began := time.Now()
-	claim, err := Read(ctx, g.Store, g.Prefix)
-	if err == nil && claim.Free() {
-		claim, err = g.claim(ctx, cluster)
-	}
-	// This process has seen both topics, so the claim is its own cluster's. Scripts that delete all topics delete that one too.
-	if err == nil && claim.Cluster != cluster && claim.Cluster == g.owned && !g.owned.MetadataTopic.IsZero() {
-		claim, err = Replace(ctx, g.Store, g.Prefix, claim, cluster, g.Lease)
-	}
-	if err == nil && claim.Cluster != cluster {
-		err = NotOwnedError(g.Store, g.Prefix, claim)
-	}
-	v := &verdict{cluster: cluster, since: claim.Since, err: err}
+	claim, began, err := g.decide(ctx, cluster)
+	v := &verdict{cluster: cluster, claim: claim, err: err}
 	if err == nil {
-		g.owned = cluster
 		v.expires = began.Add(min(g.Lease, claim.Lease))
 	} else if errors.Is(err, ErrNotYet) {
 		v.expires = time.Now().Add(min(g.Lease, firstPause))
@@ -143,31 +174,36 @@ func (g *Guard) read(ctx context.Context, cluster Cluster) *verdict {
 	return v
 }
 
-func (g *Guard) claim(ctx context.Context, cluster Cluster) (Claim, error) {
-	if g.MayClaim != nil {
-		err := g.MayClaim(ctx, cluster)
-		if err != nil {
-			return Claim{}, err
-		}
-	}
-	return Replace(ctx, g.Store, g.Prefix, Claim{}, cluster, g.Lease)
-}
-
 // report tells the board and the log whether the prefix is somebody else's. A store that fails says nothing about that.
-func (g *Guard) report(last, next *verdict) {
-	wasForeign := last != nil && isForeign(last.err)
+func (g *Guard) report(err error) {
+	var problem health.Kind
 	switch {
-	case next.err == nil:
-		g.Board.Clear(health.RemotePrefixNotOwned, "")
-		if wasForeign {
-			g.Log.Info("this cluster now owns its place in the remote store", "store", g.Store.String(), "prefix", g.Prefix)
-		}
-	case isForeign(next.err):
-		g.Board.Set(health.RemotePrefixNotOwned, "", next.err.Error())
-		if !wasForeign {
-			g.Log.Error("this cluster does not own its place in the remote store, so it neither copies nor deletes there; "+
-				"correct the address, or take the place over with gregor tiered restore or gregor tiered claim", "error", next.err)
-		}
+	case errors.Is(err, ErrBehind):
+		problem = health.RemoteClusterBehind
+	case isForeign(err):
+		problem = health.RemotePrefixNotOwned
+	case err != nil:
+		return
+	}
+	if err != nil {
+		g.Board.Set(problem, "", err.Error())
+	}
+	if problem == g.problem {
+		return
+	}
+	if g.problem != "" {
+		g.Board.Clear(g.problem, "")
+	}
+	g.problem = problem
+	switch problem {
+	case health.RemoteClusterBehind:
+		g.Log.Error("this cluster is behind its remote store and does not own it, so it only reads there; "+
+			"if it is not a copy of a cluster that is still in use, run gregor tiered claim", "error", err)
+	case health.RemotePrefixNotOwned:
+		g.Log.Error("this cluster does not own its place in the remote store, so it neither copies nor deletes there; "+
+			"correct the address, or take the place over with gregor tiered restore or gregor tiered claim", "error", err)
+	default:
+		g.Log.Info("this cluster now owns its place in the remote store", "store", g.Store.String(), "prefix", g.Prefix)
 	}
 }
 

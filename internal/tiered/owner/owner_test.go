@@ -9,12 +9,10 @@ import (
 	"time"
 
 	"gregor/internal/health"
-	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
-	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
-	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner/ownertest"
 	"gregor/test/kit"
 )
 
@@ -25,7 +23,7 @@ var (
 )
 
 func guardOf(store objstore.Store, c Cluster, lease time.Duration) *Guard {
-	return New(Options{Store: store, Prefix: "p/", Cluster: func() Cluster { return c }, Lease: lease, Board: &health.Board{}})
+	return New(Options{Store: store, Prefix: "p/", Cluster: func() Cluster { return c }, Lease: lease, Tokens: &ownertest.Tokens{}, Board: &health.Board{}})
 }
 
 func wantProblem(t *testing.T, g *Guard, kind health.Kind, detail string) {
@@ -64,7 +62,8 @@ func TestAClaimWhoseAnswerIsLostCounts(t *testing.T) {
 func TestAFormerOwnerStopsWithinTheLeaseOfTheClaim(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		store := objstore.NewMemory()
-		claim, err := Replace(t.Context(), store, "p/", Claim{}, first, time.Second)
+		err := guardOf(store, first, time.Second).Allow(t.Context())
+		claim, _ := Read(t.Context(), store, "p/")
 		g := guardOf(store, first, time.Minute)
 		before := store.Count()
 		for range 100 {
@@ -73,7 +72,7 @@ func TestAFormerOwnerStopsWithinTheLeaseOfTheClaim(t *testing.T) {
 		if err != nil || store.Count() != before+1 {
 			t.Fatalf("100 calls give %v with %d requests, want one request", err, store.Count()-before)
 		}
-		if _, err := Replace(t.Context(), store, "p/", claim, second, time.Second); err != nil {
+		if _, err := Replace(t.Context(), store, "p/", claim, second, catalog.Token{}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(claim.Lease + 1)
@@ -125,77 +124,29 @@ func TestTheCheckAtTheStartNamesTheCauseUntilItPasses(t *testing.T) {
 		time.Sleep(time.Minute)
 		requests := store.Count()
 		time.Sleep(time.Hour)
-		if len(g.Board.Problems()) > 0 || store.Count() > requests || len(store.Keys("")) != 1 {
+		if len(g.Board.Problems()) > 0 || time.Duration(store.Count()-requests) > time.Hour/DefaultLease || len(store.Keys("")) != 1 {
 			t.Errorf("afterwards there are the problems %v, %d requests and the keys %q", g.Board.Problems(), store.Count()-requests, store.Keys(""))
 		}
 	})
 }
 
-type stateCatalog struct{ catalog.State }
-
-func (*stateCatalog) Loaded(context.Context) error { return nil }
-
-func (c *stateCatalog) View(p tiered.Partition) (catalog.View, error) { return c.State.View(p), nil }
-
-func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) { kit.Bubble(t, checkEvidence) }
-
-func checkEvidence(t *testing.T) {
-	segment := tiered.Segment{
-		Partition: tiered.Partition{Topic: "t", TopicID: metadata.UUID{1: 7}},
-		ID:        metadata.UUID{1: 8},
-		Last:      9,
-		Size:      100,
-		Epochs:    []log.EpochStart{{}},
-	}
-	for _, c := range []struct {
-		name                       string
-		inCatalog, inStore, reader bool
-		writers                    []Cluster // of the backups, the oldest first
-		broker                     int32
-		want                       error
-	}{
-		{name: "a cluster that comes from Apache Kafka", inCatalog: true, inStore: true},
-		{name: "a wrong bucket", inCatalog: true, want: ErrOtherStore},
-		{name: "the prefix of another cluster", inStore: true, want: ErrNotOwner},
-		{name: "a drill", inCatalog: true, inStore: true, reader: true, want: ErrNotOwner},
-		{name: "a drill, after the claim was removed", inCatalog: true, inStore: true, writers: []Cluster{second}, want: ErrNotOwner},
-		{name: "a former owner, after the claim was removed", inCatalog: true, inStore: true, writers: []Cluster{first, second}, want: ErrNotOwner},
-		{name: "the owner, after the claim was removed", inCatalog: true, inStore: true, writers: []Cluster{second, first}},
-		{name: "a new cluster, and it is the turn of another broker", broker: 2, want: ErrNotYet},
-	} {
+func TestTheCheckAtTheStartTriesWhatATakeoverNeeds(t *testing.T) {
+	for op, want := range map[objstore.Op]string{objstore.OpSwap: "replacing", objstore.OpLoad: "replacing", objstore.OpList: "listing"} {
 		store := objstore.NewMemory()
-		known := &stateCatalog{}
-		e := Evidence{Bucket: layout.New(store, layout.Options{Prefix: "p/"}), Catalog: known, Broker: c.broker}
-		e.Image = func() *metadata.Image { return metadata.NewImage("same") }
-		if c.inCatalog {
-			finished := segment
-			finished.State = tiered.CopyFinished
-			err := known.Apply(catalog.Record{Kind: catalog.AddSegment, Segment: segment})
-			if err = errors.Join(err, known.Apply(catalog.Record{Kind: catalog.UpdateSegment, Segment: finished})); err != nil {
-				t.Fatal(err)
+		store.SetFaults(func(r objstore.Request) objstore.Fault {
+			if r.Op == op && strings.Contains(r.Key, "probe") {
+				return objstore.Fault{Err: objstore.ErrRefused}
 			}
-		}
-		if c.inStore {
-			store.SetBytes(e.Bucket.Keys(segment).Manifest, []byte("{}"))
-		}
-		for _, writer := range c.writers {
-			store.SetBytes(writer.Key("p/", "broker-1.json.gz"), nil)
-			time.Sleep(time.Second)
-		}
-		if c.reader {
-			store.SetBytes(first.Key("p/", ReadOnlyName), nil)
-		}
-		g := guardOf(store, first, 0)
-		g.MayClaim = e.MayClaim
-		err := g.Allow(t.Context())
-		if _, claimed := store.Bytes("p/" + ClaimName); !errors.Is(err, c.want) || claimed != (c.want == nil) {
-			t.Errorf("%s: Allow gives %v and has claimed: %v; want %v", c.name, err, claimed, c.want)
+			return objstore.Fault{}
+		})
+		if err := guardOf(store, first, 0).Check(t.Context()); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("with a store that refuses each %s the check gives %v", op, err)
 		}
 	}
 }
 
 func FuzzClaim(f *testing.F) {
-	f.Add(Claim{Cluster: first, Lease: time.Second}.encode())
+	f.Add(Claim{Cluster: first, Lease: time.Second, Token: catalog.Token{ID: metadata.UUID{1}}}.withWriter(Process{}).encode())
 	f.Fuzz(func(t *testing.T, text []byte) {
 		claim, err := decodeClaim(text)
 		if err == nil && (claim.Lease < 0 || claim.Lease > maxLease) {

@@ -7,6 +7,8 @@ import (
 
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner"
+	"gregor/internal/words"
 )
 
 // ClaimOptions say how a cluster takes its prefix over without a restore.
@@ -23,17 +25,20 @@ type ClaimOptions struct {
 
 // Claim makes a cluster the owner of its prefix, and restores nothing. It returns who owned the prefix before.
 func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o ClaimOptions) (Ownership, error) {
-	cluster, _, err := client.Identify(ctx)
+	r, err := newRestorer(ctx, client, bucket, Options{Say: o.Say})
 	if err != nil {
 		return Ownership{}, err
 	}
-	p := place{store: bucket.Store(), prefix: bucket.Prefix(), cluster: cluster, say: o.Say}
+	p := r.place()
 	before, err := p.ownership(ctx)
+	if err == nil && before.Ours && o.Execute {
+		before, err = p.confirm(ctx, o.Force)
+	}
 	if err != nil {
 		return before, err
 	}
 	if !before.Ours {
-		obstacles, err := obstaclesToClaim(ctx, client, bucket, o)
+		obstacles, err := r.obstaclesToClaim(ctx, o, before.Behind)
 		if err != nil {
 			return before, err
 		}
@@ -47,11 +52,24 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 	return before, err
 }
 
-func obstaclesToClaim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o ClaimOptions) ([]string, error) {
-	r, err := newRestorer(ctx, client, bucket, Options{})
+// confirm is for a cluster whose catalog has the token. It may still be a fresh copy, or its brokers may hold back for a reason that only
+// the operator can overrule. So unless writers run and move the token, the claim is written anew.
+func (p place) confirm(ctx context.Context, force bool) (Ownership, error) {
+	answer, err := p.challenge(ctx)
 	if err != nil {
-		return nil, err
+		return Ownership{}, err
 	}
+	o, err := p.ownership(ctx)
+	switch {
+	case err != nil || !o.Ours || answer == owner.Moved:
+		return o, err
+	case answer == owner.Stuck && !force:
+		return o, fmt.Errorf("%w. Stop them first, or add --force", owner.ErrStuck)
+	}
+	return o, p.writeClaim(ctx, o.Claim)
+}
+
+func (r *restorer) obstaclesToClaim(ctx context.Context, o ClaimOptions, isBehind bool) ([]string, error) {
 	listed, err := r.readStore(ctx)
 	if err != nil {
 		return nil, err
@@ -60,6 +78,7 @@ func obstaclesToClaim(ctx context.Context, client admin.Client, bucket *layout.B
 	if err != nil {
 		return nil, err
 	}
+	all := left
 	if o.OwnTopics {
 		left.used = nil
 	}
@@ -67,5 +86,24 @@ func obstaclesToClaim(ctx context.Context, client admin.Client, bucket *layout.B
 		left.outdated = nil
 		left.deleted = nil
 	}
+	if isBehind && len(left.obstacles()) > 0 {
+		return all.costsWhenBehind(), nil
+	}
 	return left.obstacles(), nil
+}
+
+// costsWhenBehind says what a takeover costs a cluster that is behind its own store, and gives the command that accepts it.
+func (l leftovers) costsWhenBehind() []string {
+	lines := []string{"After a takeover, all that has expired or was deleted in this cluster is deleted from the store."}
+	if len(l.outdated) > 0 {
+		lines = append(lines, l.outdatedSentence()+" They become orphans, and their offsets are used again.")
+	}
+	if len(l.deleted) > 0 {
+		lines = append(lines, "This cluster has deleted "+words.SomeNamed("topic", l.deleted, shownTopics)+".")
+	}
+	if len(l.outdated)+len(l.deleted) > 0 {
+		return append(lines, "A restore into a new cluster keeps those segments. "+
+			"To go on with this cluster as it is, run gregor tiered claim --own-topics --give-up-segments --execute.")
+	}
+	return append(lines, "To go on with this cluster as it is, run gregor tiered claim --own-topics --execute.")
 }

@@ -19,6 +19,7 @@ import (
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
+	"gregor/internal/tiered/owner/ownertest"
 	"gregor/test/kit"
 )
 
@@ -128,15 +129,25 @@ func TestTheStartsOfManyPartitionsFitIntoTheSetting(t *testing.T) {
 	}
 }
 
+func placeOfNewCluster(store objstore.Store) place {
+	return place{
+		store:    store,
+		cluster:  owner.Cluster{MetadataTopic: metadata.UUID{1: 2}},
+		say:      func(string) {},
+		check:    func(context.Context, owner.Claim) error { return nil },
+		newToken: new(ownertest.Tokens).NewToken,
+	}
+}
+
 func TestATakeoverOutlastsTheLeaseAlsoIfItIsRepeated(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		store := objstore.NewMemory()
 		old := owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}
-		guard := owner.New(owner.Options{Store: store, Cluster: func() owner.Cluster { return old }})
+		guard := owner.New(owner.Options{Store: store, Cluster: func() owner.Cluster { return old }, Tokens: &ownertest.Tokens{}})
 		if err := guard.Allow(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		p := place{store: store, cluster: owner.Cluster{MetadataTopic: metadata.UUID{1: 2}}, say: func(string) {}}
+		p := placeOfNewCluster(store)
 		killed, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := p.takeOver(killed, true); err == nil {
@@ -158,7 +169,7 @@ func TestAnOwnerWhoseNextBackupIsFarAwayMayStillRun(t *testing.T) {
 			Bucket:   layout.New(store, layout.Options{}),
 			Interval: time.Hour,
 			Cluster:  old,
-			Allow:    owner.New(owner.Options{Store: store, Cluster: old}).Allow,
+			Allow:    owner.New(owner.Options{Store: store, Cluster: old, Tokens: &ownertest.Tokens{}}).Allow,
 			Look:     func(context.Context) *backup.Sight { return &backup.Sight{File: backup.File{At: time.Now()}} },
 		})
 		running, stop := context.WithCancel(t.Context())
@@ -166,7 +177,7 @@ func TestAnOwnerWhoseNextBackupIsFarAwayMayStillRun(t *testing.T) {
 		go writer.Run(running)
 		time.Sleep(20 * time.Minute)
 
-		p := place{store: store, cluster: owner.Cluster{MetadataTopic: metadata.UUID{1: 2}}, say: func(string) {}}
+		p := placeOfNewCluster(store)
 		_, err := p.takeOver(t.Context(), false)
 		if err == nil || !strings.Contains(err.Error(), "--force") {
 			t.Errorf("the takeover from a cluster that runs gives %v", err)

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/clock"
 	"gregor/internal/objstore"
 	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
@@ -32,6 +33,7 @@ type Ownership struct {
 	Claim      owner.Claim
 	Unreadable bool // the claim is damaged
 	Ours       bool
+	Behind     bool // the owner has the ids of this cluster, and has gone on without it
 	// LastSign is the time of the owner's last backup, or of its claim.
 	LastSign time.Time
 	// Silence is for how long the owner must write nothing more to count as stopped.
@@ -49,6 +51,9 @@ func (o Ownership) Sentence() string {
 		return "No cluster has claimed the prefix. Apache Kafka never does, so make sure that none uses it any longer."
 	}
 	sentence := fmt.Sprintf("Cluster %s owns the prefix, and last wrote to it at %s.", o.Claim.Cluster.ID, o.LastSign.UTC().Format(time.RFC3339))
+	if o.Behind {
+		sentence += " This cluster has the same ids, but is behind it: it is a copy, or has lost its newest state."
+	}
 	if o.Silence > 0 {
 		sentence += " It may still run."
 	}
@@ -61,10 +66,20 @@ type place struct {
 	prefix  string
 	cluster owner.Cluster
 	say     func(string)
+
+	check    func(context.Context, owner.Claim) error // [admin.Catalog.CheckClaim]
+	newToken func(context.Context) (catalog.Token, error)
 }
 
 func (r *restorer) place() place {
-	return place{store: r.bucket.Store(), prefix: r.bucket.Prefix(), cluster: r.catalog.Cluster, say: r.Say}
+	return place{
+		store:    r.bucket.Store(),
+		prefix:   r.bucket.Prefix(),
+		cluster:  r.catalog.Cluster,
+		say:      r.Say,
+		check:    func(ctx context.Context, claim owner.Claim) error { return r.catalog.CheckClaim(ctx, r.bucket, claim) },
+		newToken: r.catalog.NewToken,
+	}
 }
 
 func (r *restorer) noteTakeover(ctx context.Context, plan *Plan) error {
@@ -94,9 +109,13 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	if err != nil && !o.Unreadable {
 		return o, err
 	}
-	o.Ours = o.Claim.Cluster == p.cluster
-	if o.Ours {
-		return o, nil
+	if o.Claim.Cluster == p.cluster {
+		err = p.check(ctx, o.Claim)
+		o.Ours = err == nil
+		o.Behind = errors.Is(err, owner.ErrBehind)
+		if !o.Behind {
+			return o, err
+		}
 	}
 	_, clusters, err := backup.Read(ctx, p.store, p.prefix)
 	if err != nil {
@@ -107,7 +126,7 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 	var interval time.Duration
 	for _, c := range clusters {
 		for _, f := range c.Files {
-			if c.MetadataTopic != p.cluster.MetadataTopic && !f.At.Before(o.LastSign) {
+			if (o.Behind || c.MetadataTopic != p.cluster.MetadataTopic) && !f.At.Before(o.LastSign) {
 				o.LastSign = f.At
 				interval = time.Duration(min(f.IntervalMs, longestIntervalMs)) * time.Millisecond
 			}
@@ -121,6 +140,27 @@ func (p place) ownership(ctx context.Context) (o Ownership, err error) {
 		o.Silence = min(max(silence-time.Since(o.LastSign), 0), silence)
 	}
 	return o, nil
+}
+
+// awaitStop returns nil if the owner does not run. Its backups may fail, so a copy, which operators easily take for the original, also asks it.
+func (p place) awaitStop(ctx context.Context, o Ownership) error {
+	err := p.awaitSilence(ctx, o)
+	if err != nil || !o.Behind {
+		return err
+	}
+	answer, err := p.challenge(ctx)
+	if err == nil && answer != owner.Silent {
+		return fmt.Errorf("%w: its brokers answer in the store. Stop it first. With --force it loses the prefix, and can no longer copy or delete", ErrOwnerRuns)
+	}
+	return err
+}
+
+func (p place) challenge(ctx context.Context) (answer owner.Answer, err error) {
+	err = inventory.Retry(ctx, func() (err error) {
+		answer, err = owner.Challenge(ctx, p.store, p.prefix)
+		return err
+	})
+	return answer, err
 }
 
 // awaitSilence returns when the owner has missed its next backup, and an error as soon as it writes one.
@@ -174,7 +214,7 @@ func (p place) takeOver(ctx context.Context, force bool) (changed bool, err erro
 
 func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 	if !force {
-		err := p.awaitSilence(ctx, o)
+		err := p.awaitStop(ctx, o)
 		if err != nil {
 			return err
 		}
@@ -183,13 +223,28 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 	if err != nil {
 		return err
 	}
-	lease := o.Claim.Lease
-	if o.Claim.Free() {
-		lease = owner.DefaultLease
+	return p.writeClaim(ctx, o.Claim)
+}
+
+// writeClaim replaces the claim, unless somebody else has taken the prefix over since old was read.
+func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
+	token, err := p.newToken(ctx)
+	if err != nil {
+		return err
 	}
 	var lost error
 	err = inventory.Retry(ctx, func() error {
-		_, err := owner.Replace(ctx, p.store, p.prefix, o.Claim, p.cluster, lease)
+		now, err := owner.Replace(ctx, p.store, p.prefix, old, p.cluster, token)
+		if now.Token == token {
+			return nil // an earlier try has arrived
+		}
+		if errors.Is(err, owner.ErrNotOwner) && now.Cluster == old.Cluster && now.Since.Equal(old.Since) {
+			old = now // its brokers, or a challenge, have changed it
+			return err
+		}
+		if errors.Is(err, owner.ErrNotOwner) && now.Cluster == p.cluster {
+			return p.check(ctx, now) // a broker or another run of the command may have been first
+		}
 		if errors.Is(err, owner.ErrNotOwner) {
 			lost = err
 			return nil

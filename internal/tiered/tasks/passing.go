@@ -30,5 +30,5 @@ func ofCluster(err error) error {
 func isPassing(jobs *pool[tiered.Partition], id tiered.Partition, err error) bool {
 	isOrdinary := errors.As(err, &clusterError{}) || errors.Is(err, log.ErrClosed) ||
 		errors.Is(err, owner.ErrNotYet) || errors.Is(err, owner.ErrClusterUnknown)
-	return isOrdinary && jobs.failingFor(id) < passingPatience
+	return isOrdinary && jobs.failingFor(id) < passingPatience || errors.Is(err, owner.ErrWaiting)
 }

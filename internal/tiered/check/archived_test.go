@@ -1,0 +1,32 @@
+package check
+
+import (
+	"errors"
+	"testing"
+
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+)
+
+func TestAnArchivedSegmentIsAFaultUnlessItWasBroughtBack(t *testing.T) {
+	s := tiered.Segment{Partition: tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}}, ID: metadata.UUID{1: 2}}
+	store := objstore.NewMemory()
+	bucket := layout.New(store, layout.Options{})
+	for _, key := range bucket.Keys(s).All() {
+		store.SetBytes(key, []byte("v"))
+	}
+	listed, err := inventory.Take(t.Context(), bucket)
+	must(t, err)
+	listed.Segments[0].Archived = true
+	c := &Check{bucket: bucket, listed: listed}
+	for _, answer := range []error{errors.Join(objstore.ErrRefused, objstore.ErrArchived), nil} {
+		store.SetDown(answer)
+		found, err := c.examine(t.Context(), s)
+		if err != nil || !errors.Is(found.damage, answer) {
+			t.Errorf("if the store answers %v, the check finds %+v, %v", answer, found, err)
+		}
+	}
+}

@@ -1,0 +1,115 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/record"
+	"gregor/internal/tiered/catalog"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// NewToken writes a token, and returns when it is committed. Any partition of the topic will do, so the next one is taken if one fails.
+func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
+	topic := f.topic()
+	if topic == nil {
+		return catalog.Token{}, ErrNotLoaded
+	}
+	ctx, cancel := f.withTimeout(ctx)
+	defer cancel()
+	n := int32(len(topic.Partitions))
+	for tries := int32(1); ; tries++ {
+		home := f.tokenHome.Load() % n
+		token, err := f.writeToken(ctx, home, n)
+		if err == nil {
+			return token, nil
+		}
+		f.tokenHome.Store(home + 1)
+		if tries == n || ctx.Err() != nil {
+			return catalog.Token{}, err
+		}
+	}
+}
+
+func (f *Feed) writeToken(ctx context.Context, home, n int32) (catalog.Token, error) {
+	p := catalog.TokenPartition(home, n)
+	if err := f.Reachable(p); err != nil {
+		return catalog.Token{}, err
+	}
+	id := metadata.NewUUID()
+	value, err := catalog.EncodeToken(p, id, f.o.NodeID, time.Now().UnixMilli())
+	if err != nil {
+		return catalog.Token{}, err
+	}
+	end, err := f.appendOnce(ctx, p, [][]byte{value})
+	return catalog.Token{Partition: home, Offset: end - 1, ID: id}, err
+}
+
+// HasToken reports whether the topic has a token that was committed before the call. It asks the leader, and not the snapshot.
+func (f *Feed) HasToken(ctx context.Context, token catalog.Token) (has bool, err error) {
+	topic := f.topic()
+	if topic == nil {
+		return false, ErrNotLoaded
+	}
+	n := int32(len(topic.Partitions))
+	if token.Partition >= n {
+		return false, nil
+	}
+	ctx, cancel := f.withTimeout(ctx)
+	defer cancel()
+	err = f.retry(ctx, func() error {
+		to, err := f.awaitLeader(ctx, catalog.TokenPartition(token.Partition, n))
+		if err != nil {
+			return err
+		}
+		has, err = f.findToken(ctx, to, token)
+		if err != nil {
+			return to.wrap(err)
+		}
+		return nil
+	})
+	return has, err
+}
+
+func (f *Feed) findToken(ctx context.Context, at destination, token catalog.Token) (bool, error) {
+	leader := f.client(at.broker)
+	end := listOffsets(ctx, leader, latest, []leadership{at.leadership})[0]
+	if end.err != nil || end.offset <= token.Offset {
+		return false, end.err
+	}
+	wanted := at.from(token.Offset)
+	wanted.PartitionMaxBytes = 1 // the first batch is always whole
+	answer := fetch(ctx, leader, at.topicID, []kmsg.FetchRequestTopicPartition{wanted}, 0)[0]
+	if errors.Is(answer.err, kerr.OffsetOutOfRange) {
+		return false, nil
+	}
+	if answer.err != nil {
+		return false, answer.err
+	}
+	batch, _, err := record.Next(answer.batches)
+	if err == nil {
+		err = batch.CheckCRC()
+	}
+	if err != nil {
+		return false, fmt.Errorf("the batch at offset %d: %w", token.Offset, err)
+	}
+	for r, err := range batch.RecordsWithin(maxBatchRecordBytes) {
+		if err == nil && r.Offset == token.Offset {
+			decoded, err := catalog.Decode(r.Value)
+			return err == nil && decoded.Segment.ID == token.ID, nil
+		}
+	}
+	return false, nil
+}
+
+// Changes counts the records that have had an effect since New. Tokens have none.
+func (f *Feed) Changes() int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.changes
+}

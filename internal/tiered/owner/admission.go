@@ -1,0 +1,207 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+)
+
+// Why two copies of a cluster never write at the same time:
+//
+//   - A process writes only within a lease of a reading that lists it as a writer, and has no applicant.
+//   - A writer admits only processes that are registered in its own metadata. So all writers are in one cluster.
+//   - An applicant replaces the writers only if its application has stood for more than a lease. All their readings have expired by
+//     then. If a writer answers at the last moment, the store lets only one of the two changes succeed.
+//
+// The new writer draws a new token, which the former ones lack. So they never apply, also if they were only paused.
+
+const (
+	// changesPerDecision is how often one call of Allow changes the claim before it leaves the rest to the next.
+	changesPerDecision = 3
+	// harmlessRefusals is how often the writers may refuse a process only because their metadata does not have it yet.
+	harmlessRefusals = 6
+)
+
+// admission is what a process remembers on its way to becoming a writer.
+type admission struct {
+	past  Past
+	owned Cluster // who this cluster was when the process last was a writer
+
+	silence         silence
+	draft           draft
+	applications    int
+	nextApplication time.Time
+}
+
+// decide reads the claim, and changes it until it needs no change. It returns the last reading and its beginning, and an error unless
+// that lets this process write.
+func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, error) {
+	var replaced string // the version
+	var writeErr error
+	for changes := 0; ; changes++ {
+		began := time.Now()
+		claim, err := Read(ctx, g.Store, g.Prefix)
+		g.admission.silence.noteReading(began, err)
+		if err != nil {
+			return claim, began, err
+		}
+		// Only reading tells whether a write has failed: its answer may have been lost.
+		if writeErr != nil && claim.Version == replaced {
+			return claim, began, writeErr
+		}
+		if g.mayWrite(claim, cluster) && len(claim.applicants) == 0 {
+			g.admission = admission{past: WasWriter, owned: cluster}
+			return claim, began, nil
+		}
+		wanted, err := g.nextClaim(ctx, cluster, claim)
+		if err != nil {
+			return claim, began, err
+		}
+		if changes == changesPerDecision {
+			return claim, began, fmt.Errorf("%w: %s in %s does not stay as this broker writes it", ErrNotYet, g.Prefix+ClaimName, g.Store)
+		}
+		replaced = claim.Version
+		writeErr = write(ctx, g.Store, g.Prefix, wanted)
+		g.noteWrite(claim, wanted, writeErr)
+	}
+}
+
+func (g *Guard) mayWrite(claim Claim, cluster Cluster) bool {
+	return claim.Cluster == cluster && slices.Contains(claim.writers, g.Self)
+}
+
+func (g *Guard) noteWrite(old, wanted Claim, err error) {
+	a := &g.admission
+	if !errors.Is(err, objstore.ErrChanged) {
+		a.silence.restart() // if the store takes no writes, the writers could not answer either
+	}
+	if err == nil && slices.Contains(wanted.applicants, g.Self) {
+		a.applications++
+		a.nextApplication = time.Now().Add(min(firstPause<<min(a.applications, 10), longestPause))
+	}
+	isRefused := func(p Process) bool {
+		return !slices.Contains(wanted.writers, p) && !slices.Contains(wanted.applicants, p)
+	}
+	if wanted.Token == old.Token && slices.ContainsFunc(old.applicants, isRefused) {
+		g.askForMove()
+	}
+}
+
+// nextClaim returns what this process must write in place of a claim, or why it must leave it alone.
+func (g *Guard) nextClaim(ctx context.Context, cluster Cluster, claim Claim) (Claim, error) {
+	a := &g.admission
+	switch {
+	case claim.Free():
+		return g.claimFreePrefix(ctx, cluster)
+	case g.mayWrite(claim, cluster):
+		return claim.answered(g.Registered), nil
+	case g.mayWrite(claim, a.owned):
+		// This process has seen both topics, so the claim is its own cluster's. Scripts that delete all topics delete that one too.
+		claim.Cluster = cluster
+		claim.Since = time.Now()
+		return g.withNewToken(ctx, &a.draft, claim)
+	case claim.Cluster != cluster:
+		a.past = WasReader
+		return Claim{}, NotOwnedError(g.Store, g.Prefix, claim)
+	}
+	wanted, err := g.join(ctx, claim)
+	if errors.Is(err, ErrBehind) {
+		a.past = WasReader
+	}
+	return wanted, err
+}
+
+// checkToken returns nil unless the cluster is behind a claim that names it.
+func (g *Guard) checkToken(ctx context.Context, claim Claim) error {
+	if claim.Token.IsZero() {
+		return nil
+	}
+	has, err := g.Tokens.HasToken(ctx, claim.Token)
+	if err != nil {
+		return fmt.Errorf("%w: this broker cannot read %s: %v", ErrNotYet, tiered.MetadataTopic, err)
+	}
+	if !has {
+		return BehindError(g.Store, g.Prefix, claim)
+	}
+	return nil
+}
+
+// join applies to the writers, or replaces them if they have stopped.
+func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
+	if err := g.checkToken(ctx, claim); err != nil {
+		return Claim{}, err
+	}
+	a := &g.admission
+	subject := claim.Version
+	if claim.HasWriters() {
+		subject = "the application" // other applicants may change the version
+		if !slices.Contains(claim.applicants, g.Self) {
+			a.silence.restart()
+			if time.Now().Before(a.nextApplication) {
+				return Claim{}, g.notAdmittedError()
+			}
+			return claim.withApplicant(g.Self), nil
+		}
+	}
+	if !a.silence.hasLasted(subject, claim.waitOf(g.Self)) {
+		return Claim{}, g.notAdmittedError()
+	}
+	if g.MayResume != nil {
+		if err := g.MayResume(ctx, claim); err != nil {
+			return Claim{}, err
+		}
+	}
+	return g.asOnlyWriter(ctx, claim)
+}
+
+// waitOf returns how long a process waits before it replaces the writers.
+func (c Claim) waitOf(p Process) time.Duration {
+	if len(c.writers) == 0 {
+		return c.Lease // a tool has written the claim, and the former owner's readings must expire
+	}
+	var wait time.Duration
+	if c.HasWriters() {
+		wait = answerTime(c.Lease)
+	}
+	// Nothing tells a cluster that has moved from a copy of a stopped one. But if both start, the one at the old address shall win.
+	if !slices.ContainsFunc(c.writers, func(w Process) bool { return w.Address == p.Address }) {
+		wait += 2 * answerTime(c.Lease)
+	}
+	return wait
+}
+
+func (g *Guard) notAdmittedError() error {
+	if g.admission.applications > harmlessRefusals {
+		return fmt.Errorf("%w: the brokers that %s in %s lists still run, and do not know this one", ErrBehind, g.Prefix+ClaimName, g.Store)
+	}
+	return ErrWaiting
+}
+
+func (g *Guard) claimFreePrefix(ctx context.Context, cluster Cluster) (Claim, error) {
+	a := &g.admission
+	wasUsed := a.past == WasReader
+	if g.MayClaim != nil {
+		hasSegments, err := g.MayClaim(ctx, cluster, a.past)
+		if err != nil {
+			return Claim{}, err
+		}
+		wasUsed = wasUsed || hasSegments
+	}
+	// Somebody may have deleted the claim. If its writers run, they write it again meanwhile.
+	if wasUsed && a.past != WasWriter && !a.silence.hasLasted("no claim", answerTime(g.Lease)) {
+		return Claim{}, ErrWaiting
+	}
+	return g.asOnlyWriter(ctx, Claim{Cluster: cluster, Since: time.Now()})
+}
+
+// asOnlyWriter returns a claim whose former writers count as stopped.
+func (g *Guard) asOnlyWriter(ctx context.Context, claim Claim) (Claim, error) {
+	claim = claim.withStopped(func(Process) bool { return true }).withWriter(g.Self)
+	claim.Lease = g.Lease
+	return g.withNewToken(ctx, &g.admission.draft, claim)
+}

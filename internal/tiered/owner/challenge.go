@@ -1,0 +1,77 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+)
+
+// Answer is what the writers have done about a [Challenge].
+type Answer int
+
+// The answers to a challenge.
+const (
+	Silent Answer = iota // no writer runs
+	Moved                // the claim has a token that was drawn during the call, so only the writers' own cluster has it
+	Stuck                // a writer runs, but has not moved the token
+)
+
+// ErrStuck is the error for the answer Stuck.
+var ErrStuck = fmt.Errorf("the brokers that own the prefix cannot write to their %s, so they cannot show that they are this cluster's", tiered.MetadataTopic)
+
+// Challenge has the writers move the token. It applies as a process that no cluster has, which they take for a copy.
+func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer, error) {
+	self := Process{Broker: -1, Incarnation: metadata.NewUUID()}
+	before, err := Read(ctx, store, prefix)
+	if err != nil || !before.HasWriters() {
+		return Silent, err
+	}
+	// Somebody else may be first, or may answer before the store has confirmed the write. The claim has a new version in any case.
+	err = write(ctx, store, prefix, before.withApplicant(self))
+	for tries := 1; errors.Is(err, objstore.ErrChanged) && tries < challengeTries; tries++ {
+		now, readErr := Read(ctx, store, prefix)
+		if readErr != nil || !now.HasWriters() {
+			return Silent, readErr
+		}
+		if now.Token != before.Token && tries > 1 {
+			return Moved, nil
+		}
+		before = now
+		err = write(ctx, store, prefix, before.withApplicant(self))
+	}
+	if err != nil {
+		return Silent, err
+	}
+	return awaitAnswer(ctx, store, prefix, before, self)
+}
+
+// challengeTries is how often a tool tries to add its application while others change the claim.
+const challengeTries = 10
+
+func awaitAnswer(ctx context.Context, store objstore.Store, prefix string, before Claim, self Process) (Answer, error) {
+	var quiet silence
+	for clock.Sleep(ctx, min(max(before.Lease/2, shortestPause), firstPause)) {
+		began := time.Now()
+		now, err := Read(ctx, store, prefix)
+		quiet.noteReading(began, err)
+		stands := slices.Contains(now.applicants, self)
+		switch {
+		case err != nil:
+			return Silent, err
+		case now.Token != before.Token:
+			return Moved, nil
+		case stands && quiet.hasLasted("the application", answerTime(now.Lease)):
+			return Silent, nil
+		case !stands && quiet.hasLasted("the token", requestTimeout):
+			return Stuck, nil
+		}
+	}
+	return Silent, ctx.Err()
+}

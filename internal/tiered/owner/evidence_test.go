@@ -1,0 +1,196 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/layout"
+	"gregor/test/kit"
+)
+
+type stateCatalog struct{ catalog.State }
+
+func (*stateCatalog) Loaded(context.Context) error                 { return nil }
+func (*stateCatalog) Sync(context.Context, tiered.Partition) error { return nil }
+
+func (c *stateCatalog) View(p tiered.Partition) (catalog.View, error) { return c.State.View(p), nil }
+
+// scene is a cluster with segments.
+type scene struct {
+	*site
+	bucket *layout.Bucket
+	known  stateCatalog
+}
+
+func newScene(t *testing.T) *scene {
+	s := &site{t: t, store: objstore.NewMemory()}
+	return &scene{site: s, bucket: layout.New(s.store, layout.Options{Prefix: "p/"})}
+}
+
+func segmentAt(i int64) tiered.Segment {
+	return tiered.Segment{
+		Partition: tiered.Partition{Topic: "t", TopicID: metadata.UUID{1: 7}},
+		ID:        metadata.UUID{1: 8, 2: byte(i)},
+		First:     10 * i,
+		Last:      10*i + 9,
+		Epochs:    []log.EpochStart{{}},
+		EventMs:   time.Now().UnixMilli(),
+	}
+}
+
+func (s *scene) record(i int64, broker int32) {
+	finished := segmentAt(i)
+	finished.State = tiered.CopyFinished
+	finished.Broker = broker
+	err := errors.Join(s.known.Apply(catalog.Record{Kind: catalog.AddSegment, Segment: segmentAt(i)}),
+		s.known.Apply(catalog.Record{Kind: catalog.UpdateSegment, Segment: finished}))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *scene) put(key string) {
+	time.Sleep(time.Second)
+	s.store.SetBytes(key, []byte("{}"))
+}
+
+func (s *scene) upload(i int64)   { s.put(s.bucket.Keys(segmentAt(i)).Manifest) }
+func (s *scene) backUp(c Cluster) { s.put(c.Key("p/", "broker-1.json.gz")) }
+
+func (s *scene) start() broker {
+	e := &Evidence{Bucket: s.bucket, Catalog: &s.known, Broker: 1, BackupInterval: 30 * time.Second}
+	e.Image = func() *metadata.Image { return metadata.NewImage("same") }
+	g := s.guard(1)
+	g.MayClaim = e.MayClaim
+	g.MayResume = e.MayResume
+	return s.run(g)
+}
+
+func TestAFreePrefixIsClaimedOnlyOnEvidence(t *testing.T) {
+	for _, c := range []struct {
+		name               string
+		inCatalog, inStore int64 // segments
+		copiedBy           int32
+		reader             bool
+		writers            []Cluster // of the backups, the oldest first
+		want               error
+	}{
+		{name: "a cluster that comes from Apache Kafka", inCatalog: 1, inStore: 1},
+		{name: "a wrong bucket", inCatalog: 1, want: ErrOtherStore},
+		{name: "the prefix of another cluster", inStore: 1, want: ErrNotOwner},
+		{name: "a drill", inCatalog: 1, inStore: 1, reader: true, want: ErrNotOwner},
+		{name: "a drill, after the claim was removed", inCatalog: 1, inStore: 1, writers: []Cluster{second}, want: ErrNotOwner},
+		{name: "a drill, after the folder was removed", inCatalog: 1, inStore: 1, copiedBy: -1, want: ErrNotOwner},
+		{name: "an old copy, after the folder was removed", inCatalog: 1, inStore: 2, want: ErrBehind},
+		{name: "a former owner, after the claim was removed", inCatalog: 1, inStore: 1, writers: []Cluster{first, second}, want: ErrNotOwner},
+		{name: "the owner, after the claim was removed", inCatalog: 1, inStore: 1, writers: []Cluster{second, first}},
+		{name: "a new cluster, and it is the turn of another broker", want: ErrNotYet},
+	} {
+		kit.Bubble(t, func(t *testing.T) {
+			s := newScene(t)
+			for i := range c.inCatalog {
+				s.record(i, c.copiedBy)
+			}
+			for i := range c.inStore {
+				s.upload(i)
+			}
+			for _, writer := range c.writers {
+				s.backUp(writer)
+			}
+			if c.reader {
+				s.put(first.Key("p/", ReadOnlyName))
+			}
+			b := s.start()
+			time.Sleep(time.Minute)
+			err := b.Allow(t.Context())
+			if _, claimed := s.store.Bytes("p/" + ClaimName); !errors.Is(err, c.want) || claimed != (c.want == nil) {
+				t.Errorf("%s: Allow gives %v and has claimed: %v; want %v", c.name, err, claimed, c.want)
+			}
+		})
+	}
+}
+
+// withSegment runs a test with a cluster that has copied one segment, and does not run.
+func withSegment(t *testing.T, test func(t *testing.T, s *scene)) {
+	kit.Bubble(t, func(t *testing.T) {
+		s := newScene(t)
+		s.record(0, 1)
+		s.upload(0)
+		test(t, s)
+	})
+}
+
+func TestACopyDoesNotGetAClaimThatWasDeleted(t *testing.T) {
+	withSegment(t, func(t *testing.T, s *scene) {
+		one := s.start()
+		one.wantAfter(time.Minute, nil)
+		elsewhere := &scene{site: s.copyTo("copy"), bucket: s.bucket}
+		elsewhere.record(0, 1)
+		s.store.Remove("p/" + ClaimName)
+		copied := elsewhere.start()
+		copied.wantNoWritesFor(time.Minute)
+		one.wantAfter(0, nil)
+
+		one.crash()
+		s.store.Remove("p/" + ClaimName)
+		copied.wantNoWritesFor(5 * time.Minute)
+		s.start().wantAfter(time.Minute, nil)
+	})
+}
+
+func TestAnOldCopyOfTheBucketIsNotTakenOver(t *testing.T) {
+	withSegment(t, func(t *testing.T, s *scene) {
+		one := s.start()
+		one.wantAfter(time.Minute, nil)
+		one.crash()
+		s.record(1, 2)
+		one = s.start()
+		one.wantAfter(time.Minute, ErrOtherStore)
+		s.upload(1)
+		one.wantAfter(time.Minute, nil)
+	})
+}
+
+func TestACopyOfAClusterOfAnOlderReleaseIsRecognized(t *testing.T) {
+	const olderClaim = `{"version": 1, "cluster_id": "same", "metadata_topic_id": "AAEAAAAAAAAAAAAAAAAAAA", "lease_ms": 5000}`
+	for _, c := range []struct {
+		name                      string
+		rolledBack, hasMore, runs bool // of the original
+		want                      error
+	}{
+		{name: "an upgrade"},
+		{name: "an upgrade after a rollback", rolledBack: true},
+		{name: "newer segments", hasMore: true, want: ErrBehind},
+		{name: "newer segments after a rollback", rolledBack: true, hasMore: true, want: ErrBehind},
+		{name: "the original runs", runs: true, want: ErrBehind},
+		{name: "the original runs after a rollback", rolledBack: true, runs: true, want: ErrBehind},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withSegment(t, func(t *testing.T, s *scene) {
+				s.store.SetBytes("p/"+ClaimName, []byte(olderClaim))
+				if c.rolledBack {
+					upgraded := s.start()
+					upgraded.wantAfter(time.Minute, nil)
+					upgraded.stop()
+				}
+				if c.hasMore {
+					s.upload(1)
+				}
+				s.backUp(first)
+				b := s.start()
+				for i := 0; c.runs && i < 3; i++ {
+					b.wantNoWritesFor(30 * time.Second)
+					s.backUp(first)
+				}
+				b.wantAfter(time.Minute, c.want)
+			})
+		})
+	}
+}

@@ -1,0 +1,112 @@
+package owner
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+	"unicode/utf8"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered/catalog"
+)
+
+// claimVersion is the only one that older releases accept. They ignore the fields from Revision on, and write none of them.
+const claimVersion = 1
+
+type storedClaim struct {
+	Version         int       `json:"version"`
+	ClusterID       string    `json:"cluster_id"`
+	MetadataTopicID storedID  `json:"metadata_topic_id"`
+	Since           time.Time `json:"since"`
+	LeaseMs         int64     `json:"lease_ms"`
+
+	Revision   int64           `json:"revision"`
+	Token      storedToken     `json:"token,omitzero"`
+	Moved      time.Time       `json:"token_moved,omitzero"`
+	Writers    []storedProcess `json:"writers,omitempty"`
+	Applicants []storedProcess `json:"applicants,omitempty"`
+}
+
+type storedToken struct {
+	Partition int32    `json:"partition"`
+	Offset    int64    `json:"offset"`
+	ID        storedID `json:"id"`
+}
+
+type storedProcess struct {
+	Broker      int32    `json:"broker"`
+	Incarnation storedID `json:"incarnation"`
+	Address     string   `json:"address,omitempty"`
+	Stopped     bool     `json:"stopped,omitempty"`
+}
+
+type storedID metadata.UUID
+
+func (id storedID) MarshalText() ([]byte, error) { return []byte(metadata.UUID(id).String()), nil }
+
+func (id *storedID) UnmarshalText(text []byte) error {
+	parsed, err := metadata.ParseUUID(string(text))
+	*id = storedID(parsed)
+	return err
+}
+
+func (c Claim) encode() []byte {
+	stored := storedClaim{
+		Version:         claimVersion,
+		ClusterID:       c.Cluster.ID,
+		MetadataTopicID: storedID(c.Cluster.MetadataTopic),
+		Since:           c.Since.UTC(),
+		LeaseMs:         c.Lease.Milliseconds(),
+		Revision:        c.revision,
+		Token:           storedToken{c.Token.Partition, c.Token.Offset, storedID(c.Token.ID)},
+		Moved:           c.moved.UTC(),
+		Writers:         encodeProcesses(c.writers),
+		Applicants:      encodeProcesses(c.applicants),
+	}
+	text, _ := json.MarshalIndent(stored, "", "  ") // texts and numbers cannot fail
+	return append(text, '\n')
+}
+
+func encodeProcesses(list []Process) (stored []storedProcess) {
+	for _, p := range list {
+		stored = append(stored, storedProcess{p.Broker, storedID(p.Incarnation), p.Address, p.stopped})
+	}
+	return stored
+}
+
+func decodeProcesses(stored []storedProcess) (list []Process) {
+	for _, p := range stored {
+		list = append(list, Process{p.Broker, metadata.UUID(p.Incarnation), p.Address, p.Stopped})
+	}
+	return list
+}
+
+func decodeClaim(text []byte) (Claim, error) {
+	var stored storedClaim
+	err := json.Unmarshal(text, &stored)
+	switch {
+	case err != nil:
+		return Claim{}, err
+	case !utf8.Valid(text):
+		return Claim{}, errors.New("it is not text")
+	case stored.Version != claimVersion:
+		return Claim{}, fmt.Errorf("it has the version %d, and this program knows only %d", stored.Version, claimVersion)
+	case stored.MetadataTopicID == storedID{}:
+		return Claim{}, errors.New("it has no metadata_topic_id")
+	case stored.LeaseMs < 0 || stored.LeaseMs > maxLease.Milliseconds():
+		return Claim{}, fmt.Errorf("lease_ms is %d, and must be between 0 and %d", stored.LeaseMs, maxLease.Milliseconds())
+	case stored.Token.Partition < 0 || stored.Token.Offset < 0 || len(stored.Writers) > 0 && stored.Token.ID == storedID{}:
+		return Claim{}, errors.New("its token is not valid")
+	}
+	return Claim{
+		Cluster:    Cluster{ID: stored.ClusterID, MetadataTopic: metadata.UUID(stored.MetadataTopicID)},
+		Since:      stored.Since,
+		Lease:      time.Duration(stored.LeaseMs) * time.Millisecond,
+		Token:      catalog.Token{Partition: stored.Token.Partition, Offset: stored.Token.Offset, ID: metadata.UUID(stored.Token.ID)},
+		moved:      stored.Moved,
+		revision:   stored.Revision,
+		writers:    decodeProcesses(stored.Writers),
+		applicants: decodeProcesses(stored.Applicants),
+	}, nil
+}

@@ -1,0 +1,63 @@
+// Package ownertest has a catalog in memory for the tests of those who use a guard.
+package ownertest
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered/catalog"
+)
+
+// Tokens implements owner.Tokens. The zero value is an empty catalog.
+type Tokens struct {
+	Changed atomic.Int64 // what Changes returns
+	Hangs   atomic.Bool  // calls wait until their context ends
+
+	mu     sync.Mutex
+	tokens []catalog.Token
+}
+
+// NewToken implements owner.Tokens.
+func (t *Tokens) NewToken(ctx context.Context) (catalog.Token, error) {
+	if err := t.await(ctx); err != nil {
+		return catalog.Token{}, err
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	token := catalog.Token{Offset: int64(len(t.tokens)), ID: metadata.NewUUID()}
+	t.tokens = append(t.tokens, token)
+	return token, nil
+}
+
+// HasToken implements owner.Tokens.
+func (t *Tokens) HasToken(ctx context.Context, token catalog.Token) (bool, error) {
+	err := t.await(ctx)
+	return slices.Contains(t.All(), token), err
+}
+
+// Changes implements owner.Tokens.
+func (t *Tokens) Changes() int64 { return t.Changed.Load() }
+
+func (t *Tokens) await(ctx context.Context) error {
+	if t.Hangs.Load() {
+		<-ctx.Done()
+	}
+	return ctx.Err()
+}
+
+// All returns the tokens that were written.
+func (t *Tokens) All() []catalog.Token {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Clone(t.tokens)
+}
+
+// Set replaces them.
+func (t *Tokens) Set(tokens []catalog.Token) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.tokens = tokens
+}

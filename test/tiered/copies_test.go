@@ -1,0 +1,59 @@
+package tiered
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"gregor/test/kit"
+)
+
+// copyDirs copies the directories of a single broker. It tries again if the broker deletes a file meanwhile.
+func (c *cluster) copyDirs(t *testing.T) (dir string) {
+	kit.Eventually(t, func() error {
+		dir = filepath.Join(t.TempDir(), "data")
+		return os.CopyFS(dir, os.DirFS(c.broker(1).Dir))
+	})
+	return dir
+}
+
+func startCopy(t *testing.T, s store, dir string) *cluster {
+	settings := append(brokerSettings(dir, 1), "node.id=1", s.url(), "remote.log.backup.interval.ms=200")
+	return &cluster{store: s, brokers: []*kit.Server{kit.Start(t, kit.Options{Dir: dir, Extra: settings})}}
+}
+
+func TestCopyOfTheDirectoriesOnlyReadsUntilItTakesOver(t *testing.T) {
+	onlyOurs(t)
+	original := startSingle(t, store{dir: t.TempDir()})
+	p := original.newTopic(t, "events", onlyFirst)
+	p.offload()
+	must(t, original.broker(1).Stop())
+	backup := original.copyDirs(t)
+	original.broker(1).Restart(t)
+	p.offload()
+	objects := original.store.keys(t, p.name)
+
+	old := startCopy(t, original.store, backup)
+	old.tiered(t, 1, "check --delete-orphans --execute --older-than 0s", "nothing was deleted", "is a copy")
+	const takeover = "claim --own-topics --give-up-segments --execute"
+	old.tiered(t, 1, takeover, "still runs")
+
+	fresh := startCopy(t, original.store, original.copyDirs(t))
+	fresh.tool(t, "topics", "--delete", "--topic", p.name)
+	fresh.tiered(t, 1, "claim --execute --own-topics --give-up-segments", "still runs")
+	p.offload()
+	p.wantRecordsFrom(0)
+	left := original.store.keys(t, p.name)
+	if slices.ContainsFunc(objects, func(key string) bool { return !slices.Contains(left, key) }) {
+		t.Fatalf("of the objects %q, the copies have left %q", objects, left)
+	}
+
+	must(t, original.broker(1).Stop())
+	old.tiered(t, 1, "claim --execute", "is behind", "newer segments of topic events", takeover)
+	old.tiered(t, 0, takeover, "now owns the prefix")
+	putBack := p.in(old, someSegments)
+	putBack.offload()
+	old.tiered(t, 0, "check --delete-orphans --execute --older-than 0s", "Deleted")
+	putBack.wantRecordsFrom(0)
+}
