@@ -132,7 +132,9 @@ func TestOwnerReplacesItsDamagedClaim(t *testing.T) {
 	c := startSingle(t, store{dir: t.TempDir()})
 	p := c.newTopic(t, "events", onlyFirst)
 	p.offload()
+	must(t, c.broker(1).Stop()) // or a move of the token may overwrite the damage
 	putObject(t, filepath.Join(c.store.dir, owner.ClaimName), 0)
+	c.broker(1).Restart(t)
 
 	c.tiered(t, 1, "claim --execute", "is damaged", "--own-topics")
 	c.tiered(t, 0, "claim --execute --own-topics", "now owns the prefix")

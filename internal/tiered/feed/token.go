@@ -14,6 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// tokenBatchBytes is more than the batch of a token has. A broker also returns a larger first batch whole.
+const tokenBatchBytes = 1 << 10
+
 // NewToken writes a token, and returns when it is committed. Any partition of the topic will do, so the next one is taken if one fails.
 func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
 	topic := f.topic()
@@ -83,7 +86,7 @@ func (f *Feed) findToken(ctx context.Context, at destination, token catalog.Toke
 		return false, end.err
 	}
 	wanted := at.from(token.Offset)
-	wanted.PartitionMaxBytes = 1 // the first batch is always whole
+	wanted.PartitionMaxBytes = tokenBatchBytes
 	answer := fetch(ctx, leader, at.topicID, []kmsg.FetchRequestTopicPartition{wanted}, 0)[0]
 	if errors.Is(answer.err, kerr.OffsetOutOfRange) {
 		return false, nil

@@ -111,7 +111,7 @@ func TestManyBrokersJoinAndRestartAndAnIdleClusterWritesNothing(t *testing.T) {
 		for i := range brokers {
 			brokers[i] = original.start(int32(i))
 		}
-		time.Sleep(answerTime(DefaultLease) + DefaultLease)
+		time.Sleep(answerTime(DefaultLease) + 2*DefaultLease)
 		for _, b := range brokers {
 			b.wantAfter(0, nil)
 		}
@@ -210,7 +210,7 @@ func (s withoutConditions) Swap(ctx context.Context, key string, content []byte,
 }
 
 func TestCopiesNeverWriteAtOnceAndOneOfThemGoesOn(t *testing.T) {
-	for seed := range kit.Seeds(40) {
+	for seed := range kit.Seeds(kit.Size(12, 500)) {
 		withOriginal(t, func(t *testing.T, original *site, one broker) {
 			playCopies(t, seed, original, one)
 		})

@@ -24,7 +24,7 @@ func (s *silence) noteReading(began time.Time, err error) {
 		return
 	}
 	if !s.lastRead.IsZero() {
-		s.counted += min(began.Sub(s.lastRead), DefaultLease)
+		s.counted += min(time.Since(s.lastRead), DefaultLease)
 	}
 	s.lastRead = time.Now()
 }
