@@ -487,6 +487,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The cluster does not own its prefix in the remote store, so the broker copies nothing and deletes nothing there."
           description: "Check that all brokers have the same store, and that no other cluster has it. If this cluster replaces another one, run gregor tiered restore. gregor tiered claim takes the prefix over without restoring anything."
+      - alert: RemoteClusterBehind
+        expr: gregor_problems{kind="remote_cluster_behind"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: The remote store has gone on without this cluster, so the broker only reads there, and keeps its local segments."
+          description: "That is right for a copy of a cluster that is still in use. If older directories were put back, or __remote_log_metadata has lost records, stop all copies and run gregor tiered claim. It shows what a takeover costs, and the options for it."
       - alert: RemoteBackupFailing
         expr: gregor_problems{kind="remote_backup_failing"} > 0
         for: 0s
