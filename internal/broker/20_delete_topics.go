@@ -10,22 +10,24 @@ import (
 )
 
 // DeleteTopics: versions 1-6 (KIP-516: by topic id from version 6). The controller answers, unless delete.topic.enable
-// is false.
+// is false, or it would ignore deleted.topic.retention.ms.
 func (n *node) deleteTopics(ctx context.Context, r *server.Request) {
-	if n.config.Load().Bool("delete.topic.enable") {
+	code, message := kerr.PolicyViolation.Code, n.whyNoTrash()
+	if !n.config.Load().Bool("delete.topic.enable") {
+		code, message = kerr.TopicDeletionDisabled.Code, "delete.topic.enable is false"
+		if r.Version < 3 {
+			code = kerr.InvalidRequest.Code
+		}
+	}
+	if message == "" {
 		n.forward(ctx, r)
 		return
-	}
-	code := kerr.TopicDeletionDisabled.Code
-	if r.Version < 3 {
-		code = kerr.InvalidRequest.Code
 	}
 	req := r.Body.(*kmsg.DeleteTopicsRequest)
 	resp := kmsg.NewPtrDeleteTopicsResponse()
 	add := func(name *string, id [16]byte) {
 		t := kmsg.NewDeleteTopicsResponseTopic()
 		t.Topic, t.TopicID, t.ErrorCode = name, id, code
-		message := "delete.topic.enable is false"
 		t.ErrorMessage = &message
 		resp.Topics = append(resp.Topics, t)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/health"
 	"gregor/internal/server"
+	"gregor/internal/trash"
 	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,6 +47,9 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = b.caller(r).ClusterOperations()
+	}
+	if trash.AsksForList(req) {
+		b.listTrash(r, resp)
 	}
 	if health.IsAsked(&req.UnknownTags) {
 		b.replyWithProblems(r, resp)

@@ -68,6 +68,8 @@ type Options struct {
 	TellStore  func(question, answer *kmsg.Tags) // adds to the description of this broker's settings; may be nil
 	Logger     *slog.Logger
 	Now        func() time.Time
+	// ActiveController returns the id of the active controller, or -1. It may be nil.
+	ActiveController func() int32
 }
 
 // Broker answers the requests of clients and of other brokers.
@@ -112,6 +114,7 @@ func New(o Options) *Broker {
 	b.image = b.fencing.image
 	b.askNodes = o.AskNodes
 	b.tellStore = o.TellStore
+	b.activeController = o.ActiveController
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic
 	b.fillIn()
 	b.quotas = newQuotas(o.Config.Load())

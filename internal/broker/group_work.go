@@ -202,6 +202,10 @@ func (b *Broker) createInternalTopics(c caller, who Caller, w group.Work) {
 		for _, setting := range t.Configs {
 			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: setting.Key, Value: &setting.Value})
 		}
+		if authorize.IsRestore(&topic) {
+			w.Error = t.Name + " (a group cannot restore a topic)"
+			continue
+		}
 		req.Topics = append(req.Topics, topic)
 	}
 	if err := b.createTopics(b.server.Context(), c, who, req); err != nil {

@@ -48,7 +48,8 @@ type node struct {
 	keysFor func(software, clientID string) []kmsg.ApiVersionsResponseApiKey
 	server  *server.Server
 
-	askNodes AskNodes
+	askNodes         AskNodes
+	activeController func() int32 // nil on controller listeners
 }
 
 // Caller is the client on whose behalf a request goes to the controller.

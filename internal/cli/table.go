@@ -27,6 +27,7 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/topics"
 	"gregor/internal/cli/transactions"
+	"gregor/internal/cli/trash"
 	"gregor/internal/cli/tutorial"
 	"gregor/internal/cli/up"
 	"gregor/internal/cli/verifiable"
@@ -86,6 +87,7 @@ func Commands() []tool.Command {
 		install.LinksCommand(Scripts),
 		migrate.Command(),
 		tiered.Command(),
+		trash.Command(),
 		schemas.Command(),
 	}
 }

@@ -139,6 +139,9 @@ func (m *machine) alterResource(e env, pending pendingSettings, resource metadat
 func (m *machine) changeConfig(e env, pending pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string) ([]metadata.Record, *apiError) {
 	old := m.hard.image.Config(resource.Kind, resource.Name)
 	if resource.Kind == metadata.TopicConfig {
+		if err := keepRemoteName(old, next); err != nil {
+			return nil, err
+		}
 		if err := applyRestoreChange(old, next); err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,6 +21,12 @@ const metadataTopic = "__cluster_metadata"
 func (m *machine) createTopics(e env, quota *mutationQuota, req *kmsg.CreateTopicsRequest) decision {
 	total := 0
 	for _, t := range req.Topics {
+		switch id, restores := trash.RestoreOf(&t); {
+		case restores && len(req.Topics) > 1:
+			return decision{reply: failAll(req, refuse(kerr.InvalidRequest, "A restore from the trash needs a request of its own."))}
+		case restores:
+			return m.restoreFromTrash(e, req, id)
+		}
 		total += max(int(t.NumPartitions), len(t.ReplicaAssignment))
 	}
 	if total > maxRecordsPerRequest {
@@ -185,6 +192,9 @@ func (b *topicBatch) checkConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]
 			return nil, configError(err)
 		}
 		b.valid = configs
+	}
+	if err := checkRemoteName(configs); err != nil {
+		return nil, err
 	}
 	if err := b.checkProtectionIsHonoured(configs); err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"gregor/internal/metadata"
+	"gregor/internal/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +17,8 @@ func (m *machine) deleteTopics(e env, quota *mutationQuota, req *kmsg.DeleteTopi
 		return decision{reply: failAll(req, standardError(kerr.TopicDeletionDisabled))}
 	}
 	d := topicDeletion{machine: m, quota: quota, resp: req.ResponseKind().(*kmsg.DeleteTopicsResponse), deleted: map[metadata.UUID]bool{}}
+	d.wallMs = e.wallMs()
+	d.retentionMs, _ = m.trashRetentionMs(e)
 	wanted := deleteTargets(req)
 	names, ids := map[string]int{}, map[metadata.UUID]int{}
 	for _, t := range wanted {
@@ -27,6 +30,8 @@ func (m *machine) deleteTopics(e env, quota *mutationQuota, req *kmsg.DeleteTopi
 	}
 	for _, t := range wanted {
 		switch id := metadata.UUID(t.TopicID); {
+		case trash.IsPurge(&t):
+			d.purge(id)
 		case t.Topic == nil && id.IsZero():
 			d.answer(nil, id, refuse(kerr.InvalidRequest, "Neither topic name nor id were specified."))
 		case t.Topic != nil && !id.IsZero():
@@ -57,6 +62,9 @@ type topicDeletion struct {
 	resp    *kmsg.DeleteTopicsResponse
 	deleted map[metadata.UUID]bool
 	records []metadata.Record
+
+	wallMs      int64
+	retentionMs int64 // of the trash
 }
 
 func (d *topicDeletion) byID(id metadata.UUID, times map[metadata.UUID]int) {
@@ -103,11 +111,15 @@ func (d *topicDeletion) remove(topic *metadata.Topic) {
 		d.answer(&topic.Name, topic.ID, err)
 		return
 	}
-	if err := d.quota.take(len(topic.Partitions)); err != nil {
+	record, err := d.removal(topic)
+	if err == nil {
+		err = d.quota.take(len(topic.Partitions))
+	}
+	if err != nil {
 		d.answer(&topic.Name, topic.ID, err)
 		return
 	}
-	d.records = append(d.records, &metadata.RemoveTopicRecord{TopicID: topic.ID})
+	d.records = append(d.records, record)
 	d.answer(&topic.Name, topic.ID, nil)
 }
 

@@ -40,7 +40,7 @@ func isKnownComplete(p *metadata.Partition, id int32) bool {
 
 // setDepartures puts the departures into the record, and reports whether one has changed. The ISR and the ELR must be final.
 func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leader int32, unclean bool) (changed bool) {
-	if len(c.replicas) == 1 {
+	if len(c.replicas) == 1 && (leader != metadata.NoLeader || !c.old.IsComingBack()) {
 		return false
 	}
 	for _, id := range c.replicas {

@@ -182,7 +182,9 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 	d.warnings = m.waitWarnings(e)
 	expired, tokensMs := m.removeExpiredTokens(e)
 	d.records = append(d.records, expired...)
-	return d, min(m.beforeBalance(e, period), tokensMs, graceMs)
+	purged, trashMs := m.expireTrash(e)
+	d.records = append(d.records, purged...)
+	return d, min(m.beforeBalance(e, period), trashMs, tokensMs, graceMs)
 }
 
 // checkEpoch checks that a request comes from the current registration of a broker.

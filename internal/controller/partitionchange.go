@@ -211,6 +211,9 @@ func (c *partitionChange) eligible() []int32 {
 
 // elect returns the new leader, and whether it may lack records.
 func (c *partitionChange) elect() (leader int32, unclean bool) {
+	if c.old.IsComingBack() {
+		return c.electAfterTrash()
+	}
 	if c.election == electPreferred && c.isElectable(c.replicas[0]) {
 		return c.replicas[0], false
 	}

@@ -32,6 +32,12 @@ func (m *machine) checkRemoteLogDeletion(topic string) *apiError {
 				"Delete the topics with tiered storage first.", topic, name)
 		}
 	}
+	for t := range m.hard.image.Trash() {
+		if config.IsTiered(t.Settings) {
+			return refuse(kerr.PolicyViolation, "%s cannot be deleted: it lists the remote segments of topic %s, which is in the trash. "+
+				"Remove that first with gregor trash empty.", topic, t.Name)
+		}
+	}
 	return nil
 }
 

@@ -151,6 +151,9 @@ func (m *machine) electionWarnings(records []metadata.Record) []warning {
 			continue
 		}
 		p := topic.Partitions[r.PartitionID]
+		if p.ComesBackWith(r.Leader) {
+			continue
+		}
 		// One record takes the new replica of a move into the ISR, ends the move, and elects it. The old leader has found it in sync.
 		if slices.Contains(p.Adding, r.Leader) && slices.Equal(r.Replicas, []int32{r.Leader}) {
 			continue

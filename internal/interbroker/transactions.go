@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/coordinator/txn"
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
 	"gregor/internal/peer"
 	"gregor/internal/settings"
@@ -26,6 +27,7 @@ type Transactions struct {
 	lanes  *lanes
 	broker func() LocalBroker
 	image  atomic.Pointer[metadata.Image]
+	trash  *trashTracer
 
 	// calls counts the verifications, and the calls from this broker to itself. Each has its own goroutine, because the callers are event
 	// loops, which must not block.
@@ -46,8 +48,9 @@ type TransactionsOptions struct {
 	NodeID    int32
 	Live      *config.Live
 	Image     *metadata.Image
-	Links     *Links             // closed by Close
-	Broker    func() LocalBroker // first called when the coordinator leads a partition, or records arrive
+	Links     *Links                                           // closed by Close
+	Broker    func() LocalBroker                               // first called when the coordinator leads a partition, or records arrive
+	TellTrash func(news logreport.TrashNews, done func(error)) // to the active controller; it must not block
 	WallClock func() time.Time
 	Logger    *slog.Logger
 }
@@ -56,10 +59,12 @@ type TransactionsOptions struct {
 func NewTransactions(o TransactionsOptions) *Transactions {
 	t := &Transactions{nodeID: o.NodeID, live: o.Live, links: o.Links, lanes: newLanes(o.Links), broker: o.Broker}
 	t.image.Store(o.Image)
+	t.trash = &trashTracer{tell: o.TellTrash, image: o.Image, restored: map[string][]metadata.UUID{}}
 	t.Service = txn.NewService(txn.Options{
 		Config:     settings.TransactionCoordinator(o.Live, t.image.Load),
 		ProducerID: func(done func(int64, error)) { o.Broker().NextProducerID(context.Background(), done) },
 		Cluster:    t,
+		Trash:      t.trash,
 		WallClock:  o.WallClock,
 		Logger:     o.Logger,
 	})
@@ -67,7 +72,8 @@ func NewTransactions(o TransactionsOptions) *Transactions {
 }
 
 // Publish stores the new image before the coordinator learns which partitions it leads in it.
-func (t *Transactions) Publish(_ *metadata.Delta, image *metadata.Image) {
+func (t *Transactions) Publish(delta *metadata.Delta, image *metadata.Image) {
+	t.trash.publish(delta, image) // first: a topic that Leader lacks must be found in the trash
 	t.image.Store(image)
 	n := 0
 	if topic := image.Topic(txn.Topic); topic != nil {

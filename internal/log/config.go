@@ -36,6 +36,11 @@ type Config struct {
 	Preallocate       bool  // preallocate: a new segment file gets its full size at once
 
 	Tiering Tiering
+	// RemoteName is the name of the topic in the remote tier, if that is another one.
+	RemoteName string
+
+	// RestoredMs is when the topic has come back from the trash, and TrashedMs how long it was there. See RetentionMsAt.
+	RestoredMs, TrashedMs int64
 
 	provisional bool // see Provisional
 }
@@ -51,6 +56,15 @@ func (c *Config) Provisional() *Config {
 	p := *c
 	p.provisional = true
 	return &p
+}
+
+// RetentionMsAt returns RetentionMs, or -1 in the time after a restore from the trash. Nobody could read the records there, so they get
+// that time again. It is at most RetentionMs, so that the log at most doubles.
+func (c *Config) RetentionMsAt(nowMs int64) int64 {
+	if c.TrashedMs > 0 && nowMs-c.RestoredMs < min(c.TrashedMs, c.RetentionMs) {
+		return -1
+	}
+	return c.RetentionMs
 }
 
 // IsProvisional reports whether c comes from Provisional.

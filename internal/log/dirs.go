@@ -130,7 +130,8 @@ type notOpen struct {
 	missing map[partitionKey]brokenLog   // see dirs_missing.go
 	strays  map[strayKey][]strayLog      // see dirs_stray.go
 
-	dirMissing atomic.Bool // see DirMayBeMissing
+	dirMissing atomic.Bool           // see DirMayBeMissing
+	trash      atomic.Pointer[Trash] // see SetTrash
 }
 
 type placed struct {

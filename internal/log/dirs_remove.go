@@ -153,10 +153,13 @@ func (d *Dirs) retired(l removedLog) {
 			delay = time.Duration(l.log.Config().FileDeleteDelayMs) * time.Millisecond
 		}
 		d.removeDirAfter(l.dir, delay, l.retired)
+	case l.note.Reason == reasonTrash:
+		d.slog.Info("log moved to the trash", "topic", l.Topic, "partition", l.Partition, "dir", l.retired)
+		d.rememberStray(strayKey{l.topicID, l.Partition}, strayOf(l.dir, l.retired, *l.note))
 	case l.note.ComesBack:
 		d.slog.Info("log marked as stray", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "remove_with", RemoveSetAsideCommand)
 		if l.topicID != [16]byte{} {
-			d.rememberStray(strayKey{l.topicID, l.Partition}, strayLog{l.dir, l.retired})
+			d.rememberStray(strayKey{l.topicID, l.Partition}, strayOf(l.dir, l.retired, *l.note))
 		}
 	default:
 		d.slog.Warn("log set aside; it is kept but not served", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "reason", l.note.Reason,

@@ -135,6 +135,7 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	if reserve < 0 {
 		reserve = min(total/reserveShare, maxReserve)
 	}
+	free = d.giveWay(dir, free, dir.wantedBytes(reserve, total))
 	dir.writtenSince.Store(0)
 	lastPart := min(reserve/8, lastPartBytes)
 	dir.lastPart.Store(free < lastPart)

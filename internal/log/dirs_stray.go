@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 )
 
@@ -19,6 +20,13 @@ type strayKey struct {
 type strayLog struct {
 	dir  *logDir
 	path string
+
+	fromTrash    bool
+	emptyInTrash bool // see asideNote.Empty
+}
+
+func strayOf(dir *logDir, path string, note asideNote) strayLog {
+	return strayLog{dir: dir, path: path, fromTrash: note.Reason == reasonTrash, emptyInTrash: note.Empty}
 }
 
 // MarkStray removes a log that the cluster does not place on this node. Its files are kept in a directory named -stray, until
@@ -95,10 +103,16 @@ func (d *Dirs) writeNote(l *removedLog, reason string) error {
 		l.offsets = l.log.offsets()
 	}
 	l.retired = newRetiredPath(l.dir.path, l.Name, strayDirSuffix)
-	l.note = &asideNote{Topic: l.Topic, Partition: l.Partition, Reason: reason, ComesBack: reason == reasonStray,
+	l.note = &asideNote{Topic: l.Topic, Partition: l.Partition, Reason: reason, ComesBack: reason == reasonStray || reason == reasonTrash,
+		Empty:          reason == reasonTrash && l.log != nil && l.log.EndOffset() == 0,
 		LogStartOffset: max(l.offsets[logStartCheckpoint], 0),
 		RecoveryPoint:  max(l.offsets[recoveryPointCheckpoint], 0),
 		HighWatermark:  max(l.offsets[highWatermarkCheckpoint], 0)}
+	if l.note.Empty { // no flush has synced its id
+		if err := syncFileIfThere(d.fs, filepath.Join(l.path, partitionMetadataFile)); err != nil {
+			return d.explain(l.dir, err)
+		}
+	}
 	var err error
 	if l.topicID, err = readTopicID(d.fs, l.path); err == nil {
 		err = l.note.write(d.fs, l.path)
@@ -128,8 +142,10 @@ func (d *Dirs) foundSetAside(dir *logDir, path string) error {
 		d.slog.Warn("set-aside data found; it is kept but not served", "dir", path, "bytes", bytes, "remove_with", RemoveSetAsideCommand)
 		return nil
 	}
-	d.slog.Warn("stray log directory found; its files are kept but not served", "dir", path, "bytes", bytes, "remove_with", RemoveSetAsideCommand)
-	d.rememberStray(strayKey{id, note.Partition}, strayLog{dir, path})
+	if note.Reason != reasonTrash {
+		d.slog.Warn("stray log directory found; its files are kept but not served", "dir", path, "bytes", bytes, "remove_with", RemoveSetAsideCommand)
+	}
+	d.rememberStray(strayKey{id, note.Partition}, strayOf(dir, path, note))
 	return nil
 }
 
@@ -145,7 +161,7 @@ type strayCandidate struct {
 	summary
 }
 
-// fullestStray returns the longest stray log of a partition, unless it never had records.
+// fullestStray returns the longest stray log of a partition, unless it never had records and is not one of the trash.
 func (d *Dirs) fullestStray(name Name, topicID [16]byte) (best strayCandidate, found bool, err error) {
 	d.mu.Lock()
 	list := slices.Clone(d.notOpen.strays[strayKey{topicID, name.Partition}])
@@ -158,7 +174,7 @@ func (d *Dirs) fullestStray(name Name, topicID [16]byte) (best strayCandidate, f
 		if err != nil {
 			return best, false, d.explain(s.dir, err)
 		}
-		if sum.end > best.end || found && sum.end == best.end && s.path < best.path {
+		if sum.end > best.end || !found && s.emptyInTrash || found && sum.end == best.end && s.path < best.path {
 			best, found = strayCandidate{s, sum}, true
 		}
 	}
@@ -188,7 +204,12 @@ func (d *Dirs) Restore(name Name, topicID [16]byte) error {
 	if err := d.bringBack(name.key(), s.strayLog); err != nil {
 		return d.explain(s.dir, err)
 	}
-	d.slog.Warn("stray log is served again: the metadata places it on this broker", "topic", name.Topic, "partition", name.Partition, "was", s.path, "log_end", s.end)
+	d.forgetStray(strayKey{topicID, name.Partition}, s.path)
+	if s.fromTrash {
+		d.slog.Info("log restored from the trash", "topic", name.Topic, "partition", name.Partition, "was", s.path, "log_end", s.end)
+	} else {
+		d.slog.Warn("stray log is served again: the metadata places it on this broker", "topic", name.Topic, "partition", name.Partition, "was", s.path, "log_end", s.end)
+	}
 	l, err := d.reopen(name.key())
 	d.recheckDamage(l)
 	return err

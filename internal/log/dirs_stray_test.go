@@ -139,7 +139,7 @@ func TestSetAsideIsListedAndRemoved(t *testing.T) {
 	if list[1] != want || !strings.HasPrefix(want.Name, "t-0.") || want.Bytes < int64(3*len(batch("a"))) {
 		t.Errorf("got %+v, want %+v", list[1], want)
 	}
-	if n, bytes, _ := SetAsideSize(f.disk, "/b"); n != 2 || bytes != list[0].Bytes+list[1].Bytes {
+	if n, bytes, _ := SetAsideSize(f.disk, "/b", nil); n != 2 || bytes != list[0].Bytes+list[1].Bytes {
 		t.Errorf("%d directories with %d bytes, want those of %+v", n, bytes, list)
 	}
 	for _, name := range []string{"meta.properties", "../b/" + want.Name, ""} {
@@ -149,7 +149,7 @@ func TestSetAsideIsListedAndRemoved(t *testing.T) {
 		f.must(RemoveSetAside(f.disk, "/b", a.Name))
 		expectError(t, RemoveSetAside(f.disk, "/b", a.Name), ErrNotFound)
 	}
-	if n, _, _ := SetAsideSize(f.disk, "/b"); n != 0 || d.Restore(topicT, idOfT) != nil || d.Get("t", 0) != nil {
+	if n, _, _ := SetAsideSize(f.disk, "/b", nil); n != 0 || d.Restore(topicT, idOfT) != nil || d.Get("t", 0) != nil {
 		t.Errorf("%d directories are left, or the removed log has come back", n)
 	}
 }

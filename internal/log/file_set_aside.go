@@ -17,6 +17,8 @@ type asideNote struct {
 
 	// ComesBack says that this is a whole log, which is served again when the metadata places it on this broker.
 	ComesBack bool `json:"comesBack"`
+	// Empty says that this is a log of the trash that never had records.
+	Empty bool `json:"empty,omitempty"`
 
 	// The offsets that the checkpoints had for the log.
 	LogStartOffset int64 `json:"logStartOffset"`

@@ -122,6 +122,14 @@ func Open(o Options) (*Log, error) {
 // Topic is the topic's name.
 func (l *Log) Topic() string { return l.o.Topic }
 
+// RemoteTopic is the name of the topic in the remote tier.
+func (l *Log) RemoteTopic() string {
+	if name := l.Config().RemoteName; name != "" {
+		return name
+	}
+	return l.o.Topic
+}
+
 // Partition is the partition's number.
 func (l *Log) Partition() int32 { return l.o.Partition }
 

@@ -200,7 +200,7 @@ func (l *Log) retentionOf(cfg *Config) retentionLimits {
 	case !cfg.CleanupDelete || l.keepsRemotePart(cfg):
 		return retentionLimits{bytes: -1, ms: -1}
 	}
-	return retentionLimits{bytes: cfg.RetentionBytes, ms: cfg.RetentionMs}
+	return retentionLimits{bytes: cfg.RetentionBytes, ms: cfg.RetentionMsAt(l.now().UnixMilli())}
 }
 
 // countDeletable returns how many segments from the first on are beyond the limits or below the log start.

@@ -49,14 +49,19 @@ func ListSetAside(fsys vfs.FS, dir string) ([]SetAside, error) {
 	return list, nil
 }
 
-// SetAsideSize counts the directories that were set aside in a log directory, and their bytes. It reads no records.
-func SetAsideSize(fsys vfs.FS, dir string) (directories int, bytes int64, err error) {
+// SetAsideSize counts the directories that were set aside in a log directory, and their bytes. It reads no records. It leaves out the
+// topics for which inTrash is true, unless that is nil.
+func SetAsideSize(fsys vfs.FS, dir string, inTrash func(topicID [16]byte) bool) (directories int, bytes int64, err error) {
 	paths, err := setAsidePaths(fsys, dir)
 	for _, path := range paths {
+		if id, _ := readTopicID(fsys, path); inTrash != nil && inTrash(id) {
+			continue
+		}
+		directories++
 		n, _ := sizeOf(fsys, path) // what cannot be read counts as empty
 		bytes += n
 	}
-	return len(paths), bytes, err
+	return directories, bytes, err
 }
 
 func setAsidePaths(fsys vfs.FS, dir string) ([]string, error) {

@@ -10,7 +10,7 @@ import (
 )
 
 // Set-aside data may be the last copy of acknowledged records, so a lack of space never removes it. Only the metadata does, by saying
-// that nobody wants the records any more, or that other brokers have them.
+// that nobody wants the records any more, or that other brokers have them. For the trash see dirs_trash.go.
 
 // AsideRule is what the metadata says about the set-aside data of a partition. The zero value keeps everything.
 type AsideRule struct {

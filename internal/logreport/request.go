@@ -70,6 +70,7 @@ type Request struct {
 	// NextProducerID is above all producer ids that the broker knows to be in use; 0 if it has nothing to tell.
 	NextProducerID int64
 	Logs           []Log
+	Trash          TrashNews // at the end, where an older controller ignores it
 }
 
 // Response is the answer to ReportLogs.
@@ -132,7 +133,7 @@ func (r *Request) AppendTo(b []byte) []byte {
 			b = binary.BigEndian.AppendUint64(b, uint64(e.Offset))
 		}
 	}
-	return b
+	return r.Trash.appendTo(b)
 }
 
 // ReadFrom decodes the request. It ignores bytes at the end, which a later version may add.
@@ -182,7 +183,7 @@ func (r *Request) readEpochs(b []byte) error {
 			b = b[epochBytes:]
 		}
 	}
-	return nil
+	return r.Trash.readFrom(b)
 }
 
 // AppendTo encodes the response.

@@ -58,7 +58,7 @@ func changesDefinitions(delta *metadata.Delta) bool {
 			return true
 		}
 	}
-	return delta.ClientsChanged() || delta.TokensChanged() || len(delta.Features()) > 0
+	return delta.TrashChanged() || delta.ClientsChanged() || delta.TokensChanged() || len(delta.Features()) > 0
 }
 
 func (c *copier) run() {

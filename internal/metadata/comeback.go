@@ -29,6 +29,12 @@ func comebackOf(r *PartitionRecord) *PartitionComeback {
 // IsComingBack reports whether a partition has had no leader since it went into the trash.
 func (p *Partition) IsComingBack() bool { return p.Comeback != nil && p.Comeback.Pending }
 
+// ComesBackWith reports whether the partition is coming back, and a broker's replica had all its records at the deletion.
+func (p *Partition) ComesBackWith(broker int32) bool {
+	d, found := p.Departure(broker)
+	return p.IsComingBack() && found && !d.Behind
+}
+
 // TxnEnd returns how the transaction has ended that a producer had open at the deletion. c may be nil.
 func (c *PartitionComeback) TxnEnd(producerID int64) (end TxnEnd, known bool) {
 	if c == nil {

@@ -16,6 +16,7 @@
 //	departure.go                             what is known about the replicas outside the ISR
 //	deleted.go, history.go                   what an image remembers of deleted topics, and of the elections of a partition
 //	trash.go, trash_records.go               deleted topics that can still be restored
+//	trash_nodes.go                           what the nodes say about the trash
 //	comeback.go                              what a topic remembers of its time in the trash
 //	floor.go                                 numbers that must not repeat after a loss of metadata
 //	snapshot.go                              an image as a list of records

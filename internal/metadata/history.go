@@ -4,7 +4,7 @@ import "slices"
 
 // history is what the changes of a partition prove about its logs. The zero value proves nothing.
 //
-// Each node derives it from the PartitionChangeRecords. Only the PartitionRecords of a snapshot carry it, in tagged fields. Any other
+// Each node derives it from the PartitionChangeRecords. Only the PartitionRecords of a snapshot and of the trash carry it. Any other
 // PartitionRecord begins a new history: that of a recovery, that of a controller which has found a log that is newer than the metadata,
 // and that in a snapshot of Apache Kafka or of an older release.
 type history struct {
@@ -63,8 +63,8 @@ func (p *Partition) isCleanElection(r *PartitionChangeRecord, next *Partition) b
 	return r.LeaderComplete || p.Leader != NoLeader && p.InISR(next.Leader)
 }
 
-// snapshotRecord is Record with the history.
-func (p *Partition) snapshotRecord(topic UUID, id int32) *PartitionRecord {
+// RecordWithHistory is Record with the history.
+func (p *Partition) RecordWithHistory(topic UUID, id int32) *PartitionRecord {
 	r := p.Record(topic, id)
 	r.CleanEpochs = p.history.cleanEpochs
 	r.Removals = p.history.removals

@@ -59,7 +59,7 @@ func (i *Image) topicRecords(yield func(Record) bool) bool {
 			return false
 		}
 		for id, p := range t.Partitions {
-			if !yield(p.snapshotRecord(t.ID, int32(id))) {
+			if !yield(p.RecordWithHistory(t.ID, int32(id))) {
 				return false
 			}
 		}

@@ -91,7 +91,7 @@ func (i *Image) trashRecords(yield func(Record) bool) bool {
 			return false
 		}
 		for id, p := range t.Partitions {
-			encoded := p.snapshotRecord(t.ID, int32(id)).AppendTo(nil, trashPartitionVersion)
+			encoded := p.RecordWithHistory(t.ID, int32(id)).AppendTo(nil, trashPartitionVersion)
 			if !yield(&NoOpRecord{TrashPartitions: []TrashPartition{{Record: encoded}}}) {
 				return false
 			}

@@ -31,6 +31,7 @@ func (n *Node) openTransactions() {
 		Image:     n.Image(),
 		Links:     n.brokerDialer().Links("transactions", n.logs.Part("broker")),
 		Broker:    func() interbroker.LocalBroker { return n.broker.server },
+		TellTrash: n.tellTrash,
 		WallClock: n.now,
 		Logger:    n.logs.Part("coordinator.txn"),
 	})

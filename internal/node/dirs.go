@@ -107,7 +107,7 @@ func (n *Node) lockMetadataDir(v *config.Values) error {
 		return membership.ExplainDir(err, "metadata.log.dir")
 	}
 	n.storage.metadata = lock
-	if directories, bytes, _ := log.SetAsideSize(n.disk, v.MetadataDir()); directories > 0 { // the journal reports an error
+	if directories, bytes, _ := log.SetAsideSize(n.disk, v.MetadataDir(), nil); directories > 0 { // the journal reports an error
 		n.log.Warn("set-aside data found; it is kept but not served", "dir", v.MetadataDir(), "bytes", bytes, "remove_with", log.RemoveSetAsideCommand)
 	}
 	return nil

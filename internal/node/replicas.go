@@ -13,6 +13,7 @@ import (
 	"gregor/internal/replica"
 	"gregor/internal/settings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -59,7 +60,9 @@ func (n *Node) newReplicas() {
 		Tier:        n.tiering.forReplicas(),
 		OnTiered:    n.tiering.wake,
 		Verify:      n.broker.transactions.Verify,
-		Verified:    func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
+
+		MaxTransactionTimeout: n.live.Load().Millis("transaction.max.timeout.ms"),
+		Verified:              func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
 	})
 }
 
@@ -80,6 +83,17 @@ func (n *Node) alterPartition(ctx context.Context, req *kmsg.AlterPartitionReque
 // reportLogs tells the active controller how complete the logs of partitions without a leader are.
 func (n *Node) reportLogs(ctx context.Context, req *logreport.Request, done func(*logreport.Response, error)) {
 	forward.Send(ctx, n.plane.Forwarder(), req, done)
+}
+
+// tellTrash gives the active controller news about topics in the trash.
+func (n *Node) tellTrash(news logreport.TrashNews, done func(error)) {
+	req := &logreport.Request{BrokerID: n.NodeID(), BrokerEpoch: n.broker.registration.Epoch(), Trash: news}
+	n.reportLogs(context.Background(), req, func(resp *logreport.Response, err error) {
+		if err == nil {
+			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
+		done(err)
+	})
 }
 
 // assignReplicasToDirs tells the active controller which log directories hold this broker's replicas.

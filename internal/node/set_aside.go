@@ -31,8 +31,9 @@ func (n *Node) workingDirs() []string {
 
 // findSetAside searches the disks.
 func (n *Node) findSetAside() (found []setAside) {
+	inTrash := func(id [16]byte) bool { return n.Image().Trashed(id) != nil }
 	for _, path := range n.workingDirs() {
-		directories, bytes, _ := log.SetAsideSize(n.disk, path) // a write will report an error
+		directories, bytes, _ := log.SetAsideSize(n.disk, path, inTrash) // a write will report an error
 		if directories > 0 {
 			found = append(found, setAside{path, directories, bytes})
 		}

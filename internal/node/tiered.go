@@ -196,7 +196,7 @@ func (n *Node) readerOptions(p *tieredParts) reader.Options {
 	o := settings.RemoteReads(n.live)
 	o.Catalog = p.feed
 	o.Bucket = n.tiering.bucket
-	o.HasTopic = func(name string) bool { return n.Image().Topic(name) != nil }
+	o.HasTopic = func(name string) bool { return hasRemoteTopic(n.Image(), name) }
 	o.Log = n.logs.Part("tiered")
 	o.Board = &n.problems
 	return o
@@ -210,7 +210,10 @@ func (n *Node) taskOptions(p *tieredParts, plugins *config.Values) tasks.Options
 	o.Bucket = t.bucket
 	o.Guard = p.guard
 	o.Replicas = func() []tasks.Replica { return taskReplicas(n.broker.replicas.Tiered()) }
-	o.TopicExists = func(id metadata.UUID) bool { return t.image.Load().TopicByID(id) != nil }
+	o.TopicExists = func(id metadata.UUID) bool {
+		image := t.image.Load()
+		return image.TopicByID(id) != nil || image.Trashed(id) != nil
+	}
 	o.TopicDeleted = func(id metadata.UUID) bool { return t.image.Load().WasDeleted(id) }
 	o.OwnerSince = p.guard.OwnerSince
 	o.LateDeletions = func(id tiered.Partition) tasks.LateDeletions { return lateDeletions(t.image.Load(), id) }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -97,7 +98,10 @@ func (t *tiering) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if p == nil {
 		return
 	}
-	p.tasks.TopicsDeleted(deletedTopics(before, delta)...)
+	p.tasks.TopicsDeleted(slices.DeleteFunc(deletedTopics(before, delta), func(id metadata.UUID) bool { return image.Trashed(id) != nil })...)
+	for _, topic := range delta.Purged() {
+		p.tasks.TopicPurged(topic.ID, topic.DeletedMs)
+	}
 	p.feed.MetadataChanged()
 	p.publishForBackup(delta, image)
 }
@@ -126,6 +130,22 @@ func taskReplicas(partitions []*replica.Partition) []tasks.Replica {
 		list[i] = taskReplica{p}
 	}
 	return list
+}
+
+// Topic implements [tasks.Replica].
+func (r taskReplica) Topic() string { return cmp.Or(r.Config().Log.RemoteName, r.Partition.Topic()) }
+
+// hasRemoteTopic reports whether a topic has a name, also if only in the remote tier.
+func hasRemoteTopic(image *metadata.Image, name string) bool {
+	if image.Topic(name) != nil {
+		return true
+	}
+	for _, settings := range image.ConfigsOf(metadata.TopicConfig) {
+		if settings[metadata.RemoteNameKey] == name {
+			return true
+		}
+	}
+	return false
 }
 
 // Role implements [tasks.Replica].

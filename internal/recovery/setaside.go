@@ -134,6 +134,8 @@ func (r *removal) whyNeeded(a aside) string {
 		return ""
 	case r.current == nil:
 		return "this node has no current metadata, so it may be the only copy; start the node, and wait until it serves"
+	case r.current.Image.Trashed(a.TopicID) != nil:
+		return "its topic is in the trash; to give it up, use gregor trash empty"
 	case a.err != nil:
 		return fmt.Sprintf("it cannot be read, so it may have topics that the cluster lacks (%v); to give it up, delete the directory by hand", a.err)
 	case a.MetadataLog:

@@ -56,7 +56,7 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	if !goesOn {
 		p.announceEnd(m, previous)
 	}
-	if err := l.AssignEpoch(mp.LeaderEpoch, l.EndOffset()); err != nil {
+	if err := p.beginEpoch(l, mp); err != nil {
 		m.logger.Error("cannot begin a leader epoch; the partition is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
 		p.noteOffline(err)
 		p.swap(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})

@@ -47,6 +47,10 @@ func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 	} else {
 		t.invalid.Store(nil)
 	}
+	if mt := image.TopicByID(t.id); mt != nil && mt.Comeback != nil {
+		c.Log = new(*c.Log)
+		c.Log.RestoredMs, c.Log.TrashedMs = mt.Comeback.RestoredMs, mt.Comeback.RestoredMs-mt.Comeback.DeletedMs
+	}
 	c.Validation = metadata.ValidationOf(t.name, overrides)
 	t.config = &c
 }

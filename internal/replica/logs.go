@@ -94,11 +94,18 @@ func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty
 			return nil, err
 		}
 	}
+	if err := m.leaveFormerName(p); err != nil {
+		return nil, err
+	}
 	if err := m.o.Dirs.Restore(p.name(), p.id); err != nil {
 		return nil, err
 	}
 	if l := m.o.Dirs.Get(p.topic, p.index); l != nil {
 		return l, nil
+	}
+	if mp.IsComingBack() { // an empty log would pass for the one that was in the trash
+		m.losses.add(p, true)
+		return nil, ErrLogLost
 	}
 	if !lost && m.mayBeLost(p, mp) {
 		if err := m.replaceLost(p, mp); err != nil {

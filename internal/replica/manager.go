@@ -43,6 +43,9 @@ type Logs interface {
 	Delete(logs ...log.Name) error
 	MarkStray(topic string, partition int32) error
 	MarkStrays(names ...log.Name) error
+	MoveToTrash(names ...log.Name) error
+	SetTrash(t log.Trash)
+	HasStray(topicID [16]byte, partition int32) bool
 	PrepareReplacing(names ...log.Name)
 	SetAside(name log.Name, reason string) error
 	ReviewSetAside(rules log.AsideRules)
@@ -107,6 +110,8 @@ type Options struct {
 	Verify func(v Verification, done func(errs []error))
 	// Verified is transaction.partition.verification.enable; nil: true. Transactions version 2 is verified in any case.
 	Verified func() bool
+	// MaxTransactionTimeout is transaction.max.timeout.ms.
+	MaxTransactionTimeout time.Duration
 	// Nearest reports whether clients are sent to a replica in their own rack (replica.selector.class); nil: no.
 	Nearest func() bool
 	// BrokerEpoch returns the epoch of this broker's registration; nil or -1: unknown, and not checked.
@@ -153,6 +158,7 @@ type Manager struct {
 	preferred  preferredDirs
 	repairs    repairs
 	losses     losses
+	trash      trash
 	followers  fetchers
 	watched    watchedLeaders
 	stalls     stalls

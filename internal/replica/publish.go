@@ -31,9 +31,11 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	steps, removed := m.prepare(delta)
 	if first {
 		m.noteStart(steps)
+		m.trash.catchUp(image)
 	}
+	dirMayBeMissing := m.o.Dirs.DirMayBeMissing() // reviewLosses ends that
 	r := &round{then: m.reviewLosses}
-	m.addRemovals(r, removed, delta.FromSnapshot()) // before new logs of the same names are made
+	m.addRemovals(r, removed, image, delta.FromSnapshot()) // before new logs of the same names are made
 	m.configure(r, delta, image)
 	m.addSteps(r, steps, first)
 	if !m.workers.run(r, patience) {
@@ -41,9 +43,10 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 	if first {
 		m.markStrays(image)
+		m.trash.reportMissing(image, dirMayBeMissing)
 		m.reviewLosses()
 	}
-	if delta.HasDeletions() {
+	if m.trash.notePurged(delta, image) || delta.HasDeletions() {
 		m.reviewSetAside()
 	}
 	if returned(delta) {
@@ -130,11 +133,20 @@ func (m *Manager) deleteTopic(mt *metadata.Topic) (removed []*step) {
 }
 
 // addRemovals adds one job for each disk, because a deletion writes the checkpoints.
-func (m *Manager) addRemovals(r *round, removed []*step, fromSnapshot bool) {
+func (m *Manager) addRemovals(r *round, removed []*step, image *metadata.Image, fromSnapshot bool) {
+	var trashed, others []*step
 	for _, s := range removed {
 		s.p.removed.Store(true)
+		if image.Trashed(s.p.id) != nil {
+			trashed = append(trashed, s)
+		} else {
+			others = append(others, s)
+		}
 	}
-	for dir, group := range byDir(removed) {
+	for dir, group := range byDir(trashed) {
+		r.add(laneKey{dir, true}, func() { m.trash.keep(image, group) }, namesOf(group)...)
+	}
+	for dir, group := range byDir(others) {
 		names := namesOf(group)
 		r.add(laneKey{dir, true}, func() {
 			for _, s := range group {
@@ -171,7 +183,7 @@ func (m *Manager) addSteps(r *round, steps []*step, first bool) {
 		r.add(laneKey{dir, true}, func() { m.prepareReplacing(group) }, namesOf(group)...)
 	}
 	for _, s := range due {
-		r.add(laneKey{s.p.dir(), s.p.log.Load() == nil}, func() { m.takeStep(s.p) }, s.p.name())
+		r.add(laneKey{s.p.dir(), s.p.log.Load() == nil}, func() { m.takeStep(s.p) }, m.namesFor(s)...)
 	}
 }
 

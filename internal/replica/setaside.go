@@ -33,7 +33,10 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 	image := m.current.Load()
 	t := image.TopicByID(topicID)
 	if t == nil || partition < 0 || int(partition) >= len(t.Partitions) {
-		return log.AsideRule{Deleted: image.WasDeleted(topicID)}
+		return log.AsideRule{Deleted: image.WasDeleted(topicID) || t == nil && m.trash.wasPurged(topicID)}
+	}
+	if t.Partitions[partition].IsComingBack() {
+		return rule
 	}
 	// A log is a prefix of the log of the leader that wrote its last record. If all elections since then were clean, the present leader
 	// has what was committed of it. This broker's replica must also have been removed since: restored metadata may only lack it.
@@ -42,8 +45,8 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 		rule.MovedTo = mp.RemovalEpoch(m.o.NodeID)
 	}
 	if c := m.configForExpiry(t, image); c != nil && !c.Restoring && !c.Log.IsProvisional() {
-		rule.Expires = c.Log.CleanupDelete && c.Log.RetentionMs >= 0
-		rule.RetentionMs = c.Log.RetentionMs
+		rule.RetentionMs = c.Log.RetentionMsAt(m.now().UnixMilli())
+		rule.Expires = c.Log.CleanupDelete && rule.RetentionMs >= 0
 	}
 	return rule
 }

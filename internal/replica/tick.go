@@ -33,6 +33,7 @@ func (m *Manager) start() {
 	m.placements.manager, m.placements.ctx = m, t.ctx
 	m.followers.manager = m
 	m.moves.manager = m
+	m.trash.manager, m.trash.purged = m, map[metadata.UUID]bool{}
 	m.startThrottles()
 	m.watched.leaders = make(map[*leader]struct{})
 	if m.o.Inline || m.o.Alter == nil {
@@ -94,6 +95,7 @@ func (m *Manager) Tick() time.Duration {
 		m.All(func(p *Partition) {
 			if ld := p.role.Load().leader; ld != nil {
 				ld.review(now, true)
+				m.abortOldTransactions(p)
 			}
 		})
 	}
@@ -103,6 +105,7 @@ func (m *Manager) Tick() time.Duration {
 	m.placements.send()
 	m.followers.noticeBrokerEpoch()
 	m.sendReports()
+	m.trash.send()
 	m.startRepairs()
 	m.reviewFullDisks()
 	if m.o.Inline {

@@ -44,6 +44,7 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 		FileDeleteDelayMs:    v.Int64("file.delete.delay.ms"),
 		Preallocate:          v.Bool("preallocate"),
 		Tiering:              tiering(v),
+		RemoteName:           v.String(metadata.RemoteNameKey),
 	}
 	if v.Has("internal.segment.bytes") { // for tests: may be smaller than segment.bytes allows
 		c.SegmentBytes = v.Int("internal.segment.bytes")

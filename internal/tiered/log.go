@@ -4,7 +4,7 @@ import "gregor/internal/log"
 
 // Log is a log as its readers see it: [log.Log].
 type Log interface {
-	Topic() string
+	RemoteTopic() string
 	TopicID() [16]byte
 	Partition() int32
 
@@ -18,5 +18,5 @@ type Log interface {
 
 // PartitionOf returns the partition of a log.
 func PartitionOf(l Log) Partition {
-	return Partition{Topic: l.Topic(), TopicID: l.TopicID(), Index: l.Partition()}
+	return Partition{Topic: l.RemoteTopic(), TopicID: l.TopicID(), Index: l.Partition()}
 }

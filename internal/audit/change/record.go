@@ -205,6 +205,9 @@ func (r *Record) topicName(name string, id [16]byte) string {
 	if t := r.context.Image.TopicByID(metadata.UUID(id)); t != nil {
 		return t.Name
 	}
+	if t := r.context.Image.Trashed(id); t != nil {
+		return t.Name
+	}
 	return metadata.UUID(id).String()
 }
 

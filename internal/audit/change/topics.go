@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,6 +19,11 @@ var NewTopics = kind(func(r *Record, req *kmsg.CreateTopicsRequest) {
 	for _, t := range req.Topics {
 		r.ask(named("topic", t.Topic), func(res *resource) {
 			res.size(t.NumPartitions, t.ReplicationFactor)
+			if id, restores := trash.RestoreOf(&t); restores {
+				res.value("trash", "restore")
+				res.value("deleted_as", r.topicName("", id))
+				res.value("accept_loss", strconv.FormatBool(trash.AcceptsLoss(&t)))
+			}
 			if len(t.ReplicaAssignment) > 0 {
 				res.value("replicas", list(t.ReplicaAssignment, ",", func(a kmsg.CreateTopicsRequestTopicReplicaAssignment) string { return list(a.Replicas, ":", id) }))
 			}
@@ -57,6 +63,10 @@ var DeletedTopics = kind(func(r *Record, req *kmsg.DeleteTopicsRequest) {
 		r.ask(named("topic", name), nil)
 	}
 	for _, t := range req.Topics {
+		if trash.IsPurge(&t) {
+			r.ask(named("topic", r.topicName("", t.TopicID)), func(res *resource) { res.value("trash", "empty") })
+			continue
+		}
 		r.ask(named("topic", r.topicName(orEmpty(t.Topic), t.TopicID)), nil)
 	}
 }, func(r *Record, resp *kmsg.DeleteTopicsResponse) {

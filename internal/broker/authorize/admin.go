@@ -16,10 +16,10 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 	req := r.(*kmsg.CreateTopicsRequest)
 	var denied []kmsg.CreateTopicsRequestTopic
 	if !c.SeesCluster(toCreate) {
-		req.Topics, denied = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return c.May(toCreate, topics, t.Topic) })
+		req.Topics, denied = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return isFromTrash(t) || c.May(toCreate, topics, t.Topic) })
 	}
 	var deniedRestores []kmsg.CreateTopicsRequestTopic
-	req.Topics, deniedRestores = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return !isRestore(t) || c.MayCluster(toAlter) })
+	req.Topics, deniedRestores = protocol.Split(req.Topics, func(t *kmsg.CreateTopicsRequestTopic) bool { return !IsRestore(t) || c.MayCluster(toAlter) })
 	return nil, func(resp kmsg.Response) {
 		r := resp.(*kmsg.CreateTopicsResponse)
 		for i := range r.Topics {
@@ -42,16 +42,15 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 	}
 }
 
-// isRestore reports whether a new topic chooses its own id. With the id of an old topic it would get that topic's remote records.
-func isRestore(t *kmsg.CreateTopicsRequestTopic) bool {
-	return slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == metadata.RestoreKey })
+// IsRestore reports whether a new topic chooses its own id. With the id of an old topic it would get that topic's records.
+func IsRestore(t *kmsg.CreateTopicsRequestTopic) bool {
+	return isFromTrash(t) || slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == metadata.RestoreKey })
 }
 
-// OnOldTopics needs Delete on the cluster or on each topic. A client that may not describe a topic does not learn the name for its id.
-func OnOldTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
-	req := r.(*kmsg.DeleteTopicsRequest)
+// onLiveTopics needs Delete on the cluster or on each topic. A client that may not describe a topic does not learn the name for its id.
+func onLiveTopics(c *Caller, req *kmsg.DeleteTopicsRequest) (amend func(kmsg.Response)) {
 	if c.SeesCluster(toDelete) {
-		return nil, nil
+		return nil
 	}
 	image := c.Node.Image()
 	var denied []kmsg.DeleteTopicsResponseTopic
@@ -85,9 +84,9 @@ func OnOldTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 		return deny(nil, t.TopicID, kerr.TopicAuthorizationFailed)
 	})
 	if denied == nil {
-		return nil, nil
+		return nil
 	}
-	return nil, func(resp kmsg.Response) {
+	return func(resp kmsg.Response) {
 		r := resp.(*kmsg.DeleteTopicsResponse)
 		r.Topics = append(r.Topics, denied...)
 	}

@@ -38,6 +38,7 @@ const (
 // arrives late could end the producer's next transaction.
 type sender struct {
 	cluster Cluster
+	trash   Trash // may be nil
 	clock   coordinator.Clock
 	logger  *slog.Logger
 	written func(partition int32, m *Markers, done func(error))
@@ -64,6 +65,7 @@ type markerDelivery struct {
 	markers   *Markers
 	remaining map[TopicPartition]struct{}
 	dropped   bool
+	traces    *traces // nil unless a topic was deleted
 
 	failures     map[TopicPartition]string // why markers that remain have failed last; nil before the first failure
 	failingSince time.Time
@@ -162,6 +164,8 @@ func (s *sender) close() {
 func (s *sender) route(p marker) {
 	broker, exists := s.cluster.Leader(p.to)
 	switch {
+	case s.awaitsTrash(p, exists):
+		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:
 		s.logger.Info("no transaction marker needed: the partition was deleted", "topic", p.to.Topic, "partition", p.to.Partition, "transactional_id", p.of.key.id)
 		s.delivered(p)

@@ -44,6 +44,7 @@ type Options struct {
 	// ProducerID calls done once with a new producer id, or with an error.
 	ProducerID func(done func(id int64, err error))
 	Cluster    Cluster
+	Trash      Trash             // nil: every deletion is final
 	Clock      coordinator.Clock // nil: system clock
 	// WallClock returns the time for timestamps that are stored or shown. nil: that of Clock.
 	WallClock func() time.Time
@@ -74,6 +75,7 @@ func NewService(o Options) *Service {
 	}
 	s := &Service{config: o.Config, producerID: o.ProducerID, matchingTurn: make(chan struct{}, 1)}
 	s.sender = newSender(o.Cluster, o.Clock, o.Logger, s.written)
+	s.sender.trash = o.Trash
 	s.runtime = coordinator.NewRuntime(coordinator.Options[Event, Reply]{
 		New: func(int32) coordinator.Machine[Event, Reply] {
 			m := NewMachine(s.config, o.Logger)

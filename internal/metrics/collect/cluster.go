@@ -20,7 +20,7 @@ func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
 			}
 			if p.Leader != old.Leader && p.Leader != metadata.NoLeader && c.Controller.Active() {
 				c.elections.Add(1)
-				if !old.InISR(p.Leader) && !slices.Contains(old.ELR, p.Leader) && !slices.Contains(old.Adding, p.Leader) {
+				if !old.InISR(p.Leader) && !slices.Contains(old.ELR, p.Leader) && !slices.Contains(old.Adding, p.Leader) && !old.ComesBackWith(p.Leader) {
 					c.unclean.Add(1)
 				}
 			}

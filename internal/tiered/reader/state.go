@@ -25,7 +25,7 @@ func (r *Reader) StateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	state, err := r.stateAt(ctx, l, offset, epoch)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	counts := r.counters.of(l.Topic())
+	counts := r.counters.of(l.RemoteTopic())
 	counts.StateRequests++
 	if err != nil {
 		counts.StateErrors++

@@ -116,7 +116,7 @@ func (w *world) newLog(topic string, index int32) *testLog {
 	return &testLog{w: w, partition: p, epochs: []log.EpochStart{{}}, open: map[int64]int64{}}
 }
 
-func (l *testLog) Topic() string            { return l.partition.Topic }
+func (l *testLog) RemoteTopic() string      { return l.partition.Topic }
 func (l *testLog) TopicID() [16]byte        { return l.partition.TopicID }
 func (l *testLog) Partition() int32         { return l.partition.Index }
 func (l *testLog) StartOffset() int64       { return l.start }

@@ -17,6 +17,7 @@ import (
 
 // Replica is a replica on this broker.
 type Replica interface {
+	// Topic returns the name that the topic has in the remote tier.
 	Topic() string
 	TopicID() metadata.UUID
 	Index() int32

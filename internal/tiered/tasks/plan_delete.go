@@ -176,7 +176,7 @@ func startAfterRetention(f facts, totalBytes int64) int64 {
 }
 
 func isExpired(f facts, s tiered.Segment) bool {
-	retentionMs := f.config.RetentionMs
+	retentionMs := f.config.RetentionMsAt(f.nowMs)
 	return f.config.CleanupDelete && retentionMs >= 0 && s.MaxTimestamp < f.nowMs-retentionMs
 }
 

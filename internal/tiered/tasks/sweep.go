@@ -36,8 +36,9 @@ type sweeper struct {
 	mu           sync.Mutex // a leaf
 	deleted      map[metadata.UUID]bool
 	deletedOrder []metadata.UUID
-	fresh        []metadata.UUID      // deleted since the last sweep
-	unknown      map[string]time.Time // since when topics have had segments, and neither exist nor are known to be deleted
+	fresh        []metadata.UUID         // deleted since the last sweep
+	purged       map[metadata.UUID]int64 // see TopicPurged
+	unknown      map[string]time.Time    // since when topics have had segments, and neither exist nor are known to be deleted
 }
 
 // progress says since when a partition of a deleted topic has had a number of segments.
@@ -148,6 +149,7 @@ func (t *Tasks) sweep(ctx context.Context, before map[tiered.Partition]progress)
 			t.sweeper.forgetDeleted(id)
 		}
 	}
+	t.notePurged(ctx)
 	views, marked := t.readCatalog()
 	t.noteMissedDeletions(ctx, views, marked)
 	deleting := map[tiered.Partition]progress{}

@@ -1,0 +1,38 @@
+package authorize
+
+import (
+	"gregor/internal/broker/protocol"
+	"gregor/internal/trash"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func isFromTrash(t *kmsg.CreateTopicsRequestTopic) bool {
+	_, found := trash.RestoreOf(t)
+	return found
+}
+
+// OnOldTopics needs Delete on the cluster or on each topic. Removing a topic from the trash needs Alter on the cluster instead: whoever
+// may delete a topic must not be able to make that final.
+func OnOldTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response)) {
+	req := r.(*kmsg.DeleteTopicsRequest)
+	var purges []kmsg.DeleteTopicsRequestTopic
+	req.Topics, purges = protocol.Split(req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) bool { return !trash.IsPurge(t) })
+	amend := onLiveTopics(c, req)
+	if len(purges) == 0 || c.MayCluster(toAlter) {
+		req.Topics = append(req.Topics, purges...)
+		return nil, amend
+	}
+	return nil, func(resp kmsg.Response) {
+		if amend != nil {
+			amend(resp)
+		}
+		r := resp.(*kmsg.DeleteTopicsResponse)
+		for _, t := range purges {
+			r.Topics = append(r.Topics, kmsg.DeleteTopicsResponseTopic{
+				TopicID: t.TopicID, ErrorCode: kerr.ClusterAuthorizationFailed.Code, ErrorMessage: new("Emptying the trash needs Alter on the cluster."),
+			})
+		}
+	}
+}

@@ -1,0 +1,33 @@
+package broker
+
+import (
+	"gregor/internal/metadata"
+	"gregor/internal/server"
+	"gregor/internal/trash"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// listTrash adds the trash to a response. It needs the same permission as DescribeLogDirs, which also names all topics.
+func (b *Broker) listTrash(r *server.Request, resp *kmsg.DescribeClusterResponse) {
+	if !b.caller(r).MayCluster(toDescribe) {
+		resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		resp.ErrorMessage = new("Listing the trash needs Describe on the cluster.")
+		return
+	}
+	trash.PutList(resp, b.image())
+}
+
+// whyNoTrash returns the refusal of a deletion that should go into the trash, but that the active controller would make final; or "".
+func (n *node) whyNoTrash() string {
+	if n.activeController == nil || n.config.Load().Int64(metadata.TrashRetentionKey) == 0 {
+		return ""
+	}
+	id, image := n.activeController(), n.image()
+	c, b := image.Controller(id), image.Broker(id)
+	if id == n.nodeID || c == nil && b == nil || c != nil && metadata.HasTrash(c.Features) || b != nil && metadata.HasTrash(b.Features) {
+		return ""
+	}
+	return metadata.TrashRefusal("controller", id)
+}

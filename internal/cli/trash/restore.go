@@ -1,0 +1,88 @@
+package trash
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"gregor/internal/cli/tool"
+	"gregor/internal/trash"
+	"gregor/internal/words"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// leaderPatience is how long the command waits for the leaders of a restored topic.
+const leaderPatience = 30 * time.Second
+
+func buildRestore(f *tool.Flags) tool.Action {
+	f.About = "Brings a deleted topic back with its records, offsets, settings, remote segments and the positions of its groups.\n" +
+		"Of several topics of one name it takes the one that was deleted last. Without --execute it only checks."
+	f.Examples = []string{
+		"gregor trash restore orders --bootstrap-server localhost:9092 --execute",
+		"gregor trash restore orders --as orders-old --bootstrap-server localhost:9092 --execute",
+	}
+	o := newOptions(f)
+	as := f.String("as", "name", "The name that the topic gets, if not its own.")
+	settings := f.String("config", "name=value", "A setting that the topic gets instead of the one that it had.").Repeatable()
+	acceptLoss := f.Switch("accept-loss", "Restore what is left of partitions of which no broker has all records any more.")
+	execute := f.Switch("execute", "Restore the topic.")
+	return func(ctx context.Context, streams tool.IO) error {
+		if len(f.Rest) == 0 && !o.id.Seen() {
+			return tool.Usagef("Name the topic to restore. gregor trash list shows the deleted topics")
+		}
+		if as.Seen() && as.Value() == "" {
+			return tool.Usagef("Option as is empty, but must be the name of a topic")
+		}
+		r := trash.Request{Name: as.Value(), Settings: map[string]string{}, AcceptLoss: acceptLoss.Seen(), ValidateOnly: !execute.Seen()}
+		for _, setting := range settings.Values() {
+			name, value, found := strings.Cut(setting, "=")
+			if !found {
+				return tool.Usagef("Option config is %q, but must be name=value", tool.HideSecret(setting))
+			}
+			r.Settings[name] = value
+		}
+		return o.run(ctx, streams, func(s *session) error { return s.restore(ctx, r) })
+	}
+}
+
+func (s *session) restore(ctx context.Context, r trash.Request) error {
+	t := s.topics[0]
+	r.ID, r.Name = t.ID, cmp.Or(r.Name, t.Name)
+	s.printTopics()
+	if len(s.topics) > 1 {
+		s.say("This takes the first one, which was deleted last. Choose another one with --id.")
+	}
+	err := trash.Restore(ctx, s.cluster, r)
+	if errors.Is(err, kerr.TopicAlreadyExists) {
+		return fmt.Errorf("topic %s already exists; a client may have created it again. Restore the deleted one under another name with --as NAME, or delete the new one first and choose the old one with --id", r.Name)
+	}
+	if err != nil {
+		return err
+	}
+	if r.ValidateOnly {
+		s.say("Nothing was changed. Add --execute to restore the topic as %s.", r.Name)
+	} else if err := s.finish(ctx, t, r); err != nil {
+		return err
+	}
+	return tool.PrintJSON(s.json, map[string]any{"topic": t, "restoredAs": r.Name, "executed": !r.ValidateOnly})
+}
+
+// finish waits until the restored topic is served.
+func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) error {
+	if err := trash.AwaitLeaders(ctx, s.cluster, t, r, leaderPatience); err != nil {
+		return fmt.Errorf("topic %s is back, but not all of it is served yet: %w. A partition waits for a replica with all its records, so start its brokers with their disks. "+
+			"If those are gone for good, gregor recover --bootstrap-server HOST:PORT shows what is left", r.Name, err)
+	}
+	s.say("Restored topic %s with %s.", r.Name, words.Count(t.Partitions, "partition"))
+	if len(t.Incomplete) > 0 {
+		s.say("Records are missing in %s.", partitionsText(t.Incomplete))
+	}
+	if len(t.Waiting) > 0 {
+		s.say("Start the brokers that have %s. Until then there is no leader.", partitionsText(t.Waiting))
+	}
+	return nil
+}

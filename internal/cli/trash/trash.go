@@ -1,0 +1,148 @@
+package trash
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/internal/cli/client"
+	"gregor/internal/cli/tool"
+	"gregor/internal/metadata"
+	"gregor/internal/trash"
+	"gregor/internal/words"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Command is `gregor trash`.
+func Command() tool.Command {
+	return tool.Family("trash", "List deleted topics, restore them, or remove them for good", func() []tool.Command {
+		return []tool.Command{
+			{Name: "trash list", Summary: "List the deleted topics that can be restored", Build: buildList},
+			{Name: "trash restore", Summary: "Bring a deleted topic back", Build: buildRestore},
+			{Name: "trash empty", Summary: "Remove deleted topics for good", Build: buildEmpty},
+		}
+	})
+}
+
+// namedPartitions is how many partitions a sentence names.
+const namedPartitions = 10
+
+// options are those that all commands have.
+type options struct {
+	flags      *tool.Flags
+	connection *client.Connection
+	id         *tool.Flag
+}
+
+func newOptions(f *tool.Flags) *options {
+	o := &options{flags: f, connection: client.NewConnection(f)}
+	o.connection.Bootstrap.Required()
+	o.id = f.String("id", "topic id", "Only the topic with this id, if several of one name were deleted.")
+	f.Output()
+	f.TakesWords()
+	return o
+}
+
+// session is one call of a command.
+type session struct {
+	cluster kmsg.Requestor
+	topics  []trash.Topic // of the trash, as far as the command line names them
+	text    io.Writer
+	json    io.Writer
+}
+
+// run connects to the cluster, reads the trash, and calls do.
+func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) error) error {
+	if len(o.flags.Rest) > 1 {
+		return tool.Usagef("%q is one word too many, so nothing was done. Name one topic at a time", tool.HideSecret(o.flags.Rest[1]))
+	}
+	s := &session{text: streams.Out, json: io.Discard}
+	if streams.JSONOnly {
+		s.text, s.json = streams.Err, streams.Out
+	}
+	kafka, hangUp, err := o.connection.DialForLong(ctx, streams)
+	if err != nil {
+		return err
+	}
+	defer hangUp()
+	s.cluster = kafka
+	all, err := trash.List(ctx, kafka)
+	if err != nil {
+		return tool.OrInterrupted(ctx, err)
+	}
+	s.topics = slices.DeleteFunc(all, func(t trash.Topic) bool {
+		return len(o.flags.Rest) > 0 && t.Name != o.flags.Rest[0] || o.id.Seen() && t.ID.String() != o.id.Value()
+	})
+	if len(s.topics) == 0 && (len(o.flags.Rest) > 0 || o.id.Seen()) {
+		return fmt.Errorf("the trash has no %s. It keeps a deleted topic for %s, unless a disk needs the space; gregor trash list shows what it has",
+			o.wanted(), metadata.TrashRetentionKey)
+	}
+	if err := do(s); err != nil {
+		return tool.OrInterrupted(ctx, err)
+	}
+	return nil
+}
+
+// wanted describes the topic that the command line names.
+func (o *options) wanted() string {
+	text := "topic"
+	if len(o.flags.Rest) > 0 {
+		text += " " + strconv.Quote(tool.HideSecret(o.flags.Rest[0]))
+	}
+	if o.id.Seen() {
+		text += " with the id " + strconv.Quote(o.id.Value())
+	}
+	return text
+}
+
+func (s *session) say(format string, args ...any) { fmt.Fprintf(s.text, format+"\n", args...) }
+
+func buildList(f *tool.Flags) tool.Action {
+	f.About = "Lists the deleted topics that can be restored, or those of one name. Brokers keep them for " + metadata.TrashRetentionKey + "."
+	f.Examples = []string{"gregor trash list --bootstrap-server localhost:9092"}
+	o := newOptions(f)
+	return func(ctx context.Context, streams tool.IO) error {
+		return o.run(ctx, streams, func(s *session) error {
+			if !streams.JSONOnly {
+				s.printTopics()
+			}
+			return tool.PrintJSON(s.json, map[string]any{"topics": s.topics})
+		})
+	}
+}
+
+func (s *session) printTopics() {
+	if len(s.topics) == 0 {
+		s.say("The trash is empty.")
+		return
+	}
+	rows := [][]string{{"TOPIC", "ID", "PARTITIONS", "DELETED", "EXPIRES", "STATE"}}
+	for _, t := range s.topics {
+		rows = append(rows, []string{t.Name, t.ID.String(), strconv.Itoa(t.Partitions), timeOf(t.DeletedMs), timeOf(t.ExpiresMs), stateOf(t)})
+	}
+	tool.PrintTable(s.text, rows)
+}
+
+func timeOf(ms int64) string {
+	at := time.UnixMilli(ms).UTC()
+	if at.Year() > 9999 {
+		return "never"
+	}
+	return at.Format(time.RFC3339)
+}
+
+func stateOf(t trash.Topic) string {
+	switch {
+	case len(t.Incomplete) > 0:
+		return "records are missing in " + partitionsText(t.Incomplete)
+	case len(t.Waiting) > 0:
+		return "brokers are down that have " + partitionsText(t.Waiting)
+	}
+	return "complete"
+}
+
+func partitionsText(ids []int32) string { return words.SomeNamed("partition", ids, namedPartitions) }

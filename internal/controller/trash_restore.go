@@ -1,0 +1,155 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/trash"
+	"gregor/internal/words"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// restoreFromTrash handles a CreateTopics whose only topic is to continue a deleted one.
+func (m *machine) restoreFromTrash(e env, req *kmsg.CreateTopicsRequest, id metadata.UUID) decision {
+	t := &req.Topics[0]
+	b := topicBatch{machine: m, env: e}
+	// A request may reach a second controller after the first one has carried it out.
+	if done := m.hard.image.TopicByID(id); done == nil || done.Comeback == nil || done.Name != t.Topic {
+		if err := b.bringBack(t, id); err != nil {
+			return decision{reply: failAll(req, err)}
+		}
+	}
+	result := kmsg.NewCreateTopicsResponseTopic()
+	result.Topic, result.TopicID = t.Topic, id
+	resp := req.ResponseKind().(*kmsg.CreateTopicsResponse)
+	resp.Topics = append(resp.Topics, result)
+	if req.ValidateOnly {
+		return decision{reply: resp}
+	}
+	return decision{records: b.records, reply: resp}
+}
+
+func (b *topicBatch) bringBack(t *kmsg.CreateTopicsRequestTopic, id metadata.UUID) *apiError {
+	old := b.hard.image.Trashed(id)
+	if old == nil {
+		return refuse(kerr.UnknownTopicID, "The trash has no topic with the id %s. It has expired, or somebody has restored or removed it.", id)
+	}
+	if err := b.checkComeback(t, old); err != nil {
+		return err
+	}
+	settings, err := b.settingsAfterTrash(t, old)
+	if err != nil {
+		return err
+	}
+	if err := b.checkNewSchemasTopic(t.Topic, len(old.Partitions), settings); err != nil {
+		return err
+	}
+	comeback := &metadata.Comeback{FormerName: old.Name, DeletedMs: old.DeletedMs, RestoredMs: b.wallMs()}
+	topic := metadata.Topic{Name: t.Topic, ID: id, Restored: old.Restored, Comeback: comeback}
+	b.records = append(b.records, topic.Record())
+	for _, name := range sortedNames(settings) {
+		b.records = append(b.records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: t.Topic, Name: name, Value: new(settings[name])})
+	}
+	spare := b.placeable()
+	for index, p := range old.Partitions {
+		p = b.withRegisteredBrokers(p, spare, index)
+		if len(p.Replicas) == 0 {
+			return refuse(kerr.InvalidReplicationFactor, "No broker can take partition %d.", index)
+		}
+		b.records = append(b.records, p.RecordWithHistory(id, int32(index)))
+	}
+	return nil
+}
+
+func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metadata.TrashedTopic) *apiError {
+	if metadata.SkipsTrash(t.Topic) {
+		return refuse(kerr.InvalidTopicException, "%s is the name of an internal topic. Choose another one.", t.Topic)
+	}
+	if err := b.checkName(t.Topic); err != nil {
+		return err
+	}
+	if broker := b.brokerWithoutTrash(); broker != nil {
+		return refuse(kerr.PolicyViolation, "Broker %d runs Apache Kafka or an older release, which cannot restore a topic. Upgrade it, or unregister it if it is gone.", broker.ID)
+	}
+	if incomplete := trash.Describe(b.hard.image, old).Incomplete; len(incomplete) > 0 && !trash.AcceptsLoss(t) {
+		return refuse(kerr.PolicyViolation, "No broker has all records of %s any more: the logs were given up for space, or their disks or brokers are gone. "+
+			"Bring those back, or restore what is left with --accept-loss.", words.SomeNamed("partition", incomplete, namedPartitions))
+	}
+	return nil
+}
+
+// settingsAfterTrash returns the settings of a restored topic. Those that it had are not checked again unless the request changes some:
+// nothing that has happened to the cluster meanwhile may keep the records in the trash.
+func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *metadata.TrashedTopic) (map[string]string, *apiError) {
+	settings := map[string]string{}
+	maps.Copy(settings, old.Settings)
+	delete(settings, metadata.RemoteNameKey)
+	if name := metadata.RemoteName(old.Name, old.Settings); name != t.Topic && settings[config.TieredKey] != "" {
+		settings[metadata.RemoteNameKey] = name
+	}
+	if len(t.Configs) == 0 {
+		return settings, nil
+	}
+	all := kmsg.CreateTopicsRequestTopic{Topic: t.Topic}
+	for name, value := range settings {
+		all.Configs = append(all.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	for _, c := range t.Configs {
+		if c.Name == config.TieredKey || c.Name == metadata.RemoteNameKey || c.Name == metadata.RestoreKey {
+			return nil, refuse(kerr.InvalidConfig, "A restore from the trash cannot change %s.", c.Name)
+		}
+		all.Configs = append(all.Configs, c)
+	}
+	return b.checkConfigs(&all)
+}
+
+// withRegisteredBrokers replaces the replicas whose brokers have left the cluster, as far as there are others. A decommission does not
+// move the trash. turn spreads the new replicas.
+func (m *machine) withRegisteredBrokers(p *metadata.Partition, spare []*metadata.Broker, turn int) *metadata.Partition {
+	gone := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return m.hard.image.Broker(id) != nil })
+	if len(gone) == 0 {
+		return p
+	}
+	next := *p
+	next.Replicas, next.Dirs, next.Departures, next.Adding, next.Removing = nil, nil, nil, nil, nil
+	add := func(d metadata.Departure, dir metadata.UUID) {
+		next.Replicas = append(next.Replicas, d.BrokerID)
+		next.Dirs = append(next.Dirs, dir)
+		next.Departures = append(next.Departures, d)
+	}
+	for _, id := range difference(p.Replicas, gone) {
+		d, _ := p.Departure(id)
+		add(d, p.Dir(id))
+	}
+	for i := range spare {
+		id := spare[(turn+i)%len(spare)].ID
+		if len(next.Replicas) < len(p.Replicas)-len(p.Removing) && !next.IsReplica(id) {
+			add(neverInSync(id), m.defaultDir(id))
+		}
+	}
+	return &next
+}
+
+// keepRemoteName lets the next settings of a topic have the same name in the remote tier. A tool that replaces all settings omits it.
+func keepRemoteName(old, next map[string]string) *apiError {
+	was := old[metadata.RemoteNameKey]
+	if name, has := next[metadata.RemoteNameKey]; has && name != was {
+		return refuse(kerr.InvalidConfig, "%s cannot be changed: the remote segments of the topic would no longer be found.", metadata.RemoteNameKey)
+	}
+	if was != "" {
+		next[metadata.RemoteNameKey] = was
+	}
+	return nil
+}
+
+// checkRemoteName checks the settings of a new topic. The name becomes a part of the keys of its objects.
+func checkRemoteName(settings map[string]string) *apiError {
+	if name, has := settings[metadata.RemoteNameKey]; has && metadata.ValidateTopicName(name) != nil {
+		return refuse(kerr.InvalidConfig, "%s must be the name of a topic.", metadata.RemoteNameKey)
+	}
+	return nil
+}

@@ -1,0 +1,82 @@
+package logreport
+
+import "encoding/binary"
+
+// TrashNews is what a broker tells the controller about topics in the trash. Unlike the reports of logs, it goes into the metadata.
+type TrashNews struct {
+	Logs    []TrashedLog
+	TxnEnds []TxnEnd
+}
+
+// Fate says what has become of a log in the trash.
+type Fate int8
+
+const (
+	// Kept means that the log is synced and set aside.
+	Kept Fate = iota
+	// NotFound means that the broker has started without it.
+	NotFound
+	// GivenUp means that the broker has removed it to make room.
+	GivenUp
+)
+
+// TrashedLog is the news of one replica.
+type TrashedLog struct {
+	TopicID     [16]byte
+	Partition   int32
+	LeaderEpoch int32 // of the partition in the trash, which tells one deletion of a topic from the next
+	Fate        Fate
+	LastEpoch   int32 // as in Log; only with Kept
+	EndOffset   int64
+}
+
+// TxnEnd is a marker that a partition in the trash cannot get.
+type TxnEnd struct {
+	TopicID            [16]byte
+	Partition          int32
+	ProducerID         int64
+	ProducerEpoch      int16
+	TransactionVersion int8
+	Commit             bool
+}
+
+func (n TrashNews) appendTo(b []byte) []byte {
+	if len(n.Logs)+len(n.TxnEnds) == 0 {
+		return b
+	}
+	return appendList(appendList(b, n.Logs), n.TxnEnds)
+}
+
+func (n *TrashNews) readFrom(b []byte) (err error) {
+	if len(b) == 0 {
+		return nil
+	}
+	n.Logs, b, err = readList[TrashedLog](b)
+	if err != nil {
+		return err
+	}
+	n.TxnEnds, _, err = readList[TxnEnd](b)
+	return err
+}
+
+func appendList[T any](b []byte, list []T) []byte {
+	b = binary.BigEndian.AppendUint32(b, uint32(len(list)))
+	b, _ = binary.Append(b, binary.BigEndian, list) // all fields have a fixed size
+	return b
+}
+
+func readList[T any](b []byte) (list []T, rest []byte, err error) {
+	if len(b) < 4 {
+		return nil, nil, errInvalid
+	}
+	count, b := binary.BigEndian.Uint32(b), b[4:]
+	if count == 0 {
+		return nil, b, nil
+	}
+	if int64(count) > int64(len(b)/binary.Size(new(T))) {
+		return nil, nil, errInvalid
+	}
+	list = make([]T, count)
+	size, err := binary.Decode(b, binary.BigEndian, list)
+	return list, b[size:], err
+}

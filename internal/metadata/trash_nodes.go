@@ -1,0 +1,91 @@
+package metadata
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// TrashRetentionKey is the broker setting that says how long deleted topics are kept.
+const TrashRetentionKey = "deleted.topic.retention.ms"
+
+// RemoteNameKey is the setting of a topic with tiered storage that was restored under another name. It has the name that the keys of its
+// objects and the catalog go on using.
+const RemoteNameKey = "remote.log.topic.name"
+
+// These features of a registration are never finalized, so every controller stores them. The prefix is followed by the value that the
+// node's file has for TrashRetentionKey.
+const (
+	trashFeature         = "gregor.trash"
+	trashRetentionPrefix = "gregor.trash.retention."
+)
+
+// RemoteName returns the name of a topic in the remote tier.
+func RemoteName(topic string, settings map[string]string) string {
+	if name := settings[RemoteNameKey]; name != "" {
+		return name
+	}
+	return topic
+}
+
+// TrashFeatures returns the features that a node with these properties registers.
+func TrashFeatures(file map[string]string) []string {
+	if value, isSet := file[TrashRetentionKey]; isSet {
+		return []string{trashFeature, trashRetentionPrefix + strings.TrimSpace(value)}
+	}
+	return []string{trashFeature}
+}
+
+// HasTrash reports whether the features of a registration are those of a node that knows the trash.
+func HasTrash(features map[string]VersionRange) bool { return features[trashFeature].Max > 0 }
+
+// SkipsTrash reports whether a topic is one of those that brokers create again by themselves. An old state of it must not come back.
+func SkipsTrash(topic string) bool {
+	return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state" || topic == RemoteLogTopic
+}
+
+// TrashRefusal is the answer to a deletion that a node would make final. role is "broker" or "controller".
+func TrashRefusal(role string, id int32) string {
+	return fmt.Sprintf("The topic would not go into the trash, because %s %d runs Apache Kafka or an older release. Upgrade that node, or unregister it "+
+		"if it is gone. To delete topics for good, set %s=0, which also empties the trash.", role, id, TrashRetentionKey)
+}
+
+// TrashRetentionMs returns the longest time for which any node wants deleted topics to be kept, and whether any sets one. The arguments
+// are the id and the properties of the caller, which may not be registered.
+func (i *Image) TrashRetentionMs(self int32, file map[string]string) (longest int64, isSet bool) {
+	consider := func(node int32, inFile string) {
+		text := cmp.Or(i.Config(BrokerConfig, strconv.Itoa(int(node)))[TrashRetentionKey], i.Config(BrokerConfig, "")[TrashRetentionKey], inFile)
+		if ms, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil {
+			longest, isSet = max(longest, ms), true
+		}
+	}
+	consider(self, file[TrashRetentionKey])
+	for b := range i.Brokers() {
+		consider(b.ID, announcedRetention(b.Features))
+	}
+	for c := range i.Controllers() {
+		consider(c.ID, announcedRetention(c.Features))
+	}
+	return longest, isSet
+}
+
+func announcedRetention(features map[string]VersionRange) string {
+	for feature := range features {
+		if value, found := strings.CutPrefix(feature, trashRetentionPrefix); found {
+			return value
+		}
+	}
+	return ""
+}
+
+// Keepers returns the brokers that have all committed records of a partition of the trash, as far as the metadata knows.
+func (i *Image) Keepers(p *Partition) (keepers []*Broker) {
+	for _, d := range p.Departures {
+		dir := p.Dir(d.BrokerID)
+		if b := i.Broker(d.BrokerID); b != nil && !d.Behind && b.IsOnlineDir(dir) {
+			keepers = append(keepers, b)
+		}
+	}
+	return keepers
+}

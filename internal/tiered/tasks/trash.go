@@ -1,0 +1,49 @@
+package tasks
+
+import (
+	"context"
+	"errors"
+	"maps"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered/owner"
+)
+
+// TopicPurged is TopicsDeleted for a topic that has been in the trash since deletedMs.
+func (t *Tasks) TopicPurged(id metadata.UUID, deletedMs int64) {
+	s := &t.sweeper
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.purged == nil {
+		s.purged = map[metadata.UUID]int64{}
+	}
+	s.purged[id] = deletedMs
+	signal(s.wake)
+}
+
+// notePurged takes up the purged topics that were deleted under this cluster's claim. A cluster that only read the prefix at that time has
+// deleted its own topic, not the owner's, although it may have taken the prefix over before its trash expired.
+func (t *Tasks) notePurged(ctx context.Context) {
+	s := &t.sweeper
+	s.mu.Lock()
+	maps.DeleteFunc(s.purged, func(id metadata.UUID, _ int64) bool { return t.o.TopicExists(id) })
+	purged := maps.Clone(s.purged)
+	s.mu.Unlock()
+	if len(purged) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
+	defer cancel()
+	since, err := t.o.OwnerSince(ctx)
+	if err != nil && !errors.Is(err, owner.ErrNotOwner) {
+		return // the next sweep tries again
+	}
+	for id, deletedMs := range purged {
+		if err == nil && since.UnixMilli() <= deletedMs {
+			s.noteDeleted([]metadata.UUID{id})
+		}
+		s.mu.Lock()
+		delete(s.purged, id)
+		s.mu.Unlock()
+	}
+}

@@ -1,0 +1,84 @@
+package trash
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Topic is a topic of the trash.
+type Topic struct {
+	Name       string        `json:"name"`
+	ID         metadata.UUID `json:"id"`
+	DeletedMs  int64         `json:"deletedMs"`
+	ExpiresMs  int64         `json:"expiresMs"`
+	Partitions int           `json:"partitions"`
+	Tiered     bool          `json:"tiered"`
+	Incomplete []int32       `json:"incomplete"` // the partitions of which no broker has all records
+	Waiting    []int32       `json:"waiting"`    // those of which only brokers that are down have all
+	Keepers    [][]int32     `json:"keepers"`    // by partition: the brokers that have all its records
+}
+
+// Describe returns what clients learn of a topic of the trash.
+func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
+	topic := Topic{
+		Name: t.Name, ID: t.ID, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs, Partitions: len(t.Partitions),
+		Tiered: config.IsTiered(t.Settings), Incomplete: []int32{}, Waiting: []int32{},
+	}
+	for index, p := range t.Partitions {
+		keepers, ids := image.Keepers(p), []int32{}
+		for _, b := range keepers {
+			ids = append(ids, b.ID)
+		}
+		topic.Keepers = append(topic.Keepers, ids)
+		switch {
+		case len(keepers) == 0:
+			topic.Incomplete = append(topic.Incomplete, int32(index))
+		case !slices.ContainsFunc(keepers, func(b *metadata.Broker) bool { return !b.Fenced }):
+			topic.Waiting = append(topic.Waiting, int32(index))
+		}
+	}
+	return topic
+}
+
+// PutList adds the trash to a response: by name, and the latest deletion of a name first.
+func PutList(resp *kmsg.DescribeClusterResponse, image *metadata.Image) {
+	list := []Topic{}
+	for t := range image.Trash() {
+		list = append(list, Describe(image, t))
+	}
+	slices.SortStableFunc(list, func(a, b Topic) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(b.DeletedMs, a.DeletedMs))
+	})
+	text, _ := json.Marshal(list) // texts and numbers cannot fail
+	resp.UnknownTags.Set(trashTag, text)
+}
+
+// plainTopic is Topic without its methods.
+type plainTopic Topic
+
+// topicJSON has the id as Kafka's tools print it.
+type topicJSON struct {
+	*plainTopic
+	ID string `json:"id"`
+}
+
+// MarshalJSON implements json.Marshaler.
+func (t Topic) MarshalJSON() ([]byte, error) {
+	return json.Marshal(topicJSON{(*plainTopic)(&t), t.ID.String()})
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (t *Topic) UnmarshalJSON(text []byte) error {
+	read := topicJSON{plainTopic: (*plainTopic)(t)}
+	err := json.Unmarshal(text, &read)
+	if err == nil {
+		t.ID, err = metadata.ParseUUID(read.ID)
+	}
+	return err
+}
