@@ -32,7 +32,7 @@ export RAPID_SEED ?= 1
 #                and would take up to ten times as long.
 #   internal/registry/rest would take ten times as long too. test/registry runs it in whole brokers, with the detector.
 #   bench/growth counts allocations, which the detector changes.
-NORACE := (bench/growth|test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|groups|datapath|admin|monitoring|crash|docs|docs/page|style)|internal/(auth/keystore|balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects|rest)))$$
+NORACE := (bench/growth|test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|trash|groups|datapath|admin|monitoring|crash|docs|docs/page|style)|internal/(auth/keystore|balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects|rest)))$$
 # These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
 BOTH := internal/(log|journal/raft|record)$$
 

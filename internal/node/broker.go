@@ -58,6 +58,8 @@ func (n *Node) newRegistration() {
 func (n *Node) newBroker() {
 	n.broker.ready = make(chan struct{})
 	n.broker.server = n.plane.NewBroker(broker.Options{
+		ActiveController: n.plane.Controller().Leader,
+
 		NodeID:     n.NodeID(),
 		ClusterID:  n.ClusterID(),
 		Config:     n.live,

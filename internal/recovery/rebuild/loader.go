@@ -64,7 +64,7 @@ func (l *Loader) Commit(b journal.Batch) {
 	applies := b.Offset == l.next
 	for _, value := range b.Values {
 		r, err := metadata.Parse(value)
-		if removal, ok := r.Record.(*metadata.RemoveTopicRecord); ok {
+		if removal, ok := r.Record.(*metadata.RemoveTopicRecord); ok && removal.ExpiresMs == 0 {
 			l.copy.Deleted = append(l.copy.Deleted, removal.TopicID)
 		}
 		if err == nil && applies {

@@ -270,8 +270,11 @@ func (b *builder) keptRecords() (records []metadata.Record) {
 }
 
 func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
-	old := b.base.TopicByID(t.id)
-	records := []metadata.Record{&metadata.TopicRecord{Name: t.name, TopicID: t.id, Restored: old != nil && old.Restored}}
+	made := metadata.Topic{Name: t.name, ID: t.id}
+	if old := b.base.TopicByID(t.id); old != nil {
+		made.Restored, made.Comeback = old.Restored, old.Comeback
+	}
+	records := []metadata.Record{made.Record()}
 	for i, p := range t.partitions {
 		r := p.Record(t.id, int32(i))
 		controller.ForRecovery(b.base, r)

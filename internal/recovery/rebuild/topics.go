@@ -107,7 +107,7 @@ func (b *builder) nameOf(id metadata.UUID) string {
 
 // usableLogs returns the logs that may be served, by the name and the id of their topics. It says why it leaves the others out.
 func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
-	deleted := b.deletedTopics()
+	deleted, cameBack := b.deletedTopics(), b.restoredFromTrash()
 	usable := map[string]map[metadata.UUID][]located{}
 	var ofDeleted, strays []located
 	for _, d := range b.Directories {
@@ -116,10 +116,15 @@ func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
 			if known != nil && r.Stray {
 				r.Topic = known.Name // the name of a stray directory may be shortened
 			}
+			if known != nil && known.Comeback != nil && r.Topic == known.Comeback.FormerName {
+				r.Topic = known.Name // the broker has missed the restore
+			}
+			r.Topic = cmp.Or(cameBack[r.TopicID], r.Topic)
 			l := located{r, d}
 			switch {
 			case r.Partition < 0 || r.Partition >= maxPartitions || metadata.ValidateTopicName(r.Topic) != nil:
-			case known == nil && deleted[r.TopicID]:
+			case b.base.Trashed(r.TopicID) != nil && cameBack[r.TopicID] == "": // it stays there
+			case known == nil && deleted[r.TopicID] && cameBack[r.TopicID] == "":
 				ofDeleted = append(ofDeleted, l)
 			case r.Stray && !b.WithStrays && !isPlaced(known, l):
 				strays = append(strays, l)
@@ -233,6 +238,10 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 			b.change("Add topic %s (id %s) with its settings and replicas from %s.", name, id, c.Path)
 			return
 		}
+	}
+	if t := b.base.Trashed(id); t != nil {
+		b.addFromTrash(name, t)
+		return
 	}
 	t := &topic{name: name, id: id, logs: logs}
 	b.topics[name] = t

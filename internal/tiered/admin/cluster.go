@@ -36,6 +36,8 @@ type Cluster struct {
 	ID      string
 	Brokers []int32           // that run
 	Topics  map[string]*Topic // those of the asked ones that exist
+
+	kept map[metadata.UUID]bool // see Keeps
 }
 
 // Topic is a topic of a Cluster.

@@ -155,7 +155,10 @@ func (c *Check) readCatalogAgain(ctx context.Context) error {
 		}
 	}
 	c.cluster, err = c.client.Describe(ctx, names...)
-	return err
+	if err != nil {
+		return err
+	}
+	return c.findKept(ctx, c.cluster)
 }
 
 // checkTopicNames keeps a misspelled name from passing for a sound topic.
@@ -196,7 +199,7 @@ type finding struct {
 func (c *Check) checkSegments(ctx context.Context) error {
 	var segments []tiered.Segment
 	for _, p := range c.partitions() {
-		if !c.cluster.Has(p) {
+		if !c.cluster.Keeps(p) {
 			continue
 		}
 		for s := range c.catalog.View(p).All() {

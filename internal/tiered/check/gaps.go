@@ -22,6 +22,7 @@ const (
 // logs is what the leaders say about the partitions with tiered storage.
 type logs struct {
 	partitions []tiered.Partition
+	names      map[metadata.UUID]string // of their topics in the cluster
 	localStart map[tiered.Partition]int64
 	start      map[tiered.Partition]int64
 	// doubt says why a partition may need records that the catalog lacks.
@@ -35,11 +36,12 @@ func (c *Check) readLogs(ctx context.Context) error {
 		return err
 	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(cluster.Topics)), func(name string) bool { return !c.covers(name) })
-	settings, err := c.client.TopicSettings(ctx, names, tieredKey, metadata.RestoreKey)
+	settings, err := c.client.TopicSettings(ctx, names, tieredKey, metadata.RestoreKey, metadata.RemoteNameKey)
 	if err != nil {
 		return err
 	}
 	c.logs.doubt = map[tiered.Partition]string{}
+	c.logs.names = map[metadata.UUID]string{}
 	for _, name := range names {
 		if !strings.EqualFold(settings[name][tieredKey], "true") {
 			continue
@@ -49,8 +51,13 @@ func (c *Check) readLogs(ctx context.Context) error {
 			c.note("The restore of topic %s has not ended. Run gregor tiered restore --execute again.", name)
 		}
 		topic := cluster.Topics[name]
+		c.logs.names[topic.ID] = name
+		remoteName := metadata.RemoteName(name, settings[name])
+		if !c.covers(remoteName) {
+			c.note("Topic %s has the name %s in the store. Name that too, to check its objects.", name, remoteName)
+		}
 		for i := range topic.Leaders {
-			p := tiered.Partition{Topic: name, TopicID: topic.ID, Index: int32(i)}
+			p := tiered.Partition{Topic: remoteName, TopicID: topic.ID, Index: int32(i)}
 			if isRestoring {
 				c.logs.doubt[p] = "its topic is being restored"
 			} else {
@@ -58,7 +65,7 @@ func (c *Check) readLogs(ctx context.Context) error {
 			}
 		}
 	}
-	c.logs.localStart, err = c.client.Offsets(ctx, c.logs.partitions, admin.EarliestLocal, leaderPatience)
+	c.logs.localStart, err = c.offsets(ctx, c.logs.partitions, admin.EarliestLocal)
 	if err != nil {
 		c.note("Not all partitions were searched for gaps: %v.", err)
 	}
@@ -69,7 +76,7 @@ func (c *Check) readLogs(ctx context.Context) error {
 func (c *Check) findGaps(ctx context.Context) error {
 	answered := slices.SortedFunc(maps.Keys(c.logs.localStart), comparePartitions)
 	var err error
-	c.logs.start, err = c.client.Offsets(ctx, answered, admin.Earliest, leaderPatience)
+	c.logs.start, err = c.offsets(ctx, answered, admin.Earliest)
 	if err != nil {
 		c.note("Not all partitions were searched for gaps: %v.", err)
 	}

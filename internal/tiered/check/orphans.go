@@ -37,7 +37,7 @@ func (c *Check) findOrphans() {
 	}
 	for _, p := range c.partitions() {
 		view := c.catalog.View(p)
-		if c.cluster.Has(p) || view.PartitionDeleted() {
+		if c.cluster.Keeps(p) || view.PartitionDeleted() {
 			continue
 		}
 		for s := range view.All() {
@@ -71,7 +71,7 @@ func (c *Check) addOrphan(stored *inventory.Stored, o Orphan, deletedTopics map[
 	switch {
 	case c.NotOwner != "":
 		o.Kept = "the cluster does not own the prefix"
-	case !c.cluster.Has(p) && !deletedTopics[p.TopicID] && !c.o.UnknownTopics:
+	case !c.cluster.Keeps(p) && !deletedTopics[p.TopicID] && !c.o.UnknownTopics:
 		o.Kept = KeptUnknownTopic
 	case stored.IsComplete() && c.catalog.Incomplete != nil:
 		o.Kept = "the cluster may have forgotten it"
@@ -170,6 +170,9 @@ func (c *Check) stillOrphans(ctx context.Context, orphans []*Orphan) ([]*Orphan,
 		names = append(names, o.Topic)
 	}
 	cluster, err := c.client.Describe(ctx, names...)
+	if err == nil {
+		err = c.findKept(ctx, cluster)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +180,7 @@ func (c *Check) stillOrphans(ctx context.Context, orphans []*Orphan) ([]*Orphan,
 	for _, o := range orphans {
 		p := o.segment.Partition
 		_, isKnown := c.catalog.View(p).Get(o.segment.First, o.segment.ID)
-		if isKnown && (!o.inCatalog || cluster.Has(p)) {
+		if isKnown && (!o.inCatalog || cluster.Keeps(p)) {
 			o.Kept = "it has been restored meanwhile"
 		} else {
 			still = append(still, o)

@@ -1,0 +1,47 @@
+package check
+
+import (
+	"context"
+	"errors"
+
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/admin"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// findKept finds the topics that are in the trash, or have another name than in the store. A user who may not list the trash can still
+// check, as long as the objects of unknown topics stay.
+func (c *Check) findKept(ctx context.Context, cluster *admin.Cluster) error {
+	partitions := c.partitions()
+	for _, stored := range c.listed.Segments {
+		partitions = append(partitions, stored.Partition)
+	}
+	err := c.client.FindKept(ctx, cluster, partitions)
+	for _, p := range partitions {
+		if _, isServed := c.logs.names[p.TopicID]; !isServed && !cluster.Has(p) && cluster.Keeps(p) {
+			c.logs.doubt[p] = "its topic is in the trash, or has another name"
+		}
+	}
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) && !c.o.UnknownTopics {
+		return nil
+	}
+	return err
+}
+
+// offsets asks the leaders of partitions that have the names of the store.
+func (c *Check) offsets(ctx context.Context, partitions []tiered.Partition, timestamp int64) (map[tiered.Partition]int64, error) {
+	served := make([]tiered.Partition, len(partitions))
+	for i, p := range partitions {
+		p.Topic = c.logs.names[p.TopicID]
+		served[i] = p
+	}
+	answers, err := c.client.Offsets(ctx, served, timestamp, leaderPatience)
+	offsets := map[tiered.Partition]int64{}
+	for i, p := range partitions {
+		if offset, found := answers[served[i]]; found {
+			offsets[p] = offset
+		}
+	}
+	return offsets, err
+}

@@ -1,0 +1,2 @@
+// Package trash deletes and restores topics in clusters of processes.
+package trash
