@@ -18,7 +18,7 @@ func (m *machine) deleteTopics(e env, quota *mutationQuota, req *kmsg.DeleteTopi
 	}
 	d := topicDeletion{machine: m, quota: quota, resp: req.ResponseKind().(*kmsg.DeleteTopicsResponse), deleted: map[metadata.UUID]bool{}}
 	d.wallMs = e.wallMs()
-	d.retentionMs, _ = m.trashRetentionMs(e)
+	d.trash = m.trashRules(e)
 	wanted := deleteTargets(req)
 	names, ids := map[string]int{}, map[metadata.UUID]int{}
 	for _, t := range wanted {
@@ -63,8 +63,8 @@ type topicDeletion struct {
 	deleted map[metadata.UUID]bool
 	records []metadata.Record
 
-	wallMs      int64
-	retentionMs int64 // of the trash
+	wallMs int64
+	trash  trashRules
 }
 
 func (d *topicDeletion) byID(id metadata.UUID, times map[metadata.UUID]int) {

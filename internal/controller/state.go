@@ -25,6 +25,7 @@ type hardState struct {
 
 	mutationLimits quota.Limits // the quotas controller_mutation_rate
 	placer         *placer      // for the brokers of image; nil until one is needed
+	trashRules     *trashRules  // likewise
 }
 
 func newHardState(image *metadata.Image) (*hardState, error) {
@@ -53,6 +54,9 @@ func newHardState(image *metadata.Image) (*hardState, error) {
 func (h *hardState) apply(records []metadata.Record, lastOffset int64, epoch int32) error {
 	delta := metadata.NewDelta(h.image)
 	for _, r := range records {
+		if changesTrashRules(r) {
+			h.trashRules = nil
+		}
 		if err := delta.Apply(r); err != nil {
 			return err
 		}

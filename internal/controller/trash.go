@@ -18,14 +18,14 @@ const maxTxnEnds = 10_000
 func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRecord, *apiError) {
 	r := &metadata.RemoveTopicRecord{TopicID: topic.ID}
 	_, isRestoring := d.hard.image.Restoring(topic.Name) // such a deletion only takes the restore back
-	if d.retentionMs == 0 || isRestoring || metadata.SkipsTrash(topic.Name) {
+	if d.trash.retentionMs == 0 || isRestoring || metadata.SkipsTrash(topic.Name) {
 		return r, nil
 	}
-	if b := d.brokerWithoutTrash(); b != nil {
+	if b := d.trash.older; b != nil {
 		return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("broker", b.ID))
 	}
 	r.DeletedMs = d.wallMs
-	r.ExpiresMs = expiryOf(r.DeletedMs, d.retentionMs)
+	r.ExpiresMs = expiryOf(r.DeletedMs, d.trash.retentionMs)
 	return r, nil
 }
 
@@ -33,15 +33,39 @@ func expiryOf(deletedMs, retentionMs int64) int64 {
 	return deletedMs + min(retentionMs, math.MaxInt64-max(deletedMs, 0))
 }
 
-// brokerWithoutTrash returns a broker that takes every deletion as final, or nil. It need not have a replica to do harm: it removes
-// remote segments and the positions of groups, and forgets how transactions have ended.
-func (m *machine) brokerWithoutTrash() *metadata.Broker {
+// trashRules is what the registrations and the settings of all nodes say about the trash.
+type trashRules struct {
+	retentionMs int64
+	isSet       bool // some node sets a retention
+	// older is a broker that takes every deletion as final, or nil. It need not have a replica to do harm: it removes remote segments and
+	// the positions of groups, and forgets how transactions have ended.
+	older *metadata.Broker
+}
+
+func (m *machine) trashRules(e env) trashRules {
+	if m.hard.trashRules != nil {
+		return *m.hard.trashRules
+	}
+	var r trashRules
+	id, _ := e.config.NodeID()
+	r.retentionMs, r.isSet = m.hard.image.TrashRetentionMs(id, e.config.Static())
 	for b := range m.hard.image.Brokers() {
-		if !metadata.HasTrash(b.Features) {
-			return b
+		if r.older == nil && !metadata.HasTrash(b.Features) {
+			r.older = b
 		}
 	}
-	return nil
+	m.hard.trashRules = &r
+	return r
+}
+
+func changesTrashRules(record metadata.Record) bool {
+	switch r := record.(type) {
+	case *metadata.RegisterBrokerRecord, *metadata.UnregisterBrokerRecord, *metadata.RegisterControllerRecord, *metadata.UnregisterControllerRecord:
+		return true
+	case *metadata.ConfigRecord:
+		return r.Name == metadata.TrashRetentionKey
+	}
+	return false
 }
 
 // purge removes a topic from the trash. It writes the record also for one that this controller does not know, because brokers may: this
@@ -64,11 +88,11 @@ func (m *machine) expireTrash(e env) (records []metadata.Record, nextMs int64) {
 	if len(topics) == 0 {
 		return nil, nextMs
 	}
-	retentionMs, isSet := m.trashRetentionMs(e)
+	rules := m.trashRules(e)
 	for _, t := range topics {
 		expiresMs := t.ExpiresMs
-		if isSet {
-			expiresMs = expiryOf(t.DeletedMs, retentionMs)
+		if rules.isSet {
+			expiresMs = expiryOf(t.DeletedMs, rules.retentionMs)
 		}
 		switch {
 		case len(records) == maxRecordsPerBatch:
@@ -82,11 +106,6 @@ func (m *machine) expireTrash(e env) (records []metadata.Record, nextMs int64) {
 		nextMs = min(nextMs, expiresMs-e.wallMs())
 	}
 	return records, max(nextMs, int64(len(topics)/reportedPerMs))
-}
-
-func (m *machine) trashRetentionMs(e env) (ms int64, isSet bool) {
-	id, _ := e.config.NodeID()
-	return m.hard.image.TrashRetentionMs(id, e.config.Static())
 }
 
 // noteTrashNews returns the records for what a broker says about the trash.

@@ -54,7 +54,7 @@ func (b *topicBatch) bringBack(t *kmsg.CreateTopicsRequestTopic, id metadata.UUI
 	for _, name := range sortedNames(settings) {
 		b.records = append(b.records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: t.Topic, Name: name, Value: new(settings[name])})
 	}
-	spare := b.placeable()
+	spare := b.spareBrokers(old, settings)
 	for index, p := range old.Partitions {
 		p = b.withRegisteredBrokers(p, spare, index)
 		if len(p.Replicas) == 0 {
@@ -72,7 +72,7 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 	if err := b.checkName(t.Topic); err != nil {
 		return err
 	}
-	if broker := b.brokerWithoutTrash(); broker != nil {
+	if broker := b.trashRules(b.env).older; broker != nil {
 		return refuse(kerr.PolicyViolation, "Broker %d runs Apache Kafka or an older release, which cannot restore a topic. Upgrade it, or unregister it if it is gone.", broker.ID)
 	}
 	if incomplete := trash.Describe(b.hard.image, old).Incomplete; len(incomplete) > 0 && !trash.AcceptsLoss(t) {
@@ -105,6 +105,29 @@ func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *m
 		all.Configs = append(all.Configs, c)
 	}
 	return b.checkConfigs(&all)
+}
+
+// spareBrokers returns the brokers that may get a replica of a restored topic: those that keep its records as long as its own brokers do.
+func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]string) []*metadata.Broker {
+	var holders []int32
+	for _, p := range t.Partitions {
+		holders = append(holders, difference(p.Replicas, holders)...)
+	}
+	defaults := m.newPendingSettings()
+	cleanups := map[config.Cleanup]bool{}
+	for _, id := range holders {
+		if m.hard.image.Broker(id) != nil {
+			cleanups[defaults.inherited(id).With(settings)] = true
+		}
+	}
+	return slices.DeleteFunc(m.placeable(), func(b *metadata.Broker) bool {
+		for cleanup := range cleanups {
+			if config.RemovesSooner(cleanup, defaults.inherited(b.ID).With(settings)) != nil {
+				return true
+			}
+		}
+		return false
+	})
 }
 
 // withRegisteredBrokers replaces the replicas whose brokers have left the cluster, as far as there are others. A decommission does not

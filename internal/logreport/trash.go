@@ -48,7 +48,7 @@ func (n TrashNews) appendTo(b []byte) []byte {
 }
 
 func (n *TrashNews) readFrom(b []byte) (err error) {
-	if len(b) == 0 {
+	if len(b) < 8 { // not even the two counts
 		return nil
 	}
 	n.Logs, b, err = readList[TrashedLog](b)

@@ -94,10 +94,10 @@ func (d *Delta) trashedPartition(p *Partition) *Partition {
 	}
 	for _, id := range p.Replicas {
 		departure, _ := p.Departure(id)
-		switch b := d.next.Broker(id); {
+		switch {
 		case slices.Contains(complete, id):
 			departure = Departure{BrokerID: id, EndOffset: -1, LastEpoch: -1}
-			if b != nil {
+			if b := d.next.Broker(id); b != nil {
 				departure.Incarnation = b.Incarnation
 			}
 		case len(complete) > 0:

@@ -24,6 +24,9 @@ func TestRemoteSegmentsComeBackFromTheTrashUnderAnotherName(t *testing.T) {
 
 	renamed := *first
 	renamed.name = "renamed"
+	for _, r := range renamed.records {
+		r.Topic = renamed.name
+	}
 	p := renamed.in(c, len(first.records))
 	p.offload()
 	p.wantRecordsFrom(0)

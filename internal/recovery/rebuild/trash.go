@@ -3,7 +3,6 @@ package rebuild
 import (
 	"maps"
 
-	"gregor/internal/config"
 	"gregor/internal/metadata"
 )
 
@@ -24,7 +23,7 @@ func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 	t := &topic{name: name, id: old.ID, config: map[string]string{}}
 	maps.Copy(t.config, old.Settings)
-	if name != old.Name && config.IsTiered(old.Settings) {
+	if name != old.Name && old.Settings["remote.storage.enable"] != "" {
 		t.config[metadata.RemoteNameKey] = metadata.RemoteName(old.Name, old.Settings)
 	}
 	for _, p := range old.Partitions {

@@ -27,7 +27,7 @@ func (c *Check) keepForGenerations(ctx context.Context) error {
 	var due []*Orphan
 	for i := range c.Orphans {
 		o := &c.Orphans[i]
-		isGivenUp := c.o.EarlierGenerations || c.o.UnknownTopics && !c.cluster.Has(o.segment.Partition)
+		isGivenUp := c.o.EarlierGenerations || c.o.UnknownTopics && !c.cluster.Keeps(o.segment.Partition)
 		if (o.Kept == "" || o.Kept == KeptYoung) && len(o.Keys) == objectsPerSegment && !isGivenUp {
 			due = append(due, o)
 		}
