@@ -79,7 +79,7 @@ func InheritedKeys() []string {
 	return []string{"cleanup.policy", "retention.ms", "retention.bytes", "min.insync.replicas"}
 }
 
-// Log is a partition with tiered storage, as its leader saw it.
+// Log is a partition with tiered storage or of __share_group_state, as its leader saw it.
 type Log struct {
 	Topic       ID        `json:"topic"`
 	Partition   int32     `json:"partition"`

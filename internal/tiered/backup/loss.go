@@ -17,6 +17,8 @@ type Loss struct {
 	Logs    []LostLog `json:"logs,omitempty"`
 	Offsets []ID      `json:"offsets,omitempty"` // the topics in which groups have lost offsets
 	Schemas bool      `json:"schemas,omitempty"`
+	// ShareState says that share groups have lost positions, in whichever topics.
+	ShareState bool `json:"share_state,omitempty"`
 	// Unknown says that the object is damaged, so that anything may have been lost.
 	Unknown bool `json:"-"`
 }
@@ -73,7 +75,7 @@ func (l *Loss) include(savedAt time.Time) {
 // findLoss compares what a broker leads with the latest files of all brokers. It returns nil if nothing is lost.
 func findLoss(files []*File, now *Sight, started time.Time) *Loss {
 	l := &Loss{Started: started}
-	l.addLogs(bestLogs(files), now.Logs)
+	l.addLogs(bestLogs(files), now)
 	l.addOffsets(bestShards(files), now.Shards)
 	l.addSchemas(files, now)
 	if l.Before.IsZero() {
@@ -82,9 +84,13 @@ func findLoss(files []*File, now *Sight, started time.Time) *Loss {
 	return l
 }
 
-func (l *Loss) addLogs(saved map[logKey]Log, led []Log) {
-	for _, now := range led {
+func (l *Loss) addLogs(saved map[logKey]Log, sight *Sight) {
+	for _, now := range sight.Logs {
 		old := saved[logKey{now.Topic, now.Partition}]
+		if now.Topic == sight.ShareStateTopic && l.isLost(position{old.End, old.LeaderEpoch, old.At}, now.LeaderEpoch, now.Lineage) {
+			l.ShareState = true
+			l.include(old.At)
+		}
 		if old.Copied > old.Start && l.isLost(position{old.Copied, old.LeaderEpoch, old.At}, now.LeaderEpoch, now.Lineage) {
 			l.Logs = append(l.Logs, LostLog{Topic: now.Topic, Partition: now.Partition, LeaderEpoch: now.LeaderEpoch})
 			l.include(old.At)

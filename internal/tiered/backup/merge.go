@@ -35,6 +35,8 @@ type Saved struct {
 	At     time.Time
 	Logs   map[int32]Log // by partition
 	Groups []Group       // by id, each with its offsets in this topic
+	// FormerLogs are those of the cluster from which this one had restored the topic.
+	FormerLogs map[int32]Log
 	// Schemas are those of its cluster, or else of the last one before it that had some. It may be nil.
 	Schemas *SavedSchemas
 
@@ -104,6 +106,9 @@ func (b *Backup) add(c *Cluster) {
 		saved.Defaults = defaults
 		saved.GroupSettings = groupSettings
 		saved.Losses = c.Losses
+		if former := b.Topics[metadata.UUID(id)]; former != nil {
+			saved.FormerLogs = former.Logs
+		}
 		if len(b.Schemas) > 0 {
 			saved.Schemas = b.Schemas[len(b.Schemas)-1]
 		}

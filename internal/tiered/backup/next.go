@@ -27,6 +27,8 @@ type Sight struct {
 	LedSchemas     SchemasLog
 	SchemasLineage catalog.Lineage
 	ReadSchemas    func(ctx context.Context) ([]byte, error)
+	// ShareStateTopic is the id of __share_group_state. Its logs are saved only so that their next leader can notice a loss.
+	ShareStateTopic ID
 	// Lacks says why something that this broker leads is not in File.
 	Lacks error
 }
@@ -68,7 +70,7 @@ type logKey struct {
 }
 
 func nextLogs(last *File, now *Sight) []Log {
-	tiered := map[ID]bool{}
+	tiered := map[ID]bool{now.ShareStateTopic: true}
 	for _, t := range now.Topics {
 		tiered[t.ID] = t.Tiered
 	}

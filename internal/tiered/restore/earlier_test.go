@@ -68,6 +68,7 @@ func TestALossNeedsTheUsersChoice(t *testing.T) {
 		"lost offsets":              {losses: ofOffsets, refuses: true},
 		"only the segments show it": {forked: before, refuses: true},
 		"its object is damaged":     {losses: []*backup.Loss{{Before: before, Unknown: true}}, refuses: true},
+		"lost share state":          {losses: []*backup.Loss{{Before: before, ShareState: true}}, refuses: true},
 		"the user has chosen":       {losses: ofOffsets, o: Options{Latest: true}},
 		"it was long ago":           {losses: ofOffsets, age: 2 * settledAfter},
 	} {
@@ -105,5 +106,17 @@ func TestEachRestoreSkipsTheIDsThatTheOneBeforeMayHaveGiven(t *testing.T) {
 	}
 	if again := restored.state().SkipIDs(used); len(again) > 0 || !restored.stemsFrom(saved) {
 		t.Errorf("a second run would write %d records, or would not know its own", len(again))
+	}
+}
+
+func TestAChoiceOfAFormerRestoreIsNotAskedForAgain(t *testing.T) {
+	last := copiedAt(9, 0, 9, 105)
+	for epoch, asks := range map[int32]bool{2: false, 103: true} {
+		var p Partition
+		source := partitionSource{segments: []tiered.Segment{copiedAt(5, 0, 9, epoch), last}, restoredEpoch: 102}
+		p.fill(source, ending{last: last, epochs: last.Epochs}, false)
+		if p.otherHistory.IsZero() == asks {
+			t.Errorf("another history of epoch %d has the time %v, want one: %t", epoch, p.otherHistory, asks)
+		}
 	}
 }

@@ -16,8 +16,8 @@ const settledAfter = 30 * 24 * time.Hour
 
 // damage is what the old cluster has lost after one time.
 type damage struct {
-	records, offsets []string // topics
-	schemas          bool
+	records, offsets    []string // topics
+	schemas, shareState bool
 }
 
 // damages are by that time, in milliseconds.
@@ -37,6 +37,9 @@ func (d *damage) String() string {
 	}
 	if len(d.offsets) > 0 {
 		parts = append(parts, "offsets of groups in "+words.SomeNamed("topic", slices.Compact(slices.Clone(d.offsets)), shownTopics))
+	}
+	if d.shareState {
+		parts = append(parts, "positions of share groups")
 	}
 	if d.schemas {
 		parts = append(parts, "schemas")
@@ -93,6 +96,9 @@ func (r *restorer) addDamage(all damages, t *Topic, c *candidate) {
 			if forked.Sub(loss.Before) < clockSlack {
 				forked = time.Time{}
 			}
+		}
+		if !r.NoOffsets && loss.ShareState {
+			all.after(loss.Before).shareState = true
 		}
 		if !r.NoOffsets && slices.Contains(loss.Offsets, backup.ID(c.id)) {
 			d := all.after(loss.Before)

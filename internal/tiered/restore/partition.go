@@ -98,6 +98,8 @@ type partitionSource struct {
 	losses   []*backup.Loss
 	// latestEpoch is the leader epoch in the latest backup, whichever time is restored.
 	latestEpoch int32
+	// restoredEpoch is above the epochs among whose histories a former restore has chosen.
+	restoredEpoch int32
 	// isChosen says that an earlier run has chosen the segments.
 	isChosen bool
 }
@@ -115,7 +117,8 @@ func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 // isGivenUp reports whether a segment is of a history that the old cluster had left, although its epoch makes it look the newest.
 func (s partitionSource) isGivenUp(segment tiered.Segment) bool {
 	isDisowned := slices.ContainsFunc(s.losses, func(l *backup.Loss) bool { return l.Disowns(segment) })
-	return isDisowned || s.saved != nil && s.saved.HasSkipped(resume.LastEpoch(segment))
+	// The first part of a segment may belong to the log although the rest does not.
+	return isDisowned || s.saved != nil && len(segment.Epochs) > 0 && s.saved.HasSkipped(segment.Epochs[0].Epoch)
 }
 
 // planHistory is planPartition for the segments of the history that is meant.
@@ -209,8 +212,10 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 			p.startsAfterGap = true
 		}
 	}
-	if c.foreign > 0 {
+	if c.foreign > 0 && c.foreignEpoch >= source.restoredEpoch {
 		p.otherHistory = time.UnixMilli(c.foreignMs)
+	}
+	if c.foreign > 0 {
 		notes = append(notes, fmt.Sprintf("%s had lost %s in an unclean election. The store still has them, but they are not restored.",
 			p.name, words.Count(c.foreign, "offset")))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/resume"
 )
 
 // chain is the segments that have the records of a lineage.
@@ -13,8 +14,9 @@ type chain struct {
 	segments []tiered.Segment // by offset
 	gaps     []Range          // between them, by offset
 	// foreign counts the offsets from the start on in segments of other lineages.
-	foreign   int64
-	foreignMs int64 // when the last of those was copied
+	foreign      int64
+	foreignMs    int64 // when the last of those was copied
+	foreignEpoch int32 // the highest in them
 }
 
 // chainOf returns as few segments as cover the lineage, which ends with last. A segment may belong to the lineage only in part, and
@@ -31,6 +33,7 @@ func chainOf(all []tiered.Segment, last tiered.Segment, lineage catalog.Lineage)
 		if foreign := s.Last + 1 - max(end, lineage.Start); foreign > 0 {
 			c.foreign += foreign
 			c.foreignMs = max(c.foreignMs, s.EventMs)
+			c.foreignEpoch = max(c.foreignEpoch, resume.LastEpoch(s))
 		}
 		if end > s.First {
 			waiting = append(waiting, usable{s, end})
@@ -71,5 +74,8 @@ func (c chain) afterLastGap() (rest chain, before []tiered.Segment) {
 	}
 	gap := c.gaps[len(c.gaps)-1]
 	i := slices.IndexFunc(c.segments, func(s tiered.Segment) bool { return s.First > gap.Last })
-	return chain{segments: c.segments[i:], foreign: c.foreign, foreignMs: c.foreignMs}, c.segments[:i]
+	rest = c
+	rest.segments = c.segments[i:]
+	rest.gaps = nil
+	return rest, c.segments[:i]
 }

@@ -255,6 +255,9 @@ func (r *restorer) sourceOf(c *candidate, index int32, begun bool) partitionSour
 		if saved, has := c.saved.Logs[index]; has {
 			source.saved = &saved
 		}
+		if former, has := c.saved.FormerLogs[index]; has {
+			source.restoredEpoch = former.LeaderEpoch + epochMargin
+		}
 	}
 	source.losses = c.losses()
 	if latest := r.latest.Topics[c.id]; latest != nil {
