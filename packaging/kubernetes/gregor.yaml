@@ -27,6 +27,7 @@ data:
   server.properties: |
     controller.listener.names=CONTROLLER
     default.replication.factor=3
+    deleted.topic.retention.ms=86400000
     inter.broker.listener.name=BROKER
     listener.security.protocol.map=BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT
     log.dirs=/var/lib/kafka/data/log
@@ -101,7 +102,7 @@ spec:
         app.kubernetes.io/name: gregor
         app.kubernetes.io/instance: "gregor"
       annotations:
-        checksum/config: a0b7676d718ddb170f6d6422d9c925db8d4ff6ef68977ae21a3f3a3de6eb28f9
+        checksum/config: 3948afe579b75ce3dc06afc0782551244b15f3d65acd36791c81d183133e8671
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

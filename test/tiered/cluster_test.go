@@ -102,7 +102,7 @@ func startSecured(t *testing.T, s3 *seaweed.Server) *cluster {
 		port, err := strconv.Atoi(found[1])
 		must(t, err)
 		formatted := found[2]
-		extra := slices.Concat(lines, brokerSettings(formatted, 2), []string{c.store.url(), "log.dirs=" + formatted + "," + formatted + ".second"})
+		extra := slices.Concat(lines, brokerSettings(formatted, 2), []string{c.store.url(), "deleted.topic.retention.ms=0", "log.dirs=" + formatted + "," + formatted + ".second"})
 		tls := kit.Trusting(t, filepath.Join(dir, "ca.pem"))
 		c.brokers = append(c.brokers, kit.Start(t, kit.Options{Port: port, Dir: formatted, TLS: tls, Env: s3.Env(), Extra: extra}))
 	}

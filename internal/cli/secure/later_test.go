@@ -153,3 +153,14 @@ func TestADiskThatStaysBehindStaysInUse(t *testing.T) {
 	succeeds(t, "--dir", "b/secure", "--relocate")
 	wantSettings(t, "b/secure/node-1.properties", "log.dirs="+root+"/b/data/node-1,"+root+"/a/disk/node-1")
 }
+
+func TestOnlyANewClusterGetsTheTrash(t *testing.T) {
+	edited(t, "k1", "")
+	wantSettings(t, "secure/node-1.properties", "deleted.topic.retention.ms=86400000")
+	c, err := Open("secure")
+	must(t, err)
+	c.Nodes[0].Remove("deleted.topic.retention.ms")
+	must(t, c.Save())
+	succeeds(t, "--add-node", "k2")
+	wantSettings(t, "secure/node-2.properties", "deleted.topic.retention.ms=")
+}

@@ -69,6 +69,8 @@ func New(dir, data string, places []Place) *Cluster {
 			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 			"super.users=User:"+adminUser+";User:CN="+nodeName)
 		n.Append("Every record is on this many brokers.", clusterdir.Replication(len(places))...)
+		n.Append("A deleted topic keeps its disk space for 24 hours, in which `gregor trash restore` can bring it back.",
+			"deleted.topic.retention.ms=86400000")
 		n.AllowOwnPaths()
 		c.Nodes = append(c.Nodes, n)
 	}

@@ -36,6 +36,7 @@ app.kubernetes.io/instance: {{ quote .Release.Name }}
   "listener.security.protocol.map" "BROKER:PLAINTEXT,CONTROLLER:PLAINTEXT"
   "log.dirs" "/var/lib/kafka/data/log"
   "web.listener" "http://:8092"
+  "deleted.topic.retention.ms" "86400000"
   "default.replication.factor" $copies
   "min.insync.replicas" $inSync
   "offsets.topic.replication.factor" $copies
