@@ -54,6 +54,6 @@ func TestCopyOfTheDirectoriesOnlyReadsUntilItTakesOver(t *testing.T) {
 	old.tiered(t, 0, takeover, "now owns the prefix")
 	putBack := p.in(old, someSegments)
 	putBack.offload()
-	old.tiered(t, 0, "check --delete-orphans --execute --older-than 0s", "Deleted")
+	old.tiered(t, 0, "check --delete-orphans --execute --older-than 0s --earlier-generations", "Deleted")
 	putBack.wantRecordsFrom(0)
 }

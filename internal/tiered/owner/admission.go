@@ -62,8 +62,11 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 		if err != nil {
 			return claim, began, err
 		}
+		if changes == changesPerDecision && claim.Version != replaced {
+			return claim, began, ErrWaiting // many brokers start at once
+		}
 		if changes == changesPerDecision {
-			return claim, began, fmt.Errorf("%w: %s in %s does not stay as this broker writes it", ErrNotYet, g.Prefix+ClaimName, g.Store)
+			return claim, began, fmt.Errorf("%w: %s in %s was written, but the store does not show that", ErrNotYet, g.Prefix+ClaimName, g.Store)
 		}
 		replaced = claim.Version
 		writeErr = write(ctx, g.Store, g.Prefix, wanted)

@@ -94,7 +94,8 @@ func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim) error {
 	}
 	// The second one may be the last request of this broker's former process, which has arrived late.
 	if w.backups > 2 {
-		w.behind = fmt.Errorf("%w: another broker with the id %d keeps writing %s in %s", ErrBehind, e.Broker, key, e.Bucket.Store())
+		w.behind = fmt.Errorf("%w: another broker with the id %d keeps writing %s in %s; if it has stopped for good, restart this one",
+			ErrBehind, e.Broker, key, e.Bucket.Store())
 		return w.behind
 	}
 	if time.Now().Before(w.until) {

@@ -63,6 +63,8 @@ func (p place) confirm(ctx context.Context, force bool) (Ownership, error) {
 	switch {
 	case err != nil || !o.Ours || answer == owner.Moved:
 		return o, err
+	case o.Claim.Token.IsZero() && !force:
+		return o, nil // brokers of an older release do not answer, and may be those of the original
 	case answer == owner.Stuck && !force:
 		return o, fmt.Errorf("%w. Stop them first, or add --force", owner.ErrStuck)
 	}
