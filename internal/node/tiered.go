@@ -123,6 +123,7 @@ func (n *Node) startTiering() error {
 	p.feed.MetadataChanged()
 	p.tasks.Wake()
 	p.background.Go(func() { p.guard.Run(ctx) })
+	p.background.Go(func() { p.feed.KeepTrimmed(ctx, n.trimOptions(p)) })
 	p.startBackup(ctx)
 	return nil
 }

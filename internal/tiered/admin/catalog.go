@@ -32,6 +32,7 @@ type Catalog struct {
 	client     Client
 	partitions []tiered.Partition
 	next       []int64
+	trimmed    []int64 // nobody needs the records below these offsets
 	tokens     map[metadata.UUID]bool
 }
 
@@ -41,7 +42,7 @@ func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Catalog{Cluster: who, client: client, next: make([]int64, n), tokens: map[metadata.UUID]bool{}}
+	c := &Catalog{Cluster: who, client: client, next: make([]int64, n), trimmed: make([]int64, n), tokens: map[metadata.UUID]bool{}}
 	for i := range n {
 		c.partitions = append(c.partitions, tiered.Partition{Topic: tiered.MetadataTopic, TopicID: who.MetadataTopic, Index: i})
 	}
@@ -51,11 +52,14 @@ func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
 	}
 	for _, p := range c.partitions {
 		c.next[p.Index] = starts[p]
-		if starts[p] > 0 {
+	}
+	err = c.Sync(ctx)
+	for _, p := range c.partitions {
+		if starts[p] > c.trimmed[p.Index] {
 			c.Incomplete = fmt.Errorf("the records of %s below offset %d were deleted", p, starts[p])
 		}
 	}
-	return c, c.Sync(ctx)
+	return c, err
 }
 
 // Sync reads all records that were committed before the call.
@@ -99,6 +103,7 @@ func (c *Catalog) applyRecord(p tiered.Partition, value []byte) error {
 	if home := c.homeOf(r.Segment.Partition); home != p {
 		return fmt.Errorf("it belongs in %s", home)
 	}
+	c.trimmed[p.Index] = max(c.trimmed[p.Index], r.TrimmedBelow())
 	if r.IsToken() {
 		c.tokens[r.Segment.ID] = true
 	}

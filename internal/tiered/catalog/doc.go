@@ -9,6 +9,7 @@
 //	partition.go  which partition of the topic has the records of a partition
 //	state.go      the state machine that applies records
 //	snapshot.go   a state as bytes
+//	trim.go       which records a reader needs
 //	view.go       the segments of one partition at one moment
 //	lineage.go    which remote records belong to the history of a log
 //	tree.go       segments by offset, compact, and cheap to copy

@@ -18,6 +18,7 @@
 //	shard.go     what is known of one partition of the topic
 //	write.go     appends records, and waits until they are applied
 //	token.go     writes and finds the tokens of the owner
+//	trim.go      deletes the records that nobody needs
 //	requests.go  Kafka's requests
 //	snapshot.go  the file, and when it is written
 package feed

@@ -98,7 +98,7 @@ func (r *fetcher) askForEnds(ctx context.Context) {
 		c.phase = comparing
 		if !c.shard.last.known {
 			r.confirm(c)
-			r.f.publish(c.shard, c.end, nil)
+			r.publish(c, nil)
 		}
 		if c.phase == reading && c.shard.position == c.end {
 			r.succeed(c)
@@ -113,6 +113,15 @@ func (r *fetcher) confirm(c *cursor) {
 		c.shard.leader = r.broker
 		c.shard.leaderSince = c.epoch
 	})
+}
+
+// publish passes on what was read, unless the shard must be read again.
+func (r *fetcher) publish(c *cursor, changed changes) {
+	if c.shard.position >= c.end && r.f.settleMissed(c.shard) {
+		c.phase = askingForEnd
+		return
+	}
+	r.f.publish(c.shard, c.end, changed)
 }
 
 // fetch sends one Fetch for the partitions that have not failed, and waits no longer than until one of the others is due.
@@ -160,7 +169,7 @@ func (r *fetcher) take(c *cursor, batches []byte) error {
 	changed := changes{}
 	defer func() {
 		if c.phase == reading {
-			r.f.publish(c.shard, c.end, changed)
+			r.publish(c, changed)
 		}
 	}()
 	for c.phase != askingForEnd {

@@ -31,7 +31,13 @@ type shard struct {
 	loaded      bool  // the end was reached once
 	failure     error // why it cannot be read now
 	skipped     int   // records that could not be used, since the start of the broker
+
+	missed  span  // the records that were gone when it came to them, until it has found out why
+	trimmed int64 // nobody needs the records below it, says the topic
 }
+
+// span is the offsets from one up to another. It is empty if to is 0.
+type span struct{ from, to int64 }
 
 // batchMark tells a batch from one that has replaced it. The checksum covers the timestamps, and the random ids in the records.
 type batchMark struct {
@@ -73,6 +79,7 @@ func (f *Feed) apply(s *shard, b record.Batch, changed changes) {
 	records, skipped, firstErr := f.decode(s, b)
 	f.mu.Lock()
 	for _, r := range records {
+		s.trimmed = max(s.trimmed, r.TrimmedBelow())
 		// The decoder has checked the record, so an error only says that it does not fit the state. Kafka ignores it too.
 		if s.state.Apply(r) != nil {
 			continue
@@ -159,6 +166,11 @@ func (f *Feed) restart(s *shard, reason string) {
 	f.o.Logger.Error("records about remote segments are lost, so this broker reads the topic again; run gregor tiered check",
 		"partition", s.name(), "read_up_to", s.position, "reason", reason)
 	f.problems.Set(health.RemoteMetadataDamaged, s.name(), "records that this broker had read are lost: "+reason)
+	f.forget(s)
+}
+
+// forget has a shard read from its beginning.
+func (f *Feed) forget(s *shard) {
 	var forgotten []tiered.Partition
 	f.update(func() {
 		forgotten = s.state.Partitions()
@@ -167,21 +179,41 @@ func (f *Feed) restart(s *shard, reason string) {
 		s.last = batchMark{}
 		s.leaderSince = noEpoch
 		s.loaded = false
+		s.missed = span{}
+		s.trimmed = 0
 		f.unsaved += saveAfterRecords + f.segments()
 	})
 	f.announce(forgotten)
 }
 
-// skipTo goes on at the start of a partition whose first records were deleted. What is known stays: a segment does not cease to exist
-// with its records.
+// skipTo goes on at the start of a partition whose first records were deleted.
 func (f *Feed) skipTo(s *shard, start int64) {
-	if start > s.position {
-		f.o.Logger.Warn("records about remote segments were deleted before this broker read them; it does not know the segments that they added",
-			"partition", s.name(), "from", s.position, "to", start)
-	}
 	f.update(func() {
+		if start > s.position {
+			s.missed = span{s.position, start}
+		}
 		s.position = max(s.position, start)
 		s.last = batchMark{}
 		f.unsaved++
 	})
+}
+
+// settleMissed is called at the end of a partition. It reports whether the shard must be read again.
+func (f *Feed) settleMissed(s *shard) (again bool) {
+	missed := s.missed
+	if missed.to == 0 {
+		return false
+	}
+	f.update(func() { s.missed = span{} })
+	switch {
+	case s.trimmed < missed.to:
+		// What is known stays: a segment does not cease to exist with its records.
+		f.o.Logger.Warn("records about remote segments were deleted before this broker read them; it does not know the segments that they added",
+			"partition", s.name(), "from", missed.from, "to", missed.to)
+	case missed.from > 0:
+		// The topic has all segments that exist, and the state may have others, whose deletions were trimmed.
+		f.forget(s)
+		return true
+	}
+	return false
 }

@@ -89,6 +89,10 @@ func (f *Feed) save() {
 		return
 	}
 	f.mu.Lock()
+	if slices.ContainsFunc(f.shards, func(s *shard) bool { return s.missed.from > 0 }) {
+		f.mu.Unlock()
+		return // the state may have segments whose deletions were trimmed
+	}
 	id := f.topicID
 	var shards []savedShard
 	for _, s := range f.shards {

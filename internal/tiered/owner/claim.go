@@ -100,6 +100,16 @@ func (c Claim) HasWriters() bool {
 	return slices.ContainsFunc(c.writers, func(p Process) bool { return !p.stopped })
 }
 
+// HasAllBrokersOf reports whether the last process of each registered broker is a writer, or was one until it stopped.
+func (c Claim) HasAllBrokersOf(image *metadata.Image) bool {
+	for b := range image.Brokers() {
+		if !slices.ContainsFunc(c.writers, func(p Process) bool { return p.Incarnation == b.Incarnation }) {
+			return false
+		}
+	}
+	return true
+}
+
 func (c Claim) withApplicant(p Process) Claim {
 	c.applicants = append(slices.Clone(c.applicants[max(len(c.applicants)+1-maxApplicants, 0):]), p)
 	return c

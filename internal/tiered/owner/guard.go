@@ -142,12 +142,12 @@ func (g *Guard) Allow(ctx context.Context) error {
 
 // OwnerSince is Allow, and also returns the time of this cluster's claim.
 func (g *Guard) OwnerSince(ctx context.Context) (time.Time, error) {
-	claim, err := g.current(ctx)
+	claim, err := g.Current(ctx)
 	return claim.Since, err
 }
 
-// current is Allow, and also returns the claim.
-func (g *Guard) current(ctx context.Context) (Claim, error) {
+// Current is Allow, and also returns the claim.
+func (g *Guard) Current(ctx context.Context) (Claim, error) {
 	if err := g.Allow(ctx); err != nil {
 		return Claim{}, err
 	}

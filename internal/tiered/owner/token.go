@@ -83,7 +83,7 @@ func (g *Guard) moveTokens(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		claim, err := g.current(ctx)
+		claim, err := g.Current(ctx)
 		if err != nil {
 			continue
 		}

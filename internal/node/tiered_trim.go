@@ -1,0 +1,26 @@
+package node
+
+import (
+	"context"
+
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/feed"
+)
+
+func (n *Node) trimOptions(p *tieredParts) feed.TrimOptions {
+	return feed.TrimOptions{
+		// An older release that has missed trimmed deletions would go on believing in their segments. Only this one becomes a writer.
+		Allow: func(ctx context.Context) (catalog.Token, bool) {
+			claim, err := p.guard.Current(ctx)
+			return claim.Token, err == nil && claim.HasAllBrokersOf(n.Image())
+		},
+		RaiseStart: func(partition int32, offset int64, leaderEpoch int32) error {
+			replica, err := n.broker.replicas.Partition(tiered.MetadataTopic, partition)
+			if err != nil {
+				return err
+			}
+			return replica.RaiseStart(offset, leaderEpoch)
+		},
+	}
+}

@@ -1,0 +1,128 @@
+package catalog
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+)
+
+// trimTopic is not a valid name of a topic.
+const trimTopic = "gregor:trimmed"
+
+// EncodeTrim returns the record which says that no reader needs the records below an offset, for a partition from [TokenPartition].
+// It tells a trimmed topic from one that has lost records. Like a token, it has no effect on the segments.
+func EncodeTrim(p tiered.Partition, below int64, broker int32, eventMs int64) ([]byte, error) {
+	p.Topic = trimTopic
+	var id metadata.UUID
+	binary.BigEndian.PutUint64(id[:], uint64(below))
+	return EncodeToken(p, id, broker, eventMs)
+}
+
+// TrimmedBelow returns the offset of a record from [EncodeTrim], and 0 for any other.
+func (r Record) TrimmedBelow() int64 {
+	if r.Kind != UpdateSegment || r.Segment.Partition.Topic != trimTopic {
+		return 0
+	}
+	return int64(binary.BigEndian.Uint64(r.Segment.ID[:]))
+}
+
+// Needs finds the first record of a partition of the topic that a reader needs. The zero value has seen no record.
+//
+// A reader that begins there comes to the same segments in the same states. The records of a segment depend only on each other, those
+// of an existing one are all kept, and updates whose addition is gone are ignored. It also learns how far each log was deleted.
+// It forgets the deletions of earlier epochs, and deleted topics without segments. Both can only make it delete less.
+type Needs struct {
+	state      State
+	partitions map[tiered.Partition]*partitionNeeds
+}
+
+// partitionNeeds has the offsets of the records that are needed for one partition.
+type partitionNeeds struct {
+	added           map[metadata.UUID]int64 // of the segments that exist
+	newest, highest deletedSegment          // by epoch, and by offset
+	mark            int64                   // of the deletion of the topic
+	barrier         int64                   // nothing from here on may go
+}
+
+type deletedSegment struct {
+	epoch int32
+	last  int64
+	added int64
+}
+
+// never is the offset of a record that does not exist.
+const never = math.MaxInt64
+
+func (n *Needs) of(p tiered.Partition) *partitionNeeds {
+	if n.partitions == nil {
+		n.partitions = map[tiered.Partition]*partitionNeeds{}
+	}
+	if n.partitions[p] == nil {
+		none := deletedSegment{epoch: math.MinInt32, last: -1, added: never}
+		n.partitions[p] = &partitionNeeds{added: map[metadata.UUID]int64{}, newest: none, highest: none, mark: never, barrier: never}
+	}
+	return n.partitions[p]
+}
+
+// Apply takes the next record, and the offset of its batch.
+func (n *Needs) Apply(offset int64, r Record) {
+	s := r.Segment
+	p := n.of(s.Partition)
+	before, existed := n.find(s)
+	isIgnored := n.state.Apply(r) != nil
+	switch {
+	case r.Kind == AddSegment && !existed && !isIgnored:
+		p.added[s.ID] = offset
+	case r.Kind == AddSegment && existed && before.State == tiered.DeleteStarted:
+		p.barrier = min(p.barrier, p.added[s.ID]) // without the records before it, this late one would bring the segment back
+	case isIgnored || r.Kind == AddSegment:
+	case r.Kind == DeletePartition && r.Deletion == DeletionFinished:
+		delete(n.partitions, s.Partition)
+	case r.Kind == DeletePartition:
+		p.mark = offset
+	case s.State == tiered.DeleteFinished:
+		delete(p.added, s.ID)
+	case s.State == tiered.DeleteStarted && before.State == tiered.CopyFinished:
+		p.noteDeletion(deletedSegment{epoch: before.Epochs[len(before.Epochs)-1].Epoch, last: before.Last, added: p.added[s.ID]})
+	}
+}
+
+func (n *Needs) find(s tiered.Segment) (tiered.Segment, bool) {
+	state := n.state.partitions[s.Partition]
+	if state == nil {
+		return tiered.Segment{}, false
+	}
+	e, exists := state.ids.find(state.root, s.ID)
+	if !exists {
+		return tiered.Segment{}, false
+	}
+	return e.segment(s.Partition), true
+}
+
+func (p *partitionNeeds) noteDeletion(s deletedSegment) {
+	if cmp.Or(cmp.Compare(s.epoch, p.newest.epoch), cmp.Compare(s.last, p.newest.last)) >= 0 {
+		p.newest = s
+	}
+	if s.last >= p.highest.last {
+		p.highest = s
+	}
+}
+
+// First returns the offset of the first batch that is needed, or math.MaxInt64. A reader may also begin at any batch before it.
+func (n *Needs) First() int64 {
+	first := int64(never)
+	for _, p := range n.partitions {
+		first = min(first, p.barrier)
+		if p.mark != never && len(p.added) == 0 {
+			continue
+		}
+		first = min(first, p.mark, p.newest.added, p.highest.added)
+		for _, offset := range p.added {
+			first = min(first, offset)
+		}
+	}
+	return first
+}

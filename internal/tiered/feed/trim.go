@@ -1,0 +1,151 @@
+package feed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"gregor/internal/clock"
+	"gregor/internal/record"
+	"gregor/internal/tiered/catalog"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	firstTrim    = time.Hour
+	trimInterval = 24 * time.Hour
+	// trimAge is the age below which no record is trimmed. All readers that run have long read the older ones.
+	trimAge = 30 * 24 * time.Hour
+	// minTrimRecords is the least that is worth a trim, which writes a record itself.
+	minTrimRecords = 1000
+)
+
+// TrimOptions are the parts of a broker that trimming needs.
+type TrimOptions struct {
+	// Allow reports whether the topic may be trimmed now, and returns the token that must stay.
+	Allow func(context.Context) (catalog.Token, bool)
+	// RaiseStart raises the log start of a partition of the topic, if this broker still leads it in an epoch.
+	RaiseStart func(partition int32, offset int64, leaderEpoch int32) error
+}
+
+// KeepTrimmed deletes the records that nobody needs from the start of the partitions that this broker leads, until ctx ends.
+func (f *Feed) KeepTrimmed(ctx context.Context, o TrimOptions) {
+	for wait := firstTrim; clock.Sleep(ctx, wait); wait = trimInterval {
+		topic := f.topic()
+		if topic == nil {
+			continue
+		}
+		for i, p := range topic.Partitions {
+			if p.Leader != f.o.NodeID {
+				continue
+			}
+			err := f.trim(ctx, o, int32(i), int32(len(topic.Partitions)))
+			if err != nil && ctx.Err() == nil {
+				f.o.Logger.Info("the topic that lists the remote segments is not trimmed today", "partition", i, "reason", err.Error())
+			}
+		}
+	}
+}
+
+func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
+	ctx, cancel := f.withTimeout(ctx)
+	defer cancel()
+	token, isAllowed := o.Allow(ctx)
+	if !isAllowed {
+		return nil
+	}
+	p := catalog.TokenPartition(home, n)
+	at, err := f.awaitLeader(ctx, p)
+	if err != nil {
+		return err
+	}
+	start, needed, err := f.firstNeeded(ctx, at)
+	if token.Partition == home {
+		needed = min(needed, token.Offset)
+	}
+	if err != nil || needed-start < minTrimRecords {
+		return err
+	}
+	// The record comes first, so a reader never finds a start that the topic does not explain.
+	value, err := catalog.EncodeTrim(p, needed, f.o.NodeID, time.Now().UnixMilli())
+	if err == nil {
+		_, err = f.appendOnce(ctx, p, [][]byte{value})
+	}
+	if err == nil {
+		err = o.RaiseStart(home, needed, at.epoch)
+	}
+	if err == nil {
+		f.o.Logger.Info("trimmed the topic that lists the remote segments", "partition", home, "log_start", needed)
+	}
+	return err
+}
+
+// firstNeeded reads a whole partition. It returns its start, and the offset of the first batch that must stay.
+func (f *Feed) firstNeeded(ctx context.Context, at destination) (start, needed int64, err error) {
+	first := listOffsets(ctx, f.client(at.broker), earliest, []leadership{at.leadership})[0]
+	end := listOffsets(ctx, f.client(at.broker), latest, []leadership{at.leadership})[0]
+	if err := errors.Join(first.err, end.err); err != nil {
+		return 0, 0, err
+	}
+	scan := trimScan{next: first.offset, kept: end.offset, youngMs: time.Now().Add(-trimAge).UnixMilli()}
+	for scan.next < end.offset {
+		answer := fetch(ctx, f.client(at.broker), at.topicID, []kmsg.FetchRequestTopicPartition{at.from(scan.next)}, 0)[0]
+		if err := errors.Join(answer.err, scan.take(answer.batches)); err != nil {
+			return 0, 0, err
+		}
+	}
+	if scan.trimmed < first.offset {
+		return 0, 0, fmt.Errorf("somebody else has deleted the records below offset %d, and a trim would hide that", first.offset)
+	}
+	return first.offset, min(scan.kept, scan.needs.First()), nil
+}
+
+// trimScan is the state of the reading before a trim.
+type trimScan struct {
+	needs   catalog.Needs
+	youngMs int64
+	next    int64
+	kept    int64 // the first batch that is young, or that this release cannot read
+	trimmed int64 // how far earlier trims went
+}
+
+func (s *trimScan) take(batches []byte) error {
+	for from := s.next; ; {
+		b, rest, err := record.Next(batches)
+		if s.next > from && (errors.Is(err, io.EOF) || errors.Is(err, record.ErrTruncated)) {
+			return nil
+		}
+		if err == nil {
+			err = b.CheckCRC()
+		}
+		if err != nil {
+			return fmt.Errorf("the batch at offset %d: %w", s.next, err)
+		}
+		if !s.apply(b) || b.MaxTimestamp() >= s.youngMs {
+			s.kept = min(s.kept, b.BaseOffset())
+		}
+		s.next = b.NextOffset()
+		batches = rest
+	}
+}
+
+// apply reports whether all records of a batch can be read.
+func (s *trimScan) apply(b record.Batch) bool {
+	isReadable := true
+	for r, err := range b.RecordsWithin(maxBatchRecordBytes) {
+		if err != nil {
+			return false
+		}
+		decoded, err := catalog.Decode(r.Value)
+		if err != nil {
+			isReadable = false
+			continue
+		}
+		s.needs.Apply(b.BaseOffset(), decoded)
+		s.trimmed = max(s.trimmed, decoded.TrimmedBelow())
+	}
+	return isReadable
+}
