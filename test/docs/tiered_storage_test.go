@@ -27,6 +27,7 @@ func TestTieredStoragePage(t *testing.T) {
 	p.Await("tiered restore", "MISSING", "events")
 	p.Run("--execute", "This cluster now owns the prefix")
 	p.Run("tiered generations", "Damaged objects: 0.")
+	p.Run("--own-topics", "This cluster owns the prefix")
 	p.Run("--delete-orphans", "Missing segments: 0.")
 	consumer.Again().Exits(0).Prints(firstRecord)
 }
