@@ -122,7 +122,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: A disk is full, and records are refused."
-          description: "Delete topics, lower their retention, enlarge the disk, or move replicas with gregor balance."
+          description: "Delete topics, lower their retention, enlarge the disk, or move replicas with gregor balance. For a tiered topic, lower only local.retention.ms or local.retention.bytes, and repair the store if copies fail: its total retention deletes the remote records first."
       - alert: FileOperationFailed
         expr: gregor_problems{kind="file_operation_failed"} > 0
         for: 0s
@@ -555,8 +555,8 @@ groups:
         for: 0s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: A broker does not find segments in its store that were copied there, so it keeps its local segments, and may not copy after them."
-          description: "Check that the store can be reached, and that all brokers have the same bucket and prefix. A directory must be one that all of them share. If the objects are gone for good, give up the remote records of the topic with remote.storage.enable=false and remote.log.delete.on.disable=true, and then switch tiered storage on again."
+          summary: "{{ $labels.instance }}: A broker cannot read the remote copies of its local segments, so it keeps those on its disk."
+          description: "Check that the store can be reached, and that all brokers have the same bucket, prefix and key pairs. A leader copies lost segments again, after gregor tiered claim --own-topics if the bucket was emptied. If only a follower has the records, make it the leader. If no replica has them, put the objects back, or give those records up with kafka-delete-records."
       - alert: RemoteDeletionFailing
         expr: gregor_problems{kind="remote_deletion_failing"} > 0
         for: 0s

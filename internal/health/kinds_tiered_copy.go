@@ -34,7 +34,7 @@ func copyKinds() []Description {
 		Patience: 30 * time.Second,
 		Summary:  "A broker cannot read the remote copies of its local segments, so it keeps those on its disk.",
 		Advice: "Check that the store can be reached, and that all brokers have the same bucket, prefix and key pairs. " +
-			"A leader copies lost segments again, after gregor tiered claim if the bucket was emptied. If only a follower has the records, " +
+			"A leader copies lost segments again, after gregor tiered claim --own-topics if the bucket was emptied. If only a follower has the records, " +
 			"make it the leader. If no replica has them, put the objects back, or give those records up with kafka-delete-records.",
 	}, {
 		Kind:     RemoteDeletionFailing,

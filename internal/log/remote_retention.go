@@ -211,13 +211,14 @@ func (l *Log) ExpiredEnd(cfg *Config, from, nowMs int64) int64 {
 	for _, s := range list[first:] {
 		bytesAfter += s.size.Load()
 	}
+	retentionMs := cfg.RetentionMsAt(nowMs)
 	isTooOld := func(s *segment) bool {
 		timestampMs, err := l.ageTimestamp(s)
-		return err == nil && nowMs-timestampMs > cfg.RetentionMs
+		return err == nil && nowMs-timestampMs > retentionMs
 	}
 	for i := first; i+1 < len(list) && list[i+1].base <= l.HighWatermark(); i++ {
 		bytesAfter -= list[i].size.Load()
-		isExpired := cfg.RetentionBytes >= 0 && bytesAfter >= cfg.RetentionBytes || cfg.RetentionMs >= 0 && isTooOld(list[i])
+		isExpired := cfg.RetentionBytes >= 0 && bytesAfter >= cfg.RetentionBytes || retentionMs >= 0 && isTooOld(list[i])
 		if !isExpired {
 			break
 		}

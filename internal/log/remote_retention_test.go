@@ -251,3 +251,17 @@ func TestIdleSegmentIsRolledByTheClockAlsoAfterARestart(t *testing.T) {
 		}
 	}
 }
+
+func TestUncopiedSegmentsDoNotExpireRightAfterTheTrash(t *testing.T) {
+	n := newTieredNode(t).fill()
+	cfg := tieredConfig(func(cfg *Config) { cfg.RetentionMs = 1000 })
+	nowMs := n.clock.ms + 5000
+	if got := n.l.ExpiredEnd(cfg, 0, nowMs); got != 10 {
+		t.Errorf("the records below %d have expired, want 10", got)
+	}
+	cfg.RestoredMs = nowMs
+	cfg.TrashedMs = 5000
+	if got := n.l.ExpiredEnd(cfg, 0, nowMs); got != 0 {
+		t.Errorf("after a restore the records below %d have expired, want none", got)
+	}
+}

@@ -64,8 +64,12 @@ func (t *tiering) LostEnd(ctx context.Context, l *log.Log, epochs []log.EpochSta
 
 // lateDeletions knows the brokers that write notices by deletion.protection, which came with the same release.
 func lateDeletions(image *metadata.Image, id tiered.Partition) (late tasks.LateDeletions) {
-	_, late.MayHaveBeenOff = image.Config(metadata.TopicConfig, id.Topic)["remote.log.delete.on.disable"]
-	if p := image.Partition(id.Topic, id.Index); p != nil {
+	topic := image.TopicByID(id.TopicID) // it may have come back from the trash under another name
+	if topic == nil {
+		return late
+	}
+	_, late.MayHaveBeenOff = image.Config(metadata.TopicConfig, topic.Name)["remote.log.delete.on.disable"]
+	if p := image.Partition(topic.Name, id.Index); p != nil {
 		late.OldReplica = slices.ContainsFunc(p.Replicas, func(replica int32) bool {
 			b := image.Broker(replica)
 			return b != nil && !b.HonoursProtection()

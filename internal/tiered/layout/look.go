@@ -41,5 +41,5 @@ func (b *Bucket) readEnds(ctx context.Context, s tiered.Segment) error {
 
 // IsLost reports whether an error of Look is about the copy itself, and not about the way to it.
 func IsLost(err error) bool {
-	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, ErrCorrupt)
+	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrArchived) || errors.Is(err, ErrCorrupt)
 }

@@ -35,7 +35,8 @@ func TestLostEndFindsTheLastCopyOfARangeThatTheStoreLacks(t *testing.T) {
 			l := w.newLog("t", 0)
 			l.write(8, 10, 0)
 			for first := int64(0); first < 16; first += 2 {
-				if s := l.copyRange(first, first+2); first < 4 {
+				s := l.copyRange(first, first+2)
+				if first < 4 {
 					w.store.Remove(w.bucket.Keys(s).Log)
 				}
 			}

@@ -34,6 +34,16 @@ func (c *cluster) emptyStore() {
 func TestLocalSegmentStaysUntilItsLostCopyIsMadeAgain(t *testing.T) {
 	losses := map[string]func(c *cluster, key string){
 		"missing": func(c *cluster, key string) { c.store.Remove(key) },
+		"archived": func(c *cluster, key string) {
+			for _, b := range c.brokers {
+				b.store.SetFaults(func(r objstore.Request) objstore.Fault {
+					if r.Op == objstore.OpGet && r.Key == key {
+						return objstore.Fault{Err: objstore.ErrArchived}
+					}
+					return objstore.Fault{}
+				})
+			}
+		},
 		"cut short": func(c *cluster, key string) {
 			content, _ := c.store.Bytes(key)
 			c.store.SetBytes(key, content[:len(content)-2])
