@@ -164,6 +164,9 @@ func read[T any](ctx context.Context, store objstore.Store, key string, decode f
 
 func readOnce[T any](ctx context.Context, store objstore.Store, key string, decode func([]byte) (*T, error)) (*T, error) {
 	body, err := store.Get(ctx, key, 0, -1)
+	if errors.Is(err, objstore.ErrArchived) {
+		return nil, fmt.Errorf("%w: %w", ErrUnreadable, err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -83,7 +83,7 @@ func TestALossNeedsTheUsersChoice(t *testing.T) {
 
 func TestATopicFromTheTrashHasItsSegmentsUnderItsFirstName(t *testing.T) {
 	first := tiered.Partition{Topic: "first", TopicID: metadata.UUID{1: 1}}
-	saved := &backup.Saved{Topic: backup.Topic{Name: "second", Settings: map[string]string{keyNameKey: "first"}}}
+	saved := &backup.Saved{Topic: backup.Topic{Name: "second", Settings: map[string]string{metadata.RemoteNameKey: "first"}}}
 	listed := &inventory.Inventory{Segments: []*inventory.Stored{{Key: inventory.Key{Partition: first}}}}
 	all := candidatesOf(&backup.Backup{Topics: map[metadata.UUID]*backup.Saved{first.TopicID: saved}}, listed)
 	if len(all) != 1 || all[0].name != "second" || len(all[0].stored[0]) != 1 {

@@ -24,7 +24,6 @@ const (
 	retentionBytesKey  = "retention.bytes"
 	minISRKey          = "min.insync.replicas"
 	protectionKey      = "deletion.protection"
-	keyNameKey         = metadata.RemoteNameKey
 )
 
 // The old cluster may have had elections and new producers after its last backup. Their records are not in the store, but its clients
