@@ -21,6 +21,8 @@ func (n *Node) backupOptions(p *tieredParts) backup.Options {
 		Replicas:   n.broker.replicas,
 		Groups:     n.broker.groups,
 		ShareState: n.broker.shares.manager.State,
+
+		GroupsImage: n.broker.groupSettings.Image,
 	}
 	return backup.Options{
 		Bucket:   n.tiering.bucket,

@@ -63,6 +63,13 @@ func (b Broker) shards(ctx context.Context, image *metadata.Image, topics map[st
 		}
 		sortGroups(shards[i].Groups)
 	}
+	// Offsets go with their topic. The last generation that has a topic must not lack them, so those of the last file stay.
+	after := b.GroupsImage()
+	for name, id := range topics {
+		if after.TopicByID(metadata.UUID(id)) == nil {
+			return nil, fmt.Errorf("topic %s was deleted while the offsets of groups were read", name)
+		}
+	}
 	return shards, lacks
 }
 

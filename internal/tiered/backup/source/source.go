@@ -24,6 +24,8 @@ type Broker struct {
 	Replicas   *replica.Manager
 	Groups     *group.Service
 	ShareState func(ctx context.Context, e sharestate.Event) sharestate.Result
+	// GroupsImage is the metadata of the coordinators, which get each change before Image shows it.
+	GroupsImage func() *metadata.Image
 }
 
 // Look returns what the broker sees now. It takes the metadata first, so the offsets are at least as new as the settings: a topic
