@@ -101,6 +101,8 @@ func (b *Broker) listOffset(
 	case err != nil:
 	case req.ReplicaID == debuggingReplica && p.Timestamp == replica.LatestTimestamp && isLeaderless(part):
 		found, err = part.LocalEnd()
+	case req.ReplicaID == debuggingReplica && p.Timestamp == replica.LatestTieredTimestamp && isLeaderless(part):
+		found, err = part.NewestCopy()
 	default:
 		found, err = part.ListOffset(p.Timestamp, isolation, p.CurrentLeaderEpoch)
 	}

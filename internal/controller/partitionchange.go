@@ -146,6 +146,8 @@ func (c *partitionChange) keepLastInISR() {
 	if len(c.isr) == 0 && (doubtful || !c.hasELR) {
 		c.isr = without(c.old.ISR, c.notLast)
 		doubtful = doubtful || slices.Contains(c.isr, c.unclean) && !c.staysInISR
+		// The leader has not said that it has all records of the remote tier.
+		doubtful = doubtful || c.old.RecoveryState == metadata.LeaderRecovering && c.isTiered()
 	}
 	switch {
 	case len(c.isr) == 0:

@@ -67,3 +67,9 @@ func checkRemoteLogConfig(topic string, old, next map[string]string) *apiError {
 	}
 	return nil
 }
+
+// isTiered reports whether the remote tier may have records of the partition. A leader that is RECOVERING compares its log with them.
+func (c *partitionChange) isTiered() bool {
+	topic := c.image.TopicByID(c.topic)
+	return topic != nil && config.IsTiered(c.image.Config(metadata.TopicConfig, topic.Name))
+}

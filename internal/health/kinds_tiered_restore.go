@@ -9,6 +9,8 @@ const (
 	RemoteClusterBehind  Kind = "remote_cluster_behind"
 	RemoteBackupFailing  Kind = "remote_backup_failing"
 	RestoreUnfinished    Kind = "restore_unfinished"
+	LeaderWaitsForStore  Kind = "leader_waits_for_store"
+	RemoteStartUnknown   Kind = "remote_start_unknown"
 )
 
 func restoreKinds() []Description {
@@ -42,5 +44,19 @@ func restoreKinds() []Description {
 		Patience: 10 * time.Minute,
 		Summary:  "The restore of a topic from the remote store has begun and has not ended, so retention does not work on it.",
 		Advice:   "Run gregor tiered restore --execute again. It goes on where it has stopped.",
+	}, {
+		Kind:     LeaderWaitsForStore,
+		Severity: Error,
+		Patience: 10 * time.Second,
+		Summary:  "A partition serves nobody, because the remote store may have records that its new leader lacks.",
+		Advice: "Repair the store, and give all partitions of __remote_log_metadata leaders, with gregor recover if their disks are lost. " +
+			"To give up the remote records that cannot be read now, set remote.log.recovery.timeout.ms=0 for the topic, and remove that afterwards.",
+	}, {
+		Kind:     RemoteStartUnknown,
+		Severity: Warning,
+		Patience: time.Minute,
+		Summary:  "The files of a replica do not prove where its log starts. Its remote records and its copies may have to wait until the store tells.",
+		Advice: "Repair the store, and give all partitions of __remote_log_metadata leaders. " +
+			"To give up the remote records, run kafka-delete-records with the earliest local offset.",
 	}}
 }

@@ -102,6 +102,7 @@ func Open(o Options) (*Log, error) {
 	l.remote.copied.Store(-1)
 	err := l.load()
 	if err == nil {
+		l.doubtLoadedStart()
 		err = l.trySaveSuspicion()
 	}
 	if err == nil {
@@ -166,6 +167,9 @@ func (l *Log) Config() *Config { return l.config.Load() }
 func (l *Log) SetConfig(c *Config) {
 	if c.FlushMs != math.MaxInt64 && l.o.flushMs != nil {
 		l.o.flushMs.Store(true)
+	}
+	if !c.provisional && !c.Tiering.Enabled {
+		l.remote.doubted.Store(false)
 	}
 	switched := l.config.Swap(c).Tiering.Enabled != c.Tiering.Enabled
 	if switched || l.changesRemotePart(c) {

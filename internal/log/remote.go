@@ -58,10 +58,20 @@ type RemoteState struct {
 	End       int64        // the offset after the last remote record, where the local records begin
 	Epochs    []EpochStart // of the records below End
 	Producers []byte       // the producer snapshot at End
+	Committed []int64      // the producers whose transactions are open at End, and are known to have been committed later
 
 	// LacksBelow is for the replica that drops its records: the remote tier lacks the one before this offset, and has all of its later
 	// ones. It is 0 if the remote tier lacks none.
 	LacksBelow int64
+}
+
+// Resumption says how a leader goes on whose log was compared with the remote tier. The zero value leaves the log as it is.
+type Resumption struct {
+	After    *RemoteState // not nil: it replaces the log
+	KeepFrom int64        // the replaced records from this offset on are set aside
+
+	DecidedBelow int64   // the transactions that began below this offset have ended, even if the log lacks their markers
+	Committed    []int64 // the producers that are known to have committed those
 }
 
 // RemoteRead asks for records below the local start of a log.

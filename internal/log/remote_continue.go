@@ -156,6 +156,10 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []epochEntry) error {
 		}
 		l.addSnapshot(state.End)
 	}
+	l.remote.overruled.Store(0)
+	if state.End > min(state.Start, l.start.Load()) { // a truncation to the start, or below it, proves nothing about that
+		l.remote.doubted.Store(false)
+	}
 	if state.Start < state.End {
 		l.remote.possible.Store(true)
 		l.remote.confirmed.Store(true)

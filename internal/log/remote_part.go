@@ -17,6 +17,9 @@ type remotePart struct {
 	possible  atomic.Bool
 	confirmed atomic.Bool
 
+	doubted   atomic.Bool  // see StartInDoubt
+	overruled atomic.Int64 // see OverruledStart
+
 	noting sync.Mutex // guards noted and its file; taken after mu
 	noted  []byte     // the content of the note; nil if there is no file
 

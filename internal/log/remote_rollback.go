@@ -6,8 +6,7 @@ import "slices"
 // its leader, and it writes that start into Kafka's files. The records below it are still in the remote tier, so the note wins.
 //
 // Apache Kafka leaves the same files when it has deleted all remote records. Its stop also removes the lock file, which makes the directory
-// foreign. After its crash the start comes out too low. The leader raises it again if the catalog has the deletions under epochs that the
-// note knows, and otherwise reports the records as missing.
+// foreign. After its crash the start comes out too low. The catalog then decides: see remote_doubt.go.
 
 // mayHaveRunWithoutTiering reports whether such a version may have raised the start since the note was written. base is that of the first
 // segment.

@@ -15,7 +15,7 @@ import (
 // destroys records, while one that is too low only shows deleted records for a while. A log without tiered storage starts at its
 // first segment or later; a log with it must never conclude that from its files. Only these raise its start:
 //
-//   - DeleteRecordsBefore, SetStartOffset, FollowStart, TruncateFullyAndStartAt and ContinueAfter, to the offset that the caller names;
+//   - DeleteRecordsBefore, SetStartOffset, FollowStart, SettleStart, TruncateFullyAndStartAt and ContinueAfter, to the offset that the caller names;
 //   - retention.ms and retention.bytes, while copying is disabled and the log has no remote part;
 //   - remote.log.delete.on.disable.
 //
@@ -51,6 +51,7 @@ func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 	l.remote.noted = b
 	l.remote.possible.Store(true)
 	l.remote.confirmed.Store(note.confirmed)
+	l.rememberKafkaStart()
 	l.applyRemoteNote(note, list[0].base)
 	return nil
 }
@@ -178,7 +179,7 @@ func (l *Log) lowerRemoteNote() error {
 
 // writeRemoteNote writes the note unless the file has that content. noting is held.
 func (l *Log) writeRemoteNote(start, base int64) error {
-	note := remoteNote{start: start, base: base, confirmed: l.remote.confirmed.Load(), epochs: l.epochs.entries()}
+	note := remoteNote{start: start, base: base, confirmed: l.remote.confirmed.Load() && !l.StartInDoubt(), epochs: l.epochs.entries()}
 	b := note.encode()
 	if bytes.Equal(b, l.remote.noted) {
 		return nil

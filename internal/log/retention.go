@@ -21,6 +21,9 @@ func (l *Log) DeleteRecordsBefore(offset int64) (newStart int64, err error) {
 	if err := l.raiseStart(offset); err != nil {
 		return 0, err
 	}
+	if offset == l.start.Load() && l.StartInDoubt() {
+		return offset, l.confirmStart()
+	}
 	return l.start.Load(), nil
 }
 
@@ -99,6 +102,7 @@ func (l *Log) moveStart(offset int64) bool {
 	}
 	l.epochs.truncateFromStart(offset)
 	l.start.Store(offset)
+	l.remote.doubted.Store(false)
 	for {
 		hw := l.highWatermark.Load()
 		if hw >= offset || l.highWatermark.CompareAndSwap(hw, offset) {

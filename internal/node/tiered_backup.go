@@ -3,12 +3,10 @@ package node
 import (
 	"context"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/settings"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/backup/source"
-	"gregor/internal/tiered/resume"
 )
 
 // This file has the parts of a broker for the backup in the remote tier, and for a restore from it.
@@ -34,36 +32,6 @@ func (n *Node) backupOptions(p *tieredParts) backup.Options {
 		Log:      n.logs.Part("tiered"),
 		Board:    &n.problems,
 	}
-}
-
-func (n *Node) resumeOptions(p *tieredParts) resume.Options {
-	return resume.Options{
-		Image:   n.tiering.image.Load,
-		Waiting: n.leadersAwaitingRestore,
-		Catalog: p.feed,
-		StateAt: p.reader.StateAt,
-		Log:     n.logs.Part("tiered"),
-		Board:   &n.problems,
-	}
-}
-
-func (n *Node) leadersAwaitingRestore(topic *metadata.Topic) []resume.Leader {
-	var leaders []resume.Leader
-	for i, state := range topic.Partitions {
-		if state.Leader != n.NodeID() {
-			continue
-		}
-		p, err := n.broker.replicas.PartitionByID(topic.ID, int32(i))
-		if err != nil {
-			continue
-		}
-		epoch := p.Leadership().Epoch
-		l := p.Log()
-		if l != nil && p.AwaitsRestore() {
-			leaders = append(leaders, resume.Leader{Log: l, Continue: func(s log.RemoteState) error { return p.ContinueAfter(s, epoch) }})
-		}
-	}
-	return leaders
 }
 
 // startBackup starts the backup, and the leaders' part of a restore.

@@ -155,5 +155,7 @@ func hasRemoteTopic(image *metadata.Image, name string) bool {
 // Role implements [tasks.Replica].
 func (r taskReplica) Role() tasks.Role {
 	leadership := r.Leadership()
-	return tasks.Role{Leads: leadership.Leads, Epoch: leadership.Epoch, Restoring: r.Config().Restoring}
+	l := r.Log()
+	unsettled := r.Waits() != nil || l != nil && l.StartInDoubt()
+	return tasks.Role{Leads: leadership.Leads, Epoch: leadership.Epoch, Restoring: r.Config().Restoring || unsettled}
 }

@@ -14,6 +14,6 @@
 //	quorum.go     new metadata on a controller
 //	zookeeper.go  new metadata in ZooKeeper
 //	oldercopy.go  accepting an older copy of a broker's directory
-//	elections.go  leaders for partitions whose replicas are gone
+//	elections.go  leaders for partitions whose replicas are gone; elections_store.go: what the remote store has of them
 //	setaside.go   removing what was set aside
 package recovery

@@ -56,6 +56,7 @@ type replica struct {
 	state  logState
 	epoch  int32 // of its last record; -1 if it has none
 	end    int64
+	store  storeCopy // as its broker knows it
 }
 
 func (r replica) String() string {
@@ -140,7 +141,13 @@ func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
 	add(&plan.Next, "Reset the consumer groups that had read beyond the new end of a partition: "+
 		"gregor consumer-groups --bootstrap-server HOST:PORT --group GROUP --topic TOPIC:PARTITION --reset-offsets --to-offset OFFSET --execute")
 	add(&plan.Next, "A replica that comes back follows the new leader, and sets aside the committed records that the leader lacks.")
-	plan.execute = func(ctx context.Context, w io.Writer) error { return o.elect(ctx, via, electable, w) }
+	plan.execute = func(ctx context.Context, w io.Writer) error {
+		if err := o.elect(ctx, via, electable, w); err != nil {
+			return err
+		}
+		o.awaitContinuations(ctx, cluster.Brokers, electable, w)
+		return nil
+	}
 	return plan, nil
 }
 
@@ -185,28 +192,55 @@ func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions 
 	return partitions, nil
 }
 
-// askForLogs asks a running broker where its replicas of the partitions end.
+// The timestamps with which ListOffsets asks for the ends of a log, and for the last record in the remote store.
+const (
+	latest       = -1
+	earliest     = -2
+	latestTiered = -5
+)
+
+// askForLogs asks a running broker where its replicas of the partitions end, and their copies in the remote store.
 func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless) error {
-	const debuggingReplica, latest = -2, -1 // such a client may ask a replica that does not lead
+	err := o.listOffsets(ctx, b, partitions, latest, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+		switch answer.ErrorCode {
+		case 0:
+			r.state, r.epoch, r.end = logPresent, answer.LeaderEpoch, answer.Offset
+		case kerr.LogDirNotFound.Code:
+			r.state = logLost
+		case kerr.KafkaStorageError.Code:
+			r.state = logUnreadable
+		default:
+			r.state = logUnknown
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return o.askForCopies(ctx, b, partitions)
+}
+
+// listOffsets asks a broker about those of the partitions of which it has replicas, and calls take with each answer.
+func (o ElectionOptions) listOffsets(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless, timestamp int64,
+	take func(*leaderless, *replica, kmsg.ListOffsetsResponseTopicPartition),
+) error {
+	const debuggingReplica = -2 // such a client may ask a replica that does not lead
 	type key struct {
 		topic string
 		id    int32
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = debuggingReplica
-	asked := map[key]*replica{}
+	asked := map[key]*leaderless{}
 	for _, p := range partitions {
-		i := slices.IndexFunc(p.replicas, func(r replica) bool { return r.broker == b.NodeID })
-		if i < 0 {
+		if p.replicaOn(b.NodeID) == nil {
 			continue
 		}
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.topic})
 		}
 		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p.id, CurrentLeaderEpoch: -1, Timestamp: latest, MaxNumOffsets: 1})
-		p.replicas[i].state = logUnknown
-		asked[key{p.topic, p.id}] = &p.replicas[i]
+		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p.id, CurrentLeaderEpoch: -1, Timestamp: timestamp, MaxNumOffsets: 1})
+		asked[key{p.topic, p.id}] = p
 	}
 	if len(asked) == 0 {
 		return nil
@@ -216,18 +250,18 @@ func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponse
 		return err
 	}
 	for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
-		for _, p := range t.Partitions {
-			r := asked[key{t.Topic, p.Partition}]
-			switch {
-			case r == nil:
-			case p.ErrorCode == 0:
-				r.state, r.epoch, r.end = logPresent, p.LeaderEpoch, p.Offset
-			case p.ErrorCode == kerr.LogDirNotFound.Code:
-				r.state = logLost
-			case p.ErrorCode == kerr.KafkaStorageError.Code:
-				r.state = logUnreadable
+		for _, answer := range t.Partitions {
+			if p := asked[key{t.Topic, answer.Partition}]; p != nil {
+				take(p, p.replicaOn(b.NodeID), answer)
 			}
 		}
+	}
+	return nil
+}
+
+func (p *leaderless) replicaOn(broker int32) *replica {
+	if i := slices.IndexFunc(p.replicas, func(r replica) bool { return r.broker == broker }); i >= 0 {
+		return &p.replicas[i]
 	}
 	return nil
 }
@@ -242,6 +276,9 @@ func describeElection(plan *Plan, p *leaderless) bool {
 			absent = append(absent, r.broker)
 		}
 	}
+	if s := p.store(); s.state != noStore {
+		states = append(states, s.String())
+	}
 	found := fmt.Sprintf("%s has no leader: %s.", p, strings.Join(states, "; "))
 	w := p.winner()
 	if w == nil {
@@ -250,6 +287,9 @@ func describeElection(plan *Plan, p *leaderless) bool {
 	}
 	add(&plan.Found, "%s", found)
 	instead := "If a broker can be started or a disk mounted, do that instead."
+	if describeContinuation(plan, p, w, instead) {
+		return true
+	}
 	switch {
 	case w.state == logLost:
 		add(&plan.Steps, "Give %s up: broker %d leads it with an empty log.", p, w.broker)

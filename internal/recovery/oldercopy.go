@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gregor/internal/config"
 	"gregor/internal/membership"
+	"gregor/internal/metadata"
 	"gregor/internal/recovery/rebuild"
 )
 
@@ -56,6 +58,9 @@ func (r *recovery) onlyReplicas(d *rebuild.Directory, current *rebuild.Copy) (lo
 				if l.TopicID == t.ID && int(l.Partition) == i {
 					loss = fmt.Sprintf("the records from offset %d on, if there were any", l.EndOffset)
 				}
+			}
+			if config.IsTiered(current.Image.Config(metadata.TopicConfig, t.Name)) {
+				loss += "; it gets those back that " + metadata.RemoteLogTopic + " lists in the remote store"
 			}
 			add(&losses, "%s-%d: %s.", t.Name, i, loss)
 		}

@@ -87,7 +87,7 @@ func (a *appendArgs) to(ld *leader) (log.AppendInfo, error) {
 // checkRestored lets only markers pass during a restore, which aborts the transactions whose markers were not copied.
 func (a *appendArgs) checkRestored(ld *leader) error {
 	if a.marker != nil {
-		return ld.checkContinued()
+		return nil
 	}
 	return ld.p.checkWritable()
 }

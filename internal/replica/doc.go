@@ -33,7 +33,8 @@
 //	setaside.go                                      which records need not be set aside, or stay so
 //	follower_hole.go                                 a log from which segments were removed by hand
 //	tier.go, tier_read.go                            tiered storage: the replicas that have it; reads and offsets below the local start
-//	follower_tier.go, tier_restore.go                a follower, or the leader of a restored topic, continues after remote records
+//	follower_tier.go, tier_resume.go                 a follower, or a leader that lacks them, continues after remote records
+//	tier_restore.go                                  what clients may do during a restore
 //	quota.go, throttle.go, read_nearest.go           limits of replication; reads from the nearest replica
 //	stalls.go                                        reassignments that make no progress
 //	movedir.go, movedir_copy.go, movedir_switch.go   moves between log directories

@@ -43,7 +43,7 @@ func (ld *leader) expand(now time.Time, todo *effects) {
 
 // shrink proposes an ISR without lagging followers. ld.mu is held.
 func (ld *leader) shrink(now time.Time, todo *effects) {
-	if ld.proposed != nil || ld.resigned || len(ld.isr) == 1 {
+	if ld.proposed != nil || ld.resigned || len(ld.isr) == 1 || ld.wait.Load() != nil {
 		return
 	}
 	end, lag := ld.log.EndOffset(), ld.p.manager.lag()
@@ -60,7 +60,7 @@ func (ld *leader) shrink(now time.Time, todo *effects) {
 
 // propose stores a change of the ISR, which the caller then submits. ld.mu is held.
 func (ld *leader) propose(isr []int32, grows bool) *proposal {
-	if ld.p.manager.o.Alter == nil {
+	if ld.p.manager.o.Alter == nil || ld.wait.Load() != nil { // each proposal says that the leader has recovered
 		return nil
 	}
 	pr := &proposal{ld: ld, isr: isr, partitionEpoch: ld.partitionEpoch, grows: grows, progress: ld.progress(isr)}
@@ -83,6 +83,7 @@ func (ld *leader) accepted(pr *proposal, isr []int32, leaderEpoch, partitionEpoc
 	ld.mu.Lock()
 	if ld.proposed == pr && !ld.resigned && leaderEpoch == ld.epoch && partitionEpoch >= ld.partitionEpoch {
 		ld.proposed = nil
+		ld.recovering = false
 		ld.partitionEpoch = partitionEpoch
 		now := ld.now()
 		ld.progressAccepted(pr, partitionEpoch, now)

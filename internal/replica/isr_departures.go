@@ -38,7 +38,7 @@ func (ds *departures) holdCommits() bool { return ds.unmarked && !ds.answered }
 
 // owesProgress reports whether the controller needs a proposal, even if the ISR does not change. ld.mu is held.
 func (ld *leader) owesProgress() bool {
-	return ld.departures.lacksEnd || ld.departures.unmarked && len(ld.isr) >= ld.minISR()
+	return ld.recovering || ld.departures.lacksEnd || ld.departures.unmarked && len(ld.isr) >= ld.minISR()
 }
 
 // tellProgress proposes the unchanged ISR if that is due. ld.mu is held.

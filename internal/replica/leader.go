@@ -19,7 +19,7 @@ type leader struct {
 	start int64 // log end when the epoch began
 
 	leadership *leadership
-	continued  atomic.Bool // a restore has said where the log goes on: see tier_restore.go
+	wait       atomic.Pointer[Wait] // not nil: it serves nobody yet, see tier_resume.go
 
 	mu             sync.Mutex
 	partitionEpoch int32
@@ -31,6 +31,7 @@ type leader struct {
 	acks           ackQueue
 	deletions      ackQueue // DeleteRecords that wait for the followers' log starts
 	flushes        ackQueue // acks=1 that wait for the disk (flush.messages=1)
+	recovering     bool     // the metadata says so, and would make the next leader of this tiered partition wait too
 	resigned       bool
 	last           int64 // high watermark when it resigned
 	seenEnd        int64 // log end at the last check for lagging followers
@@ -67,6 +68,7 @@ func (ld *leader) do(c *effects) {
 func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 	ld := &leader{p: p, epoch: m.LeaderEpoch, start: l.EndOffset(), seenEnd: l.EndOffset(), partitionEpoch: -1, remote: make(map[int32]*remoteReplica)}
 	ld.log.store(l)
+	ld.wait.Store(p.waitFor(l, m))
 	ld.leadership = &leadership{}
 	ld.leadership.newest.Store(ld)
 	ld.update(m)
@@ -87,6 +89,7 @@ func (ld *leader) update(m *metadata.Partition) {
 	ld.partitionEpoch = m.PartitionEpoch
 	ld.replicas = m.Replicas
 	ld.departures = departuresOf(m)
+	ld.recovering = m.RecoveryState == metadata.LeaderRecovering && ld.p.hasTier()
 	ld.setISR(m.ISR)
 	ld.assign(m)
 	ld.mu.Unlock()
@@ -98,7 +101,7 @@ func (ld *leader) setISR(isr []int32) {
 		isr = append(slices.Clip(isr), ld.p.nodeID)
 	}
 	ld.isr = isr
-	if len(isr) < len(ld.replicas) {
+	if len(isr) < len(ld.replicas) || ld.recovering {
 		ld.p.manager.watch(ld)
 	}
 }

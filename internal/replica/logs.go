@@ -48,6 +48,11 @@ func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 			return nil, err
 		}
 	}
+	if p.LogLost() && p.hasTier() && mp.Leader == m.o.NodeID && l.EndOffset() == 0 {
+		if err := l.DoubtStart(); err != nil {
+			return nil, err
+		}
+	}
 	m.losses.forget(p)
 	if metadata.UUID(l.TopicID()).IsZero() && !p.id.IsZero() {
 		if err := l.AssignTopicID(p.id); err != nil {

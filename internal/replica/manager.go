@@ -26,8 +26,10 @@ type TopicConfig struct {
 
 	LeaderThrottled, FollowerThrottled Throttled
 
-	// Restoring says that the topic is being restored from the remote tier: see [Partition.ContinueAfter].
+	// Restoring says that the topic is being restored from the remote tier: see tier_restore.go.
 	Restoring bool
+	// TierTimeout is remote.log.recovery.timeout.ms, which limits a [Wait]; negative: no limit.
+	TierTimeout time.Duration
 
 	// Validation is nil unless records must name a registered schema. The Manager sets it, also if other settings are invalid.
 	Validation *metadata.Validation

@@ -40,7 +40,12 @@ func follow(l, f *log.Log) error {
 		}
 	}
 	if start := l.StartOffset(); start > f.StartOffset() {
-		return f.SetStartOffset(start)
+		if err := f.SetStartOffset(start); err != nil {
+			return err
+		}
+	}
+	if l.StartInDoubt() {
+		return f.DoubtStart()
 	}
 	return nil
 }

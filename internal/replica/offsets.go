@@ -56,6 +56,9 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 		return noOffset, err
 	}
 	l := ld.log.load()
+	if (timestamp == EarliestTimestamp || timestamp >= 0) && l.StartInDoubt() {
+		return noOffset, p.startInDoubt()
+	}
 	switch timestamp {
 	case EarliestTimestamp:
 		start := l.StartOffset()

@@ -93,7 +93,8 @@ func (p *Partition) Leader() (id, epoch int32) {
 
 // Leadership says whether this broker leads a partition, for those who keep state from one leader epoch to the next.
 type Leadership struct {
-	Leads bool // also between two epochs in which it leads; Epoch is then the earlier one
+	// Leads also holds between two epochs in which it leads; Epoch is then the earlier one. It is false during a [Wait].
+	Leads bool
 	Epoch int32
 	// Term changes when the replica learns of another leader. The same term does not prove that there was none: one step of the
 	// metadata may contain several elections.
@@ -104,9 +105,9 @@ type Leadership struct {
 func (p *Partition) Leadership() Leadership {
 	r := p.role.Load()
 	if r.continues != nil {
-		return Leadership{Leads: !p.isDeposed(r.continues), Epoch: r.continues.epoch, Term: r.otherLeaders}
+		return Leadership{Leads: !p.isDeposed(r.continues) && r.continues.wait.Load() == nil, Epoch: r.continues.epoch, Term: r.otherLeaders}
 	}
-	return Leadership{Leads: r.leaderID == p.nodeID && !p.isDeposed(r.leader), Epoch: r.leaderEpoch, Term: r.otherLeaders}
+	return Leadership{Leads: r.leaderID == p.nodeID && !p.isDeposed(r.leader) && r.waits() == nil, Epoch: r.leaderEpoch, Term: r.otherLeaders}
 }
 
 // StartOffset is where the log starts; -1 if its directory is offline.
@@ -142,6 +143,9 @@ func (p *Partition) lead(epoch int32) (*leader, error) {
 	}
 	if r.leader == nil {
 		return nil, p.errorf(ErrNotLeader)
+	}
+	if r.waits() != nil {
+		return nil, fmt.Errorf("%w: %s is being compared with the remote tier", ErrNotLeader, p.subject())
 	}
 	if err := p.checkDisk(); err != nil {
 		return nil, err

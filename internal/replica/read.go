@@ -95,8 +95,15 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 			return ReadResult{}, err
 		}
 	}
+	startInDoubt := ld.log.load().StartInDoubt() // before the start, which changes first
 	res := ReadResult{LogStartOffset: ld.log.StartOffset(), LastStableOffset: ld.log.LastStableOffset(), HighWatermark: ld.log.HighWatermark()}
 	res.LastStableOffset = min(res.LastStableOffset, res.HighWatermark)
+	if startInDoubt {
+		if o.Offset < res.LogStartOffset {
+			return ReadResult{}, p.startInDoubt()
+		}
+		res.LogStartOffset = 0 // followers would take it over
+	}
 	if o.LastFetchedEpoch != NoEpoch {
 		if d, err := ld.diverging(o.Offset, o.LastFetchedEpoch); err != nil || d != nil {
 			res.Diverging = d

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"gregor/internal/log"
+	"gregor/internal/metadata"
 )
 
 // Tier is the remote tier of the logs (KIP-405): it has the records between the start of a log and its local start.
@@ -23,6 +24,8 @@ type Tier interface {
 	// LostEnd looks at the copies of the records between two offsets, which have the given leader epochs. It returns the offset after
 	// the last record whose copy is lost; 0 if there is none.
 	LostEnd(ctx context.Context, l *log.Log, epochs []log.EpochStart, from, end int64) (int64, error)
+	// Newest returns the newest record of any lineage that is known to be copied; offset -1 if there is none. It never waits.
+	Newest(topic string, id metadata.UUID, index int32) (offset int64, epoch int32, err error)
 }
 
 // tier returns the remote tier, or an error on a broker without one.
@@ -62,7 +65,7 @@ func (p *Partition) isTiered() bool {
 		return false
 	}
 	c := p.config.Load().Log
-	if c != nil && (c.Tiering.Enabled || c.Tiering.DeleteOnDisable) {
+	if c != nil && (c.Tiering.Enabled || c.Tiering.DeleteOnDisable) || p.Waits() != nil {
 		return true
 	}
 	l := p.log.Load()

@@ -234,10 +234,10 @@ func TestRestoredPartitionServesWhenItsISRHasContinued(t *testing.T) {
 	w.must(err)
 	newer := state
 	newer.Epochs = []log.EpochStart{{Epoch: 5}}
-	if p.ContinueAfter(newer, 5) == nil || !p.AwaitsRestore() {
+	if p.Resume(log.Resumption{After: &newer}, 5) == nil || p.Waits() == nil {
 		t.Fatal("the leader continues after records of its own epoch")
 	}
-	w.must(p.ContinueAfter(state, 5))
+	w.must(p.Resume(log.Resumption{After: &state}, 5))
 	wantReads("before the follower has continued", ErrNotLeader)
 	w.settle()
 	wantReads("during the rest of the restore", nil)
@@ -245,7 +245,7 @@ func TestRestoredPartitionServesWhenItsISRHasContinued(t *testing.T) {
 	_, err = p.AppendMarker(log.Marker{ProducerID: tieredProducer}, NoEpoch)
 	w.must(err)
 
-	w.must(p.ContinueAfter(state, 5)) // a repetition drops nothing
+	w.must(p.Resume(log.Resumption{After: &state}, 5)) // a repetition drops nothing
 	w.publish(config("t", "remote.log.restore", ""))
 	w.fillTo(1, 6)
 	w.settle()

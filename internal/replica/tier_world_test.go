@@ -131,6 +131,8 @@ func (t *fakeTier) StateAt(ctx context.Context, _ *log.Log, offset int64, epoch 
 	return log.RemoteState{}, errors.Join(t.err, fmt.Errorf("no segment has offset %d in epoch %d", offset, epoch))
 }
 
+func (t *fakeTier) Newest(string, metadata.UUID, int32) (int64, int32, error) { return -1, -1, t.err }
+
 // configureTiering applies the settings of tiered storage. Local retention deletes all that is copied.
 func configureTiering(c *TopicConfig, overrides map[string]string) {
 	c.Restoring = overrides["remote.log.restore"] != ""

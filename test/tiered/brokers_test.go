@@ -79,29 +79,28 @@ func replaceBroker(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 }
 
-// uncleanElection: the store keeps segments with records that an election has lost. Nobody gets these, and no replica continues after them.
+// uncleanElection: a replica that is behind the store continues after it. The old leader returns with more, and follows.
 func uncleanElection(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "unclean", firstTwo)
 	p.offload()
-	survivors := p.records
 	must(t, c.broker(2).Stop())
-	p.offload()
+	copied := p.offload()
 	must(t, c.broker(1).Stop())
 	c.broker(2).Restart(t)
 	kit.Eventually(t, func() error {
 		results, err := p.admin.ElectLeaders(kit.Context(t), kadm.ElectLiveReplica, kadm.TopicsSet{p.name: {0: {}}})
 		return errors.Join(err, results[p.name][0].Err)
 	})
-	p.records = survivors[:someSegments:someSegments]
+	p.records = p.records[:copied:copied]
 	p.began = p.began.Add(10 * time.Minute)
 	p.newProducer()
 	c.broker(1).Restart(t)
 	p.offload()
 	p.wantRecordsFrom(0)
 
-	first, err := p.lookUp(p.records[someSegments].Timestamp.UnixMilli())
-	if err != nil || first.Offset != someSegments || first.LeaderEpoch == 0 {
-		t.Errorf("the first record of the new leader is found as %+v, %v; want offset %d in a later epoch", first, err, someSegments)
+	first, err := p.lookUp(p.records[copied].Timestamp.UnixMilli())
+	if err != nil || first.Offset != copied || first.LeaderEpoch == 0 {
+		t.Errorf("the first record of the new leader is found as %+v, %v; want offset %d in a later epoch", first, err, copied)
 	}
 	c.awaitWhole(t)
 	for _, broker := range []int32{1, 3} {

@@ -83,9 +83,18 @@ func (inv *Inventory) Find(key Key) *Stored {
 }
 
 // Take lists the prefix of a bucket.
-func Take(ctx context.Context, bucket *layout.Bucket) (inv *Inventory, err error) {
+func Take(ctx context.Context, bucket *layout.Bucket) (*Inventory, error) {
+	return takeBelow(ctx, bucket, bucket.Prefix())
+}
+
+// OfPartition lists the objects of one partition.
+func OfPartition(ctx context.Context, bucket *layout.Bucket, p tiered.Partition) (*Inventory, error) {
+	return takeBelow(ctx, bucket, fmt.Sprintf("%s%d/", bucket.TopicPrefix(p.Topic, p.TopicID), p.Index))
+}
+
+func takeBelow(ctx context.Context, bucket *layout.Bucket, below string) (inv *Inventory, err error) {
 	err = Retry(ctx, func() error {
-		inv, err = take(ctx, bucket)
+		inv, err = take(ctx, bucket, below)
 		return err
 	})
 	if err != nil {
@@ -94,11 +103,11 @@ func Take(ctx context.Context, bucket *layout.Bucket) (inv *Inventory, err error
 	return inv, nil
 }
 
-func take(ctx context.Context, bucket *layout.Bucket) (*Inventory, error) {
+func take(ctx context.Context, bucket *layout.Bucket, below string) (*Inventory, error) {
 	inv := &Inventory{byKey: map[Key]*Stored{}}
 	var otherPrefixes []string
 	var last tiered.Partition
-	for object, err := range bucket.Store().List(ctx, bucket.Prefix()) {
+	for object, err := range bucket.Store().List(ctx, below) {
 		if err != nil {
 			return nil, err
 		}

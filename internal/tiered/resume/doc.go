@@ -1,5 +1,13 @@
-// Package resume is the brokers' part of a restore. A restored topic is created empty, after its segments were written to the
-// catalog. The leader of each partition then continues its log after the last of those segments.
+// Package resume compares a log that may be incomplete with the remote store, which counts as one of its replicas (decision 42).
 //
-//	resume.go  finds the leaders that wait, and where they go on
+// After a restore, a recovery or an unclean election the leader waits. If the store has a newer record than its log, it continues after
+// the last copied segment. A replica whose start is in doubt does not wait, and gets the right start in the background.
+//
+//	options.go  the parts that it works with
+//	resume.go   one job for each replica that has a question; retries, timeouts and problems
+//	history.go  pure: which record is the newest, and where a history starts
+//	end.go      where a waiting leader goes on
+//	start.go    where a log starts whose files cannot tell
+//	store.go    lists a partition's objects, and records the segments that the catalog has lost
+//	shared.go   one request to the store for many partitions
 package resume

@@ -1,64 +1,49 @@
 package resume
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
 	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/log"
-	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
 
 const (
-	partitionsAtOnce = 16
+	partitionsAtOnce = 16 // that use the store
 	firstPause       = 50 * time.Millisecond
-	longestPause     = 5 * time.Second
-	attemptTimeout   = 2 * time.Minute
+	longestPause     = 2 * time.Second
+	// shortWait is how long a source may be silent before the other one is tried.
+	shortWait = 3 * time.Second
+	// lastAttempt is how long a leader still tries when its timeout has passed.
+	lastAttempt = 10 * time.Second
+	// requestTimeout ends a request that hangs. An attempt as a whole has no limit, because a partition may have any number of segments.
+	requestTimeout = 2 * time.Minute
 )
 
-// Leader is a partition that this broker leads, and that waits for Continue.
-type Leader struct {
-	Log      tiered.Log
-	Continue func(log.RemoteState) error
-}
-
-// Catalog has the remote segments of the cluster.
-type Catalog interface {
-	Sync(ctx context.Context, p tiered.Partition) error
-	View(p tiered.Partition) (catalog.View, error)
-}
-
-// Options are the parts of a broker that a Resumer needs.
-type Options struct {
-	Image func() *metadata.Image
-	// Waiting returns the leaders of a topic that wait.
-	Waiting func(topic *metadata.Topic) []Leader
-	Catalog Catalog
-	// StateAt returns the state after the finished segment that has an offset in an epoch.
-	StateAt func(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error)
-
-	Log   *slog.Logger
-	Board *health.Board
-}
-
-// Resumer continues the logs of restored topics.
+// Resumer answers the questions of the replicas of a broker.
 type Resumer struct {
 	o        Options
 	wake     chan struct{}
+	slots    chan struct{}
+	claim    *shared[struct{}]
+	starts   *shared[[]SavedStart]
 	problems health.Board
 }
 
 // New returns a Resumer. It starts nothing.
-func New(o Options) *Resumer { return &Resumer{o: o, wake: make(chan struct{}, 1)} }
+func New(o Options) *Resumer {
+	r := &Resumer{o: o, wake: make(chan struct{}, 1), slots: make(chan struct{}, partitionsAtOnce)}
+	r.claim = newShared(r.findClaim, shortWait)
+	r.starts = newShared(o.SavedStarts, requestTimeout)
+	return r
+}
 
-// Wake says that the replicas have taken new metadata. It does not block.
+// Wake says that the questions or the restores may have changed. It does not block.
 func (r *Resumer) Wake() {
 	select {
 	case r.wake <- struct{}{}:
@@ -66,150 +51,154 @@ func (r *Resumer) Wake() {
 	}
 }
 
-// Run works until ctx ends.
+// Run works until ctx ends. Each question has a goroutine, so that no partition waits for the trouble of another one.
 func (r *Resumer) Run(ctx context.Context) {
 	defer r.o.Board.Watch(r.problems.ReportTo)()
-	pause := firstPause
-	var restoring map[string]error
+	var running sync.WaitGroup
+	defer running.Wait()
+	var jobs map[Question]context.CancelFunc
+	var restoring map[string]bool
 	for ctx.Err() == nil {
-		restoring = r.report(restoring, r.resumeAll(ctx))
-		// While a topic is being restored it looks again by itself: a replica may get its log later than its metadata.
-		var again <-chan time.Time
-		if len(restoring) > 0 {
-			again = time.After(pause)
-			pause = min(2*pause, longestPause)
-		}
+		jobs = r.updateJobs(ctx, &running, jobs)
+		restoring = r.reportRestores(restoring)
+		clock.Sleep(ctx, firstPause) // the next changes often follow at once
 		select {
-		case <-again:
 		case <-r.wake:
-			pause = firstPause
-			clock.Sleep(ctx, firstPause) // the next changes often follow at once
 		case <-ctx.Done():
 		}
 	}
 }
 
-func (r *Resumer) report(before, now map[string]error) map[string]error {
-	for topic := range before {
-		if _, goesOn := now[topic]; !goesOn {
-			r.problems.Clear(health.RestoreUnfinished, topic)
+// updateJobs starts a job for each new question, and ends those whose questions are gone.
+func (r *Resumer) updateJobs(ctx context.Context, running *sync.WaitGroup, old map[Question]context.CancelFunc) map[Question]context.CancelFunc {
+	jobs := map[Question]context.CancelFunc{}
+	for _, q := range r.o.Questions() {
+		jobs[q] = old[q]
+		delete(old, q)
+		if jobs[q] == nil {
+			ctx, cancel := context.WithCancel(ctx)
+			jobs[q] = cancel
+			running.Go(func() { r.answer(ctx, q) })
 		}
 	}
-	for topic, err := range now {
-		detail := "the topic has the setting " + metadata.RestoreKey
-		if err != nil {
-			detail = err.Error()
+	for _, cancel := range old {
+		cancel()
+	}
+	return jobs
+}
+
+// reportRestores returns the topics that are being restored.
+func (r *Resumer) reportRestores(before map[string]bool) map[string]bool {
+	now := map[string]bool{}
+	image := r.o.Image()
+	for topic := range image.Topics() {
+		if _, isRestoring := image.Restoring(topic.Name); isRestoring {
+			now[topic.Name] = true
+			r.problems.Set(health.RestoreUnfinished, topic.Name, "the topic has the setting remote.log.restore")
 		}
-		if err != nil && before[topic] == nil {
-			r.o.Log.Warn("cannot continue a restored partition after its remote segments, and tries again", "error", err)
+	}
+	for topic := range before {
+		if !now[topic] {
+			r.problems.Clear(health.RestoreUnfinished, topic)
 		}
-		r.problems.Set(health.RestoreUnfinished, topic, detail)
 	}
 	return now
 }
 
-// resumeAll returns the topics that are being restored, each with one of the errors of its partitions.
-func (r *Resumer) resumeAll(ctx context.Context) map[string]error {
-	var (
-		mu      sync.Mutex
-		results = map[string]error{}
-		running sync.WaitGroup
-		slots   = make(chan struct{}, partitionsAtOnce)
-	)
-	note := func(topic string, err error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if results[topic] == nil {
-			results[topic] = err
-		}
-	}
-	image := r.o.Image()
-	for topic := range image.Topics() {
-		restore, isRestoring := image.Restoring(topic.Name)
-		if !isRestoring {
-			continue
-		}
-		note(topic.Name, nil)
-		for _, leader := range r.o.Waiting(topic) {
-			slots <- struct{}{}
-			running.Go(func() {
-				defer func() { <-slots }()
-				err := r.resume(ctx, leader, restore)
-				if ctx.Err() == nil {
-					note(topic.Name, err)
-				}
-			})
-		}
-	}
-	running.Wait()
-	return results
+// attempt is one try to answer a question.
+type attempt struct {
+	*Resumer
+	Question
+	name     tiered.Partition
+	began    time.Time
+	local    catalog.Lineage
+	syncWait time.Duration
+	hasSlot  bool
+	// manifests has what earlier attempts have read, so that a store which fails now and then still lets a large partition finish.
+	manifests *sync.Map
 }
 
-func (r *Resumer) resume(ctx context.Context, leader Leader, restore metadata.Restore) error {
-	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
+// answer repeats attempts until one succeeds or ctx ends.
+func (r *Resumer) answer(ctx context.Context, q Question) {
+	a := &attempt{Resumer: r, Question: q, name: tiered.PartitionOf(q.Log), syncWait: shortWait, manifests: &sync.Map{}}
+	kind := health.RemoteStartUnknown
+	if q.Waits {
+		kind = health.LeaderWaitsForStore
+	}
+	defer r.problems.Clear(kind, a.name.String())
+	r.problems.Set(kind, a.name.String(), "the store or "+tiered.MetadataTopic+" has not answered yet")
+	asked := time.Now()
+	warned := false
+	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		err := a.run(ctx)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		r.problems.Set(kind, a.name.String(), err.Error())
+		if !warned && time.Since(asked) > shortWait {
+			warned = true
+			r.o.Log.Warn("cannot compare a log with the remote store, which may have more of its records; trying again, see gregor doctor",
+				"partition", a.name.String(), "serves", !q.Waits, "error", err)
+		}
+		a.syncWait = min(a.syncWait+time.Second, 10*shortWait)
+		if !clock.Sleep(ctx, pause) {
+			return
+		}
+	}
+}
+
+func (a *attempt) run(ctx context.Context) error {
+	defer a.releaseSlot()
+	a.began = time.Now()
+	a.local = catalog.LineageOf(a.Log)
+	switch {
+	case !a.Waits:
+		return a.settleStart(ctx)
+	case a.SwitchedOff:
+		return a.Replica.Resume(log.Resumption{}, a.Epoch)
+	case a.Timeout < 0:
+		return a.settleEnd(ctx)
+	}
+	limited, cancel := context.WithTimeout(ctx, max(a.Timeout-time.Since(a.Since), lastAttempt))
 	defer cancel()
-	p := tiered.PartitionOf(leader.Log)
-	state, err := r.stateOf(ctx, leader.Log, restore.Starts[p.Index])
-	if err == nil {
-		err = leader.Continue(state)
+	err := a.settleEnd(limited)
+	if err == nil || ctx.Err() != nil || !a.isOverdue() {
+		return err
 	}
-	if err != nil {
-		return fmt.Errorf("restoring %s: %w", p, err)
-	}
-	r.o.Log.Info("restored a partition from the remote store", "partition", p.String(), "start", state.Start, "end", state.End)
-	return nil
+	a.o.Log.Warn("a leader goes on without the remote store, because its timeout has passed; new records may get the offsets of copied ones",
+		"partition", a.name.String(), "log_end", a.local.End, "setting", TimeoutKey, "error", err)
+	return a.Replica.Resume(log.Resumption{}, a.Epoch)
 }
 
-// stateOf returns where a log goes on. The segments were committed before the topic was created, so after Sync the view has all of
-// them. They are of one lineage, which ends with the newest record.
-func (r *Resumer) stateOf(ctx context.Context, l tiered.Log, start int64) (log.RemoteState, error) {
-	p := tiered.PartitionOf(l)
-	err := r.o.Catalog.Sync(ctx, p)
-	if err != nil {
-		return log.RemoteState{}, err
+func (a *attempt) isOverdue() bool { return a.Timeout >= 0 && time.Since(a.Since) >= a.Timeout }
+
+// currentView returns a view with all that the catalog had committed before the call.
+func (a *attempt) currentView(ctx context.Context) (catalog.View, error) {
+	ctx, cancel := context.WithTimeout(ctx, a.syncWait)
+	defer cancel()
+	if err := a.o.Catalog.Sync(ctx, a.name); err != nil {
+		return catalog.View{}, err
 	}
-	view, err := r.o.Catalog.View(p)
-	if err != nil {
-		return log.RemoteState{}, err
-	}
-	first, last, found := ends(view)
-	if !found || last.Last < start {
-		return log.RemoteState{Start: start, End: start}, nil
-	}
-	state, err := r.o.StateAt(ctx, l, last.Last, LastEpoch(last))
-	if err != nil {
-		return log.RemoteState{}, err
-	}
-	state.Start = max(start, first.First)
-	if len(state.Epochs) > 0 {
-		state.Start = max(state.Start, state.Epochs[0].Start)
-	}
-	return state, nil
+	return a.o.Catalog.View(a.name)
 }
 
-// ends returns the finished segments with the lowest offset, and with the newest record.
-func ends(view catalog.View) (first, last tiered.Segment, found bool) {
-	for s := range view.All() {
-		if s.State != tiered.CopyFinished {
-			continue
-		}
-		if !found {
-			first = s
-		}
-		if !found || CompareNewest(s, last) > 0 {
-			last = s
-		}
-		found = true
+// takeSlot waits until the attempt may use the store. It keeps the slot to its end.
+func (a *attempt) takeSlot(ctx context.Context) error {
+	if a.hasSlot {
+		return nil
 	}
-	return first, last, found
+	select {
+	case a.slots <- struct{}{}:
+		a.hasSlot = true
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("other partitions wait for the store: %w", ctx.Err())
+	}
 }
 
-// CompareNewest orders segments by their last records. A record of a later leader is newer, even at a lower offset.
-func CompareNewest(a, b tiered.Segment) int {
-	return cmp.Or(cmp.Compare(LastEpoch(a), LastEpoch(b)), cmp.Compare(a.Last, b.Last))
-}
-
-// LastEpoch returns the leader epoch of the last record of a segment, or -1.
-func LastEpoch(s tiered.Segment) int32 {
-	return catalog.Lineage{Epochs: s.Epochs}.EpochAt(s.Last)
+func (a *attempt) releaseSlot() {
+	if a.hasSlot {
+		a.hasSlot = false
+		<-a.slots
+	}
 }

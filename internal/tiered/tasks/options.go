@@ -32,7 +32,7 @@ type Replica interface {
 type Role struct {
 	Leads     bool
 	Epoch     int32 // the leader epoch
-	Restoring bool  // a restore of the topic has not ended, so the log does not say yet which segments belong to it
+	Restoring bool  // a restore or a comparison with the store has not ended, so the log does not say yet which segments belong to it
 }
 
 // Catalog records which segments the store has. Its writes return when they are committed, and View shows them. After an error a

@@ -20,6 +20,8 @@ var tieredMutations = []tieredMutation{
 	{"the segments of an unclean election's loser count", "unclean-election",
 		[]string{"a wrong record is served", "deleted without a copy", "records stay on a disk", "does not serve its records"},
 		change("tiered/catalog/lineage.go", "if ours == theirs {", "if true || ours == theirs {")},
+	{"an unclean leader ignores the store", "lost-partition,unclean-election", []string{"a wrong record is served", "but record"},
+		change("replica/tier_resume.go", "if mayLack && !restoring {", "if false && mayLack {")},
 	{"a deletion counts as finished although the store has failed", "store-faults", []string{"objects stay in the store"},
 		change("tiered/tasks/delete.go", "err = t.o.Bucket.Delete(ctx, part...)", "_ = t.o.Bucket.Delete(ctx, part...)")},
 	{"a log starts at its first segment after a restart", "power-failure", []string{"the log start is too high", "deleted without a copy"},

@@ -162,58 +162,11 @@ func (w *tierWorld) dieAt(op objstore.Op, kind objects.Kind, provoke func()) {
 func (w *tierWorld) losePower() {
 	w.fill()
 	w.pause(w.upTo(pick(w.world, []time.Duration{30 * time.Millisecond, 3 * time.Second})))
+	machines := w.machines
 	if w.oneIn(3) {
-		w.cutPower(pick(w.world, w.brokers()))
-	} else {
-		w.cutPower(w.machines...)
+		machines = []*machine{pick(w.world, w.brokers())}
 	}
-}
-
-// electUncleanly elects a replica that lacks records which its leader has copied. The store then has two records for some offsets.
-func (w *tierWorld) electUncleanly() {
-	if w.brokers()[0].isController() {
-		return // two of three voters would be down
-	}
-	brokers := shuffled(w.world, w.brokers())
-	leader := brokers[0]
-	follower := brokers[1]
-	t := w.newTieredTopic()
-	t.replicas = [][]int32{{leader.id, follower.id}}
-	t.minISR = 1
-	t.settings["unclean.leader.election.enable"] = "true"
-	name := partitionName{t.name, 0}
-	w.createTieredTopic(t)
-	if !w.oneIn(4) {
-		w.fill()
-		w.pause(w.upTo(3 * time.Second))
-	}
-	w.stop(follower)
-	kept := map[string]bool{}
-	dir := follower.logOf(name)
-	first := w.firstOffset(follower.disk, dir)
-	readLog(follower.disk, dir, first, kept)
-	for range 3 {
-		w.live(3 * time.Second)
-	}
-	w.kill(leader)
-	w.ledger.giveUp(name, func(r *ackedRecord) bool { return r.offset >= first && !kept[r.value] })
-	w.start(follower)
-	w.await("nobody is elected uncleanly", func() error {
-		v, err := w.anyView()
-		if err != nil {
-			return err
-		}
-		return w.producer.write(v, name)
-	})
-	for range 1 + w.random.IntN(4) {
-		w.live(2 * time.Second)
-	}
-	w.start(leader)
-	w.awaitService()
-	w.setSettings(metadata.TopicConfig, t.name, map[string]string{"unclean.leader.election.enable": "false"})
-	w.checkCluster()
-	w.stop(follower) // so that the loser serves the records of the winner
-	w.checkTieredRecords(name)
+	w.keepCopied(w.ledger.partitions(), func() { w.cutPower(machines...) })
 }
 
 // loseReplica gives a broker an empty disk, or takes the directory of one partition. It must begin again after the remote records.

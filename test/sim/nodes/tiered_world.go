@@ -51,6 +51,7 @@ var troubles = []trouble{
 	{"power-failure", 1, (*tierWorld).losePower},
 	{"unclean-election", 3, (*tierWorld).electUncleanly},
 	{"lost-replica", 3, (*tierWorld).loseReplica},
+	{"lost-partition", 1, (*tierWorld).losePartition},
 	{"moved-replica", 1, (*tierWorld).moveReplica},
 	{"switched-off", 1, (*tierWorld).switchOffAndOn},
 	{"no-store", 1, (*tierWorld).forgetStore},

@@ -148,7 +148,7 @@ func (b Broker) ledLog(topic metadata.UUID, index int32) (l backup.Log, leads bo
 	}
 	leadership := partition.Leadership()
 	log := partition.Log()
-	if !leadership.Leads || log == nil || partition.AwaitsRestore() {
+	if !leadership.Leads || log == nil || log.StartInDoubt() {
 		return l, false
 	}
 	l = backup.Log{

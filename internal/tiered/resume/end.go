@@ -1,0 +1,226 @@
+package resume
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"gregor/internal/log"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/inventory"
+)
+
+// copies is what is known of the remote segments of a partition.
+type copies struct {
+	view    catalog.View
+	objects *inventory.Inventory // nil if the store was not listed
+	found   []tiered.Segment     // in the store, and not finished in the view
+}
+
+// usable returns the segments after which a log may go on. A copy that the catalog shows as begun is left out: its broker may have
+// taken it for failed, and may delete it.
+func (c copies) usable() []tiered.Segment {
+	segments := finished(c.view)
+	for _, s := range c.found {
+		if _, isBegun := c.view.Get(s.First, s.ID); !isBegun {
+			segments = append(segments, s)
+		}
+	}
+	return segments
+}
+
+func (c copies) isStored(s tiered.Segment) bool {
+	return c.objects != nil && c.objects.Find(inventory.KeyOf(s)).IsComplete()
+}
+
+// settleEnd ends the wait of a leader.
+func (a *attempt) settleEnd(ctx context.Context) error {
+	view, err := a.currentView(ctx)
+	if err != nil {
+		if a.storeShowsNoMore(ctx) {
+			return a.Replica.Resume(log.Resumption{}, a.Epoch)
+		}
+		return err
+	}
+	c, err := a.findCopies(ctx, view)
+	if err != nil {
+		return err
+	}
+	for _, last := range newerThan(c.usable(), a.local) {
+		err := a.continueAfter(ctx, c, last)
+		if err == nil {
+			return nil
+		}
+		// A missing or damaged object may be put back. Only the operator gives it up.
+		if !isUnusable(err) || !a.isOverdue() {
+			return fmt.Errorf("the store has the records before offset %d, and the log ends at %d: %w", last.Last+1, a.local.End, err)
+		}
+	}
+	return a.keepLog(ctx, c)
+}
+
+// storeShowsNoMore reports whether the store alone proves that the catalog, which is not available, could not change the answer.
+func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
+	if a.Restore || a.isLost() || a.checkStore(ctx) != nil {
+		return false
+	}
+	latest, err := a.latestStored(ctx)
+	return err == nil && !slices.ContainsFunc(latest, func(s tiered.Segment) bool {
+		return isNewer(s, a.local) || len(a.Log.OpenTransactionsBelow(s.Last+1)) > 0
+	})
+}
+
+// isLost reports whether the log is an empty one in the place of a lost log.
+func (a *attempt) isLost() bool { return a.local.End == 0 && a.Log.StartInDoubt() }
+
+// catalogIsComplete reports whether no election of the catalog's partition can have lost records.
+func (a *attempt) catalogIsComplete() bool {
+	topic := a.o.Image().Topic(tiered.MetadataTopic)
+	if topic == nil || len(topic.Partitions) == 0 {
+		return false
+	}
+	return topic.Partitions[catalog.PartitionFor(a.name, int32(len(topic.Partitions)))].CleanSince() <= 0
+}
+
+// findCopies also lists the store if the catalog may have shared the fate of the log, or if local records are about to be dropped.
+func (a *attempt) findCopies(ctx context.Context, view catalog.View) (c copies, err error) {
+	c.view = view
+	lists, err := a.needsListing(ctx, view)
+	if !lists {
+		return c, err
+	}
+	c.objects, err = a.list(ctx)
+	if err != nil {
+		return c, err
+	}
+	c.found, err = a.unrecorded(ctx, c.objects, view)
+	return c, err
+}
+
+// needsListing returns an error if the leader must wait for the store. It does so only if a loss is certain. A mere power failure
+// leaves the catalog unproven too, but costs it nothing, because each of its records is synced.
+func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
+	newest, hasCopies := Newest(view)
+	copiedEnd, _ := view.CopiedEnd(a.local, a.local.Start)
+	switch {
+	case a.Restore:
+		return false, nil
+	case hasCopies && isNewer(newest, a.local):
+		return true, nil
+	case a.isLost() && !a.catalogIsComplete():
+		err := a.checkStore(ctx)
+		return err == nil, err
+	case !hasCopies, copiedEnd < a.Log.LocalStartOffset(), !a.Sole && !a.catalogIsComplete():
+		return a.checkStore(ctx) == nil, nil
+	}
+	return false, nil
+}
+
+// continueAfter replaces the log with the history that ends with a segment.
+func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segment) error {
+	if LastEpoch(last) >= a.Epoch {
+		return a.askForLaterEpoch(ctx, LastEpoch(last))
+	}
+	if err := a.record(ctx, last); err != nil {
+		return err
+	}
+	state, err := a.stateAt(ctx, last, last.Last)
+	if err != nil {
+		return err
+	}
+	// The epochs of a segment begin where the log started when it was copied.
+	history := catalog.Lineage{Epochs: state.Epochs, End: state.End}
+	saved, err := a.savedStart(ctx, history)
+	if err != nil {
+		return err
+	}
+	history.Start = max(saved, state.Epochs[0].Start)
+	if !a.Log.StartInDoubt() {
+		history.Start = max(history.Start, localStartIn(history, a.local))
+	}
+	if history.Start >= history.End {
+		return a.beginAt(history.Start)
+	}
+	view, err := a.recordMissing(ctx, c.view, history, c.found)
+	if err != nil {
+		return err
+	}
+	state.Start = firstCopied(view, history)
+	deletedEnd := max(history.Start, min(view.DeletedEnd(history), state.Start))
+	return a.replaceLog(state, firstUnsaved(view, history, a.local, max(deletedEnd, a.Log.LocalStartOffset()), c.isStored))
+}
+
+// beginAt lets the log go on after records that were all deleted on purpose.
+func (a *attempt) beginAt(start int64) error {
+	return a.replaceLog(log.RemoteState{Start: start, End: start}, start)
+}
+
+func (a *attempt) replaceLog(state log.RemoteState, keepFrom int64) error {
+	err := a.Replica.Resume(log.Resumption{After: &state, KeepFrom: keepFrom, DecidedBelow: state.End, Committed: state.Committed}, a.Epoch)
+	if err == nil {
+		a.o.Log.Info("restored a partition from the remote store", "partition", a.name.String(),
+			"start", state.Start, "end", state.End, "end_before", a.local.End)
+	}
+	return err
+}
+
+// askForLaterEpoch is for a store that is newer than the metadata. It looks the same to a leader that was replaced without knowing
+// it, so the metadata must be newer than the view.
+func (a *attempt) askForLaterEpoch(ctx context.Context, remote int32) error {
+	ctx, cancel := context.WithTimeout(ctx, lastAttempt)
+	defer cancel()
+	if err := a.o.AwaitMetadata(ctx); err != nil {
+		return err
+	}
+	a.Replica.ReportRemoteEpoch(remote, a.Epoch)
+	return fmt.Errorf("the controller has yet to raise the leader epoch from %d to above %d", a.Epoch, remote)
+}
+
+// keepLog is for a log that has the newest record.
+func (a *attempt) keepLog(ctx context.Context, c copies) error {
+	start, err := a.startAfterDeletions(ctx, c)
+	if err != nil {
+		return err
+	}
+	if start > a.local.End {
+		return a.beginAt(start)
+	}
+	remotePart := a.local
+	remotePart.End = a.Log.LocalStartOffset() // the rest is copied again
+	view, err := a.recordMissing(ctx, c.view, remotePart, c.found)
+	if err != nil {
+		return err
+	}
+	// The log may have lost the markers of copied transactions all the same.
+	var how log.Resumption
+	if last, found := Newest(view); found && a.local.Has(last) && len(a.Log.OpenTransactionsBelow(last.Last+1)) > 0 {
+		state, err := a.stateAt(ctx, last, last.Last)
+		if err != nil {
+			return fmt.Errorf("the log lacks the end of a transaction in the store: %w", err)
+		}
+		how = log.Resumption{DecidedBelow: last.Last + 1, Committed: state.Committed}
+	}
+	return a.Replica.Resume(how, a.Epoch)
+}
+
+// startAfterDeletions returns how far the partition had come, if its segments have all been deleted. The catalog alone costs a log no
+// records, because switching tiered storage off also deletes the copies of records that are kept.
+func (a *attempt) startAfterDeletions(ctx context.Context, c copies) (int64, error) {
+	if a.Restore {
+		return a.RestoreStart, nil
+	}
+	if _, hasCopies := Newest(c.view); hasCopies {
+		return 0, nil
+	}
+	var start int64
+	if a.local.End == 0 {
+		start = c.view.LastDeletedEnd()
+	}
+	isBehind := a.isLost() || c.view.LastDeletedEnd() > a.local.End
+	if !isBehind || c.objects == nil {
+		return start, nil
+	}
+	saved, err := a.savedStart(ctx, a.local)
+	return max(start, saved), err
+}

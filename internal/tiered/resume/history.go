@@ -1,0 +1,115 @@
+package resume
+
+import (
+	"cmp"
+	"slices"
+
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+)
+
+// CompareNewest orders segments by their last records. A record of a later leader is newer, even at a lower offset.
+func CompareNewest(a, b tiered.Segment) int {
+	return cmp.Or(cmp.Compare(LastEpoch(a), LastEpoch(b)), cmp.Compare(a.Last, b.Last))
+}
+
+// LastEpoch returns the leader epoch of the last record of a segment, or -1.
+func LastEpoch(s tiered.Segment) int32 { return epochAt(s, s.Last) }
+
+func epochAt(s tiered.Segment, offset int64) int32 {
+	return catalog.Lineage{Epochs: s.Epochs}.EpochAt(offset)
+}
+
+// Newest returns the finished segment with the newest record.
+func Newest(view catalog.View) (tiered.Segment, bool) {
+	segments := finished(view)
+	if len(segments) == 0 {
+		return tiered.Segment{}, false
+	}
+	return slices.MaxFunc(segments, CompareNewest), true
+}
+
+func finished(view catalog.View) []tiered.Segment {
+	var segments []tiered.Segment
+	for s := range view.All() {
+		if s.State == tiered.CopyFinished {
+			segments = append(segments, s)
+		}
+	}
+	return segments
+}
+
+// isNewer reports whether a segment ends with a newer record than a log. It is the rule by which the controller compares replicas: the
+// later epoch wins, so a history that was given up never replaces the one that followed it. A log without records has only its offset.
+func isNewer(s tiered.Segment, local catalog.Lineage) bool {
+	epoch := local.EpochAt(local.End - 1)
+	if epoch < 0 || epoch == LastEpoch(s) {
+		return s.Last >= local.End
+	}
+	return LastEpoch(s) > epoch
+}
+
+// newerThan returns the segments that are newer than a log, the newest first.
+func newerThan(segments []tiered.Segment, local catalog.Lineage) []tiered.Segment {
+	newer := slices.DeleteFunc(slices.Clone(segments), func(s tiered.Segment) bool { return !isNewer(s, local) })
+	slices.SortStableFunc(newer, func(a, b tiered.Segment) int { return CompareNewest(b, a) })
+	return newer
+}
+
+// savedStartOf returns the highest start that a leader of a history has saved. A leader cannot have deleted the record of a later
+// one, so such a start belongs to another history.
+func savedStartOf(saved []SavedStart, p tiered.Partition, history catalog.Lineage) int64 {
+	var start int64
+	for _, s := range saved {
+		isOurs := s.TopicID == p.TopicID && s.Partition == p.Index
+		if isOurs && s.LeaderEpoch >= history.EpochAt(min(s.Offset, history.End)-1) {
+			start = max(start, s.Offset)
+		}
+	}
+	return start
+}
+
+// localStartIn returns the start of a log if it also holds for the history that replaces the log, or else 0.
+func localStartIn(history, local catalog.Lineage) int64 {
+	if local.Start < history.End && (local.Start == local.End || local.EpochAt(local.Start) == history.EpochAt(local.Start)) {
+		return local.Start
+	}
+	return 0
+}
+
+// firstCopied returns the first offset of a history that a finished segment has, or else its end.
+func firstCopied(view catalog.View, history catalog.Lineage) int64 {
+	for s := range view.From(history, history.Start) {
+		return max(s.First, history.Start)
+	}
+	return history.End
+}
+
+// firstUnsaved returns the first offset from an offset on whose local record the store is not seen to have, as a part of a history.
+func firstUnsaved(view catalog.View, history, local catalog.Lineage, from int64, isStored func(tiered.Segment) bool) int64 {
+	end := from
+	for s := range view.From(local, from) {
+		if s.First > end {
+			break
+		}
+		if isStored(s) {
+			end = max(end, min(local.ValidEnd(s), history.ValidEnd(s)))
+		}
+	}
+	return end
+}
+
+// segmentBefore returns the segment with the record that precedes the start of a log. If several histories could, the latest one counts.
+func segmentBefore(segments []tiered.Segment, local catalog.Lineage) (best tiered.Segment, found bool) {
+	offset := local.Start - 1
+	bestEpoch := int32(-1)
+	for _, s := range segments {
+		epoch := epochAt(s, offset)
+		precedes := local.Start == local.End || epoch <= local.EpochAt(local.Start)
+		if s.First <= offset && offset <= s.Last && precedes && epoch > bestEpoch {
+			best = s
+			bestEpoch = epoch
+		}
+	}
+	return best, bestEpoch >= 0
+}

@@ -1,0 +1,88 @@
+package resume
+
+import (
+	"testing"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+)
+
+var orders = tiered.Partition{Topic: "orders", TopicID: metadata.UUID{9}}
+
+// lineage takes pairs of an epoch and its start.
+func lineage(start, end int64, pairs ...int64) catalog.Lineage {
+	l := catalog.Lineage{Start: start, End: end}
+	for i := 0; i < len(pairs); i += 2 {
+		l.Epochs = append(l.Epochs, log.EpochStart{Epoch: int32(pairs[i]), Start: pairs[i+1]})
+	}
+	return l
+}
+
+func segment(first, end int64, pairs ...int64) tiered.Segment {
+	return tiered.Segment{Partition: orders, ID: metadata.NewUUID(), First: first, Last: end - 1, Size: 1, Epochs: lineage(0, 0, pairs...).Epochs}
+}
+
+func viewOf(t *testing.T, segments ...tiered.Segment) catalog.View {
+	var state catalog.State
+	for _, s := range segments {
+		done := s
+		done.State = tiered.CopyFinished
+		for _, r := range []catalog.Record{{Kind: catalog.AddSegment, Segment: s}, {Kind: catalog.UpdateSegment, Segment: done}} {
+			if err := state.Apply(r); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	return state.View(orders)
+}
+
+func TestTheStoreWinsOnlyWithANewerRecord(t *testing.T) {
+	last := segment(10, 20, 3, 10)
+	for name, c := range map[string]struct {
+		local catalog.Lineage
+		want  bool
+	}{
+		"empty":                        {lineage(0, 0, 7, 0), true},
+		"behind":                       {lineage(0, 19, 3, 0, 7, 19), true},
+		"longer, in an earlier epoch":  {lineage(0, 30, 2, 0, 7, 30), true},
+		"as long":                      {lineage(0, 20, 3, 0, 7, 20), false},
+		"shorter, in a later epoch":    {lineage(0, 5, 4, 0, 7, 5), false},
+		"emptied beyond the last copy": {lineage(25, 25, 7, 25), false},
+	} {
+		if got := isNewer(last, c.local); got != c.want {
+			t.Errorf("the store wins against a log that is %s: %t, want %t", name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyLocalRecordsThatTheStoreIsSeenToHaveAreDropped(t *testing.T) {
+	view := viewOf(t, segment(0, 10, 1, 0), segment(10, 20, 1, 10, 3, 15))
+	history := lineage(0, 20, 1, 0, 3, 15)
+	for name, c := range map[string]struct {
+		end, missing, want int64
+	}{
+		"behind":               {12, -1, 12},
+		"diverged":             {30, -1, 15},
+		"an object is missing": {12, 0, 0},
+	} {
+		got := firstUnsaved(view, history, lineage(0, c.end, 1, 0), 0, func(s tiered.Segment) bool { return s.First != c.missing })
+		if got != c.want {
+			t.Errorf("%s: the records are set aside from offset %d on, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestStartsOfOtherHistoriesDeleteNothing(t *testing.T) {
+	history := lineage(0, 20, 1, 0, 3, 15)
+	saved := []SavedStart{{orders.TopicID, 0, 1, 7}, {orders.TopicID, 0, 2, 500}, {orders.TopicID, 1, 3, 9}, {metadata.UUID{8}, 0, 3, 9}}
+	if got := savedStartOf(saved, orders, history); got != 7 {
+		t.Errorf("the saved start is %d, want 7", got)
+	}
+	for start, want := range map[int64]int64{12: 12, 17: 0} {
+		if got := localStartIn(history, lineage(start, 30, 1, start)); got != want {
+			t.Errorf("the local start %d counts as %d, want %d", start, got, want)
+		}
+	}
+}

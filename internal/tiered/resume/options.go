@@ -1,0 +1,76 @@
+package resume
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"gregor/internal/health"
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/layout"
+)
+
+// TimeoutKey is the topic setting that limits how long a leader waits for the store and the catalog.
+const TimeoutKey = "remote.log.recovery.timeout.ms"
+
+// Replica takes the answer to a Question.
+type Replica interface {
+	Resume(how log.Resumption, leaderEpoch int32) error
+	ReportRemoteEpoch(remote, leaderEpoch int32)
+	SettleStart(l *log.Log, examined, start int64, earlier []log.EpochStart) error
+}
+
+// Wait describes a leader that waits.
+type Wait struct {
+	Epoch        int32
+	Since        time.Time
+	Sole         bool // the partition has no other replica
+	Restore      bool // a restore has chosen the segments, and has written them to the catalog
+	RestoreStart int64
+}
+
+// Question is a replica that must be compared with the store. Questions are comparable, and one that changes is begun anew.
+type Question struct {
+	Replica Replica
+	Log     *log.Log
+	Waits   bool // if not, only the start of the log is in question
+	Wait
+	Timeout     time.Duration // TimeoutKey; negative: none
+	SwitchedOff bool          // the topic no longer has tiered storage
+}
+
+// Catalog has the remote segments of the cluster.
+type Catalog interface {
+	Sync(ctx context.Context, p tiered.Partition) error
+	View(p tiered.Partition) (catalog.View, error)
+	Add(context.Context, tiered.Segment) error
+	Update(context.Context, ...tiered.Segment) error
+}
+
+// SavedStart is the log start that a leader has written to the backup.
+type SavedStart struct {
+	TopicID     metadata.UUID
+	Partition   int32
+	LeaderEpoch int32
+	Offset      int64
+}
+
+// Options are the parts of a broker that a Resumer needs.
+type Options struct {
+	Image     func() *metadata.Image
+	Questions func() []Question
+	Catalog   Catalog
+	Bucket    *layout.Bucket
+	// StateAt returns the state after the finished segment that has an offset in an epoch.
+	StateAt func(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error)
+	// SavedStarts reads the latest backup of this cluster.
+	SavedStarts func(context.Context) ([]SavedStart, error)
+	// AwaitMetadata returns when the replicas have the metadata that was committed before the call.
+	AwaitMetadata func(context.Context) error
+
+	Log   *slog.Logger
+	Board *health.Board
+}

@@ -1,0 +1,170 @@
+package resume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/internal/log"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
+	"gregor/internal/tiered/owner"
+)
+
+// requestsAtOnce is how many manifests one partition reads, or records, at the same time.
+const requestsAtOnce = 8
+
+// findClaim tells a store that answers from one that is down, and from a wrong bucket, whose empty listings would prove nothing.
+func (r *Resumer) findClaim(ctx context.Context) (none struct{}, err error) {
+	store := r.o.Bucket.Store()
+	key := r.o.Bucket.Prefix() + owner.ClaimName
+	var cause error
+	err = inventory.Retry(ctx, func() error {
+		_, _, cause = store.Load(ctx, key)
+		return cause
+	})
+	if err != nil {
+		return none, fmt.Errorf("cannot read %s in %s: %w", key, store, cause)
+	}
+	return none, nil
+}
+
+func (a *attempt) checkStore(ctx context.Context) error {
+	_, err := a.claim.get(ctx, a.began)
+	return err
+}
+
+// list returns the objects of the partition.
+func (a *attempt) list(ctx context.Context) (*inventory.Inventory, error) {
+	if err := a.takeSlot(ctx); err != nil {
+		return nil, err
+	}
+	return inventory.OfPartition(ctx, a.o.Bucket, a.name)
+}
+
+// isUnusable reports whether an error is about a segment, and not about the way to the store.
+func isUnusable(err error) bool {
+	return errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound)
+}
+
+// describe reads the manifests of segments, and leaves out those that cannot be used.
+func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]tiered.Segment, error) {
+	err := inventory.InParallel(ctx, len(stored), requestsAtOnce, func(ctx context.Context, i int) error {
+		if _, known := a.manifests.Load(stored[i].Key); known {
+			return nil
+		}
+		err := inventory.Retry(ctx, func() error {
+			m, err := a.o.Bucket.Manifest(ctx, stored[i].Segment())
+			if err == nil && m.Described {
+				a.manifests.Store(stored[i].Key, m.Segment)
+			}
+			return err
+		})
+		if isUnusable(err) {
+			return nil
+		}
+		return err
+	})
+	var segments []tiered.Segment
+	for _, s := range stored {
+		if described, known := a.manifests.Load(s.Key); known {
+			segments = append(segments, described.(tiered.Segment))
+		}
+	}
+	return segments, err
+}
+
+// unrecorded returns the complete segments in the store of whose end the catalog does not know.
+func (a *attempt) unrecorded(ctx context.Context, objects *inventory.Inventory, view catalog.View) ([]tiered.Segment, error) {
+	stored := slices.DeleteFunc(slices.Clone(objects.Segments), func(s *inventory.Stored) bool {
+		recorded, found := view.Get(s.First, s.ID)
+		return !s.IsComplete() || found && recorded.State != tiered.CopyStarted
+	})
+	segments, err := a.describe(ctx, stored)
+	// An upload can arrive after its deletion.
+	return slices.DeleteFunc(segments, func(s tiered.Segment) bool {
+		return view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
+	}), err
+}
+
+// latestStored returns the segment with the highest offset, and the one that was written last. One of them has the newest record.
+func (a *attempt) latestStored(ctx context.Context) ([]tiered.Segment, error) {
+	objects, err := a.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	complete := slices.DeleteFunc(objects.Segments, func(s *inventory.Stored) bool { return !s.IsComplete() })
+	if len(complete) == 0 {
+		return nil, nil
+	}
+	highest := slices.MaxFunc(complete, func(a, b *inventory.Stored) int { return cmp.Compare(a.First, b.First) })
+	latest := slices.MaxFunc(complete, func(a, b *inventory.Stored) int { return a.Modified.Compare(b.Modified) })
+	segments, err := a.describe(ctx, []*inventory.Stored{highest, latest})
+	if err == nil && len(segments) < 2 {
+		err = errors.New("the manifest of the last segment cannot be used")
+	}
+	return segments, err
+}
+
+// record writes segments of the store to the catalog, unless that has them as finished.
+func (a *attempt) record(ctx context.Context, segments ...tiered.Segment) error {
+	view, err := a.o.Catalog.View(a.name)
+	if err != nil {
+		return err
+	}
+	return inventory.InParallel(ctx, len(segments), requestsAtOnce, func(ctx context.Context, i int) error {
+		s := segments[i]
+		recorded, found := view.Get(s.First, s.ID)
+		if found && recorded.State == tiered.CopyFinished {
+			return nil
+		}
+		if !found {
+			s.State = tiered.CopyStarted
+			if err := a.o.Catalog.Add(ctx, s); err != nil {
+				return err
+			}
+		}
+		s.State = tiered.CopyFinished
+		return a.o.Catalog.Update(ctx, s)
+	})
+}
+
+// recordMissing records the segments with records of a history that the view lacks, and returns the new view. Those of other
+// histories stay out, because retention would delete them.
+func (a *attempt) recordMissing(ctx context.Context, view catalog.View, history catalog.Lineage, found []tiered.Segment) (catalog.View, error) {
+	missing := slices.DeleteFunc(slices.Clone(found), func(s tiered.Segment) bool {
+		end, _ := view.CopiedEnd(history, max(s.First, history.Start))
+		return end >= history.ValidEnd(s)
+	})
+	if err := a.record(ctx, missing...); err != nil {
+		return view, err
+	}
+	if len(missing) > 0 {
+		a.o.Log.Info("recorded remote segments that the catalog had lost", "partition", a.name.String(), "segments", len(missing))
+	}
+	return a.o.Catalog.View(a.name)
+}
+
+// stateAt returns the state after a segment that has the same record as s at an offset.
+func (a *attempt) stateAt(ctx context.Context, s tiered.Segment, offset int64) (log.RemoteState, error) {
+	if err := a.takeSlot(ctx); err != nil {
+		return log.RemoteState{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return a.o.StateAt(ctx, a.Log, offset, epochAt(s, offset))
+}
+
+// savedStart returns the offset below which the backup says that the records of a history were deleted.
+func (a *attempt) savedStart(ctx context.Context, history catalog.Lineage) (int64, error) {
+	if a.Restore {
+		return a.RestoreStart, nil
+	}
+	saved, err := a.starts.get(ctx, a.began)
+	return savedStartOf(saved, a.name, history), err
+}

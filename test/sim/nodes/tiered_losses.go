@@ -1,0 +1,134 @@
+package nodes
+
+import (
+	"slices"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered/resume"
+)
+
+// The store counts as a replica: whatever happens to the disks, a record that was copied stays owed.
+
+// latestTieredOffset is the timestamp with which ListOffsets asks for the last copied record.
+const latestTieredOffset = -5
+
+// keepCopied plays a loss that excuses none of the records which the leaders know to be copied.
+func (w *tierWorld) keepCopied(names []partitionName, loss func()) {
+	var copied []*ackedRecord
+	for _, name := range names {
+		last := w.awaitOffset(name, latestTieredOffset)
+		copied = append(copied, slices.DeleteFunc(w.ledger.owed(name), func(r *ackedRecord) bool { return r.offset > last })...)
+	}
+	loss()
+	w.ledger.mu.Lock()
+	defer w.ledger.mu.Unlock()
+	for _, r := range copied {
+		r.destroyed = false
+	}
+}
+
+// losePartition takes the logs of all replicas of a partition. The operator gives them up with gregor recover.
+func (w *tierWorld) losePartition() {
+	holders := shuffled(w.world, w.brokers())[:min(len(w.brokers()), 1+w.random.IntN(2))]
+	t := w.newTieredTopic()
+	t.replicas = [][]int32{nodeIDs(holders)}
+	t.minISR = 1
+	name := partitionName{t.name, 0}
+	w.createTieredTopic(t)
+	w.fill()
+	w.live(6 * time.Second)
+	w.keepCopied([]partitionName{name}, func() {
+		w.stop(holders...)
+		for _, m := range holders {
+			w.erase(m, m.logOf(name))
+		}
+	})
+	w.startInAnyOrder()
+	w.disturbComparison(holders, func() {
+		w.await("gregor recover elects no leader", func() error { return w.runElection(name) })
+	})
+	w.checkCluster()
+	w.deleteTieredTopic(t) // the other troubles expect more replicas
+}
+
+// disturbComparison plays an election, during which the store may be down, and after which the candidates may die.
+func (w *tierWorld) disturbComparison(candidates []*machine, elect func()) {
+	if w.oneIn(2) {
+		elect()
+		return
+	}
+	w.failStore("is down", everyRequest(objstore.Fault{Err: objstore.ErrDown}))
+	elect()
+	w.live(4 * sessionTimeout)
+	if w.oneIn(2) {
+		w.failStore("works again", nil)
+		w.pause(w.upTo(3 * time.Second))
+	}
+	pick(w.world, []func(...*machine){w.stop, w.kill, w.cutPower})(candidates...)
+	for _, m := range candidates {
+		w.start(m)
+	}
+	w.live(2 * sessionTimeout)
+	w.failStore("works again", nil)
+}
+
+// electUncleanly elects a replica that lacks records which its leader has copied. It must continue after them, unless the store is down
+// and the operator does not want to wait. The store then has two records for some offsets.
+func (w *tierWorld) electUncleanly() {
+	if w.brokers()[0].isController() {
+		return // two of three voters would be down
+	}
+	brokers := shuffled(w.world, w.brokers())
+	leader := brokers[0]
+	follower := brokers[1]
+	t := w.newTieredTopic()
+	t.replicas = [][]int32{{leader.id, follower.id}}
+	t.minISR = 1
+	t.settings["unclean.leader.election.enable"] = "true"
+	name := partitionName{t.name, 0}
+	w.createTieredTopic(t)
+	if !w.oneIn(4) {
+		w.fill()
+		w.pause(w.upTo(3 * time.Second))
+	}
+	w.stop(follower)
+	kept := map[string]bool{}
+	dir := follower.logOf(name)
+	first := w.firstOffset(follower.disk, dir)
+	readLog(follower.disk, dir, first, kept)
+	for range 3 {
+		w.live(3 * time.Second)
+	}
+	loseLeader := func() {
+		w.kill(leader)
+		w.ledger.giveUp(name, func(r *ackedRecord) bool { return r.offset >= first && !kept[r.value] })
+	}
+	if w.oneIn(3) {
+		w.setSettings(metadata.TopicConfig, t.name, map[string]string{resume.TimeoutKey: "0"})
+		w.failStore("is down", everyRequest(objstore.Fault{Err: objstore.ErrDown}))
+		loseLeader()
+		w.start(follower)
+	} else {
+		w.keepCopied([]partitionName{name}, loseLeader)
+		w.disturbComparison([]*machine{follower}, func() { w.start(follower) })
+	}
+	w.await("nobody is elected uncleanly", func() error {
+		v, err := w.anyView()
+		if err != nil {
+			return err
+		}
+		return w.producer.write(v, name)
+	})
+	w.failStore("works again", nil)
+	for range 1 + w.random.IntN(4) {
+		w.live(2 * time.Second)
+	}
+	w.start(leader)
+	w.awaitService()
+	w.setSettings(metadata.TopicConfig, t.name, map[string]string{"unclean.leader.election.enable": "false", resume.TimeoutKey: "-1"})
+	w.checkCluster()
+	w.stop(follower) // so that the loser serves the records of the winner
+	w.checkTieredRecords(name)
+}

@@ -1,0 +1,142 @@
+package tiered
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/test/kit"
+)
+
+// removeFiles removes what matches patterns in the log directories of a stopped broker.
+func removeFiles(t *testing.T, broker *kit.Server, patterns ...string) {
+	t.Helper()
+	for _, pattern := range patterns {
+		paths, err := filepath.Glob(filepath.Join(broker.Dir, "*", pattern))
+		if len(paths) == 0 {
+			t.Fatalf("the broker has no %s (%v)", pattern, err)
+		}
+		for _, path := range paths {
+			must(t, os.RemoveAll(path))
+		}
+	}
+}
+
+// recoverPartitions runs gregor recover when its plan has a number of lost logs and a text.
+func (c *cluster) recoverPartitions(t *testing.T, lost int, want string) {
+	t.Helper()
+	kit.Eventually(t, func() error {
+		plan := kit.Tool(kit.Context(t), t, "", "recover", "--bootstrap-server", c.seed()).Stdout
+		if strings.Count(plan, "has lost its log") < lost || !strings.Contains(plan, want) {
+			return fmt.Errorf("the plan does not have %d lost logs and %q:\n%s", lost, want, plan)
+		}
+		return nil
+	})
+	c.tool(t, "recover", "--execute")
+}
+
+func (p *topic) deleteBefore(offset int64) {
+	p.t.Helper()
+	var start kadm.Offsets
+	start.AddOffset(p.name, 0, offset, -1)
+	deleted, err := p.admin.DeleteRecords(kit.Context(p.t), start)
+	must(p.t, errors.Join(err, deleted.Error()))
+}
+
+// cutTransaction leaves a transaction open at the end of the only copied segment. It returns the records that consumers of committed
+// ones must get from that segment.
+func (p *topic) cutTransaction(end kgo.TransactionEndTry) []*kgo.Record {
+	p.fill(perSegment - 2)
+	producer := p.c.client(p.t, append(smallBatches(p.name), kgo.TransactionalID(p.name))...)
+	must(p.t, producer.BeginTransaction())
+	records := p.newRecords(6, "cut")
+	kit.Produce(p.t, producer, records...)
+	must(p.t, producer.EndTransaction(kit.Context(p.t), end))
+	last := p.awaitOffset("the last copied offset", latestTiered, perSegment-2)
+	if end == kgo.TryAbort {
+		return p.records
+	}
+	return slices.Concat(p.records, records)[:last+1]
+}
+
+func TestLostLogsContinueAfterTheStore(t *testing.T) {
+	onlyOurs(t)
+	run := func(t *testing.T, losesCatalog bool) {
+		c := startSingle(t, store{dir: t.TempDir()}, "rlmm.config.remote.log.metadata.topic.num.partitions=1")
+		orders := c.newTopic(t, "lost-orders", onlyFirst)
+		orders.offload()
+		orders.deleteBefore(ordersStart)
+		emptied := c.newTopic(t, "lost-emptied", onlyFirst)
+		emptied.offload()
+		emptied.deleteBefore(someSegments)
+		emptied.awaitNoObjects()
+		visible := map[*topic][]*kgo.Record{}
+		for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
+			p := c.newTopic(t, fmt.Sprint("lost-committed-", end), onlyFirst)
+			visible[p] = p.cutTransaction(end)
+		}
+		c.awaitBackup(t)
+		must(t, c.broker(1).Stop())
+		removeFiles(t, c.broker(1), "lost-*")
+		want := fmt.Sprint("the remote store has the records before offset ", copiedEnd)
+		if losesCatalog {
+			removeFiles(t, c.broker(1), "__remote_log_metadata-*")
+			want = "what the remote store has is not known"
+		}
+		c.broker(1).Restart(t)
+		c.recoverPartitions(t, 4, want)
+
+		orders = orders.in(c, copiedEnd)
+		orders.fill(2)
+		orders.wantRecordsFrom(ordersStart)
+		emptied.wantOffset("the end", latest, someSegments)
+		for p, records := range visible {
+			p.records = records
+			p.newProducer()
+			p.fill(1)
+			kit.SameRecords(t, p.records, p.read(kgo.FetchIsolationLevel(kgo.ReadCommitted())))
+		}
+	}
+	atOnce(t, map[string]func(*testing.T){
+		"with the catalog":    func(t *testing.T) { run(t, false) },
+		"without the catalog": func(t *testing.T) { run(t, true) },
+	})
+}
+
+// TestTheStoreTellsWhereALogStarts gives logs the files that other brokers leave. A version without tiered storage knows nothing of
+// the remote records. Apache Kafka deletes them without updating our note.
+func TestTheStoreTellsWhereALogStarts(t *testing.T) {
+	onlyOurs(t)
+	c := startSingle(t, store{dir: t.TempDir()})
+	fileOf := func(p *topic, name string) string { return filepath.Join(filepath.Dir(p.segmentFiles(1)[0]), name) }
+	unaware := c.newTopic(t, "unaware", onlyFirst)
+	unaware.offload()
+	unaware.deleteBefore(ordersStart)
+	emptied := c.newTopic(t, "emptied", onlyFirst)
+	emptied.offload()
+	c.tool(t, "configs", "--alter", "--topic", emptied.name, "--add-config", "remote.log.copy.disable=true,local.retention.bytes=-2")
+	oldNote, err := os.ReadFile(fileOf(emptied, "gregor-remote-part"))
+	must(t, err)
+	emptied.fill(someSegments)
+	emptied.deleteBefore(2 * copiedEnd)
+	emptied.awaitNoObjects()
+	kit.Until(t, "the deleted segments have left the disk", func() bool { return emptied.firstOnDisk(1) == 2*copiedEnd })
+	c.awaitBackup(t)
+	must(t, c.broker(1).Stop())
+
+	must(t, os.WriteFile(fileOf(emptied, "gregor-remote-part"), oldNote, 0o644))
+	must(t, os.WriteFile(fileOf(unaware, "leader-epoch-checkpoint"), fmt.Appendf(nil, "0\n1\n0 %d\n", copiedEnd), 0o644))
+	removeFiles(t, c.broker(1), "unaware-0/gregor-remote-part", "log-start-offset-checkpoint")
+	c.broker(1).Restart(t)
+	unaware.offload()
+	unaware.wantRecordsFrom(ordersStart)
+	emptied.awaitOffset("the start", earliest, 2*copiedEnd)
+	emptied.wantRecordsFrom(2 * copiedEnd)
+}
