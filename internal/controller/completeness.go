@@ -315,7 +315,7 @@ func (m *machine) markPossiblyIncomplete(c *partitionChange, start brokerStart) 
 	case !hasDir:
 		c.notLast = id
 	case len(c.replicas) == 1:
-		c.staysInISR = start.intact || !c.isTiered() // the remote tier is a second replica, and may have more
+		c.staysInISR = !c.isTiered() // the remote tier is a second replica, and may have more
 	case !start.intact && !m.hasNonReportingReplica(c.old, id):
 		c.notLast = id
 	}

@@ -1,11 +1,8 @@
 package node
 
 import (
-	"context"
-
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
-	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/resume"
 )
 
@@ -18,7 +15,6 @@ func (n *Node) resumeOptions(p *tieredParts) resume.Options {
 		Catalog:       p.feed,
 		Bucket:        n.tiering.bucket,
 		StateAt:       p.reader.StateAt,
-		SavedStarts:   n.savedStarts,
 		AwaitMetadata: n.awaitMetadata,
 		Log:           n.logs.Part("tiered"),
 		Board:         &n.problems,
@@ -47,23 +43,6 @@ func (n *Node) questionsForStore() []resume.Question {
 		}
 	}
 	return questions
-}
-
-// savedStarts leaves out the backups of earlier clusters, because a restore may have brought back what those had deleted.
-func (n *Node) savedStarts(ctx context.Context) ([]resume.SavedStart, error) {
-	clusters, err := backup.Load(ctx, n.tiering.Store, n.tiering.Layout.Prefix)
-	var starts []resume.SavedStart
-	for _, c := range clusters {
-		if c.MetadataTopic != n.owningCluster().MetadataTopic {
-			continue
-		}
-		for _, f := range c.Files {
-			for _, l := range f.Logs {
-				starts = append(starts, resume.SavedStart{TopicID: metadata.UUID(l.Topic), Partition: l.Partition, LeaderEpoch: l.LeaderEpoch, Offset: l.Start})
-			}
-		}
-	}
-	return starts, err
 }
 
 // Newest implements [replica.Tier].

@@ -69,7 +69,7 @@ func (p *topic) cutTransaction(end kgo.TransactionEndTry) []*kgo.Record {
 func TestLostLogsContinueAfterTheStore(t *testing.T) {
 	onlyOurs(t)
 	run := func(t *testing.T, losesCatalog bool) {
-		c := startSingle(t, store{dir: t.TempDir()}, "rlmm.config.remote.log.metadata.topic.num.partitions=1")
+		c := startSingle(t, store{dir: t.TempDir()})
 		orders := c.newTopic(t, "lost-orders", onlyFirst)
 		orders.offload()
 		orders.deleteBefore(ordersStart)
@@ -86,12 +86,14 @@ func TestLostLogsContinueAfterTheStore(t *testing.T) {
 		must(t, c.broker(1).Stop())
 		removeFiles(t, c.broker(1), "lost-*")
 		want := fmt.Sprint("the remote store has the records before offset ", copiedEnd)
+		lost := 4
 		if losesCatalog {
+			lost += 3
 			removeFiles(t, c.broker(1), "__remote_log_metadata-*")
 			want = "what the remote store has is not known"
 		}
 		c.broker(1).Restart(t)
-		c.recoverPartitions(t, 4, want)
+		c.recoverPartitions(t, lost, want)
 
 		orders = orders.in(c, copiedEnd)
 		orders.fill(2)
@@ -139,4 +141,64 @@ func TestTheStoreTellsWhereALogStarts(t *testing.T) {
 	unaware.wantRecordsFrom(ordersStart)
 	emptied.awaitOffset("the start", earliest, 2*copiedEnd)
 	emptied.wantRecordsFrom(2 * copiedEnd)
+}
+
+// TestLeaderEpochPassesThoseOfTheStore loses a log when the metadata and the catalog are older than its remote records.
+func TestLeaderEpochPassesThoseOfTheStore(t *testing.T) {
+	onlyOurs(t)
+	c := startSingle(t, store{dir: t.TempDir()})
+	broker := c.broker(1)
+	p := c.newTopic(t, "orders", onlyFirst)
+	p.offload()
+	must(t, broker.Stop())
+	older := filepath.Join(t.TempDir(), "older")
+	must(t, os.CopyFS(older, os.DirFS(broker.Dir)))
+	for range 2 {
+		broker.Restart(t)
+		must(t, broker.Stop())
+	}
+	broker.Restart(t)
+	p.newProducer()
+	copied := p.offload()
+	must(t, broker.Stop())
+	must(t, os.RemoveAll(broker.Dir))
+	must(t, os.Rename(older, broker.Dir))
+	removeFiles(t, broker, "orders-0")
+	broker.Restart(t)
+	c.recoverPartitions(t, 1, "remote store")
+
+	p = p.in(c, int(copied))
+	p.fill(1)
+	p.wantRecordsFrom(0)
+	got := p.read()
+	if last, next := got[copied-1], got[copied]; next.LeaderEpoch <= last.LeaderEpoch || next.ProducerID <= last.ProducerID {
+		t.Errorf("the new record has leader epoch %d and producer %d, want more than %d and %d",
+			next.LeaderEpoch, next.ProducerID, last.LeaderEpoch, last.ProducerID)
+	}
+}
+
+// TestSoleReplicaGetsItsTailBackFromTheStore takes the last segments of a log after a crash, as a power failure does.
+func TestSoleReplicaGetsItsTailBackFromTheStore(t *testing.T) {
+	onlyOurs(t)
+	run := func(t *testing.T, hasELR bool) {
+		c := startSingle(t, store{dir: t.TempDir()})
+		if !hasELR {
+			kit.MustTool(t, "features", "--bootstrap-server", c.seed(), "disable", "--feature", "eligible.leader.replicas.version")
+		}
+		p := c.newTopic(t, "orders", onlyFirst, "local.retention.bytes=-2")
+		p.fill(someSegments)
+		p.awaitOffset("the last copied offset", latestTiered, copiedEnd-1)
+		c.crash()
+		for base := 2 * perSegment; base <= copiedEnd; base += perSegment {
+			removeFiles(t, c.broker(1), fmt.Sprintf("orders-0/%020d.*", base))
+		}
+		c.broker(1).Restart(t)
+		p = p.in(c, copiedEnd)
+		p.fill(1)
+		p.wantRecordsFrom(0)
+	}
+	atOnce(t, map[string]func(*testing.T){
+		"with eligible leader replicas": func(t *testing.T) { run(t, true) },
+		"without them":                  func(t *testing.T) { run(t, false) },
+	})
 }

@@ -12,6 +12,7 @@
 //	trim.go       which records a reader needs
 //	view.go       the segments of one partition at one moment
 //	lineage.go    which remote records belong to the history of a log
+//	newest.go     how far a partition had come whose segments are deleted
 //	tree.go       segments by offset, compact, and cheap to copy
 //	runs.go       lets a walk pass many segments in one step
 //	ids.go        finds a segment by its id

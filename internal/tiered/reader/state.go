@@ -96,5 +96,5 @@ func (r *Reader) loadState(ctx context.Context, s tiered.Segment) (log.RemoteSta
 	if lineage := (catalog.Lineage{Epochs: epochs, End: end}); !lineage.Has(s) {
 		return log.RemoteState{}, opened.BadIndex(errors.New("its leader epochs are not those of the segment"))
 	}
-	return log.RemoteState{End: end, Epochs: epochs, Producers: indexes.Producers}, nil
+	return log.RemoteState{End: end, Epochs: epochs, Producers: indexes.Producers, Committed: opened.Committed()}, nil
 }

@@ -18,12 +18,15 @@ type copies struct {
 	found   []tiered.Segment     // in the store, and not finished in the view
 }
 
-// usable returns the segments after which a log may go on. A copy that the catalog shows as begun is left out: its broker may have
-// taken it for failed, and may delete it.
+// usable returns the segments after which a log may go on. It leaves out two kinds of those that were only found:
+//   - A copy that the catalog shows as begun. Its broker may have taken it for failed, and may delete it.
+//   - A copy from before the catalog's last one. A catalog loses its end, so the cluster has gone on without this copy: older
+//     directories were put back, or a restore has chosen another history. Its epoch may be higher all the same.
 func (c copies) usable() []tiered.Segment {
 	segments := finished(c.view)
+	newest, _ := Newest(c.view)
 	for _, s := range c.found {
-		if _, isBegun := c.view.Get(s.First, s.ID); !isBegun {
+		if _, isBegun := c.view.Get(s.First, s.ID); !isBegun && s.EventMs >= newest.EventMs {
 			segments = append(segments, s)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -58,12 +59,14 @@ func newerThan(segments []tiered.Segment, local catalog.Lineage) []tiered.Segmen
 
 // savedStartOf returns the highest start that a leader of a history has saved. A leader cannot have deleted the record of a later
 // one, so such a start belongs to another history.
-func savedStartOf(saved []SavedStart, p tiered.Partition, history catalog.Lineage) int64 {
+func savedStartOf(files []*backup.File, p tiered.Partition, history catalog.Lineage) int64 {
 	var start int64
-	for _, s := range saved {
-		isOurs := s.TopicID == p.TopicID && s.Partition == p.Index
-		if isOurs && s.LeaderEpoch >= history.EpochAt(min(s.Offset, history.End)-1) {
-			start = max(start, s.Offset)
+	for _, f := range files {
+		for _, saved := range f.Logs {
+			isOurs := saved.Topic == backup.ID(p.TopicID) && saved.Partition == p.Index
+			if isOurs && saved.LeaderEpoch >= history.EpochAt(min(saved.Start, history.End)-1) {
+				start = max(start, saved.Start)
+			}
 		}
 	}
 	return start

@@ -6,6 +6,7 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -76,13 +77,31 @@ func TestOnlyLocalRecordsThatTheStoreIsSeenToHaveAreDropped(t *testing.T) {
 
 func TestStartsOfOtherHistoriesDeleteNothing(t *testing.T) {
 	history := lineage(0, 20, 1, 0, 3, 15)
-	saved := []SavedStart{{orders.TopicID, 0, 1, 7}, {orders.TopicID, 0, 2, 500}, {orders.TopicID, 1, 3, 9}, {metadata.UUID{8}, 0, 3, 9}}
+	saved := []*backup.File{{Logs: []backup.Log{
+		{Topic: backup.ID(orders.TopicID), LeaderEpoch: 1, Start: 7},
+		{Topic: backup.ID(orders.TopicID), LeaderEpoch: 2, Start: 500},
+		{Topic: backup.ID(orders.TopicID), Partition: 1, LeaderEpoch: 3, Start: 9},
+		{Topic: backup.ID{8}, LeaderEpoch: 3, Start: 9},
+	}}}
 	if got := savedStartOf(saved, orders, history); got != 7 {
 		t.Errorf("the saved start is %d, want 7", got)
 	}
 	for start, want := range map[int64]int64{12: 12, 17: 0} {
 		if got := localStartIn(history, lineage(start, 30, 1, start)); got != want {
 			t.Errorf("the local start %d counts as %d, want %d", start, got, want)
+		}
+	}
+}
+
+func TestAnOrphanThatTheClusterHasLeftBehindReplacesNoLog(t *testing.T) {
+	recorded := segment(0, 10, 1, 0)
+	recorded.EventMs = 2000
+	orphan := segment(10, 20, 5, 10)
+	for copiedMs, want := range map[int64]int{1000: 0, 3000: 1} {
+		orphan.EventMs = copiedMs
+		c := copies{view: viewOf(t, recorded), found: []tiered.Segment{orphan}}
+		if got := newerThan(c.usable(), lineage(0, 12, 1, 0)); len(got) != want {
+			t.Errorf("with an orphan of the time %d, %d segments win against the log, want %d", copiedMs, len(got), want)
 		}
 	}
 }

@@ -50,14 +50,6 @@ type Catalog interface {
 	Update(context.Context, ...tiered.Segment) error
 }
 
-// SavedStart is the log start that a leader has written to the backup.
-type SavedStart struct {
-	TopicID     metadata.UUID
-	Partition   int32
-	LeaderEpoch int32
-	Offset      int64
-}
-
 // Options are the parts of a broker that a Resumer needs.
 type Options struct {
 	Image     func() *metadata.Image
@@ -66,8 +58,6 @@ type Options struct {
 	Bucket    *layout.Bucket
 	// StateAt returns the state after the finished segment that has an offset in an epoch.
 	StateAt func(ctx context.Context, l tiered.Log, offset int64, epoch int32) (log.RemoteState, error)
-	// SavedStarts reads the latest backup of this cluster.
-	SavedStarts func(context.Context) ([]SavedStart, error)
 	// AwaitMetadata returns when the replicas have the metadata that was committed before the call.
 	AwaitMetadata func(context.Context) error
 

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -31,7 +32,7 @@ type Resumer struct {
 	wake     chan struct{}
 	slots    chan struct{}
 	claim    *shared[struct{}]
-	starts   *shared[[]SavedStart]
+	backup   *shared[backup.Cluster]
 	problems health.Board
 }
 
@@ -39,7 +40,7 @@ type Resumer struct {
 func New(o Options) *Resumer {
 	r := &Resumer{o: o, wake: make(chan struct{}, 1), slots: make(chan struct{}, partitionsAtOnce)}
 	r.claim = newShared(r.findClaim, shortWait)
-	r.starts = newShared(o.SavedStarts, requestTimeout)
+	r.backup = newShared(r.readBackup, requestTimeout)
 	return r
 }
 

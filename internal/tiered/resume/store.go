@@ -10,6 +10,7 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/objstore"
 	"gregor/internal/tiered"
+	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
@@ -37,6 +38,22 @@ func (r *Resumer) findClaim(ctx context.Context) (none struct{}, err error) {
 func (a *attempt) checkStore(ctx context.Context) error {
 	_, err := a.claim.get(ctx, a.began)
 	return err
+}
+
+// readBackup leaves out the backups of earlier clusters, because a restore may have brought back what those had deleted.
+func (r *Resumer) readBackup(ctx context.Context) (backup.Cluster, error) {
+	var clusters []*backup.Cluster
+	err := inventory.Retry(ctx, func() (err error) {
+		clusters, err = backup.Load(ctx, r.o.Bucket.Store(), r.o.Bucket.Prefix())
+		return err
+	})
+	own := r.o.Image().Topic(tiered.MetadataTopic)
+	for _, c := range clusters {
+		if own != nil && c.MetadataTopic == own.ID {
+			return *c, nil
+		}
+	}
+	return backup.Cluster{}, err
 }
 
 // list returns the objects of the partition.
@@ -86,9 +103,14 @@ func (a *attempt) unrecorded(ctx context.Context, objects *inventory.Inventory, 
 		return !s.IsComplete() || found && recorded.State != tiered.CopyStarted
 	})
 	segments, err := a.describe(ctx, stored)
-	// An upload can arrive after its deletion.
+	if err != nil || len(segments) == 0 {
+		return nil, err
+	}
+	saved, err := a.backup.get(ctx, a.began)
 	return slices.DeleteFunc(segments, func(s tiered.Segment) bool {
-		return view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
+		// An upload can arrive after its deletion.
+		wasDeleted := view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
+		return wasDeleted || slices.ContainsFunc(saved.Losses, func(l *backup.Loss) bool { return l.Disowns(s) })
 	}), err
 }
 
@@ -165,6 +187,6 @@ func (a *attempt) savedStart(ctx context.Context, history catalog.Lineage) (int6
 	if a.Restore {
 		return a.RestoreStart, nil
 	}
-	saved, err := a.starts.get(ctx, a.began)
-	return savedStartOf(saved, a.name, history), err
+	saved, err := a.backup.get(ctx, a.began)
+	return savedStartOf(saved.Files, a.name, history), err
 }

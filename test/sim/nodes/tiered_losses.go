@@ -87,6 +87,10 @@ func (w *tierWorld) electUncleanly() {
 	t.replicas = [][]int32{{leader.id, follower.id}}
 	t.minISR = 1
 	t.settings["unclean.leader.election.enable"] = "true"
+	isImpatient := w.oneIn(3)
+	if isImpatient {
+		t.settings[resume.TimeoutKey] = "0"
+	}
 	name := partitionName{t.name, 0}
 	w.createTieredTopic(t)
 	if !w.oneIn(4) {
@@ -105,8 +109,7 @@ func (w *tierWorld) electUncleanly() {
 		w.kill(leader)
 		w.ledger.giveUp(name, func(r *ackedRecord) bool { return r.offset >= first && !kept[r.value] })
 	}
-	if w.oneIn(3) {
-		w.setSettings(metadata.TopicConfig, t.name, map[string]string{resume.TimeoutKey: "0"})
+	if isImpatient {
 		w.failStore("is down", everyRequest(objstore.Fault{Err: objstore.ErrDown}))
 		loseLeader()
 		w.start(follower)
