@@ -51,7 +51,8 @@ func (t *tiering) Newest(topic string, id metadata.UUID, index int32) (offset in
 	if p == nil {
 		return -1, -1, errTieringNotStarted
 	}
-	name := tiered.Partition{Topic: topic, TopicID: id, Index: index}
+	settings := t.image.Load().Config(metadata.TopicConfig, topic)
+	name := tiered.Partition{Topic: metadata.RemoteName(topic, settings), TopicID: id, Index: index}
 	if err := p.feed.Reachable(name); err != nil {
 		return -1, -1, err
 	}

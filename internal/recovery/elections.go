@@ -141,6 +141,7 @@ func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
 	add(&plan.Next, "Reset the consumer groups that had read beyond the new end of a partition: "+
 		"gregor consumer-groups --bootstrap-server HOST:PORT --group GROUP --topic TOPIC:PARTITION --reset-offsets --to-offset OFFSET --execute")
 	add(&plan.Next, "A replica that comes back follows the new leader, and sets aside the committed records that the leader lacks.")
+	o.adviseOnCatalog(plan, electable)
 	plan.execute = func(ctx context.Context, w io.Writer) error {
 		if err := o.elect(ctx, via, electable, w); err != nil {
 			return err

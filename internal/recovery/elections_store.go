@@ -87,6 +87,14 @@ func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string)
 	return true
 }
 
+// adviseOnCatalog adds the next step after a loss in __remote_log_metadata, which also proves who owns the store.
+func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
+	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.topic == metadata.RemoteLogTopic }) {
+		add(&plan.Next, "%s may have lost records. If the brokers report remote_cluster_behind, they copy nothing until you claim the store again. Begin with %s",
+			metadata.RemoteLogTopic, words.Command("gregor", "tiered", "claim", "--bootstrap-server", o.Bootstrap[0], "--own-topics"))
+	}
+}
+
 // awaitContinuations says where the partitions with a store go on, or that they still wait for it.
 func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.MetadataResponseBroker, elected []*leaderless, w io.Writer) {
 	waiting := slices.DeleteFunc(slices.Clone(elected), func(p *leaderless) bool { return p.store().state == noStore })

@@ -68,6 +68,7 @@ func (ld *leader) do(c *effects) {
 func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 	ld := &leader{p: p, epoch: m.LeaderEpoch, start: l.EndOffset(), seenEnd: l.EndOffset(), partitionEpoch: -1, remote: make(map[int32]*remoteReplica)}
 	ld.log.store(l)
+	ld.recovering = p.hasTier() // update compares that with the metadata
 	ld.wait.Store(p.waitFor(l, m))
 	ld.leadership = &leadership{}
 	ld.leadership.newest.Store(ld)
@@ -89,7 +90,7 @@ func (ld *leader) update(m *metadata.Partition) {
 	ld.partitionEpoch = m.PartitionEpoch
 	ld.replicas = m.Replicas
 	ld.departures = departuresOf(m)
-	ld.recovering = m.RecoveryState == metadata.LeaderRecovering && ld.p.hasTier()
+	ld.recovering = ld.recovering && m.RecoveryState == metadata.LeaderRecovering
 	ld.setISR(m.ISR)
 	ld.assign(m)
 	ld.mu.Unlock()

@@ -328,6 +328,7 @@ func (w *world) alter(_ context.Context, req *kmsg.AlterPartitionRequest, done f
 			if out.ErrorCode == 0 {
 				r := metadata.NewPartitionChangeRecord()
 				r.TopicID, r.PartitionID, r.ISR = t.TopicID, in.Partition, isr
+				r.LeaderRecoveryState = in.LeaderRecoveryState
 				w.change(r)
 				p = p.Merge(r)
 				out.LeaderID, out.LeaderEpoch, out.PartitionEpoch, out.ISR = p.Leader, p.LeaderEpoch, p.PartitionEpoch, p.ISR

@@ -96,7 +96,10 @@ func TestLostLogsContinueAfterTheStore(t *testing.T) {
 		c.recoverPartitions(t, lost, want)
 
 		orders = orders.in(c, copiedEnd)
-		orders.fill(2)
+		if losesCatalog {
+			c.tiered(t, 0, "claim --own-topics --execute")
+		}
+		orders.offload()
 		orders.wantRecordsFrom(ordersStart)
 		emptied.wantOffset("the end", latest, someSegments)
 		for p, records := range visible {

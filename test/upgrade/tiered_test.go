@@ -110,6 +110,36 @@ func TestRollbackCostsNoRemoteRecords(t *testing.T) {
 	})
 }
 
+// TestReplicaOfAReleaseLearnsOfTheRemoteRecords moves the only replica of a tiered partition between two brokers that were rolled back.
+func TestReplicaOfAReleaseLearnsOfTheRemoteRecords(t *testing.T) {
+	kit.SoakOnly(t)
+	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
+		current := kit.Binary(t)
+		s := startCluster(t, old, false)
+		s.stop()
+		tiering := tieringSettings(t)
+		for _, n := range s.nodes {
+			n.Set(tiering...)
+		}
+		s.start(current)
+		s.tool("topics", "--create --topic events --replica-assignment 1 --config remote.storage.enable=true")
+		producer := s.connect(kgo.DefaultProduceTopic("events"))
+		kit.Produce(t, producer, kgo.StringRecord("remote"))
+		s.awaitNothingLocal("events")
+
+		s.replace(s.nodes[0], old.binary)
+		s.replace(s.nodes[1], old.binary)
+		kit.Produce(t, producer, kgo.StringRecord("local"))
+		s.elect("events", 2)
+		s.awaitStart("events", "1")
+		s.replace(s.nodes[1], current)
+		s.awaitStart("events", "0")
+		if got := s.tool("console-consumer", "--topic events --partition 0 --offset 0 --max-messages 2"); got != "remote\nlocal\n" {
+			t.Errorf("the topic has %q, want the remote record and the local one", got)
+		}
+	})
+}
+
 // elect gives the replicas of a topic's only partition a new order, and returns when the first one leads.
 func (s *site) elect(topic string, replicas ...int32) {
 	s.t.Helper()

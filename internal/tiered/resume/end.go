@@ -8,14 +8,14 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
-	"gregor/internal/tiered/inventory"
+	"gregor/internal/tiered/layout"
 )
 
 // copies is what is known of the remote segments of a partition.
 type copies struct {
-	view    catalog.View
-	objects *inventory.Inventory // nil if the store was not listed
-	found   []tiered.Segment     // in the store, and not finished in the view
+	view   catalog.View
+	listed bool             // the store was listed
+	found  []tiered.Segment // in the store, and not finished in the view
 }
 
 // usable returns the segments after which a log may go on. It leaves out two kinds of those that were only found:
@@ -31,10 +31,6 @@ func (c copies) usable() []tiered.Segment {
 		}
 	}
 	return segments
-}
-
-func (c copies) isStored(s tiered.Segment) bool {
-	return c.objects != nil && c.objects.Find(inventory.KeyOf(s)).IsComplete()
 }
 
 // settleEnd ends the wait of a leader.
@@ -56,7 +52,7 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 			return nil
 		}
 		// A missing or damaged object may be put back. Only the operator gives it up.
-		if !isUnusable(err) || !a.isOverdue() {
+		if !layout.IsLost(err) || !a.isOverdue() {
 			return fmt.Errorf("the store has the records before offset %d, and the log ends at %d: %w", last.Last+1, a.local.End, err)
 		}
 	}
@@ -86,18 +82,18 @@ func (a *attempt) catalogIsComplete() bool {
 	return topic.Partitions[catalog.PartitionFor(a.name, int32(len(topic.Partitions)))].CleanSince() <= 0
 }
 
-// findCopies also lists the store if the catalog may have shared the fate of the log, or if local records are about to be dropped.
+// findCopies also lists the store if the catalog may have shared the fate of the log.
 func (a *attempt) findCopies(ctx context.Context, view catalog.View) (c copies, err error) {
 	c.view = view
-	lists, err := a.needsListing(ctx, view)
-	if !lists {
+	c.listed, err = a.needsListing(ctx, view)
+	if !c.listed {
 		return c, err
 	}
-	c.objects, err = a.list(ctx)
+	objects, err := a.list(ctx)
 	if err != nil {
 		return c, err
 	}
-	c.found, err = a.unrecorded(ctx, c.objects, view)
+	c.found, err = a.unrecorded(ctx, objects, view)
 	return c, err
 }
 
@@ -151,7 +147,8 @@ func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segme
 	}
 	state.Start = firstCopied(view, history)
 	deletedEnd := max(history.Start, min(view.DeletedEnd(history), state.Start))
-	return a.replaceLog(state, firstUnsaved(view, history, a.local, max(deletedEnd, a.Log.LocalStartOffset()), c.isStored))
+	isStored := func(s tiered.Segment) bool { return a.isStored(ctx, s) }
+	return a.replaceLog(state, firstUnsaved(view, history, a.local, max(deletedEnd, a.Log.LocalStartOffset()), isStored))
 }
 
 // beginAt lets the log go on after records that were all deleted on purpose.
@@ -221,7 +218,7 @@ func (a *attempt) startAfterDeletions(ctx context.Context, c copies) (int64, err
 		start = c.view.LastDeletedEnd()
 	}
 	isBehind := a.isLost() || c.view.LastDeletedEnd() > a.local.End
-	if !isBehind || c.objects == nil {
+	if !isBehind || !c.listed {
 		return start, nil
 	}
 	saved, err := a.savedStart(ctx, a.local)

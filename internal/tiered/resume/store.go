@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"gregor/internal/log"
-	"gregor/internal/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
@@ -64,9 +63,9 @@ func (a *attempt) list(ctx context.Context) (*inventory.Inventory, error) {
 	return inventory.OfPartition(ctx, a.o.Bucket, a.name)
 }
 
-// isUnusable reports whether an error is about a segment, and not about the way to the store.
-func isUnusable(err error) bool {
-	return errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound)
+// isStored reports whether the store serves a segment now.
+func (a *attempt) isStored(ctx context.Context, s tiered.Segment) bool {
+	return inventory.Retry(ctx, func() error { return a.o.Bucket.Look(ctx, s) }) == nil
 }
 
 // describe reads the manifests of segments, and leaves out those that cannot be used.
@@ -82,7 +81,7 @@ func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]t
 			}
 			return err
 		})
-		if isUnusable(err) {
+		if layout.IsLost(err) {
 			return nil
 		}
 		return err
