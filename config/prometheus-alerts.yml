@@ -508,6 +508,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: The restore of a topic from the remote store has begun and has not ended, so retention does not work on it."
           description: "Run gregor tiered restore --execute again. It goes on where it has stopped."
+      - alert: LeaderWaitsForStore
+        expr: gregor_problems{kind="leader_waits_for_store"} > 0
+        for: 0s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: A partition serves nobody, because the remote store may have records that its new leader lacks."
+          description: "Repair the store, and give all partitions of __remote_log_metadata leaders, with gregor recover if their disks are lost. To give up the remote records that cannot be read now, set remote.log.recovery.timeout.ms=0 for the topic, and remove that afterwards."
+      - alert: RemoteStartUnknown
+        expr: gregor_problems{kind="remote_start_unknown"} > 0
+        for: 0s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: The files of a replica do not prove where its log starts. Its remote records and its copies may have to wait until the store tells."
+          description: "Repair the store, and give all partitions of __remote_log_metadata leaders. To give up the remote records, run kafka-delete-records with the earliest local offset."
       - alert: RemoteMetadataUnavailable
         expr: gregor_problems{kind="remote_metadata_unavailable"} > 0
         for: 0s

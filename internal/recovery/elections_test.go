@@ -20,7 +20,7 @@ type fakeCluster struct {
 }
 
 func (c *fakeCluster) ask(_ context.Context, addr string, req kmsg.Request) (kmsg.Response, error) {
-	switch req.(type) {
+	switch req := req.(type) {
 	case *kmsg.MetadataRequest:
 		resp := &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{{Topic: new("orders"), Partitions: []kmsg.MetadataResponseTopicPartition{
 			{Partition: 0, Leader: -1, Replicas: []int32{1, 2, 3}}, {Partition: 1, Leader: 1, Replicas: []int32{1}},
@@ -34,6 +34,9 @@ func (c *fakeCluster) ask(_ context.Context, addr string, req kmsg.Request) (kms
 			return nil, errors.New("timed out")
 		}
 		own := c.logs[int32(addr[len(addr)-1]-'0')]
+		if req.Topics[0].Partitions[0].Timestamp == latestTiered {
+			own.ErrorCode = kerr.NotLeaderForPartition.Code // the topic has no tiered storage
+		}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "orders", Partitions: []kmsg.ListOffsetsResponseTopicPartition{own}}}}, nil
 	}
 	c.elections++
