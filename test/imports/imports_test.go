@@ -132,7 +132,7 @@ var rules = []rule{
 	{"internal/balance/watch", []string{"internal/balance/differ", "internal/config", "internal/metadata", "internal/tiered/setup"}, "it counts what the metadata says, and neither plans nor moves"},
 	{"internal/balance/plan", nil, "a leaf: where replicas should be is a function of where they are"},
 	{"internal/balance/run", []string{"internal/balance/differ", "internal/request", "internal/balance/plan", "internal/clock"}, "it knows a cluster only through Kafka's APIs, so tools, console and automatic mode can all use it"},
-	{"internal/balance/leave", []string{"internal/request", "internal/balance/plan", "internal/balance/run", "internal/clock"}, "a run with the steps around it, also only through Kafka's APIs"},
+	{"internal/balance/leave", []string{"internal/trash", "internal/request", "internal/balance/plan", "internal/balance/run", "internal/clock"}, "a run with the steps around it, also only through Kafka's APIs"},
 	{"internal/balance/connect", nil, "a leaf: it only sends requests with a client"},
 	{"internal/balance/report", []string{"internal/balance"}, "words for plans and runs, whichever tool or page shows them"},
 	{"internal/objstore", []string{"internal/auth/proxy", "internal/clock", "internal/log/vfs", "internal/properties"}, "objects in a bucket or a directory; nothing of Kafka is in it"},

@@ -57,4 +57,11 @@ var balancing = []mutation{{
 	new:  "m.stuck = false",
 	pkg:  "internal/balance/run",
 	test: "TestStuckMovesGiveWayAndTheEndNamesTheirCause",
+}, {
+	name: "a broker leaves with the last copy of a deleted topic",
+	file: "balance/leave/trash.go",
+	old:  "if len(names) == 0 {",
+	new:  "if len(names) >= 0 {",
+	pkg:  "internal/balance/leave",
+	test: "TestOnlyTheLastCopyInTheTrashHoldsANodeBack",
 }}

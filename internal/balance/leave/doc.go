@@ -5,6 +5,7 @@
 //	members.go     the registered brokers and the quorum
 //	prepare.go     the steps and the refusals; it changes nothing
 //	copies.go      whether the replicas can be copied
+//	trash.go       whether the last copy of a deleted topic would go
 //	execute.go     the order of the steps
 //	cordon.go      keeps new replicas away, and takes that back
 //	voters.go      whether the quorum allows it, and the removal of a voter

@@ -73,6 +73,9 @@ func (d *decommission) conclude(format string, args ...any) {
 
 func (d *decommission) emptyDirectory(ctx context.Context) error {
 	err := d.empty(ctx)
+	if err == nil && !d.dir.offline {
+		err = d.timing.checkTrash(ctx, d.client, d.task.Nodes)
+	}
 	if err != nil {
 		return err
 	}
@@ -86,6 +89,10 @@ func (d *decommission) emptyDirectory(ctx context.Context) error {
 func (d *decommission) removeNodes(ctx context.Context, p *Preview) error {
 	for {
 		err := d.empty(ctx)
+		if err != nil {
+			return err
+		}
+		err = d.timing.checkTrash(ctx, d.client, d.task.Nodes) // a topic may have been deleted before its replicas had moved
 		if err != nil {
 			return err
 		}

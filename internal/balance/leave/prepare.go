@@ -27,6 +27,9 @@ func Prepare(ctx context.Context, client run.Client, t Task) (*Preview, error) {
 	} else {
 		err = p.prepareDirectory(ctx, client, t)
 	}
+	if err == nil {
+		err = p.prepareTrash(ctx, client, t)
+	}
 	if err != nil {
 		return nil, err
 	}

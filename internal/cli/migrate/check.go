@@ -88,7 +88,11 @@ func (g goal) check(ctx context.Context, n *nodes) (*report, error) {
 	if err != nil {
 		return nil, err
 	}
-	return g.judge(c, all), nil
+	r := g.judge(c, all)
+	if err := g.checkTrash(ctx, n, c); err != nil {
+		r.warn("The old brokers cannot leave yet. %v", err)
+	}
+	return r, nil
 }
 
 func (g goal) judge(c *cluster, all []resource) *report {

@@ -5,7 +5,7 @@
 //	cluster.go, look.go      the state of the cluster, and the requests for it
 //	check.go, settings.go    what will not work
 //	tiered.go                the same for tiered storage
-//	successors.go            the same for new brokers with other settings
+//	successors.go            the same for new brokers with other settings, and for the trash of the old ones
 //	plan.go                  the next step: a function of that state
 //	run.go                   shows each step, does its part, and waits
 //	move.go                  has package run move the replicas of the brokers that leave

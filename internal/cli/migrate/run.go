@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"gregor/internal/balance/leave"
@@ -69,6 +70,11 @@ func (g *guide) run(ctx context.Context) error {
 			left = g.steps(c)
 			if len(left) == 0 {
 				return c.unhealthy(), nil
+			}
+			if left[0].Action == stop || left[0].Action == unregister {
+				if err := g.checkTrash(ctx, g.nodes, c); err != nil {
+					return "the trash. " + strings.TrimSuffix(err.Error(), "."), nil
+				}
 			}
 			return left[0].before(c), nil
 		})

@@ -1,10 +1,12 @@
 package migrate
 
 import (
+	"context"
 	"maps"
 	"slices"
 
 	"gregor/internal/balance/differ"
+	"gregor/internal/balance/leave"
 	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,4 +40,19 @@ func (g goal) judgeSuccessors(r *report, c *cluster, all []resource) {
 			r.warn("The replicas of %s will not be moved. %s", words.SomeNamed("topic", slices.Compact(affected[cause]), 5), cause)
 		}
 	}
+}
+
+// checkTrash returns a *plan.Refusal if the brokers that are replaced have the last copy of a deleted topic.
+func (g goal) checkTrash(ctx context.Context, n *nodes, c *cluster) error {
+	var leaving []int32
+	for _, pair := range g.replace {
+		leaving = append(leaving, pair.old)
+	}
+	var brokers []kmsg.Requestor
+	for _, m := range c.nodes {
+		if m.serves && m.Program == gregor && len(leaving) > 0 {
+			brokers = append(brokers, n.member(m))
+		}
+	}
+	return leave.CheckTrash(ctx, leaving, brokers...)
 }

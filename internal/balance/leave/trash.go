@@ -1,0 +1,88 @@
+package leave
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gregor/internal/balance/plan"
+	"gregor/internal/balance/run"
+	"gregor/internal/trash"
+	"gregor/internal/words"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// CheckTrash returns a *plan.Refusal if some nodes have the last complete copy of a partition in the trash. No reassignment can move
+// that. It asks one broker after the other until one knows the trash.
+func CheckTrash(ctx context.Context, nodes []int32, brokers ...kmsg.Requestor) error {
+	for _, broker := range brokers {
+		asking, cancel := context.WithTimeout(ctx, requestTimeout)
+		topics, err := trash.List(asking, broker)
+		cancel()
+		if err == nil {
+			return checkKeepers(topics, nodes)
+		}
+		if !errors.Is(err, trash.ErrUnsupported) {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkKeepers(topics []trash.Topic, nodes []int32) error {
+	stays := func(id int32) bool { return !slices.Contains(nodes, id) }
+	allLeave := func(keepers []int32) bool { return len(keepers) > 0 && !slices.ContainsFunc(keepers, stays) }
+	var names []string
+	var expiresMs int64
+	for _, t := range topics {
+		if slices.ContainsFunc(t.Keepers, allLeave) {
+			names = append(names, t.Name)
+			expiresMs = max(expiresMs, t.ExpiresMs)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	command := func(verb string) string {
+		return words.Command("gregor", "trash", verb, names[0], "--bootstrap-server", "HOST:PORT", "--execute")
+	}
+	return refuse("The last copy of records of the deleted %s is in the trash of %s, from where it cannot be moved. Wait until %s, "+
+		"bring the topic back with `%s`, or give it up with `%s`.", words.SomeNamed("topic", slices.Compact(names), 5), named("broker", nodes),
+		time.UnixMilli(expiresMs).UTC().Format(time.RFC3339), command("restore"), command("empty"))
+}
+
+// checkTrash is CheckTrash with retries. In a mixed cluster the usual broker may not know the trash, so it also asks the nodes that run.
+func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32) error {
+	return t.retry(ctx, "list the trash", func() error {
+		cluster, err := ask[*kmsg.MetadataResponse](ctx, client(run.AnyBroker), &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
+		if err != nil {
+			return err
+		}
+		brokers := []kmsg.Requestor{client(run.AnyBroker)}
+		for _, b := range cluster.Brokers {
+			if slices.Contains(nodes, b.NodeID) {
+				brokers = append(brokers, client(b.NodeID))
+			}
+		}
+		return CheckTrash(ctx, nodes, brokers...)
+	})
+}
+
+// prepareTrash refuses a task that would take the last copy of a deleted topic away. The replicas of a dead broker must be replaced all
+// the same, so there only the removal waits.
+//
+// Clients are not told which directory has a copy. A failed one has none that counts, and any other may have it.
+func (p *Preview) prepareTrash(ctx context.Context, client run.Client, t Task) error {
+	if t.LogDir != "" && (p.dir == nil || p.dir.offline) {
+		return nil
+	}
+	err := previewTiming.checkTrash(ctx, client, t.Nodes)
+	isDead := func(b plan.Broker) bool { return b.Down && slices.Contains(t.Nodes, b.ID) }
+	if isRefused(err) && len(p.Plan.Moves) > 0 && slices.ContainsFunc(p.Cluster.Brokers, isDead) {
+		p.Notes = append(p.Notes, "The command will stop after the moves. "+err.Error())
+		return nil
+	}
+	return err
+}
