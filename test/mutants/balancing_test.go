@@ -18,7 +18,7 @@ var balancing = []mutation{{
 }, {
 	name: "a broker with a shorter retention becomes the preferred leader",
 	file: "balance/plan/leaders.go",
-	old:  "if m.leadsWorse(p, b) {",
+	old:  "if m.isUnsafeFirst(p, b) {",
 	new:  "if false {",
 	pkg:  "internal/balance/plan",
 	test: "TestNoPlanGivesRecordsToABrokerThatKeepsThemWorse",

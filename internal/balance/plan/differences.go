@@ -74,6 +74,16 @@ func (m *model) leadsWorse(p int32, b *broker) bool {
 	return d != nil && d.Between(m.given(p).Leader, b.id) != nil
 }
 
+// isUnsafeFirst reports whether a worse leader may follow if a broker is the first of a partition's replicas. When a move takes the
+// leader away, the controller elects the first replica that is in sync. It is valid after restoreOrder.
+func (m *model) isUnsafeFirst(p int32, b *broker) bool {
+	if m.differencesOf(p) == nil {
+		return false
+	}
+	isWorse := func(r replica) bool { return r.broker != none && m.leadsWorse(p, m.brokers[r.broker]) }
+	return m.leadsWorse(p, b) || m.isOutOfSync(p, b) && m.hasOtherBrokers(p) && slices.ContainsFunc(m.replicasOf(p), isWorse)
+}
+
 // refuseBarred returns a refusal if the settings of one of these brokers keep it from taking a partition, and else nil.
 func (m *model) refuseBarred(p int32, brokers ...*broker) error {
 	for _, b := range brokers {

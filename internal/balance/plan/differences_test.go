@@ -75,6 +75,14 @@ func TestLowerFactorDropsTheReplicasThatAreKeptWorse(t *testing.T) {
 	}
 }
 
+func TestWorseReplicaDoesNotTakeOverForAPreferredLeaderThatIsOutOfSync(t *testing.T) {
+	c := withoutRacks(4).withTopic("t", mib, "1? 2 3").withShortRetention(2)
+	c.Topics[0].Partitions[0].Leader = 3
+	if p := mustMake(t, c, Goal{Empty: []int32{3}}); p.Moves[0].To[0].Broker != 4 {
+		t.Errorf("got %+v, want broker 4 first, because the controller would else elect broker 2", p.Moves)
+	}
+}
+
 func TestNoPlanGivesRecordsToABrokerThatKeepsThemWorse(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := drawTroubledCluster(t)

@@ -206,7 +206,7 @@ func (l *leaderSearch) scan(b int32, isTaker func(b int32) bool) (handover, bool
 
 // mayLead reports whether a broker with a replica of a partition may become its preferred leader.
 func (m *model) mayLead(p int32, b *broker) bool {
-	if m.leadsWorse(p, b) {
+	if m.isUnsafeFirst(p, b) {
 		return false
 	}
 	if b.open && m.partitions[p].isInSync {

@@ -60,7 +60,7 @@ func (m *model) chooseFirstLeader(p int32) {
 		return
 	}
 	first := m.brokers[replicas[0].broker]
-	mustGiveWay := m.leadsWorse(p, first) && (m.goal.Even || m.hasOtherBrokers(p))
+	mustGiveWay := m.isUnsafeFirst(p, first) && (m.goal.Even || m.hasOtherBrokers(p))
 	if first.id == m.given(p).Replicas[0].Broker && !mustGiveWay {
 		return
 	}
