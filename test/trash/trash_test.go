@@ -201,3 +201,11 @@ func TestAShareGroupGoesOnWhereItWas(t *testing.T) {
 	c.run("trash restore jobs --as old --execute")
 	c.run("console-share-consumer --group workers --topic old --max-messages 1", "second")
 }
+
+func TestListingTheTrashNeedsDescribeOnTheCluster(t *testing.T) {
+	t.Parallel()
+	c := startBrokers(t, 1, keepADay, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
+	c.run("trash list", "The trash is empty")
+	c.run("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster")
+	c.ends(1, "trash list", "needs Describe on the cluster")
+}

@@ -1,0 +1,186 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"gregor/internal/logreport"
+	"gregor/internal/metadata"
+	"gregor/internal/trash"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var trashedID = metadata.UUID{7}
+
+// trashWorld has topic t on the brokers 3, 2 and 1, of which 3 is behind. Only the brokers' files turn the trash on.
+type trashWorld struct {
+	*scenario
+	t *testing.T
+}
+
+func newTrashWorld(t *testing.T) trashWorld {
+	w := trashWorld{newScenario(t, map[string]string{keyUnclean: "true", "node.id": "9"}), t}
+	for id := range int32(3) {
+		w.register(id+1, false)
+	}
+	w.write(&metadata.TopicRecord{Name: "t", TopicID: trashedID},
+		&metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{3, 2, 1}, ISR: []int32{1, 2}, Leader: 1, LeaderEpoch: 4})
+	return w
+}
+
+func (w trashWorld) write(records ...metadata.Record) { w.decide(w.t, decision{records: records}) }
+
+// register begins a new process of a broker.
+func (w trashWorld) register(id int32, fenced bool, features ...string) {
+	r := &metadata.RegisterBrokerRecord{BrokerID: id, IncarnationID: w.e.newUUID(), Fenced: fenced}
+	for _, name := range slices.Concat(metadata.TrashFeatures(map[string]string{metadata.TrashRetentionKey: "1000"}), features, []string{logreport.Feature}) {
+		r.Features = append(r.Features, metadata.RecordFeature{Name: name, MaxSupportedVersion: logreport.ProgressLevel})
+	}
+	w.write(r)
+}
+
+func (w trashWorld) Request(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	d := w.m.request(w.e, Caller{}, req)
+	w.write(d.records...)
+	return d.reply, nil
+}
+
+func (w trashWorld) delete(name string, want error) {
+	w.t.Helper()
+	resp, _ := w.Request(w.t.Context(), &kmsg.DeleteTopicsRequest{TopicNames: []string{name}})
+	if err := kerr.ErrorForCode(resp.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode); !errors.Is(err, want) {
+		w.t.Fatalf("the deletion gives %v, want %v", err, want)
+	}
+}
+
+func (w trashWorld) restore(want error) {
+	w.t.Helper()
+	if err := trash.Restore(w.t.Context(), w, trash.Request{ID: trashedID, Name: "t"}); !errors.Is(err, want) {
+		w.t.Fatalf("the restore gives %v, want %v", err, want)
+	}
+}
+
+func (w trashWorld) tell(broker int32, fate logreport.Fate, end int64) {
+	news := logreport.TrashedLog{TopicID: trashedID, LeaderEpoch: 5, Fate: fate, LastEpoch: 4, EndOffset: end}
+	_, _ = w.Request(w.t.Context(), &logreport.Request{BrokerID: broker, Trash: logreport.TrashNews{Logs: []logreport.TrashedLog{news}}})
+}
+
+// report reports the log of a restored replica, which is lost if its end is -1.
+func (w trashWorld) report(broker int32, end int64, wantLeader int32) {
+	w.t.Helper()
+	l := logreport.Log{TopicID: trashedID, LeaderEpoch: 5, LastEpoch: 4, HighestEpoch: 4, EndOffset: end}
+	if end < 0 {
+		l.State = logreport.Lost
+	}
+	_, _ = w.Request(w.t.Context(), &logreport.Request{BrokerID: broker, Logs: []logreport.Log{l}})
+	if got := w.m.hard.image.Partition("t", 0).Leader; got != wantLeader {
+		w.t.Fatalf("after the report of broker %d the leader is %d, want %d", broker, got, wantLeader)
+	}
+}
+
+func TestTheFirstLeaderAfterTheTrashHasAllRecords(t *testing.T) {
+	for name, story := range map[string]func(w trashWorld){
+		"the old leader has more than a follower, and one that was behind has as much": func(w trashWorld) {
+			w.restore(nil)
+			w.report(3, 12, none)
+			w.report(2, 10, none)
+			w.report(1, 12, 1)
+		},
+		"what was kept is a proof after a restart": func(w trashWorld) {
+			w.tell(2, logreport.Kept, 10)
+			w.register(1, true)
+			w.register(2, false)
+			w.restore(nil)
+			w.report(2, 10, 2)
+		},
+		"a later process proves nothing": func(w trashWorld) {
+			w.register(1, true)
+			w.register(2, false)
+			w.tell(2, logreport.Kept, 8)
+			w.restore(nil)
+			w.report(3, 5, none)
+			w.report(2, 8, none)
+			w.register(1, false)
+			w.report(1, 10, 1)
+		},
+		"a log has become shorter in the trash": func(w trashWorld) {
+			w.tell(2, logreport.Kept, 10)
+			w.restore(nil)
+			w.report(1, -1, none)
+			w.report(3, 5, none)
+			w.report(2, 8, none)
+		},
+		"all logs are lost": func(w trashWorld) {
+			w.restore(nil)
+			w.report(1, -1, none)
+			w.report(2, -1, none)
+			w.report(3, -1, none)
+		},
+		"the complete logs were given up": func(w trashWorld) {
+			w.tell(1, logreport.GivenUp, 0)
+			w.tell(2, logreport.GivenUp, 0)
+			w.restore(kerr.PolicyViolation)
+			w.tell(3, logreport.GivenUp, 0)
+			w.restore(kerr.UnknownTopicID)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTrashWorld(t)
+			w.delete("t", nil)
+			story(w)
+		})
+	}
+}
+
+func TestARestoreReplacesABrokerThatHasLeftAndContinuesAMove(t *testing.T) {
+	w := newTrashWorld(t)
+	w.register(4, false, metadata.CleanupFeaturePrefix+"log.retention.ms=1")
+	w.register(5, false)
+	w.write(&metadata.PartitionRecord{TopicID: trashedID, PartitionID: 1, Replicas: []int32{3, 1}, ISR: []int32{1}, Leader: 1,
+		AddingReplicas: []int32{3}, RemovingReplicas: []int32{1}})
+	w.delete("t", nil)
+	w.write(&metadata.UnregisterBrokerRecord{BrokerID: 2})
+	w.restore(nil)
+	w.restore(nil) // as after a failover
+	if err := trash.Empty(t.Context(), w, trashedID); !errors.Is(err, kerr.TopicAlreadyExists) {
+		t.Errorf("emptying the trash of a restored topic gives %v, want a refusal", err)
+	}
+	p := w.m.hard.image.Topic("t").Partitions
+	if !slices.Equal(p[0].Replicas, []int32{3, 1, 5}) || !p[1].IsReassigning() {
+		t.Errorf("the partitions are %+v and %+v, want broker 5 in the place of 2, and a running move", p[0], p[1])
+	}
+}
+
+func TestTheTrashExpiresByTheLatestRetentionThatANodeHasSet(t *testing.T) {
+	w := newTrashWorld(t)
+	w.delete("t", nil)
+	setting := metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: metadata.TrashRetentionKey}
+	raised := setting
+	raised.Value = new("5000")
+	w.write(&raised)
+	w.tick(t, 2000)
+	w.write(&setting, &metadata.UnregisterBrokerRecord{BrokerID: 1}, &metadata.UnregisterBrokerRecord{BrokerID: 2}, &metadata.UnregisterBrokerRecord{BrokerID: 3})
+	w.tick(t, 2999)
+	if w.m.hard.image.Trashed(trashedID) == nil {
+		t.Fatal("the topic has expired before its time")
+	}
+	w.tick(t, 1)
+	if !w.m.hard.image.WasDeleted(trashedID) {
+		t.Fatal("the topic has not expired")
+	}
+}
+
+func TestADeletionIsRefusedWhileABrokerHasNoTrash(t *testing.T) {
+	w := newTrashWorld(t)
+	w.write(&metadata.RegisterBrokerRecord{BrokerID: 4}, &metadata.TopicRecord{Name: "__consumer_offsets", TopicID: metadata.UUID{8}})
+	w.delete("t", kerr.PolicyViolation)
+	w.delete("__consumer_offsets", nil)
+	w.register(4, false)
+	w.delete("t", nil)
+	w.write(&metadata.RegisterBrokerRecord{BrokerID: 4})
+	w.restore(kerr.PolicyViolation)
+}

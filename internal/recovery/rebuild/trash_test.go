@@ -1,0 +1,21 @@
+package rebuild
+
+import (
+	"testing"
+
+	"gregor/internal/metadata"
+)
+
+func TestATopicStaysInTheTrashUnlessALogShowsItsRestore(t *testing.T) {
+	id := idOf("orders")
+	backup := newHistory(2).with(1, 2000, topicRecords("orders", 2)...).with(1, 3000, &metadata.RemoveTopicRecord{TopicID: id, ExpiresMs: 9000})
+	later := backup.with(1, 4000, noOps(5)...)
+	for epoch, wantServed := range map[int32]bool{0: false, 100: true} {
+		l := logOf("orders", 0)
+		l.LatestEpoch = epoch
+		image := mustRebuild(t, Settings{}, []*Directory{dirOf(2, later.mark(), l)}, backup.copy("", Replaced)).Image
+		if served, trashed := image.TopicByID(id) != nil, image.Trashed(id) != nil; served != wantServed || trashed == wantServed {
+			t.Errorf("with a log of epoch %d the topic is served: %v, and in the trash: %v; want served: %v", epoch, served, trashed, wantServed)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+)
+
+func (w *world) deleteIntoTrash() {
+	w.change(&metadata.RemoveTopicRecord{TopicID: id("t"), DeletedMs: w.clock.UnixMilli(), ExpiresMs: 1})
+}
+
+func (w *world) restoreAs(name string) {
+	old := w.truth.Trashed(id("t"))
+	topic := metadata.Topic{Name: name, ID: old.ID, Comeback: &metadata.Comeback{FormerName: "t", DeletedMs: old.DeletedMs, RestoredMs: w.clock.UnixMilli()}}
+	w.change(topic.Record(), old.Partitions[0].Record(old.ID, 0))
+}
+
+func (w *world) electFirst() {
+	w.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: 1, ISR: []int32{1}})
+}
+
+func TestALogComesBackFromTheTrashUnderAnotherName(t *testing.T) {
+	for name, story := range map[string]func(w *world, b *testBroker){
+		"after years": func(w *world, b *testBroker) {
+			w.deliver(1)
+			b.passYears()
+			w.restoreAs("u")
+			w.deliver(1)
+		},
+		"the broker misses both": func(w *world, b *testBroker) {
+			b.kill()
+			w.restoreAs("u")
+			b.start()
+		},
+		"snapshots show both": func(w *world, b *testBroker) {
+			b.loadSnapshot(w.truth)
+			w.restoreAs("u")
+			b.loadSnapshot(w.truth)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := worldWithDirs(t, 1)
+			w.deleteIntoTrash()
+			story(w, w.brokers[1])
+			w.same("u", []string{"a@0", "b@0"}, 1)
+			w.brokers[1].wantSetAside(0)
+		})
+	}
+}
+
+func TestAReplicaThatLacksItsTrashGetsNoEmptyLog(t *testing.T) {
+	w := worldWithDirs(t, 1)
+	b := w.brokers[1]
+	w.must(b.dirs.Delete(log.Name{Topic: "t"}))
+	w.deleteIntoTrash()
+	w.restoreAs("t")
+	w.deliver(1)
+	if b.dirs.Get("t", 0) != nil {
+		t.Fatal("the replica has a new log, which would be elected")
+	}
+}
+
+func TestRetentionWaitsAfterARestore(t *testing.T) {
+	w := worldWithDirs(t, 1)
+	b := w.brokers[1]
+	w.deleteIntoTrash()
+	w.deliver(1)
+	b.passYears()
+	w.restoreAs("t")
+	w.electFirst()
+	w.clock = w.clock.Add(time.Hour)
+	b.dirs.Step()
+	w.same("t", []string{"a@0", "b@0"}, 1)
+	w.clock = w.clock.Add(7 * 24 * time.Hour)
+	b.dirs.Step()
+	if start := b.dirs.Get("t", 0).StartOffset(); start != 2 {
+		t.Errorf("one retention after the restore the log starts at %d, want 2", start)
+	}
+}
+
+func TestARestoredLeaderEndsOnlyTransactionsFromBeforeTheDeletion(t *testing.T) {
+	w := worldWithDirs(t, 1)
+	b := w.brokers[1]
+	begin := func(producer int64, epoch int16) {
+		l := b.dirs.Get("t", 0)
+		_, err := l.AppendLeader(txnBatch(producer, epoch, 0), l.LatestEpoch(), log.Coordinator)
+		w.must(err)
+	}
+	wantOpen := func(want ...int64) {
+		t.Helper()
+		var open []int64
+		for _, p := range b.dirs.Get("t", 0).Producers() {
+			if p.CurrentTxnStartOffset >= 0 {
+				open = append(open, p.ProducerID)
+			}
+		}
+		if !slices.Equal(open, want) {
+			t.Fatalf("the producers %v have open transactions, want %v", open, want)
+		}
+	}
+	begin(1, 0)
+	begin(2, 0)
+	w.deleteIntoTrash()
+	w.change(&metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{{TopicID: id("t"), TxnEnds: []metadata.TxnEnd{{ProducerID: 1, Commit: true}}}}})
+	w.restoreAs("t")
+	w.electFirst()
+	wantOpen(2)
+	begin(1, 0)
+	w.electFirst()
+	wantOpen(1, 2)
+	w.clock = w.clock.Add(time.Hour)
+	b.manager.Tick()
+	wantOpen(1)
+}
