@@ -21,7 +21,8 @@ func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore,
 		return nil, refuse(kerr.InvalidConfig, "%s needs %s=true.", metadata.RestoreKey, config.TieredKey)
 	}
 	if t := b.hard.image.Trashed(r.TopicID); t != nil {
-		return nil, refuse(kerr.InvalidConfig, "Topic %s with the id %s is in the trash, which also has its latest records. Use gregor trash restore.", t.Name, t.ID)
+		return nil, refuse(kerr.InvalidConfig, "Topic %s with the id %s is in the trash, which also has its latest records. "+
+			"Use gregor trash restore, or remove it first with gregor trash empty.", t.Name, t.ID)
 	}
 	other := b.restored[r.TopicID]
 	if topic := b.hard.image.TopicByID(r.TopicID); topic != nil {

@@ -6,5 +6,6 @@
 //	links.go         connections that are opened when a request needs them
 //	lanes.go         connections for one request at a time, which may wait
 //	transactions.go  markers to partition leaders
+//	trash.go         the ends of transactions in deleted topics
 //	verify.go        questions to transaction coordinators
 package interbroker

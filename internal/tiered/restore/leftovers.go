@@ -39,6 +39,10 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 	if err != nil {
 		return leftovers{}, err
 	}
+	// A topic that may come back from the trash, or has done so under another name, is as much in use as any other.
+	if err := r.client.FindKept(ctx, cluster, r.catalog.Partitions()); err != nil {
+		return leftovers{}, err
+	}
 	var existing []string
 	for _, c := range all {
 		if cluster.Has(c.partition(0)) {
@@ -52,7 +56,7 @@ func (r *restorer) findLeftovers(ctx context.Context, all []*candidate) (leftove
 	var left leftovers
 	for _, c := range all {
 		switch {
-		case !cluster.Has(c.partition(0)):
+		case !cluster.Keeps(c.partition(0)):
 			if r.wouldDelete(c) {
 				left.deleted = append(left.deleted, c.name)
 			}
@@ -92,6 +96,7 @@ func (r *restorer) hasGoneOn(c *candidate) bool {
 
 // deletionAdvice says how to get rid of the topics of a drill.
 const deletionAdvice = "If this was only a drill with --read-only, delete what that has restored with gregor topics --delete, and restore again. " +
+	"If the cluster has a trash, also remove them from there with gregor trash empty. " +
 	"That leaves the store as it is, but loses all records that were produced to those topics in this cluster."
 
 // obstacles returns why the cluster must not take the prefix over, and what to do.

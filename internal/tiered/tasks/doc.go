@@ -16,6 +16,7 @@
 //	copy.go          copies one segment
 //	delete.go        raises the log start, and deletes segments
 //	sweep.go         work without a replica: deleted topics, forgotten deletions, unfinished uploads
+//	trash.go         topics that have left the trash for good
 //	missed.go        deletions of topics that only the metadata remembers
 //	offload.go       looks at the copies of local segments that are due, and then has the log delete those
 //	renew.go         copies local records again whose copies are lost
