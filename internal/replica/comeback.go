@@ -78,9 +78,13 @@ func (p *Partition) missedMarkers(l *log.Log, mp *metadata.Partition) (markers [
 		anyOpen = true
 		marker := log.Marker{ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch, CoordinatorEpoch: max(producer.CoordinatorEpoch, 0)}
 		end, known := mp.Comeback.TxnEnd(producer.ProducerID)
-		// With transactions version 2 a marker has a later epoch than its records.
-		if known && (end.ProducerEpoch > producer.ProducerEpoch || end.ProducerEpoch == producer.ProducerEpoch && end.TransactionVersion < 2) {
-			marker.ProducerEpoch, marker.Commit = end.ProducerEpoch, end.Commit
+		epochOfRecords := end.ProducerEpoch
+		if end.TransactionVersion >= 2 {
+			epochOfRecords-- // each end raises the epoch (KIP-890)
+		}
+		if known && epochOfRecords >= producer.ProducerEpoch {
+			// After an accepted loss the log may end in an earlier transaction, of which the commit says nothing.
+			marker.ProducerEpoch, marker.Commit = end.ProducerEpoch, end.Commit && epochOfRecords == producer.ProducerEpoch
 		} else if !p.oldTransactionsHaveEnded() {
 			continue
 		}

@@ -85,9 +85,9 @@ func TestRetentionWaitsAfterARestore(t *testing.T) {
 func TestARestoredLeaderEndsOnlyTransactionsFromBeforeTheDeletion(t *testing.T) {
 	w := worldWithDirs(t, 1)
 	b := w.brokers[1]
-	begin := func(producer int64, epoch int16) {
+	begin := func(producer int64) {
 		l := b.dirs.Get("t", 0)
-		_, err := l.AppendLeader(txnBatch(producer, epoch, 0), l.LatestEpoch(), log.Coordinator)
+		_, err := l.AppendGuarded(txnBatch(producer, 0, 0), l.LatestEpoch(), log.Coordinator, log.Unverified)
 		w.must(err)
 	}
 	wantOpen := func(want ...int64) {
@@ -102,14 +102,14 @@ func TestARestoredLeaderEndsOnlyTransactionsFromBeforeTheDeletion(t *testing.T) 
 			t.Fatalf("the producers %v have open transactions, want %v", open, want)
 		}
 	}
-	begin(1, 0)
-	begin(2, 0)
+	begin(1)
+	begin(2)
 	w.deleteIntoTrash()
 	w.change(&metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{{TopicID: id("t"), TxnEnds: []metadata.TxnEnd{{ProducerID: 1, Commit: true}}}}})
 	w.restoreAs("t")
 	w.electFirst()
 	wantOpen(2)
-	begin(1, 0)
+	begin(1)
 	w.electFirst()
 	wantOpen(1, 2)
 	w.clock = w.clock.Add(time.Hour)
