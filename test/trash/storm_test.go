@@ -1,0 +1,76 @@
+package trash
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestNoAcknowledgedRecordIsLostToDeletionsAmidWritesMovesAndCrashes(t *testing.T) {
+	random := rand.New(rand.NewPCG(uint64(kit.Seed()), 0))
+	nodes := kit.StartCluster(t, kit.ClusterOptions{Dirs: 2, Extra: []string{keepADay, "auto.create.topics.enable=false", "log.cleaner.backoff.ms=50",
+		"metadata.log.max.record.bytes.between.snapshots=2000"}})
+	c := &cluster{t: t, brokers: nodes.Nodes}
+	c.awaitWhole()
+	name := "t0"
+	c.run("topics --create --topic t0 --config min.insync.replicas=2 --config cleanup.policy=compact --config segment.ms=50")
+	acknowledged := map[int64]string{}
+	for round := range kit.Size(2, 20) {
+		stop := c.keepWriting(name, fmt.Sprint(round), acknowledged)
+		var move kadm.AlterReplicaLogDirsReq
+		move.Add(filepath.Join(c.brokers[0].Dir, fmt.Sprint(round%2)), kadm.TopicsSet{name: {0: {}}})
+		_, err := c.admin().AlterBrokerReplicaLogDirs(kit.Context(t), 1, move)
+		c.must(err)
+		c.run("topics --delete --topic " + name)
+		victim := c.brokers[1+random.IntN(2)]
+		victim.Kill()
+		stop()
+		next := fmt.Sprint("t", random.IntN(2))
+		c.run("trash restore " + name + " --execute --as " + next)
+		name = next
+		victim.Restart(t)
+		c.awaitWhole()
+	}
+	for _, r := range kit.ReadPartition(t, c.brokers[0].Addr, name, 0, -1) {
+		if acknowledged[r.Offset] == string(r.Key) {
+			delete(acknowledged, r.Offset)
+		}
+	}
+	if len(acknowledged) > 0 {
+		t.Errorf("these records are lost: %v", acknowledged)
+	}
+}
+
+// keepWriting returns when some records are acknowledged. Between the noted ones it writes others for compaction to remove.
+func (c *cluster) keepWriting(topic, prefix string, acknowledged map[int64]string) (stop func()) {
+	client := c.client()
+	ctx, cancel := context.WithCancel(c.t.Context())
+	begun := make(chan struct{})
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			r := &kgo.Record{Topic: topic, Key: fmt.Append(nil, prefix, "-", i), Value: []byte("x")}
+			if client.ProduceSync(ctx, &kgo.Record{Topic: topic, Key: []byte("same"), Value: []byte("x")}, r).FirstErr() != nil {
+				return
+			}
+			acknowledged[r.Offset] = string(r.Key)
+			if i == 50 {
+				close(begun)
+			}
+		}
+	})
+	kit.Receive(c.t, "the first records", begun)
+	return func() {
+		cancel()
+		client.Close()
+		writer.Wait()
+	}
+}
