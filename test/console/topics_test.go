@@ -13,11 +13,11 @@ import (
 
 func TestTopics(t *testing.T) {
 	b, _ := start(t)
-	// With the keyboard alone: skip the menu, and pass Pause and the filter.
+	// With the keyboard alone: skip the menu, and pass the tabs, Pause and the filter.
 	b.open("/topics")
 	must(t, chromedp.Do(b.ctx, chromedp.KeyEvent("\t\r")))
 	b.count("main:focus", 1)
-	b.navigate(chromedp.KeyEvent("\t\t\t\tlog\r"))
+	b.navigate(chromedp.KeyEvent("\t\t\t\t\t\tlog\r"))
 	b.see("h1", "log")
 	b.destroy("add-partitions", "log", "partitions=52")
 	b.follow("Next")

@@ -173,7 +173,7 @@ var rules = []rule{
 	{"internal/metrics", []string{"internal/timing"}, "the formats of a scrape, whatever is measured"},
 	{"internal/metrics/collect", []string{anything}, "it reads the counters of all parts; none of them knows it"},
 	{"internal/web", []string{"internal/metrics"}, "the HTTP listener gets all that it serves as functions"},
-	{"internal/web/console", []string{"internal/config", "internal/audit", "internal/auth/acl", "internal/auth/tls", "internal/balance", "internal/doctor", "internal/metadata", "internal/record", "internal/recordjson", "internal/registry/client", "internal/registry/framing", "internal/registry/schema", "internal/registry/serde", "internal/tiered/catalog"},
+	{"internal/web/console", []string{"internal/trash", "internal/config", "internal/audit", "internal/auth/acl", "internal/auth/tls", "internal/balance", "internal/doctor", "internal/metadata", "internal/record", "internal/recordjson", "internal/registry/client", "internal/registry/framing", "internal/registry/schema", "internal/registry/serde", "internal/tiered/catalog"},
 		"the console is a client: it knows the forms of records and ACLs, and never reaches into its broker"},
 	{"internal/registry/access", []string{"internal/audit", "internal/auth", "internal/config", "internal/listeners", "internal/logging", "internal/metadata", "internal/registry"},
 		"it asks the listeners and the authorizer of its broker, and has no users of its own"},

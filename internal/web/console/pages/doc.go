@@ -12,6 +12,7 @@
 //	findings.go       the doctor's findings, and what each means
 //	topics.go         all topics; creating one
 //	topic.go          the partitions of a topic; growing and deleting it
+//	trash.go          deleted topics; restoring one
 //	partitions.go     the partitions that a warning means
 //	settings.go       settings of topics, brokers and groups
 //	meanings.go       what they mean, from meanings.txt

@@ -36,7 +36,7 @@ func Routes() []Route {
 		{Path: "/", menu: "Overview", show: overview},
 		{Path: "/findings", menu: "Overview", show: findings},
 		{Path: "/finding", menu: "Overview", show: oneFinding},
-		{Path: "/topics", menu: "Topics", show: topics, actions: []action{{"create-topic", createTopic, "The topic is created."}}},
+		{Path: "/topics", menu: "Topics", tab: "Topics", show: topics, actions: []action{{"create-topic", createTopic, "The topic is created."}}},
 		{Path: "/topic", menu: "Topics", show: topic, actions: []action{
 			{"add-partitions", addPartitions, "The partitions are added."},
 			{"delete-topic", deleteTopic, "The topic is deleted."},
@@ -47,6 +47,11 @@ func Routes() []Route {
 		{Path: "/topic/delete-records", menu: "Topics", show: previewDeletion, actions: []action{{"delete-records", deleteRecords, "The records are deleted."}}},
 		{Path: "/topic/schemas", menu: "Topics", schemas: true, show: topicSubjects},
 		settingsRoute("Topics", topicSettings),
+		{Path: "/trash", menu: "Topics", tab: "Trash", show: trashedTopics},
+		{Path: "/trash/topic", menu: "Topics", show: trashedTopic, actions: []action{
+			{"restore-topic", restoreTopic, "The topic is restored."},
+			{"purge-topic", purgeTopic, "The topic is deleted for good."},
+		}},
 		{Path: "/groups", menu: "Groups", show: groups},
 		{Path: "/group", menu: "Groups", show: group, actions: []action{{"delete-group", deleteGroup, "The group is deleted."}}},
 		{Path: "/group/reset", menu: "Groups", show: previewReset, actions: []action{{"reset", reset, "The offsets are reset."}}},

@@ -90,7 +90,7 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 	p.Add(view.Section{Live: "summary", Facts: facts}, view.Section{Live: "partitions", Table: table},
 		view.Act("add-partitions", "Add partitions", "Keys will go to other partitions than before. Partitions cannot be removed.",
 			view.Input("partitions", "Partitions in all", "", "")).Confirmed(t.Name),
-		view.Act("delete-topic", "Delete topic", "All its records are lost.").Confirmed(t.Name))
+		view.Act("delete-topic", "Delete topic", "All its records are lost, unless the brokers keep it in the trash.").Confirmed(t.Name))
 	return nil
 }
 

@@ -103,12 +103,12 @@ func createTopic(ctx context.Context, r *Request) (err error) {
 	if t.ReplicationFactor, err = optionalNumber[int16]("the replication factor", r.field("replicas")); err != nil {
 		return err
 	}
-	for _, line := range lines(r.field("settings")) {
-		key, value, ok := strings.Cut(line, "=")
-		if !ok {
-			return invalid("the setting %q has no value; write NAME=VALUE", line)
-		}
-		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: strings.TrimSpace(key), Value: new(strings.TrimSpace(value))})
+	settings, err := typedSettings(r)
+	if err != nil {
+		return err
+	}
+	for key, value := range settings {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
 	}
 	req := kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: changeTimeoutMs}
 	resp, err := req.RequestWith(ctx, r.Kafka)
@@ -117,4 +117,17 @@ func createTopic(ctx context.Context, r *Request) (err error) {
 	}
 	r.next = view.URL("/topic", "name", t.Topic)
 	return cluster.Refusal(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}
+
+// typedSettings reads the field that has a setting on each line.
+func typedSettings(r *Request) (map[string]string, error) {
+	settings := map[string]string{}
+	for _, line := range lines(r.field("settings")) {
+		key, value, ok := strings.Cut(line, "=")
+		if !ok {
+			return nil, invalid("the setting %q has no value; write NAME=VALUE", line)
+		}
+		settings[strings.TrimSpace(key)] = strings.TrimSpace(value)
+	}
+	return settings, nil
 }
