@@ -14,7 +14,7 @@ func IsProtected(overrides map[string]string) bool { return isTrue(overrides[Del
 
 // ProtectionRefusal says that a topic is protected, and how to lift that. reason continues the first sentence.
 func ProtectionRefusal(topic, reason string) string {
-	lift := words.Command("kafka-configs.sh", "--bootstrap-server", "HOST:PORT", "--alter", "--topic", topic, "--add-config", DeletionProtectionKey+"=false")
+	lift := words.Command("kafka-configs", "--bootstrap-server", "HOST:PORT", "--alter", "--topic", topic, "--add-config", DeletionProtectionKey+"=false")
 	return fmt.Sprintf("Topic %s has %s=true, %s. To lift the protection, run: %s", topic, DeletionProtectionKey, reason, lift)
 }
 

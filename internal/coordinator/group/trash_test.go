@@ -57,7 +57,8 @@ func (w *trashWorld) takeOut(id metadata.UUID) {
 
 func (w *trashWorld) remove(name string, toTrash bool) {
 	e := Event{DeletedTopics: []string{name}}
-	if t := w.live[name]; toTrash {
+	if toTrash {
+		t := w.live[name]
 		w.trash[t.ID] = t
 		w.config.Cluster.TrashVersion++
 		e.Trashed = map[string]metadata.UUID{name: t.ID}

@@ -21,7 +21,7 @@ func trashTable(r *Request, topics []trash.Topic) *view.Table {
 	return view.Paged(r.Query, "deleted topics", "Topic, Partitions, Deleted, Kept until, Records", topics, func(t trash.Topic) view.Row {
 		return view.Row{
 			view.Text(t.Name).To("/trash/topic", "name", t.Name, "id", t.ID.String()), view.Count(t.Partitions),
-			view.Label(view.Time(t.DeletedMs)), view.Label(view.Time(t.ExpiresMs)), trashedRecords(t),
+			view.Time(t.DeletedMs), view.Time(t.ExpiresMs), trashedRecords(t),
 		}
 	})
 }
