@@ -53,8 +53,15 @@ func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) error {
 	if err := l.AssignEpoch(mp.LeaderEpoch, l.EndOffset()); err != nil {
 		return err
 	}
+	if len(markers) > 0 && p.waitFor(l, mp) != nil {
+		return nil // the remote tier may have records at these offsets, so the markers wait for resume
+	}
+	return appendMarkers(l, markers, mp.LeaderEpoch)
+}
+
+func appendMarkers(l *log.Log, markers []log.Marker, leaderEpoch int32) error {
 	for _, marker := range markers {
-		if _, err := l.AppendMarker(marker, mp.LeaderEpoch); err != nil && !errors.Is(err, log.ErrInvalidProducerEpoch) {
+		if _, err := l.AppendMarker(marker, leaderEpoch); err != nil && !errors.Is(err, log.ErrInvalidProducerEpoch) {
 			return err
 		}
 	}
@@ -67,7 +74,7 @@ func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) error {
 // a transaction of which the metadata says nothing is still running, and will get its marker. If that has not come long after the longest
 // timeout, the coordinator has lost track of the topic, and the transaction is aborted.
 func (p *Partition) missedMarkers(l *log.Log, mp *metadata.Partition) (markers []log.Marker) {
-	if mp.Comeback == nil {
+	if mp == nil || mp.Comeback == nil {
 		return nil
 	}
 	anyOpen := false
@@ -113,7 +120,7 @@ func (m *Manager) abortOldTransactions(p *Partition) {
 	r := &round{}
 	r.add(laneKey{dir: p.dir()}, func() {
 		l, mp := p.log.Load(), m.metadataOf(p)
-		if l == nil || mp == nil {
+		if l == nil || mp == nil || p.Waits() != nil {
 			return
 		}
 		for _, marker := range p.missedMarkers(l, mp) {

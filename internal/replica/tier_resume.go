@@ -109,6 +109,9 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 	if err := ld.endTransactions(l, how); err != nil {
 		return nil, err
 	}
+	if err := appendMarkers(l, p.missedMarkers(l, p.manager.metadataOf(p)), ld.epoch); err != nil {
+		return nil, err
+	}
 	ld.wait.Store(nil)
 	return ld, nil
 }

@@ -1,9 +1,12 @@
 package tiered
 
 import (
+	"strings"
 	"testing"
 
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestRemoteSegmentsComeBackFromTheTrashUnderAnotherName(t *testing.T) {
@@ -36,4 +39,31 @@ func TestRemoteSegmentsComeBackFromTheTrashUnderAnotherName(t *testing.T) {
 	trash("empty")
 	first.awaitNoObjects()
 	p.awaitNoObjects()
+}
+
+func TestATieredTopicFromTheTrashGetsItsMarkersAndOutlastsItsLocalLogs(t *testing.T) {
+	onlyOurs(t)
+	c := startSingle(t, store{dir: t.TempDir()}, "deleted.topic.retention.ms=86400000")
+	p := c.newTopic(t, "events", onlyFirst)
+	p.offload()
+	producer := c.client(t, kgo.TransactionalID("open"))
+	must(t, producer.BeginTransaction())
+	last := &kgo.Record{Topic: p.name}
+	kit.Produce(t, producer, last)
+	c.tool(t, "topics", "--delete", "--topic", p.name)
+	must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
+	restore := []string{"restore", p.name, "--execute", "--bootstrap-server", c.seed()}
+	kit.MustTool(t, "trash", restore...)
+	if read := kit.ReadPartition(t, c.seed(), p.name, 0, last.Offset+1, kgo.FetchIsolationLevel(kgo.ReadCommitted())); len(read) != len(p.records)+1 {
+		t.Fatalf("%d records are committed, want %d", len(read), len(p.records)+1)
+	}
+
+	c.tool(t, "topics", "--delete", "--topic", p.name)
+	c.configure(t, "log.dirs.reserved.bytes", "1000000000000000000")
+	kit.Until(t, "the local log has given way", func() bool {
+		return strings.Contains(kit.MustTool(t, "trash", "list", "--bootstrap-server", c.seed()), "records are missing")
+	})
+	c.configure(t, "log.dirs.reserved.bytes", "-1")
+	kit.MustTool(t, "trash", append(restore, "--accept-loss")...)
+	p.in(c, copiedEnd).wantRecordsFrom(0)
 }
