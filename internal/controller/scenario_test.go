@@ -282,6 +282,7 @@ func sameIndexes(a, b *hardState) bool {
 	x, y := *a, *b
 	x.image, y.image = nil, nil
 	x.placer, y.placer = nil, nil
+	x.trashRules, y.trashRules = nil, nil
 	x.acls, y.acls = nil, nil
 	all := &acl.Filter{ResourceType: kmsg.ACLResourceTypeAny, PatternType: kmsg.ACLResourcePatternTypeAny, Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny}
 	return reflect.DeepEqual(x, y) && slices.Equal(a.acls.Select(all), b.acls.Select(all))
