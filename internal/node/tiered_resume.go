@@ -2,6 +2,7 @@ package node
 
 import (
 	"gregor/internal/metadata"
+	"gregor/internal/replica"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/resume"
 )
@@ -24,25 +25,38 @@ func (n *Node) resumeOptions(p *tieredParts) resume.Options {
 func (n *Node) questionsForStore() []resume.Question {
 	var questions []resume.Question
 	for _, p := range n.broker.replicas.Tiered() {
-		wait := p.Waits()
-		c := p.Config()
-		q := resume.Question{Replica: p, Log: p.Log(), Timeout: -1}
-		switch {
-		case q.Log == nil:
-		case wait != nil:
-			q.Waits = true
-			q.Wait = resume.Wait(*wait)
-			if !c.Restoring {
-				q.Timeout = c.TierTimeout
-				q.SwitchedOff = !c.Log.Tiering.Enabled
-			}
-			questions = append(questions, q)
-		case q.Log.EndOffset() == 0: // a log that replaces a lost one stays in doubt until it leads or has records
-		case c.Log.Tiering.Enabled && (q.Log.StartInDoubt() || q.Log.OverruledStart() > 0):
+		if q, has := questionOf(p, n.tiering.image.Load()); has {
 			questions = append(questions, q)
 		}
 	}
 	return questions
+}
+
+func questionOf(p *replica.Partition, image *metadata.Image) (q resume.Question, has bool) {
+	wait := p.Waits()
+	c := p.Config()
+	l := p.Log()
+	q = resume.Question{Replica: p, Log: l, Timeout: -1}
+	switch {
+	case l == nil:
+		return q, false
+	case wait != nil:
+		q.About = resume.End
+		q.Wait = resume.Wait(*wait)
+		if !c.Restoring {
+			q.Timeout = c.TierTimeout
+			q.SwitchedOff = !c.Log.Tiering.Enabled
+		}
+		return q, true
+	case !c.Log.Tiering.Enabled || l.EndOffset() == 0: // a log that replaces a lost one stays in doubt until it leads or has records
+		return q, false
+	case l.StartInDoubt() || l.OverruledStart() > 0:
+		q.About = resume.Start
+		return q, true
+	}
+	q.About = resume.Gaps
+	q.CatalogLoss = resume.CatalogLoss(image, tiered.PartitionOf(l))
+	return q, q.CatalogLoss > 0 && p.Leadership().Leads && l.HasRemotePart()
 }
 
 // Newest implements [replica.Tier].

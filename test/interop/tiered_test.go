@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -27,6 +28,39 @@ func TestTieredMixedCluster(t *testing.T) {
 		t.Parallel()
 		shareBucket(newTieredCluster(t, "rsm.config.custom.metadata.fields.include=REMOTE_SIZE,OBJECT_PREFIX"), "apache", "gregor", true)
 	})
+}
+
+// TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore loses the leader's log while its follower is down and falls behind.
+func TestApacheKafkaFollowsALeaderThatContinuesAfterTheStore(t *testing.T) {
+	kit.SoakOnly(t)
+	t.Parallel()
+	c := newTieredCluster(t)
+	c.nodes[1].start("gregor")
+	c.nodes[2].start("apache")
+	c.awaitWhole()
+	p := c.createTopic("lost", 1)
+	c.assign(p.name, 1, 2)
+	p.writeTransactions()
+	c.nodes[2].stop(syscall.SIGTERM)
+	p.writeTransactions()
+	p.awaitRemote(1)
+	c.nodes[1].stop(syscall.SIGTERM)
+	dirs, err := filepath.Glob(filepath.Join(c.nodes[1].dir, "disk?", "lost-0"))
+	if err != nil || len(dirs) != 1 {
+		t.Fatalf("the leader has the logs %v (%v), want one", dirs, err)
+	}
+	if err := os.RemoveAll(dirs[0]); err != nil {
+		t.Fatal(err)
+	}
+	c.nodes[1].start("gregor")
+	awaitTool(t, "has a leader now", "recover", "--bootstrap-server", c.addr(), "--topic", p.name, "--execute")
+	c.nodes[2].start("apache")
+	c.assign(p.name, 1, 2)
+	p.writeTransactions()
+	p.awaitRemote(1) // a change of the leader would repeat a marker that is on its way
+	c.assign(p.name, 2)
+	p.awaitRemote(2)
+	p.checkServed()
 }
 
 // shareBucket runs two programs on the nodes 1 and 2. readable says that the objects are neither compressed nor encrypted.

@@ -29,6 +29,21 @@ func removeFiles(t *testing.T, broker *kit.Server, patterns ...string) {
 	}
 }
 
+// usedCatalogPartitions counts the partitions of __remote_log_metadata that have records, and so can be lost.
+func usedCatalogPartitions(t *testing.T, broker *kit.Server) int {
+	paths, err := filepath.Glob(filepath.Join(broker.Dir, "*", "__remote_log_metadata-*", "*.log"))
+	must(t, err)
+	used := map[string]bool{}
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		must(t, err)
+		if info.Size() > 0 {
+			used[filepath.Dir(path)] = true
+		}
+	}
+	return len(used)
+}
+
 // recoverPartitions runs gregor recover when its plan has a number of lost logs and a text.
 func (c *cluster) recoverPartitions(t *testing.T, lost int, want string) {
 	t.Helper()
@@ -77,6 +92,8 @@ func TestLostLogsContinueAfterTheStore(t *testing.T) {
 		emptied.offload()
 		emptied.deleteBefore(someSegments)
 		emptied.awaitNoObjects()
+		spared := c.newTopic(t, "spared", onlyFirst)
+		spared.offload()
 		visible := map[*topic][]*kgo.Record{}
 		for _, end := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
 			p := c.newTopic(t, fmt.Sprint("lost-committed-", end), onlyFirst)
@@ -88,13 +105,14 @@ func TestLostLogsContinueAfterTheStore(t *testing.T) {
 		want := fmt.Sprint("the remote store has the records before offset ", copiedEnd)
 		lost := 4
 		if losesCatalog {
-			lost += 3
+			lost += usedCatalogPartitions(t, c.broker(1))
 			removeFiles(t, c.broker(1), "__remote_log_metadata-*")
 			want = "what the remote store has is not known"
 		}
 		c.broker(1).Restart(t)
 		c.recoverPartitions(t, lost, want)
 
+		spared.wantRecordsFrom(0)
 		orders = orders.in(c, copiedEnd)
 		if losesCatalog {
 			c.tiered(t, 0, "claim --own-topics --execute")

@@ -8,6 +8,7 @@
 //	history.go  pure: which record is the newest, and where a history starts
 //	end.go      where a waiting leader goes on
 //	start.go    where a log starts whose files cannot tell
+//	gaps.go     remote records of a serving leader that the catalog has lost
 //	store.go    lists a partition's objects, and records the segments that the catalog has lost
 //	shared.go   one request to the store for many partitions
 package resume

@@ -73,15 +73,6 @@ func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
 // isLost reports whether the log is an empty one in the place of a lost log.
 func (a *attempt) isLost() bool { return a.local.End == 0 && a.Log.StartInDoubt() }
 
-// catalogIsComplete reports whether no election of the catalog's partition can have lost records.
-func (a *attempt) catalogIsComplete() bool {
-	topic := a.o.Image().Topic(tiered.MetadataTopic)
-	if topic == nil || len(topic.Partitions) == 0 {
-		return false
-	}
-	return topic.Partitions[catalog.PartitionFor(a.name, int32(len(topic.Partitions)))].CleanSince() <= 0
-}
-
 // findCopies also lists the store if the catalog may have shared the fate of the log.
 func (a *attempt) findCopies(ctx context.Context, view catalog.View) (c copies, err error) {
 	c.view = view
@@ -89,11 +80,7 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (c copies, 
 	if !c.listed {
 		return c, err
 	}
-	objects, err := a.list(ctx)
-	if err != nil {
-		return c, err
-	}
-	c.found, err = a.unrecorded(ctx, objects, view)
+	c.found, err = a.unrecorded(ctx, view)
 	return c, err
 }
 
@@ -101,16 +88,16 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (c copies, 
 // leaves the catalog unproven too, but costs it nothing, because each of its records is synced.
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
-	copiedEnd, _ := view.CopiedEnd(a.local, a.local.Start)
+	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
 	switch {
 	case a.Restore:
 		return false, nil
 	case hasCopies && isNewer(newest, a.local):
 		return true, nil
-	case a.isLost() && !a.catalogIsComplete():
+	case a.isLost() && catalogMayLack:
 		err := a.checkStore(ctx)
 		return err == nil, err
-	case !hasCopies, copiedEnd < a.Log.LocalStartOffset(), !a.Sole && !a.catalogIsComplete():
+	case !hasCopies, hasGap(view, a.remotePart()), !a.Sole && catalogMayLack:
 		return a.checkStore(ctx) == nil, nil
 	}
 	return false, nil
@@ -146,9 +133,8 @@ func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segme
 		return err
 	}
 	state.Start = firstCopied(view, history)
-	deletedEnd := max(history.Start, min(view.DeletedEnd(history), state.Start))
 	isStored := func(s tiered.Segment) bool { return a.isStored(ctx, s) }
-	return a.replaceLog(state, firstUnsaved(view, history, a.local, max(deletedEnd, a.Log.LocalStartOffset()), isStored))
+	return a.replaceLog(state, firstUnsaved(view, history, a.local, max(history.Start, a.Log.LocalStartOffset()), isStored))
 }
 
 // beginAt lets the log go on after records that were all deleted on purpose.
@@ -186,15 +172,9 @@ func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	if start > a.local.End {
 		return a.beginAt(start)
 	}
-	remotePart := a.local
-	remotePart.End = a.Log.LocalStartOffset() // the rest is copied again
-	view, err := a.recordMissing(ctx, c.view, remotePart, c.found)
-	if err != nil {
-		return err
-	}
 	// The log may have lost the markers of copied transactions all the same.
 	var how log.Resumption
-	if last, found := Newest(view); found && a.local.Has(last) && len(a.Log.OpenTransactionsBelow(last.Last+1)) > 0 {
+	if last, found := Newest(c.view); found && a.local.Has(last) && len(a.Log.OpenTransactionsBelow(last.Last+1)) > 0 {
 		state, err := a.stateAt(ctx, last, last.Last)
 		if err != nil {
 			return fmt.Errorf("the log lacks the end of a transaction in the store: %w", err)
@@ -204,8 +184,8 @@ func (a *attempt) keepLog(ctx context.Context, c copies) error {
 	return a.Replica.Resume(how, a.Epoch)
 }
 
-// startAfterDeletions returns how far the partition had come, if its segments have all been deleted. The catalog alone costs a log no
-// records, because switching tiered storage off also deletes the copies of records that are kept.
+// startAfterDeletions returns how far the partition had come, if its segments have all been deleted. The catalog alone costs no replica any
+// records, because copies of kept records are deleted too: when tiered storage is switched off, and when a damaged one is replaced.
 func (a *attempt) startAfterDeletions(ctx context.Context, c copies) (int64, error) {
 	if a.Restore {
 		return a.RestoreStart, nil
@@ -214,7 +194,7 @@ func (a *attempt) startAfterDeletions(ctx context.Context, c copies) (int64, err
 		return 0, nil
 	}
 	var start int64
-	if a.local.End == 0 {
+	if a.local.End == 0 && a.Sole {
 		start = c.view.LastDeletedEnd()
 	}
 	isBehind := a.isLost() || c.view.LastDeletedEnd() > a.local.End

@@ -32,11 +32,24 @@ type Wait struct {
 	RestoreStart int64
 }
 
+// Subject says what is in question.
+type Subject int
+
+// The subjects.
+const (
+	End   Subject = iota // a leader waits to learn where it goes on
+	Start                // the files of a replica do not prove its start
+	Gaps                 // the catalog may have lost segments of a leader
+)
+
 // Question is a replica that must be compared with the store. Questions are comparable, and one that changes is begun anew.
 type Question struct {
-	Replica Replica
-	Log     *log.Log
-	Waits   bool // if not, only the start of the log is in question
+	Replica     Replica
+	Log         *log.Log
+	About       Subject
+	CatalogLoss int32 // for Gaps, so that each loss is a new question
+
+	// The rest is for End.
 	Wait
 	Timeout     time.Duration // TimeoutKey; negative: none
 	SwitchedOff bool          // the topic no longer has tiered storage

@@ -2,6 +2,7 @@ package resume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -122,12 +123,8 @@ type attempt struct {
 // answer repeats attempts until one succeeds or ctx ends.
 func (r *Resumer) answer(ctx context.Context, q Question) {
 	a := &attempt{Resumer: r, Question: q, name: tiered.PartitionOf(q.Log), syncWait: shortWait, manifests: &sync.Map{}}
-	kind := health.RemoteStartUnknown
-	if q.Waits {
-		kind = health.LeaderWaitsForStore
-	}
-	defer r.problems.Clear(kind, a.name.String())
-	r.problems.Set(kind, a.name.String(), "the store or "+tiered.MetadataTopic+" has not answered yet")
+	defer a.report(nil)
+	a.report(errors.New("the store or " + tiered.MetadataTopic + " has not answered yet"))
 	asked := time.Now()
 	warned := false
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
@@ -135,11 +132,11 @@ func (r *Resumer) answer(ctx context.Context, q Question) {
 		if err == nil || ctx.Err() != nil {
 			return
 		}
-		r.problems.Set(kind, a.name.String(), err.Error())
-		if !warned && time.Since(asked) > shortWait {
+		a.report(err)
+		if !warned && q.About != Gaps && time.Since(asked) > shortWait {
 			warned = true
 			r.o.Log.Warn("cannot compare a log with the remote store, which may have more of its records; trying again, see gregor doctor",
-				"partition", a.name.String(), "serves", !q.Waits, "error", err)
+				"partition", a.name.String(), "serves", q.About != End, "error", err)
 		}
 		a.syncWait = min(a.syncWait+time.Second, 10*shortWait)
 		if !clock.Sleep(ctx, pause) {
@@ -148,12 +145,24 @@ func (r *Resumer) answer(ctx context.Context, q Question) {
 	}
 }
 
+// report sets or clears the problem of the question. Gaps are reported by package tasks.
+func (a *attempt) report(err error) {
+	switch a.About {
+	case End:
+		a.problems.Track(health.LeaderWaitsForStore, a.name.String(), err)
+	case Start:
+		a.problems.Track(health.RemoteStartUnknown, a.name.String(), err)
+	}
+}
+
 func (a *attempt) run(ctx context.Context) error {
 	defer a.releaseSlot()
 	a.began = time.Now()
 	a.local = catalog.LineageOf(a.Log)
 	switch {
-	case !a.Waits:
+	case a.About == Gaps:
+		return a.fillGaps(ctx)
+	case a.About == Start:
 		return a.settleStart(ctx)
 	case a.SwitchedOff:
 		return a.Replica.Resume(log.Resumption{}, a.Epoch)

@@ -96,8 +96,12 @@ func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]t
 }
 
 // unrecorded returns the complete segments in the store of whose end the catalog does not know.
-func (a *attempt) unrecorded(ctx context.Context, objects *inventory.Inventory, view catalog.View) ([]tiered.Segment, error) {
-	stored := slices.DeleteFunc(slices.Clone(objects.Segments), func(s *inventory.Stored) bool {
+func (a *attempt) unrecorded(ctx context.Context, view catalog.View) ([]tiered.Segment, error) {
+	objects, err := a.list(ctx)
+	if err != nil {
+		return nil, err
+	}
+	stored := slices.DeleteFunc(objects.Segments, func(s *inventory.Stored) bool {
 		recorded, found := view.Get(s.First, s.ID)
 		return !s.IsComplete() || found && recorded.State != tiered.CopyStarted
 	})
@@ -106,9 +110,11 @@ func (a *attempt) unrecorded(ctx context.Context, objects *inventory.Inventory, 
 		return nil, err
 	}
 	saved, err := a.backup.get(ctx, a.began)
+	kept := finished(view)
 	return slices.DeleteFunc(segments, func(s tiered.Segment) bool {
-		// An upload can arrive after its deletion.
-		wasDeleted := view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
+		// An upload can arrive after its deletion. Above a kept segment, a deletion has only replaced a copy.
+		isFirst := len(kept) == 0 || s.First < kept[0].First
+		wasDeleted := isFirst && view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
 		return wasDeleted || slices.ContainsFunc(saved.Losses, func(l *backup.Loss) bool { return l.Disowns(s) })
 	}), err
 }
