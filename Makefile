@@ -43,7 +43,7 @@ OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release pgo manifests packages platforms upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-growth bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
+.PHONY: all build install uninstall dist release pgo manifests packages platforms upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-last-copy sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-growth bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
 
 all: build
 
@@ -176,14 +176,15 @@ $(FAULTS): build
 	GREGOR_FAULTS=1 GREGOR_BINARY=build/gregor $(GO) test ./test/faults -vet=off -count=1 -v -timeout 60m $(play) $(TESTFLAGS)
 
 # Simulated clusters, SEEDS of them from SEED on: sim-replicas with faults of controllers and replicas, sim-nodes with whole nodes
-# and an operator's mistakes, sim-groups with whole nodes and groups of all types, sim-tiered with tiered storage, in PROCESSES
-# processes. `make sim-mutants` makes mistakes in the program, and looks whether the simulations find each within MUTANTS worlds.
+# and an operator's mistakes, sim-groups with whole nodes and groups of all types, sim-tiered with tiered storage, sim-last-copy with
+# all that can remove a record at once, in PROCESSES processes.
+# `make sim-mutants` makes mistakes in the program, and looks whether the simulations find each within MUTANTS worlds.
 SEEDS     ?= 2000
 SEED      ?= $(or $(GREGOR_SEED),0)
 MUTANTS   ?= 300
 PROCESSES ?= $(shell getconf _NPROCESSORS_ONLN)
 
-sim: sim-replicas sim-nodes sim-groups sim-tiered
+sim: sim-replicas sim-nodes sim-groups sim-tiered sim-last-copy
 
 sim-nodes:
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestSeeds$$|TestSame' -timeout 120m -nodes.exact \
@@ -198,6 +199,11 @@ sim-groups:
 sim-tiered: SEEDS = 200
 sim-tiered:
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestTiered$$' -timeout 120m -nodes.exact \
+		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
+
+sim-last-copy: SEEDS = 100
+sim-last-copy:
+	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestLastCopy$$' -timeout 120m -nodes.exact \
 		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
 
 sim-replicas:

@@ -182,6 +182,7 @@ func (c *client) createTopic(addr string, t *topic) ([16]byte, error) {
 	}
 	settings := map[string]string{"retention.ms": "-1", "min.insync.replicas": strconv.Itoa(t.minISR)}
 	maps.Copy(settings, t.settings)
+	maps.DeleteFunc(settings, func(_, value string) bool { return value == "" })
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		wanted.Configs = append(wanted.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(settings[key])})
 	}

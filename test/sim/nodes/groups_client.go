@@ -63,6 +63,12 @@ func askBroker[R kmsg.Response](c *groupClient, addr string, req kmsg.Request) (
 	return resp.(R), err
 }
 
+// send is askBroker for any broker, and for a request whose answer says only whether it has succeeded.
+func (c *groupClient) send(req kmsg.Request) error {
+	_, err := askBroker[kmsg.Response](c, c.anyBroker(), req)
+	return err
+}
+
 // firstErrorCode searches a response, or a part of one.
 func firstErrorCode(part reflect.Value) int16 {
 	if code := part.FieldByName("ErrorCode"); code.IsValid() && code.Int() != 0 {

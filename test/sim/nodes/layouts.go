@@ -91,7 +91,10 @@ func (w *world) build(l layout) {
 
 // addNode adds a machine with the next node id. The caller tells it the quorum.
 func (w *world) addNode(roles string) *machine {
-	id := len(w.nodes()) + 1
+	id := 1
+	for _, m := range w.nodes() {
+		id = max(id, int(m.id)+1)
+	}
 	m := newMachine(fmt.Sprintf("n%d", id), int32(id), id)
 	maps.Copy(m.settings, w.settings)
 	m.settings["node.id"] = strconv.Itoa(id)

@@ -19,7 +19,16 @@ type topic struct {
 	id       [16]byte
 	replicas [][]int32 // by partition
 	minISR   int
-	settings map[string]string // in addition to those that all topics have, or in their place
+	settings map[string]string // in addition to those that all topics have, or in their place; "" removes one
+
+	firstName string // stays in the keys of its objects; "" unless it has come back from the trash
+}
+
+func (t *topic) partitions() (names []partitionName) {
+	for i := range t.replicas {
+		names = append(names, partitionName{t.name, int32(i)})
+	}
+	return names
 }
 
 // ackedRecord is a record that a broker has acknowledged with acks=all.
@@ -64,9 +73,7 @@ func (l *ledger) allTopics() []*topic {
 
 func (l *ledger) partitions() (names []partitionName) {
 	for _, t := range l.allTopics() {
-		for i := range t.replicas {
-			names = append(names, partitionName{t.name, int32(i)})
-		}
+		names = append(names, t.partitions()...)
 	}
 	return names
 }
@@ -103,7 +110,13 @@ func (l *ledger) owed(name partitionName) (records []*ackedRecord) {
 
 // destroy runs a step of the operator or a power failure, and releases the cluster from the records whose last copy that step
 // has taken. It compares the disks before and after, so a record that the nodes themselves have removed stays owed.
-func (w *world) destroy(step func()) { w.destroyIn(w.ledger.allTopics(), step) }
+func (w *world) destroy(step func()) {
+	if w.overlaps != nil {
+		w.overlaps.judgeLoss(step)
+		return
+	}
+	w.destroyIn(w.ledger.allTopics(), step)
+}
 
 // destroyIn is destroy for a step that excuses only records of these topics.
 func (w *world) destroyIn(topics []*topic, step func()) {

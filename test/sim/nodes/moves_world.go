@@ -105,17 +105,13 @@ func (b *bootstrapServers) newestImage() (newest *metadata.Image) {
 // setSettings does what kafka-configs --alter --add-config does.
 func (w *world) setSettings(kind metadata.ConfigKind, name string, values map[string]string) {
 	w.logf("set %s for the %v %q", describeSettings(values, nil), kind, name)
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(kind), ResourceName: name}
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(values[key])})
-	}
 	via := w.brokers()[0]
 	for _, m := range w.brokers() {
 		if strconv.Itoa(int(m.id)) == name {
 			via = m
 		}
 	}
-	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+	req := alterRequest(kind, name, values)
 	w.await("the cluster changes no setting", func() error {
 		resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](w.client, via.brokerAddress(), req)
 		if err != nil {
@@ -123,6 +119,14 @@ func (w *world) setSettings(kind metadata.ConfigKind, name string, values map[st
 		}
 		return kerr.ErrorForCode(resp.Resources[0].ErrorCode)
 	})
+}
+
+func alterRequest(kind metadata.ConfigKind, name string, values map[string]string) kmsg.Request {
+	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(kind), ResourceName: name}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(values[key])})
+	}
+	return &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 }
 
 // setLasting changes a setting of all brokers that must be there in the end.

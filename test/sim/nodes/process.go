@@ -33,6 +33,8 @@ type process struct {
 	ended     atomic.Bool               // it has exited or was killed, and has no effect on the world any more
 	killed    context.Context           // ends together with ended
 	kill      context.CancelFunc
+
+	hasSavedBackup atomic.Bool // it has begun to write its part of the backup to the store
 }
 
 func (w *world) newProcess(m *machine) *process {

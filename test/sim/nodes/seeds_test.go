@@ -38,7 +38,7 @@ func isSet(name string) (set bool) {
 }
 
 func optionsFromFlags(t *testing.T) Options {
-	o := Options{Mistakes: names(t, *onlyMistakes, slices.Concat(MistakeNames(), TroubleNames())), Layouts: names(t, *onlyLayouts, LayoutNames())}
+	o := Options{Mistakes: names(t, *onlyMistakes, slices.Concat(MistakeNames(), TroubleNames(), StoryNames())), Layouts: names(t, *onlyLayouts, LayoutNames())}
 	if *trace {
 		o.Trace = os.Stdout
 	}
@@ -90,6 +90,13 @@ func TestTiered(t *testing.T) {
 	o := optionsFromFlags(t)
 	o.Tiered = true
 	checkSeeds(t, kit.Size(8, 200), o)
+}
+
+// TestLastCopy simulates worlds in which tiering, moves, recoveries, copies of the cluster, full disks and the trash overlap.
+func TestLastCopy(t *testing.T) {
+	o := optionsFromFlags(t)
+	o.LastCopy = true
+	checkSeeds(t, kit.Size(4, 50), o)
 }
 
 // checkSeeds simulates so many worlds, unless the flags ask for others.
@@ -177,6 +184,9 @@ func replayCommand(seed uint64, o Options) string {
 	}
 	if o.Tiered {
 		test = "TestTiered"
+	}
+	if o.LastCopy {
+		test = "TestLastCopy"
 	}
 	command := fmt.Sprintf("go test ./test/sim/nodes -run '%s$' -nodes.seed=%d", test, seed)
 	if *runtimeIsExact {

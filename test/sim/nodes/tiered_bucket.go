@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -71,6 +72,9 @@ func (b *bucket) clientOf(p *process) objstore.Store {
 		if p.ended.Load() {
 			return objstore.Fault{Err: objstore.ErrDown}
 		}
+		if r.Op == objstore.OpPut && strings.Contains(r.Key, "/broker-") {
+			p.hasSavedBackup.Store(true)
+		}
 		return b.faultOf(r)
 	})
 	return client
@@ -128,12 +132,16 @@ func (b *bucket) setTrap(t *trap) {
 	b.trap = t
 }
 
+func (b *bucket) prefixOf(t *topic) string {
+	return b.layout.TopicPrefix(cmp.Or(t.firstName, t.name), t.id)
+}
+
 // keysOf returns the keys of a topic's objects. It leaves out those whose write has arrived after their deletion: no broker can
 // prevent that, and `gregor tiered check` is there to find them.
 func (b *bucket) keysOf(t *topic) (keys []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, key := range b.objects.Keys(b.layout.TopicPrefix(t.name, t.id)) {
+	for _, key := range b.objects.Keys(b.prefixOf(t)) {
 		if deleted := b.deletedAt[key]; deleted.IsZero() || b.writtenAt[key].Before(deleted) {
 			keys = append(keys, key)
 		}

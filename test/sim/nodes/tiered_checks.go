@@ -69,9 +69,8 @@ func (w *tierWorld) needed(name partitionName) []*ackedRecord {
 		return nil
 	}
 	start := w.starts.get(name)
-	expires := t.settings["retention.ms"] != ""
 	return slices.DeleteFunc(w.ledger.owed(name), func(r *ackedRecord) bool {
-		return r.offset < start || expires && time.Since(r.sentAt) > remoteRetention-time.Millisecond
+		return r.offset < start || t.hasExpired(r)
 	})
 }
 
@@ -341,7 +340,7 @@ func (w *tierWorld) localStart(name partitionName, id int32) int64 {
 func (w *tierWorld) remoteSegments(name partitionName) (segments []tiered.Segment) {
 	b := w.bucket
 	t := w.topicOf(name)
-	keys := b.objects.Keys(b.layout.TopicPrefix(t.name, t.id))
+	keys := b.objects.Keys(b.prefixOf(t))
 	for _, key := range keys {
 		s, kind, _ := b.layout.ParseKey(key)
 		all := b.layout.Keys(s)
@@ -387,14 +386,7 @@ func (w *tierWorld) awaitCopies() {
 		starts[name] = w.awaitOffset(name, earliestOffset)
 	}
 	for _, name := range w.ledger.partitions() {
-		w.await("records stay on a disk", func() error {
-			for _, id := range w.currentView().partitions[name].Replicas {
-				if start := w.localStart(name, id); start < ends[name] {
-					return fmt.Errorf("the files of %v begin at %d at %v, want %d", name, start, w.broker(id), ends[name])
-				}
-			}
-			return nil
-		})
+		w.awaitOffload(name, ends[name])
 		w.await("objects stay in the store", func() error {
 			keys := w.bucket.keysOf(w.topicOf(name))
 			for _, s := range w.remoteSegments(name) {
@@ -406,6 +398,18 @@ func (w *tierWorld) awaitCopies() {
 			return nil
 		})
 	}
+}
+
+// awaitOffload waits until the records before an offset have left the disks.
+func (w *tierWorld) awaitOffload(name partitionName, end int64) {
+	w.await("records stay on a disk", func() error {
+		for _, id := range w.currentView().partitions[name].Replicas {
+			if start := w.localStart(name, id); start < end {
+				return fmt.Errorf("the files of %v begin at %d at %v, want %d", name, start, w.broker(id), end)
+			}
+		}
+		return nil
+	})
 }
 
 func (w *tierWorld) awaitNoObjects(t *topic) {

@@ -258,20 +258,22 @@ func (w *tierWorld) deleteSomeRecords() {
 	offset := int64(w.random.Float64() * float64(w.awaitOffset(name, latestOffset)+1))
 	w.logf("delete the records of %v before offset %d", name, offset)
 	w.starts.raise(name, offset)
+	w.await("the cluster deletes no records", func() error { return w.deleteRecords(name, offset) })
+}
+
+func (w *tierWorld) deleteRecords(name partitionName, offset int64) error {
 	req := &kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: milliseconds(requestTimeout), Topics: []kmsg.DeleteRecordsRequestTopic{
 		{Topic: name.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Partition: name.index, Offset: offset}}},
 	}}
-	w.await("the cluster deletes no records", func() error {
-		addr, _, err := w.currentView().leader(name)
-		if err != nil {
-			return err
-		}
-		resp, err := ask[*kmsg.DeleteRecordsResponse](w.client, addr, req)
-		if err != nil {
-			return err
-		}
-		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
-	})
+	addr, _, err := w.currentView().leader(name)
+	if err != nil {
+		return err
+	}
+	resp, err := ask[*kmsg.DeleteRecordsResponse](w.client, addr, req)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
 // forgetStore starts a broker from a file without the store. Its logs must not come to begin at their first local segments.

@@ -122,7 +122,14 @@ func (w *tierWorld) buildCluster(seed uint64, cheap bool) {
 	} else if cheap {
 		names = []string{"single"}
 	}
-	name := names[seed%uint64(len(names))]
+	settings := w.buildTiered(names[seed%uint64(len(names))])
+	for _, m := range w.nodes() {
+		maps.Copy(m.settings, settings)
+	}
+}
+
+// buildTiered builds a layout, and returns the settings that its nodes need for tiered storage.
+func (w *tierWorld) buildTiered(name string) map[string]string {
 	w.build(layouts[slices.IndexFunc(layouts, func(l layout) bool { return l.name == name })])
 	replicas := strconv.Itoa(len(w.brokers()))
 	settings := map[string]string{
@@ -141,9 +148,7 @@ func (w *tierWorld) buildCluster(seed uint64, cheap bool) {
 			maps.Copy(settings, variation)
 		}
 	}
-	for _, m := range w.nodes() {
-		maps.Copy(m.settings, settings)
-	}
+	return settings
 }
 
 // newTieredTopic draws a topic whose segments have a few records, and leave the brokers within a second of their copy.
@@ -202,4 +207,6 @@ func (w *tierWorld) currentView() (v view) {
 	return v
 }
 
-func (w *tierWorld) broker(id int32) *machine { return w.nodes()[id-1] }
+func (w *tierWorld) broker(id int32) *machine {
+	return w.machinesThat(func(m *machine) bool { return m.id == id })[0]
+}

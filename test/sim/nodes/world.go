@@ -19,6 +19,7 @@ const patience = time.Minute
 type Options struct {
 	Groups   bool       // the world has groups and their members, and the operator makes no mistakes
 	Tiered   bool       // the world has tiered storage; its troubles take the place of the mistakes
+	LastCopy bool       // all that can remove a record happens at once; its stories take the place of the mistakes
 	Mistakes []string   // the names of the mistakes to choose from; empty: all
 	Layouts  []string   // the names of the layouts to choose from; empty: all
 	Trace    io.Writer  // gets the history while it happens; may be nil
@@ -56,7 +57,8 @@ type world struct {
 	application      *application // nil: the world has no transactions
 	waitsForFailover bool         // see perhapsCheckAvailability
 
-	bucket *bucket // nil without tiered storage
+	bucket   *bucket  // nil without tiered storage
+	overlaps overlaps // nil: one thing happens after the other
 
 	ledger ledger
 	seen   observations
@@ -68,8 +70,24 @@ type world struct {
 	setFailed  context.CancelCauseFunc
 }
 
+// overlaps is a world in which faults last while the operator does other things.
+type overlaps interface {
+	// removeObstacle is called when the operator has waited for obstaclePatience. It returns false if nothing is left to wait for.
+	removeObstacle() bool
+	// judgeLoss takes the place of destroy.
+	judgeLoss(step func())
+}
+
+const obstaclePatience = 3 * sessionTimeout
+
 // aborted is the panic that ends the operator's steps after a check has failed.
 type aborted struct{}
+
+func recoverAbort() {
+	if reason := recover(); reason != nil && reason != (aborted{}) {
+		panic(reason)
+	}
+}
 
 func newWorld(seed uint64, o Options) *world {
 	w := &world{
@@ -101,16 +119,14 @@ func Run(seed uint64, o Options) Result {
 
 // play takes the operator's steps, up to the first check that fails.
 func (w *world) play(seed uint64, result *Result) {
-	defer func() {
-		if reason := recover(); reason != nil && reason != (aborted{}) {
-			panic(reason)
-		}
-	}()
+	defer recoverAbort()
 	switch {
 	case w.options.Groups:
 		w.playGroups(seed, result)
 	case w.options.Tiered:
 		w.playTiered(seed, result)
+	case w.options.LastCopy:
+		w.playLastCopy(seed, result)
 	default:
 		w.playMistakes(seed, result)
 	}
@@ -217,8 +233,20 @@ func (w *world) within(limit time.Duration, try func() error) error {
 
 // await calls try until it succeeds. If it does not, the world fails with this complaint.
 func (w *world) await(complaint string, try func() error) {
-	if err := w.within(patience, try); err != nil {
-		w.fail("%s: %v", complaint, err)
+	limit := patience
+	if w.overlaps != nil {
+		limit = obstaclePatience
+	}
+	for deadline := time.Now().Add(patience); ; {
+		err := w.within(limit, try)
+		switch {
+		case err == nil:
+			return
+		case w.overlaps != nil && w.overlaps.removeObstacle():
+			deadline = time.Now().Add(patience)
+		case isDue(deadline):
+			w.fail("%s: %v", complaint, err)
+		}
 	}
 }
 

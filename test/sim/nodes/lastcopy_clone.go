@@ -1,0 +1,123 @@
+package nodes
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/metadata"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/owner"
+)
+
+// clusterCopy is a backup of all directories on other machines. They have a network of their own with the same addresses, as clones of
+// virtual machines do, and the same bucket.
+type clusterCopy struct {
+	*world
+	topics []*topic
+	tokens []catalog.Token // that the claim has had since the backup
+}
+
+// runCopy starts a backup beside the cluster, at once or later, and removes all records in that copy.
+func (w *lastCopyWorld) runCopy(meanwhile func()) {
+	isCold := w.oneIn(4)
+	if isCold {
+		w.takeAway(w.stop, w.machines...)
+	}
+	c := w.backUp()
+	if isCold {
+		w.bringServersBack()
+	}
+	for range 2 * w.random.IntN(2) {
+		meanwhile()
+		c.noteToken()
+	}
+	w.endFault(bucketSubject)
+	w.await("no broker writes to the store", func() error {
+		if !w.canTellApart(c) {
+			return errors.New("none has saved its backup")
+		}
+		return nil
+	})
+	w.clone = c
+	if w.canTellApart(c, w.machines...) && w.oneIn(2) {
+		w.takeAway(w.anyEnd(), w.brokers()...)
+	}
+	c.start(c.machines...)
+	c.removeRecords()
+	for range 3 {
+		w.pause(4 * time.Second)
+		c.noteToken()
+		meanwhile()
+	}
+	w.endCopy()
+}
+
+func (w *lastCopyWorld) backUp() *clusterCopy {
+	w.logf("back up all directories")
+	c := &clusterCopy{world: newWorld(w.random.Uint64(), w.options)}
+	c.history = w.history
+	c.bucket = w.bucket
+	c.failed = w.failed
+	c.setFailed = w.setFailed
+	synctest.Wait()
+	for _, m := range w.machines {
+		clone := newMachine(m.name+"'", m.id, 0)
+		clone.host = m.host
+		clone.isZooKeeper = m.isZooKeeper
+		clone.settings = maps.Clone(m.settings)
+		writeTree(clone.disk, dataRoot, readTree(m.disk, dataRoot))
+		c.machines = append(c.machines, clone)
+	}
+	for _, t := range w.ledger.allTopics() {
+		c.topics = append(c.topics, &topic{name: t.name})
+	}
+	c.noteToken()
+	return c
+}
+
+func (c *clusterCopy) noteToken() {
+	if claim, err := owner.Read(c.failed, c.bucket.objects, ""); err == nil && !claim.Free() && !slices.Contains(c.tokens, claim.Token) {
+		c.tokens = append(c.tokens, claim.Token)
+	}
+}
+
+// canTellApart reports whether anything shows that the copy is not the cluster, once some machines have ended. If no broker of the
+// cluster uses the store, and the copy has all that it has written there, then the cluster has simply moved. The first token after the
+// backup may have been drawn before it.
+func (w *lastCopyWorld) canTellApart(c *clusterCopy, ending ...*machine) bool {
+	c.noteToken()
+	usesStore := func(m *machine) bool { return m.isRunning() && m.process.hasSavedBackup.Load() }
+	return len(c.tokens) > 2 || slices.ContainsFunc(without(w.brokers(), ending...), usesStore)
+}
+
+// removeRecords does what people do to a copy that they take for their own: they delete its topics, or keep next to nothing of them.
+func (c *clusterCopy) removeRecords() {
+	requests := []kmsg.Request{alterRequest(metadata.BrokerConfig, "", map[string]string{trashRetentionKey: "0"})}
+	for _, t := range c.topics {
+		requests = append(requests, alterRequest(metadata.TopicConfig, t.name, map[string]string{protectionKey: "false"}), pick(c.world, []kmsg.Request{
+			deletionRequest(t),
+			alterRequest(metadata.TopicConfig, t.name, map[string]string{"retention.ms": "1", "local.retention.ms": "1"}),
+			alterRequest(metadata.TopicConfig, t.name, map[string]string{"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}),
+		}))
+	}
+	admin := c.newGroupClient(c.clientPort, c.random)
+	for _, req := range requests {
+		c.await("the copy of the cluster does not serve", func() error { return unless(admin.send(req), kerr.UnknownTopicOrPartition) })
+	}
+	c.logf("the copy has given up all its records")
+}
+
+func (w *lastCopyWorld) endCopy() {
+	if c := w.clone; c != nil {
+		c.kill(c.machines...)
+		c.clientPort.close(false)
+		w.goroutines.Go(c.goroutines.Wait)
+		w.clone = nil
+	}
+}

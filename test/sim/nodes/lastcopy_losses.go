@@ -1,0 +1,158 @@
+package nodes
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/recovery"
+)
+
+// loseLogs takes the logs of all replicas of a partition. It must continue after what the store has.
+func (w *lastCopyWorld) loseLogs(meanwhile func()) {
+	name, release := w.pickPartition()
+	w.askWhatIsCopied(name)
+	holders := w.replicasOf(name)
+	w.takeAway(w.stop, holders...)
+	for _, m := range holders {
+		if dir := m.logOf(name); dir != "" {
+			w.erase(m, dir)
+		}
+	}
+	release()
+	w.bringServersBack()
+	meanwhile()
+	w.bringServersBack()
+	w.pause(sessionTimeout)
+	w.recoverLeaderless()
+}
+
+// replaceDisk gives a broker an empty disk, at a moment when other brokers have the positions of groups and the list of remote segments.
+func (w *lastCopyWorld) replaceDisk(meanwhile func()) {
+	disks := w.disksThat(func(p place) bool { return p.machine.isBroker() && !p.hasVotersLog() })
+	if len(disks) == 0 || w.settings["offsets.topic.replication.factor"] == "1" {
+		w.loseLogs(meanwhile)
+		return
+	}
+	p := pick(w.world, disks)
+	w.awaitImages("full ISRs of the internal topics", func(image *metadata.Image) bool {
+		internal := slices.Concat(image.Topic(metadata.RemoteLogTopic).Partitions, image.Topic("__consumer_offsets").Partitions)
+		return !slices.ContainsFunc(internal, func(p *metadata.Partition) bool { return len(p.ISR) < len(p.Replicas) })
+	})
+	w.takeAway(w.anyEnd(), p.machine)
+	w.erase(p.machine, p.dir)
+}
+
+func (w *lastCopyWorld) electionOptions() recovery.ElectionOptions {
+	return recovery.ElectionOptions{Bootstrap: shuffled(w.world, w.bootstrap.list()), Ask: recovery.AskOver(w.clientPort.dial)}
+}
+
+// recoverLeaderless runs gregor recover --bootstrap-server after the loss of files. All brokers run, so it must cost no further record.
+func (w *lastCopyWorld) recoverLeaderless() (hasElected bool) {
+	if !w.census.hadLoss || w.nodesAgree() != nil || slices.ContainsFunc(w.brokers(), w.isFenced) {
+		return false
+	}
+	plan, err := recovery.PrepareElections(w.failed, w.electionOptions())
+	if err != nil {
+		return false
+	}
+	w.logf("run gregor recover")
+	plan.Print(w.history)
+	return plan.Execute(w.failed, w.history) == nil
+}
+
+// electStaleReplica lets a replica fall behind, and elects it while the others are away.
+func (w *lastCopyWorld) electStaleReplica(meanwhile func()) {
+	name, release := w.pickPartition()
+	defer release()
+	stale := w.replicasOf(name)[0]
+	w.takeAway(w.stop, stale)
+	w.live(6 * time.Second)
+	if w.oneIn(2) {
+		meanwhile()
+	}
+	w.askWhatIsCopied(name)
+	w.takeAway(w.kill, without(w.replicasOf(name), stale)...)
+	w.endFault(stale.name)
+	w.pause(2 * sessionTimeout)
+	if w.oneIn(2) {
+		w.await("gregor recover elects no leader", func() error { return w.confirmElection(name) })
+		return
+	}
+	// With this setting the operator accepts the loss of what any replica lacks. But the store counts.
+	const key = "unclean.leader.election.enable"
+	replicas := w.replicasOf(name)
+	h := w.takeCensus()
+	w.releaseIn(name, "unclean elections are allowed", func(p promise) bool {
+		return !w.isSafeInStore(h, p) && slices.ContainsFunc(replicas, func(m *machine) bool { return !h.inLogs[m.id][p.value] })
+	})
+	w.alter(metadata.TopicConfig, name.topic, map[string]string{key: "true"})
+	w.await("nobody is elected uncleanly", func() error {
+		_, _, err := w.currentView().leader(name)
+		return err
+	})
+	w.alter(metadata.TopicConfig, name.topic, map[string]string{key: "false"})
+}
+
+var announcedLoss = regexp.MustCompile(`ALL RECORDS|from offset (\d+) on`)
+
+// confirmElection runs gregor recover for a partition. It gives up the records that the tool announces as lost, unless the store has them.
+func (w *lastCopyWorld) confirmElection(name partitionName) error {
+	o := w.electionOptions()
+	o.Topic = name.topic
+	o.Partition = &name.index
+	plan, err := recovery.PrepareElections(w.failed, o)
+	if err != nil {
+		return unless(err, recovery.ErrNotNeeded)
+	}
+	w.logf("run gregor recover for %v", name)
+	plan.Print(w.history)
+	first := int64(math.MaxInt64)
+	if groups := announcedLoss.FindStringSubmatch(fmt.Sprint(plan.Losses)); groups != nil {
+		first, _ = strconv.ParseInt(groups[1], 10, 64) // 0 for all records
+	}
+	h := w.takeCensus()
+	w.releaseIn(name, "the operator confirms the plan", func(p promise) bool { return p.offset >= first && !w.isSafeInStore(h, p) })
+	return plan.Execute(w.failed, w.history)
+}
+
+// loseMetadata gives the only controller, or ZooKeeper, an empty disk. The operator recovers from what the brokers have.
+func (w *lastCopyWorld) loseMetadata(meanwhile func()) {
+	server := w.metadataServers()[0]
+	if server.isBroker() {
+		w.electStaleReplica(meanwhile)
+		return
+	}
+	w.bringServersBack()
+	w.pause(sessionTimeout) // the metadata of the last moments may be nowhere else
+	w.syncDisks()
+	w.takeAway(w.anyEnd(), w.machines...)
+	w.erase(server, dataRoot)
+	if server.isZooKeeper {
+		w.endFault(server.name)
+		w.awaitStart(server)
+	}
+	m := w.recoveringNode()
+	w.runRecover(m, w.exportTo(m))
+	w.dynamic = !w.onZooKeeper()
+	w.bringServersBack()
+}
+
+// awaitImages waits until the metadata of all brokers that serve has something.
+func (w *lastCopyWorld) awaitImages(what string, has func(*metadata.Image) bool) {
+	w.await("the brokers do not get "+what, func() error {
+		err := errors.New("no broker serves")
+		for _, m := range w.machinesThat(isServingBroker) {
+			if !has(m.process.node.Load().Image()) {
+				return fmt.Errorf("%v does not", m)
+			}
+			err = nil
+		}
+		return err
+	})
+}

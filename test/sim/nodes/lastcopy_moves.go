@@ -1,0 +1,122 @@
+package nodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"gregor/internal/balance/leave"
+	"gregor/internal/balance/plan"
+)
+
+// maxBrokers limits the cost of a world.
+const maxBrokers = 5
+
+// differences are what the file of a new broker may have. An empty value removes a setting.
+var differences = []map[string]string{
+	{"log.retention.ms": "9000"},
+	{"log.retention.bytes": "1"},
+	{"log.retention.ms": "9000", trashRetentionKey: ""},
+	{"log.cleanup.policy": "compact", "log.cleaner.backoff.ms": "1000"}, // all records have one key
+	{storeURLKey: ""},
+}
+
+// addBroker starts a new broker, whose settings differ half of the time.
+func (w *lastCopyWorld) addBroker() {
+	if len(w.brokers()) == maxBrokers {
+		return
+	}
+	m := w.addNode("broker")
+	if !w.onZooKeeper() {
+		m.setQuorum(w.dynamic, w.controllers())
+	}
+	if w.oneIn(2) {
+		maps.Copy(m.settings, pick(w.world, differences))
+		maps.DeleteFunc(m.settings, func(_, value string) bool { return value == "" })
+		w.differing = append(w.differing, m)
+	}
+	w.logf("%v has %s", m, describeSettings(m.settings, w.settings))
+	w.start(m)
+	w.awaitStart(m)
+}
+
+// balance adds a broker, and runs gregor balance beside the other stories.
+func (w *lastCopyWorld) balance(meanwhile func()) {
+	w.addBroker()
+	w.runBeside(balanceCommand("gregor balance", plan.Goal{Even: true}), meanwhile)
+}
+
+// decommission takes a broker out, and its disks with it. That releases the cluster from no record.
+func (w *lastCopyWorld) decommission(meanwhile func()) {
+	w.addBroker()
+	newest := w.machines[len(w.machines)-1]
+	candidates := w.machinesThat(func(m *machine) bool {
+		return m.isBroker() && !m.isController() && m != newest && len(without(without(w.brokers(), w.differing...), m)) > 0
+	})
+	if len(candidates) == 0 {
+		w.runBeside(balanceCommand("gregor balance", plan.Goal{Even: true}), meanwhile)
+		return
+	}
+	m := pick(w.world, candidates)
+	w.moves.leaving = m
+	remove := decommissionCommand(fmt.Sprint("gregor decommission --id ", m.id), leave.Task{Nodes: []int32{m.id}, IfPresent: true})
+	if w.runBeside(remove, meanwhile) {
+		w.takeAway(w.stop, m)
+		w.dropFault(m.name)
+		w.logf("throw %v away", m)
+		w.machines = without(w.machines, m)
+		w.takeCensus()
+		w.moves.awaitDown(m)
+		w.complete(remove)
+	} else {
+		w.runTool(remove.name+" --cancel", remove.cancel)
+	}
+	w.moves.leaving = nil
+}
+
+// runBeside runs a command while other stories go on, and then again until it has done its work or refuses it.
+func (w *lastCopyWorld) runBeside(c command, meanwhile func()) (succeeded bool) {
+	t := w.moves.startCommand(c)
+	for range 1 + w.random.IntN(3) {
+		meanwhile()
+	}
+	_ = w.awaitCommand(t) // the next run must complete whatever this one has left
+	return w.complete(c)
+}
+
+// complete runs a command, and removes one obstacle after each failure. In a healthy cluster it may refuse only for a broker that
+// differs, or for the trash.
+func (w *lastCopyWorld) complete(c command) (succeeded bool) {
+	for healthyTries := 0; ; w.pause(2 * sessionTimeout) {
+		err := w.awaitCommand(w.moves.startCommand(c))
+		if errors.Is(err, errSucceeded) {
+			return true
+		}
+		if w.removeObstacle() {
+			continue
+		}
+		w.awaitService()
+		healthyTries++
+		_, isRefusal := errors.AsType[*plan.Refusal](err)
+		if isRefusal && len(w.differing)+len(w.trash) > 0 {
+			return false
+		}
+		if healthyTries == 3 {
+			w.fail("%s fails in a healthy cluster: %v", c.name, err)
+		}
+	}
+}
+
+func (w *lastCopyWorld) awaitCommand(t *tool) error {
+	for deadline := time.Now().Add(commandLimit); sleep(t.ended, obstaclePatience); {
+		if w.removeObstacle() {
+			deadline = time.Now().Add(commandLimit)
+		} else if isDue(deadline) {
+			w.fail("a command does not end")
+		}
+	}
+	w.pause(time.Millisecond)
+	return context.Cause(t.ended)
+}

@@ -1,0 +1,74 @@
+package nodes
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/metadata"
+)
+
+const protectionKey = "deletion.protection"
+
+// meetProtection sends the requests that would remove records of the protected topic.
+func (w *lastCopyWorld) meetProtection(meanwhile func()) {
+	t := w.protected
+	requests := []kmsg.Request{
+		deletionRequest(t),
+		alterRequest(metadata.TopicConfig, t.name, map[string]string{"retention.ms": "9000"}),
+		alterRequest(metadata.TopicConfig, t.name, map[string]string{"retention.bytes": "1", protectionKey: "false"}),
+		alterRequest(metadata.BrokerConfig, "", map[string]string{"log.retention.ms": "9000"}),
+	}
+	if t.isTiered() {
+		off := map[string]string{"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}
+		requests = append(requests, alterRequest(metadata.TopicConfig, t.name, off))
+	}
+	for _, req := range shuffled(w.world, requests) {
+		w.expectRefusal(kmsg.NameForKey(req.Key()), func() error { return w.admin.send(req) })
+		if w.oneIn(4) {
+			meanwhile()
+		}
+	}
+	w.expectRefusal("DeleteRecords", func() error { return w.deleteRecords(partitionName{t.name, 0}, latestOffset) })
+}
+
+func (w *lastCopyWorld) expectRefusal(what string, send func() error) {
+	w.logf("send %s, which the protection of %s must refuse", what, w.protected.name)
+	w.await("the protection does not answer", func() error {
+		err := send()
+		if err == nil {
+			w.fail("the protection does not hold: %s has succeeded", what)
+		}
+		return unless(err, kerr.PolicyViolation)
+	})
+}
+
+// deleteRecordsOnPurpose deletes the beginning of a partition, and must lose nothing more.
+func (w *lastCopyWorld) deleteRecordsOnPurpose(func()) {
+	name, release := w.pickPartition()
+	defer release()
+	offset := int64(w.random.Float64() * float64(w.awaitOffset(name, latestOffset)))
+	w.await("the cluster deletes no records", func() error { return unless(w.confirmDeletion(name, offset), kerr.OffsetOutOfRange) })
+}
+
+// confirmDeletion gives up the records before an offset, and tries once to delete them. It lifts the protection for that.
+func (w *lastCopyWorld) confirmDeletion(name partitionName, offset int64) error {
+	w.takeCensus()
+	if name.topic == w.protected.name {
+		w.setProtection("false")
+	}
+	w.logf("delete the records of %v before offset %d", name, offset)
+	w.releaseIn(name, "the operator deletes them", func(p promise) bool { return p.offset < offset })
+	err := w.deleteRecords(name, offset)
+	if name.topic == w.protected.name {
+		w.setProtection("true")
+	}
+	return err
+}
+
+// setProtection returns when all brokers that serve know the new value.
+func (w *lastCopyWorld) setProtection(value string) {
+	w.alter(metadata.TopicConfig, w.protected.name, map[string]string{protectionKey: value})
+	w.awaitImages("the protection", func(image *metadata.Image) bool {
+		return image.Config(metadata.TopicConfig, w.protected.name)[protectionKey] == value
+	})
+}

@@ -1,0 +1,202 @@
+package nodes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/balance/run"
+	"gregor/internal/metadata"
+	"gregor/internal/trash"
+)
+
+const (
+	trashRetentionKey = "deleted.topic.retention.ms"
+	readersGroup      = "readers"
+)
+
+// trashedTopic is a deleted topic whose records the cluster still owes.
+type trashedTopic struct {
+	*topic
+	records   [][]*ackedRecord // by partition
+	firstLine int              // the position in the history before its deletion
+	gaveWay   bool
+}
+
+// deleteAndRestore deletes a topic, often while one of its brokers is away, and mostly brings it back. Its name may be in use by then.
+func (w *lastCopyWorld) deleteAndRestore(meanwhile func()) {
+	t, release := w.pickTopic(w.protected)
+	defer release()
+	position := w.commitPosition(t)
+	if w.oneIn(3) {
+		w.takeAway(w.anyEnd(), w.replicasOf(partitionName{t.name, 0})[0])
+	}
+	deleted := w.moveToTrash(t)
+	for range w.random.IntN(3) {
+		meanwhile()
+	}
+	name := t.name
+	isReused := w.oneIn(3)
+	if isReused {
+		w.reuseName(t)
+		meanwhile()
+	}
+	if isReused && w.oneIn(3) {
+		w.emptyTrash(deleted)
+		return
+	}
+	if isReused || w.oneIn(3) {
+		w.topicCount++
+		name = fmt.Sprint("t", w.topicCount)
+	}
+	w.restoreTopic(deleted, name)
+	meanwhile()
+	w.awaitPosition(t, position)
+}
+
+func deletionRequest(t *topic) kmsg.Request {
+	return &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: milliseconds(requestTimeout), TopicNames: []string{t.name}}
+}
+
+// moveToTrash deletes a topic. Its producers write to the last moment.
+func (w *lastCopyWorld) moveToTrash(t *topic) *trashedTopic {
+	deleted := &trashedTopic{topic: t, firstLine: w.history.end()}
+	w.trash = append(w.trash, deleted)
+	w.logf("delete topic %s, whose id is %v", t.name, metadata.UUID(t.id))
+	w.await("the cluster deletes no topic", func() error { return unless(w.admin.send(deletionRequest(t)), kerr.UnknownTopicOrPartition) })
+	for _, name := range t.partitions() {
+		deleted.records = append(deleted.records, w.ledger.owed(name))
+	}
+	w.ledger.removeTopic(t)
+	return deleted
+}
+
+// reuseName creates another topic with the name of a deleted one. The clients of the simulation know topics only by name, so it waits
+// until no broker serves the old one.
+func (w *lastCopyWorld) reuseName(old *topic) {
+	w.awaitImages("the deletion", func(image *metadata.Image) bool { return image.TopicByID(old.id) == nil })
+	w.ledger.removeTopic(old) // a broker that was cut off may have acknowledged another record
+	t := w.drawTopic(w.oneIn(2))
+	t.name = old.name
+	w.create(t)
+	w.tryToWrite()
+	w.awaitPosition(t, noOffset)
+}
+
+// runTool runs a command until it succeeds.
+func (w *lastCopyWorld) runTool(name string, do func(context.Context, run.Client, func(string)) error) {
+	w.await(name+" fails", func() error { return w.moves.awaitTool(w.moves.startTool(name, do)) })
+}
+
+// restoreTopic brings a topic back. If the cluster refuses, the operator starts all servers, and adds --accept-loss. That releases the
+// cluster from no record: what has a copy must come back.
+func (w *lastCopyWorld) restoreTopic(t *trashedTopic, name string) {
+	r := trash.Request{ID: t.id, Name: name}
+	refusal := w.tryToRestore(t, r)
+	w.takeCensus()
+	if refusal != nil && (t.gaveWay || w.census.hadLoss) {
+		w.bringServersBack()
+		r.AcceptLoss = true
+		refusal = w.tryToRestore(t, r)
+	}
+	w.pause(50 * time.Millisecond)
+	w.takeCensus()
+	isOwed := slices.ContainsFunc(w.promises(), func(p promise) bool { return p.topic == t.topic })
+	if refusal != nil && (isOwed || !t.gaveWay) {
+		w.fail("a deleted topic does not come back: %s: %v", t.name, refusal)
+	}
+	if refusal != nil {
+		w.emptyTrash(t)
+		w.create(w.drawTopic(false))
+		return
+	}
+	w.trash = slices.DeleteFunc(w.trash, func(other *trashedTopic) bool { return other == t })
+	t.firstName = cmp.Or(t.firstName, t.name)
+	t.name = name
+	w.ledger.putBack(t.topic, t.records)
+}
+
+func (w *lastCopyWorld) tryToRestore(t *trashedTopic, r trash.Request) (refusal error) {
+	name := fmt.Sprintf("gregor trash restore %s --as %s --accept-loss=%v", t.name, r.Name, r.AcceptLoss)
+	w.runTool(name, func(ctx context.Context, client run.Client, _ func(string)) error {
+		refusal = trash.Restore(ctx, client(run.AnyBroker), r)
+		return unless(refusal, kerr.PolicyViolation, kerr.UnknownTopicID)
+	})
+	return refusal
+}
+
+func (l *ledger) putBack(t *topic, records [][]*ackedRecord) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.topics = append(l.topics, t)
+	for i, name := range t.partitions() {
+		l.records[name] = records[i]
+	}
+}
+
+func (w *lastCopyWorld) emptyTrash(topics ...*trashedTopic) {
+	w.takeCensus()
+	w.trash = slices.DeleteFunc(w.trash, func(t *trashedTopic) bool { return slices.Contains(topics, t) })
+	for _, t := range topics {
+		w.deleted = append(w.deleted, t.topic)
+		w.runTool("gregor trash empty "+t.name, func(ctx context.Context, client run.Client, _ func(string)) error {
+			return trash.Empty(ctx, client(run.AnyBroker), t.id)
+		})
+	}
+}
+
+// excuseTrashThatGaveWay releases the records that a broker with a full disk has removed from the trash, if its log says so.
+func (w *lastCopyWorld) excuseTrashThatGaveWay(h holdings) {
+	for _, t := range w.trash {
+		warning := regexp.MustCompile(`removing a deleted topic from the trash.*` + regexp.QuoteMeta(metadata.UUID(t.id).String()))
+		by, _ := w.history.find(t.firstLine, warning)
+		if by == nil {
+			continue
+		}
+		if !slices.Contains(w.squeezed, by) {
+			w.fail("the trash gives way without need: %v has removed %s", by, t.name)
+		}
+		t.gaveWay = true
+		w.census.hadLoss = true
+		w.release("the trash has given way", func(p promise) bool { return p.topic == t.topic && !w.canBeServed(h, p) })
+	}
+}
+
+// commitPosition gives the group a new position in the first partition of a topic, which no power failure can take.
+func (w *lastCopyWorld) commitPosition(t *topic) int64 {
+	p := kmsg.NewOffsetCommitRequestTopicPartition()
+	p.Offset = w.random.Int64N(1 << 20)
+	topics := []kmsg.OffsetCommitRequestTopic{{Topic: t.name, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
+	req := &kmsg.OffsetCommitRequest{Version: 9, Group: readersGroup, Generation: -1, Topics: topics}
+	w.await("a group commits no offset", func() error {
+		_, err := askCoordinator[*kmsg.OffsetCommitResponse](w.admin, readersGroup, req)
+		return err
+	})
+	w.logf("the group has committed offset %d of %s-0", p.Offset, t.name)
+	w.syncDisks()
+	return p.Offset
+}
+
+func (w *lastCopyWorld) awaitPosition(t *topic, want int64) {
+	if slices.Contains(w.deleted, t) {
+		return
+	}
+	topics := []kmsg.OffsetFetchRequestGroupTopic{{Topic: t.name, Partitions: []int32{0}}}
+	req := &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{Group: readersGroup, MemberEpoch: -1, Topics: topics}}}
+	w.await("a group has a wrong position", func() error {
+		resp, err := askCoordinator[*kmsg.OffsetFetchResponse](w.admin, readersGroup, req)
+		if err != nil {
+			return err
+		}
+		if got := resp.Groups[0].Topics[0].Partitions[0].Offset; got != want {
+			return fmt.Errorf("%s-0 has the offset %d, want %d", t.name, got, want)
+		}
+		return nil
+	})
+}

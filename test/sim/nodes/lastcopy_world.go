@@ -1,0 +1,262 @@
+package nodes
+
+import (
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/internal/metadata"
+)
+
+const (
+	storiesInAWorld = 7
+	storiesAtOnce   = 3
+)
+
+var lastCopyLayouts = []string{"controller-and-brokers", "zookeeper-and-brokers", "combined", "single", "controller-and-brokers", "zookeeper-and-brokers", "zookeeper-and-broker"}
+
+// lastCopyWorld is a world in which all that can remove a record happens at once.
+type lastCopyWorld struct {
+	*tierWorld
+	moves *moveWorld   // runs the commands that move replicas
+	admin *groupClient // waits so long for an answer that no request takes effect after the next one
+
+	faults []*lastingFault // the oldest first
+	census census
+	trash  []*trashedTopic
+	clone  *clusterCopy // nil: none runs
+
+	protected *topic
+	reserved  map[*topic]bool // no story may pick these
+	differing []*machine      // brokers whose settings would lose records
+	squeezed  []*machine      // brokers whose disks have been full
+}
+
+// story is something that the operator does, or that happens to the cluster. Whenever it calls meanwhile, other stories go on, and
+// faults begin and end. So it can count on nothing but that await ends the faults which are in its way.
+type story struct {
+	name string
+	kind string // two stories of one kind do not overlap; "": any may
+	play func(w *lastCopyWorld, meanwhile func())
+}
+
+var stories = []story{
+	{"trash", "", (*lastCopyWorld).deleteAndRestore},
+	{"trash", "", (*lastCopyWorld).deleteAndRestore},
+	{"protection", "", (*lastCopyWorld).meetProtection},
+	{"deleted-records", "", (*lastCopyWorld).deleteRecordsOnPurpose},
+	{"copy-of-cluster", "copy", (*lastCopyWorld).runCopy},
+	{"full-disk", "space", (*lastCopyWorld).fillDisk},
+	{"emptied-bucket", "bucket", (*lastCopyWorld).emptyBucket},
+	{"balance", "moves", (*lastCopyWorld).balance},
+	{"decommission", "moves", (*lastCopyWorld).decommission},
+	{"lost-partition", "", (*lastCopyWorld).loseLogs},
+	{"replaced-disk", "", (*lastCopyWorld).replaceDisk},
+	{"unclean-election", "", (*lastCopyWorld).electStaleReplica},
+	{"lost-metadata", "", (*lastCopyWorld).loseMetadata},
+}
+
+// StoryNames returns what Options.Mistakes may name together with Options.LastCopy.
+func StoryNames() (names []string) {
+	for _, s := range stories {
+		names = append(names, s.name)
+	}
+	return slices.Compact(names)
+}
+
+// playLastCopy plays the stories, reads all records, and deletes all topics.
+func (w *world) playLastCopy(seed uint64, result *Result) {
+	l := &lastCopyWorld{tierWorld: &tierWorld{world: w}, moves: &moveWorld{world: w}, census: newCensus(), reserved: map[*topic]bool{}}
+	l.admin = w.newGroupClient(w.clientPort, rand.New(rand.NewPCG(seed, 5)))
+	l.admin.client.timeout = operatorTimeout
+	w.bucket = newBucket(seed)
+	w.overlaps = l
+	defer l.endCopy()
+	l.buildCluster(seed)
+	result.Layout = w.layout
+	w.startNewCluster()
+	l.createTopics()
+
+	writer := w.newProducer("b")
+	writer.key = w.producer.key
+	w.goroutines.Go(func() { writer.keepWriting(w.failed, rand.New(rand.NewPCG(seed, 2))) })
+	w.goroutines.Go(func() { l.keepReading(w.failed, rand.New(rand.NewPCG(seed, 4))) })
+	l.playStories(result)
+	l.checkService()
+	l.checkDisksAreFreed()
+}
+
+func (w *lastCopyWorld) buildCluster(seed uint64) {
+	names := lastCopyLayouts
+	if len(w.options.Layouts) > 0 {
+		names = w.options.Layouts
+	}
+	settings := w.buildTiered(names[seed%uint64(len(names))])
+	maps.Copy(settings, map[string]string{
+		"rsm.config.compression.enabled": "false", // the census reads the objects by itself
+		"log.retention.ms":               "604800000",
+		"log.dirs.reserved.bytes":        strconv.Itoa(reservedBytes),
+		"min.insync.replicas":            strconv.Itoa(min(2, len(w.brokers()))),
+		trashRetentionKey:                "86400000",
+	})
+	maps.Copy(w.settings, settings)
+	for _, m := range w.nodes() {
+		maps.Copy(m.settings, settings)
+	}
+}
+
+// createTopics creates two tiered topics, a local one and a protected one, and waits until some records are only in the store.
+func (w *lastCopyWorld) createTopics() {
+	w.producer.key = make([]byte, 100)
+	first := w.drawTopic(true)
+	first.settings["local.retention.ms"] = "1000"
+	second := w.drawTopic(true)
+	if w.oneIn(3) {
+		second.settings["retention.ms"] = strconv.FormatInt(remoteRetention.Milliseconds(), 10)
+	}
+	w.protected = w.drawTopic(w.oneIn(2))
+	w.protected.settings[protectionKey] = "true"
+	for _, t := range []*topic{first, second, w.drawTopic(false), w.protected} {
+		w.create(t)
+	}
+	w.commitPosition(first) // this creates __consumer_offsets while all brokers run
+	w.fill()
+	w.awaitOffload(partitionName{first.name, 0}, 1)
+	w.syncDisks()
+}
+
+// drawTopic draws a topic that inherits its retention from its brokers.
+func (w *lastCopyWorld) drawTopic(isTiered bool) *topic {
+	hosts := without(without(w.brokers(), w.differing...), w.moves.leaving)
+	factor := min(len(hosts), pick(w.world, []int{1, 2, 2, 3}))
+	t := w.newTopicWith(factor)
+	for i := range t.replicas {
+		t.replicas[i] = nodeIDs(shuffled(w.world, hosts)[:factor])
+	}
+	t.settings = map[string]string{"retention.ms": "", "internal.segment.bytes": "1000"}
+	if isTiered {
+		t.settings["remote.storage.enable"] = "true"
+		t.settings["local.retention.ms"] = pick(w.world, []string{"1000", "8000"})
+	}
+	return t
+}
+
+func (w *lastCopyWorld) create(t *topic) {
+	w.awaitCreation(t, w.servingBroker())
+	w.logf("topic %s has %s", t.name, describeSettings(t.settings, nil))
+}
+
+// pickTopic reserves a topic until release is called. There are more topics than stories at a time.
+func (w *lastCopyWorld) pickTopic(except ...*topic) (t *topic, release func()) {
+	free := slices.DeleteFunc(w.ledger.allTopics(), func(t *topic) bool { return w.reserved[t] || slices.Contains(except, t) })
+	t = pick(w.world, free)
+	w.reserved[t] = true
+	return t, func() { delete(w.reserved, t) }
+}
+
+func (w *lastCopyWorld) pickPartition() (name partitionName, release func()) {
+	t, release := w.pickTopic()
+	return pick(w.world, t.partitions()), release
+}
+
+// runningStory is a story that has begun. step plays it up to its next call of meanwhile.
+type runningStory struct {
+	story
+	step func() (_ struct{}, goesOn bool)
+}
+
+// playStories takes turns between a few stories. The census follows each step.
+func (w *lastCopyWorld) playStories(result *Result) {
+	var running []runningStory
+	for len(result.Mistakes) < storiesInAWorld || len(running) > 0 {
+		possible := w.storiesBeside(running)
+		turn := w.random.IntN(storiesAtOnce)
+		if turn >= len(running) && len(possible) > 0 && len(result.Mistakes) < storiesInAWorld {
+			next := pick(w.world, possible)
+			result.Mistakes = append(result.Mistakes, next.name)
+			step, stop := iter.Pull(w.stepsOf(next))
+			defer stop()
+			turn = len(running)
+			running = append(running, runningStory{next, step})
+		}
+		if len(running) == 0 {
+			return
+		}
+		turn %= len(running)
+		w.logf("STORY %s", running[turn].name)
+		if _, goesOn := running[turn].step(); !goesOn {
+			running = slices.Delete(running, turn, turn+1)
+		}
+		w.pause(w.upTo(pick(w.world, []time.Duration{20 * time.Millisecond, time.Second, 4 * time.Second})))
+		w.takeCensus()
+		w.changeFaults()
+		if w.oneIn(2) {
+			w.tryToWrite()
+		}
+	}
+}
+
+func (w *lastCopyWorld) storiesBeside(running []runningStory) []story {
+	return slices.DeleteFunc(slices.Clone(stories), func(s story) bool {
+		isBusy := s.kind != "" && slices.ContainsFunc(running, func(r runningStory) bool { return r.kind == s.kind })
+		return isBusy || len(w.options.Mistakes) > 0 && !slices.Contains(w.options.Mistakes, s.name)
+	})
+}
+
+// stepsOf makes a story a coroutine of the operator. If a check fails in it, it ends, and the operator's next pause notices that.
+func (w *lastCopyWorld) stepsOf(s story) iter.Seq[struct{}] {
+	return func(yield func(struct{}) bool) {
+		defer recoverAbort()
+		s.play(w, func() {
+			if !yield(struct{}{}) {
+				panic(aborted{})
+			}
+		})
+	}
+}
+
+// checkService ends all faults, and reads all records from their leaders.
+func (w *lastCopyWorld) checkService() {
+	w.endAllFaults()
+	w.awaitService()
+	w.moves.awaitReassignments()
+	w.takeCensus()
+	w.logf("read all records")
+	for _, name := range w.ledger.partitions() {
+		w.checkTieredRecords(name)
+	}
+}
+
+// checkDisksAreFreed checks that the tiered records leave the disks, and that nothing stays of topics that have left the trash.
+func (w *lastCopyWorld) checkDisksAreFreed() {
+	ends := map[partitionName]int64{}
+	names := slices.DeleteFunc(w.ledger.partitions(), func(name partitionName) bool { return !w.topicOf(name).isTiered() })
+	for _, name := range names {
+		ends[name] = w.awaitOffset(name, latestOffset)
+	}
+	for _, name := range names {
+		w.awaitOffload(name, ends[name])
+	}
+	w.takeCensus()
+	for _, name := range names {
+		w.checkTieredRecords(name)
+	}
+	w.alter(metadata.TopicConfig, w.protected.name, map[string]string{protectionKey: "false"})
+	for _, t := range w.ledger.allTopics() {
+		w.moveToTrash(t)
+	}
+	w.emptyTrash(slices.Clone(w.trash)...)
+	for _, t := range w.deleted {
+		w.awaitNoObjects(t)
+		w.checkDeleted(t)
+	}
+}
+
+// alter is setSettings through any broker that serves.
+func (w *lastCopyWorld) alter(kind metadata.ConfigKind, name string, values map[string]string) {
+	w.logf("set %s for the %v %q", describeSettings(values, nil), kind, name)
+	w.await("the cluster changes no setting", func() error { return w.admin.send(alterRequest(kind, name, values)) })
+}
