@@ -87,7 +87,8 @@ var badDump = regexp.MustCompile(`(?s)isvalid: false|Found \d+ invalid bytes|(Mi
 // firstBatch is what dump-log says of every segment but a log's first.
 var firstBatch = regexp.MustCompile(`Non-consecutive offsets in \S+\s+-1 is followed by \d+(\s|$)`)
 
-// TestApacheServesOurDirectory has Apache Kafka take over the directory of our node: records, groups, topics, configurations.
+// TestApacheServesOurDirectory has Apache Kafka take over the directory of our node: records, groups, topics, configurations,
+// and what protection and the trash have left.
 func TestApacheServesOurDirectory(t *testing.T) {
 	t.Parallel()
 	handOver(t, kit.Options{}, kit.Options{Apache: true})
@@ -105,6 +106,9 @@ func TestThereAndBack(t *testing.T) {
 	t.Parallel()
 	s := kit.Start(t, kit.Options{Extra: []string{"offsets.topic.num.partitions=3"}})
 	want := fill(t, s)
+	if !kit.Apache() {
+		useTrash(t, s, want)
+	}
 	for _, apache := range []bool{true, false, true, false} {
 		if err := s.Stop(); err != nil {
 			t.Fatal(err)
@@ -125,17 +129,21 @@ func handOver(t *testing.T, from, to kit.Options) {
 	from.Extra = []string{"offsets.topic.num.partitions=3"}
 	first := kit.Start(t, from)
 	want := fill(t, first)
+	if !from.Apache && !kit.Apache() {
+		useTrash(t, first, want)
+	}
 	if err := first.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	to.Dir, to.Extra = from.Dir, from.Extra
 	second := kit.Start(t, to)
 	check(t, second, want)
+	checkTopicNames(t, second, want)
 	more(t, second, want)
 	check(t, second, want)
 	if files, err := os.ReadDir(from.Dir); err == nil {
 		for _, f := range files {
-			if strings.HasSuffix(f.Name(), "-stray") {
+			if strings.HasSuffix(f.Name(), "-stray") && !strings.HasPrefix(f.Name(), trashedTopic+"-") {
 				t.Errorf("%s was taken for a stray partition", f.Name())
 			}
 		}

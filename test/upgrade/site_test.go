@@ -33,20 +33,20 @@ func must(t *testing.T, err error) {
 }
 
 // settings make the old version compact its logs and write checkpoints and snapshots while the test runs.
-func settings() []string {
-	return []string{"log.cleaner.backoff.ms=50", "metadata.log.max.record.bytes.between.snapshots=2048", "log.flush.start.offset.checkpoint.interval.ms=1000",
-		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "auto.create.topics.enable=false"}
+func settings(extra []string) []string {
+	return append([]string{"log.cleaner.backoff.ms=50", "metadata.log.max.record.bytes.between.snapshots=2048", "log.flush.start.offset.checkpoint.interval.ms=1000",
+		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "auto.create.topics.enable=false"}, extra...)
 }
 
-func startNode(t *testing.T, old release) *site {
+func startNode(t *testing.T, old release, extra ...string) *site {
 	dir := filepath.Join(t.TempDir(), "node")
 	dirs := "log.dirs=" + filepath.Join(dir, "0") + "," + filepath.Join(dir, "1")
-	return &site{t: t, old: old, nodes: []*kit.Server{kit.Start(t, kit.Options{Ours: true, Binary: old.binary, Dir: dir, Extra: append(settings(), dirs)})}}
+	return &site{t: t, old: old, nodes: []*kit.Server{kit.Start(t, kit.Options{Ours: true, Binary: old.binary, Dir: dir, Extra: append(settings(extra), dirs)})}}
 }
 
-func startCluster(t *testing.T, old release, onZooKeeper bool) *site {
+func startCluster(t *testing.T, old release, onZooKeeper bool, extra ...string) *site {
 	s := &site{t: t, old: old}
-	o := kit.ClusterOptions{Binary: old.binary, Dirs: 2, Extra: append(settings(), "min.insync.replicas=2")}
+	o := kit.ClusterOptions{Binary: old.binary, Dirs: 2, Extra: append(settings(extra), "min.insync.replicas=2")}
 	if onZooKeeper {
 		s.zoo = zookeeper.Start(t, zookeeper.Options{Binary: old.binary})
 		o.ZooKeeper = s.zoo.Addr

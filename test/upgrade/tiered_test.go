@@ -20,7 +20,7 @@ func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 		current := kit.Binary(t)
 		d := fill(startNode(t, old))
 		node := d.nodes[0]
-		tiering := append(tieringSettings(t), "remote.log.storage.system.enable=true")
+		tiering := append(tieringSettings(t.TempDir()), "remote.log.storage.system.enable=true")
 		d.stop()
 		node.Set(tiering...)
 		d.start(current)
@@ -59,7 +59,7 @@ func TestRemoteRecordsOfAReleaseAreServed(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		d := fill(startNode(t, old))
 		d.stop()
-		d.nodes[0].Set(tieringSettings(t)...)
+		d.nodes[0].Set(tieringSettings(t.TempDir())...)
 		d.start(old.binary)
 		d.moveToStore()
 		d.nodes[0].Kill()
@@ -78,7 +78,7 @@ func TestRollbackCostsNoRemoteRecords(t *testing.T) {
 		current := kit.Binary(t)
 		s := startCluster(t, old, false)
 		s.stop()
-		tiering := tieringSettings(t)
+		tiering := tieringSettings(t.TempDir())
 		for _, n := range s.nodes {
 			n.Set(tiering...)
 		}
@@ -156,9 +156,9 @@ func (s *site) elect(topic string, replicas ...int32) {
 	})
 }
 
-// tieringSettings move all records to a new store at once.
-func tieringSettings(t *testing.T) []string {
-	return []string{"remote.log.storage.url=" + t.TempDir(), "log.local.retention.bytes=0", "log.retention.check.interval.ms=100",
+// tieringSettings move all records to the store at once.
+func tieringSettings(bucket string) []string {
+	return []string{"remote.log.storage.url=" + bucket, "log.local.retention.bytes=0", "log.retention.check.interval.ms=100",
 		"remote.log.manager.task.interval.ms=100", "rlmm.config.remote.log.metadata.topic.num.partitions=1"}
 }
 
