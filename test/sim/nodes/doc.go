@@ -1,5 +1,5 @@
-// Package nodes simulates clusters of whole nodes: with outages and an operator who makes mistakes, with groups of all types, or with
-// tiered storage.
+// Package nodes simulates clusters of whole nodes: with outages and an operator who makes mistakes, with groups of all types, with
+// tiered storage, or with all that can remove a record at once.
 //
 // What runs is node.Start, from the text of a properties file on, and the ZooKeeper server. The network and the disks are in
 // memory, and the clock is that of testing/synctest. A seed chooses a layout and one or two mistakes. Clients write all the time.
@@ -81,6 +81,23 @@
 //
 //	go test ./test/sim/nodes -run 'TestTiered$' -nodes.seeds=200 -nodes.processes=2 -nodes.mistakes=death-in-copy
 //
+// # The last copy
+//
+// In the worlds of TestLastCopy seven stories take turns, up to three at a time. A topic goes into the trash and comes back, also under
+// another name. Requests meet a protected topic. A copy of the cluster runs beside it, and gives up all its records. A disk fills while
+// the store is down. The bucket is emptied. A broker joins, perhaps with other settings, and replicas move or a broker leaves. Logs, a
+// disk or the metadata are lost and recovered, or a stale replica is elected. Between any two steps a server may end or be cut off, and
+// the store may fail. Such a fault lasts until the operator ends it by chance, or cannot go on with it. These things must hold:
+//
+//   - After each step, each acknowledged record within its retention is in a file or in an object. lastcopy_census.go has the excuses.
+//   - In the end each of those records is served at its offset. A restored topic has the position of its group, and a reused name has none.
+//   - A full disk frees itself, tiered records leave the disks, and nothing stays of a topic that has left the trash.
+//
+// A copy that has the newest token does not run while all brokers of the cluster are down, because it would rightly take over.
+// -nodes.mistakes takes the names of the stories.
+//
+//	go test ./test/sim/nodes -run 'TestLastCopy$' -nodes.seeds=50 -nodes.processes=2 -nodes.mistakes=trash,decommission
+//
 // # Replay
 //
 // The seed decides the operator's steps, the delays of the network, what a power failure leaves, and all ids. But Go's runtime
@@ -136,6 +153,11 @@
 //	tiered_bucket.go      the store, its faults, and the trap for one request
 //	tiered_troubles.go    one function for each trouble
 //	tiered_checks.go      what must hold for records, disks and objects
+//
+//	lastcopy_world.go     a run in which stories overlap, and their table
+//	lastcopy_census.go    where each record is, and what excuses its loss
+//	lastcopy_faults.go    the faults that last, and the full disk
+//	lastcopy_trash.go, lastcopy_protection.go, lastcopy_clone.go, lastcopy_bucket.go, lastcopy_moves.go, lastcopy_losses.go: the stories
 //
 // To add a mistake, write a function that makes it and then takes the way out, and give it a row in mistakes.go. Wrap each step
 // that may take a copy of a record in destroy, and blame the nodes that may refuse to start. A new kind of step must note its

@@ -37,6 +37,9 @@ func allMutants() (all []mutants.Mutant, searches map[string]search) {
 	for _, m := range tieredMutations {
 		add(m.name, m.changes, m.findings, "-test.run=TestTiered$", "-nodes.mistakes="+m.troubles)
 	}
+	for _, m := range lastCopyMutations {
+		add(m.name, m.changes, m.findings, "-test.run=TestLastCopy$", "-nodes.mistakes="+m.troubles)
+	}
 	return all, searches
 }
 

@@ -1,0 +1,25 @@
+package nodes
+
+// lostRecords are the findings of the census, and of the readers that may come before it.
+var lostRecords = []string{"a last copy is gone", "the log start is too high", "a wrong record is served", "an acknowledged record is lost"}
+
+var lastCopyMutations = []tieredMutation{
+	{"a copy of the cluster owns the store", "copy-of-cluster", lostRecords,
+		change("tiered/owner/admission.go", "slices.Contains(claim.writers, g.Self)", "true")},
+	{"an old copy takes over from a stopped cluster", "copy-of-cluster", lostRecords,
+		change("tiered/owner/admission.go", "if !has {", "if false && !has {")},
+	{"a local segment goes without a look at its copy", "emptied-bucket", lostRecords,
+		change("tiered/tasks/offload.go", "t.o.Bucket.Look(ctx, s); err != nil {", "t.o.Bucket.Look(ctx, s); false && err != nil {")},
+	{"a recovered partition ignores the store", "lost-partition", lostRecords,
+		change("replica/tier_resume.go", "if mayLack && !restoring {", "if false && mayLack {")},
+	{"the list of remote segments may not use the reserve", "full-disk", []string{"a full disk does not free itself"},
+		change("log/dirs_space.go", " || logreport.FreesSpace(topic) {\n\t\treturn nil\n\t}\n\tusesReserve := ", " {\n\t\treturn nil\n\t}\n\tusesReserve := false && ")},
+	{"a broker that differs gets replicas", "balance", lostRecords,
+		change("balance/plan/differences.go", "if d == nil || from == to {", "if true {")},
+	{"the protection ignores inherited settings", "protection", []string{"the protection does not hold"},
+		change("controller/protection.go", "if before == after {", "if true {")},
+	{"the trash gives way on any disk", "trash", []string{"the trash gives way without need"},
+		change("log/dirs_trash.go", "return max(reserve, ", "return max(total, reserve, ")},
+	{"a deleted topic does not go into the trash", "trash", append([]string{"does not come back"}, lostRecords...),
+		change("controller/trash.go", "if d.retentionMs == 0 ||", "if true ||")},
+}
