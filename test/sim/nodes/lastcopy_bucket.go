@@ -2,15 +2,18 @@ package nodes
 
 import (
 	"context"
+	"regexp"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/balance/run"
+	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/restore"
+	"gregor/internal/tiered/resume"
 )
 
 // lastLook is the time between a broker's look at a copy and its deletion of the local segment. No broker can guard against a loss then.
@@ -56,34 +59,57 @@ func (w *lastCopyWorld) claimBucket() {
 	w.endFault(storeSubject)
 	w.bringServersBack()
 	w.runTool("gregor tiered claim", func(ctx context.Context, client run.Client, say func(string)) error {
-		_, err := restore.Claim(ctx, admin.Client(client), w.bucket.layout, restore.ClaimOptions{Execute: true, Say: say})
+		_, err := restore.Claim(ctx, admin.Client(client), w.bucket.layout, restore.ClaimOptions{Execute: true, OwnTopics: true, Say: say})
 		return err
 	})
+	w.lastClaim = w.history.end()
 }
 
-// giveUpGaps deletes the records up to the last one whose object the operator has removed, and that a replica lacks.
-func (w *lastCopyWorld) giveUpGaps() (hasDeleted bool) {
+var adviceToClaim = regexp.MustCompile(`gregor tiered claim.*the store does not have the segments of this cluster`)
+
+// claimIfAdvised is for brokers that have started on a bucket without their segments, and take it for another one.
+func (w *lastCopyWorld) claimIfAdvised() bool {
+	if by, _ := w.history.find(w.lastClaim, adviceToClaim); by == nil || len(w.census.gaps) == 0 {
+		return false
+	}
+	w.claimBucket()
+	return true
+}
+
+// giveUpGaps takes the ways out for the partitions whose objects the operator has removed.
+func (w *lastCopyWorld) giveUpGaps() (hasChanged bool) {
 	for _, name := range w.ledger.partitions() {
-		end := w.gapEnd(name)
-		if end == 0 {
-			continue
-		}
-		addr, epoch, err := w.currentView().leader(name)
-		if err != nil {
-			continue
-		}
-		if start, err := w.client.listOffset(addr, name, epoch, earliestOffset); err == nil && start < end {
-			hasDeleted = unless(w.confirmDeletion(name, end), kerr.RequestTimedOut) == nil || hasDeleted
+		removedEnd := w.census.gaps[partitionID{w.topicOf(name).id, name.index}]
+		if removedEnd > 0 && w.giveUpGap(name, removedEnd) {
+			hasChanged = true
 		}
 	}
-	return hasDeleted
+	return hasChanged
 }
 
-func (w *lastCopyWorld) gapEnd(name partitionName) int64 {
-	removedEnd := w.census.gaps[partitionID{w.topicOf(name).id, name.index}]
-	if removedEnd == 0 {
-		return 0
+func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChanged bool) {
+	v, _ := w.anyView()
+	addr, epoch, err := v.leader(name)
+	if err != nil {
+		return false
 	}
+	var start int64
+	serves := func() (err error) {
+		start, err = w.client.listOffset(addr, name, epoch, earliestOffset)
+		return err
+	}
+	if serves() != nil { // the leader waits for somebody to put the objects back
+		w.alter(metadata.TopicConfig, name.topic, map[string]string{resume.TimeoutKey: "0"})
+		err := w.within(obstaclePatience, serves)
+		w.alter(metadata.TopicConfig, name.topic, map[string]string{resume.TimeoutKey: "-1"})
+		return err == nil
+	}
+	end := w.gapEnd(name, removedEnd)
+	return start < end && unless(w.confirmDeletion(name, end), kerr.RequestTimedOut) == nil
+}
+
+// gapEnd returns the offset after the last removed record that the store and some replica lack.
+func (w *lastCopyWorld) gapEnd(name partitionName, removedEnd int64) int64 {
 	var end int64
 	for _, m := range w.replicasOf(name) {
 		end = max(end, min(removedEnd, w.localStart(name, m.id)))

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/internal/objstore"
 )
 
@@ -57,13 +59,25 @@ func (w *lastCopyWorld) bringServersBack() {
 }
 
 // removeObstacle implements overlaps. When no fault is left, it takes the ways out of the losses that the operator has caused.
-func (w *lastCopyWorld) removeObstacle() bool {
+func (w *lastCopyWorld) removeObstacle(cause error) bool {
 	w.takeCensus()
 	if len(w.faults) > 0 {
 		w.endFault(w.faults[0].subject)
 		return true
 	}
-	return w.recoverLeaderless() || w.giveUpGaps()
+	if errors.Is(cause, kerr.InvalidConfig) && len(w.differing) > 0 {
+		w.correctFiles()
+		return true
+	}
+	if w.recoverLeaderless() {
+		return true
+	}
+	if w.repairsBucket {
+		return false
+	}
+	w.repairsBucket = true
+	defer func() { w.repairsBucket = false }()
+	return w.claimIfAdvised() || w.giveUpGaps()
 }
 
 // changeFaults ends some faults, and may begin one.

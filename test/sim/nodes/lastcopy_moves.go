@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"gregor/internal/balance/leave"
@@ -40,6 +41,23 @@ func (w *lastCopyWorld) addBroker() {
 	w.logf("%v has %s", m, describeSettings(m.settings, w.settings))
 	w.start(m)
 	w.awaitStart(m)
+}
+
+// correctFiles restarts the brokers that differ with the settings of the others. On ZooKeeper such a broker may be the controller, which
+// checks the settings of topics against its own defaults.
+func (w *lastCopyWorld) correctFiles() {
+	for _, m := range w.machinesThat(func(m *machine) bool { return slices.Contains(w.differing, m) }) {
+		w.takeAway(w.stop, m)
+		w.logf("correct the file of %v", m)
+		for _, settings := range differences {
+			for key := range settings {
+				delete(m.settings, key)
+			}
+		}
+		maps.Copy(m.settings, w.settings)
+		w.endFault(m.name)
+	}
+	w.differing = nil
 }
 
 // balance adds a broker, and runs gregor balance beside the other stories.
@@ -94,7 +112,7 @@ func (w *lastCopyWorld) complete(c command) (succeeded bool) {
 		if errors.Is(err, errSucceeded) {
 			return true
 		}
-		if w.removeObstacle() {
+		if w.removeObstacle(err) {
 			continue
 		}
 		w.awaitService()
@@ -111,7 +129,7 @@ func (w *lastCopyWorld) complete(c command) (succeeded bool) {
 
 func (w *lastCopyWorld) awaitCommand(t *tool) error {
 	for deadline := time.Now().Add(commandLimit); sleep(t.ended, obstaclePatience); {
-		if w.removeObstacle() {
+		if w.removeObstacle(nil) {
 			deadline = time.Now().Add(commandLimit)
 		} else if isDue(deadline) {
 			w.fail("a command does not end")

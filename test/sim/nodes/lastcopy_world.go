@@ -33,6 +33,9 @@ type lastCopyWorld struct {
 	reserved  map[*topic]bool // no story may pick these
 	differing []*machine      // brokers whose settings would lose records
 	squeezed  []*machine      // brokers whose disks have been full
+
+	repairsBucket bool // the operator is taking a way out of the loss of objects
+	lastClaim     int  // the position in the history after the last gregor tiered claim
 }
 
 // story is something that the operator does, or that happens to the cluster. Whenever it calls meanwhile, other stories go on, and
@@ -126,6 +129,7 @@ func (w *lastCopyWorld) createTopics() {
 	w.fill()
 	w.awaitOffload(partitionName{first.name, 0}, 1)
 	w.syncDisks()
+	w.takeCensus()
 }
 
 // drawTopic draws a topic that inherits its retention from its brokers.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -73,7 +74,7 @@ type world struct {
 // overlaps is a world in which faults last while the operator does other things.
 type overlaps interface {
 	// removeObstacle is called when the operator has waited for obstaclePatience. It returns false if nothing is left to wait for.
-	removeObstacle() bool
+	removeObstacle(cause error) bool
 	// judgeLoss takes the place of destroy.
 	judgeLoss(step func())
 }
@@ -85,7 +86,7 @@ type aborted struct{}
 
 func recoverAbort() {
 	if reason := recover(); reason != nil && reason != (aborted{}) {
-		panic(reason)
+		panic(fmt.Sprintf("%v\n%s", reason, debug.Stack())) // that of a story would be lost
 	}
 }
 
@@ -242,7 +243,7 @@ func (w *world) await(complaint string, try func() error) {
 		switch {
 		case err == nil:
 			return
-		case w.overlaps != nil && w.overlaps.removeObstacle():
+		case w.overlaps != nil && w.overlaps.removeObstacle(err):
 			deadline = time.Now().Add(patience)
 		case isDue(deadline):
 			w.fail("%s: %v", complaint, err)
