@@ -1,12 +1,14 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/balance/run"
 	"gregor/internal/metadata"
@@ -104,8 +106,22 @@ func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChan
 		w.alter(metadata.TopicConfig, name.topic, map[string]string{resume.TimeoutKey: "-1"})
 		return err == nil
 	}
-	end := w.gapEnd(name, removedEnd)
-	return start < end && unless(w.confirmDeletion(name, end), kerr.RequestTimedOut) == nil
+	if end := w.gapEnd(name, removedEnd); start < end {
+		return unless(w.confirmDeletion(name, end), kerr.RequestTimedOut) == nil
+	}
+	return w.electLongestLog(name, v.partitions[name], removedEnd)
+}
+
+// electLongestLog gives the lead to a follower that has more of the removed records than the leader, so that it copies them again.
+func (w *lastCopyWorld) electLongestLog(name partitionName, p kmsg.MetadataResponseTopicPartition, removedEnd int64) (hasElected bool) {
+	replicas := nodeIDs(w.replicasOf(name))
+	slices.SortFunc(replicas, func(a, b int32) int { return cmp.Compare(w.localStart(name, a), w.localStart(name, b)) })
+	if len(p.ISR) < len(p.Replicas) || w.localStart(name, replicas[0]) >= min(removedEnd, w.localStart(name, p.Leader)) {
+		return false
+	}
+	topics := []kmsg.ElectLeadersRequestTopic{{Topic: name.topic, Partitions: []int32{name.index}}}
+	elect := &kmsg.ElectLeadersRequest{Version: 2, Topics: topics, TimeoutMillis: milliseconds(requestTimeout)}
+	return w.moves.reassignTo(name, replicas) == nil && w.admin.send(elect) == nil
 }
 
 // gapEnd returns the offset after the last removed record that the store and some replica lack.

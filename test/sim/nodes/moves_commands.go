@@ -106,7 +106,7 @@ func (r toolRequestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Resp
 	if addr == "" {
 		return nil, fmt.Errorf("broker %d has no address", r.broker)
 	}
-	conn, err := peer.Dial(ctx, peer.Options{Addr: addr, Dial: r.port.dial, ClientID: "tool", Timeout: 5 * requestTimeout})
+	conn, err := peer.Dial(ctx, peer.Options{Addr: addr, Dial: r.port.dial, ClientID: "adminclient-1", Timeout: 5 * requestTimeout})
 	if err != nil {
 		return nil, err
 	}

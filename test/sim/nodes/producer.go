@@ -22,13 +22,14 @@ type producer struct {
 	sent   int
 	key    []byte // of each record; it only takes space
 
-	id        int64 // -1: it needs a new one
-	epoch     int16
-	sequences map[partitionName]int32
+	id         int64 // -1: it needs a new one
+	epoch      int16
+	sequences  map[partitionName]int32
+	topicNames map[[16]byte]string // by id
 }
 
 func (w *world) newProducer(name string) *producer {
-	return &producer{world: w, client: w.newClient(), name: name, id: -1}
+	return &producer{world: w, client: w.newClient(), name: name, id: -1, topicNames: map[[16]byte]string{}}
 }
 
 // restart makes the producer ask for a new id.
@@ -40,11 +41,15 @@ func (p *producer) write(v view, name partitionName) error {
 	if err != nil {
 		return err
 	}
+	if former := p.topicNames[v.topicIDs[name.topic]]; former != "" && former != name.topic {
+		p.restart() // the topic has come back under another name, and remembers the sequence numbers
+	}
 	if p.id < 0 {
 		if err := p.begin(addr); err != nil {
 			return err
 		}
 	}
+	p.topicNames[v.topicIDs[name.topic]] = name.topic
 	p.sent++
 	value := fmt.Sprintf("%s%d", p.name, p.sent)
 	destructions := p.world.ledger.destructionCount()
