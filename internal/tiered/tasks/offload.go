@@ -3,6 +3,7 @@ package tasks
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -22,7 +23,11 @@ const (
 	offloadBatchTime = 2 * time.Second
 	// lookLife is how long after that moment the segments may still be deleted.
 	lookLife = 30 * time.Second
+	// shortAnswer is how long the guard and the catalog may take after a look, without that look being repeated.
+	shortAnswer = 250 * time.Millisecond
 )
+
+var errStaleLook = errors.New("the look at the copies must be repeated")
 
 // hasOffloadWork is asked by each survey. A process also looks at one copy of each replica before anything is due, so that the
 // operator learns early of a wrong store or an old catalog.
@@ -58,7 +63,7 @@ func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool
 		return true, lookErr // this was the first look, or it has failed
 	}
 	deleted, err := t.deleteSeen(ctx, p, l, f, seen)
-	if deleted > 0 {
+	if deleted > 0 || errors.Is(err, errStaleLook) {
 		return true, nil // a copy that has failed comes first in the next step
 	}
 	return false, cmp.Or(lookErr, err)
@@ -118,6 +123,7 @@ func (t *Tasks) look(ctx context.Context, s tiered.Segment) error {
 // Only the owner of the prefix knows that from its catalog. And it reads the catalog to its end after the look, so even a follower that
 // has missed a switch of tiering sees each notice and each deletion that was committed until then.
 func (t *Tasks) deleteSeen(ctx context.Context, p *partition, l *log.Log, f facts, seen log.SeenCopies) (deleted int, err error) {
+	looked := time.Now()
 	if err := t.o.Guard.Allow(ctx); err != nil {
 		return 0, err
 	}
@@ -125,6 +131,12 @@ func (t *Tasks) deleteSeen(ctx context.Context, p *partition, l *log.Log, f fact
 	now.view, err = t.currentView(ctx, p.id)
 	if err != nil {
 		return 0, err
+	}
+	// The catalog may have waited for a leader, and the store may have lost the copies meanwhile. A look is repeated only once, so that
+	// a catalog which is always slow does not fill the disk.
+	if !p.repeatsLook.Swap(false) && time.Since(looked) > shortAnswer {
+		p.repeatsLook.Store(true)
+		return 0, errStaleLook
 	}
 	for s := range f.view.From(f.lineage, f.localStart) {
 		if s.First >= seen.End {

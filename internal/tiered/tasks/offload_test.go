@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
@@ -137,6 +138,34 @@ func TestNoLocalSegmentGoesWithoutTheStoreTheClaimAndTheCatalog(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLookIsRepeatedAfterAWaitForTheCatalog(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, _, follower := newCopiedPair(t)
+		release := follower.b.holdAt("Sync")
+		follower.trim()
+		pass(time.Second)
+		c.emptyStore()
+		release()
+		pass(time.Minute)
+		follower.wantLocalStart(0)
+	})
+}
+
+func TestCatalogThatIsAlwaysSlowKeepsNoLocalSegment(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		_, _, follower := newCopiedPair(t)
+		follower.b.setHook(func(ctx context.Context, point string) error {
+			if point == "Sync" {
+				clock.Sleep(ctx, 2*shortAnswer)
+			}
+			return nil
+		})
+		follower.trim()
+		pass(time.Minute)
+		follower.wantLocalStart(30)
+	})
 }
 
 func TestStoreThatLosesEverythingGetsNoFurtherFinishedCopies(t *testing.T) {
