@@ -19,7 +19,7 @@ import (
 )
 
 // lastLook is the time between a broker's look at a copy and its deletion of the local segment. No broker can guard against a loss then.
-const lastLook = 100 * time.Millisecond
+const lastLook = 300 * time.Millisecond
 
 // emptyBucket removes all objects, or those of all segments as a lifecycle rule does. What the disks still have must not be lost.
 func (w *lastCopyWorld) emptyBucket(meanwhile func()) {
@@ -119,9 +119,17 @@ func (w *lastCopyWorld) electLongestLog(name partitionName, p kmsg.MetadataRespo
 	if len(p.ISR) < len(p.Replicas) || w.localStart(name, replicas[0]) >= min(removedEnd, w.localStart(name, p.Leader)) {
 		return false
 	}
+	return w.electFirst(name, replicas) == nil
+}
+
+// electFirst gives the replicas of a partition a new order, and elects the first.
+func (w *lastCopyWorld) electFirst(name partitionName, replicas []int32) error {
+	if err := w.moves.reassignTo(name, replicas); err != nil {
+		return err
+	}
 	topics := []kmsg.ElectLeadersRequestTopic{{Topic: name.topic, Partitions: []int32{name.index}}}
 	elect := &kmsg.ElectLeadersRequest{Version: 2, Topics: topics, TimeoutMillis: milliseconds(requestTimeout)}
-	return w.moves.reassignTo(name, replicas) == nil && w.admin.send(elect) == nil
+	return w.admin.send(elect)
 }
 
 // gapEnd returns the offset after the last removed record that the store and some replica lack.

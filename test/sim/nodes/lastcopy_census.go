@@ -72,13 +72,15 @@ type holdings struct {
 	inStore map[string]bool
 	inFiles map[string]bool           // in any segment on any disk
 	inLogs  map[int32]map[string]bool // by broker: in a log or in the trash, and not after a hole
+	starts  map[place]int64           // of those logs
 }
 
 func (h holdings) has(p promise) bool { return h.inStore[p.value] || h.inFiles[p.value] }
 
-func (w *lastCopyWorld) findCopies() holdings {
+// findCopies reads logs from the starts that they had just before, if any: a power failure may bring some deleted segments back.
+func (w *lastCopyWorld) findCopies(starts map[place]int64) holdings {
 	synctest.Wait()
-	h := holdings{inStore: w.readBucket(), inFiles: map[string]bool{}, inLogs: map[int32]map[string]bool{}}
+	h := holdings{inStore: w.readBucket(), inFiles: map[string]bool{}, inLogs: map[int32]map[string]bool{}, starts: starts}
 	for _, m := range w.brokers() {
 		h.inLogs[m.id] = map[string]bool{}
 		for _, logDir := range m.logDirs() {
@@ -108,7 +110,8 @@ func (w *lastCopyWorld) readDirectory(p place, h holdings) {
 		}
 	}
 	if isLog {
-		readLog(disk, p.dir, w.firstOffset(disk, p.dir), h.inLogs[p.machine.id])
+		h.starts[p] = max(h.starts[p], w.firstOffset(disk, p.dir))
+		readLog(disk, p.dir, h.starts[p], h.inLogs[p.machine.id])
 	}
 }
 
@@ -140,7 +143,7 @@ func (w *lastCopyWorld) readBucket() map[string]bool {
 
 // takeCensus checks that each record has a copy.
 func (w *lastCopyWorld) takeCensus() holdings {
-	h := w.findCopies()
+	h := w.findCopies(map[place]int64{})
 	w.excuseTrashThatGaveWay(h)
 	for _, p := range w.promises() {
 		if !h.has(p) {
@@ -194,7 +197,7 @@ func (w *lastCopyWorld) replicasOf(name partitionName) []*machine {
 func (w *lastCopyWorld) judgeLoss(step func()) {
 	before := w.takeCensus()
 	step()
-	after := w.findCopies()
+	after := w.findCopies(before.starts)
 	w.census.hadLoss = true
 	w.release("that was their last copy", func(p promise) bool {
 		return !after.has(p) || (w.canBeServed(before, p) || before.inStore[p.value] && !after.inStore[p.value]) && !w.canBeServed(after, p)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"gregor/internal/balance/leave"
 	"gregor/internal/balance/plan"
 )
@@ -60,6 +62,21 @@ func (w *lastCopyWorld) correctFiles() {
 	w.differing = nil
 }
 
+// letDifferingBrokersLead does what any later failure may do. The operator has given them no replica, so those that they have must be safe.
+func (w *lastCopyWorld) letDifferingBrokersLead() {
+	var wait time.Duration
+	for _, name := range w.ledger.partitions() {
+		replicas := w.replicasOf(name)
+		alike := without(replicas, w.differing...)
+		if len(alike) < len(replicas) {
+			order := nodeIDs(append(without(replicas, alike...), alike...))
+			w.await("a replica is not elected", func() error { return unless(w.electFirst(name, order), kerr.ElectionNotNeeded) })
+			wait = 2 * sessionTimeout
+		}
+	}
+	w.pause(wait)
+}
+
 // balance adds a broker, and runs gregor balance beside the other stories.
 func (w *lastCopyWorld) balance(meanwhile func()) {
 	w.addBroker()
@@ -79,6 +96,10 @@ func (w *lastCopyWorld) decommission(meanwhile func()) {
 	}
 	m := pick(w.world, candidates)
 	w.moves.leaving = m
+	if w.oneIn(4) {
+		w.takeAway(w.anyEnd(), m)
+	}
+	meanwhile()
 	remove := decommissionCommand(fmt.Sprint("gregor decommission --id ", m.id), leave.Task{Nodes: []int32{m.id}, IfPresent: true})
 	if w.runBeside(remove, meanwhile) {
 		w.takeAway(w.stop, m)

@@ -21,5 +21,5 @@ var lastCopyMutations = []tieredMutation{
 	{"the trash gives way on any disk", "trash", []string{"the trash gives way without need"},
 		change("log/dirs_trash.go", "return max(reserve, ", "return max(total, reserve, ")},
 	{"a deleted topic does not go into the trash", "trash", append([]string{"does not come back"}, lostRecords...),
-		change("controller/trash.go", "if d.retentionMs == 0 ||", "if true ||")},
+		change("controller/trash.go", "if d.trash.retentionMs == 0 ||", "if true ||")},
 }

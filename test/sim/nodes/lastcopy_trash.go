@@ -41,6 +41,9 @@ func (w *lastCopyWorld) deleteAndRestore(meanwhile func()) {
 	for range w.random.IntN(3) {
 		meanwhile()
 	}
+	for outlastsBroker := w.oneIn(2); outlastsBroker && w.moves.leaving != nil; {
+		meanwhile()
+	}
 	name := t.name
 	isReused := w.oneIn(3)
 	if isReused {

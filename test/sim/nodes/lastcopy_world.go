@@ -1,12 +1,15 @@
 package nodes
 
 import (
+	"errors"
 	"iter"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"gregor/internal/metadata"
 )
@@ -149,7 +152,15 @@ func (w *lastCopyWorld) drawTopic(isTiered bool) *topic {
 }
 
 func (w *lastCopyWorld) create(t *topic) {
-	w.awaitCreation(t, w.servingBroker())
+	w.await("the cluster creates no topic", func() error {
+		err := w.createTopicAt(w.servingBroker().brokerAddress(), t)
+		if made := w.moves.image().Topic(t.name); made != nil && errors.Is(err, kerr.TopicAlreadyExists) { // an answer was lost
+			t.id = made.ID
+			w.ledger.addTopic(t)
+			return nil
+		}
+		return err
+	})
 	w.logf("topic %s has %s", t.name, describeSettings(t.settings, nil))
 }
 
@@ -227,6 +238,7 @@ func (w *lastCopyWorld) checkService() {
 	w.endAllFaults()
 	w.awaitService()
 	w.moves.awaitReassignments()
+	w.letDifferingBrokersLead()
 	w.takeCensus()
 	w.logf("read all records")
 	for _, name := range w.ledger.partitions() {
