@@ -117,7 +117,7 @@ func TestReplicaOfAReleaseLearnsOfTheRemoteRecords(t *testing.T) {
 		current := kit.Binary(t)
 		s := startCluster(t, old, false)
 		s.stop()
-		tiering := tieringSettings(t)
+		tiering := tieringSettings(t.TempDir())
 		for _, n := range s.nodes {
 			n.Set(tiering...)
 		}
