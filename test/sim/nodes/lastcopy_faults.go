@@ -61,6 +61,9 @@ func (w *lastCopyWorld) bringServersBack() {
 // removeObstacle implements overlaps. When no fault is left, it takes the ways out of the losses that the operator has caused.
 func (w *lastCopyWorld) removeObstacle(cause error) bool {
 	w.takeCensus()
+	if time.Since(w.history.began) > longestWorld {
+		w.fail("the ways out do not help: %v", cause)
+	}
 	if len(w.faults) > 0 {
 		w.endFault(w.faults[0].subject)
 		return true

@@ -17,6 +17,8 @@ import (
 const (
 	storiesInAWorld = 7
 	storiesAtOnce   = 3
+	// longestWorld ends an operator who takes the same way out again and again.
+	longestWorld = 10 * time.Minute
 )
 
 var lastCopyLayouts = []string{"controller-and-brokers", "zookeeper-and-brokers", "combined", "single", "controller-and-brokers", "zookeeper-and-brokers", "zookeeper-and-broker"}
