@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/log"
 	"gregor/internal/server"
+	"gregor/internal/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,7 +49,12 @@ func (b *Broker) describeLogDirs(_ context.Context, r *server.Request) {
 		}
 	}
 	for _, d := range b.dirs.Dirs() {
-		resp.Dirs = append(resp.Dirs, describeDir(d, logs[d.ID]))
+		if b.halfFullDisks && d.Free > 0 {
+			d.Total = 2 * d.Free
+		}
+		dir := describeDir(d, logs[d.ID])
+		trash.PutLogs(req, &dir, b.dirs.StraysIn(d.Path))
+		resp.Dirs = append(resp.Dirs, dir)
 	}
 	r.Reply(resp)
 }

@@ -66,8 +66,10 @@ type Options struct {
 	Problems   *health.Board
 	AskNodes   AskNodes
 	TellStore  func(question, answer *kmsg.Tags) // adds to the description of this broker's settings; may be nil
-	Logger     *slog.Logger
-	Now        func() time.Time
+	// HalfFullDisks is for tests that must not depend on the disk of their machine. DescribeLogDirs then calls each disk half full.
+	HalfFullDisks bool
+	Logger        *slog.Logger
+	Now           func() time.Time
 	// ActiveController returns the id of the active controller, or -1. It may be nil.
 	ActiveController func() int32
 }
@@ -99,6 +101,8 @@ type Broker struct {
 
 	fetchMaxBytes atomic.Int32 // fetch.max.bytes, cached because every Fetch reads it
 	unsubscribe   func()
+
+	halfFullDisks bool
 }
 
 // New returns a broker without listeners.
@@ -114,6 +118,7 @@ func New(o Options) *Broker {
 	b.image = b.fencing.image
 	b.askNodes = o.AskNodes
 	b.tellStore = o.TellStore
+	b.halfFullDisks = o.HalfFullDisks
 	b.activeController = o.ActiveController
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic
 	b.fillIn()

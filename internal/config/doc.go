@@ -19,7 +19,7 @@
 //	balancing.go                      how the settings balance.auto.* of a separate controller reach the brokers
 //	listeners.go, quorum.go, zookeeper.go  groups of settings with a type of their own
 //	topic.go                          topics, groups, client metrics
-//	removal.go                        whether a change of settings can remove records
+//	removal.go, removal_broker.go     whether a change of settings can remove records
 //	deletion_protection.go            the topic setting that refuses such changes
 //	tiered.go, tieredtopic.go         tiered storage: the store and its plugin; what a topic may have
 //	internaltopics.go                 how the topics of the coordinators are created

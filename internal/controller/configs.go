@@ -149,6 +149,11 @@ func (m *machine) changeConfig(e env, pending pendingSettings, resource metadata
 	if err := m.checkResource(e, resource, next); err != nil {
 		return nil, err
 	}
+	if resource.Kind == metadata.TopicConfig && !config.IsTiered(old) {
+		if err := m.checkStores(kerr.InvalidConfig, next, m.hard.image.Topic(resource.Name).Partitions...); err != nil {
+			return nil, err
+		}
+	}
 	keys := maps.Clone(old)
 	if keys == nil {
 		keys = map[string]string{}

@@ -70,7 +70,8 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 		return nil, err
 	}
 	replicas := len(topic.Partitions[0].Replicas)
-	placer := m.startPlacing(e)
+	overrides := m.hard.image.Config(metadata.TopicConfig, t.Topic)
+	placer := m.startPlacing(e).forTopic(overrides)
 	if t.Assignment == nil {
 		if err := placer.check(replicas); err != nil {
 			return nil, err
@@ -93,6 +94,9 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 			return nil, allFenced(id)
 		} else if !ok {
 			return nil, refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): All brokers are currently fenced or in controlled shutdown.", replicas)
+		}
+		if err := m.checkStores(kerr.InvalidReplicaAssignment, overrides, p); err != nil {
+			return nil, err
 		}
 		records = append(records, p.Record(topic.ID, id))
 	}

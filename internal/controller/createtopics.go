@@ -98,8 +98,11 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 	if err != nil {
 		return err
 	}
-	partitions, err := b.assign(t)
+	partitions, err := b.assign(t, b.placer.forTopic(configs))
 	if err != nil {
+		return err
+	}
+	if err := b.checkStores(kerr.InvalidReplicaAssignment, configs, partitions...); err != nil {
 		return err
 	}
 	if err := b.checkNewSchemasTopic(t.Topic, len(partitions), configs); err != nil {
@@ -203,7 +206,7 @@ func (b *topicBatch) checkConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]
 }
 
 // assign returns the partitions of a new topic.
-func (b *topicBatch) assign(t *kmsg.CreateTopicsRequestTopic) ([]*metadata.Partition, *apiError) {
+func (b *topicBatch) assign(t *kmsg.CreateTopicsRequestTopic, placer *placer) ([]*metadata.Partition, *apiError) {
 	switch {
 	case len(t.ReplicaAssignment) > 0 && t.ReplicationFactor != -1:
 		return nil, refuse(kerr.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1.")
@@ -223,12 +226,12 @@ func (b *topicBatch) assign(t *kmsg.CreateTopicsRequestTopic) ([]*metadata.Parti
 	if replicas == -1 {
 		replicas = b.config.Int("default.replication.factor")
 	}
-	if err := b.placer.check(replicas); err != nil {
+	if err := placer.check(replicas); err != nil {
 		return nil, refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): %s", replicas, err.text)
 	}
 	made := make([]*metadata.Partition, partitions)
 	for i := range made {
-		p, ok := b.newPartition(b.placer.place(replicas))
+		p, ok := b.newPartition(placer.place(replicas))
 		if !ok {
 			return nil, refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): All brokers are currently fenced or in controlled shutdown.", replicas)
 		}

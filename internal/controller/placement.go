@@ -2,7 +2,9 @@ package controller
 
 import (
 	"errors"
+	"slices"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/placement"
 	"gregor/internal/words"
@@ -15,6 +17,9 @@ type placer struct {
 	stripes    *placement.Placer
 	cordoned   []int32 // the brokers that are left out because all their log directories are cordoned
 	hasBrokers bool    // any are not left out
+
+	withStores *placer // for tiered topics, if some brokers have no store
+	storeless  []int32 // in such a placer: the brokers that it leaves out
 }
 
 func newPlacer(brokers []*metadata.Broker, random func(n int) int) *placer {
@@ -33,10 +38,54 @@ func (m *machine) startPlacing(e env) *placer {
 	if m.hard.placer == nil {
 		m.hard.placer = newPlacer(m.placeable(), e.random)
 		m.hard.placer.cordoned = m.cordonedBrokers()
-	} else {
-		m.hard.placer.stripes.Restart(e.random)
+		m.hard.placer.withStores = newPlacerWithStores(m.placeable(), e.random)
+		return m.hard.placer
+	}
+	for p := m.hard.placer; p != nil; p = p.withStores {
+		p.stripes.Restart(e.random)
 	}
 	return m.hard.placer
+}
+
+// newPlacerWithStores returns nil if no broker lacks a store.
+func newPlacerWithStores(brokers []*metadata.Broker, random func(n int) int) *placer {
+	var storeless []int32
+	for _, b := range brokers {
+		if b.LacksStore() {
+			storeless = append(storeless, b.ID)
+		}
+	}
+	if len(storeless) == 0 {
+		return nil
+	}
+	p := newPlacer(slices.DeleteFunc(brokers, (*metadata.Broker).LacksStore), random)
+	p.storeless = storeless
+	return p
+}
+
+// forTopic returns the placer for a topic with these settings.
+func (p *placer) forTopic(overrides map[string]string) *placer {
+	if p.withStores != nil && config.IsTiered(overrides) {
+		return p.withStores
+	}
+	return p
+}
+
+const noStoreText = "A topic with " + config.TieredKey + "=true can have no replica on %s, where there is no store. Set " + config.StoreURLKey + " there."
+
+// checkStores refuses replicas of a tiered topic on a broker without a store, which could not start with them again.
+func (m *machine) checkStores(code *kerr.Error, overrides map[string]string, partitions ...*metadata.Partition) *apiError {
+	if !config.IsTiered(overrides) {
+		return nil
+	}
+	for _, p := range partitions {
+		for _, id := range p.Replicas {
+			if b := m.hard.image.Broker(id); b != nil && b.LacksStore() {
+				return refuse(code, noStoreText, words.SomeNamed("broker", []int32{id}, 1))
+			}
+		}
+	}
+	return nil
 }
 
 // check returns an error if partitions cannot have this number of replicas.
@@ -44,6 +93,9 @@ func (p *placer) check(replicas int) *apiError {
 	err := p.stripes.Check(replicas)
 	if err == nil {
 		return nil
+	}
+	if len(p.storeless) > 0 {
+		return refuse(kerr.InvalidReplicationFactor, "Too few brokers can take it. "+noStoreText, words.SomeNamed("broker", p.storeless, 10))
 	}
 	if len(p.cordoned) == 0 || replicas <= 0 {
 		return refuse(kerr.InvalidReplicationFactor, "%s", err)

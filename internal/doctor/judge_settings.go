@@ -99,11 +99,11 @@ func cleanupDifferences(f *facts) (found findings) {
 
 // brokerDifferences looks at the settings with which a result would depend on the broker that leads or is asked.
 func brokerDifferences(f *facts) (found findings) {
-	for _, name := range []string{
+	for _, name := range append([]string{
 		"allow.everyone.if.no.acl.found", "authorizer.class.name", "auto.create.topics.enable", "default.replication.factor",
-		"log.message.timestamp.type", "message.max.bytes", "min.insync.replicas", "num.partitions", "offsets.retention.minutes",
+		"log.message.timestamp.type", "message.max.bytes", "min.insync.replicas", "num.partitions",
 		"offsets.topic.num.partitions", config.TieringKey, "transaction.max.timeout.ms", "unclean.leader.election.enable",
-	} {
+	}, config.BrokerOnlyCleanupKeys()...) {
 		values := map[string]bool{}
 		var affected []string
 		for _, b := range f.Brokers {

@@ -23,3 +23,16 @@ func (b *Broker) StaticCleanupSettings() map[string]string {
 	}
 	return settings
 }
+
+// StoreFeaturePrefix is followed by the identity of a broker's remote store, as JSON.
+const StoreFeaturePrefix = "gregor.store="
+
+// LacksStore reports whether the broker is known to have no remote store. Apache Kafka and older releases do not tell.
+func (b *Broker) LacksStore() bool {
+	for feature := range b.Features {
+		if strings.HasPrefix(feature, StoreFeaturePrefix) {
+			return false
+		}
+	}
+	return b.HonoursProtection()
+}

@@ -58,5 +58,13 @@ func (n *Node) storeIdentity() *setup.Identity {
 }
 
 func (n *Node) tellStore(question, answer *kmsg.Tags) {
-	differ.TellStore(n.storeIdentity(), question, answer)
+	store := n.storeIdentity()
+	if parts := n.tiering.running(); parts != nil {
+		sight := parts.guard.Sight()
+		store = new(*store)
+		store.Witness = sight.Witness
+		store.ClaimedMs = max(sight.Since.UnixMilli(), 0)
+		store.MissedMs = max(sight.Missed.UnixMilli(), 0)
+	}
+	differ.TellStore(store, question, answer)
 }

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/registry/validate"
 	"gregor/internal/replica"
 	"gregor/internal/settings"
+	"os"
 	"path/filepath"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -84,6 +85,7 @@ func (n *Node) newBroker() {
 		Audit:         n.audit,
 		Problems:      &n.problems,
 		TellStore:     n.tellStore,
+		HalfFullDisks: os.Getenv("GREGOR_TEST_HALF_FULL_DISKS") != "",
 		Logger:        n.logs.Part("broker"),
 	})
 }

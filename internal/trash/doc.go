@@ -6,6 +6,7 @@
 //
 //	message.go  the tagged fields
 //	list.go     what a broker says about the trash
+//	dirs.go     which log directory has a copy
 //	client.go   the calls of a client
 //	leaders.go  the wait after a restore
 package trash

@@ -91,6 +91,47 @@ func TestTieredReplicasGoOnlyToABrokerWithTheirStore(t *testing.T) {
 	c.mustRefuse(t, "broker 3 has no store (remote.log.storage.url", "decommission", "--id", "2", "--execute")
 }
 
+func TestNewTieredPartitionsAvoidABrokerWithoutAStore(t *testing.T) {
+	t.Parallel()
+	const tiered, cause = "remote.storage.enable=true", "broker 2, where there is no store"
+	c := startCluster(t, kit.ClusterOptions{Nodes: 1, Extra: []string{"remote.log.storage.url=" + t.TempDir()}})
+	c.options.Extra = nil
+	c.addBroker(t)
+	c.mustTool(t, "topics", "--create", "--topic", "events", "--partitions", "2", "--replication-factor", "1", "--config", tiered)
+	c.mustTool(t, "topics", "--alter", "--topic", "events", "--partitions", "4")
+	for name, p := range c.layout(t) {
+		if p.Topic == "events" && p.Replicas[0] == 2 {
+			t.Errorf("%s is on the broker without a store", name)
+		}
+	}
+	c.createTopic(t, "plain", 1, 2, 1)
+	for _, args := range [][]string{
+		{"topics", "--create", "--topic", "t", "--replication-factor", "2", "--config", tiered},
+		{"topics", "--create", "--topic", "t", "--replica-assignment", "2", "--config", tiered},
+		{"topics", "--alter", "--topic", "events", "--partitions", "5", "--replica-assignment", "1,1,1,1,2"},
+		{"configs", "--alter", "--topic", "plain", "--add-config", tiered},
+	} {
+		r := c.tool(t, args[0], args[1:]...)
+		mustContain(t, r.Stdout+r.Stderr, cause)
+	}
+}
+
+func TestOneTopicDoesNotHoldUpTheRepairOfOthers(t *testing.T) {
+	t.Parallel()
+	const cause = "broker 3 has log.retention.hours=1"
+	c := startCluster(t, kit.ClusterOptions{Nodes: 1})
+	c.addBroker(t)
+	c.addBroker(t, "log.retention.hours=1")
+	c.mustTool(t, "topics", "--create", "--topic", "inherits", "--replica-assignment", "1:2")
+	c.mustTool(t, "topics", "--create", "--topic", "own", "--replica-assignment", "1:2", "--config", "retention.ms=-1")
+	c.awaitWhole(t, 3)
+	must(t, c.Node(2).Stop())
+	r := c.tool(t, "decommission", "--id", "2", "--execute")
+	mustContain(t, r.Stdout+r.Stderr, "copied 1 replica")
+	mustContain(t, r.Stderr, cause)
+	c.mustRefuse(t, cause, "decommission", "--id", "2", "--execute")
+}
+
 func TestAutomaticModeFillsABrokerOnlyWhenItsRetentionIsRight(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, kit.ClusterOptions{Nodes: 1, Extra: []string{"balance.auto.enable=true", "balance.auto.interval.ms=100"}})

@@ -64,4 +64,11 @@ var balancing = []mutation{{
 	new:  "if len(names) >= 0 {",
 	pkg:  "internal/balance/leave",
 	test: "TestOnlyTheLastCopyInTheTrashHoldsANodeBack",
+}, {
+	name: "committed offsets go to a broker that keeps them for a shorter time",
+	file: "balance/differ/compare.go",
+	old:  "expiryKey != \"\" &&",
+	new:  "false &&",
+	pkg:  "internal/balance/differ",
+	test: "TestTheRetentionOfACoordinatorCountsOnlyForItsTopic",
 }}

@@ -29,9 +29,9 @@ func Compare(brokers map[int32]Broker, topics map[string]Topic) map[string]*plan
 	byTopic := map[string]*plan.Differences{}
 	bySettings := map[string]*plan.Differences{}
 	for name, t := range topics {
-		key := fmt.Sprintf("%q", t)
+		key := fmt.Sprintf("%q %s", t, expiryKeys[name])
 		if _, known := bySettings[key]; !known {
-			bySettings[key] = t.differences(groups, groupOf)
+			bySettings[key] = t.differences(expiryKeys[name], groups, groupOf)
 		}
 		if bySettings[key] != nil {
 			byTopic[name] = bySettings[key]
@@ -40,12 +40,15 @@ func Compare(brokers map[int32]Broker, topics map[string]Topic) map[string]*plan
 	return byTopic
 }
 
-func (t Topic) differences(groups []Broker, groupOf map[int32]int) *plan.Differences {
+// expiryKeys has, by topic, the broker setting by which a coordinator removes the records of the partitions that it leads.
+var expiryKeys = map[string]string{"__consumer_offsets": config.OffsetsRetentionKey, "__transaction_state": config.TransactionRetentionKey}
+
+func (t Topic) differences(expiryKey string, groups []Broker, groupOf map[int32]int) *plan.Differences {
 	d := &plan.Differences{Group: groupOf, Harms: make([][]*plan.Harm, len(groups))}
 	found := false
 	for i, from := range groups {
 		for _, to := range groups {
-			harm := t.harm(from, to)
+			harm := t.harm(expiryKey, from, to)
 			d.Harms[i] = append(d.Harms[i], harm)
 			found = found || harm != nil
 		}
@@ -59,7 +62,7 @@ func (t Topic) differences(groups []Broker, groupOf map[int32]int) *plan.Differe
 const policyKey = "cleanup.policy"
 
 // harm returns nil if to keeps the topic as well as from does.
-func (t Topic) harm(from, to Broker) *plan.Harm {
+func (t Topic) harm(expiryKey string, from, to Broker) *plan.Harm {
 	// A broker without a store does not start with a tiered replica, wherever that has come from.
 	lack := to.Store.Lacks(cmp.Or(from.Store, &setup.Identity{}))
 	if t.IsTiered() && lack != "" {
@@ -73,6 +76,12 @@ func (t Topic) harm(from, to Broker) *plan.Harm {
 	}
 	before := config.InheritedCleanup(from.Cleanup).With(t)
 	after := config.InheritedCleanup(to.Cleanup).With(t)
+	if expiryKey != "" && config.BrokerRemovesSooner(expiryKey, from.Cleanup, to.Cleanup) {
+		return harmOfBroker(expiryKey, from, to)
+	}
+	if harm := harmOfBroker(config.CleanerKey, from, to); harm != nil && strings.Contains(before.Settings()[policyKey], "compact") {
+		return harm
+	}
 	removal := config.RemovesSooner(before, after)
 	// Another policy counts also if it removes less: the disk would fill, or keys that were deleted would stay.
 	key := policyKey
@@ -85,6 +94,18 @@ func (t Topic) harm(from, to Broker) *plan.Harm {
 		Has: Origin(key, to.Cleanup) + " instead of " + Origin(key, from.Cleanup),
 		Remedy: fmt.Sprintf("Give all brokers the same %s, in their files or with kafka-configs, or set %s on the topic.",
 			BrokerKey(key), key),
+	}
+}
+
+// harmOfBroker names one of config.BrokerOnlyCleanupKeys. It returns nil if the brokers agree in that.
+func harmOfBroker(key string, from, to Broker) *plan.Harm {
+	was, is := config.BrokerOnlyCleanup(key, from.Cleanup), config.BrokerOnlyCleanup(key, to.Cleanup)
+	if was == is {
+		return nil
+	}
+	return &plan.Harm{
+		Has:    fmt.Sprintf("%s=%s instead of %s", key, is, was),
+		Remedy: fmt.Sprintf("Give all brokers the same %s, and restart those that you change.", key),
 	}
 }
 

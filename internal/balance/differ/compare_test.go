@@ -44,6 +44,8 @@ func TestHarmNamesTheSettingThatTheTopicInherits(t *testing.T) {
 		{"", "log.cleanup.policy=compact", "", "log.cleanup.policy=delete"},
 		{"", "log.cleanup.policy=compact,delete", "", "log.cleanup.policy=delete"},
 		{"", "log.cleanup.policy=compact,delete", "log.cleanup.policy=delete,compact", ""},
+		{"cleanup.policy=compact", "", "log.cleaner.enable=false", "log.cleaner.enable=false instead of true"},
+		{"", "", "log.cleaner.enable=false", ""},
 		{"", url + "s3://b/p", "", ""},
 		{tiered, url + "s3://b/p", "", "no store (remote.log.storage.url"},
 		{"deletion.protection=true", "", "", "ignores deletion.protection"},
@@ -87,5 +89,35 @@ func TestBrokerTellsWhatItsSettingsDoNotShow(t *testing.T) {
 	}, map[string]Topic{"t": {"remote.storage.enable": "true", "deletion.protection": "true"}})["t"]
 	if d.Between(1, 2) != nil || d.Between(1, 3) == nil || d.Between(1, 4) == nil {
 		t.Errorf("got %v for a link, %v for other keys and %v without encryption, want only the last two", d.Between(1, 2), d.Between(1, 3), d.Between(1, 4))
+	}
+}
+
+func TestTheRetentionOfACoordinatorCountsOnlyForItsTopic(t *testing.T) {
+	topics := map[string]Topic{"__consumer_offsets": {}, "__transaction_state": {}, "t": {}}
+	for topic, key := range map[string]string{"__consumer_offsets": "offsets.retention.minutes", "__transaction_state": "transactional.id.expiration.ms"} {
+		all := Compare(map[int32]Broker{1: {}, 2: ReadBroker(answer(key+"=1", 0))}, topics)
+		harm := all[topic].Between(1, 2)
+		if len(all) != 1 || harm == nil || !strings.Contains(harm.Has, key+"=1 ") || all[topic].Between(2, 1) != nil {
+			t.Errorf("got %v and %v, want that %s keeps only %s from broker 2", all, harm, key, topic)
+		}
+	}
+}
+
+func TestWhatABrokerSeesInItsStoreCountsMoreThanItsName(t *testing.T) {
+	writer := setup.Identity{Place: "/a/", Server: "one", Witness: "w", ClaimedMs: 1000}
+	for _, c := range []struct {
+		from, to setup.Identity
+		want     string
+	}{
+		{writer, setup.Identity{Place: "/b/", Server: "two", Witness: "w"}, ""},
+		{writer, setup.Identity{Place: "/b/", Witness: "x"}, "/b/ instead"},
+		{writer, setup.Identity{Place: "/a/", MissedMs: 60_000}, "without the claim"},
+		{writer, setup.Identity{Place: "/a/", MissedMs: 1001}, ""},
+		{setup.Identity{Place: "s/", RealPlace: "/1/s/"}, setup.Identity{Place: "s/", RealPlace: "/2/s/"}, "/2/s/ instead"},
+		{setup.Identity{Place: "/s/", RealPlace: "/1/s/"}, setup.Identity{Place: "/s/", RealPlace: "/2/s/"}, ""},
+	} {
+		if got := c.to.Lacks(&c.from); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("from %+v to %+v: got %q, want %q", c.from, c.to, got, c.want)
+		}
 	}
 }

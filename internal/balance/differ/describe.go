@@ -18,10 +18,14 @@ const storeTag = 26540
 
 // Broker has the settings of a broker that decide what becomes of the records of its replicas.
 type Broker struct {
-	Cleanup map[string]string // the effective values of config.BrokerCleanupKeys
+	Cleanup map[string]string // the effective values of brokerKeys
 	Store   *setup.Identity
 	// Protects says that it honours deletion.protection, as every broker does that knows storeTag.
 	Protects bool
+}
+
+func brokerKeys() []string {
+	return append(config.BrokerCleanupKeys(), config.BrokerOnlyCleanupKeys()...)
 }
 
 // AskBroker returns the question for ReadBroker. Only that broker can answer it. Without withStore the answer is much shorter, but
@@ -30,7 +34,7 @@ func AskBroker(id int32, withStore bool) kmsg.DescribeConfigsRequestResource {
 	r := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}
 	r.UnknownTags.Set(storeTag, nil)
 	if !withStore {
-		r.ConfigNames = config.BrokerCleanupKeys()
+		r.ConfigNames = brokerKeys()
 	}
 	return r
 }
@@ -48,7 +52,7 @@ func TellStore(store *setup.Identity, question, answer *kmsg.Tags) {
 // ReadBroker reads the answer of a broker.
 func ReadBroker(r kmsg.DescribeConfigsResponseResource) Broker {
 	b := Broker{Cleanup: map[string]string{}}
-	keys := config.BrokerCleanupKeys()
+	keys := brokerKeys()
 	all := map[string]string{}
 	for _, c := range r.Configs {
 		all[c.Name] = ""

@@ -74,7 +74,7 @@ func (d *decommission) conclude(format string, args ...any) {
 func (d *decommission) emptyDirectory(ctx context.Context) error {
 	err := d.empty(ctx)
 	if err == nil && !d.dir.offline {
-		err = d.timing.checkTrash(ctx, d.client, d.task.Nodes)
+		err = d.timing.checkTrash(ctx, d.client, d.task.Nodes, d.dir)
 	}
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (d *decommission) removeNodes(ctx context.Context, p *Preview) error {
 		if err != nil {
 			return err
 		}
-		err = d.timing.checkTrash(ctx, d.client, d.task.Nodes) // a topic may have been deleted before its replicas had moved
+		err = d.timing.checkTrash(ctx, d.client, d.task.Nodes, d.dir) // a topic may have been deleted before its replicas had moved
 		if err != nil {
 			return err
 		}
@@ -126,6 +126,9 @@ func (d *decommission) empty(ctx context.Context) error {
 		}
 		if err != nil {
 			return err
+		}
+		if result.Withheld != "" {
+			return refuse("%s", result.Withheld)
 		}
 		err = d.cordonRunning(ctx)
 		if err != nil {

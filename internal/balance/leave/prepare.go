@@ -63,7 +63,8 @@ func (p *Preview) prepareNodes(ctx context.Context, client run.Client, t Task) (
 	if err != nil {
 		return err
 	}
-	p.Plan, err = plan.Make(p.Cluster, p.goal)
+	p.goal.Partial = !slices.ContainsFunc(p.Cluster.Brokers, func(b plan.Broker) bool { return !b.Down && slices.Contains(t.Nodes, b.ID) })
+	err = p.makePlan()
 	if err != nil {
 		return err
 	}
@@ -77,6 +78,21 @@ func (p *Preview) prepareNodes(ctx context.Context, client run.Client, t Task) (
 	if err == nil {
 		p.Notes = append(p.Notes, defaultsNotes(p.Cluster, s, len(staying))...)
 	}
+	return nil
+}
+
+const stopsAfterMoves = "The command will stop after the moves. "
+
+// makePlan plans the moves. The goal is partial if what leaves is dead, so that one topic does not keep the others short of a replica.
+func (p *Preview) makePlan() (err error) {
+	p.Plan, err = plan.Make(p.Cluster, p.goal)
+	if err != nil || p.Plan.Withheld == "" {
+		return err
+	}
+	if len(p.Plan.Moves) == 0 {
+		return refuse("%s", p.Plan.Withheld)
+	}
+	p.Notes = append(p.Notes, stopsAfterMoves+p.Plan.Withheld)
 	return nil
 }
 
@@ -192,8 +208,9 @@ func (p *Preview) prepareDirectory(ctx context.Context, client run.Client, t Tas
 	}
 	if p.dir != nil {
 		p.goal.EmptyDirs = []plan.DirName{{Broker: id, Path: p.dir.path}}
+		p.goal.Partial = p.dir.offline
 	}
-	p.Plan, err = plan.Make(p.Cluster, p.goal)
+	err = p.makePlan()
 	if err != nil {
 		return err
 	}

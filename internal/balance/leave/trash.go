@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/balance/plan"
 	"gregor/internal/balance/run"
 	"gregor/internal/trash"
 	"gregor/internal/words"
@@ -54,8 +53,12 @@ func checkKeepers(topics []trash.Topic, nodes []int32) error {
 }
 
 // checkTrash is CheckTrash with retries. In a mixed cluster the usual broker may not know the trash, so it also asks the nodes that run.
-func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32) error {
+// dir is nil if whole nodes leave.
+func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32, dir *directory) error {
 	return t.retry(ctx, "list the trash", func() error {
+		if dir != nil {
+			return dir.checkTrash(ctx, client(dir.broker))
+		}
 		cluster, err := ask[*kmsg.MetadataResponse](ctx, client(run.AnyBroker), &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
 		if err != nil {
 			return err
@@ -70,18 +73,40 @@ func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32
 	})
 }
 
-// prepareTrash refuses a task that would take the last copy of a deleted topic away. The replicas of a dead broker must be replaced all
-// the same, so there only the removal waits.
-//
-// Clients are not told which directory has a copy. A failed one has none that counts, and any other may have it.
+// checkTrash is CheckTrash for the copies in one directory.
+func (d *directory) checkTrash(ctx context.Context, broker kmsg.Requestor) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	topics, err := trash.List(ctx, broker)
+	if errors.Is(err, trash.ErrUnsupported) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	logs, err := trash.LogsIn(ctx, broker, d.path)
+	if err != nil {
+		return err
+	}
+	for _, t := range topics {
+		for partition := range t.Keepers {
+			if !logs[trash.Log{Topic: t.ID, Partition: int32(partition)}] {
+				t.Keepers[partition] = nil
+			}
+		}
+	}
+	return checkKeepers(topics, []int32{d.broker})
+}
+
+// prepareTrash notes that a task would take the last copy of a deleted topic away. Only its last step waits for that: the live replicas
+// may be in danger, and without the cordon new topics could come and go for ever. A failed directory has no copy that counts.
 func (p *Preview) prepareTrash(ctx context.Context, client run.Client, t Task) error {
 	if t.LogDir != "" && (p.dir == nil || p.dir.offline) {
 		return nil
 	}
-	err := previewTiming.checkTrash(ctx, client, t.Nodes)
-	isDead := func(b plan.Broker) bool { return b.Down && slices.Contains(t.Nodes, b.ID) }
-	if isRefused(err) && len(p.Plan.Moves) > 0 && slices.ContainsFunc(p.Cluster.Brokers, isDead) {
-		p.Notes = append(p.Notes, "The command will stop after the moves. "+err.Error())
+	err := previewTiming.checkTrash(ctx, client, t.Nodes, p.dir)
+	if isRefused(err) {
+		p.Notes = append(p.Notes, stopsAfterMoves+err.Error())
 		return nil
 	}
 	return err

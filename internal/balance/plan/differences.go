@@ -47,18 +47,36 @@ func (m *model) differencesOf(p int32) *Differences {
 
 // harmOn returns why a broker would not keep a partition as well as one of its replicas does, and the broker of that replica.
 //
-// One such replica is too many. It may lead after any failure, and the others then drop what it has dropped.
+// One such replica is too many. It may lead after any failure, and the others then drop what it has dropped. But a partition
+// that has lost a replica needs another. One that is kept as the leader keeps it costs no record, if the better followers stay.
 func (m *model) harmOn(p int32, b *broker) (harm *Harm, from int32) {
 	d := m.differencesOf(p)
 	if d == nil {
 		return nil, Unknown
 	}
-	for _, r := range m.given(p).Replicas {
+	for _, r := range m.standards(p) {
 		if harm := d.Between(r.Broker, b.id); harm != nil {
 			return harm, r.Broker
 		}
 	}
 	return nil, Unknown
+}
+
+// standards returns the replicas with which a new one is compared.
+func (m *model) standards(p int32) []Replica {
+	given := m.given(p)
+	if !m.isRepair(p) {
+		return given.Replicas
+	}
+	return slices.DeleteFunc(slices.Clone(given.Replicas), func(r Replica) bool { return r.Broker != given.Leader && !m.givenDisk(r).leaving })
+}
+
+// isRepair reports whether a partition with a leader must replace an offline replica, for a goal that moves only what must leave.
+func (m *model) isRepair(p int32) bool {
+	if m.goal.Even || m.goal.Relieve || len(m.goal.Fill) > 0 || m.goal.ReplicationFactor != 0 || m.given(p).Leader == Unknown {
+		return false
+	}
+	return slices.ContainsFunc(m.given(p).Replicas, func(r Replica) bool { return m.givenDisk(r).offline && m.givenDisk(r).leaving })
 }
 
 // isBarred reports whether a broker's settings keep it from getting a replica. It may keep one that it has, but must not get it back in
@@ -130,8 +148,8 @@ func (m *model) holdings() []*holding {
 		if t.Differences == nil || !m.topics[i].selected {
 			continue
 		}
-		for _, p := range t.Partitions {
-			for _, r := range p.Replicas {
+		for index := range t.Partitions {
+			for _, r := range m.standards(m.topics[i].firstPartition + int32(index)) {
 				group, known := t.Differences.Group[r.Broker]
 				k := key{t.Differences, group}
 				switch h := byKey[k]; {

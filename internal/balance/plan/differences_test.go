@@ -68,6 +68,15 @@ func TestPartialGoalReplacesWhatItCanOfADeadBroker(t *testing.T) {
 	}
 }
 
+func TestFollowerWithALongerRetentionDoesNotHoldUpARepair(t *testing.T) {
+	c := withoutRacks(4).withTopic("t", mib, "1 3 4?")
+	c.Brokers[3].Down = true
+	if p := mustMake(t, c.withShortRetention(1, 2), Goal{Empty: []int32{4}}); p.After[1].Replicas != 1 || p.After[2].Replicas != 1 {
+		t.Errorf("got %+v, want broker 2 beside broker 3", p.Moves)
+	}
+	mustRefuse(t, c, Goal{Empty: []int32{3}}, "a short retention")
+}
+
 func TestLowerFactorDropsTheReplicasThatAreKeptWorse(t *testing.T) {
 	c := withoutRacks(2).withTopic("t", mib, times(4, "1 2", "2 1")...).withShortRetention(2)
 	if p := mustMake(t, c, Goal{ReplicationFactor: 1}); p.After[1].Replicas > 0 {
@@ -112,8 +121,14 @@ func TestNoPlanGivesRecordsToABrokerThatKeepsThemWorse(t *testing.T) {
 		for _, move := range plan.Moves {
 			before := c.partition(move)
 			checkMove(t, c, g, move, after.partition(move))
+			standards := slices.Clone(move.From)
+			if slices.ContainsFunc(before.Replicas, func(r Replica) bool { return !r.InSync }) { // in a repair the followers that stay do not count
+				standards = slices.DeleteFunc(standards, func(from Place) bool {
+					return from.Broker != before.Leader && indexOfBroker(after.partition(move).Replicas, from.Broker) >= 0
+				})
+			}
 			for _, to := range move.To {
-				isWorse := slices.ContainsFunc(move.From, func(from Place) bool { return d.Between(from.Broker, to.Broker) != nil })
+				isWorse := slices.ContainsFunc(standards, func(from Place) bool { return d.Between(from.Broker, to.Broker) != nil })
 				if isWorse && indexOfBroker(before.Replicas, to.Broker) < 0 {
 					t.Fatalf("%+v gives a replica to a worse broker: %v", move, d.Group)
 				}

@@ -16,8 +16,8 @@ type Goal struct {
 	Successors map[int32]int32
 	// FewerRacks lets Empty and EmptyDirs leave a partition in fewer racks than before. Without it such a goal is refused.
 	FewerRacks bool
-	// Partial lets Empty leave a partition where it is if the settings of the other brokers keep it from them. Without it such a goal is
-	// refused. It does not go with ReplicationFactor.
+	// Partial lets Empty and EmptyDirs leave a partition where it is if the settings of the other brokers keep it from them. Without it
+	// such a goal is refused. It does not go with ReplicationFactor.
 	Partial bool
 	// EmptyDirs are the directories that must keep no replica. Other directories of the same broker are the first choice.
 	EmptyDirs []DirName

@@ -16,10 +16,7 @@ import (
 
 // A broker announces the settings of its file as features of its registration, beside metadata.CleanupFeaturePrefix. They are never
 // finalized, so every controller only stores them.
-const (
-	settingFeature = "gregor.setting." // followed by NAME=VALUE, in the form of that setting
-	storeFeature   = "gregor.store="   // followed by a setup.Identity as JSON
-)
+const settingFeature = "gregor.setting." // followed by NAME=VALUE, in the form of that setting
 
 // maxShownBytes is the length of the longest value that is announced and shown. A feature's name has at most maxFeatureBytes.
 const (
@@ -71,8 +68,19 @@ var (
 		"deleted.topic.retention.ms":     asText,
 		"ssl.allow.sha1.signatures":      asWord,
 		"super.users":                    asUsers,
+		config.CleanerKey:                asWord,
+		config.OffsetsRetentionKey:       asText,
+		config.TransactionRetentionKey:   asText,
 	}
-	tlsForms = map[string]form{
+	// Not every broker needs a registry or a console. These count among the brokers that have one.
+	registryForms = map[string]form{
+		registryKey:                                asPresence,
+		"schema.registry.allow.plaintext.logins":   asWord,
+		"schema.registry.authentication":           asWord,
+		"schema.registry.authentication.listeners": asSet,
+	}
+	consoleForms = map[string]form{consoleKey: asWord}
+	tlsForms     = map[string]form{
 		"ssl.cipher.suites":           asSet,
 		"ssl.client.auth":             asWord,
 		"ssl.crl.location":            asPresence,
@@ -94,7 +102,11 @@ var (
 	}
 )
 
-const listenerPrefix = "listener.name."
+const (
+	listenerPrefix = "listener.name."
+	registryKey    = "schema.registry.listener"
+	consoleKey     = "web.console"
+)
 
 // formOf returns nil for a setting that is not compared.
 func formOf(name string) form {
@@ -105,7 +117,12 @@ func formOf(name string) form {
 			}
 		}
 	}
-	return brokerForms[name]
+	for _, forms := range []map[string]form{brokerForms, registryForms, consoleForms} {
+		if f := forms[name]; f != nil {
+			return f
+		}
+	}
+	return nil
 }
 
 // Features returns the names of the features with which a broker announces the settings of its file and its store.
@@ -121,7 +138,7 @@ func Features(file map[string]string, store *setup.Identity) []string {
 		if len(text) > maxFeatureBytes {
 			text = []byte("{}") // a store of which nothing is known
 		}
-		names = append(names, storeFeature+string(text))
+		names = append(names, metadata.StoreFeaturePrefix+string(text))
 	}
 	slices.Sort(names)
 	return names
@@ -148,7 +165,7 @@ func profileOf(image *metadata.Image, b *metadata.Broker) profile {
 			name, value, _ := strings.Cut(setting, "=")
 			settings[name] = value
 		}
-		if text, ok := strings.CutPrefix(feature, storeFeature); ok {
+		if text, ok := strings.CutPrefix(feature, metadata.StoreFeaturePrefix); ok {
 			p.store = &setup.Identity{}
 			_ = json.Unmarshal([]byte(text), p.store) // what cannot be read is not known
 		}
@@ -165,6 +182,12 @@ func profileOf(image *metadata.Image, b *metadata.Broker) profile {
 		p.traits[differ.BrokerKey(key)] = trait{value, differ.Origin(key, settings)}
 	}
 	p.add(brokerForms, settings, "")
+	if settings[registryKey] != "" {
+		p.add(registryForms, settings, "")
+	}
+	if mode := settings[consoleKey]; mode != "" && mode != "off" {
+		p.add(consoleForms, settings, "")
+	}
 	p.addListeners(b.Endpoints, settings)
 	// Only the broker itself knows what a reference stands for.
 	maps.DeleteFunc(p.traits, func(_ string, t trait) bool { return strings.Contains(t.value, "${") })

@@ -24,7 +24,15 @@ type Identity struct {
 	Encrypts  string `json:"encrypts,omitempty"` // "true" or "false"
 	// Keys has a fingerprint of the public key for the id of each key pair. It is nil if the ids are not known.
 	Keys map[string]string `json:"keys"`
+
+	// These are an owner.Sight, which decides where it is known. A registration has none.
+	Witness   string `json:"witness,omitempty"`
+	ClaimedMs int64  `json:"claimedMs,omitempty"`
+	MissedMs  int64  `json:"missedMs,omitempty"`
 }
+
+// claimingMs is for how long after its time a new claim may not yet be in the store.
+const claimingMs = 10_000
 
 // Lacks says why a broker with this store cannot go on with the segments of a broker with another. It returns what it has, such as
 // "no store (remote.log.storage.url)", or "" if it can.
@@ -34,10 +42,15 @@ func (id *Identity) Lacks(other *Identity) string {
 		return ""
 	case id == nil:
 		return fmt.Sprintf("no store (%s, or %s with the plugin's settings)", config.StoreURLKey, config.TieringKey)
+	case id.Witness != "" && id.Witness == other.Witness: // one store, under whatever names
+	case differ(id.RealPlace, other.RealPlace) && id.Place == other.Place && filepath.IsLocal(strings.ReplaceAll(id.Place, "../", "")):
+		return fmt.Sprintf("the store %s instead of %s (%s is relative to the working directory)", id.RealPlace, other.RealPlace, id.Place)
 	case differ(id.Place, other.Place) && differ(cmp.Or(id.RealPlace, id.Place), cmp.Or(other.RealPlace, other.Place)):
 		return fmt.Sprintf("the store %s instead of %s (%s, or rsm.config.storage.* and %s)", id.Place, other.Place, config.StoreURLKey, prefixKey)
 	case differ(id.Server, other.Server):
 		return fmt.Sprintf("its store at %s instead of %s (the endpoint of %s, or %s)", id.Server, other.Server, config.StoreURLKey, endpointKey)
+	case other.Witness != "" && id.MissedMs > other.ClaimedMs+claimingMs:
+		return fmt.Sprintf("a store without the claim of this cluster (%s, which may not be mounted)", id.Place)
 	}
 	for _, name := range slices.Sorted(maps.Keys(other.Keys)) {
 		fingerprint, has := id.Keys[name]
