@@ -98,6 +98,16 @@ func TestTheCommandsOfSecureCanBePasted(t *testing.T) {
 	u.run(u.after(made, "Before that, run: "))
 }
 
+func TestTheCommandsOfSecureWorkInACopyOfItsFolder(t *testing.T) {
+	u := newTerminal(t)
+	made := u.run("mkdir a && cd a && " + u.gregor("secure", "--port", fmt.Sprint(kit.FreePorts(t, 3))))
+	u.run("cp -R a b && cd b && " + u.gregor("storage", "format", "--config", "secure/node-1.properties", "@secure/format.args"))
+	u.run("test ! -e a/data && cp -R b c")
+	u.dir = filepath.Join(u.dir, "c")
+	u.follow(made[strings.Index(made, "@secure/format.args"):], 2)
+	u.run("test -e data/node-1/__cluster_metadata-0 && test ! -e ../b/data/node-1/__cluster_metadata-0/00000000000000000000.log")
+}
+
 func TestTheCommandsOfUpCanBePasted(t *testing.T) {
 	u := newTerminal(t)
 	command := u.gregor("up", "--secure", "--tiered", "--brokers=3", "--port=0", "--data="+kit.OddName)

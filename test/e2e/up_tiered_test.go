@@ -69,3 +69,29 @@ func TestUpTiered(t *testing.T) {
 	}
 	kit.SameRecords(t, sent, kit.ReadPartition(t, addr, "t", 0, 3))
 }
+
+// A copy goes on tiering although its original has run since, and a later copy does not get the store that the first has left.
+func TestACopyOfUpOwnsItsStore(t *testing.T) {
+	u := newTerminal(t)
+	tier := func(data string, end int64) {
+		up := u.start(u.gregor("up", "--tiered", "--port=0", "--data", data), "Ctrl-C ends")
+		addr := kit.AwaitMatch(t, up.Out.String, `listens at (localhost:\d+)`)[1]
+		if end == 1 {
+			kit.CreateTopic(t, addr, "t", 1, "remote.storage.enable", "true", "local.retention.bytes", "0")
+		}
+		kit.Produce(t, kit.Client(t, addr), &kgo.Record{Topic: "t", Value: []byte(data)})
+		kit.Until(t, "the record has left "+data, func() bool {
+			return kit.MustTool(t, "get-offsets", "--bootstrap-server", addr, "--topic", "t", "--time", "earliest-local") == fmt.Sprintf("t:0:%d\n", end)
+		})
+		if got := kit.ReadPartition(t, addr, "t", 0, end)[end-1].Value; string(got) != data {
+			t.Errorf("the last record is %q, want %q", got, data)
+		}
+		interrupt(t, up, 5*time.Second)
+	}
+	tier("data", 1)
+	u.run("cp -R data copy")
+	tier("data", 2)
+	tier("copy", 2)
+	u.run("rm -r copy && cp -R data copy")
+	u.start(u.gregor("up", "--tiered", "--port=0", "--data=copy"), "copy-tiered is left over")
+}

@@ -36,4 +36,18 @@ var folders = []mutation{{
 	new:  "return false",
 	pkg:  "internal/cli/up",
 	test: "TestACopyThatSharesDataWithItsOriginalIsRefused",
+}, {
+	name: "a node of a copied folder starts on the data of its original",
+	file: "cli/clusterdir/start.go",
+	old:  "findsKeys && !hasData && !canBegin",
+	new:  "findsKeys || hasData && canBegin",
+	pkg:  "internal/cli/secure",
+	test: "TestAStartUsesTheDataThatBelongsToItsFolder",
+}, {
+	name: "a moved folder takes the data of another cluster",
+	file: "cli/clusterdir/relocate.go",
+	old:  "|| isOfAnotherCluster(data, files, whole)",
+	new:  "",
+	pkg:  "internal/cli/secure",
+	test: "TestAStartUsesTheDataThatBelongsToItsFolder",
 }}

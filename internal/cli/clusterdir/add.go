@@ -67,7 +67,7 @@ func (c *Cluster) draftsOf(id int, host string) (drafts []draft) {
 		d := draft{c.NewNode(id), model}
 		d.mode = model.mode // the operator may have put a password into it
 		d.setText(model.text)
-		if former := c.formerDir(model); former != "" {
+		if former := c.FormerDir(model); former != "" {
 			d.follow(move{former, c.Dir})
 		}
 		drafts = append(drafts, d)

@@ -47,9 +47,8 @@ func Open(dir string, kind Kind) (*Cluster, error) {
 	}
 	c := &Cluster{Dir: dir, Kind: kind}
 	for _, entry := range entries {
-		id, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(entry.Name(), string(kind)), fileSuffix))
-		n := c.NewNode(id)
-		if err != nil || entry.Name() != n.Name+fileSuffix {
+		n := c.nodeOfFile(entry.Name())
+		if n == nil {
 			continue
 		}
 		if err := n.read(); err != nil {
@@ -58,6 +57,16 @@ func Open(dir string, kind Kind) (*Cluster, error) {
 		c.insert(n)
 	}
 	return c, nil
+}
+
+// nodeOfFile returns a node without settings, or nil if no node has a file of that name.
+func (c *Cluster) nodeOfFile(name string) *Node {
+	id, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(name, string(c.Kind)), fileSuffix))
+	n := c.NewNode(id)
+	if err != nil || name != n.Name+fileSuffix {
+		return nil
+	}
+	return n
 }
 
 func (c *Cluster) insert(n *Node) {
@@ -87,7 +96,7 @@ func (c *Cluster) Bootstrap() (addresses []string) {
 // Save writes the files that are new or have changed.
 func (c *Cluster) Save() error {
 	for _, n := range c.Nodes {
-		if err := n.save(); err != nil {
+		if err := n.Save(); err != nil {
 			return err
 		}
 	}

@@ -5,7 +5,7 @@
 //	cluster.go    the nodes of a directory, and the settings that follow from their number
 //	node.go       the file of one node
 //	listeners.go  the addresses in it
-//	relocate.go   its paths, after the directory was copied or renamed
+//	relocate.go   its paths, after the directory was copied or renamed; start.go: when a start corrects them
 //	add.go        the settings of one more broker; model.go: from which broker it gets them
 //	files.go      how files are written
 package clusterdir

@@ -79,7 +79,8 @@ func (d draft) dissenters(drafts []draft) (ids map[string][]string, total int) {
 
 func (d draft) keepsLongest(drafts []draft) bool {
 	return !slices.ContainsFunc(drafts, func(other draft) bool {
-		return config.RemovesSooner(config.InheritedCleanup(other.props), config.InheritedCleanup(d.props)) != nil
+		return config.RemovesSooner(config.InheritedCleanup(other.props), config.InheritedCleanup(d.props)) != nil ||
+			slices.ContainsFunc(config.BrokerOnlyCleanupKeys(), func(key string) bool { return config.BrokerRemovesSooner(key, other.props, d.props) })
 	})
 }
 
@@ -95,7 +96,7 @@ func choose(drafts []draft, like int) (chosen draft, notes []string, err error) 
 		return chosen, nil, fmt.Errorf("the directory has no file of a broker with the id %d", like)
 	} else if len(candidates) == 0 {
 		candidates = drafts
-		undecided = config.BrokerCleanupKeys()
+		undecided = append(config.BrokerCleanupKeys(), config.BrokerOnlyCleanupKeys()...)
 	}
 	chosen = slices.MinFunc(candidates, func(a, b draft) int {
 		_, ofA := a.dissenters(drafts)

@@ -47,7 +47,8 @@ func (n *Node) read() error {
 	return nil
 }
 
-func (n *Node) save() (err error) {
+// Save writes the file if it is new or has changed.
+func (n *Node) Save() (err error) {
 	if n.saved == "" {
 		err = WriteNew(n.File, n.Text(), n.mode)
 	} else if strings.TrimSpace(n.text) != strings.TrimSpace(n.saved) {

@@ -1,6 +1,7 @@
 package clusterdir
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"maps"
@@ -24,17 +25,19 @@ const (
 	TrustStoreKey = "ssl.truststore.location"
 )
 
+const authorityFile = "ca.pem"
+
 // dataKeys are the settings with the directories of a node.
 var dataKeys = []string{"log.dirs", "log.dir", "metadata.log.dir"}
 
 // move says that what was in one directory is now in another.
 type move struct{ from, to string }
 
-// formerDir returns the directory for which a node's file was written, or "" if it is still there.
-func (c *Cluster) formerDir(n *Node) string {
+// FormerDir returns the directory for which a node's file was written, or "" if it is still there.
+func (c *Cluster) FormerDir(n *Node) string {
 	// Each candidate is a path in the file, and where the directory was as seen from that path's parent.
 	type candidate struct{ path, name, toDir string }
-	candidates := []candidate{{n.Get(KeyStoreKey), n.Name + ".pem", "."}, {n.Get(TrustStoreKey), "ca.pem", "."}}
+	candidates := []candidate{{n.Get(KeyStoreKey), n.Name + ".pem", "."}, {n.Get(TrustStoreKey), authorityFile, "."}}
 	for _, dir := range n.Dirs() {
 		if c.Kind == Plain {
 			candidates = append(candidates, candidate{dir, n.Name, "."})
@@ -58,7 +61,7 @@ func (c *Cluster) formerDir(n *Node) string {
 
 // Relocate corrects the paths in a node's file if the directory was copied or renamed. It returns where that was, or "".
 func (c *Cluster) Relocate(n *Node) (former string) {
-	former = c.formerDir(n)
+	former = c.FormerDir(n)
 	if former == "" {
 		return ""
 	}
@@ -83,7 +86,7 @@ func movesOfData(files move, data string, isLocal bool) (moves []move) {
 	isOfUp := filepath.Dir(data) == whole.from
 	isUsual := isOfUp || filepath.Dir(data) == filepath.Join(files.from, "..", "data")
 	comesAlong := exists(movePath(data, whole)) || isLocal && isUsual && !exists(data)
-	if !comesAlong {
+	if !comesAlong || isOfAnotherCluster(data, files, whole) {
 		return nil
 	}
 	entries, _ := os.ReadDir(whole.from) // none after a rename
@@ -97,6 +100,31 @@ func movesOfData(files move, data string, isLocal bool) (moves []move) {
 		moves = append(moves, move{whole.from + StoreSuffix, whole.to + StoreSuffix})
 	}
 	return append(moves, whole)
+}
+
+// isOfAnotherCluster reports whether the place to which data would have come along is another cluster's, beside which the files were put.
+func isOfAnotherCluster(data string, files, whole move) bool {
+	if whole == files {
+		return false
+	}
+	if hasOtherAuthority(movePath(files.from, whole), files.to) {
+		return true
+	}
+	old, found := clusterID(data), clusterID(movePath(data, whole))
+	// After a rename a new cluster may have been made at the old place. The data there is then the foreign one.
+	return old != "" && found != "" && old != found && !hasOtherAuthority(files.from, files.to)
+}
+
+func hasOtherAuthority(dir, own string) bool {
+	theirs, _ := os.ReadFile(filepath.Join(dir, authorityFile))
+	ours, _ := os.ReadFile(filepath.Join(own, authorityFile))
+	return len(theirs) > 0 && len(ours) > 0 && !bytes.Equal(theirs, ours)
+}
+
+// clusterID returns "" for a directory that is not formatted.
+func clusterID(dir string) string {
+	meta, _ := config.ReadProperties(filepath.Join(dir, "meta.properties"))
+	return meta["cluster.id"]
 }
 
 // follow changes all paths in a file, also those in URLs, in JAAS entries and in references to config providers. The first move that

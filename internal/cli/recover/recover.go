@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"gregor/internal/cli/client"
+	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
@@ -92,7 +93,7 @@ func (o *options) run(ctx context.Context, io tool.IO) error {
 	if o.connection.Bootstrap.Seen() {
 		return o.elect(ctx, io)
 	}
-	node, err := o.node()
+	node, err := o.node(io)
 	if err != nil {
 		return err
 	}
@@ -108,9 +109,12 @@ func (o *options) run(ctx context.Context, io tool.IO) error {
 	return o.carryOut(ctx, io, plan, err)
 }
 
-func (o *options) node() (recovery.Options, error) {
+func (o *options) node(io tool.IO) (recovery.Options, error) {
 	node := recovery.Options{ConfigFile: o.config.Value(), From: o.from.Values(), Prefer: o.prefer.Value(), WithStrays: o.withStrays.Seen(), StopRetention: o.stopRetention.Seen()}
 	node.HasOverrides = o.override.Seen()
+	if err := clusterdir.Follow(node.ConfigFile, o.override.Values(), io.Err); err != nil {
+		return node, err
+	}
 	props, err := config.ReadProperties(node.ConfigFile)
 	if err != nil {
 		return node, err

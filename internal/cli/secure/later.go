@@ -34,6 +34,11 @@ func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Nod
 		return nil, nil, err
 	}
 	c.Names = append(c.Names, c.sharedNames()...)
+	for _, other := range c.Nodes {
+		if !isRemote(other) {
+			c.Relocate(other) // not saved; a broker that is added to a copy must not get its data beside the original's
+		}
+	}
 	n, notes, err = c.Add(a)
 	if errors.Is(err, clusterdir.ErrBrokersDiffer) {
 		err = fmt.Errorf("%w. Nothing was changed. Make them agree, or say whose settings the new broker gets with --like ID", err)
@@ -54,7 +59,7 @@ func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Nod
 	if err := c.writeKeyStore(c.keyStore(n), a.Host, ca); err != nil {
 		return nil, nil, err
 	}
-	if err := c.Save(); err != nil {
+	if err := n.Save(); err != nil {
 		return nil, nil, errors.Join(err, os.Remove(c.keyStore(n)))
 	}
 	return n, notes, nil

@@ -100,6 +100,12 @@ func TestAnAddedNodeKeepsWhatAnyBrokerKeeps(t *testing.T) {
 	wantSettings(t, "secure/node-4.properties", "log.retention.hours=8760\nlog.retention.ms=")
 }
 
+func TestAnAddedNodeKeepsOffsetsAsLongAsAnyBroker(t *testing.T) {
+	edited(t, "k1,k2,k3", "", "offsets.retention.minutes=525600", "")
+	succeeds(t, "--add-node", "k4")
+	wantSettings(t, "secure/node-4.properties", "offsets.retention.minutes=525600")
+}
+
 func TestTheOperatorDecidesBetweenFilesWithoutASafeChoice(t *testing.T) {
 	for _, setting := range []string{"log.cleanup.policy=compact", "super.users=User:ann", "audit.log.file=/audit", "remote.log.storage.url=s3://b"} {
 		edited(t, "k1,k2", "", setting)
@@ -124,6 +130,7 @@ func TestTheFilesFollowTheirDirectoryAndFindTheirData(t *testing.T) {
 	}
 	must(t, os.CopyFS("b [1]", os.DirFS("a")))
 	succeeds(t, "--dir", "b [1]/secure", "--add-node", "localhost")
+	succeeds(t, "--dir", "b [1]/secure", "--relocate")
 	want("b [1]/secure", "b [1]/data", "node-1")
 	want("b [1]/secure", "b [1]/data", "node-2")
 	must(t, os.Rename("a/secure", "alone"))
@@ -135,10 +142,13 @@ func TestRenewSaysWhichFileGoesWhere(t *testing.T) {
 	edited(t, "localhost,k2", "")
 	onMachine, err := filepath.Abs("secure/node-2.pem")
 	must(t, err)
+	if out := succeeds(t, "--renew"); strings.Contains(out, "node-1.pem") {
+		t.Errorf("node 1 has its new file already:\n%s", out)
+	}
 	must(t, os.Rename("secure", "safe"))
 	out := filepath.ToSlash(succeeds(t, "--dir", "safe", "--renew"))
-	if want := "safe/node-2.pem to " + filepath.ToSlash(onMachine) + " on k2"; !strings.Contains(out, want) || strings.Contains(out, "node-1.pem") {
-		t.Errorf("want only %q in:\n%s", want, out)
+	if want := "safe/node-2.pem to " + filepath.ToSlash(onMachine) + " on k2"; !strings.Contains(out, want) || !strings.Contains(out, "--relocate") {
+		t.Errorf("want %q and the hint in:\n%s", want, out)
 	}
 }
 

@@ -112,25 +112,31 @@ func (o *options) change(dir string, io tool.IO) error {
 		return err
 	}
 	c.Names, c.Days = list(o.names.Value()), o.days.Int()
-	var relocated []string
-	for _, n := range c.Nodes {
-		if isRemote(n) && !o.relocate.Seen() { // its machine has the files where they were
-			continue
-		}
-		if former := c.Relocate(n); former != "" {
-			relocated = append(relocated, fmt.Sprintf("Corrected the paths in %s, which was in %s. The node keeps its data in %s.",
-				tool.FromHere(n.File), former, strings.Join(n.Dirs(), " and ")))
-		}
+	if o.relocate.Seen() {
+		return c.relocate(io)
 	}
+	// The paths may be those of a container, so they stay. Another machine has the files where they were, which needs no hint.
+	hasMoved := slices.ContainsFunc(c.Nodes, func(n *clusterdir.Node) bool { return !isRemote(n) && c.FormerDir(n) != "" })
 	if err := o.apply(c, io); err != nil {
 		return err
+	}
+	if hasMoved {
+		fmt.Fprintln(io.Out, "\nThe files of the nodes were written for another directory, and their paths were not changed.", c.RelocationAdvice())
+	}
+	return nil
+}
+
+func (c *Cluster) relocate(io tool.IO) error {
+	var relocated []string
+	for _, n := range c.Nodes {
+		if former := c.Relocate(n); former != "" {
+			relocated = append(relocated, n.RelocationText(former))
+		}
 	}
 	if err := c.Save(); err != nil {
 		return err
 	}
-	if len(relocated) > 0 || o.relocate.Seen() {
-		fmt.Fprintln(io.Out, cmp.Or(strings.Join(relocated, "\n"), "The directory has not moved. Nothing was changed."))
-	}
+	fmt.Fprintln(io.Out, cmp.Or(strings.Join(relocated, "\n"), "The directory has not moved. Nothing was changed."))
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
@@ -30,6 +31,10 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 	}
 	if err != nil {
 		return notStarted(err, serverStartUsage, io)
+	}
+	if err := clusterdir.Follow(f.file, f.overrides, io.Err); err != nil {
+		fmt.Fprintln(io.Err, "server-start:", err)
+		return 1
 	}
 	props, pathWarnings, err := serverProperties(f)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
@@ -55,6 +56,11 @@ func run(_ context.Context, args []string, io tool.IO) int {
 	case args[0] == "random-uuid":
 		fmt.Fprintln(io.Out, metadata.NewUUID())
 		return 0
+	case args[0] == "format":
+		if err := clusterdir.Follow(f.config, nil, io.Err); err != nil {
+			fmt.Fprintln(io.Err, err)
+			return 1
+		}
 	}
 	props, err := config.ReadProperties(f.config)
 	var values *config.Values

@@ -39,14 +39,17 @@ func (s *start) runCluster(ctx context.Context, l *layout) int {
 		}
 		nodes = append(nodes, n)
 	}
-	return showCluster(ctx, out, l, nodes, s.data.Value(), func() string {
+	stopClaiming := func() {}
+	defer func() { stopClaiming() }()
+	return showCluster(ctx, out, l, nodes, s.data.Value(), func() {
 		text := s.withStore(upClusterText(l, s.data.Value(), time.Since(s.began)))
-		return withRegistry(withConsole(text, l.webURLs...), l.registryURLs)
+		out.Line(withRegistry(withConsole(text, l.webURLs...), l.registryURLs))
+		stopClaiming = s.adoptStore(ctx, l.toolOptions(), out.Line)
 	})
 }
 
 // showCluster shows the cluster until it ends.
-func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*broker, data string, welcome func() string) int {
+func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*broker, data string, ready func()) int {
 	watching, stop := context.WithCancel(ctx)
 	statuses := make(chan clusterStatus)
 	watched := make(chan struct{})
@@ -74,7 +77,7 @@ func showCluster(ctx context.Context, s *screen.Screen, l *layout, nodes []*brok
 			}
 			if !serves {
 				serves = true
-				s.Line(welcome())
+				ready()
 			}
 			s.SetStatus(c.String())
 		case n := <-ended:
@@ -120,12 +123,20 @@ func endCluster(s *screen.Screen, nodes []*broker) {
 	}
 }
 
+// toolOptions are those with which a tool reaches the cluster.
+func (l *layout) toolOptions() []string {
+	options := []string{"--bootstrap-server", l.Bootstrap()[0]}
+	if l.secured != nil {
+		options = append(options, "--command-config", tool.FromHere(l.secured.Admin()))
+	}
+	return options
+}
+
 func upClusterText(l *layout, data string, took time.Duration) string {
-	seeds, connect := strings.Join(l.Bootstrap(), ","), words.Command("--bootstrap-server", l.Bootstrap()[0])
+	seeds, connect := strings.Join(l.Bootstrap(), ","), words.Command(l.toolOptions()...)
 	security := ""
 	if l.secured != nil {
 		admin := tool.FromHere(l.secured.Admin())
-		connect += " --command-config " + words.Command(admin)
 		security = "\nClients need TLS and a login. Those of the user admin are in " + admin + ".\n"
 	}
 	kill := ""

@@ -52,6 +52,9 @@ func hasFiles(dir string) bool {
 // even without the option, because this start makes the broker forget the former path. The old store is never used or moved: there
 // may be other copies of the data.
 func (s *start) prepareStore() error {
+	if err := s.checkLeftover(); err != nil {
+		return err
+	}
 	if former := s.leftStore(); former != "" {
 		from := former + clusterdir.StoreSuffix
 		fmt.Fprintf(s.io.Out, "This data was in %s. Copying its store to %s; it no longer uses %s.\n", former, s.store(), from)
@@ -68,6 +71,9 @@ func (s *start) prepareStore() error {
 // copyStore syncs the copy, because the user may remove the old store at once.
 func copyStore(from, to string) error {
 	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+		return err
+	}
+	if err := (storeNote{Unclaimed: true}).write(to); err != nil {
 		return err
 	}
 	return filepath.WalkDir(to, func(path string, entry fs.DirEntry, err error) error {

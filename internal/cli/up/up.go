@@ -141,7 +141,9 @@ func (s *start) runSingle(ctx context.Context, serve func()) int {
 	text := s.withStore(upText(n.Addr(""), s.data.Value(), time.Since(s.began)))
 	fmt.Fprint(io.Out, withRegistry(withConsole(text, n.WebURL()), registryURLs))
 	service.Ready()
+	stopClaiming := s.adoptStore(ctx, []string{"--bootstrap-server", n.Addr("")}, func(line string) { fmt.Fprintln(io.Out, line) })
 	code := server.ServeUntil(ctx, n, io)
+	stopClaiming()
 	if code == 0 {
 		fmt.Fprintln(io.Out, "Stopped. The data is kept in "+s.data.Value()+".")
 	}
