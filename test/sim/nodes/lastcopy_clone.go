@@ -59,7 +59,8 @@ func (w *lastCopyWorld) runCopy(meanwhile func()) {
 }
 
 func (w *lastCopyWorld) backUp() *clusterCopy {
-	w.logf("back up all directories")
+	isSnapshot := w.oneIn(2)
+	w.logf("back up all directories; as snapshots of the disks: %v", isSnapshot)
 	c := &clusterCopy{world: newWorld(w.random.Uint64(), w.options)}
 	c.history = w.history
 	c.bucket = w.bucket
@@ -71,7 +72,13 @@ func (w *lastCopyWorld) backUp() *clusterCopy {
 		clone.host = m.host
 		clone.isZooKeeper = m.isZooKeeper
 		clone.settings = maps.Clone(m.settings)
-		writeTree(clone.disk, dataRoot, readTree(m.disk, dataRoot))
+		if isSnapshot { // even the inodes are the same
+			syncAll(m.disk)
+			clone.disk = m.disk.Crash(nil)
+			clone.disk.SetLimit(diskBytes)
+		} else {
+			writeTree(clone.disk, dataRoot, readTree(m.disk, dataRoot))
+		}
 		c.machines = append(c.machines, clone)
 	}
 	for _, t := range w.ledger.allTopics() {
