@@ -142,6 +142,13 @@ var remoteData = []mutation{{
 	pkg:  "internal/tiered/tasks",
 	test: "TestLocalSegmentStaysUntilItsLostCopyIsMadeAgain",
 }, {
+	name: "the copy that replaces a lost one is deleted as needless",
+	file: "tiered/tasks/renew.go",
+	old:  "t.lookAtOthers(ctx, f, s)",
+	new:  "ctx.Err()",
+	pkg:  "internal/tiered/tasks",
+	test: "TestCopyThatReplacesALostOneIsNotTakenForNeedless",
+}, {
 	name: "a look counts after a long wait for the catalog",
 	file: "tiered/tasks/offload.go",
 	old:  "time.Since(looked) > shortAnswer",

@@ -58,7 +58,10 @@ func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view 
 	if plan.needsNotice {
 		return nil, t.giveUpCopies(ctx, p, f)
 	}
-	return plan.segments, err
+	if err != nil || f.mode == switchedOff {
+		return plan.segments, err
+	}
+	return t.withoutRenewals(ctx, f, plan.segments)
 }
 
 // expireStep raises the start of a log that this broker leads. It has workers of its own, because it must not wait for the store.

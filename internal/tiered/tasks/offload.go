@@ -58,6 +58,12 @@ func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool
 		return false, t.adoptEpochs(ctx, p, l, f, copied)
 	}
 	seen, lookErr := t.lookBelow(ctx, p, l, f, wanted)
+	if layout.IsLost(lookErr) && seen.End > f.localStart {
+		// Whatever has taken that copy may have taken the earlier ones since they were seen.
+		again, err := t.lookBelow(ctx, p, l, f, seen.End)
+		seen = again
+		lookErr = cmp.Or(err, lookErr)
+	}
 	seen.End = min(seen.End, due)
 	if seen.End <= f.localStart {
 		return true, lookErr // this was the first look, or it has failed

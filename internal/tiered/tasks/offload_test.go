@@ -153,6 +153,39 @@ func TestLookIsRepeatedAfterAWaitForTheCatalog(t *testing.T) {
 	})
 }
 
+func TestEarlierLooksAreRepeatedWhenACopyIsLost(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, _, follower := newCopiedPair(t)
+		follower.b.setHook(func(_ context.Context, point string) error {
+			if point == "after Look" {
+				c.emptyStore()
+			}
+			return nil
+		})
+		follower.trim()
+		pass(time.Minute)
+		follower.wantLocalStart(0)
+	})
+}
+
+func TestCopyThatReplacesALostOneIsNotTakenForNeedless(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := newCopiedPair(t)
+		c.emptyStore()
+		release := leader.b.holdAt("after Add")
+		leader.trim()
+		pass(soon)
+		during := c.view(orders)
+		release()
+		pass(2 * interval)
+		leader.wantLocalStart(30)
+		due, err := leader.b.tasks.unneededSegments(t.Context(), orders, during)
+		if during.Len() != 4 || len(due) > 0 || err != nil {
+			t.Errorf("a late plan from a view of %d copies deletes %v with the error %v, want 4 copies and no deletion", during.Len(), due, err)
+		}
+	})
+}
+
 func TestCatalogThatIsAlwaysSlowKeepsNoLocalSegment(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		_, _, follower := newCopiedPair(t)
