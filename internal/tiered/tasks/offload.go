@@ -23,7 +23,7 @@ const (
 	offloadBatchTime = 2 * time.Second
 	// lookLife is how long after that moment the segments may still be deleted.
 	lookLife = 30 * time.Second
-	// shortAnswer is how long the guard and the catalog may take after a look, without that look being repeated.
+	// shortAnswer is how long further looks, or the guard and the catalog, may take after a look without its being repeated.
 	shortAnswer = 250 * time.Millisecond
 )
 
@@ -87,9 +87,17 @@ func (t *Tasks) lookBelow(ctx context.Context, p *partition, l *log.Log, f facts
 	p.hasLooked.Store(true)
 	l.SetCopyLost(false)
 	seen.Until = time.Now().Add(lookLife)
-	ctx, cancel := context.WithTimeout(ctx, offloadBatchTime)
+	firstSeen := time.Now()
+	batch, cancel := context.WithTimeout(ctx, offloadBatchTime)
 	defer cancel()
-	err := t.lookBetween(ctx, p, l, f, &seen, end)
+	err := t.lookBetween(batch, p, l, f, &seen, end)
+	if time.Since(firstSeen) > shortAnswer {
+		// An emptied bucket and a lifecycle rule take the oldest copy too, so one more look stands for those of a slow batch.
+		if err := t.lookBetween(ctx, p, l, f, &log.SeenCopies{}, firstEnd); err != nil {
+			return log.SeenCopies{}, err
+		}
+		seen.Until = time.Now().Add(lookLife)
+	}
 	return seen, err
 }
 

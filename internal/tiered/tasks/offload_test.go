@@ -168,6 +168,23 @@ func TestEarlierLooksAreRepeatedWhenACopyIsLost(t *testing.T) {
 	})
 }
 
+func TestFirstLookIsRepeatedAfterASlowBatch(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, _, follower := newCopiedPair(t)
+		var looks atomic.Int32
+		follower.b.setHook(func(ctx context.Context, point string) error {
+			if point == "before Look" && looks.Add(1) == 2 {
+				c.emptyStore()
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		})
+		follower.trim()
+		pass(time.Minute)
+		follower.wantLocalStart(0)
+	})
+}
+
 func TestCopyThatReplacesALostOneIsNotTakenForNeedless(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, leader, _ := newCopiedPair(t)
@@ -217,7 +234,7 @@ func TestSlowStoreDelaysLocalRetentionButDoesNotStopIt(t *testing.T) {
 		_, leader, _ := newCopiedPair(t)
 		leader.b.store.SetFaults(func(objstore.Request) objstore.Fault { return objstore.Fault{Delay: 20 * time.Second} })
 		leader.trim()
-		pass(4 * time.Minute)
+		pass(6 * time.Minute) // a look takes a minute, and two of the three are repeated
 		leader.wantLocalStart(30)
 	})
 }
