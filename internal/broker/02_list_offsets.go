@@ -2,10 +2,12 @@ package broker
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"time"
 
 	"gregor/internal/broker/protocol"
+	"gregor/internal/log"
 	"gregor/internal/replica"
 	"gregor/internal/server"
 
@@ -81,6 +83,14 @@ func isLeaderless(p *replica.Partition) bool {
 	return leader < 0
 }
 
+// addContinuation tells `gregor recover` how a leader has gone on that had waited for the remote store.
+func addContinuation(answer *offsetAnswer, p *replica.Partition) {
+	if c := p.Continuation(); c != nil {
+		text, _ := json.Marshal(c) // numbers always have a text
+		answer.UnknownTags.Set(log.ContinuationTag, text)
+	}
+}
+
 // listOffset answers for one partition. If that needs the store, search finds the answer, and the one returned holds until then.
 func (b *Broker) listOffset(
 	req *kmsg.ListOffsetsRequest, topic string, p *kmsg.ListOffsetsRequestTopicPartition,
@@ -107,7 +117,11 @@ func (b *Broker) listOffset(
 		found, err = part.ListOffset(p.Timestamp, isolation, p.CurrentLeaderEpoch)
 	}
 	if !errors.Is(err, replica.ErrNeedsTier) {
-		return b.offsetAnswerOf(req.Version, p.Partition, found, err), nil
+		answer = b.offsetAnswerOf(req.Version, p.Partition, found, err)
+		if err == nil && req.ReplicaID == debuggingReplica {
+			addContinuation(&answer, part)
+		}
+		return answer, nil
 	}
 	timedOut := protocol.ListOffsetsError(p.Partition, kerr.RequestTimedOut.Code)
 	return timedOut, func(ctx context.Context) offsetAnswer {

@@ -199,7 +199,8 @@ func (m *machine) allocateProducerIDs(e env, req *kmsg.AllocateProducerIDsReques
 	resp.ProducerIDStart, resp.ProducerIDLen = first, producerIDBlock
 	return decision{reply: resp, records: []metadata.Record{
 		&metadata.ProducerIdsRecord{
-			BrokerID: req.BrokerID, BrokerEpoch: req.BrokerEpoch, NextProducerID: first + producerIDBlock, HighestSchemas: metadata.SchemaIDsIn(req),
+			BrokerID: req.BrokerID, BrokerEpoch: req.BrokerEpoch, NextProducerID: first + producerIDBlock,
+			HighestSchemas: metadata.SchemaIDsIn(&req.UnknownTags),
 		},
 	}}
 }

@@ -35,8 +35,8 @@ func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore,
 }
 
 // continueOld gives the partitions of a restored topic their first leader epoch, and keeps the ids of its old producers from new ones.
-// A new producer with such an id could have a batch dropped as a duplicate of an old one.
-func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []*metadata.Partition) {
+// A new producer with such an id could have a batch dropped as a duplicate of an old one. It does the same for the ids of schemas.
+func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []*metadata.Partition, schemas []metadata.SchemaID) {
 	if b.restored == nil {
 		b.restored = map[metadata.UUID]string{}
 	}
@@ -44,9 +44,17 @@ func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []
 	for _, p := range partitions {
 		p.LeaderEpoch = r.LeaderEpoch
 	}
-	if r.ProducerID > max(b.nextProducerID, b.hard.image.NextProducerID()) {
-		b.nextProducerID = r.ProducerID
-		b.records = append(b.records, &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: r.ProducerID})
+	var skipped []metadata.SchemaID
+	for _, id := range schemas {
+		id = id.AsSkipped()
+		if id.Highest > b.hard.image.SchemaID(id.Context) {
+			skipped = append(skipped, id)
+		}
+	}
+	next := max(b.nextProducerID, b.hard.image.NextProducerID())
+	if r.ProducerID > next || len(skipped) > 0 {
+		b.nextProducerID = max(r.ProducerID, next+1) // each such record must raise it
+		b.records = append(b.records, &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: b.nextProducerID, HighestSchemas: skipped})
 	}
 }
 

@@ -72,6 +72,8 @@ type Resumption struct {
 
 	DecidedBelow int64   // the transactions that began below this offset have ended, even if the log lacks their markers
 	Committed    []int64 // the producers that are known to have committed those
+
+	Uncompared bool // the leader has given the remote tier up
 }
 
 // RemoteRead asks for records below the local start of a log.

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -12,13 +14,30 @@ import (
 // The metadata has the highest id that the schema registry has given in each context, so that it outlasts a loss in the registry's
 // topic. It travels with a block of producer ids, in tagged fields of AllocateProducerIds and of ProducerIdsRecord. Every controller
 // takes that request from a broker; one of Apache Kafka or of an older release only ignores the field.
+//
+// A restore sends the same field with each topic in CreateTopics, with the ids that the restored records may name. So no record is
+// readable before those are skipped, whether or not the registry's topic exists or may be written to.
 
 const (
 	schemaIDsTag = 26550
 	// maxSchemaIDsBytes keeps the record of a snapshot small. It is room for about 20,000 contexts.
 	maxSchemaIDsBytes = 512 << 10
 	schemaIDOverhead  = 8
+	// maxSavedSchemaID leaves out the last ids. The metadata forgets none, so one mistaken import would use up a context for good.
+	maxSavedSchemaID = math.MaxInt32 - 100_000
+	// skippedPrefix comes before the context of an id that a restore has skipped. No context begins like that.
+	skippedPrefix = "skipped "
 )
+
+// AsSkipped returns an id as one up to which a restore has skipped. It is no loss if the registry's topic lacks such an id.
+func (id SchemaID) AsSkipped() SchemaID {
+	return SchemaID{Context: skippedPrefix + id.Context, Highest: id.Highest}
+}
+
+// Skipped returns the context of any id, and whether the id is from AsSkipped.
+func (id SchemaID) Skipped() (context string, isSkipped bool) {
+	return strings.CutPrefix(id.Context, skippedPrefix)
+}
 
 // SchemaIDs returns the highest schema ids, by context. The caller must not change them.
 func (i *Image) SchemaIDs() []SchemaID { return i.schemaIDs }
@@ -46,6 +65,9 @@ func raiseSchemaIDs(known, given []SchemaID) []SchemaID {
 		room -= len(id.Context) + schemaIDOverhead
 	}
 	for _, id := range given {
+		if id.Highest > maxSavedSchemaID {
+			continue
+		}
 		at, found := findSchemaID(raised, id.Context)
 		size := len(id.Context) + schemaIDOverhead
 		if found {
@@ -59,14 +81,14 @@ func raiseSchemaIDs(known, given []SchemaID) []SchemaID {
 }
 
 // AddSchemaIDs makes a request tell the controller of the highest ids of some contexts.
-func AddSchemaIDs(req *kmsg.AllocateProducerIDsRequest, byContext map[string]int32) {
+func AddSchemaIDs(tags *kmsg.Tags, byContext map[string]int32) {
 	text, _ := json.Marshal(byContext) // such a map always has a text
-	req.UnknownTags.Set(schemaIDsTag, text)
+	tags.Set(schemaIDsTag, text)
 }
 
 // SchemaIDsIn returns what AddSchemaIDs has added, by context.
-func SchemaIDsIn(req *kmsg.AllocateProducerIDsRequest) (ids []SchemaID) {
-	req.UnknownTags.Each(func(tag uint32, text []byte) {
+func SchemaIDsIn(tags *kmsg.Tags) (ids []SchemaID) {
+	tags.Each(func(tag uint32, text []byte) {
 		var byContext map[string]int32
 		if tag != schemaIDsTag || len(text) > maxSchemaIDsBytes || json.Unmarshal(text, &byContext) != nil {
 			return

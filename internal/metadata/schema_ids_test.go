@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"math"
 	"slices"
 	"testing"
 )
@@ -12,7 +13,7 @@ func TestSchemaIDsOnlyRiseAndOutlastASnapshot(t *testing.T) {
 		}
 	}
 	live := NewDelta(NewImage("c"))
-	for i, ids := range [][]SchemaID{{{":.c:", 4}}, {{"", 9}, {":.c:", 3}}, nil} {
+	for i, ids := range [][]SchemaID{{{":.c:", 4}}, {{"", 9}, {":.c:", 3}}, {{"", math.MaxInt32}}, nil} {
 		apply(live, &ProducerIdsRecord{NextProducerID: int64(i + 1), HighestSchemas: ids})
 	}
 	loaded := NewDelta(NewImage("c"))

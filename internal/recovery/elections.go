@@ -142,12 +142,12 @@ func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
 		"gregor consumer-groups --bootstrap-server HOST:PORT --group GROUP --topic TOPIC:PARTITION --reset-offsets --to-offset OFFSET --execute")
 	add(&plan.Next, "A replica that comes back follows the new leader, and sets aside the committed records that the leader lacks.")
 	o.adviseOnCatalog(plan, electable)
+	warnOfCutTransactions(plan, electable)
 	plan.execute = func(ctx context.Context, w io.Writer) error {
 		if err := o.elect(ctx, via, electable, w); err != nil {
 			return err
 		}
-		o.awaitContinuations(ctx, cluster.Brokers, electable, w)
-		return nil
+		return o.awaitContinuations(ctx, cluster.Brokers, electable, w)
 	}
 	return plan, nil
 }

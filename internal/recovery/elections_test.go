@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/log"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -86,4 +88,24 @@ func TestElectionsThatCannotBeDoneAreErrors(t *testing.T) {
 	cluster.isSilent = true
 	_, err = prepare("", nil)
 	expectText(t, fmt.Sprint(err), "broker 1 counts as running")
+}
+
+func TestALeaderWithLessThanThePlanHasPromisedIsReported(t *testing.T) {
+	p := &leaderless{topic: "orders", replicas: []replica{{state: logLost, store: storeCopy{state: storeKnown, end: 90}}}}
+	for _, c := range []struct {
+		answer, want string
+		isAsPlanned  bool
+	}{
+		{`{"compared":true,"end":90}`, "goes on at offset 90", true},
+		{`{"compared":true,"end":80}`, "goes on at offset 80", false},
+		{`{"compared":false}`, "was NOT compared", false},
+	} {
+		var answer kmsg.ListOffsetsResponseTopicPartition
+		answer.UnknownTags.Set(log.ContinuationTag, []byte(c.answer))
+		var said strings.Builder
+		if got := reportContinuation(&said, p, answer); got != c.isAsPlanned {
+			t.Errorf("%s is as planned: %t, want %t", c.answer, got, c.isAsPlanned)
+		}
+		expectText(t, said.String(), c.want)
+	}
 }

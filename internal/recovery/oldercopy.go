@@ -2,12 +2,15 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"slices"
 
 	"gregor/internal/config"
+	"gregor/internal/log"
 	"gregor/internal/membership"
 	"gregor/internal/metadata"
 	"gregor/internal/recovery/rebuild"
@@ -19,7 +22,7 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	if current == nil || len(r.From) > 0 || !r.Config.Roles().Broker || !current.Covers(r.own) {
 		return false
 	}
-	var dirs, only []string
+	var dirs, only, tiered []string
 	for _, older := range membership.SurveyDisks(r.FS, r.Config).OlderCopies(r.nodeID, current.Image) {
 		i := slices.IndexFunc(r.own, func(d *rebuild.Directory) bool { return d.Path == filepath.Clean(older.Path) })
 		if i < 0 || older.Memory != nil && older.Memory.OlderCopyAccepted {
@@ -27,7 +30,9 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 		}
 		dirs = append(dirs, older.Path)
 		add(&r.plan.Found, "%s is an older copy: broker %d has run with a later one.", older.Path, r.nodeID)
-		only = append(only, r.onlyReplicas(r.own[i], current)...)
+		losses, logs := r.onlyReplicas(r.own[i], current)
+		only = append(only, losses...)
+		tiered = append(tiered, logs...)
 	}
 	if len(only) == 0 { // the broker starts without the operator's decision
 		return false
@@ -38,15 +43,25 @@ func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
 	r.plan.Losses = append(r.plan.Losses, only...)
 	add(&r.plan.Next, "Start this node: %s", r.startCommand())
 	r.plan.execute = func(context.Context, io.Writer) error {
-		return r.locked("", func() error { return membership.AcceptOlderCopy(r.FS, dirs) })
+		return r.locked("", func() error {
+			for _, dir := range tiered {
+				// A log that was being moved or deleted has another name, and is not served.
+				if err := log.MarkOlderCopy(r.FS, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+					return err
+				}
+			}
+			return membership.AcceptOlderCopy(r.FS, dirs)
+		})
 	}
 	return true
 }
 
-// onlyReplicas says for each partition that has no replica outside a directory what is left of it.
-func (r *recovery) onlyReplicas(d *rebuild.Directory, current *rebuild.Copy) (losses []string) {
+// onlyReplicas says for each partition that has no replica outside a directory what is left of it. It also returns the paths of the
+// tiered logs among them.
+func (r *recovery) onlyReplicas(d *rebuild.Directory, current *rebuild.Copy) (losses, tiered []string) {
 	for t := range current.Image.Topics() {
 		hasTopic := slices.ContainsFunc(d.Replicas, func(l rebuild.Replica) bool { return l.Topic == t.Name })
+		isTiered := config.IsTiered(current.Image.Config(metadata.TopicConfig, t.Name))
 		for i, p := range t.Partitions {
 			dir := p.Dir(r.nodeID)
 			mayBeHere := dir == d.ID || dir.IsReserved() && hasTopic
@@ -55,15 +70,19 @@ func (r *recovery) onlyReplicas(d *rebuild.Directory, current *rebuild.Copy) (lo
 			}
 			loss := "all records; this copy does not have the partition"
 			for _, l := range d.Replicas {
-				if l.TopicID == t.ID && int(l.Partition) == i {
-					loss = fmt.Sprintf("the records from offset %d on, if there were any", l.EndOffset)
+				if l.TopicID != t.ID || int(l.Partition) != i {
+					continue
+				}
+				loss = fmt.Sprintf("the records from offset %d on, if there were any", l.EndOffset)
+				if isTiered && !l.Stray {
+					tiered = append(tiered, filepath.Join(d.Path, log.PartitionDirName(l.Topic, l.Partition)))
 				}
 			}
-			if config.IsTiered(current.Image.Config(metadata.TopicConfig, t.Name)) {
-				loss += "; it gets those back that " + metadata.RemoteLogTopic + " lists in the remote store"
+			if isTiered {
+				loss += "; it gets those back that the remote store has"
 			}
 			add(&losses, "%s-%d: %s.", t.Name, i, loss)
 		}
 	}
-	return losses
+	return losses, tiered
 }

@@ -19,7 +19,8 @@ type leader struct {
 	start int64 // log end when the epoch began
 
 	leadership *leadership
-	wait       atomic.Pointer[Wait] // not nil: it serves nobody yet, see tier_resume.go
+	wait       atomic.Pointer[Wait]             // not nil: it serves nobody yet, see tier_resume.go
+	continued  atomic.Pointer[log.Continuation] // how that wait has ended
 
 	mu             sync.Mutex
 	partitionEpoch int32

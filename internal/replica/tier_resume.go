@@ -106,14 +106,28 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 			return nil, err
 		}
 	}
-	if err := ld.endTransactions(l, how); err != nil {
+	end := l.EndOffset()
+	cut, err := ld.endTransactions(l, how)
+	if err != nil {
 		return nil, err
 	}
 	if err := appendMarkers(l, p.missedMarkers(l, p.manager.metadataOf(p)), ld.epoch); err != nil {
 		return nil, err
 	}
+	if err := l.UnmarkOlderCopy(); err != nil {
+		return nil, err
+	}
+	ld.continued.Store(&log.Continuation{Compared: !how.Uncompared, End: end, Cut: cut})
 	ld.wait.Store(nil)
 	return ld, nil
+}
+
+// Continuation returns nil unless this broker leads the partition, and has ended a wait in this leader epoch.
+func (p *Partition) Continuation() *log.Continuation {
+	if ld := p.role.Load().leader; ld != nil {
+		return ld.continued.Load()
+	}
+	return nil
 }
 
 // replaceLog lets the log go on after remote records. Its own records from keepFrom on are set aside.
@@ -138,7 +152,8 @@ func (ld *leader) replaceLog(l *log.Log, state log.RemoteState, keepFrom int64) 
 
 // endTransactions writes the markers that were lost. A segment is copied only after all its transactions have ended, so no coordinator
 // sends them again. If the outcome is unknown, only an abort never shows records that must stay hidden.
-func (ld *leader) endTransactions(l *log.Log, how log.Resumption) error {
+func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []log.CutTransaction, err error) {
+	end := l.EndOffset()
 	for _, producer := range l.OpenTransactionsBelow(how.DecidedBelow) {
 		marker := log.Marker{
 			ProducerID:       producer.ProducerID,
@@ -146,11 +161,16 @@ func (ld *leader) endTransactions(l *log.Log, how log.Resumption) error {
 			CoordinatorEpoch: max(producer.CoordinatorEpoch, 0),
 			Commit:           slices.Contains(how.Committed, producer.ProducerID),
 		}
+		// The line comes first, because nothing names the transaction after a crash behind its marker.
+		ld.p.manager.logger.Warn("a transaction was cut, because the end of its log is lost; if it is committed, consumers may get only a part of it",
+			"topic", ld.p.topic, "partition", ld.p.index, "producer_id", producer.ProducerID, "producer_epoch", producer.ProducerEpoch,
+			"first_offset", producer.CurrentTxnStartOffset, "lost_from", end, "committed", marker.Commit)
 		if _, err := l.AppendMarker(marker, ld.epoch); err != nil {
-			return err
+			return nil, err
 		}
+		cut = append(cut, producer.CutAt(end, marker.Commit))
 	}
-	return nil
+	return cut, nil
 }
 
 // ReportRemoteEpoch tells the controller that the remote tier has records of an epoch that a waiting leader has not passed. The

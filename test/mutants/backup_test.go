@@ -32,8 +32,8 @@ var backups = []mutation{{
 }, {
 	name: "a restore to a time goes on in another history",
 	file: "tiered/restore/earlier.go",
-	old:  "!continues(s, last, saved)",
-	new:  "!continues(s, last, saved) && false",
+	old:  "case continues(s, last, saved):",
+	new:  "case true:",
 	pkg:  "internal/tiered/restore",
 	test: "TestATimeChoosesOneHistoryAsFarAsItGoes",
 }, {

@@ -77,6 +77,17 @@ func startWithOwnController(t *testing.T, s store) *cluster {
 	return c
 }
 
+// startBrokerAndController is startSingle for a broker that loses its disk without the metadata.
+func startBrokerAndController(t *testing.T, s store, settings ...string) *cluster {
+	port := kit.FreePort(t)
+	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
+	kit.Start(t, kit.Options{Port: port, Extra: append(slices.Clone(quorum),
+		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port))})
+	c := startSingle(t, s, slices.Concat(quorum, settings, []string{"process.roles=broker"})...)
+	c.awaitWhole(t)
+	return c
+}
+
 // startOnZooKeeper starts two brokers with the settings of Aiven's plugin.
 func startOnZooKeeper(t *testing.T, s3 *seaweed.Server) *cluster {
 	c := &cluster{store: store{s3: s3, prefix: "zookeeper"}}

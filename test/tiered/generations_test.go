@@ -18,13 +18,8 @@ import (
 func TestADamagedClusterDoesNotSpoilTheBackup(t *testing.T) {
 	onlyOurs(t)
 	s := store{dir: t.TempDir()}
-	port := kit.FreePort(t)
-	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
-	kit.Start(t, kit.Options{Port: port, Extra: append(quorum,
-		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port))})
 	schemas := newRegistry(t)
-	damaged := startSingle(t, s, append(quorum, "process.roles=broker", schemas.setting())...)
-	damaged.awaitWhole(t)
+	damaged := startBrokerAndController(t, s, schemas.setting())
 	old := damaged.newTopic(t, "events", onlyFirst)
 	old.offload()
 	old.commit("billing", 30)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -45,7 +46,7 @@ func usedCatalogPartitions(t *testing.T, broker *kit.Server) int {
 }
 
 // recoverPartitions runs gregor recover when its plan has a number of lost logs and a text.
-func (c *cluster) recoverPartitions(t *testing.T, lost int, want string) {
+func (c *cluster) recoverPartitions(t *testing.T, lost int, want string) (stdout string) {
 	t.Helper()
 	kit.Eventually(t, func() error {
 		plan := kit.Tool(kit.Context(t), t, "", "recover", "--bootstrap-server", c.seed()).Stdout
@@ -54,7 +55,12 @@ func (c *cluster) recoverPartitions(t *testing.T, lost int, want string) {
 		}
 		return nil
 	})
-	c.tool(t, "recover", "--execute")
+	return c.tool(t, "recover", "--execute")
+}
+
+func (c *cluster) awaitLogLine(t *testing.T, text string) {
+	t.Helper()
+	kit.Until(t, "broker 1 has logged "+text, func() bool { return strings.Contains(c.broker(1).Log(), text) })
 }
 
 func (p *topic) deleteBefore(offset int64) {
@@ -110,7 +116,13 @@ func TestLostLogsContinueAfterTheStore(t *testing.T) {
 			want = "what the remote store has is not known"
 		}
 		c.broker(1).Restart(t)
-		c.recoverPartitions(t, lost, want)
+		said := c.recoverPartitions(t, lost, want)
+		for _, outcome := range []string{"committed", "aborted"} {
+			if !strings.Contains(said, "began at offset 12 is "+outcome) {
+				t.Errorf("gregor recover does not name the %s transaction that was cut:\n%s", outcome, said)
+			}
+		}
+		c.awaitLogLine(t, "a transaction was cut")
 
 		spared.wantRecordsFrom(0)
 		orders = orders.in(c, copiedEnd)
@@ -222,4 +234,68 @@ func TestSoleReplicaGetsItsTailBackFromTheStore(t *testing.T) {
 		"with eligible leader replicas": func(t *testing.T) { run(t, true) },
 		"without them":                  func(t *testing.T) { run(t, false) },
 	})
+}
+
+// TestOlderDiskContinuesAfterTheStore puts back a log together with a catalog that ends where the log does. The last manifest is damaged
+// until the broker has restarted once more.
+func TestOlderDiskContinuesAfterTheStore(t *testing.T) {
+	onlyOurs(t)
+	c := startBrokerAndController(t, store{dir: t.TempDir()})
+	broker := c.broker(1)
+	p := c.newTopic(t, "orders", onlyFirst)
+	p.offload()
+	must(t, broker.Stop())
+	older := c.copyDirs(t)
+	broker.Restart(t)
+	copied := int(p.offload())
+	must(t, broker.Stop())
+	must(t, os.RemoveAll(broker.Dir))
+	must(t, os.Rename(older, broker.Dir))
+	if broker.RestartAs(t, "") == nil {
+		t.Fatal("the broker has started from an older copy without the operator's word")
+	}
+	kit.MustTool(t, "recover", "--execute", "--config", filepath.Join(broker.Dir+".config", "server.properties"))
+
+	manifest := objectOf(t, p, copied-perSegment, ".rsm-manifest")
+	sound, err := os.ReadFile(manifest)
+	must(t, err)
+	putObject(t, manifest, 0)
+	broker.Restart(t)
+	c.awaitLogLine(t, filepath.Base(manifest))
+	must(t, broker.Stop())
+	must(t, os.WriteFile(manifest, sound, 0o644))
+	broker.Restart(t)
+	p = p.in(c, copied)
+	p.fill(1)
+	p.wantRecordsFrom(0)
+}
+
+func TestSoleReplicaServesAfterACrashWhileThereIsNoCatalog(t *testing.T) {
+	onlyOurs(t)
+	c := &cluster{store: store{dir: t.TempDir()}}
+	c.add(t, 3, kit.Options{Extra: []string{c.store.url()}})
+	p := c.newTopic(t, "orders", onlyFirst)
+	p.fill(2)
+	c.crash()
+	c.broker(1).Restart(t)
+	p.fill(2)
+	p.wantRecordsFrom(0)
+}
+
+func TestLostSettingsNeedTheUsersChoice(t *testing.T) {
+	onlyOurs(t)
+	rebuilt := startSingle(t, store{dir: t.TempDir()})
+	broker := rebuilt.broker(1)
+	rebuilt.newTopic(t, "events", onlyFirst, "max.message.bytes=77777").offload()
+	rebuilt.awaitBackup(t)
+	must(t, broker.Stop())
+	removeFiles(t, broker, "__cluster_metadata-0")
+	kit.MustTool(t, "recover", "--execute", "--config", filepath.Join(broker.Dir+".config", "server.properties"))
+	broker.Restart(t)
+	rebuilt.awaitBackup(t)
+	rebuilt.crash()
+
+	c := startSingle(t, rebuilt.store)
+	refusal := c.tiered(t, 1, "restore", "had lost settings")
+	c.tiered(t, 0, "restore --output json "+regexp.MustCompile(`--at \d\S+`).FindString(refusal), "77777")
 }

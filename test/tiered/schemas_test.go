@@ -70,3 +70,26 @@ func refuseOtherSchemas(t *testing.T, c *cluster) {
 	c.newSchemasTopic(t, "int")
 	c.tiered(t, 0, "restore", "Schemas: 1 record of topic _schemas")
 }
+
+// TestNoKindOfRestoreGivesASchemaIDAgain restores beside the owner, so that one store serves all cases.
+func TestNoKindOfRestoreGivesASchemaIDAgain(t *testing.T) {
+	onlyOurs(t)
+	old := newRegistry(t)
+	lost := startSingle(t, store{dir: t.TempDir()}, old.setting())
+	lost.newTopic(t, "events", onlyFirst).offload()
+	wantFirstID := func(options string, want int) {
+		t.Helper()
+		lost.awaitBackup(t)
+		schemas := newRegistry(t)
+		c := startSingle(t, lost.store, schemas.setting())
+		c.tiered(t, 0, "restore --execute --read-only "+options)
+		schemas.wantID(t, "double", want)
+		if strings.Contains(c.broker(1).Log(), "has lost records") {
+			t.Errorf("the registry takes the skipped ids for a loss:\n%s", c.broker(1).Log())
+		}
+	}
+	wantFirstID("", 100_001) // the backup is older than the registry's topic
+	old.wantID(t, "int", 1)
+	wantFirstID("", 100_002)
+	wantFirstID("--no-schemas", 100_002)
+}

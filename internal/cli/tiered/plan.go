@@ -25,6 +25,7 @@ func (s *session) showPlan(plan *restore.Plan) {
 		tool.PrintTable(s.text, rows)
 	}
 	s.sayAll(totalsOf(plan).sentences(plan))
+	s.sayAll(cutLines(plan))
 	s.sayAll(slices.Concat(skippedLines(plan.Skipped), plan.Notes))
 	s.sayAll(plan.Obstacles)
 	switch {
@@ -153,6 +154,17 @@ func (t totals) sentences(plan *restore.Plan) []string {
 		add(s.Records > 0, "Schemas: %s of topic %s, with their old ids. Schemas that were registered after %s are missing.",
 			words.Count(s.Records, "record"), s.Topic, timeText(s.SavedAt))
 		add(s.SkippedTo > 0, "New schemas get ids above %d, so that none gets the id of a missing one.", s.SkippedTo)
+	}
+	return lines
+}
+
+func cutLines(plan *restore.Plan) (lines []string) {
+	for _, t := range plan.Topics {
+		for _, p := range t.Partitions {
+			for _, cut := range p.CutTransactions {
+				lines = append(lines, fmt.Sprintf("%s-%d: %s.", t.Name, p.Index, cut))
+			}
+		}
 	}
 	return lines
 }

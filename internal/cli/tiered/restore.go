@@ -44,7 +44,7 @@ func buildRestore(f *tool.Flags) tool.Action {
 		withGaps:        f.Switch("with-gaps", "If segments are missing, restore all that are left. Consumers must be moved past each gap."),
 		afterGaps:       f.Switch("after-gaps", "If segments are missing, start each partition after its last gap, and give up the records before it."),
 		noOffsets:       f.Switch("no-offsets", "Do not restore the offsets of groups."),
-		noSchemas:       f.Switch("no-schemas", "Do not restore the schemas of the registry. The ids in restored records may then mean other schemas."),
+		noSchemas:       f.Switch("no-schemas", "Do not restore the schemas of the registry. New schemas still skip the ids that restored records may name."),
 		readOnly:        f.Switch("read-only", "Leave the prefix to its owner, which may go on running. This cluster then never copies or deletes there."),
 		force:           f.Switch("force", forceHelp),
 	}

@@ -77,7 +77,7 @@ func (s *Store) tellController(image *metadata.Image, ids map[string]int32) erro
 	if self := image.Broker(s.o.NodeID); self != nil {
 		req.BrokerEpoch = self.Epoch
 	}
-	metadata.AddSchemaIDs(req, ids)
+	metadata.AddSchemaIDs(&req.UnknownTags, ids)
 	answer, err := await(ctx, func(done func(kmsg.Response)) { s.o.Allocate(ctx, req, done) })
 	if err != nil {
 		return err
@@ -97,7 +97,16 @@ func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 		return
 	}
 	r.compared = &ids[0]
+	// The skipped ids come first, because saveIDs also saves them as given ones.
+	var given []metadata.SchemaID
 	for _, id := range ids {
+		if context, isSkipped := id.Skipped(); isSkipped {
+			r.machine.ReserveUpTo(context, id.Highest)
+		} else {
+			given = append(given, id)
+		}
+	}
+	for _, id := range given {
 		if r.machine.ReserveUpTo(id.Context, id.Highest) && r.leadership.exists() {
 			r.report(fmt.Sprintf("the topic lacks id %d, which was given in context %s", id.Highest, subjects.ContextName(id.Context)))
 		}

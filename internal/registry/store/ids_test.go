@@ -18,7 +18,7 @@ func (c *cluster) allocate(_ context.Context, req *kmsg.AllocateProducerIDsReque
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.noController {
-		c.publish(&metadata.ProducerIdsRecord{HighestSchemas: metadata.SchemaIDsIn(req)})
+		c.publish(&metadata.ProducerIdsRecord{HighestSchemas: metadata.SchemaIDsIn(&req.UnknownTags)})
 		done(req.ResponseKind())
 	}
 }
@@ -84,5 +84,19 @@ func TestARegistryInAnotherGroupStopsWritesOnceItHasWritten(t *testing.T) {
 		}
 		c.locked(func() { c.groups[0].GroupState = "Empty" })
 		b.mustRegister("b", 2)
+	})
+}
+
+func TestIDsThatARestoreHasSkippedAreNoLoss(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		id := metadata.SchemaID{Highest: 500}
+		c.locked(func() {
+			c.publish(&metadata.ProducerIdsRecord{HighestSchemas: []metadata.SchemaID{id, id.AsSkipped()}})
+		})
+		b := c.broker(1)
+		if got := b.current().HighestIDs(); len(got) != 1 || got[subjects.DefaultContext] != 500 {
+			t.Errorf("the highest ids are %v, want only 500", got)
+		}
+		kit.ExpectProblems(t, b.board.ReportTo)
 	})
 }

@@ -24,6 +24,8 @@ type NewTopic struct {
 	Partitions int32
 	Replicas   int16 // -1 is the default of the cluster
 	Settings   map[string]string
+	// SchemaIDs are the highest that the records of a restored topic may name, by context.
+	SchemaIDs map[string]int32
 }
 
 // Validate asks whether a topic could be created. It returns its number of replicas, and all its settings with the inherited ones.
@@ -55,6 +57,9 @@ func (c Client) createTopic(ctx context.Context, t NewTopic, validateOnly bool) 
 	topic := kmsg.CreateTopicsRequestTopic{Topic: t.Name, NumPartitions: t.Partitions, ReplicationFactor: t.Replicas}
 	for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(t.Settings[key])})
+	}
+	if len(t.SchemaIDs) > 0 {
+		metadata.AddSchemaIDs(&topic.UnknownTags, t.SchemaIDs)
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{topic}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -59,6 +60,8 @@ type File struct {
 
 	SchemasTopic string       `json:"schemas_topic,omitempty"` // schema.registry.topic, which need not exist
 	Schemas      *SchemasCopy `json:"schemas,omitempty"`       // the last copy that this broker has made of it
+	// SchemaIDs are the highest that were given or skipped, by context. A restore needs them also if it cannot read the copy.
+	SchemaIDs map[string]int32 `json:"schema_ids,omitempty"`
 }
 
 // Topic is a topic, with or without tiered storage.
@@ -89,7 +92,8 @@ type Log struct {
 	End         int64     `json:"end"`    // the high watermark
 	Copied      int64     `json:"copied"` // the store had the records from Start to below here
 	// Epochs are those of the last copied record and of all later ones.
-	Epochs []int32 `json:"epochs,omitempty"`
+	Epochs      []int32 `json:"epochs,omitempty"`
+	EpochStarts []int64 `json:"epoch_starts,omitempty"` // the first offset of each of them
 
 	Lineage catalog.Lineage `json:"-"` // only in a Sight
 }
@@ -97,6 +101,15 @@ type Log struct {
 // HasSkipped reports whether the log has gone past an epoch without any record of it. Such records are of another history.
 func (l *Log) HasSkipped(epoch int32) bool {
 	return len(l.Epochs) > 0 && l.Epochs[0] < epoch && epoch < l.LeaderEpoch && !slices.Contains(l.Epochs, epoch)
+}
+
+// HasGoneOnWithout reports whether the log had begun a later epoch at or before a record of a segment, when that was in the store already.
+// A restore has then left the record out, or a leader has given it up.
+func (l *Log) HasGoneOnWithout(s tiered.Segment, offset int64) bool {
+	epoch := catalog.Lineage{Epochs: s.Epochs}.EpochAt(offset)
+	next := slices.IndexFunc(l.Epochs, func(e int32) bool { return e > epoch })
+	isReplaced := next >= 0 && next < len(l.EpochStarts) && l.EpochStarts[next] <= offset
+	return epoch >= 0 && s.EventMs < l.At.UnixMilli() && (isReplaced || l.HasSkipped(epoch))
 }
 
 // Shard has all groups of one partition of __consumer_offsets, as its leader saw them.

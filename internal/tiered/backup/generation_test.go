@@ -211,3 +211,34 @@ func TestALossOfTheShareStateAloneIsFound(t *testing.T) {
 		}
 	}
 }
+
+// The broker leads nothing.
+func TestSettingsThatVanishWithTheMetadataAreALoss(t *testing.T) {
+	for name, c := range map[string]struct {
+		offset   int64
+		restarts bool
+		losses   int
+	}{
+		"a user has removed them":    {101, true, 0},
+		"older metadata is put back": {99, true, 1},
+		"the metadata is rebuilt":    {1e9, false, 1},
+	} {
+		store, bucket := newBucket()
+		w := writerOf(bucket, 1, 1)
+		for _, f := range []*File{
+			{At: noon, MetadataOffset: 100, GroupSettings: map[string]map[string]string{"g": {"share.isolation.level": "read_committed"}}},
+			{At: noon.Add(time.Minute), MetadataOffset: c.offset},
+		} {
+			if c.restarts {
+				w = writerOf(bucket, 1, 1)
+			}
+			f.Broker = 1
+			f.Topics = []Topic{orders}
+			w.o.Look = func(context.Context) *Sight { return sightOf(f) }
+			must(t, w.write(t.Context()))
+		}
+		if got := lossesIn(t, store); len(got) != c.losses {
+			t.Errorf("%s: the backup has %d losses, want %d", name, len(got), c.losses)
+		}
+	}
+}

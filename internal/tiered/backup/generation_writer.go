@@ -86,7 +86,8 @@ func (w *Writer) resume(ctx context.Context, key string) error {
 // that shows it. So wherever the broker stops, the store has either the loss or the files from which the next process finds it again.
 func (w *Writer) recordLoss(ctx context.Context, sight *Sight) error {
 	led := sight.leaderships()
-	isCompared := true
+	// A broker that leads nothing saves the settings too.
+	isCompared := w.compared != nil && !sight.isRebuiltSince(w.last)
 	for l := range led {
 		isCompared = isCompared && w.compared[l]
 	}
@@ -143,9 +144,10 @@ func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error 
 	}
 	err := w.putChecked(ctx, Generation{Broker: w.o.Broker, Number: w.number + 1, At: loss.Before, label: lossLabel}, loss)
 	if err == nil {
-		w.o.Log.Warn("this broker leads without records, committed offsets or schemas that the backup in the remote store has; "+
+		w.o.Log.Warn("this broker leads without records, committed offsets, settings or schemas that the backup in the remote store has; "+
 			"the generation before the loss is kept for gregor tiered restore --at", "at", TimeText(loss.Before),
-			"partitions", len(loss.Logs), "topics_with_lost_offsets", len(loss.Offsets), "share_state", loss.ShareState, "schemas", loss.Schemas)
+			"partitions", len(loss.Logs), "topics_with_lost_offsets", len(loss.Offsets), "share_state", loss.ShareState, "schemas", loss.Schemas,
+			"settings", loss.Settings)
 	}
 	return err
 }

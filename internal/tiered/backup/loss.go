@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -19,6 +20,8 @@ type Loss struct {
 	Schemas bool      `json:"schemas,omitempty"`
 	// ShareState says that share groups have lost positions, in whichever topics.
 	ShareState bool `json:"share_state,omitempty"`
+	// Settings says that settings of tiered topics or of groups were lost with the metadata.
+	Settings bool `json:"settings,omitempty"`
 	// Unknown says that the object is damaged, so that anything may have been lost.
 	Unknown bool `json:"-"`
 }
@@ -78,6 +81,7 @@ func findLoss(files []*File, now *Sight, started time.Time) *Loss {
 	l.addLogs(bestLogs(files), now)
 	l.addOffsets(bestShards(files), now.Shards)
 	l.addSchemas(files, now)
+	l.addSettings(withNewestMetadata(files), now)
 	if l.Before.IsZero() {
 		return nil
 	}
@@ -147,6 +151,35 @@ func (l *Loss) addSchemas(files []*File, now *Sight) {
 	old := leader.Schemas
 	if l.isLost(position{old.End, old.LeaderEpoch, old.At}, now.LedSchemas.LeaderEpoch, now.SchemasLineage) {
 		l.Schemas = true
+		l.include(old.At)
+	}
+}
+
+// rebuildJump is less than gregor recover adds to the offset of the metadata, and more than a cluster adds between two backups.
+const rebuildJump = 100_000_000
+
+func (s *Sight) isRebuiltSince(old *File) bool {
+	return s.MetadataOffset-old.MetadataOffset > rebuildJump
+}
+
+// addSettings counts a change as a loss only if the metadata does not continue the saved one. A broker catches up when it starts, so
+// it can merely lag behind a file only if that is newer than its process.
+func (l *Loss) addSettings(old *File, now *Sight) {
+	isPutBack := now.MetadataOffset < old.MetadataOffset && old.At.Before(l.Started)
+	if !isPutBack && !now.isRebuiltSince(old) {
+		return
+	}
+	settings := map[ID]map[string]string{}
+	for _, t := range now.Topics {
+		settings[t.ID] = t.Settings
+	}
+	l.Settings = slices.ContainsFunc(old.Topics, func(t Topic) bool {
+		return t.Tiered && t.Deleted.IsZero() && !maps.Equal(t.Settings, settings[t.ID])
+	})
+	for group, had := range old.GroupSettings {
+		l.Settings = l.Settings || !maps.Equal(had, now.GroupSettings[group])
+	}
+	if l.Settings {
 		l.include(old.At)
 	}
 }

@@ -117,25 +117,50 @@ func segmentsAt(all []tiered.Segment, at time.Time, saved *backup.Log) (earlier,
 		}
 	}
 	var last *tiered.Segment
-	if len(earlier) > 0 {
-		last = &earlier[len(earlier)-1]
+	if n := len(earlier); n > 0 && (saved == nil || earlier[n-1].Last >= saved.Start) {
+		last = &earlier[n-1]
 	}
-	for i, s := range later {
-		if !continues(s, last, saved) {
-			return earlier, later[:i]
+	for _, s := range later {
+		switch {
+		case continues(s, last, saved):
+			continuing = append(continuing, s)
+			last = &s
+		case last == nil || resume.CompareNewest(s, *last) > 0:
+			return earlier, continuing
+		case isSameCopy(s, *last) || slices.ContainsFunc(earlier, func(e tiered.Segment) bool { return isSameCopy(s, e) }):
+		case len(continuing) == 0 && fillsHole(s, earlier):
+			earlier = append(earlier, s)
+		default:
+			return earlier, continuing
 		}
-		last = &later[i]
 	}
-	return earlier, later
+	return earlier, continuing
+}
+
+// isSameCopy reports whether one local segment was copied twice, as happens when the first copy seems to have failed or to be lost.
+func isSameCopy(a, b tiered.Segment) bool {
+	return a.First == b.First && a.Last == b.Last && a.Size == b.Size && a.MaxTimestamp == b.MaxTimestamp && slices.Equal(a.Epochs, b.Epochs)
+}
+
+// fillsHole reports whether a segment has an offset that others lack, as the replacement of a lost copy does.
+func fillsHole(s tiered.Segment, others []tiered.Segment) bool {
+	next := s.First
+	for _, other := range others {
+		if other.First <= next {
+			next = max(next, other.Last+1)
+		}
+	}
+	return next <= s.Last
 }
 
 // continues reports whether a segment goes on in the history of the one before it and of a saved log. Either may be nil.
 func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
-	if saved != nil && replaces(s, saved.End, saved.LeaderEpoch) {
+	// A leader that has gone on after the store has replaced only records that no restore can bring back.
+	if saved != nil && replaces(s, saved.Copied, saved.LeaderEpoch) {
 		return false
 	}
 	if last == nil {
-		return saved == nil || s.First <= saved.End
+		return true // retention may have passed the time, and no record of then is left to prefer
 	}
 	// Replicas cut their segments at different offsets, but one broker only copies an offset again if it has forgotten the first copy.
 	joins := s.First == last.Last+1 || s.First <= last.Last && s.Broker != last.Broker

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/record"
 	"gregor/internal/registry/subjects"
@@ -17,11 +18,12 @@ import (
 func copiedAt(ms, first, last int64, epoch int32) tiered.Segment {
 	s := segment(first, last, epoch)
 	s.EventMs = ms
+	s.MaxTimestamp = ms
 	return s
 }
 
 func TestATimeChoosesOneHistoryAsFarAsItGoes(t *testing.T) {
-	saved := &backup.Log{LeaderEpoch: 1, End: 15}
+	saved := &backup.Log{LeaderEpoch: 1, Copied: 10, End: 15}
 	for name, c := range map[string]struct {
 		later []tiered.Segment
 		want  string
@@ -29,7 +31,7 @@ func TestATimeChoosesOneHistoryAsFarAsItGoes(t *testing.T) {
 		"clean elections":                 {[]tiered.Segment{copiedAt(6, 10, 19, 1), copiedAt(7, 20, 29, 2)}, "[1 6 7]"},
 		"an emptied log has overtaken":    {[]tiered.Segment{copiedAt(6, 10, 19, 1), copiedAt(7, 0, 19, 2), copiedAt(8, 20, 29, 2)}, "[1 6]"},
 		"its clock is behind":             {[]tiered.Segment{copiedAt(2, 0, 19, 2)}, "[1]"},
-		"the uncopied end was replaced":   {[]tiered.Segment{copiedAt(6, 10, 19, 2)}, "[1]"},
+		"the uncopied end was replaced":   {[]tiered.Segment{copiedAt(6, 10, 19, 2)}, "[1 6]"},
 		"older directories repeat epochs": {[]tiered.Segment{copiedAt(6, 0, 9, 1), copiedAt(7, 10, 19, 1)}, "[1]"},
 		"a gap":                           {[]tiered.Segment{copiedAt(6, 20, 29, 1)}, "[1]"},
 	} {
@@ -96,7 +98,7 @@ func TestEachRestoreSkipsTheIDsThatTheOneBeforeMayHaveGiven(t *testing.T) {
 		Key:   []byte(`{"keytype":"SCHEMA","subject":":.c:a","version":1,"magic":1}`),
 		Value: []byte(`{"subject":":.c:a","version":1,"id":7,"schema":"\"int\""}`),
 	}}}
-	used := usedIDs([]schemasSource{{history: saved}}, 2)
+	used := usedIDs([]schemasSource{{history: saved}}, []*backup.Cluster{{}, {}})
 	if used[":.c:"] != 7+2*schemaIDMargin || used[subjects.GlobalContext] != 2*schemaIDMargin {
 		t.Errorf("the used ids are %v, want two margins, also for contexts that are not known", used)
 	}
@@ -117,6 +119,58 @@ func TestAChoiceOfAFormerRestoreIsNotAskedForAgain(t *testing.T) {
 		p.fill(source, ending{last: last, epochs: last.Epochs}, false)
 		if p.otherHistory.IsZero() == asks {
 			t.Errorf("another history of epoch %d has the time %v, want one: %t", epoch, p.otherHistory, asks)
+		}
+	}
+}
+
+func TestNeitherRetentionNorASecondCopyCutsAHistory(t *testing.T) {
+	second := copiedAt(1, 0, 9, 1)
+	second.EventMs = 6
+	for name, others := range map[string][]tiered.Segment{
+		"retention has passed the time": nil,
+		"a lost copy was replaced":      {second, copiedAt(2, 10, 29, 1)},
+		"both copies exist":             {copiedAt(1, 0, 9, 1), second, copiedAt(2, 10, 29, 1)},
+	} {
+		earlier, continuing := segmentsAt(append(others, copiedAt(7, 30, 39, 1)), time.UnixMilli(5), &backup.Log{LeaderEpoch: 1, End: 15})
+		if want := min(len(others), 2); len(earlier) != want || len(continuing) != 1 {
+			t.Errorf("%s: %d segments are continued by %d, want %d and 1", name, len(earlier), len(continuing), want)
+		}
+	}
+}
+
+func TestOffsetsThatHaveExpiredSinceATimeAreNotUsedAgain(t *testing.T) {
+	p, _, err := planPartition(t.Context(), nil, partitionSource{saved: &backup.Log{End: 15}, latest: backup.Log{Start: 90}}, false)
+	if err != nil || p.End != 90 || len(p.missingEnds(&backup.Saved{})) != 1 {
+		t.Errorf("the partition is %+v, %v, want it to go on at 90, and to name what it lacks", p, err)
+	}
+}
+
+func TestGroupsSkipNoRecordThatHasReplacedOneOfTheirs(t *testing.T) {
+	last := segment(10, 19, 2)
+	for savedEnd, want := range map[int64]int64{15: 10, 10: 14} {
+		var p Partition
+		source := partitionSource{segments: []tiered.Segment{segment(0, 9, 1), last}, saved: &backup.Log{LeaderEpoch: 1, End: savedEnd}}
+		p.fill(source, ending{last: last, epochs: []log.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 10}}}, false)
+		groups := groupsOf(&Topic{Partitions: []*Partition{&p}}, []backup.Group{{Offsets: []backup.Offset{{Offset: 14}}}})
+		if got := groups[0].Offsets[0]; got != want {
+			t.Errorf("if the saved log ends at %d, the group goes on at %d, want %d", savedEnd, got, want)
+		}
+	}
+}
+
+func TestWhatARestoreHasLeftOutStaysOutOfTheNext(t *testing.T) {
+	saved := &backup.Log{At: time.UnixMilli(9), LeaderEpoch: 101, Epochs: []int32{0, 101}, EpochStarts: []int64{0, 10}}
+	source := partitionSource{saved: saved, restoredEpoch: 100}
+	if source.isGivenUp(segment(0, 9, 0)) || !source.isGivenUp(segment(10, 19, 0)) {
+		t.Error("after a restore up to offset 10, exactly the segment from there on must be given up")
+	}
+}
+
+func TestIDsAreSkippedWithoutACopyOfTheSchemas(t *testing.T) {
+	saved := []*backup.Cluster{{Files: []*backup.File{{SchemaIDs: map[string]int32{subjects.DefaultContext: 500_000}}}}}
+	for want, clusters := range map[int32][]*backup.Cluster{schemaIDMargin: nil, 500_000 + schemaIDMargin: saved} {
+		if got := usedIDs(nil, clusters)[subjects.DefaultContext]; got != want {
+			t.Errorf("the ids are skipped up to %d, want %d", got, want)
 		}
 	}
 }

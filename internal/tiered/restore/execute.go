@@ -129,7 +129,9 @@ func (r *restorer) createTopics(ctx context.Context, topics []*Topic) error {
 	return inventory.InParallel(ctx, len(topics), changesAtOnce, func(ctx context.Context, i int) (err error) {
 		t := topics[i]
 		if !t.Begun {
-			err = r.client.Create(ctx, t.newTopic())
+			wanted := t.newTopic()
+			wanted.SchemaIDs = r.usedSchemaIDs
+			err = r.client.Create(ctx, wanted)
 		}
 		if err == nil && !t.Local {
 			err = r.client.AwaitTopic(ctx, t.Name, t.restore.TopicID)
@@ -199,7 +201,7 @@ func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) er
 func (r *restorer) endTransactions(ctx context.Context, partitions []*Partition) error {
 	return inventory.InParallel(ctx, len(partitions), changesAtOnce, func(ctx context.Context, i int) error {
 		p := partitions[i]
-		if p.OpenTransactions+p.CommittedTransactions == 0 {
+		if len(p.CutTransactions) == 0 {
 			return nil
 		}
 		return r.client.EndOpen(ctx, p.name, p.End, p.committed)

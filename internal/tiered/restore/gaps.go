@@ -37,13 +37,13 @@ func (r *restorer) checkGaps(plan *Plan, due []*candidate) {
 }
 
 // missingEnds returns the offsets before and after the partition that the store had at the last backup. Those before it count only if
-// no retention can have deleted them since.
+// no retention can have deleted them since, or if nothing is left.
 func (p *Partition) missingEnds(saved *backup.Saved) []Range {
 	if saved == nil {
 		return nil
 	}
 	var missing []Range
-	if p.MissingBefore > 0 && !p.startsAfterGap && keepsForEver(saved) {
+	if p.MissingBefore > 0 && !p.startsAfterGap && (keepsForEver(saved) || p.Segments == 0) {
 		missing = append(missing, Range{First: p.Start - p.MissingBefore, Last: p.Start - 1})
 	}
 	if copied := saved.Logs[p.Index].Copied; p.End < copied {

@@ -16,7 +16,7 @@ func groupsOf(t *Topic, saved []backup.Group) []*Group {
 				continue
 			}
 			p := t.Partitions[o.Partition]
-			offset := min(max(o.Offset, p.Start), p.End)
+			offset := min(max(o.Offset, p.Start), p.knownEnd())
 			if offset != o.Offset {
 				g.Moved++
 			}

@@ -16,8 +16,8 @@ const settledAfter = 30 * 24 * time.Hour
 
 // damage is what the old cluster has lost after one time.
 type damage struct {
-	records, offsets    []string // topics
-	schemas, shareState bool
+	records, offsets              []string // topics
+	schemas, shareState, settings bool
 }
 
 // damages are by that time, in milliseconds.
@@ -40,6 +40,9 @@ func (d *damage) String() string {
 	}
 	if d.shareState {
 		parts = append(parts, "positions of share groups")
+	}
+	if d.settings {
+		parts = append(parts, "settings of topics or groups")
 	}
 	if d.schemas {
 		parts = append(parts, "schemas")
@@ -74,7 +77,9 @@ func (r *restorer) checkLosses(plan *Plan, due []*candidate) {
 		}
 	}
 	if mustChoose {
-		plan.obstacle("Choose such a time, or the state at the end with --at latest. With --topic, each topic can have a time of its own.")
+		plan.obstacle("Choose such a time, or the state at the end with --at latest. With a time, groups read again what they have processed since, " +
+			"and newer topics, newer settings and the segments that do not continue its history are left out. Without --execute the command shows that. " +
+			"With --topic, each topic can have a time of its own.")
 	}
 }
 
@@ -96,6 +101,9 @@ func (r *restorer) addDamage(all damages, t *Topic, c *candidate) {
 			if forked.Sub(loss.Before) < clockSlack {
 				forked = time.Time{}
 			}
+		}
+		if loss.Settings {
+			all.after(loss.Before).settings = true
 		}
 		if !r.NoOffsets && loss.ShareState {
 			all.after(loss.Before).shareState = true

@@ -96,8 +96,8 @@ type partitionSource struct {
 	saved    *backup.Log  // nil if no backup has it
 	recorded catalog.View // what an earlier run has written to the catalog
 	losses   []*backup.Loss
-	// latestEpoch is the leader epoch in the latest backup, whichever time is restored.
-	latestEpoch int32
+	// latest is the log in the latest backup, whichever time is restored.
+	latest backup.Log
 	// restoredEpoch is above the epochs among whose histories a former restore has chosen.
 	restoredEpoch int32
 	// isChosen says that an earlier run has chosen the segments.
@@ -114,11 +114,28 @@ func (s partitionSource) wasShorterAfter(last tiered.Segment) bool {
 	return s.saved != nil && s.saved.LeaderEpoch > resume.LastEpoch(last) && s.saved.At.UnixMilli() > last.EventMs && s.saved.End <= last.Last
 }
 
+// replacingIn counts the offsets of a lineage from where a later leader has written over the end of the saved log.
+func (s partitionSource) replacingIn(lineage catalog.Lineage) int64 {
+	for _, e := range lineage.Epochs {
+		if s.saved != nil && e.Epoch > s.saved.LeaderEpoch && e.Start < s.saved.End {
+			return max(lineage.End-e.Start, 0)
+		}
+	}
+	return 0
+}
+
+// knownEnd returns the offset up to which the saved offsets of groups mean the restored records.
+func (p *Partition) knownEnd() int64 { return max(p.End-p.replacing, p.Start) }
+
 // isGivenUp reports whether a segment is of a history that the old cluster had left, although its epoch makes it look the newest.
 func (s partitionSource) isGivenUp(segment tiered.Segment) bool {
 	isDisowned := slices.ContainsFunc(s.losses, func(l *backup.Loss) bool { return l.Disowns(segment) })
+	if isDisowned || s.saved == nil || len(segment.Epochs) == 0 {
+		return isDisowned
+	}
 	// The first part of a segment may belong to the log although the rest does not.
-	return isDisowned || s.saved != nil && len(segment.Epochs) > 0 && s.saved.HasSkipped(segment.Epochs[0].Epoch)
+	wasLeftOut := resume.LastEpoch(segment) < s.restoredEpoch && s.saved.HasGoneOnWithout(segment, segment.First)
+	return wasLeftOut || s.saved.HasSkipped(segment.Epochs[0].Epoch)
 }
 
 // planHistory is planPartition for the segments of the history that is meant.
@@ -142,7 +159,7 @@ func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *
 			"They stay in the store, and a restore with another --at into another cluster reads them.", p.name, words.Count(leftOut, "segment")))
 	}
 	// No epoch of any history may repeat.
-	p.lastEpoch = max(p.lastEpoch, source.latestEpoch)
+	p.lastEpoch = max(p.lastEpoch, source.latest.LeaderEpoch)
 	for _, s := range all {
 		p.lastEpoch = max(p.lastEpoch, resume.LastEpoch(s))
 	}
@@ -189,8 +206,13 @@ func planPartition(ctx context.Context, bucket *layout.Bucket, source partitionS
 		notes = append(notes, fmt.Sprintf("%s has %s that cannot be used. The first reason: %v.",
 			p.name, words.Count(len(source.unusable), "segment"), source.unusable[0]))
 	}
+	if p.Segments == 0 {
+		// If all has expired since the chosen time, new records must still not get those offsets.
+		p.Start = max(p.Start, source.latest.Start)
+		p.End = p.Start
+	}
 	if source.saved != nil {
-		p.Missing = max(source.saved.End-p.End, 0)
+		p.Missing = max(source.saved.End-p.knownEnd(), 0)
 		p.MissingBefore = max(p.Start-source.saved.Start, 0)
 	}
 	return p, notes, nil
@@ -235,6 +257,7 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 		p.naturalStart = min(p.naturalStart, max(source.recorded.At(0).First, e.epochs[0].Start))
 	}
 	p.End = lineage.End
+	p.replacing = source.replacingIn(lineage)
 	if e.last.MaxTimestamp >= 0 && e.last.MaxTimestamp < maxTimestampMs {
 		p.Newest = time.UnixMilli(e.last.MaxTimestamp).UTC()
 	}
@@ -243,11 +266,14 @@ func (p *Partition) fill(source partitionSource, e ending, withGaps bool) (notes
 	}
 	for _, producer := range e.producers {
 		p.lastProducer = max(p.lastProducer, producer.ProducerID)
-		switch {
-		case producer.CurrentTxnStartOffset < 0:
-		case slices.Contains(e.committed, producer.ProducerID):
+		if producer.CurrentTxnStartOffset < 0 {
+			continue
+		}
+		cut := producer.CutAt(p.End, slices.Contains(e.committed, producer.ProducerID))
+		p.CutTransactions = append(p.CutTransactions, cut)
+		if cut.Committed {
 			p.CommittedTransactions++
-		default:
+		} else {
 			p.OpenTransactions++
 		}
 	}

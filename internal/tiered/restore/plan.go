@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/registry/subjects"
 	"gregor/internal/tiered"
@@ -135,10 +136,13 @@ type Partition struct {
 	OpenTransactions int `json:"abortedTransactions"`
 	// CommittedTransactions were committed after End, and are so again. They lack the records that they had after End.
 	CommittedTransactions int `json:"committedTransactions"`
+	// CutTransactions names those of both kinds.
+	CutTransactions []log.CutTransaction `json:"cutTransactions,omitempty"`
 
 	name           tiered.Partition
 	segments       []tiered.Segment // by offset
 	naturalStart   int64            // where its leader starts if it is told nothing
+	replacing      int64            // the offsets before End whose records have taken the place of those that the saved groups knew
 	startsAfterGap bool             // segments before a missing one are left out
 	lastEpoch      int32            // the highest that the old partition is known to have had
 	lastProducer   int64            // the highest id in its last snapshot

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/record"
 	"gregor/internal/registry/subjects"
+	"gregor/internal/tiered/backup"
 )
 
 // schemaIDMargin is more ids than a cluster gives between its last backup and its end. Records in the store and clients that still
@@ -24,29 +25,37 @@ func (h *history) state() *subjects.State {
 
 // usedIDs returns the id up to which some clusters may have given ids, by context. That of the global context is for those that no
 // copy knows. There is a margin for each cluster, because each may have been restored from the same copy, and saved nothing since.
-func usedIDs(sources []schemasSource, clusters int) map[string]int32 {
+func usedIDs(sources []schemasSource, clusters []*backup.Cluster) map[string]int32 {
 	highest := map[string]int32{subjects.DefaultContext: 0, subjects.GlobalContext: 0}
 	for _, s := range sources {
 		for context, id := range s.history.state().HighestIDs() {
 			highest[context] = max(highest[context], id)
 		}
 	}
+	for _, c := range clusters {
+		for _, f := range c.Files {
+			for context, id := range f.SchemaIDs {
+				highest[context] = max(highest[context], id)
+			}
+		}
+	}
+	margin := int64(max(len(clusters), 1)) * schemaIDMargin // Apache Kafka leaves no backup
 	used := map[string]int32{}
 	for context, id := range highest {
 		id = max(id, highest[subjects.GlobalContext])
-		used[context] = int32(min(int64(id)+int64(clusters)*schemaIDMargin, math.MaxInt32))
+		used[context] = int32(min(int64(id)+margin, math.MaxInt32))
 	}
 	return used
 }
 
-// formerClusters counts the other clusters that have used the prefix.
-func (r *restorer) formerClusters() (n int) {
+// formerClusters returns the other clusters that have used the prefix.
+func (r *restorer) formerClusters() (former []*backup.Cluster) {
 	for _, c := range r.clusters {
 		if c.MetadataTopic != r.catalog.Cluster.MetadataTopic {
-			n++
+			former = append(former, c)
 		}
 	}
-	return n
+	return former
 }
 
 // records yields what the topic lacks, with the offsets that it must get.

@@ -21,31 +21,33 @@ import (
 const (
 	schemasTopicKey  = "schema.registry.topic"
 	cleanupPolicyKey = "cleanup.policy"
-	idsAreReused     = "restored records name ids that may then mean other schemas"
+	idsAreUnknown    = "restored records name ids that then mean no schema, or one that this cluster already has"
 )
 
 // planSchemas adds the schemas that the due topics need to the plan. It returns the topics without that of the schemas.
 func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate) []*candidate {
 	sources := r.schemasSources(plan, due)
+	readable, err := r.readSchemas(ctx, sources)
+	// Ids are skipped even if there is no copy, because the registry may be newer than the last backup.
+	r.usedSchemaIDs = usedIDs(readable, r.formerClusters())
 	if len(sources) == 0 {
 		return due
 	}
 	name := sources[0].saved.Name
 	plan.Skipped = slices.DeleteFunc(plan.Skipped, func(s Skipped) bool { return s.Topic == name })
 	if r.NoSchemas {
-		plan.note("The schemas of topic %s are left out: %s.", name, idsAreReused)
+		plan.note("The schemas of topic %s are left out: %s.", name, idsAreUnknown)
 		return due
 	}
-	sources, err := r.readSchemas(ctx, sources)
 	if err == nil {
-		plan.Schemas, err = r.lackingSchemas(ctx, plan, sources)
+		plan.Schemas, err = r.lackingSchemas(ctx, plan, readable)
 	}
 	switch {
 	case err == nil:
 	case len(due) == 0 && !slices.Contains(r.Topics, name):
 		plan.note("The schemas of topic %s are left out: %v.", name, err)
 	default:
-		plan.obstacle("The schemas of topic %s cannot be restored: %v. --no-schemas goes on without them; %s.", name, err, idsAreReused)
+		plan.obstacle("The schemas of topic %s cannot be restored: %v. --no-schemas goes on without them; %s.", name, err, idsAreUnknown)
 	}
 	return slices.DeleteFunc(due, func(c *candidate) bool { return c.name == name && c.isLocal() })
 }
@@ -89,7 +91,7 @@ func (r *restorer) readSchemas(ctx context.Context, sources []schemasSource) ([]
 		switch {
 		case err == nil:
 			readable = append(readable, s)
-		case !s.needed:
+		case !s.needed || r.NoSchemas:
 		case errors.Is(err, layout.ErrNoKey):
 			return nil, fmt.Errorf("%w. Give the properties of a broker that has it with --config", err)
 		default:
@@ -120,11 +122,11 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []sch
 	}
 	s.from = present.end
 	s.Records = s.history.countFrom(s.from)
-	// After a drill the owner goes on, and a real restore needs the next offsets for its newer records.
+	// The skips come with each topic too, but older controllers ignore them there. A drill writes none: its owner goes on, and a real
+	// restore needs the next offsets for the newer records.
 	if !r.ReadOnly {
-		used := usedIDs(sources, r.formerClusters())
-		s.skips = present.state().SkipIDs(used)
-		s.SkippedTo = used[subjects.DefaultContext]
+		s.skips = present.state().SkipIDs(r.usedSchemaIDs)
+		s.SkippedTo = r.usedSchemaIDs[subjects.DefaultContext]
 	}
 	if err != nil || s.Records+len(s.skips) == 0 {
 		return nil, err

@@ -34,6 +34,8 @@ type restorer struct {
 	clusters  []*backup.Cluster
 	latest    *backup.Backup
 	backup    *backup.Backup // that of Options.At
+	// usedSchemaIDs are the ids up to which the former clusters may have given them, by context.
+	usedSchemaIDs map[string]int32
 }
 
 func newRestorer(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*restorer, error) {
@@ -261,7 +263,7 @@ func (r *restorer) sourceOf(c *candidate, index int32, begun bool) partitionSour
 	}
 	source.losses = c.losses()
 	if latest := r.latest.Topics[c.id]; latest != nil {
-		source.latestEpoch = latest.Logs[index].LeaderEpoch
+		source.latest = latest.Logs[index]
 	}
 	if begun {
 		source.isChosen = true

@@ -6,6 +6,7 @@
 //	options.go  the parts that it works with
 //	resume.go   one job for each replica that has a question; retries, timeouts and problems
 //	history.go  pure: which record is the newest, and where a history starts
+//	copies.go   pure: which segments of the store may be the end
 //	end.go      where a waiting leader goes on
 //	start.go    where a log starts whose files cannot tell
 //	gaps.go     remote records of a serving leader that the catalog has lost

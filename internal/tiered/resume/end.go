@@ -2,36 +2,16 @@ package resume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"gregor/internal/log"
+	"gregor/internal/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
 )
-
-// copies is what is known of the remote segments of a partition.
-type copies struct {
-	view   catalog.View
-	listed bool             // the store was listed
-	found  []tiered.Segment // in the store, and not finished in the view
-}
-
-// usable returns the segments after which a log may go on. It leaves out two kinds of those that were only found:
-//   - A copy that the catalog shows as begun. Its broker may have taken it for failed, and may delete it.
-//   - A copy from before the catalog's last one. A catalog loses its end, so the cluster has gone on without this copy: older
-//     directories were put back, or a restore has chosen another history. Its epoch may be higher all the same.
-func (c copies) usable() []tiered.Segment {
-	segments := finished(c.view)
-	newest, _ := Newest(c.view)
-	for _, s := range c.found {
-		if _, isBegun := c.view.Get(s.First, s.ID); !isBegun && s.EventMs >= newest.EventMs {
-			segments = append(segments, s)
-		}
-	}
-	return segments
-}
 
 // settleEnd ends the wait of a leader.
 func (a *attempt) settleEnd(ctx context.Context) error {
@@ -45,6 +25,9 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 	c, err := a.findCopies(ctx, view)
 	if err != nil {
 		return err
+	}
+	if s := c.unreadableEnd(); s != nil && !a.isOverdue() {
+		return fmt.Errorf("the last segment in the store cannot be read; put back %s and the other objects of that name", a.o.Bucket.Keys(s.Segment()).Manifest)
 	}
 	for _, last := range newerThan(c.usable(), a.local) {
 		err := a.continueAfter(ctx, c, last)
@@ -61,8 +44,13 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 
 // storeShowsNoMore reports whether the store alone proves that the catalog, which is not available, could not change the answer.
 func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
-	if a.Restore || a.isLost() || a.checkStore(ctx) != nil {
+	isUnused := a.hasNeverCopied()
+	if a.Restore || a.isLost() && !isUnused {
 		return false
+	}
+	// A cluster without a catalog has made no claim, and an outage of the store does not concern it unless a log is gone.
+	if err := a.checkStore(ctx); err != nil && !(isUnused && errors.Is(err, objstore.ErrNotFound)) {
+		return isUnused && !a.isLost()
 	}
 	latest, err := a.latestStored(ctx)
 	return err == nil && !slices.ContainsFunc(latest, func(s tiered.Segment) bool {
@@ -70,22 +58,36 @@ func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
 	})
 }
 
+// hasNeverCopied reports whether the cluster had no catalog when this leader was elected. No broker copies without one.
+func (a *attempt) hasNeverCopied() bool {
+	image := a.o.Image()
+	topic := image.TopicByID(a.name.TopicID)
+	hasElection := topic != nil && int(a.name.Index) < len(topic.Partitions) && topic.Partitions[a.name.Index].LeaderEpoch >= a.Epoch
+	return hasElection && image.Topic(tiered.MetadataTopic) == nil && !a.Log.HasRemotePart()
+}
+
 // isLost reports whether the log is an empty one in the place of a lost log.
 func (a *attempt) isLost() bool { return a.local.End == 0 && a.Log.StartInDoubt() }
 
 // findCopies also lists the store if the catalog may have shared the fate of the log.
-func (a *attempt) findCopies(ctx context.Context, view catalog.View) (c copies, err error) {
-	c.view = view
-	c.listed, err = a.needsListing(ctx, view)
-	if !c.listed {
-		return c, err
+func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, error) {
+	lists, err := a.needsListing(ctx, view)
+	if !lists {
+		return copies{view: view}, err
 	}
-	c.found, err = a.unrecorded(ctx, view)
+	c, err := a.listCopies(ctx, view)
+	// A cluster that has never saved a restored log has not added to it either. So the store's other segments were left out by the
+	// restore, or are those of an owner that has gone on beside a drill.
+	topic := a.o.Image().TopicByID(a.name.TopicID)
+	if topic != nil && topic.Restored && c.saved.At.IsZero() && (!a.isLost() || view.Len() > 0) {
+		return copies{view: view, listed: true}, err
+	}
 	return c, err
 }
 
 // needsListing returns an error if the leader must wait for the store. It does so only if a loss is certain. A mere power failure
-// leaves the catalog unproven too, but costs it nothing, because each of its records is synced.
+// leaves the catalog unproven too, but costs it nothing, because each of its records is synced. A sole replica must not list after
+// one: if all directories of its cluster are an older copy, the store has other records under its very epochs.
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
@@ -94,7 +96,7 @@ func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, er
 		return false, nil
 	case hasCopies && isNewer(newest, a.local):
 		return true, nil
-	case a.isLost() && catalogMayLack:
+	case catalogMayLack && (a.isLost() || a.Log.IsOlderCopy()):
 		err := a.checkStore(ctx)
 		return err == nil, err
 	case !hasCopies, hasGap(view, a.remotePart()), !a.Sole && catalogMayLack:

@@ -39,10 +39,10 @@ func (a *attempt) fillGaps(ctx context.Context) error {
 	if err := a.checkStore(ctx); err != nil {
 		return err
 	}
-	found, err := a.unrecorded(ctx, view)
+	c, err := a.listCopies(ctx, view)
 	if err != nil {
 		return err
 	}
-	_, err = a.recordMissing(ctx, view, part, found)
+	_, err = a.recordMissing(ctx, view, part, c.found)
 	return err
 }

@@ -2,12 +2,14 @@ package resume
 
 import (
 	"testing"
+	"time"
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/inventory"
 )
 
 var orders = tiered.Partition{Topic: "orders", TopicID: metadata.UUID{9}}
@@ -102,6 +104,29 @@ func TestAnOrphanThatTheClusterHasLeftBehindReplacesNoLog(t *testing.T) {
 		c := copies{view: viewOf(t, recorded), found: []tiered.Segment{orphan}}
 		if got := newerThan(c.usable(), lineage(0, 12, 1, 0)); len(got) != want {
 			t.Errorf("with an orphan of the time %d, %d segments win against the log, want %d", copiedMs, len(got), want)
+		}
+	}
+}
+
+func TestWhatARestoreHasLeftOutReplacesNoLog(t *testing.T) {
+	c := copies{
+		found: []tiered.Segment{segment(0, 10, 1, 0), segment(10, 20, 1, 10), segment(0, 5, 4, 0)},
+		saved: backup.Log{At: time.UnixMilli(9), LeaderEpoch: 105, Epochs: []int32{1, 105}, EpochStarts: []int64{0, 10}},
+	}
+	if got := c.usable(); len(got) != 1 || got[0].Last != 9 {
+		t.Errorf("a log may go on after %+v, want only the restored segment", got)
+	}
+}
+
+func TestOnlyAnUnreadableEndIsWaitedFor(t *testing.T) {
+	for first, want := range map[int64]bool{0: false, 15: true, 20: true, 35: false} {
+		c := copies{
+			found:      []tiered.Segment{segment(10, 20, 1, 10)},
+			unreadable: []*inventory.Stored{{Key: inventory.Key{First: first}, Modified: time.UnixMilli(5)}},
+			saved:      backup.Log{At: time.UnixMilli(9), Copied: 30, End: 35},
+		}
+		if got := c.unreadableEnd() != nil; got != want {
+			t.Errorf("the leader waits for a segment at offset %d: %t, want %t", first, got, want)
 		}
 	}
 }

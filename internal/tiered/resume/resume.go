@@ -117,7 +117,8 @@ type attempt struct {
 	syncWait time.Duration
 	hasSlot  bool
 	// manifests has what earlier attempts have read, so that a store which fails now and then still lets a large partition finish.
-	manifests *sync.Map
+	manifests          *sync.Map
+	hasNamedUnreadable bool
 }
 
 // answer repeats attempts until one succeeds or ctx ends.
@@ -165,7 +166,7 @@ func (a *attempt) run(ctx context.Context) error {
 	case a.About == Start:
 		return a.settleStart(ctx)
 	case a.SwitchedOff:
-		return a.Replica.Resume(log.Resumption{}, a.Epoch)
+		return a.Replica.Resume(log.Resumption{Uncompared: true}, a.Epoch)
 	case a.Timeout < 0:
 		return a.settleEnd(ctx)
 	}
@@ -177,7 +178,7 @@ func (a *attempt) run(ctx context.Context) error {
 	}
 	a.o.Log.Warn("a leader goes on without the remote store, because its timeout has passed; new records may get the offsets of copied ones",
 		"partition", a.name.String(), "log_end", a.local.End, "setting", TimeoutKey, "error", err)
-	return a.Replica.Resume(log.Resumption{}, a.Epoch)
+	return a.Replica.Resume(log.Resumption{Uncompared: true}, a.Epoch)
 }
 
 func (a *attempt) isOverdue() bool { return a.Timeout >= 0 && time.Since(a.Since) >= a.Timeout }

@@ -71,7 +71,7 @@ func (a *attempt) isStored(ctx context.Context, s tiered.Segment) bool {
 // describe reads the manifests of segments, and leaves out those that cannot be used.
 func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]tiered.Segment, error) {
 	err := inventory.InParallel(ctx, len(stored), requestsAtOnce, func(ctx context.Context, i int) error {
-		if _, known := a.manifests.Load(stored[i].Key); known {
+		if _, known := a.manifests.Load(stored[i].Key); known || !stored[i].IsComplete() {
 			return nil
 		}
 		err := inventory.Retry(ctx, func() error {
@@ -95,28 +95,50 @@ func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]t
 	return segments, err
 }
 
-// unrecorded returns the complete segments in the store of whose end the catalog does not know.
-func (a *attempt) unrecorded(ctx context.Context, view catalog.View) ([]tiered.Segment, error) {
+// listCopies adds the segments in the store of whose end the catalog does not know to a view.
+func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, error) {
+	c := copies{view: view, listed: true}
 	objects, err := a.list(ctx)
 	if err != nil {
-		return nil, err
+		return c, err
 	}
 	stored := slices.DeleteFunc(objects.Segments, func(s *inventory.Stored) bool {
 		recorded, found := view.Get(s.First, s.ID)
-		return !s.IsComplete() || found && recorded.State != tiered.CopyStarted
+		return found && (recorded.State != tiered.CopyStarted || !s.IsComplete())
 	})
 	segments, err := a.describe(ctx, stored)
-	if err != nil || len(segments) == 0 {
-		return nil, err
+	if err != nil || len(stored) == 0 {
+		return c, err
 	}
 	saved, err := a.backup.get(ctx, a.began)
+	c.saved = saved.LogOf(a.name.TopicID, a.name.Index)
+	c.unreadable = a.unreadableOf(c, stored)
 	kept := finished(view)
-	return slices.DeleteFunc(segments, func(s tiered.Segment) bool {
+	c.found = slices.DeleteFunc(segments, func(s tiered.Segment) bool {
 		// An upload can arrive after its deletion. Above a kept segment, a deletion has only replaced a copy.
 		isFirst := len(kept) == 0 || s.First < kept[0].First
 		wasDeleted := isFirst && view.DeletedEnd(catalog.Lineage{Epochs: s.Epochs, Start: s.First, End: s.Last + 1}) > s.Last
 		return wasDeleted || slices.ContainsFunc(saved.Losses, func(l *backup.Loss) bool { return l.Disowns(s) })
-	}), err
+	})
+	return c, err
+}
+
+// unreadableOf returns the segments that describe has left out, and logs the first. One that lacks an object is a failed upload or an
+// unfinished deletion, unless the backup says that the store had those records.
+func (a *attempt) unreadableOf(c copies, stored []*inventory.Stored) (unreadable []*inventory.Stored) {
+	for _, s := range stored {
+		_, isRead := a.manifests.Load(s.Key)
+		_, isBegun := c.view.Get(s.First, s.ID)
+		if !isRead && !isBegun && (s.IsComplete() || c.saved.Start <= s.First && s.First < c.saved.Copied) {
+			unreadable = append(unreadable, s)
+		}
+	}
+	if len(unreadable) > 0 && !a.hasNamedUnreadable {
+		a.hasNamedUnreadable = true
+		a.o.Log.Warn("a remote segment that the catalog has lost cannot be read, so its records are not served; put its objects back",
+			"partition", a.name.String(), "manifest", a.o.Bucket.Keys(unreadable[0].Segment()).Manifest, "segments", len(unreadable))
+	}
+	return unreadable
 }
 
 // latestStored returns the segment with the highest offset, and the one that was written last. One of them has the newest record.

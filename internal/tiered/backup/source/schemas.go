@@ -14,6 +14,15 @@ import (
 
 const readBytes = 1 << 20
 
+func usedSchemaIDs(image *metadata.Image) map[string]int32 {
+	used := map[string]int32{}
+	for _, id := range image.SchemaIDs() {
+		name, _ := id.Skipped()
+		used[name] = max(used[name], id.Highest)
+	}
+	return used
+}
+
 // lookAtSchemas adds the topic of the schema registry to a sight, if this broker leads it.
 func (b Broker) lookAtSchemas(image *metadata.Image, s *backup.Sight) error {
 	topic := image.Topic(s.SchemasTopic)

@@ -50,6 +50,7 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 	}
 	s.TopicDefaults = b.topicDefaults()
 	s.GroupSettings = maps.Collect(image.ConfigsOf(metadata.GroupConfig))
+	s.SchemaIDs = usedSchemaIDs(image)
 	tieredTopics := map[string]backup.ID{}
 	for topic := range image.Topics() {
 		if isInternal(topic.Name) || len(topic.Partitions) == 0 {
@@ -164,6 +165,7 @@ func (b Broker) ledLog(topic metadata.UUID, index int32) (l backup.Log, leads bo
 	for _, e := range l.Lineage.Epochs {
 		if e.Epoch >= lastCopied {
 			l.Epochs = append(l.Epochs, e.Epoch)
+			l.EpochStarts = append(l.EpochStarts, e.Start)
 		}
 	}
 	// The offsets must be those of this epoch.
