@@ -57,31 +57,6 @@ func (m *machine) checkProtectionIsHonoured(overrides map[string]string) *apiErr
 	return nil
 }
 
-// checkProtectedMove refuses to give a partition of a protected topic to a broker that would keep less of it. As the leader, that broker
-// would raise the log start for all replicas.
-func (m *machine) checkProtectedMove(topic string, replicas, added []int32) *apiError {
-	if !m.isProtected(topic) {
-		return nil
-	}
-	overrides := m.hard.image.Config(metadata.TopicConfig, topic)
-	settings := m.newPendingSettings()
-	for _, target := range added {
-		if b := m.hard.image.Broker(target); b != nil && !b.HonoursProtection() {
-			return refuseProtected(topic, fmt.Sprintf("which broker %d would ignore, because it runs Apache Kafka or an older release", target))
-		}
-		for _, source := range replicas {
-			if m.hard.image.Broker(source) == nil {
-				continue // its file is not known, and its replica must be replaced
-			}
-			removal := config.RemovesSooner(settings.inherited(source).With(overrides), settings.inherited(target).With(overrides))
-			if removal != nil {
-				return refuseProtected(topic, fmt.Sprintf("and broker %d would remove its records sooner than broker %d, with %s", target, source, removal))
-			}
-		}
-	}
-	return nil
-}
-
 // pendingSettings are the settings after the resources of a request that were accepted so far. Each resource is judged on top of those.
 // Otherwise one request could remove an override that equals the default, and lower that default, each of which is harmless alone.
 type pendingSettings struct {
@@ -132,6 +107,9 @@ func (m *machine) acceptUnlessProtected(s pendingSettings, resource metadata.Con
 
 func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next map[string]string) *apiError {
 	old := m.hard.image.Config(metadata.TopicConfig, topic)
+	if config.GivesUpSooner(old, next) {
+		return refuseProtected(topic, "and "+config.RecoveryTimeoutKey+" would let a leader give up its remote records")
+	}
 	var brokers []int32
 	for _, p := range m.hard.image.Topic(topic).Partitions {
 		brokers = append(brokers, difference(p.Replicas, brokers)...)

@@ -58,7 +58,7 @@ func (m *machine) reassign(e env, name string, want *kmsg.AlterPartitionAssignme
 	if err := m.checkNotCordoned(difference(want.Replicas, at.p.Replicas)); err != nil {
 		return nil, err
 	}
-	if err := m.checkProtectedMove(name, at.p.Replicas, difference(want.Replicas, at.p.Replicas)); err != nil {
+	if err := m.checkProtectedMove(name, at.p, want.Replicas); err != nil {
 		return nil, err
 	}
 	if n := len(difference(at.p.Replicas, at.p.Removing)); !anyFactor && len(want.Replicas) != n {

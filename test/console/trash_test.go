@@ -49,6 +49,8 @@ func TestOnlyChangesThatRemoveRecordsNeedTheTopicsName(t *testing.T) {
 	b.open("/topic/settings?name=log&key=retention.ms")
 	b.act("set", "value=-1")
 	b.refused("can remove records", "set", "value=31536000000")
+	b.open("/topic/settings?name=log&key=remote.log.recovery.timeout.ms")
+	b.refused("confirm", "set", "value=0")
 	b.open("/topic/settings?name=log&key=remote.storage.enable")
 	b.refused("can remove records", "set", "value=false")
 	b.destroy("unset", "log")

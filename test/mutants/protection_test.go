@@ -20,4 +20,13 @@ var protection = []mutation{
 	{"drop a topic in the trash from a share group", "coordinator/group/share_ledger.go",
 		"m.cluster.keptTopic(id)", "m.cluster.Topics.TopicByID(id)",
 		"internal/coordinator/group", "TestShareGroupKeepsATopicInTheTrashUntilTheGroupIsDeleted"},
+	{"drop the replica that keeps most", "controller/protection_move.go",
+		"return v.keepsLess(v.target[0], leaving)", "return nil",
+		"internal/controller", "TestAProtectedTopicMovesUnlessThatKeepsLess"},
+	{"move the leader to a broker that keeps less", "controller/protection_move.go",
+		"return move.checkLeaders()", "return nil",
+		"internal/controller", "TestAProtectedTopicMovesUnlessThatKeepsLess"},
+	{"give a protected topic a recovery timeout", "controller/protection.go",
+		"if config.GivesUpSooner(old, next) {", "if false {",
+		"internal/controller", "TestAProtectedTopicGetsNoTimeoutThatGivesUpRemoteRecords"},
 }

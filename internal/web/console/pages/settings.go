@@ -138,7 +138,7 @@ func (s settings) showOne(r *Request, p *view.Page, c setting) {
 
 // risky reports whether each change of a setting must be confirmed, because it can shut out clients or take a guard away.
 func (s settings) risky(key string) bool {
-	return s == brokerSettings || key == "unclean.leader.election.enable" || key == config.DeletionProtectionKey
+	return s == brokerSettings || key == "unclean.leader.election.enable" || key == config.DeletionProtectionKey || key == config.RecoveryTimeoutKey
 }
 
 // topicValues returns the effective settings of the request's topic.
