@@ -19,6 +19,10 @@ type Partition struct {
 
 func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Index) }
 
+// Unnamed returns what identifies the partition. Its segments may have several names: Apache Kafka and older releases copy under the
+// new name of a topic that has come back from the trash.
+func (p Partition) Unnamed() Partition { return Partition{TopicID: p.TopicID, Index: p.Index} }
+
 // State says how far the copy or the deletion of a segment has come. The numbers are Kafka's.
 type State int8
 

@@ -16,19 +16,15 @@ const chunkBytes = 64 << 10
 func (v View) Chunks() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		e := &codec.Encoder{}
-		writePartition(e, v.partition)
-		e.Bool(v.deleted)
-		codec.Array(e, v.deletedEnds, func(e *codec.Encoder, deleted epochEnd) {
-			e.Int32(deleted.epoch)
-			e.Int64(deleted.end)
-		})
-		head := len(e.B)
+		p := v.partition
+		head := v.beginChunk(e, p)
 		for s := range v.All() {
-			if len(e.B)-head >= chunkBytes {
+			if len(e.B)-head >= chunkBytes || s.Partition != p {
 				if !yield(e.B) {
 					return
 				}
-				e.B = e.B[:head]
+				p = s.Partition
+				head = v.beginChunk(e, p)
 			}
 			e.UUID(s.ID)
 			writeAddition(e, s)
@@ -37,21 +33,38 @@ func (v View) Chunks() iter.Seq[[]byte] {
 	}
 }
 
+// beginChunk begins a piece for the segments of one name, and returns its size so far.
+func (v View) beginChunk(e *codec.Encoder, p tiered.Partition) int {
+	e.B = e.B[:0]
+	writePartition(e, p)
+	e.Bool(v.deleted)
+	codec.Array(e, v.deletedEnds, func(e *codec.Encoder, deleted epochEnd) {
+		e.Int32(deleted.epoch)
+		e.Int64(deleted.end)
+	})
+	return len(e.B)
+}
+
 // Load adds a piece from [View.Chunks]. After an error the state must be discarded.
 func (s *State) Load(chunk []byte) error {
 	d := &codec.Decoder{B: chunk}
 	p := readPartition(d)
-	state := s.partitions[p]
+	state := s.partitions[p.Unnamed()]
 	if state == nil {
 		state = &partitionState{View: View{partition: p}}
 		s.keep(state)
 	}
-	state.deleted = d.Bool()
-	state.deletedEnds = codec.ReadArray(d, func(d *codec.Decoder) epochEnd {
+	// An older release keeps the deletions under each name apart.
+	state.deleted = d.Bool() || state.deleted
+	ends := codec.ReadArray(d, func(d *codec.Decoder) epochEnd {
 		return epochEnd{epoch: d.Int32(), end: d.Int64()}
 	})
+	for _, known := range state.deletedEnds {
+		ends = raised(ends, known)
+	}
+	state.deletedEnds = ends
 	for len(d.B) > 0 {
-		segment := tiered.Segment{Partition: state.partition, ID: d.UUID()}
+		segment := tiered.Segment{Partition: p, ID: d.UUID()}
 		readAddition(d, &segment)
 		if d.Err != nil {
 			break
@@ -72,7 +85,7 @@ func (p *partitionState) load(s tiered.Segment) error {
 	if exists || s.State == tiered.DeleteFinished {
 		return fmt.Errorf("segment %s of %q is deleted, or is there twice", s.ID, s.Partition)
 	}
-	e := entryOf(s)
+	e := entryOf(s, p.partition)
 	p.insert(&e)
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"gregor/internal/log"
@@ -21,7 +20,7 @@ const maxDeletedEpochs = 64
 
 // State is what a sequence of records says. The zero value is empty. One goroutine at a time may use it, also for View.
 type State struct {
-	partitions map[tiered.Partition]*partitionState
+	partitions map[tiered.Partition]*partitionState // by Unnamed
 	segments   int
 }
 
@@ -35,11 +34,17 @@ type partitionState struct {
 func (s *State) Len() int { return s.segments }
 
 // Partitions returns the partitions that records were applied for, in no order. Some may have no segments left.
-func (s *State) Partitions() []tiered.Partition { return slices.Collect(maps.Keys(s.partitions)) }
+func (s *State) Partitions() []tiered.Partition {
+	var all []tiered.Partition
+	for _, state := range s.partitions {
+		all = append(all, state.partition)
+	}
+	return all
+}
 
 // View returns the segments of a partition as they are now. It costs as much as the changes since the last view.
 func (s *State) View(p tiered.Partition) View {
-	state := s.partitions[p]
+	state := s.partitions[p.Unnamed()]
 	if state == nil {
 		return View{partition: p}
 	}
@@ -65,7 +70,7 @@ func (s *State) Apply(r Record) error {
 		return err
 	}
 	p := r.Segment.Partition
-	state, known := s.partitions[p]
+	state, known := s.partitions[p.Unnamed()]
 	if !known {
 		state = &partitionState{View: View{partition: p}}
 	}
@@ -77,7 +82,7 @@ func (s *State) Apply(r Record) error {
 	case r.Kind == UpdateSegment:
 		err = state.update(r.Segment)
 	case r.Deletion == DeletionFinished:
-		delete(s.partitions, p)
+		delete(s.partitions, p.Unnamed())
 		s.segments -= before
 		return nil
 	default:
@@ -97,7 +102,7 @@ func (s *State) keep(state *partitionState) {
 	if s.partitions == nil {
 		s.partitions = map[tiered.Partition]*partitionState{}
 	}
-	s.partitions[state.partition] = state
+	s.partitions[state.partition.Unnamed()] = state
 }
 
 // mayFollow reports whether an update may move a segment from one state to another. A state may be repeated.
@@ -129,7 +134,7 @@ func (p *partitionState) add(s tiered.Segment) error {
 	if exists {
 		p.remove(&old)
 	}
-	e := entryOf(s)
+	e := entryOf(s, p.partition)
 	p.insert(&e)
 	return nil
 }
@@ -189,12 +194,18 @@ func (p *partitionState) noteDeletion(e *entry) {
 		if end <= epoch.Start {
 			continue
 		}
-		at, found := slices.BinarySearchFunc(ends, epoch.Epoch, func(e epochEnd, epoch int32) int { return cmp.Compare(e.epoch, epoch) })
-		if found {
-			ends[at].end = max(ends[at].end, end)
-		} else {
-			ends = slices.Insert(ends, at, epochEnd{epoch.Epoch, end})
-		}
+		ends = raised(ends, epochEnd{epoch.Epoch, end})
 	}
-	p.deletedEnds = ends[max(len(ends)-maxDeletedEpochs, 0):]
+	p.deletedEnds = ends
+}
+
+// raised adds an end to a list, which it may change in place.
+func raised(ends []epochEnd, next epochEnd) []epochEnd {
+	at, found := slices.BinarySearchFunc(ends, next.epoch, func(e epochEnd, epoch int32) int { return cmp.Compare(e.epoch, epoch) })
+	if found {
+		ends[at].end = max(ends[at].end, next.end)
+		return ends
+	}
+	ends = slices.Insert(ends, at, next)
+	return ends[max(len(ends)-maxDeletedEpochs, 0):]
 }

@@ -30,7 +30,7 @@ type entry struct {
 	last          int64
 	maxTimestamp  int64
 	eventMs       int64
-	rare          *rareFields // nil if it has one epoch that starts at first, and no custom metadata
+	rare          *rareFields // nil if it has one epoch that starts at first, no custom metadata, and the name of its view
 	size          int32
 	broker        int32
 	epoch         int32 // the only one, unless rare has epochs
@@ -42,9 +42,10 @@ type entry struct {
 type rareFields struct {
 	epochs []log.EpochStart
 	custom []byte
+	topic  string // the name in its keys, if that is not the one of its view
 }
 
-func entryOf(s tiered.Segment) entry {
+func entryOf(s tiered.Segment, view tiered.Partition) entry {
 	e := entry{
 		key:           key{s.First, s.ID},
 		last:          s.Last,
@@ -56,23 +57,31 @@ func entryOf(s tiered.Segment) entry {
 		state:         s.State,
 		txnIndexEmpty: s.TxnIndexEmpty,
 	}
+	rare := rareFields{custom: bytes.Clone(s.Custom)}
 	if len(s.Epochs) > 1 || s.Epochs[0].Start != s.First {
-		e.rare = &rareFields{epochs: slices.Clone(s.Epochs)}
+		rare.epochs = slices.Clone(s.Epochs)
 	}
-	e.setCustom(s.Custom)
+	if s.Partition.Topic != view.Topic {
+		rare.topic = s.Partition.Topic
+	}
+	e.setRare(rare)
 	return e
 }
 
 func (e *entry) setCustom(custom []byte) {
-	var epochs []log.EpochStart
+	var rare rareFields
 	if e.rare != nil {
-		epochs = e.rare.epochs
+		rare = *e.rare
 	}
-	if epochs == nil && custom == nil {
-		e.rare = nil
-		return
+	rare.custom = bytes.Clone(custom)
+	e.setRare(rare)
+}
+
+func (e *entry) setRare(rare rareFields) {
+	e.rare = nil
+	if rare.epochs != nil || rare.custom != nil || rare.topic != "" {
+		e.rare = new(rare)
 	}
-	e.rare = &rareFields{epochs: epochs, custom: bytes.Clone(custom)}
 }
 
 // epochs returns the epochs of the segment. It uses room if there is only one.
@@ -100,6 +109,7 @@ func (e *entry) segment(p tiered.Partition) tiered.Segment {
 	}
 	if e.rare != nil {
 		s.Custom = e.rare.custom
+		s.Partition.Topic = cmp.Or(e.rare.topic, p.Topic)
 	}
 	return s
 }

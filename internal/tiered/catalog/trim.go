@@ -70,7 +70,7 @@ func (n *Needs) of(p tiered.Partition) *partitionNeeds {
 // Apply takes the next record, and the offset of its batch.
 func (n *Needs) Apply(offset int64, r Record) {
 	s := r.Segment
-	p := n.of(s.Partition)
+	p := n.of(s.Partition.Unnamed())
 	before, existed := n.find(s)
 	isIgnored := n.state.Apply(r) != nil
 	switch {
@@ -80,7 +80,7 @@ func (n *Needs) Apply(offset int64, r Record) {
 		p.barrier = min(p.barrier, p.added[s.ID]) // without the records before it, this late one would bring the segment back
 	case isIgnored || r.Kind == AddSegment:
 	case r.Kind == DeletePartition && r.Deletion == DeletionFinished:
-		delete(n.partitions, s.Partition)
+		delete(n.partitions, s.Partition.Unnamed())
 	case r.Kind == DeletePartition:
 		p.mark = offset
 	case s.State == tiered.DeleteFinished:
@@ -91,7 +91,7 @@ func (n *Needs) Apply(offset int64, r Record) {
 }
 
 func (n *Needs) find(s tiered.Segment) (tiered.Segment, bool) {
-	state := n.state.partitions[s.Partition]
+	state := n.state.partitions[s.Partition.Unnamed()]
 	if state == nil {
 		return tiered.Segment{}, false
 	}

@@ -27,7 +27,7 @@ type epochEnd struct {
 	end   int64
 }
 
-// Partition returns whose segments these are.
+// Partition returns whose segments these are. It has the name of the first one that was recorded; each segment has its own.
 func (v View) Partition() tiered.Partition { return v.partition }
 
 // Same reports whether two views of a partition are certain to have the same content. It takes constant time.

@@ -96,7 +96,7 @@ func (c *Check) readCatalog(ctx context.Context) (err error) {
 	}
 	c.before = map[tiered.Partition]catalog.View{}
 	for _, p := range c.catalog.Partitions() {
-		c.before[p] = c.catalog.View(p)
+		c.before[p.Unnamed()] = c.catalog.View(p)
 	}
 	return nil
 }
@@ -203,7 +203,7 @@ func (c *Check) checkSegments(ctx context.Context) error {
 			continue
 		}
 		for s := range c.catalog.View(p).All() {
-			if s.State == tiered.CopyFinished && isFinished(c.before[p], s) && s.Last >= c.logs.start[p] {
+			if s.State == tiered.CopyFinished && isFinished(c.before[p.Unnamed()], s) && s.Last >= c.logs.start[p.Unnamed()] {
 				segments = append(segments, s)
 				c.Bytes += c.listed.Find(inventory.KeyOf(s)).Bytes()
 			}

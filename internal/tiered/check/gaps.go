@@ -19,7 +19,7 @@ const (
 	leaderPatience = 5 * time.Second
 )
 
-// logs is what the leaders say about the partitions with tiered storage.
+// logs is what the leaders say about the partitions with tiered storage. The keys of the maps are [tiered.Partition.Unnamed].
 type logs struct {
 	partitions []tiered.Partition
 	names      map[metadata.UUID]string // of their topics in the cluster
@@ -59,7 +59,7 @@ func (c *Check) readLogs(ctx context.Context) error {
 		for i := range topic.Leaders {
 			p := tiered.Partition{Topic: remoteName, TopicID: topic.ID, Index: int32(i)}
 			if isRestoring {
-				c.logs.doubt[p] = "its topic is being restored"
+				c.logs.doubt[p.Unnamed()] = "its topic is being restored"
 			} else {
 				c.logs.partitions = append(c.logs.partitions, p)
 			}
@@ -81,14 +81,14 @@ func (c *Check) findGaps(ctx context.Context) error {
 		c.note("Not all partitions were searched for gaps: %v.", err)
 	}
 	for _, p := range c.logs.partitions {
-		start, hasAnswered := c.logs.start[p]
+		start, hasAnswered := c.logs.start[p.Unnamed()]
 		if !hasAnswered {
-			c.logs.doubt[p] = "its partition has no leader that answers"
+			c.logs.doubt[p.Unnamed()] = "its partition has no leader that answers"
 			continue
 		}
-		gaps := gapsIn(c.catalog.View(p), start, c.logs.localStart[p])
+		gaps := gapsIn(c.catalog.View(p), start, c.logs.localStart[p.Unnamed()])
 		if len(gaps) > 0 {
-			c.logs.doubt[p] = "its partition has a gap, which it may fill"
+			c.logs.doubt[p.Unnamed()] = "its partition has a gap, which it may fill"
 			c.Gaps = append(c.Gaps, gaps...)
 		}
 	}

@@ -29,7 +29,7 @@ func (c *Check) findOrphans() {
 		if !c.covers(p.Topic) || stored.Foreign {
 			continue
 		}
-		_, wasKnown := c.before[p].Get(stored.First, stored.ID)
+		_, wasKnown := c.before[p.Unnamed()].Get(stored.First, stored.ID)
 		_, isKnown := c.catalog.View(p).Get(stored.First, stored.ID)
 		if !wasKnown && !isKnown {
 			c.addOrphan(stored, Orphan{segment: stored.Segment()}, deleted)
@@ -75,8 +75,8 @@ func (c *Check) addOrphan(stored *inventory.Stored, o Orphan, deletedTopics map[
 		o.Kept = KeptUnknownTopic
 	case stored.IsComplete() && c.catalog.Incomplete != nil:
 		o.Kept = "the cluster may have forgotten it"
-	case stored.IsComplete() && c.logs.doubt[p] != "":
-		o.Kept = c.logs.doubt[p]
+	case stored.IsComplete() && c.logs.doubt[p.Unnamed()] != "":
+		o.Kept = c.logs.doubt[p.Unnamed()]
 	case time.Since(stored.Modified) < c.o.MinAge:
 		o.Kept = KeptYoung
 	}

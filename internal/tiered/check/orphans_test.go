@@ -39,7 +39,7 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 			must(t, c.catalog.Apply(catalog.Record{Kind: catalog.AddSegment, Segment: s}))
 		}},
 		{name: "a catalog that lacks records", writtenAt: "x", change: func(c *Check) { c.catalog.Incomplete = errors.New("deleted") }},
-		{name: "a partition with a gap", writtenAt: "x", change: func(c *Check) { c.logs.doubt = map[tiered.Partition]string{p: "gap"} }},
+		{name: "a partition with a gap", writtenAt: "x", change: func(c *Check) { c.logs.doubt = map[tiered.Partition]string{p.Unnamed(): "gap"} }},
 		{name: "another owner", writtenAt: "x", change: func(c *Check) { c.NotOwner = "another one" }},
 	} {
 		store := objstore.NewMemory()

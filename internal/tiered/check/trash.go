@@ -20,7 +20,7 @@ func (c *Check) findKept(ctx context.Context, cluster *admin.Cluster) error {
 	err := c.client.FindKept(ctx, cluster, partitions)
 	for _, p := range partitions {
 		if _, isServed := c.logs.names[p.TopicID]; !isServed && !cluster.Has(p) && cluster.Keeps(p) {
-			c.logs.doubt[p] = "its topic is in the trash, or has another name"
+			c.logs.doubt[p.Unnamed()] = "its topic is in the trash, or has another name"
 		}
 	}
 	if errors.Is(err, kerr.ClusterAuthorizationFailed) && !c.o.UnknownTopics {
@@ -29,7 +29,7 @@ func (c *Check) findKept(ctx context.Context, cluster *admin.Cluster) error {
 	return err
 }
 
-// offsets asks the leaders of partitions that have the names of the store.
+// offsets asks the leaders of partitions that have the names of the store. The keys of the result have no names.
 func (c *Check) offsets(ctx context.Context, partitions []tiered.Partition, timestamp int64) (map[tiered.Partition]int64, error) {
 	served := make([]tiered.Partition, len(partitions))
 	for i, p := range partitions {
@@ -40,7 +40,7 @@ func (c *Check) offsets(ctx context.Context, partitions []tiered.Partition, time
 	offsets := map[tiered.Partition]int64{}
 	for i, p := range partitions {
 		if offset, found := answers[served[i]]; found {
-			offsets[p] = offset
+			offsets[p.Unnamed()] = offset
 		}
 	}
 	return offsets, err

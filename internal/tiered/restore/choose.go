@@ -40,7 +40,7 @@ func candidatesOf(b *backup.Backup, listed *inventory.Inventory) []*candidate {
 			c = &candidate{name: p.Topic, keyName: p.Topic, id: p.TopicID, stored: map[int32][]*inventory.Stored{}}
 			byID[p.TopicID] = c
 		}
-		if c.inStore(p.Index) != p {
+		if stored.Foreign && c.inStore(p.Index) != p {
 			continue
 		}
 		c.stored[p.Index] = append(c.stored[p.Index], stored)
