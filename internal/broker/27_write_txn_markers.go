@@ -8,7 +8,9 @@ import (
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/txn"
 	"gregor/internal/log"
+	"gregor/internal/metadata"
 	"gregor/internal/replica"
 	"gregor/internal/server"
 
@@ -45,7 +47,7 @@ func (b *Broker) WriteTxnMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*km
 			rt.Partitions = make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(t.Partitions))
 			for i, p := range t.Partitions {
 				rt.Partitions[i].Partition = p
-				w.write(m, t.Topic, p, &rt.Partitions[i].ErrorCode)
+				w.write(m, t, p, &rt.Partitions[i].ErrorCode)
 			}
 			return rt
 		})
@@ -73,10 +75,13 @@ type markerWait struct {
 }
 
 // write writes one marker. It sets code before it calls waiting.end.
-func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, topic string, partition int32, code *int16) {
+func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.WriteTxnMarkersRequestMarkerTopic, partition int32, code *int16) {
 	w.waiting.begin()
-	part, err := w.b.replicas.Partition(topic, partition)
-	if err == nil && topic == group.Topic {
+	part, err := w.b.replicas.Partition(t.Topic, partition)
+	if id := metadata.UUID(txn.MarkedTopicID(t)); err == nil && !id.IsZero() && id != part.TopicID() {
+		err = kerr.UnknownTopicOrPartition // the coordinator looks at the metadata again
+	}
+	if err == nil && t.Topic == group.Topic {
 		w.b.groups.EndTransaction(partition, coordinator.Marker{
 			ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,
 			CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion,

@@ -131,6 +131,7 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	// A cancelled reassignment may make a replica the leader that was never in sync.
 	unclean = unclean || leader != metadata.NoLeader && c.recovery == metadata.LeaderRecovering && !isKnownComplete(c.old, leader)
 	r.LeaderComplete = c.vouchesFor(leader, unclean)
+	r.ComesBackShort = c.old.IsComingBack() && c.election == electForced && leader != metadata.NoLeader && leader != c.completeAfterTrash()
 	departuresChanged := c.setDepartures(r, leader, unclean)
 	if isNoChange(r) && !departuresChanged {
 		return nil

@@ -11,9 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// maxTxnEnds bounds the ends of transactions that a partition of the trash remembers.
-const maxTxnEnds = 10_000
-
 // removal returns the record that deletes a topic, into the trash if there is one.
 func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRecord, *apiError) {
 	r := &metadata.RemoveTopicRecord{TopicID: topic.ID}
@@ -23,6 +20,9 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	}
 	if b := d.trash.older; b != nil {
 		return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("broker", b.ID))
+	}
+	if c := d.trash.olderController; c != nil {
+		return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("controller", c.ID))
 	}
 	r.DeletedMs = d.wallMs
 	r.ExpiresMs = expiryOf(r.DeletedMs, d.trash.retentionMs)
@@ -40,6 +40,8 @@ type trashRules struct {
 	// older is a broker that takes every deletion as final, or nil. It need not have a replica to do harm: it removes remote segments and
 	// the positions of groups, and forgets how transactions have ended.
 	older *metadata.Broker
+	// olderController may become the active one, with a snapshot in which the deletion is final.
+	olderController *metadata.Controller
 }
 
 func (m *machine) trashRules(e env) trashRules {
@@ -52,6 +54,11 @@ func (m *machine) trashRules(e env) trashRules {
 	for b := range m.hard.image.Brokers() {
 		if r.older == nil && !metadata.HasTrash(b.Features) {
 			r.older = b
+		}
+	}
+	for c := range m.hard.image.Controllers() {
+		if c.ID != id && !metadata.HasTrash(c.Features) {
+			r.olderController = c
 		}
 	}
 	m.hard.trashRules = &r
@@ -91,7 +98,7 @@ func (m *machine) expireTrash(e env) (records []metadata.Record, nextMs int64) {
 	rules := m.trashRules(e)
 	for _, t := range topics {
 		expiresMs := t.ExpiresMs
-		if rules.isSet {
+		if rules.isSet && !t.Held {
 			expiresMs = expiryOf(t.DeletedMs, rules.retentionMs)
 		}
 		switch {
@@ -114,10 +121,11 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) (r
 		records = append(records, &metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{c}})
 	}
 	for _, end := range news.TxnEnds {
-		if m.hard.image.TopicByID(end.TopicID) != nil {
-			return nil, standardError(kerr.TopicAlreadyExists) // the coordinator will learn of the restore, and send a marker
+		p := m.hard.image.KeptPartition(end.TopicID, end.Partition)
+		if p != nil && !p.IsComingBack() {
+			return nil, standardError(kerr.TopicAlreadyExists) // the coordinator will learn of the leader, and send a marker
 		}
-		if p := m.hard.image.Trashed(end.TopicID).Partition(end.Partition); p != nil && len(p.Comeback.TxnEnds) < maxTxnEnds {
+		if p != nil && len(p.Comeback.TxnEnds) < metadata.MaxTxnEnds {
 			noted := metadata.TxnEnd{ProducerID: end.ProducerID, ProducerEpoch: end.ProducerEpoch, TransactionVersion: end.TransactionVersion, Commit: end.Commit}
 			change(metadata.TrashChange{TopicID: end.TopicID, PartitionID: end.Partition, TxnEnds: []metadata.TxnEnd{noted}})
 		}
@@ -149,11 +157,18 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) (r
 
 // departureAfter returns what is known about a replica in the trash after its broker's news. The end of a log is that of all committed
 // records only if the process that was in sync at the deletion names it. From then on the end is the proof, which outlasts any restart.
+//
+// A complete log that is not found may be put back. So it keeps its end, and gets the leader epoch of the trash, which no replica has that
+// was behind at the deletion.
 func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.TrashedLog) metadata.Departure {
 	switch {
-	case l.Fate != logreport.Kept:
+	case l.Fate == logreport.GivenUp:
 		return neverInSync(b.ID)
-	case !d.Behind && d.Incarnation == b.Incarnation:
+	case l.Fate == logreport.NotFound && !d.Behind:
+		d.Behind, d.LeaderEpoch, d.Incarnation = true, l.LeaderEpoch, metadata.ZeroUUID
+	case l.Fate == logreport.Found && d.LeaderEpoch == l.LeaderEpoch:
+		d.Behind = false
+	case l.Fate == logreport.Kept && !d.Behind && d.Incarnation == b.Incarnation:
 		return metadata.Departure{BrokerID: b.ID, EndOffset: l.EndOffset, LastEpoch: l.LastEpoch, LeaderEpoch: l.LeaderEpoch}
 	}
 	return d

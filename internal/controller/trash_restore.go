@@ -48,7 +48,7 @@ func (b *topicBatch) bringBack(t *kmsg.CreateTopicsRequestTopic, id metadata.UUI
 	if err := b.checkNewSchemasTopic(t.Topic, len(old.Partitions), settings); err != nil {
 		return err
 	}
-	comeback := &metadata.Comeback{FormerName: old.Name, DeletedMs: old.DeletedMs, RestoredMs: b.wallMs()}
+	comeback := &metadata.Comeback{FormerName: old.Name, DeletedMs: old.DeletedMs, RestoredMs: b.wallMs(), Earlier: old.Earlier}
 	topic := metadata.Topic{Name: t.Topic, ID: id, Restored: old.Restored, Comeback: comeback}
 	b.records = append(b.records, topic.Record())
 	for _, name := range sortedNames(settings) {
@@ -58,7 +58,8 @@ func (b *topicBatch) bringBack(t *kmsg.CreateTopicsRequestTopic, id metadata.UUI
 	for index, p := range old.Partitions {
 		p = b.withRegisteredBrokers(p, spare, index)
 		if len(p.Replicas) == 0 {
-			return refuse(kerr.InvalidReplicationFactor, "No broker can take partition %d.", index)
+			return refuse(kerr.InvalidReplicationFactor, "The brokers of partition %d were unregistered, and no other one can take it. "+
+				"That needs a broker which keeps records as long, and with tiered storage one that has a replica of some tiered topic.", index)
 		}
 		b.records = append(b.records, p.RecordWithHistory(id, int32(index)))
 	}
@@ -108,6 +109,7 @@ func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *m
 }
 
 // spareBrokers returns the brokers that may get a replica of a restored topic: those that keep its records as long as its own brokers do.
+// A tiered topic also needs the store. No registration shows that, but a broker without it does not start with a tiered replica.
 func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]string) []*metadata.Broker {
 	var holders []int32
 	for _, p := range t.Partitions {
@@ -120,7 +122,13 @@ func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]str
 			cleanups[defaults.inherited(id).With(settings)] = true
 		}
 	}
+	isTiered := func(t *metadata.Topic) bool {
+		return config.IsTiered(m.hard.image.Config(metadata.TopicConfig, t.Name))
+	}
 	return slices.DeleteFunc(m.placeable(), func(b *metadata.Broker) bool {
+		if config.IsTiered(settings) && !slices.Contains(holders, b.ID) && !slices.ContainsFunc(m.sortedTopics(m.hard.replicasOn[b.ID]), isTiered) {
+			return true
+		}
 		for cleanup := range cleanups {
 			if config.RemovesSooner(cleanup, defaults.inherited(b.ID).With(settings)) != nil {
 				return true
@@ -133,7 +141,7 @@ func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]str
 // withRegisteredBrokers replaces the replicas whose brokers have left the cluster, as far as there are others. A decommission does not
 // move the trash. turn spreads the new replicas.
 func (m *machine) withRegisteredBrokers(p *metadata.Partition, spare []*metadata.Broker, turn int) *metadata.Partition {
-	gone := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return m.hard.image.Broker(id) != nil })
+	gone := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !isUnregistered(m.hard.image, p, id) })
 	if len(gone) == 0 {
 		return p
 	}

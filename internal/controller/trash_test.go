@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"testing"
 
@@ -114,6 +115,18 @@ func TestTheFirstLeaderAfterTheTrashHasAllRecords(t *testing.T) {
 			w.report(3, 5, none)
 			w.report(2, 8, none)
 		},
+		"a log is put back, and so is one that was behind": func(w trashWorld) {
+			w.tell(2, logreport.Kept, 10)
+			w.tell(1, logreport.GivenUp, 0)
+			w.tell(2, logreport.NotFound, 0)
+			w.tell(3, logreport.NotFound, 0)
+			w.tell(3, logreport.Found, 0)
+			w.restore(kerr.PolicyViolation)
+			w.tell(2, logreport.Found, 0)
+			w.restore(nil)
+			w.report(2, 8, none)
+			w.report(2, 10, 2)
+		},
 		"all logs are lost": func(w trashWorld) {
 			w.restore(nil)
 			w.report(1, -1, none)
@@ -183,4 +196,93 @@ func TestADeletionIsRefusedWhileABrokerHasNoTrash(t *testing.T) {
 	w.delete("t", nil)
 	w.write(&metadata.RegisterBrokerRecord{BrokerID: 4})
 	w.restore(kerr.PolicyViolation)
+}
+
+func TestADeletionIsRefusedWhileAStandbyControllerHasNoTrash(t *testing.T) {
+	w := newTrashWorld(t)
+	w.write(&metadata.RegisterControllerRecord{ControllerID: 8})
+	w.delete("t", kerr.PolicyViolation)
+	w.write(&metadata.UnregisterControllerRecord{ControllerID: 8})
+	w.delete("t", nil)
+}
+
+func TestASecondTripThroughTheTrashKeepsTheRestOfThePause(t *testing.T) {
+	w := newTrashWorld(t)
+	for _, trashedMs := range []int64{900, 10} {
+		w.tick(t, 100)
+		w.delete("t", nil)
+		w.tick(t, trashedMs)
+		w.restore(nil)
+	}
+	if got := w.m.hard.image.Topic("t").Comeback.PauseMs(); got != 900-100+10 {
+		t.Errorf("the retention pauses for %d ms, want 810", got)
+	}
+}
+
+func TestARestoreWaitsForABrokerThatHasNotRegisteredSinceARecovery(t *testing.T) {
+	w := newTrashWorld(t)
+	w.write(&metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{7}, ISR: []int32{7}, Leader: 7})
+	w.delete("t", nil)
+	w.restore(nil)
+	if got := w.m.hard.image.Partition("t", 0).Replicas; !slices.Equal(got, []int32{7}) {
+		t.Errorf("the replicas are %v, want broker 7", got)
+	}
+}
+
+func topicSetting(topic, name, value string) metadata.Record {
+	return &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: topic, Name: name, Value: &value}
+}
+
+func TestATieredTopicGetsOnlySpareBrokersWithTheStore(t *testing.T) {
+	w := newTrashWorld(t)
+	w.register(4, false)
+	w.register(5, false)
+	w.write(&metadata.TopicRecord{Name: "u", TopicID: metadata.UUID{8}}, &metadata.PartitionRecord{TopicID: metadata.UUID{8}, Replicas: []int32{5}, ISR: []int32{5}, Leader: 5},
+		topicSetting("t", "remote.storage.enable", "true"), topicSetting("u", "remote.storage.enable", "true"))
+	w.delete("t", nil)
+	w.write(&metadata.UnregisterBrokerRecord{BrokerID: 2})
+	w.restore(nil)
+	if got := w.m.hard.image.Partition("t", 0).Replicas; !slices.Equal(got, []int32{3, 1, 5}) {
+		t.Errorf("the replicas are %v, want broker 5 in the place of 2", got)
+	}
+}
+
+func TestAHeldTopicDoesNotExpire(t *testing.T) {
+	w := newTrashWorld(t)
+	held := &metadata.TrashedTopic{Name: "u", ID: metadata.UUID{8}, Held: true, ExpiresMs: math.MaxInt64}
+	w.write(held.Records()...)
+	w.tick(t, 2000)
+	if w.m.hard.image.Trashed(held.ID) == nil {
+		t.Error("the topic has expired")
+	}
+}
+
+func TestACommitIsStoredUntilThereIsALeaderAndCountsOnlyForACompleteLog(t *testing.T) {
+	for _, isComplete := range []bool{true, false} {
+		w := newTrashWorld(t)
+		commit := func() error {
+			resp, _ := w.Request(t.Context(), &logreport.Request{BrokerID: 3, Trash: logreport.TrashNews{TxnEnds: []logreport.TxnEnd{{TopicID: trashedID, Commit: true}}}})
+			return kerr.ErrorForCode(resp.(*logreport.Response).ErrorCode)
+		}
+		w.delete("t", nil)
+		w.restore(nil)
+		if err := commit(); err != nil {
+			t.Fatalf("without a leader the commit gives %v", err)
+		}
+		w.report(1, -1, none)
+		w.report(3, 5, none)
+		if isComplete {
+			w.report(2, 10, 2)
+		} else {
+			w.report(2, -1, none)
+			_, _ = w.Request(t.Context(), &kmsg.ElectLeadersRequest{Version: 2, ElectionType: 1, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}})
+		}
+		c := w.m.hard.image.Partition("t", 0).Comeback
+		if end, _ := c.TxnEnd(0); c.Pending || end.Commit != isComplete || c.EndsLost == isComplete {
+			t.Errorf("the partition has %+v, want a leader, and the commit: %t", c, isComplete)
+		}
+		if commit() == nil {
+			t.Error("a commit is accepted which the leader would not write")
+		}
+	}
 }

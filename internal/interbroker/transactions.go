@@ -59,7 +59,7 @@ type TransactionsOptions struct {
 func NewTransactions(o TransactionsOptions) *Transactions {
 	t := &Transactions{nodeID: o.NodeID, live: o.Live, links: o.Links, lanes: newLanes(o.Links), broker: o.Broker}
 	t.image.Store(o.Image)
-	t.trash = &trashTracer{tell: o.TellTrash, image: o.Image, restored: map[string][]metadata.UUID{}}
+	t.trash = &trashTracer{tell: o.TellTrash, image: o.Image, byFormerName: map[string][]metadata.UUID{}}
 	t.Service = txn.NewService(txn.Options{
 		Config:     settings.TransactionCoordinator(o.Live, t.image.Load),
 		ProducerID: func(done func(int64, error)) { o.Broker().NextProducerID(context.Background(), done) },

@@ -1,6 +1,7 @@
 package interbroker
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"sync"
@@ -20,65 +21,76 @@ const deletionMarginMs = 60_000
 type trashTracer struct {
 	tell func(logreport.TrashNews, func(error))
 
-	mu       sync.Mutex // a leaf
-	image    *metadata.Image
-	restored map[string][]metadata.UUID // by former name
+	mu           sync.Mutex // a leaf
+	image        *metadata.Image
+	byFormerName map[string][]metadata.UUID // each topic under all names with which it was deleted
 }
 
 func (t *trashTracer) publish(delta *metadata.Delta, image *metadata.Image) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.image = image
 	for td := range delta.Topics() {
-		switch {
-		case td.Created() && td.New.Comeback != nil:
-			name := td.New.Comeback.FormerName
-			t.restored[name] = append(t.restored[name], td.ID())
-		case td.Deleted() && td.Old.Comeback != nil:
-			name := td.Old.Comeback.FormerName
-			t.restored[name] = slices.DeleteFunc(t.restored[name], func(id metadata.UUID) bool { return id == td.ID() })
-			if len(t.restored[name]) == 0 {
-				delete(t.restored, name)
-			}
+		if td.Created() || td.Deleted() {
+			t.index(td.ID(), image)
+		}
+	}
+	for old, now := range delta.Trash() {
+		t.index(cmp.Or(old, now).ID, image)
+	}
+	t.image = image
+}
+
+// index replaces the names that a topic has in t.image by those in the next one.
+func (t *trashTracer) index(id metadata.UUID, next *metadata.Image) {
+	for _, stay := range t.image.StaysOf(id) {
+		t.byFormerName[stay.Name] = slices.DeleteFunc(t.byFormerName[stay.Name], func(other metadata.UUID) bool { return other == id })
+		if len(t.byFormerName[stay.Name]) == 0 {
+			delete(t.byFormerName, stay.Name)
+		}
+	}
+	for _, stay := range next.StaysOf(id) {
+		if !slices.Contains(t.byFormerName[stay.Name], id) {
+			t.byFormerName[stay.Name] = append(t.byFormerName[stay.Name], id)
 		}
 	}
 }
 
 // Trace implements txn.Trash.
-func (t *trashTracer) Trace(m *txn.Markers, p txn.TopicPartition) (trashed [][16]byte, restored []string) {
-	lacksEnd := func(mp *metadata.Partition, deletedMs int64) bool {
-		if mp == nil || m.StartMs > deletedMs+deletionMarginMs {
-			return false
-		}
-		_, known := mp.Comeback.TxnEnd(m.Producer.ID)
-		return !known
+func (t *trashTracer) Trace(m *txn.Markers, p txn.TopicPartition) (trace txn.Trace) {
+	mayHaveWritten := func(stay metadata.TrashStay) bool {
+		return stay.Name == p.Topic && m.StartMs <= stay.DeletedMs+deletionMarginMs
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, topic := range t.image.TrashedNamed(p.Topic) {
-		if lacksEnd(topic.Partition(p.Partition), topic.DeletedMs) {
-			trashed = append(trashed, topic.ID)
-		}
+	if topic := t.image.Topic(p.Topic); topic != nil {
+		trace.Present = topic.ID
 	}
-	for _, id := range t.restored[p.Topic] {
+	for _, id := range t.byFormerName[p.Topic] {
+		mp := t.image.KeptPartition(id, p.Partition)
+		if mp == nil || !slices.ContainsFunc(t.image.StaysOf(id), mayHaveWritten) {
+			continue
+		}
+		_, hasEnd := mp.Comeback.TxnEnd(m.Producer.ID)
 		topic := t.image.TopicByID(id)
-		if topic != nil && lacksEnd(t.image.Partition(topic.Name, p.Partition), topic.Comeback.DeletedMs) {
-			restored = append(restored, topic.Name)
+		switch {
+		case hasEnd:
+		case topic == nil || mp.IsComingBack():
+			trace.Trashed = append(trace.Trashed, id)
+		default:
+			trace.Restored = append(trace.Restored, topic.Name)
 		}
 	}
-	return trashed, restored
+	return trace
 }
 
 // NoteEnd implements txn.Trash.
-func (t *trashTracer) NoteEnd(m *txn.Markers, topic string, id [16]byte, done func(error)) {
+func (t *trashTracer) NoteEnd(m *txn.Markers, id [16]byte, partitions []int32, done func(error)) {
 	var news logreport.TrashNews
-	for _, p := range m.Partitions {
-		if p.Topic == topic {
-			news.TxnEnds = append(news.TxnEnds, logreport.TxnEnd{
-				TopicID: id, Partition: p.Partition, ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch,
-				TransactionVersion: int8(m.TransactionVersion), Commit: m.Commit,
-			})
-		}
+	for _, index := range partitions {
+		news.TxnEnds = append(news.TxnEnds, logreport.TxnEnd{
+			TopicID: id, Partition: index, ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch,
+			TransactionVersion: int8(m.TransactionVersion), Commit: m.Commit,
+		})
 	}
 	t.tell(news, func(err error) {
 		if errors.Is(err, kerr.UnsupportedVersion) {

@@ -18,6 +18,8 @@ const (
 	NotFound
 	// GivenUp means that the broker has removed it to make room.
 	GivenUp
+	// Found means that the broker has started with it again after NotFound.
+	Found
 )
 
 // TrashedLog is the news of one replica.

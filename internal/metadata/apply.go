@@ -20,7 +20,10 @@ func (d *Delta) Apply(record Record) error {
 	case *ClearElrRecord:
 		return d.clearELR(r)
 	case *RegisterBrokerRecord:
-		d.setBroker(r.BrokerID, brokerOf(r))
+		b := brokerOf(r)
+		d.setBroker(b.ID, b)
+		d.markUnregistered(b.ID, false)
+		d.noteOlderNode(b.Features)
 	case *UnregisterBrokerRecord:
 		return d.removeBroker(r)
 	case *FenceBrokerRecord:
@@ -32,6 +35,7 @@ func (d *Delta) Apply(record Record) error {
 	case *RegisterControllerRecord:
 		c := &Controller{ID: r.ControllerID, Incarnation: r.IncarnationID, Endpoints: endpointsOf(r.EndPoints), Features: featuresOf(r.Features)}
 		d.next.controllers.set(d.owner, intKey(c.ID), c)
+		d.noteOlderNode(c.Features)
 	case *UnregisterControllerRecord:
 		d.next.controllers.delete(d.owner, intKey(r.ControllerID))
 	case *ConfigRecord:

@@ -39,6 +39,7 @@ func (d *Delta) removeBroker(r *UnregisterBrokerRecord) error {
 		return err
 	}
 	d.setBroker(r.BrokerID, nil)
+	d.markUnregistered(r.BrokerID, true)
 	return nil
 }
 

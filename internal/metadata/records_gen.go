@@ -237,12 +237,13 @@ func (r *UnregisterBrokerRecord) appendJSON(w *jsonWriter, version int16) {
 
 // TopicRecord is type 2 of the metadata log, versions 0 to 0.
 type TopicRecord struct {
-	Name       string
-	TopicID    UUID
-	Restored   bool
-	FormerName *string // nil means null
-	DeletedMs  int64
-	RestoredMs int64
+	Name         string
+	TopicID      UUID
+	Restored     bool
+	FormerName   *string // nil means null
+	DeletedMs    int64
+	RestoredMs   int64
+	EarlierStays []TrashStay
 }
 
 // NewTopicRecord returns a record with default values in all fields.
@@ -277,6 +278,9 @@ func (r *TopicRecord) AppendTo(b []byte, version int16) []byte {
 	if r.RestoredMs != 0 {
 		tags = append(tags, codec.Tag(26522, func(e *codec.Encoder) { e.Int64(r.RestoredMs) }))
 	}
+	if len(r.EarlierStays) > 0 {
+		tags = append(tags, codec.Tag(26523, func(e *codec.Encoder) { codec.Array(e, r.EarlierStays, writeTrashStay) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -297,6 +301,8 @@ func (r *TopicRecord) ReadFrom(b []byte, version int16) error {
 			r.DeletedMs = d.Int64()
 		case tag == 26522:
 			r.RestoredMs = d.Int64()
+		case tag == 26523:
+			r.EarlierStays = codec.ReadArray(d, readTrashStay)
 		default:
 			return false
 		}
@@ -335,6 +341,7 @@ type PartitionRecord struct {
 	ComebackEpoch          int32
 	ComebackPending        bool
 	TxnEnds                []TxnEnd
+	EndsLost               bool
 }
 
 // NewPartitionRecord returns a record with default values in all fields.
@@ -394,6 +401,9 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	if len(r.TxnEnds) > 0 {
 		tags = append(tags, codec.Tag(26522, func(e *codec.Encoder) { codec.Array(e, r.TxnEnds, writeTxnEnd) }))
 	}
+	if r.EndsLost {
+		tags = append(tags, codec.Tag(26523, func(e *codec.Encoder) { e.Bool(r.EndsLost) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -434,6 +444,8 @@ func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 			r.ComebackPending = d.Bool()
 		case tag == 26522:
 			r.TxnEnds = codec.ReadArray(d, readTxnEnd)
+		case tag == 26523:
+			r.EndsLost = d.Bool()
 		default:
 			return false
 		}
@@ -554,6 +566,7 @@ type PartitionChangeRecord struct {
 	LastKnownELR           []int32 // since version 2, nil means null
 	Departures             []Departure
 	LeaderComplete         bool
+	ComesBackShort         bool
 }
 
 // NewPartitionChangeRecord returns a record with default values in all fields.
@@ -609,6 +622,9 @@ func (r *PartitionChangeRecord) AppendTo(b []byte, version int16) []byte {
 	if r.LeaderComplete {
 		tags = append(tags, codec.Tag(26500, func(e *codec.Encoder) { e.Bool(r.LeaderComplete) }))
 	}
+	if r.ComesBackShort {
+		tags = append(tags, codec.Tag(26520, func(e *codec.Encoder) { e.Bool(r.ComesBackShort) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -643,6 +659,8 @@ func (r *PartitionChangeRecord) ReadFrom(b []byte, version int16) error {
 			r.Departures = codec.ReadArray(d, readDeparture)
 		case tag == 26500:
 			r.LeaderComplete = d.Bool()
+		case tag == 26520:
+			r.ComesBackShort = d.Bool()
 		default:
 			return false
 		}
@@ -2070,12 +2088,14 @@ func readRemoval(d *codec.Decoder) (r Removal) {
 
 // TrashEntry is a structure in records.
 type TrashEntry struct {
-	Name      string
-	TopicID   UUID
-	Restored  bool
-	DeletedMs int64
-	ExpiresMs int64
-	Settings  []TrashSetting
+	Name         string
+	TopicID      UUID
+	Restored     bool
+	DeletedMs    int64
+	ExpiresMs    int64
+	Settings     []TrashSetting
+	EarlierStays []TrashStay
+	Held         bool
 }
 
 func writeTrashEntry(e *codec.Encoder, r TrashEntry) {
@@ -2085,7 +2105,14 @@ func writeTrashEntry(e *codec.Encoder, r TrashEntry) {
 	e.Int64(r.DeletedMs)
 	e.Int64(r.ExpiresMs)
 	codec.Array(e, r.Settings, writeTrashSetting)
-	e.Tags()
+	var tags []codec.Tagged
+	if len(r.EarlierStays) > 0 {
+		tags = append(tags, codec.Tag(0, func(e *codec.Encoder) { codec.Array(e, r.EarlierStays, writeTrashStay) }))
+	}
+	if r.Held {
+		tags = append(tags, codec.Tag(1, func(e *codec.Encoder) { e.Bool(r.Held) }))
+	}
+	e.Tags(tags...)
 }
 
 func readTrashEntry(d *codec.Decoder) (r TrashEntry) {
@@ -2095,6 +2122,38 @@ func readTrashEntry(d *codec.Decoder) (r TrashEntry) {
 	r.DeletedMs = d.Int64()
 	r.ExpiresMs = d.Int64()
 	r.Settings = codec.ReadArray(d, readTrashSetting)
+	d.Tags(func(tag int, d *codec.Decoder) bool {
+		switch {
+		case tag == 0:
+			r.EarlierStays = codec.ReadArray(d, readTrashStay)
+		case tag == 1:
+			r.Held = d.Bool()
+		default:
+			return false
+		}
+		return true
+	})
+	return r
+}
+
+// TrashStay is a structure in records.
+type TrashStay struct {
+	Name       string
+	DeletedMs  int64
+	RestoredMs int64
+}
+
+func writeTrashStay(e *codec.Encoder, r TrashStay) {
+	e.String(r.Name)
+	e.Int64(r.DeletedMs)
+	e.Int64(r.RestoredMs)
+	e.Tags()
+}
+
+func readTrashStay(d *codec.Decoder) (r TrashStay) {
+	r.Name = d.String()
+	r.DeletedMs = d.Int64()
+	r.RestoredMs = d.Int64()
 	d.Tags(codec.NoTags)
 	return r
 }

@@ -28,6 +28,7 @@ func (t *Topic) Record() *TopicRecord {
 	r := &TopicRecord{Name: t.Name, TopicID: t.ID, Restored: t.Restored}
 	if c := t.Comeback; c != nil {
 		r.FormerName, r.DeletedMs, r.RestoredMs = &c.FormerName, c.DeletedMs, c.RestoredMs
+		r.EarlierStays = c.Earlier
 	}
 	return r
 }
@@ -35,7 +36,7 @@ func (t *Topic) Record() *TopicRecord {
 func topicOf(r *TopicRecord) *Topic {
 	t := &Topic{Name: r.Name, ID: r.TopicID, Restored: r.Restored}
 	if r.FormerName != nil {
-		t.Comeback = &Comeback{FormerName: *r.FormerName, DeletedMs: r.DeletedMs, RestoredMs: r.RestoredMs}
+		t.Comeback = &Comeback{FormerName: *r.FormerName, DeletedMs: r.DeletedMs, RestoredMs: r.RestoredMs, Earlier: r.EarlierStays}
 	}
 	return t
 }
@@ -96,6 +97,7 @@ func (p *Partition) Record(topic UUID, id int32) *PartitionRecord {
 	}
 	if c := p.Comeback; c != nil {
 		r.ComebackEpoch, r.ComebackPending, r.TxnEnds = c.LeaderEpoch, c.Pending, c.TxnEnds
+		r.EndsLost = c.EndsLost
 	}
 	return r
 }
@@ -155,7 +157,11 @@ func (p *Partition) Merge(r *PartitionChangeRecord) *Partition {
 		next.LastKnownELR = r.LastKnownELR
 	}
 	if p.IsComingBack() && next.Leader != NoLeader {
-		next.Comeback = &PartitionComeback{LeaderEpoch: p.Comeback.LeaderEpoch, TxnEnds: p.Comeback.TxnEnds}
+		next.Comeback = new(*p.Comeback)
+		next.Comeback.Pending = false
+		if r.ComesBackShort {
+			next.Comeback.DoubtEnds()
+		}
 	}
 	next.history = p.historyAfter(r, &next)
 	return &next

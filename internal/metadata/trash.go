@@ -13,6 +13,9 @@ type TrashedTopic struct {
 	DeletedMs int64
 	ExpiresMs int64
 	Settings  map[string]string
+	Earlier   []TrashStay // see Comeback.Earlier
+	// Held says that it may have been restored in metadata that is lost. Only the operator removes it, not its age or a full disk.
+	Held bool
 	// Partitions are as a restore creates them: without a leader, in the next leader epoch, and with a departure for each replica.
 	Partitions []*Partition
 
@@ -31,17 +34,6 @@ func (i *Image) Trashed(id UUID) *TrashedTopic { return i.trash.byID.get(string(
 
 // Trash returns the topics of the trash, sorted by name. Several may have the same one.
 func (i *Image) Trash() iter.Seq[*TrashedTopic] { return i.trash.byName.values() }
-
-// TrashedNamed returns the topics of the trash that had a name.
-func (i *Image) TrashedNamed(name string) (found []*TrashedTopic) {
-	for t := range i.trash.byName.valuesFrom(name) {
-		if t.Name != name {
-			break
-		}
-		found = append(found, t)
-	}
-	return found
-}
 
 // TrashChanged reports whether anything in the trash may have changed.
 func (d *Delta) TrashChanged() bool { return d.base.trash.byID != d.next.trash.byID }
@@ -68,6 +60,7 @@ func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
 		settings = d.base.Config(TopicConfig, topic.Name)
 	}
 	t := &TrashedTopic{Name: topic.Name, ID: topic.ID, Restored: topic.Restored, DeletedMs: r.DeletedMs, ExpiresMs: r.ExpiresMs, Settings: settings}
+	t.Earlier = topic.Comeback.Stays()
 	for _, p := range topic.Partitions {
 		t.Partitions = append(t.Partitions, d.trashedPartition(p))
 	}
@@ -86,7 +79,9 @@ func (d *Delta) trashedPartition(p *Partition) *Partition {
 		history:  history{cleanEpochs: p.history.cleanEpochs + 1, removals: p.history.removals},
 	}
 	if p.IsComingBack() {
-		next.Comeback.TxnEnds = p.Comeback.TxnEnds
+		next.Comeback.TxnEnds, next.Comeback.EndsLost = p.Comeback.TxnEnds, p.Comeback.EndsLost
+	} else if c := p.Comeback; c != nil && p.RecoveryState == LeaderRecovering {
+		next.Comeback.EndsLost = c.EndsLost || len(c.TxnEnds) > 0 // its leader may not have written those markers yet
 	}
 	complete := p.ELR
 	if p.Leader != NoLeader || p.RecoveryState == LeaderRecovered { // else the ISR only names the last leader
@@ -96,7 +91,7 @@ func (d *Delta) trashedPartition(p *Partition) *Partition {
 		departure, _ := p.Departure(id)
 		switch {
 		case slices.Contains(complete, id):
-			departure = Departure{BrokerID: id, EndOffset: -1, LastEpoch: -1}
+			departure = Departure{BrokerID: id, Unregistered: departure.Unregistered, EndOffset: -1, LastEpoch: -1}
 			if b := d.next.Broker(id); b != nil {
 				departure.Incarnation = b.Incarnation
 			}

@@ -3,6 +3,7 @@ package metadata
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -80,12 +81,50 @@ func announcedRetention(features map[string]VersionRange) string {
 }
 
 // Keepers returns the brokers that have all committed records of a partition of the trash, as far as the metadata knows.
-func (i *Image) Keepers(p *Partition) (keepers []*Broker) {
+func (i *Image) Keepers(p *Partition) []int32 {
+	keepers := []int32{}
 	for _, d := range p.Departures {
-		dir := p.Dir(d.BrokerID)
-		if b := i.Broker(d.BrokerID); b != nil && !d.Behind && b.IsOnlineDir(dir) {
-			keepers = append(keepers, b)
+		b := i.Broker(d.BrokerID) // after a recovery of the metadata, one that has not started yet has no registration either
+		if !d.Behind && (b == nil && !d.Unregistered || b != nil && b.IsOnlineDir(p.Dir(b.ID))) {
+			keepers = append(keepers, d.BrokerID)
 		}
 	}
 	return keepers
+}
+
+// Each node derives what a registration means for the trash, because the controller that has written it may not know the trash.
+
+// markUnregistered sets Departure.Unregistered for a broker's replicas in the trash.
+func (d *Delta) markUnregistered(broker int32, unregistered bool) {
+	d.editTrash(func(p *Partition) *Partition {
+		departure, found := p.Departure(broker)
+		if !found || departure.Unregistered == unregistered {
+			return p
+		}
+		departure.Unregistered = unregistered
+		return p.afterTrashChange(TrashChange{Departures: []Departure{departure}})
+	})
+}
+
+// noteOlderNode is for each node that registers. One without a trash lets transactions end there without a trace.
+func (d *Delta) noteOlderNode(features map[string]VersionRange) {
+	if HasTrash(features) {
+		return
+	}
+	d.editTrash(func(p *Partition) *Partition {
+		next := *p
+		next.Comeback = new(*p.Comeback)
+		next.Comeback.EndsLost = true
+		return &next
+	})
+}
+
+func (d *Delta) editTrash(edit func(*Partition) *Partition) {
+	for _, t := range slices.Collect(d.next.Trash()) {
+		for index, p := range t.Partitions {
+			if next := edit(p); next != p {
+				d.ownTrashed(t.ID).Partitions[index] = next
+			}
+		}
+	}
 }

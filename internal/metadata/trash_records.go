@@ -6,7 +6,7 @@ import (
 )
 
 // The trash is in tagged fields of NoOpRecords. A snapshot of Apache Kafka or of an older release lacks it, so nodes may differ in what
-// they have there. Therefore a record about a topic that is not in the trash changes nothing, and a restore repeats all that it needs.
+// they have there. Therefore a record about an unknown topic changes nothing, and a restore repeats all that it needs.
 
 // trashPartitionVersion is the version of the PartitionRecord in a TrashPartition.
 const trashPartitionVersion = 2
@@ -27,6 +27,9 @@ func (d *Delta) applyTrash(r *NoOpRecord) error {
 	for _, c := range r.TrashChanges {
 		if t := d.ownTrashed(c.TopicID); t != nil && t.Partition(c.PartitionID) != nil {
 			t.Partitions[c.PartitionID] = t.Partitions[c.PartitionID].afterTrashChange(c)
+		} else if p := d.next.KeptPartition(c.TopicID, c.PartitionID); p != nil && p.IsComingBack() {
+			restored, _ := d.ownTopic(c.TopicID) // the topic exists, so this cannot fail
+			d.storePartition(restored, c.PartitionID, p.afterTrashChange(c))
 		}
 	}
 	for _, e := range r.TrashExpiries {
@@ -59,11 +62,13 @@ func (d *Delta) loadTrashed(e TrashEntry) {
 	for _, s := range e.Settings {
 		settings[s.Name] = s.Value
 	}
-	d.storeTrashed(&TrashedTopic{Name: e.Name, ID: e.TopicID, Restored: e.Restored, DeletedMs: e.DeletedMs, ExpiresMs: e.ExpiresMs, Settings: settings})
+	d.storeTrashed(&TrashedTopic{
+		Name: e.Name, ID: e.TopicID, Restored: e.Restored, DeletedMs: e.DeletedMs, ExpiresMs: e.ExpiresMs, Settings: settings,
+		Earlier: e.EarlierStays, Held: e.Held,
+	})
 }
 
-// afterTrashChange replaces the departures that a change has, and adds its ends of transactions. The first end of each producer counts:
-// its later transactions have written to another topic of the same name.
+// afterTrashChange replaces the departures that a change has, and adds its ends of transactions.
 func (p *Partition) afterTrashChange(c TrashChange) *Partition {
 	next := *p
 	next.Departures = slices.Clone(p.Departures)
@@ -74,28 +79,32 @@ func (p *Partition) afterTrashChange(c TrashChange) *Partition {
 	}
 	next.Comeback = new(*p.Comeback)
 	for _, end := range c.TxnEnds {
-		if _, known := next.Comeback.TxnEnd(end.ProducerID); !known {
-			next.Comeback.TxnEnds = append(slices.Clip(next.Comeback.TxnEnds), end)
-		}
+		next.Comeback.addEnd(end)
 	}
 	return &next
 }
 
 func (i *Image) trashRecords(yield func(Record) bool) bool {
 	for t := range i.Trash() {
-		e := TrashEntry{Name: t.Name, TopicID: t.ID, Restored: t.Restored, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs}
-		for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
-			e.Settings = append(e.Settings, TrashSetting{Name: name, Value: t.Settings[name]})
-		}
-		if !yield(&NoOpRecord{TrashEntries: []TrashEntry{e}}) {
-			return false
-		}
-		for id, p := range t.Partitions {
-			encoded := p.RecordWithHistory(t.ID, int32(id)).AppendTo(nil, trashPartitionVersion)
-			if !yield(&NoOpRecord{TrashPartitions: []TrashPartition{{Record: encoded}}}) {
+		for _, r := range t.Records() {
+			if !yield(r) {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// Records returns the records with which a snapshot has the topic.
+func (t *TrashedTopic) Records() []Record {
+	e := TrashEntry{Name: t.Name, TopicID: t.ID, Restored: t.Restored, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs, EarlierStays: t.Earlier, Held: t.Held}
+	for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
+		e.Settings = append(e.Settings, TrashSetting{Name: name, Value: t.Settings[name]})
+	}
+	records := []Record{&NoOpRecord{TrashEntries: []TrashEntry{e}}}
+	for id, p := range t.Partitions {
+		encoded := p.RecordWithHistory(t.ID, int32(id)).AppendTo(nil, trashPartitionVersion)
+		records = append(records, &NoOpRecord{TrashPartitions: []TrashPartition{{Record: encoded}}})
+	}
+	return records
 }

@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/record"
 )
 
 // This file continues a partition that comes back from the trash.
@@ -71,8 +72,8 @@ func appendMarkers(l *log.Log, markers []log.Marker, leaderEpoch int32) error {
 // missedMarkers returns the ends of the transactions that have been open since before the deletion.
 //
 // A coordinator completes a transaction only when each partition has its marker, or the metadata has it for a partition in the trash. So
-// a transaction of which the metadata says nothing is still running, and will get its marker. If that has not come long after the longest
-// timeout, the coordinator has lost track of the topic, and the transaction is aborted.
+// a transaction of which the metadata says nothing is still running, and will get its marker. It is aborted if the metadata knows that
+// this may not hold, or if the marker has not come long after the longest timeout.
 func (p *Partition) missedMarkers(l *log.Log, mp *metadata.Partition) (markers []log.Marker) {
 	if mp == nil || mp.Comeback == nil {
 		return nil
@@ -92,13 +93,47 @@ func (p *Partition) missedMarkers(l *log.Log, mp *metadata.Partition) (markers [
 		if known && epochOfRecords >= producer.ProducerEpoch {
 			// After an accepted loss the log may end in an earlier transaction, of which the commit says nothing.
 			marker.ProducerEpoch, marker.Commit = end.ProducerEpoch, end.Commit && epochOfRecords == producer.ProducerEpoch
-		} else if !p.oldTransactionsHaveEnded() {
+		} else if !mp.Comeback.EndsLost && !p.oldTransactionsHaveEnded() {
 			continue
 		}
 		markers = append(markers, marker)
 	}
 	p.hasOldTransactions.Store(anyOpen)
 	return markers
+}
+
+// abortEarlierTransaction comes before the first batch and the commit of a transaction. It aborts one of a lower epoch that the producer has
+// had open since before the deletion. That has ended without a trace, and would otherwise share the result of this one.
+//
+// The marker has the form of version 2. So it leaves the verification of the new transaction valid, and the log refuses it if another
+// append has opened that transaction meanwhile.
+func (p *Partition) abortEarlierTransaction(producerID int64, epoch int16) error {
+	l, mp := p.log.Load(), p.manager.metadataOf(p)
+	if l == nil || mp == nil || mp.Comeback == nil {
+		return nil
+	}
+	for _, old := range l.OpenTransactionsBelow(l.EndOffset()) {
+		if old.ProducerID != producerID || old.ProducerEpoch >= epoch || !isBeforeComeback(l, old.CurrentTxnStartOffset, mp.Comeback) {
+			continue
+		}
+		abort := log.Marker{ProducerID: producerID, ProducerEpoch: old.ProducerEpoch + 1, CoordinatorEpoch: max(old.CoordinatorEpoch, 0), TransactionVersion: 2}
+		if _, err := p.append(AcksLeader, NoEpoch, appendArgs{marker: &abort}); !errors.Is(err, log.ErrInvalidProducerEpoch) {
+			return err
+		}
+	}
+	return nil
+}
+
+// prepareAppend is for a partition with transactions from before the deletion.
+func (p *Partition) prepareAppend(a appendArgs) error {
+	if a.marker != nil && a.marker.Commit {
+		// Not all coordinators name the version, so the marker may always be one epoch above its records.
+		return p.abortEarlierTransaction(a.marker.ProducerID, a.marker.ProducerEpoch-1)
+	}
+	if b, _, err := record.Next(a.records); err == nil && a.guard != 0 && b.IsTransactional() {
+		return p.abortEarlierTransaction(b.ProducerID(), b.ProducerEpoch())
+	}
+	return nil
 }
 
 func isBeforeComeback(l *log.Log, offset int64, c *metadata.PartitionComeback) bool {
@@ -112,9 +147,9 @@ func (p *Partition) oldTransactionsHaveEnded() bool {
 	return c != nil && m.now().Sub(time.UnixMilli(c.DeletedMs)) > m.o.MaxTransactionTimeout+abortMargin
 }
 
-// abortOldTransactions ends those transactions of a leader whose markers are overdue. It does not wait.
+// abortOldTransactions ends those transactions of a leader whose markers are overdue, and notices when none is left. It does not wait.
 func (m *Manager) abortOldTransactions(p *Partition) {
-	if !p.hasOldTransactions.Load() || !p.oldTransactionsHaveEnded() || p.diskHangs() {
+	if !p.hasOldTransactions.Load() || p.diskHangs() {
 		return
 	}
 	r := &round{}

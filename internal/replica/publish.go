@@ -43,7 +43,7 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 	if first {
 		m.markStrays(image)
-		m.trash.reportMissing(image, dirMayBeMissing)
+		m.trash.reportStart(image, dirMayBeMissing)
 		m.reviewLosses()
 	}
 	if m.trash.notePurged(delta, image) || delta.HasDeletions() {

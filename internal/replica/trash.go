@@ -24,7 +24,7 @@ type trash struct {
 // Deleted implements [log.Trash].
 func (t *trash) Deleted(id [16]byte) (name string, deletedMs int64, ok bool) {
 	topic := t.manager.current.Load().Trashed(id)
-	if topic == nil {
+	if topic == nil || topic.Held {
 		return "", 0, false
 	}
 	return topic.Name, topic.DeletedMs, true
@@ -110,7 +110,11 @@ func (t *trash) giveUp(names []log.Name) error {
 	m := t.manager
 	var doomed []log.Name
 	for _, name := range names {
-		if l := m.o.Dirs.Get(name.Topic, name.Partition); l != nil && m.current.Load().Trashed(l.TopicID()) != nil {
+		l := m.o.Dirs.Get(name.Topic, name.Partition)
+		if l == nil {
+			continue
+		}
+		if _, _, mayGo := t.Deleted(l.TopicID()); mayGo {
 			m.logger.Warn("disk full: the log of a deleted topic does not go into the trash", "topic", name.Topic, "partition", name.Partition)
 			doomed = append(doomed, name)
 			t.GaveUp(l.TopicID(), name.Partition)
@@ -133,19 +137,24 @@ func (t *trash) catchUp(image *metadata.Image) {
 	t.manager.o.Dirs.SetTrash(t)
 }
 
-// reportMissing tells the controller of the logs that the start has not found, unless they may be on a disk that is away.
-func (t *trash) reportMissing(image *metadata.Image, dirMayBeMissing bool) {
+// reportStart tells the controller of the logs that the start has not found, unless they may be on a disk that is away, and of those that
+// have been put back.
+func (t *trash) reportStart(image *metadata.Image, dirMayBeMissing bool) {
 	m := t.manager
-	if len(m.o.Dirs.Offline()) > 0 || dirMayBeMissing {
-		return
-	}
+	hasAllDirs := len(m.o.Dirs.Offline()) == 0 && !dirMayBeMissing
 	for topic := range image.Trash() {
 		for i, mp := range topic.Partitions {
-			index := int32(i)
-			if !mp.IsReplica(m.o.NodeID) || m.inAbsentDir(mp) || m.o.Dirs.HasStray(topic.ID, index) {
+			departure, isReplica := mp.Departure(m.o.NodeID)
+			if !isReplica {
 				continue
 			}
-			if l := m.o.Dirs.Get(topic.Name, index); l == nil || l.TopicID() != topic.ID {
+			index := int32(i)
+			l := m.o.Dirs.Get(topic.Name, index)
+			found := m.o.Dirs.HasStray(topic.ID, index) || l != nil && l.TopicID() == topic.ID
+			switch {
+			case found && departure.Behind:
+				t.tell(image, logreport.TrashedLog{TopicID: topic.ID, Partition: index, Fate: logreport.Found})
+			case !found && hasAllDirs && !m.inAbsentDir(mp):
 				t.tell(image, logreport.TrashedLog{TopicID: topic.ID, Partition: index, Fate: logreport.NotFound})
 			}
 		}

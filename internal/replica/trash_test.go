@@ -116,3 +116,84 @@ func TestARestoredLeaderEndsOnlyTransactionsFromBeforeTheDeletion(t *testing.T) 
 	b.manager.Tick()
 	wantOpen(1)
 }
+
+// worldWithOpenTransaction has a topic in the trash, in which producer 1 has begun a transaction at offset 2.
+func worldWithOpenTransaction(t *testing.T) *world {
+	w := worldWithDirs(t, 1)
+	_, err := w.partition(1, "t").Append(txnBatch(1, 0, 0), AcksLeader, NoEpoch, log.Client)
+	w.must(err)
+	w.deleteIntoTrash()
+	return w
+}
+
+func TestAnOldTransactionNeverSharesTheCommitOfTheNextOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		endsLost bool
+		epoch    int16 // of the transaction that commits
+		sequence int32 // of its batch; -1 if it has none
+		aborted  bool
+	}{
+		"it goes on":                           {sequence: 1},
+		"the next one has another epoch":       {epoch: 1, aborted: true},
+		"the next one has only a marker":       {epoch: 1, sequence: -1, aborted: true},
+		"the next one may have the same epoch": {endsLost: true, sequence: 1, aborted: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := worldWithOpenTransaction(t)
+			if c.endsLost {
+				w.change(&metadata.RegisterControllerRecord{ControllerID: 9})
+			}
+			w.restoreAs("t")
+			w.electFirst()
+			p := w.partition(1, "t")
+			if c.sequence >= 0 {
+				guard, err := p.Log().StartVerification(1, c.epoch, c.sequence, !c.endsLost)
+				w.must(err)
+				_, err = p.AppendGuarded(txnBatch(1, c.epoch, c.sequence), AcksLeader, NoEpoch, log.Client, guard)
+				w.must(err)
+			}
+			_, err := p.AppendMarker(log.Marker{ProducerID: 1, ProducerEpoch: c.epoch + 1, Commit: true}, NoEpoch)
+			w.must(err)
+			aborted, err := p.Log().LocalAborted(0, p.Log().EndOffset())
+			w.must(err)
+			if (len(aborted) == 1 && aborted[0].FirstOffset == 2 && aborted[0].LastOffset == 3) != c.aborted {
+				t.Errorf("the aborted transactions are %+v, want the old one: %t", aborted, c.aborted)
+			}
+		})
+	}
+}
+
+func TestAShortTieredLogGetsItsMissedMarkersAfterTheRemoteRecords(t *testing.T) {
+	w := tieredWorld(t)
+	w.addBroker(2, "/d")
+	_, err := w.partition(1, "t").Append(txnBatch(1, 0, 0), AcksLeader, NoEpoch, log.Client)
+	w.must(err)
+	w.fillTo(1, 2)
+	w.settle()
+	w.deleteIntoTrash()
+	end := metadata.TxnEnd{ProducerID: 1, ProducerEpoch: 1, TransactionVersion: 2, Commit: true}
+	w.change(&metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{{TopicID: id("t"), TxnEnds: []metadata.TxnEnd{end}}}})
+	w.fillTo(1, 7) // broker 2 does not fetch these
+	w.partition(1, "t").Log().SetHighWatermark(7)
+	w.copyTo(1, 5)
+	w.restoreAs("t")
+	w.publish(config("t", "remote.storage.enable", "true"), electUncleanly("t", 2))
+	w.wantOffsets(2, 0, 0, 2)
+
+	p := w.partition(2, "t")
+	state, err := w.tier.StateAt(t.Context(), nil, 4, 0)
+	w.must(err)
+	w.must(p.Resume(log.Resumption{After: &state, KeepFrom: 2}, p.Waits().Epoch))
+	w.wantOffsets(2, 0, 5, 6)
+	if open := p.Log().OpenTransactionsBelow(7); len(open) > 0 {
+		t.Errorf("the transactions %+v are still open", open)
+	}
+}
+
+func TestAFullDiskDoesNotTakeAHeldTopic(t *testing.T) {
+	w := worldWithDirs(t, 1)
+	w.publish((&metadata.TrashedTopic{Name: "u", ID: id("u"), Held: true}).Records()...)
+	if _, _, mayGo := w.brokers[1].manager.trash.Deleted(id("u")); mayGo {
+		t.Error("the log directories may remove a topic that is held")
+	}
+}

@@ -18,6 +18,7 @@ type Topic struct {
 	DeletedMs  int64         `json:"deletedMs"`
 	ExpiresMs  int64         `json:"expiresMs"`
 	Partitions int           `json:"partitions"`
+	Replicas   int           `json:"replicas"` // of all partitions
 	Tiered     bool          `json:"tiered"`
 	Incomplete []int32       `json:"incomplete"` // the partitions of which no broker has all records
 	Waiting    []int32       `json:"waiting"`    // those of which only brokers that are down have all
@@ -30,16 +31,18 @@ func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 		Name: t.Name, ID: t.ID, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs, Partitions: len(t.Partitions),
 		Tiered: config.IsTiered(t.Settings), Incomplete: []int32{}, Waiting: []int32{},
 	}
+	runs := func(id int32) bool {
+		b := image.Broker(id)
+		return b != nil && !b.Fenced
+	}
 	for index, p := range t.Partitions {
-		keepers, ids := image.Keepers(p), []int32{}
-		for _, b := range keepers {
-			ids = append(ids, b.ID)
-		}
-		topic.Keepers = append(topic.Keepers, ids)
+		keepers := image.Keepers(p)
+		topic.Keepers = append(topic.Keepers, keepers)
+		topic.Replicas += len(p.Replicas) - len(p.Removing)
 		switch {
 		case len(keepers) == 0:
 			topic.Incomplete = append(topic.Incomplete, int32(index))
-		case !slices.ContainsFunc(keepers, func(b *metadata.Broker) bool { return !b.Fenced }):
+		case !slices.ContainsFunc(keepers, runs):
 			topic.Waiting = append(topic.Waiting, int32(index))
 		}
 	}

@@ -67,3 +67,18 @@ func TestATieredTopicFromTheTrashGetsItsMarkersAndOutlastsItsLocalLogs(t *testin
 	kit.MustTool(t, "trash", append(restore, "--accept-loss")...)
 	p.in(c, copiedEnd).wantRecordsFrom(0)
 }
+
+func TestADrillsTopicInTheTrashPreventsATakeover(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	lost.newTopic(t, "events", onlyFirst).offload()
+	lost.awaitBackup(t)
+	lost.crash()
+	c := startSingle(t, s, "deleted.topic.retention.ms=86400000")
+	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
+	c.tool(t, "topics", "--delete", "--topic", "events")
+	c.tiered(t, 1, "claim --execute --force", "has topic events of the store")
+	kit.MustTool(t, "trash", "empty", "--execute", "--bootstrap-server", c.seed())
+	c.tiered(t, 0, "claim --execute --force", "now owns the prefix")
+}

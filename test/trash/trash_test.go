@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestADeletedTopicComesBackWithAllThatItHad(t *testing.T) {
@@ -141,7 +142,7 @@ func TestOnlyACompleteReplicaLeadsUnlessTheLossIsAccepted(t *testing.T) {
 	c.must(c.brokers[1].Stop())
 	c.run("cluster unregister --id 2")
 	c.ends(1, "trash restore left --execute", "--accept-loss")
-	c.run("trash restore left --accept-loss --execute")
+	c.run("trash restore left --accept-loss --execute", "1 replica instead of 2")
 	c.wantRecords("left", "0:a")
 }
 
@@ -208,4 +209,48 @@ func TestListingTheTrashNeedsDescribeOnTheCluster(t *testing.T) {
 	c.run("trash list", "The trash is empty")
 	c.run("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster")
 	c.ends(1, "trash list", "needs Describe on the cluster")
+}
+
+func TestALogThatIsPutBackCountsAgain(t *testing.T) {
+	t.Parallel()
+	c := startBrokers(t, 1, keepADay)
+	c.run("topics --create --topic t")
+	c.produce("t", "a")
+	c.run("topics --delete --topic t")
+	kit.Until(t, "the log is set aside", func() bool { return len(c.strays(1)) == 1 })
+	move := func(from, to string, incomplete int) {
+		c.must(c.brokers[0].Stop())
+		c.must(os.Rename(from, to))
+		c.brokers[0].Restart(t)
+		c.awaitTrash("the move is known", func(list []trash.Topic) bool { return len(list[0].Incomplete) == incomplete })
+	}
+	home, away := c.strays(1)[0], filepath.Join(filepath.Dir(c.brokers[0].Dir), "away")
+	move(home, away, 1)
+	move(away, home, 0)
+	c.run("trash restore t --execute")
+	c.wantRecords("t", "0:a")
+}
+
+func TestAStreamsGroupCannotRestoreATopic(t *testing.T) {
+	t.Parallel()
+	c := startBrokers(t, 1)
+	c.run("topics --create --topic source")
+	changelog := kmsg.TopicInfo{Topic: "changes", Configs: []kmsg.TopicInfoConfig{{Key: "remote.log.restore", Value: "any"}}}
+	join := &kmsg.StreamsGroupHeartbeatRequest{
+		Group: "g", MemberID: "m", RebalanceTimeoutMillis: 60000, ProcessID: new("p"),
+		ActiveTasks: []kmsg.TaskIDs{}, StandbyTasks: []kmsg.TaskIDs{}, WarmupTasks: []kmsg.TaskIDs{},
+		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
+			{SubtopologyID: "0", SourceTopics: []string{"source"}, StateChangelogTopics: []kmsg.TopicInfo{changelog}},
+		}},
+	}
+	client := c.client()
+	kit.Until(t, "the group has tried to create its topic", func() bool {
+		kadm.NewClient(client).FindGroupCoordinators(kit.Context(t), "g")
+		_, err := join.RequestWith(kit.Context(t), client.Broker(1))
+		c.must(err)
+		return strings.Contains(c.brokers[0].Log(), "cannot prepare the topics")
+	})
+	if log := c.brokers[0].Log(); !strings.Contains(log, "a group cannot restore a topic") {
+		t.Errorf("the setting has reached the controller:\n%s", log)
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // leaderPatience is how long the command waits for the leaders of a restored topic.
@@ -78,6 +79,7 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 			"If those are gone for good, gregor recover --bootstrap-server HOST:PORT shows what is left", r.Name, err)
 	}
 	s.say("Restored topic %s with %s.", r.Name, words.Count(t.Partitions, "partition"))
+	s.reportFewerReplicas(ctx, t, r.Name)
 	if len(t.Incomplete) > 0 {
 		s.say("Records are missing in %s.", partitionsText(t.Incomplete))
 	}
@@ -85,4 +87,23 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 		s.say("Start the brokers that have %s. Until then there is no leader.", partitionsText(t.Waiting))
 	}
 	return nil
+}
+
+// reportFewerReplicas says nothing if the topic cannot be described: it is back either way.
+func (s *session) reportFewerReplicas(ctx context.Context, t trash.Topic, name string) {
+	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
+	defer cancel()
+	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
+	resp, err := req.RequestWith(ctx, s.cluster)
+	if err != nil || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {
+		return
+	}
+	replicas := 0
+	for _, p := range resp.Topics[0].Partitions {
+		replicas += len(p.Replicas)
+	}
+	if replicas < t.Replicas {
+		s.say("It has %s instead of %d: brokers were unregistered, and no suitable one is left. Add replicas with kafka-reassign-partitions.",
+			words.Count(replicas, "replica"), t.Replicas)
+	}
 }

@@ -73,8 +73,9 @@ type markerDelivery struct {
 
 // marker is the marker for one partition. Without a partition, it is the notice that all markers are written.
 type marker struct {
-	of *markerDelivery
-	to TopicPartition
+	of      *markerDelivery
+	to      TopicPartition
+	topicID [16]byte // of the topic that had the name when the marker was routed; zero if it is not known
 }
 
 type brokerQueue struct {
@@ -123,7 +124,7 @@ func (s *sender) send(partition, epoch int32, m *Markers) {
 			x.remaining[p] = struct{}{}
 		}
 		for _, p := range m.Partitions {
-			s.route(marker{x, p})
+			s.route(marker{of: x, to: p})
 		}
 		if len(m.Partitions) == 0 {
 			s.report(x)
@@ -163,8 +164,10 @@ func (s *sender) close() {
 // route adds a marker to the queue of its broker. The caller must hold mu.
 func (s *sender) route(p marker) {
 	broker, exists := s.cluster.Leader(p.to)
+	trace := s.trace(p)
+	p.topicID = trace.Present
 	switch {
-	case s.awaitsTrash(p, exists):
+	case s.awaitsTrash(p, trace, exists):
 		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:
 		s.logger.Info("no transaction marker needed: the partition was deleted", "topic", p.to.Topic, "partition", p.to.Partition, "transactional_id", p.of.key.id)
@@ -231,9 +234,10 @@ func markersRequest(batch []marker) *kmsg.WriteTxnMarkersRequest {
 			req.Markers = append(req.Markers, m)
 		}
 		m := &req.Markers[i]
-		if n := len(m.Topics); n == 0 || m.Topics[n-1].Topic != p.to.Topic {
+		if n := len(m.Topics); n == 0 || m.Topics[n-1].Topic != p.to.Topic || MarkedTopicID(&m.Topics[n-1]) != p.topicID {
 			t := kmsg.NewWriteTxnMarkersRequestMarkerTopic()
 			t.Topic = p.to.Topic
+			MarkTopicID(&t, p.topicID)
 			m.Topics = append(m.Topics, t)
 		}
 		t := &m.Topics[len(m.Topics)-1]

@@ -233,6 +233,11 @@ func (b *builder) makeImage() error {
 		return err
 	}
 	records := append(b.keptRecords(), &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: producerID, HighestSchemas: b.base.SchemaIDs()})
+	trash, err := b.trashRecords()
+	if err != nil {
+		return err
+	}
+	records = append(records, trash...)
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		of, err := b.topicRecords(b.topics[name], h)
 		if err != nil {
@@ -258,6 +263,10 @@ func (b *builder) keptRecords() (records []metadata.Record) {
 	for v := range b.base.Records() {
 		switch r := v.Record.(type) {
 		case *metadata.RegisterBrokerRecord, *metadata.RegisterControllerRecord, *metadata.ProducerIdsRecord, *metadata.TopicRecord, *metadata.PartitionRecord:
+		case *metadata.NoOpRecord:
+			if len(r.TrashEntries)+len(r.TrashPartitions) == 0 {
+				records = append(records, r)
+			}
 		case *metadata.ConfigRecord:
 			if metadata.ConfigKind(r.ResourceType) != metadata.TopicConfig {
 				records = append(records, r)

@@ -2,8 +2,11 @@ package rebuild
 
 import (
 	"maps"
+	"math"
+	"slices"
 
 	"gregor/internal/metadata"
+	"gregor/internal/words"
 )
 
 // restoredFromTrash returns the present names of the topics that the base has in the trash, although a log shows a later leader. If they
@@ -33,4 +36,59 @@ func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 	}
 	b.topics[name] = t
 	b.change("Take topic %s (id %s) out of the trash with its settings and replicas, because the directories show that it was restored.", name, old.ID)
+}
+
+// trashRecords returns the trash of the result. If the cluster may have gone on after the base, a topic there may have been restored, and
+// may have been live until now. Such a one is held.
+func (b *builder) trashRecords() (records []metadata.Record, err error) {
+	if b.Chosen == nil {
+		return nil, nil
+	}
+	_, isOlder := b.evidenceOfLater()
+	var held []string
+	for t := range b.base.Trash() {
+		if b.nameOf(t.ID) != "" {
+			continue
+		}
+		if isOlder || len(b.Unseen) > 0 || slices.ContainsFunc(t.Partitions, b.hasUnseenReplica) {
+			t, err = b.hold(t)
+			if err != nil {
+				return nil, err
+			}
+			held = append(held, t.Name)
+		}
+		records = append(records, t.Records()...)
+	}
+	if len(held) > 0 {
+		b.change("Keep the deleted %s in the trash without a time limit, because the metadata may lack a later restore. "+
+			"Decide with gregor trash restore or gregor trash empty.", words.SomeNamed("topic", slices.Compact(held), 10))
+	}
+	return records, nil
+}
+
+func (b *builder) hasUnseenReplica(p *metadata.Partition) bool {
+	return slices.ContainsFunc(p.Departures, func(d metadata.Departure) bool { return !d.Unregistered && !b.seen[d.BrokerID] })
+}
+
+// hold also forgets what was known about the logs, and raises the epochs, as for any other topic.
+func (b *builder) hold(old *metadata.TrashedTopic) (*metadata.TrashedTopic, error) {
+	t := *old
+	t.Held, t.ExpiresMs, t.Partitions = true, math.MaxInt64, nil
+	for _, was := range old.Partitions {
+		epoch, err := epochs.above(int64(max(was.LeaderEpoch, was.PartitionEpoch)), b.NowMs)
+		if err != nil {
+			return nil, err
+		}
+		p := &metadata.Partition{
+			Replicas: was.Replicas, Adding: was.Adding, Removing: was.Removing, Dirs: was.Dirs, ISR: was.ISR,
+			Leader: metadata.NoLeader, LeaderEpoch: int32(epoch), PartitionEpoch: int32(epoch), RecoveryState: was.RecoveryState,
+			Comeback: &metadata.PartitionComeback{LeaderEpoch: int32(epoch), Pending: true, TxnEnds: was.Comeback.TxnEnds},
+		}
+		p.Comeback.DoubtEnds()
+		for _, d := range was.Departures {
+			p.Departures = append(p.Departures, metadata.Departure{BrokerID: d.BrokerID, Unregistered: d.Unregistered, EndOffset: -1, LastEpoch: -1})
+		}
+		t.Partitions = append(t.Partitions, p)
+	}
+	return &t, nil
 }

@@ -19,3 +19,18 @@ func TestATopicStaysInTheTrashUnlessALogShowsItsRestore(t *testing.T) {
 		}
 	}
 }
+
+func TestATopicIsHeldInTheTrashIfTheMetadataMayLackItsRestore(t *testing.T) {
+	id := idOf("orders")
+	backup := newHistory(2).with(1, 2000, topicRecords("orders", 2)...).with(1, 3000, &metadata.RemoveTopicRecord{TopicID: id, ExpiresMs: 9000})
+	for name, dirs := range map[string][]*Directory{
+		"is not seen":         nil,
+		"has gone on":         {dirOf(2, backup.with(1, 4000, noOps(5)...).mark())},
+		"confirms the backup": {dirOf(2, backup.mark())},
+	} {
+		trashed := mustRebuild(t, Settings{}, dirs, backup.copy("", Replaced)).Image.Trashed(id)
+		if want := name != "confirms the backup"; trashed.Held != want || (trashed.ExpiresMs > 9000) != want || trashed.Partition(0).Comeback.EndsLost != want {
+			t.Errorf("if the broker %s, the trash has %+v, want it held: %t", name, trashed, want)
+		}
+	}
+}

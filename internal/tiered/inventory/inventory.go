@@ -1,8 +1,10 @@
 package inventory
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -87,9 +89,19 @@ func Take(ctx context.Context, bucket *layout.Bucket) (*Inventory, error) {
 	return takeBelow(ctx, bucket, bucket.Prefix())
 }
 
-// OfPartition lists the objects of one partition.
-func OfPartition(ctx context.Context, bucket *layout.Bucket, p tiered.Partition) (*Inventory, error) {
-	return takeBelow(ctx, bucket, fmt.Sprintf("%s%d/", bucket.TopicPrefix(p.Topic, p.TopicID), p.Index))
+// OfPartition lists the segments of one partition under all names that its topic has had, by their first offsets.
+func OfPartition(ctx context.Context, bucket *layout.Bucket, p tiered.Partition, names []string) (*Inventory, error) {
+	all := &Inventory{byKey: map[Key]*Stored{}}
+	for _, name := range names {
+		part, err := takeBelow(ctx, bucket, fmt.Sprintf("%s%d/", bucket.TopicPrefix(name, p.TopicID), p.Index))
+		if err != nil {
+			return nil, err
+		}
+		all.Segments = append(all.Segments, part.Segments...)
+		maps.Copy(all.byKey, part.byKey)
+	}
+	slices.SortStableFunc(all.Segments, func(a, b *Stored) int { return cmp.Compare(a.First, b.First) })
+	return all, nil
 }
 
 func takeBelow(ctx context.Context, bucket *layout.Bucket, below string) (inv *Inventory, err error) {

@@ -60,7 +60,16 @@ func (a *attempt) list(ctx context.Context) (*inventory.Inventory, error) {
 	if err := a.takeSlot(ctx); err != nil {
 		return nil, err
 	}
-	return inventory.OfPartition(ctx, a.o.Bucket, a.name)
+	names := []string{a.name.Topic}
+	image := a.o.Image()
+	if topic := image.TopicByID(a.name.TopicID); topic != nil {
+		names = append(names, topic.Name) // see tiered.Partition.Unnamed
+	}
+	for _, stay := range image.StaysOf(a.name.TopicID) {
+		names = append(names, stay.Name)
+	}
+	slices.Sort(names)
+	return inventory.OfPartition(ctx, a.o.Bucket, a.name, slices.Compact(names))
 }
 
 // isStored reports whether the store serves a segment now.
