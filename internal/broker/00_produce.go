@@ -192,9 +192,6 @@ func (p *produceState) check(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReques
 	if protocol.IsInternal(part.Topic()) && p.request.ClientID != adminClientID {
 		return nil, nil, kerr.InvalidTopicException
 	}
-	if err := checkReserve(part, p.request.ClientID); err != nil {
-		return nil, nil, err
-	}
 	if len(p.openings) > 0 && batch.IsTransactional() && (p.openings[0].ProducerID != batch.ProducerID() || p.openings[0].ProducerEpoch != batch.ProducerEpoch()) {
 		return nil, nil, refused{kerr.InvalidProducerIDMapping, "Transactional records contained more than one producer ID"}
 	}

@@ -418,7 +418,6 @@ func (d *Dirs) options(dir *logDir, path string, key partitionKey, id [16]byte, 
 		Lowered:  func(*Log) error { return d.checkpointLowered(dir) },
 		Full:     func(_ *Log, err error) { d.logDiskFull(dir, err) },
 		Damaged:  func(l *Log) { d.noteDamaged(l) },
-		whyFull:  dir.whyFull,
 		Room:     d.spaceCheck(dir, key.topic),
 		Failed: func(l *Log, err error) {
 			if d.failsDir(dir, err) {

@@ -206,14 +206,6 @@ func (dir *logDir) whyFull() error {
 	return nil
 }
 
-// CheckSpace returns ErrNoSpace while the log's directory refuses the records of clients, also if its topic may use the reserve.
-func (l *Log) CheckSpace() error {
-	if l.o.whyFull == nil {
-		return nil
-	}
-	return l.o.whyFull()
-}
-
 // hasRoom returns an error if the log's directory refuses batches of an origin. It takes markers: no segment with an open transaction
 // is copied or compacted, and a marker counts only when the followers have it.
 func (l *Log) hasRoom(batches []byte, origin Origin) error {

@@ -70,8 +70,7 @@ type Options struct {
 
 	// Room returns an error if so many bytes of an origin must be refused, though the disk may not be full; nil:
 	// never.
-	Room    func(bytes int, origin Origin) error
-	whyFull func() error // see CheckSpace
+	Room func(bytes int, origin Origin) error
 
 	// Damaged is called each time that damaged records are found; may be nil. It must return at once.
 	Damaged func(l *Log)

@@ -3,17 +3,16 @@ package node
 import (
 	"bytes"
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/config"
+	"gregor/internal/health"
 	"gregor/internal/log/vfs"
 	"gregor/internal/logging"
 	"gregor/internal/metadata"
@@ -69,16 +68,19 @@ func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T
 	used.Store(1<<30 - 5<<20)
 	must(second.Close(kit.Context(t)))
 	second = start(secondDisk, secondProps)
+	isFull := func(p health.Problem) bool { return p.Kind == health.DiskFull }
 	for _, n := range []*Node{first, second} {
-		kit.Until(t, "the disk is full", func() bool { return n.storage.dirs.Get("events", 0).CheckSpace() != nil })
+		kit.Until(t, "the disk is full", func() bool {
+			return n.storage.dirs.Get("events", 0) != nil && slices.ContainsFunc(n.problems.Problems(), isFull)
+		})
 	}
 	storeWorks.Store(true)
 	for _, n := range []*Node{first, second} {
 		kit.Until(t, "the copied segments have left the disk", func() bool { return n.storage.dirs.Get("events", 0).LocalStartOffset() == 3 })
 	}
-	once := kit.Client(t, first.Addr(""), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0))
+	once := kit.Client(t, first.Addr(""), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.ClientID("ops"))
 	err = once.ProduceSync(kit.Context(t), &kgo.Record{Topic: metadata.RemoteLogTopic}).FirstErr()
-	if !errors.Is(err, kerr.KafkaStorageError) {
-		t.Errorf("a producer that writes into the reserve gets %v, want KAFKA_STORAGE_ERROR", err)
+	if err != nil {
+		t.Errorf("a tool with a client id of its own cannot write to the catalog: %v", err)
 	}
 }
