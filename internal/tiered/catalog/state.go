@@ -151,7 +151,7 @@ func (p *partitionState) update(s tiered.Segment) error {
 		p.remove(&e)
 		return nil
 	}
-	if e.state == tiered.CopyFinished && s.State == tiered.DeleteStarted {
+	if e.state == tiered.CopyFinished && s.State == tiered.DeleteStarted && !p.isReplaced(&e) {
 		p.noteDeletion(&e)
 	}
 	p.count(&e, -1)
@@ -179,6 +179,24 @@ func (p *partitionState) remove(e *entry) {
 func (p *partitionState) count(e *entry, sign int) {
 	p.counts[e.state] += sign
 	p.bytes[e.state] += int64(sign) * int64(e.size)
+}
+
+// isReplaced reports whether other finished segments have all records of one. Its deletion then gives up no record, and says nothing
+// about earlier ones: a leader deletes a lost copy after it has made a new one.
+func (p *partitionState) isReplaced(e *entry) bool {
+	var room [1]log.EpochStart
+	own := Lineage{Epochs: e.epochs(&room), Start: e.first, End: e.last + 1}
+	end := e.first
+	p.reaching(e.first, func(other *entry) bool {
+		if other.first > end {
+			return false
+		}
+		if other.state == tiered.CopyFinished && other.id != e.id {
+			end = max(end, own.validEndOf(other))
+		}
+		return end <= e.last
+	})
+	return end > e.last
 }
 
 // noteDeletion remembers how far each epoch of a finished segment reached.

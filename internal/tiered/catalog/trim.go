@@ -85,7 +85,7 @@ func (n *Needs) Apply(offset int64, r Record) {
 		p.mark = offset
 	case s.State == tiered.DeleteFinished:
 		delete(p.added, s.ID)
-	case s.State == tiered.DeleteStarted && before.State == tiered.CopyFinished:
+	case s.State == tiered.DeleteStarted && before.State == tiered.CopyFinished && !n.state.partitions[s.Partition].isReplaced(new(entryOf(before))):
 		p.noteDeletion(deletedSegment{epoch: before.Epochs[len(before.Epochs)-1].Epoch, last: before.Last, added: p.added[s.ID]})
 	}
 }

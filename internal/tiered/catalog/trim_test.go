@@ -59,3 +59,18 @@ func TestAReaderOfATrimmedTopicKnowsTheSame(t *testing.T) {
 		t.Errorf("only %d records are not needed", trimmed)
 	}
 }
+
+func TestTheLastDeletionStaysNeededAfterALaterCopyWasReplaced(t *testing.T) {
+	var needs Needs
+	for i, s := range []tiered.Segment{segment(1, 0, 9, 0, 0), segment(2, 10, 19, 0, 10), segment(3, 10, 19, 0, 10)} {
+		s.State = tiered.CopyStarted
+		needs.Apply(int64(i), Record{Kind: AddSegment, Segment: s})
+		last := []tiered.State{tiered.DeleteFinished, tiered.CopyFinished, tiered.DeleteFinished}[i]
+		for s.State = tiered.CopyFinished; s.State <= last; s.State++ {
+			needs.Apply(int64(i), Record{Kind: UpdateSegment, Segment: s})
+		}
+	}
+	if got := needs.First(); got != 0 {
+		t.Errorf("the first needed batch is %d, want 0", got)
+	}
+}

@@ -116,3 +116,22 @@ func TestDeletionsCountForALogWhoseStartIsOlderThanItsEpochs(t *testing.T) {
 		t.Errorf("deleted below %d, which would give up a finished segment; want 10", got)
 	}
 }
+
+func TestACopyThatWasReplacedDoesNotCountAsDeleted(t *testing.T) {
+	lost := segment(1, 10, 19, 0, 10)
+	for name, c := range map[string]struct {
+		others []tiered.Segment
+		want   int64
+	}{
+		"by one copy":        {others: []tiered.Segment{segment(2, 10, 19, 0, 10)}},
+		"by two":             {others: []tiered.Segment{segment(2, 5, 14, 0, 5), segment(3, 15, 24, 0, 15)}},
+		"only in part":       {[]tiered.Segment{segment(2, 15, 24, 0, 15)}, 20},
+		"by another lineage": {[]tiered.Segment{segment(2, 10, 19, 1, 10)}, 20},
+	} {
+		state := finished(t, append(c.others, lost)...)
+		update(t, state, lost, tiered.DeleteStarted, tiered.DeleteFinished)
+		if got := state.View(orders).DeletedEnd(Lineage{Epochs: epochs(0, 0), End: 100}); got != c.want {
+			t.Errorf("%s: deleted below %d, want %d", name, got, c.want)
+		}
+	}
+}
