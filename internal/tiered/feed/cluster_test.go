@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
@@ -52,6 +53,7 @@ type cluster struct {
 	created  []kmsg.CreateTopicsRequestTopic
 	refuse   *kerr.Error // the creation
 	lose     int         // the answers to so many Produce requests
+	latency  time.Duration
 }
 
 type topicLog struct {
@@ -240,7 +242,11 @@ type leader struct {
 func (l leader) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	l.mu.Lock()
 	l.requests[kmsg.Key(req.Key())]++
+	latency := l.latency
 	l.mu.Unlock()
+	if latency > 0 && !clock.Sleep(ctx, latency) {
+		return nil, ctx.Err()
+	}
 	switch req := req.(type) {
 	case *kmsg.ProduceRequest:
 		return l.produce(req.Topics[0].Partitions[0])

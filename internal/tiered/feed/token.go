@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/record"
+	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -37,6 +38,20 @@ func (f *Feed) NewToken(ctx context.Context) (catalog.Token, error) {
 			return catalog.Token{}, err
 		}
 	}
+}
+
+// CommitPending returns when View has all records of a partition that had reached the topic before the call, also those that were not
+// committed yet. It commits a token after them.
+func (f *Feed) CommitPending(ctx context.Context, p tiered.Partition) error {
+	topic := f.topic()
+	if topic == nil {
+		return ErrNotLoaded
+	}
+	ctx, cancel := f.withTimeout(ctx)
+	defer cancel()
+	n := int32(len(topic.Partitions))
+	_, err := f.writeToken(ctx, catalog.PartitionFor(p, n), n)
+	return err
 }
 
 func (f *Feed) writeToken(ctx context.Context, home, n int32) (catalog.Token, error) {

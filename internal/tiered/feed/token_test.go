@@ -29,3 +29,15 @@ func TestATokenIsFoundByAllBrokersAndChangesNothing(t *testing.T) {
 		c.expectProblems(one)
 	})
 }
+
+func TestPendingRecordsAreCommittedByARecordBehindThem(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		b := c.start(1)
+		c.locked(func() { c.logs[home].add(0) })
+		c.must(b.CommitPending(t.Context(), orders))
+		c.expect(b, 0)
+		if end := c.logs[home].end; end != 2 {
+			t.Errorf("the partition with the segment ends at %d, want 2", end)
+		}
+	})
+}

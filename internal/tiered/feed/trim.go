@@ -17,6 +17,8 @@ import (
 const (
 	firstTrim    = time.Hour
 	trimInterval = 24 * time.Hour
+	// trimTimeout limits the trim of one partition, which reads all of it.
+	trimTimeout = time.Hour
 	// trimAge is the age below which no record is trimmed. All readers that run have long read the older ones.
 	trimAge = 30 * 24 * time.Hour
 	// minTrimRecords is the least that is worth a trim, which writes a record itself.
@@ -51,13 +53,18 @@ func (f *Feed) KeepTrimmed(ctx context.Context, o TrimOptions) {
 }
 
 func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
-	ctx, cancel := f.withTimeout(ctx)
+	ctx, stop := f.untilClosed(ctx)
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, trimTimeout)
 	defer cancel()
 	token, isAllowed := o.Allow(ctx)
 	if !isAllowed {
 		return nil
 	}
 	p := catalog.TokenPartition(home, n)
+	if err := f.Reachable(p); err != nil {
+		return err
+	}
 	at, err := f.awaitLeader(ctx, p)
 	if err != nil {
 		return err

@@ -99,3 +99,16 @@ func TestABrokerThatHasMissedTrimmedDeletionsForgetsTheirSegments(t *testing.T) 
 		}
 	})
 }
+
+func TestATrimMayTakeLongerThanOneRequest(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		b := c.start(1)
+		c.change(func() { c.logs[home].addExpired(0, 300) })
+		b.o.Timeout = requestTimeout
+		c.change(func() { c.latency = b.o.Timeout / 3 })
+		err := b.trim(t.Context(), c.trimOptions(tokenElsewhere, true), home, testPartitions)
+		if got := c.logs[home].start; got != 1196 {
+			t.Errorf("the topic starts at %d (%v), want 1196", got, err)
+		}
+	})
+}
