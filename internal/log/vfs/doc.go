@@ -36,7 +36,7 @@
 //	probe*.go    whether a lock is held, without taking it
 //	owner.go     the content of a lock file
 //	private.go   files that only their owner may read
-//	identity*.go what tells a file from its copies
+//	identity*.go what tells a file from its copies; origin*.go: also after changes and restarts
 //	disk*.go     syncing a whole disk
 //	pieces*.go   syncing and removing a large file without holding up the disk
 //	os*.go       the operating system's file system

@@ -34,6 +34,8 @@ type memNode struct {
 	mod time.Time
 	id  memID // see Identity; zero until somebody asks
 
+	firstID memID // see Origin; it outlasts a crash
+
 	// A file: data holds the bytes up to the last one written, size may be larger; what is between reads as zeros.
 	data, syncedData []byte
 	size, syncedSize int64
@@ -121,7 +123,7 @@ func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode)
 	if s := seen[n]; s != nil {
 		return s
 	}
-	s := &memNode{dir: n.dir, mod: n.mod}
+	s := &memNode{dir: n.dir, mod: n.mod, firstID: n.firstID}
 	seen[n] = s
 	if n.dir {
 		s.entries, s.syncedEntries = map[string]*memNode{}, map[string]*memNode{}
@@ -636,13 +638,18 @@ type fileInfo struct {
 	mod  time.Time
 	dir  bool
 	id   memID
+
+	firstID memID
 }
 
 func memInfo(name string, n *memNode) fs.FileInfo {
 	if n.id == 0 {
 		n.id = memID(rand.Uint64())
 	}
-	return fileInfo{name: name, size: n.size, mod: n.mod, dir: n.dir, id: n.id}
+	if n.firstID == 0 {
+		n.firstID = n.id
+	}
+	return fileInfo{name: name, size: n.size, mod: n.mod, dir: n.dir, id: n.id, firstID: n.firstID}
 }
 
 func (i fileInfo) Name() string       { return i.name }

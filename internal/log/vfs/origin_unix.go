@@ -1,0 +1,17 @@
+//go:build unix
+
+package vfs
+
+import (
+	"errors"
+	"io/fs"
+	"syscall"
+)
+
+func osOrigin(name string, info fs.FileInfo) (Origin, error) {
+	st, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return Origin{}, pathError("stat", name, errors.ErrUnsupported)
+	}
+	return Origin{Inode: st.Ino, BornNs: bornNs(name)}, nil
+}
