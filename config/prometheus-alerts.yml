@@ -492,8 +492,8 @@ groups:
         for: 0s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: The remote store has gone on without this cluster, so the broker only reads there, and keeps its local segments."
-          description: "That is right for a copy of a cluster that is still in use. If older directories were put back, or __remote_log_metadata has lost records, stop all copies and run gregor tiered claim. It shows what a takeover costs, and the options for it."
+          summary: "{{ $labels.instance }}: This cluster is a copy, or the remote store has gone on without it, so the broker only reads there, and keeps its local segments."
+          description: "That is right for a copy of a cluster that is still in use. If the cluster has moved, a backup was put back, or __remote_log_metadata has lost records, stop all copies and run gregor tiered claim. It shows what a takeover costs, and the options for it."
       - alert: RemoteBackupFailing
         expr: gregor_problems{kind="remote_backup_failing"} > 0
         for: 0s

@@ -156,6 +156,8 @@ func (d *Dirs) retired(l removedLog) {
 	case l.note.Reason == reasonTrash:
 		d.slog.Info("log moved to the trash", "topic", l.Topic, "partition", l.Partition, "dir", l.retired)
 		d.rememberStray(strayKey{l.topicID, l.Partition}, strayOf(l.dir, l.retired, *l.note))
+	case l.note.Reason == ReasonAwaitsCopies:
+		d.slog.Info("log is kept until the remote store has shown its copies", "topic", l.Topic, "partition", l.Partition, "dir", l.retired)
 	case l.note.ComesBack:
 		d.slog.Info("log marked as stray", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "remove_with", RemoveSetAsideCommand)
 		if l.topicID != [16]byte{} {

@@ -10,7 +10,6 @@ import (
 type remotePart struct {
 	copied atomic.Int64 // see SetCopied; changed with mu held
 	due    atomic.Int64 // see DueEnd
-	lost   atomic.Bool  // see SetCopyLost
 
 	// possible says that the log may start below its first segment, now or later. confirmed says that this is more than a suspicion.
 	// Both are changed with mu held. See remote_start.go.
@@ -78,9 +77,3 @@ func (l *Log) SetCopied(end int64, lastEpoch int32) {
 
 // Copied is the offset below which every local record is known to be in the remote tier; -1 if nothing is known.
 func (l *Log) Copied() int64 { return l.remote.copied.Load() }
-
-// SetCopyLost says whether the last look at the store has missed a copy of local records. The leader may have deleted its own.
-func (l *Log) SetCopyLost(lost bool) { l.remote.lost.Store(lost) }
-
-// CopyLost reports whether this log may be the last that has some records: see SetCopyLost.
-func (l *Log) CopyLost() bool { return l.remote.lost.Load() }

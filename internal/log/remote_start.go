@@ -212,7 +212,6 @@ func (l *Log) tieringChanged(switched bool) {
 	defer l.mu.Unlock()
 	if switched {
 		l.remote.copied.Store(-1)
-		l.remote.lost.Store(false)
 	}
 	if l.usable() == nil {
 		// After a temporary error the next check of the retention tries again. Any other takes the log offline.

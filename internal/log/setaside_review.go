@@ -21,6 +21,8 @@ type AsideRule struct {
 
 	// Other brokers have all committed records of a stray log whose last record has a leader epoch from MovedFrom to below MovedTo.
 	MovedFrom, MovedTo int32
+	// Copies is nil without tiered storage. Else those brokers count on the store for some of the records.
+	Copies RemoteCopies
 }
 
 // AsideRules returns the present rule for a partition. It is called on any goroutine, and must not wait.
@@ -31,12 +33,16 @@ type asideReview struct {
 	rules    atomic.Pointer[AsideRules]
 	requests atomic.Int64             // not yet served; whoever raises it from 0 starts the reviews
 	known    map[string]*asideRecords // by path; only the running review uses it
+	awaited  []awaitedCopies          // the same
+	looking  atomic.Bool              // see lookAtCopies
 }
 
 // asideRecords is what the reviews have read of a directory, so that they need not read it again.
 type asideRecords struct {
 	summary  *summary
 	newestMs int64 // some record is at least so new
+
+	copiesSeen atomic.Bool
 }
 
 // ReviewSetAside removes the set-aside data that the rules give up: soon, and then at each check of the retention. It does not wait.
@@ -78,6 +84,8 @@ func (d *Dirs) review(dir *logDir) {
 		}
 	}
 	dir.aside.known = known
+	d.lookAtCopies(dir, dir.aside.awaited)
+	dir.aside.awaited = nil
 }
 
 func (d *Dirs) reviewOne(dir *logDir, path string, known *asideRecords) error {
@@ -94,7 +102,15 @@ func (d *Dirs) reviewOne(dir *logDir, path string, known *asideRecords) error {
 	}
 	rules := *dir.aside.rules.Load()
 	rule := rules(id, note.Partition)
-	why, err := d.whyNeedless(path, note, rule, known)
+	isReplaced, err := d.isReplaced(path, note, rule, known)
+	if err != nil {
+		return err
+	}
+	if isReplaced && rule.Copies != nil && !known.copiesSeen.Load() {
+		dir.aside.awaited = append(dir.aside.awaited, awaitedCopies{strayKey{id, note.Partition}, rule.Copies, known})
+		isReplaced = false
+	}
+	why, err := d.whyNeedless(path, isReplaced, rule, known)
 	if err != nil || why == "" || rules(id, note.Partition) != rule { // reading the records may have taken long
 		return err
 	}
@@ -124,22 +140,31 @@ func (d *Dirs) forgetStray(key strayKey, path string) {
 	}
 }
 
+// isReplaced reports whether the present replicas, with their remote part, have all committed records of a directory.
+func (d *Dirs) isReplaced(path string, note asideNote, rule AsideRule, known *asideRecords) (bool, error) {
+	awaitsCopies := note.Reason == ReasonAwaitsCopies && rule.Copies != nil
+	mayBeMoved := note.ComesBack && rule.MovedFrom < rule.MovedTo
+	if !awaitsCopies && !mayBeMoved {
+		return false, nil
+	}
+	if known.summary == nil {
+		s, err := summarize(d.fs, path)
+		if err != nil {
+			return false, err
+		}
+		known.summary = &s
+	}
+	s := known.summary
+	return awaitsCopies || s.bytes == 0 || rule.MovedFrom <= s.lastEpoch && s.lastEpoch < rule.MovedTo, nil
+}
+
 // whyNeedless says why a directory may be removed, or returns "".
-func (d *Dirs) whyNeedless(path string, note asideNote, rule AsideRule, known *asideRecords) (string, error) {
+func (d *Dirs) whyNeedless(path string, isReplaced bool, rule AsideRule, known *asideRecords) (string, error) {
 	if rule.Deleted {
 		return "the topic was deleted", nil
 	}
-	if note.ComesBack && rule.MovedFrom < rule.MovedTo {
-		if known.summary == nil {
-			s, err := summarize(d.fs, path)
-			if err != nil {
-				return "", err
-			}
-			known.summary = &s
-		}
-		if s := known.summary; s.bytes == 0 || rule.MovedFrom <= s.lastEpoch && s.lastEpoch < rule.MovedTo {
-			return "the replica was moved to other brokers", nil
-		}
+	if isReplaced {
+		return "the replica was moved to other brokers, or copied again", nil
 	}
 	keepFromMs := d.o.Clock().UnixMilli() - rule.RetentionMs
 	if !rule.Expires || known.newestMs >= keepFromMs {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/log"
+	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
 	"gregor/internal/settings"
@@ -147,18 +149,21 @@ func (n *Node) feedOptions(plugins *config.Values) feed.Options {
 }
 
 func (n *Node) guardOptions(p *tieredParts) owner.Options {
+	self := n.ownProcess()
 	evidence := &owner.Evidence{
 		Bucket:         n.tiering.bucket,
 		Catalog:        p.feed,
 		Image:          n.tiering.image.Load,
 		Broker:         n.NodeID(),
+		Files:          self.Files,
+		AwaitMetadata:  n.awaitMetadata,
 		BackupInterval: settings.BackupInterval(n.live.Load()),
 	}
 	return owner.Options{
 		Store:      n.tiering.Store,
 		Prefix:     n.tiering.Layout.Prefix,
 		Cluster:    n.owningCluster,
-		Self:       n.ownProcess(),
+		Self:       self,
 		Registered: n.tiering.isRegistered,
 		Tokens:     p.feed,
 		MayClaim:   evidence.MayClaim,
@@ -172,11 +177,29 @@ func (n *Node) guardOptions(p *tieredParts) owner.Options {
 
 // ownProcess returns who this process is for the store.
 func (n *Node) ownProcess() owner.Process {
-	self := owner.Process{Broker: n.NodeID(), Incarnation: n.broker.registration.Incarnation()}
+	self := owner.Process{Broker: n.NodeID(), Incarnation: n.broker.registration.Incarnation(), Files: n.ownFiles()}
 	if b := n.Image().Broker(self.Broker); b != nil && len(b.Endpoints) > 0 {
 		self.Address = fmt.Sprint(b.Endpoints[0].Host, ":", b.Endpoints[0].Port)
 	}
 	return self
+}
+
+// originsTimeout is how long a disk that has just begun to hang may delay the start.
+const originsTimeout = 10 * time.Second
+
+// ownFiles returns what tells the log directories from their copies.
+func (n *Node) ownFiles() owner.Files {
+	var all []vfs.Origin
+	for _, dir := range n.onlineDirs() {
+		found := make(chan []vfs.Origin, 1)
+		go func() { found <- log.Origins(n.disk, dir) }()
+		select {
+		case origins := <-found:
+			all = append(all, origins...)
+		case <-time.After(originsTimeout):
+		}
+	}
+	return owner.FilesOf(all...)
 }
 
 func (t *tiering) isRegistered(p owner.Process) bool {
@@ -218,6 +241,7 @@ func (n *Node) taskOptions(p *tieredParts, plugins *config.Values) tasks.Options
 	o.TopicDeleted = func(id metadata.UUID) bool { return t.image.Load().WasDeleted(id) }
 	o.OwnerSince = p.guard.OwnerSince
 	o.LateDeletions = func(id tiered.Partition) tasks.LateDeletions { return lateDeletions(t.image.Load(), id) }
+	o.CommitPending = p.feed.CommitPending
 	o.AwaitMetadata = n.awaitMetadata
 	o.AbortUploads = func(ctx context.Context, before time.Time) (int, error) {
 		return t.Store.AbortUploads(ctx, t.Layout.Prefix, before)

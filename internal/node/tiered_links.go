@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/config"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/replica"
@@ -60,6 +61,28 @@ func (t *tiering) LostEnd(ctx context.Context, l *log.Log, epochs []log.EpochSta
 		return 0, errTieringNotStarted
 	}
 	return p.reader.LostEnd(ctx, tiered.PartitionOf(l), catalog.Lineage{Epochs: epochs, Start: from, End: end})
+}
+
+// CheckCopies implements [replica.Tier].
+func (t *tiering) CheckCopies(ctx context.Context, topicID [16]byte, partition int32, from, end int64) error {
+	image := t.image.Load()
+	if image == nil {
+		return errTieringNotStarted
+	}
+	topic := image.TopicByID(topicID)
+	if topic == nil {
+		return errors.New("the topic does not exist")
+	}
+	settings := image.Config(metadata.TopicConfig, topic.Name)
+	if !config.IsTiered(settings) || image.Topic(tiered.MetadataTopic) == nil {
+		return nil
+	}
+	p := t.running()
+	if p == nil {
+		return errTieringNotStarted
+	}
+	id := tiered.Partition{Topic: metadata.RemoteName(topic.Name, settings), TopicID: topicID, Index: partition}
+	return p.reader.CheckCopies(ctx, id, from, end)
 }
 
 // lateDeletions knows the brokers that write notices by deletion.protection, which came with the same release.

@@ -64,3 +64,9 @@ func Find(ctx context.Context, store Store, key string) (Object, error) {
 	}
 	return Object{}, ErrNotFound
 }
+
+// LacksConditions reports whether earlier calls of Swap have shown that a store cannot make them atomic.
+func LacksConditions(store Store) bool {
+	s, ok := store.(interface{ LacksConditions() bool })
+	return ok && s.LacksConditions()
+}

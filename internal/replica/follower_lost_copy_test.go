@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -33,19 +34,41 @@ func TestNewReplicaSkipsNoRecordWhoseCopyIsLost(t *testing.T) {
 	w.wantOffsets(2, 0, 4, w.partition(1, "t").Log().EndOffset())
 }
 
-func TestReplicaThatIsMovedAwaySetsAsideRecordsWhoseCopyIsLost(t *testing.T) {
-	for _, isLost := range []bool{false, true} {
-		w := tieredWorld(t)
-		w.addBroker(2, "/d")
-		w.fillTo(1, 3)
-		w.settle()
-		w.partition(2, "t").Log().SetCopyLost(isLost)
-		move := elect("t", 1, 1)
-		move.Replicas = []int32{1}
-		w.publish(move)
-		if aside := w.brokers[2].setAside(); (len(aside) == 1) != isLost {
-			t.Errorf("a copy is lost: %t; set aside: %+v", isLost, aside)
-		}
+func TestReplicaThatIsMovedAwayStaysUntilItsCopiesAreSeen(t *testing.T) {
+	for name, c := range map[string]struct {
+		tier   fakeTier
+		isAway bool
+		kept   int
+	}{
+		"all copies exist":                       {},
+		"a copy is lost":                         {tier: fakeTier{lostEnd: 2}, kept: 1},
+		"a copy is lost, and the broker is away": {tier: fakeTier{lostEnd: 2}, isAway: true, kept: 1},
+		"the store is down":                      {tier: fakeTier{err: errors.New("down")}, kept: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := tieredWorld(t)
+			w.addBroker(2, "/d")
+			w.fillTo(1, 3)
+			w.settle()
+			*w.tier = c.tier
+			b := w.brokers[2]
+			move := elect("t", 1, 1)
+			move.Replicas = []int32{1}
+			if c.isAway {
+				w.stop(2)
+				w.publish(move)
+			} else {
+				w.publish(move)
+				b.wantSetAside(c.kept)
+				w.stop(2)
+			}
+			b.start()
+			b.passYears()
+			b.wantSetAside(c.kept)
+			*w.tier = fakeTier{}
+			b.passYears()
+			b.wantSetAside(0)
+		})
 	}
 }
 

@@ -206,17 +206,24 @@ func (f *follower) skipsCopiedRecords(at position) bool {
 	return at.start == at.offset && m.o.Tier != nil && c != nil && c.Tiering.Enabled && m.fetching().FromLastTiered && !f.skipsNothing.Load()
 }
 
-// setLastCopiesAside sets aside the logs of replicas that were moved away, if they have kept records whose copies are lost. The new
-// replicas have only what was on the leader's disk. It returns the other names.
+// mayHaveLastCopies reports whether the other replicas may have left some records of a log to the store.
+func (m *Manager) mayHaveLastCopies(l *log.Log) bool {
+	return m.o.Tier != nil && l.Config().Tiering.Enabled && l.EndOffset() > l.LocalStartOffset()
+}
+
+// deleteAfterLook removes a log, and keeps its files until the store has shown their copies.
+func (m *Manager) deleteAfterLook(name log.Name) error {
+	defer m.reviewSetAside()
+	return m.o.Dirs.SetAside(name, log.ReasonAwaitsCopies)
+}
+
+// setLastCopiesAside takes the tiered logs of replicas that were moved away, and returns the other names.
 func (m *Manager) setLastCopiesAside(removed []log.Name) (others []log.Name) {
 	for _, name := range removed {
 		l := m.o.Dirs.Get(name.Topic, name.Partition)
-		if l == nil || !l.CopyLost() || m.current.Load().TopicByID(l.TopicID()) == nil {
+		if l == nil || !m.mayHaveLastCopies(l) || m.current.Load().TopicByID(l.TopicID()) == nil {
 			others = append(others, name)
-			continue
-		}
-		err := m.o.Dirs.SetAside(name, "the replica was moved away, and the remote store had lost copies of its records")
-		if err != nil {
+		} else if err := m.deleteAfterLook(name); err != nil {
 			m.logger.Error("cannot delete logs", "error", err.Error())
 		}
 	}

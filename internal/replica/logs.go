@@ -150,7 +150,7 @@ func (m *Manager) deleteRemoved(gone []log.Name, fromSnapshot bool) {
 		m.markAsStray(gone)
 		return
 	}
-	if err := m.o.Dirs.Delete(gone...); err != nil {
+	if err := m.o.Dirs.Delete(m.setLastCopiesAside(gone)...); err != nil {
 		m.logger.Error("cannot delete logs", "error", err.Error())
 	}
 }

@@ -152,7 +152,7 @@ func (m *Manager) addRemovals(r *round, removed []*step, image *metadata.Image, 
 			for _, s := range group {
 				m.remove(s.p)
 			}
-			m.deleteRemoved(m.setLastCopiesAside(names), fromSnapshot)
+			m.deleteRemoved(names, fromSnapshot)
 		}, names...)
 	}
 }

@@ -346,8 +346,10 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 	old := p.log.Load()
 	m.offline(p)
 	var err error
-	if old == nil || old.Unconfirmed() || old.CopyLost() {
+	if old == nil || old.Unconfirmed() {
 		err = m.o.Dirs.SetAside(p.name(), "the log was damaged, and the replica was copied again from another one")
+	} else if m.mayHaveLastCopies(old) {
+		err = m.deleteAfterLook(p.name())
 	} else {
 		err = m.o.Dirs.Delete(p.name())
 	}

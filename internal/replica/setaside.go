@@ -38,6 +38,7 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 	if t.Partitions[partition].IsComingBack() {
 		return rule
 	}
+	rule.Copies = m.o.Tier
 	// A log is a prefix of the log of the leader that wrote its last record. If all elections since then were clean, the present leader
 	// has what was committed of it. This broker's replica must also have been removed since: restored metadata may only lack it.
 	if mp := t.Partitions[partition]; mp.Leader != metadata.NoLeader && !mp.IsReplica(m.o.NodeID) {

@@ -24,6 +24,7 @@ type Tier interface {
 	// LostEnd looks at the copies of the records between two offsets, which have the given leader epochs. It returns the offset after
 	// the last record whose copy is lost; 0 if there is none.
 	LostEnd(ctx context.Context, l *log.Log, epochs []log.EpochStart, from, end int64) (int64, error)
+	log.RemoteCopies
 	// Newest returns the newest record of any lineage that is known to be copied; offset -1 if there is none. It never waits.
 	Newest(topic string, id metadata.UUID, index int32) (offset int64, epoch int32, err error)
 }

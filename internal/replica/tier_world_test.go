@@ -45,6 +45,14 @@ func (t *fakeTier) LostEnd(_ context.Context, _ *log.Log, _ []log.EpochStart, fr
 	return 0, t.err
 }
 
+func (t *fakeTier) CheckCopies(ctx context.Context, _ [16]byte, _ int32, from, end int64) error {
+	lost, err := t.LostEnd(ctx, nil, nil, from, end)
+	if lost > 0 {
+		return errSkippedCopyLost
+	}
+	return err
+}
+
 // deleteCopied applies the local retention as if all copies had just been seen.
 func deleteCopied(l *log.Log) (int, error) {
 	return l.DeleteSeen(log.SeenCopies{End: l.Copied(), LastEpoch: l.EpochForOffset(l.Copied() - 1), Until: time.Now().Add(time.Hour)})

@@ -66,6 +66,8 @@ func (t *fakeTier) LostEnd(context.Context, *log.Log, []log.EpochStart, int64, i
 	return 0, errors.New("this broker does not follow")
 }
 
+func (t *fakeTier) CheckCopies(context.Context, [16]byte, int32, int64, int64) error { return nil }
+
 // withRemoteRecords gives t0 the remote records 0-2 and the local records 3-4.
 func withRemoteRecords(t *testing.T, test func(f *fixture)) {
 	withBroker(t, func(f *fixture) {

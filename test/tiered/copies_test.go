@@ -57,3 +57,33 @@ func TestCopyOfTheDirectoriesOnlyReadsUntilItTakesOver(t *testing.T) {
 	old.tiered(t, 0, "check --delete-orphans --execute --older-than 0s --earlier-generations", "Deleted")
 	putBack.wantRecordsFrom(0)
 }
+
+func TestColdCopyThatStartsFirstDeletesNothingAndARenamedFolderGoesOn(t *testing.T) {
+	onlyOurs(t)
+	original := startSingle(t, store{dir: t.TempDir()})
+	p := original.newTopic(t, "events", onlyFirst)
+	p.offload()
+	must(t, original.broker(1).Stop())
+
+	copied := startCopy(t, original.store, original.copyDirs(t))
+	copied.tool(t, "topics", "--delete", "--topic", p.name)
+	verdict := kit.AwaitMatch(t, copied.broker(1).Log, "are copies or new|the remote store works")[0]
+	if verdict != "are copies or new" {
+		t.Fatal("the copy has become the owner")
+	}
+	copied.tiered(t, 1, "claim --own-topics --execute", "has deleted topic events")
+
+	renamed := filepath.Join(t.TempDir(), "renamed")
+	must(t, os.Rename(original.broker(1).Dir, renamed))
+	original = startCopy(t, original.store, renamed)
+	p = p.in(original, someSegments)
+	p.offload()
+	must(t, original.broker(1).Stop())
+
+	moved := startCopy(t, original.store, original.copyDirs(t))
+	moved.tiered(t, 1, "claim", "claim --own-topics --execute")
+	moved.tiered(t, 0, "claim --own-topics --execute", "now owns the prefix")
+	p = p.in(moved, 2*someSegments)
+	p.offload()
+	p.wantRecordsFrom(0)
+}

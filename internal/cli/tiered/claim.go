@@ -12,7 +12,7 @@ const forceHelp = "Take the prefix over even if its owner still runs. That clust
 func buildClaim(f *tool.Flags) tool.Action {
 	f.About = "Shows which cluster may write below the prefix, and gives that right to this cluster with --execute. It restores nothing.\n" +
 		"Brokers claim an unused prefix by themselves. This command is for one that another cluster has used, or whose objects are lost,\n" +
-		"and for a cluster that is behind its store because older directories were put back."
+		"and for a cluster that runs on copies of its directories, because it has moved or a backup was put back."
 	f.Examples = []string{
 		"gregor tiered claim --bootstrap-server localhost:9092",
 		"gregor tiered claim --bootstrap-server localhost:9092 --execute",

@@ -65,7 +65,7 @@ func (s *start) prepareStore() error {
 	if !s.tiered.Seen() {
 		return nil
 	}
-	return os.MkdirAll(s.store(), 0o755)
+	return createPrivateStore(s.store())
 }
 
 // copyStore syncs the copy, because the user may remove the old store at once.

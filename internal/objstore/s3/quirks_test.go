@@ -34,7 +34,7 @@ func TestSwapsWorkWithEachFormOfIfMatch(t *testing.T) {
 					t.Errorf("%+v: a swap of an old version gives %v", c, err)
 				}
 			}
-			if atomic := time.Since(began) < settleTime; atomic != (c.quoted || c.bare) {
+			if atomic := time.Since(began) < settleTime; atomic != (c.quoted || c.bare) || atomic == objstore.LacksConditions(s) {
 				t.Errorf("%+v: the swaps have used conditions: %v", c, atomic)
 			}
 		})

@@ -34,6 +34,9 @@ func (s *store) Swap(ctx context.Context, key string, content []byte, version st
 	return s.describe("writing", key, s.swap(ctx, key, bytes.Clone(content), version))
 }
 
+// LacksConditions is for [objstore.LacksConditions].
+func (s *store) LacksConditions() bool { return s.conditions.Load() == conditionsMissing }
+
 // swap is atomic if the server enforces conditions. The first call finds that out: it compares the version itself, and then writes
 // under a condition that cannot hold. A server that stores the object anyway has done what was wanted, and is not trusted again.
 //

@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -109,17 +110,18 @@ func (c *Check) DeleteOrphans(ctx context.Context) error {
 	return nil
 }
 
-// challengeOwner makes checkOwner fail if the cluster is a copy that was taken a moment ago. Its orphans are the original's newest segments.
+// challengeOwner fails, or makes checkOwner fail, if the cluster is a copy. Its orphans are the original's newest segments.
 func (c *Check) challengeOwner(ctx context.Context) error {
-	var answer owner.Answer
-	err := inventory.Retry(ctx, func() (err error) {
-		answer, err = owner.Challenge(ctx, c.bucket.Store(), c.Prefix)
+	var refusal error
+	err := inventory.Retry(ctx, func() error {
+		err := owner.RequireMove(ctx, c.bucket.Store(), c.Prefix)
+		if errors.Is(err, owner.ErrStuck) || errors.Is(err, owner.ErrSilent) {
+			refusal = err
+			return nil
+		}
 		return err
 	})
-	if answer == owner.Stuck {
-		return owner.ErrStuck
-	}
-	return err
+	return errors.Join(err, refusal)
 }
 
 func (c *Check) delete(ctx context.Context, orphans []*Orphan) error {

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
+	"gregor/test/kit"
 )
 
 func must(t *testing.T, err error) {
@@ -63,5 +64,19 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 		if deleted := len(check.Orphans) > 0 && check.Orphans[0].Kept == ""; deleted != c.deleted {
 			t.Errorf("%s: the orphans are %+v, want one to be deleted: %v", c.name, check.Orphans, c.deleted)
 		}
+	}
+}
+
+func TestNoOrphanIsDeletedUnlessAWriterAnswers(t *testing.T) {
+	for _, token := range []catalog.Token{{}, {ID: metadata.UUID{1}}} { // of an older release, and after a rollback to it
+		kit.Bubble(t, func(t *testing.T) {
+			store := objstore.NewMemory()
+			_, err := owner.Replace(t.Context(), store, "", owner.Claim{}, owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, token)
+			must(t, err)
+			check := &Check{bucket: layout.New(store, layout.Options{}), Report: Report{Orphans: []Orphan{{}}}}
+			if err := check.DeleteOrphans(t.Context()); !errors.Is(err, owner.ErrSilent) {
+				t.Errorf("the deletion gives %v, want ErrSilent", err)
+			}
+		})
 	}
 }

@@ -33,6 +33,7 @@ type admission struct {
 	owned Cluster // who this cluster was when the process last was a writer
 
 	silence         silence
+	failedReadings  int
 	draft           draft
 	applications    int
 	nextApplication time.Time
@@ -48,13 +49,15 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 		claim, err := Read(ctx, g.Store, g.Prefix)
 		g.admission.silence.noteReading(began, err)
 		if err != nil {
+			g.admission.failedReadings++
 			return claim, began, err
 		}
 		// Only reading tells whether a write has failed: its answer may have been lost.
 		if writeErr != nil && claim.Version == replaced {
+			g.dropBallast(ctx)
 			return claim, began, writeErr
 		}
-		if g.mayWrite(claim, cluster) && len(claim.applicants) == 0 {
+		if g.mayWrite(claim, cluster) && !claim.HasApplicants() {
 			g.admission = admission{past: WasWriter, owned: cluster}
 			return claim, began, nil
 		}
@@ -146,16 +149,16 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 		if !slices.Contains(claim.applicants, g.Self) {
 			a.silence.restart()
 			if time.Now().Before(a.nextApplication) {
-				return Claim{}, g.notAdmittedError()
+				return Claim{}, g.notAdmittedError(claim)
 			}
 			return claim.withApplicant(g.Self), nil
 		}
 	}
 	if !a.silence.hasLasted(subject, claim.waitOf(g.Self)) {
-		return Claim{}, g.notAdmittedError()
+		return Claim{}, g.notAdmittedError(claim)
 	}
 	if g.MayResume != nil {
-		if err := g.MayResume(ctx, claim); err != nil {
+		if err := g.MayResume(ctx, claim, a.failedReadings); err != nil {
 			return Claim{}, err
 		}
 	}
@@ -164,23 +167,24 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 
 // waitOf returns how long a process waits before it replaces the writers.
 func (c Claim) waitOf(p Process) time.Duration {
-	if len(c.writers) == 0 {
+	if !c.HadWriters() {
 		return c.Lease // a tool has written the claim, and the former owner's readings must expire
 	}
 	var wait time.Duration
 	if c.HasWriters() {
 		wait = answerTime(c.Lease)
 	}
-	// Nothing tells a cluster that has moved from a copy of a stopped one. But if both start, the one at the old address shall win.
+	// Nothing tells the volumes of a stopped cluster from their snapshots. But if both start, the one at the old address shall win.
 	if !slices.ContainsFunc(c.writers, func(w Process) bool { return w.Address == p.Address }) {
 		wait += 2 * answerTime(c.Lease)
 	}
 	return wait
 }
 
-func (g *Guard) notAdmittedError() error {
-	if g.admission.applications > harmlessRefusals {
-		return fmt.Errorf("%w: the brokers that %s in %s lists still run, and do not know this one", ErrBehind, g.Prefix+ClaimName, g.Store)
+func (g *Guard) notAdmittedError(claim Claim) error {
+	if g.admission.applications > harmlessRefusals && claim.HasWriters() {
+		return fmt.Errorf("%w: %s in %s lists %s; if one of them is of this cluster and cut off from the controllers, reconnect or stop it",
+			errNotAdmitted, g.Prefix+ClaimName, g.Store, claim.describeWriters())
 	}
 	return ErrWaiting
 }

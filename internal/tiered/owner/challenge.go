@@ -52,6 +52,29 @@ func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer
 	return awaitAnswer(ctx, store, prefix, before, self)
 }
 
+// ErrSilent is the error for the answer Silent.
+var ErrSilent = errors.New("no broker answers as a writer in the store, so this cluster may be a copy. " +
+	"See gregor doctor; if all brokers run an older release, use the gregor tiered check of that release")
+
+// RequireMove returns nil after a Challenge with the answer Moved. Silence proves nothing: the original may be stopped, or run an older
+// release. Brokers that have just started get some time to become writers.
+func RequireMove(ctx context.Context, store objstore.Store, prefix string) error {
+	deadline := time.Now().Add(answerTime(DefaultLease))
+	for {
+		answer, err := Challenge(ctx, store, prefix)
+		switch {
+		case err != nil || answer == Moved:
+			return err
+		case answer == Stuck:
+			return ErrStuck
+		case time.Now().After(deadline):
+			return ErrSilent
+		case !clock.Sleep(ctx, firstPause):
+			return ctx.Err()
+		}
+	}
+}
+
 // challengeTries is how often a tool tries to add its application while others change the claim.
 const challengeTries = 10
 

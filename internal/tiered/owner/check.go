@@ -39,12 +39,15 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 			g.Board.Set(health.RemoteStoreUnusable, "", err.Error())
 			if logged.IsZero() || time.Since(logged) >= logging.LimitInterval {
 				logged = time.Now()
-				g.Log.Error("the remote store cannot be used, so all records stay on the local disks; check its address, the bucket and the credentials",
+				g.Log.Error("the remote store cannot be used, so all records stay on the local disks; check its address, bucket, credentials and free space",
 					"error", err)
 			}
 		}
 		if err == nil {
 			g.Log.Info("the remote store works", "store", g.Store.String(), "prefix", g.Prefix)
+			if objstore.LacksConditions(g.Store) {
+				g.Log.Warn("the remote store ignores or refuses conditional writes, so two clusters that claim the prefix at once can both write for a few seconds")
+			}
 			return
 		}
 		if !clock.Sleep(ctx, pause) {

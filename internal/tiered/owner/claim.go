@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/metadata"
@@ -43,6 +44,8 @@ var (
 	ErrBehind error = &specialError{ErrNotOwner, "the store has gone on without this cluster, which is a copy, or has lost its newest state"}
 	// ErrWaiting is an ErrNotYet that ends by itself.
 	ErrWaiting error = &specialError{ErrNotYet, "this broker waits to see whether other brokers with the ids of its cluster use the store"}
+
+	errNotAdmitted error = &specialError{ErrBehind, "the brokers that write to the store do not know this one, which may be a copy"}
 )
 
 // specialError is a case of another error, with a text of its own.
@@ -91,6 +94,7 @@ type Process struct {
 	Broker      int32
 	Incarnation metadata.UUID // of its registration
 	Address     string        // one that it advertises
+	Files       Files
 
 	stopped bool // it was a writer
 }
@@ -98,6 +102,22 @@ type Process struct {
 // HasWriters reports whether a process may still write.
 func (c Claim) HasWriters() bool {
 	return slices.ContainsFunc(c.writers, func(p Process) bool { return !p.stopped })
+}
+
+// HadWriters reports whether a process has become a writer since a tool or an older release wrote the claim.
+func (c Claim) HadWriters() bool { return len(c.writers) > 0 }
+
+// HasApplicants reports whether a process waits for the answer of the writers.
+func (c Claim) HasApplicants() bool { return len(c.applicants) > 0 }
+
+func (c Claim) describeWriters() string {
+	var names []string
+	for _, p := range c.writers {
+		if !p.stopped {
+			names = append(names, fmt.Sprintf("broker %d at %s", p.Broker, p.Address))
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 // HasAllBrokersOf reports whether the last process of each registered broker is a writer, or was one until it stopped.

@@ -49,6 +49,7 @@ func TestACopyThatReadsTheCatalogOfTheOriginalNeverWrites(t *testing.T) {
 		g := original.copyTo("copy").guard(2)
 		g.Tokens = &original.tokens
 		original.run(g).wantNoWritesFor(5 * time.Minute)
+		wantProblem(t, g, health.RemoteClusterBehind, "broker 1 at original:1")
 		one.wantAfter(0, nil)
 	})
 }
@@ -191,6 +192,8 @@ func TestAChallengeTellsWhetherWritersRunAndLeavesCopiesBehind(t *testing.T) {
 
 // withoutConditions swaps as package s3 does where the server ignores conditions.
 type withoutConditions struct{ *objstore.Memory }
+
+func (withoutConditions) LacksConditions() bool { return true }
 
 func (s withoutConditions) Swap(ctx context.Context, key string, content []byte, version string) error {
 	if _, current, _ := s.Load(ctx, key); current != version {

@@ -44,6 +44,9 @@ type Evidence struct {
 	Catalog Catalog
 	Image   func() *metadata.Image
 	Broker  int32
+	Files   Files // of this process
+	// AwaitMetadata returns when Image is current. It fails on a broker that is cut off from the controllers.
+	AwaitMetadata func(context.Context) error
 	// BackupInterval is how often this broker writes its backup.
 	BackupInterval time.Duration
 
@@ -93,17 +96,24 @@ func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (ha
 }
 
 // MayResume is for [Options].
-func (e *Evidence) MayResume(ctx context.Context, claim Claim) error {
+func (e *Evidence) MayResume(ctx context.Context, claim Claim, failedReadings int) error {
 	if claim.Token.IsZero() {
-		return e.checkOlderRelease(ctx, claim)
+		return e.checkOlderRelease(ctx, claim, failedReadings)
 	}
-	if len(claim.writers) == 0 {
-		return nil // the operator has decided
+	if !claim.HadWriters() {
+		// The operator has decided. But a first writer with stale metadata would refuse the other brokers.
+		if err := e.AwaitMetadata(ctx); err != nil {
+			return fmt.Errorf("%w: this broker does not reach the controllers: %v", ErrNotYet, err)
+		}
+		return nil
+	}
+	if err := e.checkFiles(ctx, claim); err != nil {
+		return err
 	}
 	if err := e.checkStoreIsCurrent(ctx, claim); err != nil {
 		return err
 	}
-	return e.checkOlderRelease(ctx, claim)
+	return e.checkOlderRelease(ctx, claim, failedReadings)
 }
 
 // checkStoreIsCurrent returns ErrOtherStore for an old copy of the bucket. The catalog has its token too, and the writers are silent

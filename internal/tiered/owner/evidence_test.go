@@ -1,8 +1,10 @@
 package owner
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -27,11 +29,14 @@ type scene struct {
 	*site
 	bucket *layout.Bucket
 	known  stateCatalog
+	files  Files
+	image  *metadata.Image // may be nil
+	cutOff error           // from the controllers
 }
 
 func newScene(t *testing.T) *scene {
 	s := &site{t: t, store: objstore.NewMemory()}
-	return &scene{site: s, bucket: layout.New(s.store, layout.Options{Prefix: "p/"})}
+	return &scene{site: s, files: "12.500 13.600", bucket: layout.New(s.store, layout.Options{Prefix: "p/"})}
 }
 
 func segmentAt(i int64) tiered.Segment {
@@ -66,8 +71,11 @@ func (s *scene) backUp(c Cluster) { s.put(c.Key("p/", "broker-1.json.gz")) }
 
 func (s *scene) start() broker {
 	e := &Evidence{Bucket: s.bucket, Catalog: &s.known, Broker: 1, BackupInterval: 30 * time.Second}
-	e.Image = func() *metadata.Image { return metadata.NewImage("same") }
+	e.Image = func() *metadata.Image { return cmp.Or(s.image, metadata.NewImage("same")) }
+	e.AwaitMetadata = func(context.Context) error { return s.cutOff }
+	e.Files = s.files
 	g := s.guard(1)
+	g.Self.Files = s.files
 	g.MayClaim = e.MayClaim
 	g.MayResume = e.MayResume
 	return s.run(g)
@@ -158,8 +166,9 @@ func TestAnOldCopyOfTheBucketIsNotTakenOver(t *testing.T) {
 	})
 }
 
+const olderClaim = `{"version": 1, "cluster_id": "same", "metadata_topic_id": "AAEAAAAAAAAAAAAAAAAAAA", "lease_ms": 5000}`
+
 func TestACopyOfAClusterOfAnOlderReleaseIsRecognized(t *testing.T) {
-	const olderClaim = `{"version": 1, "cluster_id": "same", "metadata_topic_id": "AAEAAAAAAAAAAAAAAAAAAA", "lease_ms": 5000}`
 	for _, c := range []struct {
 		name                      string
 		rolledBack, hasMore, runs bool // of the original
@@ -193,4 +202,111 @@ func TestACopyOfAClusterOfAnOlderReleaseIsRecognized(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOnlyTheBackupsOfThisClustersOlderBrokersMayGoOn(t *testing.T) {
+	for isFenced, want := range map[bool]error{true: ErrBehind, false: nil} {
+		withSegment(t, func(t *testing.T, s *scene) {
+			delta := metadata.NewDelta(metadata.NewImage("same"))
+			if err := delta.Apply(&metadata.RegisterBrokerRecord{BrokerID: 2, Fenced: isFenced}); err != nil {
+				t.Fatal(err)
+			}
+			s.image = delta.Image(1, 0)
+			s.store.SetBytes("p/"+ClaimName, []byte(olderClaim))
+			s.backUp(first)
+			b := s.start()
+			for range 3 {
+				s.put(first.Key("p/", "broker-2.json.gz"))
+				time.Sleep(30 * time.Second)
+			}
+			b.wantAfter(0, want)
+		})
+	}
+}
+
+func TestAnOutageOfTheStoreDoesNotCountAsTheSilenceOfAnOlderRelease(t *testing.T) {
+	for _, outage := range []time.Duration{time.Second, time.Minute} {
+		withSegment(t, func(t *testing.T, s *scene) {
+			s.store.SetBytes("p/"+ClaimName, []byte(olderClaim))
+			s.backUp(first)
+			b := s.start()
+			time.Sleep(DefaultLease + 29*time.Second)
+			s.store.SetDown(objstore.ErrDown)
+			time.Sleep(outage)
+			s.store.SetDown(nil)
+			b.wantNoWritesFor(30 * time.Second)
+			b.wantAfter(time.Minute, nil)
+		})
+	}
+}
+
+func TestOnlyTheFilesOfAFormerWriterResumeByThemselves(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		files    Files
+		isMarked bool
+		want     error
+	}{
+		{name: "a copy", files: "20.700 21.700", want: ErrCopiedFiles},
+		{name: "a copy on a new volume with the same inodes", files: "12.700 13.700", want: ErrCopiedFiles},
+		{name: "a copy with a store of its own", files: "20.700", isMarked: true},
+		{name: "the volume at another address", files: "12.500 13.600"},
+		{name: "a machine that tells no times", files: "12.0 13.0"},
+		{name: "one file or disk was replaced", files: "20.700 13.600"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			for _, end := range []func(broker){broker.stop, func(b broker) { b.crash() }} {
+				withSegment(t, func(t *testing.T, s *scene) {
+					one := s.start()
+					one.wantAfter(time.Minute, nil)
+					end(one)
+					if c.isMarked {
+						s.put("p/" + AnyDirectoriesName)
+					}
+					elsewhere := &scene{site: s.copyTo("elsewhere"), bucket: s.bucket, files: c.files}
+					elsewhere.start().wantAfter(10*time.Minute, c.want)
+					if c.want != nil {
+						s.start().wantAfter(answerTime(DefaultLease)+time.Second, nil)
+					}
+				})
+			}
+		})
+	}
+}
+
+func TestAWriterAdmitsABrokerWithNewDisksForGood(t *testing.T) {
+	withSegment(t, func(t *testing.T, s *scene) {
+		two := s.site.start(2)
+		two.wantAfter(time.Minute, nil)
+		two.stop()
+		one := s.start()
+		one.wantAfter(time.Minute, ErrCopiedFiles)
+		two = s.site.start(2)
+		one.wantAfter(time.Minute, nil)
+		two.crash()
+		one.crash()
+		s.start().wantAfter(time.Minute, nil)
+	})
+}
+
+func TestFilesThatAreYoungerThanTheLastBackupOfAnOlderReleaseAreACopy(t *testing.T) {
+	withSegment(t, func(t *testing.T, s *scene) {
+		s.store.SetBytes("p/"+ClaimName, []byte(olderClaim))
+		s.backUp(first)
+		time.Sleep(2 * time.Second)
+		copied := &scene{site: s.copyTo(s.host), bucket: s.bucket, files: Files(fmt.Sprint("12.", time.Now().UnixNano()))}
+		copied.start().wantAfter(10*time.Minute, ErrCopiedFiles)
+		s.start().wantAfter(time.Minute, nil)
+	})
+}
+
+func TestABrokerWithoutControllersIsNotTheFirstWriterAfterATakeover(t *testing.T) {
+	withSegment(t, func(t *testing.T, s *scene) {
+		token, _ := s.tokens.NewToken(t.Context())
+		if _, err := Replace(t.Context(), s.store, "p/", Claim{}, first, token); err != nil {
+			t.Fatal(err)
+		}
+		s.cutOff = errors.New("no controller")
+		s.start().wantAfter(time.Minute, ErrNotYet)
+	})
 }

@@ -38,6 +38,7 @@ type storedProcess struct {
 	Broker      int32    `json:"broker"`
 	Incarnation storedID `json:"incarnation"`
 	Address     string   `json:"address,omitempty"`
+	Files       Files    `json:"files,omitempty"`
 	Stopped     bool     `json:"stopped,omitempty"`
 }
 
@@ -70,14 +71,14 @@ func (c Claim) encode() []byte {
 
 func encodeProcesses(list []Process) (stored []storedProcess) {
 	for _, p := range list {
-		stored = append(stored, storedProcess{p.Broker, storedID(p.Incarnation), p.Address, p.stopped})
+		stored = append(stored, storedProcess{p.Broker, storedID(p.Incarnation), p.Address, p.Files, p.stopped})
 	}
 	return stored
 }
 
 func decodeProcesses(stored []storedProcess) (list []Process) {
 	for _, p := range stored {
-		list = append(list, Process{p.Broker, metadata.UUID(p.Incarnation), p.Address, p.Stopped})
+		list = append(list, Process{p.Broker, metadata.UUID(p.Incarnation), p.Address, p.Files, p.Stopped})
 	}
 	return list
 }

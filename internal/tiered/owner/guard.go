@@ -41,7 +41,8 @@ type Options struct {
 	// MayClaim returns why a free prefix must not be claimed, and else whether it has segments: see [Evidence]. With nil it always is.
 	MayClaim func(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error)
 	// MayResume returns why this process must not replace writers that have stopped: see [Evidence]. It may be nil.
-	MayResume func(ctx context.Context, claim Claim) error
+	// failedReadings rises whenever the store is found to be down.
+	MayResume func(ctx context.Context, claim Claim, failedReadings int) error
 	// Needed reports whether a topic has tiered storage. With nil one always has.
 	Needed func() bool
 	Lease  time.Duration // how long a reading of the claim is trusted; 0 is DefaultLease
@@ -58,6 +59,7 @@ type Guard struct {
 	problem    health.Kind   // the one that is reported; the same
 	last       atomic.Pointer[verdict]
 	moveWanted chan struct{}
+	hasBallast atomic.Bool
 }
 
 // verdict is the result of one reading of the claim.
@@ -83,7 +85,10 @@ func New(o Options) *Guard {
 // Run checks the store, answers applicants and moves the token, until ctx ends. Without it, others take this process for dead.
 func (g *Guard) Run(ctx context.Context) {
 	var running sync.WaitGroup
-	running.Go(func() { g.checkUntilPassed(ctx) })
+	running.Go(func() {
+		g.checkUntilPassed(ctx)
+		g.keepBallast(ctx)
+	})
 	running.Go(func() { g.moveTokens(ctx) })
 	for ctx.Err() == nil {
 		err := g.Allow(ctx) // it reports by itself

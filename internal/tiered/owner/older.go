@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/objstore"
@@ -22,6 +24,8 @@ const (
 	listedSegments = 1000
 	// longestBackupWait limits the wait for the next backup of an older release.
 	longestBackupWait = 2 * time.Minute
+	// fencingTime is how long the metadata of a copy shows the brokers of the original as running, with the default session.
+	fencingTime = 10 * time.Second
 )
 
 // olderWatch is what a process has seen of an older release while the claim had one version.
@@ -29,14 +33,15 @@ type olderWatch struct {
 	version  string
 	compared bool  // the store has no newer segments
 	behind   error // it lasts until a tool replaces the claim
-	backup   time.Time
-	backups  int // how many different ones it has seen
-	until    time.Time
+
+	backups map[int32]time.Time // by broker, at the last listing
+	changes map[int32]int       // how often each has changed while no broker of this cluster could have written it
+	silence silence
 }
 
 func (e *Evidence) watchOf(version string) *olderWatch {
 	if e.older.version != version {
-		e.older = olderWatch{version: version}
+		e.older = olderWatch{version: version, changes: map[int32]int{}}
 	}
 	return &e.older
 }
@@ -64,41 +69,88 @@ func (e *Evidence) compareOnce(ctx context.Context, version string) error {
 	return err
 }
 
-// checkOlderRelease returns nil unless an older release has gone on in the store without this cluster, or still writes the backup of this
-// broker. This process writes none before it is a writer.
-func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim) error {
+// checkOlderRelease returns nil unless an older release has gone on in the store without this cluster, or still writes backups that are
+// not this cluster's.
+func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim, failedReadings int) error {
 	w := e.watchOf(claim.Version)
 	if w.behind != nil {
 		return w.behind
 	}
-	key := claim.Cluster.Key(e.Bucket.Prefix(), fmt.Sprintf("broker-%d.json.gz", e.Broker))
-	backup, err := modified(ctx, e.Bucket.Store(), key)
+	last, err := e.watchBackups(ctx, w, claim.Cluster)
 	if err != nil {
+		w.silence.restart()
 		return err
 	}
 	if !claim.Token.IsZero() {
 		// Only a backup that is newer than the claim can be from a release that was rolled back to.
 		claimed, err := modified(ctx, e.Bucket.Store(), e.Bucket.Prefix()+ClaimName)
-		if err != nil || !backup.After(claimed) {
+		if err != nil || !last.After(claimed) {
 			return err
 		}
 	}
-	err = e.compareOnce(ctx, claim.Version)
-	if err != nil {
+	if err := e.compareOnce(ctx, claim.Version); err != nil {
 		return err
 	}
-	if !backup.Equal(w.backup) {
-		w.backup = backup
-		w.backups++
-		w.until = time.Now().Add(min(e.BackupInterval*3/2+time.Second, longestBackupWait))
+	if err := e.checkSilence(w, failedReadings); err != nil {
+		return err
 	}
-	// The second one may be the last request of this broker's former process, which has arrived late.
-	if w.backups > 2 {
-		w.behind = fmt.Errorf("%w: another broker with the id %d keeps writing %s in %s; if it has stopped for good, restart this one",
-			ErrBehind, e.Broker, key, e.Bucket.Store())
-		return w.behind
+	return e.checkAgeOfFiles(ctx, last)
+}
+
+// runsOlderRelease reports whether another broker of this cluster writes its backup without being a writer.
+func (e *Evidence) runsOlderRelease(broker int32) bool {
+	b := e.Image().Broker(broker)
+	return broker != e.Broker && b != nil && !b.Fenced && !b.HonoursProtection()
+}
+
+// watchBackups lists the backups of all brokers, because some of the original's may be down. It returns the time of the newest.
+func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Cluster) (last time.Time, err error) {
+	began := cmp.Or(w.silence.lastRead, time.Now()) // a slow reading of the claim extends the wait too
+	prefix := cluster.Key(e.Bucket.Prefix(), "broker-")
+	backups := map[int32]time.Time{}
+	for object, err := range e.Bucket.Store().List(ctx, prefix) {
+		if err != nil {
+			return last, fmt.Errorf("listing %s: %w", e.Bucket.Store(), err)
+		}
+		var broker int32
+		if _, err := fmt.Sscanf(strings.TrimPrefix(object.Key, prefix), "%d.json.gz", &broker); err == nil {
+			backups[broker] = object.Modified
+		}
 	}
-	if time.Now().Before(w.until) {
+	for broker, written := range backups {
+		if e.runsOlderRelease(broker) {
+			delete(w.changes, broker)
+		} else if w.backups != nil && !written.Equal(w.backups[broker]) {
+			w.changes[broker]++
+			w.silence.restart()
+		}
+		if written.After(last) {
+			last = written
+		}
+	}
+	w.backups = backups
+	w.silence.noteReading(began, nil)
+	return last, nil
+}
+
+// checkSilence returns nil when a running original would have written a backup. That may have failed in an outage of the store, however
+// short, so the wait begins again after one.
+func (e *Evidence) checkSilence(w *olderWatch, failedReadings int) error {
+	if len(w.backups) == 0 {
+		return nil
+	}
+	wait := e.BackupInterval*3/2 + time.Second
+	for _, broker := range slices.Sorted(maps.Keys(w.backups)) {
+		// One change may be the last request of a broker that has stopped.
+		if w.changes[broker] > 1 {
+			return fmt.Errorf("%w: a broker with the id %d that does not run in this cluster keeps writing its backup in %s; "+
+				"if it has stopped for good, restart this one", ErrBehind, broker, e.Bucket.Store())
+		}
+		if e.runsOlderRelease(broker) {
+			wait = max(wait, e.BackupInterval+fencingTime)
+		}
+	}
+	if !w.silence.hasLasted(fmt.Sprint("the backups since failure ", failedReadings), min(wait, longestBackupWait)) {
 		return ErrWaiting
 	}
 	return nil

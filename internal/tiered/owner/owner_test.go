@@ -3,8 +3,10 @@ package owner
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -124,7 +126,7 @@ func TestTheCheckAtTheStartNamesTheCauseUntilItPasses(t *testing.T) {
 		time.Sleep(time.Minute)
 		requests := store.Count()
 		time.Sleep(time.Hour)
-		if len(g.Board.Problems()) > 0 || time.Duration(store.Count()-requests) > time.Hour/DefaultLease || len(store.Keys("")) != 1 {
+		if len(g.Board.Problems()) > 0 || time.Duration(store.Count()-requests) > time.Hour/DefaultLease || len(store.Keys("")) != 2 {
 			t.Errorf("afterwards there are the problems %v, %d requests and the keys %q", g.Board.Problems(), store.Count()-requests, store.Keys(""))
 		}
 	})
@@ -143,6 +145,43 @@ func TestTheCheckAtTheStartTriesWhatATakeoverNeeds(t *testing.T) {
 			t.Errorf("with a store that refuses each %s the check gives %v", op, err)
 		}
 	}
+}
+
+func TestTheCheckAtTheStartNamesAStoreWithoutConditions(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		for want, store := range []objstore.Store{objstore.NewMemory(), withoutConditions{objstore.NewMemory()}} {
+			var logged kit.Buffer
+			g := guardOf(store, first, 0)
+			g.Log = slog.New(slog.NewTextHandler(&logged, nil))
+			g.checkUntilPassed(t.Context())
+			if strings.Count(logged.String(), "conditional writes") != want {
+				t.Errorf("with %T the log is %q", store, logged.String())
+			}
+		}
+	})
+}
+
+func TestABrokerBecomesAWriterInAFullStore(t *testing.T) {
+	withOriginal(t, func(t *testing.T, original *site, one broker) {
+		for range 2 {
+			one.crash()
+			if _, found := original.store.Bytes("p/" + ballastName); !found {
+				t.Fatal("the store has no ballast")
+			}
+			var hasRoom atomic.Bool
+			original.store.SetFaults(func(r objstore.Request) objstore.Fault {
+				if r.Op == objstore.OpDelete && r.Key == "p/"+ballastName {
+					hasRoom.Store(true)
+				}
+				if (r.Op == objstore.OpSwap || r.Op == objstore.OpPut) && !hasRoom.Load() {
+					return objstore.Fault{Err: errors.New("no space left")}
+				}
+				return objstore.Fault{}
+			})
+			one = original.start(1)
+			one.wantAfter(time.Minute, nil)
+		}
+	})
 }
 
 func FuzzClaim(f *testing.F) {

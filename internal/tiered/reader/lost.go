@@ -2,6 +2,7 @@ package reader
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 
@@ -10,7 +11,7 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// concurrentLooks is how many copies one call of LostEnd looks at together.
+// concurrentLooks is how many copies one call looks at together.
 const concurrentLooks = 4
 
 // LostEnd looks at the copies of the records of a lineage. It returns the offset after the last record whose copy the catalog lists and
@@ -37,6 +38,26 @@ func (r *Reader) LostEnd(ctx context.Context, p tiered.Partition, lineage catalo
 		}
 	}
 	return 0, nil
+}
+
+// CheckCopies returns nil if the store has all finished segments with records between two offsets, of whatever lineage.
+func (r *Reader) CheckCopies(ctx context.Context, p tiered.Partition, from, end int64) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(r.ctx, cancel)()
+
+	view, err := r.currentView(ctx, p)
+	if err != nil {
+		return err
+	}
+	isNeedless := func(s tiered.Segment) bool { return s.State != tiered.CopyFinished || s.First >= end }
+	copies := slices.DeleteFunc(slices.Collect(view.Reaching(from)), isNeedless)
+	for group := range slices.Chunk(copies, concurrentLooks) {
+		if err := errors.Join(r.lookAt(ctx, group)...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *Reader) lookAt(ctx context.Context, copies []tiered.Segment) []error {

@@ -46,6 +46,11 @@ func TestLostEndFindsTheLastCopyOfARangeThatTheStoreLacks(t *testing.T) {
 					w.t.Errorf("%+v: got %d, %v", c, got, err)
 				}
 			}
+			for from, isLost := range map[int64]bool{0: true, 3: true, 4: false} {
+				if err := w.reader.CheckCopies(w.t.Context(), l.partition, from, 16); (err != nil) != isLost {
+					w.t.Errorf("the check of the copies from offset %d on gives %v", from, err)
+				}
+			}
 		})
 	}
 }

@@ -31,8 +31,8 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 	}
 	p := r.place()
 	before, err := p.ownership(ctx)
-	if err == nil && before.Ours && o.Execute {
-		before, err = p.confirm(ctx, o.Force)
+	if err == nil && before.Ours {
+		before, err = p.confirm(ctx, before, o)
 	}
 	if err != nil {
 		return before, err
@@ -52,23 +52,46 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 	return before, err
 }
 
-// confirm is for a cluster whose catalog has the token. It may still be a fresh copy, or its brokers may hold back for a reason that only
-// the operator can overrule. So unless writers run and move the token, the claim is written anew.
-func (p place) confirm(ctx context.Context, force bool) (Ownership, error) {
+// confirm is for a cluster whose catalog has the token. It may still be a copy, or its brokers may hold back for a reason that only
+// the operator can overrule. So unless writers run and move the token, it must take the prefix over like a cluster that is behind.
+func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOptions) (Ownership, error) {
+	claim := before.Claim
+	switch {
+	case claim.Token.IsZero() && options.Force:
+		return p.disown(ctx, claim)
+	case !claim.HadWriters():
+		return before, nil // a tool has just written it, or brokers of an older release, which do not answer
+	case !options.Execute && (!claim.HasWriters() || claim.HasApplicants()):
+		return p.disown(ctx, claim)
+	case !options.Execute:
+		return before, nil
+	}
 	answer, err := p.challenge(ctx)
-	if err != nil {
-		return Ownership{}, err
+	switch {
+	case err != nil:
+		return before, err
+	case answer == owner.Stuck && !options.Force:
+		return before, fmt.Errorf("%w. Stop them first, or add --force", owner.ErrStuck)
+	case answer != owner.Moved:
+		return p.disown(ctx, claim)
 	}
 	o, err := p.ownership(ctx)
-	switch {
-	case err != nil || !o.Ours || answer == owner.Moved:
-		return o, err
-	case o.Claim.Token.IsZero() && !force:
-		return o, nil // brokers of an older release do not answer, and may be those of the original
-	case answer == owner.Stuck && !force:
-		return o, fmt.Errorf("%w. Stop them first, or add --force", owner.ErrStuck)
+	if err == nil && o.Ours && options.Force {
+		err = p.writeClaim(ctx, o.Claim) // the writer may be cut off from the controllers, and refuse the other brokers
 	}
-	return o, p.writeClaim(ctx, o.Claim)
+	return o, err
+}
+
+// disown makes the cluster count as behind until a tool has replaced a claim.
+func (p *place) disown(ctx context.Context, old owner.Claim) (Ownership, error) {
+	check := p.check
+	p.check = func(ctx context.Context, claim owner.Claim) error {
+		if claim.Since.Equal(old.Since) {
+			return owner.ErrBehind
+		}
+		return check(ctx, claim)
+	}
+	return p.ownership(ctx)
 }
 
 func (r *restorer) obstaclesToClaim(ctx context.Context, o ClaimOptions, isBehind bool) ([]string, error) {

@@ -100,6 +100,7 @@ func (b *broker) start(change ...func(*Options)) {
 		Broker: b.id, Catalog: b, Bucket: b, Guard: b, Board: b.board,
 		Replicas:      b.listReplicas,
 		TopicExists:   b.c.topicExists,
+		CommitPending: func(ctx context.Context, _ tiered.Partition) error { return b.at(ctx, "CommitPending") },
 		AwaitMetadata: func(ctx context.Context) error { return b.at(ctx, "AwaitMetadata") },
 	}
 	for _, f := range change {

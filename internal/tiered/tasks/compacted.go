@@ -16,33 +16,42 @@ func hasCopiesAfterGap(f facts, copied int64) bool {
 	return false
 }
 
-// adoptEpochs closes such a gap if it has no records, and the replicas only differ in the leader epochs that they give its offsets. The copy
-// of the next record has all epochs of the broker that made it. To pass over the gap would not do: this replica must read there when it leads.
-func (t *Tasks) adoptEpochs(ctx context.Context, p *partition, l *log.Log, f facts, copied int64) error {
+// closeGap returns an error for a follower whose local retention stays stuck at such a gap. A leader copies what is missing.
+func (t *Tasks) closeGap(ctx context.Context, p *partition, l *log.Log, f facts, copied int64) error {
 	if !hasCopiesAfterGap(f, copied) {
 		return nil
 	}
+	changed, err := t.adoptEpochs(ctx, l, f, copied)
+	if changed {
+		t.Changed(p.id)
+	}
+	if changed || err != nil || f.role.Leads {
+		return err
+	}
+	return fmt.Errorf("later records are copied, but no copy has offset %d in this replica's leader epoch %d; as the leader it would make one",
+		copied, f.lineage.EpochAt(copied))
+}
+
+// adoptEpochs closes such a gap if it has no records, and the replicas only differ in the leader epochs that they give its offsets. The copy
+// of the next record has all epochs of the broker that made it. To pass over the gap would not do: this replica must read there when it leads.
+func (t *Tasks) adoptEpochs(ctx context.Context, l *log.Log, f facts, copied int64) (changed bool, err error) {
 	next, err := l.NextBatchOffset(copied)
 	if next <= copied {
-		return err
+		return false, err
 	}
 	s, found := f.view.Find(f.lineage, next)
 	if !found {
-		return nil
+		return false, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	opened, indexes, err := t.o.Bucket.Open(ctx, s, layout.Epochs)
 	if err != nil {
-		return fmt.Errorf("cannot read the leader epochs of the copy at offset %d: %w", s.First, err)
+		return false, fmt.Errorf("cannot read the leader epochs of the copy at offset %d: %w", s.First, err)
 	}
 	epochs, err := log.ParseEpochs(layout.Epochs.String(), indexes.Epochs)
 	if err != nil {
-		return opened.BadIndex(err)
+		return false, opened.BadIndex(err)
 	}
-	changed, err := l.AdoptEpochs(copied, epochs, s.Last+1)
-	if changed {
-		t.Changed(p.id)
-	}
-	return err
+	return l.AdoptEpochs(copied, epochs, s.Last+1)
 }

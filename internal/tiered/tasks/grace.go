@@ -1,10 +1,14 @@
 package tasks
 
 import (
+	"context"
+	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/log"
+	"gregor/internal/tiered"
 )
 
 // A leader of Apache Kafka or of an older release deletes the copies of local segments without a notice (see notice.go), and its
@@ -12,6 +16,9 @@ import (
 // possible, a local segment stays for lateDeletion after it has become due. Then there are two cases:
 //   - A deletion was sent before the segment was due. It has arrived, the catalog shows it, and the segment stays.
 //   - It was sent later. So tiering was off when the records were beyond their local retention, and the operator has given them up.
+//
+// A deletion that has arrived can stay uncommitted for any time, so after the wait the replica commits a record behind it. A new process
+// does that once without a wait if only one of the signs is left: the other may have gone with an upgrade, or with the setting.
 
 // LateDeletions is what the metadata says about such deletions in a partition.
 type LateDeletions struct {
@@ -21,11 +28,14 @@ type LateDeletions struct {
 
 // grace is the wait of one replica.
 type grace struct {
-	mu      sync.Mutex // a leaf
-	wasOff  bool       // this process has seen tiering off; the setting may have been removed since
-	lastOld time.Time  // when an old broker last had a replica; its deletion may outlast its upgrade
-	dueEnd  int64      // the segments below it wait
-	since   time.Time
+	mu       sync.Mutex // a leaf
+	wasOff   bool       // this process has seen tiering off; the setting may have been removed since
+	lastOld  time.Time  // when an old broker last had a replica; its deletion may outlast its upgrade
+	dueEnd   int64      // the segments below it wait
+	since    time.Time
+	hasBegun bool
+
+	mayBePending atomic.Bool // the catalog may have a deletion that is not committed
 }
 
 func (g *grace) noteOff() {
@@ -39,12 +49,17 @@ func (g *grace) noteOff() {
 func (g *grace) waitedEnd(late LateDeletions, localStart, dueEnd int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if !g.hasBegun {
+		g.hasBegun = true
+		g.mayBePending.Store(late.OldReplica || late.MayHaveBeenOff)
+	}
 	if late.OldReplica {
 		g.lastOld = time.Now()
 	}
 	if time.Since(g.lastOld) > lateDeletion || !late.MayHaveBeenOff && !g.wasOff {
 		return dueEnd
 	}
+	g.mayBePending.Store(true)
 	g.dueEnd = min(g.dueEnd, dueEnd)
 	if g.dueEnd <= localStart {
 		g.dueEnd = dueEnd
@@ -63,4 +78,17 @@ func (t *Tasks) dueEnd(p *partition, l *log.Log) int64 {
 		late = t.o.LateDeletions(p.id)
 	}
 	return p.grace.waitedEnd(late, l.LocalStartOffset(), l.DueEnd())
+}
+
+// commitLateDeletions makes the catalog show the deletions that have arrived without a notice.
+func (t *Tasks) commitLateDeletions(ctx context.Context, p *partition) error {
+	if !p.grace.mayBePending.Swap(false) {
+		return nil
+	}
+	err := withTimeout(ctx, func(ctx context.Context) error { return t.o.CommitPending(ctx, p.id) })
+	if err != nil {
+		p.grace.mayBePending.Store(true)
+		return fmt.Errorf("cannot write to %s: %w", tiered.MetadataTopic, err)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"context"
 	"testing"
 
 	"gregor/internal/tiered"
@@ -51,6 +52,31 @@ func TestLocalRetentionDoesNotWaitWhereNoDeletionCanLackItsNotice(t *testing.T) 
 			leader.b.restartKnowing(late)
 			leader.trim()
 			leader.wantLocalStart(20)
+		})
+	}
+}
+
+func TestDeletionWithoutANoticeThatStaysUncommittedLosesNothing(t *testing.T) {
+	for name, late := range map[string]LateDeletions{
+		"it outlasts the wait":    {OldReplica: true, MayHaveBeenOff: true},
+		"the setting was removed": {OldReplica: true},
+		"the leader was upgraded": {MayHaveBeenOff: true},
+	} {
+		inBubble(t, name, func(t *testing.T) {
+			c, leader, follower := newCopiedPair(t)
+			leader.b.stop()
+			follower.b.restartKnowing(late)
+			follower.b.failAt("CommitPending", errFailing)
+			follower.trim()
+			pass(3 * lateDeletion)
+			follower.b.setHook(func(_ context.Context, point string) error {
+				if point == "CommitPending" {
+					return c.apply(catalog.UpdateSegment, withState(c.view(orders).At(1), tiered.DeleteStarted))
+				}
+				return nil
+			})
+			pass(lateDeletion)
+			follower.wantLocalStart(10)
 		})
 	}
 }

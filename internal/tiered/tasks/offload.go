@@ -54,8 +54,7 @@ func (t *Tasks) offloadStep(ctx context.Context, id tiered.Partition) (more bool
 		wanted = max(due, min(f.localStart+1, copied))
 	}
 	if wanted <= f.localStart {
-		l.SetCopyLost(false)
-		return false, t.adoptEpochs(ctx, p, l, f, copied)
+		return false, t.closeGap(ctx, p, l, f, copied)
 	}
 	seen, lookErr := t.lookBelow(ctx, p, l, f, wanted)
 	if layout.IsLost(lookErr) && seen.End > f.localStart {
@@ -85,7 +84,6 @@ func (t *Tasks) lookBelow(ctx context.Context, p *partition, l *log.Log, f facts
 		return log.SeenCopies{}, err
 	}
 	p.hasLooked.Store(true)
-	l.SetCopyLost(false)
 	seen.Until = time.Now().Add(lookLife)
 	firstSeen := time.Now()
 	batch, cancel := context.WithTimeout(ctx, offloadBatchTime)
@@ -139,6 +137,9 @@ func (t *Tasks) look(ctx context.Context, s tiered.Segment) error {
 func (t *Tasks) deleteSeen(ctx context.Context, p *partition, l *log.Log, f facts, seen log.SeenCopies) (deleted int, err error) {
 	looked := time.Now()
 	if err := t.o.Guard.Allow(ctx); err != nil {
+		return 0, err
+	}
+	if err := t.commitLateDeletions(ctx, p); err != nil {
 		return 0, err
 	}
 	now := f

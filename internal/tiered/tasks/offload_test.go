@@ -345,3 +345,35 @@ func TestFollowerOfAOnceCompactedLogCountsOnTheCopies(t *testing.T) {
 		})
 	}
 }
+
+func TestFollowerWhoseEpochsDifferAtTheEndOfACopyReportsIt(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		_, leader, follower := newPair(t)
+		leader.lead(3)
+		produce(1, 2, leader) // as if it had fetched a log from which epoch 2 was compacted away
+		produce(1, 1, follower)
+		produce(2, 1, follower)
+		produce(3, 1, leader, follower)
+		pass(soon)
+		follower.trim()
+		pass(2 * time.Minute)
+		follower.wantLocalStart(10)
+		follower.b.wantProblems(health.RemoteCopiesNotFound)
+
+		leader.b.stop()
+		follower.lead(4) // this is the advice of the problem
+		pass(2 * interval)
+		follower.trim()
+		follower.wantLocalStart(30)
+	})
+}
+
+func TestFollowerThatNeverBecomesAWriterReportsIt(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		_, _, follower := newCopiedPair(t)
+		follower.b.failAt("Allow", owner.ErrWaiting)
+		follower.trim()
+		pass(2 * time.Minute)
+		follower.b.wantProblems(health.RemoteCopyFailing)
+	})
+}

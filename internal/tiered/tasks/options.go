@@ -84,6 +84,8 @@ type Options struct {
 	OwnerSince func(context.Context) (time.Time, error)
 	// LateDeletions says what the metadata knows about deletions without a notice. It may be nil.
 	LateDeletions func(tiered.Partition) LateDeletions
+	// CommitPending is Catalog.Sync for the records that are not committed yet too. It writes one. LateDeletions needs it.
+	CommitPending func(context.Context, tiered.Partition) error
 	// AwaitMetadata returns when the replicas have the roles and the settings that were committed before the call. It fails on a
 	// broker that is cut off from the controllers. It is called only when there is something to delete. It may be nil.
 	AwaitMetadata func(context.Context) error

@@ -52,7 +52,7 @@ func laterEpochText(remote, leader int32) string {
 
 // reportProblems tells the board what is wrong now.
 func (t *Tasks) reportProblems(report health.Report) {
-	reportFailures(report, health.RemoteCopyFailing, t.copies.failures())
+	copies := t.copies.failures()
 	reportFailures(report, health.RemoteCopyFailing, t.surveys.failures())
 	deletions := t.deletions.failures()
 	maps.Copy(deletions, t.expiries.failures())
@@ -61,10 +61,13 @@ func (t *Tasks) reportProblems(report health.Report) {
 	for id, f := range t.offloads.failures() {
 		if errors.As(f.last, &clusterError{}) {
 			ofCatalog[id] = f
+		} else if errors.Is(f.last, owner.ErrNotYet) {
+			copies[id] = f
 		} else if !owner.IsRefusal(f.last) { // the guard reports that
 			finding{f.last.Error(), f.since}.report(report, health.RemoteCopiesNotFound, id)
 		}
 	}
+	reportFailures(report, health.RemoteCopyFailing, copies)
 	reportFailures(report, health.RemoteMetadataUnavailable, ofCatalog)
 	for topic, since := range t.sweeper.unknownTopics() {
 		const detail = "the topic is not in the metadata, and no broker has recorded its deletion"

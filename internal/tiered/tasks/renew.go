@@ -25,7 +25,6 @@ type renewal struct {
 
 // noteLost has a leader begin a renewal, and returns the error for the operator.
 func (t *Tasks) noteLost(p *partition, l *log.Log, f facts, s tiered.Segment, cause error) error {
-	l.SetCopyLost(true)
 	if !f.role.Leads {
 		return cause
 	}

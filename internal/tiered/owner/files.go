@@ -1,0 +1,83 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/log/vfs"
+	"gregor/internal/objstore"
+)
+
+// The copy of a stopped cluster has the token, and no writer answers it. Only its files are not those of the original: cp, tar and rsync
+// make new ones. So a process replaces silent writers only if it runs on the files of one of them. Any other waits for a writer to
+// admit it, or for the operator, who alone knows whether the cluster has moved.
+
+// AnyDirectoriesName follows the prefix in the key of an object that switches this comparison off. Its content does not matter.
+const AnyDirectoriesName = Folder + "any-directories"
+
+// ErrCopiedFiles is the ErrBehind of a cluster that may have moved.
+var ErrCopiedFiles error = &specialError{ErrBehind, "the log directories of this broker are copies or new, and no broker of the owner admits it"}
+
+// Files has the origins of some files in the log directories of a process, as text.
+type Files string
+
+const originFormat = "%d.%d"
+
+// FilesOf returns the Files with some origins.
+func FilesOf(origins ...vfs.Origin) Files {
+	var texts []string
+	for _, o := range origins {
+		texts = append(texts, fmt.Sprintf(originFormat, o.Inode, o.BornNs))
+	}
+	return Files(strings.Join(texts, " "))
+}
+
+func (f Files) origins() (all []vfs.Origin) {
+	for text := range strings.FieldsSeq(string(f)) {
+		var o vfs.Origin
+		if _, err := fmt.Sscanf(text, originFormat, &o.Inode, &o.BornNs); err == nil {
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// overlaps reports whether a file is in both. One is enough, because disks are replaced one by one.
+func (f Files) overlaps(other Files) bool {
+	return slices.ContainsFunc(f.origins(), func(o vfs.Origin) bool { return slices.ContainsFunc(other.origins(), o.Same) })
+}
+
+// checkFiles returns ErrCopiedFiles unless this broker was a writer on the same files, or on files whose origins it could not tell.
+func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
+	wasHere := func(w Process) bool { return w.Broker == e.Broker && (w.Files == "" || w.Files.overlaps(e.Files)) }
+	if slices.ContainsFunc(claim.writers, wasHere) {
+		return nil
+	}
+	return e.refuseCopy(ctx, "gregor tiered claim --own-topics --execute")
+}
+
+// checkAgeOfFiles is checkFiles for the claim of an older release, which lists none. Files that were all made after the cluster's last
+// backup are not those of a broker that wrote it.
+func (e *Evidence) checkAgeOfFiles(ctx context.Context, lastBackup time.Time) error {
+	limit := lastBackup
+	if limit.Nanosecond() == 0 {
+		limit = limit.Add(time.Second) // the store has rounded it down
+	}
+	mayBeOlder := func(o vfs.Origin) bool { return o.BornNs <= limit.UnixNano() }
+	if lastBackup.IsZero() || slices.ContainsFunc(e.Files.origins(), mayBeOlder) {
+		return nil
+	}
+	return e.refuseCopy(ctx, "gregor tiered claim --own-topics --force --execute")
+}
+
+func (e *Evidence) refuseCopy(ctx context.Context, wayOut string) error {
+	_, _, err := e.Bucket.Store().Load(ctx, e.Bucket.Prefix()+AnyDirectoriesName)
+	if errors.Is(err, objstore.ErrNotFound) {
+		return fmt.Errorf("%w; start the other brokers, or if the whole cluster has moved here for good, run %s", ErrCopiedFiles, wayOut)
+	}
+	return err
+}
