@@ -69,6 +69,15 @@ func (s *scene) put(key string) {
 func (s *scene) upload(i int64)   { s.put(s.bucket.Keys(segmentAt(i)).Manifest) }
 func (s *scene) backUp(c Cluster) { s.put(c.Key("p/", "broker-1.json.gz")) }
 
+// registerOlder gives the metadata a broker of an older release.
+func (s *scene) registerOlder(id int32, isFenced bool) {
+	delta := metadata.NewDelta(metadata.NewImage("same"))
+	if err := delta.Apply(&metadata.RegisterBrokerRecord{BrokerID: id, Fenced: isFenced}); err != nil {
+		s.t.Fatal(err)
+	}
+	s.image = delta.Image(1, 0)
+}
+
 func (s *scene) start() broker {
 	e := &Evidence{Bucket: s.bucket, Catalog: &s.known, Broker: 1, BackupInterval: 30 * time.Second}
 	e.Image = func() *metadata.Image { return cmp.Or(s.image, metadata.NewImage("same")) }
@@ -207,11 +216,7 @@ func TestACopyOfAClusterOfAnOlderReleaseIsRecognized(t *testing.T) {
 func TestOnlyTheBackupsOfThisClustersOlderBrokersMayGoOn(t *testing.T) {
 	for isFenced, want := range map[bool]error{true: ErrBehind, false: nil} {
 		withSegment(t, func(t *testing.T, s *scene) {
-			delta := metadata.NewDelta(metadata.NewImage("same"))
-			if err := delta.Apply(&metadata.RegisterBrokerRecord{BrokerID: 2, Fenced: isFenced}); err != nil {
-				t.Fatal(err)
-			}
-			s.image = delta.Image(1, 0)
+			s.registerOlder(2, isFenced)
 			s.store.SetBytes("p/"+ClaimName, []byte(olderClaim))
 			s.backUp(first)
 			b := s.start()
@@ -308,5 +313,15 @@ func TestABrokerWithoutControllersIsNotTheFirstWriterAfterATakeover(t *testing.T
 		}
 		s.cutOff = errors.New("no controller")
 		s.start().wantAfter(time.Minute, ErrNotYet)
+	})
+}
+
+func TestAnotherBrokerMayBeUpgradedFirstAfterARollback(t *testing.T) {
+	withSegment(t, func(t *testing.T, s *scene) {
+		two := s.site.start(2)
+		two.wantAfter(time.Minute, nil)
+		two.stop()
+		s.registerOlder(2, false)
+		s.start().wantAfter(time.Minute, nil)
 	})
 }

@@ -54,7 +54,9 @@ func (f Files) overlaps(other Files) bool {
 // checkFiles returns ErrCopiedFiles unless this broker was a writer on the same files, or on files whose origins it could not tell.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
 	wasHere := func(w Process) bool { return w.Broker == e.Broker && (w.Files == "" || w.Files.overlaps(e.Files)) }
-	if slices.ContainsFunc(claim.writers, wasHere) {
+	// Such a writer admits nobody, and already uses the store for this cluster.
+	isRolledBack := func(w Process) bool { return e.runsOlderRelease(w.Broker) }
+	if slices.ContainsFunc(claim.writers, wasHere) || slices.ContainsFunc(claim.writers, isRolledBack) {
 		return nil
 	}
 	return e.refuseCopy(ctx, "gregor tiered claim --own-topics --execute")
