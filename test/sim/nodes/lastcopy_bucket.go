@@ -101,9 +101,15 @@ func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChan
 		return err
 	}
 	if serves() != nil { // the leader waits for somebody to put the objects back
+		if name.topic == w.protected.name {
+			w.setProtection("false")
+		}
 		w.alter(metadata.TopicConfig, name.topic, map[string]string{resume.TimeoutKey: "0"})
 		err := w.within(obstaclePatience, serves)
 		w.alter(metadata.TopicConfig, name.topic, map[string]string{resume.TimeoutKey: "-1"})
+		if name.topic == w.protected.name {
+			w.setProtection("true")
+		}
 		return err == nil
 	}
 	if end := w.gapEnd(name, removedEnd); start < end {
