@@ -85,9 +85,15 @@ func (n *Needs) Apply(offset int64, r Record) {
 		p.mark = offset
 	case s.State == tiered.DeleteFinished:
 		delete(p.added, s.ID)
-	case s.State == tiered.DeleteStarted && before.State == tiered.CopyFinished && !n.state.partitions[s.Partition].isReplaced(new(entryOf(before))):
+	case s.State == tiered.DeleteStarted && before.State == tiered.CopyFinished && !n.isReplaced(before):
 		p.noteDeletion(deletedSegment{epoch: before.Epochs[len(before.Epochs)-1].Epoch, last: before.Last, added: p.added[s.ID]})
 	}
+}
+
+// isReplaced is for a segment that the state has.
+func (n *Needs) isReplaced(s tiered.Segment) bool {
+	e := entryOf(s, s.Partition)
+	return n.state.partitions[s.Partition.Unnamed()].isReplaced(&e)
 }
 
 func (n *Needs) find(s tiered.Segment) (tiered.Segment, bool) {
