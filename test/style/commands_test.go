@@ -1,0 +1,182 @@
+package style
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// People paste the commands that the program prints. A path or a name that is not quoted then breaks the command, or changes it.
+func TestValuesInPrintedCommandsAreQuoted(t *testing.T) {
+	checked := 0
+	err := filepath.WalkDir(filepath.Join("..", "..", "internal"), func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Name() == "testdata" {
+			return fs.SkipDir
+		}
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		checked++
+		for _, found := range unquotedValues(t, path, nil) {
+			t.Errorf("%s: pass this value through words.Command", found)
+		}
+		return nil
+	})
+	if err != nil || checked == 0 {
+		t.Fatalf("checked %d files: %v", checked, err)
+	}
+}
+
+func TestUnquotedValuesAreFound(t *testing.T) {
+	for code, want := range map[string]int{
+		`f("run gregor recover --config %s", words.Command(file))`: 0,
+		`q := words.Command(file); f("gregor up --data " + q)`:     0,
+		`f("gregor decommission --id %d", id)`:                     0,
+		`f("gregor cannot read %s", file)`:                         0,
+		`f("--export %s: that exists", file)`:                      0,
+		`f("run gregor up --tiered. %s", more)`:                    0,
+		`f("run gregor recover --config %s", file)`:                1,
+		`f("%d: run gregor recover "+"--config=%[2]q", n, file)`:   1,
+		`f("kafka-acls --add --allow-principal User:" + name)`:     1,
+		`const c = "kafka-acls --add"; f("%s --group '%v'", c, g)`: 1,
+		`f(tool.Advice("kafka-configs.sh --group %s"), group)`:     1,
+		`f("%s %s", tool.ScriptPath("kafka-server-start.sh"), p)`:  1,
+		`f("gregor trash restore %s --execute", topic)`:            1,
+		`f("add --override listeners=%s", listener)`:               1,
+		`f("run kinit %s", principal)`:                             1,
+	} {
+		if got := unquotedValues(t, "example.go", "package p; func _() {"+code+"}"); len(got) != want {
+			t.Errorf("%s: found %q, want %d", code, got, want)
+		}
+	}
+}
+
+// In the text of an expression, these stand for what is only known at run time.
+const (
+	unquoted = "‹value›"
+	harmless = "VALUE"
+)
+
+const (
+	program = `\b(gregor|(kafka|zookeeper)-[a-z-]+(\.sh)?|openssl|keytool|curl|kubectl|aws)( [\w:-]+){0,3}`
+	option  = ` --?[a-z][\w.-]*\w`
+	options = `(` + option + `([ =]\S*[\w'"])?)*`
+	value   = `\S*` + unquoted
+)
+
+var (
+	valueInCommand = regexp.MustCompile(strings.Join([]string{
+		program + options + option + `[ =]` + value,
+		program + ` ` + value + option,
+		`(^|\b([Aa]dd|[Gg]ive|[Uu]se|with|for|or))` + options + option + `[ =]` + value,
+		`\b(-server-start(\.sh)?|zookeeper-shell(\.sh)?|gregor (check|links|trash \w+)|kinit|(chown|chmod)( -R)?( \S+)?|(rm|mv|cp|mkdir)( -\w+)?) ` + value,
+	}, "|"))
+	verb = regexp.MustCompile(`%[-+# 0-9.]*(?:\[(\d+)\])?([a-zA-Z%])`)
+	// A function with "command" in its name returns one, and is checked where it is written.
+	quotes = regexp.MustCompile(`(?i)command|^strconv\.(Itoa|FormatInt)$`)
+)
+
+// unquotedValues looks at all formats and concatenations. If source is nil, it reads the file at path.
+func unquotedValues(t *testing.T, path string, source any) (found []string) {
+	t.Helper()
+	files := token.NewFileSet()
+	file, err := parser.ParseFile(files, path, source, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ast.Inspect(file, func(node ast.Node) bool {
+		text := ""
+		switch n := node.(type) {
+		case *ast.CallExpr:
+			text = formatted(n)
+		case *ast.BinaryExpr:
+			text = textOf(n)
+		}
+		if !strings.Contains(text, unquoted) || !strings.Contains(text, " ") {
+			return true
+		}
+		command := valueInCommand.FindString(text)
+		if command != "" {
+			found = append(found, files.Position(node.Pos()).String()+": "+command)
+		}
+		return command == ""
+	})
+	return found
+}
+
+// formatted returns the text of a call that has a format among its arguments.
+func formatted(call *ast.CallExpr) string {
+	for at, arg := range call.Args {
+		format := textOf(arg)
+		if !strings.Contains(format, "%") {
+			continue
+		}
+		index := 0
+		return verb.ReplaceAllStringFunc(format, func(found string) string {
+			parts := verb.FindStringSubmatch(found)
+			if chosen, err := strconv.Atoi(parts[1]); err == nil {
+				index = chosen
+			} else if parts[2] != "%" {
+				index++
+			}
+			if at+index >= len(call.Args) || !strings.Contains("svq", parts[2]) {
+				return harmless
+			}
+			return textOf(call.Args[at+index])
+		})
+	}
+	return unquoted
+}
+
+func textOf(expr ast.Expr) string {
+	switch e := expr.(type) {
+	case *ast.BasicLit:
+		text, _ := strconv.Unquote(e.Value)
+		return text
+	case *ast.BinaryExpr:
+		return textOf(e.X) + textOf(e.Y)
+	case *ast.Ident:
+		return textOf(initialValue(e))
+	case *ast.CallExpr:
+		switch name := strings.TrimPrefix(types.ExprString(e.Fun), "tool."); {
+		case (name == "Advice" || name == "ScriptPath") && len(e.Args) == 1:
+			return textOf(e.Args[0])
+		case name == "ProgramPath":
+			return "gregor"
+		case name == "fmt.Sprintf":
+			return formatted(e)
+		case quotes.MatchString(name):
+			return harmless
+		}
+	}
+	return unquoted
+}
+
+// initialValue returns the expression with which the same file declares a name, or nil.
+func initialValue(name *ast.Ident) ast.Expr {
+	if name.Obj == nil {
+		return nil
+	}
+	switch declaration := name.Obj.Decl.(type) {
+	case *ast.ValueSpec:
+		for i, value := range declaration.Values {
+			if declaration.Names[i].Name == name.Name {
+				return value
+			}
+		}
+	case *ast.AssignStmt:
+		for i, value := range declaration.Rhs {
+			if types.ExprString(declaration.Lhs[i]) == name.Name {
+				return value
+			}
+		}
+	}
+	return nil
+}
