@@ -2,7 +2,6 @@ package share
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,6 +14,8 @@ import (
 
 // fakeTier has one batch of t0. It is on its way until a test lets it arrive.
 type fakeTier struct {
+	replica.Tier // nil: share groups only read
+
 	batch   record.Batch
 	arrived context.Context
 	arrive  func()
@@ -56,14 +57,6 @@ func (t *fakeTier) OffsetForTimestamp(ctx context.Context, _ *log.Log, timestamp
 	case <-ctx.Done():
 		return -1, -1, -1, ctx.Err()
 	}
-}
-
-func (t *fakeTier) StateAt(context.Context, *log.Log, int64, int32) (log.RemoteState, error) {
-	return log.RemoteState{}, errors.New("this broker does not follow")
-}
-
-func (t *fakeTier) LostEnd(context.Context, *log.Log, []log.EpochStart, int64, int64) (int64, error) {
-	return 0, errors.New("this broker does not follow")
 }
 
 // withRemoteRecords gives t0 the remote records 0-2 and the local records 3-4.

@@ -60,18 +60,18 @@ func TestBrokerOnZooKeeperIsDecommissioned(t *testing.T) {
 	_, nodes := onZooKeeper(t, 2)
 	stays, leaves := nodes[0], nodes[1]
 	orders := createTopic(t, stays, "orders", "2,1")
-	setDynamic(leaves, "log.retention.ms=-1")
+	setDynamic(leaves, "message.max.bytes=2000000")
 	decommission(stays, leaves, "--execute", 0, "may be stopped")
 	stop(leaves)
 	decommission(stays, leaves, "--cancel", 0, "gets new replicas again when it is back")
 	up(leaves)
-	awaitDynamicSettings(leaves, `^  log.retention.ms=-1$`)
+	awaitDynamicSettings(leaves, `^  message.max.bytes=2000000$`)
 	decommission(stays, leaves, "--execute", 0, "Broker 2 is cordoned", "may be stopped")
 	stop(leaves)
 	decommission(stays, leaves, "--execute", 0, "Node 2 has been removed")
 	orders.expectWorking(stays)
 	up(leaves)
-	awaitDynamicSettings(leaves, `^  log.retention.ms=-1$`)
+	awaitDynamicSettings(leaves, `^  message.max.bytes=2000000$`)
 	createTopic(t, stays, "fresh", "2")
 }
 
