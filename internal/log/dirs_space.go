@@ -83,18 +83,20 @@ func (d *Dirs) logDiskFull(dir *logDir, cause error) {
 // ballastFile is a file in each log directory. Apache Kafka ignores it, because it only looks at directories.
 const ballastFile = ".gregor_ballast"
 
-// dropBallast deletes the ballast if a directory has hardly any other space.
-func (d *Dirs) dropBallast(dir *logDir) {
+// dropBallast deletes the ballast if a directory has hardly any other space, and reports whether it has done so.
+func (d *Dirs) dropBallast(dir *logDir) bool {
 	path := filepath.Join(dir.path, ballastFile)
 	if d.o.Ballast <= 0 {
-		return
+		return false
 	}
 	if free, _, err := d.fs.FreeBytes(dir.path); err != nil || free >= d.o.Ballast/4 || !exists(d.fs, path) {
-		return
+		return false
 	}
-	if err := removeFile(d.fs, path); err == nil && d.mayLogFull(dir) {
+	err := removeFile(d.fs, path)
+	if err == nil && d.mayLogFull(dir) {
 		d.slog.Error("disk full: the broker's own writes use the reserved space", "dir", dir.path, "bytes", d.o.Ballast)
 	}
+	return err == nil
 }
 
 // keepBallast creates the ballast if it is missing and there is space for it.
@@ -138,9 +140,9 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	free = d.giveWay(dir, free, dir.wantedBytes(reserve, total))
 	dir.writtenSince.Store(0)
 	lastPart := min(reserve/8, lastPartBytes)
-	dir.lastPart.Store(free < lastPart)
+	madeRoom := d.dropBallast(dir)
+	dir.lastPart.Store(free < lastPart && !madeRoom)
 	dir.checkAfterBytes.Store(min(reserve/8, max(free, lastPart)/4))
-	d.dropBallast(dir)
 	was := dir.noSpace.Load()
 	switch {
 	case free < reserve:
