@@ -21,7 +21,11 @@ func main() {
 	// A later signal ends the process at once. One that follows immediately does not, because the program timeout sends each twice.
 	context.AfterFunc(ctx, func() { time.AfterFunc(500*time.Millisecond, stop) })
 	var heap []byte
-	commands := append(cli.ServerCommands(func() { heap = tuneServer() }), cli.Commands()...)
+	prepareServer := func() {
+		heap = tuneServer()
+		releaseProgramPages()
+	}
+	commands := append(cli.ServerCommands(prepareServer), cli.Commands()...)
 	code := cli.Execute(ctx, os.Args, tool.IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, commands)
 	runtime.KeepAlive(heap)
 	os.Exit(code)
