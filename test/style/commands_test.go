@@ -2,11 +2,7 @@ package style
 
 import (
 	"go/ast"
-	"go/parser"
-	"go/token"
 	"go/types"
-	"io/fs"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -15,22 +11,13 @@ import (
 
 // People paste the commands that the program prints. A path or a name that is not quoted then breaks the command, or changes it.
 func TestValuesInPrintedCommandsAreQuoted(t *testing.T) {
-	checked := 0
-	err := filepath.WalkDir(filepath.Join("..", "..", "internal"), func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.Name() == "testdata" {
-			return fs.SkipDir
+	for _, path := range goFiles(t, "internal") {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
 		}
-		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		checked++
 		for _, found := range unquotedValues(t, path, nil) {
 			t.Errorf("%s: pass this value through words.Command", found)
 		}
-		return nil
-	})
-	if err != nil || checked == 0 {
-		t.Fatalf("checked %d files: %v", checked, err)
 	}
 }
 
@@ -86,11 +73,7 @@ var (
 // unquotedValues looks at all formats and concatenations. If source is nil, it reads the file at path.
 func unquotedValues(t *testing.T, path string, source any) (found []string) {
 	t.Helper()
-	files := token.NewFileSet()
-	file, err := parser.ParseFile(files, path, source, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	files, file := parse(t, path, source)
 	ast.Inspect(file, func(node ast.Node) bool {
 		text := ""
 		switch n := node.(type) {

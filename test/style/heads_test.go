@@ -1,13 +1,9 @@
-// Package style checks the conventions for source code that gofmt, vet and staticcheck do not know.
 package style
 
 import (
 	"go/ast"
-	"go/parser"
 	"go/token"
 	"go/types"
-	"io/fs"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,26 +11,10 @@ import (
 
 // A reader takes the head of an if or a switch for its condition, and overlooks any other work that is done there.
 func TestHeadsOnlySetWhatTheyTest(t *testing.T) {
-	root := filepath.Join("..", "..")
-	checked := 0
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || path == root {
-			return err
-		}
-		if d.IsDir() && (d.Name() == "testdata" || d.Name()[0] == '.' || path == filepath.Join(root, "build")) {
-			return fs.SkipDir
-		}
-		if d.IsDir() || filepath.Ext(path) != ".go" {
-			return nil
-		}
-		checked++
+	for _, path := range goFiles(t, ".") {
 		for _, at := range hiddenStatements(t, path, nil) {
 			t.Errorf("%s: put this statement on a line of its own; a head only declares what it tests, or assigns an err or ok that it tests", at)
 		}
-		return nil
-	})
-	if err != nil || checked == 0 {
-		t.Fatalf("checked %d files: %v", checked, err)
 	}
 }
 
@@ -63,11 +43,7 @@ func TestHiddenStatementsAreFound(t *testing.T) {
 // hiddenStatements returns the heads that break the rule. If source is nil, it reads the file at path.
 func hiddenStatements(t *testing.T, path string, source any) (found []token.Position) {
 	t.Helper()
-	files := token.NewFileSet()
-	file, err := parser.ParseFile(files, path, source, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
-	}
+	files, file := parse(t, path, source)
 	for node := range ast.Preorder(file) {
 		if statement, conditions := head(node); statement != nil && !setsWhatIsTested(statement, conditions) {
 			found = append(found, files.Position(statement.Pos()))
