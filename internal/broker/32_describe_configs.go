@@ -44,9 +44,6 @@ func (n *node) describeConfigs(_ context.Context, r *server.Request) {
 			resp.Resources = append(resp.Resources, m)
 			continue
 		}
-		if requested.ResourceType == kmsg.ConfigResourceTypeBroker && n.tellStore != nil {
-			n.tellStore(&requested.UnknownTags, &m.UnknownTags)
-		}
 		for _, e := range entries {
 			if len(requested.ConfigNames) > 0 && !slices.Contains(requested.ConfigNames, e.Name) {
 				continue

@@ -49,12 +49,12 @@ func (b *Broker) describeLogDirs(_ context.Context, r *server.Request) {
 		}
 	}
 	for _, d := range b.dirs.Dirs() {
-		if b.halfFullDisks && d.Free > 0 {
-			d.Total = 2 * d.Free
-		}
 		dir := describeDir(d, logs[d.ID])
 		trash.PutLogs(req, &dir, b.dirs.StraysIn(d.Path))
 		resp.Dirs = append(resp.Dirs, dir)
+	}
+	if b.tellSettings != nil {
+		b.tellSettings(&req.UnknownTags, &resp.UnknownTags)
 	}
 	r.Reply(resp)
 }

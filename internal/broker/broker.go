@@ -60,16 +60,14 @@ type Options struct {
 	// APIs, and requests to the active controller. The others wait. nil: ready at once.
 	Ready <-chan struct{}
 	// Authorizer decides what clients may do; nil: everything. Denials logs what it denies; nil: Logger.
-	Authorizer *acl.Authorizer
-	Denials    *slog.Logger
-	Audit      *audit.Log // nil: off
-	Problems   *health.Board
-	AskNodes   AskNodes
-	TellStore  func(question, answer *kmsg.Tags) // adds to the description of this broker's settings; may be nil
-	// HalfFullDisks is for tests that must not depend on the disk of their machine. DescribeLogDirs then calls each disk half full.
-	HalfFullDisks bool
-	Logger        *slog.Logger
-	Now           func() time.Time
+	Authorizer   *acl.Authorizer
+	Denials      *slog.Logger
+	Audit        *audit.Log // nil: off
+	Problems     *health.Board
+	AskNodes     AskNodes
+	TellSettings func(question, answer *kmsg.Tags) // adds to DescribeLogDirs what balancing compares; may be nil
+	Logger       *slog.Logger
+	Now          func() time.Time
 	// ActiveController returns the id of the active controller, or -1. It may be nil.
 	ActiveController func() int32
 }
@@ -102,7 +100,7 @@ type Broker struct {
 	fetchMaxBytes atomic.Int32 // fetch.max.bytes, cached because every Fetch reads it
 	unsubscribe   func()
 
-	halfFullDisks bool
+	tellSettings func(question, answer *kmsg.Tags) // may be nil
 }
 
 // New returns a broker without listeners.
@@ -117,8 +115,7 @@ func New(o Options) *Broker {
 	b.fencing.nodeID, b.fencing.published = o.NodeID, o.Image
 	b.image = b.fencing.image
 	b.askNodes = o.AskNodes
-	b.tellStore = o.TellStore
-	b.halfFullDisks = o.HalfFullDisks
+	b.tellSettings = o.TellSettings
 	b.activeController = o.ActiveController
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic
 	b.fillIn()

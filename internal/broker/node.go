@@ -30,7 +30,6 @@ type node struct {
 	// isBroker is false on controller listeners, which answer for all brokers.
 	isBroker     bool
 	kraftVersion func() int16
-	tellStore    func(question, answer *kmsg.Tags) // may be nil
 	// checkSecurity tells whether the listeners could go on with an altered configuration; nil: they can.
 	checkSecurity func(*config.Values) error
 	authorizer    *acl.Authorizer          // nil: clients may do everything

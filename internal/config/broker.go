@@ -144,7 +144,7 @@ func (v *Values) CheckCordoned(props map[string]string) error {
 		return whole(cordonedKey, "When %s is set to *, it must not contain other values", cordonedKey)
 	}
 	for _, dir := range cordoned {
-		if !slices.Contains(v.LogDirs(), decodeDir(dir)) {
+		if !slices.Contains(v.LogDirs(), DecodeDir(dir)) {
 			return whole(cordonedKey, "All entries in %s must be present in log.dirs or log.dir. Missing entries : %s", cordonedKey, dir)
 		}
 	}
@@ -154,7 +154,7 @@ func (v *Values) CheckCordoned(props map[string]string) error {
 // MetadataDir returns the directory that contains __cluster_metadata-0.
 func (v *Values) MetadataDir() string {
 	if dir := v.String("metadata.log.dir"); dir != "" {
-		return decodeDir(dir)
+		return DecodeDir(dir)
 	}
 	return v.LogDirs()[0]
 }

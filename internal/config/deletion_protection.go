@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"gregor/internal/words"
@@ -38,4 +39,36 @@ func ProtectionRefusal(topic, reason string) string {
 // DeleteRecordsRefusal is the [ProtectionRefusal] for DeleteRecords. That response has no field for a text, so the tool and the console add it.
 func DeleteRecordsRefusal(topic string) string {
 	return ProtectionRefusal(topic, "so its records cannot be deleted")
+}
+
+// Pins returns the overrides that a topic needs so that no cleanup in after removes a record which one in before keeps.
+//
+// undecided names a setting of which before has no value that keeps all of them, as with the policies delete and compact. That
+// setting gets the value of before[0], if it can be read.
+func Pins(before, after []Cleanup) (pins map[string]string, undecided string) {
+	// A broker does not apply a default of compact to a tiered topic, so that is nothing to preserve.
+	before = slices.DeleteFunc(slices.Clone(before), func(c Cleanup) bool { return isTrue(c.text(TieredKey)) && c.hasPolicy("compact", false) })
+	pins = map[string]string{}
+	for _, name := range cleanupKeys { // the policy comes first, because it decides which limits count
+		keepsLess := func(c Cleanup) bool {
+			return slices.ContainsFunc(before, func(b Cleanup) bool { return changeRemovesSooner(name, b.With(pins), c.With(pins)) })
+		}
+		if !slices.ContainsFunc(after, keepsLess) {
+			continue
+		}
+		best := slices.IndexFunc(before, func(b Cleanup) bool {
+			pin := map[string]string{name: b.text(name)}
+			return b.value(name) != nil && !slices.ContainsFunc(slices.Concat(before, after), func(c Cleanup) bool { return keepsLess(c.With(pin)) })
+		})
+		if best < 0 {
+			undecided = name
+			best = 0
+		}
+		if before[best].isUnlimited(name) {
+			pins[name] = "-1" // a broker may have any negative number
+		} else if before[best].value(name) != nil {
+			pins[name] = before[best].text(name)
+		}
+	}
+	return pins, undecided
 }

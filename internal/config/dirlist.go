@@ -3,6 +3,7 @@ package config
 import (
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -11,13 +12,16 @@ import (
 // URL: file:///srv/Acme%2C%20Inc. An entry without a percent sign is never taken for a URL.
 
 // SplitDirs returns the directories in the value of a setting such as log.dirs.
-func SplitDirs(text string) []string { return decodeDirs(splitList(text)) }
+func SplitDirs(text string) []string {
+	return slices.DeleteFunc(decodeDirs(splitList(text)), func(dir string) bool { return dir == "" })
+}
 
-// JoinDirs is the opposite of [SplitDirs]. It writes a URL only for a path that needs one, which must be absolute.
+// JoinDirs is the opposite of [SplitDirs]. It writes a URL only for a path that needs one, which must be absolute. Other paths stay as
+// they are, because a broker compares cordoned.log.dirs with log.dirs by their spelling.
 func JoinDirs(dirs ...string) string {
 	entries := make([]string, len(dirs))
 	for i, dir := range dirs {
-		entries[i] = filepath.ToSlash(dir)
+		entries[i] = dir
 		if strings.Contains(dir, ",") || strings.Contains(dir, "${") || dir != strings.TrimSpace(trim(dir)) || !utf8.ValidString(dir) {
 			entries[i] = FileURL(dir)
 		}
@@ -27,12 +31,13 @@ func JoinDirs(dirs ...string) string {
 
 func decodeDirs(entries []string) (dirs []string) {
 	for _, entry := range entries {
-		dirs = append(dirs, decodeDir(entry))
+		dirs = append(dirs, DecodeDir(entry))
 	}
 	return dirs
 }
 
-func decodeDir(entry string) string {
+// DecodeDir returns the directory that one entry names.
+func DecodeDir(entry string) string {
 	if path, isURL := PathOfURL(entry); isURL && strings.Contains(entry, "%") {
 		return path
 	}

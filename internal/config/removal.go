@@ -38,28 +38,12 @@ func InheritedCleanup(layers ...map[string]string) Cleanup {
 	for _, props := range layers {
 		broker.layers = append(broker.layers, layer{SourceStatic, props})
 	}
-	return broker.InheritedCleanup()
-}
-
-// InheritedCleanup returns the cleanup that this broker gives a topic without overrides.
-func (v *Values) InheritedCleanup() Cleanup {
-	topic := Values{scope: ScopeTopic, parent: v}
+	topic := Values{scope: ScopeTopic, parent: broker}
 	var c Cleanup
 	for i, name := range cleanupKeys {
 		c.texts[i], _ = topic.Text(name)
 	}
 	return c
-}
-
-// StaticCleanupSettings returns those of the [BrokerCleanupKeys] that the broker's file sets, also if a change at run time hides them.
-func (v *Values) StaticCleanupSettings() map[string]string {
-	settings := map[string]string{}
-	for _, name := range BrokerCleanupKeys() {
-		if text, isSet := v.layer(SourceStatic)[name]; isSet {
-			settings[name] = trim(text)
-		}
-	}
-	return settings
 }
 
 // With returns the cleanup of a topic that inherits c and has these settings.
@@ -125,7 +109,7 @@ func (r *Removal) String() string {
 // A limit counts only under the policy that applies it. No series of changes gets around that, because turning the policy on counts.
 func RemovesSooner(before, after Cleanup) *Removal {
 	for _, name := range cleanupKeys {
-		if before.text(name) != after.text(name) && changeRemovesSooner(name, before, after) {
+		if changeRemovesSooner(name, before, after) {
 			return &Removal{Key: name, Before: before.text(name), After: after.text(name)}
 		}
 	}
@@ -133,6 +117,9 @@ func RemovesSooner(before, after Cleanup) *Removal {
 }
 
 func changeRemovesSooner(name string, before, after Cleanup) bool {
+	if before.text(name) == after.text(name) {
+		return false
+	}
 	deletes := after.hasPolicy("delete", true) && !(after.isUnlimited("retention.ms") && after.isUnlimited("retention.bytes"))
 	compacts := after.hasPolicy("compact", true)
 	switch name {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -52,6 +53,35 @@ func TestOnlyChangesThatShortenTheLifeOfARecordRemoveSooner(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("from %q to %q: got the setting %q, want %q", c.before, c.after, got, c.want)
+		}
+	}
+}
+
+func TestPinsKeepWhatAnyFormerCleanupKept(t *testing.T) {
+	parse := func(text string) (all []Cleanup) {
+		for one := range strings.SplitSeq(text, "|") {
+			settings := map[string]string{}
+			for setting := range strings.FieldsSeq(one) {
+				name, value, _ := strings.Cut(setting, "=")
+				settings[name] = value
+			}
+			all = append(all, InheritedCleanup().With(settings))
+		}
+		return all
+	}
+	for _, c := range []struct{ before, after, pins, undecided string }{
+		{"retention.ms=5", "retention.ms=9", "", ""},
+		{"retention.ms=5 | retention.ms=9 | retention.ms=7", "retention.ms=7", "retention.ms:9", ""},
+		{"retention.ms=-2", "retention.bytes=1", "retention.bytes:-1 retention.ms:-1", ""},
+		{"retention.ms=9", "cleanup.policy=compact retention.ms=1", "cleanup.policy:delete retention.ms:9", ""},
+		{"cleanup.policy=compact,delete | cleanup.policy=compact", "retention.ms=1", "cleanup.policy:compact", ""},
+		{"| cleanup.policy=compact", "", "cleanup.policy:delete", "cleanup.policy"},
+		{"retention.ms=${env:A}", "", "", "retention.ms"},
+		{"remote.storage.enable=true cleanup.policy=compact", "remote.storage.enable=true", "", ""},
+	} {
+		pins, undecided := Pins(parse(c.before), parse(c.after))
+		if fmt.Sprint(pins) != "map["+c.pins+"]" || undecided != c.undecided {
+			t.Errorf("got %v and %q, want %+v", pins, undecided, c)
 		}
 	}
 }

@@ -154,6 +154,11 @@ func (m *machine) changeConfig(e env, pending pendingSettings, resource metadata
 			return nil, err
 		}
 	}
+	if resource.Kind == metadata.TopicConfig && !config.IsProtected(old) {
+		if err := m.beginProtection(pending, resource.Name, next, m.hard.image.Topic(resource.Name).Partitions, nil); err != nil {
+			return nil, err
+		}
+	}
 	keys := maps.Clone(old)
 	if keys == nil {
 		keys = map[string]string{}
@@ -215,7 +220,7 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 		if refusal := checkRemoteLogConfig(resource.Name, old, next); refusal != nil {
 			return refusal
 		}
-		err = config.ValidateTopicChange(m.topicDefaults(e.config, next), old, next)
+		err = m.validateTopic(e.config, resource.Name, old, next)
 		if err == nil && m.hard.image.Topic(resource.Name) == nil {
 			return refuse(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", resource.Name)
 		}

@@ -78,6 +78,7 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 		}
 	}
 	var records []metadata.Record
+	var added []*metadata.Partition
 	for i := range more {
 		id := int32(have + i)
 		var brokers []int32
@@ -99,6 +100,11 @@ func (m *machine) addPartitions(e env, quota *mutationQuota, t *kmsg.CreateParti
 			return nil, err
 		}
 		records = append(records, p.Record(topic.ID, id))
+		added = append(added, p)
 	}
-	return records, nil
+	pins, err := m.pinsForReplicas(t.Topic, brokersOf(added))
+	if err != nil {
+		return nil, err
+	}
+	return append(pins, records...), nil
 }

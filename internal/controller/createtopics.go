@@ -105,6 +105,13 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 	if err := b.checkStores(kerr.InvalidReplicaAssignment, configs, partitions...); err != nil {
 		return err
 	}
+	var candidates []int32
+	if config.IsProtected(configs) && len(t.ReplicaAssignment) == 0 {
+		candidates = b.placeableIDs()
+	}
+	if err := b.beginProtection(b.newPendingSettings(), t.Topic, configs, partitions, candidates); err != nil {
+		return err
+	}
 	if err := b.checkNewSchemasTopic(t.Topic, len(partitions), configs); err != nil {
 		return err
 	}
@@ -121,10 +128,7 @@ func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.Creat
 		b.continueOld(t.Topic, restore, partitions, metadata.SchemaIDsIn(&t.UnknownTags))
 	}
 	b.records = append(b.records, &metadata.TopicRecord{Name: t.Topic, TopicID: id})
-	for _, name := range sortedNames(configs) {
-		value := configs[name]
-		b.records = append(b.records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: t.Topic, Name: name, Value: &value})
-	}
+	b.records = append(b.records, topicConfigRecords(t.Topic, configs)...)
 	for i, p := range partitions {
 		b.records = append(b.records, p.Record(id, int32(i)))
 	}
@@ -191,15 +195,12 @@ func (b *topicBatch) checkConfigs(t *kmsg.CreateTopicsRequestTopic) (map[string]
 		return nil, refuse(kerr.InvalidConfig, "Null value not supported for topic configs: %s", strings.Join(nulls, ","))
 	}
 	if b.valid == nil || !maps.Equal(configs, b.valid) {
-		if err := config.ValidateTopic(b.topicDefaults(b.config, configs), configs); err != nil {
+		if err := b.validateTopic(b.config, t.Topic, nil, configs); err != nil {
 			return nil, configError(err)
 		}
-		b.valid = configs
+		b.valid = maps.Clone(configs)
 	}
 	if err := checkRemoteName(configs); err != nil {
-		return nil, err
-	}
-	if err := b.checkProtectionIsHonoured(configs); err != nil {
 		return nil, err
 	}
 	return configs, b.checkValidation(b.config, t.Topic, nil, configs)

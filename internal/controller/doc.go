@@ -36,7 +36,7 @@
 //	protection.go                                          deletion.protection
 //	schemas.go                                             guards _schemas, and checks where schemas can be validated
 //	restore.go                                             a new topic that continues an old one in the remote tier
-//	protection_move.go                                     which reassignments a protected topic allows
+//	protection_pins.go                                     what keeps a protected topic whole on brokers that differ
 //	trash.go, trash_restore.go, trash_election.go          deleted topics that are kept, their restore, and their first leaders
 //	quotas.go, quotahosts.go, scram.go, acls.go            client quotas, users, ACLs
 //	mutationquota.go                                       the quota on new and deleted partitions

@@ -47,6 +47,13 @@ func (m *machine) startPlacing(e env) *placer {
 	return m.hard.placer
 }
 
+func (m *machine) placeableIDs() (ids []int32) {
+	for _, b := range m.placeable() {
+		ids = append(ids, b.ID)
+	}
+	return ids
+}
+
 // newPlacerWithStores returns nil if no broker lacks a store.
 func newPlacerWithStores(brokers []*metadata.Broker, random func(n int) int) *placer {
 	var storeless []int32

@@ -9,24 +9,11 @@ import (
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A topic with deletion.protection=true loses no record to a request. What a topic does not set itself, each replica takes from its own
 // broker, whose file the controller cannot read. So brokers put those settings into their registration, and a change is judged for each
 // broker that has a replica.
-
-// AnnounceProtection adds to a broker's registration that it honours the protection, and how long its file keeps records.
-func AnnounceProtection(req *kmsg.BrokerRegistrationRequest, broker *config.Values) {
-	add := func(name string) {
-		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MaxSupportedVersion: 1})
-	}
-	add(metadata.ProtectionFeature)
-	settings := broker.StaticCleanupSettings()
-	for _, name := range sortedNames(settings) {
-		add(metadata.CleanupFeaturePrefix + name + "=" + settings[name])
-	}
-}
 
 // refuseProtected returns the error for a protected topic. reason continues the first sentence.
 func refuseProtected(topic, reason string) *apiError {
@@ -39,10 +26,7 @@ func (m *machine) isProtected(topic string) bool {
 
 // checkProtectionIsHonoured refuses to turn the protection on while a node would ignore it. Any broker may come to lead the topic, and
 // any controller may become the active one.
-func (m *machine) checkProtectionIsHonoured(overrides map[string]string) *apiError {
-	if !config.IsProtected(overrides) {
-		return nil
-	}
+func (m *machine) checkProtectionIsHonoured() *apiError {
 	const text = "%s cannot be turned on: %s %d runs Apache Kafka or an older release, and would ignore it. Upgrade that node, or unregister it if it is gone."
 	for b := range m.hard.image.Brokers() {
 		if !b.HonoursProtection() {
@@ -79,8 +63,12 @@ func (s pendingSettings) of(kind metadata.ConfigKind, name string) map[string]st
 func (s pendingSettings) inherited(broker int32) config.Cleanup {
 	var file map[string]string
 	if b := s.image.Broker(broker); b != nil {
-		file = b.StaticCleanupSettings()
+		file = metadata.AnnouncedSettings(b.Features)
 	}
+	return s.inheritedWith(broker, file)
+}
+
+func (s pendingSettings) inheritedWith(broker int32, file map[string]string) config.Cleanup {
 	return config.InheritedCleanup(s.of(metadata.BrokerConfig, strconv.Itoa(int(broker))), s.of(metadata.BrokerConfig, ""), file)
 }
 
@@ -91,9 +79,7 @@ func (m *machine) acceptUnlessProtected(s pendingSettings, resource metadata.Con
 	switch {
 	case resource.Kind == metadata.BrokerConfig:
 		err = m.checkProtectedDefaults(s, resource, next)
-	case resource.Kind != metadata.TopicConfig:
-	case !m.isProtected(resource.Name):
-		err = m.checkProtectionIsHonoured(next)
+	case resource.Kind != metadata.TopicConfig || !m.isProtected(resource.Name):
 	case !config.IsProtected(next) && !slices.Contains(named, config.DeletionProtectionKey):
 		err = refuseProtected(resource.Name, "and this request replaces all its settings without naming that one")
 	default:
@@ -110,11 +96,7 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 	if config.GivesUpSooner(old, next) {
 		return refuseProtected(topic, "and "+config.RecoveryTimeoutKey+" would let a leader give up its remote records")
 	}
-	var brokers []int32
-	for _, p := range m.hard.image.Topic(topic).Partitions {
-		brokers = append(brokers, difference(p.Replicas, brokers)...)
-	}
-	for _, broker := range brokers {
+	for _, broker := range brokersOf(m.hard.image.Topic(topic).Partitions) {
 		inherited := s.inherited(broker)
 		if removal := config.RemovesSooner(inherited.With(old), inherited.With(next)); removal != nil {
 			return refuseProtected(topic, fmt.Sprintf("and %s would remove its records sooner", removal))

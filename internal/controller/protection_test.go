@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"fmt"
+	"maps"
 	"testing"
 
 	"gregor/internal/config"
@@ -10,14 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// protectedWorld has brokers of which the odd ones keep records for ever, and the even ones for 3 seconds. 5 and 6 are down, and 7 is not
-// registered. The protection is turned on although the replicas differ.
-func protectedWorld(t *testing.T, leader int32, replicas []int32) trashWorld {
+// protectedWorld has the protected topic t. Its brokers 1 and 3 keep records for ever, and 2 for 3 seconds.
+func protectedWorld(t *testing.T, replicas ...int32) trashWorld {
 	w := newTrashWorld(t)
-	for id := int32(1); id <= 6; id++ {
-		w.register(id, id >= 5, metadata.ProtectionFeature, metadata.CleanupFeaturePrefix+"log.retention.ms="+[]string{"3000", "-1"}[id%2])
+	for id, ms := range []string{"-1", "3000", "-1"} {
+		w.register(int32(id+1), false, metadata.NodeFeatures(map[string]string{"log.retention.ms": ms})...)
 	}
-	w.write(&metadata.PartitionRecord{TopicID: trashedID, Replicas: replicas, ISR: difference(replicas, []int32{5, 6, 7}), Leader: leader})
+	w.write(&metadata.PartitionRecord{TopicID: trashedID, Replicas: replicas, ISR: replicas, Leader: replicas[0]})
 	w.set(config.DeletionProtectionKey, "true", nil)
 	return w
 }
@@ -32,41 +33,66 @@ func (w trashWorld) set(name, value string, want error) {
 	}
 }
 
-func TestAProtectedTopicMovesUnlessThatKeepsLess(t *testing.T) {
-	for name, c := range map[string]struct {
-		leader   int32
-		from, to []int32
-		allowed  bool
-	}{
-		"only the short replica stays":                  {1, []int32{1, 2}, []int32{2}, false},
-		"the only long follower leaves":                 {2, []int32{2, 1}, []int32{2}, false},
-		"the short replica becomes preferred":           {1, []int32{1, 2}, []int32{2, 1}, false},
-		"the short replica succeeds the leader":         {1, []int32{1, 5, 2}, []int32{5, 2}, false},
-		"a short replica is added":                      {1, []int32{1}, []int32{1, 2}, false},
-		"the only replica is down":                      {none, []int32{5}, []int32{2}, false},
-		"the short follower leaves":                     {1, []int32{1, 2}, []int32{1}, true},
-		"the short leader leaves":                       {2, []int32{2, 1}, []int32{3, 1}, true},
-		"the short follower gives way to its like":      {1, []int32{1, 2}, []int32{1, 4}, true},
-		"the long leader gives way to its like":         {1, []int32{1, 2}, []int32{3, 2}, true},
-		"a dead long replica is replaced":               {2, []int32{5, 2}, []int32{4, 2}, true},
-		"a dead replica gives way to the leader's like": {2, []int32{2, 1, 5}, []int32{2, 1, 4}, true},
-		"a dead short replica is replaced":              {1, []int32{1, 6}, []int32{1, 4}, true},
-		"an unregistered replica is replaced":           {1, []int32{7, 1, 2}, []int32{3, 1, 2}, true},
+func (w trashWorld) wantPins(history, topic, want string) {
+	w.t.Helper()
+	pins := maps.Clone(w.m.hard.image.Config(metadata.TopicConfig, topic))
+	delete(pins, config.DeletionProtectionKey)
+	if got := fmt.Sprint(pins); got != "map["+want+"]" {
+		w.t.Errorf("%s: the topic has %s, want %q", history, got, want)
+	}
+}
+
+func TestNoReplicaOfAProtectedTopicKeepsLess(t *testing.T) {
+	for broker, want := range map[int32]string{2: "retention.ms:-1", 3: ""} {
+		protectedWorld(t, broker, 1).wantPins("turned on", "t", want)
+		for history, req := range map[string]kmsg.Request{
+			"moved": &kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{
+				Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{broker}}},
+			}}},
+			"grown": &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{
+				Topic: "t", Count: 2, Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: []int32{broker}}},
+			}}},
+		} {
+			w := protectedWorld(t, 1)
+			w.write(w.m.request(w.e, Caller{}, req).records...)
+			w.wantPins(history, "t", want)
+		}
+	}
+	w := protectedWorld(t, 1)
+	w.write(w.m.request(w.e, Caller{}, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{{
+		Topic: "u", NumPartitions: 3, ReplicationFactor: 1,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: config.DeletionProtectionKey, Value: new("true")}},
+	}}}).records...)
+	w.wantPins("placed", "u", "retention.ms:-1")
+}
+
+func TestProtectionNeedsAPolicyIfTheReplicasHaveTwo(t *testing.T) {
+	w := protectedWorld(t, 2, 3)
+	w.set(config.DeletionProtectionKey, "false", nil)
+	w.set("retention.ms", "3000", nil)
+	w.register(3, false, metadata.NodeFeatures(map[string]string{"log.cleanup.policy": "compact"})...)
+	w.set(config.DeletionProtectionKey, "true", kerr.InvalidConfig)
+	w.set("cleanup.policy", "delete", nil)
+	w.set(config.DeletionProtectionKey, "true", nil)
+}
+
+func TestTheControllersOwnDefaultsRefuseNoChangeOfATieredTopic(t *testing.T) {
+	for _, file := range []map[string]string{
+		{config.StoreURLKey: "file:///store", "log.cleanup.policy": "compact"},
+		{config.StoreURLKey: "file:///store", "log.retention.ms": "1"},
+		{},
 	} {
-		w := protectedWorld(t, c.leader, c.from)
-		move := &kmsg.AlterPartitionAssignmentsRequestTopicPartition{Replicas: c.to}
-		if _, err := w.m.reassign(w.e, "t", move, true); (err == nil) != c.allowed {
-			t.Errorf("%s: the move gives %v, want it to be allowed: %t", name, err, c.allowed)
-		}
-		w.set("retention.ms", "-1", nil)
-		if _, err := w.m.reassign(w.e, "t", move, true); err != nil {
-			t.Errorf("%s: with the topic's own retention the move gives %v", name, err)
-		}
+		w := trashWorld{newScenario(t, file), t}
+		w.register(1, false, metadata.ProtectionFeature, metadata.StoreFeaturePrefix+"{}")
+		w.write(&metadata.TopicRecord{Name: "t", TopicID: trashedID}, &metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
+		w.set(config.TieredKey, "true", nil)
+		w.set("local.retention.ms", "1000", nil)
+		w.set("cleanup.policy", "compact", kerr.InvalidConfig)
 	}
 }
 
 func TestAProtectedTopicGetsNoTimeoutThatGivesUpRemoteRecords(t *testing.T) {
-	w := protectedWorld(t, 1, []int32{1})
+	w := protectedWorld(t, 1)
 	w.set(config.RecoveryTimeoutKey, "0", kerr.PolicyViolation)
 	w.set(config.RecoveryTimeoutKey, "-1", nil)
 }

@@ -21,12 +21,20 @@ func (m *machine) alterReassignments(e env, req *kmsg.AlterPartitionAssignmentsR
 	for _, t := range req.Topics {
 		answer := kmsg.NewAlterPartitionAssignmentsResponseTopic()
 		answer.Topic = t.Topic
+		var targets []int32
+		for _, p := range t.Partitions {
+			targets = append(targets, p.Replicas...)
+		}
+		pins, refusal := m.pinsForReplicas(t.Topic, slices.Compact(sorted(targets)))
 		for i := range t.Partitions {
 			p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
 			p.Partition = t.Partitions[i].Partition
 			c, err := m.reassign(e, t.Topic, &t.Partitions[i], req.Version == 0 || req.AllowReplicationFactorChange)
-			if c != nil {
-				records = c.appendTo(records)
+			if c != nil && refusal != nil && t.Partitions[i].Replicas != nil {
+				err = refusal
+			} else if c != nil {
+				records = c.appendTo(append(records, pins...))
+				pins = nil
 			}
 			err.put(&p.ErrorCode, &p.ErrorMessage)
 			answer.Partitions = append(answer.Partitions, p)
@@ -56,9 +64,6 @@ func (m *machine) reassign(e env, name string, want *kmsg.AlterPartitionAssignme
 	}
 	// A cordoned broker may keep a replica that it has, or the other replicas could not move before it is emptied.
 	if err := m.checkNotCordoned(difference(want.Replicas, at.p.Replicas)); err != nil {
-		return nil, err
-	}
-	if err := m.checkProtectedMove(name, at.p, want.Replicas); err != nil {
 		return nil, err
 	}
 	if n := len(difference(at.p.Replicas, at.p.Removing)); !anyFactor && len(want.Replicas) != n {

@@ -21,7 +21,7 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 		resp.ErrorCode = err.errorCode()
 		return decision{reply: resp}
 	}
-	var records []metadata.Record
+	records, warnings := m.pinsForRegistration(record)
 	old := m.hard.image.Broker(req.BrokerID)
 	if old != nil && old.Incarnation == record.IncarnationID {
 		if !record.Fenced {
@@ -29,13 +29,13 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 		}
 	} else {
 		m.soft.reports.forget(req.BrokerID, m.hard.replicasOn[req.BrokerID])
-		records = m.withoutPrevious(e, m.startOf(old, req))
+		records = append(records, m.withoutPrevious(e, m.startOf(old, req))...)
 		delete(m.soft.sessions, req.BrokerID)
 		record.BrokerEpoch = m.nextOffset() + int64(len(records))
 	}
 	resp.BrokerEpoch = record.BrokerEpoch
 	records = append(records, record)
-	return decision{records: append(records, m.keepSchemasCompacted(e, req)...), splittable: true, reply: resp}
+	return decision{records: append(records, m.keepSchemasCompacted(e, req)...), splittable: true, warnings: warnings, reply: resp}
 }
 
 // brokerStart is what a registration says about the logs of its broker.

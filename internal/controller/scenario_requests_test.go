@@ -44,7 +44,9 @@ func (s *scenario) registration(d *datadriven.TestData) kmsg.Request {
 		}
 		usage.Announce(req, broker)
 		if flagged(d, "protection") {
-			AnnounceProtection(req, broker)
+			for _, name := range metadata.NodeFeatures(pairs(d.Input)) {
+				req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MaxSupportedVersion: 1})
+			}
 		}
 	}
 	return req

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"gregor/internal/config"
@@ -12,13 +14,30 @@ import (
 // The topic __remote_log_metadata is the only list of the segments in the store. Kafka treats it as any other topic, so one slip
 // makes all remote records unreachable. The functions here refuse those slips.
 
-// topicDefaults returns the values that the settings of a topic are checked against. Brokers with tiered storage create
-// __remote_log_metadata, so a controller that has no store in its own properties knows from that topic that they have one.
-func (m *machine) topicDefaults(v *config.Values, overrides map[string]string) *config.Values {
-	if config.IsTiered(overrides) && !v.HasTiering() && !v.Roles().Broker && m.hard.image.Topic(metadata.RemoteLogTopic) != nil {
-		return v.WithTiering()
+// validateTopic checks the settings of a topic against the defaults of this node. Those of a tiered topic are also valid if they fit one
+// of its brokers. Any broker may be the controller on ZooKeeper, also one that compacts by default or has no store.
+func (m *machine) validateTopic(v *config.Values, name string, old, next map[string]string) error {
+	// Brokers with tiered storage create __remote_log_metadata, so a controller without a store knows from that topic that they have one.
+	if config.IsTiered(next) && !v.HasTiering() && !v.Roles().Broker && m.hard.image.Topic(metadata.RemoteLogTopic) != nil {
+		v = v.WithTiering()
 	}
-	return v
+	err := config.ValidateTopicChange(v, old, next)
+	if err == nil || !config.IsTiered(next) {
+		return err
+	}
+	brokers := m.placeableIDs()
+	if topic := m.hard.image.Topic(name); topic != nil {
+		brokers = brokersOf(topic.Partitions)
+	}
+	brokers = slices.DeleteFunc(brokers, func(id int32) bool { return m.hard.image.Broker(id) == nil || m.hard.image.Broker(id).LacksStore() })
+	for _, cleanup := range m.newPendingSettings().cleanupsOn(brokers, next) {
+		effective := cleanup.Settings()
+		maps.Copy(effective, next)
+		if config.ValidateTopicChange(v.WithTiering(), old, effective) == nil {
+			return nil
+		}
+	}
+	return err
 }
 
 // checkRemoteLogDeletion refuses to delete __remote_log_metadata while a topic has tiered storage.

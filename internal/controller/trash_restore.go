@@ -45,6 +45,9 @@ func (b *topicBatch) bringBack(t *kmsg.CreateTopicsRequestTopic, id metadata.UUI
 	if err != nil {
 		return err
 	}
+	if err := b.beginProtection(b.newPendingSettings(), t.Topic, settings, old.Partitions, nil); err != nil {
+		return err
+	}
 	if err := b.checkNewSchemasTopic(t.Topic, len(old.Partitions), settings); err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func (w trashWorld) write(records ...metadata.Record) { w.decide(w.t, decision{r
 // register begins a new process of a broker.
 func (w trashWorld) register(id int32, fenced bool, features ...string) {
 	r := &metadata.RegisterBrokerRecord{BrokerID: id, IncarnationID: w.e.newUUID(), Fenced: fenced}
-	for _, name := range slices.Concat(metadata.TrashFeatures(map[string]string{metadata.TrashRetentionKey: "1000"}), features, []string{logreport.Feature}) {
+	for _, name := range slices.Concat([]string{metadata.TrashFeature, metadata.SettingFeaturePrefix + metadata.TrashRetentionKey + "=1000"}, features, []string{logreport.Feature}) {
 		r.Features = append(r.Features, metadata.RecordFeature{Name: name, MaxSupportedVersion: logreport.ProgressLevel})
 	}
 	w.write(r)
@@ -151,7 +151,7 @@ func TestTheFirstLeaderAfterTheTrashHasAllRecords(t *testing.T) {
 
 func TestARestoreReplacesABrokerThatHasLeftAndContinuesAMove(t *testing.T) {
 	w := newTrashWorld(t)
-	w.register(4, false, metadata.CleanupFeaturePrefix+"log.retention.ms=1")
+	w.register(4, false, metadata.SettingFeaturePrefix+"log.retention.ms=1")
 	w.register(5, false)
 	w.write(&metadata.PartitionRecord{TopicID: trashedID, PartitionID: 1, Replicas: []int32{3, 1}, ISR: []int32{1}, Leader: 1,
 		AddingReplicas: []int32{3}, RemovingReplicas: []int32{1}})

@@ -98,10 +98,6 @@ func (m *Member) registrationRequest(dirs *log.Dirs, announced []string) *kmsg.B
 	req.PreviousBrokerEpoch = dirs.PreviousBrokerEpoch()
 	logreport.Announce(req, dirs.IntactSince())
 	usage.Announce(req, m.o.Live.Load())
-	controller.AnnounceProtection(req, m.o.Live.Load())
-	for _, name := range metadata.TrashFeatures(m.o.Live.Load().Static()) {
-		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MaxSupportedVersion: 1})
-	}
 	controller.AnnounceCase(req, dirs.IgnoresCase())
 	return req
 }
@@ -151,10 +147,10 @@ func (m *Member) RegisterController(to forward.Controller) {
 				req.Features = append(req.Features, f)
 			}
 			logreport.AnnounceController(req)
-			for _, name := range metadata.TrashFeatures(m.o.Live.Load().Static()) {
+			announced := map[string]string{metadata.TrashRetentionKey: m.o.Live.Load().Static()[metadata.TrashRetentionKey]}
+			for _, name := range metadata.NodeFeatures(announced) {
 				req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: name, MaxSupportedVersion: 1})
 			}
-			req.Features = append(req.Features, kmsg.ControllerRegistrationRequestFeature{Name: metadata.ProtectionFeature, MaxSupportedVersion: 1})
 			resp, err := forward.Ask[*kmsg.ControllerRegistrationResponse](ctx, to, req)
 			if err == nil {
 				err = kerr.ErrorForCode(resp.ErrorCode)

@@ -9,7 +9,7 @@
 //	record.go, json.go                       encoding of records
 //	records.txt, records_gen.go, gen/        the record types, and the program that generates them
 //	image.go, broker.go, topic.go, quota.go  the image
-//	broker_cleanup.go                        what a registration says about retention
+//	announced.go                             what a registration says about the settings of its node
 //	tree.go, tree_node.go                    its immutable maps
 //	indexes.go                               what it counts and finds without a search
 //	delta.go, apply.go, between.go           the changes from one image to the next

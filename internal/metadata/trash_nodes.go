@@ -15,13 +15,6 @@ const TrashRetentionKey = "deleted.topic.retention.ms"
 // objects and the catalog go on using.
 const RemoteNameKey = "remote.log.topic.name"
 
-// These features of a registration are never finalized, so every controller stores them. The prefix is followed by the value that the
-// node's file has for TrashRetentionKey.
-const (
-	trashFeature         = "gregor.trash"
-	trashRetentionPrefix = "gregor.trash.retention."
-)
-
 // RemoteName returns the name of a topic in the remote tier.
 func RemoteName(topic string, settings map[string]string) string {
 	if name := settings[RemoteNameKey]; name != "" {
@@ -30,16 +23,8 @@ func RemoteName(topic string, settings map[string]string) string {
 	return topic
 }
 
-// TrashFeatures returns the features that a node with these properties registers.
-func TrashFeatures(file map[string]string) []string {
-	if value, isSet := file[TrashRetentionKey]; isSet {
-		return []string{trashFeature, trashRetentionPrefix + strings.TrimSpace(value)}
-	}
-	return []string{trashFeature}
-}
-
 // HasTrash reports whether the features of a registration are those of a node that knows the trash.
-func HasTrash(features map[string]VersionRange) bool { return features[trashFeature].Max > 0 }
+func HasTrash(features map[string]VersionRange) bool { return features[TrashFeature].Max > 0 }
 
 // SkipsTrash reports whether a topic is one of those that brokers create again by themselves. An old state of it must not come back.
 func SkipsTrash(topic string) bool {
@@ -63,21 +48,12 @@ func (i *Image) TrashRetentionMs(self int32, file map[string]string) (longest in
 	}
 	consider(self, file[TrashRetentionKey])
 	for b := range i.Brokers() {
-		consider(b.ID, announcedRetention(b.Features))
+		consider(b.ID, AnnouncedSettings(b.Features)[TrashRetentionKey])
 	}
 	for c := range i.Controllers() {
-		consider(c.ID, announcedRetention(c.Features))
+		consider(c.ID, AnnouncedSettings(c.Features)[TrashRetentionKey])
 	}
 	return longest, isSet
-}
-
-func announcedRetention(features map[string]VersionRange) string {
-	for feature := range features {
-		if value, found := strings.CutPrefix(feature, trashRetentionPrefix); found {
-			return value
-		}
-	}
-	return ""
 }
 
 // Keepers returns the brokers that have all committed records of a partition of the trash, as far as the metadata knows.

@@ -62,7 +62,7 @@ func TestACommitWithoutItsOwnEpochCountsOnlyWhileNoEndCanBeMissing(t *testing.T)
 		many = append(many, TxnEnd{ProducerID: 10 + producer})
 	}
 	for name, cause := range map[string]Record{
-		"nothing":             &RegisterBrokerRecord{BrokerID: 5, Features: []RecordFeature{{Name: trashFeature, MaxSupportedVersion: 1}}},
+		"nothing":             &RegisterBrokerRecord{BrokerID: 5, Features: []RecordFeature{{Name: TrashFeature, MaxSupportedVersion: 1}}},
 		"an older broker":     &RegisterBrokerRecord{BrokerID: 5},
 		"an older controller": &RegisterControllerRecord{ControllerID: 5},
 		"too many producers":  note(many...),

@@ -57,7 +57,7 @@ func (n *Node) storeIdentity() *setup.Identity {
 	return n.tiering.identity
 }
 
-func (n *Node) tellStore(question, answer *kmsg.Tags) {
+func (n *Node) tellSettings(question, answer *kmsg.Tags) {
 	store := n.storeIdentity()
 	if parts := n.tiering.running(); parts != nil {
 		sight := parts.guard.Sight()
@@ -66,5 +66,5 @@ func (n *Node) tellStore(question, answer *kmsg.Tags) {
 		store.ClaimedMs = max(sight.Since.UnixMilli(), 0)
 		store.MissedMs = max(sight.Missed.UnixMilli(), 0)
 	}
-	differ.TellStore(store, question, answer)
+	differ.Tell(n.live, store, question, answer)
 }

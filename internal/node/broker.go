@@ -15,7 +15,6 @@ import (
 	"gregor/internal/registry/validate"
 	"gregor/internal/replica"
 	"gregor/internal/settings"
-	"os"
 	"path/filepath"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -84,8 +83,7 @@ func (n *Node) newBroker() {
 		Denials:       n.logs.Denials(),
 		Audit:         n.audit,
 		Problems:      &n.problems,
-		TellStore:     n.tellStore,
-		HalfFullDisks: os.Getenv("GREGOR_TEST_HALF_FULL_DISKS") != "",
+		TellSettings:  n.tellSettings,
 		Logger:        n.logs.Part("broker"),
 	})
 }

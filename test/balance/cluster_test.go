@@ -3,7 +3,6 @@ package balance
 import (
 	"crypto/rand"
 	"fmt"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -18,10 +17,7 @@ import (
 	"gregor/test/reference"
 )
 
-func TestMain(m *testing.M) {
-	os.Setenv(kit.HalfFullDisks, "1")
-	kit.Main(m)
-}
+func TestMain(m *testing.M) { kit.Main(m) }
 
 // cluster is a kit.Cluster with a client.
 type cluster struct {

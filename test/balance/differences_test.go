@@ -144,3 +144,15 @@ func TestAutomaticModeFillsABrokerOnlyWhenItsRetentionIsRight(t *testing.T) {
 	c.mustTool(t, "configs", "--alter", "--entity-type", "brokers", "--entity-name", "2", "--add-config", "log.retention.ms=604800000")
 	kit.AwaitText(t, c.Node(1).Log, "automatic balancing has finished", "copied_replicas=4")
 }
+
+func TestAProtectedTopicKeepsItsRetentionWhenItsBrokerGetsAnotherFile(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, kit.ClusterOptions{Nodes: 1})
+	dirs := "log.dirs=" + t.TempDir()
+	first := c.addBroker(t, dirs, "log.retention.hours=8760")
+	c.mustTool(t, "topics", "--create", "--topic", "ledger", "--replica-assignment", "2", "--config", "deletion.protection=true")
+	must(t, first.Stop())
+	c.Nodes = c.Nodes[:1]
+	c.addBroker(t, dirs, "log.retention.ms=1")
+	mustContain(t, c.mustTool(t, "configs", "--describe", "--topic", "ledger"), "retention.ms=31536000000")
+}

@@ -23,10 +23,7 @@ var (
 	reviewDir   = flag.String("review", "", "write pictures of more pages, in their full length, to this directory")
 )
 
-func TestMain(m *testing.M) {
-	os.Setenv(kit.HalfFullDisks, "1")
-	kit.Main(m)
-}
+func TestMain(m *testing.M) { kit.Main(m) }
 
 // browser is a Chromium with one tab.
 type browser struct {

@@ -247,7 +247,3 @@ func tail(text string, lines int) string {
 	all := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.Contains(line, "coordinator loaded") })
 	return strings.Join(all[max(0, len(all)-lines):], "\n")
 }
-
-// HalfFullDisks is the variable with which our brokers describe each disk as half full. Balancing avoids and relieves full disks, and
-// counts all that is not available as used, so its tests would otherwise depend on the machine.
-const HalfFullDisks = "GREGOR_TEST_HALF_FULL_DISKS"

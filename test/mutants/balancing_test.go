@@ -49,7 +49,7 @@ var balancing = []mutation{{
 	old:  "return s, s.settings.failure()",
 	new:  "return s, nil",
 	pkg:  "internal/balance/run",
-	test: "TestLookFailsIfTheSettingsOfBrokersAreHidden",
+	test: "TestLookFailsIfABrokerDoesNotTellItsSettings",
 }, {
 	name: "stuck moves keep their places",
 	file: "balance/run/stuck.go",

@@ -31,16 +31,16 @@ var folders = []mutation{{
 	test: "TestACopiedOrRenamedClusterUsesOnlyItsOwnFiles",
 }, {
 	name: "a copied folder may share data with its original",
-	file: "cli/up/layout.go",
-	old:  "return tool.SameFile(old, dir)",
+	file: "cli/clusterdir/original.go",
+	old:  "return tool.SameFile(taken, dir)",
 	new:  "return false",
 	pkg:  "internal/cli/up",
 	test: "TestACopyThatSharesDataWithItsOriginalIsRefused",
 }, {
-	name: "a node of a copied folder starts on the data of its original",
-	file: "cli/clusterdir/start.go",
-	old:  "findsKeys && !hasData && !canBegin",
-	new:  "findsKeys || hasData && canBegin",
+	name: "a node that runs from an old copy switches to its stale data",
+	file: "cli/clusterdir/original.go",
+	old:  "n.isOfEarlierRelease() && ",
+	new:  "false && ",
 	pkg:  "internal/cli/secure",
 	test: "TestAStartUsesTheDataThatBelongsToItsFolder",
 }, {

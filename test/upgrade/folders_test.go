@@ -23,25 +23,32 @@ func TestFoldersOfUp(t *testing.T) {
 			modes = append(modes, "--secure")
 		}
 		for _, mode := range modes {
-			args := []string{"up", mode, "--port", strconv.Itoa(kit.FreePorts(t, 3))}
-			if mode != "--secure" {
-				args[3] = "0"
-			}
-			if old.hasTiering {
-				args = append(args, "--tiered")
-			}
-			data, copied := filepath.Join(t.TempDir(), "größe 1"), filepath.Join(t.TempDir(), "Acme, Inc")
-			topicOnUp(t, old.binary, args, data, "--create")
-			if err := os.CopyFS(copied, os.DirFS(data)); err != nil {
-				t.Fatal(err)
-			}
-			if out := topicOnUp(t, kit.Binary(t), args, copied, "--delete"); strings.Contains(out, "Copying its store") != old.hasTiering {
-				t.Errorf("%s: want a store of its own only for a copy of tiered data:\n%s", mode, out)
-			}
-			topicOnUp(t, kit.Binary(t), args, data, "--describe")
-			topicOnUp(t, old.binary, args, data, "--describe")
+			t.Run(mode, func(t *testing.T) {
+				t.Parallel()
+				copyFolderOfUp(t, old, mode)
+			})
 		}
 	})
+}
+
+func copyFolderOfUp(t *testing.T, old release, mode string) {
+	args := []string{"up", mode, "--port", strconv.Itoa(kit.FreePorts(t, 3))}
+	if mode != "--secure" {
+		args[3] = "0"
+	}
+	if old.hasTiering {
+		args = append(args, "--tiered")
+	}
+	data, copied := filepath.Join(t.TempDir(), "größe 1"), filepath.Join(t.TempDir(), "Acme, Inc")
+	topicOnUp(t, old.binary, args, data, "--create")
+	if err := os.CopyFS(copied, os.DirFS(data)); err != nil {
+		t.Fatal(err)
+	}
+	if out := topicOnUp(t, kit.Binary(t), args, copied, "--delete"); strings.Contains(out, "Copying its store") != old.hasTiering {
+		t.Errorf("%s: want a store of its own only for a copy of tiered data:\n%s", mode, out)
+	}
+	topicOnUp(t, kit.Binary(t), args, data, "--describe")
+	topicOnUp(t, old.binary, args, data, "--describe")
 }
 
 // topicOnUp runs gregor up for one action of kafka-topics, which must succeed, and returns what gregor up has printed.

@@ -19,7 +19,7 @@ func Compare(brokers map[int32]Broker, topics map[string]Topic) map[string]*plan
 	groupOf := map[int32]int{}
 	numbers := map[string]int{}
 	for _, id := range slices.Sorted(maps.Keys(brokers)) {
-		key := fmt.Sprintf("%q %#v %t", brokers[id].Cleanup, brokers[id].Store, brokers[id].Protects)
+		key := fmt.Sprintf("%q %#v %t %t", brokers[id].Cleanup, brokers[id].Store, brokers[id].Protects, brokers[id].OnlyDefaults)
 		if _, known := numbers[key]; !known {
 			numbers[key] = len(groups)
 			groups = append(groups, brokers[id])
@@ -76,10 +76,11 @@ func (t Topic) harm(expiryKey string, from, to Broker) *plan.Harm {
 	}
 	before := config.InheritedCleanup(from.Cleanup).With(t)
 	after := config.InheritedCleanup(to.Cleanup).With(t)
-	if expiryKey != "" && config.BrokerRemovesSooner(expiryKey, from.Cleanup, to.Cleanup) {
+	isKnown := !from.OnlyDefaults && !to.OnlyDefaults
+	if expiryKey != "" && isKnown && config.BrokerRemovesSooner(expiryKey, from.Cleanup, to.Cleanup) {
 		return harmOfBroker(expiryKey, from, to)
 	}
-	if harm := harmOfBroker(config.CleanerKey, from, to); harm != nil && strings.Contains(before.Settings()[policyKey], "compact") {
+	if harm := harmOfBroker(config.CleanerKey, from, to); harm != nil && isKnown && strings.Contains(before.Settings()[policyKey], "compact") {
 		return harm
 	}
 	removal := config.RemovesSooner(before, after)

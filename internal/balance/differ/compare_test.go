@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/config"
 	"gregor/internal/tiered/setup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -76,10 +77,14 @@ func TestHarmNamesTheSettingThatTheTopicInherits(t *testing.T) {
 
 func TestBrokerTellsWhatItsSettingsDoNotShow(t *testing.T) {
 	told := func(store setup.Identity) Broker {
-		question := AskBroker(1, true)
-		var r kmsg.DescribeConfigsResponseResource
-		TellStore(&store, &question.UnknownTags, &r.UnknownTags)
-		return ReadBroker(r)
+		values, _, err := config.ParseBroker(map[string]string{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var answer kmsg.Tags
+		Tell(config.NewLive(values), &store, &Ask().UnknownTags, &answer)
+		b, _ := Told(&answer)
+		return b
 	}
 	d := Compare(map[int32]Broker{
 		1: told(setup.Identity{Place: "/a/", Encrypts: "true", Keys: map[string]string{"k": "1"}}),
@@ -119,5 +124,18 @@ func TestWhatABrokerSeesInItsStoreCountsMoreThanItsName(t *testing.T) {
 		if got := c.to.Lacks(&c.from); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("from %+v to %+v: got %q, want %q", c.from, c.to, got, c.want)
 		}
+	}
+}
+
+func TestTheDefaultsOfABrokerShowInItsTopics(t *testing.T) {
+	topics := map[string]Topic{"__consumer_offsets": {"retention.ms": "5"}, "t": {}, "u": {}}
+	questions := AskDefaults(topics)
+	if len(questions) != 2 || questions[1].ResourceName != "t" || strings.Join(questions[1].ConfigNames, " ") != "retention.ms" {
+		t.Errorf("got %+v, want that only retention.ms needs a second topic", questions)
+	}
+	hidden := ReadDefaults([]kmsg.DescribeConfigsResponseResource{answer("retention.ms=1", 0)})
+	all := Compare(map[int32]Broker{1: ReadBroker(answer("offsets.retention.minutes=999999", 0)), 2: hidden}, topics)
+	if all["t"].Between(1, 2) == nil || all["__consumer_offsets"] != nil {
+		t.Errorf("got %v, want that the retention counts, and nothing that is not known", all)
 	}
 }

@@ -12,16 +12,51 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// storeTag is a private tagged field of a broker's resource in DescribeConfigs. In a request it asks for the identity of the store, and
-// in a response it has that as JSON. The settings alone tell neither the keys nor what comes from the environment.
-const storeTag = 26540
+// brokerTag is a private tagged field of DescribeLogDirs, which every plan needs anyway. In a request it asks for a Broker, and in a
+// response it has that as JSON. DescribeConfigs needs another permission, and tells neither the keys of a store nor its environment.
+const brokerTag = 26540
 
 // Broker has the settings of a broker that decide what becomes of the records of its replicas.
 type Broker struct {
-	Cleanup map[string]string // the effective values of brokerKeys
-	Store   *setup.Identity
-	// Protects says that it honours deletion.protection, as every broker does that knows storeTag.
-	Protects bool
+	Cleanup  map[string]string `json:"cleanup"` // the effective values of brokerKeys
+	Store    *setup.Identity   `json:"store"`
+	Protects bool              `json:"protects"` // it honours deletion.protection
+	// OnlyDefaults says that nothing is known of it but the defaults of its topics.
+	OnlyDefaults bool `json:"-"`
+}
+
+// Ask returns the request to which a broker adds its description with Tell.
+func Ask() *kmsg.DescribeLogDirsRequest {
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // nil would ask for all partitions
+	req.UnknownTags.Set(brokerTag, nil)
+	return req
+}
+
+// Tell adds the description of a broker to its answer, if the question is from Ask.
+func Tell(live *config.Live, store *setup.Identity, question, answer *kmsg.Tags) {
+	question.Each(func(tag uint32, _ []byte) {
+		if tag != brokerTag {
+			return
+		}
+		b := Broker{Cleanup: map[string]string{}, Store: store, Protects: true}
+		keys := brokerKeys()
+		for _, e := range live.DescribeBroker(keys...) {
+			if e.Value != nil && slices.Contains(keys, e.Name) {
+				b.Cleanup[e.Name] = *e.Value
+			}
+		}
+		text, _ := json.Marshal(b) // texts cannot fail
+		answer.Set(brokerTag, text)
+	})
+}
+
+// Told reads what Tell has added. Apache Kafka and older releases add nothing.
+func Told(answer *kmsg.Tags) (b Broker, ok bool) {
+	answer.Each(func(tag uint32, text []byte) {
+		ok = ok || tag == brokerTag && json.Unmarshal(text, &b) == nil
+	})
+	return b, ok
 }
 
 func brokerKeys() []string {
@@ -32,21 +67,10 @@ func brokerKeys() []string {
 // serves only for topics without tiered storage.
 func AskBroker(id int32, withStore bool) kmsg.DescribeConfigsRequestResource {
 	r := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}
-	r.UnknownTags.Set(storeTag, nil)
 	if !withStore {
 		r.ConfigNames = brokerKeys()
 	}
 	return r
-}
-
-// TellStore adds a broker's store to its answer, if the question is from AskBroker.
-func TellStore(store *setup.Identity, question, answer *kmsg.Tags) {
-	question.Each(func(tag uint32, _ []byte) {
-		if tag == storeTag {
-			text, _ := json.Marshal(store) // texts cannot fail
-			answer.Set(storeTag, text)
-		}
-	})
 }
 
 // ReadBroker reads the answer of a broker.
@@ -65,13 +89,38 @@ func ReadBroker(r kmsg.DescribeConfigsResponseResource) Broker {
 		}
 	}
 	b.Store = setup.IdentifyDescribed(all)
-	r.UnknownTags.Each(func(tag uint32, text []byte) {
-		var told *setup.Identity
-		if tag == storeTag && json.Unmarshal(text, &told) == nil {
-			b.Store = told
-			b.Protects = true
+	return b
+}
+
+// AskDefaults returns the questions for ReadDefaults: for each setting, one about a topic that inherits it.
+func AskDefaults(topics map[string]Topic) (questions []kmsg.DescribeConfigsRequestResource) {
+	open := slices.Sorted(maps.Keys(Normalized(config.Cleanup{})))
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		question := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name}
+		open = slices.DeleteFunc(open, func(key string) bool {
+			_, isSet := topics[name][key]
+			if !isSet {
+				question.ConfigNames = append(question.ConfigNames, key)
+			}
+			return !isSet
+		})
+		if len(question.ConfigNames) > 0 {
+			questions = append(questions, question)
 		}
-	})
+	}
+	return questions
+}
+
+// ReadDefaults describes a broker whose own settings the user may not read. A broker describes topics with its own defaults.
+func ReadDefaults(answers []kmsg.DescribeConfigsResponseResource) Broker {
+	b := Broker{Cleanup: map[string]string{}, Store: &setup.Identity{}, OnlyDefaults: true}
+	for _, r := range answers {
+		for _, c := range r.Configs {
+			if c.Value != nil && config.IsCleanupKey(c.Name) && c.Name != config.TieredKey {
+				b.Cleanup[BrokerKey(c.Name)] = *c.Value
+			}
+		}
+	}
 	return b
 }
 

@@ -8,9 +8,9 @@ import (
 	"hash/crc32"
 	"slices"
 	"strconv"
-	"strings"
 
 	"gregor/internal/balance/run"
+	"gregor/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -60,12 +60,12 @@ func (s settings) value(name string) string {
 }
 
 func (s settings) logDirs() []string {
-	return splitList(cmp.Or(s.value("log.dirs"), s.value("log.dir")))
+	return config.SplitDirs(cmp.Or(s.value("log.dirs"), s.value("log.dir")))
 }
 
 // dirsIn returns the directories in a value of cordoned.log.dirs.
 func (s settings) dirsIn(value string) []string {
-	dirs := splitList(value)
+	dirs := config.SplitDirs(value)
 	if slices.Contains(dirs, allDirs) {
 		return s.logDirs()
 	}
@@ -103,16 +103,6 @@ func (s settings) isMarked(dir string) bool {
 
 func markOf(dir string) string {
 	return fmt.Sprintf("%s%08x", markPrefix, crc32.ChecksumIEEE([]byte(dir)))
-}
-
-func splitList(value string) (items []string) {
-	for item := range strings.SplitSeq(value, ",") {
-		item = strings.TrimSpace(item)
-		if item != "" {
-			items = append(items, item)
-		}
-	}
-	return items
 }
 
 // cordoning returns the changes that cordon dirs; none if they are cordoned.
@@ -167,7 +157,7 @@ func (s settings) cordonOf(dirs []string) change {
 	if slices.Equal(dirs, s.inLogDirs(s.cordonedInFile())) {
 		return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}
 	}
-	return setCordon(strings.Join(dirs, ","))
+	return setCordon(config.JoinDirs(dirs...))
 }
 
 func setCordon(value string) change {

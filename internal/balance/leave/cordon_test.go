@@ -98,3 +98,12 @@ func TestDirectoryIsFoundHoweverItIsWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestADirectoryWithACommaIsFoundAndCordoned(t *testing.T) {
+	s := settings{"log.dirs": {Value: new("/a,file:///Acme%2CInc")}}
+	dynamic := map[string]string{}
+	apply(dynamic, s.cordoning(entriesFor(s.logDirs(), "/Acme,Inc")))
+	if got := dynamic[cordonKey]; got != "file:///Acme%2CInc" {
+		t.Errorf("the cordon is %q, want the entry of log.dirs", got)
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/balance/plan"
 	"gregor/internal/balance/run"
+	"gregor/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -45,13 +46,13 @@ func entriesFor(entries []string, dir string) []string {
 
 // findDirectory returns the directory of a task; nil if it has left log.dirs.
 func findDirectory(t Task, b plan.Broker, s settings, m *members) (*directory, error) {
-	entries := entriesFor(s.logDirs(), t.LogDir)
+	entries := entriesFor(s.logDirs(), config.DecodeDir(t.LogDir))
 	if len(entries) == 0 {
 		if t.IfPresent || len(s.forgetting(t.LogDir)) > 0 {
 			return nil, nil
 		}
 		return nil, refuse("Broker %d has no log directory %s: it has been removed already, or the path is wrong. Its log.dirs is %s.",
-			b.ID, t.LogDir, strings.Join(s.logDirs(), ","))
+			b.ID, t.LogDir, config.JoinDirs(s.logDirs()...))
 	}
 	d := &directory{broker: b.ID, entry: entries[0]}
 	d.others = slices.DeleteFunc(s.logDirs(), func(entry string) bool { return entry == d.entry })
@@ -64,7 +65,7 @@ func findDirectory(t Task, b plan.Broker, s settings, m *members) (*directory, e
 	}
 	d.path = b.Dirs[i].Path
 	d.offline = b.Dirs[i].Offline
-	metadataDir := cmp.Or(s.value("metadata.log.dir"), s.logDirs()[0])
+	metadataDir := cmp.Or(config.DecodeDir(s.value("metadata.log.dir")), s.logDirs()[0])
 	d.hasMetadata = m.hasQuorum() && isSameDir(metadataDir, d.path) && !slices.Contains(d.others, metadataDir)
 	d.canCordon = CanCordon(m.features)
 	return d, nil
@@ -72,7 +73,7 @@ func findDirectory(t Task, b plan.Broker, s settings, m *members) (*directory, e
 
 // advice says how the empty directory is taken out of its broker.
 func (d *directory) advice() []string {
-	logDirs := "log.dirs=" + strings.Join(d.others, ",")
+	logDirs := "log.dirs=" + config.JoinDirs(d.others...)
 	restart := fmt.Sprintf("Set %s on broker %d, and restart it.", logDirs, d.broker)
 	if d.hasMetadata {
 		// A copy keeps the directory's id, by which the quorum knows a voter.

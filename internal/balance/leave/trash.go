@@ -17,12 +17,7 @@ import (
 // that. It asks one broker after the other until one knows the trash.
 func CheckTrash(ctx context.Context, nodes []int32, brokers ...kmsg.Requestor) error {
 	for _, broker := range brokers {
-		asking, cancel := context.WithTimeout(ctx, requestTimeout)
-		topics, err := trash.List(asking, broker)
-		cancel()
-		if err == nil {
-			return checkKeepers(topics, nodes)
-		}
+		err := checkTrashAt(ctx, broker, nodes, nil)
 		if !errors.Is(err, trash.ErrUnsupported) {
 			return err
 		}
@@ -57,7 +52,10 @@ func checkKeepers(topics []trash.Topic, nodes []int32) error {
 func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32, dir *directory) error {
 	return t.retry(ctx, "list the trash", func() error {
 		if dir != nil {
-			return dir.checkTrash(ctx, client(dir.broker))
+			if err := checkTrashAt(ctx, client(dir.broker), nodes, dir); !errors.Is(err, trash.ErrUnsupported) {
+				return err
+			}
+			return nil
 		}
 		cluster, err := ask[*kmsg.MetadataResponse](ctx, client(run.AnyBroker), &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
 		if err != nil {
@@ -73,18 +71,18 @@ func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32
 	})
 }
 
-// checkTrash is CheckTrash for the copies in one directory.
-func (d *directory) checkTrash(ctx context.Context, broker kmsg.Requestor) error {
+// checkTrashAt asks one broker. Unless dir is nil, only the copies in that directory of the broker count.
+func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir *directory) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	topics, err := trash.List(ctx, broker)
-	if errors.Is(err, trash.ErrUnsupported) {
-		return nil
-	}
 	if err != nil {
 		return err
 	}
-	logs, err := trash.LogsIn(ctx, broker, d.path)
+	if dir == nil {
+		return checkKeepers(topics, nodes)
+	}
+	logs, err := trash.LogsIn(ctx, broker, dir.path)
 	if err != nil {
 		return err
 	}
@@ -95,7 +93,7 @@ func (d *directory) checkTrash(ctx context.Context, broker kmsg.Requestor) error
 			}
 		}
 	}
-	return checkKeepers(topics, []int32{d.broker})
+	return checkKeepers(topics, nodes)
 }
 
 // prepareTrash notes that a task would take the last copy of a deleted topic away. Only its last step waits for that: the live replicas

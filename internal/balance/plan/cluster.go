@@ -14,6 +14,8 @@ type Broker struct {
 	Dirs []Dir  // by path; empty if the broker has not described them
 	// HidesStore says that it has a store for tiered topics, but does not tell which.
 	HidesStore bool
+	// HidesSettings says that it tells this user only the defaults of its topics.
+	HidesSettings bool
 }
 
 // Dir is a log directory.

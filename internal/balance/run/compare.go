@@ -45,20 +45,7 @@ func (c Client) compare(ctx context.Context, names []string, brokers []int32) (*
 // compareBrokers asks each broker itself: only it knows its file, and which of its dynamic settings are in force.
 func (c Client) compareBrokers(ctx context.Context, topics map[string]differ.Topic, brokers []int32) *comparison {
 	result := &comparison{topics: topics, brokers: map[int32]differ.Broker{}, failures: map[int32]error{}}
-	withStore := slices.ContainsFunc(slices.Collect(maps.Values(topics)), differ.Topic.IsTiered)
-	ask := func(broker int32) (differ.Broker, error) {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		req.Resources = append(req.Resources, differ.AskBroker(broker, withStore))
-		resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, broker, req)
-		if err != nil {
-			return differ.Broker{}, err
-		}
-		if len(resp.Resources) != 1 {
-			return differ.Broker{}, fmt.Errorf("its answer has %d resources instead of one", len(resp.Resources))
-		}
-		r := resp.Resources[0]
-		return differ.ReadBroker(r), answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toDescribeConfigs})
-	}
+	ask := func(broker int32) (differ.Broker, error) { return c.describeBroker(ctx, broker, topics) }
 	askEach(brokers, ask, func(broker int32, b differ.Broker, err error) {
 		if err != nil {
 			result.failures[broker] = err
@@ -68,6 +55,44 @@ func (c Client) compareBrokers(ctx context.Context, topics map[string]differ.Top
 	})
 	result.differences = differ.Compare(result.brokers, topics)
 	return result
+}
+
+// describeBroker learns as much about a broker as its program and the user's permissions allow.
+func (c Client) describeBroker(ctx context.Context, broker int32, topics map[string]differ.Topic) (differ.Broker, error) {
+	resp, err := send[*kmsg.DescribeLogDirsResponse](ctx, c, broker, differ.Ask())
+	if err != nil {
+		return differ.Broker{}, err
+	}
+	if b, ok := differ.Told(&resp.UnknownTags); ok {
+		return b, nil
+	}
+	withStore := slices.ContainsFunc(slices.Collect(maps.Values(topics)), differ.Topic.IsTiered)
+	answers, err := c.describeAt(ctx, broker, differ.AskBroker(broker, withStore))
+	if isDenied(err) {
+		answers, err = c.describeAt(ctx, broker, differ.AskDefaults(topics)...)
+		return differ.ReadDefaults(answers), err
+	}
+	if err != nil {
+		return differ.Broker{}, err
+	}
+	return differ.ReadBroker(answers[0]), nil
+}
+
+// describeAt returns an error unless a broker answers all questions.
+func (c Client) describeAt(ctx context.Context, broker int32, questions ...kmsg.DescribeConfigsRequestResource) ([]kmsg.DescribeConfigsResponseResource, error) {
+	resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, broker, &kmsg.DescribeConfigsRequest{Resources: questions})
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Resources) != len(questions) {
+		return nil, fmt.Errorf("its answer has %d resources instead of %d", len(resp.Resources), len(questions))
+	}
+	for _, r := range resp.Resources {
+		if err := answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toDescribeConfigs}); err != nil {
+			return nil, err
+		}
+	}
+	return resp.Resources, nil
 }
 
 // failure returns an error unless all brokers have answered.
@@ -161,23 +186,31 @@ func (r *runner) mayElect(m *move, f *facts) bool {
 	return f.settings.objection(m.topic, m.source(f), m.to[0]) == ""
 }
 
-// hiddenStoreWarnings is about the brokers of tiered moves that have a store, but do not tell which.
-func hiddenStoreWarnings(c *plan.Cluster, p *plan.Plan) []string {
-	hiding := map[int32]bool{}
+// uncomparedWarnings is about the brokers of a plan that do not tell all that matters for their moves.
+func uncomparedWarnings(c *plan.Cluster, p *plan.Plan) (warnings []string) {
+	const (
+		ofSettings = "Only the defaults of topics can be compared for %s. The store, the cleaner and the expiry of offsets and transactions " +
+			"need the permission DescribeConfigs on the cluster."
+		ofStore = "The store of %s cannot be compared, because Apache Kafka hides the values of rsm.config.*. " +
+			"Make sure that all brokers have the same bucket and prefix."
+	)
+	brokers := map[string]map[int32]bool{ofSettings: {}, ofStore: {}}
 	for _, m := range p.Moves {
 		topic := findTopic(c, m.Topic)
-		if topic == nil || !topic.Tiered || containsAll(brokersOf(m.From), brokersOf(m.To)) {
-			continue
-		}
+		needsStore := topic != nil && topic.Tiered && !containsAll(brokersOf(m.From), brokersOf(m.To))
 		for _, place := range slices.Concat(m.From, m.To) {
-			if b := findBroker(c, place.Broker); b != nil && b.HidesStore {
-				hiding[b.ID] = true
+			switch b := findBroker(c, place.Broker); {
+			case b != nil && b.HidesSettings:
+				brokers[ofSettings][b.ID] = true
+			case b != nil && b.HidesStore && needsStore:
+				brokers[ofStore][b.ID] = true
 			}
 		}
 	}
-	if len(hiding) == 0 {
-		return nil
+	for _, text := range []string{ofSettings, ofStore} {
+		if len(brokers[text]) > 0 {
+			warnings = append(warnings, fmt.Sprintf(text, words.SomeNamed("broker", sortedKeys(brokers[text]), 5)))
+		}
 	}
-	return []string{fmt.Sprintf("The store of %s cannot be compared, because Apache Kafka hides the values of rsm.config.*. "+
-		"Make sure that all brokers have the same bucket and prefix.", words.SomeNamed("broker", sortedKeys(hiding), 5))}
+	return warnings
 }

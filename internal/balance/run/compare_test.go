@@ -1,12 +1,16 @@
 package run
 
 import (
+	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"gregor/internal/balance/plan"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestRunThatNeedsABrokerWithAShorterRetentionChangesNothing(t *testing.T) {
@@ -68,12 +72,38 @@ func TestBrokerWithAShorterRetentionIsNotElected(t *testing.T) {
 	}
 }
 
-func TestLookFailsIfTheSettingsOfBrokersAreHidden(t *testing.T) {
+func TestRunWithoutAThrottleNeedsNoSettingsOfBrokers(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFake(t, 4, 2, mib)
+		f.denied[Denied{Operation: toDescribeConfigs}] = true
+		o := slow()
+		o.Throttle = 0
+		begin(f.client, emptyThird, o).end(t, nil).wantSaid(t, "Only the defaults of topics")
+		f.wantReplicas(4, 2)
+	})
+}
+
+// withoutSettings is a broker that answers DescribeConfigs with nothing.
+type withoutSettings struct{ kmsg.Requestor }
+
+func (b withoutSettings) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if req.Key() == kmsg.DescribeConfigs.Int16() {
+		return req.ResponseKind(), nil
+	}
+	return b.Requestor.Request(ctx, req)
+}
+
+func TestLookFailsIfABrokerDoesNotTellItsSettings(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFake(t, 4, 1, mib)
-		f.denied[Denied{Operation: toDescribeConfigs}] = true
-		if _, err := Look(t.Context(), f.client); !isDenied(err) {
-			t.Errorf("got %v, want the missing permission", err)
+		_, err := Look(t.Context(), func(broker int32) kmsg.Requestor {
+			if broker == 4 {
+				return withoutSettings{f.client(broker)}
+			}
+			return f.client(broker)
+		})
+		if err == nil || !strings.Contains(err.Error(), "broker 4") {
+			t.Errorf("got %v, want an error about broker 4", err)
 		}
 	})
 }

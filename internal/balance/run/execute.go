@@ -76,7 +76,10 @@ func Execute(ctx context.Context, client Client, goal plan.Goal, o Options) (Res
 
 func (r *runner) execute(ctx context.Context) error {
 	found, err := r.marker.read(ctx)
-	if err != nil {
+	if isDenied(err) && r.o.Throttle == 0 {
+		r.doWithoutMarks(err)
+		found = &marks{}
+	} else if err != nil {
 		return err
 	}
 

@@ -20,7 +20,7 @@ const lookPatience = 30 * time.Second
 const minISRSetting = "min.insync.replicas"
 
 // Look returns the cluster with all its topics. It changes nothing. It fails rather than return a part: with a *Denied if the user
-// may not see a topic or the settings, and if a broker that the cluster takes for up does not answer for half a minute.
+// may not see a topic, and if a broker that the cluster takes for up does not answer for half a minute.
 func Look(ctx context.Context, client Client) (*plan.Cluster, error) {
 	s, err := client.patientSurvey(ctx)
 	if err != nil {

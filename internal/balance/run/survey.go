@@ -87,6 +87,7 @@ func (s *survey) cluster() *plan.Cluster {
 	for i, b := range c.Brokers {
 		store := s.settings.brokers[b.ID].Store
 		c.Brokers[i].HidesStore = store != nil && store.Place == ""
+		c.Brokers[i].HidesSettings = s.settings.brokers[b.ID].OnlyDefaults
 	}
 	for _, t := range s.metadata.Topics {
 		minISR, exists := s.minISR[*t.Topic]

@@ -9,7 +9,7 @@ import (
 // Warnings returns sentences about what clients will notice while a plan is carried out, and about what could not be checked. Execute
 // says them too.
 func Warnings(c *plan.Cluster, p *plan.Plan) []string {
-	return append(minISRWarnings(c, p), hiddenStoreWarnings(c, p)...)
+	return append(minISRWarnings(c, p), uncomparedWarnings(c, p)...)
 }
 
 // minISRWarnings is about the partitions that refuse writes while they move.

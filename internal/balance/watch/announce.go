@@ -14,10 +14,6 @@ import (
 	"gregor/internal/tiered/setup"
 )
 
-// A broker announces the settings of its file as features of its registration, beside metadata.CleanupFeaturePrefix. They are never
-// finalized, so every controller only stores them.
-const settingFeature = "gregor.setting." // followed by NAME=VALUE, in the form of that setting
-
 // maxShownBytes is the length of the longest value that is announced and shown. A feature's name has at most maxFeatureBytes.
 const (
 	maxShownBytes   = 200
@@ -108,8 +104,17 @@ const (
 	consoleKey     = "web.console"
 )
 
+// IsSecuritySetting reports whether a setting is among those of security and audit that brokers compare.
+func IsSecuritySetting(name string) bool {
+	others := slices.Concat(config.BrokerCleanupKeys(), config.BrokerOnlyCleanupKeys(), []string{metadata.TrashRetentionKey, registryKey})
+	return formOf(name) != nil && !slices.Contains(others, name)
+}
+
 // formOf returns nil for a setting that is not compared.
 func formOf(name string) form {
+	if slices.Contains(config.BrokerCleanupKeys(), name) {
+		return asText
+	}
 	for _, forms := range []map[string]form{tlsForms, saslForms} {
 		for key, f := range forms {
 			if name == key || strings.HasPrefix(name, listenerPrefix) && strings.HasSuffix(name, "."+key) {
@@ -127,12 +132,13 @@ func formOf(name string) form {
 
 // Features returns the names of the features with which a broker announces the settings of its file and its store.
 func Features(file map[string]string, store *setup.Identity) []string {
-	var names []string
+	shown := map[string]string{}
 	for name, text := range file {
 		if f := formOf(name); f != nil {
-			names = append(names, settingFeature+name+"="+f(strings.TrimSpace(text)))
+			shown[name] = f(strings.TrimSpace(text))
 		}
 	}
+	names := metadata.NodeFeatures(shown)
 	if store != nil {
 		text, _ := json.Marshal(store) // texts cannot fail
 		if len(text) > maxFeatureBytes {
@@ -140,7 +146,6 @@ func Features(file map[string]string, store *setup.Identity) []string {
 		}
 		names = append(names, metadata.StoreFeaturePrefix+string(text))
 	}
-	slices.Sort(names)
 	return names
 }
 
@@ -159,12 +164,8 @@ type trait struct {
 
 func profileOf(image *metadata.Image, b *metadata.Broker) profile {
 	p := profile{broker: b.ID, traits: map[string]trait{}}
-	settings := b.StaticCleanupSettings()
+	settings := metadata.AnnouncedSettings(b.Features)
 	for feature := range b.Features {
-		if setting, ok := strings.CutPrefix(feature, settingFeature); ok {
-			name, value, _ := strings.Cut(setting, "=")
-			settings[name] = value
-		}
 		if text, ok := strings.CutPrefix(feature, metadata.StoreFeaturePrefix); ok {
 			p.store = &setup.Identity{}
 			_ = json.Unmarshal([]byte(text), p.store) // what cannot be read is not known

@@ -13,16 +13,12 @@ import (
 // registration is that of a broker with the listener A, whose file has settings such as "a=1 b=2".
 func registration(id int32, file string) *metadata.RegisterBrokerRecord {
 	settings := map[string]string{}
-	names := []string{metadata.ProtectionFeature}
 	for setting := range strings.FieldsSeq(file) {
 		name, value, _ := strings.Cut(setting, "=")
 		settings[name] = value
-		if strings.HasPrefix(name, "log.") {
-			names = append(names, metadata.CleanupFeaturePrefix+setting)
-		}
 	}
 	r := &metadata.RegisterBrokerRecord{BrokerID: id, EndPoints: []metadata.RecordEndpoint{{Name: "A", SecurityProtocol: int16(metadata.SASLSSL)}}}
-	for _, name := range append(names, Features(settings, setup.IdentifyDescribed(settings))...) {
+	for _, name := range Features(settings, setup.IdentifyDescribed(settings)) {
 		r.Features = append(r.Features, metadata.RecordFeature{Name: name, MaxSupportedVersion: 1})
 	}
 	return r

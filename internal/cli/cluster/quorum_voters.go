@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
 
@@ -55,7 +56,7 @@ func (f *quorumFlags) voterToAdd() (*quorumVoter, error) {
 	if dir == "" {
 		return nil, errors.New("Neither metadata.log.dir nor log.dirs were found. Is this a valid controller configuration file?")
 	}
-	meta, err := log.ReadMetaProperties(vfs.OS{}, dir)
+	meta, err := log.ReadMetaProperties(vfs.OS{}, config.DecodeDir(dir))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("Unable to read meta.properties from %s: %w", dir, err)

@@ -6,6 +6,7 @@
 //	node.go       the file of one node
 //	listeners.go  the addresses in it
 //	relocate.go   its paths, after the directory was copied or renamed; start.go: when a start corrects them
+//	original.go   when a copy must neither leave nor share the data of its original
 //	add.go        the settings of one more broker; model.go: from which broker it gets them
 //	files.go      how files are written
 package clusterdir

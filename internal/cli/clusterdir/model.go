@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/balance/watch"
 	"gregor/internal/config"
 )
 
@@ -30,9 +31,10 @@ func isKeyStore(key string) bool {
 func isOfStore(key string) bool { return hasPrefix(key, "remote.log.storage.", "rsm.config.") }
 
 // mustAgree reports whether the wrong choice for a setting can let somebody in, leave that unrecorded, or lose remote segments.
+// Files show more than running brokers can compare, such as passwords and trust stores.
 func mustAgree(key string) bool {
-	return isOfStore(key) || key == "web.console" || !isKeyStore(key) && hasPrefix(key, "ssl.", "sasl.", "listener.", "super.users", "authorizer.",
-		"allow.", "principal.", "delegation.", "audit.", "schema.registry.authentication", "schema.registry.allow.")
+	return isOfStore(key) || watch.IsSecuritySetting(key) ||
+		!isKeyStore(key) && hasPrefix(key, "ssl.", "sasl.", "listener.", "authorizer.", "principal.", "delegation.", "audit.")
 }
 
 func hasPrefix(key string, prefixes ...string) bool {

@@ -70,6 +70,9 @@ func (c *Cluster) Relocate(n *Node) (former string) {
 		moves = append(moves, movesOfData(moves[0], dir, IsLocal(n.Host()))...)
 	}
 	n.follow(moves...)
+	if n.isOfEarlierRelease() {
+		n.Append(FollowsComment)
+	}
 	return former
 }
 
@@ -155,7 +158,7 @@ func isDirList(key string) bool { return slices.Contains(dataKeys, key) || key =
 func changeDirs(value string, to func(dir string) string) string {
 	dirs := config.SplitDirs(value)
 	for i, dir := range dirs {
-		dirs[i] = to(dir)
+		dirs[i] = filepath.ToSlash(to(dir))
 	}
 	return config.JoinDirs(dirs...)
 }

@@ -1,10 +1,8 @@
 package clusterdir
 
 import (
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,34 +15,42 @@ import (
 // Follow is for commands that are about to use the data of a node. If the node's file is in a folder that was copied or renamed, it
 // corrects the paths in the file, and says so. overrides are the key=value pairs of the command line.
 //
-// Files that were only deployed to another place still find their keys and have no data beside them. They stay as they are.
 // The correction is saved, because a copy whose own data is removed later must not fall back to that of its original.
 func Follow(file string, overrides []string, say io.Writer) error {
 	c, n := openMoved(file)
-	if n == nil {
+	if n == nil || setsAny(overrides, "log.dirs") {
 		return nil
 	}
-	old := *n
-	former := c.Relocate(n)
-	findsKeys := c.Kind == Plain || old.hasKeys()
-	gained := slices.DeleteFunc(n.Dirs(), func(dir string) bool {
-		return slices.ContainsFunc(old.Dirs(), func(before string) bool { return tool.SameFile(before, dir) })
-	})
-	hasData := slices.ContainsFunc(gained, func(dir string) bool { return clusterID(dir) != "" })
-	canBegin := c.Kind == Secured && len(gained) > 0 && isWritable(c.Dir) && isWritable(filepath.Dir(c.Dir))
-	if findsKeys && !hasData && !canBegin || slices.ContainsFunc(overrides, setsPath) {
-		fmt.Fprintf(say, "Warning: %s was written for %s, and names the data in %s. If it is to be another cluster, give it data of its own. %s\n",
-			file, former, strings.Join(old.Dirs(), " and "), c.RelocationAdvice())
-		return nil
+	before := *n
+	former, err := c.RelocateUnasked(n)
+	if err == nil && slices.Equal(before.Dirs(), n.Dirs()) && (before.hasKeys() || setsAny(overrides, KeyStoreKey, TrustStoreKey)) {
+		return nil // it works as it is
 	}
+	if err == nil && setsAny(overrides, "metadata.log.dir") {
+		err = fmt.Errorf("%s was written for %s, and --override names only a part of its data. To correct its paths, run: %s", file, former, c.RelocationCommand())
+	}
+	if err == nil {
+		err = c.saveRelocated(n, former)
+	}
+	switch {
+	case err == nil:
+		fmt.Fprintln(say, n.RelocationText(former))
+	case before.isOfEarlierRelease() && (exists(former) || slices.ContainsFunc(before.Dirs(), exists)): // it may always have run like this
+		fmt.Fprintln(say, "Warning: the node keeps using the data that its file names.", err)
+	default:
+		return err
+	}
+	return nil
+}
+
+func (c *Cluster) saveRelocated(n *Node, former string) error {
 	store, _ := config.PathOfURL(n.Get(config.StoreURLKey))
 	if data, isOfUp := strings.CutSuffix(store, StoreSuffix); isOfUp && !exists(store) {
-		return fmt.Errorf("%s was in %s, and has moved without its store. Start it once with: %s", file, former, c.upCommand(data, "--tiered"))
+		return fmt.Errorf("%s was in %s, and has moved without its store. Start it once with: %s", n.File, former, c.upCommand(data, "--tiered"))
 	}
 	if err := n.Save(); err != nil {
-		return fmt.Errorf("%s still names the files in %s, and cannot be changed: %v. %s", file, former, err, c.RelocationAdvice())
+		return fmt.Errorf("%s still names the files in %s, and cannot be changed: %v. As its owner, run: %s", n.File, former, err, c.RelocationCommand())
 	}
-	fmt.Fprintln(say, n.RelocationText(former))
 	return nil
 }
 
@@ -78,23 +84,19 @@ func (n *Node) hasKeys() bool {
 	})
 }
 
-func setsPath(override string) bool {
-	key, _, _ := strings.Cut(override, "=")
-	return slices.Contains(append([]string{KeyStoreKey, TrustStoreKey}, dataKeys...), strings.TrimSpace(key))
+func setsAny(overrides []string, keys ...string) bool {
+	return slices.ContainsFunc(overrides, func(override string) bool {
+		key, _, _ := strings.Cut(override, "=")
+		return slices.Contains(keys, strings.TrimSpace(key))
+	})
 }
 
-func isWritable(dir string) bool {
-	probe, err := os.CreateTemp(dir, ".probe-*.tmp")
-	return err == nil && errors.Join(probe.Close(), os.Remove(probe.Name())) == nil
-}
-
-// RelocationAdvice returns a sentence that ends with the command which corrects the paths.
-func (c *Cluster) RelocationAdvice() string {
-	command := tool.ProgramPath() + " " + words.Command("secure", "--relocate", "--dir", tool.FromHere(c.Dir))
+// RelocationCommand returns the command that corrects the paths.
+func (c *Cluster) RelocationCommand() string {
 	if c.Kind == Plain {
-		command = c.upCommand(c.Dir)
+		return c.upCommand(c.Dir)
 	}
-	return "To use the files where they are now, run: " + command
+	return tool.ProgramPath() + " " + words.Command("secure", "--relocate", "--dir", tool.FromHere(c.Dir))
 }
 
 func (c *Cluster) upCommand(data string, options ...string) string {

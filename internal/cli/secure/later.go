@@ -47,7 +47,7 @@ func (c *Cluster) AddNode(a clusterdir.Addition, data string) (n *clusterdir.Nod
 		return nil, nil, err
 	}
 	if data != "" {
-		n.Set("log.dirs", config.JoinDirs(filepath.Join(data, n.Name)))
+		n.Set("log.dirs", config.JoinDirs(filepath.ToSlash(filepath.Join(data, n.Name))))
 	}
 	if filepath.Base(n.Get(clusterdir.KeyStoreKey)) != n.Name+".pem" {
 		notes = append(notes, "The other brokers have key stores that this command has not made. If they do not trust ca.pem, give this one such a key store too.")

@@ -107,7 +107,8 @@ func TestAnAddedNodeKeepsOffsetsAsLongAsAnyBroker(t *testing.T) {
 }
 
 func TestTheOperatorDecidesBetweenFilesWithoutASafeChoice(t *testing.T) {
-	for _, setting := range []string{"log.cleanup.policy=compact", "super.users=User:ann", "audit.log.file=/audit", "remote.log.storage.url=s3://b"} {
+	for _, setting := range []string{"log.cleanup.policy=compact", "super.users=User:ann", "connections.max.reauth.ms=60000",
+		"audit.log.file=/audit", "remote.log.storage.url=s3://b"} {
 		edited(t, "k1,k2", "", setting)
 		key, value, _ := strings.Cut(setting, "=")
 		code, _, errs := tooltest.Run(t, Command(), "", "--add-node", "k3")

@@ -20,15 +20,22 @@ func TestOnlyRelocateChangesTheFilesOfNodes(t *testing.T) {
 }
 
 func TestAStartUsesTheDataThatBelongsToItsFolder(t *testing.T) {
-	for name, c := range map[string]struct{ history, dir, keys, data string }{
-		"copied":                   {"format a, cp a b", "b/secure", "b/secure", "b"},
-		"copied before the format": {"cp a b", "b/secure", "b/secure", "b"},
-		"renamed":                  {"format a, mv a b", "b/secure", "b/secure", "b"},
-		"renamed and made anew":    {"format a, mv a b, secure a, format a", "b/secure", "b/secure", "b"},
-		"deployed":                 {"format a, cp a/secure etc/secure", "etc/secure", "a/secure", "a"},
-		"moved alone":              {"format a, mv a/secure etc", "etc", "etc", "a"},
-		"beside other data":        {"format a, format b, mv a/secure b/old", "b/old", "b/old", "a"},
-		"beside another cluster":   {"secure b, format b, mv a/secure b/old", "b/old", "b/old", "a"},
+	// keys and data are the paths afterwards. outcome is a part of what the start says.
+	const corrected, warned, refused = "Corrected", "Warning", "refused"
+	for name, c := range map[string]struct{ history, dir, keys, data, outcome string }{
+		"copied":                     {"format a, cp a b, write a 1", "b/secure", "b/secure", "b", corrected},
+		"copied before the format":   {"cp a b", "b/secure", "b/secure", "b", corrected},
+		"renamed":                    {"format a, mv a b", "b/secure", "b/secure", "b", corrected},
+		"renamed and made anew":      {"format a, mv a b, secure a, format a", "b/secure", "b/secure", "b", corrected},
+		"copied alone":               {"format a, cp a/secure etc/secure", "etc/secure", "a/secure", "a", refused},
+		"moved alone":                {"format a, mv a/secure etc", "etc", "etc", "a", corrected},
+		"beside other data":          {"format a, format b, mv a/secure b/old", "b/old", "b/old", "a", corrected},
+		"beside another cluster":     {"secure b, format b, mv a/secure b/old", "b/old", "b/old", "a", corrected},
+		"old and copied":             {"old, format a, write a 1, cp a b", "b/secure", "b/secure", "b", corrected},
+		"old and copied and grown":   {"old, format a, cp a b, write a 1", "b/secure", "a/secure", "a", warned},
+		"old and copied and changed": {"old, format a, write a 1, cp a b, write a 2", "b/secure", "a/secure", "a", warned},
+		"old and copied alone":       {"old, format a, cp a/secure etc/secure", "etc/secure", "a/secure", "a", warned},
+		"old and renamed":            {"old, format a, mv a b", "b/secure", "b/secure", "b", corrected},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := filepath.ToSlash(t.TempDir()) + "/"
@@ -40,6 +47,13 @@ func TestAStartUsesTheDataThatBelongsToItsFolder(t *testing.T) {
 				case "format":
 					must(t, os.MkdirAll(args[1]+"/data/node-1", 0o755))
 					must(t, os.WriteFile(args[1]+"/data/node-1/meta.properties", []byte("cluster.id="+strings.Repeat("c", i)), 0o644))
+				case "old":
+					c, err := Open(root + "a/secure")
+					must(t, err)
+					c.Nodes[0].RemoveComment(clusterdir.FollowsComment)
+					must(t, c.Save())
+				case "write":
+					must(t, os.WriteFile(args[1]+"/data/node-1/records", []byte(args[2]), 0o644))
 				case "cp":
 					must(t, os.CopyFS(args[2], os.DirFS(args[1])))
 				case "mv":
@@ -50,12 +64,16 @@ func TestAStartUsesTheDataThatBelongsToItsFolder(t *testing.T) {
 			must(t, clusterdir.Follow(file, []string{"log.dirs=/elsewhere"}, io.Discard))
 			wantSettings(t, file, "ssl.keystore.location="+root+"a/secure/node-1.pem")
 			var said strings.Builder
-			must(t, clusterdir.Follow(file, nil, &said))
+			if err := clusterdir.Follow(file, nil, &said); err != nil {
+				said.WriteString(refused + ": " + err.Error())
+			}
 			data := root + c.data + "/data/node-1"
 			wantSettings(t, file, "ssl.keystore.location="+root+c.keys+"/node-1.pem\nlog.dirs="+data)
-			if !strings.Contains(filepath.ToSlash(said.String()), data) {
-				t.Errorf("got %q, want the place of the data", said.String())
+			if !strings.Contains(filepath.ToSlash(said.String()), data) || !strings.HasPrefix(said.String(), c.outcome) {
+				t.Errorf("got %q, want %s, and the place of the data", said.String(), c.outcome)
 			}
+			succeeds(t, "--relocate", "--dir", c.dir)
+			must(t, clusterdir.Follow(file, nil, io.Discard))
 		})
 	}
 }

@@ -121,7 +121,7 @@ func (o *options) change(dir string, io tool.IO) error {
 		return err
 	}
 	if hasMoved {
-		fmt.Fprintln(io.Out, "\nThe files of the nodes were written for another directory, and their paths were not changed.", c.RelocationAdvice())
+		fmt.Fprintln(io.Out, "\nThe files of the nodes were written for another directory, and their paths were not changed. To correct them, run:", c.RelocationCommand())
 	}
 	return nil
 }

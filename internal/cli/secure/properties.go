@@ -56,7 +56,7 @@ func New(dir, data string, places []Place) *Cluster {
 			"advertised.listeners="+clusterdir.JoinListeners(clients, brokers),
 			"listener.security.protocol.map="+clients.Name+":SASL_SSL,"+brokersListener+":SSL,"+controllersListener+":SSL",
 			"inter.broker.listener.name="+brokersListener,
-			"log.dirs="+config.JoinDirs(filepath.Join(data, n.Name)))...)
+			"log.dirs="+config.JoinDirs(filepath.ToSlash(filepath.Join(data, n.Name))))...)
 		n.Append("Nodes show their certificates to each other. Clients log in with a user and a password.",
 			"ssl.keystore.type=PEM",
 			clusterdir.KeyStoreKey+"="+filepath.ToSlash(c.keyStore(n)),
@@ -71,6 +71,7 @@ func New(dir, data string, places []Place) *Cluster {
 		n.Append("Every record is on this many brokers.", clusterdir.Replication(len(places))...)
 		n.Append("A deleted topic keeps its disk space for 24 hours, in which `gregor trash restore` can bring it back.",
 			"deleted.topic.retention.ms=86400000")
+		n.Append(clusterdir.FollowsComment)
 		n.AllowOwnPaths()
 		c.Nodes = append(c.Nodes, n)
 	}

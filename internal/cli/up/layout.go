@@ -40,6 +40,9 @@ var (
 
 const plainComment = "A broker of a cluster that `gregor up` starts."
 
+// rewrittenComment ends the first line in the files of earlier releases.
+const rewrittenComment = "which writes this file anew."
+
 // plainLayout describes a cluster without security. Its brokers listen at port, port+1, ..., or at free ports if that is 0.
 func (s *start) plainLayout() (*layout, error) {
 	brokers, port := s.brokers.Int(), s.port.Int()
@@ -70,7 +73,7 @@ func (s *start) plainLayout() (*layout, error) {
 		controllers = append(controllers, clusterdir.Listener{Name: "CONTROLLER", Host: "localhost", Port: quorum})
 	}
 	for i, n := range c.Nodes {
-		dirs := "log.dirs=" + config.JoinDirs(filepath.Join(s.dir, n.Name))
+		dirs := "log.dirs=" + config.JoinDirs(filepath.ToSlash(filepath.Join(s.dir, n.Name)))
 		l.forStart = append(l.forStart, append(clusterdir.Quorum(n.ID, controllers, clients[i]), dirs))
 		n.SetForStart(startKeys, l.forStart[i])
 	}
@@ -93,7 +96,7 @@ func (s *start) resize(c *clusterdir.Cluster, brokers int) error {
 		c.Nodes = append(c.Nodes, first)
 	}
 	for _, n := range c.Nodes {
-		isUnmarked := n.RemoveComment("which writes this file anew.") // by an earlier version
+		isUnmarked := n.RemoveComment(rewrittenComment)
 		if isUnmarked {
 			n.Remove(startKeys...)
 		}
@@ -167,27 +170,13 @@ func (l *layout) checkStopped() error {
 	return nil
 }
 
-// relocate fits the files of a cluster to the directory that they are in now. It refuses a copy that shares data with its original.
+// relocate fits the files of a cluster to the directory that they are in now.
 func relocate(c *clusterdir.Cluster) error {
 	for _, n := range c.Nodes {
-		former := c.Relocate(n)
-		if former == "" {
-			continue
-		}
-		original, err := clusterdir.Open(former, c.Kind)
-		if err != nil { // another user's, which this one cannot change either
-			continue
-		}
-		var taken []string
-		for _, other := range original.Nodes {
-			original.Relocate(other) // it may have moved too, as when two directories swap their names
-			taken = append(taken, other.Dirs()...)
-		}
-		for _, dir := range n.Dirs() {
-			if slices.ContainsFunc(taken, func(old string) bool { return tool.SameFile(old, dir) }) {
-				return fmt.Errorf("%s is a copy of %s, and would change the original's data in %s; copy that directory too, and name the copy in %s",
-					c.Dir, former, dir, n.File)
-			}
+		if c.Kind == clusterdir.Plain && strings.Contains(string(n.Text()), rewrittenComment) {
+			c.Relocate(n) // that release has used the data beside the file too
+		} else if _, err := c.RelocateUnasked(n); err != nil {
+			return err
 		}
 	}
 	return nil

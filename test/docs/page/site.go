@@ -38,7 +38,6 @@ func NewSite(t *testing.T) *Site {
 		"HOME=" + s.Path("/home/reader"),
 		"TMPDIR=" + s.Path("/tmp/"),
 		"AWS_EC2_METADATA_DISABLED=true",
-		kit.HalfFullDisks + "=1",
 	}
 	for _, dir := range []string{"bin", "/home/reader", "/tmp/"} {
 		s.check(os.MkdirAll(s.Path(dir), 0o755))
