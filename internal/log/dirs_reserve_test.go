@@ -28,6 +28,13 @@ func TestGroupsLeaveTheLastPartOfTheReserveToTheWritesThatFreeSpace(t *testing.T
 		if !errors.Is(err, ErrNoSpace) || offsets.EndOffset() < 50 {
 			t.Fatalf("after %d commits: %v", offsets.EndOffset(), err)
 		}
+		transactions := f.create(d, "__transaction_state", 0)
+		for err = nil; err == nil; {
+			_, err = transactions.AppendLeader(batch(), 0, Coordinator)
+		}
+		if !errors.Is(err, ErrNoSpace) || transactions.EndOffset() == 0 {
+			t.Fatalf("after %d steps of transactions: %v", transactions.EndOffset(), err)
+		}
 		if _, err := f.create(d, "__remote_log_metadata", 0).AppendLeader(batch(), 0, Client); err != nil {
 			t.Errorf("a leader cannot record a copy: %v", err)
 		}

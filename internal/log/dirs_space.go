@@ -19,7 +19,8 @@ import (
 // refused, on leaders and followers, until there is space again.
 //
 // Clients also cause the writes of groups, which could use up the reserve. So its last part is only for the writes that free space:
-// the metadata, the list of remote segments, the ends of transactions, and the small files of the logs.
+// the metadata, the list of remote segments, the ends of transactions, and the small files of the logs. Clients can begin
+// transactions without end too, so those get only half of that part.
 
 const (
 	// spaceInterval is how often the free space of a directory is checked.
@@ -36,6 +37,7 @@ type dirSpace struct {
 
 	noSpace         atomic.Pointer[error] // why clients may not write; see watchSpace
 	lastPart        atomic.Bool           // only the last part of the reserve is free
+	lastHalf        atomic.Bool           // less than half of that part is free
 	writtenSince    atomic.Int64          // bytes written since the last check of the free space
 	checkAfterBytes atomic.Int64          // bytes until the next check
 	spaceMu         sync.Mutex
@@ -142,6 +144,7 @@ func (d *Dirs) watchSpace(dir *logDir) {
 	lastPart := min(reserve/8, lastPartBytes)
 	madeRoom := d.dropBallast(dir)
 	dir.lastPart.Store(free < lastPart && !madeRoom)
+	dir.lastHalf.Store(free < lastPart/2 && !madeRoom)
 	dir.checkAfterBytes.Store(min(reserve/8, max(free, lastPart)/4))
 	was := dir.noSpace.Load()
 	switch {
@@ -186,6 +189,10 @@ func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int, origin Orig
 		return nil
 	}
 	usesReserve := logreport.UsesReserve(topic)
+	usedUp := &dir.lastPart
+	if topic == "__transaction_state" {
+		usedUp = &dir.lastHalf
+	}
 	return func(bytes int, origin Origin) error {
 		if after := dir.checkAfterBytes.Load(); dir.writtenSince.Add(int64(bytes)) > after && after > 0 {
 			dir.spaceMu.Lock()
@@ -194,7 +201,7 @@ func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int, origin Orig
 			}
 			dir.spaceMu.Unlock()
 		}
-		if usesReserve && !dir.lastPart.Load() || !usesReserve && origin == Coordinator {
+		if usesReserve && !usedUp.Load() || !usesReserve && origin == Coordinator {
 			return nil
 		}
 		return dir.whyFull()
