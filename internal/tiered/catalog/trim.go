@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
@@ -34,6 +35,9 @@ func (r Record) TrimmedBelow() int64 {
 // A reader that begins there comes to the same segments in the same states. The records of a segment depend only on each other, those
 // of an existing one are all kept, and updates whose addition is gone are ignored. It also learns how far each log was deleted.
 // It forgets the deletions of earlier epochs, and deleted topics without segments. Both can only make it delete less.
+//
+// The last deletions of a log without segments can be written again, so an idle topic does not hold the trim up. An existing segment
+// cannot: a repetition that came after its deletion would bring it back, and Apache Kafka picks among overlapping segments by their order.
 type Needs struct {
 	state      State
 	partitions map[tiered.Partition]*partitionNeeds
@@ -48,8 +52,8 @@ type partitionNeeds struct {
 }
 
 type deletedSegment struct {
+	tiered.Segment
 	epoch int32
-	last  int64
 	added int64
 }
 
@@ -61,7 +65,7 @@ func (n *Needs) of(p tiered.Partition) *partitionNeeds {
 		n.partitions = map[tiered.Partition]*partitionNeeds{}
 	}
 	if n.partitions[p] == nil {
-		none := deletedSegment{epoch: math.MinInt32, last: -1, added: never}
+		none := deletedSegment{Segment: tiered.Segment{Last: -1}, epoch: math.MinInt32, added: never}
 		n.partitions[p] = &partitionNeeds{added: map[metadata.UUID]int64{}, newest: none, highest: none, mark: never, barrier: never}
 	}
 	return n.partitions[p]
@@ -86,7 +90,7 @@ func (n *Needs) Apply(offset int64, r Record) {
 	case s.State == tiered.DeleteFinished:
 		delete(p.added, s.ID)
 	case s.State == tiered.DeleteStarted && before.State == tiered.CopyFinished && !n.isReplaced(before):
-		p.noteDeletion(deletedSegment{epoch: before.Epochs[len(before.Epochs)-1].Epoch, last: before.Last, added: p.added[s.ID]})
+		p.noteDeletion(deletedSegment{epoch: before.Epochs[len(before.Epochs)-1].Epoch, Segment: before, added: p.added[s.ID]})
 	}
 }
 
@@ -109,20 +113,21 @@ func (n *Needs) find(s tiered.Segment) (tiered.Segment, bool) {
 }
 
 func (p *partitionNeeds) noteDeletion(s deletedSegment) {
-	if cmp.Or(cmp.Compare(s.epoch, p.newest.epoch), cmp.Compare(s.last, p.newest.last)) >= 0 {
+	if cmp.Or(cmp.Compare(s.epoch, p.newest.epoch), cmp.Compare(s.Last, p.newest.Last)) >= 0 {
 		p.newest = s
 	}
-	if s.last >= p.highest.last {
+	if s.Last >= p.highest.Last {
 		p.highest = s
 	}
 }
 
 // First returns the offset of the first batch that is needed, or math.MaxInt64. A reader may also begin at any batch before it.
+// The records of [Needs.Repeats] must be appended first.
 func (n *Needs) First() int64 {
 	first := int64(never)
 	for _, p := range n.partitions {
 		first = min(first, p.barrier)
-		if p.mark != never && len(p.added) == 0 {
+		if len(p.added) == 0 {
 			continue
 		}
 		first = min(first, p.mark, p.newest.added, p.highest.added)
@@ -131,4 +136,24 @@ func (n *Needs) First() int64 {
 		}
 	}
 	return first
+}
+
+// Repeats returns the records that tell again how far the logs without segments were deleted, as far as that is written below an offset.
+// The records of a log must be appended in one batch, so that no reader sees their segment exist.
+func (n *Needs) Repeats(below int64) map[tiered.Partition][]Record {
+	repeats := map[tiered.Partition][]Record{}
+	for id, p := range n.partitions {
+		if len(p.added) > 0 || p.mark != never || min(p.highest.added, p.newest.added) >= below {
+			continue
+		}
+		last := []tiered.Segment{p.highest.Segment, p.newest.Segment}
+		for _, s := range slices.CompactFunc(last, func(a, b tiered.Segment) bool { return a.ID == b.ID }) {
+			s.State = tiered.CopyStarted
+			repeats[id] = append(repeats[id], Record{Kind: AddSegment, Segment: s})
+			for s.State = tiered.CopyFinished; s.State <= tiered.DeleteFinished; s.State++ {
+				repeats[id] = append(repeats[id], Record{Kind: UpdateSegment, Segment: s})
+			}
+		}
+	}
+	return repeats
 }

@@ -50,7 +50,7 @@ func TestAReaderOfATrimmedTopicKnowsTheSame(t *testing.T) {
 		want := knowledge(records)
 		for last := range min(needs.First(), int64(len(records))) {
 			trimmed++
-			if got := knowledge(records[last+1:]); !reflect.DeepEqual(got, want) {
+			if got := knowledge(slices.Concat(records[last+1:], needs.Repeats(last + 1)[p.Unnamed()])); !reflect.DeepEqual(got, want) {
 				t.Fatalf("seed %d: after offset %d a reader learns %v, want %v", seed, last, got, want)
 			}
 		}

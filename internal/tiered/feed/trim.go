@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/clock"
 	"gregor/internal/record"
+	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -69,12 +70,21 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 	if err != nil {
 		return err
 	}
-	start, needed, err := f.firstNeeded(ctx, at)
+	scan, err := f.scanForTrim(ctx, at)
+	if err != nil {
+		return err
+	}
+	needed := min(scan.kept, scan.needs.First())
 	if token.Partition == home {
 		needed = min(needed, token.Offset)
 	}
-	if err != nil || needed-start < minTrimRecords {
-		return err
+	if needed-scan.start < minTrimRecords {
+		return nil
+	}
+	for idle, records := range scan.needs.Repeats(needed) {
+		if err := f.repeat(ctx, idle, records); err != nil {
+			return err
+		}
 	}
 	// The record comes first, so a reader never finds a start that the topic does not explain.
 	value, err := catalog.EncodeTrim(p, needed, f.o.NodeID, time.Now().UnixMilli())
@@ -90,30 +100,51 @@ func (f *Feed) trim(ctx context.Context, o TrimOptions, home, n int32) error {
 	return err
 }
 
-// firstNeeded reads a whole partition. It returns its start, and the offset of the first batch that must stay.
-func (f *Feed) firstNeeded(ctx context.Context, at destination) (start, needed int64, err error) {
+// repeat appends old records of a log without segments again.
+func (f *Feed) repeat(ctx context.Context, idle tiered.Partition, records []catalog.Record) error {
+	view, err := f.View(idle)
+	if err != nil {
+		return err
+	}
+	if view.Len() > 0 {
+		return fmt.Errorf("%s has got a new segment meanwhile", view.Partition())
+	}
+	values := make([][]byte, len(records))
+	for i, r := range records {
+		values[i], err = catalog.Encode(r)
+		if err != nil {
+			return err
+		}
+	}
+	_, err = f.appendOnce(ctx, idle, values)
+	return err
+}
+
+// scanForTrim reads a whole partition.
+func (f *Feed) scanForTrim(ctx context.Context, at destination) (*trimScan, error) {
 	first := listOffsets(ctx, f.client(at.broker), earliest, []leadership{at.leadership})[0]
 	end := listOffsets(ctx, f.client(at.broker), latest, []leadership{at.leadership})[0]
 	if err := errors.Join(first.err, end.err); err != nil {
-		return 0, 0, err
+		return nil, err
 	}
-	scan := trimScan{next: first.offset, kept: end.offset, youngMs: time.Now().Add(-trimAge).UnixMilli()}
+	scan := &trimScan{start: first.offset, next: first.offset, kept: end.offset, youngMs: time.Now().Add(-trimAge).UnixMilli()}
 	for scan.next < end.offset {
 		answer := fetch(ctx, f.client(at.broker), at.topicID, []kmsg.FetchRequestTopicPartition{at.from(scan.next)}, 0)[0]
 		if err := errors.Join(answer.err, scan.take(answer.batches)); err != nil {
-			return 0, 0, err
+			return nil, err
 		}
 	}
 	if scan.trimmed < first.offset {
-		return 0, 0, fmt.Errorf("somebody else has deleted the records below offset %d, and a trim would hide that", first.offset)
+		return nil, fmt.Errorf("somebody else has deleted the records below offset %d, and a trim would hide that", first.offset)
 	}
-	return first.offset, min(scan.kept, scan.needs.First()), nil
+	return scan, nil
 }
 
 // trimScan is the state of the reading before a trim.
 type trimScan struct {
 	needs   catalog.Needs
 	youngMs int64
+	start   int64
 	next    int64
 	kept    int64 // the first batch that is young, or that this release cannot read
 	trimmed int64 // how far earlier trims went

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/log/vfs"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
@@ -46,7 +47,7 @@ func TestATrimEndsAtTheFirstRecordThatMustStay(t *testing.T) {
 		forbidden bool
 		want      int64
 	}{
-		{name: "the last deletion", token: tokenElsewhere, want: 1596},
+		{name: "a log without segments", token: tokenElsewhere, want: 1600},
 		{name: "the token", token: catalog.Token{Partition: home, Offset: 1100}, want: 1100},
 		{name: "no permission", token: tokenElsewhere, forbidden: true},
 		{name: "a segment", token: tokenElsewhere, want: 1200, at1200: func(c *cluster, _ *broker) {
@@ -107,8 +108,26 @@ func TestATrimMayTakeLongerThanOneRequest(t *testing.T) {
 		b.o.Timeout = requestTimeout
 		c.change(func() { c.latency = b.o.Timeout / 3 })
 		err := b.trim(t.Context(), c.trimOptions(tokenElsewhere, true), home, testPartitions)
-		if got := c.logs[home].start; got != 1196 {
-			t.Errorf("the topic starts at %d (%v), want 1196", got, err)
+		if got := c.logs[home].start; got != 1200 {
+			t.Errorf("the topic starts at %d (%v), want 1200", got, err)
+		}
+	})
+}
+
+func TestATrimPassesTheLastDeletionOfAnIdleLogAndANewBrokerStillKnowsIt(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		b := c.start(1)
+		c.change(func() { c.logs[home].addExpired(0, 300) })
+		c.must(b.trim(t.Context(), c.trimOptions(tokenElsewhere, true), home, testPartitions))
+		last := segment(299, tiered.CopyFinished)
+		c.fs = vfs.NewMem(time.Now) // without the snapshot of the first broker
+		added := c.start(2)
+		c.must(added.Sync(t.Context(), last.Partition))
+		view, err := added.View(last.Partition)
+		c.must(err)
+		end := view.DeletedEnd(catalog.Lineage{Epochs: last.Epochs, End: last.Last + 1})
+		if start := c.logs[home].start; start != 1200 || view.Len() > 0 || end != last.Last+1 {
+			t.Errorf("from offset %d on, the topic has %d segments and deletions up to %d; want 1200, 0 and %d", start, view.Len(), end, last.Last+1)
 		}
 	})
 }
