@@ -149,13 +149,6 @@ var remoteData = []mutation{{
 	pkg:  "internal/tiered/tasks",
 	test: "TestCopyThatReplacesALostOneIsNotTakenForNeedless",
 }, {
-	name: "a look counts after a long wait for the catalog",
-	file: "tiered/tasks/offload.go",
-	old:  "time.Since(looked) > shortAnswer",
-	new:  "time.Since(looked) > lookLife",
-	pkg:  "internal/tiered/tasks",
-	test: "TestLookIsRepeatedAfterAWaitForTheCatalog",
-}, {
 	name: "a replica counts on the copies of another owner",
 	file: "tiered/tasks/offload.go",
 	old:  "t.o.Guard.Allow(ctx)",

@@ -18,7 +18,10 @@ import (
 //   - It was sent later. So tiering was off when the records were beyond their local retention, and the operator has given them up.
 //
 // A deletion that has arrived can stay uncommitted for any time, so after the wait the replica commits a record behind it. A new process
-// does that once without a wait if only one of the signs is left: the other may have gone with an upgrade, or with the setting.
+// does that also if the old leader has been upgraded since, and so sends nothing more.
+//
+// If the setting was removed too, a new process has only the log to go by. Switching off raises the log start to the local start before
+// any deletion is sent. So a log that has copies from before this process, but no remote part, may have been switched off just now.
 
 // LateDeletions is what the metadata says about such deletions in a partition.
 type LateDeletions struct {
@@ -28,12 +31,13 @@ type LateDeletions struct {
 
 // grace is the wait of one replica.
 type grace struct {
-	mu       sync.Mutex // a leaf
-	wasOff   bool       // this process has seen tiering off; the setting may have been removed since
-	lastOld  time.Time  // when an old broker last had a replica; its deletion may outlast its upgrade
-	dueEnd   int64      // the segments below it wait
-	since    time.Time
-	hasBegun bool
+	mu        sync.Mutex // a leaf
+	wasOff    bool       // this process has seen tiering off; the setting may have been removed since
+	lastOld   time.Time  // when an old broker last had a replica; its deletion may outlast its upgrade
+	dueEnd    int64      // the segments below it wait
+	since     time.Time
+	began     time.Time // when this process first compared the log with the catalog
+	hadCopies bool      // at that time
 
 	mayBePending atomic.Bool // the catalog may have a deletion that is not committed
 }
@@ -46,38 +50,40 @@ func (g *grace) noteOff() {
 }
 
 // waitedEnd returns how much of the part of a log that is due has waited long enough.
-func (g *grace) waitedEnd(late LateDeletions, localStart, dueEnd int64) int64 {
+func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.hasBegun {
-		g.hasBegun = true
+	if g.began.IsZero() {
+		g.began = time.Now()
+		g.hadCopies = f.view.Len() > 0
 		g.mayBePending.Store(late.OldReplica || late.MayHaveBeenOff)
 	}
 	if late.OldReplica {
 		g.lastOld = time.Now()
 	}
-	if time.Since(g.lastOld) > lateDeletion || !late.MayHaveBeenOff && !g.wasOff {
+	looksSwitched := g.hadCopies && f.localStart == f.lineage.Start && time.Since(g.began) <= lateDeletion
+	if time.Since(g.lastOld) > lateDeletion || !late.MayHaveBeenOff && !g.wasOff && !looksSwitched {
 		return dueEnd
 	}
 	g.mayBePending.Store(true)
 	g.dueEnd = min(g.dueEnd, dueEnd)
-	if g.dueEnd <= localStart {
+	if g.dueEnd <= f.localStart {
 		g.dueEnd = dueEnd
 		g.since = time.Now()
 	}
 	if time.Since(g.since) <= lateDeletion {
-		return localStart
+		return f.localStart
 	}
 	return g.dueEnd
 }
 
 // dueEnd returns the offset below which the local segments may go once their copies are seen.
-func (t *Tasks) dueEnd(p *partition, l *log.Log) int64 {
+func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 	var late LateDeletions
 	if t.o.LateDeletions != nil {
 		late = t.o.LateDeletions(p.id)
 	}
-	return p.grace.waitedEnd(late, l.LocalStartOffset(), l.DueEnd())
+	return p.grace.waitedEnd(late, f, l.DueEnd())
 }
 
 // commitLateDeletions makes the catalog show the deletions that have arrived without a notice.

@@ -3,6 +3,7 @@ package tasks
 import (
 	"context"
 	"testing"
+	"time"
 
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -17,18 +18,25 @@ func (b *broker) restartKnowing(late LateDeletions) {
 }
 
 func TestLateDeletionOfALeaderThatWritesNoNoticeLosesNothing(t *testing.T) {
-	for name, wasAway := range map[string]bool{"the replica was away": true, "it has seen the switch, and the setting is removed": false} {
+	for name, test := range map[string]struct {
+		hasSetting, seesSwitch bool
+		uptime                 time.Duration
+	}{
+		"the replica has missed the switch":                  {hasSetting: true, uptime: 2 * lateDeletion},
+		"it has seen the switch, and the setting is removed": {seesSwitch: true, uptime: 2 * lateDeletion},
+		"it has restarted after the setting was removed":     {},
+	} {
 		inBubble(t, name, func(t *testing.T) {
 			c, leader, follower := newPair(t)
 			produce(1, 2, leader, follower)
 			pass(soon)
 			leader.b.stop()
-			follower.b.restartKnowing(LateDeletions{OldReplica: true, MayHaveBeenOff: wasAway})
-			if !wasAway {
+			follower.b.restartKnowing(LateDeletions{OldReplica: true, MayHaveBeenOff: test.hasSetting})
+			if test.seesSwitch {
 				follower.configure(switchOff)
-				pass(2 * lateDeletion)
-				follower.log.SetConfig(tieredConfig())
 			}
+			pass(test.uptime)
+			follower.log.SetConfig(tieredConfig())
 			follower.lead(2)
 			pass(soon)
 			follower.trim()
@@ -48,7 +56,10 @@ func TestLocalRetentionDoesNotWaitWhereNoDeletionCanLackItsNotice(t *testing.T) 
 	for _, late := range []LateDeletions{{OldReplica: true}, {MayHaveBeenOff: true}} {
 		kit.Bubble(t, func(t *testing.T) {
 			_, leader, _ := newPair(t)
-			produce(1, 2, leader)
+			produce(1, 1, leader)
+			pass(soon)
+			leader.trim()
+			produce(1, 1, leader)
 			leader.b.restartKnowing(late)
 			leader.trim()
 			leader.wantLocalStart(20)

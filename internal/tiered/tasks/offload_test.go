@@ -140,20 +140,31 @@ func TestNoLocalSegmentGoesWithoutTheStoreTheClaimAndTheCatalog(t *testing.T) {
 	}
 }
 
-func TestLookIsRepeatedAfterAWaitForTheCatalog(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
-		c, _, follower := newCopiedPair(t)
-		release := follower.b.holdAt("Sync")
-		follower.trim()
-		pass(time.Second)
-		c.emptyStore()
-		release()
-		pass(time.Minute)
-		follower.wantLocalStart(0)
-	})
+func TestCopyThatIsLostDuringAnyWaitForTheCatalogKeepsItsLocalSegment(t *testing.T) {
+	for lostAt := range int32(3) {
+		kit.Bubble(t, func(t *testing.T) {
+			c, _, follower := newCopiedPair(t)
+			var syncs atomic.Int32
+			var localStart atomic.Int64
+			follower.b.setHook(func(ctx context.Context, point string) error {
+				if point != "Sync" {
+					return nil
+				}
+				if syncs.Add(1) == lostAt+1 {
+					localStart.Store(follower.log.LocalStartOffset())
+					c.emptyStore()
+				}
+				clock.Sleep(ctx, 2*LookLife)
+				return nil
+			})
+			follower.trim()
+			pass(time.Minute)
+			follower.wantLocalStart(localStart.Load())
+		})
+	}
 }
 
-func TestEarlierLooksAreRepeatedWhenACopyIsLost(t *testing.T) {
+func TestALookCountsOnlyForItsOwnSegment(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, _, follower := newCopiedPair(t)
 		follower.b.setHook(func(_ context.Context, point string) error {
@@ -164,24 +175,7 @@ func TestEarlierLooksAreRepeatedWhenACopyIsLost(t *testing.T) {
 		})
 		follower.trim()
 		pass(time.Minute)
-		follower.wantLocalStart(0)
-	})
-}
-
-func TestFirstLookIsRepeatedAfterASlowBatch(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
-		c, _, follower := newCopiedPair(t)
-		var looks atomic.Int32
-		follower.b.setHook(func(ctx context.Context, point string) error {
-			if point == "before Look" && looks.Add(1) == 2 {
-				c.emptyStore()
-				<-ctx.Done()
-			}
-			return ctx.Err()
-		})
-		follower.trim()
-		pass(time.Minute)
-		follower.wantLocalStart(0)
+		follower.wantLocalStart(10)
 	})
 }
 
@@ -208,7 +202,7 @@ func TestCatalogThatIsAlwaysSlowKeepsNoLocalSegment(t *testing.T) {
 		_, _, follower := newCopiedPair(t)
 		follower.b.setHook(func(ctx context.Context, point string) error {
 			if point == "Sync" {
-				clock.Sleep(ctx, 2*shortAnswer)
+				clock.Sleep(ctx, 2*LookLife)
 			}
 			return nil
 		})
@@ -234,7 +228,7 @@ func TestSlowStoreDelaysLocalRetentionButDoesNotStopIt(t *testing.T) {
 		_, leader, _ := newCopiedPair(t)
 		leader.b.store.SetFaults(func(objstore.Request) objstore.Fault { return objstore.Fault{Delay: 20 * time.Second} })
 		leader.trim()
-		pass(6 * time.Minute) // a look takes a minute, and two of the three are repeated
+		pass(4 * time.Minute) // a look takes a minute
 		leader.wantLocalStart(30)
 	})
 }

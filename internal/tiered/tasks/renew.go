@@ -59,7 +59,8 @@ func (t *Tasks) renewNext(ctx context.Context, p *partition, l *log.Log, f facts
 		return false, nil
 	}
 	s := r.left[0]
-	if isFinished(f, s) && canRenew(l, f, s) {
+	now, found := f.view.Get(s.First, s.ID)
+	if found && now.State == tiered.CopyFinished && canRenew(l, f, s) {
 		err = t.look(ctx, s)
 	}
 	if layout.IsLost(err) {

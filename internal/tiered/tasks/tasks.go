@@ -57,10 +57,9 @@ type partition struct {
 	awaited atomic.Int64 // a survey is due when the last stable offset has reached this; 0 if none is awaited
 	planDue atomic.Bool  // something has changed since the last plan of deletions
 
-	hasLooked   atomic.Bool // the store has shown this process a copy of local records
-	repeatsLook atomic.Bool // the last look was too old when the catalog answered
-	renewalDue  atomic.Bool // a copy of local records is lost: see renew.go
-	grace       grace
+	hasLooked  atomic.Bool // the store has shown this process a copy of local records
+	renewalDue atomic.Bool // a copy of local records is lost: see renew.go
+	grace      grace
 
 	plannedAt time.Time     // only surveys use it
 	lastLost  metadata.UUID // the copy that was last found lost; only offloads use it
