@@ -17,7 +17,7 @@
 //	audit.go         wiring of the audit log
 //	balancer.go      wiring of automatic balancing
 //	tiered.go        wiring of tiered storage; tiered_links.go: between it and the replicas; tiered_metrics.go: its figures
-//	tiered_trim.go   wiring of the trimming of __remote_log_metadata
+//	tiered_trim.go   wiring of the trimming of __remote_log_metadata; tiered_process.go: who this process is for the store
 //	tiered_backup.go  wiring of the backup in the remote tier; tiered_resume.go: of the logs that continue after it
 //	registry.go      wiring of the store of the schema registry; registry_port.go: of its port; registry_validation.go: of validation
 //	publishers.go    which parts follow the metadata, and in which order

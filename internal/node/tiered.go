@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
 	"gregor/internal/settings"
@@ -154,8 +152,8 @@ func (n *Node) guardOptions(p *tieredParts) owner.Options {
 		Bucket:         n.tiering.bucket,
 		Catalog:        p.feed,
 		Image:          n.tiering.image.Load,
-		Broker:         n.NodeID(),
-		Files:          self.Files,
+		Self:           self,
+		IsOlderBackup:  backup.IsOfOlderRelease,
 		AwaitMetadata:  n.awaitMetadata,
 		BackupInterval: settings.BackupInterval(n.live.Load()),
 	}
@@ -173,33 +171,6 @@ func (n *Node) guardOptions(p *tieredParts) owner.Options {
 		Log:        n.logs.Part("tiered"),
 		Board:      &n.problems,
 	}
-}
-
-// ownProcess returns who this process is for the store.
-func (n *Node) ownProcess() owner.Process {
-	self := owner.Process{Broker: n.NodeID(), Incarnation: n.broker.registration.Incarnation(), Files: n.ownFiles()}
-	if b := n.Image().Broker(self.Broker); b != nil && len(b.Endpoints) > 0 {
-		self.Address = fmt.Sprint(b.Endpoints[0].Host, ":", b.Endpoints[0].Port)
-	}
-	return self
-}
-
-// originsTimeout is how long a disk that has just begun to hang may delay the start.
-const originsTimeout = 10 * time.Second
-
-// ownFiles returns what tells the log directories from their copies.
-func (n *Node) ownFiles() owner.Files {
-	var all []vfs.Origin
-	for _, dir := range n.onlineDirs() {
-		found := make(chan []vfs.Origin, 1)
-		go func() { found <- log.Origins(n.disk, dir) }()
-		select {
-		case origins := <-found:
-			all = append(all, origins...)
-		case <-time.After(originsTimeout):
-		}
-	}
-	return owner.FilesOf(all...)
 }
 
 func (t *tiering) isRegistered(p owner.Process) bool {

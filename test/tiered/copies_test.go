@@ -23,6 +23,13 @@ func startCopy(t *testing.T, s store, dir string) *cluster {
 	return &cluster{store: s, brokers: []*kit.Server{kit.Start(t, kit.Options{Dir: dir, Extra: settings})}}
 }
 
+func (c *cluster) wantRefusal(t *testing.T, reason string) {
+	t.Helper()
+	if kit.AwaitMatch(t, c.broker(1).Log, reason+"|the remote store works")[0] != reason {
+		t.Fatal("the copy has become the owner")
+	}
+}
+
 func TestCopyOfTheDirectoriesOnlyReadsUntilItTakesOver(t *testing.T) {
 	onlyOurs(t)
 	original := startSingle(t, store{dir: t.TempDir()})
@@ -67,11 +74,12 @@ func TestColdCopyThatStartsFirstDeletesNothingAndARenamedFolderGoesOn(t *testing
 
 	copied := startCopy(t, original.store, original.copyDirs(t))
 	copied.tool(t, "topics", "--delete", "--topic", p.name)
-	verdict := kit.AwaitMatch(t, copied.broker(1).Log, "are copies or new|the remote store works")[0]
-	if verdict != "are copies or new" {
-		t.Fatal("the copy has become the owner")
-	}
-	copied.tiered(t, 1, "claim --own-topics --execute", "has deleted topic events")
+	copied.wantRefusal(t, "are copies or new")
+
+	snapshot := original.copyDirs(t) // with a file of the same inode, in another place
+	must(t, os.Remove(filepath.Join(snapshot, "a", "meta.properties")))
+	must(t, os.Link(filepath.Join(original.broker(1).Dir, "a", "meta.properties"), filepath.Join(snapshot, "a", "meta.properties")))
+	startCopy(t, original.store, snapshot).wantRefusal(t, "snapshot of its volumes")
 
 	renamed := filepath.Join(t.TempDir(), "renamed")
 	must(t, os.Rename(original.broker(1).Dir, renamed))
@@ -83,6 +91,9 @@ func TestColdCopyThatStartsFirstDeletesNothingAndARenamedFolderGoesOn(t *testing
 	moved := startCopy(t, original.store, original.copyDirs(t))
 	moved.tiered(t, 1, "claim", "claim --own-topics --execute")
 	moved.tiered(t, 0, "claim --own-topics --execute", "now owns the prefix")
+	must(t, moved.broker(1).Stop())
+	startCopy(t, original.store, moved.copyDirs(t)).wantRefusal(t, "are copies or new")
+	moved.broker(1).Restart(t)
 	p = p.in(moved, 2*someSegments)
 	p.offload()
 	p.wantRecordsFrom(0)

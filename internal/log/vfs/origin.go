@@ -1,10 +1,11 @@
 package vfs
 
 // Origin tells a file from its copies for as long as it exists. Writes, renames, a new owner, a restart of the machine and a mount
-// on another one do not change it. So it has no device number, and a snapshot of the whole volume has it too.
+// on another one do not change it. So a snapshot of the whole volume has it too.
 type Origin struct {
 	Inode  uint64
-	BornNs int64 // since 1970; 0 if the system does not tell, or lets programs set it
+	BornNs int64  // since 1970; 0 if the system does not tell, or lets programs set it
+	Device uint64 // may change with each mount, so Same ignores it
 }
 
 // OriginOf returns the origin of a file. It does not open the file on Unix, where closing it would release the locks of this process.

@@ -13,5 +13,5 @@ func osOrigin(name string, info fs.FileInfo) (Origin, error) {
 	if !ok {
 		return Origin{}, pathError("stat", name, errors.ErrUnsupported)
 	}
-	return Origin{Inode: st.Ino, BornNs: bornNs(name)}, nil
+	return Origin{Inode: st.Ino, BornNs: bornNs(name), Device: uint64(st.Dev)}, nil
 }

@@ -6,8 +6,12 @@ import (
 	"syscall"
 )
 
-func osOrigin(name string, _ fs.FileInfo) (Origin, error) {
-	f, err := openFile(name, os.O_RDONLY, 0)
+func osOrigin(name string, stat fs.FileInfo) (Origin, error) {
+	open := openFile
+	if stat.IsDir() {
+		open = os.OpenFile
+	}
+	f, err := open(name, os.O_RDONLY, 0)
 	if err != nil {
 		return Origin{}, err
 	}
@@ -16,5 +20,5 @@ func osOrigin(name string, _ fs.FileInfo) (Origin, error) {
 	if err := syscall.GetFileInformationByHandle(syscall.Handle(f.Fd()), &info); err != nil {
 		return Origin{}, pathError("stat", name, err)
 	}
-	return Origin{Inode: uint64(info.FileIndexHigh)<<32 | uint64(info.FileIndexLow)}, nil
+	return Origin{Inode: uint64(info.FileIndexHigh)<<32 | uint64(info.FileIndexLow), Device: uint64(info.VolumeSerialNumber)}, nil
 }

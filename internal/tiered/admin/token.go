@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
+	"gregor/internal/trash"
 )
 
 // NewToken writes a token, and returns when it is committed.
@@ -40,7 +42,7 @@ func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim o
 	case claim.Cluster != c.Cluster:
 		return owner.NotOwnedError(bucket.Store(), bucket.Prefix(), claim)
 	case claim.Token.IsZero():
-		return owner.CheckNewestSegments(ctx, bucket, c.Views(), c.currentView)
+		return c.CheckNewestSegments(ctx, bucket)
 	case c.tokens[claim.Token.ID]:
 		return nil
 	}
@@ -51,7 +53,22 @@ func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim o
 	return owner.BehindError(bucket.Store(), bucket.Prefix(), claim)
 }
 
-func (c *Catalog) currentView(ctx context.Context, p tiered.Partition) (catalog.View, error) {
-	err := c.Sync(ctx)
-	return c.View(p), err
+// CheckNewestSegments returns [owner.ErrBehind] if the store has gone on after the last segments of the catalog.
+func (c *Catalog) CheckNewestSegments(ctx context.Context, bucket *layout.Bucket) error {
+	return owner.CheckNewestSegments(ctx, bucket, c.Views(), func(ctx context.Context, p tiered.Partition) (catalog.View, error) {
+		err := c.Sync(ctx)
+		return c.View(p), err
+	})
+}
+
+// AreOlder reports whether each of some brokers shows that it is too old to move the token. The trash came with the same release.
+func (c Client) AreOlder(ctx context.Context, brokers []int32) bool {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	for _, id := range brokers {
+		if _, err := trash.List(ctx, c(id)); !errors.Is(err, trash.ErrUnsupported) {
+			return false
+		}
+	}
+	return len(brokers) > 0
 }

@@ -23,5 +23,6 @@
 //	merge.go              what they say together; pure
 //	schemas.go            the copy of the schemas, which the file of their leader names
 //	schemas_writer.go     makes a new copy when they have changed
+//	older.go              recognizes the file of an older release
 //	source/               reads the parts of a broker
 package backup

@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/inventory"
-	"gregor/internal/tiered/owner"
 )
 
 // deletionsAtOnce is the number of segments that are deleted after one look at the claim.
@@ -108,20 +106,6 @@ func (c *Check) DeleteOrphans(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// challengeOwner fails, or makes checkOwner fail, if the cluster is a copy. Its orphans are the original's newest segments.
-func (c *Check) challengeOwner(ctx context.Context) error {
-	var refusal error
-	err := inventory.Retry(ctx, func() error {
-		err := owner.RequireMove(ctx, c.bucket.Store(), c.Prefix)
-		if errors.Is(err, owner.ErrStuck) || errors.Is(err, owner.ErrSilent) {
-			refusal = err
-			return nil
-		}
-		return err
-	})
-	return errors.Join(err, refusal)
 }
 
 func (c *Check) delete(ctx context.Context, orphans []*Orphan) error {

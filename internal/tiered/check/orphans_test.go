@@ -1,6 +1,7 @@
 package check
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -14,7 +15,10 @@ import (
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
+	"gregor/internal/trash"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func must(t *testing.T, err error) {
@@ -67,15 +71,35 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 	}
 }
 
-func TestNoOrphanIsDeletedUnlessAWriterAnswers(t *testing.T) {
-	for _, token := range []catalog.Token{{}, {ID: metadata.UUID{1}}} { // of an older release, and after a rollback to it
+// release answers the question for the trash as a broker does.
+type release struct{ isOlder bool }
+
+func (r release) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
+	resp := kmsg.NewPtrDescribeClusterResponse()
+	if !r.isOlder {
+		trash.PutList(resp, metadata.NewImage("same"))
+	}
+	return resp, nil
+}
+
+func TestNoOrphanIsDeletedUnlessAWriterAnswersOrAllBrokersAreOlder(t *testing.T) {
+	for older, want := range []error{owner.ErrSilent, owner.ErrSilent, nil} {
 		kit.Bubble(t, func(t *testing.T) {
 			store := objstore.NewMemory()
-			_, err := owner.Replace(t.Context(), store, "", owner.Claim{}, owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, token)
+			_, err := owner.Replace(t.Context(), store, "", owner.Claim{}, owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, catalog.Token{})
 			must(t, err)
-			check := &Check{bucket: layout.New(store, layout.Options{}), Report: Report{Orphans: []Orphan{{}}}}
-			if err := check.DeleteOrphans(t.Context()); !errors.Is(err, owner.ErrSilent) {
-				t.Errorf("the deletion gives %v, want ErrSilent", err)
+			check := &Check{
+				Report:  Report{Orphans: []Orphan{{}}},
+				bucket:  layout.New(store, layout.Options{}),
+				client:  func(broker int32) kmsg.Requestor { return release{isOlder: int(broker) < older} },
+				cluster: &admin.Cluster{Brokers: []int32{0, 1}},
+			}
+			err = check.challengeOwner(t.Context())
+			if err != nil {
+				err = check.DeleteOrphans(t.Context())
+			}
+			if !errors.Is(err, want) {
+				t.Errorf("with %d older brokers of 2 the tool is told %v, want %v", older, err, want)
 			}
 		})
 	}

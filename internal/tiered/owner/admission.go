@@ -17,6 +17,7 @@ import (
 //   - A writer admits only processes that are registered in its own metadata. So all writers are in one cluster.
 //   - An applicant replaces the writers only if its application has stood for more than a lease. All their readings have expired by
 //     then. If a writer answers at the last moment, the store lets only one of the two changes succeed.
+//     mustOutwaitRival has the rule for a store that cannot do that.
 //
 // The new writer draws a new token, which the former ones lack. So they never apply, also if they were only paused.
 
@@ -46,10 +47,8 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 	var writeErr error
 	for changes := 0; ; changes++ {
 		began := time.Now()
-		claim, err := Read(ctx, g.Store, g.Prefix)
-		g.admission.silence.noteReading(began, err)
+		claim, err := g.readClaim(ctx)
 		if err != nil {
-			g.admission.failedReadings++
 			return claim, began, err
 		}
 		// Only reading tells whether a write has failed: its answer may have been lost.
@@ -75,6 +74,29 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 		writeErr = write(ctx, g.Store, g.Prefix, wanted)
 		g.noteWrite(claim, wanted, writeErr)
 	}
+}
+
+// readClaim gives up early unless the last reading was slow too, so that one request that hangs does not keep a writer silent.
+func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*(DefaultLease+g.lastReadTook))
+	defer cancel()
+	began := time.Now()
+	claim, err := Read(ctx, g.Store, g.Prefix)
+	g.lastReadTook = time.Since(began)
+	g.admission.silence.noteReading(began, err)
+	if err != nil {
+		g.admission.failedReadings++
+	}
+	return claim, err
+}
+
+// mustOutwaitRival reports whether a reading that lists this process counts only if the same holds a lease later.
+//
+// On a store without conditions, a slow write can replace a claim on which a rival already acts. The rival's readings expire within a
+// lease. A process that could write less than a lease ago need not wait, because no rival gets through its own waits in that time.
+func (g *Guard) mustOutwaitRival() bool {
+	last := g.last.Load()
+	return objstore.LacksConditions(g.Store) && (last == nil || last.err != nil || time.Since(last.expires) >= min(g.Lease, last.claim.Lease))
 }
 
 func (g *Guard) mayWrite(claim Claim, cluster Cluster) bool {
@@ -154,7 +176,7 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 			return claim.withApplicant(g.Self), nil
 		}
 	}
-	if !a.silence.hasLasted(subject, claim.waitOf(g.Self)) {
+	if !a.silence.hasLasted(subject, claim.wait()) {
 		return Claim{}, g.notAdmittedError(claim)
 	}
 	if g.MayResume != nil {
@@ -165,20 +187,15 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 	return g.asOnlyWriter(ctx, claim)
 }
 
-// waitOf returns how long a process waits before it replaces the writers.
-func (c Claim) waitOf(p Process) time.Duration {
+// wait returns how long a process waits before it replaces the writers.
+func (c Claim) wait() time.Duration {
 	if !c.HadWriters() {
 		return c.Lease // a tool has written the claim, and the former owner's readings must expire
 	}
-	var wait time.Duration
 	if c.HasWriters() {
-		wait = answerTime(c.Lease)
+		return answerTime(c.Lease)
 	}
-	// Nothing tells the volumes of a stopped cluster from their snapshots. But if both start, the one at the old address shall win.
-	if !slices.ContainsFunc(c.writers, func(w Process) bool { return w.Address == p.Address }) {
-		wait += 2 * answerTime(c.Lease)
-	}
-	return wait
+	return 0
 }
 
 func (g *Guard) notAdmittedError(claim Claim) error {

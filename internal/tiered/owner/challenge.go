@@ -23,8 +23,12 @@ const (
 	Stuck                // a writer runs, but has not moved the token
 )
 
-// ErrStuck is the error for the answer Stuck.
-var ErrStuck = fmt.Errorf("the brokers that own the prefix cannot write to their %s, so they cannot show that they are this cluster's", tiered.MetadataTopic)
+// The errors for the answers Stuck and Silent.
+var (
+	ErrStuck  = fmt.Errorf("the brokers that own the prefix cannot write to their %s, so they cannot show that they are this cluster's", tiered.MetadataTopic)
+	ErrSilent = errors.New("no broker answers as a writer in the store, so this cluster may be a copy. " +
+		"If its brokers have just started, try again in a minute; otherwise see gregor doctor")
+)
 
 // Challenge has the writers move the token. It applies as a process that no cluster has, which they take for a copy.
 func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer, error) {
@@ -50,29 +54,6 @@ func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer
 		return Silent, err
 	}
 	return awaitAnswer(ctx, store, prefix, before, self)
-}
-
-// ErrSilent is the error for the answer Silent.
-var ErrSilent = errors.New("no broker answers as a writer in the store, so this cluster may be a copy. " +
-	"See gregor doctor; if all brokers run an older release, use the gregor tiered check of that release")
-
-// RequireMove returns nil after a Challenge with the answer Moved. Silence proves nothing: the original may be stopped, or run an older
-// release. Brokers that have just started get some time to become writers.
-func RequireMove(ctx context.Context, store objstore.Store, prefix string) error {
-	deadline := time.Now().Add(answerTime(DefaultLease))
-	for {
-		answer, err := Challenge(ctx, store, prefix)
-		switch {
-		case err != nil || answer == Moved:
-			return err
-		case answer == Stuck:
-			return ErrStuck
-		case time.Now().After(deadline):
-			return ErrSilent
-		case !clock.Sleep(ctx, firstPause):
-			return ctx.Err()
-		}
-	}
 }
 
 // challengeTries is how often a tool tries to add its application while others change the claim.

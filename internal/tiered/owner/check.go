@@ -46,7 +46,7 @@ func (g *Guard) checkUntilPassed(ctx context.Context) {
 		if err == nil {
 			g.Log.Info("the remote store works", "store", g.Store.String(), "prefix", g.Prefix)
 			if objstore.LacksConditions(g.Store) {
-				g.Log.Warn("the remote store ignores or refuses conditional writes, so two clusters that claim the prefix at once can both write for a few seconds")
+				g.Log.Warn("the remote store ignores or refuses conditional writes, so brokers wait longer before they write there, and a takeover may have to be repeated")
 			}
 			return
 		}

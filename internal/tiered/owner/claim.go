@@ -95,6 +95,7 @@ type Process struct {
 	Incarnation metadata.UUID // of its registration
 	Address     string        // one that it advertises
 	Files       Files
+	Places      Places
 
 	stopped bool // it was a writer
 }

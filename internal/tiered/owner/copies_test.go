@@ -89,19 +89,41 @@ func TestACopyIsBehindOnceTheOriginalHasGoneOn(t *testing.T) {
 	}
 }
 
-func TestOneOfTwoCopiesOfAStoppedClusterGoesOn(t *testing.T) {
-	for _, c := range []struct {
-		headStart        time.Duration // of the copy
-		original, copied error
-	}{{0, nil, ErrBehind}, {20 * time.Second, nil, ErrBehind}, {time.Minute, ErrBehind, nil}} {
+func TestASlowWriteWithoutConditionsDoesNotMakeTwoWriters(t *testing.T) {
+	for delay := 3 * time.Second; delay < 20*time.Second; delay += time.Second {
 		withOriginal(t, func(t *testing.T, original *site, one broker) {
 			one.stop()
-			copied := original.copyTo("copy").start(1)
-			time.Sleep(c.headStart)
-			original.start(1).wantAfter(0, c.original)
-			copied.wantAfter(time.Minute, c.copied)
+			slow := original.copyTo("original")
+			var both []broker
+			for s, delay := range map[*site]time.Duration{original: 0, slow: delay} {
+				g := s.guard(1)
+				g.Store = withoutConditions{s.store, delay}
+				both = append(both, s.run(g))
+			}
+			for range 600 {
+				time.Sleep(100 * time.Millisecond)
+				if both[0].writes() && both[1].writes() {
+					t.Fatalf("after a write of %v both copies may write", delay)
+				}
+			}
+			if both[0].Allow(t.Context()) != nil && both[1].Allow(t.Context()) != nil {
+				t.Fatalf("after a write of %v neither copy goes on", delay)
+			}
 		})
 	}
+}
+
+func TestNeitherAReadingThatHangsNorASlowStoreHoldsARestartUpForLong(t *testing.T) {
+	withOriginal(t, func(t *testing.T, original *site, one broker) {
+		one.crash()
+		original.store.SetLatency(time.Hour)
+		one = original.start(1)
+		time.Sleep(time.Second)
+		original.store.SetLatency(0)
+		one.wantAfter(45*time.Second, nil)
+		original.store.SetLatency(20 * time.Second)
+		one.wantAfter(time.Minute, nil)
+	})
 }
 
 func TestManyBrokersJoinAndRestartAndAnIdleClusterWritesNothing(t *testing.T) {
@@ -191,7 +213,10 @@ func TestAChallengeTellsWhetherWritersRunAndLeavesCopiesBehind(t *testing.T) {
 }
 
 // withoutConditions swaps as package s3 does where the server ignores conditions.
-type withoutConditions struct{ *objstore.Memory }
+type withoutConditions struct {
+	*objstore.Memory
+	delay time.Duration // of each write, beyond the usual
+}
 
 func (withoutConditions) LacksConditions() bool { return true }
 
@@ -199,7 +224,7 @@ func (s withoutConditions) Swap(ctx context.Context, key string, content []byte,
 	if _, current, _ := s.Load(ctx, key); current != version {
 		return objstore.ErrChanged
 	}
-	if !clock.Sleep(ctx, 300*time.Millisecond) {
+	if !clock.Sleep(ctx, 300*time.Millisecond+s.delay) {
 		return ctx.Err()
 	}
 	if err := s.Put(ctx, key, bytes.NewReader(content), int64(len(content))); err != nil {
@@ -231,7 +256,7 @@ func playCopies(t *testing.T, seed uint64, original *site, one broker) {
 	start := func(at place) {
 		g := at.guard(at.id)
 		if seed%2 == 1 {
-			g.Store = withoutConditions{at.store}
+			g.Store = withoutConditions{Memory: at.store}
 		}
 		running[at] = at.run(g)
 	}

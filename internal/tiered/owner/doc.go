@@ -8,7 +8,8 @@
 //   - The writers are the processes that may write. The id of a process is drawn at its start, so no copy has it. A new process adds
 //     itself as an applicant, and a writer admits it if it is registered in the writer's own cluster.
 //   - The token is a record of __remote_log_metadata. If no writer answers, an applicant whose catalog has the token replaces them all.
-//     The token moves on, so a copy falls behind, and stays there. The applicant must also run on the files of a former writer.
+//     The token moves on, so a copy falls behind, and stays there. The applicant must also run on the files of a former writer,
+//     and have its address or its place.
 //
 // Files:
 //
@@ -22,6 +23,7 @@
 //	challenge.go  how a tool has the writers show which cluster they are in
 //	evidence.go   whether a prefix without a claim, or without writers, is this cluster's
 //	files.go      how the copy of a stopped cluster is recognized
+//	places.go     how a snapshot of its volumes is recognized
 //	ballast.go    room for the claim in a full store
 //	older.go      how a copy is recognized if the original writes no token
 //	check.go      the check of the store at the start of a broker

@@ -43,12 +43,13 @@ type Evidence struct {
 	Bucket  *layout.Bucket
 	Catalog Catalog
 	Image   func() *metadata.Image
-	Broker  int32
-	Files   Files // of this process
+	Self    Process
 	// AwaitMetadata returns when Image is current. It fails on a broker that is cut off from the controllers.
 	AwaitMetadata func(context.Context) error
 	// BackupInterval is how often this broker writes its backup.
 	BackupInterval time.Duration
+	// IsOlderBackup reports whether an older release has written the backup with a key.
+	IsOlderBackup func(ctx context.Context, store objstore.Store, key string) (bool, error)
 
 	older olderWatch // the guard makes one call at a time
 }
@@ -63,7 +64,7 @@ const (
 	WasReader
 )
 
-// MayClaim is for [Options].
+// MayClaim returns why this broker must not claim the free prefix, and else whether the cluster has segments there.
 func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error) {
 	store := e.Bucket.Store()
 	marker := cluster.Key(e.Bucket.Prefix(), ReadOnlyName)
@@ -88,14 +89,14 @@ func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (ha
 	// No segment tells yet which store is the cluster's. If each broker claimed its own, one with a wrong address would copy
 	// segments to where the others cannot read them.
 	first := firstToClaim(e.Image())
-	if first != e.Broker {
+	if first != e.Self.Broker {
 		return false, fmt.Errorf("%w: broker %d does that, and this broker does not find %s in %s; all brokers need the same store",
 			ErrNotYet, first, e.Bucket.Prefix()+ClaimName, store)
 	}
 	return false, nil
 }
 
-// MayResume is for [Options].
+// MayResume returns why this process must not replace the silent writers of a claim whose token its cluster has.
 func (e *Evidence) MayResume(ctx context.Context, claim Claim, failedReadings int) error {
 	if claim.Token.IsZero() {
 		return e.checkOlderRelease(ctx, claim, failedReadings)

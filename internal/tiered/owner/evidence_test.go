@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/log"
+	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
 	"gregor/internal/tiered"
@@ -27,11 +28,13 @@ func (c *stateCatalog) View(p tiered.Partition) (catalog.View, error) { return c
 // scene is a cluster with segments.
 type scene struct {
 	*site
-	bucket *layout.Bucket
-	known  stateCatalog
-	files  Files
-	image  *metadata.Image // may be nil
-	cutOff error           // from the controllers
+	bucket        *layout.Bucket
+	known         stateCatalog
+	files         Files
+	places        Places
+	image         *metadata.Image // may be nil
+	hasOwnBackups bool            // this release has written them
+	cutOff        error           // from the controllers
 }
 
 func newScene(t *testing.T) *scene {
@@ -79,12 +82,14 @@ func (s *scene) registerOlder(id int32, isFenced bool) {
 }
 
 func (s *scene) start() broker {
-	e := &Evidence{Bucket: s.bucket, Catalog: &s.known, Broker: 1, BackupInterval: 30 * time.Second}
+	e := &Evidence{Bucket: s.bucket, Catalog: &s.known, BackupInterval: 30 * time.Second}
 	e.Image = func() *metadata.Image { return cmp.Or(s.image, metadata.NewImage("same")) }
 	e.AwaitMetadata = func(context.Context) error { return s.cutOff }
-	e.Files = s.files
+	e.IsOlderBackup = func(context.Context, objstore.Store, string) (bool, error) { return !s.hasOwnBackups, nil }
 	g := s.guard(1)
 	g.Self.Files = s.files
+	g.Self.Places = s.places
+	e.Self = g.Self
 	g.MayClaim = e.MayClaim
 	g.MayResume = e.MayResume
 	return s.run(g)
@@ -255,7 +260,7 @@ func TestOnlyTheFilesOfAFormerWriterResumeByThemselves(t *testing.T) {
 		{name: "a copy", files: "20.700 21.700", want: ErrCopiedFiles},
 		{name: "a copy on a new volume with the same inodes", files: "12.700 13.700", want: ErrCopiedFiles},
 		{name: "a copy with a store of its own", files: "20.700", isMarked: true},
-		{name: "the volume at another address", files: "12.500 13.600"},
+		{name: "the volume", files: "12.500 13.600"},
 		{name: "a machine that tells no times", files: "12.0 13.0"},
 		{name: "one file or disk was replaced", files: "20.700 13.600"},
 	} {
@@ -268,7 +273,7 @@ func TestOnlyTheFilesOfAFormerWriterResumeByThemselves(t *testing.T) {
 					if c.isMarked {
 						s.put("p/" + AnyDirectoriesName)
 					}
-					elsewhere := &scene{site: s.copyTo("elsewhere"), bucket: s.bucket, files: c.files}
+					elsewhere := &scene{site: s.copyTo(s.host), bucket: s.bucket, files: c.files}
 					elsewhere.start().wantAfter(10*time.Minute, c.want)
 					if c.want != nil {
 						s.start().wantAfter(answerTime(DefaultLease)+time.Second, nil)
@@ -323,5 +328,57 @@ func TestAnotherBrokerMayBeUpgradedFirstAfterARollback(t *testing.T) {
 		two.stop()
 		s.registerOlder(2, false)
 		s.start().wantAfter(time.Minute, nil)
+	})
+}
+
+func TestABrokerWithANewAddressResumesOnlyInAFormerPlace(t *testing.T) {
+	at := func(name, boot, host, path string, device uint64) Places {
+		return Machine{Name: name, Boot: boot}.PlacesOf(host, map[string]vfs.Origin{path: {Inode: 2, Device: device}})
+	}
+	for _, c := range []struct {
+		name   string
+		places Places
+		want   error
+	}{
+		{"a pod on another node", at("kafka-0", "b", "10.0.0.2", "/data", 8), nil},
+		{"a renamed folder in a new container", at("4f2a", "a", "4f2a", "/renamed", 7), nil},
+		{"a snapshot on another machine", at("test-0", "b", "10.0.0.2", "/data", 7), ErrElsewhere},
+		{"a snapshot in another namespace", at("kafka-0", "b", "kafka-0.test", "/data", 7), ErrElsewhere},
+		{"a snapshot beside the volume", at("kafka-0", "a", "10.0.0.1", "/mnt/data", 8), ErrElsewhere},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withSegment(t, func(t *testing.T, s *scene) {
+				s.places = at("kafka-0", "a", "10.0.0.1", "/data", 7)
+				one := s.start()
+				one.wantAfter(time.Minute, nil)
+				one.stop()
+				next := (&scene{site: s.copyTo("new"), bucket: s.bucket, files: s.files, places: c.places}).start()
+				next.wantAfter(0, c.want)
+				next.wantAfter(10*time.Minute, c.want)
+			})
+		})
+	}
+}
+
+func TestASnapshotIsBehindAnOriginalThatWasRolledBackAfterACrash(t *testing.T) {
+	withSegment(t, func(t *testing.T, s *scene) {
+		one := s.start()
+		one.wantAfter(time.Minute, nil)
+		one.crash()
+		s.upload(1)
+		s.backUp(first)
+		s.start().wantAfter(5*time.Minute, ErrBehind)
+	})
+}
+
+func TestACopyDoesNotCountOnARolledBackBrokerThatItHasNotFencedYet(t *testing.T) {
+	withSegment(t, func(t *testing.T, s *scene) {
+		two := s.site.start(2)
+		two.wantAfter(time.Minute, nil)
+		s.put(first.Key("p/", "broker-2.json.gz"))
+		two.stop()
+		s.hasOwnBackups = true
+		s.registerOlder(2, false)
+		s.start().wantNoWritesFor(fencingTime)
 	})
 }

@@ -19,8 +19,11 @@ import (
 // AnyDirectoriesName follows the prefix in the key of an object that switches this comparison off. Its content does not matter.
 const AnyDirectoriesName = Folder + "any-directories"
 
-// ErrCopiedFiles is the ErrBehind of a cluster that may have moved.
-var ErrCopiedFiles error = &specialError{ErrBehind, "the log directories of this broker are copies or new, and no broker of the owner admits it"}
+// Cases of ErrBehind for a cluster that may only have moved.
+var (
+	ErrCopiedFiles error = &specialError{ErrBehind, "the log directories of this broker are copies or new, and no broker of the owner admits it"}
+	ErrElsewhere   error = &specialError{ErrBehind, "this broker has a new address, and another machine or mount, so it may run on a snapshot of its volumes"}
+)
 
 // Files has the origins of some files in the log directories of a process, as text.
 type Files string
@@ -51,15 +54,24 @@ func (f Files) overlaps(other Files) bool {
 	return slices.ContainsFunc(f.origins(), func(o vfs.Origin) bool { return slices.ContainsFunc(other.origins(), o.Same) })
 }
 
-// checkFiles returns ErrCopiedFiles unless this broker was a writer on the same files, or on files whose origins it could not tell.
+// checkFiles returns nil if this broker was a writer on the same files, and with the same address or in the same place.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
-	wasHere := func(w Process) bool { return w.Broker == e.Broker && (w.Files == "" || w.Files.overlaps(e.Files)) }
-	// Such a writer admits nobody, and already uses the store for this cluster.
-	isRolledBack := func(w Process) bool { return e.runsOlderRelease(w.Broker) }
-	if slices.ContainsFunc(claim.writers, wasHere) || slices.ContainsFunc(claim.writers, isRolledBack) {
+	// A broker that was rolled back admits nobody, and already uses the store for this cluster. checkOlderRelease makes sure that it runs.
+	if e.hasRolledBackWriter(claim) {
 		return nil
 	}
-	return e.refuseCopy(ctx, "gregor tiered claim --own-topics --execute")
+	refusal := ErrCopiedFiles
+	for _, w := range claim.writers {
+		// A writer lists no files if all its disks hung at its start.
+		if w.Broker != e.Self.Broker || w.Files != "" && !w.Files.overlaps(e.Self.Files) {
+			continue
+		}
+		if w.Address == e.Self.Address || w.Places.overlaps(e.Self.Places) {
+			return nil
+		}
+		refusal = fmt.Errorf("%w (it was at %s)", ErrElsewhere, w.Address)
+	}
+	return e.refuseCopy(ctx, refusal, "gregor tiered claim --own-topics --execute")
 }
 
 // checkAgeOfFiles is checkFiles for the claim of an older release, which lists none. Files that were all made after the cluster's last
@@ -70,16 +82,16 @@ func (e *Evidence) checkAgeOfFiles(ctx context.Context, lastBackup time.Time) er
 		limit = limit.Add(time.Second) // the store has rounded it down
 	}
 	mayBeOlder := func(o vfs.Origin) bool { return o.BornNs <= limit.UnixNano() }
-	if lastBackup.IsZero() || slices.ContainsFunc(e.Files.origins(), mayBeOlder) {
+	if lastBackup.IsZero() || slices.ContainsFunc(e.Self.Files.origins(), mayBeOlder) {
 		return nil
 	}
-	return e.refuseCopy(ctx, "gregor tiered claim --own-topics --force --execute")
+	return e.refuseCopy(ctx, ErrCopiedFiles, "gregor tiered claim --own-topics --force --execute")
 }
 
-func (e *Evidence) refuseCopy(ctx context.Context, wayOut string) error {
+func (e *Evidence) refuseCopy(ctx context.Context, refusal error, wayOut string) error {
 	_, _, err := e.Bucket.Store().Load(ctx, e.Bucket.Prefix()+AnyDirectoriesName)
 	if errors.Is(err, objstore.ErrNotFound) {
-		return fmt.Errorf("%w; start the other brokers, or if the whole cluster has moved here for good, run %s", ErrCopiedFiles, wayOut)
+		return fmt.Errorf("%w; start the other brokers, or if the whole cluster has moved here for good, run %s", refusal, wayOut)
 	}
 	return err
 }

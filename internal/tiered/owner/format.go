@@ -39,6 +39,7 @@ type storedProcess struct {
 	Incarnation storedID `json:"incarnation"`
 	Address     string   `json:"address,omitempty"`
 	Files       Files    `json:"files,omitempty"`
+	Places      Places   `json:"places,omitempty"`
 	Stopped     bool     `json:"stopped,omitempty"`
 }
 
@@ -71,14 +72,14 @@ func (c Claim) encode() []byte {
 
 func encodeProcesses(list []Process) (stored []storedProcess) {
 	for _, p := range list {
-		stored = append(stored, storedProcess{p.Broker, storedID(p.Incarnation), p.Address, p.Files, p.stopped})
+		stored = append(stored, storedProcess{p.Broker, storedID(p.Incarnation), p.Address, p.Files, p.Places, p.stopped})
 	}
 	return stored
 }
 
 func decodeProcesses(stored []storedProcess) (list []Process) {
 	for _, p := range stored {
-		list = append(list, Process{p.Broker, metadata.UUID(p.Incarnation), p.Address, p.Files, p.Stopped})
+		list = append(list, Process{p.Broker, metadata.UUID(p.Incarnation), p.Address, p.Files, p.Places, p.Stopped})
 	}
 	return list
 }

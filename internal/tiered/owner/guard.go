@@ -54,12 +54,13 @@ type Options struct {
 // Guard tells a broker whether it may write and delete.
 type Guard struct {
 	Options
-	turn       chan struct{} // is full while somebody reads the claim
-	admission  admission     // the turn guards it
-	problem    health.Kind   // the one that is reported; the same
-	last       atomic.Pointer[verdict]
-	moveWanted chan struct{}
-	hasBallast atomic.Bool
+	turn         chan struct{} // is full while somebody reads the claim
+	admission    admission     // the turn guards it
+	problem      health.Kind   // the one that is reported; the turn guards it
+	lastReadTook time.Duration // the turn guards it
+	last         atomic.Pointer[verdict]
+	moveWanted   chan struct{}
+	hasBallast   atomic.Bool
 }
 
 // verdict is the result of one reading of the claim.
@@ -137,6 +138,9 @@ func (g *Guard) Allow(ctx context.Context) error {
 		return last.err
 	}
 	next := g.read(ctx, cluster)
+	if next.err == nil && g.mustOutwaitRival() && clock.Sleep(ctx, max(g.Lease, next.claim.Lease)) {
+		next = g.read(ctx, cluster)
+	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -31,6 +31,7 @@ const (
 // olderWatch is what a process has seen of an older release while the claim had one version.
 type olderWatch struct {
 	version  string
+	wasUsed  bool  // an older release may have used the store since the token last moved
 	compared bool  // the store has no newer segments
 	behind   error // it lasts until a tool replaces the claim
 
@@ -81,10 +82,9 @@ func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim, failedRea
 		w.silence.restart()
 		return err
 	}
-	if !claim.Token.IsZero() {
-		// Only a backup that is newer than the claim can be from a release that was rolled back to.
-		claimed, err := modified(ctx, e.Bucket.Store(), e.Bucket.Prefix()+ClaimName)
-		if err != nil || !last.After(claimed) {
+	if !w.wasUsed {
+		w.wasUsed, err = e.mayHaveUsedStore(ctx, claim, last)
+		if err != nil || !w.wasUsed {
 			return err
 		}
 	}
@@ -94,17 +94,32 @@ func (e *Evidence) checkOlderRelease(ctx context.Context, claim Claim, failedRea
 	if err := e.checkSilence(w, failedReadings); err != nil {
 		return err
 	}
-	return e.checkAgeOfFiles(ctx, last)
+	return e.checkAgeOfFiles(ctx, last.Modified)
+}
+
+// mayHaveUsedStore reports whether an older release may have gone on in the store while the token stood still, as it does after a rollback.
+func (e *Evidence) mayHaveUsedStore(ctx context.Context, claim Claim, lastBackup objstore.Object) (bool, error) {
+	if claim.Token.IsZero() || e.hasRolledBackWriter(claim) {
+		return true, nil
+	}
+	if lastBackup.Key == "" {
+		return false, nil
+	}
+	return e.IsOlderBackup(ctx, e.Bucket.Store(), lastBackup.Key)
+}
+
+func (e *Evidence) hasRolledBackWriter(claim Claim) bool {
+	return slices.ContainsFunc(claim.writers, func(w Process) bool { return e.runsOlderRelease(w.Broker) })
 }
 
 // runsOlderRelease reports whether another broker of this cluster writes its backup without being a writer.
 func (e *Evidence) runsOlderRelease(broker int32) bool {
 	b := e.Image().Broker(broker)
-	return broker != e.Broker && b != nil && !b.Fenced && !b.HonoursProtection()
+	return broker != e.Self.Broker && b != nil && !b.Fenced && !b.HonoursProtection()
 }
 
-// watchBackups lists the backups of all brokers, because some of the original's may be down. It returns the time of the newest.
-func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Cluster) (last time.Time, err error) {
+// watchBackups lists the backups of all brokers, because some of the original's may be down. It returns the newest.
+func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Cluster) (last objstore.Object, err error) {
 	began := cmp.Or(w.silence.lastRead, time.Now()) // a slow reading of the claim extends the wait too
 	prefix := cluster.Key(e.Bucket.Prefix(), "broker-")
 	backups := map[int32]time.Time{}
@@ -113,8 +128,12 @@ func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Clus
 			return last, fmt.Errorf("listing %s: %w", e.Bucket.Store(), err)
 		}
 		var broker int32
-		if _, err := fmt.Sscanf(strings.TrimPrefix(object.Key, prefix), "%d.json.gz", &broker); err == nil {
-			backups[broker] = object.Modified
+		if _, err := fmt.Sscanf(strings.TrimPrefix(object.Key, prefix), "%d.json.gz", &broker); err != nil {
+			continue
+		}
+		backups[broker] = object.Modified
+		if object.Modified.After(last.Modified) {
+			last = object
 		}
 	}
 	for broker, written := range backups {
@@ -123,9 +142,6 @@ func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Clus
 		} else if w.backups != nil && !written.Equal(w.backups[broker]) {
 			w.changes[broker]++
 			w.silence.restart()
-		}
-		if written.After(last) {
-			last = written
 		}
 	}
 	w.backups = backups

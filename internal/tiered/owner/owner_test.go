@@ -149,7 +149,7 @@ func TestTheCheckAtTheStartTriesWhatATakeoverNeeds(t *testing.T) {
 
 func TestTheCheckAtTheStartNamesAStoreWithoutConditions(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		for want, store := range []objstore.Store{objstore.NewMemory(), withoutConditions{objstore.NewMemory()}} {
+		for want, store := range []objstore.Store{objstore.NewMemory(), withoutConditions{Memory: objstore.NewMemory()}} {
 			var logged kit.Buffer
 			g := guardOf(store, first, 0)
 			g.Log = slog.New(slog.NewTextHandler(&logged, nil))

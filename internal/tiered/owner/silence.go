@@ -12,24 +12,26 @@ func answerTime(lease time.Duration) time.Duration { return 3*lease + 2*time.Sec
 type silence struct {
 	subject  string // what has not changed
 	counted  time.Duration
-	lastRead time.Time // when the last reading ended; zero if it failed
-	slowest  time.Duration
+	lastRead time.Time     // when the last reading ended; zero if it failed
+	extra    time.Duration // what a slow store adds to the wait
 }
 
 // noteReading is called when a reading of the claim has ended.
 func (s *silence) noteReading(began time.Time, err error) {
-	s.slowest = max(s.slowest, time.Since(began))
+	took := time.Since(began)
 	if err != nil {
+		s.extra = max(s.extra, took)
 		s.lastRead = time.Time{}
 		return
 	}
+	s.extra = max(s.extra, 3*took) // an answer takes three requests
 	if !s.lastRead.IsZero() {
 		s.counted += min(time.Since(s.lastRead), DefaultLease)
 	}
 	s.lastRead = time.Now()
 }
 
-func (s *silence) restart() { *s = silence{slowest: s.slowest} }
+func (s *silence) restart() { *s = silence{extra: s.extra} }
 
 // hasLasted reports whether the readings have shown the same subject for a time.
 func (s *silence) hasLasted(subject string, wanted time.Duration) bool {
@@ -37,5 +39,5 @@ func (s *silence) hasLasted(subject string, wanted time.Duration) bool {
 		s.subject = subject
 		s.counted = 0
 	}
-	return wanted == 0 || s.counted >= wanted+min(3*s.slowest, requestTimeout)
+	return wanted == 0 || s.counted >= wanted+min(s.extra, requestTimeout)
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
@@ -46,10 +48,35 @@ func Claim(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Cl
 			return before, fmt.Errorf("this cluster cannot take the prefix over. %s\n%s", before.Sentence(), strings.Join(obstacles, "\n"))
 		}
 	}
-	if o.Execute {
-		_, err = p.takeOver(ctx, o.Force)
+	if !o.Execute {
+		return before, nil
+	}
+	_, err = p.takeOver(ctx, o.Force)
+	if err == nil {
+		r.awaitWriter(ctx)
 	}
 	return before, err
+}
+
+// writerPatience is longer than a broker takes to notice a new claim, and to become its first writer.
+const writerPatience = 9 * owner.DefaultLease
+
+// awaitWriter waits until the claim lists a broker with its files. Before that, nothing would tell the cluster from a copy of it.
+func (r *restorer) awaitWriter(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, writerPatience)
+	defer cancel()
+	cluster, err := r.client.Describe(ctx)
+	if err == nil && r.client.AreOlder(ctx, cluster.Brokers) {
+		return
+	}
+	for ctx.Err() == nil {
+		claim, err := owner.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
+		if err == nil && (claim.HadWriters() || claim.Token.IsZero()) {
+			return
+		}
+		clock.Sleep(ctx, 100*time.Millisecond)
+	}
+	r.Say("No broker has taken the claim up yet; see gregor doctor. Until one has, a copy of this cluster could become the owner, so start none.")
 }
 
 // confirm is for a cluster whose catalog has the token. It may still be a copy, or its brokers may hold back for a reason that only

@@ -1,13 +1,18 @@
 package restore
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
 	"gregor/internal/objstore"
+	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
 	"gregor/internal/tiered/owner/ownertest"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 func TestOnlyAForcedClaimReplacesTheClustersOwnWriters(t *testing.T) {
@@ -28,5 +33,18 @@ func TestOnlyAForcedClaimReplacesTheClustersOwnWriters(t *testing.T) {
 				t.Errorf("force %t: got %+v, %v, and then the claim %+v", force, o, err, after.Claim)
 			}
 		})
+	}
+}
+
+func TestOnlyATakeoverFromACopyNeedsToWriteToTheCatalog(t *testing.T) {
+	p := placeOfNewCluster(objstore.NewMemory())
+	p.newToken = func(context.Context) (catalog.Token, error) { return catalog.Token{}, kerr.TopicAuthorizationFailed }
+	err := p.writeClaim(t.Context(), owner.Claim{})
+	claim, _ := owner.Read(t.Context(), p.store, p.prefix)
+	if err != nil || claim.Cluster != p.cluster {
+		t.Fatalf("the claim names %v with the error %v, want %v", claim.Cluster, err, p.cluster)
+	}
+	if err := p.writeClaim(t.Context(), claim); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		t.Errorf("a takeover from a copy gives %v, want the refusal of the token", err)
 	}
 }

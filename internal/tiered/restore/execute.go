@@ -47,6 +47,9 @@ func Execute(ctx context.Context, client admin.Client, bucket *layout.Bucket, o 
 	}
 	err = r.carryOut(ctx, plan)
 	plan.Executed = err == nil
+	if plan.Executed && !r.ReadOnly {
+		r.awaitWriter(ctx)
+	}
 	return plan, err
 }
 

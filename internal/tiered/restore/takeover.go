@@ -14,6 +14,8 @@ import (
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 const (
@@ -229,13 +231,15 @@ func (p place) replace(ctx context.Context, o Ownership, force bool) error {
 // writeClaim replaces the claim, unless somebody else has taken the prefix over since old was read.
 func (p place) writeClaim(ctx context.Context, old owner.Claim) error {
 	token, err := p.newToken(ctx)
-	if err != nil {
+	// Only a takeover from a copy needs a token. Otherwise a user who may not write to the catalog makes a claim as older releases do.
+	mayLackToken := errors.Is(err, kerr.TopicAuthorizationFailed) && old.Cluster != p.cluster
+	if err != nil && !mayLackToken {
 		return err
 	}
 	var lost error
 	err = inventory.Retry(ctx, func() error {
 		now, err := owner.Replace(ctx, p.store, p.prefix, old, p.cluster, token)
-		if now.Token == token {
+		if now.Token == token && now.Cluster == p.cluster {
 			return nil // an earlier try has arrived
 		}
 		if errors.Is(err, owner.ErrNotOwner) && now.Cluster == old.Cluster && now.Since.Equal(old.Since) {

@@ -1,0 +1,44 @@
+package node
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"gregor/internal/log"
+	"gregor/internal/log/vfs"
+	"gregor/internal/tiered/owner"
+)
+
+// originsTimeout is how long a disk that has just begun to hang may delay the start.
+const originsTimeout = 10 * time.Second
+
+// ownProcess returns who this process is for the store, with what tells it from a copy.
+func (n *Node) ownProcess() owner.Process {
+	self := owner.Process{Broker: n.NodeID(), Incarnation: n.broker.registration.Incarnation()}
+	host := ""
+	if b := n.Image().Broker(self.Broker); b != nil && len(b.Endpoints) > 0 {
+		host = b.Endpoints[0].Host
+		self.Address = fmt.Sprint(host, ":", b.Endpoints[0].Port)
+	}
+	var files []vfs.Origin
+	dirs := map[string]vfs.Origin{}
+	for _, dir := range n.onlineDirs() {
+		var itself vfs.Origin
+		found := make(chan []vfs.Origin, 1)
+		go func() {
+			itself, _ = vfs.OriginOf(n.disk, dir) // without it, all directories of this machine count as one place
+			found <- log.Origins(n.disk, dir)
+		}()
+		select {
+		case origins := <-found:
+			files = append(files, origins...)
+			path, _ := filepath.Abs(dir) // it fails only without a working directory
+			dirs[path] = itself
+		case <-time.After(originsTimeout):
+		}
+	}
+	self.Files = owner.FilesOf(files...)
+	self.Places = owner.ThisMachine().PlacesOf(host, dirs)
+	return self
+}
