@@ -193,7 +193,7 @@ var remoteData = []mutation{{
 }, {
 	name: "groups use up the reserve",
 	file: "log/dirs_space.go",
-	old:  " && !dir.lastPart.Load()",
+	old:  " && !usedUp.Load()",
 	new:  "",
 	pkg:  "internal/log",
 	test: "TestGroupsLeaveTheLastPartOfTheReserveToTheWritesThatFreeSpace",
