@@ -17,7 +17,7 @@ func (m *machine) deleteTopics(e env, quota *mutationQuota, req *kmsg.DeleteTopi
 		return decision{reply: failAll(req, standardError(kerr.TopicDeletionDisabled))}
 	}
 	d := topicDeletion{machine: m, quota: quota, resp: req.ResponseKind().(*kmsg.DeleteTopicsResponse), deleted: map[metadata.UUID]bool{}}
-	d.wallMs = e.wallMs()
+	d.wallMs, d.isStandby = e.wallMs(), e.isStandby
 	d.trash = m.trashRules(e)
 	wanted := deleteTargets(req)
 	names, ids := map[string]int{}, map[metadata.UUID]int{}
@@ -63,8 +63,9 @@ type topicDeletion struct {
 	deleted map[metadata.UUID]bool
 	records []metadata.Record
 
-	wallMs int64
-	trash  trashRules
+	wallMs    int64
+	isStandby func(id int32) bool
+	trash     trashRules
 }
 
 func (d *topicDeletion) byID(id metadata.UUID, times map[metadata.UUID]int) {

@@ -38,6 +38,7 @@
 //	restore.go                                             a new topic that continues an old one in the remote tier
 //	protection_pins.go                                     what keeps a protected topic whole on brokers that differ
 //	trash.go, trash_restore.go, trash_election.go          deleted topics that are kept, their restore, and their first leaders
+//	trash_news.go                                          what brokers say about their logs and transactions in the trash
 //	quotas.go, quotahosts.go, scram.go, acls.go            client quotas, users, ACLs
 //	mutationquota.go                                       the quota on new and deleted partitions
 //	tokens.go                                              delegation tokens

@@ -72,7 +72,7 @@ func (c *Controller) env() env {
 	return env{
 		nowMs: now.MonotonicMs, wallAheadMs: now.WallMs - now.MonotonicMs,
 		config: values, kraftVersion: c.KRaftVersion(), newUUID: metadata.NewUUID, random: c.o.Random,
-		hasAuthorizer: values.HasAuthorizer(), mayLackRecords: c.mayLackRecords(),
+		hasAuthorizer: values.HasAuthorizer(), mayLackRecords: c.mayLackRecords(), isStandby: c.isStandby,
 	}
 }
 

@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"gregor/internal/journal"
@@ -56,6 +57,14 @@ func (c *Controller) quorum(ctx context.Context, req kmsg.Request, done func(kms
 		}
 	}
 	return true
+}
+
+// isStandby implements env.isStandby. A registration does not tell, because it outlasts its controller.
+func (c *Controller) isStandby(id int32) bool {
+	q, ok := c.o.Journal.(journal.Quorum)
+	sinceMs := c.clock.Now().WallMs - c.o.Config.Load().Int64("broker.session.timeout.ms")
+	runs := func(v journal.ReplicaState) bool { return v.ID == id && v.LastFetchMs >= sinceMs }
+	return ok && id != c.o.NodeID && slices.ContainsFunc(q.Describe().Voters, runs)
 }
 
 // describeQuorum answers DescribeQuorum (KIP-595, KIP-836, KIP-853).

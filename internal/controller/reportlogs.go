@@ -140,8 +140,8 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 		return decision{reply: resp}
 	}
 	d := decision{splittable: true, reply: resp}
-	d.records, err = m.noteTrashNews(b, req.Trash)
-	resp.ErrorCode = err.errorCode()
+	d.records = m.noteTrashNews(b, req.Trash)
+	resp.TookTrash = !req.Trash.IsEmpty()
 	var older olderMetadata
 	seen := make(map[partitionID]bool, len(req.Logs))
 	for _, l := range req.Logs {

@@ -13,10 +13,16 @@ func (c *partitionChange) electAfterTrash() (leader int32, unclean bool) {
 	if leader == none && c.election == electForced {
 		leader = c.electLive()
 	}
-	if leader == none {
+	if leader == none || c.election != electForced && c.awaitsTransactions(leader) {
 		return metadata.NoLeader, false
 	}
 	return leader, true
+}
+
+// awaitsTransactions reports whether a replica could not yet end the transactions that are open in its log.
+func (c *partitionChange) awaitsTransactions(broker int32) bool {
+	_, listed := c.old.Comeback.OpenOn(broker)
+	return !listed || c.old.Comeback.AwaitsTransactions(c.image.TopicByID(c.topic).Name, broker)
 }
 
 // completeAfterTrash returns a replica that has all records which were committed before the deletion, or none.

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"maps"
 	"slices"
 
 	"gregor/internal/config"
@@ -21,6 +20,13 @@ func (m *machine) restoreFromTrash(e env, req *kmsg.CreateTopicsRequest, id meta
 	if done := m.hard.image.TopicByID(id); done == nil || done.Comeback == nil || done.Name != t.Topic {
 		if err := b.bringBack(t, id); err != nil {
 			return decision{reply: failAll(req, err)}
+		}
+	} else if trash.EndsWait(t) {
+		for index, p := range done.Partitions {
+			if p.IsComingBack() {
+				change := metadata.TrashChange{TopicID: id, PartitionID: int32(index), ComebackEpoch: p.Comeback.LeaderEpoch, GivesUpTxns: true}
+				b.records = append(b.records, trashChange(change))
+			}
 		}
 	}
 	result := kmsg.NewCreateTopicsResponseTopic()
@@ -51,7 +57,8 @@ func (b *topicBatch) bringBack(t *kmsg.CreateTopicsRequestTopic, id metadata.UUI
 	if err := b.checkNewSchemasTopic(t.Topic, len(old.Partitions), settings); err != nil {
 		return err
 	}
-	comeback := &metadata.Comeback{FormerName: old.Name, DeletedMs: old.DeletedMs, RestoredMs: b.wallMs(), Earlier: old.Earlier}
+	comeback := &metadata.Comeback{FormerName: old.Name, RestoredMs: b.wallMs(), EarlierNames: old.EarlierNames}
+	comeback.PauseMs = max(b.wallMs()-old.DeletedMs, 0) + old.PauseLeftMs
 	topic := metadata.Topic{Name: t.Topic, ID: id, Restored: old.Restored, Comeback: comeback}
 	b.records = append(b.records, topic.Record())
 	for _, name := range sortedNames(settings) {
@@ -62,9 +69,11 @@ func (b *topicBatch) bringBack(t *kmsg.CreateTopicsRequestTopic, id metadata.UUI
 		p = b.withRegisteredBrokers(p, spare, index)
 		if len(p.Replicas) == 0 {
 			return refuse(kerr.InvalidReplicationFactor, "The brokers of partition %d were unregistered, and no other one can take it. "+
-				"That needs a broker which keeps records as long, and with tiered storage one that has a replica of some tiered topic.", index)
+				"That needs a broker which keeps records as long, and with tiered storage one that has the store.", index)
 		}
-		b.records = append(b.records, p.RecordWithHistory(id, int32(index)))
+		record := p.RecordWithHistory(id, int32(index))
+		record.LossAccepted = trash.AcceptsLoss(t)
+		b.records = append(b.records, record)
 	}
 	return nil
 }
@@ -76,12 +85,17 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 	if err := b.checkName(t.Topic); err != nil {
 		return err
 	}
-	if broker := b.trashRules(b.env).older; broker != nil {
-		return refuse(kerr.PolicyViolation, "Broker %d runs Apache Kafka or an older release, which cannot restore a topic. Upgrade it, or unregister it if it is gone.", broker.ID)
+	if broker := b.olderBroker(); broker != nil {
+		return refuse(kerr.PolicyViolation, "Broker %d runs Apache Kafka or an older release, which cannot restore a topic. Upgrade or stop it.", broker.ID)
 	}
-	if incomplete := trash.Describe(b.hard.image, old).Incomplete; len(incomplete) > 0 && !trash.AcceptsLoss(t) {
+	switch state := trash.Describe(b.hard.image, old); {
+	case trash.AcceptsLoss(t):
+	case len(state.Incomplete) > 0:
 		return refuse(kerr.PolicyViolation, "No broker has all records of %s any more: the logs were given up for space, or their disks or brokers are gone. "+
-			"Bring those back, or restore what is left with --accept-loss.", words.SomeNamed("partition", incomplete, namedPartitions))
+			"Bring those back, or restore what is left with --accept-loss.", words.SomeNamed("partition", state.Incomplete, namedPartitions))
+	case len(state.Undecided) > 0:
+		return refuse(kerr.PolicyViolation, "Transactions were open in %s at the deletion, and their results are unknown. "+
+			"With --accept-loss they are aborted, which may hide committed records.", words.SomeNamed("partition", state.Undecided, namedPartitions))
 	}
 	return nil
 }
@@ -89,12 +103,7 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 // settingsAfterTrash returns the settings of a restored topic. Those that it had are not checked again unless the request changes some:
 // nothing that has happened to the cluster meanwhile may keep the records in the trash.
 func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *metadata.TrashedTopic) (map[string]string, *apiError) {
-	settings := map[string]string{}
-	maps.Copy(settings, old.Settings)
-	delete(settings, metadata.RemoteNameKey)
-	if name := metadata.RemoteName(old.Name, old.Settings); name != t.Topic && settings[config.TieredKey] != "" {
-		settings[metadata.RemoteNameKey] = name
-	}
+	settings := old.SettingsAs(t.Topic)
 	if len(t.Configs) == 0 {
 		return settings, nil
 	}
@@ -112,7 +121,7 @@ func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *m
 }
 
 // spareBrokers returns the brokers that may get a replica of a restored topic: those that keep its records as long as its own brokers do.
-// A tiered topic also needs the store. No registration shows that, but a broker without it does not start with a tiered replica.
+// A tiered topic also needs the store.
 func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]string) []*metadata.Broker {
 	var holders []int32
 	for _, p := range t.Partitions {
@@ -125,11 +134,8 @@ func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]str
 			cleanups[defaults.inherited(id).With(settings)] = true
 		}
 	}
-	isTiered := func(t *metadata.Topic) bool {
-		return config.IsTiered(m.hard.image.Config(metadata.TopicConfig, t.Name))
-	}
 	return slices.DeleteFunc(m.placeable(), func(b *metadata.Broker) bool {
-		if config.IsTiered(settings) && !slices.Contains(holders, b.ID) && !slices.ContainsFunc(m.sortedTopics(m.hard.replicasOn[b.ID]), isTiered) {
+		if config.IsTiered(settings) && b.LacksStore() {
 			return true
 		}
 		for cleanup := range cleanups {

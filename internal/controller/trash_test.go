@@ -20,11 +20,12 @@ var trashedID = metadata.UUID{7}
 // trashWorld has topic t on the brokers 3, 2 and 1, of which 3 is behind. Only the brokers' files turn the trash on.
 type trashWorld struct {
 	*scenario
-	t *testing.T
+	t    *testing.T
+	open []logreport.OpenTxn // in each log
 }
 
 func newTrashWorld(t *testing.T) trashWorld {
-	w := trashWorld{newScenario(t, map[string]string{keyUnclean: "true", "node.id": "9"}), t}
+	w := trashWorld{newScenario(t, map[string]string{keyUnclean: "true", "node.id": "9"}), t, nil}
 	for id := range int32(3) {
 		w.register(id+1, false)
 	}
@@ -67,7 +68,7 @@ func (w trashWorld) restore(want error) {
 
 func (w trashWorld) tell(broker int32, fate logreport.Fate, end int64) {
 	news := logreport.TrashedLog{TopicID: trashedID, LeaderEpoch: 5, Fate: fate, LastEpoch: 4, EndOffset: end}
-	_, _ = w.Request(w.t.Context(), &logreport.Request{BrokerID: broker, Trash: logreport.TrashNews{Logs: []logreport.TrashedLog{news}}})
+	_, _ = w.Request(w.t.Context(), &logreport.Request{BrokerID: broker, Trash: logreport.TrashNews{Logs: []logreport.TrashedLog{news}, Open: w.open}})
 }
 
 // report reports the log of a restored replica, which is lost if its end is -1.
@@ -76,9 +77,11 @@ func (w trashWorld) report(broker int32, end int64, wantLeader int32) {
 	l := logreport.Log{TopicID: trashedID, LeaderEpoch: 5, LastEpoch: 4, HighestEpoch: 4, EndOffset: end}
 	if end < 0 {
 		l.State = logreport.Lost
+	} else {
+		w.tell(broker, logreport.Listed, 0)
 	}
 	_, _ = w.Request(w.t.Context(), &logreport.Request{BrokerID: broker, Logs: []logreport.Log{l}})
-	if got := w.m.hard.image.Partition("t", 0).Leader; got != wantLeader {
+	if got := w.m.hard.image.KeptPartition(trashedID, 0).Leader; got != wantLeader {
 		w.t.Fatalf("after the report of broker %d the leader is %d, want %d", broker, got, wantLeader)
 	}
 }
@@ -196,13 +199,17 @@ func TestADeletionIsRefusedWhileABrokerHasNoTrash(t *testing.T) {
 	w.delete("t", nil)
 	w.write(&metadata.RegisterBrokerRecord{BrokerID: 4})
 	w.restore(kerr.PolicyViolation)
+	w.write(&metadata.FenceBrokerRecord{ID: 4})
+	w.restore(nil)
+	w.delete("t", nil)
 }
 
 func TestADeletionIsRefusedWhileAStandbyControllerHasNoTrash(t *testing.T) {
 	w := newTrashWorld(t)
 	w.write(&metadata.RegisterControllerRecord{ControllerID: 8})
+	w.e.isStandby = func(int32) bool { return true }
 	w.delete("t", kerr.PolicyViolation)
-	w.write(&metadata.UnregisterControllerRecord{ControllerID: 8})
+	w.e.isStandby = func(int32) bool { return false }
 	w.delete("t", nil)
 }
 
@@ -214,7 +221,7 @@ func TestASecondTripThroughTheTrashKeepsTheRestOfThePause(t *testing.T) {
 		w.tick(t, trashedMs)
 		w.restore(nil)
 	}
-	if got := w.m.hard.image.Topic("t").Comeback.PauseMs(); got != 900-100+10 {
+	if got := w.m.hard.image.Topic("t").Comeback.PauseMs; got != 900-100+10 {
 		t.Errorf("the retention pauses for %d ms, want 810", got)
 	}
 }
@@ -235,10 +242,9 @@ func topicSetting(topic, name, value string) metadata.Record {
 
 func TestATieredTopicGetsOnlySpareBrokersWithTheStore(t *testing.T) {
 	w := newTrashWorld(t)
-	w.register(4, false)
-	w.register(5, false)
-	w.write(&metadata.TopicRecord{Name: "u", TopicID: metadata.UUID{8}}, &metadata.PartitionRecord{TopicID: metadata.UUID{8}, Replicas: []int32{5}, ISR: []int32{5}, Leader: 5},
-		topicSetting("t", "remote.storage.enable", "true"), topicSetting("u", "remote.storage.enable", "true"))
+	w.register(4, false, metadata.ProtectionFeature)
+	w.register(5, false, metadata.ProtectionFeature, metadata.StoreFeaturePrefix+"{}")
+	w.write(topicSetting("t", "remote.storage.enable", "true"))
 	w.delete("t", nil)
 	w.write(&metadata.UnregisterBrokerRecord{BrokerID: 2})
 	w.restore(nil)
@@ -257,32 +263,64 @@ func TestAHeldTopicDoesNotExpire(t *testing.T) {
 	}
 }
 
-func TestACommitIsStoredUntilThereIsALeaderAndCountsOnlyForACompleteLog(t *testing.T) {
-	for _, isComplete := range []bool{true, false} {
-		w := newTrashWorld(t)
-		commit := func() error {
-			resp, _ := w.Request(t.Context(), &logreport.Request{BrokerID: 3, Trash: logreport.TrashNews{TxnEnds: []logreport.TxnEnd{{TopicID: trashedID, Commit: true}}}})
-			return kerr.ErrorForCode(resp.(*logreport.Response).ErrorCode)
-		}
-		w.delete("t", nil)
-		w.restore(nil)
-		if err := commit(); err != nil {
-			t.Fatalf("without a leader the commit gives %v", err)
-		}
-		w.report(1, -1, none)
-		w.report(3, 5, none)
-		if isComplete {
+func (w trashWorld) commit() {
+	end := logreport.TxnEnd{TopicID: trashedID, LeaderEpoch: 5, ProducerID: 7, Outcome: logreport.Committed}
+	_, _ = w.Request(w.t.Context(), &logreport.Request{BrokerID: 3, Trash: logreport.TrashNews{TxnEnds: []logreport.TxnEnd{end}}})
+}
+
+func (w trashWorld) mustRestore(r trash.Request) {
+	w.t.Helper()
+	r.ID = trashedID
+	if err := trash.Restore(w.t.Context(), w, r); err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func TestTheFirstLeaderWaitsForResultsThatItCouldNotLearnLater(t *testing.T) {
+	older := &metadata.RegisterControllerRecord{ControllerID: 8}
+	for name, story := range map[string]func(w trashWorld){
+		"under its own name it gets the marker": func(w trashWorld) { w.restore(nil) },
+		"under another name it needs the result": func(w trashWorld) {
+			w.mustRestore(trash.Request{Name: "u", AcceptLoss: true})
+			w.report(2, 10, none)
+			w.commit()
+		},
+		"a result is lost in the trash": func(w trashWorld) {
+			w.write(older)
+			w.restore(kerr.PolicyViolation)
+			w.mustRestore(trash.Request{Name: "t", AcceptLoss: true})
+		},
+		"a result is lost after the restore": func(w trashWorld) {
+			w.mustRestore(trash.Request{Name: "u"})
+			w.write(older)
+			w.commit()
+			w.report(2, 10, none)
+			w.mustRestore(trash.Request{Name: "u", AcceptLoss: true, EndWait: true})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTrashWorld(t)
+			w.open = []logreport.OpenTxn{{ProducerID: 7}}
+			w.delete("t", nil)
+			w.tell(2, logreport.Listed, 0)
+			w.tell(2, logreport.Kept, 10)
+			w.register(1, true)
+			story(w)
 			w.report(2, 10, 2)
-		} else {
-			w.report(2, -1, none)
-			_, _ = w.Request(t.Context(), &kmsg.ElectLeadersRequest{Version: 2, ElectionType: 1, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}})
-		}
-		c := w.m.hard.image.Partition("t", 0).Comeback
-		if end, _ := c.TxnEnd(0); c.Pending || end.Commit != isComplete || c.EndsLost == isComplete {
-			t.Errorf("the partition has %+v, want a leader, and the commit: %t", c, isComplete)
-		}
-		if commit() == nil {
-			t.Error("a commit is accepted which the leader would not write")
-		}
+		})
+	}
+}
+
+func TestACommitDoesNotCountForAShortLog(t *testing.T) {
+	w := newTrashWorld(t)
+	w.delete("t", nil)
+	w.restore(nil)
+	w.commit()
+	w.report(1, -1, none)
+	w.report(2, -1, none)
+	w.report(3, 5, none)
+	_, _ = w.Request(t.Context(), &kmsg.ElectLeadersRequest{Version: 2, ElectionType: 1, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: []int32{0}}}})
+	if c := w.m.hard.image.Partition("t", 0).Comeback; c.Pending || c.Result(metadata.OpenTxn{ProducerID: 7}) != metadata.TxnUnknown {
+		t.Errorf("the partition has %+v, want a leader and an unknown result", c)
 	}
 }

@@ -62,10 +62,14 @@ func (m *machine) waitWarnings(e env) []warning {
 	if e.nowMs < m.soft.warnAtMs {
 		return nil
 	}
-	var waiting, lost, split someNames
+	var waiting, lost, split, undecided someNames
 	awaited, lostOn := map[int32]bool{}, map[int32]bool{}
 	for at := range m.partitions(e, m.soft.reports.partitions) {
 		if !m.hasWaited(e, at) {
+			continue
+		}
+		if at.p.IsComingBack() && m.changeOf(e, at).completeAfterTrash() != none {
+			undecided.add(at)
 			continue
 		}
 		if inRecovery(at.p) && m.changeOf(e, at).recordsAreSplit() {
@@ -99,6 +103,12 @@ func (m *machine) waitWarnings(e env) []warning {
 			"partitions have no leader, because segments were removed from the replica with the latest records; stop its broker and put them back. " +
 				"If they are gone for good, `gregor recover --bootstrap-server HOST:PORT` elects it without them",
 			split.attrs()})
+	}
+	if undecided.count > 0 {
+		warnings = append(warnings, warning{
+			"restored partitions have no leader, because transactions from before the deletion have no known result; " +
+				"`gregor trash restore` with --accept-loss aborts them, which may hide committed records",
+			undecided.attrs()})
 	}
 	if len(warnings) > 0 {
 		m.soft.warnAtMs = e.nowMs + nextWarningMs

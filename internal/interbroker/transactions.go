@@ -27,7 +27,7 @@ type Transactions struct {
 	lanes  *lanes
 	broker func() LocalBroker
 	image  atomic.Pointer[metadata.Image]
-	trash  *trashTracer
+	trash  *trashEnds
 
 	// calls counts the verifications, and the calls from this broker to itself. Each has its own goroutine, because the callers are event
 	// loops, which must not block.
@@ -59,7 +59,9 @@ type TransactionsOptions struct {
 func NewTransactions(o TransactionsOptions) *Transactions {
 	t := &Transactions{nodeID: o.NodeID, live: o.Live, links: o.Links, lanes: newLanes(o.Links), broker: o.Broker}
 	t.image.Store(o.Image)
-	t.trash = &trashTracer{tell: o.TellTrash, image: o.Image, byFormerName: map[string][]metadata.UUID{}}
+	t.trash = newTrashEnds(o.NodeID, o.Image, func(news logreport.TrashNews, done func(error)) {
+		t.goCall(func() { o.TellTrash(news, done) })
+	})
 	t.Service = txn.NewService(txn.Options{
 		Config:     settings.TransactionCoordinator(o.Live, t.image.Load),
 		ProducerID: func(done func(int64, error)) { o.Broker().NextProducerID(context.Background(), done) },

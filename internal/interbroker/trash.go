@@ -3,8 +3,10 @@ package interbroker
 import (
 	"cmp"
 	"errors"
+	"iter"
 	"slices"
 	"sync"
+	"time"
 
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/logreport"
@@ -13,89 +15,185 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// deletionMarginMs is how long after the time of a deletion a transaction may seem to begin, and still have written to that topic. Clocks
-// differ, and brokers learn of a deletion late. A marker too many does no harm.
-const deletionMarginMs = 60_000
+// listPatience is how long after a deletion a producer waits for the brokers to list their transactions. It is also how long
+// transactions go on without a controller that has no trash, before it is asked again.
+const listPatience = 5 * time.Second
 
-// trashTracer implements txn.Trash.
-type trashTracer struct {
-	tell func(logreport.TrashNews, func(error))
+// trashEnds implements txn.Trash. It sends one request at a time, and counts an end as stored when this broker's metadata has it.
+type trashEnds struct {
+	nodeID int32
+	tell   func(logreport.TrashNews, func(error)) // it calls back on another goroutine
 
-	mu           sync.Mutex // a leaf
-	image        *metadata.Image
-	byFormerName map[string][]metadata.UUID // each topic under all names with which it was deleted
+	mu         sync.Mutex // only Transactions.mu is taken under it
+	image      *metadata.Image
+	writtenAs  map[metadata.UUID][]string // of the topics that have partitions which are coming back
+	byName     map[string][]deletedTopic  // the reverse of writtenAs
+	unsent     []logreport.TxnEnd
+	unanswered map[logreport.TxnEnd]bool // those of unsent and of the request
+	ignoredAt  time.Time                 // when a controller without a trash has last answered
 }
 
-func (t *trashTracer) publish(delta *metadata.Delta, image *metadata.Image) {
+type deletedTopic struct {
+	id   metadata.UUID
+	seen time.Time
+}
+
+func newTrashEnds(nodeID int32, image *metadata.Image, tell func(logreport.TrashNews, func(error))) *trashEnds {
+	return &trashEnds{
+		nodeID: nodeID, image: image, tell: tell,
+		writtenAs: map[metadata.UUID][]string{}, byName: map[string][]deletedTopic{}, unanswered: map[logreport.TxnEnd]bool{},
+	}
+}
+
+func (t *trashEnds) publish(delta *metadata.Delta, image *metadata.Image) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.image = image
 	for td := range delta.Topics() {
-		if td.Created() || td.Deleted() {
-			t.index(td.ID(), image)
+		if cmp.Or(td.New, td.Old).Comeback != nil {
+			t.index(td.ID())
 		}
 	}
 	for old, now := range delta.Trash() {
-		t.index(cmp.Or(old, now).ID, image)
-	}
-	t.image = image
-}
-
-// index replaces the names that a topic has in t.image by those in the next one.
-func (t *trashTracer) index(id metadata.UUID, next *metadata.Image) {
-	for _, stay := range t.image.StaysOf(id) {
-		t.byFormerName[stay.Name] = slices.DeleteFunc(t.byFormerName[stay.Name], func(other metadata.UUID) bool { return other == id })
-		if len(t.byFormerName[stay.Name]) == 0 {
-			delete(t.byFormerName, stay.Name)
-		}
-	}
-	for _, stay := range next.StaysOf(id) {
-		if !slices.Contains(t.byFormerName[stay.Name], id) {
-			t.byFormerName[stay.Name] = append(t.byFormerName[stay.Name], id)
-		}
+		t.index(cmp.Or(old, now).ID)
 	}
 }
 
-// Trace implements txn.Trash.
-func (t *trashTracer) Trace(m *txn.Markers, p txn.TopicPartition) (trace txn.Trace) {
-	mayHaveWritten := func(stay metadata.TrashStay) bool {
-		return stay.Name == p.Topic && m.StartMs <= stay.DeletedMs+deletionMarginMs
+// index brings the entries of a topic up to date.
+func (t *trashEnds) index(id metadata.UUID) {
+	var names []string
+	for i := int32(0); t.image.KeptPartition(id, i) != nil; i++ {
+		if p := t.image.KeptPartition(id, i); p.IsComingBack() && !slices.Contains(names, p.Comeback.WrittenAs) {
+			names = append(names, p.Comeback.WrittenAs)
+		}
 	}
+	if slices.Equal(names, t.writtenAs[id]) {
+		return
+	}
+	for _, name := range t.writtenAs[id] {
+		t.byName[name] = slices.DeleteFunc(t.byName[name], func(other deletedTopic) bool { return other.id == id })
+		if len(t.byName[name]) == 0 {
+			delete(t.byName, name)
+		}
+	}
+	delete(t.writtenAs, id)
+	for _, name := range names {
+		t.writtenAs[id] = names
+		t.byName[name] = append(t.byName[name], deletedTopic{id, time.Now()})
+	}
+}
+
+// deleted returns the partitions that were written under a name, and have had no leader since their deletion.
+func (t *trashEnds) deleted(name txn.TopicPartition) iter.Seq2[deletedTopic, *metadata.Partition] {
+	return func(yield func(deletedTopic, *metadata.Partition) bool) {
+		for _, topic := range t.byName[name.Topic] {
+			p := t.image.KeptPartition(topic.id, name.Partition)
+			if p != nil && p.IsComingBack() && p.Comeback.WrittenAs == name.Topic && !yield(topic, p) {
+				return
+			}
+		}
+	}
+}
+
+// StoreEnd implements txn.Trash.
+func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name txn.TopicPartition) (present [16]byte, wait bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if topic := t.image.Topic(p.Topic); topic != nil {
-		trace.Present = topic.ID
+	if t.image.Partition(name.Topic, name.Partition) != nil {
+		present = t.image.Topic(name.Topic).ID
 	}
-	for _, id := range t.byFormerName[p.Topic] {
-		mp := t.image.KeptPartition(id, p.Partition)
-		if mp == nil || !slices.ContainsFunc(t.image.StaysOf(id), mayHaveWritten) {
+	for topic, p := range t.deleted(name) {
+		if !p.Comeback.NeedsEnd(m.Producer.ID) {
 			continue
 		}
-		_, hasEnd := mp.Comeback.TxnEnd(m.Producer.ID)
-		topic := t.image.TopicByID(id)
-		switch {
-		case hasEnd:
-		case topic == nil || mp.IsComingBack():
-			trace.Trashed = append(trace.Trashed, id)
-		default:
-			trace.Restored = append(trace.Restored, topic.Name)
+		if own := t.image.Partition(txn.Topic, shard); own == nil || own.Leader != t.nodeID {
+			return present, true // the next coordinator may have completed this transaction, and the open one is a later one
 		}
+		end := logreport.TxnEnd{
+			TopicID: topic.id, Partition: name.Partition, LeaderEpoch: p.Comeback.LeaderEpoch,
+			ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch, TransactionVersion: int8(m.TransactionVersion),
+		}
+		if m.Commit {
+			end.Outcome = logreport.Committed
+		}
+		wait = t.store(end) || wait
 	}
-	return trace
+	return present, wait
 }
 
-// NoteEnd implements txn.Trash.
-func (t *trashTracer) NoteEnd(m *txn.Markers, id [16]byte, partitions []int32, done func(error)) {
-	var news logreport.TrashNews
-	for _, index := range partitions {
-		news.TxnEnds = append(news.TxnEnds, logreport.TxnEnd{
-			TopicID: id, Partition: index, ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch,
-			TransactionVersion: int8(m.TransactionVersion), Commit: m.Commit,
-		})
-	}
-	t.tell(news, func(err error) {
-		if errors.Is(err, kerr.UnsupportedVersion) {
-			err = nil // such a controller has no trash, and the producer must not wait for another one
+// DelaysWrites implements txn.Trash. Before version 2, a leader that has missed the deletion would add the producer's next records to the
+// transaction whose end is stored. So they wait a moment for its list, and otherwise until that end is in doubt.
+func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []txn.TopicPartition) (wait bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, name := range partitions {
+		for topic, p := range t.deleted(name) {
+			end, stored := p.Comeback.TxnEnd(producer.ID)
+			if !stored || end.InDoubt || end.TransactionVersion >= 2 || end.ProducerEpoch != producer.Epoch || !t.mayStillBeWritten(p) {
+				continue
+			}
+			doubt := logreport.TxnEnd{TopicID: topic.id, Partition: name.Partition, LeaderEpoch: p.Comeback.LeaderEpoch, ProducerID: producer.ID, Outcome: logreport.InDoubt}
+			wait = time.Since(topic.seen) < listPatience || t.store(doubt) || wait
 		}
-		done(err)
+	}
+	return wait
+}
+
+// mayStillBeWritten reports whether a process that had all records at the deletion may run without knowing of it.
+func (t *trashEnds) mayStillBeWritten(p *metadata.Partition) bool {
+	return slices.ContainsFunc(p.Comeback.Unlisted, func(id int32) bool {
+		d, _ := p.Departure(id)
+		b := t.image.Broker(id)
+		restarted := b != nil && !d.Incarnation.IsZero() && b.Incarnation != d.Incarnation
+		return p.ComesBackWith(id) && !restarted
+	})
+}
+
+// HoldsUpRestore implements txn.Trash.
+func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []txn.TopicPartition) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, name := range partitions {
+		for topic, p := range t.deleted(name) {
+			restored := t.image.TopicByID(topic.id)
+			if restored != nil && restored.Name != name.Topic && p.Comeback.NeedsEnd(producerID) && p.Comeback.Lists(producerID) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// store tells the controller of an end, and reports whether it is worth waiting for. The caller must hold mu.
+func (t *trashEnds) store(end logreport.TxnEnd) (wait bool) {
+	if time.Since(t.ignoredAt) < listPatience {
+		return false
+	}
+	if !t.unanswered[end] {
+		t.unanswered[end] = true
+		t.unsent = append(t.unsent, end)
+		if len(t.unanswered) == 1 {
+			t.send()
+		}
+	}
+	return true
+}
+
+// send does not repeat a request that fails, because its transactions ask again. The caller must hold mu.
+func (t *trashEnds) send() {
+	ends := t.unsent
+	t.unsent = nil
+	t.tell(logreport.TrashNews{TxnEnds: ends}, func(err error) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if errors.Is(err, kerr.UnsupportedVersion) {
+			t.ignoredAt = time.Now()
+		}
+		for _, end := range ends {
+			delete(t.unanswered, end)
+		}
+		if len(t.unsent) > 0 {
+			t.send()
+		}
 	})
 }

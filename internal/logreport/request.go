@@ -80,7 +80,12 @@ type Response struct {
 	// Tenure is another number each time a node becomes the active controller, which can happen more than once in an epoch. The
 	// controller keeps the reports only in memory, so the broker sends all of them again when this changes.
 	Tenure int64
+	// TookTrash says that the request had news of the trash, and that the controller has read it. An older one has not.
+	TookTrash bool
 }
+
+// tookTrashByte follows the other fields of a response with TookTrash.
+const tookTrashByte = 'T'
 
 var (
 	_ kmsg.Request  = (*Request)(nil)
@@ -189,7 +194,11 @@ func (r *Request) readEpochs(b []byte) error {
 // AppendTo encodes the response.
 func (r *Response) AppendTo(b []byte) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(r.ErrorCode))
-	return binary.BigEndian.AppendUint64(b, uint64(r.Tenure))
+	b = binary.BigEndian.AppendUint64(b, uint64(r.Tenure))
+	if r.TookTrash {
+		b = append(b, tookTrashByte)
+	}
+	return b
 }
 
 // ReadFrom decodes the response. It ignores bytes at the end, which a later version may add.
@@ -199,6 +208,7 @@ func (r *Response) ReadFrom(b []byte) error {
 	}
 	r.ErrorCode = int16(binary.BigEndian.Uint16(b))
 	r.Tenure = int64(binary.BigEndian.Uint64(b[2:]))
+	r.TookTrash = len(b) > responseBytes && b[responseBytes] == tookTrashByte
 	return nil
 }
 

@@ -5,6 +5,7 @@ import "encoding/binary"
 // TrashNews is what a broker tells the controller about topics in the trash. Unlike the reports of logs, it goes into the metadata.
 type TrashNews struct {
 	Logs    []TrashedLog
+	Open    []OpenTxn
 	TxnEnds []TxnEnd
 }
 
@@ -20,6 +21,8 @@ const (
 	GivenUp
 	// Found means that the broker has started with it again after NotFound.
 	Found
+	// Listed means that the log takes no more records, and that TrashNews.Open has all its open transactions.
+	Listed
 )
 
 // TrashedLog is the news of one replica.
@@ -32,28 +35,55 @@ type TrashedLog struct {
 	EndOffset   int64
 }
 
+// OpenTxn is a transaction that is open in a log.
+type OpenTxn struct {
+	Log           int32 // an index of TrashNews.Logs
+	ProducerID    int64
+	ProducerEpoch int16
+}
+
 // TxnEnd is a marker that a partition in the trash cannot get.
 type TxnEnd struct {
 	TopicID            [16]byte
 	Partition          int32
+	LeaderEpoch        int32 // as in TrashedLog
 	ProducerID         int64
 	ProducerEpoch      int16
 	TransactionVersion int8
-	Commit             bool
+	Outcome            Outcome
 }
 
+// Outcome says how a transaction has ended.
+type Outcome int8
+
+// The outcomes. InDoubt follows one of the others if the producer goes on while a log may still take its records.
+const (
+	Aborted Outcome = iota
+	Committed
+	InDoubt
+)
+
+// IsEmpty reports whether there is no news.
+func (n TrashNews) IsEmpty() bool { return len(n.Logs)+len(n.TxnEnds) == 0 }
+
 func (n TrashNews) appendTo(b []byte) []byte {
-	if len(n.Logs)+len(n.TxnEnds) == 0 {
+	if n.IsEmpty() {
 		return b
 	}
-	return appendList(appendList(b, n.Logs), n.TxnEnds)
+	b = appendList(b, n.Logs)
+	b = appendList(b, n.Open)
+	return appendList(b, n.TxnEnds)
 }
 
 func (n *TrashNews) readFrom(b []byte) (err error) {
-	if len(b) < 8 { // not even the two counts
+	if len(b) < 12 { // not even the three counts
 		return nil
 	}
 	n.Logs, b, err = readList[TrashedLog](b)
+	if err != nil {
+		return err
+	}
+	n.Open, b, err = readList[OpenTxn](b)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,6 @@ func (d *Delta) Apply(record Record) error {
 		b := brokerOf(r)
 		d.setBroker(b.ID, b)
 		d.markUnregistered(b.ID, false)
-		d.noteOlderNode(b.Features)
 	case *UnregisterBrokerRecord:
 		return d.removeBroker(r)
 	case *FenceBrokerRecord:

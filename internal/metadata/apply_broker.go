@@ -7,6 +7,9 @@ import (
 )
 
 func (d *Delta) setBroker(id int32, next *Broker) {
+	if next != nil && !next.Fenced && !d.snapshot {
+		d.noteOlderNode(next.Features)
+	}
 	d.indexFeatures(d.next.Broker(id), next)
 	if next == nil {
 		d.next.brokers.delete(d.owner, intKey(id))

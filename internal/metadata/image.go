@@ -23,7 +23,7 @@ type Image struct {
 	nextProducerID int64
 	schemaIDs      []SchemaID // see schema_ids.go
 	deleted        deletedTopics
-	trash          trash
+	trash          tree[*TrashedTopic]
 
 	// These follow from the others, see indexes.go.
 	partitions partitionCounts

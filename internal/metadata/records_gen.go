@@ -241,9 +241,9 @@ type TopicRecord struct {
 	TopicID      UUID
 	Restored     bool
 	FormerName   *string // nil means null
-	DeletedMs    int64
 	RestoredMs   int64
-	EarlierStays []TrashStay
+	PauseMs      int64
+	EarlierNames []string
 }
 
 // NewTopicRecord returns a record with default values in all fields.
@@ -272,14 +272,14 @@ func (r *TopicRecord) AppendTo(b []byte, version int16) []byte {
 	if r.FormerName != nil {
 		tags = append(tags, codec.Tag(26520, func(e *codec.Encoder) { e.NullString(r.FormerName) }))
 	}
-	if r.DeletedMs != 0 {
-		tags = append(tags, codec.Tag(26521, func(e *codec.Encoder) { e.Int64(r.DeletedMs) }))
-	}
 	if r.RestoredMs != 0 {
-		tags = append(tags, codec.Tag(26522, func(e *codec.Encoder) { e.Int64(r.RestoredMs) }))
+		tags = append(tags, codec.Tag(26521, func(e *codec.Encoder) { e.Int64(r.RestoredMs) }))
 	}
-	if len(r.EarlierStays) > 0 {
-		tags = append(tags, codec.Tag(26523, func(e *codec.Encoder) { codec.Array(e, r.EarlierStays, writeTrashStay) }))
+	if r.PauseMs != 0 {
+		tags = append(tags, codec.Tag(26522, func(e *codec.Encoder) { e.Int64(r.PauseMs) }))
+	}
+	if len(r.EarlierNames) > 0 {
+		tags = append(tags, codec.Tag(26523, func(e *codec.Encoder) { codec.Array(e, r.EarlierNames, (*codec.Encoder).String) }))
 	}
 	e.Tags(tags...)
 	return e.B
@@ -298,11 +298,11 @@ func (r *TopicRecord) ReadFrom(b []byte, version int16) error {
 		case tag == 26520:
 			r.FormerName = d.NullString()
 		case tag == 26521:
-			r.DeletedMs = d.Int64()
-		case tag == 26522:
 			r.RestoredMs = d.Int64()
+		case tag == 26522:
+			r.PauseMs = d.Int64()
 		case tag == 26523:
-			r.EarlierStays = codec.ReadArray(d, readTrashStay)
+			r.EarlierNames = codec.ReadArray(d, (*codec.Decoder).String)
 		default:
 			return false
 		}
@@ -342,6 +342,10 @@ type PartitionRecord struct {
 	ComebackPending        bool
 	TxnEnds                []TxnEnd
 	EndsLost               bool
+	LossAccepted           bool
+	WrittenAs              *string // nil means null
+	Unlisted               []int32 // nil means null
+	TxnLists               []TxnList
 }
 
 // NewPartitionRecord returns a record with default values in all fields.
@@ -404,6 +408,18 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	if r.EndsLost {
 		tags = append(tags, codec.Tag(26523, func(e *codec.Encoder) { e.Bool(r.EndsLost) }))
 	}
+	if r.LossAccepted {
+		tags = append(tags, codec.Tag(26524, func(e *codec.Encoder) { e.Bool(r.LossAccepted) }))
+	}
+	if r.WrittenAs != nil {
+		tags = append(tags, codec.Tag(26525, func(e *codec.Encoder) { e.NullString(r.WrittenAs) }))
+	}
+	if r.Unlisted != nil {
+		tags = append(tags, codec.Tag(26526, func(e *codec.Encoder) { codec.NullArray(e, r.Unlisted, (*codec.Encoder).Int32) }))
+	}
+	if len(r.TxnLists) > 0 {
+		tags = append(tags, codec.Tag(26527, func(e *codec.Encoder) { codec.Array(e, r.TxnLists, writeTxnList) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -446,6 +462,14 @@ func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 			r.TxnEnds = codec.ReadArray(d, readTxnEnd)
 		case tag == 26523:
 			r.EndsLost = d.Bool()
+		case tag == 26524:
+			r.LossAccepted = d.Bool()
+		case tag == 26525:
+			r.WrittenAs = d.NullString()
+		case tag == 26526:
+			r.Unlisted = codec.ReadNullArray(d, (*codec.Decoder).Int32)
+		case tag == 26527:
+			r.TxnLists = codec.ReadArray(d, readTxnList)
 		default:
 			return false
 		}
@@ -2094,7 +2118,8 @@ type TrashEntry struct {
 	DeletedMs    int64
 	ExpiresMs    int64
 	Settings     []TrashSetting
-	EarlierStays []TrashStay
+	PauseLeftMs  int64
+	EarlierNames []string
 	Held         bool
 }
 
@@ -2105,14 +2130,10 @@ func writeTrashEntry(e *codec.Encoder, r TrashEntry) {
 	e.Int64(r.DeletedMs)
 	e.Int64(r.ExpiresMs)
 	codec.Array(e, r.Settings, writeTrashSetting)
-	var tags []codec.Tagged
-	if len(r.EarlierStays) > 0 {
-		tags = append(tags, codec.Tag(0, func(e *codec.Encoder) { codec.Array(e, r.EarlierStays, writeTrashStay) }))
-	}
-	if r.Held {
-		tags = append(tags, codec.Tag(1, func(e *codec.Encoder) { e.Bool(r.Held) }))
-	}
-	e.Tags(tags...)
+	e.Int64(r.PauseLeftMs)
+	codec.Array(e, r.EarlierNames, (*codec.Encoder).String)
+	e.Bool(r.Held)
+	e.Tags()
 }
 
 func readTrashEntry(d *codec.Decoder) (r TrashEntry) {
@@ -2122,38 +2143,9 @@ func readTrashEntry(d *codec.Decoder) (r TrashEntry) {
 	r.DeletedMs = d.Int64()
 	r.ExpiresMs = d.Int64()
 	r.Settings = codec.ReadArray(d, readTrashSetting)
-	d.Tags(func(tag int, d *codec.Decoder) bool {
-		switch {
-		case tag == 0:
-			r.EarlierStays = codec.ReadArray(d, readTrashStay)
-		case tag == 1:
-			r.Held = d.Bool()
-		default:
-			return false
-		}
-		return true
-	})
-	return r
-}
-
-// TrashStay is a structure in records.
-type TrashStay struct {
-	Name       string
-	DeletedMs  int64
-	RestoredMs int64
-}
-
-func writeTrashStay(e *codec.Encoder, r TrashStay) {
-	e.String(r.Name)
-	e.Int64(r.DeletedMs)
-	e.Int64(r.RestoredMs)
-	e.Tags()
-}
-
-func readTrashStay(d *codec.Decoder) (r TrashStay) {
-	r.Name = d.String()
-	r.DeletedMs = d.Int64()
-	r.RestoredMs = d.Int64()
+	r.PauseLeftMs = d.Int64()
+	r.EarlierNames = codec.ReadArray(d, (*codec.Decoder).String)
+	r.Held = d.Bool()
 	d.Tags(codec.NoTags)
 	return r
 }
@@ -2195,25 +2187,34 @@ func readTrashPartition(d *codec.Decoder) (r TrashPartition) {
 
 // TrashChange is a structure in records.
 type TrashChange struct {
-	TopicID     UUID
-	PartitionID int32
-	Departures  []Departure
-	TxnEnds     []TxnEnd
+	TopicID       UUID
+	PartitionID   int32
+	ComebackEpoch int32
+	Departures    []Departure
+	TxnLists      []TxnList
+	TxnEnds       []TxnEnd
+	GivesUpTxns   bool
 }
 
 func writeTrashChange(e *codec.Encoder, r TrashChange) {
 	e.UUID(r.TopicID)
 	e.Int32(r.PartitionID)
+	e.Int32(r.ComebackEpoch)
 	codec.Array(e, r.Departures, writeDeparture)
+	codec.Array(e, r.TxnLists, writeTxnList)
 	codec.Array(e, r.TxnEnds, writeTxnEnd)
+	e.Bool(r.GivesUpTxns)
 	e.Tags()
 }
 
 func readTrashChange(d *codec.Decoder) (r TrashChange) {
 	r.TopicID = d.UUID()
 	r.PartitionID = d.Int32()
+	r.ComebackEpoch = d.Int32()
 	r.Departures = codec.ReadArray(d, readDeparture)
+	r.TxnLists = codec.ReadArray(d, readTxnList)
 	r.TxnEnds = codec.ReadArray(d, readTxnEnd)
+	r.GivesUpTxns = d.Bool()
 	d.Tags(codec.NoTags)
 	return r
 }
@@ -2243,6 +2244,7 @@ type TxnEnd struct {
 	ProducerEpoch      int16
 	TransactionVersion int8
 	Commit             bool
+	InDoubt            bool
 }
 
 func writeTxnEnd(e *codec.Encoder, r TxnEnd) {
@@ -2250,6 +2252,7 @@ func writeTxnEnd(e *codec.Encoder, r TxnEnd) {
 	e.Int16(r.ProducerEpoch)
 	e.Int8(r.TransactionVersion)
 	e.Bool(r.Commit)
+	e.Bool(r.InDoubt)
 	e.Tags()
 }
 
@@ -2258,6 +2261,45 @@ func readTxnEnd(d *codec.Decoder) (r TxnEnd) {
 	r.ProducerEpoch = d.Int16()
 	r.TransactionVersion = d.Int8()
 	r.Commit = d.Bool()
+	r.InDoubt = d.Bool()
+	d.Tags(codec.NoTags)
+	return r
+}
+
+// TxnList is a structure in records.
+type TxnList struct {
+	BrokerID int32
+	Open     []OpenTxn
+}
+
+func writeTxnList(e *codec.Encoder, r TxnList) {
+	e.Int32(r.BrokerID)
+	codec.Array(e, r.Open, writeOpenTxn)
+	e.Tags()
+}
+
+func readTxnList(d *codec.Decoder) (r TxnList) {
+	r.BrokerID = d.Int32()
+	r.Open = codec.ReadArray(d, readOpenTxn)
+	d.Tags(codec.NoTags)
+	return r
+}
+
+// OpenTxn is a structure in records.
+type OpenTxn struct {
+	ProducerID    int64
+	ProducerEpoch int16
+}
+
+func writeOpenTxn(e *codec.Encoder, r OpenTxn) {
+	e.Int64(r.ProducerID)
+	e.Int16(r.ProducerEpoch)
+	e.Tags()
+}
+
+func readOpenTxn(d *codec.Decoder) (r OpenTxn) {
+	r.ProducerID = d.Int64()
+	r.ProducerEpoch = d.Int16()
 	d.Tags(codec.NoTags)
 	return r
 }

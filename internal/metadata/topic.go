@@ -27,8 +27,8 @@ type Topic struct {
 func (t *Topic) Record() *TopicRecord {
 	r := &TopicRecord{Name: t.Name, TopicID: t.ID, Restored: t.Restored}
 	if c := t.Comeback; c != nil {
-		r.FormerName, r.DeletedMs, r.RestoredMs = &c.FormerName, c.DeletedMs, c.RestoredMs
-		r.EarlierStays = c.Earlier
+		r.FormerName, r.RestoredMs, r.PauseMs = &c.FormerName, c.RestoredMs, c.PauseMs
+		r.EarlierNames = c.EarlierNames
 	}
 	return r
 }
@@ -36,7 +36,7 @@ func (t *Topic) Record() *TopicRecord {
 func topicOf(r *TopicRecord) *Topic {
 	t := &Topic{Name: r.Name, ID: r.TopicID, Restored: r.Restored}
 	if r.FormerName != nil {
-		t.Comeback = &Comeback{FormerName: *r.FormerName, DeletedMs: r.DeletedMs, RestoredMs: r.RestoredMs, Earlier: r.EarlierStays}
+		t.Comeback = &Comeback{FormerName: *r.FormerName, RestoredMs: r.RestoredMs, PauseMs: r.PauseMs, EarlierNames: r.EarlierNames}
 	}
 	return t
 }
@@ -95,9 +95,8 @@ func (p *Partition) Record(topic UUID, id int32) *PartitionRecord {
 		LeaderRecoveryState: int8(p.RecoveryState), Directories: p.Dirs,
 		EligibleLeaderReplicas: p.ELR, LastKnownELR: p.LastKnownELR, Departures: p.Departures,
 	}
-	if c := p.Comeback; c != nil {
-		r.ComebackEpoch, r.ComebackPending, r.TxnEnds = c.LeaderEpoch, c.Pending, c.TxnEnds
-		r.EndsLost = c.EndsLost
+	if p.Comeback != nil {
+		p.Comeback.addTo(r)
 	}
 	return r
 }
@@ -159,6 +158,7 @@ func (p *Partition) Merge(r *PartitionChangeRecord) *Partition {
 	if p.IsComingBack() && next.Leader != NoLeader {
 		next.Comeback = new(*p.Comeback)
 		next.Comeback.Pending = false
+		next.Comeback.Unlisted, next.Comeback.TxnLists = nil, nil
 		if r.ComesBackShort {
 			next.Comeback.DoubtEnds()
 		}

@@ -2,18 +2,20 @@ package metadata
 
 import (
 	"iter"
+	"maps"
 	"slices"
 )
 
 // TrashedTopic is a deleted topic that can still be restored (docs/decisions/0041). It is immutable.
 type TrashedTopic struct {
-	Name      string
-	ID        UUID
-	Restored  bool // see Topic.Restored
-	DeletedMs int64
-	ExpiresMs int64
-	Settings  map[string]string
-	Earlier   []TrashStay // see Comeback.Earlier
+	Name         string
+	ID           UUID
+	Restored     bool // see Topic.Restored
+	DeletedMs    int64
+	ExpiresMs    int64
+	Settings     map[string]string
+	PauseLeftMs  int64    // what was left of Comeback.PauseMs at the deletion
+	EarlierNames []string // see Comeback
 	// Held says that it may have been restored in metadata that is lost. Only the operator removes it, not its age or a full disk.
 	Held bool
 	// Partitions are as a restore creates them: without a leader, in the next leader epoch, and with a departure for each replica.
@@ -22,25 +24,29 @@ type TrashedTopic struct {
 	owner *owner // the delta that may still change it
 }
 
-type trash struct {
-	byID   tree[*TrashedTopic]
-	byName tree[*TrashedTopic] // by nameKey
+// SettingsAs returns the settings that the topic has after a restore under a name.
+func (t *TrashedTopic) SettingsAs(name string) map[string]string {
+	settings := map[string]string{}
+	maps.Copy(settings, t.Settings)
+	delete(settings, RemoteNameKey)
+	if remote := RemoteName(t.Name, t.Settings); remote != name && settings["remote.storage.enable"] != "" {
+		settings[RemoteNameKey] = remote
+	}
+	return settings
 }
 
-func (t *TrashedTopic) nameKey() string { return t.Name + "\x00" + string(t.ID[:]) }
-
 // Trashed returns a topic of the trash, or nil.
-func (i *Image) Trashed(id UUID) *TrashedTopic { return i.trash.byID.get(string(id[:])) }
+func (i *Image) Trashed(id UUID) *TrashedTopic { return i.trash.get(string(id[:])) }
 
-// Trash returns the topics of the trash, sorted by name. Several may have the same one.
-func (i *Image) Trash() iter.Seq[*TrashedTopic] { return i.trash.byName.values() }
+// Trash returns the topics of the trash, sorted by id. Several may have the same name.
+func (i *Image) Trash() iter.Seq[*TrashedTopic] { return i.trash.values() }
 
 // TrashChanged reports whether anything in the trash may have changed.
-func (d *Delta) TrashChanged() bool { return d.base.trash.byID != d.next.trash.byID }
+func (d *Delta) TrashChanged() bool { return d.base.trash != d.next.trash }
 
 // Trash returns the topics of the trash that may have changed, old and new. One of the two is nil if the topic has entered or left it.
 func (d *Delta) Trash() iter.Seq2[*TrashedTopic, *TrashedTopic] {
-	return changes(d.base.trash.byID, d.next.trash.byID)
+	return changes(d.base.trash, d.next.trash)
 }
 
 // Purged returns the topics that were in the trash, and are now known to be deleted for good.
@@ -60,9 +66,12 @@ func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
 		settings = d.base.Config(TopicConfig, topic.Name)
 	}
 	t := &TrashedTopic{Name: topic.Name, ID: topic.ID, Restored: topic.Restored, DeletedMs: r.DeletedMs, ExpiresMs: r.ExpiresMs, Settings: settings}
-	t.Earlier = topic.Comeback.Stays()
+	if c := topic.Comeback; c != nil {
+		t.PauseLeftMs = max(c.RestoredMs+c.PauseMs-r.DeletedMs, 0)
+		t.EarlierNames = c.Names()
+	}
 	for _, p := range topic.Partitions {
-		t.Partitions = append(t.Partitions, d.trashedPartition(p))
+		t.Partitions = append(t.Partitions, d.trashedPartition(topic.Name, p))
 	}
 	d.storeTrashed(t)
 }
@@ -71,17 +80,11 @@ func (d *Delta) putInTrash(topic *Topic, r *RemoveTopicRecord) {
 //
 // A member of either has all committed records, and goes on having them: a leader that does not know of the deletion yet cannot shrink
 // its ISR any more. Beside such a replica all others count as behind. Without one, the departures say already what is known.
-func (d *Delta) trashedPartition(p *Partition) *Partition {
+func (d *Delta) trashedPartition(topic string, p *Partition) *Partition {
 	next := &Partition{
 		Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing, Dirs: p.Dirs, ISR: []int32{},
 		Leader: NoLeader, LeaderEpoch: p.LeaderEpoch + 1, PartitionEpoch: p.PartitionEpoch + 1, RecoveryState: LeaderRecovering,
-		Comeback: &PartitionComeback{LeaderEpoch: p.LeaderEpoch + 1, Pending: true},
-		history:  history{cleanEpochs: p.history.cleanEpochs + 1, removals: p.history.removals},
-	}
-	if p.IsComingBack() {
-		next.Comeback.TxnEnds, next.Comeback.EndsLost = p.Comeback.TxnEnds, p.Comeback.EndsLost
-	} else if c := p.Comeback; c != nil && p.RecoveryState == LeaderRecovering {
-		next.Comeback.EndsLost = c.EndsLost || len(c.TxnEnds) > 0 // its leader may not have written those markers yet
+		history: history{cleanEpochs: p.history.cleanEpochs + 1, removals: p.history.removals},
 	}
 	complete := p.ELR
 	if p.Leader != NoLeader || p.RecoveryState == LeaderRecovered { // else the ISR only names the last leader
@@ -100,13 +103,32 @@ func (d *Delta) trashedPartition(p *Partition) *Partition {
 		}
 		next.Departures = append(next.Departures, departure)
 	}
+	next.Comeback = p.nextComeback(topic, next.Departures)
+	next.Comeback.LeaderEpoch = next.LeaderEpoch
 	return next
+}
+
+func (p *Partition) nextComeback(topic string, departures []Departure) *PartitionComeback {
+	if p.IsComingBack() { // the logs are as at the deletion before
+		c := *p.Comeback
+		c.LossAccepted = false
+		return &c
+	}
+	c := &PartitionComeback{Pending: true, WrittenAs: topic}
+	if old := p.Comeback; old != nil && p.RecoveryState == LeaderRecovering {
+		c.EndsLost = old.EndsLost || len(old.TxnEnds) > 0 // its leader may not have written those markers yet
+	}
+	for _, d := range departures {
+		if !d.Behind {
+			c.Unlisted = append(c.Unlisted, d.BrokerID)
+		}
+	}
+	return c
 }
 
 func (d *Delta) storeTrashed(t *TrashedTopic) {
 	t.owner = d.owner
-	d.next.trash.byID.set(d.owner, string(t.ID[:]), t)
-	d.next.trash.byName.set(d.owner, t.nameKey(), t)
+	d.next.trash.set(d.owner, string(t.ID[:]), t)
 }
 
 // ownTrashed returns a topic of the trash that only this delta has, so that it may be changed, or nil.
@@ -125,8 +147,7 @@ func (d *Delta) ownTrashed(id UUID) *TrashedTopic {
 func (d *Delta) takeFromTrash(id UUID) *TrashedTopic {
 	t := d.next.Trashed(id)
 	if t != nil {
-		d.next.trash.byID.delete(d.owner, string(id[:]))
-		d.next.trash.byName.delete(d.owner, t.nameKey())
+		d.next.trash.delete(d.owner, string(id[:]))
 	}
 	return t
 }

@@ -33,8 +33,8 @@ func SkipsTrash(topic string) bool {
 
 // TrashRefusal is the answer to a deletion that a node would make final. role is "broker" or "controller".
 func TrashRefusal(role string, id int32) string {
-	return fmt.Sprintf("The topic would not go into the trash, because %s %d runs Apache Kafka or an older release. Upgrade that node, or unregister it "+
-		"if it is gone. To delete topics for good, set %s=0, which also empties the trash.", role, id, TrashRetentionKey)
+	return fmt.Sprintf("The topic would not go into the trash, because %s %d runs Apache Kafka or an older release. Upgrade or stop that node. "+
+		"To delete topics for good, set %s=0, which also empties the trash.", role, id, TrashRetentionKey)
 }
 
 // TrashRetentionMs returns the longest time for which any node wants deleted topics to be kept, and whether any sets one. The arguments
@@ -72,35 +72,37 @@ func (i *Image) Keepers(p *Partition) []int32 {
 
 // markUnregistered sets Departure.Unregistered for a broker's replicas in the trash.
 func (d *Delta) markUnregistered(broker int32, unregistered bool) {
-	d.editTrash(func(p *Partition) *Partition {
-		departure, found := p.Departure(broker)
-		if !found || departure.Unregistered == unregistered {
-			return p
+	for _, t := range slices.Collect(d.next.Trash()) {
+		for index, p := range t.Partitions {
+			departure, found := p.Departure(broker)
+			if found && departure.Unregistered != unregistered {
+				departure.Unregistered = unregistered
+				d.storeKept(t.ID, int32(index), p.afterTrashChange(TrashChange{Departures: []Departure{departure}}))
+			}
 		}
-		departure.Unregistered = unregistered
-		return p.afterTrashChange(TrashChange{Departures: []Departure{departure}})
-	})
+	}
 }
 
-// noteOlderNode is for each node that registers. One without a trash lets transactions end there without a trace.
+// noteOlderNode is called for each node that begins to serve. One that does not know the trash does not store the ends of transactions.
 func (d *Delta) noteOlderNode(features map[string]VersionRange) {
 	if HasTrash(features) {
 		return
 	}
-	d.editTrash(func(p *Partition) *Partition {
-		next := *p
-		next.Comeback = new(*p.Comeback)
-		next.Comeback.EndsLost = true
-		return &next
-	})
-}
-
-func (d *Delta) editTrash(edit func(*Partition) *Partition) {
-	for _, t := range slices.Collect(d.next.Trash()) {
-		for index, p := range t.Partitions {
-			if next := edit(p); next != p {
-				d.ownTrashed(t.ID).Partitions[index] = next
+	loseEnds := func(id UUID, partitions []*Partition) {
+		for index, p := range partitions {
+			if p.IsComingBack() && !p.Comeback.EndsLost {
+				next := p.afterTrashChange(TrashChange{})
+				next.Comeback.loseEnds()
+				d.storeKept(id, int32(index), next)
 			}
+		}
+	}
+	for _, t := range slices.Collect(d.next.Trash()) {
+		loseEnds(t.ID, t.Partitions)
+	}
+	for _, t := range slices.Collect(d.next.Topics()) {
+		if t.Comeback != nil {
+			loseEnds(t.ID, t.Partitions)
 		}
 	}
 }

@@ -20,16 +20,14 @@ func (d *Delta) applyTrash(r *NoOpRecord) error {
 		if err := p.ReadFrom(encoded.Record, trashPartitionVersion); err != nil {
 			return err
 		}
-		if t := d.ownTrashed(p.TopicID); t != nil && int(p.PartitionID) == len(t.Partitions) && p.ComebackEpoch != 0 {
+		if t := d.ownTrashed(p.TopicID); t != nil && int(p.PartitionID) == len(t.Partitions) && p.WrittenAs != nil {
 			t.Partitions = append(t.Partitions, partitionOf(p))
 		}
 	}
 	for _, c := range r.TrashChanges {
-		if t := d.ownTrashed(c.TopicID); t != nil && t.Partition(c.PartitionID) != nil {
-			t.Partitions[c.PartitionID] = t.Partitions[c.PartitionID].afterTrashChange(c)
-		} else if p := d.next.KeptPartition(c.TopicID, c.PartitionID); p != nil && p.IsComingBack() {
-			restored, _ := d.ownTopic(c.TopicID) // the topic exists, so this cannot fail
-			d.storePartition(restored, c.PartitionID, p.afterTrashChange(c))
+		p := d.next.KeptPartition(c.TopicID, c.PartitionID)
+		if p != nil && p.IsComingBack() && p.Comeback.LeaderEpoch == c.ComebackEpoch {
+			d.storeKept(c.TopicID, c.PartitionID, p.afterTrashChange(c))
 		}
 	}
 	for _, e := range r.TrashExpiries {
@@ -44,6 +42,16 @@ func (d *Delta) applyTrash(r *NoOpRecord) error {
 		}
 	}
 	return nil
+}
+
+// storeKept replaces a partition that KeptPartition has returned.
+func (d *Delta) storeKept(id UUID, index int32, p *Partition) {
+	if t := d.ownTrashed(id); t != nil {
+		t.Partitions[index] = p
+		return
+	}
+	restored, _ := d.ownTopic(id) // the topic exists, so this cannot fail
+	d.storePartition(restored, index, p)
 }
 
 // Partition returns a partition, or nil. t may be nil.
@@ -64,11 +72,11 @@ func (d *Delta) loadTrashed(e TrashEntry) {
 	}
 	d.storeTrashed(&TrashedTopic{
 		Name: e.Name, ID: e.TopicID, Restored: e.Restored, DeletedMs: e.DeletedMs, ExpiresMs: e.ExpiresMs, Settings: settings,
-		Earlier: e.EarlierStays, Held: e.Held,
+		PauseLeftMs: e.PauseLeftMs, EarlierNames: e.EarlierNames, Held: e.Held,
 	})
 }
 
-// afterTrashChange replaces the departures that a change has, and adds its ends of transactions.
+// afterTrashChange replaces the departures that a change has, and adds what it says about transactions.
 func (p *Partition) afterTrashChange(c TrashChange) *Partition {
 	next := *p
 	next.Departures = slices.Clone(p.Departures)
@@ -78,6 +86,13 @@ func (p *Partition) afterTrashChange(c TrashChange) *Partition {
 		}
 	}
 	next.Comeback = new(*p.Comeback)
+	if c.GivesUpTxns {
+		next.Comeback.LossAccepted = true
+		next.Comeback.loseEnds()
+	}
+	for _, list := range c.TxnLists {
+		next.Comeback.addList(list)
+	}
 	for _, end := range c.TxnEnds {
 		next.Comeback.addEnd(end)
 	}
@@ -97,7 +112,10 @@ func (i *Image) trashRecords(yield func(Record) bool) bool {
 
 // Records returns the records with which a snapshot has the topic.
 func (t *TrashedTopic) Records() []Record {
-	e := TrashEntry{Name: t.Name, TopicID: t.ID, Restored: t.Restored, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs, EarlierStays: t.Earlier, Held: t.Held}
+	e := TrashEntry{
+		Name: t.Name, TopicID: t.ID, Restored: t.Restored, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs,
+		PauseLeftMs: t.PauseLeftMs, EarlierNames: t.EarlierNames, Held: t.Held,
+	}
 	for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
 		e.Settings = append(e.Settings, TrashSetting{Name: name, Value: t.Settings[name]})
 	}

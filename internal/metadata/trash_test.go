@@ -17,7 +17,7 @@ func TestTheTrashOutlastsASnapshotAndEndsWithAPurge(t *testing.T) {
 	image := imageAfter(t, imageWithTopic(t, id), &RemoveTopicRecord{TopicID: id, DeletedMs: 10, ExpiresMs: 20},
 		&TopicRecord{Name: "t", TopicID: UUID{2}}, &ConfigRecord{int8(TopicConfig), "t", "retention.ms", new("6")},
 		&RemoveTopicRecord{TopicID: UUID{2}, DeletedMs: 11, ExpiresMs: 21},
-		&NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, TxnEnds: ends}, {TopicID: UUID{9}}}})
+		&NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, ComebackEpoch: 5, TxnEnds: ends}, {TopicID: UUID{9}}}})
 	for _, one := range []*Image{image, throughSnapshot(t, image)} {
 		trashed := one.Trashed(id)
 		p := trashed.Partition(0)
@@ -42,7 +42,7 @@ func TestASnapshotShowsARestoreUnderAnotherNameInTwoSteps(t *testing.T) {
 	id := UUID{1}
 	base := imageWithTopic(t, id)
 	snapshot := throughSnapshot(t, imageAfter(t, base, &RemoveTopicRecord{TopicID: id, DeletedMs: 10, ExpiresMs: 20},
-		&TopicRecord{Name: "u", TopicID: id, FormerName: new("t"), DeletedMs: 10, RestoredMs: 12}))
+		&TopicRecord{Name: "u", TopicID: id, FormerName: new("t"), RestoredMs: 12}))
 	between := MissedTrash(base, snapshot).Image(0, 0)
 	d := DeltaBetween(between, snapshot)
 	after := d.Image(1, 0)
@@ -51,42 +51,57 @@ func TestASnapshotShowsARestoreUnderAnotherNameInTwoSteps(t *testing.T) {
 	}
 }
 
-func TestACommitWithoutItsOwnEpochCountsOnlyWhileNoEndCanBeMissing(t *testing.T) {
-	id := UUID{1}
-	note := func(ends ...TxnEnd) Record {
-		return &NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, TxnEnds: ends}}}
+func TestTheResultOfATransactionIsKnownOnlyIfNoEndCanBeMissing(t *testing.T) {
+	id, open := UUID{1}, OpenTxn{ProducerID: 7, ProducerEpoch: 3}
+	end := func(ends ...TxnEnd) Record {
+		return &NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, ComebackEpoch: 5, TxnEnds: ends}}}
 	}
-	trashed := imageAfter(t, imageWithTopic(t, id), &RemoveTopicRecord{TopicID: id, ExpiresMs: 20}, note(TxnEnd{ProducerID: 1, Commit: true}))
+	list := func(broker int32, open ...OpenTxn) Record {
+		return &NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, ComebackEpoch: 5, TxnLists: []TxnList{{BrokerID: broker, Open: open}}}}}
+	}
 	var many []TxnEnd
-	for producer := range int64(MaxTxnEnds - 1) {
+	for producer := range int64(maxEarlyEnds) {
 		many = append(many, TxnEnd{ProducerID: 10 + producer})
 	}
-	for name, cause := range map[string]Record{
-		"nothing":             &RegisterBrokerRecord{BrokerID: 5, Features: []RecordFeature{{Name: TrashFeature, MaxSupportedVersion: 1}}},
-		"an older broker":     &RegisterBrokerRecord{BrokerID: 5},
-		"an older controller": &RegisterControllerRecord{ControllerID: 5},
-		"too many producers":  note(many...),
+	committed := TxnEnd{ProducerID: 7, ProducerEpoch: 3, Commit: true}
+	commit, abort, doubt := end(committed), end(TxnEnd{ProducerID: 7, ProducerEpoch: 3}), end(TxnEnd{ProducerID: 7, InDoubt: true})
+	older := &RegisterBrokerRecord{BrokerID: 5}
+	for name, c := range map[string]struct {
+		history []Record
+		want    TxnResult
+	}{
+		"no end":                          {[]Record{list(1, open), list(2)}, TxnRunning},
+		"an end before the lists":         {[]Record{commit, list(1), list(2, open)}, TxnCommitted},
+		"a second end":                    {[]Record{list(1, open), abort, commit}, TxnAborted},
+		"an end of an earlier deletion":   {[]Record{&NoOpRecord{TrashChanges: []TrashChange{{TopicID: id, ComebackEpoch: 2, TxnEnds: []TxnEnd{committed}}}}}, TxnRunning},
+		"the end of the epoch before":     {[]Record{end(TxnEnd{ProducerID: 7, ProducerEpoch: 3, TransactionVersion: 2, Commit: true})}, TxnUnknown},
+		"writes before the lists":         {[]Record{commit, doubt}, TxnUnknown},
+		"writes after the lists":          {[]Record{commit, list(1, open), list(2), doubt}, TxnCommitted},
+		"an unexpected list":              {[]Record{list(1), list(2), abort, list(3, open), commit}, TxnUnknown},
+		"an older broker":                 {[]Record{older, commit}, TxnUnknown},
+		"an older broker that is down":    {[]Record{&RegisterBrokerRecord{BrokerID: 5, Fenced: true}, commit}, TxnCommitted},
+		"an older broker after the end":   {[]Record{list(1, open), list(2), commit, older}, TxnCommitted},
+		"an older controller":             {[]Record{&RegisterControllerRecord{ControllerID: 5}, commit}, TxnUnknown},
+		"many producers before the lists": {[]Record{end(many...), commit}, TxnUnknown},
+		"many producers after the lists":  {[]Record{list(1, open), list(2), end(many...), commit}, TxnCommitted},
 	} {
-		image := imageAfter(t, trashed, cause, note(TxnEnd{ProducerID: 2, Commit: true}, TxnEnd{ProducerID: 3, Commit: true, TransactionVersion: 2}))
-		c := throughSnapshot(t, image).KeptPartition(id, 0).Comeback
-		got := []bool{c.EndsLost}
-		for producer := range int64(3) {
-			end, _ := c.TxnEnd(producer + 1)
-			got = append(got, end.Commit)
+		image := imageAfter(t, imageWithTopic(t, id), &RemoveTopicRecord{TopicID: id, ExpiresMs: 20})
+		for _, record := range c.history {
+			image = throughSnapshot(t, imageAfter(t, image, record))
 		}
-		if want := []bool{name != "nothing", true, name == "nothing", true}; !slices.Equal(got, want) {
-			t.Errorf("after %s, whether ends are lost and the three commits are %v, want %v", name, got, want)
+		if got := image.KeptPartition(id, 0).Comeback.Result(open); got != c.want {
+			t.Errorf("with %s the result is %d, want %d", name, got, c.want)
 		}
 	}
 }
 
 func TestASecondDeletionRemembersTheFirst(t *testing.T) {
 	id := UUID{1}
-	image := throughSnapshot(t, imageAfter(t, NewImage("c"), &TopicRecord{Name: "u", TopicID: id, FormerName: new("t"), DeletedMs: 1, RestoredMs: 2},
-		&PartitionRecord{TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LeaderRecoveryState: int8(LeaderRecovering), ComebackEpoch: 1, TxnEnds: []TxnEnd{{}}},
+	image := throughSnapshot(t, imageAfter(t, NewImage("c"), &TopicRecord{Name: "u", TopicID: id, FormerName: new("t"), RestoredMs: 2, PauseMs: 5},
+		&PartitionRecord{TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1, LeaderRecoveryState: int8(LeaderRecovering), WrittenAs: new("t"), TxnEnds: []TxnEnd{{}}},
 		&RemoveTopicRecord{TopicID: id, DeletedMs: 3, ExpiresMs: 9}))
-	if got, want := image.StaysOf(id), []TrashStay{{"t", 1, 2}, {"u", 3, 0}}; !slices.Equal(got, want) {
-		t.Errorf("the stays are %v, want %v", got, want)
+	if got := image.Trashed(id); got.PauseLeftMs != 4 || !slices.Equal(got.EarlierNames, []string{"t"}) {
+		t.Errorf("the trash has %+v, want the first name and 4 ms of the pause", got)
 	}
 	if !image.KeptPartition(id, 0).Comeback.EndsLost {
 		t.Error("markers that the leader may not have written are forgotten without a trace")

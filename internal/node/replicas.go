@@ -60,9 +60,7 @@ func (n *Node) newReplicas() {
 		Tier:        n.tiering.forReplicas(),
 		OnTiered:    n.tiering.wake,
 		Verify:      n.broker.transactions.Verify,
-
-		MaxTransactionTimeout: n.live.Load().Millis("transaction.max.timeout.ms"),
-		Verified:              func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
+		Verified:    func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
 	})
 }
 
@@ -91,6 +89,9 @@ func (n *Node) tellTrash(news logreport.TrashNews, done func(error)) {
 	n.reportLogs(context.Background(), req, func(resp *logreport.Response, err error) {
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
+		if err == nil && !resp.TookTrash {
+			err = kerr.UnsupportedVersion
 		}
 		done(err)
 	})

@@ -96,11 +96,6 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 	if err := p.checkDisk(); err != nil {
 		return Appended{}, err
 	}
-	if p.hasOldTransactions.Load() {
-		if err := p.prepareAppend(a); err != nil {
-			return Appended{}, err
-		}
-	}
 	p.roleMu.RLock()
 	ld, err := p.lead(epoch)
 	if err == nil {

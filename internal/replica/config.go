@@ -49,7 +49,7 @@ func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 	}
 	if mt := image.TopicByID(t.id); mt != nil && mt.Comeback != nil {
 		c.Log = new(*c.Log)
-		c.Log.RestoredMs, c.Log.TrashedMs = mt.Comeback.RestoredMs, mt.Comeback.PauseMs()
+		c.Log.RestoredMs, c.Log.TrashedMs = mt.Comeback.RestoredMs, mt.Comeback.PauseMs
 	}
 	c.Validation = metadata.ValidationOf(t.name, overrides)
 	t.config = &c

@@ -112,8 +112,6 @@ type Options struct {
 	Verify func(v Verification, done func(errs []error))
 	// Verified is transaction.partition.verification.enable; nil: true. Transactions version 2 is verified in any case.
 	Verified func() bool
-	// MaxTransactionTimeout is transaction.max.timeout.ms.
-	MaxTransactionTimeout time.Duration
 	// Nearest reports whether clients are sent to a replica in their own rack (replica.selector.class); nil: no.
 	Nearest func() bool
 	// BrokerEpoch returns the epoch of this broker's registration; nil or -1: unknown, and not checked.

@@ -48,8 +48,6 @@ type Partition struct {
 	refilled *log.Log
 	waiters  waiters
 	held     heldAppends
-
-	hasOldTransactions atomic.Bool // some have been open since before its time in the trash
 }
 
 // role is the current role of a replica. It is immutable; a new one replaces it.

@@ -15,7 +15,11 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 		return
 	}
 	l := p.log.Load()
-	needed := mp.Leader == metadata.NoLeader && (l == nil || !m.leadsWhenUnfenced(mp))
+	if mp.IsComingBack() {
+		m.trash.listTransactions(l, mp)
+		m.reports.forget(p) // the change may have ended the wait for a transaction, and a report makes the controller look
+	}
+	needed := mp.Leader == metadata.NoLeader && (l == nil || mp.IsComingBack() || !m.leadsWhenUnfenced(mp))
 	if !needed && !isAhead(l, mp) {
 		m.reports.forget(p)
 		return

@@ -95,7 +95,6 @@ func (m *Manager) Tick() time.Duration {
 		m.All(func(p *Partition) {
 			if ld := p.role.Load().leader; ld != nil {
 				ld.review(now, true)
-				m.abortOldTransactions(p)
 			}
 		})
 	}

@@ -111,7 +111,8 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 	if err != nil {
 		return nil, err
 	}
-	if err := appendMarkers(l, p.missedMarkers(l, p.manager.metadataOf(p)), ld.epoch); err != nil {
+	mp := p.manager.metadataOf(p)
+	if err := p.appendMissedMarkers(l, mp, oldTransactions(l, mp), ld.epoch); err != nil {
 		return nil, err
 	}
 	if err := l.UnmarkOlderCopy(); err != nil {

@@ -16,9 +16,14 @@ type trash struct {
 	manager *Manager
 
 	mu     sync.Mutex // a leaf
-	unsent []logreport.TrashedLog
+	unsent []logNews
 	asked  bool
 	purged map[metadata.UUID]bool // topics whose end this broker has seen, and the metadata does not remember
+}
+
+type logNews struct {
+	logreport.TrashedLog
+	open []log.ProducerState // with logreport.Listed
 }
 
 // Deleted implements [log.Trash].
@@ -36,11 +41,29 @@ func (t *trash) GaveUp(id [16]byte, partition int32) {
 }
 
 func (t *trash) tell(image *metadata.Image, news logreport.TrashedLog) {
-	mp := image.Trashed(news.TopicID).Partition(news.Partition)
-	if mp == nil || t.manager.o.ReportLogs == nil {
+	if mp := image.Trashed(news.TopicID).Partition(news.Partition); mp != nil {
+		t.queue(mp, logNews{TrashedLog: news})
+	}
+}
+
+// listTransactions tells the controller which transactions are open in a log that takes no more records, unless it knows that. l and mp
+// may be nil.
+func (t *trash) listTransactions(l *log.Log, mp *metadata.Partition) {
+	if l == nil || mp == nil || !mp.IsReplica(t.manager.o.NodeID) {
 		return
 	}
-	news.LeaderEpoch = mp.LeaderEpoch
+	open := oldTransactions(l, mp)
+	known, listed := mp.Comeback.OpenOn(t.manager.o.NodeID)
+	if !listed || !slices.EqualFunc(open, known, func(p log.ProducerState, k metadata.OpenTxn) bool { return openTxnOf(p) == k }) {
+		t.queue(mp, logNews{logreport.TrashedLog{TopicID: l.TopicID(), Partition: l.Partition(), Fate: logreport.Listed}, open})
+	}
+}
+
+func (t *trash) queue(mp *metadata.Partition, news logNews) {
+	if t.manager.o.ReportLogs == nil {
+		return
+	}
+	news.LeaderEpoch = mp.Comeback.LeaderEpoch
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.unsent = append(t.unsent, news)
@@ -55,16 +78,22 @@ func (t *trash) send() {
 		return
 	}
 	t.asked = true
-	news := slices.Clone(t.unsent[:min(len(t.unsent), maxReports)])
+	var news logreport.TrashNews
+	for i, n := range t.unsent[:min(len(t.unsent), maxReports)] {
+		news.Logs = append(news.Logs, n.TrashedLog)
+		for _, p := range n.open {
+			news.Open = append(news.Open, logreport.OpenTxn{Log: int32(i), ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch})
+		}
+	}
 	t.mu.Unlock()
 	m := t.manager
-	req := &logreport.Request{BrokerID: m.o.NodeID, BrokerEpoch: m.brokerEpoch(), Trash: logreport.TrashNews{Logs: news}}
+	req := &logreport.Request{BrokerID: m.o.NodeID, BrokerEpoch: m.brokerEpoch(), Trash: news}
 	m.o.ReportLogs(m.ticker.ctx, req, func(resp *logreport.Response, err error) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.asked = false
-		if err == nil && resp.ErrorCode == 0 {
-			t.unsent = slices.Delete(t.unsent, 0, len(news))
+		if err == nil && resp.ErrorCode == 0 && resp.TookTrash {
+			t.unsent = slices.Delete(t.unsent, 0, len(news.Logs))
 			m.wake()
 		}
 	})
@@ -81,6 +110,7 @@ func (t *trash) keep(image *metadata.Image, removed []*step) {
 			l.MakeProvisional()
 		}
 		reports[i] = s.p.report(l, NoEpoch)
+		t.listTransactions(l, image.Trashed(s.p.id).Partition(s.p.index))
 	}
 	t.moveIn(namesOf(removed)...)
 	for _, r := range reports {
@@ -131,6 +161,7 @@ func (t *trash) catchUp(image *metadata.Image) {
 		topic := image.TopicByID(l.TopicID())
 		if image.Trashed(l.TopicID()) != nil || topic != nil && topic.Comeback != nil && topic.Name != l.Topic() {
 			names = append(names, log.Name{Topic: l.Topic(), Partition: l.Partition()})
+			t.listTransactions(l, image.Trashed(l.TopicID()).Partition(l.Partition()))
 		}
 	}
 	t.moveIn(names...)

@@ -15,8 +15,13 @@ func (w *world) deleteIntoTrash() {
 
 func (w *world) restoreAs(name string) {
 	old := w.truth.Trashed(id("t"))
-	topic := metadata.Topic{Name: name, ID: old.ID, Comeback: &metadata.Comeback{FormerName: "t", DeletedMs: old.DeletedMs, RestoredMs: w.clock.UnixMilli()}}
+	topic := metadata.Topic{Name: name, ID: old.ID, Comeback: &metadata.Comeback{FormerName: "t", RestoredMs: w.clock.UnixMilli(), PauseMs: w.clock.UnixMilli() - old.DeletedMs}}
 	w.change(topic.Record(), old.Partitions[0].Record(old.ID, 0))
+}
+
+func (w *world) storeEnd(end metadata.TxnEnd) {
+	epoch := w.truth.KeptPartition(id("t"), 0).LeaderEpoch
+	w.change(&metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{{TopicID: id("t"), ComebackEpoch: epoch, TxnEnds: []metadata.TxnEnd{end}}}})
 }
 
 func (w *world) electFirst() {
@@ -105,61 +110,18 @@ func TestARestoredLeaderEndsOnlyTransactionsFromBeforeTheDeletion(t *testing.T) 
 	begin(1)
 	begin(2)
 	w.deleteIntoTrash()
-	w.change(&metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{{TopicID: id("t"), TxnEnds: []metadata.TxnEnd{{ProducerID: 1, Commit: true}}}}})
+	w.storeEnd(metadata.TxnEnd{ProducerID: 1, Commit: true})
 	w.restoreAs("t")
 	w.electFirst()
 	wantOpen(2)
 	begin(1)
 	w.electFirst()
 	wantOpen(1, 2)
-	w.clock = w.clock.Add(time.Hour)
-	b.manager.Tick()
-	wantOpen(1)
-}
-
-// worldWithOpenTransaction has a topic in the trash, in which producer 1 has begun a transaction at offset 2.
-func worldWithOpenTransaction(t *testing.T) *world {
-	w := worldWithDirs(t, 1)
-	_, err := w.partition(1, "t").Append(txnBatch(1, 0, 0), AcksLeader, NoEpoch, log.Client)
-	w.must(err)
 	w.deleteIntoTrash()
-	return w
-}
-
-func TestAnOldTransactionNeverSharesTheCommitOfTheNextOne(t *testing.T) {
-	for name, c := range map[string]struct {
-		endsLost bool
-		epoch    int16 // of the transaction that commits
-		sequence int32 // of its batch; -1 if it has none
-		aborted  bool
-	}{
-		"it goes on":                           {sequence: 1},
-		"the next one has another epoch":       {epoch: 1, aborted: true},
-		"the next one has only a marker":       {epoch: 1, sequence: -1, aborted: true},
-		"the next one may have the same epoch": {endsLost: true, sequence: 1, aborted: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := worldWithOpenTransaction(t)
-			if c.endsLost {
-				w.change(&metadata.RegisterControllerRecord{ControllerID: 9})
-			}
-			w.restoreAs("t")
-			w.electFirst()
-			p := w.partition(1, "t")
-			if c.sequence >= 0 {
-				guard, err := p.Log().StartVerification(1, c.epoch, c.sequence, !c.endsLost)
-				w.must(err)
-				_, err = p.AppendGuarded(txnBatch(1, c.epoch, c.sequence), AcksLeader, NoEpoch, log.Client, guard)
-				w.must(err)
-			}
-			_, err := p.AppendMarker(log.Marker{ProducerID: 1, ProducerEpoch: c.epoch + 1, Commit: true}, NoEpoch)
-			w.must(err)
-			aborted, err := p.Log().LocalAborted(0, p.Log().EndOffset())
-			w.must(err)
-			if (len(aborted) == 1 && aborted[0].FirstOffset == 2 && aborted[0].LastOffset == 3) != c.aborted {
-				t.Errorf("the aborted transactions are %+v, want the old one: %t", aborted, c.aborted)
-			}
-		})
+	w.restoreAs("u") // no marker can follow them there
+	w.electFirst()
+	if aborted, err := b.dirs.Get("u", 0).LocalAborted(0, 100); len(aborted) != 2 {
+		t.Errorf("the aborted transactions are %+v (%v), want both", aborted, err)
 	}
 }
 
@@ -172,7 +134,7 @@ func TestAShortTieredLogGetsItsMissedMarkersAfterTheRemoteRecords(t *testing.T) 
 	w.settle()
 	w.deleteIntoTrash()
 	end := metadata.TxnEnd{ProducerID: 1, ProducerEpoch: 1, TransactionVersion: 2, Commit: true}
-	w.change(&metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{{TopicID: id("t"), TxnEnds: []metadata.TxnEnd{end}}}})
+	w.storeEnd(end)
 	w.fillTo(1, 7) // broker 2 does not fetch these
 	w.partition(1, "t").Log().SetHighWatermark(7)
 	w.copyTo(1, 5)

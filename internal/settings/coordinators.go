@@ -11,7 +11,6 @@ import (
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
-	"gregor/internal/share"
 )
 
 // GroupCoordinator returns the current settings of the group coordinator.
@@ -69,7 +68,7 @@ func ShareCoordinator(live *config.Live, image func() *metadata.Image) func() sh
 			WriteTimeoutMs:     v.Int64("share.coordinator.write.timeout.ms"),
 			PruneInterval:      v.Millis("share.coordinator.state.topic.prune.interval.ms"),
 			MaxBatchBytes:      v.Int("message.max.bytes"),
-			Exists:             func(id [16]byte, partition int32) bool { return isKept(image(), id, partition) },
+			Exists:             func(id [16]byte, partition int32) bool { return image().KeptPartition(id, partition) != nil },
 			CoordinatorEpoch:   func(id string) int32 { return coordinatorEpoch(image(), id) },
 		}
 	})
@@ -97,12 +96,4 @@ func coordinatorEpoch(image *metadata.Image, groupID string) int32 {
 		return -1
 	}
 	return topic.Partitions[coordinator.PartitionOf(groupID, int32(len(topic.Partitions)))].LeaderEpoch
-}
-
-// isKept reports whether a partition exists, or can come back from the trash.
-func isKept(image *metadata.Image, id metadata.UUID, partition int32) bool {
-	if t := image.Trashed(id); t != nil {
-		return partition >= 0 && int(partition) < len(t.Partitions)
-	}
-	return share.Exists(image, id, partition)
 }

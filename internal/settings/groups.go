@@ -79,6 +79,7 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 
 func (c *Groups) store(view *groupView) {
 	view.Topics = view.image
+	view.WasDeleted = view.image.WasDeleted
 	view.Trashed = func(id metadata.UUID) *metadata.Topic {
 		t := view.image.Trashed(id)
 		if t == nil {
@@ -106,6 +107,11 @@ func changedTopics(delta *metadata.Delta) (names []string) {
 
 // ChangesTrash reports whether a topic enters or leaves the trash.
 func ChangesTrash(delta *metadata.Delta) bool {
+	for td := range delta.Topics() {
+		if td.Created() && td.New.Comeback != nil { // this node may have loaded a snapshot without the trash
+			return true
+		}
+	}
 	for before, after := range delta.Trash() {
 		if before == nil || after == nil {
 			return true

@@ -26,6 +26,12 @@ const (
 
 // List returns the topics of the trash: by name, and the latest deletion of a name first. It needs Describe on the cluster.
 func List(ctx context.Context, to kmsg.Requestor) ([]Topic, error) {
+	list, err := ListWithRestored(ctx, to)
+	return slices.DeleteFunc(list, func(t Topic) bool { return t.Restored }), err
+}
+
+// ListWithRestored is List with the restored topics that still wait for transactions.
+func ListWithRestored(ctx context.Context, to kmsg.Requestor) ([]Topic, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.UnknownTags.Set(trashTag, nil)
 	resp, err := req.RequestWith(ctx, to)
@@ -51,8 +57,10 @@ type Request struct {
 	ID       metadata.UUID
 	Name     string            // that the topic gets
 	Settings map[string]string // replace some of those that it had
-	// AcceptLoss restores a topic with incomplete partitions. Those get a leader only by an unclean election.
-	AcceptLoss   bool
+	// AcceptLoss restores a topic with incomplete or undecided partitions. The former get a leader only by an unclean election.
+	AcceptLoss bool
+	// EndWait goes with AcceptLoss for a topic that is restored already. Its leaders abort the transactions that have no result.
+	EndWait      bool
 	ValidateOnly bool
 }
 
@@ -62,6 +70,9 @@ func Restore(ctx context.Context, to kmsg.Requestor, r Request) error {
 	topic.UnknownTags.Set(trashTag, r.ID[:])
 	if r.AcceptLoss {
 		topic.UnknownTags.Set(acceptLossTag, nil)
+	}
+	if r.EndWait {
+		topic.UnknownTags.Set(endWaitTag, nil)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
 		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(r.Settings[name])})

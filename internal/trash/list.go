@@ -23,13 +23,16 @@ type Topic struct {
 	Incomplete []int32       `json:"incomplete"` // the partitions of which no broker has all records
 	Waiting    []int32       `json:"waiting"`    // those of which only brokers that are down have all
 	Keepers    [][]int32     `json:"keepers"`    // by partition: the brokers that have all its records
+	Running    []int32       `json:"running"`    // the partitions with transactions that have not ended yet
+	Undecided  []int32       `json:"undecided"`  // those with transactions whose result is unknown
+	Restored   bool          `json:"restored"`   // it has left the trash, but those partitions have no leader
 }
 
 // Describe returns what clients learn of a topic of the trash.
 func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 	topic := Topic{
 		Name: t.Name, ID: t.ID, DeletedMs: t.DeletedMs, ExpiresMs: t.ExpiresMs, Partitions: len(t.Partitions),
-		Tiered: config.IsTiered(t.Settings), Incomplete: []int32{}, Waiting: []int32{},
+		Tiered: config.IsTiered(t.Settings), Incomplete: []int32{}, Waiting: []int32{}, Running: []int32{}, Undecided: []int32{},
 	}
 	runs := func(id int32) bool {
 		b := image.Broker(id)
@@ -39,6 +42,12 @@ func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 		keepers := image.Keepers(p)
 		topic.Keepers = append(topic.Keepers, keepers)
 		topic.Replicas += len(p.Replicas) - len(p.Removing)
+		if slices.ContainsFunc(keepers, func(id int32) bool { return p.Comeback.HasResult(id, metadata.TxnRunning) }) {
+			topic.Running = append(topic.Running, int32(index))
+		}
+		if slices.ContainsFunc(keepers, func(id int32) bool { return p.Comeback.HasResult(id, metadata.TxnUnknown) }) {
+			topic.Undecided = append(topic.Undecided, int32(index))
+		}
 		switch {
 		case len(keepers) == 0:
 			topic.Incomplete = append(topic.Incomplete, int32(index))
@@ -49,7 +58,22 @@ func Describe(image *metadata.Image, t *metadata.TrashedTopic) Topic {
 	return topic
 }
 
-// PutList adds the trash to a response: by name, and the latest deletion of a name first.
+// describeRestored returns the partitions of a restored topic that wait for transactions, as undecided ones.
+func describeRestored(t *metadata.Topic) Topic {
+	topic := Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions), Restored: true}
+	for index, p := range t.Partitions {
+		waits := func(id int32) bool {
+			d, _ := p.Departure(id)
+			return !d.Behind && p.Comeback.AwaitsTransactions(t.Name, id)
+		}
+		if p.IsComingBack() && slices.ContainsFunc(p.Replicas, waits) {
+			topic.Undecided = append(topic.Undecided, int32(index))
+		}
+	}
+	return topic
+}
+
+// PutList adds the trash to a response: by name, and the latest deletion of a name first. Restored topics that wait come before it.
 func PutList(resp *kmsg.DescribeClusterResponse, image *metadata.Image) {
 	list := []Topic{}
 	for t := range image.Trash() {
@@ -58,6 +82,14 @@ func PutList(resp *kmsg.DescribeClusterResponse, image *metadata.Image) {
 	slices.SortStableFunc(list, func(a, b Topic) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(b.DeletedMs, a.DeletedMs))
 	})
+	for t := range image.Topics() {
+		if t.Comeback == nil {
+			continue
+		}
+		if topic := describeRestored(t); len(topic.Undecided) > 0 {
+			list = slices.Insert(list, 0, topic)
+		}
+	}
 	text, _ := json.Marshal(list) // texts and numbers cannot fail
 	resp.UnknownTags.Set(trashTag, text)
 }

@@ -10,8 +10,9 @@ const (
 	// trashTag asks for the list in DescribeCluster, whose response has it as JSON. In a topic of CreateTopics it has the id of the topic
 	// to restore. In a topic of DeleteTopics it says that the topic is one of the trash.
 	trashTag = 26520
-	// acceptLossTag is in a topic of CreateTopics.
+	// These are in a topic of CreateTopics.
 	acceptLossTag = 26521
+	endWaitTag    = 26522
 )
 
 func tagOf(tags *kmsg.Tags, wanted uint32) (value []byte, found bool) {
@@ -40,6 +41,12 @@ func RestoreOf(t *kmsg.CreateTopicsRequestTopic) (id metadata.UUID, found bool) 
 func AcceptsLoss(t *kmsg.CreateTopicsRequestTopic) bool {
 	_, found := tagOf(&t.UnknownTags, acceptLossTag)
 	return found
+}
+
+// EndsWait reports whether a restore has Request.EndWait.
+func EndsWait(t *kmsg.CreateTopicsRequestTopic) bool {
+	_, found := tagOf(&t.UnknownTags, endWaitTag)
+	return found && AcceptsLoss(t)
 }
 
 // IsPurge reports whether a deletion is one of [Empty].

@@ -5,12 +5,16 @@ import (
 	"time"
 
 	"gregor/internal/coordinator/txn"
+	"gregor/internal/trash"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
+
+const abortSoon = "transaction.abort.timed.out.transaction.cleanup.interval.ms=100"
 
 // begin writes the record "a" in a transaction. commit returns when the coordinator has completed it.
 func (c *cluster) begin(topic string) (commit func()) {
@@ -33,16 +37,16 @@ func TestATransactionFollowsItsTopicThroughTwoDeletions(t *testing.T) {
 	c.run("topics --create --topic t")
 	commit := c.begin("t")
 	c.run("topics --delete --topic t")
-	c.run("trash restore t --as u --execute")
-	c.run("topics --delete --topic u")
+	c.run("trash restore t --execute")
+	c.run("topics --delete --topic t")
 	commit()
-	c.run("trash restore u --as v --execute")
+	c.run("trash restore t --as v --execute")
 	c.wantRecords("v", "0:a")
 }
 
 func TestATransactionDoesNotWaitForTheFirstLeaderOfARestoredTopic(t *testing.T) {
 	t.Parallel()
-	c := start(t, 2, nil, keepADay, "transaction.state.log.replication.factor=2")
+	c := start(t, 2, nil, keepADay, "transaction.state.log.replication.factor=2", "transaction.abort.timed.out.transaction.cleanup.interval.ms=600000")
 	c.run("topics --create --topic t --replica-assignment 2")
 	commit := c.begin("t")
 	c.run("topics --delete --topic t")
@@ -67,4 +71,42 @@ func TestATopicRefusesTheMarkerForAnotherOneOfItsName(t *testing.T) {
 	if err := kerr.ErrorForCode(resp.Markers[0].Topics[0].Partitions[0].ErrorCode); err != kerr.UnknownTopicOrPartition {
 		t.Errorf("the marker gives %v, want %v", err, kerr.UnknownTopicOrPartition)
 	}
+}
+
+// Nobody can tell the killed broker from one that is cut off, and that takes the second transaction too.
+func TestAnUnknownResultIsAbortedOnlyWhenTheOperatorAcceptsThat(t *testing.T) {
+	t.Parallel()
+	c := start(t, 2, []string{"broker.session.timeout.ms=3000"}, keepADay, "broker.heartbeat.interval.ms=200")
+	c.run("topics --create --topic __transaction_state --replica-assignment 1")
+	c.run("topics --create --topic t --replica-assignment 2")
+	producer := c.client(kgo.TransactionalID("x"), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(kversion.V2_6_0()))
+	c.must(producer.BeginTransaction())
+	first := &kgo.Record{Topic: "t", Value: []byte("a")}
+	kit.Produce(t, producer, first)
+	c.brokers[1].Kill()
+	c.run("topics --delete --topic t")
+	c.run("topics --create --topic t --replica-assignment 1")
+	end, err := (&kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: first.ProducerID, ProducerEpoch: first.ProducerEpoch, Commit: true}).RequestWith(kit.Context(t), producer.Broker(1))
+	c.must(err)
+	c.must(kerr.ErrorForCode(end.ErrorCode))
+	next := &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: first.ProducerID, ProducerEpoch: first.ProducerEpoch}
+	next.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}
+	kit.Until(t, "the next transaction begins", func() bool {
+		resp, err := next.RequestWith(kit.Context(t), producer.Broker(1))
+		return err == nil && resp.Topics[0].Partitions[0].ErrorCode == 0
+	})
+	c.awaitTrash("the broker is down", func(list []trash.Topic) bool { return len(list[0].Waiting) == 1 })
+	c.run("trash restore t --as old --execute", "Start the brokers")
+	c.brokers[1].Restart(t)
+	admin := c.client()
+	kit.Until(t, "the topic is listed as one that waits", func() bool {
+		list, _ := trash.ListWithRestored(kit.Context(t), admin.Broker(1))
+		other, _ := trash.ListWithRestored(kit.Context(t), admin.Broker(2))
+		return len(list) == 1 && len(other) == 1
+	})
+	c.run("trash empty --execute", "The trash is empty")
+	c.ends(1, "trash restore old --execute", "waits for the results", "--accept-loss")
+	c.run("trash restore old --accept-loss --execute", "are aborted in partition 0")
+	c.wantRecords("old", "")
+	kit.AwaitText(t, c.brokers[1].Log, "its result is unknown", "first_offset=0", "marker_offset=1")
 }

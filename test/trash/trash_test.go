@@ -1,6 +1,7 @@
 package trash
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,11 +14,13 @@ import (
 	"gregor/test/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestADeletedTopicComesBackWithAllThatItHad(t *testing.T) {
+	t.Parallel()
 	for name, begin := range map[string]func(*testing.T, string) *cluster{
 		"set in the broker":     func(t *testing.T, audit string) *cluster { return start(t, 1, nil, keepADay, audit) },
 		"set in the controller": func(t *testing.T, audit string) *cluster { return start(t, 1, []string{keepADay}, audit) },
@@ -148,7 +151,7 @@ func TestOnlyACompleteReplicaLeadsUnlessTheLossIsAccepted(t *testing.T) {
 
 func TestTransactionsThatWereOpenAtTheDeletionEndAsTheirProducersSay(t *testing.T) {
 	t.Parallel()
-	c := start(t, 1, nil, keepADay)
+	c := start(t, 1, nil, keepADay, abortSoon)
 	for topic, name := range map[string]string{"same": "same", "other": "renamed"} {
 		c.run("topics --create --topic " + topic)
 		producers := map[string]*kgo.Client{}
@@ -166,6 +169,13 @@ func TestTransactionsThatWereOpenAtTheDeletionEndAsTheirProducersSay(t *testing.
 		c.brokers[0].Kill()
 		c.brokers[0].Restart(t)
 		c.run("trash restore " + topic + " --execute --as " + name)
+		if name != topic {
+			c.wantRecords(name, "0:committed")
+			if producers["committed-later"].EndTransaction(kit.Context(t), kgo.TryCommit) == nil {
+				t.Error("a transaction commits whose records the restore has aborted")
+			}
+			continue
+		}
 		c.must(producers["committed-later"].EndTransaction(kit.Context(t), kgo.TryCommit))
 		c.must(producers["aborted-later"].EndTransaction(kit.Context(t), kgo.TryAbort))
 		c.wantRecords(name, "0:committed 2:committed-later")
@@ -203,12 +213,25 @@ func TestAShareGroupGoesOnWhereItWas(t *testing.T) {
 	c.run("console-share-consumer --group workers --topic old --max-messages 1", "second")
 }
 
-func TestListingTheTrashNeedsDescribeOnTheCluster(t *testing.T) {
+func TestEachCommandNeedsItsPermissionOnTheCluster(t *testing.T) {
 	t.Parallel()
 	c := startBrokers(t, 1, keepADay, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
-	c.run("trash list", "The trash is empty")
-	c.run("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster")
+	c.run("topics --create --topic secret")
+	c.run("topics --create --topic other")
+	c.run("topics --delete --topic secret,other")
+	c.run("acls --add --allow-principal User:owner --operation All --topic hidden")
+	c.run("trash restore other --as hidden --execute")
+	c.ends(1, "topics --describe --topic hidden", "uthoriz")
+	c.run("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --operation Create --cluster")
 	c.ends(1, "trash list", "needs Describe on the cluster")
+	for _, err := range []error{
+		trash.Restore(kit.Context(t), c.client(), trash.Request{ID: [16]byte{1}, Name: "mine"}),
+		trash.Empty(kit.Context(t), c.client(), [16]byte{1}),
+	} {
+		if !errors.Is(err, kerr.ClusterAuthorizationFailed) {
+			t.Errorf("a change of the trash gives %v, want %v", err, kerr.ClusterAuthorizationFailed)
+		}
+	}
 }
 
 func TestALogThatIsPutBackCountsAgain(t *testing.T) {

@@ -2,6 +2,7 @@ package trash
 
 import (
 	"context"
+	"slices"
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
@@ -24,6 +25,7 @@ func buildEmpty(f *tool.Flags) tool.Action {
 }
 
 func (s *session) empty(ctx context.Context, execute bool) error {
+	s.topics = slices.DeleteFunc(s.topics, func(t trash.Topic) bool { return t.Restored })
 	s.printTopics()
 	var ids []metadata.UUID
 	for _, t := range s.topics {

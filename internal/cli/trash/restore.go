@@ -29,7 +29,7 @@ func buildRestore(f *tool.Flags) tool.Action {
 	o := newOptions(f)
 	as := f.String("as", "name", "The name that the topic gets, if not its own.")
 	settings := f.String("config", "name=value", "A setting that the topic gets instead of the one that it had.").Repeatable()
-	acceptLoss := f.Switch("accept-loss", "Restore what is left of partitions of which no broker has all records any more.")
+	acceptLoss := f.Switch("accept-loss", "Restore what is left of partitions of which no broker has all records any more, and abort the transactions whose result is unknown.")
 	execute := f.Switch("execute", "Restore the topic.")
 	return func(ctx context.Context, streams tool.IO) error {
 		if len(f.Rest) == 0 && !o.id.Seen() {
@@ -57,6 +57,14 @@ func (s *session) restore(ctx context.Context, r trash.Request) error {
 	if len(s.topics) > 1 {
 		s.say("This takes the first one, which was deleted last. Choose another one with --id.")
 	}
+	if t.Restored && (!r.AcceptLoss || r.Name != t.Name || len(r.Settings) > 0) {
+		return fmt.Errorf("topic %s is restored already. If it goes on waiting, restore it with --accept-loss, and without --as and --config. "+
+			"That aborts those transactions, and may hide committed records", t.Name)
+	}
+	r.EndWait = t.Restored
+	if len(t.Running) > 0 && r.Name != t.Name {
+		s.say("Transactions are still open in %s. They cannot follow the topic to another name, so the restore aborts them within seconds.", partitionsText(t.Running))
+	}
 	err := trash.Restore(ctx, s.cluster, r)
 	if errors.Is(err, kerr.TopicAlreadyExists) {
 		return fmt.Errorf("topic %s already exists; a client may have created it again. Restore the deleted one under another name with --as NAME, or delete the new one first and choose the old one with --id", r.Name)
@@ -76,12 +84,15 @@ func (s *session) restore(ctx context.Context, r trash.Request) error {
 func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) error {
 	if err := trash.AwaitLeaders(ctx, s.cluster, t, r, leaderPatience); err != nil {
 		return fmt.Errorf("topic %s is back, but not all of it is served yet: %w. A partition waits for a replica with all its records, so start its brokers with their disks. "+
-			"If those are gone for good, gregor recover --bootstrap-server HOST:PORT shows what is left", r.Name, err)
+			"If those are gone for good, gregor recover --bootstrap-server HOST:PORT shows what is left. gregor trash list shows whether it waits for transactions", r.Name, err)
 	}
 	s.say("Restored topic %s with %s.", r.Name, words.Count(t.Partitions, "partition"))
 	s.reportFewerReplicas(ctx, t, r.Name)
 	if len(t.Incomplete) > 0 {
 		s.say("Records are missing in %s.", partitionsText(t.Incomplete))
+	}
+	if len(t.Undecided) > 0 {
+		s.say("Transactions without a known result are aborted in %s. The leaders log their producers and offsets.", partitionsText(t.Undecided))
 	}
 	if len(t.Waiting) > 0 {
 		s.say("Start the brokers that have %s. Until then there is no leader.", partitionsText(t.Waiting))

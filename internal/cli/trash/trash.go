@@ -70,7 +70,7 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	}
 	defer hangUp()
 	s.cluster = kafka
-	all, err := trash.List(ctx, kafka)
+	all, err := trash.ListWithRestored(ctx, kafka)
 	if err != nil {
 		return tool.OrInterrupted(ctx, err)
 	}
@@ -128,6 +128,9 @@ func (s *session) printTopics() {
 }
 
 func timeOf(ms int64) string {
+	if ms == 0 {
+		return "-"
+	}
 	at := time.UnixMilli(ms).UTC()
 	if at.Year() > 9999 {
 		return "never"
@@ -137,8 +140,12 @@ func timeOf(ms int64) string {
 
 func stateOf(t trash.Topic) string {
 	switch {
+	case t.Restored:
+		return "restored, but waits for the results of transactions in " + partitionsText(t.Undecided)
 	case len(t.Incomplete) > 0:
 		return "records are missing in " + partitionsText(t.Incomplete)
+	case len(t.Undecided) > 0:
+		return "transactions have an unknown result in " + partitionsText(t.Undecided)
 	case len(t.Waiting) > 0:
 		return "brokers are down that have " + partitionsText(t.Waiting)
 	}

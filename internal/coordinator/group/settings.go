@@ -27,6 +27,8 @@ type Cluster struct {
 	Changes       TopicChanges
 	// Trashed returns a topic in the trash, or nil. It may be nil itself.
 	Trashed func(id metadata.UUID) *metadata.Topic
+	// WasDeleted reports whether a topic is known to be deleted for good. It is set together with Trashed.
+	WasDeleted func(id metadata.UUID) bool
 	// TrashVersion rises when a topic enters or leaves the trash.
 	TrashVersion int64
 	// AccessVersion changes when ACLs change.

@@ -60,7 +60,7 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 	switch {
 	case m.cluster.trashedTopic(o.topicID) != nil:
 		return parked
-	case topic == parked:
+	case topic == parked && m.cluster.WasDeleted(o.topicID): // else it expires: a snapshot of an older release only lacks the trash
 		return ""
 	}
 	return topic // see isOutdated

@@ -38,6 +38,7 @@ func newTrashWorld() *trashWorld {
 	w := &trashWorld{world: newWorld(), live: map[string]*metadata.Topic{}, trash: map[metadata.UUID]*metadata.Topic{}}
 	w.config.Cluster.Topics = renamedTopics{topicsWithIDs{byName: w.live, reads: new(0)}}
 	w.config.Cluster.Trashed = func(id metadata.UUID) *metadata.Topic { return w.trash[id] }
+	w.config.Cluster.WasDeleted = func(id metadata.UUID) bool { return w.trash[id] == nil }
 	return w
 }
 
@@ -187,4 +188,18 @@ func TestShareGroupKeepsATopicInTheTrashUntilTheGroupIsDeleted(t *testing.T) {
 	if work.Delete[0].TopicID != idOf("t") {
 		t.Errorf("the group deletes the state of %q, want that of the topic in the trash", work.Delete[0].TopicID)
 	}
+}
+
+func TestParkedOffsetsOutlastASnapshotWithoutTheTrash(t *testing.T) {
+	w := newTrashWorld()
+	w.config.Cluster.WasDeleted = func(metadata.UUID) bool { return false }
+	w.create("a", idOf("a"))
+	w.commit("a", idOf("a"), 77)
+	w.remove("a", true)
+	w.notify(1000)
+	w.takeOut(idOf("a"))
+	w.notify(1000)
+	w.create("a", idOf("a"))
+	w.takeOut(idOf("a"))
+	w.wantOffsets(t, "77")
 }

@@ -78,7 +78,11 @@ func (s *Service) AddPartitions(id string, p Producer, partitions []TopicPartiti
 			done(coordinator.Code(err))
 			return
 		}
-		done(r.(addReply).err)
+		refusal := r.(addReply).err
+		if refusal == nil && s.sender.trash.DelaysWrites(p, partitions) {
+			refusal = kerr.ConcurrentTransactions
+		}
+		done(refusal)
 	})
 }
 

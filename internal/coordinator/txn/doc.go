@@ -21,7 +21,7 @@
 //	init.go, partitions.go, end.go, timeouts.go, describe.go  requests and timeouts
 //	waiting.go                                                requests that wait for markers
 //	sender.go                                                 sends markers to partition leaders
-//	sender_trash.go                                           markers for topics that were deleted meanwhile
+//	trash.go                                                  transactions in topics that were deleted meanwhile
 //	figures.go, problems.go                                   what metrics read
 //	records.go                                                stored records
 //

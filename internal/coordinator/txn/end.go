@@ -183,7 +183,7 @@ func (m *Machine) prepare(t *transaction, s *stored) {
 func (s *stored) markers(id string) *Markers {
 	return &Markers{
 		TransactionalID: id, Producer: Producer{s.producerID, s.epoch}, Commit: s.state == PrepareCommit,
-		TransactionVersion: s.version, Partitions: s.partitions, StartMs: s.startMs,
+		TransactionVersion: s.version, Partitions: s.partitions,
 	}
 }
 

@@ -92,7 +92,6 @@ type Markers struct {
 	Commit             bool
 	TransactionVersion int16
 	Partitions         []TopicPartition
-	StartMs            int64 // of the transaction
 }
 
 func described(id string) *kmsg.DescribeTransactionsResponseTransactionState {

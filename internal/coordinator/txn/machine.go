@@ -23,6 +23,8 @@ type Machine struct {
 	logger *slog.Logger
 	// countEnd is told of each decision to end a transaction, as the logger is. No decision depends on it.
 	countEnd func(outcome)
+	// holdsUpRestore is that of [Trash]. It reads the present metadata, as config does.
+	holdsUpRestore func(producerID int64, partitions []TopicPartition) bool
 
 	txns     map[string]*transaction
 	ongoing  map[string]*transaction // transactions in state Ongoing
@@ -42,7 +44,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 		logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 	}
 	return &Machine{
-		config: config, logger: logger, countEnd: func(outcome) {},
+		config: config, logger: logger, countEnd: func(outcome) {}, holdsUpRestore: noTrash{}.HoldsUpRestore,
 		txns: map[string]*transaction{}, ongoing: map[string]*transaction{},
 	}
 }

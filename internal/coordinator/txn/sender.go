@@ -38,7 +38,7 @@ const (
 // arrives late could end the producer's next transaction.
 type sender struct {
 	cluster Cluster
-	trash   Trash // may be nil
+	trash   Trash
 	clock   coordinator.Clock
 	logger  *slog.Logger
 	written func(partition int32, m *Markers, done func(error))
@@ -65,7 +65,6 @@ type markerDelivery struct {
 	markers   *Markers
 	remaining map[TopicPartition]struct{}
 	dropped   bool
-	traces    *traces // nil unless a topic was deleted
 
 	failures     map[TopicPartition]string // why markers that remain have failed last; nil before the first failure
 	failingSince time.Time
@@ -86,7 +85,7 @@ type brokerQueue struct {
 
 func newSender(c Cluster, clock coordinator.Clock, logger *slog.Logger, written func(int32, *Markers, func(error))) *sender {
 	return &sender{
-		cluster: c, clock: clock, logger: logger, written: written,
+		cluster: c, trash: noTrash{}, clock: clock, logger: logger, written: written,
 		pending: map[senderKey]*markerDelivery{}, queues: map[int32]*brokerQueue{}, backoff: minRetry,
 	}
 }
@@ -164,10 +163,10 @@ func (s *sender) close() {
 // route adds a marker to the queue of its broker. The caller must hold mu.
 func (s *sender) route(p marker) {
 	broker, exists := s.cluster.Leader(p.to)
-	trace := s.trace(p)
-	p.topicID = trace.Present
+	present, wait := s.trash.StoreEnd(p.of.key.partition, p.of.markers, p.to)
+	p.topicID = present
 	switch {
-	case s.awaitsTrash(p, trace, exists):
+	case wait, !exists && present != [16]byte{}: // the topic may have come back between the two looks
 		s.retryBecause(p, "the topic was deleted, and the controller has yet to store the end of the transaction")
 	case !exists:
 		s.logger.Info("no transaction marker needed: the partition was deleted", "topic", p.to.Topic, "partition", p.to.Partition, "transactional_id", p.of.key.id)

@@ -73,6 +73,9 @@ func NewService(o Options) *Service {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
+	if o.Trash == nil {
+		o.Trash = noTrash{}
+	}
 	s := &Service{config: o.Config, producerID: o.ProducerID, matchingTurn: make(chan struct{}, 1)}
 	s.sender = newSender(o.Cluster, o.Clock, o.Logger, s.written)
 	s.sender.trash = o.Trash
@@ -80,6 +83,7 @@ func NewService(o Options) *Service {
 		New: func(int32) coordinator.Machine[Event, Reply] {
 			m := NewMachine(s.config, o.Logger)
 			m.countEnd = func(how outcome) { s.ended[how].Add(1) }
+			m.holdsUpRestore = o.Trash.HoldsUpRestore
 			return m
 		},
 		MaxBatchBytes:  func() int { return s.config().MaxBatchBytes },

@@ -54,17 +54,23 @@ func (r *round) step(all map[string]*transaction, due func(*transaction) bool, h
 	return true
 }
 
-// abortTimedOut aborts transactions that have been open for longer than their timeout. It may take several decisions.
+// abortTimedOut aborts transactions that have been open for longer than their timeout, or for which a restored topic waits. It may
+// take several decisions.
 func (m *Machine) abortTimedOut() {
 	m.out.Divisible = true
 	timedOut := func(t *transaction) bool { return t.startedMs+int64(t.timeoutMs) < m.now.MonotonicMs }
+	due := func(t *transaction) bool { return timedOut(t) || m.holdsUpRestore(t.producerID, t.partitions) }
 	abort := func(t *transaction) {
-		m.logger.Info("aborting a transaction that has timed out", "transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch,
+		text := "aborting a transaction that has timed out"
+		if !timedOut(t) {
+			text = "aborting a transaction, because a topic to which it has written was deleted, and is restored under another name"
+		}
+		m.logger.Info(text, "transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch,
 			"timeoutMs", t.timeoutMs, "partitions", len(t.partitions))
 		m.countEnd(outcomeTimedOut)
 		m.fence(t)
 	}
-	if m.aborting.step(m.ongoing, timedOut, abort) {
+	if m.aborting.step(m.ongoing, due, abort) {
 		m.abortAt = m.now.MonotonicMs + m.config().AbortIntervalMs
 	}
 }

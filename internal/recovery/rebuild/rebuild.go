@@ -282,11 +282,17 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 	made := metadata.Topic{Name: t.name, ID: t.id}
 	if old := b.base.TopicByID(t.id); old != nil {
 		made.Restored, made.Comeback = old.Restored, old.Comeback
+	} else if old := b.base.Trashed(t.id); old != nil {
+		made.Restored, made.Comeback = old.Restored, &metadata.Comeback{FormerName: old.Name, EarlierNames: old.EarlierNames}
 	}
 	records := []metadata.Record{made.Record()}
 	for i, p := range t.partitions {
 		r := p.Record(t.id, int32(i))
 		controller.ForRecovery(b.base, r)
+		if p.IsComingBack() { // the lost metadata may have had more ends, and a leader that has written markers
+			r.EndsLost, r.TxnLists = true, nil
+			r.Unlisted = p.Replicas
+		}
 		known := h.partitions[partitionKey{t.name, int32(i)}]
 		leaderEpoch, err := epochs.above(int64(max(r.LeaderEpoch, known.leader)), b.NowMs)
 		if err != nil {

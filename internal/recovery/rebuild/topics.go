@@ -116,7 +116,7 @@ func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
 			if known != nil && r.Stray {
 				r.Topic = known.Name // the name of a stray directory may be shortened
 			}
-			if known != nil && slices.ContainsFunc(known.Comeback.Stays(), func(s metadata.TrashStay) bool { return s.Name == r.Topic }) {
+			if known != nil && known.Comeback != nil {
 				r.Topic = known.Name // the broker has missed the restore
 			}
 			r.Topic = cmp.Or(cameBack[r.TopicID], r.Topic)

@@ -1,7 +1,6 @@
 package rebuild
 
 import (
-	"maps"
 	"math"
 	"slices"
 
@@ -24,16 +23,8 @@ func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 }
 
 func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
-	t := &topic{name: name, id: old.ID, config: map[string]string{}}
-	maps.Copy(t.config, old.Settings)
-	if name != old.Name && old.Settings["remote.storage.enable"] != "" {
-		t.config[metadata.RemoteNameKey] = metadata.RemoteName(old.Name, old.Settings)
-	}
-	for _, p := range old.Partitions {
-		served := *p
-		served.Comeback = nil
-		t.partitions = append(t.partitions, &served)
-	}
+	t := &topic{name: name, id: old.ID, config: old.SettingsAs(name)}
+	t.partitions = slices.Clone(old.Partitions) // they stay as they come back, because some may not have had a leader yet
 	b.topics[name] = t
 	b.change("Take topic %s (id %s) out of the trash with its settings and replicas, because the directories show that it was restored.", name, old.ID)
 }
@@ -60,6 +51,7 @@ func (b *builder) trashRecords() (records []metadata.Record, err error) {
 		records = append(records, t.Records()...)
 	}
 	if len(held) > 0 {
+		slices.Sort(held)
 		b.change("Keep the deleted %s in the trash without a time limit, because the metadata may lack a later restore. "+
 			"Decide with gregor trash restore or gregor trash empty.", words.SomeNamed("topic", slices.Compact(held), 10))
 	}
@@ -82,7 +74,7 @@ func (b *builder) hold(old *metadata.TrashedTopic) (*metadata.TrashedTopic, erro
 		p := &metadata.Partition{
 			Replicas: was.Replicas, Adding: was.Adding, Removing: was.Removing, Dirs: was.Dirs, ISR: was.ISR,
 			Leader: metadata.NoLeader, LeaderEpoch: int32(epoch), PartitionEpoch: int32(epoch), RecoveryState: was.RecoveryState,
-			Comeback: &metadata.PartitionComeback{LeaderEpoch: int32(epoch), Pending: true, TxnEnds: was.Comeback.TxnEnds},
+			Comeback: &metadata.PartitionComeback{LeaderEpoch: int32(epoch), Pending: true, WrittenAs: old.Name, TxnEnds: was.Comeback.TxnEnds},
 		}
 		p.Comeback.DoubtEnds()
 		for _, d := range was.Departures {

@@ -17,6 +17,9 @@ func TestATopicStaysInTheTrashUnlessALogShowsItsRestore(t *testing.T) {
 		if served, trashed := image.TopicByID(id) != nil, image.Trashed(id) != nil; served != wantServed || trashed == wantServed {
 			t.Errorf("with a log of epoch %d the topic is served: %v, and in the trash: %v; want served: %v", epoch, served, trashed, wantServed)
 		}
+		if c := image.KeptPartition(id, 0).Comeback; c == nil || !c.EndsLost {
+			t.Errorf("with a log of epoch %d the partition has %+v, want it to know that markers may be missing", epoch, c)
+		}
 	}
 }
 

@@ -64,9 +64,7 @@ func (a *attempt) list(ctx context.Context) (*inventory.Inventory, error) {
 	image := a.o.Image()
 	if topic := image.TopicByID(a.name.TopicID); topic != nil {
 		names = append(names, topic.Name) // see tiered.Partition.Unnamed
-	}
-	for _, stay := range image.StaysOf(a.name.TopicID) {
-		names = append(names, stay.Name)
+		names = append(names, topic.Comeback.Names()...)
 	}
 	slices.Sort(names)
 	return inventory.OfPartition(ctx, a.o.Bucket, a.name, slices.Compact(names))

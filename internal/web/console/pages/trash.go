@@ -30,11 +30,15 @@ func trashedRecords(t trash.Topic) view.Cell {
 	switch {
 	case len(t.Incomplete) > 0:
 		return view.Text("incomplete in " + words.Count(len(t.Incomplete), "partition")).As(view.Bad)
+	case len(t.Undecided) > 0:
+		return view.Text("transactions with an unknown result in " + words.Count(len(t.Undecided), "partition")).As(view.Bad)
 	case len(t.Waiting) > 0:
 		return view.Text("on brokers that are down for " + words.Count(len(t.Waiting), "partition")).As(view.Warn)
 	}
 	return view.Text("complete").As(view.Good)
 }
+
+func losesRecords(t trash.Topic) bool { return len(t.Incomplete)+len(t.Undecided) > 0 }
 
 func trashedTopics(ctx context.Context, r *Request, p *view.Page) error {
 	topics, err := trash.List(ctx, r.Kafka)
@@ -66,8 +70,11 @@ func trashedTopic(ctx context.Context, r *Request, p *view.Page) error {
 	p.Title = "Deleted topic " + t.Name
 	restore := view.Act("restore-topic", "Restore topic", "It comes back with its records, its settings and the positions of its groups.",
 		view.Input("as", "Name", t.Name, ""), view.Area("settings", "Settings to replace, one on each line", "retention.ms=-1"))
-	if len(t.Incomplete) > 0 {
-		restore.Note = "No broker has all its records any more. It comes back with what is left."
+	if len(t.Running) > 0 {
+		restore.Note += " Under another name, the transactions that are still open in it are aborted."
+	}
+	if losesRecords(t) {
+		restore.Note = "It comes back with what is left. Transactions with an unknown result are aborted, which may hide committed records."
 		restore = restore.Confirmed(t.Name)
 	}
 	p.Add(view.Section{Table: trashTable(r, []trash.Topic{t})}, restore,
@@ -80,7 +87,7 @@ func restoreTopic(ctx context.Context, r *Request) error {
 	if err != nil {
 		return err
 	}
-	restore := trash.Request{ID: t.ID, Name: cmp.Or(r.field("as"), t.Name), AcceptLoss: len(t.Incomplete) > 0}
+	restore := trash.Request{ID: t.ID, Name: cmp.Or(r.field("as"), t.Name), AcceptLoss: losesRecords(t)}
 	restore.Settings, err = typedSettings(r)
 	if err == nil && restore.AcceptLoss {
 		err = r.confirmed(t.Name)

@@ -1,0 +1,96 @@
+package controller
+
+import (
+	"slices"
+
+	"gregor/internal/config"
+	"gregor/internal/logreport"
+	"gregor/internal/metadata"
+)
+
+func trashChange(c metadata.TrashChange) metadata.Record {
+	return &metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{c}}
+}
+
+// transactionRecords returns the records for what a broker says about transactions. They are also written for topics that this controller
+// does not know, because the broker waits until its own metadata has the news.
+func transactionRecords(broker int32, news logreport.TrashNews) (records []metadata.Record) {
+	open := map[int32][]metadata.OpenTxn{}
+	for _, t := range news.Open {
+		open[t.Log] = append(open[t.Log], metadata.OpenTxn{ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch})
+	}
+	for i, l := range news.Logs {
+		if l.Fate == logreport.Listed {
+			lists := []metadata.TxnList{{BrokerID: broker, Open: open[int32(i)]}}
+			records = append(records, trashChange(metadata.TrashChange{TopicID: l.TopicID, PartitionID: l.Partition, ComebackEpoch: l.LeaderEpoch, TxnLists: lists}))
+		}
+	}
+	for _, e := range news.TxnEnds {
+		ends := []metadata.TxnEnd{{
+			ProducerID: e.ProducerID, ProducerEpoch: e.ProducerEpoch, TransactionVersion: e.TransactionVersion,
+			Commit: e.Outcome == logreport.Committed, InDoubt: e.Outcome == logreport.InDoubt,
+		}}
+		records = append(records, trashChange(metadata.TrashChange{TopicID: e.TopicID, PartitionID: e.Partition, ComebackEpoch: e.LeaderEpoch, TxnEnds: ends}))
+	}
+	return records
+}
+
+// noteTrashNews returns the records for what a broker says about the trash.
+func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []metadata.Record {
+	records := transactionRecords(b.ID, news)
+	givenUp := map[partitionID]bool{}
+	var shrunk []*metadata.TrashedTopic
+	for _, l := range news.Logs {
+		t := m.hard.image.Trashed(l.TopicID)
+		p := t.Partition(l.Partition)
+		if p == nil || p.LeaderEpoch != l.LeaderEpoch || !p.IsReplica(b.ID) {
+			continue
+		}
+		old, _ := p.Departure(b.ID)
+		if next := departureAfter(old, b, l); next != old {
+			change := metadata.TrashChange{TopicID: l.TopicID, PartitionID: l.Partition, ComebackEpoch: l.LeaderEpoch, Departures: []metadata.Departure{next}}
+			records = append(records, trashChange(change))
+		}
+		if l.Fate == logreport.GivenUp {
+			givenUp[partitionID{t.ID, l.Partition}] = true
+			shrunk = append(shrunk, t)
+		}
+	}
+	for _, t := range slices.Compact(shrunk) {
+		if !hasRemains(t, b.ID, givenUp) {
+			records = append(records, &metadata.NoOpRecord{PurgedTopics: []metadata.UUID{t.ID}})
+		}
+	}
+	return records
+}
+
+// departureAfter returns what is known about a replica in the trash after its broker's news. The end of a log is that of all committed
+// records only if the process that was in sync at the deletion names it. From then on the end is the proof, which outlasts any restart.
+//
+// A complete log that is not found may be put back. So it keeps its end, and gets the leader epoch of the trash, which no replica has that
+// was behind at the deletion.
+func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.TrashedLog) metadata.Departure {
+	switch {
+	case l.Fate == logreport.GivenUp:
+		return neverInSync(b.ID)
+	case l.Fate == logreport.NotFound && !d.Behind:
+		d.Behind, d.LeaderEpoch, d.Incarnation = true, l.LeaderEpoch, metadata.ZeroUUID
+	case l.Fate == logreport.Found && d.LeaderEpoch == l.LeaderEpoch:
+		d.Behind = false
+	case l.Fate == logreport.Kept && !d.Behind && d.Incarnation == b.Incarnation:
+		return metadata.Departure{BrokerID: b.ID, EndOffset: l.EndOffset, LastEpoch: l.LastEpoch, LeaderEpoch: l.LeaderEpoch}
+	}
+	return d
+}
+
+// hasRemains reports whether any record of a topic may be left after a broker has given some logs up.
+func hasRemains(t *metadata.TrashedTopic, broker int32, givenUp map[partitionID]bool) bool {
+	for index, p := range t.Partitions {
+		for _, d := range p.Departures {
+			if d.EndOffset != 0 && (d.BrokerID != broker || !givenUp[partitionID{t.ID, int32(index)}]) {
+				return true
+			}
+		}
+	}
+	return config.IsTiered(t.Settings)
+}
