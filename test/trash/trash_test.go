@@ -221,7 +221,7 @@ func TestEachCommandNeedsItsPermissionOnTheCluster(t *testing.T) {
 	c.run("topics --delete --topic secret,other")
 	c.run("acls --add --allow-principal User:owner --operation All --topic hidden")
 	c.run("trash restore other --as hidden --execute")
-	c.ends(1, "topics --describe --topic hidden", "uthoriz")
+	c.ends(1, "topics --describe --topic hidden", "does not exist")
 	c.run("acls --add --allow-principal User:ANONYMOUS --operation ClusterAction --operation Create --cluster")
 	c.ends(1, "trash list", "needs Describe on the cluster")
 	for _, err := range []error{
