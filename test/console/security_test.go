@@ -58,7 +58,7 @@ func TestSecurity(t *testing.T) {
 	b.refused("You may not", "delete-topic", "confirm=orders")
 	b.follow("Produce")
 	b.refused("You may not", "produce", "value=forged")
-	for _, path := range []string{"/users", "/access?principal=admin", "/controllers", "/brokers", "/trash", "/trash/topic?name=salaries"} {
+	for _, path := range []string{"/users", "/access?principal=admin", "/trash", "/trash/topic?name=salaries", "/controllers", "/brokers"} {
 		b.open(path)
 		b.see(".problem", "You may not")
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,8 +59,7 @@ func (s *session) restore(ctx context.Context, r trash.Request) error {
 		s.say("This takes the first one, which was deleted last. Choose another one with --id.")
 	}
 	if t.Restored && (!r.AcceptLoss || r.Name != t.Name || len(r.Settings) > 0) {
-		return fmt.Errorf("topic %s is restored already. If it goes on waiting, restore it with --accept-loss, and without --as and --config. "+
-			"That aborts those transactions, and may hide committed records", t.Name)
+		return waitsForTransactions(t.Name)
 	}
 	r.EndWait = t.Restored
 	if len(t.Running) > 0 && r.Name != t.Name {
@@ -80,11 +80,20 @@ func (s *session) restore(ctx context.Context, r trash.Request) error {
 	return tool.PrintJSON(s.json, map[string]any{"topic": t, "restoredAs": r.Name, "executed": !r.ValidateOnly})
 }
 
+func waitsForTransactions(topic string) error {
+	return fmt.Errorf("topic %s is back, but waits for transactions from before its deletion, whose results are unknown. Restore it once more by this name "+
+		"with --accept-loss, and without --as and --config. That aborts them, and may hide committed records", topic)
+}
+
 // finish waits until the restored topic is served.
 func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) error {
 	if err := trash.AwaitLeaders(ctx, s.cluster, t, r, leaderPatience); err != nil {
+		list, _ := trash.ListWithRestored(ctx, s.cluster) // without it, the advice below is all that is known
+		if slices.ContainsFunc(list, func(other trash.Topic) bool { return other.ID == t.ID && other.Restored }) {
+			return waitsForTransactions(r.Name)
+		}
 		return fmt.Errorf("topic %s is back, but not all of it is served yet: %w. A partition waits for a replica with all its records, so start its brokers with their disks. "+
-			"If those are gone for good, gregor recover --bootstrap-server HOST:PORT shows what is left. gregor trash list shows whether it waits for transactions", r.Name, err)
+			"If those are gone for good, gregor recover --bootstrap-server HOST:PORT shows what is left", r.Name, err)
 	}
 	s.say("Restored topic %s with %s.", r.Name, words.Count(t.Partitions, "partition"))
 	s.reportFewerReplicas(ctx, t, r.Name)
