@@ -82,7 +82,7 @@ func TestTheControllersOwnDefaultsRefuseNoChangeOfATieredTopic(t *testing.T) {
 		{config.StoreURLKey: "file:///store", "log.retention.ms": "1"},
 		{},
 	} {
-		w := trashWorld{newScenario(t, file), t}
+		w := trashWorld{newScenario(t, file), t, nil}
 		w.register(1, false, metadata.ProtectionFeature, metadata.StoreFeaturePrefix+"{}")
 		w.write(&metadata.TopicRecord{Name: "t", TopicID: trashedID}, &metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
 		w.set(config.TieredKey, "true", nil)
