@@ -194,7 +194,7 @@ var remoteData = []mutation{{
 	name: "groups use up the reserve",
 	file: "log/dirs_space.go",
 	old:  " && !usedUp.Load()",
-	new:  "",
+	new:  " && usedUp != nil",
 	pkg:  "internal/log",
 	test: "TestGroupsLeaveTheLastPartOfTheReserveToTheWritesThatFreeSpace",
 }, {
