@@ -2,7 +2,6 @@ package interbroker
 
 import (
 	"cmp"
-	"errors"
 	"iter"
 	"slices"
 	"sync"
@@ -11,12 +10,9 @@ import (
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// listPatience is how long after a deletion a producer waits for the brokers to list their transactions. It is also how long
-// transactions go on without a controller that has no trash, before it is asked again.
+// listPatience is how long after a deletion a producer waits for the brokers to list their transactions.
 const listPatience = 5 * time.Second
 
 // trashEnds implements txn.Trash. It sends one request at a time, and counts an end as stored when this broker's metadata has it.
@@ -30,7 +26,6 @@ type trashEnds struct {
 	byName     map[string][]deletedTopic  // the reverse of writtenAs
 	unsent     []logreport.TxnEnd
 	unanswered map[logreport.TxnEnd]bool // those of unsent and of the request
-	ignoredAt  time.Time                 // when a controller without a trash has last answered
 }
 
 type deletedTopic struct {
@@ -116,7 +111,8 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name txn.TopicPartitio
 		if m.Commit {
 			end.Outcome = logreport.Committed
 		}
-		wait = t.store(end) || wait
+		t.store(end)
+		wait = true
 	}
 	return present, wait
 }
@@ -133,7 +129,10 @@ func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []txn.TopicPa
 				continue
 			}
 			doubt := logreport.TxnEnd{TopicID: topic.id, Partition: name.Partition, LeaderEpoch: p.Comeback.LeaderEpoch, ProducerID: producer.ID, Outcome: logreport.InDoubt}
-			wait = time.Since(topic.seen) < listPatience || t.store(doubt) || wait
+			if time.Since(topic.seen) >= listPatience {
+				t.store(doubt)
+			}
+			wait = true
 		}
 	}
 	return wait
@@ -164,11 +163,9 @@ func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []txn.TopicParti
 	return false
 }
 
-// store tells the controller of an end, and reports whether it is worth waiting for. The caller must hold mu.
-func (t *trashEnds) store(end logreport.TxnEnd) (wait bool) {
-	if time.Since(t.ignoredAt) < listPatience {
-		return false
-	}
+// store tells the controller of an end. An older controller ignores it, and then the wait ends when the metadata shows an older node.
+// The caller must hold mu.
+func (t *trashEnds) store(end logreport.TxnEnd) {
 	if !t.unanswered[end] {
 		t.unanswered[end] = true
 		t.unsent = append(t.unsent, end)
@@ -176,19 +173,15 @@ func (t *trashEnds) store(end logreport.TxnEnd) (wait bool) {
 			t.send()
 		}
 	}
-	return true
 }
 
 // send does not repeat a request that fails, because its transactions ask again. The caller must hold mu.
 func (t *trashEnds) send() {
 	ends := t.unsent
 	t.unsent = nil
-	t.tell(logreport.TrashNews{TxnEnds: ends}, func(err error) {
+	t.tell(logreport.TrashNews{TxnEnds: ends}, func(error) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if errors.Is(err, kerr.UnsupportedVersion) {
-			t.ignoredAt = time.Now()
-		}
 		for _, end := range ends {
 			delete(t.unanswered, end)
 		}

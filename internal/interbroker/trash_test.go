@@ -71,7 +71,9 @@ func TestOnlyATransactionThatMayBeOpenInTheTrashWaitsForTheController(t *testing
 	e.wantEnd(6, false, 2)
 	e.wantEnd(7, true, 3)
 	e.answer(kerr.UnsupportedVersion)
-	e.wantEnd(7, false, 3)
+	e.wantEnd(7, true, 4)
+	e.apply(&metadata.RegisterControllerRecord{ControllerID: 9})
+	e.wantEnd(7, false, 4)
 }
 
 func TestAFormerCoordinatorStoresNoEnd(t *testing.T) {

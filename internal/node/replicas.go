@@ -90,9 +90,6 @@ func (n *Node) tellTrash(news logreport.TrashNews, done func(error)) {
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
-		if err == nil && !resp.TookTrash {
-			err = kerr.UnsupportedVersion
-		}
 		done(err)
 	})
 }
