@@ -8,8 +8,9 @@ import "slices"
 // PartitionRecord begins a new history: that of a recovery, that of a controller which has found a log that is newer than the metadata,
 // and that in a snapshot of Apache Kafka or of an older release.
 type history struct {
-	cleanEpochs int32     // how many of the latest leader epochs have begun without the risk of losing a committed record
-	removals    []Removal // the latest removed replicas, the oldest first, each with the leader epoch after its removal
+	cleanEpochs  int32     // how many of the latest leader epochs have begun without the risk of losing a committed record
+	uncleanEpoch int32     // see UncleanEpoch
+	removals     []Removal // the latest removed replicas, the oldest first, each with the leader epoch after its removal
 }
 
 // maxRemovals is how many removed replicas a partition remembers.
@@ -18,6 +19,10 @@ const maxRemovals = 8
 // CleanSince returns the leader epoch since which all elections are known to be clean. The present leader has every record that was
 // committed in the log of the leader of that epoch, or of a later one.
 func (p *Partition) CleanSince() int32 { return p.LeaderEpoch - p.history.cleanEpochs }
+
+// UncleanEpoch returns the last leader epoch that is known to have begun with an unclean election; 0 if none is. Unlike CleanSince it
+// passes over the elections about which nothing is known, and those of a last leader that returns after a crash with its log.
+func (p *Partition) UncleanEpoch() int32 { return p.history.uncleanEpoch }
 
 // RemovalEpoch returns the leader epoch that began with the latest removal of a broker's replica; 0 if none is known.
 func (p *Partition) RemovalEpoch(broker int32) int32 {
@@ -38,6 +43,9 @@ func (p *Partition) historyAfter(r *PartitionChangeRecord, next *Partition) hist
 		h.cleanEpochs++
 	default:
 		h.cleanEpochs = 0
+		if next.RecoveryState == LeaderRecovering && !slices.Contains(slices.Concat(p.ISR, p.ELR, p.LastKnownELR), next.Leader) {
+			h.uncleanEpoch = next.LeaderEpoch
+		}
 	}
 	for _, id := range p.Replicas {
 		if r.Replicas != nil && !next.IsReplica(id) {
@@ -67,6 +75,7 @@ func (p *Partition) isCleanElection(r *PartitionChangeRecord, next *Partition) b
 func (p *Partition) RecordWithHistory(topic UUID, id int32) *PartitionRecord {
 	r := p.Record(topic, id)
 	r.CleanEpochs = p.history.cleanEpochs
+	r.UncleanEpoch = p.history.uncleanEpoch
 	r.Removals = p.history.removals
 	return r
 }

@@ -338,6 +338,7 @@ type PartitionRecord struct {
 	Departures             []Departure
 	CleanEpochs            int32
 	Removals               []Removal
+	UncleanEpoch           int32
 	ComebackEpoch          int32
 	ComebackPending        bool
 	TxnEnds                []TxnEnd
@@ -395,6 +396,9 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	}
 	if len(r.Removals) > 0 {
 		tags = append(tags, codec.Tag(26502, func(e *codec.Encoder) { codec.Array(e, r.Removals, writeRemoval) }))
+	}
+	if r.UncleanEpoch != 0 {
+		tags = append(tags, codec.Tag(26503, func(e *codec.Encoder) { e.Int32(r.UncleanEpoch) }))
 	}
 	if r.ComebackEpoch != 0 {
 		tags = append(tags, codec.Tag(26520, func(e *codec.Encoder) { e.Int32(r.ComebackEpoch) }))
@@ -454,6 +458,8 @@ func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 			r.CleanEpochs = d.Int32()
 		case tag == 26502:
 			r.Removals = codec.ReadArray(d, readRemoval)
+		case tag == 26503:
+			r.UncleanEpoch = d.Int32()
 		case tag == 26520:
 			r.ComebackEpoch = d.Int32()
 		case tag == 26521:

@@ -107,7 +107,7 @@ func partitionOf(r *PartitionRecord) *Partition {
 		Adding: r.AddingReplicas, Removing: r.RemovingReplicas, Dirs: r.Directories, Departures: r.Departures,
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
 		RecoveryState: LeaderRecoveryState(r.LeaderRecoveryState),
-		history:       history{r.CleanEpochs, r.Removals},
+		history:       history{r.CleanEpochs, r.UncleanEpoch, r.Removals},
 		Comeback:      comebackOf(r),
 	}
 }

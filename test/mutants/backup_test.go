@@ -46,7 +46,7 @@ var backups = []mutation{{
 }, {
 	name: "the registry writes beside one in another group",
 	file: "registry/store/other_groups.go",
-	old:  "basis.otherWrites == s.searchedAt",
+	old:  "!basis.hasOtherWriter",
 	new:  "true",
 	pkg:  "internal/registry/store",
 	test: "TestARegistryInAnotherGroupStopsWritesOnceItHasWritten",

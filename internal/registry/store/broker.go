@@ -23,6 +23,8 @@ type Leadership struct {
 	TopicID metadata.UUID
 	Leader  int32
 	Epoch   int32
+
+	uncleanEpoch int32 // see [metadata.Partition.UncleanEpoch]
 }
 
 // Position is how far a log has been read.

@@ -20,10 +20,16 @@ import (
 // and a reader that finds only lower ids knows that the topic has lost some.
 //
 // The registry must outlast an outage of the controllers. Then only the first write waits for them, and the ids are saved afterwards.
+// Controllers of Apache Kafka and of older releases save none at all. So after an unclean election the registry also skips ids.
 
 const (
 	saveTimeout    = 2 * time.Second
 	contextsAtOnce = 64
+	// An unclean election skips idsPerElection, and idsPerEpoch for each leader epoch that may have lost records. That is far more than a
+	// restore skips, so neither lands on the ids that followed the other. The limit leaves ids for many such elections.
+	idsPerElection = 1_000_000
+	idsPerEpoch    = 10_000
+	maxLostEpochs  = 1_000
 )
 
 // savedIDs is what a broker has told the controllers. Its metadata may not show that yet, or never if they are of Apache Kafka.
@@ -57,7 +63,9 @@ func (s *Store) saveIDs(state *subjects.State) {
 	sent := s.saved.Load().byContext
 	news := map[string]int32{}
 	for context, id := range state.HighestIDs() {
-		if id > max(sent[context], image.SchemaID(context)) && len(news) < contextsAtOnce {
+		// A reader would report a loss for a skipped id that the topic does not have yet.
+		guid, _ := state.Retired(context, id)
+		if !guid.IsLost() && id > max(sent[context], image.SchemaID(context)) && len(news) < contextsAtOnce {
 			news[context] = id
 		}
 	}
@@ -97,19 +105,27 @@ func (r *reader) reserveSaved(ids []metadata.SchemaID) {
 		return
 	}
 	r.compared = &ids[0]
-	// The skipped ids come first, because saveIDs also saves them as given ones.
-	var given []metadata.SchemaID
 	for _, id := range ids {
-		if context, isSkipped := id.Skipped(); isSkipped {
-			r.machine.ReserveUpTo(context, id.Highest)
-		} else {
-			given = append(given, id)
-		}
-	}
-	for _, id := range given {
-		if r.machine.ReserveUpTo(id.Context, id.Highest) && r.leadership.exists() {
-			r.report(fmt.Sprintf("the topic lacks id %d, which was given in context %s", id.Highest, subjects.ContextName(id.Context)))
+		context, isSkipped := id.Skipped()
+		if r.machine.ReserveUpTo(context, id.Highest) && !isSkipped && r.leadership.exists() {
+			r.report(fmt.Sprintf("the topic lacks id %d, which was given in context %s", id.Highest, subjects.ContextName(context)))
 		}
 	}
 	r.state = r.machine.State()
+}
+
+// skipAfterElection skips the ids that an unclean election may have lost, unless the log has a later record: the first write records
+// the skipped ids. The margin grows with the leader epoch, so a second loss does not lead to the same ids as the first.
+func (r *reader) skipAfterElection() {
+	unclean := r.leadership.uncleanEpoch
+	if unclean <= max(r.position.LastEpoch, r.skippedFor) {
+		return
+	}
+	r.skippedFor = unclean
+	margin := idsPerElection + idsPerEpoch*int64(min(unclean-r.position.LastEpoch, maxLostEpochs))
+	for context, id := range subjects.WithMargin(r.state.HighestIDs(), margin) {
+		r.machine.ReserveUpTo(context, id)
+	}
+	r.state = r.machine.State()
+	r.hasLostIDs = true
 }

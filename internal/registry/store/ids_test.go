@@ -84,6 +84,9 @@ func TestARegistryInAnotherGroupStopsWritesOnceItHasWritten(t *testing.T) {
 		}
 		c.locked(func() { c.groups[0].GroupState = "Empty" })
 		b.mustRegister("b", 2)
+		// The migration has ended, also for a broker that starts later.
+		c.locked(func() { c.groups[0].GroupState = "Stable" })
+		c.broker(2).mustRegister("c", 3)
 	})
 }
 
@@ -91,12 +94,53 @@ func TestIDsThatARestoreHasSkippedAreNoLoss(t *testing.T) {
 	inCluster(t, func(t *testing.T, c *cluster) {
 		id := metadata.SchemaID{Highest: 500}
 		c.locked(func() {
-			c.publish(&metadata.ProducerIdsRecord{HighestSchemas: []metadata.SchemaID{id, id.AsSkipped()}})
+			c.publish(&metadata.ProducerIdsRecord{HighestSchemas: []metadata.SchemaID{id.AsSkipped()}})
+			c.addTopic(testTopic)
 		})
 		b := c.broker(1)
 		if got := b.current().HighestIDs(); len(got) != 1 || got[subjects.DefaultContext] != 500 {
 			t.Errorf("the highest ids are %v, want only 500", got)
 		}
 		kit.ExpectProblems(t, b.board.ReportTo)
+	})
+}
+
+func (c *cluster) electRecovering(leader int32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.epoch++
+	c.publish(&metadata.PartitionChangeRecord{TopicID: c.image.Topic(testTopic).ID, Leader: leader, LeaderRecoveryState: int8(metadata.LeaderRecovering)})
+}
+
+func TestIDsThatNoControllerKnowsAreSkipped(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.serve(testTopic)
+		c.noController = true
+		first := c.broker(2)
+		first.mustRegister("a", 1)
+		first.mustRegister("b", 2)
+		c.electRecovering(1)
+		if got := first.current().HighestID(subjects.DefaultContext); got != 2 {
+			t.Errorf("after a mere crash of the leader new ids follow %d, want 2", got)
+		}
+		first.Close()
+		given := int32(2)
+		for range 2 {
+			c.elect(1)
+			c.electRecovering(2)
+			next := c.broker(1)
+			skipped := next.current().HighestID(subjects.DefaultContext)
+			if skipped < given {
+				t.Fatalf("new ids follow %d, although %d was given", skipped, given)
+			}
+			time.Sleep(idleInterval)
+			next.Close()
+			restarted := c.broker(1)
+			if got := restarted.current().HighestID(subjects.DefaultContext); got != skipped {
+				t.Errorf("after a restart new ids follow %d, want %d", got, skipped)
+			}
+			restarted.Close()
+			given = skipped + 1
+		}
 	})
 }

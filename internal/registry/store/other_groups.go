@@ -16,7 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// isOfOtherWriter reports whether a record has something that this registry never writes. Confluent's registry writes a NOOP before its
+// aloneHeader is on the first record that this registry writes after checkOtherGroups has found no other one.
+const aloneHeader = "gregor.alone"
+
+func saysAlone(r record.Record) bool { return len(r.Headers) == 1 && r.Headers[0].Key == aloneHeader }
+
+// isOfOtherWriter reports whether a record looks like one of another program. Confluent's registry writes a NOOP before its
 // first decision, and Karapace gives each record a header.
 func isOfOtherWriter(b record.Batch, r record.Record) bool {
 	return b.HasProducerID() || len(r.Headers) > 0 || bytes.Contains(r.Key, []byte(`"keytype":"NOOP"`))
@@ -24,9 +29,9 @@ func isOfOtherWriter(b record.Batch, r record.Record) bool {
 
 // checkOtherGroups is checkAlone for a registry whose group is not the configured one. A group does not say which topic it is for, so
 // any registry counts once somebody else has written to this topic. One that starts later writes before it decides, so the search is
-// only repeated after such a record. The caller has the turn.
+// only repeated after such a record. So once a migration has ended, no other group can stop the writes.
 func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
-	if basis.otherWrites == s.searchedAt {
+	if !basis.hasOtherWriter {
 		return nil
 	}
 	for _, broker := range coordinators(s.o.Image()) {
@@ -42,7 +47,6 @@ func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
 				"If it does not use topic %s, name its group in schema.registry.unrelated.groups", registry.ErrOtherRegistry, resp.Groups[i].Group, s.o.Topic)
 		}
 	}
-	s.searchedAt = basis.otherWrites
 	return nil
 }
 

@@ -39,8 +39,9 @@ type reader struct {
 	skipped  int   // records that the machine could not use
 	cause    error // of the first of them
 
-	otherWrites int64              // counts the records of other writers that were ever read
-	compared    *metadata.SchemaID // the first of the saved ids that the machine has
+	hasOtherWriter bool               // another program has written since this registry last found itself alone
+	skippedFor     int32              // the leader epoch of the last unclean election for which the machine has skipped ids
+	compared       *metadata.SchemaID // the first of the saved ids that the machine has
 
 	// The last state that has reached the end of the log.
 	state      *subjects.State
@@ -124,6 +125,8 @@ func (r *reader) restartAt(offset int64) {
 	r.loading = true
 	r.skipped = 0
 	r.compared = nil
+	r.skippedFor = 0
+	r.hasOtherWriter = false
 }
 
 func (r *reader) readTo(ctx context.Context, leader Broker, l Leadership, end int64) error {
@@ -183,9 +186,7 @@ func (r *reader) applyRecords(b record.Batch) {
 		if rec.Offset < r.position.Offset {
 			continue
 		}
-		if isOfOtherWriter(b, rec) {
-			r.otherWrites++
-		}
+		r.hasOtherWriter = (r.hasOtherWriter || isOfOtherWriter(b, rec)) && !saysAlone(rec)
 		if err := r.machine.Apply(subjects.Record{Key: rec.Key, Value: rec.Value, Offset: rec.Offset, TimestampMs: rec.Timestamp}); err != nil {
 			r.skip(rec.Offset, err)
 		}

@@ -78,7 +78,8 @@ func (s *Store) round(r *reader) error {
 		savedIDs = nil
 	}
 	r.reserveSaved(savedIDs)
-	v.otherWrites = r.otherWrites
+	r.skipAfterElection()
+	v.hasOtherWriter = r.hasOtherWriter
 	v.state = r.state
 	v.end = r.position.Offset
 	s.silence.Store(nil)

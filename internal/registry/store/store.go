@@ -63,20 +63,19 @@ type Store struct {
 	silence   atomic.Pointer[silence] // nil after a round has succeeded, until the next begins
 	lastRound time.Time               // when it began; only the goroutine of the rounds uses it
 
-	writing    chan struct{} // has a value while a write of this broker has the turn, or waits for it
-	searchedAt int64         // view.otherWrites when no other registry was found; only that write uses it
-	saved      atomic.Pointer[savedIDs]
+	writing chan struct{} // has a value while a write of this broker has the turn, or waits for it
+	saved   atomic.Pointer[savedIDs]
 }
 
 // view is the result of a round: a state with all that was committed when the round began. It is immutable.
 type view struct {
-	state       *subjects.State // nil before the first round
-	leadership  Leadership
-	end         int64 // the state has the records below this offset
-	otherWrites int64 // see reader
-	round       uint64
-	began       time.Time
-	replaced    chan struct{} // closed when there is a newer view
+	state          *subjects.State // nil before the first round
+	leadership     Leadership
+	end            int64 // the state has the records below this offset
+	hasOtherWriter bool  // see reader
+	round          uint64
+	began          time.Time
+	replaced       chan struct{} // closed when there is a newer view
 }
 
 // silence is a time in which rounds have begun, and none has succeeded.

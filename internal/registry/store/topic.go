@@ -47,7 +47,8 @@ func (s *Store) leadership() Leadership {
 	if topic == nil || len(topic.Partitions) == 0 {
 		return Leadership{}
 	}
-	return Leadership{Topic: topic.Name, TopicID: topic.ID, Leader: topic.Partitions[0].Leader, Epoch: topic.Partitions[0].LeaderEpoch}
+	p := topic.Partitions[0]
+	return Leadership{Topic: topic.Name, TopicID: topic.ID, Leader: p.Leader, Epoch: p.LeaderEpoch, uncleanEpoch: p.UncleanEpoch()}
 }
 
 // confirmNoTopic asks the controller. Another broker may have created the topic and acknowledged a schema, while the metadata is

@@ -186,7 +186,11 @@ func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 }
 
 func (w *write) append(ctx context.Context) error {
-	batch, err := batchOf(w.decision.Records, time.Now())
+	var headers []record.Header
+	if w.basis.hasOtherWriter {
+		headers = []record.Header{{Key: aloneHeader, Value: []byte("true")}}
+	}
+	batch, err := batchOf(w.decision.Records, time.Now(), headers...)
 	if err != nil {
 		return err
 	}
@@ -222,8 +226,8 @@ func (s *Store) sequence(ctx context.Context, l Leadership, step sequencer.Step,
 	return resp.MayBeStored, request.Answer(resp.ErrorCode, &resp.ErrorMessage)
 }
 
-// batchOf puts a decision into one batch, so that it is stored whole or not at all.
-func batchOf(records []subjects.Record, now time.Time) (record.Batch, error) {
+// batchOf puts a decision into one batch, so that it is stored whole or not at all. The first record gets the headers.
+func batchOf(records []subjects.Record, now time.Time, headers ...record.Header) (record.Batch, error) {
 	size := 0
 	for _, r := range records {
 		size += len(r.Key) + len(r.Value) + recordOverhead
@@ -237,7 +241,8 @@ func batchOf(records []subjects.Record, now time.Time) (record.Batch, error) {
 	}
 	builder := record.NewBuilder(o)
 	for _, r := range records {
-		builder.Append(now.UnixMilli(), r.Key, r.Value)
+		builder.Append(now.UnixMilli(), r.Key, r.Value, headers...)
+		headers = nil
 	}
 	return builder.Build(), nil
 }

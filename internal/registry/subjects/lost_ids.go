@@ -34,6 +34,17 @@ func (s *State) retiredContextFrom(first string) (context string, found bool) {
 	return "", false
 }
 
+// WithMargin returns the ids that a registry may have reached, by context, if it has given up to margin ids after the highest known
+// ones. The id of GlobalContext stands for the contexts that nobody knows.
+func WithMargin(highest map[string]int32, margin int64) map[string]int32 {
+	reached := map[string]int32{DefaultContext: 0, GlobalContext: 0}
+	maps.Copy(reached, highest)
+	for context, id := range reached {
+		reached[context] = int32(min(int64(max(id, highest[GlobalContext]))+margin, math.MaxInt32))
+	}
+	return reached
+}
+
 // SkipIDs returns the records after which new ids are above some that may be in use, by context.
 func (s *State) SkipIDs(used map[string]int32) []Record {
 	b := s.NewBatch()
