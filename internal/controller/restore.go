@@ -62,15 +62,17 @@ func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []
 //
 // A plain removal is refused, because a tool that replaces all settings of a topic makes one by accident. A partition that has not continued
 // after its remote records would then open at offset 0, its new segments would win against the old ones, and its deletion would delete both.
+// An end by hand is refused too, because the groups would then go on without their offsets.
 func applyRestoreChange(old, next map[string]string) *apiError {
 	text, has := next[metadata.RestoreKey]
 	was, had := old[metadata.RestoreKey]
+	restore, _ := metadata.ParseRestore(was)
 	switch {
-	case had && (!has || !config.IsTiered(next)):
+	case had && (!has || !config.IsTiered(next)), text == metadata.RestoreDone && restore.RefusesDone:
 		return refuse(kerr.InvalidConfig, "The topic is being restored, so it must keep %s and %s=true. "+
 			"End the restore with gregor tiered restore --execute, or take it back by deleting the topic, which leaves its remote segments.",
 			metadata.RestoreKey, config.TieredKey)
-	case text == metadata.RestoreDone:
+	case text == metadata.RestoreFinished || text == metadata.RestoreDone:
 		delete(next, metadata.RestoreKey) // also if the request is repeated
 	case has && (!had || text != was):
 		return refuse(kerr.InvalidConfig, "%s can only be set when a topic is created. Use gregor tiered restore.", metadata.RestoreKey)

@@ -11,19 +11,25 @@ import (
 // records. Kafka's files have both too, but without a checksum, and the start up to a minute late. The file is text:
 //
 //	the crc32c of the other lines, in hex
-//	version (0), log start, base of the first segment, and whether the topic is known to have had tiered storage
+//	version (0), log start, base of the first segment, and whether the topic is known to have had tiered storage;
+//	  then the result of [Log.OverruledStart] unless it is 0, which older releases skip
 //	the leader epochs, as in leader-epoch-checkpoint; those of records that are not copied yet may be out of date
 type remoteNote struct {
 	start     int64
 	base      int64
 	confirmed bool
+	overruled int64
 	epochs    []epochEntry
 }
 
 const remoteNoteHead = "0 %d %d %t"
 
 func (n remoteNote) encode() []byte {
-	body := fmt.Appendf(nil, remoteNoteHead+"\n", n.start, n.base, n.confirmed)
+	body := fmt.Appendf(nil, remoteNoteHead, n.start, n.base, n.confirmed)
+	if n.overruled != 0 {
+		body = fmt.Appendf(body, " %d", n.overruled)
+	}
+	body = append(body, '\n')
 	body = append(body, encodeEpochCheckpoint(n.epochs)...)
 	return append([]byte(checksumText(body)+"\n"), body...)
 }
@@ -38,10 +44,11 @@ func decodeRemoteNote(path string, b []byte) (remoteNote, error) {
 	}
 	head, epochs, _ := bytes.Cut(body, []byte("\n"))
 	var n remoteNote
-	_, err := fmt.Sscanf(string(head), remoteNoteHead, &n.start, &n.base, &n.confirmed)
-	if err != nil || n.start < 0 || n.base < 0 {
+	fields, _ := fmt.Sscanf(string(head), remoteNoteHead+" %d", &n.start, &n.base, &n.confirmed, &n.overruled)
+	if fields < 3 || n.start < 0 || n.base < 0 {
 		return remoteNote{}, corrupt(path, "line %q is not version 0 with two offsets", head)
 	}
+	var err error
 	n.epochs, err = decodeEpochCheckpoint(path, epochs)
 	if err != nil {
 		return remoteNote{}, err

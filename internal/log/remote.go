@@ -47,6 +47,8 @@ type SegmentCopy struct {
 	Epochs  []EpochStart // of the records in the segment; the first one starts at Base, or at the log start if that is higher
 	// Committed has the producers whose transactions are open at End, and are known to have been committed later.
 	Committed []int64
+	// LaterEpochs are the leader epochs that the log has begun at End or later, ascending.
+	LaterEpochs []int32
 	// Records yields the Size bytes of the segment. It checks each batch, and fails rather than yield a damaged one, or one that
 	// a truncation has replaced. The caller closes it.
 	Records io.ReadCloser

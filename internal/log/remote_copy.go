@@ -138,8 +138,14 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	if err := l.Flush(sealed.End); err != nil {
 		return nil, err
 	}
+	c := &SegmentCopy{SealedSegment: sealed}
+	for _, e := range epochs {
+		if e.start >= sealed.End {
+			c.LaterEpochs = append(c.LaterEpochs, e.epoch)
+		}
+	}
 	epochs = before(epochs, sealed.End)
-	c := &SegmentCopy{SealedSegment: sealed, Epochs: epochStarts(epochsFrom(epochs, base))}
+	c.Epochs = epochStarts(epochsFrom(epochs, base))
 	c.Indexes.Epochs = encodeEpochCheckpoint(epochs)
 	c.Indexes.Producers, err = l.snapshotAfter(list[:i+1], sealed.End, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) { // waiting would not bring them back

@@ -8,7 +8,8 @@ import "fmt"
 // note. Such a start is in doubt, and so is that of a log which replaces a lost one. Meanwhile the note is written as unconfirmed, so
 // the doubt outlasts a restart. Whoever raises the start on purpose ends the doubt.
 //
-// A start may be too low, because the note has overruled Kafka's files (remote_rollback.go). The log remembers what those said.
+// A start may be too low, because the note has overruled Kafka's files (remote_rollback.go). The note then keeps what those said,
+// because this process writes over them.
 
 // StartInDoubt reports whether the remote tier may have records below the start that nobody has deleted. Such a start must neither
 // delete remote segments, nor be passed on.
@@ -32,10 +33,10 @@ func (l *Log) doubtLoadedStart() {
 }
 
 // rememberKafkaStart is called before the note is applied.
-func (l *Log) rememberKafkaStart() {
-	var start int64
+func (l *Log) rememberKafkaStart(note remoteNote) {
+	start := note.overruled
 	if l.o.startCheckpointed {
-		start = l.o.LogStartOffset
+		start = max(start, l.o.LogStartOffset)
 	}
 	if epochs := l.epochs.entries(); len(epochs) > 0 {
 		start = max(start, epochs[0].start)
@@ -99,8 +100,9 @@ func (l *Log) lowerStart(start int64, earlier []EpochStart) error {
 
 // confirmStart ends all doubts about the present start. mu is held.
 func (l *Log) confirmStart() error {
-	l.remote.overruled.Store(0)
-	if !l.remote.doubted.Swap(false) {
+	wasOverruled := l.remote.overruled.Swap(0) > l.StartOffset()
+	wasDoubted := l.remote.doubted.Swap(false)
+	if !wasOverruled && !wasDoubted {
 		return nil
 	}
 	return l.writeFailed(l.trySaveRemoteNote())

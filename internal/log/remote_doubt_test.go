@@ -60,3 +60,20 @@ func TestLogInThePlaceOfALostOneStaysInDoubt(t *testing.T) {
 	n.must(n.l.SettleStart(0, 0, nil))
 	n.wantDoubtAfterPowerFailure(false)
 }
+
+func TestOverruledStartOutlastsRestarts(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(8)
+	n.stop()
+	n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), true))
+	for restart, want := range []int64{8, 8, 0} {
+		n.start()
+		n.l.SetConfig(tieredConfig())
+		if got := n.l.OverruledStart(); got != want {
+			t.Fatalf("after restart %d the overruled start is %d, want %d", restart, got, want)
+		}
+		if restart == 1 {
+			n.must(n.l.SettleStart(0, 0, nil))
+		}
+		n.stop()
+	}
+}

@@ -51,7 +51,7 @@ func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 	l.remote.noted = b
 	l.remote.possible.Store(true)
 	l.remote.confirmed.Store(note.confirmed)
-	l.rememberKafkaStart()
+	l.rememberKafkaStart(note)
 	l.applyRemoteNote(note, list[0].base)
 	return nil
 }
@@ -152,8 +152,8 @@ func (l *Log) trySaveRemoteNote() error {
 }
 
 // refreshRemoteNote writes a note again whose start is below the log's, because the disk was full or Apache Kafka has run. The next
-// start would take that for the work of a version without tiered storage, and undo the deletion. mu or structure is held, or the log is
-// being opened.
+// start would take that for the work of a version without tiered storage, and undo the deletion. It also saves an overruled start.
+// mu or structure is held, or the log is being opened.
 func (l *Log) refreshRemoteNote() error {
 	l.remote.noting.Lock()
 	noted := l.remote.noted
@@ -161,7 +161,7 @@ func (l *Log) refreshRemoteNote() error {
 	if noted == nil {
 		return nil
 	}
-	if note, err := decodeRemoteNote(remoteNoteFile, noted); err == nil && note.start < l.start.Load() {
+	if note, err := decodeRemoteNote(remoteNoteFile, noted); err == nil && (note.start < l.start.Load() || note.overruled < l.OverruledStart()) {
 		return l.trySaveRemoteNote()
 	}
 	return nil
@@ -180,6 +180,7 @@ func (l *Log) lowerRemoteNote() error {
 // writeRemoteNote writes the note unless the file has that content. noting is held.
 func (l *Log) writeRemoteNote(start, base int64) error {
 	note := remoteNote{start: start, base: base, confirmed: l.remote.confirmed.Load() && !l.StartInDoubt(), epochs: l.epochs.entries()}
+	note.overruled = l.OverruledStart()
 	b := note.encode()
 	if bytes.Equal(b, l.remote.noted) {
 		return nil

@@ -13,8 +13,11 @@ import (
 // RestoreKey is the setting that a topic has from its creation by a restore from the remote tier until that has ended.
 const RestoreKey = "remote.log.restore"
 
-// RestoreDone is the value to which the restore sets RestoreKey when it has ended. The controller then removes the setting.
-const RestoreDone = "done"
+// The values to which a restore sets RestoreKey when it has ended. The controller then removes the setting.
+const (
+	RestoreFinished = "finished-by-gregor-tiered-restore"
+	RestoreDone     = "done" // the only one that release 988d7466 knows
+)
 
 // Limits of a Restore. They leave the cluster half of all epochs and producer ids.
 const (
@@ -29,6 +32,8 @@ type Restore struct {
 	ProducerID  int64 // the old records have only lower ones, so new producers must get none of those
 	// Starts has the log start of those partitions whose remote segments do not tell it.
 	Starts map[int32]int64
+	// RefusesDone says that only RestoreFinished ends the restore. It is a plus sign before the leader epoch, which older releases accept.
+	RefusesDone bool
 }
 
 // String returns TOPIC_ID:LEADER_EPOCH:PRODUCER_ID:PARTITION=START,PARTITION=START.
@@ -37,7 +42,11 @@ func (r Restore) String() string {
 	for _, partition := range slices.Sorted(maps.Keys(r.Starts)) {
 		starts = append(starts, fmt.Sprintf("%d=%d", partition, r.Starts[partition]))
 	}
-	return fmt.Sprintf("%s:%d:%d:%s", r.TopicID, r.LeaderEpoch, r.ProducerID, strings.Join(starts, ","))
+	sign := ""
+	if r.RefusesDone {
+		sign = "+"
+	}
+	return fmt.Sprintf("%s:%s%d:%d:%s", r.TopicID, sign, r.LeaderEpoch, r.ProducerID, strings.Join(starts, ","))
 }
 
 // ParseRestore reads what [Restore.String] returns.
@@ -59,6 +68,7 @@ func ParseRestore(text string) (Restore, error) {
 		return Restore{}, fmt.Errorf("its third part must be a producer id from 0 to %d", int64(MaxRestoreProducerID))
 	}
 	r := Restore{TopicID: id, LeaderEpoch: int32(epoch), ProducerID: producerID, Starts: map[int32]int64{}}
+	r.RefusesDone = strings.HasPrefix(fields[1], "+")
 	if fields[3] == "" {
 		return r, nil
 	}

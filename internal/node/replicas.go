@@ -59,8 +59,11 @@ func (n *Node) newReplicas() {
 		Fetching:    settings.Fetching(n.live),
 		Tier:        n.tiering.forReplicas(),
 		OnTiered:    n.tiering.wake,
-		Verify:      n.broker.transactions.Verify,
-		Verified:    func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
+
+		OnTieredDeletion: n.tiering.saveSoon,
+
+		Verify:   n.broker.transactions.Verify,
+		Verified: func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
 	})
 }
 

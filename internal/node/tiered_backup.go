@@ -40,6 +40,13 @@ func (p *tieredParts) startBackup(ctx context.Context) {
 	p.background.Go(func() { p.resumer.Run(ctx) })
 }
 
+// saveSoon asks for a backup, so that neither a recovery nor a restore brings deleted records back.
+func (t *tiering) saveSoon() {
+	if p := t.running(); p != nil {
+		p.backup.Wake()
+	}
+}
+
 // publishForBackup passes on the changes of topics.
 func (p *tieredParts) publishForBackup(delta *metadata.Delta, image *metadata.Image) {
 	wakeResumer := func(topic string) {

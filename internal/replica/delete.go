@@ -35,6 +35,9 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 		done(-1, err)
 		return
 	}
+	if notify := p.manager.o.OnTieredDeletion; notify != nil && p.hasTier() {
+		notify()
+	}
 	ld.awaitStart(before, timeout, done)
 }
 

@@ -129,7 +129,9 @@ type Options struct {
 	// OnTiered is called when the list of [Manager.Tiered] has changed, or the role, the log or the settings of a replica in it. It is
 	// called with locks held, so it must only wake somebody. It may be nil.
 	OnTiered func()
-	Clock    func() time.Time // nil: time.Now
+	// OnTieredDeletion is called when a client has deleted records of a tiered partition. It must not block, and may be nil.
+	OnTieredDeletion func()
+	Clock            func() time.Time // nil: time.Now
 	// Inline says that no goroutine and no timer is started: Publish does all work on the caller's goroutine, and the caller
 	// runs followers and ISR changes with the methods of stepped.go. Simulations use it.
 	Inline bool

@@ -63,7 +63,7 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 	return replica.TopicConfig{
 		Log: c, MinInSyncReplicas: v.Int("min.insync.replicas"),
 		Restoring:         v.String(metadata.RestoreKey) != "",
-		TierTimeout:       v.Millis("remote.log.recovery.timeout.ms"),
+		TierTimeout:       v.Millis(config.RecoveryTimeoutKey),
 		LeaderThrottled:   replica.ParseThrottled(v.List("leader.replication.throttled.replicas"), id),
 		FollowerThrottled: replica.ParseThrottled(v.List("follower.replication.throttled.replicas"), id),
 	}, nil

@@ -144,7 +144,7 @@ var rules = []rule{
 		"it tells from the metadata which brokers are ours, and knows nothing else of them"},
 	{"internal/tiered/restore", []string{"internal/clock", "internal/log", "internal/metadata", "internal/objstore", "internal/record", "internal/registry/subjects", "internal/request", "internal/tiered"},
 		"it reads the saved schemas for their ids, and reaches the cluster only as a client"},
-	{"internal/tiered/backup/source", []string{"internal/config", "internal/coordinator", "internal/metadata", "internal/record", "internal/replica", "internal/tiered"},
+	{"internal/tiered/backup/source", []string{"internal/config", "internal/coordinator", "internal/metadata", "internal/record", "internal/registry/usage", "internal/replica", "internal/tiered"},
 		"it reads the parts of its own broker, so that the backup needs no permission and no connection"},
 	{"internal/registry", nil, "the registry knows no other part of a broker, except where a rule says so"},
 	{"internal/registry/sequencer", []string{"internal/broker/protocol", "internal/log", "internal/metadata", "internal/record", "internal/replica"},

@@ -1,10 +1,10 @@
 package tiered
 
 import (
-	"errors"
-	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -34,7 +34,10 @@ func TestADamagedClusterDoesNotSpoilTheBackup(t *testing.T) {
 		kit.Tool(kit.Context(t), t, "", "recover", "--execute", "--bootstrap-server", damaged.seed())
 		return kit.Whole(kit.Context(t), admin, 1)
 	})
-	schemas.wantID(t, "long", 2)
+	afterLoss := schemas.register(t, "long")
+	if afterLoss < 10_000 {
+		t.Errorf("after the loss a schema gets the id %d, which may have been given without the controller", afterLoss)
+	}
 	old.commit("billing", 0)
 	damaged.tiered(t, 0, "claim --own-topics --give-up-segments --force --execute")
 	damaged.awaitBackup(t)
@@ -51,7 +54,7 @@ func TestADamagedClusterDoesNotSpoilTheBackup(t *testing.T) {
 	events.wantRecordsFrom(0)
 	events.wantCommitted("billing", 30)
 	schemas.wantID(t, "int", 1)
-	schemas.wantID(t, "double", 100_003)
+	schemas.wantID(t, "double", afterLoss+100_001)
 }
 
 // TestRestoreFromBeforeAMistake: records are deleted, and older versions of the objects are put back.
@@ -71,16 +74,8 @@ func TestRestoreFromBeforeAMistake(t *testing.T) {
 		must(t, err)
 		versions[path] = content
 	}
-	var start kadm.Offsets
-	start.AddOffset(old.name, 0, copiedEnd, -1)
-	deleted, err := old.admin.DeleteRecords(kit.Context(t), start)
-	must(t, errors.Join(err, deleted.Error()))
-	kit.Eventually(t, func() error {
-		if left := s.keys(t, old.name); len(left) > 0 {
-			return fmt.Errorf("the store still has %q", left)
-		}
-		return nil
-	})
+	old.deleteBefore(copiedEnd)
+	old.awaitNoObjects()
 	old.offload()
 	old.commit("billing", 70)
 	lost.newTopic(t, "later", onlyFirst).offload()
@@ -92,12 +87,39 @@ func TestRestoreFromBeforeAMistake(t *testing.T) {
 	lost.awaitBackup(t)
 	lost.crash()
 
-	c := startSingle(t, s)
+	schemas := newRegistry(t)
+	c := startSingle(t, s, schemas.setting(), "remote.log.backup.interval.ms=600000")
 	c.tiered(t, 1, "restore --at yesterday", "a time with its zone")
 	c.tiered(t, 1, "restore --at 2001-01-01T00:00:00Z", "no topic from")
 	c.tiered(t, 0, "restore --execute"+at, "Restored 1 topic", "newer than the chosen time: later", "leaves out 4 segments")
+	if !s.hasSaved(t, func(l backup.Log) bool { return l.LeaderEpoch > 100 }) {
+		t.Error("the restore has ended before the store knows which history it has chosen")
+	}
+	schemas.wantID(t, "int", 1) // the lost cluster had no registry
 	events := old.in(c, copiedEnd)
 	events.wantRecordsFrom(0)
 	events.wantCommitted("billing", 30)
 	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
+}
+
+// hasSaved reports whether the latest backup of some broker has a log that fits.
+func (s store) hasSaved(t *testing.T, fits func(backup.Log) bool) bool {
+	paths, err := filepath.Glob(filepath.Join(s.dir, "gregor", "clusters", "*", "broker-*.json.gz"))
+	must(t, err)
+	return slices.ContainsFunc(paths, func(path string) bool {
+		content, _ := os.ReadFile(path)
+		f, err := backup.Decode(content)
+		return err == nil && slices.ContainsFunc(f.Logs, fits)
+	})
+}
+
+func TestADeletionOfRecordsIsSavedAtOnce(t *testing.T) {
+	onlyOurs(t)
+	c := startSingle(t, store{dir: t.TempDir()}, "remote.log.backup.interval.ms=600000")
+	p := c.newTopic(t, "events", onlyFirst)
+	p.offload()
+	for _, start := range []int64{1, 2, 3} { // the creation of the topics may still cause the first backups
+		p.deleteBefore(start)
+		kit.Until(t, "the backup has the new start", func() bool { return c.store.hasSaved(t, func(l backup.Log) bool { return l.Start == start }) })
+	}
 }

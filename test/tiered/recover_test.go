@@ -299,3 +299,47 @@ func TestLostSettingsNeedTheUsersChoice(t *testing.T) {
 	refusal := c.tiered(t, 1, "restore", "had lost settings")
 	c.tiered(t, 0, "restore --output json "+regexp.MustCompile(`--at \d\S+`).FindString(refusal), "77777")
 }
+
+// TestTheStoreWinsAgainstATailThatWasGivenUp lets two replicas lead in turn, each while the other is down. The first copies its
+// records only when it leads again, so they have an earlier epoch than the tail of the second.
+func TestTheStoreWinsAgainstATailThatWasGivenUp(t *testing.T) {
+	onlyOurs(t)
+	c := startWithOwnController(t, store{dir: t.TempDir()})
+	c.newTopic(t, "first", onlyFirst).offload() // creates the catalog
+	p := c.newTopic(t, "orders", firstTwo, "unclean.leader.election.enable=true", "remote.log.copy.disable=true", "local.retention.bytes=-2")
+	p.fill(2)
+	must(t, c.broker(2).Stop())
+	p.fill(someSegments - 2)
+	handOver := func(from, to int32) {
+		must(t, c.broker(from).Stop())
+		c.broker(to).Restart(t)
+		p.awaitPartition("the other replica leads", func(d kadm.PartitionDetail) bool { return d.Leader == to })
+	}
+	handOver(1, 2)
+	p.in(c, 0).fill(2)
+	handOver(2, 1)
+	must(t, p.alter("remote.log.copy.disable=false"))
+	p.awaitOffset("the last copied offset", latestTiered, copiedEnd-1)
+	handOver(1, 2)
+	p = p.in(c, copiedEnd)
+	p.fill(1)
+	p.wantRecordsFrom(0)
+}
+
+func TestAFirstSegmentThatIsPutBackAfterARecoveryIsServed(t *testing.T) {
+	onlyOurs(t)
+	c := startSingle(t, store{dir: t.TempDir()})
+	p := c.newTopic(t, "orders", onlyFirst)
+	p.offload()
+	must(t, c.broker(1).Stop())
+	lost := 1 + usedCatalogPartitions(t, c.broker(1))
+	removeFiles(t, c.broker(1), "orders-0", "__remote_log_metadata-*")
+	manifest := objectOf(t, p, 0, ".rsm-manifest")
+	sound, err := os.ReadFile(manifest)
+	must(t, err)
+	putObject(t, manifest, 0)
+	c.broker(1).Restart(t)
+	c.recoverPartitions(t, lost, "remote store")
+	must(t, os.WriteFile(manifest, sound, 0o644))
+	p.in(c, copiedEnd).wantRecordsFrom(0)
+}

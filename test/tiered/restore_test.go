@@ -28,7 +28,7 @@ const copiedEnd = someSegments / perSegment * perSegment
 // startSingle starts a cluster of one node.
 func startSingle(t *testing.T, s store, settings ...string) *cluster {
 	c := &cluster{store: s}
-	c.add(t, 1, kit.Options{Env: s.env(), Extra: append(settings, s.url(), "remote.log.backup.interval.ms=200")})
+	c.add(t, 1, kit.Options{Env: s.env(), Extra: append([]string{s.url(), "remote.log.backup.interval.ms=200"}, settings...)})
 	return c
 }
 
@@ -115,10 +115,7 @@ const (
 func fillOldCluster(t *testing.T, c *cluster) oldTopics {
 	orders := c.newTopic(t, "orders", onlyFirst, "max.message.bytes=77777")
 	orders.offload()
-	var start kadm.Offsets
-	start.AddOffset(orders.name, 0, ordersStart, -1)
-	deleted, err := orders.admin.DeleteRecords(kit.Context(t), start)
-	must(t, errors.Join(err, deleted.Error()))
+	orders.deleteBefore(ordersStart)
 	orders.commit("behind", 30)
 	orders.commit("ahead", someSegments)
 	kit.Eventually(t, func() error { return setShareStart(t, orders, "queue", 40) })
@@ -337,6 +334,9 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	must(t, err)
 	if !strings.Contains(altered[0].ErrMessage, "is being restored") {
 		t.Errorf("a request that replaces all settings gets %+v, want it refused", altered[0])
+	}
+	if err := old.in(c, 0).alter("remote.log.restore=done"); err == nil {
+		t.Fatal("the restore can be ended by hand, although a group lacks its offsets")
 	}
 	_, err = other.admin.DeleteTopic(kit.Context(t), old.name)
 	must(t, err)

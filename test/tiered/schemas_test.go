@@ -1,6 +1,7 @@
 package tiered
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -24,17 +25,26 @@ func newRegistry(t *testing.T) registry {
 
 func (r registry) setting() string { return "schema.registry.listener=" + string(r) }
 
-// wantID registers a primitive type of Avro, under a subject of its name.
 func (r registry) wantID(t *testing.T, primitive string, want int) {
+	t.Helper()
+	if got := r.register(t, primitive); got != want {
+		t.Errorf("%s gets the id %d, want %d", primitive, got, want)
+	}
+}
+
+// register registers a primitive type of Avro, under a subject of its name.
+func (r registry) register(t *testing.T, primitive string) (id int) {
 	t.Helper()
 	body := strings.NewReader(fmt.Sprintf(`{"schema":"\"%s\""}`, primitive))
 	resp, err := http.Post(fmt.Sprintf("%s/subjects/%s/versions", r, primitive), "application/json", body)
 	must(t, err)
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)
-	if err != nil || !strings.Contains(string(answer), fmt.Sprintf(`"id":%d,`, want)) {
-		t.Errorf("registering %s gives %s, %v, want the id %d", primitive, answer, err, want)
+	var registered struct{ ID int }
+	if err != nil || json.Unmarshal(answer, &registered) != nil || registered.ID == 0 {
+		t.Fatalf("registering %s gives %s, %v", primitive, answer, err)
 	}
+	return registered.ID
 }
 
 // redpandaRecords are what Redpanda writes for some primitive types, with ids from 1. A record that a restore does not copy comes first.

@@ -105,7 +105,7 @@ func (s *session) generations(ctx context.Context) error {
 	}
 	var lines []string
 	for _, before := range list.BeforeLosses {
-		lines = append(lines, "The cluster has lost records, offsets or schemas that a restore with "+words.Command("--at", before)+" brings back.")
+		lines = append(lines, "The cluster has lost records, offsets, settings or schemas that a restore with "+words.Command("--at", before)+" brings back.")
 	}
 	for _, reason := range list.Damaged {
 		lines = append(lines, "damaged  "+reason)

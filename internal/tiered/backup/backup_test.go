@@ -104,8 +104,8 @@ func TestABrokerThatStartsBlindKeepsItsBackup(t *testing.T) {
 		}
 		refusal = nil
 		runFor(10*time.Minute-time.Second, fileAt(noon, 1, 10))
-		if got := store.Count(); got != 16 {
-			t.Errorf("ten intervals have cost %d requests, want one each, and six at the start", got)
+		if got := store.Count(); got != 17 {
+			t.Errorf("ten intervals have cost %d requests, want one each, and seven at the start", got)
 		}
 
 		blind := &File{At: noon.Add(72 * time.Hour), Topics: []Topic{orders}}

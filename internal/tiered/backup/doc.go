@@ -7,6 +7,7 @@
 //
 //	clusters/<id>/broker-<n>.json.gz   its latest file, which it replaces at each interval
 //	clusters/<id>/schemas-<n>-...      the copies of the schemas that its files name
+//	clusters/<id>/kept-schemas-<n>-... the same again, where a rollback does not delete them
 //	generations/<id>/broker-<n>/...    a generation for each change of its file, and its losses; never written over
 //
 // The files of the package:

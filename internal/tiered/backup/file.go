@@ -62,6 +62,8 @@ type File struct {
 	Schemas      *SchemasCopy `json:"schemas,omitempty"`       // the last copy that this broker has made of it
 	// SchemaIDs are the highest that were given or skipped, by context. A restore needs them also if it cannot read the copy.
 	SchemaIDs map[string]int32 `json:"schema_ids,omitempty"`
+	// NoRegistry says that no broker served a registry, and that the cluster had neither its topic nor any schema id.
+	NoRegistry bool `json:"no_registry,omitempty"`
 }
 
 // Topic is a topic, with or without tiered storage.

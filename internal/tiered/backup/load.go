@@ -34,6 +34,7 @@ type Cluster struct {
 	Unreadable []error
 
 	series map[int32]series // by broker
+	logs   map[logKey]Log   // see LogOf
 }
 
 // Load reads the backups of all clusters that have owned a prefix.
@@ -66,15 +67,18 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 	if err != nil {
 		return nil, err
 	}
-	for id, all := range listed {
+	for _, id := range slices.SortedFunc(maps.Keys(listed), func(a, b metadata.UUID) int { return slices.Compare(a[:], b[:]) }) {
 		c := clusterOf(id)
-		c.series = all
-		for _, broker := range slices.Sorted(maps.Keys(all)) {
+		c.series = listed[id]
+		for _, broker := range slices.Sorted(maps.Keys(c.series)) {
 			err := c.addSeries(ctx, store, prefix, broker)
 			if err != nil {
 				return nil, err
 			}
 		}
+	}
+	for _, c := range clusters {
+		c.logs = bestLogs(c.Files)
 	}
 	return clusters, nil
 }
@@ -178,7 +182,7 @@ func readOnce[T any](ctx context.Context, store objstore.Store, key string, deco
 	return decode(content)
 }
 
-// Read is Load and Merge for a tool. It repeats a request that fails.
+// Read is Load and Merge. It repeats a request that fails.
 func Read(ctx context.Context, store objstore.Store, prefix string) (b *Backup, clusters []*Cluster, err error) {
 	err = inventory.Retry(ctx, func() error {
 		clusters, err = Load(ctx, store, prefix)
@@ -188,4 +192,13 @@ func Read(ctx context.Context, store objstore.Store, prefix string) (b *Backup, 
 		return nil, nil, err
 	}
 	return Merge(clusters), clusters, nil
+}
+
+// ReadCluster is Read for one cluster. The result is empty if that has saved nothing.
+func ReadCluster(ctx context.Context, store objstore.Store, prefix string, metadataTopic metadata.UUID) (Cluster, error) {
+	_, clusters, err := Read(ctx, store, prefix)
+	if i := slices.IndexFunc(clusters, func(c *Cluster) bool { return c.MetadataTopic == metadataTopic }); i >= 0 {
+		return *clusters[i], nil
+	}
+	return Cluster{}, err
 }

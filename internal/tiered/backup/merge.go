@@ -173,26 +173,14 @@ func bestLogs(files []*File) map[logKey]Log {
 	}
 	winners := map[logKey]Log{}
 	for key, logs := range rivals {
-		winners[key] = bestLog(logs)
+		winners[key] = best(logs, func(l Log) (time.Time, int64) { return l.At, int64(l.LeaderEpoch) })
 	}
 	return winners
 }
 
 // LogOf returns what the last leader of a partition has saved, or a zero Log.
 func (c *Cluster) LogOf(topic metadata.UUID, partition int32) Log {
-	rivals := []Log{{}}
-	for _, f := range c.Files {
-		for _, l := range f.Logs {
-			if l.Topic == ID(topic) && l.Partition == partition {
-				rivals = append(rivals, l)
-			}
-		}
-	}
-	return bestLog(rivals)
-}
-
-func bestLog(rivals []Log) Log {
-	return best(rivals, func(l Log) (time.Time, int64) { return l.At, int64(l.LeaderEpoch) })
+	return c.logs[logKey{ID(topic), partition}]
 }
 
 func addLogs(topics map[ID]*Saved, files []*File) {

@@ -35,9 +35,11 @@ type SchemasCopy struct {
 	At      time.Time `json:"at"` // when the copy was last seen to be complete
 }
 
-// schemasFolder is what the keys of a broker's copies begin with, between the prefix and a '-'.
-func schemasFolder(cluster metadata.UUID, broker int32) string {
-	return owner.Cluster{MetadataTopic: cluster}.Key("", fmt.Sprint("schemas-", broker))
+// schemasFolders returns what the keys of a broker's copies begin with, between the prefix and a '-'. Each copy is in both folders.
+// Release 988d7466 reads only the first, but after a rollback it also deletes all earlier copies there.
+func schemasFolders(cluster metadata.UUID, broker int32) []string {
+	c := owner.Cluster{MetadataTopic: cluster}
+	return []string{c.Key("", fmt.Sprint("schemas-", broker)), c.Key("", fmt.Sprint("kept-schemas-", broker))}
 }
 
 // segmentIn returns the copy as a segment, so that it has the checksums, the compression and the encryption of all other records. The
@@ -89,11 +91,18 @@ func (s *SavedSchemas) Batches(ctx context.Context, bucket *layout.Bucket) (batc
 	if s.Copy == nil {
 		return nil, nil
 	}
-	err = inventory.Retry(ctx, func() error {
-		batches, err = download(ctx, bucket, s.Copy.segmentIn(schemasFolder(s.Cluster, s.broker)))
-		return err
-	})
-	return batches, err
+	var first error
+	for _, folder := range schemasFolders(s.Cluster, s.broker) {
+		err = inventory.Retry(ctx, func() error {
+			batches, err = download(ctx, bucket, s.Copy.segmentIn(folder))
+			return err
+		})
+		if !layout.IsLost(err) {
+			return batches, err
+		}
+		first = cmp.Or(first, err)
+	}
+	return nil, first
 }
 
 func download(ctx context.Context, bucket *layout.Bucket, s tiered.Segment) ([]byte, error) {

@@ -77,7 +77,7 @@ func TestSchemasAreCopiedOnlyWhenTheyChange(t *testing.T) {
 		must(t, writeAsLeader(t, w, 1, strings.Repeat("a", 3+n)))
 	}
 	generations := len(store.Keys(generationsFolder))
-	if keys := store.Keys(w.schemasFolder()); len(keys) != 3*generations || generations > keptLatest+1 {
+	if keys := store.Keys(w.schemasFolders()[1]); len(keys) != 3*generations || generations > keptLatest+1 {
 		t.Errorf("the store has %d objects of schemas for %d generations, want one segment for each of the latest", len(keys), generations)
 	}
 	listed, err := inventory.Take(t.Context(), bucket)
@@ -98,7 +98,7 @@ func TestGoodSchemasAreNotReplaced(t *testing.T) {
 }
 
 func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
-	const requests = 7 // the segment, the generation, the latest file and two listings
+	const requests = 11 // two segments, the generation, the latest file and three listings
 	for failing := 1; failing <= requests; failing++ {
 		store := objstore.NewMemory()
 		bucket := layout.New(store, layout.Options{})
@@ -119,7 +119,7 @@ func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
 		must(t, err)
 		must(t, writeAsLeader(t, w, 1, "ab"))
 		wantSchemas(t, bucket, "after the next backup", "ab")
-		if keys := store.Keys(w.schemasFolder()); len(keys) != 6 {
+		if keys := store.Keys(w.schemasFolders()[0]); len(keys) != 6 {
 			t.Errorf("the failure of request %d leaves %q", failing, keys)
 		}
 	}
@@ -145,4 +145,13 @@ func TestSchemasAreEncryptedLikeSegments(t *testing.T) {
 	if !errors.Is(err, layout.ErrNoKey) {
 		t.Errorf("without the key pair the error is %v", err)
 	}
+}
+
+func TestSchemasOutlastARollback(t *testing.T) {
+	store := objstore.NewMemory()
+	bucket := layout.New(store, layout.Options{})
+	w := writerOf(bucket, 1, 1)
+	must(t, writeAsLeader(t, w, 1, "a"))
+	must(t, store.Delete(t.Context(), store.Keys(w.o.Cluster().Key("", "schemas-1-"))...))
+	wantSchemas(t, bucket, "after an older release has deleted the copies that it does not name", "a")
 }

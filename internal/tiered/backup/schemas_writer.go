@@ -16,8 +16,8 @@ import (
 // A copy of the schemas is never written over. A broker uploads a new one before a file names it, and deletes it after the last
 // generation that does. So each file names a complete copy wherever the broker stops. It never touches that of another broker or cluster.
 
-func (w *Writer) schemasFolder() string {
-	return schemasFolder(w.o.Cluster().MetadataTopic, w.o.Broker)
+func (w *Writer) schemasFolders() []string {
+	return schemasFolders(w.o.Cluster().MetadataTopic, w.o.Broker)
 }
 
 // saveSchemas sets sight.Schemas if this broker leads the topic. It trusts no copy of an earlier process, which may have had a key pair
@@ -44,29 +44,36 @@ func (w *Writer) uploadSchemas(ctx context.Context, sight *Sight, fresh SchemasC
 	if err != nil {
 		return err
 	}
-	err = w.o.Allow(ctx)
-	if err != nil {
-		return err
-	}
-	segment := fresh.segmentIn(w.schemasFolder())
-	segment.Size = int64(len(batches))
-	content := &log.SegmentCopy{Records: io.NopCloser(bytes.NewReader(batches))}
-	content.Size = segment.Size
 	w.untilThin = 0 // a failed upload leaves objects
-	_, err = w.o.Bucket.Upload(ctx, segment, content)
-	return err
+	for _, folder := range w.schemasFolders() {
+		err = w.o.Allow(ctx)
+		if err != nil {
+			return err
+		}
+		segment := fresh.segmentIn(folder)
+		segment.Size = int64(len(batches))
+		content := &log.SegmentCopy{Records: io.NopCloser(bytes.NewReader(batches))}
+		content.Size = segment.Size
+		_, err = w.o.Bucket.Upload(ctx, segment, content)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // deleteOldSchemas deletes the copies, whole or not, that no kept generation names.
 func (w *Writer) deleteOldSchemas(ctx context.Context, kept []Generation) error {
 	var old []string
-	for object, err := range w.store.List(ctx, w.o.Bucket.Prefix()+w.schemasFolder()+"-") {
-		if err != nil {
-			return fmt.Errorf("listing %s: %w", w.store, err)
-		}
-		name := path.Base(object.Key)
-		if !slices.ContainsFunc(kept, func(g Generation) bool { return strings.Contains(name, g.label) }) {
-			old = append(old, object.Key)
+	for _, folder := range w.schemasFolders() {
+		for object, err := range w.store.List(ctx, w.o.Bucket.Prefix()+folder+"-") {
+			if err != nil {
+				return fmt.Errorf("listing %s: %w", w.store, err)
+			}
+			name := path.Base(object.Key)
+			if !slices.ContainsFunc(kept, func(g Generation) bool { return strings.Contains(name, g.label) }) {
+				old = append(old, object.Key)
+			}
 		}
 	}
 	return w.delete(ctx, old)

@@ -88,11 +88,20 @@ func (o *Opened) Committed() []int64 {
 	return o.trailer.committed
 }
 
+// LaterEpochs returns the leader epochs that followed the segment in the log from which it was copied. Segments of the plugin and of
+// older releases name none.
+func (o *Opened) LaterEpochs() []int32 {
+	if o.trailer == nil {
+		return nil
+	}
+	return o.trailer.laterEpochs
+}
+
 // MemoryBytes returns about how much memory o takes.
 func (o *Opened) MemoryBytes() int64 {
 	size := 2048 + 8*len(o.chunks.ends) + 16*len(o.Segment.Epochs) + len(o.wrappedKey) + len(o.aad)
 	if o.trailer != nil {
-		size += 4*len(o.trailer.blocks) + 8*len(o.trailer.committed)
+		size += 4*len(o.trailer.blocks) + 8*len(o.trailer.committed) + 4*len(o.trailer.laterEpochs)
 	}
 	return int64(size)
 }

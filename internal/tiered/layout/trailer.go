@@ -15,8 +15,9 @@ const (
 	trailerMagic = "gregor\x00\x01"
 	// maxTrailerBytes is far more than the checksums of the largest segment take.
 	maxTrailerBytes = 1 << 20
-	// maxCommitted is the number of producers for which that leaves room.
-	maxCommitted = 100_000
+	// That leaves room for so many producers and leader epochs.
+	maxCommitted   = 100_000
+	maxLaterEpochs = 10_000
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -28,13 +29,14 @@ func checksum(data []byte) uint32 { return crc32.Checksum(data, castagnoli) }
 //
 // The trailer follows the last index. The plugin reads only the ranges that the manifest lists, so it never sees it. After
 // trailerMagic come big-endian CRC-32C values: of the manifest's facts, of each index, of each block of the records, and of all the
-// values before. They are encrypted if the segment is, since a checksum tells something about the plain text. Before the last value may come a
-// count and that many 64-bit producer ids, which older releases skip. A later version may add values after those.
+// values before. They are encrypted if the segment is, since a checksum tells something about the plain text. Before the last value may come
+// two lists, each after its length: 64-bit producer ids, and 32-bit leader epochs. Older releases skip them. A later version may add more.
 type trailer struct {
-	facts     uint32
-	indexes   [indexCount]uint32
-	blocks    []uint32
-	committed []int64 // see [Opened.Committed]
+	facts       uint32
+	indexes     [indexCount]uint32
+	blocks      []uint32
+	committed   []int64 // see [Opened.Committed]
+	laterEpochs []int32 // see [Opened.LaterEpochs]
 }
 
 // factsChecksum covers what the manifest says about its segment, and not its text, so that a tool may still replace the encrypted
@@ -53,11 +55,8 @@ func (t *trailer) appendTo(dst []byte, s *sealer) []byte {
 	for _, sum := range append(t.indexes[:], t.blocks...) {
 		values = binary.BigEndian.AppendUint32(values, sum)
 	}
-	if len(t.committed) > 0 {
-		values = binary.BigEndian.AppendUint32(values, uint32(len(t.committed)))
-	}
-	for _, id := range t.committed {
-		values = binary.BigEndian.AppendUint64(values, uint64(id))
+	if len(t.committed)+len(t.laterEpochs) > 0 {
+		values = appendList(appendList(values, t.committed), t.laterEpochs)
 	}
 	values = binary.BigEndian.AppendUint32(values, checksum(values))
 	return s.seal(append(dst, trailerMagic...), values)
@@ -90,17 +89,32 @@ func decodeTrailer(data []byte, s *sealer, recordBytes int64) (*trailer, error) 
 	for i := range t.blocks {
 		t.blocks[i] = next()
 	}
+	t.committed, values, err = cutList[int64](values)
+	if err == nil {
+		t.laterEpochs, _, err = cutList[int32](values)
+	}
+	return t, err
+}
+
+func appendList[T int32 | int64](dst []byte, list []T) []byte {
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(list)))
+	dst, _ = binary.Append(dst, binary.BigEndian, list) // fails only for other types
+	return dst
+}
+
+// cutList reads what appendList has written. A list that is not there is empty.
+func cutList[T int32 | int64](values []byte) (list []T, rest []byte, err error) {
 	if len(values) < 4 {
-		return t, nil
+		return nil, nil, nil
 	}
-	count := int64(next())
-	if 8*count > int64(len(values)) {
-		return nil, errors.New("its list of committed transactions is cut short")
+	count := int64(binary.BigEndian.Uint32(values))
+	values = values[4:]
+	if count*int64(binary.Size(T(0))) > int64(len(values)) {
+		return nil, nil, errors.New("a list after its checksums is cut short")
 	}
-	for i := range count {
-		t.committed = append(t.committed, int64(binary.BigEndian.Uint64(values[8*i:])))
-	}
-	return t, nil
+	list = make([]T, count)
+	size, err := binary.Decode(values, binary.BigEndian, list)
+	return list, values[size:], err
 }
 
 // blockSummer computes the checksums of the blocks of what is written to it.

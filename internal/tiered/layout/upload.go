@@ -157,6 +157,7 @@ func (e *chunkEncoder) encodeNext() error {
 // joinIndexes returns the object with the indexes and the trailer, and notes in the manifest where each index is.
 func joinIndexes(m *Manifest, s *sealer, c *log.SegmentCopy, blocks []uint32) ([]byte, error) {
 	t := trailer{facts: factsChecksum(m), blocks: blocks, committed: c.Committed[:min(len(c.Committed), maxCommitted)]}
+	t.laterEpochs = c.LaterEpochs[:min(len(c.LaterEpochs), maxLaterEpochs)]
 	var object []byte
 	for i := range indexCount {
 		index := *i.In(&c.Indexes)

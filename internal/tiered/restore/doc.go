@@ -20,7 +20,8 @@
 //	losses.go     what the old cluster had lost, so that the user must choose a time
 //	leftovers.go  what a drill has left in the cluster, and would cost records after a takeover
 //	segments.go   which segments make up a partition; pure
-//	partition.go  reads the manifests of a partition, and the indexes of its last segment
+//	objects.go    reads the manifest and the indexes of a segment
+//	partition.go  the history that a partition gets
 //	gaps.go       segments that the store should have, and lacks
 //	settings.go   the settings of a new topic, and what its retention will delete
 //	inherited.go  the defaults of the old cluster that it keeps

@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"gregor/internal/metadata"
 	"gregor/internal/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/words"
@@ -120,6 +123,9 @@ func (r *restorer) restoreTopics(ctx context.Context, plan *Plan) error {
 	}
 	done := slices.DeleteFunc(slices.Clone(plan.Topics), func(t *Topic) bool { return t.Local || waiting[t.Name] })
 	err = r.release(ctx, done)
+	if err == nil && !r.ReadOnly {
+		r.awaitBackup(ctx, plan, done)
+	}
 	if err != nil || len(failures) == 0 {
 		return err
 	}
@@ -211,18 +217,53 @@ func (r *restorer) endTransactions(ctx context.Context, partitions []*Partition)
 	})
 }
 
+// olderRefusal is how a controller of release 988d7466 answers [metadata.RestoreFinished].
+const olderRefusal = metadata.RestoreKey + " can only be set when a topic is created"
+
 // release opens topics to producers and to retention.
 func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 	return inventory.InParallel(ctx, len(topics), changesAtOnce, func(ctx context.Context, i int) error {
-		settings := map[string]string{metadata.RestoreKey: metadata.RestoreDone}
+		settings := map[string]string{metadata.RestoreKey: metadata.RestoreFinished}
 		if value, isSet := topics[i].Settings[protectionKey]; isSet {
 			settings[protectionKey] = value
 		}
 		maps.Copy(settings, r.Settings)
 		err := r.client.AlterTopic(ctx, topics[i].Name, settings)
+		if err != nil && strings.Contains(err.Error(), olderRefusal) {
+			settings[metadata.RestoreKey] = metadata.RestoreDone
+			err = r.client.AlterTopic(ctx, topics[i].Name, settings)
+		}
 		if err != nil {
 			return fmt.Errorf("cannot end the restore of topic %s: %w", topics[i].Name, err)
 		}
 		return nil
 	})
+}
+
+// backupPatience is longer than the default interval of the backup.
+const backupPatience = 45 * time.Second
+
+// awaitBackup waits until the cluster has saved the logs of which segments were left out. Until then only its disks know which
+// history was chosen, and after their loss it would continue the newest one in the store.
+func (r *restorer) awaitBackup(ctx context.Context, plan *Plan, topics []*Topic) {
+	var unsaved []*Partition
+	for _, t := range topics {
+		unsaved = append(unsaved, t.Partitions...)
+	}
+	unsaved = slices.DeleteFunc(unsaved, func(p *Partition) bool { return !p.leavesOut })
+	if len(unsaved) == 0 {
+		return
+	}
+	err := request.Retry(ctx, backupPatience, func() error {
+		own, err := backup.ReadCluster(ctx, r.bucket.Store(), r.bucket.Prefix(), r.catalog.Cluster.MetadataTopic)
+		unsaved = slices.DeleteFunc(unsaved, func(p *Partition) bool { return !own.LogOf(p.name.TopicID, p.Index).At.IsZero() })
+		if err == nil && len(unsaved) > 0 {
+			return request.Passing(fmt.Errorf("it lacks %s", unsaved[0].name))
+		}
+		return err
+	})
+	if err != nil {
+		plan.note("The cluster has not completed its own backup: %v. If it loses its disks before that, the segments that were left out come back. "+
+			"gregor doctor shows the cause.", err)
+	}
 }

@@ -2,91 +2,17 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
-	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/resume"
 	"gregor/internal/words"
 )
-
-// described is what the manifest of a segment says. It never changes, so it is read once.
-type described struct {
-	segment  tiered.Segment
-	unusable error
-}
-
-// isUnusable reports whether an error is about the segment, and not about the way to the store.
-func isUnusable(err error) bool {
-	return errors.Is(err, layout.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound)
-}
-
-// describe reads the manifest of a segment, and compares the sizes of its other objects with it.
-func describe(ctx context.Context, bucket *layout.Bucket, stored *inventory.Stored) (described, error) {
-	var m *layout.Manifest
-	err := inventory.Retry(ctx, func() (err error) {
-		m, err = bucket.Manifest(ctx, stored.Segment())
-		return err
-	})
-	keys := bucket.Keys(stored.Segment())
-	switch {
-	case isUnusable(err):
-		return described{unusable: err}, nil
-	case err != nil:
-		return described{}, fmt.Errorf("cannot read %s: %w", keys.Manifest, err)
-	case !m.Described:
-		return described{unusable: fmt.Errorf("%s is of an early version of Aiven's plugin, and lacks the offsets", keys.Manifest)}, nil
-	case stored.Log != m.LogBytes():
-		return described{unusable: fmt.Errorf("%s has %d bytes instead of %d", keys.Log, stored.Log, m.LogBytes())}, nil
-	case stored.Indexes < m.IndexBytes():
-		return described{unusable: fmt.Errorf("%s has %d bytes instead of %d", keys.Indexes, stored.Indexes, m.IndexBytes())}, nil
-	}
-	_, err = catalog.EncodeAdd(m.Segment)
-	if err != nil {
-		return described{unusable: fmt.Errorf("%s: %w", keys.Manifest, err)}, nil
-	}
-	return described{segment: m.Segment}, nil
-}
-
-// ending is the state after the last segment of a partition.
-type ending struct {
-	last      tiered.Segment
-	epochs    []log.EpochStart
-	producers []log.ProducerState
-	committed []int64
-}
-
-func readEnding(ctx context.Context, bucket *layout.Bucket, last tiered.Segment) (ending, error) {
-	e := ending{last: last}
-	name := bucket.Keys(last).Indexes
-	err := inventory.Retry(ctx, func() error {
-		opened, indexes, err := bucket.Open(ctx, last, layout.Producers, layout.Epochs)
-		if err != nil {
-			return err
-		}
-		e.committed = opened.Committed()
-		e.epochs, err = log.ParseEpochs(name, indexes.Epochs)
-		if err == nil {
-			e.producers, err = log.ParseProducers(name, indexes.Producers)
-		}
-		if err == nil && (catalog.Lineage{Epochs: e.epochs}).EpochAt(last.Last) != resume.LastEpoch(last) {
-			err = fmt.Errorf("the leader epochs in %s are not those of the segment", name)
-		}
-		if err != nil {
-			return fmt.Errorf("%w: %v", layout.ErrCorrupt, err)
-		}
-		return nil
-	})
-	return e, err
-}
 
 // partitionSource is what is known about an old partition.
 type partitionSource struct {
@@ -155,6 +81,7 @@ func (r *restorer) planHistory(ctx context.Context, source partitionSource) (p *
 		return nil, nil, err
 	}
 	if leftOut := len(all) - len(source.segments); leftOut > 0 {
+		p.leavesOut = true
 		notes = append(notes, fmt.Sprintf("The restore of %s leaves out %s of another history, or from after a gap or a deletion. "+
 			"They stay in the store, and a restore with another --at into another cluster reads them.", p.name, words.Count(leftOut, "segment")))
 	}

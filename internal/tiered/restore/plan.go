@@ -144,6 +144,7 @@ type Partition struct {
 	naturalStart   int64            // where its leader starts if it is told nothing
 	replacing      int64            // the offsets before End whose records have taken the place of those that the saved groups knew
 	startsAfterGap bool             // segments before a missing one are left out
+	leavesOut      bool             // the store has segments of a history that was not chosen
 	lastEpoch      int32            // the highest that the old partition is known to have had
 	lastProducer   int64            // the highest id in its last snapshot
 	committed      []int64          // the producers of CommittedTransactions

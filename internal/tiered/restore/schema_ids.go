@@ -2,7 +2,7 @@ package restore
 
 import (
 	"iter"
-	"math"
+	"slices"
 	"time"
 
 	"gregor/internal/record"
@@ -23,10 +23,13 @@ func (h *history) state() *subjects.State {
 	return machine.State()
 }
 
-// usedIDs returns the id up to which some clusters may have given ids, by context. That of the global context is for those that no
-// copy knows. There is a margin for each cluster, because each may have been restored from the same copy, and saved nothing since.
+// usedIDs returns the id up to which some clusters may have given ids, by context. There is a margin for each cluster, because each
+// may have been restored from the same copy, and saved nothing since.
 func usedIDs(sources []schemasSource, clusters []*backup.Cluster) map[string]int32 {
-	highest := map[string]int32{subjects.DefaultContext: 0, subjects.GlobalContext: 0}
+	if len(sources) == 0 && len(clusters) > 0 && !slices.ContainsFunc(clusters, mayHaveGivenIDs) {
+		return nil
+	}
+	highest := map[string]int32{}
 	for _, s := range sources {
 		for context, id := range s.history.state().HighestIDs() {
 			highest[context] = max(highest[context], id)
@@ -39,13 +42,13 @@ func usedIDs(sources []schemasSource, clusters []*backup.Cluster) map[string]int
 			}
 		}
 	}
-	margin := int64(max(len(clusters), 1)) * schemaIDMargin // Apache Kafka leaves no backup
-	used := map[string]int32{}
-	for context, id := range highest {
-		id = max(id, highest[subjects.GlobalContext])
-		used[context] = int32(min(int64(id)+margin, math.MaxInt32))
-	}
-	return used
+	return subjects.WithMargin(highest, int64(max(len(clusters), 1))*schemaIDMargin) // Apache Kafka leaves no backup
+}
+
+// mayHaveGivenIDs is false if all brokers say that there was no registry. It takes a restart to switch one on, and a broker makes a
+// backup when it starts.
+func mayHaveGivenIDs(c *backup.Cluster) bool {
+	return len(c.Files) == 0 || len(c.Unreadable) > 0 || slices.ContainsFunc(c.Files, func(f *backup.File) bool { return !f.NoRegistry })
 }
 
 // formerClusters returns the other clusters that have used the prefix.

@@ -39,7 +39,7 @@ const startsBytes = 32_000
 
 // continueOld decides what the controller and the leaders must know about the old topic.
 func (r *restorer) continueOld(plan *Plan, t *Topic, id metadata.UUID) {
-	t.restore = metadata.Restore{TopicID: id, Starts: map[int32]int64{}}
+	t.restore = metadata.Restore{TopicID: id, Starts: map[int32]int64{}, RefusesDone: true}
 	lastEpoch := int64(-1)
 	lastProducer := r.backup.NextProducerID
 	for _, p := range t.Partitions {

@@ -1,8 +1,6 @@
 package resume
 
 import (
-	"slices"
-
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
@@ -40,8 +38,7 @@ func (c copies) usable() []tiered.Segment {
 // usable judges by epochs.
 func (c copies) unreadableEnd() *inventory.Stored {
 	from := max(c.view.LastDeletedEnd(), 0)
-	if usable := c.usable(); len(usable) > 0 {
-		last := slices.MaxFunc(usable, CompareNewest)
+	if last, found := newestOf(c.usable()); found {
 		from = last.Last + 1
 		// Replicas cut their segments at different offsets, so the next one may begin inside the last.
 		if c.saved.Copied > from {
@@ -56,4 +53,15 @@ func (c copies) unreadableEnd() *inventory.Stored {
 		}
 	}
 	return nil
+}
+
+// unreadableBelow returns the first segment that cannot be read, begins below an offset, and is not known to be deleted; or nil.
+func (c copies) unreadableBelow(offset int64) (first *inventory.Stored) {
+	for _, s := range c.unreadable {
+		if c.view.LastDeletedEnd() <= s.First && s.First < offset {
+			first = s
+			offset = s.First
+		}
+	}
+	return first
 }

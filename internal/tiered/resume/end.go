@@ -27,9 +27,13 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 		return err
 	}
 	if s := c.unreadableEnd(); s != nil && !a.isOverdue() {
-		return fmt.Errorf("the last segment in the store cannot be read; put back %s and the other objects of that name", a.o.Bucket.Keys(s.Segment()).Manifest)
+		return a.unreadableError(s)
 	}
-	for _, last := range newerThan(c.usable(), a.local) {
+	winners, err := a.winnersAmong(ctx, c.usable())
+	if err != nil {
+		return err
+	}
+	for _, last := range winners {
 		err := a.continueAfter(ctx, c, last)
 		if err == nil {
 			return nil
@@ -40,6 +44,24 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 		}
 	}
 	return a.keepLog(ctx, c)
+}
+
+// winnersAmong returns the segments that should replace the log, the best first.
+func (a *attempt) winnersAmong(ctx context.Context, segments []tiered.Segment) ([]tiered.Segment, error) {
+	last, found := newestOf(segments)
+	// No other broker can have led in the place of a sole replica.
+	if !found || a.Sole || !contradicts(a.local, last) {
+		return newerThan(segments, a.local), nil
+	}
+	later, err := a.laterEpochs(ctx, last)
+	if err != nil && !layout.IsLost(err) {
+		return nil, fmt.Errorf("the log and the last segment in the store have different records: %w", err)
+	}
+	// If older metadata was put back, the store has epochs that did not come before this one.
+	if isOverruled(a.local, later) && slices.Max(later) < a.Epoch {
+		return []tiered.Segment{last}, nil
+	}
+	return nil, nil
 }
 
 // storeShowsNoMore reports whether the store alone proves that the catalog, which is not available, could not change the answer.
@@ -54,7 +76,7 @@ func (a *attempt) storeShowsNoMore(ctx context.Context) bool {
 	}
 	latest, err := a.latestStored(ctx)
 	return err == nil && !slices.ContainsFunc(latest, func(s tiered.Segment) bool {
-		return isNewer(s, a.local) || len(a.Log.OpenTransactionsBelow(s.Last+1)) > 0
+		return isNewer(s, a.local) || contradicts(a.local, s) || len(a.Log.OpenTransactionsBelow(s.Last+1)) > 0
 	})
 }
 
@@ -69,7 +91,7 @@ func (a *attempt) hasNeverCopied() bool {
 // isLost reports whether the log is an empty one in the place of a lost log.
 func (a *attempt) isLost() bool { return a.local.End == 0 && a.Log.StartInDoubt() }
 
-// findCopies also lists the store if the catalog may have shared the fate of the log.
+// findCopies also lists the store if the catalog may have lost records too.
 func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, error) {
 	lists, err := a.needsListing(ctx, view)
 	if !lists {
@@ -85,9 +107,9 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 	return c, err
 }
 
-// needsListing returns an error if the leader must wait for the store. It does so only if a loss is certain. A mere power failure
-// leaves the catalog unproven too, but costs it nothing, because each of its records is synced. A sole replica must not list after
-// one: if all directories of its cluster are an older copy, the store has other records under its very epochs.
+// needsListing reports whether the store must be listed. It returns an error if the leader must wait for the store, which is so only
+// if the log has certainly lost records. After a mere power failure the catalog is complete, because each of its records is synced.
+// A sole replica must not list then: if all directories of its cluster were put back, the store has other records under the same epochs.
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
@@ -135,6 +157,10 @@ func (a *attempt) continueAfter(ctx context.Context, c copies, last tiered.Segme
 		return err
 	}
 	state.Start = firstCopied(view, history)
+	// A higher start would give up the records of objects that may be put back.
+	if s := c.unreadableBelow(state.Start); s != nil {
+		state.Start = max(s.First, history.Start)
+	}
 	isStored := func(s tiered.Segment) bool { return a.isStored(ctx, s) }
 	return a.replaceLog(state, firstUnsaved(view, history, a.local, max(history.Start, a.Log.LocalStartOffset()), isStored))
 }

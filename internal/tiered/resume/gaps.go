@@ -43,6 +43,9 @@ func (a *attempt) fillGaps(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = a.recordMissing(ctx, view, part, c.found)
+	view, err = a.recordMissing(ctx, view, part, c.found)
+	if s := c.unreadableBelow(part.End); s != nil && hasGap(view, part) {
+		return a.unreadableError(s) // so that a later attempt finds its objects when they are back
+	}
 	return err
 }

@@ -22,8 +22,9 @@ func epochAt(s tiered.Segment, offset int64) int32 {
 }
 
 // Newest returns the finished segment with the newest record.
-func Newest(view catalog.View) (tiered.Segment, bool) {
-	segments := finished(view)
+func Newest(view catalog.View) (tiered.Segment, bool) { return newestOf(finished(view)) }
+
+func newestOf(segments []tiered.Segment) (tiered.Segment, bool) {
 	if len(segments) == 0 {
 		return tiered.Segment{}, false
 	}
@@ -48,6 +49,22 @@ func isNewer(s tiered.Segment, local catalog.Lineage) bool {
 		return s.Last >= local.End
 	}
 	return LastEpoch(s) > epoch
+}
+
+// contradicts reports whether a log has records of a later epoch where a segment has its own.
+func contradicts(local catalog.Lineage, s tiered.Segment) bool {
+	return local.Start < local.End && local.EpochAt(min(s.Last, local.End-1)) > LastEpoch(s)
+}
+
+// isOverruled reports whether a segment wins against a log that contradicts it. laterEpochs followed the segment in the log of the
+// leader that has copied it.
+//
+// Broker A writes the segment in epoch 1. B leads epoch 2 without it, and writes records that are never committed. A leads epoch 3, and
+// commits and copies the segment. B's last record is now the newest one, but it is A's history that the partition went on with.
+// If A has B's epoch too, there is only one history, and compaction has moved the start of that epoch.
+func isOverruled(local catalog.Lineage, laterEpochs []int32) bool {
+	last := local.EpochAt(local.End - 1)
+	return len(laterEpochs) > 0 && slices.Max(laterEpochs) > last && !slices.Contains(laterEpochs, last)
 }
 
 // newerThan returns the segments that are newer than a log, the newest first.

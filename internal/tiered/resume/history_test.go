@@ -130,3 +130,23 @@ func TestOnlyAnUnreadableEndIsWaitedFor(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterLeadersCopyWinsAgainstALaterRecord(t *testing.T) {
+	copied := segment(10, 20, 1, 10)
+	for name, c := range map[string]struct {
+		local catalog.Lineage
+		later []int32
+		want  bool
+	}{
+		"the tail was given up":            {lineage(0, 15, 1, 0, 2, 12, 7, 15), []int32{3}, true},
+		"a longer tail was given up":       {lineage(0, 30, 1, 0, 2, 12), []int32{3}, true},
+		"the segment was given up":         {lineage(0, 15, 1, 0, 4, 12), []int32{3}, false},
+		"its own leader has copied it":     {lineage(0, 15, 1, 0, 2, 12), nil, false},
+		"the tail follows the segment":     {lineage(0, 30, 1, 0, 2, 20), []int32{3}, false},
+		"compaction has moved a beginning": {lineage(0, 30, 1, 0, 2, 18), []int32{2, 3}, false},
+	} {
+		if got := contradicts(c.local, copied) && isOverruled(c.local, c.later); got != c.want {
+			t.Errorf("%s: the segment wins: %t, want %t", name, got, c.want)
+		}
+	}
+}

@@ -19,6 +19,7 @@ const (
 	partitionsAtOnce = 16 // that use the store
 	firstPause       = 50 * time.Millisecond
 	longestPause     = 2 * time.Second
+	longestGapsPause = time.Minute // a gap may last, and each attempt lists the store
 	// shortWait is how long a source may be silent before the other one is tried.
 	shortWait = 3 * time.Second
 	// lastAttempt is how long a leader still tries when its timeout has passed.
@@ -128,7 +129,11 @@ func (r *Resumer) answer(ctx context.Context, q Question) {
 	a.report(errors.New("the store or " + tiered.MetadataTopic + " has not answered yet"))
 	asked := time.Now()
 	warned := false
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	limit := longestPause
+	if q.About == Gaps {
+		limit = longestGapsPause
+	}
+	for pause := firstPause; ; pause = min(2*pause, limit) {
 		err := a.run(ctx)
 		if err == nil || ctx.Err() != nil {
 			return

@@ -41,18 +41,11 @@ func (a *attempt) checkStore(ctx context.Context) error {
 
 // readBackup leaves out the backups of earlier clusters, because a restore may have brought back what those had deleted.
 func (r *Resumer) readBackup(ctx context.Context) (backup.Cluster, error) {
-	var clusters []*backup.Cluster
-	err := inventory.Retry(ctx, func() (err error) {
-		clusters, err = backup.Load(ctx, r.o.Bucket.Store(), r.o.Bucket.Prefix())
-		return err
-	})
 	own := r.o.Image().Topic(tiered.MetadataTopic)
-	for _, c := range clusters {
-		if own != nil && c.MetadataTopic == own.ID {
-			return *c, nil
-		}
+	if own == nil {
+		return backup.Cluster{}, nil
 	}
-	return backup.Cluster{}, err
+	return backup.ReadCluster(ctx, r.o.Bucket.Store(), r.o.Bucket.Prefix(), own.ID)
 }
 
 // list returns the objects of the partition.
@@ -73,6 +66,22 @@ func (a *attempt) list(ctx context.Context) (*inventory.Inventory, error) {
 // isStored reports whether the store serves a segment now.
 func (a *attempt) isStored(ctx context.Context, s tiered.Segment) bool {
 	return inventory.Retry(ctx, func() error { return a.o.Bucket.Look(ctx, s) }) == nil
+}
+
+// laterEpochs reads [layout.Opened.LaterEpochs].
+func (a *attempt) laterEpochs(ctx context.Context, s tiered.Segment) (epochs []int32, err error) {
+	err = inventory.Retry(ctx, func() error {
+		opened, _, err := a.o.Bucket.Open(ctx, s)
+		if err == nil {
+			epochs = opened.LaterEpochs()
+		}
+		return err
+	})
+	return epochs, err
+}
+
+func (a *attempt) unreadableError(s *inventory.Stored) error {
+	return fmt.Errorf("a segment in the store cannot be read; put back %s and the other objects of that name", a.o.Bucket.Keys(s.Segment()).Manifest)
 }
 
 // describe reads the manifests of segments, and leaves out those that cannot be used.
@@ -102,7 +111,7 @@ func (a *attempt) describe(ctx context.Context, stored []*inventory.Stored) ([]t
 	return segments, err
 }
 
-// listCopies adds the segments in the store of whose end the catalog does not know to a view.
+// listCopies lists the store, and returns a view together with the segments that the view lacks or shows as unfinished.
 func (a *attempt) listCopies(ctx context.Context, view catalog.View) (copies, error) {
 	c := copies{view: view, listed: true}
 	objects, err := a.list(ctx)

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
+	"gregor/internal/registry/usage"
 	"gregor/internal/replica"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
@@ -51,6 +52,7 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 	s.TopicDefaults = b.topicDefaults()
 	s.GroupSettings = maps.Collect(image.ConfigsOf(metadata.GroupConfig))
 	s.SchemaIDs = usedSchemaIDs(image)
+	s.NoRegistry = len(s.SchemaIDs) == 0 && image.Topic(s.SchemasTopic) == nil && !usage.IsServed(image, s.SchemasTopic)
 	tieredTopics := map[string]backup.ID{}
 	for topic := range image.Topics() {
 		if isInternal(topic.Name) || len(topic.Partitions) == 0 {
