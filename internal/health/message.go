@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // problemsTag is a private tagged field of DescribeCluster. In a request it asks for the problems of the node that answers, and in
@@ -25,8 +27,7 @@ func Ask(request *kmsg.Tags) {
 
 // IsAsked reports whether a request asks for the problems.
 func IsAsked(request *kmsg.Tags) bool {
-	_, asked := tagOf(request)
-	return asked
+	return tagged.Has(request, problemsTag)
 }
 
 // AskForNodes makes a request ask for the problems of all nodes that the one which answers can tell of.
@@ -39,7 +40,7 @@ const forNodes = 1
 
 // IsAskedForNodes reports whether a request was made by AskForNodes.
 func IsAskedForNodes(request *kmsg.Tags) bool {
-	value, _ := tagOf(request)
+	value, _ := tagged.Value(request, problemsTag)
 	return len(value) > 0 && value[0] == forNodes
 }
 
@@ -51,7 +52,7 @@ func (a Answer) Put(response *kmsg.Tags) {
 
 // AnswerIn returns the answer in a response. It is nil if the node does not know the question.
 func AnswerIn(response *kmsg.Tags) (*Answer, error) {
-	text, found := tagOf(response)
+	text, found := tagged.Value(response, problemsTag)
 	if !found {
 		return nil, nil
 	}
@@ -60,14 +61,4 @@ func AnswerIn(response *kmsg.Tags) (*Answer, error) {
 		return nil, fmt.Errorf("its list of problems cannot be read: %w", err)
 	}
 	return &a, nil
-}
-
-func tagOf(tags *kmsg.Tags) (value []byte, found bool) {
-	tags.Each(func(tag uint32, b []byte) {
-		if tag == problemsTag {
-			value = b
-			found = true
-		}
-	})
-	return value, found
 }

@@ -1,6 +1,10 @@
 package logreport
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
+)
 
 // hungTag is the tagged field of BrokerHeartbeat with the ids of the log directories whose disks hang. A controller that acts on it
 // repeats it in the response. Others ignore it.
@@ -40,10 +44,9 @@ func setDirs(tags *kmsg.Tags, tag uint32, dirs [][16]byte) {
 }
 
 func dirsOf(tags *kmsg.Tags, wanted uint32) (dirs [][16]byte) {
-	tags.Each(func(tag uint32, value []byte) {
-		for ; tag == wanted && len(value) >= 16; value = value[16:] {
-			dirs = append(dirs, [16]byte(value))
-		}
-	})
+	value, _ := tagged.Value(tags, wanted)
+	for ; len(value) >= 16; value = value[16:] {
+		dirs = append(dirs, [16]byte(value))
+	}
 	return dirs
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // Progress is what a leader adds to a change of its ISR.
@@ -34,11 +36,9 @@ func (p Progress) AddTo(change *kmsg.AlterPartitionRequestTopicPartition) {
 
 // ProgressOf returns what [Progress.AddTo] has added, or nil.
 func ProgressOf(change *kmsg.AlterPartitionRequestTopicPartition) *Progress {
-	var p *Progress
-	change.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == progressTag && len(b) >= progressBytes {
-			p = &Progress{int64(binary.BigEndian.Uint64(b)), int32(binary.BigEndian.Uint32(b[8:])), b[12] != 0}
-		}
-	})
-	return p
+	value, _ := tagged.Value(&change.UnknownTags, progressTag)
+	if len(value) < progressBytes {
+		return nil
+	}
+	return &Progress{int64(binary.BigEndian.Uint64(value)), int32(binary.BigEndian.Uint32(value[8:])), value[12] != 0}
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // Feature is the supported feature by which a registration says that its broker sends reports. It is never finalized. Its range
@@ -36,11 +38,9 @@ func AnnounceController(req *kmsg.ControllerRegistrationRequest) {
 
 // IntactSince returns the broker epoch that was passed to [Announce], or -1.
 func IntactSince(req *kmsg.BrokerRegistrationRequest) int64 {
-	epoch := int64(-1)
-	req.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == intactTag && len(value) >= 8 {
-			epoch = int64(binary.BigEndian.Uint64(value))
-		}
-	})
-	return epoch
+	value, _ := tagged.Value(&req.UnknownTags, intactTag)
+	if len(value) < 8 {
+		return -1
+	}
+	return int64(binary.BigEndian.Uint64(value))
 }

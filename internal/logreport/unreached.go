@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // unreachedTag is the tagged field of BrokerHeartbeat with the ids of the leaders to which a follower cannot connect. Controllers of
@@ -23,10 +25,9 @@ func SetUnreachedLeaders(tags *kmsg.Tags, brokers []int32) {
 
 // UnreachedLeaders returns the brokers that were passed to [SetUnreachedLeaders].
 func UnreachedLeaders(tags *kmsg.Tags) (brokers []int32) {
-	tags.Each(func(tag uint32, value []byte) {
-		for ; tag == unreachedTag && len(value) >= 4; value = value[4:] {
-			brokers = append(brokers, int32(binary.BigEndian.Uint32(value)))
-		}
-	})
+	value, _ := tagged.Value(tags, unreachedTag)
+	for ; len(value) >= 4; value = value[4:] {
+		brokers = append(brokers, int32(binary.BigEndian.Uint32(value)))
+	}
 	return brokers
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // The metadata has the highest id that the schema registry has given in each context, so that it outlasts a loss in the registry's
@@ -88,14 +90,13 @@ func AddSchemaIDs(tags *kmsg.Tags, byContext map[string]int32) {
 
 // SchemaIDsIn returns what AddSchemaIDs has added, by context.
 func SchemaIDsIn(tags *kmsg.Tags) (ids []SchemaID) {
-	tags.Each(func(tag uint32, text []byte) {
-		var byContext map[string]int32
-		if tag != schemaIDsTag || len(text) > maxSchemaIDsBytes || json.Unmarshal(text, &byContext) != nil {
-			return
-		}
-		for _, context := range slices.Sorted(maps.Keys(byContext)) {
-			ids = append(ids, SchemaID{Context: context, Highest: byContext[context]})
-		}
-	})
+	text, _ := tagged.Value(tags, schemaIDsTag)
+	var byContext map[string]int32
+	if len(text) > maxSchemaIDsBytes || json.Unmarshal(text, &byContext) != nil {
+		return nil
+	}
+	for _, context := range slices.Sorted(maps.Keys(byContext)) {
+		ids = append(ids, SchemaID{Context: context, Highest: byContext[context]})
+	}
 	return ids
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // offersTag is the tagged field of an ApiVersions response that lists the keys of private requests which the node serves.
@@ -25,10 +27,9 @@ func Offer(resp *kmsg.ApiVersionsResponse, keys ...int16) {
 // offered returns the keys that were passed to Offer.
 func offered(resp *kmsg.ApiVersionsResponse) []int16 {
 	var keys []int16
-	resp.UnknownTags.Each(func(tag uint32, value []byte) {
-		for ; tag == offersTag && len(value) >= 2; value = value[2:] {
-			keys = append(keys, int16(binary.BigEndian.Uint16(value)))
-		}
-	})
+	value, _ := tagged.Value(&resp.UnknownTags, offersTag)
+	for ; len(value) >= 2; value = value[2:] {
+		keys = append(keys, int16(binary.BigEndian.Uint16(value)))
+	}
 	return keys
 }

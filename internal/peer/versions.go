@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // FirstPrivateKey is the lowest API key of private requests between the nodes of this program. They are not listed in
@@ -24,11 +26,8 @@ const GregorTag = 26482
 const TieringTag = 26491
 
 // HasGregorTag reports whether the answer to a request with SoftwareName has GregorTag.
-func HasGregorTag(resp *kmsg.ApiVersionsResponse) bool { return hasTag(resp, GregorTag) }
-
-func hasTag(resp *kmsg.ApiVersionsResponse, wanted uint32) (has bool) {
-	resp.UnknownTags.Each(func(tag uint32, _ []byte) { has = has || tag == wanted })
-	return has
+func HasGregorTag(resp *kmsg.ApiVersionsResponse) bool {
+	return tagged.Has(&resp.UnknownTags, GregorTag)
 }
 
 // LacksTiering reports whether the peer, which must be a broker, runs a version of gregor without tiered storage. A gregor that is too
@@ -68,7 +67,7 @@ func (c *Conn) negotiate(ctx context.Context) error {
 		return fmt.Errorf("ApiVersions: %w", err)
 	}
 	c.gregor = HasGregorTag(resp)
-	c.tiering = hasTag(resp, TieringTag)
+	c.tiering = tagged.Has(&resp.UnknownTags, TieringTag)
 	c.offers = offered(resp)
 	c.versions = make(map[int16]versionRange, len(resp.ApiKeys))
 	for _, k := range resp.ApiKeys {

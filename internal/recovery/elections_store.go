@@ -11,6 +11,7 @@ import (
 	"gregor/internal/clock"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/tagged"
 	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -145,12 +146,8 @@ func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.
 // reportContinuation prints what a leader has answered to the question for its start, and reports whether that is as planned.
 func reportContinuation(w io.Writer, p *leaderless, answer kmsg.ListOffsetsResponseTopicPartition) (isAsPlanned bool) {
 	var c log.Continuation
-	isKnown := false
-	answer.UnknownTags.Each(func(tag uint32, text []byte) {
-		if tag == log.ContinuationTag {
-			isKnown = json.Unmarshal(text, &c) == nil
-		}
-	})
+	text, _ := tagged.Value(&answer.UnknownTags, log.ContinuationTag)
+	isKnown := json.Unmarshal(text, &c) == nil
 	switch {
 	case !isKnown:
 		fmt.Fprintf(w, "%s is served from offset %d on.\n", p, answer.Offset)

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // Each pair of brokers has a long poll, so empty responses cost a cluster the square of its size. A follower that has nothing to tell
@@ -39,12 +41,11 @@ func SetIdleWait(req *kmsg.FetchRequest, wait time.Duration) {
 
 // IdleWait returns what SetIdleWait has set, or 0.
 func IdleWait(req *kmsg.FetchRequest) (wait time.Duration) {
-	req.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == idleWaitTag && len(value) == 2 {
-			wait = time.Duration(binary.BigEndian.Uint16(value)) * time.Millisecond
-		}
-	})
-	return wait
+	value, _ := tagged.Value(&req.UnknownTags, idleWaitTag)
+	if len(value) != 2 {
+		return 0
+	}
+	return time.Duration(binary.BigEndian.Uint16(value)) * time.Millisecond
 }
 
 // noticeBrokerEpoch wakes the fetchers if this broker has registered again. It joins no ISR until its leaders have the new epoch.

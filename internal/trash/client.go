@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/request"
+	"gregor/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -41,7 +42,7 @@ func ListWithRestored(ctx context.Context, to kmsg.Requestor) ([]Topic, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, found := tagOf(&resp.UnknownTags, trashTag)
+	text, found := tagged.Value(&resp.UnknownTags, trashTag)
 	if !found {
 		return nil, ErrUnsupported
 	}

@@ -7,6 +7,7 @@ import (
 	"iter"
 
 	"gregor/internal/metadata"
+	"gregor/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,7 +26,7 @@ type Log struct {
 
 // PutLogs adds logs to a directory of the response, if the request is one of [LogsIn].
 func PutLogs(req *kmsg.DescribeLogDirsRequest, dir *kmsg.DescribeLogDirsResponseDir, logs iter.Seq2[[16]byte, int32]) {
-	if _, asks := tagOf(&req.UnknownTags, logsTag); !asks {
+	if !tagged.Has(&req.UnknownTags, logsTag) {
 		return
 	}
 	var value []byte
@@ -47,7 +48,7 @@ func LogsIn(ctx context.Context, broker kmsg.Requestor, path string) (map[Log]bo
 		return nil, err
 	}
 	for _, dir := range resp.Dirs {
-		value, tells := tagOf(&dir.UnknownTags, logsTag)
+		value, tells := tagged.Value(&dir.UnknownTags, logsTag)
 		if dir.Dir != path || !tells {
 			continue
 		}

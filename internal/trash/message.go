@@ -2,6 +2,7 @@ package trash
 
 import (
 	"gregor/internal/metadata"
+	"gregor/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -15,42 +16,29 @@ const (
 	endWaitTag    = 26522
 )
 
-func tagOf(tags *kmsg.Tags, wanted uint32) (value []byte, found bool) {
-	tags.Each(func(tag uint32, b []byte) {
-		if tag == wanted {
-			value, found = b, true
-		}
-	})
-	return value, found
-}
-
 // AsksForList reports whether a request is one of [List].
 func AsksForList(req *kmsg.DescribeClusterRequest) bool {
-	_, found := tagOf(&req.UnknownTags, trashTag)
-	return found
+	return tagged.Has(&req.UnknownTags, trashTag)
 }
 
 // RestoreOf returns the id of the deleted topic that a new one is to continue, and whether there is one.
 func RestoreOf(t *kmsg.CreateTopicsRequestTopic) (id metadata.UUID, found bool) {
-	value, found := tagOf(&t.UnknownTags, trashTag)
+	value, found := tagged.Value(&t.UnknownTags, trashTag)
 	copy(id[:], value)
 	return id, found
 }
 
 // AcceptsLoss reports whether a restore has Request.AcceptLoss.
 func AcceptsLoss(t *kmsg.CreateTopicsRequestTopic) bool {
-	_, found := tagOf(&t.UnknownTags, acceptLossTag)
-	return found
+	return tagged.Has(&t.UnknownTags, acceptLossTag)
 }
 
 // EndsWait reports whether a restore has Request.EndWait.
 func EndsWait(t *kmsg.CreateTopicsRequestTopic) bool {
-	_, found := tagOf(&t.UnknownTags, endWaitTag)
-	return found && AcceptsLoss(t)
+	return tagged.Has(&t.UnknownTags, endWaitTag) && AcceptsLoss(t)
 }
 
 // IsPurge reports whether a deletion is one of [Empty].
 func IsPurge(t *kmsg.DeleteTopicsRequestTopic) bool {
-	_, found := tagOf(&t.UnknownTags, trashTag)
-	return found
+	return tagged.Has(&t.UnknownTags, trashTag)
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // metadataOffsetTag is a private tagged field: how far a node has applied the metadata log. With it a broker or a tool can wait
@@ -17,11 +19,9 @@ func SetMetadataOffset(tags *kmsg.Tags, offset int64) {
 
 // MetadataOffset returns the value of SetMetadataOffset, or -1.
 func MetadataOffset(tags *kmsg.Tags) int64 {
-	offset := int64(-1)
-	tags.Each(func(key uint32, b []byte) {
-		if key == metadataOffsetTag && len(b) == 8 {
-			offset = int64(binary.BigEndian.Uint64(b))
-		}
-	})
-	return offset
+	value, _ := tagged.Value(tags, metadataOffsetTag)
+	if len(value) != 8 {
+		return -1
+	}
+	return int64(binary.BigEndian.Uint64(value))
 }

@@ -166,6 +166,7 @@ var rules = []rule{
 	{"internal/registry/serde", []string{"internal/registry/client", "internal/registry/formats", "internal/registry/framing", "internal/registry/lru", "internal/registry/schema"},
 		"records as JSON, whichever tool or page shows them"},
 	{"internal/request", []string{"internal/clock"}, "it sends and repeats requests, whoever administers a cluster with them"},
+	{"internal/tagged", nil, "a leaf: the tagged fields of messages, whoever reads one"},
 	{"internal/neterr", nil, "a leaf: the errors of connections, whoever has one"},
 	{"internal/words", nil, "a leaf: numbers and lists in sentences, whoever says them"},
 	{"internal/clock", nil, "a leaf: the time by two clocks, whoever needs it"},
@@ -353,7 +354,7 @@ func allowed(r rule, from, to string) bool {
 	if r.pkg != "" && below(to, r.pkg) {
 		return true
 	}
-	if to == "internal/words" || to == "internal/neterr" { // any package may write a sentence, or look at an error
+	if to == "internal/words" || to == "internal/neterr" || to == "internal/tagged" { // small leaves for any package
 		return true
 	}
 	if to == "internal/health" && len(r.may) > 0 { // every part that is no leaf may say what is wrong with it

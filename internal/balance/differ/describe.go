@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"gregor/internal/config"
+	"gregor/internal/tagged"
 	"gregor/internal/tiered/setup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,27 +36,24 @@ func Ask() *kmsg.DescribeLogDirsRequest {
 
 // Tell adds the description of a broker to its answer, if the question is from Ask.
 func Tell(live *config.Live, store *setup.Identity, question, answer *kmsg.Tags) {
-	question.Each(func(tag uint32, _ []byte) {
-		if tag != brokerTag {
-			return
+	if !tagged.Has(question, brokerTag) {
+		return
+	}
+	b := Broker{Cleanup: map[string]string{}, Store: store, Protects: true}
+	keys := brokerKeys()
+	for _, e := range live.DescribeBroker(keys...) {
+		if e.Value != nil && slices.Contains(keys, e.Name) {
+			b.Cleanup[e.Name] = *e.Value
 		}
-		b := Broker{Cleanup: map[string]string{}, Store: store, Protects: true}
-		keys := brokerKeys()
-		for _, e := range live.DescribeBroker(keys...) {
-			if e.Value != nil && slices.Contains(keys, e.Name) {
-				b.Cleanup[e.Name] = *e.Value
-			}
-		}
-		text, _ := json.Marshal(b) // texts cannot fail
-		answer.Set(brokerTag, text)
-	})
+	}
+	text, _ := json.Marshal(b) // texts cannot fail
+	answer.Set(brokerTag, text)
 }
 
 // Told reads what Tell has added. Apache Kafka and older releases add nothing.
 func Told(answer *kmsg.Tags) (b Broker, ok bool) {
-	answer.Each(func(tag uint32, text []byte) {
-		ok = ok || tag == brokerTag && json.Unmarshal(text, &b) == nil
-	})
+	text, _ := tagged.Value(answer, brokerTag)
+	ok = json.Unmarshal(text, &b) == nil
 	return b, ok
 }
 

@@ -1,6 +1,10 @@
 package txn
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
+)
 
 // Trash keeps the results of transactions for deleted topics that may come back: see metadata/comeback_transactions.go. A transaction
 // knows only names, and a name may have gone to another topic. No method blocks. A caller that is told to wait asks again later.
@@ -34,10 +38,7 @@ func MarkTopicID(t *kmsg.WriteTxnMarkersRequestMarkerTopic, id [16]byte) {
 
 // MarkedTopicID returns the id of MarkTopicID, or zero.
 func MarkedTopicID(t *kmsg.WriteTxnMarkersRequestMarkerTopic) (id [16]byte) {
-	t.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == topicIDTag {
-			copy(id[:], value)
-		}
-	})
+	value, _ := tagged.Value(&t.UnknownTags, topicIDTag)
+	copy(id[:], value)
 	return id
 }

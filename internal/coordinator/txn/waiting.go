@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/tagged"
 )
 
 // A producer starts its next transaction while the markers of the last one are on their way. CONCURRENT_TRANSACTIONS would make it
@@ -19,9 +20,8 @@ const waitTag = 26492
 func AllowWaiting(req *kmsg.AddPartitionsToTxnRequest) { req.UnknownTags.Set(waitTag, nil) }
 
 // AllowsWaiting reports whether AllowWaiting has marked a request.
-func AllowsWaiting(req *kmsg.AddPartitionsToTxnRequest) (allows bool) {
-	req.UnknownTags.Each(func(tag uint32, _ []byte) { allows = allows || tag == waitTag })
-	return allows
+func AllowsWaiting(req *kmsg.AddPartitionsToTxnRequest) bool {
+	return tagged.Has(&req.UnknownTags, waitTag)
 }
 
 // waiter is a request that waits for the markers of a transaction.

@@ -1,0 +1,21 @@
+// Package tagged reads the tagged fields (KIP-482) that gregor adds to Kafka's messages. Apache Kafka ignores them.
+package tagged
+
+import "github.com/twmb/franz-go/pkg/kmsg"
+
+// Value returns the content of a field, and whether the message has it.
+func Value(tags *kmsg.Tags, wanted uint32) (value []byte, found bool) {
+	tags.Each(func(tag uint32, content []byte) {
+		if tag == wanted {
+			value = content
+			found = true
+		}
+	})
+	return value, found
+}
+
+// Has reports whether a message has a field, which may be empty.
+func Has(tags *kmsg.Tags, wanted uint32) bool {
+	_, found := Value(tags, wanted)
+	return found
+}
