@@ -93,22 +93,7 @@ type KnownRegistration struct {
 }
 
 // ID is the id of a directory or an incarnation. In JSON it is Kafka's text of a UUID.
-type ID [16]byte
-
-func (id ID) String() string { return metadata.UUID(id).String() }
-
-// IsZero reports whether there is no id.
-func (id ID) IsZero() bool { return id == ID{} }
-
-// MarshalText implements encoding.TextMarshaler.
-func (id ID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (id *ID) UnmarshalText(text []byte) error {
-	parsed, err := metadata.ParseUUID(string(text))
-	*id = ID(parsed)
-	return err
-}
+type ID = metadata.TextUUID
 
 // ReadMemory returns the memory of a directory, or nil if it has none. Errors: ErrDamagedMemory, and those of the disk.
 func ReadMemory(fsys vfs.FS, dir string) (*Memory, error) {

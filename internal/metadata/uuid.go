@@ -92,3 +92,21 @@ func (u UUID) IsReserved() bool {
 	}
 	return u[15] < 100
 }
+
+// TextUUID is a UUID that JSON has as text, in the form of Kafka's tools.
+type TextUUID UUID
+
+func (u TextUUID) String() string { return UUID(u).String() }
+
+// IsZero reports whether there is no id.
+func (u TextUUID) IsZero() bool { return UUID(u).IsZero() }
+
+// MarshalText implements encoding.TextMarshaler.
+func (u TextUUID) MarshalText() ([]byte, error) { return []byte(u.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (u *TextUUID) UnmarshalText(text []byte) error {
+	parsed, err := ParseUUID(string(text))
+	*u = TextUUID(parsed)
+	return err
+}

@@ -27,17 +27,7 @@ const (
 var ErrUnreadable = errors.New("the backup cannot be read")
 
 // ID is the id of a topic or a segment, as text in JSON.
-type ID metadata.UUID
-
-// MarshalText implements encoding.TextMarshaler.
-func (id ID) MarshalText() ([]byte, error) { return []byte(metadata.UUID(id).String()), nil }
-
-// UnmarshalText implements encoding.TextUnmarshaler.
-func (id *ID) UnmarshalText(text []byte) error {
-	parsed, err := metadata.ParseUUID(string(text))
-	*id = ID(parsed)
-	return err
-}
+type ID = metadata.TextUUID
 
 // File is the object of one broker.
 type File struct {

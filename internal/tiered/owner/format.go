@@ -15,11 +15,11 @@ import (
 const claimVersion = 1
 
 type storedClaim struct {
-	Version         int       `json:"version"`
-	ClusterID       string    `json:"cluster_id"`
-	MetadataTopicID storedID  `json:"metadata_topic_id"`
-	Since           time.Time `json:"since"`
-	LeaseMs         int64     `json:"lease_ms"`
+	Version         int               `json:"version"`
+	ClusterID       string            `json:"cluster_id"`
+	MetadataTopicID metadata.TextUUID `json:"metadata_topic_id"`
+	Since           time.Time         `json:"since"`
+	LeaseMs         int64             `json:"lease_ms"`
 
 	Revision   int64           `json:"revision"`
 	Token      storedToken     `json:"token,omitzero"`
@@ -29,39 +29,29 @@ type storedClaim struct {
 }
 
 type storedToken struct {
-	Partition int32    `json:"partition"`
-	Offset    int64    `json:"offset"`
-	ID        storedID `json:"id"`
+	Partition int32             `json:"partition"`
+	Offset    int64             `json:"offset"`
+	ID        metadata.TextUUID `json:"id"`
 }
 
 type storedProcess struct {
-	Broker      int32    `json:"broker"`
-	Incarnation storedID `json:"incarnation"`
-	Address     string   `json:"address,omitempty"`
-	Files       Files    `json:"files,omitempty"`
-	Places      Places   `json:"places,omitempty"`
-	Stopped     bool     `json:"stopped,omitempty"`
-}
-
-type storedID metadata.UUID
-
-func (id storedID) MarshalText() ([]byte, error) { return []byte(metadata.UUID(id).String()), nil }
-
-func (id *storedID) UnmarshalText(text []byte) error {
-	parsed, err := metadata.ParseUUID(string(text))
-	*id = storedID(parsed)
-	return err
+	Broker      int32             `json:"broker"`
+	Incarnation metadata.TextUUID `json:"incarnation"`
+	Address     string            `json:"address,omitempty"`
+	Files       Files             `json:"files,omitempty"`
+	Places      Places            `json:"places,omitempty"`
+	Stopped     bool              `json:"stopped,omitempty"`
 }
 
 func (c Claim) encode() []byte {
 	stored := storedClaim{
 		Version:         claimVersion,
 		ClusterID:       c.Cluster.ID,
-		MetadataTopicID: storedID(c.Cluster.MetadataTopic),
+		MetadataTopicID: metadata.TextUUID(c.Cluster.MetadataTopic),
 		Since:           c.Since.UTC(),
 		LeaseMs:         c.Lease.Milliseconds(),
 		Revision:        c.revision,
-		Token:           storedToken{c.Token.Partition, c.Token.Offset, storedID(c.Token.ID)},
+		Token:           storedToken{c.Token.Partition, c.Token.Offset, metadata.TextUUID(c.Token.ID)},
 		Moved:           c.moved.UTC(),
 		Writers:         encodeProcesses(c.writers),
 		Applicants:      encodeProcesses(c.applicants),
@@ -72,7 +62,7 @@ func (c Claim) encode() []byte {
 
 func encodeProcesses(list []Process) (stored []storedProcess) {
 	for _, p := range list {
-		stored = append(stored, storedProcess{p.Broker, storedID(p.Incarnation), p.Address, p.Files, p.Places, p.stopped})
+		stored = append(stored, storedProcess{p.Broker, metadata.TextUUID(p.Incarnation), p.Address, p.Files, p.Places, p.stopped})
 	}
 	return stored
 }
@@ -94,11 +84,11 @@ func decodeClaim(text []byte) (Claim, error) {
 		return Claim{}, errors.New("it is not text")
 	case stored.Version != claimVersion:
 		return Claim{}, fmt.Errorf("it has the version %d, and this program knows only %d", stored.Version, claimVersion)
-	case stored.MetadataTopicID == storedID{}:
+	case stored.MetadataTopicID == metadata.TextUUID{}:
 		return Claim{}, errors.New("it has no metadata_topic_id")
 	case stored.LeaseMs < 0 || stored.LeaseMs > maxLease.Milliseconds():
 		return Claim{}, fmt.Errorf("lease_ms is %d, and must be between 0 and %d", stored.LeaseMs, maxLease.Milliseconds())
-	case stored.Token.Partition < 0 || stored.Token.Offset < 0 || len(stored.Writers) > 0 && stored.Token.ID == storedID{}:
+	case stored.Token.Partition < 0 || stored.Token.Offset < 0 || len(stored.Writers) > 0 && stored.Token.ID == metadata.TextUUID{}:
 		return Claim{}, errors.New("its token is not valid")
 	}
 	return Claim{
