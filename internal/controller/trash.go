@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,6 +20,10 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	if b := d.olderBroker(); b != nil {
 		return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("broker", b.ID))
 	}
+	if b := d.absentOlderBroker(topic); b != nil {
+		return nil, refuse(kerr.PolicyViolation, "The topic would not be safe in the trash: broker %d does not answer, and last ran Apache Kafka or an older "+
+			"release, which could remove the last copy of its records. Upgrade that broker, or unregister it if it is gone.", b.ID)
+	}
 	for c := range d.hard.image.Controllers() {
 		if !metadata.HasTrash(c.Features) && d.isStandby(c.ID) { // it may become the active one, with a snapshot that lacks the trash
 			return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("controller", c.ID))
@@ -30,10 +35,23 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 }
 
 // olderBroker returns a running broker that takes every deletion as final, or nil. It need not have a replica to do harm: it removes
-// remote segments and the positions of groups. One that is down does not count, because it may stay registered for ever.
+// remote segments and the positions of groups.
 func (m *machine) olderBroker() *metadata.Broker {
 	for b := range m.hard.image.Brokers() {
 		if !b.Fenced && !metadata.HasTrash(b.Features) {
+			return b
+		}
+	}
+	return nil
+}
+
+// absentOlderBroker returns such a broker that is fenced and could destroy a last copy of a topic, or nil. It may only be cut off, and
+// then acts on the deletion when it returns. Other topics do not wait for it, because a dead broker may stay registered for ever.
+func (m *machine) absentOlderBroker(topic *metadata.Topic) *metadata.Broker {
+	isTiered := config.IsTiered(m.hard.image.Config(metadata.TopicConfig, topic.Name))
+	for b := range m.hard.image.Brokers() {
+		mayHaveLastCopy := func(p *metadata.Partition) bool { return p.Leader == metadata.NoLeader && p.IsReplica(b.ID) }
+		if b.Fenced && !metadata.HasTrash(b.Features) && (isTiered || slices.ContainsFunc(topic.Partitions, mayHaveLastCopy)) {
 			return b
 		}
 	}

@@ -204,6 +204,21 @@ func TestADeletionIsRefusedWhileABrokerHasNoTrash(t *testing.T) {
 	w.delete("t", nil)
 }
 
+func TestADeletionIsRefusedWhileAnAbsentOlderBrokerCouldRemoveALastCopy(t *testing.T) {
+	for name, record := range map[string]metadata.Record{
+		"remote segments":  topicSetting("t", "remote.storage.enable", "true"),
+		"the only replica": &metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{4}, ISR: []int32{4}, Leader: metadata.NoLeader},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTrashWorld(t)
+			w.write(&metadata.RegisterBrokerRecord{BrokerID: 4, Fenced: true}, record)
+			w.delete("t", kerr.PolicyViolation)
+			w.write(&metadata.UnregisterBrokerRecord{BrokerID: 4})
+			w.delete("t", nil)
+		})
+	}
+}
+
 func TestADeletionIsRefusedWhileAStandbyControllerHasNoTrash(t *testing.T) {
 	w := newTrashWorld(t)
 	w.write(&metadata.RegisterControllerRecord{ControllerID: 8})
