@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"time"
@@ -83,8 +84,12 @@ func isLeaderless(p *replica.Partition) bool {
 	return leader < 0
 }
 
-// addContinuation tells `gregor recover` how a leader has gone on that had waited for the remote store.
-func addContinuation(answer *offsetAnswer, p *replica.Partition) {
+// addRecoveryTags tells `gregor recover` which records a replica knows to be committed, and how a leader has gone on that had waited for
+// the remote store.
+func addRecoveryTags(answer *offsetAnswer, p *replica.Partition) {
+	if l := p.Log(); l != nil && isLeaderless(p) {
+		answer.UnknownTags.Set(log.HighWatermarkTag, binary.BigEndian.AppendUint64(nil, uint64(l.HighWatermark())))
+	}
 	if c := p.Continuation(); c != nil {
 		text, _ := json.Marshal(c) // numbers always have a text
 		answer.UnknownTags.Set(log.ContinuationTag, text)
@@ -119,7 +124,7 @@ func (b *Broker) listOffset(
 	if !errors.Is(err, replica.ErrNeedsTier) {
 		answer = b.offsetAnswerOf(req.Version, p.Partition, found, err)
 		if err == nil && req.ReplicaID == debuggingReplica {
-			addContinuation(&answer, part)
+			addRecoveryTags(&answer, part)
 		}
 		return answer, nil
 	}

@@ -10,6 +10,9 @@ import (
 // ContinuationTag is the tagged field of a partition in which ListOffsets gives gregor recover a Continuation, as JSON.
 const ContinuationTag = 26530
 
+// HighWatermarkTag is the tagged field beside it that has the replica's high watermark, in eight bytes.
+const HighWatermarkTag = 26539
+
 // Continuation says how a leader has gone on after it had waited for the remote tier.
 type Continuation struct {
 	Compared bool             `json:"compared"`

@@ -3,14 +3,15 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
+	"gregor/internal/log"
 	"gregor/internal/peer"
-
 	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -57,6 +58,8 @@ type replica struct {
 	epoch  int32 // of its last record; -1 if it has none
 	end    int64
 	store  storeCopy // as its broker knows it
+
+	uncommitted int64 // so many offsets before end are above its high watermark
 }
 
 func (r replica) String() string {
@@ -206,6 +209,11 @@ func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponse
 		switch answer.ErrorCode {
 		case 0:
 			r.state, r.epoch, r.end = logPresent, answer.LeaderEpoch, answer.Offset
+			answer.UnknownTags.Each(func(tag uint32, value []byte) {
+				if tag == log.HighWatermarkTag && len(value) == 8 {
+					r.uncommitted = r.end - int64(binary.BigEndian.Uint64(value))
+				}
+			})
 		case kerr.LogDirNotFound.Code:
 			r.state = logLost
 		case kerr.KafkaStorageError.Code:
@@ -288,6 +296,10 @@ func describeElection(plan *Plan, p *leaderless) bool {
 	}
 	add(&plan.Found, "%s", found)
 	instead := "If a broker can be started or a disk mounted, do that instead."
+	if len(absent) > 0 && w.uncommitted > 0 && !w.isBehindStore() {
+		add(&plan.Losses, "%s: any other records that a later leader has written at the offsets %d to %d. Broker %d keeps its own there, "+
+			"but does not know whether they were committed.", p, w.end-w.uncommitted, w.end-1, w.broker)
+	}
 	if describeContinuation(plan, p, w, instead) {
 		return true
 	}
