@@ -11,10 +11,12 @@ import "slices"
 
 // beginRemoval is called when segments leave the list. The log's structure and mutex are held.
 func (f *flusher) beginRemoval(segments []*segment) {
-	if slices.ContainsFunc(segments, func(s *segment) bool { return !s.flushed }) {
+	if slices.ContainsFunc(segments, isUnsynced) {
 		f.removal.Store(new(make(chan struct{})))
 	}
 }
+
+func isUnsynced(s *segment) bool { return !s.flushed }
 
 // endRemoval is called when their files are renamed. The log's structure is still held.
 func (f *flusher) endRemoval() {

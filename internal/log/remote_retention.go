@@ -184,14 +184,8 @@ func (l *Log) dropTiered(old []*segment, snapshots []int64) error {
 	if err := l.trySaveRemoteNote(); err != nil {
 		return err
 	}
-	// One at a time: if a power failure brought back a segment without the next one, consumers would skip the records of that.
-	for i := range old {
-		if err := l.dropSegments(old[i : i+1]); err != nil {
-			return err
-		}
-		if err := retryBriefly(func() error { return l.fs.SyncDir(l.dir) }); err != nil {
-			return err
-		}
+	if err := l.dropOldest(old); err != nil {
+		return err
 	}
 	if err := l.removeSnapshotFiles(snapshots); err != nil {
 		return err

@@ -1,6 +1,9 @@
 package log
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // DeleteRecordsBefore raises the log start, so that records below an offset are no longer served; -1 stands for the high
 // watermark. DeleteOldSegments deletes the segments below it. Error: ErrOffsetOutOfRange if the offset is above the high
@@ -133,7 +136,22 @@ func (l *Log) deleteOld(seen SeenCopies) (n int, err error) {
 	if l.remote.possible.Load() {
 		return l.deleteTiered(seen)
 	}
-	old, snapshots, err := l.takeDeletable()
+	// Flushes wait while a segment is deleted that was never synced (flush_removal.go). So the others, which may be many, go first.
+	synced, err := l.deleteUntiered(true)
+	if err != nil {
+		return 0, err
+	}
+	others, err := l.deleteUntiered(false)
+	n = synced + others
+	if n > 0 {
+		l.slog.Info("deleted old segments", "segments", n, "log_start", l.start.Load())
+	}
+	return n, err
+}
+
+// deleteUntiered is one pass of deleteOld for a log without a remote part. structure is held.
+func (l *Log) deleteUntiered(onlySynced bool) (int, error) {
+	old, snapshots, err := l.takeDeletable(onlySynced)
 	if len(old) == 0 || err != nil {
 		return 0, err
 	}
@@ -141,21 +159,20 @@ func (l *Log) deleteOld(seen SeenCopies) (n int, err error) {
 	if err := l.trySaveEpochs(); err != nil {
 		return 0, l.writeFailed(err)
 	}
-	// Appends do not wait for these file operations. After a crash before their end, the next start finds the old segments
-	// again.
-	if err := l.dropSegments(old); err != nil {
+	// Appends do not wait for these file operations. After a crash before their end, the next start finds the newest of the old
+	// segments again.
+	if err := l.dropOldest(old); err != nil {
 		return 0, l.writeFailed(err)
 	}
 	if err := l.removeSnapshotFiles(snapshots); err != nil {
 		return 0, l.writeFailed(err)
 	}
-	l.slog.Info("deleted old segments", "segments", len(old), "log_start", l.start.Load())
 	return len(old), nil
 }
 
 // takeDeletable removes the segments that may be deleted from the log, and returns them and the snapshots. The caller deletes
 // the files. structure is held.
-func (l *Log) takeDeletable() (old []*segment, snapshots []int64, err error) {
+func (l *Log) takeDeletable(onlySynced bool) (old []*segment, snapshots []int64, err error) {
 	cfg := l.config.Load()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -166,10 +183,13 @@ func (l *Log) takeDeletable() (old []*segment, snapshots []int64, err error) {
 		return nil, nil, nil
 	}
 	n, err := l.countDeletable(l.retentionOf(cfg))
+	list := *l.segments.Load()
+	if i := slices.IndexFunc(list[:n], isUnsynced); onlySynced && i >= 0 {
+		n = i
+	}
 	if n == 0 || err != nil {
 		return nil, nil, err
 	}
-	list := *l.segments.Load()
 	if n == len(list) {
 		_, err := l.roll(l.next, cfg)
 		switch {

@@ -28,6 +28,24 @@ func (l *Log) dropSegments(list []*segment) error {
 	return nil
 }
 
+// dropOldest is dropSegments for the first segments of a log. A power failure may undo any of the renames before a sync. If it brought
+// back a segment without the next one, consumers would skip the records of that. So each rename is synced before the next.
+func (l *Log) dropOldest(list []*segment) error {
+	for i := range list {
+		if err := l.dropSegments(list[i : i+1]); err != nil {
+			return err
+		}
+		err := retryBriefly(func() error { return l.fs.SyncDir(l.dir) })
+		if retriable(err) != nil {
+			return l.dropSegments(list[i+1:]) // if they stayed, the next deletion would leave a hole even without a power failure
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // markDeleted renames the files to .deleted, and returns a function that removes them later. If the disk has no space for
 // another name, it removes them at once.
 func (s *segment) markDeleted() (remove func(), err error) {
