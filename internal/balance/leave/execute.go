@@ -58,6 +58,10 @@ func Execute(ctx context.Context, client run.Client, t Task, o run.Options) (Out
 	default:
 		err = d.emptyDirectory(ctx)
 	}
+	// A move copies only the local records of the leader, and a former replica keeps the others if the store has lost them.
+	if err == nil && slices.ContainsFunc(p.Cluster.Topics, func(t plan.Topic) bool { return t.Tiered }) {
+		d.conclude("Keep the disks until gregor tiered check finds no missing segment. They may have the last copy of records that the remote store has lost.")
+	}
 	return d.outcome, err
 }
 
