@@ -118,6 +118,9 @@ func (d *processDisk) Rename(oldName, newName string) error {
 	if err := d.Mem.Rename(oldName, newName); err != nil {
 		return err
 	}
+	if o := d.process.world.overlaps; o != nil {
+		o.noteRename(d.process, newName)
+	}
 	if filepath.Base(newName) == quorumStateFile {
 		d.process.world.checkQuorumState(d.process, readFile(d.Mem, newName))
 	}

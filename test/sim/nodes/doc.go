@@ -32,7 +32,7 @@
 //
 // In half of the worlds in which the operator takes no file from a broker, a member of a consumer group runs transactions. They must
 // commit whenever their partitions must serve. In the end read_committed shows all of each committed transaction and nothing of an
-// aborted one, and the group has the offset of the last.
+// aborted one, and the group has the offset of the last. In half of those worlds its topic passes through the trash before that.
 //
 //	go test ./test/sim/nodes -run 'TestSeeds$' -nodes.seeds=100 -nodes.mistakes=hung-disk,one-way-link
 //
@@ -91,9 +91,9 @@
 //
 //   - After each step, each acknowledged record within its retention is in a file or in an object. lastcopy_census.go has the excuses.
 //   - In the end each of those records is served at its offset. A restored topic has the position of its group, and a reused name has none.
-//   - A full disk frees itself, tiered records leave the disks, and nothing stays of a topic that has left the trash.
+//   - A full disk frees itself, tiered records leave the disks, and nothing stays of a topic that was removed from the trash or has expired there.
 //
-// A copy that has the newest token does not run while all brokers of the cluster are down, because it would rightly take over.
+// Copies also run while all brokers of the cluster are down, except for a snapshot with the newest token: nothing tells that from a restart.
 // -nodes.mistakes takes the names of the stories.
 //
 //	go test ./test/sim/nodes -run 'TestLastCopy$' -nodes.seeds=50 -nodes.processes=2 -nodes.mistakes=trash,decommission
@@ -132,6 +132,7 @@
 //	checks.go             what must hold; checks_health.go: fencing, readiness and damage; checks_space.go: disk use
 //	availability.go       which partitions must take records, and whether they do
 //	application.go        a member of a group with transactions; application_checks.go: what must hold for them
+//	application_trash.go  the deletion and the restore of its topic
 //	operator.go           the operator's ordinary steps; voters.go: those for the quorum
 //	mistakes.go           the table of mistakes; mistakes_*.go, outages.go: one function for each
 //	advice.go, tools.go   following what the nodes advise, with gregor recover
@@ -155,7 +156,7 @@
 //	tiered_checks.go      what must hold for records, disks and objects
 //
 //	lastcopy_world.go     a run in which stories overlap, and their table
-//	lastcopy_census.go    where each record is, and what excuses its loss
+//	lastcopy_census.go    where each record is, and what excuses its loss; lastcopy_looks.go: which copies a broker has seen
 //	lastcopy_faults.go    the faults that last, and the full disk
 //	lastcopy_trash.go, lastcopy_protection.go, lastcopy_clone.go, lastcopy_bucket.go, lastcopy_moves.go, lastcopy_losses.go: the stories
 //

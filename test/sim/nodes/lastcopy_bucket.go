@@ -5,7 +5,6 @@ import (
 	"context"
 	"regexp"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,9 +17,6 @@ import (
 	"gregor/internal/tiered/resume"
 )
 
-// lastLook is the time between a broker's look at a copy and its deletion of the local segment. No broker can guard against a loss then.
-const lastLook = 300 * time.Millisecond
-
 // emptyBucket removes all objects, or those of all segments as a lifecycle rule does. What the disks still have must not be lost.
 func (w *lastCopyWorld) emptyBucket(meanwhile func()) {
 	takesClaim := w.oneIn(2)
@@ -32,13 +28,14 @@ func (w *lastCopyWorld) emptyBucket(meanwhile func()) {
 		for _, key := range w.bucket.objects.Keys("") {
 			s, _, isSegment := w.bucket.layout.ParseKey(key)
 			if isSegment {
-				w.noteGap(s.Partition, key)
+				content, _ := w.bucket.objects.Bytes(key)
+				w.noteGap(s.Partition, content)
+				w.looks.noteRemoval(content, w.bucket.readsOf(key))
 			}
 			if isSegment || takesClaim {
 				w.bucket.objects.Remove(key)
 			}
 		}
-		w.pause(lastLook)
 	})
 	clear(w.census.copied)
 	if takesClaim {
@@ -49,8 +46,7 @@ func (w *lastCopyWorld) emptyBucket(meanwhile func()) {
 	w.endFault(bucketSubject)
 }
 
-func (w *lastCopyWorld) noteGap(p tiered.Partition, key string) {
-	content, _ := w.bucket.objects.Bytes(key)
+func (w *lastCopyWorld) noteGap(p tiered.Partition, content []byte) {
 	id := partitionID{p.TopicID, p.Index}
 	for offset := range recordsOf(content) {
 		w.census.gaps[id] = max(w.census.gaps[id], offset+1)
@@ -67,11 +63,21 @@ func (w *lastCopyWorld) claimBucket() {
 	w.lastClaim = w.history.end()
 }
 
-var adviceToClaim = regexp.MustCompile(`gregor tiered claim.*the store does not have the segments of this cluster`)
+var (
+	adviceAfterLoss = regexp.MustCompile(`gregor tiered claim.*the store does not have the segments of this cluster`)
+	adviceAfterMove = regexp.MustCompile(`has moved here for good, run gregor tiered claim`)
+)
 
-// claimIfAdvised is for brokers that have started on a bucket without their segments, and take it for another one.
+// claimIfAdvised is for brokers that have started on a bucket without their segments, and take it for another one. It is also for new
+// brokers whose last predecessor has left before it could admit them. A copy of the cluster could have added those too.
 func (w *lastCopyWorld) claimIfAdvised() bool {
-	if by, _ := w.history.find(w.lastClaim, adviceToClaim); by == nil || len(w.census.gaps) == 0 {
+	isGiven := func(advice *regexp.Regexp) bool {
+		by, _ := w.history.find(w.lastClaim, advice)
+		return by != nil
+	}
+	hasWriter := slices.ContainsFunc(w.processes, func(p *process) bool { return p.hasSavedBackup.Load() && slices.Contains(w.machines, p.machine) })
+	isAdvised := len(w.census.gaps) > 0 && isGiven(adviceAfterLoss) || !hasWriter && isGiven(adviceAfterMove)
+	if !isAdvised {
 		return false
 	}
 	w.claimBucket()

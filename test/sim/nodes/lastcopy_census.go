@@ -14,12 +14,13 @@ import (
 )
 
 // The census looks for each record in the bytes of the disks and of the bucket. It asks no node where a record should be. The loss of
-// a last copy is for good, so a census after each step finds it. Only four things release the cluster from a record:
+// a last copy is for good, so a census after each step finds it. Only five things release the cluster from a record:
 //
-//   - Its retention has passed.
+//   - Its retention, or that of the trash, has passed.
 //   - The operator has asked for that: with DeleteRecords, by emptying the trash, or with an unclean election.
 //   - The operator or a power failure has destroyed its last copy. A census comes first, so that this excuses no earlier loss.
 //   - It was in the trash on a full disk, and the broker has said that it gives it up.
+//   - The operator has removed its object between a broker's look at that and the deletion of its file: see lastcopy_looks.go.
 
 // census is what the operator remembers about the copies of records.
 type census struct {
@@ -27,6 +28,8 @@ type census struct {
 	copied  map[string]bool     // the values for which a broker has relied on the store
 	image   *metadata.Image     // the newest that was seen
 	hadLoss bool                // some disk has lost something
+	// leftToStore has the values whose copies at replicas the operator has given up in an election.
+	leftToStore map[string]bool
 	// gaps has, for each partition, the end of the records whose objects the operator has removed.
 	gaps map[partitionID]int64
 }
@@ -37,7 +40,7 @@ type partitionID struct {
 }
 
 func newCensus() census {
-	return census{objects: map[string][]string{}, copied: map[string]bool{}, gaps: map[partitionID]int64{}}
+	return census{objects: map[string][]string{}, copied: map[string]bool{}, leftToStore: map[string]bool{}, gaps: map[partitionID]int64{}}
 }
 
 // promise is a record that the cluster must keep.
@@ -59,6 +62,9 @@ func (w *lastCopyWorld) promises() (all []promise) {
 	for _, name := range w.ledger.partitions() {
 		add(w.topicOf(name), name.index, w.ledger.owed(name))
 	}
+	if isDue(w.trashExpires) {
+		return all
+	}
 	for _, t := range w.trash {
 		for index, records := range t.records {
 			add(t.topic, int32(index), records)
@@ -72,15 +78,13 @@ type holdings struct {
 	inStore map[string]bool
 	inFiles map[string]bool           // in any segment on any disk
 	inLogs  map[int32]map[string]bool // by broker: in a log or in the trash, and not after a hole
-	starts  map[place]int64           // of those logs
 }
 
 func (h holdings) has(p promise) bool { return h.inStore[p.value] || h.inFiles[p.value] }
 
-// findCopies reads logs from the starts that they had just before, if any: a power failure may bring some deleted segments back.
-func (w *lastCopyWorld) findCopies(starts map[place]int64) holdings {
+func (w *lastCopyWorld) findCopies() holdings {
 	synctest.Wait()
-	h := holdings{inStore: w.readBucket(), inFiles: map[string]bool{}, inLogs: map[int32]map[string]bool{}, starts: starts}
+	h := holdings{inStore: w.readBucket(), inFiles: map[string]bool{}, inLogs: map[int32]map[string]bool{}}
 	for _, m := range w.brokers() {
 		h.inLogs[m.id] = map[string]bool{}
 		for _, logDir := range m.logDirs() {
@@ -110,8 +114,7 @@ func (w *lastCopyWorld) readDirectory(p place, h holdings) {
 		}
 	}
 	if isLog {
-		h.starts[p] = max(h.starts[p], w.firstOffset(disk, p.dir))
-		readLog(disk, p.dir, h.starts[p], h.inLogs[p.machine.id])
+		readLog(disk, p.dir, w.firstOffset(disk, p.dir), h.inLogs[p.machine.id])
 	}
 }
 
@@ -143,8 +146,9 @@ func (w *lastCopyWorld) readBucket() map[string]bool {
 
 // takeCensus checks that each record has a copy.
 func (w *lastCopyWorld) takeCensus() holdings {
-	h := w.findCopies(map[place]int64{})
+	h := w.findCopies()
 	w.excuseTrashThatGaveWay(h)
+	w.excuseDeletionsAfterALook(h)
 	for _, p := range w.promises() {
 		if !h.has(p) {
 			w.fail("a last copy is gone: no disk and no object has record %s, offset %d of %v", p.value, p.offset, partitionName{p.topic.name, p.index})
@@ -173,7 +177,8 @@ func (w *lastCopyWorld) isSafeInStore(h holdings, p promise) bool {
 
 // canBeServed reports whether a record is in the store or at a replica. What a former replica has left behind does not count.
 func (w *lastCopyWorld) canBeServed(h holdings, p promise) bool {
-	return w.isSafeInStore(h, p) || slices.ContainsFunc(w.replicaIDs(p.topic, p.index), func(id int32) bool { return h.inLogs[id][p.value] })
+	isAtReplica := slices.ContainsFunc(w.replicaIDs(p.topic, p.index), func(id int32) bool { return h.inLogs[id][p.value] })
+	return w.isSafeInStore(h, p) || isAtReplica && !w.census.leftToStore[p.value]
 }
 
 func (w *lastCopyWorld) replicaIDs(t *topic, index int32) []int32 {
@@ -197,7 +202,7 @@ func (w *lastCopyWorld) replicasOf(name partitionName) []*machine {
 func (w *lastCopyWorld) judgeLoss(step func()) {
 	before := w.takeCensus()
 	step()
-	after := w.findCopies(before.starts)
+	after := w.findCopies()
 	w.census.hadLoss = true
 	w.release("that was their last copy", func(p promise) bool {
 		return !after.has(p) || (w.canBeServed(before, p) || before.inStore[p.value] && !after.inStore[p.value]) && !w.canBeServed(after, p)

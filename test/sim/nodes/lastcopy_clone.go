@@ -19,18 +19,19 @@ import (
 // virtual machines do, and the same bucket.
 type clusterCopy struct {
 	*world
-	topics []*topic
-	tokens []catalog.Token // that the claim has had since the backup
+	isSnapshot bool // of the disks, so that even the inodes are the same
+	topics     []*topic
+	tokens     []catalog.Token // that the claim has had since the backup
 }
 
 // runCopy starts a backup beside the cluster, at once or later, and removes all records in that copy.
 func (w *lastCopyWorld) runCopy(meanwhile func()) {
-	isCold := w.oneIn(4)
+	isCold := w.oneIn(3)
 	if isCold {
 		w.takeAway(w.stop, w.machines...)
 	}
 	c := w.backUp()
-	if isCold {
+	if isCold && c.isSnapshot {
 		w.bringServersBack()
 	}
 	for range 2 * w.random.IntN(2) {
@@ -61,7 +62,7 @@ func (w *lastCopyWorld) runCopy(meanwhile func()) {
 func (w *lastCopyWorld) backUp() *clusterCopy {
 	isSnapshot := w.oneIn(2)
 	w.logf("back up all directories; as snapshots of the disks: %v", isSnapshot)
-	c := &clusterCopy{world: newWorld(w.random.Uint64(), w.options)}
+	c := &clusterCopy{world: newWorld(w.random.Uint64(), w.options), isSnapshot: isSnapshot}
 	c.history = w.history
 	c.bucket = w.bucket
 	c.failed = w.failed
@@ -72,7 +73,7 @@ func (w *lastCopyWorld) backUp() *clusterCopy {
 		clone.host = m.host
 		clone.isZooKeeper = m.isZooKeeper
 		clone.settings = maps.Clone(m.settings)
-		if isSnapshot { // even the inodes are the same
+		if isSnapshot {
 			syncAll(m.disk)
 			clone.disk = m.disk.Crash(nil)
 			clone.disk.SetLimit(diskBytes)
@@ -95,12 +96,12 @@ func (c *clusterCopy) noteToken() {
 }
 
 // canTellApart reports whether anything shows that the copy is not the cluster, once some machines have ended. If no broker of the
-// cluster uses the store, and the copy has all that it has written there, then the cluster has simply moved. The first token after the
-// backup may have been drawn before it.
+// cluster uses the store, and a snapshot has all that it has written there, then the cluster has simply restarted. The first token after
+// the backup may have been drawn before it.
 func (w *lastCopyWorld) canTellApart(c *clusterCopy, ending ...*machine) bool {
 	c.noteToken()
 	usesStore := func(m *machine) bool { return m.isRunning() && m.process.hasSavedBackup.Load() }
-	return len(c.tokens) > 2 || slices.ContainsFunc(without(w.brokers(), ending...), usesStore)
+	return !c.isSnapshot || len(c.tokens) > 2 || slices.ContainsFunc(without(w.brokers(), ending...), usesStore)
 }
 
 // removeRecords does what people do to a copy that they take for their own: they delete its topics, or keep next to nothing of them.

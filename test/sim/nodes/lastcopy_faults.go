@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/objstore"
 )
 
@@ -66,10 +64,6 @@ func (w *lastCopyWorld) removeObstacle(cause error) bool {
 	}
 	if len(w.faults) > 0 {
 		w.endFault(w.faults[0].subject)
-		return true
-	}
-	if errors.Is(cause, kerr.InvalidConfig) && len(w.differing) > 0 {
-		w.correctFiles()
 		return true
 	}
 	if w.recoverLeaderless() {

@@ -84,12 +84,13 @@ func (w *lastCopyWorld) electStaleReplica(meanwhile func()) {
 		w.await("gregor recover elects no leader", func() error { return w.confirmElection(name) })
 		return
 	}
-	// With this setting the operator accepts the loss of what any replica lacks. But the store counts.
+	// With this setting the operator accepts the loss of what any replica lacks, in all partitions of the topic. But the store counts.
 	const key = "unclean.leader.election.enable"
-	replicas := w.replicasOf(name)
+	w.servingBroker()
 	h := w.takeCensus()
-	w.releaseIn(name, "unclean elections are allowed", func(p promise) bool {
-		return !w.isSafeInStore(h, p) && slices.ContainsFunc(replicas, func(m *machine) bool { return !h.inLogs[m.id][p.value] })
+	w.leaveToStore(h, "unclean elections are allowed", func(p promise) bool {
+		lacks := func(id int32) bool { return !h.inLogs[id][p.value] }
+		return p.topic == w.topicOf(name) && slices.ContainsFunc(w.replicaIDs(p.topic, p.index), lacks)
 	})
 	w.alter(metadata.TopicConfig, name.topic, map[string]string{key: "true"})
 	w.await("nobody is elected uncleanly", func() error {
@@ -99,7 +100,17 @@ func (w *lastCopyWorld) electStaleReplica(meanwhile func()) {
 	w.alter(metadata.TopicConfig, name.topic, map[string]string{key: "false"})
 }
 
-var announcedLoss = regexp.MustCompile(`ALL RECORDS|from offset (\d+) on`)
+// leaveToStore gives up the copies that replicas have of some records. Those that the store has stay owed for as long as it does.
+func (w *lastCopyWorld) leaveToStore(h holdings, why string, isMeant func(promise) bool) {
+	for _, p := range w.promises() {
+		if isMeant(p) {
+			w.census.leftToStore[p.value] = true
+		}
+	}
+	w.release(why, func(p promise) bool { return isMeant(p) && !w.isSafeInStore(h, p) })
+}
+
+var announcedLoss = regexp.MustCompile(`ALL RECORDS|(?:from offset|at the offsets) (\d+) `)
 
 // confirmElection runs gregor recover for a partition. It gives up the records that the tool announces as lost, unless the store has them.
 func (w *lastCopyWorld) confirmElection(name partitionName) error {
@@ -116,8 +127,9 @@ func (w *lastCopyWorld) confirmElection(name partitionName) error {
 	if groups := announcedLoss.FindStringSubmatch(fmt.Sprint(plan.Losses)); groups != nil {
 		first, _ = strconv.ParseInt(groups[1], 10, 64) // 0 for all records
 	}
-	h := w.takeCensus()
-	w.releaseIn(name, "the operator confirms the plan", func(p promise) bool { return p.offset >= first && !w.isSafeInStore(h, p) })
+	w.leaveToStore(w.takeCensus(), "the operator confirms the plan", func(p promise) bool {
+		return p.topic == w.topicOf(name) && p.index == name.index && p.offset >= first
+	})
 	return plan.Execute(w.failed, w.history)
 }
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -45,23 +45,6 @@ func (w *lastCopyWorld) addBroker() {
 	w.awaitStart(m)
 }
 
-// correctFiles restarts the brokers that differ with the settings of the others. On ZooKeeper such a broker may be the controller, which
-// checks the settings of topics against its own defaults.
-func (w *lastCopyWorld) correctFiles() {
-	for _, m := range w.machinesThat(func(m *machine) bool { return slices.Contains(w.differing, m) }) {
-		w.takeAway(w.stop, m)
-		w.logf("correct the file of %v", m)
-		for _, settings := range differences {
-			for key := range settings {
-				delete(m.settings, key)
-			}
-		}
-		maps.Copy(m.settings, w.settings)
-		w.endFault(m.name)
-	}
-	w.differing = nil
-}
-
 // letDifferingBrokersLead does what any later failure may do. The operator has given them no replica, so those that they have must be safe.
 func (w *lastCopyWorld) letDifferingBrokersLead() {
 	var wait time.Duration
@@ -83,7 +66,7 @@ func (w *lastCopyWorld) balance(meanwhile func()) {
 	w.runBeside(balanceCommand("gregor balance", plan.Goal{Even: true}), meanwhile)
 }
 
-// decommission takes a broker out, and its disks with it. That releases the cluster from no record.
+// decommission takes a broker out, and its disks with it.
 func (w *lastCopyWorld) decommission(meanwhile func()) {
 	w.addBroker()
 	newest := w.machines[len(w.machines)-1]
@@ -104,15 +87,28 @@ func (w *lastCopyWorld) decommission(meanwhile func()) {
 	if w.runBeside(remove, meanwhile) {
 		w.takeAway(w.stop, m)
 		w.dropFault(m.name)
-		w.logf("throw %v away", m)
-		w.machines = without(w.machines, m)
-		w.takeCensus()
+		w.throwAway(m)
 		w.moves.awaitDown(m)
 		w.complete(remove)
 	} else {
 		w.runTool(remove.name+" --cancel", remove.cancel)
 	}
 	w.moves.leaving = nil
+}
+
+// throwAway does not wait for gregor tiered check. If the command has warned of that, it gives up the records whose objects the operator
+// has removed, and which no other disk has. It releases the cluster from no other record.
+func (w *lastCopyWorld) throwAway(m *machine) {
+	w.takeCensus()
+	w.logf("throw %v away", m)
+	w.machines = without(w.machines, m)
+	if strings.Contains(w.history.String(), "Keep the disks until gregor tiered check") {
+		h := w.findCopies()
+		w.release("the operator has ignored the warning", func(p promise) bool {
+			return p.offset < w.census.gaps[partitionID{p.topic.id, p.index}] && !h.has(p)
+		})
+	}
+	w.takeCensus()
 }
 
 // runBeside runs a command while other stories go on, and then again until it has done its work or refuses it.

@@ -3,13 +3,16 @@ package nodes
 // lostRecords are the findings of the census, and of the readers that may come before it.
 var lostRecords = []string{"a last copy is gone", "the log start is too high", "a wrong record is served", "an acknowledged record is lost"}
 
+var ignoreLook = change("tiered/tasks/offload.go", "t.o.Bucket.Look(ctx, s); err != nil {", "t.o.Bucket.Look(ctx, s); false && err != nil {")
+
 var lastCopyMutations = []tieredMutation{
 	{"a copy of the cluster owns the store", "copy-of-cluster", lostRecords,
 		change("tiered/owner/admission.go", "slices.Contains(claim.writers, g.Self)", "true")},
 	{"an old copy takes over from a stopped cluster", "copy-of-cluster", lostRecords,
 		change("tiered/owner/admission.go", "if !has {", "if false && !has {")},
-	{"a local segment goes without a look at its copy", "emptied-bucket", lostRecords,
-		change("tiered/tasks/offload.go", "t.o.Bucket.Look(ctx, s); err != nil {", "t.o.Bucket.Look(ctx, s); false && err != nil {")},
+	{"copied files take over from a stopped cluster", "copy-of-cluster", lostRecords,
+		change("tiered/owner/files.go", "w.Files.overlaps(e.Self.Files)", "true")},
+	{"a local segment goes without a look at its copy", "emptied-bucket", lostRecords, ignoreLook},
 	{"a recovered partition ignores the store", "lost-partition", lostRecords,
 		change("replica/tier_resume.go", "if mayLack && !restoring {", "if false && mayLack {")},
 	{"the list of remote segments may not use the reserve", "full-disk", []string{"a full disk does not free itself"},

@@ -58,7 +58,6 @@ func (w *lastCopyWorld) confirmDeletion(name partitionName, offset int64) error 
 	}
 	w.logf("delete the records of %v before offset %d", name, offset)
 	w.releaseIn(name, "the operator deletes them", func(p promise) bool { return p.offset < offset })
-	w.cuts.raise(w.topicOf(name).firstPartitionName(name.index), offset)
 	err := w.deleteRecords(name, offset)
 	if name.topic == w.protected.name {
 		w.setProtection("true")

@@ -92,11 +92,6 @@ func (w *lastCopyWorld) reuseName(old *topic) {
 	w.awaitPosition(t, noOffset)
 }
 
-// runTool runs a command until it succeeds.
-func (w *lastCopyWorld) runTool(name string, do func(context.Context, run.Client, func(string)) error) {
-	w.await(name+" fails", func() error { return w.moves.awaitTool(w.moves.startTool(name, do)) })
-}
-
 // restoreTopic brings a topic back. If the cluster refuses, the operator starts all servers, and adds --accept-loss. That releases the
 // cluster from no record: what has a copy must come back.
 func (w *lastCopyWorld) restoreTopic(t *trashedTopic, name string) {
@@ -151,6 +146,25 @@ func (w *lastCopyWorld) emptyTrash(topics ...*trashedTopic) {
 		w.runTool("gregor trash empty "+t.name, func(ctx context.Context, client run.Client, _ func(string)) error {
 			return trash.Empty(ctx, client(run.AnyBroker), t.id)
 		})
+	}
+}
+
+// letTrashExpire shortens the retention of the trash, and ends some servers, which come back before or after the expiry. The records
+// must stay to the last moment.
+func (w *lastCopyWorld) letTrashExpire(firstDeletion time.Time) {
+	retention := (time.Since(firstDeletion) + 3*sessionTimeout).Round(time.Second)
+	w.trashExpires = firstDeletion.Add(retention - time.Millisecond)
+	w.alter(metadata.BrokerConfig, "", map[string]string{trashRetentionKey: fmt.Sprint(retention.Milliseconds())})
+	w.takeAway(w.anyEnd(), shuffled(w.world, w.machines)[w.random.IntN(len(w.machines)):]...)
+	if w.oneIn(2) {
+		w.endAllFaults()
+	}
+	w.pause(time.Until(w.trashExpires) - time.Millisecond)
+	w.takeCensus()
+	w.pause(w.upTo(sessionTimeout))
+	w.endAllFaults()
+	for _, t := range w.trash {
+		w.deleted = append(w.deleted, t.topic)
 	}
 }
 

@@ -26,6 +26,7 @@ var lastCopyLayouts = []string{"controller-and-brokers", "zookeeper-and-brokers"
 // lastCopyWorld is a world in which all that can remove a record happens at once.
 type lastCopyWorld struct {
 	*tierWorld
+	*looks
 	moves *moveWorld   // runs the commands that move replicas
 	admin *groupClient // waits so long for an answer that no request takes effect after the next one
 
@@ -33,6 +34,8 @@ type lastCopyWorld struct {
 	census census
 	trash  []*trashedTopic
 	clone  *clusterCopy // nil: none runs
+
+	trashExpires time.Time // nothing leaves the trash before this; zero: not in this world
 
 	protected *topic
 	reserved  map[*topic]bool // no story may pick these
@@ -78,6 +81,7 @@ func StoryNames() (names []string) {
 // playLastCopy plays the stories, reads all records, and deletes all topics.
 func (w *world) playLastCopy(seed uint64, result *Result) {
 	l := &lastCopyWorld{tierWorld: &tierWorld{world: w}, moves: &moveWorld{world: w}, census: newCensus(), reserved: map[*topic]bool{}}
+	l.looks = newLooks()
 	l.admin = w.newGroupClient(w.clientPort, rand.New(rand.NewPCG(seed, 5)))
 	l.admin.client.timeout = operatorTimeout
 	w.bucket = newBucket(seed)
@@ -263,10 +267,15 @@ func (w *lastCopyWorld) checkDisksAreFreed() {
 		w.checkTieredRecords(name)
 	}
 	w.alter(metadata.TopicConfig, w.protected.name, map[string]string{protectionKey: "false"})
+	began := time.Now()
 	for _, t := range w.ledger.allTopics() {
 		w.moveToTrash(t)
 	}
-	w.emptyTrash(slices.Clone(w.trash)...)
+	if w.oneIn(2) {
+		w.emptyTrash(slices.Clone(w.trash)...)
+	} else {
+		w.letTrashExpire(began)
+	}
 	for _, t := range w.deleted {
 		w.awaitNoObjects(t)
 		w.checkDeleted(t)

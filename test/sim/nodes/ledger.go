@@ -1,7 +1,6 @@
 package nodes
 
 import (
-	"cmp"
 	"path"
 	"slices"
 	"strconv"
@@ -23,10 +22,6 @@ type topic struct {
 	settings map[string]string // in addition to those that all topics have, or in their place; "" removes one
 
 	firstName string // stays in the keys of its objects; "" unless it has come back from the trash
-}
-
-func (t *topic) firstPartitionName(index int32) partitionName {
-	return partitionName{cmp.Or(t.firstName, t.name), index}
 }
 
 func (t *topic) partitions() (names []partitionName) {
@@ -198,16 +193,12 @@ func (w *world) firstOffset(disk *vfs.Mem, dir string) int64 {
 
 // readLog adds the values of a log from its first offset on, up to the first batch that is torn or does not follow the one before.
 func readLog(disk *vfs.Mem, dir string, next int64, values map[string]bool) {
-	first := next
 	entries, _ := disk.ReadDir(dir)
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Name(), ".log") {
 			continue
 		}
 		for offset, value := range recordsOf(readFile(disk, path.Join(dir, e.Name()))) {
-			if offset < first {
-				continue
-			}
 			if offset != next {
 				return
 			}

@@ -43,7 +43,10 @@ func decommissionCommand(name string, task leave.Task) command {
 	return command{
 		name: name,
 		execute: func(ctx context.Context, client run.Client, o run.Options) error {
-			_, err := leave.Execute(ctx, client, task, o)
+			outcome, err := leave.Execute(ctx, client, task, o)
+			for _, text := range outcome.Summary {
+				o.Say(text)
+			}
 			return err
 		},
 		cancel: func(ctx context.Context, client run.Client, say func(string)) error {
@@ -66,7 +69,7 @@ type tool struct {
 
 var errSucceeded = errors.New("succeeded")
 
-func (w *moveWorld) startTool(name string, do func(context.Context, run.Client, func(string)) error) *tool {
+func (w *world) startTool(name string, do func(context.Context, run.Client, func(string)) error) *tool {
 	w.logf("run %s", name)
 	t := &tool{port: w.network.attach(clientHost, false), bootstrap: &w.bootstrap, addresses: map[int32]string{}}
 	for _, m := range w.brokers() {
@@ -122,7 +125,7 @@ func (w *moveWorld) startCommand(c command) *tool {
 }
 
 // awaitTool returns the error of a tool.
-func (w *moveWorld) awaitTool(t *tool) error {
+func (w *world) awaitTool(t *tool) error {
 	if sleep(t.ended, commandLimit) {
 		w.fail("a command does not end")
 	}
@@ -132,6 +135,11 @@ func (w *moveWorld) awaitTool(t *tool) error {
 		return nil
 	}
 	return err
+}
+
+// runTool runs a command until it succeeds.
+func (w *world) runTool(name string, do func(context.Context, run.Client, func(string)) error) {
+	w.await(name+" fails", func() error { return w.awaitTool(w.startTool(name, do)) })
 }
 
 // runDisturbed runs a command, and mostly disturbs it. It reports whether the command may have left work.

@@ -22,10 +22,17 @@ type bucket struct {
 	random    *rand.Rand
 	faults    faultSource
 	trap      *trap
-	writtenAt map[string]time.Time // when the last write of a key has arrived, or will
-	deletedAt map[string]time.Time // when the first deletion of a key has
+	writtenAt map[string]time.Time    // when the last write of a key has arrived, or will
+	deletedAt map[string]time.Time    // when the first deletion of a key has
+	reads     map[string][]objectRead // by key
 
 	segments map[string]tiered.Segment // by the key of the manifest; only the operator uses it
+}
+
+// objectRead is a request for the content of an object that has reached the store, or will.
+type objectRead struct {
+	by      *process
+	arrives time.Time
 }
 
 // faultSource draws the fault of a request. It is called with the lock of the bucket.
@@ -46,6 +53,7 @@ func newBucket(seed uint64) *bucket {
 		random:    rand.New(rand.NewPCG(seed, 3)),
 		writtenAt: map[string]time.Time{},
 		deletedAt: map[string]time.Time{},
+		reads:     map[string][]objectRead{},
 		segments:  map[string]tiered.Segment{},
 	}
 	b.objects.SetPageSize(4)
@@ -75,7 +83,7 @@ func (b *bucket) clientOf(p *process) objstore.Store {
 		if r.Op == objstore.OpPut && strings.Contains(r.Key, "/broker-") {
 			p.hasSavedBackup.Store(true)
 		}
-		return b.faultOf(r)
+		return b.faultOf(p, r)
 	})
 	return client
 }
@@ -97,7 +105,7 @@ func (b *bucket) springTrap(p *process, r objstore.Request) *trap {
 	return nil
 }
 
-func (b *bucket) faultOf(r objstore.Request) objstore.Fault {
+func (b *bucket) faultOf(p *process, r objstore.Request) objstore.Fault {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var fault objstore.Fault
@@ -112,12 +120,21 @@ func (b *bucket) faultOf(r objstore.Request) objstore.Fault {
 	if r.Op == objstore.OpPut {
 		b.writtenAt[r.Key] = arrives
 	}
+	if r.Op == objstore.OpGet && !fault.LoseAnswer {
+		b.reads[r.Key] = append(b.reads[r.Key], objectRead{p, arrives})
+	}
 	for _, key := range r.Keys {
 		if first := b.deletedAt[key]; first.IsZero() || arrives.Before(first) { // a later request may overtake a slow one
 			b.deletedAt[key] = arrives
 		}
 	}
 	return fault
+}
+
+func (b *bucket) readsOf(key string) []objectRead {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.reads[key]
 }
 
 func (b *bucket) setFaults(faults faultSource) {

@@ -156,9 +156,6 @@ func (r leaderReader) read(offset int64) (next int64, err error) {
 			break
 		}
 		for at, value := range recordsOf(batches[:len(batches)-len(rest)]) {
-			if t := r.topicOf(r.name); t != nil && at <= r.cuts.get(t.firstPartitionName(r.name.index)) {
-				next = max(next, at) // a power failure just after DeleteRecords may bring some of the segments back
-			}
 			if at != next || owed[at] != "" && owed[at] != value && undisturbed {
 				r.violate("a wrong record is served: %s has %s at offset %d of %v, want %q at %d", r.addr, value, at, r.name, owed[next], next)
 			}

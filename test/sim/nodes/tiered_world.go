@@ -31,7 +31,6 @@ var tieredVariations = []map[string]string{
 type tierWorld struct {
 	*world
 	starts    allowedStarts
-	cuts      allowedStarts // the offsets of DeleteRecords, by the first names of the topics
 	deleted   []*topic
 	repeaters map[partitionName]*producer // each has written one record
 }

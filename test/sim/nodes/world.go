@@ -77,6 +77,8 @@ type overlaps interface {
 	removeObstacle(cause error) bool
 	// judgeLoss takes the place of destroy.
 	judgeLoss(step func())
+	// noteRename is called by a process that has renamed a file or a directory.
+	noteRename(by *process, newName string)
 }
 
 const obstaclePatience = 3 * sessionTimeout
@@ -168,6 +170,9 @@ func (w *world) playMistakes(seed uint64, result *Result) {
 	}
 	w.createTopic(w.newTopic())
 	w.checkRecords()
+	if hasApplication && seed%2 == 0 {
+		w.application.passThroughTrash()
+	}
 	if hasApplication {
 		w.application.finish()
 	}
