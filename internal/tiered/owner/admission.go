@@ -24,6 +24,8 @@ import (
 const (
 	// changesPerDecision is how often one call of Allow changes the claim before it leaves the rest to the next.
 	changesPerDecision = 3
+	// takeoverTries is how many writes must fail in a row before the store counts as taking none.
+	takeoverTries = 4
 	// harmlessRefusals is how often the writers may refuse a process only because their metadata does not have it yet.
 	harmlessRefusals = 6
 )
@@ -71,9 +73,21 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 			return claim, began, fmt.Errorf("%w: %s in %s was written, but the store does not show that", ErrNotYet, g.Prefix+ClaimName, g.Store)
 		}
 		replaced = claim.Version
-		writeErr = write(ctx, g.Store, g.Prefix, wanted)
+		writeErr = g.writeClaim(ctx, claim, wanted)
 		g.noteWrite(claim, wanted, writeErr)
 	}
+}
+
+// writeClaim repeats the write of a new token at once if it fails, because the wait for the writers would begin anew. The condition
+// keeps a repeated write from replacing their answer.
+func (g *Guard) writeClaim(ctx context.Context, old, wanted Claim) (err error) {
+	for range takeoverTries {
+		err = write(ctx, g.Store, g.Prefix, wanted)
+		if err == nil || errors.Is(err, objstore.ErrChanged) || wanted.Token == old.Token || objstore.LacksConditions(g.Store) {
+			break
+		}
+	}
+	return err
 }
 
 // readClaim gives up early unless the last reading was slow too, so that one request that hangs does not keep a writer silent.

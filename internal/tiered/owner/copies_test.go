@@ -314,3 +314,19 @@ func playCopies(t *testing.T, seed uint64, original *site, one broker) {
 		t.Fatalf("seed %d: in the end %d brokers may write, want the two of one copy", seed, writers)
 	}
 }
+
+func TestOneFailedWriteDoesNotRestartTheWaitForTheWriters(t *testing.T) {
+	withOriginal(t, func(t *testing.T, original *site, one broker) {
+		one.crash()
+		one = original.start(1)
+		one.wantAfter(time.Second, ErrWaiting)
+		original.store.SetFaults(func(r objstore.Request) objstore.Fault {
+			if r.Op != objstore.OpSwap {
+				return objstore.Fault{}
+			}
+			original.store.SetFaults(nil)
+			return objstore.Fault{Err: objstore.ErrThrottled}
+		})
+		one.wantAfter(answerTime(DefaultLease)+time.Second, nil)
+	})
+}
