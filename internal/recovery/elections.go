@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/log"
 	"gregor/internal/peer"
+	"gregor/internal/tagged"
 	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -209,11 +210,9 @@ func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponse
 		switch answer.ErrorCode {
 		case 0:
 			r.state, r.epoch, r.end = logPresent, answer.LeaderEpoch, answer.Offset
-			answer.UnknownTags.Each(func(tag uint32, value []byte) {
-				if tag == log.HighWatermarkTag && len(value) == 8 {
-					r.uncommitted = r.end - int64(binary.BigEndian.Uint64(value))
-				}
-			})
+			if value, _ := tagged.Value(&answer.UnknownTags, log.HighWatermarkTag); len(value) == 8 {
+				r.uncommitted = r.end - int64(binary.BigEndian.Uint64(value))
+			}
 		case kerr.LogDirNotFound.Code:
 			r.state = logLost
 		case kerr.KafkaStorageError.Code:
