@@ -37,7 +37,7 @@ var mutations = []mutation{
 	{"never tell a follower that its log diverges", "replica/read.go",
 		"if found < epoch || end < offset {", "if false {", ""},
 	{"a broker that comes back stays in the ISR", "controller/registration.go",
-		"records = m.withoutPrevious(e, m.startOf(old, req))", "", ""},
+		"records = append(records, m.withoutPrevious(e, m.startOf(old, req))...)", "", ""},
 	{"elect any replica", "controller/partitionchange.go",
 		"return (slices.Contains(c.isr, id) || len(c.isr) == 0 && slices.Contains(c.elr, id)) && c.canLead(id)", "return c.canLead(id)", ""},
 	{"elect the shortest log", "controller/completeness.go",
