@@ -38,14 +38,17 @@ func TestParkedJoinHoldsNoBudget(t *testing.T) {
 	describe := kmsg.NewPtrDescribeGroupsRequest()
 	describe.Version, describe.Groups = 5, []string{"g"}
 	c := tb.dial()
-	members := func() int { return len(kit.Do[*kmsg.DescribeGroupsResponse](c.Conn, describe).Groups[0].Members) }
+	described := func() kmsg.DescribeGroupsResponseGroup {
+		return kit.Do[*kmsg.DescribeGroupsResponse](c.Conn, describe).Groups[0]
+	}
+	kit.Until(t, "the coordinator has loaded", func() bool { return described().ErrorCode == 0 })
 	for i := range 3 {
 		join := kmsg.NewPtrJoinGroupRequest()
 		join.Version, join.Group, join.ProtocolType = 3, "g", "consumer"
 		join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = 60_000, 3_600_000
 		join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: make([]byte, 150_000)}}
 		tb.dial().Send(join)
-		kit.Until(t, "the member waits", func() bool { return members() == i+1 })
+		kit.Until(t, "the member waits", func() bool { return len(described().Members) == i+1 })
 	}
 	tb.createTopic("t", 1, "max.message.bytes", "1000000")
 	if p := tb.dial().produce(9, "t", 0, -1, batch(strings.Repeat("x", 150_000))); p.ErrorCode != 0 { // there is memory for it
