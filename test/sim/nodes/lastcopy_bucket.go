@@ -3,6 +3,7 @@ package nodes
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"regexp"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/owner"
 	"gregor/internal/tiered/restore"
 	"gregor/internal/tiered/resume"
 )
@@ -68,20 +70,28 @@ var (
 	adviceAfterMove = regexp.MustCompile(`has moved here for good, run gregor tiered claim`)
 )
 
-// claimIfAdvised is for brokers that have started on a bucket without their segments, and take it for another one. It is also for new
-// brokers whose last predecessor has left before it could admit them. A copy of the cluster could have added those too.
+// claimIfAdvised is for brokers that have started on a bucket without their segments, and take it for another one. It is also for brokers
+// that no writer has admitted before the operator destroyed the last one. Nothing tells those from a copy of the cluster.
 func (w *lastCopyWorld) claimIfAdvised() bool {
 	isGiven := func(advice *regexp.Regexp) bool {
 		by, _ := w.history.find(w.lastClaim, advice)
 		return by != nil
 	}
-	hasWriter := slices.ContainsFunc(w.processes, func(p *process) bool { return p.hasSavedBackup.Load() && slices.Contains(w.machines, p.machine) })
-	isAdvised := len(w.census.gaps) > 0 && isGiven(adviceAfterLoss) || !hasWriter && isGiven(adviceAfterMove)
+	isAdvised := len(w.census.gaps) > 0 && isGiven(adviceAfterLoss) || w.hasLostAllWriters() && isGiven(adviceAfterMove)
 	if !isAdvised {
 		return false
 	}
 	w.claimBucket()
 	return true
+}
+
+// hasLostAllWriters reports whether the operator has thrown away a disk of each broker that the claim lists.
+func (w *lastCopyWorld) hasLostAllWriters() bool {
+	type writer struct{ Broker int32 }
+	var claim struct{ Writers []writer }
+	text, _ := w.bucket.objects.Bytes(owner.ClaimName)
+	hasItsDisks := func(listed writer) bool { return !slices.Contains(w.discarded, listed.Broker) }
+	return json.Unmarshal(text, &claim) == nil && len(claim.Writers) > 0 && !slices.ContainsFunc(claim.Writers, hasItsDisks)
 }
 
 // giveUpGaps takes the ways out for the partitions whose objects the operator has removed.

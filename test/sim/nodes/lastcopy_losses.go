@@ -46,6 +46,7 @@ func (w *lastCopyWorld) replaceDisk(meanwhile func()) {
 	})
 	w.takeAway(w.anyEnd(), p.machine)
 	w.erase(p.machine, p.dir)
+	w.discarded = append(w.discarded, p.machine.id)
 }
 
 func (w *lastCopyWorld) electionOptions() recovery.ElectionOptions {

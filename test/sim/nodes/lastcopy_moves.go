@@ -102,6 +102,7 @@ func (w *lastCopyWorld) throwAway(m *machine) {
 	w.takeCensus()
 	w.logf("throw %v away", m)
 	w.machines = without(w.machines, m)
+	w.discarded = append(w.discarded, m.id)
 	if strings.Contains(w.history.String(), "Keep the disks until gregor tiered check") {
 		h := w.findCopies()
 		w.release("the operator has ignored the warning", func(p promise) bool {

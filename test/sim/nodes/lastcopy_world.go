@@ -41,6 +41,7 @@ type lastCopyWorld struct {
 	reserved  map[*topic]bool // no story may pick these
 	differing []*machine      // brokers whose settings would lose records
 	squeezed  []*machine      // brokers whose disks have been full
+	discarded []int32         // brokers of which the operator has thrown a disk away
 
 	repairsBucket bool // the operator is taking a way out of the loss of objects
 	lastClaim     int  // the position in the history after the last gregor tiered claim
