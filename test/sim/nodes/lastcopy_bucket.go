@@ -151,7 +151,7 @@ func (w *lastCopyWorld) electFirst(name partitionName, replicas []int32) error {
 	}
 	topics := []kmsg.ElectLeadersRequestTopic{{Topic: name.topic, Partitions: []int32{name.index}}}
 	elect := &kmsg.ElectLeadersRequest{Version: 2, Topics: topics, TimeoutMillis: milliseconds(requestTimeout)}
-	return w.admin.send(elect)
+	return w.send(elect)
 }
 
 // gapEnd returns the offset after the last removed record that the store and some replica lack.

@@ -23,7 +23,7 @@ func (w *lastCopyWorld) meetProtection(meanwhile func()) {
 		requests = append(requests, alterRequest(metadata.TopicConfig, t.name, off))
 	}
 	for _, req := range shuffled(w.world, requests) {
-		w.expectRefusal(kmsg.NameForKey(req.Key()), func() error { return w.admin.send(req) })
+		w.expectRefusal(kmsg.NameForKey(req.Key()), func() error { return w.send(req) })
 		if w.oneIn(4) {
 			meanwhile()
 		}

@@ -72,7 +72,7 @@ func (w *lastCopyWorld) moveToTrash(t *topic) *trashedTopic {
 	deleted := &trashedTopic{topic: t, firstLine: w.history.end()}
 	w.trash = append(w.trash, deleted)
 	w.logf("delete topic %s, whose id is %v", t.name, metadata.UUID(t.id))
-	w.await("the cluster deletes no topic", func() error { return unless(w.admin.send(deletionRequest(t)), kerr.UnknownTopicOrPartition) })
+	w.await("the cluster deletes no topic", func() error { return unless(w.send(deletionRequest(t)), kerr.UnknownTopicOrPartition) })
 	for _, name := range t.partitions() {
 		deleted.records = append(deleted.records, w.ledger.owed(name))
 	}

@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"errors"
+	"io"
 	"iter"
 	"maps"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/metadata"
 )
@@ -286,5 +288,18 @@ func (w *lastCopyWorld) checkDisksAreFreed() {
 // alter is setSettings through any broker that serves.
 func (w *lastCopyWorld) alter(kind metadata.ConfigKind, name string, values map[string]string) {
 	w.logf("set %s for the %v %q", describeSettings(values, nil), kind, name)
-	w.await("the cluster changes no setting", func() error { return w.admin.send(alterRequest(kind, name, values)) })
+	w.await("the cluster changes no setting", func() error { return w.send(alterRequest(kind, name, values)) })
+}
+
+// send returns when a request can no longer take effect. A fenced broker closes the connections of its clients, and as in Kafka it may
+// still forward their requests after that.
+func (w *lastCopyWorld) send(req kmsg.Request) error {
+	const roundTrip = 10 * time.Millisecond // a connection that ends sooner was closed before the request
+	began := time.Now()
+	err := w.admin.send(req)
+	if errors.Is(err, io.EOF) && time.Since(began) > roundTrip {
+		w.logf("%s may still take effect: %v", kmsg.NameForKey(req.Key()), err)
+		w.pause(operatorTimeout)
+	}
+	return err
 }
