@@ -54,6 +54,31 @@ func TestPowerFailureDuringADeletionLeavesNoHole(t *testing.T) {
 	}
 }
 
+func TestPowerFailureWhileALogIsEmptiedLeavesNoHole(t *testing.T) {
+	f := newFixture(t)
+	mem := f.fs.(*vfs.Mem)
+	disk := f.faulty()
+	l := f.withDeletedRecords(10, 0)
+	random := rand.New(rand.NewPCG(1, 2))
+	var crashed []*vfs.Mem
+	disk.Hook = func(vfs.Op, string) error {
+		crashed = append(crashed, mem.Crash(random), mem.Crash(random))
+		return nil
+	}
+	if err := l.TruncateFullyAndStartAt(100); err != nil {
+		t.Fatal(err)
+	}
+	for _, after := range crashed {
+		f.opts.FS = after
+		l = f.open()
+		var want []string
+		for offset := l.StartOffset(); offset < l.EndOffset(); offset++ {
+			want = append(want, fmt.Sprintf("%d:%d", offset, offset))
+		}
+		f.expect(l, l.StartOffset(), want...)
+	}
+}
+
 func TestFlushDoesNotWaitForTheDeletionOfSyncedSegments(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)

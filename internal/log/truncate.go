@@ -209,6 +209,15 @@ func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 		return l.truncationNotBegun(err)
 	}
 	l.lowerEnd(end)
+	if offset > list[0].base {
+		// The old records are valid, so what a power failure leaves of them must have no hole. The last segment goes without a sync,
+		// which would leave the directory without any segment for longer.
+		last := len(list) - 1
+		if err := l.dropOldest(list[:last]); err != nil {
+			return l.truncateFailed(err)
+		}
+		list = list[last:]
+	}
 	if err := drop(list); err != nil {
 		return l.truncateFailed(err)
 	}
