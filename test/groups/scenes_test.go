@@ -401,7 +401,7 @@ func describeAndList(s *script) {
 	for _, v := range []int16{0, 1, 2, 3, 4, 5, 6} {
 		s.do("b", "describe", v, s.describe(s.group))
 	}
-	ops := s.describe(s.group, s.group+"-none", "")
+	ops := s.describe(s.group, s.group+"-none")
 	ops.IncludeAuthorizedOperations = true
 	s.do("b", "describe with operations", 5, ops)
 	s.do("b", "describe with operations", 6, ops)
@@ -446,7 +446,12 @@ func findCoordinator(s *script) {
 	}
 }
 
+// emptyGroupID is the only scene that may name that group, because scenes run side by side.
 func emptyGroupID(s *script) {
+	ops := s.describe(s.group+"-none", "")
+	ops.IncludeAuthorizedOperations = true
+	s.do("a", "describe with operations", 5, ops)
+	s.do("a", "describe with operations", 6, ops)
 	s.group = ""
 	s.do("a", "join", 9, s.join(joinOptions{}))
 	s.do("a", "sync", 5, s.sync("x", 1))
