@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -14,7 +15,8 @@ import (
 // Why two copies of a cluster never write at the same time:
 //
 //   - A process writes only within a lease of a reading that lists it as a writer, and has no applicant.
-//   - A writer admits only processes that are registered in its own metadata. So all writers are in one cluster.
+//   - A writer admits only processes that are registered in its own metadata, and these accept only if they have its token. So all
+//     writers are in one cluster.
 //   - An applicant replaces the writers only if its application has stood for more than a lease. All their readings have expired by
 //     then. If a writer answers at the last moment, the store lets only one of the two changes succeed.
 //     mustOutwaitRival has the rule for a store that cannot do that.
@@ -38,7 +40,9 @@ type admission struct {
 	silence         silence
 	failedReadings  int
 	draft           draft
+	hasApplied      bool
 	applications    int
+	collisions      int // applications that a store without conditions has not confirmed
 	nextApplication time.Time
 }
 
@@ -58,6 +62,9 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 			g.dropBallast(ctx)
 			return claim, began, writeErr
 		}
+		if err := g.checkAdmission(ctx, claim, cluster); err != nil {
+			return claim, began, err
+		}
 		if g.mayWrite(claim, cluster) && !claim.HasApplicants() {
 			g.admission = admission{past: WasWriter, owned: cluster}
 			return claim, began, nil
@@ -76,6 +83,20 @@ func (g *Guard) decide(ctx context.Context, cluster Cluster) (Claim, time.Time, 
 		writeErr = g.writeClaim(ctx, claim, wanted)
 		g.noteWrite(claim, wanted, writeErr)
 	}
+}
+
+// checkAdmission refuses an admission by a copy. One that was taken while this process waited has its registration too. But that copy
+// has drawn a token when it replaced the writers, which this cluster lacks.
+func (g *Guard) checkAdmission(ctx context.Context, claim Claim, cluster Cluster) error {
+	a := &g.admission
+	if !a.hasApplied || !g.mayWrite(claim, cluster) || claim.Token == a.draft.token {
+		return nil
+	}
+	err := g.checkToken(ctx, claim)
+	if errors.Is(err, ErrBehind) {
+		a.past = WasReader
+	}
+	return err
 }
 
 // writeClaim repeats the write of a new token at once if it fails, because the wait for the writers would begin anew. The condition
@@ -125,6 +146,13 @@ func (g *Guard) noteWrite(old, wanted Claim, err error) {
 	if err == nil && slices.Contains(wanted.applicants, g.Self) {
 		a.applications++
 		a.nextApplication = time.Now().Add(min(firstPause<<min(a.applications, 10), longestPause))
+	}
+	// Without conditions, a write that was answered or replaced at once looks like one that has failed. If applicants repeated it
+	// without a pause, no writer would ever see a claim without them. The pause is random, so that they do not collide again.
+	if errors.Is(err, objstore.ErrChanged) && objstore.LacksConditions(g.Store) && slices.Contains(wanted.applicants, g.Self) {
+		a.collisions++
+		pause := min(firstPause<<min(a.collisions, 10), longestPause)
+		a.nextApplication = time.Now().Add(pause/2 + rand.N(pause/2))
 	}
 	isRefused := func(p Process) bool {
 		return !slices.Contains(wanted.writers, p) && !slices.Contains(wanted.applicants, p)
@@ -187,6 +215,7 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 			if time.Now().Before(a.nextApplication) {
 				return Claim{}, g.notAdmittedError(claim)
 			}
+			a.hasApplied = true
 			return claim.withApplicant(g.Self), nil
 		}
 	}

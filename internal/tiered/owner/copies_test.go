@@ -245,6 +245,24 @@ func TestCopiesNeverWriteAtOnceAndOneOfThemGoesOn(t *testing.T) {
 	}
 }
 
+func TestApplicantsThatCollideDoNotKeepAWriterFromWriting(t *testing.T) {
+	const fourCopiesWithoutConditions = 295951739615
+	withOriginal(t, func(t *testing.T, original *site, one broker) {
+		playCopies(t, fourCopiesWithoutConditions, original, one)
+	})
+}
+
+func TestACopyCannotAdmitAProcessOfTheOriginal(t *testing.T) {
+	withOriginal(t, func(t *testing.T, original *site, one broker) {
+		one.crash()
+		waiting := original.guard(2)
+		copied := original.copyTo("original").start(1)
+		time.Sleep(DefaultLease)
+		original.run(waiting).wantNoWritesFor(5 * time.Minute)
+		copied.wantAfter(0, nil)
+	})
+}
+
 func playCopies(t *testing.T, seed uint64, original *site, one broker) {
 	type place struct {
 		*site
