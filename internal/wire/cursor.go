@@ -139,7 +139,7 @@ func (c *cursor) structure(sh *shape) {
 			c.fail(errShort)
 			return
 		}
-		there := int8(c.b[0]) >= 0
+		there := int8(c.b[0]) != -1 // as kmsg reads it, which would otherwise decode bytes that were not checked
 		c.b = c.b[1:]
 		if !there {
 			return

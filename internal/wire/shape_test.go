@@ -172,6 +172,7 @@ func FuzzRequest(f *testing.F) {
 			f.Add(key, v, req.AppendTo(nil))
 		}
 	}
+	f.Add(int16(kmsg.DescribeTopicPartitions), int16(0), []byte("\x010000\xf4\x00")) // a cursor that begins with neither 1 nor -1
 	all := served(shapes)
 	laterTags := map[int16]bool{1: true, 62: true, 63: true} // APIs that got a tagged field after their first flexible version
 	f.Fuzz(func(t *testing.T, key, version int16, body []byte) {
