@@ -48,6 +48,8 @@ func (p *Program) Test(t *testing.T, mutant, pkg string, flags ...string) (outpu
 	cmd.Env = append(cmd.Environ(), switchVariable+"="+mutant, "GREGOR_BINARY="+p.build(t, "cmd/gregor", "build"))
 	// A rare mistake shows only with some seeds. So a mutant meets the seeds and sizes of the gate, also in the soak.
 	cmd.Env = append(cmd.Env, "GREGOR_SOAK=", "GREGOR_SEED=", "RAPID_SEED=1")
+	// A property test would otherwise save the mutant's failure among the sources, where later runs read it.
+	cmd.Env = append(cmd.Env, "RAPID_NOFAILFILE=true")
 	out, err := cmd.CombinedOutput()
 	output = string(out)
 	ran := strings.Contains(output, "--- FAIL: ") || strings.Contains(output, "\ngoroutine ")

@@ -102,7 +102,7 @@ func TestRefusedRequestChangesNothing(t *testing.T) {
 	for group, prepare := range groupsToRefuseIn() {
 		for request := range doubtfulRequests(tooLong) {
 			if group == "none" && request == "join without a protocol" {
-				continue // it creates an empty group, as in Kafka: see testdata/state_none
+				continue // it creates an empty group, as in Kafka: see testdata/scenarios/state_none
 			}
 			w := newWorld()
 			w.config.OffsetsTopicMaxBatchSize = 4000

@@ -14,10 +14,10 @@ import (
 	"gregor/internal/coordinator"
 )
 
-// TestScenarios runs the scenarios in testdata. Each command is followed by the records that it writes, the replies
+// TestScenarios runs the scenarios in testdata/scenarios. Each command is followed by the records that it writes, the replies
 // (with the number of the request), and the resulting state of the group. -rewrite updates them.
 func TestScenarios(t *testing.T) {
-	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+	datadriven.Walk(t, "testdata/scenarios", func(t *testing.T, path string) {
 		s := &scenario{world: newWorld()}
 		// In a file state_X the steps are independent: each starts with the same state.
 		each := strings.HasPrefix(filepath.Base(path), "state_")
