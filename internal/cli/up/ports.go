@@ -33,14 +33,36 @@ func tryPort(port int) error {
 
 func isFree(port int) bool { return tryPort(port) == nil }
 
-// checkPorts refuses ports on which somebody listens: another cluster there would be taken for this one.
-func (s *start) checkPorts(l *layout) error {
-	var ports []int
+// plannedPorts are the ports that this start has given out. Nothing listens there yet, so they look free.
+type plannedPorts []int
+
+// brokerPorts returns the ports of all listeners of the brokers.
+func (l *layout) brokerPorts() (ports plannedPorts) {
 	for _, n := range l.Nodes {
 		for _, listener := range n.Listeners("listeners") {
 			ports = append(ports, listener.Port)
 		}
 	}
+	return ports
+}
+
+// take gives out the wanted port if that is free and above 0, and otherwise any free port.
+func (p *plannedPorts) take(wanted int) int {
+	port := wanted
+	for port <= 0 || slices.Contains(*p, port) || port == wanted && !isFree(port) {
+		next, err := freeport.Next()
+		if err != nil {
+			return 0 // the broker will say what is wrong
+		}
+		port = next
+	}
+	*p = append(*p, port)
+	return port
+}
+
+// checkPorts refuses ports on which somebody listens: another cluster there would be taken for this one.
+func (s *start) checkPorts(l *layout) error {
+	ports := l.brokerPorts()
 	for _, port := range ports {
 		err := tryPort(port)
 		if err == nil {

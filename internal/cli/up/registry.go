@@ -2,7 +2,6 @@ package up
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -32,9 +31,9 @@ func readRegistryChoice(f *options) (registryChoice, error) {
 	return registryChoice{chosen: true, port: port}, nil
 }
 
-// urls chooses an address for each broker, given those of their consoles. clientPort is that of the first, or 0 if the user asked for any
-// free ports. Only a port that the user has chosen is an error if it is busy.
-func (c registryChoice) urls(clientPort int, webURLs []string) (urls []string, err error) {
+// urls chooses an address for each broker. clientPort is that of the first, or 0 if the user asked for any free ports. Only a port that
+// the user has chosen is an error if it is busy.
+func (c registryChoice) urls(planned *plannedPorts, clientPort, brokers int) (urls []string, err error) {
 	if c.off {
 		return nil, nil
 	}
@@ -42,16 +41,16 @@ func (c registryChoice) urls(clientPort int, webURLs []string) (urls []string, e
 	if c.chosen {
 		first = c.port
 	}
-	for i := range webURLs {
-		port := first + i
-		switch {
-		case first > 0 && isFree(port) && !slices.Contains(webURLs, localURL(port)):
-			urls = append(urls, localURL(port))
-		case first > 0 && c.chosen:
-			return nil, fmt.Errorf("port %d is not free for the schema registry; choose another --registry-port, or 0 for any", port)
-		default:
-			urls = append(urls, freeURL())
+	for i := range brokers {
+		wanted := 0
+		if first > 0 {
+			wanted = first + i
 		}
+		port := planned.take(wanted)
+		if c.chosen && wanted > 0 && port != wanted {
+			return nil, fmt.Errorf("port %d is not free for the schema registry; choose another --registry-port, or 0 for any", wanted)
+		}
+		urls = append(urls, localURL(port))
 	}
 	return urls, nil
 }

@@ -17,16 +17,15 @@ func TestOnlyAChosenPortOfTheRegistryMustBeFree(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	consoles := []string{ofConsole, "second", "third"}
-	urls, err := registryChoice{}.urls(first+registryPorts, consoles)
+	urls, err := registryChoice{}.urls(&plannedPorts{first + 2}, first+registryPorts, 3)
 	if err != nil || len(urls) != 3 || urls[0] != free || slices.Contains(urls, busy) || slices.Contains(urls, ofConsole) {
 		t.Errorf("by default: got %v, %v; want %s and two other free ports", urls, err, free)
 	}
-	_, err = registryChoice{chosen: true, port: first}.urls(0, consoles)
+	_, err = registryChoice{chosen: true, port: first}.urls(&plannedPorts{}, 0, 3)
 	if err == nil || !strings.Contains(err.Error(), "--registry-port") {
 		t.Errorf("with a chosen port: got %v, want advice", err)
 	}
-	urls, err = registryChoice{off: true}.urls(0, consoles)
+	urls, err = registryChoice{off: true}.urls(&plannedPorts{}, 0, 3)
 	if urls != nil || err != nil {
 		t.Errorf("turned off: got %v, %v", urls, err)
 	}

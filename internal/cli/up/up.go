@@ -106,13 +106,14 @@ func (s *start) logDirs() string {
 // runSingle runs one broker in this process.
 func (s *start) runSingle(ctx context.Context, serve func()) int {
 	io, port := s.io, s.port.Int()
+	planned := &plannedPorts{port}
 	props := map[string]string{
 		"listeners":    "PLAINTEXT://localhost:" + strconv.Itoa(port),
 		"log.dirs":     s.logDirs(),
-		"web.listener": webURL(port),
+		"web.listener": webURL(planned, port),
 		"web.console":  "open",
 	}
-	registryURLs, err := s.registryChoice.urls(port, []string{props["web.listener"]})
+	registryURLs, err := s.registryChoice.urls(planned, port, 1)
 	if err != nil {
 		return s.fail(err)
 	}

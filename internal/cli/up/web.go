@@ -3,38 +3,29 @@ package up
 import (
 	"fmt"
 	"strings"
-
-	"gregor/internal/freeport"
 )
 
 // webPorts is how far the HTTP port of a broker is below its port for clients, if that one is free.
 const webPorts = 1000
 
 // webURL chooses the HTTP listener of a broker. clientPort is 0 if the user asked for any free ports.
-func webURL(clientPort int) string {
-	if port := clientPort - webPorts; port > 0 && isFree(port) {
-		return localURL(port)
-	}
-	return freeURL()
-}
-
-func freeURL() string {
-	port, _ := freeport.Next() // after an error it is 0, and the broker will say what is wrong
-	return localURL(port)
+func webURL(planned *plannedPorts, clientPort int) string {
+	return localURL(planned.take(clientPort - webPorts))
 }
 
 func localURL(port int) string { return fmt.Sprint("http://localhost:", port) }
 
 // chooseHTTP chooses the addresses of the consoles and the schema registries.
 func (s *start) chooseHTTP(l *layout) (err error) {
+	planned := l.brokerPorts()
 	ports := make([]int, len(l.Nodes))
 	for i, n := range l.Nodes {
 		if s.port.Int() != 0 {
 			ports[i] = n.ForClients().Port
 		}
-		l.webURLs = append(l.webURLs, webURL(ports[i]))
+		l.webURLs = append(l.webURLs, webURL(&planned, ports[i]))
 	}
-	l.registryURLs, err = s.registryChoice.urls(ports[0], l.webURLs)
+	l.registryURLs, err = s.registryChoice.urls(&planned, ports[0], len(l.Nodes))
 	if l.secured != nil {
 		for i, url := range l.registryURLs {
 			l.registryURLs[i] = strings.Replace(url, "http:", "https:", 1)

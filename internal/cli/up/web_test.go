@@ -1,0 +1,29 @@
+package up
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"gregor/internal/cli/clusterdir"
+	"gregor/test/kit"
+)
+
+// A secured cluster keeps the ports that --port 0 has given it, and they may be any distance apart.
+func TestConsolesAndRegistriesLeaveThePortsOfBrokersAlone(t *testing.T) {
+	for _, distance := range []int{webPorts, registryPorts, registryPorts - 1} {
+		port := kit.FreePorts(t, 1)
+		l := prepared(t, t.TempDir(), "--brokers", "2")
+		l = &layout{Cluster: l.Cluster}
+		for i, port := range []int{port + distance, port} {
+			controllers := []clusterdir.Listener{{Name: "CONTROLLER", Host: "localhost", Port: 1}, {Name: "CONTROLLER", Host: "localhost", Port: 2}}
+			l.Nodes[i].SetForStart(startKeys, clusterdir.Quorum(i+1, controllers, clusterdir.Listener{Name: "PLAINTEXT", Host: "localhost", Port: port}))
+		}
+		s := &start{options: newOptions()}
+		must(t, s.parse([]string{"--port", fmt.Sprint(port + distance), "--data", t.TempDir()}))
+		must(t, s.chooseHTTP(l))
+		if urls := slices.Concat(l.webURLs, l.registryURLs); slices.Contains(urls, localURL(port)) {
+			t.Errorf("broker 2 has port %d, but the consoles and registries get %v", port, urls)
+		}
+	}
+}
