@@ -16,7 +16,8 @@
 //	claim.go      the object, and how a tool replaces it
 //	format.go     the object as JSON
 //	guard.go      what a broker knows about the claim, and for how long
-//	sight.go      what it tells of that, so that stores can be compared
+//	refusal.go    why the claim is somebody else's, and how the broker reports that
+//	sight.go      what it tells of the claim, so that stores can be compared
 //	admission.go  how a process becomes a writer
 //	silence.go    how long it waits for the writers
 //	token.go      when and how a writer moves the token

@@ -56,7 +56,7 @@ type Guard struct {
 	Options
 	turn         chan struct{} // is full while somebody reads the claim
 	admission    admission     // the turn guards it
-	problem      health.Kind   // the one that is reported; the turn guards it
+	reported     refusal       // the turn guards it
 	lastReadTook time.Duration // the turn guards it
 	last         atomic.Pointer[verdict]
 	moveWanted   chan struct{}
@@ -181,46 +181,4 @@ func (g *Guard) read(ctx context.Context, cluster Cluster) *verdict {
 		v.expires = time.Now().Add(min(g.Lease, failureLease))
 	}
 	return v
-}
-
-// report tells the board and the log whether the prefix is somebody else's. A store that fails says nothing about that.
-func (g *Guard) report(err error) {
-	var problem health.Kind
-	switch {
-	case errors.Is(err, ErrBehind):
-		problem = health.RemoteClusterBehind
-	case isForeign(err):
-		problem = health.RemotePrefixNotOwned
-	case err != nil:
-		return
-	}
-	if err != nil {
-		g.Board.Set(problem, "", err.Error())
-	}
-	if problem == g.problem {
-		return
-	}
-	if g.problem != "" {
-		g.Board.Clear(g.problem, "")
-	}
-	g.problem = problem
-	switch problem {
-	case health.RemoteClusterBehind:
-		g.Log.Error("this cluster is behind its remote store and does not own it, so it only reads there; "+
-			"if it is not a copy of a cluster that is still in use, run gregor tiered claim", "error", err)
-	case health.RemotePrefixNotOwned:
-		g.Log.Error("this cluster does not own its place in the remote store, so it neither copies nor deletes there; "+
-			"correct the address, or take the place over with gregor tiered restore or gregor tiered claim", "error", err)
-	default:
-		g.Log.Info("this cluster now owns its place in the remote store", "store", g.Store.String(), "prefix", g.Prefix)
-	}
-}
-
-func isForeign(err error) bool {
-	return errors.Is(err, ErrNotOwner) || errors.Is(err, ErrUnreadable) || errors.Is(err, ErrOtherStore)
-}
-
-// IsRefusal reports whether an error of Allow means that the cluster is not the owner, rather than that the store has failed.
-func IsRefusal(err error) bool {
-	return isForeign(err) || errors.Is(err, ErrNotYet) || errors.Is(err, ErrClusterUnknown)
 }

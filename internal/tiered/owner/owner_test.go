@@ -3,6 +3,7 @@ package owner
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
@@ -192,4 +193,20 @@ func FuzzClaim(f *testing.F) {
 			t.Errorf("the lease is %v", claim.Lease)
 		}
 	})
+}
+
+func TestTheLogNamesEachNewCauseOfARefusalOnce(t *testing.T) {
+	var logged strings.Builder
+	g := guardOf(objstore.NewMemory(), first, 0)
+	g.Log = slog.New(slog.NewTextHandler(&logged, nil))
+	for _, cause := range []error{ErrUnreadable, ErrOtherStore, ErrNotOwner, ErrBehind, ErrElsewhere} {
+		logged.Reset()
+		g.report(fmt.Errorf("%w: one detail", cause))
+		g.report(objstore.ErrDown)
+		g.report(fmt.Errorf("%w: another detail", cause))
+		if got := strings.Count(logged.String(), cause.Error()); got != 1 {
+			t.Errorf("the log has %q %d times, want once", cause, got)
+		}
+	}
+	wantProblem(t, g, health.RemoteClusterBehind, "another detail")
 }
