@@ -1,6 +1,7 @@
 package resume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,24 +27,39 @@ func (a *attempt) settleEnd(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if s := c.unreadableEnd(); s != nil && !a.isOverdue() {
-		return a.unreadableError(s)
+	givenUp, err := a.continueAfterNewest(ctx, c)
+	if err == nil && givenUp != nil {
+		a.o.Log.Warn("a leader has given up remote segments that are missing or damaged, because remote.log.recovery.timeout.ms has passed; "+
+			"new records may get the offsets of copied ones", "partition", a.name.String(), "error", givenUp)
+	}
+	return err
+}
+
+// continueAfterNewest lets the leader go on after the newest record that can be read. A missing or damaged object may be put back, so
+// only the operator gives it up, with the timeout. givenUp describes the newest such object.
+func (a *attempt) continueAfterNewest(ctx context.Context, c copies) (givenUp, err error) {
+	if s := c.unreadableEnd(); s != nil {
+		if !a.isOverdue() {
+			return nil, a.unreadableError(s)
+		}
+		givenUp = fmt.Errorf("%s cannot be read", a.o.Bucket.Keys(s.Segment()).Manifest)
 	}
 	winners, err := a.winnersAmong(ctx, c.usable())
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, last := range winners {
 		err := a.continueAfter(ctx, c, last)
 		if err == nil {
-			return nil
+			return givenUp, nil
 		}
-		// A missing or damaged object may be put back. Only the operator gives it up.
+		err = fmt.Errorf("the store has the records before offset %d, and the log ends at %d: %w", last.Last+1, a.local.End, err)
 		if !layout.IsLost(err) || !a.isOverdue() {
-			return fmt.Errorf("the store has the records before offset %d, and the log ends at %d: %w", last.Last+1, a.local.End, err)
+			return nil, err
 		}
+		givenUp = cmp.Or(givenUp, err)
 	}
-	return a.keepLog(ctx, c)
+	return givenUp, a.keepLog(ctx, c)
 }
 
 // winnersAmong returns the segments that should replace the log, the best first.

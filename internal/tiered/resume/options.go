@@ -13,9 +13,6 @@ import (
 	"gregor/internal/tiered/layout"
 )
 
-// TimeoutKey is the topic setting that limits how long a leader waits for the store and the catalog.
-const TimeoutKey = "remote.log.recovery.timeout.ms"
-
 // Replica takes the answer to a Question.
 type Replica interface {
 	Resume(how log.Resumption, leaderEpoch int32) error
@@ -51,7 +48,7 @@ type Question struct {
 
 	// The rest is for End.
 	Wait
-	Timeout     time.Duration // TimeoutKey; negative: none
+	Timeout     time.Duration // how long a leader waits for the store and the catalog; negative: without limit
 	SwitchedOff bool          // the topic no longer has tiered storage
 }
 

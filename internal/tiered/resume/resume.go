@@ -181,8 +181,8 @@ func (a *attempt) run(ctx context.Context) error {
 	if err == nil || ctx.Err() != nil || !a.isOverdue() {
 		return err
 	}
-	a.o.Log.Warn("a leader goes on without the remote store, because its timeout has passed; new records may get the offsets of copied ones",
-		"partition", a.name.String(), "log_end", a.local.End, "setting", TimeoutKey, "error", err)
+	a.o.Log.Warn("a leader goes on without the remote store, because remote.log.recovery.timeout.ms has passed; "+
+		"new records may get the offsets of copied ones", "partition", a.name.String(), "log_end", a.local.End, "error", err)
 	return a.Replica.Resume(log.Resumption{Uncompared: true}, a.Epoch)
 }
 

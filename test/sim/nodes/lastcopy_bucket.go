@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/balance/run"
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/owner"
 	"gregor/internal/tiered/restore"
-	"gregor/internal/tiered/resume"
 )
 
 // emptyBucket removes all objects, or those of all segments as a lifecycle rule does. What the disks still have must not be lost.
@@ -120,9 +120,9 @@ func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChan
 		if name.topic == w.protected.name {
 			w.setProtection("false")
 		}
-		w.alter(metadata.TopicConfig, name.topic, map[string]string{resume.TimeoutKey: "0"})
+		w.alter(metadata.TopicConfig, name.topic, map[string]string{config.RecoveryTimeoutKey: "0"})
 		err := w.within(obstaclePatience, serves)
-		w.alter(metadata.TopicConfig, name.topic, map[string]string{resume.TimeoutKey: "-1"})
+		w.alter(metadata.TopicConfig, name.topic, map[string]string{config.RecoveryTimeoutKey: "-1"})
 		if name.topic == w.protected.name {
 			w.setProtection("true")
 		}

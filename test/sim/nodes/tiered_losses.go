@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
-	"gregor/internal/tiered/resume"
 )
 
 // The store counts as a replica: whatever happens to the disks, a record that was copied stays owed.
@@ -89,7 +89,7 @@ func (w *tierWorld) electUncleanly() {
 	t.settings["unclean.leader.election.enable"] = "true"
 	isImpatient := w.oneIn(3)
 	if isImpatient {
-		t.settings[resume.TimeoutKey] = "0"
+		t.settings[config.RecoveryTimeoutKey] = "0"
 	}
 	name := partitionName{t.name, 0}
 	w.createTieredTopic(t)
@@ -130,7 +130,7 @@ func (w *tierWorld) electUncleanly() {
 	}
 	w.start(leader)
 	w.awaitService()
-	w.setSettings(metadata.TopicConfig, t.name, map[string]string{"unclean.leader.election.enable": "false", resume.TimeoutKey: "-1"})
+	w.setSettings(metadata.TopicConfig, t.name, map[string]string{"unclean.leader.election.enable": "false", config.RecoveryTimeoutKey: "-1"})
 	w.checkCluster()
 	w.stop(follower) // so that the loser serves the records of the winner
 	w.checkTieredRecords(name)
