@@ -61,9 +61,7 @@ func (b *topicBatch) bringBack(t *kmsg.CreateTopicsRequestTopic, id metadata.UUI
 	comeback.PauseMs = max(b.wallMs()-old.DeletedMs, 0) + old.PauseLeftMs
 	topic := metadata.Topic{Name: t.Topic, ID: id, Restored: old.Restored, Comeback: comeback}
 	b.records = append(b.records, topic.Record())
-	for _, name := range sortedNames(settings) {
-		b.records = append(b.records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: t.Topic, Name: name, Value: new(settings[name])})
-	}
+	b.records = append(b.records, topicConfigRecords(t.Topic, settings)...)
 	spare := b.spareBrokers(old, settings)
 	for index, p := range old.Partitions {
 		p = b.withRegisteredBrokers(p, spare, index)
@@ -123,13 +121,9 @@ func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *m
 // spareBrokers returns the brokers that may get a replica of a restored topic: those that keep its records as long as its own brokers do.
 // A tiered topic also needs the store.
 func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]string) []*metadata.Broker {
-	var holders []int32
-	for _, p := range t.Partitions {
-		holders = append(holders, difference(p.Replicas, holders)...)
-	}
 	defaults := m.newPendingSettings()
 	cleanups := map[config.Cleanup]bool{}
-	for _, id := range holders {
+	for _, id := range brokersOf(t.Partitions) {
 		if m.hard.image.Broker(id) != nil {
 			cleanups[defaults.inherited(id).With(settings)] = true
 		}
