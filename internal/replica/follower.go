@@ -119,7 +119,7 @@ func (f *follower) appendFetched(records []byte, highWatermark, leaderStart int6
 			return err
 		}
 	}
-	f.p.noteAnswer(l, highWatermark)
+	f.p.noteAppended(l, highWatermark)
 	return f.followOffsets(l, highWatermark, leaderStart)
 }
 
@@ -192,6 +192,7 @@ func (f *follower) diverged(leader EpochEnd) error {
 	if err := f.truncateAtHole(l); err != nil {
 		return err
 	}
+	f.p.noteAnswer(l)
 	to := leader.EndOffset
 	epoch, end := l.EndOffsetForEpoch(leader.Epoch)
 	switch {

@@ -19,8 +19,8 @@ func TestReplacedDirectory(t *testing.T) {
 		if d.partition("t", 0).Log() == nil {
 			t.Fatal("the replica has no log")
 		}
-		d.partition("t", 0).noteAnswer(d.partition("t", 0).Log(), 0) // of the leader
-		time.Sleep(maxPlacePause)                                    // fake time
+		d.partition("t", 0).noteAnswer(d.partition("t", 0).Log()) // of the leader
+		time.Sleep(maxPlacePause)                                 // fake time
 		d.wantTold("t", 0)
 
 		bad := "/b"
@@ -33,5 +33,20 @@ func TestReplacedDirectory(t *testing.T) {
 		if d.partition("u", 0).Log() != nil {
 			t.Fatal("the replica was made anew, though its log may be in the directory that has failed")
 		}
+	})
+}
+
+// After a diverging epoch, Apache Kafka's fetch session answers again only for new records. Those may need this replica in the ISR.
+func TestDivergingEpochIsAnAnswerForANewLog(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		p := place("t", 0, 2, node, 2)
+		p.ISR = []int32{2}
+		p.Directories = []metadata.UUID{{7, 7, 7}, {9}}
+		d.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, p)
+		if err := d.partition("t", 0).role.Load().follower.diverged(EpochEnd{}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(maxPlacePause) // fake time
+		d.wantTold("t", 0)
 	})
 }

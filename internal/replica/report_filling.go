@@ -32,16 +32,22 @@ func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition)
 	return p.refill.Load() == refillUnanswered
 }
 
-// noteAnswer is called for each answer of the leader, after its records were appended.
-func (p *Partition) noteAnswer(l *log.Log, highWatermark int64) {
-	if p.refill.Load() == refillNone {
-		return
-	}
+// noteAnswer is called for each answer of the leader that has no error. A diverging epoch counts too: it may be the last answer until
+// new records arrive, and min.insync.replicas may refuse those until this replica has joined the ISR.
+func (p *Partition) noteAnswer(l *log.Log) {
 	if p.refill.CompareAndSwap(refillUnanswered, refillRunning) {
 		m := p.manager
 		m.placements.tellLater(p.key(), m.o.Dirs.DirOf(l))
 		m.wake()
 	}
+}
+
+// noteAppended is noteAnswer for a leader that has all records of this log, after the records of its answer were appended.
+func (p *Partition) noteAppended(l *log.Log, highWatermark int64) {
+	if p.refill.Load() == refillNone {
+		return
+	}
+	p.noteAnswer(l)
 	if l.EndOffset() >= highWatermark {
 		p.refill.Store(refillNone)
 	}

@@ -59,7 +59,7 @@ type sessionPartition struct {
 	position
 	positions int32 // the number of positions that were sent: an answer to an older one is of no use
 
-	offsetsSent    bool // in an answer without an error
+	offsetsSent    bool // in an answer without an error or a diverging epoch
 	highWatermark  int64
 	logStartOffset int64
 
@@ -237,7 +237,8 @@ func (p *sessionPartition) hasChanges(answer *wire.FetchPartition) bool {
 func (p *sessionPartition) noteAnswer(answer *wire.FetchPartition) (isNews bool) {
 	isNews = p.hasChanges(answer)
 	// The first answer after an error counts as changed whatever its offsets are: OFFSET_MOVED_TO_TIERED_STORAGE comes with the real ones.
-	p.offsetsSent = answer.ErrorCode == 0
+	// Nor does a follower take over the offsets that come with a diverging epoch.
+	p.offsetsSent = answer.ErrorCode == 0 && answer.Diverging == nil
 	p.highWatermark = answer.HighWatermark
 	p.logStartOffset = answer.LogStartOffset
 	return isNews

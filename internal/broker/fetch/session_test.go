@@ -22,3 +22,16 @@ func TestFirstAnswerAfterAnErrorIsSent(t *testing.T) {
 		t.Error("the same answer is sent twice")
 	}
 }
+
+func TestOffsetsAreSentAgainAfterADivergingEpoch(t *testing.T) {
+	var p sessionPartition
+	answer := wire.FetchPartition{HighWatermark: 5, PreferredReadReplica: -1, Diverging: &wire.EpochEnd{EndOffset: 5}}
+	p.noteAnswer(&answer)
+	answer.Diverging = nil
+	if !p.noteAnswer(&answer) {
+		t.Error("a follower that has truncated its log does not get the high watermark")
+	}
+	if p.noteAnswer(&answer) {
+		t.Error("the same offsets are sent a third time")
+	}
+}
