@@ -268,7 +268,7 @@ func (b *background) retention(dir *logDir) (next time.Duration) {
 }
 
 func (b *background) deleteOldSegments(dir *logDir, l *Log) {
-	_, err := l.DeleteOldSegments()
+	_, err := l.deleteInSteps(b.ctx)
 	if err == nil || errors.Is(err, ErrDirOffline) || errors.Is(err, ErrClosed) {
 		l.retention.failure.Store(nil)
 		return

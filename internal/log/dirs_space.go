@@ -247,6 +247,6 @@ func (b *background) retentionIfFull(dir *logDir) {
 		return
 	}
 	b.eachLog(dir, func(l *Log) {
-		_, _ = l.DeleteOldSegments() // the regular check reports a failure
+		_, _ = l.deleteInSteps(b.ctx) // the regular check reports a failure
 	})
 }

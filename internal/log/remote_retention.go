@@ -31,7 +31,7 @@ func (l *Log) FirstSegmentEnd() int64 {
 	return list[next].base
 }
 
-// DeleteSeen is DeleteOldSegments for a caller that has looked at the copies.
+// DeleteSeen is one step of DeleteOldSegments for a caller that has looked at the copies.
 func (l *Log) DeleteSeen(seen SeenCopies) (int, error) { return l.deleteOld(seen) }
 
 // deleteTiered is deleteOld for a log that has tiered storage, or may have a remote part. structure is held.
@@ -66,8 +66,8 @@ func (l *Log) deleteTiered(seen SeenCopies) (int, error) {
 	return n, nil
 }
 
-// countTiered returns how many sealed segments from the first on may be deleted. If the active segment is overdue too, it is rolled,
-// so that it gets copied.
+// countTiered returns how many sealed segments from the first on the next step deletes. If the active segment is overdue too, it is
+// rolled, so that it gets copied.
 func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -90,7 +90,7 @@ func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	}
 	n = min(n, l.countDispensable(cfg, l.Copied()))
 	l.remote.due.Store((*l.segments.Load())[n].base)
-	return min(n, l.countDispensable(cfg, l.seenEnd(seen))), nil
+	return min(n, l.countDispensable(cfg, l.seenEnd(seen)), deletionStep), nil
 }
 
 // seenEnd returns how far a look at the copies still holds. mu is held.

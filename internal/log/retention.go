@@ -1,6 +1,7 @@
 package log
 
 import (
+	"context"
 	"fmt"
 	"slices"
 )
@@ -121,8 +122,24 @@ func (l *Log) moveStart(offset int64) bool {
 // below the log start, but no record at or above the high watermark. It returns how many. If all are deleted, an empty one
 // remains. It deletes nothing while the configuration is provisional. With tiered storage, local retention applies instead, and the
 // log start stays: see DeleteSeen.
-func (l *Log) DeleteOldSegments() (int, error) { return l.deleteOld(SeenCopies{}) }
+func (l *Log) DeleteOldSegments() (int, error) { return l.deleteInSteps(context.Background()) }
 
+// deletionStep is how many segments are deleted while the structure is held. Each takes a sync, so after a change of the retention
+// a slow disk may need minutes. A truncation, the deletion of the topic and a stop of the broker must not wait for that.
+const deletionStep = 16
+
+// deleteInSteps is DeleteOldSegments, but leaves the rest when ctx ends.
+func (l *Log) deleteInSteps(ctx context.Context) (deleted int, err error) {
+	for {
+		n, err := l.deleteOld(SeenCopies{})
+		deleted += n
+		if n < deletionStep || err != nil || ctx.Err() != nil {
+			return deleted, err
+		}
+	}
+}
+
+// deleteOld deletes at most deletionStep segments.
 func (l *Log) deleteOld(seen SeenCopies) (n int, err error) {
 	defer l.announceStart(l.StartOffset())
 	l.structure.Lock()
@@ -136,12 +153,12 @@ func (l *Log) deleteOld(seen SeenCopies) (n int, err error) {
 	if l.remote.possible.Load() {
 		return l.deleteTiered(seen)
 	}
-	// Flushes wait while a segment is deleted that was never synced (flush_removal.go). So the others, which may be many, go first.
-	synced, err := l.deleteUntiered(true)
+	// Flushes wait while a segment is deleted that was never synced (flush_removal.go). So the others go first.
+	synced, err := l.deleteUntiered(true, deletionStep)
 	if err != nil {
 		return 0, err
 	}
-	others, err := l.deleteUntiered(false)
+	others, err := l.deleteUntiered(false, deletionStep-synced)
 	n = synced + others
 	if n > 0 {
 		l.slog.Info("deleted old segments", "segments", n, "log_start", l.start.Load())
@@ -150,8 +167,8 @@ func (l *Log) deleteOld(seen SeenCopies) (n int, err error) {
 }
 
 // deleteUntiered is one pass of deleteOld for a log without a remote part. structure is held.
-func (l *Log) deleteUntiered(onlySynced bool) (int, error) {
-	old, snapshots, err := l.takeDeletable(onlySynced)
+func (l *Log) deleteUntiered(onlySynced bool, limit int) (int, error) {
+	old, snapshots, err := l.takeDeletable(onlySynced, limit)
 	if len(old) == 0 || err != nil {
 		return 0, err
 	}
@@ -172,7 +189,7 @@ func (l *Log) deleteUntiered(onlySynced bool) (int, error) {
 
 // takeDeletable removes the segments that may be deleted from the log, and returns them and the snapshots. The caller deletes
 // the files. structure is held.
-func (l *Log) takeDeletable(onlySynced bool) (old []*segment, snapshots []int64, err error) {
+func (l *Log) takeDeletable(onlySynced bool, limit int) (old []*segment, snapshots []int64, err error) {
 	cfg := l.config.Load()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -183,6 +200,7 @@ func (l *Log) takeDeletable(onlySynced bool) (old []*segment, snapshots []int64,
 		return nil, nil, nil
 	}
 	n, err := l.countDeletable(l.retentionOf(cfg))
+	n = min(n, limit)
 	list := *l.segments.Load()
 	if i := slices.IndexFunc(list[:n], isUnsynced); onlySynced && i >= 0 {
 		n = i
