@@ -200,24 +200,17 @@ func (l *Log) TruncateFullyAndStartAt(offset int64) error {
 
 // restartAt gives all segments to drop, and replaces them with an empty one. mu is held.
 func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
-	if l.remote.possible.Load() {
+	list := *l.segments.Load()
+	// Records below the offset are valid, so what a power failure leaves of them must have no hole. That takes the order of replaceAll.
+	mayLeaveHole := offset > list[0].base && len(list) > 1
+	if l.remote.possible.Load() || mayLeaveHole {
 		return l.replaceAll(RemoteState{Start: offset, End: offset}, nil, nil, drop)
 	}
-	list := *l.segments.Load()
 	end := min(offset, l.next)
 	if err := l.lowerPoint(end); err != nil {
 		return l.truncationNotBegun(err)
 	}
 	l.lowerEnd(end)
-	if offset > list[0].base {
-		// The old records are valid, so what a power failure leaves of them must have no hole. The last segment goes without a sync,
-		// which would leave the directory without any segment for longer.
-		last := len(list) - 1
-		if err := l.dropOldest(list[:last]); err != nil {
-			return l.truncateFailed(err)
-		}
-		list = list[last:]
-	}
 	if err := drop(list); err != nil {
 		return l.truncateFailed(err)
 	}

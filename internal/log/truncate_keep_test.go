@@ -186,3 +186,22 @@ func TestRecordsBelowAForeignLogStartAreKept(t *testing.T) {
 		t.Errorf("set aside: %+v, want the restored record", aside)
 	}
 }
+
+// No batch stays although the offset is above the first segment's base. Compaction has that effect too.
+func TestAllSegmentsAreSetAsideIfTheLogStartsInsideItsFirstBatch(t *testing.T) {
+	f := newSteppedFixture(t)
+	l := f.committed(f.open(), "/a", 0)
+	put(t, l, "a", "b")
+	f.must(l.Roll())
+	put(t, l, "c", "d")
+	f.must(l.Roll())
+	put(t, l, "e", "f")
+	l.SetHighWatermark(6)
+	start, err := l.DeleteRecordsBefore(1)
+	f.must(err)
+	f.must(l.TruncateAndKeep(start, "a test"))
+	got := f.valuesAside("/a/" + f.setAside("/a")[0].Name)
+	if want := "1:b 2:c 3:d 4:e 5:f"; !strings.HasSuffix(strings.Join(got, " "), want) {
+		t.Errorf("set aside: %q, want %s", got, want)
+	}
+}
