@@ -82,14 +82,23 @@ func Restore(ctx context.Context, to kmsg.Requestor, r Request) error {
 	req.Version = req.MaxVersion()
 	resp, err := req.RequestWith(ctx, to)
 	switch {
-	case err != nil:
+	case err != nil && r.ValidateOnly:
 		return err
+	case err != nil:
+		return unanswered(err)
 	case len(resp.Topics) != 1:
 		return fmt.Errorf("the answer has %d topics instead of one", len(resp.Topics))
+	case resp.Topics[0].ErrorCode == kerr.RequestTimedOut.Code && !r.ValidateOnly:
+		return unanswered(kerr.RequestTimedOut)
 	case resp.Topics[0].ErrorCode == kerr.InvalidPartitions.Code:
 		return ErrUnsupported
 	}
 	return request.ErrorOf(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}
+
+// unanswered is the error of a change that the cluster may have received.
+func unanswered(err error) error {
+	return fmt.Errorf("the controller has not answered, but may still make the change; list the trash to see whether it has: %w", err)
 }
 
 // Empty removes topics from the trash for good. It needs Alter on the cluster, and may be repeated.
@@ -105,11 +114,14 @@ func Empty(ctx context.Context, to kmsg.Requestor, ids ...metadata.UUID) error {
 		}
 		resp, err := req.RequestWith(ctx, to)
 		if err != nil {
-			return err
+			return unanswered(err)
 		}
 		for _, t := range resp.Topics {
-			if t.ErrorCode == kerr.InvalidRequest.Code {
+			switch t.ErrorCode {
+			case kerr.InvalidRequest.Code:
 				return ErrUnsupported
+			case kerr.RequestTimedOut.Code:
+				return unanswered(kerr.RequestTimedOut)
 			}
 			if err := request.ErrorOf(t.ErrorCode, t.ErrorMessage); err != nil {
 				return err

@@ -72,6 +72,9 @@ func (c *Connection) Dial(ctx context.Context, io tool.IO) (context.Context, *kg
 // would stand for, so a wrong port is still recognized.
 const maxResponseBytes = 256 << 20
 
+// defaultRetryTimeout is how long the client library repeats a request.
+const defaultRetryTimeout = 30 * time.Second
+
 // DialForLong is Dial for a tool that may run for hours: only each request has a time limit.
 func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, func(), error) {
 	props, err := c.Properties()
@@ -81,7 +84,12 @@ func (c *Connection) DialForLong(ctx context.Context, io tool.IO) (*kgo.Client, 
 	changed := new(changes)
 	warned := &warnings{to: io.Err}
 	io.Err = warned
-	client, err := New(io, c.Bootstrap.Value(), LimitEachWait(props), kgo.WithHooks(changed), kgo.BrokerMaxReadBytes(maxResponseBytes))
+	opts := []kgo.Opt{kgo.WithHooks(changed), kgo.BrokerMaxReadBytes(maxResponseBytes)}
+	limit, _ := apiTimeout(props) // New reports an invalid value
+	if 0 < limit && limit < defaultRetryTimeout {
+		opts = append(opts, kgo.RetryTimeout(limit))
+	}
+	client, err := New(io, c.Bootstrap.Value(), LimitEachWait(props), opts...)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -20,7 +20,7 @@ func buildEmpty(f *tool.Flags) tool.Action {
 	o := newOptions(f)
 	execute := f.Switch("execute", "Remove the topics.")
 	return func(ctx context.Context, streams tool.IO) error {
-		return o.run(ctx, streams, func(ctx context.Context, s *session) error { return s.empty(ctx, execute.Seen()) })
+		return o.run(ctx, streams, func(s *session) error { return s.empty(ctx, execute.Seen()) })
 	}
 }
 

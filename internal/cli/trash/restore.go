@@ -47,7 +47,7 @@ func buildRestore(f *tool.Flags) tool.Action {
 			}
 			r.Settings[name] = value
 		}
-		return o.run(ctx, streams, func(ctx context.Context, s *session) error { return s.restore(ctx, r) })
+		return o.run(ctx, streams, func(s *session) error { return s.restore(ctx, r) })
 	}
 }
 

@@ -55,8 +55,8 @@ type session struct {
 	json    io.Writer
 }
 
-// run connects to the cluster, reads the trash, and calls do with a context that ends at default.api.timeout.ms.
-func (o *options) run(ctx context.Context, streams tool.IO, do func(context.Context, *session) error) error {
+// run connects to the cluster, reads the trash, and calls do.
+func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) error) error {
 	if len(o.flags.Rest) > 1 {
 		return tool.Usagef("%q is one word too many, so nothing was done. Name one topic at a time", tool.HideSecret(o.flags.Rest[1]))
 	}
@@ -64,13 +64,13 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(context.Cont
 	if streams.JSONOnly {
 		s.text, s.json = streams.Err, streams.Out
 	}
-	limited, kafka, hangUp, err := o.connection.Dial(ctx, streams)
+	kafka, hangUp, err := o.connection.DialForLong(ctx, streams)
 	if err != nil {
 		return err
 	}
 	defer hangUp()
 	s.cluster = kafka
-	all, err := trash.ListWithRestored(limited, kafka)
+	all, err := trash.ListWithRestored(ctx, kafka)
 	if err != nil {
 		return tool.OrInterrupted(ctx, err)
 	}
@@ -81,7 +81,7 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(context.Cont
 		return fmt.Errorf("the trash has no %s. It keeps a deleted topic for %s, unless a disk needs the space; gregor trash list shows what it has",
 			o.wanted(), metadata.TrashRetentionKey)
 	}
-	if err := do(limited, s); err != nil {
+	if err := do(s); err != nil {
 		return tool.OrInterrupted(ctx, err)
 	}
 	return nil
@@ -106,7 +106,7 @@ func buildList(f *tool.Flags) tool.Action {
 	f.Examples = []string{"gregor trash list --bootstrap-server localhost:9092"}
 	o := newOptions(f)
 	return func(ctx context.Context, streams tool.IO) error {
-		return o.run(ctx, streams, func(_ context.Context, s *session) error {
+		return o.run(ctx, streams, func(s *session) error {
 			if !streams.JSONOnly {
 				s.printTopics()
 			}
