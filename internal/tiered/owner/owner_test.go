@@ -199,7 +199,7 @@ func TestTheLogNamesEachNewCauseOfARefusalOnce(t *testing.T) {
 	var logged strings.Builder
 	g := guardOf(objstore.NewMemory(), first, 0)
 	g.Log = slog.New(slog.NewTextHandler(&logged, nil))
-	for _, cause := range []error{ErrUnreadable, ErrOtherStore, ErrNotOwner, ErrBehind, ErrElsewhere} {
+	for _, cause := range []error{ErrUnreadable, ErrOtherStore, ErrNotOwner, ErrBehind, errNotAdmitted, ErrElsewhere} {
 		logged.Reset()
 		g.report(fmt.Errorf("%w: one detail", cause))
 		g.report(objstore.ErrDown)

@@ -16,6 +16,7 @@ type refusal struct {
 var refusals = []refusal{
 	{ErrCopiedFiles, health.RemoteClusterBehind},
 	{ErrElsewhere, health.RemoteClusterBehind},
+	{errNotAdmitted, health.RemoteClusterBehind},
 	{ErrBehind, health.RemoteClusterBehind},
 	{ErrNotOwner, health.RemotePrefixNotOwned},
 	{ErrUnreadable, health.RemotePrefixNotOwned},
