@@ -143,7 +143,7 @@ var remoteData = []mutation{{
 	test: "TestLocalSegmentStaysUntilItsLostCopyIsMadeAgain",
 }, {
 	name: "the copy that replaces a lost one is deleted as needless",
-	file: "tiered/tasks/renew.go",
+	file: "tiered/tasks/spare.go",
 	old:  "t.lookAtOthers(ctx, f, s)",
 	new:  "ctx.Err()",
 	pkg:  "internal/tiered/tasks",

@@ -41,11 +41,12 @@ func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool,
 	if len(due) == 0 && t.o.Catalog.Leads(id) {
 		due = t.forgottenDeletions(view)
 	}
+	due, lookErr := t.withoutLastCopies(ctx, view, due)
 	if err := t.deleteSegments(ctx, id, view, withAbandoned(due, abandoned)); err != nil {
 		return false, err
 	}
 	t.abandoned.remove(id, abandoned)
-	return len(due) >= deletionBatch, planErr
+	return len(due) >= deletionBatch, cmp.Or(planErr, lookErr)
 }
 
 // unneededSegments returns the segments that must be deleted, if this broker leads their partition.

@@ -20,6 +20,7 @@
 //	missed.go        deletions of topics that only the metadata remembers
 //	offload.go       looks at the copies of local segments that are due, and then has the log delete those
 //	renew.go         copies local records again whose copies are lost
+//	spare.go         keeps an unfinished or failed copy if the finished one is lost
 //	compacted.go     recognizes the copies of a log that was compacted once
 //	notice.go        pure: the entry of the catalog that warns of deleting the copies of local segments
 //	switch_off.go    writes such a notice, and then the deletion

@@ -111,35 +111,3 @@ func (t *Tasks) renewedEnd(ctx context.Context, r *renewal, f facts, lost tiered
 	}
 	return end, nil
 }
-
-// withoutRenewals takes the unfinished copies out of a deletion that may be about to replace lost ones. The catalog shows them as
-// needless, because finished copies have their records. But the deletion may be recorded much later than the view of f was taken, when
-// the new copy is finished, and the lost one and the local segment are gone. So the store must show the finished copies first.
-func (t *Tasks) withoutRenewals(ctx context.Context, f facts, due []tiered.Segment) (safe []tiered.Segment, err error) {
-	for _, s := range due {
-		if s.State == tiered.CopyStarted && !isNotice(s) && s.Last >= f.lineage.Start {
-			err := t.lookAtOthers(ctx, f, s)
-			if layout.IsLost(err) {
-				continue
-			}
-			if err != nil {
-				return safe, err
-			}
-		}
-		safe = append(safe, s)
-	}
-	return safe, nil
-}
-
-// lookAtOthers looks at the finished copies that have records of an unfinished one.
-func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
-	for s := range f.view.From(f.lineage, max(unfinished.First, f.lineage.Start)) {
-		if s.First > unfinished.Last {
-			break
-		}
-		if err := t.look(ctx, s); err != nil {
-			return err
-		}
-	}
-	return nil
-}

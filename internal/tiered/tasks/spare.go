@@ -1,0 +1,95 @@
+package tasks
+
+import (
+	"context"
+	"slices"
+
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/layout"
+)
+
+// withoutRenewals takes the unfinished copies out of a deletion that may be about to replace lost ones. The catalog shows them as
+// needless, because finished copies have their records. But the deletion may be recorded much later than the view of f was taken, when
+// the new copy is finished, and the lost one and the local segment are gone. So the store must show the finished copies first.
+func (t *Tasks) withoutRenewals(ctx context.Context, f facts, due []tiered.Segment) (safe []tiered.Segment, err error) {
+	for _, s := range due {
+		if s.State == tiered.CopyStarted && !isNotice(s) && s.Last >= f.lineage.Start {
+			err := t.lookAtOthers(ctx, f, s)
+			if layout.IsLost(err) {
+				continue
+			}
+			if err != nil {
+				return safe, err
+			}
+		}
+		safe = append(safe, s)
+	}
+	return safe, nil
+}
+
+// lookAtOthers looks at the finished copies that have records of an unfinished one.
+func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
+	for s := range f.view.From(f.lineage, max(unfinished.First, f.lineage.Start)) {
+		if s.First > unfinished.Last {
+			break
+		}
+		if err := t.look(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withoutLastCopies takes those segments out of an interrupted deletion that have become the last copy of some records. The deletion of a
+// failed copy begins while the disks have its records. When it goes on, the disks and the finished copy may both be lost.
+func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []tiered.Segment) (safe []tiered.Segment, err error) {
+	if slices.ContainsFunc(due, isNotice) {
+		return due, nil // the operator has given the copies up, and a notice must not go before them
+	}
+	for _, s := range due {
+		isLast := false
+		if s.State == tiered.DeleteStarted {
+			isLast, err = t.outlivesFinishedCopy(ctx, view, s)
+		}
+		if err != nil {
+			return safe, err
+		}
+		if !isLast {
+			safe = append(safe, s)
+		}
+	}
+	return safe, nil
+}
+
+// outlivesFinishedCopy reports whether the store has a segment, but has lost a finished one with some of its offsets.
+func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, s tiered.Segment) (bool, error) {
+	for other := range view.All() {
+		if other.First > s.Last {
+			break
+		}
+		if other.State != tiered.CopyFinished || other.Last < s.First {
+			continue
+		}
+		lost := t.look(ctx, other)
+		if lost == nil {
+			continue
+		}
+		err := t.look(ctx, s)
+		if layout.IsLost(err) {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+		if !layout.IsLost(lost) {
+			return false, lost
+		}
+		if t.mayLog("kept copies", s.Partition) {
+			t.o.Log.Warn("a copy that was being deleted is kept, because the remote store has lost the finished copy of its records; see gregor tiered check",
+				"topic", s.Partition.Topic, "partition", s.Partition.Index, "segment_id", s.ID.String(), "error", lost)
+		}
+		return true, nil
+	}
+	return false, nil
+}
