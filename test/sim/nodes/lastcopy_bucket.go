@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -134,6 +135,24 @@ func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChan
 	return w.electLongestLog(name, v.partitions[name], removedEnd)
 }
 
+// removeCopiesOfGaps follows the advice of set_aside_data on a full disk. A follower sets its log aside if the bucket has lost some of the
+// records, and no lack of space may remove such a last copy. The operator has given those records up by now, so the census excuses nothing.
+func (w *lastCopyWorld) removeCopiesOfGaps() (hasChanged bool) {
+	for _, name := range w.ledger.partitions() {
+		t := w.topicOf(name)
+		if w.census.gaps[partitionID{t.id, name.index}] == 0 {
+			continue
+		}
+		for _, p := range w.directoriesOf(t) {
+			free, _, _ := p.machine.disk.FreeBytes("/")
+			if free < reservedBytes && strings.HasSuffix(p.dir, "-stray") && w.removeSetAsideOf(p.machine) {
+				hasChanged = true
+			}
+		}
+	}
+	return hasChanged
+}
+
 // electLongestLog gives the lead to a follower that has more of the removed records than the leader, so that it copies them again.
 func (w *lastCopyWorld) electLongestLog(name partitionName, p kmsg.MetadataResponseTopicPartition, removedEnd int64) (hasElected bool) {
 	replicas := nodeIDs(w.replicasOf(name))
@@ -160,9 +179,15 @@ func (w *lastCopyWorld) gapEnd(name partitionName, removedEnd int64) int64 {
 	for _, m := range w.replicasOf(name) {
 		end = max(end, min(removedEnd, w.localStart(name, m.id)))
 	}
-	segments := w.remoteSegments(name)
+	segments := slices.DeleteFunc(w.remoteSegments(name), w.isKeptButNotServed)
 	for slices.ContainsFunc(segments, func(s tiered.Segment) bool { return s.First < end && end-1 <= s.Last }) {
 		end--
 	}
 	return end
+}
+
+// isKeptButNotServed reports whether a broker has said that it keeps a failed copy in the place of a lost one.
+func (w *lastCopyWorld) isKeptButNotServed(s tiered.Segment) bool {
+	by, _ := w.history.find(0, regexp.MustCompile(`a copy that was being deleted is kept.* segment_id=`+s.ID.String()))
+	return by != nil
 }

@@ -74,7 +74,7 @@ func (w *lastCopyWorld) removeObstacle(cause error) bool {
 	}
 	w.repairsBucket = true
 	defer func() { w.repairsBucket = false }()
-	return w.claimIfAdvised() || w.giveUpGaps()
+	return w.claimIfAdvised() || w.giveUpGaps() || w.removeCopiesOfGaps()
 }
 
 // changeFaults ends some faults, and may begin one.

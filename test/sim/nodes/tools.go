@@ -80,17 +80,23 @@ func (p *process) recoveryOptions() recovery.Options {
 // removeSetAside runs gregor recover --remove-set-aside --execute beside each running node.
 func (w *world) removeSetAside() {
 	for _, m := range w.nodes() {
-		tool := w.newProcess(m)
-		// The tool refuses if there is nothing, or only what the cluster may still need.
-		if plan, err := recovery.PrepareRemoval(tool.recoveryOptions()); err == nil {
-			w.logf("remove what %v has set aside", m)
-			plan.Print(tool)
-			if err := plan.Execute(tool.killed, tool); err != nil {
-				w.fail("gregor recover --remove-set-aside fails: %v", err)
-			}
-		}
-		tool.end(false)
+		w.removeSetAsideOf(m)
 	}
+}
+
+func (w *world) removeSetAsideOf(m *machine) (hasRemoved bool) {
+	tool := w.newProcess(m)
+	defer tool.end(false)
+	plan, err := recovery.PrepareRemoval(tool.recoveryOptions())
+	if err != nil {
+		return false // there is nothing, or only what the cluster may still need
+	}
+	w.logf("remove what %v has set aside", m)
+	plan.Print(tool)
+	if err := plan.Execute(tool.killed, tool); err != nil {
+		w.fail("gregor recover --remove-set-aside fails: %v", err)
+	}
+	return true
 }
 
 // runElection runs gregor recover --bootstrap-server --execute for one partition.
