@@ -31,7 +31,7 @@ func (l *Log) setReplacedAside(patch *Log, end int64) (r replacedSegments, err e
 	if err != nil {
 		return r, l.writeFailed(err)
 	}
-	r.aside = asideDir{l: l, path: newRetiredPath(filepath.Dir(l.dir), Name{l.o.Topic, l.o.Partition}, strayDirSuffix)}
+	r.aside = l.newAsideDir()
 	return r, l.widenHole(r.aside, from, to)
 }
 

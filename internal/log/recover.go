@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"path/filepath"
 	"slices"
 	"sort"
 
@@ -76,8 +75,12 @@ func (l *Log) dropBelowStart(list []*segment) error {
 	if !l.o.CleanShutdown || l.Size() == 0 {
 		return l.dropSegments(list)
 	}
-	aside := asideDir{l: l, path: newRetiredPath(filepath.Dir(l.dir), Name{l.o.Topic, l.o.Partition}, strayDirSuffix)}
-	reason := fmt.Sprintf("the log ended before its start offset %d", l.start.Load())
+	return l.setAsideAtStart(list, fmt.Sprintf("the log ended before its start offset %d", l.start.Load()))
+}
+
+// setAsideAtStart moves whole segments out of a log that is being opened.
+func (l *Log) setAsideAtStart(list []*segment, reason string) error {
+	aside := l.newAsideDir()
 	if err := aside.create(asideNote{Reason: reason}, list); err != nil {
 		aside.discard()
 		return err
@@ -238,7 +241,13 @@ func (r *recovery) dropBehind() error {
 	later := slices.Clone(r.later)
 	r.later = nil
 	slices.Reverse(later) // the last first: a crash must not leave a hole
-	if err := l.dropSegments(later); err != nil {
+	var err error
+	if l.wasSettingAside() {
+		err = l.setAsideAtStart(later, "a power failure interrupted the truncation that was setting these records aside")
+	} else {
+		err = l.dropSegments(later)
+	}
+	if err != nil {
 		return err
 	}
 	return l.fs.SyncDir(l.dir)

@@ -3,7 +3,6 @@ package log
 import (
 	"encoding/binary"
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"gregor/internal/record"
@@ -31,7 +30,7 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 		return list, nil
 	}
 	reason := fmt.Sprintf("a compaction has replaced these %d segments; the log was probably copied over an older copy", len(replaced))
-	aside := asideDir{l: l, path: newRetiredPath(filepath.Dir(l.dir), Name{l.o.Topic, l.o.Partition}, strayDirSuffix)}
+	aside := l.newAsideDir()
 	if err := aside.create(asideNote{Reason: reason}, replaced); err != nil {
 		aside.discard()
 		return nil, err

@@ -49,3 +49,21 @@ func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 	}
 	return nil
 }
+
+// settingAsideFile says that a truncation is setting whole segments aside. A truncation first lowers the recovery point and removes the
+// snapshots, so after a power failure the gaps of a compaction look like lost records. The start then sets aside what follows a gap,
+// and does not delete it. The file stays until such a truncation has ended, because the power may fail again.
+const settingAsideFile = "gregor-setting-aside"
+
+func (l *Log) markSettingAside() error {
+	if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, settingAsideFile), nil, false); err != nil {
+		return err
+	}
+	return l.fs.SyncDir(l.dir)
+}
+
+func (l *Log) unmarkSettingAside() {
+	_ = removeFile(l.fs, filepath.Join(l.dir, settingAsideFile)) // a mark that stays only keeps more records
+}
+
+func (l *Log) wasSettingAside() bool { return exists(l.fs, filepath.Join(l.dir, settingAsideFile)) }

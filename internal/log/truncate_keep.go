@@ -57,10 +57,13 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 		i--
 	}
 	end := l.next
-	aside := asideDir{l: l, path: newRetiredPath(filepath.Dir(l.dir), Name{l.o.Topic, l.o.Partition}, strayDirSuffix)}
+	aside := l.newAsideDir()
 	err := aside.create(asideNote{Reason: reason, LogStartOffset: l.start.Load(), HighWatermark: l.highWatermark.Load()}, list[i+1:])
 	if err == nil && split {
 		err = aside.copyFrom(list[i], position, first)
+	}
+	if err == nil && i+1 < len(list) {
+		err = l.markSettingAside()
 	}
 	if err != nil {
 		aside.discard()
@@ -76,6 +79,9 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 		aside.discard()
 		return err
 	}
+	if err == nil {
+		l.unmarkSettingAside()
+	}
 	l.slog.Warn("records set aside before a truncation: they may have been acknowledged, but the leader does not have them",
 		"dir", aside.path, "from", first, "to", end, "reason", reason, "remove_with", RemoveSetAsideCommand)
 	return err
@@ -85,6 +91,10 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 type asideDir struct {
 	l    *Log
 	path string
+}
+
+func (l *Log) newAsideDir() asideDir {
+	return asideDir{l: l, path: newRetiredPath(filepath.Dir(l.dir), Name{l.o.Topic, l.o.Partition}, strayDirSuffix)}
 }
 
 // create makes the directory, and syncs the segments that take will move into it. The note is on disk before the topic id, so

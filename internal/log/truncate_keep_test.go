@@ -1,6 +1,7 @@
 package log
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -163,6 +164,49 @@ func TestNoCrashDuringATruncationLosesARecord(t *testing.T) {
 				}
 				slices.Sort(found)
 				if !slices.Equal(slices.Compact(found), sixRecords) {
+					t.Fatalf("after a truncation to %d only %q are left", to, found)
+				}
+			}
+		})
+	}
+}
+
+// A truncation takes away what tells the gaps of a compaction from those of a power failure.
+func TestCrashWhileACompactedLogIsSetAsideLosesNoRecord(t *testing.T) {
+	for _, to := range []int64{0, 2, 10} {
+		atEveryStep(t, func(f *dirsFixture, arm func()) func(bool) {
+			d := f.open()
+			l := f.committed(d, "/a", 0)
+			for i, offset := range []int64{2, 10, 20, 30} {
+				if i > 0 {
+					l.mu.Lock()
+					_, err := l.roll(offset, l.Config())
+					l.mu.Unlock()
+					f.must(err)
+				}
+				b := batch("v")
+				binary.BigEndian.PutUint64(b, uint64(offset))
+				binary.BigEndian.PutUint32(b[12:], 0) // the leader epoch
+				_, err := l.AppendFetched(b, 0)
+				f.must(err)
+			}
+			l.SetHighWatermark(31)
+			f.close(d)
+			d = f.open()
+			arm()
+			_ = d.Get("t", 0).TruncateAndKeep(to, "a test")
+			return func(bool) {
+				var found []string
+				d := f.open()
+				f.must(d.Restore(topicT, idOfT))
+				if l := d.Get("t", 0); l != nil {
+					found, _ = values(l, l.StartOffset())
+				}
+				for _, a := range f.setAside("/a") {
+					found = append(found, f.valuesAside("/a/"+a.Name)...)
+				}
+				slices.Sort(found)
+				if len(slices.Compact(found)) != 4 {
 					t.Fatalf("after a truncation to %d only %q are left", to, found)
 				}
 			}
