@@ -33,7 +33,8 @@ func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool,
 	}
 	var due []tiered.Segment
 	var planErr error
-	if t.isDeleted(id, view) {
+	isDeleted := t.isDeleted(id, view)
+	if isDeleted {
 		due, planErr = t.segmentsOfDeletedTopic(ctx, id, view)
 	} else {
 		due, planErr = t.unneededSegments(ctx, id, view)
@@ -41,11 +42,15 @@ func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool,
 	if len(due) == 0 && t.o.Catalog.Leads(id) {
 		due = t.forgottenDeletions(view)
 	}
-	due, lookErr := t.withoutLastCopies(ctx, view, due)
-	if err := t.deleteSegments(ctx, id, view, withAbandoned(due, abandoned)); err != nil {
+	due = withAbandoned(due, abandoned)
+	var lookErr error
+	if !isDeleted {
+		due, lookErr = t.withoutLastCopies(ctx, view, due)
+	}
+	if err := t.deleteSegments(ctx, id, view, due); err != nil {
 		return false, err
 	}
-	t.abandoned.remove(id, abandoned)
+	t.abandoned.remove(id, abandoned) // those that were held back are in the catalog, so the leader finds them
 	return len(due) >= deletionBatch, cmp.Or(planErr, lookErr)
 }
 

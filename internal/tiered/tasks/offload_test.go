@@ -197,33 +197,6 @@ func TestCopyThatReplacesALostOneIsNotTakenForNeedless(t *testing.T) {
 	})
 }
 
-func TestInterruptedDeletionSparesTheOnlyReadableCopy(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
-		c, leader, _ := newCopiedPair(t)
-		source, err := leader.log.OpenSegment(0)
-		leader.check(err)
-		spare := describeCopy(orders, source)
-		_, err = leader.b.bucket.Upload(t.Context(), spare, source)
-		leader.check(err)
-		source.Records.Close()
-		leader.trim()
-		pass(2 * interval)
-		leader.wantLocalStart(30)
-
-		key := leader.b.bucket.Keys(c.view(orders).At(0)).Log
-		records, _ := c.store.Bytes(key)
-		c.store.Remove(key)
-		leader.check(c.apply(catalog.AddSegment, spare))
-		leader.check(c.apply(catalog.UpdateSegment, withState(spare, tiered.DeleteStarted)))
-		pass(2 * forgottenAfter)
-		leader.check(leader.b.bucket.Verify(t.Context(), spare))
-
-		c.store.SetBytes(key, records)
-		pass(2 * interval)
-		c.wantSegments("0-9", "10-19", "20-29")
-	})
-}
-
 func TestCatalogThatIsAlwaysSlowKeepsNoLocalSegment(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		_, _, follower := newCopiedPair(t)

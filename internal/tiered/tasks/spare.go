@@ -1,9 +1,12 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
+	"gregor/internal/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
@@ -47,23 +50,26 @@ func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []
 	if slices.ContainsFunc(due, isNotice) {
 		return due, nil // the operator has given the copies up, and a notice must not go before them
 	}
+	// A failed look holds back only the segments that need one, and a store that is down is not asked for each of them.
+	ctx, stopLooking := context.WithCancel(ctx)
+	defer stopLooking()
 	for _, s := range due {
-		isLast := false
-		if s.State == tiered.DeleteStarted {
-			isLast, err = t.outlivesFinishedCopy(ctx, view, s)
-		}
-		if err != nil {
-			return safe, err
-		}
-		if !isLast {
+		isLast, lookErr := t.outlivesFinishedCopy(ctx, view, s)
+		if lookErr != nil {
+			err = cmp.Or(err, lookErr)
+			stopLooking()
+		} else if !isLast {
 			safe = append(safe, s)
 		}
 	}
-	return safe, nil
+	return safe, err
 }
 
-// outlivesFinishedCopy reports whether the store has a segment, but has lost a finished one with some of its offsets.
+// outlivesFinishedCopy reports whether the store has a segment that is being deleted, but has lost a finished one with some of its offsets.
 func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, s tiered.Segment) (bool, error) {
+	if recorded, found := view.Get(s.First, s.ID); !found || recorded.State != tiered.DeleteStarted {
+		return false, nil
+	}
 	for other := range view.All() {
 		if other.First > s.Last {
 			break
@@ -76,10 +82,11 @@ func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, s t
 			continue
 		}
 		err := t.look(ctx, s)
-		if layout.IsLost(err) {
+		switch {
+		case errors.Is(err, objstore.ErrArchived): // it can be brought back
+		case layout.IsLost(err):
 			return false, nil
-		}
-		if err != nil {
+		case err != nil:
 			return false, err
 		}
 		if !layout.IsLost(lost) {

@@ -1,0 +1,77 @@
+package tasks
+
+import (
+	"testing"
+
+	"gregor/internal/log"
+	"gregor/internal/objstore"
+	"gregor/internal/tiered"
+	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/layout"
+	"gregor/test/kit"
+)
+
+// withInterruptedDeletion returns a leader without local records, and a second copy of its first segment whose deletion has begun.
+func withInterruptedDeletion(t *testing.T, before func(c *cluster, leader *testReplica)) (*cluster, *testReplica, tiered.Segment) {
+	c, leader, _ := newCopiedPair(t)
+	source, err := leader.log.OpenSegment(0)
+	leader.check(err)
+	spare := describeCopy(orders, source)
+	spare.ID[0] = 0 // so that it comes first in a deletion
+	_, err = leader.b.bucket.Upload(t.Context(), spare, source)
+	leader.check(err)
+	source.Records.Close()
+	leader.trim()
+	pass(2 * interval)
+	leader.wantLocalStart(30)
+	before(c, leader)
+	leader.check(c.apply(catalog.AddSegment, spare))
+	leader.check(c.apply(catalog.UpdateSegment, withState(spare, tiered.DeleteStarted)))
+	return c, leader, spare
+}
+
+func TestInterruptedDeletionSparesTheOnlyCopy(t *testing.T) {
+	for name, meanwhile := range map[string]func(b *broker, spare tiered.Segment){
+		"of another process": func(*broker, tiered.Segment) {},
+		"of this process":    func(b *broker, spare tiered.Segment) { b.tasks.abandon(spare) },
+		"archived": func(b *broker, spare tiered.Segment) {
+			b.store.SetFaults(func(r objstore.Request) objstore.Fault {
+				if r.Op == objstore.OpGet && r.Key == b.bucket.Keys(spare).Log {
+					return objstore.Fault{Err: objstore.ErrArchived}
+				}
+				return objstore.Fault{}
+			})
+		},
+	} {
+		inBubble(t, name, func(t *testing.T) {
+			var key string
+			var records []byte
+			c, leader, spare := withInterruptedDeletion(t, func(c *cluster, leader *testReplica) {
+				key = leader.b.bucket.Keys(c.view(orders).At(0)).Log
+				records, _ = c.store.Bytes(key)
+				c.store.Remove(key)
+			})
+			meanwhile(leader.b, spare)
+			pass(2 * forgottenAfter)
+			leader.b.store.SetFaults(nil)
+			leader.check(leader.b.bucket.Verify(t.Context(), spare))
+
+			c.store.SetBytes(key, records)
+			pass(2 * interval)
+			c.wantSegments("0-9", "10-19", "20-29")
+		})
+	}
+}
+
+func TestCopiesThatCannotBeDecryptedStillExpire(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, _ := withInterruptedDeletion(t, func(c *cluster, _ *testReplica) {
+			for _, b := range c.brokers {
+				b.failAt("before Look", layout.ErrNoKey)
+			}
+		})
+		leader.configure(func(c *log.Config) { c.RetentionMs = 1 })
+		pass(2 * forgottenAfter)
+		c.wantSegments()
+	})
+}
