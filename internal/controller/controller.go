@@ -80,9 +80,8 @@ type Controller struct {
 	// Only the event loop uses the following fields.
 	machine   *machine // nil unless this node is the active controller
 	ticking   bool     // the machine existed after the last turn, so the timer runs
-	machines  uint32   // how many there have been
 	stopped   bool
-	epoch     int32
+	tenure    tenure         // of the machine
 	waiting   []pendingReply // replies that wait for their records, ordered by offset
 	postponed []postponed
 	committed int64 // last offset that the loader has applied
@@ -131,8 +130,8 @@ func Open(ctx context.Context, o Options) (*Controller, error) {
 		c.publishing.enqueue(publication{delta: delta, image: image})
 		c.enqueue(event{do: func() { c.noteCommitted(image) }})
 	}
-	c.loader.onLead = func(epoch int32, next int64, image *metadata.Image, inTxn bool) {
-		c.enqueue(event{do: func() { c.lead(epoch, next, image, inTxn) }})
+	c.loader.onLead = func(t tenure, image *metadata.Image, inTxn bool) {
+		c.enqueue(event{do: func() { c.lead(t, image, inTxn) }})
 	}
 	c.loader.onFollow = func(epoch, leader int32) { c.enqueue(event{do: func() { c.follow(leader) }}) }
 	c.loader.onFail = c.fail

@@ -43,6 +43,7 @@
 //	mutationquota.go                                       the quota on new and deleted partitions
 //	tokens.go                                              delegation tokens
 //	controller.go, loop.go, loader.go, saver.go            the event loop, images, snapshots
+//	tenure.go                                              which machine may append
 //	quorum.go                                              requests about the quorum itself
 //	refusal.go, failall.go, apierror.go                    errors
 package controller

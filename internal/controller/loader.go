@@ -19,10 +19,11 @@ type loader struct {
 	log       *slog.Logger
 	clusterID string
 	onImage   func(*metadata.Delta, *metadata.Image) // called after the publishers; it takes over the delta
-	onLead    func(epoch int32, nextOffset int64, image *metadata.Image, inTxn bool)
+	onLead    func(t tenure, image *metadata.Image, inTxn bool)
 	onFollow  func(epoch, leader int32)
 	onFail    func(error)
 	saver     saver
+	tenures   tenures
 	stepped   bool // no goroutine, see Controller.StepLoader
 
 	mu     sync.Mutex // guards queue and closed
@@ -73,18 +74,20 @@ func (l *loader) Commit(batches []journal.Batch) error {
 
 // Lead implements journal.Handler.
 func (l *loader) Lead(epoch int32, nextOffset int64) {
+	t := l.tenures.begin(epoch, nextOffset)
 	l.enqueue(func() error {
 		image := l.image.Load()
 		if l.inTxn { // its records do not take effect before it ends
 			image = metadata.NewDelta(image).Image(l.last.LastOffset, l.last.Epoch)
 		}
-		l.onLead(epoch, nextOffset, image, l.inTxn)
+		l.onLead(t, image, l.inTxn)
 		return nil
 	})
 }
 
 // Follow implements journal.Handler.
 func (l *loader) Follow(epoch int32, leader int32) {
+	l.tenures.end()
 	l.enqueue(func() error { l.onFollow(epoch, leader); return nil })
 }
 

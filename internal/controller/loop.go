@@ -173,11 +173,13 @@ func (c *Controller) write(records []metadata.Record) (refused *apiError, err er
 	if size > journal.MaxBatchBytes {
 		return errTooManyRecords, nil
 	}
-	if err := c.machine.apply(records, offset+int64(len(records))-1, c.epoch); err != nil {
+	if err := c.machine.apply(records, offset+int64(len(records))-1, c.tenure.epoch); err != nil {
 		return refuse(kerr.UnknownServerError, "%v", err), nil
 	}
-	c.commits.begin(offset, c.epoch, c.o.Now())
-	return nil, c.o.Journal.Append(c.epoch, offset, c.clock.WallMs(), values)
+	c.commits.begin(offset, c.tenure.epoch, c.o.Now())
+	return nil, c.loader.tenures.within(c.tenure, func() error {
+		return c.o.Journal.Append(c.tenure.epoch, offset, c.clock.WallMs(), values)
+	})
 }
 
 // recordOverhead is an upper limit for what a batch adds to the value of a record.
@@ -194,7 +196,7 @@ func (c *Controller) noteCommitted(image *metadata.Image) {
 // releaseReplies sends the replies that wait for offsets up to this one.
 func (c *Controller) releaseReplies(offset int64) {
 	c.committed = offset
-	c.commits.end(offset, c.epoch, c.o.Now())
+	c.commits.end(offset, c.tenure.epoch, c.o.Now())
 	n := 0
 	for n < len(c.waiting) && c.waiting[n].offset <= offset {
 		c.renewSessions(c.waiting[n : n+1])
@@ -220,12 +222,12 @@ func (c *Controller) renewSessions(replies []pendingReply) {
 	}
 }
 
-// lead creates the machine when this node becomes the active controller. The image has everything before nextOffset,
+// lead creates the machine when this node becomes the active controller. The image has everything before t.nextOffset,
 // except the records of an open transaction.
-func (c *Controller) lead(epoch int32, nextOffset int64, image *metadata.Image, inTxn bool) {
+func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 	c.drop()
-	if image.Offset()+1 != nextOffset {
-		c.fail(fmt.Errorf("the metadata image ends at offset %d, but the next record gets offset %d", image.Offset(), nextOffset))
+	if image.Offset()+1 != t.nextOffset {
+		c.fail(fmt.Errorf("the metadata image ends at offset %d, but the next record gets offset %d", image.Offset(), t.nextOffset))
 		return
 	}
 	m, err := newMachine(c.o.ClusterID, image, c.clock.MonotonicMs())
@@ -233,11 +235,10 @@ func (c *Controller) lead(epoch int32, nextOffset int64, image *metadata.Image, 
 		c.fail(err)
 		return
 	}
-	c.machines++
-	m.tenure = int64(epoch)<<32 | int64(c.machines) // an epoch has one leader, but a change of the voters makes it lead anew
-	c.machine, c.epoch = m, epoch
+	m.tenure = int64(t.epoch)<<32 | int64(t.number) // an epoch has one leader, but a change of the voters makes it lead anew
+	c.machine, c.tenure = m, t
 	c.leader.Store(c.o.NodeID)
-	c.o.Logger.Info("this node is the active controller", "epoch", epoch, "offset", nextOffset)
+	c.o.Logger.Info("this node is the active controller", "epoch", t.epoch, "offset", t.nextOffset)
 	records, err := c.firstRecords()
 	if err != nil {
 		c.fail(err)

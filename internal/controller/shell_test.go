@@ -91,13 +91,14 @@ func (j *memJournal) release() {
 // depose drops uncommitted batches and follows another leader.
 func (j *memJournal) depose() {
 	j.mu.Lock()
-	defer j.mu.Unlock()
 	j.epoch++
 	if len(j.waiting) > 0 {
 		j.next = j.waiting[0].Offset
 	}
 	j.waiting, j.held = nil, false
-	j.h.Follow(j.epoch, 2)
+	epoch := j.epoch
+	j.mu.Unlock()
+	j.h.Follow(epoch, 2)
 }
 
 func (j *memJournal) Save(_ context.Context, s journal.Snapshot) error {

@@ -62,7 +62,8 @@ type Handler interface {
 	// were passed to Commit.
 	Lead(epoch int32, nextOffset int64)
 	// Follow says that this node may not append, or no longer. leader is -1 if there is none. Batches that were
-	// appended but not passed to Commit may still be committed, or be lost.
+	// appended but not passed to Commit may still be committed, or be lost. It waits for a running call of Append,
+	// so the journal must hold no lock that Append needs.
 	Follow(epoch int32, leader int32)
 	// Fail says that the journal has stopped because of an error, for example of the disk. It is the last call.
 	Fail(err error)

@@ -1,0 +1,40 @@
+package controller
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"gregor/internal/journal"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A change of the voters writes a batch between the two tenures. A transfer of the leadership that fails writes none.
+func TestControllerThatLeadsAnewInItsEpochWritesNothingFromBefore(t *testing.T) {
+	for _, changesVoters := range []bool{true, false} {
+		kit.Bubble(t, func(t *testing.T) {
+			c, j := shell(t, nil)
+			registerOne(t, c)
+			busy := make(chan struct{})
+			c.enqueue(event{do: func() { <-busy }})
+			var late error
+			c.Do(t.Context(), Caller{}, createRequest("t"), func(r kmsg.Response) { late = codeOf(r) })
+			synctest.Wait()
+			j.h.Follow(j.epoch, -1)
+			if changesVoters {
+				j.commit(journal.Batch{Offset: j.next, LastOffset: j.next, Epoch: j.epoch})
+				j.next++
+			}
+			j.h.Lead(j.epoch, j.next)
+			close(busy)
+			synctest.Wait()
+			repeated := codeOf(do[*kmsg.CreateTopicsResponse](t, c, createRequest("t")))
+			if !errors.Is(late, kerr.NotController) || repeated != nil {
+				t.Errorf("the request gets %v, and its repetition %v; want NOT_CONTROLLER, and then success", late, repeated)
+			}
+		})
+	}
+}
