@@ -30,7 +30,7 @@ type damageState struct {
 
 // loadSuspects reads the file of damaged segments. names are the files in the log's directory.
 func (l *Log) loadSuspects(names []fs.DirEntry) error {
-	if !slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == damagedFile }) {
+	if !hasFile(names, damagedFile) {
 		return nil
 	}
 	b, err := readFile(l.fs, filepath.Join(l.dir, damagedFile))

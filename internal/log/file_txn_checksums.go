@@ -5,7 +5,6 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"path/filepath"
-	"slices"
 
 	"gregor/internal/log/vfs"
 )
@@ -41,7 +40,7 @@ func decodeTxnChecksum(b [txnChecksumSize]byte) txnChecksum {
 // loadTxnChecksums tells the segments of a log that is being opened which indexes are right. names are the files in its directory.
 func (l *Log) loadTxnChecksums(list []*segment, names []fs.DirEntry) {
 	var b []byte
-	if slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == txnChecksumFile }) {
+	if hasFile(names, txnChecksumFile) {
 		b, _ = readFile(l.fs, filepath.Join(l.dir, txnChecksumFile))
 	}
 	l.txnChecksums = len(b) / txnChecksumSize

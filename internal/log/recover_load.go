@@ -25,6 +25,9 @@ func (l *Log) load() error {
 	if err := l.syncInterruptedTruncation(names); err != nil {
 		return err
 	}
+	if l.o.CleanShutdown && hasFile(names, settingAsideFile) {
+		l.unmarkSettingAside()
+	}
 	if slices.ContainsFunc(names, isUnfinished) {
 		if err := l.finishSwap(names); err != nil {
 			return err
@@ -68,7 +71,7 @@ func (l *Log) load() error {
 // takeNote removes the note of a log that has come back, or that a crash kept from being set aside. In the second case the
 // checkpoints may have forgotten its start.
 func (l *Log) takeNote(names []fs.DirEntry) error {
-	if !slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == setAsideFile }) {
+	if !hasFile(names, setAsideFile) {
 		return nil
 	}
 	note, err := readAsideNote(l.fs, l.dir)
@@ -297,4 +300,8 @@ func (l *Log) listSegments(names []fs.DirEntry) ([]*segment, error) {
 	slices.Sort(l.snapshots)
 	l.oldestSnapshots = slices.Clone(l.snapshots[:min(2, len(l.snapshots))])
 	return list, nil
+}
+
+func hasFile(entries []fs.DirEntry, name string) bool {
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
 }

@@ -118,7 +118,7 @@ func (l *Log) findHole(list []*segment, names []fs.DirEntry, emptied []int64) er
 		had.start = max(min(list[0].base, had.bases[0]), l.o.LogStartOffset)
 		known = true
 	}
-	noted := slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == holeFile })
+	noted := hasFile(names, holeFile)
 	if noted {
 		b, err := readFile(l.fs, path)
 		if err != nil {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"slices"
 
 	"gregor/internal/log/vfs"
 )
@@ -26,7 +25,7 @@ import (
 // loadRemotePart finds out whether a log that is being opened may have a remote part. If so, it sets the log start and the leader
 // epochs of that part. names are the files in the directory.
 func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
-	noted := slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == remoteNoteFile })
+	noted := hasFile(names, remoteNoteFile)
 	switch {
 	case len(list) == 0 && noted && !l.o.hadRecords: // replaceAll was interrupted
 		return l.removeRemoteNote()

@@ -36,7 +36,7 @@ func (l *Log) unmarkTruncation() {
 // syncInterruptedTruncation syncs what a truncation of the last process has done. names are the files in the log's directory, sorted.
 // A truncation cuts a file only after it has removed all later segments.
 func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
-	if !slices.ContainsFunc(names, func(e fs.DirEntry) bool { return e.Name() == truncatingFile }) {
+	if !hasFile(names, truncatingFile) {
 		return nil
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
@@ -52,7 +52,8 @@ func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 
 // settingAsideFile says that a truncation is setting whole segments aside. A truncation first lowers the recovery point and removes the
 // snapshots, so after a power failure the gaps of a compaction look like lost records. The start then sets aside what follows a gap,
-// and does not delete it. The file stays until such a truncation has ended, because the power may fail again.
+// and does not delete it. The file stays until such a truncation has ended or the broker has stopped cleanly, because
+// the power may fail again.
 const settingAsideFile = "gregor-setting-aside"
 
 func (l *Log) markSettingAside() error {

@@ -209,6 +209,10 @@ func TestCrashWhileACompactedLogIsSetAsideLosesNoRecord(t *testing.T) {
 				if len(slices.Compact(found)) != 4 {
 					t.Fatalf("after a truncation to %d only %q are left", to, found)
 				}
+				f.close(d)
+				if l := f.open().Get("t", 0); l != nil && l.wasSettingAside() {
+					t.Fatal("the mark of the truncation outlasts a clean stop")
+				}
 			}
 		})
 	}
