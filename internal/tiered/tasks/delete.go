@@ -50,7 +50,7 @@ func (t *Tasks) deleteNext(ctx context.Context, id tiered.Partition) (more bool,
 	if err := t.deleteSegments(ctx, id, view, due); err != nil {
 		return false, err
 	}
-	t.abandoned.remove(id, abandoned) // those that were held back are in the catalog, so the leader finds them
+	t.abandoned.remove(id, slices.DeleteFunc(abandoned, func(s tiered.Segment) bool { return !containsSegment(due, s) }))
 	return len(due) >= deletionBatch, cmp.Or(planErr, lookErr)
 }
 

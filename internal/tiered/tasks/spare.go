@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"gregor/internal/objstore"
 	"gregor/internal/tiered"
@@ -47,14 +46,11 @@ func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Seg
 // withoutLastCopies takes those segments out of an interrupted deletion that have become the last copy of some records. The deletion of a
 // failed copy begins while the disks have its records. When it goes on, the disks and the finished copy may both be lost.
 func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []tiered.Segment) (safe []tiered.Segment, err error) {
-	if slices.ContainsFunc(due, isNotice) {
-		return due, nil // the operator has given the copies up, and a notice must not go before them
-	}
 	// A failed look holds back only the segments that need one, and a store that is down is not asked for each of them.
 	ctx, stopLooking := context.WithCancel(ctx)
 	defer stopLooking()
 	for _, s := range due {
-		isLast, lookErr := t.outlivesFinishedCopy(ctx, view, s)
+		isLast, lookErr := t.outlivesFinishedCopy(ctx, view, due, s)
 		if lookErr != nil {
 			err = cmp.Or(err, lookErr)
 			stopLooking()
@@ -66,15 +62,16 @@ func (t *Tasks) withoutLastCopies(ctx context.Context, view catalog.View, due []
 }
 
 // outlivesFinishedCopy reports whether the store has a segment that is being deleted, but has lost a finished one with some of its offsets.
-func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, s tiered.Segment) (bool, error) {
-	if recorded, found := view.Get(s.First, s.ID); !found || recorded.State != tiered.DeleteStarted {
+// A finished segment that is due does not count, because its records are given up.
+func (t *Tasks) outlivesFinishedCopy(ctx context.Context, view catalog.View, due []tiered.Segment, s tiered.Segment) (bool, error) {
+	if recorded, found := view.Get(s.First, s.ID); !found || recorded.State != tiered.DeleteStarted || isNotice(s) {
 		return false, nil
 	}
 	for other := range view.All() {
 		if other.First > s.Last {
 			break
 		}
-		if other.State != tiered.CopyFinished || other.Last < s.First {
+		if other.State != tiered.CopyFinished || other.Last < s.First || containsSegment(due, other) {
 			continue
 		}
 		lost := t.look(ctx, other)

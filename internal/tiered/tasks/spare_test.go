@@ -34,6 +34,10 @@ func TestInterruptedDeletionSparesTheOnlyCopy(t *testing.T) {
 	for name, meanwhile := range map[string]func(b *broker, spare tiered.Segment){
 		"of another process": func(*broker, tiered.Segment) {},
 		"of this process":    func(b *broker, spare tiered.Segment) { b.tasks.abandon(spare) },
+		"beside a notice": func(b *broker, notice tiered.Segment) {
+			copy(notice.ID[len(notice.ID)-len(noticeSuffix):], noticeSuffix)
+			b.tasks.abandon(notice)
+		},
 		"archived": func(b *broker, spare tiered.Segment) {
 			b.store.SetFaults(func(r objstore.Request) objstore.Fault {
 				if r.Op == objstore.OpGet && r.Key == b.bucket.Keys(spare).Log {
@@ -73,5 +77,19 @@ func TestCopiesThatCannotBeDecryptedStillExpire(t *testing.T) {
 		leader.configure(func(c *log.Config) { c.RetentionMs = 1 })
 		pass(2 * forgottenAfter)
 		c.wantSegments()
+	})
+}
+
+// The deletion of another broker may have come before the end of the upload.
+func TestAbandonedCopyIsNotForgottenAfterAFailedLook(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, leader, spare := withInterruptedDeletion(t, func(_ *cluster, leader *testReplica) { leader.b.failAt("before Look", objstore.ErrDown) })
+		leader.b.tasks.abandon(spare)
+		pass(soon)
+		leader.check(c.apply(catalog.UpdateSegment, withState(spare, tiered.DeleteFinished)))
+		pass(2 * forgottenAfter)
+		if left := c.store.Keys(leader.b.bucket.Keys(spare).Log); len(left) > 0 {
+			t.Errorf("%v stays without an entry in the catalog", left)
+		}
 	})
 }
