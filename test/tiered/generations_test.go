@@ -2,7 +2,6 @@ package tiered
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"testing"
@@ -10,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"gregor/internal/log/vfs"
+	"gregor/internal/objstore"
 	"gregor/internal/tiered/backup"
 	"gregor/test/kit"
 )
@@ -102,14 +103,15 @@ func TestRestoreFromBeforeAMistake(t *testing.T) {
 	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
 }
 
-// hasSaved reports whether the latest backup of some broker has a log that fits.
+// hasSaved reports whether the latest backup of some broker has a log that fits. It reads the store as a restore does, because a
+// broker's first backup is only a generation for a moment.
 func (s store) hasSaved(t *testing.T, fits func(backup.Log) bool) bool {
-	paths, err := filepath.Glob(filepath.Join(s.dir, "gregor", "clusters", "*", "broker-*.json.gz"))
+	directory, err := objstore.OpenDirectory(vfs.OS{}, s.dir)
 	must(t, err)
-	return slices.ContainsFunc(paths, func(path string) bool {
-		content, _ := os.ReadFile(path)
-		f, err := backup.Decode(content)
-		return err == nil && slices.ContainsFunc(f.Logs, fits)
+	clusters, err := backup.Load(t.Context(), directory, "")
+	must(t, err)
+	return slices.ContainsFunc(clusters, func(c *backup.Cluster) bool {
+		return slices.ContainsFunc(c.Files, func(f *backup.File) bool { return slices.ContainsFunc(f.Logs, fits) })
 	})
 }
 
