@@ -91,3 +91,13 @@ func TestThrottleThatArrivesAfterItsMoveIsRemoved(t *testing.T) {
 		f.wantRemains()
 	})
 }
+
+// A broker that is behind shows entries that are gone. The run then subtracts the last entries, and does not delete the list.
+func TestListThatASubtractionHasEmptiedIsRemoved(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFake(t, 4, 1, 100*mib)
+		client := changingBefore(f, kmsg.AlterPartitionAssignments, 1, func() { f.topics["t"].settings[followerList] = "" })
+		begin(client, emptyThird, slow()).end(t, nil)
+		f.wantRemains()
+	})
+}

@@ -86,7 +86,11 @@ func removeEntries(ended, running []*move, topics map[string]settings, reassignm
 			needed := slices.Concat(entriesOf(running, topic, list), shared[list])
 			obsolete := withoutEntries(entriesOf(ended, topic, list), needed)
 			rest := withoutEntries(present, obsolete)
+			_, isSet := lists[list]
 			switch {
+			case isSet && len(present) == 0 && len(obsolete) > 0 && len(needed) == 0:
+				// A subtraction has emptied the list: it came late, or a broker that was behind showed more entries than were left.
+				edits[topic] = append(edits[topic], remove(list))
 			case len(rest) == len(present):
 			case len(rest) == 0:
 				edits[topic] = append(edits[topic], remove(list))
