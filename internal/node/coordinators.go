@@ -51,7 +51,6 @@ func (n *Node) openShares() {
 	s.manager = share.NewManager(share.Options{
 		NodeID: n.NodeID(), MaxSessions: n.live.Load().Int("group.share.max.share.sessions"), Settings: n.broker.groupSettings.Share,
 		Image: image, Replicas: n.broker.replicas, Coordinator: s.coordinator, Send: s.links.Send, Logger: n.logs.Part("group"),
-		AwaitMetadata: n.awaitMetadata,
 		Create: func(ctx context.Context, topic string, configs map[string]string) error {
 			return n.broker.server.CreateTopic(ctx, topic, configs)
 		},

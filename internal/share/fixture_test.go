@@ -51,8 +51,6 @@ type fixture struct {
 	diskReads   atomic.Int64
 	tier        fakeTier
 
-	metadataIsCurrent chan struct{} // closed, unless a test replaces it before the first fetch
-
 	// send answers the requests to the other broker. It may block.
 	send func(kmsg.Request) (kmsg.Response, error)
 }
@@ -63,8 +61,7 @@ func withBroker(t *testing.T, test func(f *fixture)) {
 }
 
 func newFixture(t *testing.T) *fixture {
-	f := &fixture{t: t, metadataIsCurrent: make(chan struct{})}
-	close(f.metadataIsCurrent)
+	f := &fixture{t: t}
 	logger := slog.New(slog.DiscardHandler)
 	f.settings.Store(&Settings{Earliest: true, Rules: flight.Rules{LockMs: lockTime.Milliseconds(), MaxLocks: 100, MaxDeliveries: 5, Renew: true}})
 	f.openReplicas()
@@ -81,14 +78,6 @@ func newFixture(t *testing.T) *fixture {
 	f.manager = NewManager(Options{
 		NodeID: here, MaxSessions: 8, Image: f.image.Load, Replicas: f.replicas, Coordinator: f.local, Logger: logger,
 		Settings: func(string) *Settings { return f.settings.Load() },
-		AwaitMetadata: func(ctx context.Context) error {
-			select {
-			case <-f.metadataIsCurrent:
-				return nil
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		},
 		Send: func(broker int32, req kmsg.Request, done func(kmsg.Response, error)) {
 			if broker != elsewhere {
 				t.Errorf("a request goes to broker %d, want %d", broker, elsewhere)

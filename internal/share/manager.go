@@ -40,8 +40,6 @@ type Options struct {
 	Image       func() *metadata.Image
 	Replicas    *replica.Manager
 	Coordinator *sharestate.Service
-	// AwaitMetadata returns when the controller has confirmed that Image and Settings are current.
-	AwaitMetadata func(ctx context.Context) error
 	// Send sends a request to another broker. done must not block.
 	Send SendFunc
 	// Create creates a topic with the broker's defaults and these settings. A topic that exists is no error.

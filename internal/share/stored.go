@@ -1,7 +1,10 @@
 package share
 
 import (
+	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -54,7 +57,7 @@ func (p *partition) load() error {
 	p.stored.epoch = s.StateEpoch
 	p.stored.startOffset = s.StartOffset
 	if s.StartOffset < 0 {
-		s.StartOffset, err = p.chooseStart()
+		s.StartOffset, err = p.firstOffset()
 		if err != nil {
 			return err
 		}
@@ -67,6 +70,34 @@ func (p *partition) load() error {
 	defer p.mu.Unlock()
 	p.window = flight.New(s.StartOffset, s.Batches)
 	return nil
+}
+
+// firstOffset returns where share.auto.offset.reset lets a new partition start.
+func (p *partition) firstOffset() (int64, error) {
+	s := p.settings()
+	isolation := replica.ReadUncommitted
+	timestamp := replica.LatestTimestamp
+	if s.ReadCommitted {
+		isolation = replica.ReadCommitted
+	}
+	if s.Earliest {
+		timestamp = replica.EarliestTimestamp
+	} else if s.Back > 0 {
+		timestamp = max(time.Now().Add(-s.Back).UnixMilli(), 0)
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, remoteTimeout)
+	defer cancel()
+	found, err := p.replica.ListOffsetWaiting(ctx, timestamp, isolation, replica.NoEpoch)
+	if err != nil && ctx.Err() != nil { // the next request tries again
+		return 0, errStale
+	}
+	if err == nil && found.Offset < 0 {
+		found, err = p.replica.ListOffset(replica.LatestTimestamp, isolation, replica.NoEpoch)
+	}
+	if errors.Is(err, replica.ErrOffsetNotAvailable) { // a new leader; share consumers retry after this error, but not after that one
+		err = replica.ErrNotLeader
+	}
+	return found.Offset, err
 }
 
 // store does the part of a round that needs the coordinator.
