@@ -37,12 +37,12 @@ func resourceName(broker int32) string {
 	return strconv.Itoa(int(broker))
 }
 
-// topicSettings returns some settings of those topics that exist, without the defaults.
+// topicSettings returns some settings of those topics that exist, without the defaults and the values that the broker hides.
 func (c Client) topicSettings(ctx context.Context, topics []string, names ...string) (map[string]settings, error) {
 	all := make(map[string]settings, len(topics))
 	err := c.describeTopics(ctx, topics, names, func(r kmsg.DescribeConfigsResponseResource) {
 		r.Configs = slices.DeleteFunc(r.Configs, func(setting kmsg.DescribeConfigsResponseResourceConfig) bool {
-			return setting.Source == kmsg.ConfigSourceDefaultConfig || setting.IsDefault
+			return setting.Source == kmsg.ConfigSourceDefaultConfig || setting.IsDefault || setting.Value == nil
 		})
 		all[r.ResourceName] = settingsIn(r)
 	})
