@@ -75,7 +75,7 @@ func (n *node) incrementalAlterConfigs(ctx context.Context, r *server.Request) {
 			m.ResourceType, m.ResourceName, m.ErrorCode, m.ErrorMessage = a.kind, a.name, a.code, a.message
 			out.Resources = append(out.Resources, m)
 		}
-		r.Reply(out)
+		n.replyToAlter(r, out, answers, req.ValidateOnly)
 	}
 	if len(forward.Resources) == 0 {
 		reply(kmsg.NewPtrIncrementalAlterConfigsResponse())

@@ -70,6 +70,8 @@ type Options struct {
 	Now          func() time.Time
 	// ActiveController returns the id of the active controller, or -1. It may be nil.
 	ActiveController func() int32
+	// OtherBroker returns the connection to another broker. It may be nil.
+	OtherBroker func(id int32) kmsg.Requestor
 }
 
 // Broker answers the requests of clients and of other brokers.
@@ -117,6 +119,7 @@ func New(o Options) *Broker {
 	b.askNodes = o.AskNodes
 	b.tellSettings = o.TellSettings
 	b.activeController = o.ActiveController
+	b.otherBroker = o.OtherBroker
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic
 	b.fillIn()
 	b.quotas = newQuotas(o.Config.Load())

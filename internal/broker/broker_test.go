@@ -36,6 +36,7 @@ type testBroker struct {
 	ctl      *testController
 	txns     *txn.Service
 	problems health.Board
+	other    laggingBroker
 
 	registration *metadata.RegisterBrokerRecord
 	stoppedAt    atomic.Pointer[time.Time] // the broker's time, if the test has stopped its clock
@@ -97,10 +98,11 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 		authorizer = loaded(values.SuperUsers()...)
 	}
 	tb.b = New(Options{
-		Authorizer: authorizer,
-		Problems:   &tb.problems,
-		AskNodes:   func(done func([]health.Node)) { done([]health.Node{{ID: node, Problems: tb.problems.Found()}}) },
-		NodeID:     node, ClusterID: "cluster", Config: tb.live, Controller: tb.ctl, Replicas: tb.manager, Txns: tb.txns, Logger: logger, Now: tb.now,
+		Authorizer:  authorizer,
+		Problems:    &tb.problems,
+		OtherBroker: func(int32) kmsg.Requestor { return &tb.other },
+		AskNodes:    func(done func([]health.Node)) { done([]health.Node{{ID: node, Problems: tb.problems.Found()}}) },
+		NodeID:      node, ClusterID: "cluster", Config: tb.live, Controller: tb.ctl, Replicas: tb.manager, Txns: tb.txns, Logger: logger, Now: tb.now,
 		Image: func() *metadata.Image {
 			tb.mu.Lock()
 			defer tb.mu.Unlock()
@@ -212,7 +214,7 @@ func testTopicConfig(overrides map[string]string) replica.TopicConfig {
 	return c
 }
 
-// testController only allocates producer ids.
+// testController only allocates producer ids, and accepts settings.
 type testController struct {
 	mu   sync.Mutex
 	next int64
@@ -221,6 +223,10 @@ type testController struct {
 }
 
 func (c *testController) Do(_ context.Context, _ Caller, req kmsg.Request, done func(kmsg.Response)) {
+	if resp := acceptSettings(req); resp != nil {
+		go done(resp)
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := req.(*kmsg.AllocateProducerIDsRequest).ResponseKind().(*kmsg.AllocateProducerIDsResponse)

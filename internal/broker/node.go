@@ -48,7 +48,8 @@ type node struct {
 	server  *server.Server
 
 	askNodes         AskNodes
-	activeController func() int32 // nil on controller listeners
+	activeController func() int32                  // nil on controller listeners
+	otherBroker      func(id int32) kmsg.Requestor // nil on controller listeners
 }
 
 // Caller is the client on whose behalf a request goes to the controller.

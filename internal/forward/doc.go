@@ -20,5 +20,6 @@
 //  4. Each node makes a new immutable image, and tells its parts in order: configuration, replicas, coordinators.
 //  5. Then the client is answered, so it finds its topic on the broker that it asked. That wait is limited, and holds up no other
 //     request. The answers to a broker's own requests, such as heartbeats, do not wait.
-//  6. Before it ends, the tool waits up to 5 s until every broker has that image (cli/client/changes.go).
+//  6. Before it ends, the tool waits up to 5 s until every broker has that image (cli/client/changes.go). For the settings of a
+//     group, the broker waits in the same way before it answers (broker/config_reply.go).
 package forward

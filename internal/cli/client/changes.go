@@ -3,19 +3,13 @@ package client
 import (
 	"context"
 	"io"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/wire"
+	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
-
-const (
-	changeTimeout = 5 * time.Second // for a broker that answers, but is behind
-	offsetTimeout = time.Second     // for a broker that does not answer
 )
 
 // changes lets a tool wait until all brokers know what it has changed. The next command of a script starts within milliseconds, and
@@ -37,44 +31,21 @@ func (c *changes) OnBrokerRead(broker kgo.BrokerMetadata, key int16, _ int, _, _
 	}
 }
 
-// await returns when every broker has the changes. It leaves out those that do not tell, such as Apache Kafka's. It reports nothing,
-// because the changes are made in any case.
+// await returns when every broker has the changes, within the limits of [request.AwaitMetadata].
 func (c *changes) await(ctx context.Context, client *kgo.Client) {
 	through := c.through.Load()
 	if through == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
-	defer cancel()
-	want, brokers := metadataOffset(ctx, client.Broker(int(*through)))
+	want, brokers := request.MetadataOffset(ctx, client.Broker(int(*through)))
 	if want < 0 || len(brokers) < 2 {
 		return
 	}
-	var all sync.WaitGroup
+	var all []kmsg.Requestor
 	for _, b := range brokers {
-		all.Go(func() {
-			for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
-				if has, _ := metadataOffset(ctx, client.Broker(int(b.NodeID))); has < 0 || has >= want {
-					return
-				}
-				time.Sleep(pause)
-			}
-		})
+		all = append(all, client.Broker(int(b.NodeID)))
 	}
-	all.Wait()
-}
-
-// metadataOffset returns how far a broker has applied the metadata log, or -1, and the brokers that are up.
-func metadataOffset(ctx context.Context, broker *kgo.Broker) (int64, []kmsg.DescribeClusterResponseBroker) {
-	ctx, cancel := context.WithTimeout(ctx, offsetTimeout)
-	defer cancel()
-	req := kmsg.NewPtrDescribeClusterRequest()
-	wire.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
-	resp, err := req.RequestWith(ctx, broker)
-	if err != nil {
-		return -1, nil
-	}
-	return wire.MetadataOffset(&resp.UnknownTags), resp.Brokers
+	request.AwaitMetadata(ctx, want, all)
 }
 
 // warnings passes a client's warnings on until the tool has done its work.
