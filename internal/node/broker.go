@@ -59,7 +59,7 @@ func (n *Node) newBroker() {
 	n.broker.ready = make(chan struct{})
 	n.broker.server = n.plane.NewBroker(broker.Options{
 		ActiveController: n.plane.Controller().Leader,
-		OtherBroker:      n.broker.shares.links.To,
+		OtherBroker:      n.broker.shares.settingsLinks.To,
 
 		NodeID:     n.NodeID(),
 		ClusterID:  n.ClusterID(),

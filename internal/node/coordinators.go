@@ -42,11 +42,14 @@ type shares struct {
 	coordinator *sharestate.Service
 	manager     *share.Manager
 	links       *interbroker.Links
+	// settingsLinks ask whether the brokers have the settings of a group. On links, the answer would wait behind writes of the state.
+	settingsLinks *interbroker.Links
 }
 
 func (n *Node) openShares() {
 	image := n.broker.groupSettings.Image
 	s := &shares{links: n.brokerDialer().Links("shares", n.logs.Part("broker"))}
+	s.settingsLinks = n.brokerDialer().Links("settings", n.logs.Part("broker"))
 	s.coordinator = sharestate.NewService(settings.ShareCoordinator(n.live, image), n.logs.Part("group"))
 	s.manager = share.NewManager(share.Options{
 		NodeID: n.NodeID(), MaxSessions: n.live.Load().Int("group.share.max.share.sessions"), Settings: n.broker.groupSettings.Share,
@@ -71,4 +74,5 @@ func (s *shares) close() {
 	s.coordinator.Close()
 	s.manager.Close()
 	s.links.Close()
+	s.settingsLinks.Close()
 }
