@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/bench/load"
+	"gregor/internal/objstore"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -54,7 +55,7 @@ func plainDownload(t *testing.T, b *bucket) float64 {
 		offset int64
 	}
 	var chunks []chunk
-	for object, err := range b.List(t.Context(), prefix) {
+	for object, err := range objstore.List(t.Context(), b, prefix) {
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -108,10 +108,10 @@ func (d *directory) readSmall(path string) ([]byte, error) {
 	return ReadSmall(io.NewSectionReader(file, 0, size))
 }
 
-func (d *directory) List(ctx context.Context, prefix string) iter.Seq2[Object, error] {
+func (d *directory) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		err := d.walk(ctx, prefix, func(file Object) bool {
-			return isOwnFile(file.Key) || yield(file, nil)
+			return file.Key <= after || isOwnFile(file.Key) || yield(file, nil)
 		})
 		if err != nil {
 			yield(Object{}, d.explain("listing", prefix, err))

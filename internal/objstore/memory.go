@@ -158,10 +158,10 @@ func (b *memoryBody) Read(p []byte) (int, error) {
 
 func (b *memoryBody) Close() error { return nil }
 
-// List implements Store. Each page is a request, and shows the objects as they are at that time.
-func (m *Memory) List(ctx context.Context, prefix string) iter.Seq2[Object, error] {
+// ListAfter implements Store. Each page is a request, and shows the objects as they are at that time.
+func (m *Memory) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
-		last := ""
+		last := after
 		for {
 			fault, err := m.begin(ctx, Request{Op: OpList, Key: prefix})
 			if err == nil && (fault.LoseAnswer || fault.Cut) {

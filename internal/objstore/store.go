@@ -28,8 +28,8 @@ type Store interface {
 	// Get opens length bytes of an object from an offset on; length -1 is the rest. The body ends early, with io.EOF, only at the
 	// end of the object. One that is cut short or stalls fails with another error.
 	Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error)
-	// List yields the objects whose keys begin with prefix, in the order of their keys. An error is the last thing that it yields.
-	List(ctx context.Context, prefix string) iter.Seq2[Object, error]
+	// ListAfter is one try of [List] for the keys after a key; "" is before all keys.
+	ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Object, error]
 	// Delete removes objects. One that does not exist is no error.
 	Delete(ctx context.Context, keys ...string) error
 
@@ -57,7 +57,7 @@ type Object struct {
 
 // Find returns the entry of one object in a listing. Error: ErrNotFound.
 func Find(ctx context.Context, store Store, key string) (Object, error) {
-	for object, err := range store.List(ctx, key) {
+	for object, err := range List(ctx, store, key) {
 		if err != nil || object.Key == key {
 			return object, err
 		}

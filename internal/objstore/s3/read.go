@@ -153,11 +153,11 @@ func (s *store) Load(ctx context.Context, key string) ([]byte, string, error) {
 	return content, version, nil
 }
 
-func (s *store) List(ctx context.Context, prefix string) iter.Seq2[objstore.Object, error] {
+func (s *store) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[objstore.Object, error] {
 	return func(yield func(objstore.Object, error) bool) {
-		after := ""
+		last := after
 		for {
-			page, err := s.listPage(ctx, prefix, after)
+			page, err := s.listPage(ctx, prefix, last)
 			if err != nil {
 				yield(objstore.Object{}, s.describe("listing", prefix, err))
 				return
@@ -172,7 +172,7 @@ func (s *store) List(ctx context.Context, prefix string) iter.Seq2[objstore.Obje
 			if len(page) < keysPerRequest {
 				return
 			}
-			after = page[len(page)-1].Key
+			last = page[len(page)-1].Key
 		}
 	}
 }

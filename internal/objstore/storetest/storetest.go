@@ -63,7 +63,7 @@ func Read(ctx context.Context, store objstore.Store, key string, offset, length 
 // Keys returns the keys of a listing.
 func Keys(ctx context.Context, store objstore.Store, prefix string) ([]string, error) {
 	var keys []string
-	for object, err := range store.List(ctx, prefix) {
+	for object, err := range store.ListAfter(ctx, prefix, "") {
 		if err != nil {
 			return keys, err
 		}
@@ -197,7 +197,17 @@ func (s suite) listings() {
 	s.wantKeys("b +", keys[5])
 	s.wantKeys("c/")
 	s.wantKeys("d")
-	for object, err := range s.store.List(s.ctx, s.prefix) {
+	for i, after := range keys {
+		var rest []string
+		for object, err := range s.store.ListAfter(s.ctx, s.prefix, s.prefix+after) {
+			s.must(err)
+			rest = append(rest, object.Key[len(s.prefix):])
+		}
+		if !slices.Equal(rest, keys[i+1:]) {
+			s.t.Errorf("the keys after %q are %q, want %q", after, rest, keys[i+1:])
+		}
+	}
+	for object, err := range objstore.List(s.ctx, s.store, s.prefix) {
 		s.must(err)
 		if object.Size != int64(len(keys[0])) || object.Modified.Sub(start).Abs() > time.Hour {
 			s.t.Errorf("got %+v, want %d bytes from about %v", object, len(keys[0]), start)

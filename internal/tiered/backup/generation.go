@@ -83,7 +83,7 @@ type series struct {
 // listGenerations returns the series by cluster and broker. folder is that of one cluster, or "" for all.
 func listGenerations(ctx context.Context, store objstore.Store, prefix, folder string) (map[metadata.UUID]map[int32]series, error) {
 	all := map[metadata.UUID]map[int32]series{}
-	for object, err := range store.List(ctx, prefix+generationsFolder+folder) {
+	for object, err := range objstore.List(ctx, store, prefix+generationsFolder+folder) {
 		if err != nil {
 			return nil, fmt.Errorf("listing %s: %w", store, err)
 		}

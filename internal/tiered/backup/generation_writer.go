@@ -111,7 +111,7 @@ func (w *Writer) recordLoss(ctx context.Context, sight *Sight) error {
 // readOthers returns the latest files of the other brokers. One that can never be read must not stop the backup of this broker.
 func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 	var files []*File
-	for object, err := range w.store.List(ctx, w.o.Cluster().Key(w.o.Bucket.Prefix(), namePrefix)) {
+	for object, err := range objstore.List(ctx, w.store, w.o.Cluster().Key(w.o.Bucket.Prefix(), namePrefix)) {
 		if err != nil {
 			return nil, fmt.Errorf("listing %s: %w", w.store, err)
 		}

@@ -48,7 +48,7 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 		}
 		return byID[id]
 	}
-	for object, err := range store.List(ctx, prefix+owner.ClustersFolder) {
+	for object, err := range objstore.List(ctx, store, prefix+owner.ClustersFolder) {
 		if err != nil {
 			return nil, fmt.Errorf("listing %s: %w", store, err)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/objstore"
 )
 
 // A copy of the schemas is never written over. A broker uploads a new one before a file names it, and deletes it after the last
@@ -66,7 +67,7 @@ func (w *Writer) uploadSchemas(ctx context.Context, sight *Sight, fresh SchemasC
 func (w *Writer) deleteOldSchemas(ctx context.Context, kept []Generation) error {
 	var old []string
 	for _, folder := range w.schemasFolders() {
-		for object, err := range w.store.List(ctx, w.o.Bucket.Prefix()+folder+"-") {
+		for object, err := range objstore.List(ctx, w.store, w.o.Bucket.Prefix()+folder+"-") {
 			if err != nil {
 				return fmt.Errorf("listing %s: %w", w.store, err)
 			}

@@ -119,7 +119,7 @@ func take(ctx context.Context, bucket *layout.Bucket, below string) (*Inventory,
 	inv := &Inventory{byKey: map[Key]*Stored{}}
 	var otherPrefixes []string
 	var last tiered.Partition
-	for object, err := range bucket.Store().List(ctx, below) {
+	for object, err := range objstore.List(ctx, bucket.Store(), below) {
 		if err != nil {
 			return nil, err
 		}

@@ -218,7 +218,7 @@ func (e *Evidence) checkLastWriter(ctx context.Context, cluster Cluster) error {
 	store := e.Bucket.Store()
 	prefix := e.Bucket.Prefix()
 	var newest objstore.Object
-	for object, err := range store.List(ctx, prefix+ClustersFolder) {
+	for object, err := range objstore.List(ctx, store, prefix+ClustersFolder) {
 		if err != nil {
 			return fmt.Errorf("listing %s: %w", store, err)
 		}
@@ -241,7 +241,7 @@ func (e *Evidence) checkUnused(ctx context.Context) error {
 	image := e.Image()
 	foreign := ""
 	listed := 0
-	for object, err := range e.Bucket.Store().List(ctx, e.Bucket.Prefix()) {
+	for object, err := range objstore.List(ctx, e.Bucket.Store(), e.Bucket.Prefix()) {
 		if err != nil {
 			return fmt.Errorf("listing %s: %w", e.Bucket.Store(), err)
 		}

@@ -123,7 +123,7 @@ func (e *Evidence) watchBackups(ctx context.Context, w *olderWatch, cluster Clus
 	began := cmp.Or(w.silence.lastRead, time.Now()) // a slow reading of the claim extends the wait too
 	prefix := cluster.Key(e.Bucket.Prefix(), "broker-")
 	backups := map[int32]time.Time{}
-	for object, err := range e.Bucket.Store().List(ctx, prefix) {
+	for object, err := range objstore.List(ctx, e.Bucket.Store(), prefix) {
 		if err != nil {
 			return last, fmt.Errorf("listing %s: %w", e.Bucket.Store(), err)
 		}
@@ -219,7 +219,7 @@ func CheckNewestSegments(ctx context.Context, bucket *layout.Bucket, views []cat
 // newestSegment returns the segment whose manifest was written last below a prefix, or the zero value.
 func newestSegment(ctx context.Context, bucket *layout.Bucket, prefix string) (newest tiered.Segment, err error) {
 	var written time.Time
-	for object, err := range bucket.Store().List(ctx, prefix) {
+	for object, err := range objstore.List(ctx, bucket.Store(), prefix) {
 		if err != nil {
 			return newest, fmt.Errorf("listing %s: %w", bucket.Store(), err)
 		}
