@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"regexp"
 	"testing"
 
 	zk "gregor/test/zookeeper"
@@ -11,7 +12,7 @@ func TestZooKeeperExpires(t *testing.T) {
 	t.Parallel()
 	// Apache's takes the interval from a system property, ours from the file, too.
 	ours, apache := zkPair(t, zk.Options{Extra: []string{"extendedTypesEnabled=true", "znode.container.checkIntervalMs=300"}, Java: []string{"znode.container.checkIntervalMs=300"}})
-	compare(t, ours, apache, func(s *side) {
+	script := func(s *side) {
 		s.connect("a", 10_000)
 		s.connect("b", 10_000)
 		s.do("a", create("/expires"))
@@ -32,5 +33,16 @@ func TestZooKeeperExpires(t *testing.T) {
 		s.do("b", zk.Read(zk.OpExists, "/expires/next", true))
 		s.await("b")
 		s.do("a", list("/expires"))
-	})
+	}
+	differ(t, withoutZxids(play(t, ours, script)), withoutZxids(play(t, apache, script)))
+}
+
+// withoutZxids hides the numbers of the transactions. Apache's server proposes a deletion again at each check until the first is on its
+// disk, and each of these proposals takes a zxid.
+func withoutZxids(lines []string) []string {
+	zxid := regexp.MustCompile(`=\+\d+`)
+	for i, line := range lines {
+		lines[i] = zxid.ReplaceAllString(line, "=+N")
+	}
+	return lines
 }
