@@ -140,6 +140,36 @@ func TestPlayTutorialFails(t *testing.T) {
 	}
 }
 
+// replaceControllerOnce stands in for zookeeper-shell.sh. Before it first reads /controller, it has another broker elected.
+const replaceControllerOnce = `#!/bin/sh
+server=$1
+shift
+shell() { bin/gregor zookeeper-shell "$server" "$@"; }
+controller() { until shell get /controller | grep -o '"brokerid":[0-9]*'; do kill -0 $$ || exit; done; }
+if [ "$*" = "get /controller" ] && mkdir "$TMPDIR/replaced" 2>/dev/null; then
+	first=$(controller)
+	while [ "$(controller)" = "$first" ]; do shell delete /controller; done
+fi
+shell "$@"
+`
+
+// TestTutorialAsksForTheControllerAgain: the broker that is first named after the kill need not be the one that ZooKeeper names.
+func TestTutorialAsksForTheControllerAgain(t *testing.T) {
+	skipTutorial(t)
+	home := newHome(t)
+	if err := os.WriteFile(filepath.Join(home, "bin", "zookeeper-shell.sh"), []byte(replaceControllerOnce), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	parallelInGate(t)
+	code, out, temp := play(t, filepath.Join(home, "build", "gregor"))
+	if code != 0 {
+		t.Fatalf("exit code %d\n%s", code, out)
+	}
+	if !exists(filepath.Join(temp, "replaced")) {
+		t.Errorf("the tutorial has not read /controller:\n%s", out)
+	}
+}
+
 // newHome is a directory with what is shipped, bin/ and config/, and the binary under test where bin/ looks for it.
 // Call it before the test becomes parallel: a process that another test starts meanwhile holds the new files open for writing for
 // a moment, and until then they cannot be executed.

@@ -76,9 +76,8 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	if err != nil {
 		return err
 	}
-	gone, controller := int32(id), int32(-1)
+	gone := int32(id)
 	err = t.awaitFacts(ctx, topicName, "", func(f clusterFacts) error {
-		controller = f.controller
 		if slices.Contains(f.brokers, gone) || f.controller == gone || f.controller < 0 {
 			return missing(t.servers(), "broker %d has ended, and brokers %s serve with controller %d", id, joinIDs(f.brokers), f.controller)
 		}
@@ -92,13 +91,13 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 	if err != nil {
 		return err
 	}
-	if err := t.draw(ctx, ""); err != nil {
-		return err
-	}
 	if signal == os.Kill {
-		if err := t.seenByCoordinator(ctx, "/controller", fmt.Sprintf(`"brokerid":%d,`, controller)); err != nil {
+		if err := t.showController(ctx, gone); err != nil {
 			return err
 		}
+	}
+	if err := t.draw(ctx, ""); err != nil {
+		return err
 	}
 	if err := t.goesOn(ctx); err != nil {
 		return err
@@ -116,6 +115,21 @@ func (t *tutorial) withoutBroker(ctx context.Context, id int, signal os.Signal) 
 		return err
 	}
 	return t.draw(ctx, "")
+}
+
+// showController shows /controller once it has the successor of a broker that is gone. Each try asks the brokers again, because a broker
+// names itself until it has learned who won the election, and another election may follow.
+func (t *tutorial) showController(ctx context.Context, gone int32) error {
+	return t.showZnode(ctx, "get", "/controller", func(ctx context.Context) (string, error) {
+		f, err := askFacts(ctx, t.client, topicName, "")
+		if err != nil {
+			return "", missing(t.servers(), "the brokers do not name their controller: %v", err)
+		}
+		if f.controller == gone {
+			return "", missing(t.servers(), "broker %d has ended, and is still named as the controller", gone)
+		}
+		return fmt.Sprintf(`"brokerid":%d,`, f.controller), nil
+	})
 }
 
 func (t *tutorial) endCoordinator(ctx context.Context) error {

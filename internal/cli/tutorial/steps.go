@@ -55,7 +55,8 @@ func (t *tutorial) startCluster(ctx context.Context) error {
 	if err := t.startServers(ctx); err != nil {
 		return err
 	}
-	if err := t.seenByCoordinator(ctx, "/brokers/ids", "[0, 1, 2]"); err != nil {
+	allBrokers := func(context.Context) (string, error) { return "[0, 1, 2]", nil }
+	if err := t.showZnode(ctx, "ls", "/brokers/ids", allBrokers); err != nil {
 		return err
 	}
 	t.say.text("The tutorial starts server0 twice by mistake:")
@@ -73,14 +74,14 @@ func (t *tutorial) startCluster(ctx context.Context) error {
 	return t.awaitBrokers(ctx) // the first is not disturbed
 }
 
-// seenByCoordinator looks at a node in ZooKeeper, which is to be as it should: what is written there follows the metadata
-// log, a little later.
-func (t *tutorial) seenByCoordinator(ctx context.Context, node, want string) error {
-	command := "get"
-	if strings.HasPrefix(want, "[") {
-		command = "ls"
-	}
+// showZnode waits until a command of the ZooKeeper shell prints the expected text, and then shows the command. What is written
+// in ZooKeeper follows the metadata log, a little later.
+func (t *tutorial) showZnode(ctx context.Context, command, node string, expected func(context.Context) (string, error)) error {
 	err := t.until(ctx, func(ctx context.Context) error {
+		want, err := expected(ctx)
+		if err != nil {
+			return err
+		}
 		o, err := t.ask(ctx, "zookeeper-shell.sh", t.stage.zookeeper, command, node)
 		if err == nil && !strings.Contains(o.text, want) {
 			err = missing(t.servers(), "%s prints no %s", o.command, want)
