@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,19 +64,7 @@ func (c *Cluster) fileAt(ctx context.Context, store objstore.Store, prefix strin
 	if !found {
 		return nil, nil
 	}
-	return g.readPatiently(ctx, store, prefix)
-}
-
-// readPatiently repeats a request that fails.
-func (g Generation) readPatiently(ctx context.Context, store objstore.Store, prefix string) (f *File, err error) {
-	failure := inventory.Retry(ctx, func() error {
-		f, err = g.Read(ctx, store, prefix)
-		if isUseless(err) {
-			return nil
-		}
-		return err
-	})
-	return f, cmp.Or(failure, err)
+	return g.Read(ctx, store, prefix)
 }
 
 // VisitGenerations reads all generations, and calls visit for one at a time, in no order, with its file or with what is wrong with it.
@@ -91,7 +78,7 @@ func VisitGenerations(ctx context.Context, store objstore.Store, prefix string, 
 	}
 	var visiting sync.Mutex
 	return inventory.InParallel(ctx, len(all), readsAtOnce, func(ctx context.Context, i int) error {
-		f, err := all[i].readPatiently(ctx, store, prefix)
+		f, err := all[i].Read(ctx, store, prefix)
 		if errors.Is(err, objstore.ErrNotFound) {
 			return nil
 		}

@@ -20,8 +20,6 @@ const (
 	nameSuffix = ".json.gz"
 	// readTries is how often an object is read before it counts as damaged: the store may have returned wrong bytes.
 	readTries = 3
-	// requestTries is how often the request for an object may fail.
-	requestTries = 3
 )
 
 func fileName(broker int32) string { return fmt.Sprintf("%s%d%s", namePrefix, broker, nameSuffix) }
@@ -157,24 +155,21 @@ func (c *Cluster) add(ctx context.Context, store objstore.Store, key, name strin
 
 // read repeats a failed request itself. A caller could only read the objects of all brokers again, and another one would fail then.
 func read[T any](ctx context.Context, store objstore.Store, key string, decode func([]byte) (*T, error)) (*T, error) {
-	var damaged, failed int
-	for {
-		f, err := readOnce(ctx, store, key, decode)
-		if err == nil {
-			return f, nil
+	var f *T
+	damaged := 0
+	err := inventory.Retry(ctx, func() (err error) {
+		for ; damaged < readTries; damaged++ {
+			f, err = readOnce(ctx, store, key, decode)
+			if !errors.Is(err, ErrUnreadable) {
+				return err
+			}
 		}
-		var isFinal bool
-		if errors.Is(err, ErrUnreadable) {
-			damaged++
-			isFinal = damaged == readTries
-		} else {
-			failed++
-			isFinal = failed == requestTries || errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrRefused) || ctx.Err() != nil
-		}
-		if isFinal {
-			return nil, fmt.Errorf("reading %s in %s: %w", key, store, err)
-		}
+		return inventory.Final(err)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading %s in %s: %w", key, store, err)
 	}
+	return f, nil
 }
 
 func readOnce[T any](ctx context.Context, store objstore.Store, key string, decode func([]byte) (*T, error)) (*T, error) {

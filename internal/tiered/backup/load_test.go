@@ -2,18 +2,21 @@ package backup
 
 import (
 	"bytes"
+	"errors"
 	"testing"
+	"testing/synctest"
 
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
 	"gregor/internal/tiered/owner"
 )
 
-func TestBackupOfManyBrokersIsReadFromAStoreThatOftenFails(t *testing.T) {
-	const brokers = 30
+// storeWithFaultyReads has a file of each broker. Its reads meet the faults in turn.
+func storeWithFaultyReads(t *testing.T, brokers int32, faults ...objstore.Fault) *objstore.Memory {
+	t.Helper()
 	store := objstore.NewMemory()
 	cluster := owner.Cluster{MetadataTopic: metadata.NewUUID()}
-	for broker := range int32(brokers) {
+	for broker := range brokers {
 		content, err := (&File{Version: fileVersion, Broker: broker}).Encode()
 		if err == nil {
 			err = store.Put(t.Context(), cluster.Key("", fileName(broker)), bytes.NewReader(content), int64(len(content)))
@@ -22,19 +25,47 @@ func TestBackupOfManyBrokersIsReadFromAStoreThatOftenFails(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// Each object meets these in turn. The failed requests must not count as signs of damage.
-	faults := []objstore.Fault{{Err: objstore.ErrThrottled}, {Cut: true}, {Corrupt: true}, {}}
 	store.SetFaults(func(r objstore.Request) objstore.Fault {
 		if r.Op != objstore.OpGet {
 			return objstore.Fault{}
 		}
 		return faults[(store.Count(objstore.OpGet)-1)%len(faults)]
 	})
-	clusters, err := Load(t.Context(), store, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if c := clusters[0]; len(c.Files) != brokers || len(c.Unreadable) > 0 {
-		t.Errorf("got %d files and the damage %v, want %d files and no damage", len(c.Files), c.Unreadable, brokers)
+	return store
+}
+
+func TestBackupOfManyBrokersIsReadFromAStoreThatOftenFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const brokers = 30
+		// The failed requests must not count as signs of damage.
+		faults := []objstore.Fault{{Err: objstore.ErrThrottled}, {Cut: true}, {Corrupt: true}, {}}
+		clusters, err := Load(t.Context(), storeWithFaultyReads(t, brokers, faults...), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c := clusters[0]; len(c.Files) != brokers || len(c.Unreadable) > 0 {
+			t.Errorf("got %d files and the damage %v, want %d files and no damage", len(c.Files), c.Unreadable, brokers)
+		}
+	})
+}
+
+func TestTriesForOneObjectDoNotMultiply(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault objstore.Fault
+		reads int
+		err   error
+	}{
+		"throttled": {objstore.Fault{Err: objstore.ErrThrottled}, 8, objstore.ErrThrottled},
+		"refused":   {objstore.Fault{Err: objstore.ErrRefused}, 1, objstore.ErrRefused},
+		"missing":   {objstore.Fault{Err: objstore.ErrNotFound}, 1, nil},
+		"damaged":   {objstore.Fault{Corrupt: true}, readTries, nil},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store := storeWithFaultyReads(t, 1, c.fault)
+			_, _, err := Read(t.Context(), store, "")
+			if reads := store.Count(objstore.OpGet); reads != c.reads || !errors.Is(err, c.err) {
+				t.Errorf("%s: got %d reads and the error %v, want %d and %v", name, reads, err, c.reads, c.err)
+			}
+		})
 	}
 }

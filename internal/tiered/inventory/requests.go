@@ -20,7 +20,8 @@ const (
 	firstPause   = 50 * time.Millisecond
 )
 
-// Retry repeats a request to the store for some seconds, while its error may pass.
+// Retry repeats a request to the store for some seconds, while its error may pass. Its last error is final, so that the tries of
+// nested calls do not multiply.
 func Retry(ctx context.Context, request func() error) error {
 	pause := firstPause
 	corrupt := 0
@@ -29,8 +30,11 @@ func Retry(ctx context.Context, request func() error) error {
 		if errors.Is(err, layout.ErrCorrupt) {
 			corrupt++
 		}
-		if err == nil || try == tries || corrupt == corruptTries || isFinal(err) {
+		if err == nil || isFinal(err) {
 			return err
+		}
+		if try == tries || corrupt == corruptTries {
+			return Final(err)
 		}
 		if !clock.Sleep(ctx, pause) {
 			return ctx.Err()
@@ -39,9 +43,16 @@ func Retry(ctx context.Context, request func() error) error {
 	}
 }
 
+// Final marks an error after which Retry does not repeat the request.
+func Final(err error) error { return finalError{err} }
+
+type finalError struct{ error }
+
+func (e finalError) Unwrap() error { return e.error }
+
 func isFinal(err error) bool {
 	return errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrRefused) || errors.Is(err, layout.ErrNoKey) ||
-		errors.Is(err, owner.ErrBehind)
+		errors.Is(err, owner.ErrBehind) || errors.As(err, &finalError{})
 }
 
 // InParallel calls work for 0 to n-1 on some goroutines. The first error ends it.
