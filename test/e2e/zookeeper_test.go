@@ -205,7 +205,11 @@ func TestZooKeeperSessionExpires(t *testing.T) {
 		change(t, c, fmt.Sprintf("meanwhile-%d", i), others(id)...)
 		next := controller
 		if id == controller {
-			next = controllerSeenBy(t, c, others(id)[0], id)
+			// A broker names itself until it has learned who won the election.
+			kit.Until(t, "both running brokers name the same controller", func() bool {
+				next = controllerSeenBy(t, c, others(id)[0], id)
+				return next == controllerSeenBy(t, c, others(id)[1], id)
+			})
 		}
 		l.more(20)
 		<-expired // and the session of the one that is paused is over
