@@ -204,8 +204,13 @@ func (c *Controller) AfterPublished(limit time.Duration, then func()) {
 // AwaitPublished waits until all publishers have what is committed now. It is for the start, which may take as long as the disks do.
 func (c *Controller) AwaitPublished(ctx context.Context) error {
 	const noLimit = 365 * 24 * time.Hour
+	return c.AwaitPublishedWithin(ctx, noLimit)
+}
+
+// AwaitPublishedWithin is AwaitPublished with a limit. To reach the limit is no error.
+func (c *Controller) AwaitPublishedWithin(ctx context.Context, limit time.Duration) error {
 	published := make(chan struct{})
-	c.AfterPublished(noLimit, func() { close(published) })
+	c.AfterPublished(limit, func() { close(published) })
 	select {
 	case <-published:
 		return nil

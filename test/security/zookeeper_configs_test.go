@@ -124,6 +124,10 @@ func TestOtherChangesInZooKeeper(t *testing.T) {
 	z.create(z.stranger, "/config/users/bob", `{"version":1,"config":{"SCRAM-SHA-256":"salt=YQ==,stored_key=Yg==,server_key=Yw==,iterations=5000"}}`, openACL)
 	z.create(z.stranger, "/config/changes/config_change_0000000100", `{"version":2,"entity_path":"users/bob"}`, openACL)
 	kit.AwaitText(t, b.log, "applied a change of kafka-configs --zookeeper entity=users/bob")
+	kit.Until(t, "the controller has deleted the announcement", func() bool {
+		waiting, _, err := z.stranger.Children("/config/changes")
+		return err == nil && len(waiting) == 0
+	})
 	if users, err := admin.DescribeUserSCRAMs(kit.Context(t), "bob"); err != nil || len(users["bob"].CredInfos) != 1 {
 		t.Errorf("the user of Apache Kafka's tool: %v, %v", users, err)
 	}

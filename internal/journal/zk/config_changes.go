@@ -46,6 +46,8 @@ func (c configChange) path() string { return configsPath + "/" + c.Entity }
 type ConfigStore struct {
 	// Write appends what records returns for the newest metadata, and waits until the mirror has it.
 	Write func(ctx context.Context, records func(*metadata.Image) []metadata.Record) error
+	// AwaitBroker waits until the broker of this node has what was written, or until the limit has passed.
+	AwaitBroker func(ctx context.Context, limit time.Duration) error
 	// CheckBroker checks all dynamic settings of one broker, or the default of all.
 	CheckBroker func(values map[string]string, perBroker bool) error
 }
@@ -91,6 +93,7 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 		return err
 	}
 	var stuck error
+	var applied []string
 	for _, p := range waiting.paths {
 		m.written = nil // the tool has written into the copy
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
@@ -99,7 +102,10 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 			err = m.applyChange(f, store, waiting, p)
 		}
 		if err == nil {
-			err = m.e.deleteAll(m.ctx, f, []string{p})
+			err = m.emptyAnnouncement(f, p)
+		}
+		if err == nil {
+			applied = append(applied, p)
 		}
 		if errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNotEmpty) {
 			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
@@ -108,10 +114,43 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 			return err
 		}
 	}
+	if err := m.confirmChanges(f, store, applied); err != nil {
+		return err
+	}
 	m.e.c.noteResult(changesPath, stuck)
 	m.changes, m.changesUnder = watch, f
 	m.noteChangesApplied()
 	return nil
+}
+
+// emptyChange is an announcement that changes nothing, also for the controllers of older releases and for Apache Kafka's brokers.
+const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
+
+// emptyAnnouncement keeps the next controller from applying a change again if this one ends while it waits for its broker. That could
+// undo a later change.
+func (m *Mirror) emptyAnnouncement(f *fence, p string) error {
+	err := f.s.retry(m.ctx, func() error {
+		_, err := f.s.try(m.ctx, ops{f.check(), f.s.set(p, []byte(emptyChange), -1)})
+		return err
+	})
+	if errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNoNode) {
+		return m.e.deleteAll(m.ctx, f, []string{p}) // a deletion depends on the ACL of the parent
+	}
+	return lostIfRefused(err)
+}
+
+// brokerWait is how long a confirmation waits for the broker of this node, whose disk may hang.
+const brokerWait = 4 * time.Second
+
+// confirmChanges deletes announcements once the broker of this node has their changes. Our tool then reports its success.
+func (m *Mirror) confirmChanges(f *fence, store ConfigStore, applied []string) error {
+	if len(applied) == 0 {
+		return nil
+	}
+	if err := store.AwaitBroker(m.ctx, brokerWait); err != nil {
+		return err
+	}
+	return m.e.deleteAll(m.ctx, f, applied)
 }
 
 // waitingChanges are the announcements at one moment.
@@ -162,7 +201,7 @@ func (s *session) checkDeletable(ctx context.Context, p string) error {
 // readChange returns the change that an announcement stands for, or nil if there is nothing to apply.
 func (m *Mirror) readChange(f *fence, waiting waitingChanges, p string) (*configChange, error) {
 	n, err := f.s.find(m.ctx, p)
-	if err != nil || n.stat == nil {
+	if err != nil || n.stat == nil || string(n.data) == emptyChange {
 		return nil, err
 	}
 	var change configChange

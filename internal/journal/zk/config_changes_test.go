@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"maps"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"gregor/internal/metadata"
 	"gregor/test/kit"
@@ -69,16 +71,21 @@ func (c changes) byApachesTool(values map[string]string) string {
 	return p
 }
 
-// applyAll starts the mirror of a new controller, and waits until it has applied the announcements.
-func (c changes) applyAll() {
+// replaceMirror starts the mirror of a new controller.
+func (c changes) replaceMirror(awaitBroker func(context.Context, time.Duration) error) {
 	c.mirror.Close()
 	c.mirror = NewMirror(c.engine)
 	c.t.Cleanup(c.mirror.Close)
-	c.mirror.ApplyConfigChanges(ConfigStore{Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
+	c.mirror.ApplyConfigChanges(ConfigStore{AwaitBroker: awaitBroker, Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
 		c.apply(records(c.image)...)
 		return nil
 	}})
 	c.mirror.Publish(metadata.NewDelta(c.image), c.image)
+}
+
+// applyAll waits until a new controller has applied the announcements.
+func (c changes) applyAll() {
+	c.replaceMirror(func(context.Context, time.Duration) error { return nil })
 	kit.Until(c.t, "the announcements are applied", func() bool {
 		select {
 		case <-c.mirror.changesApplied:
@@ -121,6 +128,10 @@ func TestWaitingChanges(t *testing.T) {
 			_, err := c.plain.Set(c.path(annsPath), configJSON(map[string]string{sha256Name: third}), -1)
 			c.succeeds(err)
 		}, map[string]string{sha256Name: first}},
+		"an announcement that can only be read and deleted": {func(c changes) {
+			_, err := c.plain.SetACL(c.byApachesTool(map[string]string{sha256Name: second}), gozk.WorldACL(gozk.PermRead), -1)
+			c.succeeds(err)
+		}, map[string]string{sha256Name: second}},
 		"an announcement that cannot be deleted, and would count again and again": {func(c changes) {
 			_, err := c.plain.Create(c.byApachesTool(map[string]string{sha256Name: second})+"/child", nil, 0, openACL)
 			c.succeeds(err)
@@ -135,6 +146,37 @@ func TestWaitingChanges(t *testing.T) {
 				t.Errorf("the user has %v, want %v", got, test.want)
 			}
 		})
+	}
+}
+
+// TestChangesBesideAHungBroker: all changes are written, none is confirmed, and the next controller repeats none.
+func TestChangesBesideAHungBroker(t *testing.T) {
+	t.Parallel()
+	c := newChanges(t)
+	c.byOurTool(map[string]string{sha256Name: credential("second")})
+	c.byOurTool(map[string]string{sha256Name: credential("third")})
+	wantAnnouncements := func(want int) {
+		t.Helper()
+		c.sync()
+		if names, _, err := c.plain.Children(c.path(changesPath)); err != nil || len(names) != want {
+			t.Errorf("got the announcements %v and the error %v, want %d announcements", names, err, want)
+		}
+	}
+	var waits atomic.Bool
+	c.replaceMirror(func(ctx context.Context, _ time.Duration) error {
+		waits.Store(true)
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	kit.Until(t, "the mirror waits for the broker", waits.Load)
+	c.awaitPassword("third")
+	wantAnnouncements(2)
+
+	c.apply(&metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 1})
+	c.applyAll()
+	wantAnnouncements(0)
+	if got := settingsOf(c.image, annsPath); len(got) > 0 {
+		t.Errorf("the deleted user is back with %v", got)
 	}
 }
 
