@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"testing"
-	"testing/synctest"
 
 	"gregor/internal/metadata"
 	"gregor/internal/objstore"
 	"gregor/internal/tiered/owner"
+	"gregor/test/kit"
 )
 
 // storeWithFaultyReads has a file of each broker. Its reads meet the faults in turn.
@@ -35,7 +35,7 @@ func storeWithFaultyReads(t *testing.T, brokers int32, faults ...objstore.Fault)
 }
 
 func TestBackupOfManyBrokersIsReadFromAStoreThatOftenFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
 		const brokers = 30
 		// The failed requests must not count as signs of damage.
 		faults := []objstore.Fault{{Err: objstore.ErrThrottled}, {Cut: true}, {Corrupt: true}, {}}
@@ -60,7 +60,7 @@ func TestTriesForOneObjectDoNotMultiply(t *testing.T) {
 		"missing":   {objstore.Fault{Err: objstore.ErrNotFound}, 1, nil},
 		"damaged":   {objstore.Fault{Corrupt: true}, readTries, nil},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		kit.Bubble(t, func(t *testing.T) {
 			store := storeWithFaultyReads(t, 1, c.fault)
 			_, _, err := Read(t.Context(), store, "")
 			if reads := store.Count(objstore.OpGet); reads != c.reads || !errors.Is(err, c.err) {
