@@ -129,12 +129,9 @@ const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
 // emptyAnnouncement keeps the next controller from applying a change again if this one ends while it waits for its broker. That could
 // undo a later change.
 func (m *Mirror) emptyAnnouncement(f *fence, p string) error {
-	err := f.s.retry(m.ctx, func() error {
-		_, err := f.s.try(m.ctx, ops{f.check(), f.s.set(p, []byte(emptyChange), -1)})
-		return err
-	})
+	err := f.write(m.ctx, f.s.set(p, []byte(emptyChange), -1))
 	if errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNoNode) {
-		return m.e.deleteAll(m.ctx, f, []string{p}) // a deletion depends on the ACL of the parent
+		return f.deleteAll(m.ctx, []string{p}) // a deletion depends on the ACL of the parent
 	}
 	return lostIfRefused(err)
 }
@@ -150,7 +147,7 @@ func (m *Mirror) confirmChanges(f *fence, store ConfigStore, applied []string) e
 	if err := store.AwaitBroker(m.ctx, brokerWait); err != nil {
 		return err
 	}
-	return m.e.deleteAll(m.ctx, f, applied)
+	return f.deleteAll(m.ctx, applied)
 }
 
 // waitingChanges are the announcements at one moment.
@@ -188,10 +185,7 @@ func (w waitingChanges) overwritten(entity, announcement znode) bool {
 
 // checkDeletable returns the error that deleting a znode would have, if it exists. The multi fails in any case.
 func (s *session) checkDeletable(ctx context.Context, p string) error {
-	err := s.retry(ctx, func() error {
-		_, err := s.try(ctx, ops{s.delete(p, -1), s.delete(p, -1)})
-		return err
-	})
+	err := s.multi(ctx, ops{s.delete(p, -1), s.delete(p, -1)})
 	if errors.Is(err, gozk.ErrNoNode) {
 		return nil
 	}

@@ -270,9 +270,6 @@ func (e *Engine) resign(ctx context.Context) (began bool, err error) {
 	return true, err
 }
 
-// check returns the first operation of each write of a leader.
-func (f *fence) check() any { return f.s.check(controllerEpochPath, f.epochVersion) }
-
 func (e *Engine) hasAppends() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

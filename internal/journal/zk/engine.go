@@ -68,13 +68,6 @@ type Engine struct {
 	yieldUntil     time.Time // set by Resign: other nodes are elected first
 }
 
-// fence has what the writes of a leader check. It never changes; each election creates a new one.
-type fence struct {
-	s            *session
-	epoch        int32
-	epochVersion int32 // version of controllerEpochPath
-}
-
 // proposal is a batch passed to Append.
 type proposal struct {
 	bytes record.Batch

@@ -174,6 +174,14 @@ func (s *session) check(p string, version int32) any {
 	return &gozk.CheckVersionRequest{Path: s.c.path(p), Version: version}
 }
 
+// multi sends a multi until ZooKeeper answers. If an answer was lost, the error may come from the effect of the first attempt.
+func (s *session) multi(ctx context.Context, o ops) error {
+	return s.retry(ctx, func() error {
+		_, err := s.try(ctx, o)
+		return err
+	})
+}
+
 // try sends a multi once. If the error is not an answer of ZooKeeper, the result is unknown.
 func (s *session) try(ctx context.Context, o ops) (results []gozk.MultiResponse, err error) {
 	var got []gozk.MultiResponse

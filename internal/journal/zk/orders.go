@@ -212,7 +212,7 @@ func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
 		}
 		done = append(done, path.Join(deleteTopicsPath, *t.Topic))
 	}
-	return watch, o.m.e.deleteAll(o.m.ctx, o.f, done)
+	return watch, o.f.deleteAll(o.m.ctx, done)
 }
 
 // refused reports whether retrying would result in the same error.
@@ -284,7 +284,7 @@ func (o *orders) elect() (<-chan gozk.Event, error) {
 			}
 		}
 	}
-	return n.watch, o.m.e.deleteAll(o.m.ctx, o.f, []string{electPath})
+	return n.watch, o.f.deleteAll(o.m.ctx, []string{electPath})
 }
 
 // reassign starts the reassignments in reassignPath, and removes those that are done or refused. Tools assume that a
@@ -311,7 +311,7 @@ func (o *orders) reassign(wanted bool) (watch <-chan gozk.Event, pending bool, e
 	switch {
 	case len(left) == 0:
 		clear(o.started)
-		return watch, false, o.m.e.deleteAll(o.m.ctx, o.f, []string{reassignPath})
+		return watch, false, o.f.deleteAll(o.m.ctx, []string{reassignPath})
 	case len(left) == len(list.Partitions):
 		return watch, true, nil
 	}

@@ -119,10 +119,7 @@ func (c *aclChange) begin(st protection) error {
 	if err := c.s.ensure(c.ctx, protectingPath, nil); err != nil {
 		return err
 	}
-	return c.s.retry(c.ctx, func() error {
-		_, err := c.s.try(c.ctx, ops{c.s.delete(protectingPath, -1), c.s.create(protectingPath, nil, 0)})
-		return err
-	})
+	return c.s.multi(c.ctx, ops{c.s.delete(protectingPath, -1), c.s.create(protectingPath, nil, 0)})
 }
 
 // closeOrders protects adminPath, and removes what was written there before.

@@ -127,10 +127,7 @@ func (f *fence) writeChunks(ctx context.Context, ref *snapshotRef, snap journal.
 
 // writeChunk performs one operation of a snapshot under the fence. It succeeds if the operation was already done.
 func (f *fence) writeChunk(ctx context.Context, op any) error {
-	err := f.s.retry(ctx, func() error {
-		_, err := f.s.try(ctx, ops{f.check(), op})
-		return err
-	})
+	err := f.write(ctx, op)
 	if errors.Is(err, gozk.ErrNodeExists) {
 		return nil // the answer was lost: only this leader writes snapshots of this epoch, and remove had deleted old ones
 	}

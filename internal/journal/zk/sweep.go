@@ -32,7 +32,7 @@ func (e *Engine) sweepBehind(f *fence) error {
 	if len(behind) > 0 {
 		e.log.Info("deleting the unfinished write of an earlier controller", "znodes", len(behind))
 	}
-	return e.deleteAll(e.ctx, f, behind)
+	return f.deleteAll(e.ctx, behind)
 }
 
 func missing(stat *gozk.Stat) error {
@@ -58,7 +58,7 @@ func (e *Engine) sweepOld(ctx context.Context, f *fence) error {
 			old = append(old, path.Join(logPath, name))
 		}
 	}
-	if err := e.deleteAll(ctx, f, old); err != nil {
+	if err := f.deleteAll(ctx, old); err != nil {
 		return err
 	}
 	names, err = f.s.children(ctx, snapshotsPath)
@@ -89,44 +89,5 @@ func (e *Engine) remove(ctx context.Context, f *fence, p string) error {
 	for i, name := range names {
 		paths[i] = path.Join(p, name)
 	}
-	return e.deleteAll(ctx, f, append(paths, p))
-}
-
-// maxDeletes is how many znodes are deleted in one multi.
-const maxDeletes = 200
-
-// deleteAll deletes znodes in the given order under the fence. It ignores znodes that no longer exist.
-func (e *Engine) deleteAll(ctx context.Context, f *fence, paths []string) error {
-	for len(paths) > 0 {
-		n := min(len(paths), maxDeletes)
-		o := ops{f.check()}
-		for _, p := range paths[:n] {
-			o = append(o, f.s.delete(p, -1))
-		}
-		err := f.s.retry(ctx, func() error {
-			_, err := f.s.try(ctx, o)
-			return err
-		})
-		if errors.Is(err, gozk.ErrNoNode) {
-			err = e.deleteEach(ctx, f, paths[:n])
-		}
-		if err != nil {
-			return lostIfRefused(err)
-		}
-		paths = paths[n:]
-	}
-	return nil
-}
-
-func (e *Engine) deleteEach(ctx context.Context, f *fence, paths []string) error {
-	for _, p := range paths {
-		err := f.s.retry(ctx, func() error {
-			_, err := f.s.try(ctx, ops{f.check(), f.s.delete(p, -1)})
-			return err
-		})
-		if err != nil && !errors.Is(err, gozk.ErrNoNode) {
-			return err
-		}
-	}
-	return nil
+	return f.deleteAll(ctx, append(paths, p))
 }

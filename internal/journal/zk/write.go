@@ -71,10 +71,7 @@ func (e *Engine) nextGroup(f *fence) (group []proposal, data []byte) {
 
 // writePart creates a znode of the log to which the head does not refer yet.
 func (e *Engine) writePart(f *fence, entry int64, data []byte) error {
-	err := f.s.retry(e.ctx, func() error {
-		_, err := f.s.try(e.ctx, ops{f.check(), f.s.create(entryPath(entry), data, 0)})
-		return err
-	})
+	err := f.write(e.ctx, f.s.create(entryPath(entry), data, 0))
 	if errors.Is(err, gozk.ErrNodeExists) {
 		n, getErr := f.s.get(e.ctx, entryPath(entry))
 		if getErr == nil && bytes.Equal(n.data, data) {
