@@ -55,7 +55,7 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 			}
 		}
 	}
-	p.controller.Do(context.WithoutCancel(ctx), from, req, func(inner kmsg.Response) {
+	p.local.Do(context.WithoutCancel(ctx), from, req, func(inner kmsg.Response) {
 		if controller.IsNotController(inner) {
 			if record != nil && active { // it may have written the change before it lost its role
 				record(nil)

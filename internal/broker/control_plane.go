@@ -11,13 +11,15 @@ import (
 type controlPlane struct {
 	node  // its controller is the one of this node
 	watch *brokerWatch
+	// local answers at the commit. The broker that sends an Envelope waits for the change by itself.
+	local Controller
 	// enveloped is the table of APIs whose requests may come in an Envelope.
 	enveloped *server.Table
 }
 
 func newControlPlane(n node, own LocalController, dial peer.Dialer) controlPlane {
 	n.controller = own
-	return controlPlane{node: n, watch: &brokerWatch{
+	return controlPlane{node: n, local: own, watch: &brokerWatch{
 		self: n.nodeID, server: n.server, image: n.image, active: own.Active, lost: own.Lost, dial: dial,
 		interBroker: n.config.Load().InterBrokerListener(), log: n.log, connections: make(map[int32]*server.Conn),
 	}}

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/auth/login"
 	"gregor/internal/config"
+	"gregor/internal/forward"
 	"gregor/internal/health"
 	"gregor/internal/journal"
 	"gregor/internal/log"
@@ -17,7 +18,7 @@ import (
 	"gregor/internal/server"
 )
 
-// ControllerOptions configures a ControllerListener. All fields but Private, Loggers, Dial, Logins, Logger and Now are
+// ControllerOptions configures a ControllerListener. All fields but AfterPublished, Private, Loggers, Dial, Logins, Logger and Now are
 // required.
 type ControllerOptions struct {
 	NodeID    int32
@@ -29,6 +30,9 @@ type ControllerOptions struct {
 		LocalController
 		KRaftVersion() int16
 	}
+	// AfterPublished delays the answer to a change until it is in effect on this node; see [forward.Direct].
+	AfterPublished func(limit time.Duration, then func())
+
 	Quorum   Quorum
 	Private  []PrivateAPI
 	AskNodes AskNodes
@@ -68,6 +72,7 @@ func NewController(o ControllerOptions) *ControllerListener {
 	n.fillIn()
 	n.quotas = newQuotas(o.Config.Load())
 	l := &ControllerListener{controlPlane: newControlPlane(n, o.Controller, o.Dial), quorum: o.Quorum}
+	l.controller = forward.Direct{Local: o.Controller, AfterPublished: o.AfterPublished}
 	l.table = l.tableOf(append(l.apis(), privateAPIs(o.Private)...))
 	l.apiKeys = apiKeysOf(l.table)
 	l.enveloped = l.table

@@ -31,6 +31,7 @@ type controllerHost struct {
 	quorum      *testQuorum
 	ctl         *clusterController
 	dialed      func(addr string) error // result of probes; nil: every connection is refused
+	waits       atomic.Int32            // answers that have waited for the broker of this node
 }
 
 const testController2 = 3000 // node id of the controller under test
@@ -59,6 +60,10 @@ func startAuthorizedController(t testing.TB, authorizer *acl.Authorizer) *contro
 	h.l = NewController(ControllerOptions{
 		Authorizer: authorizer, NodeID: testController2, ClusterID: "cluster", Config: h.live, Controller: h.ctl, Quorum: h.quorum,
 		Logger: slog.New(slog.NewTextHandler(h.logged, nil)),
+		AfterPublished: func(_ time.Duration, then func()) {
+			h.waits.Add(1)
+			then()
+		},
 		Image: func() *metadata.Image {
 			h.mu.Lock()
 			defer h.mu.Unlock()
@@ -549,6 +554,9 @@ func TestEnvelope(t *testing.T) {
 	if from, reqs := h.ctl.received(); len(from) != 1 || from[0] != want || reqs[0].GetVersion() != 5 {
 		t.Errorf("the controller got requests from %+v", from)
 	}
+	if h.waits.Load() > 0 {
+		t.Error("the client of another broker has waited for the broker of this node")
+	}
 	heartbeat := kmsg.NewPtrBrokerHeartbeatRequest()
 	future := kmsg.NewPtrCreateTopicsRequest()
 	future.Version = 99
@@ -705,4 +713,23 @@ func TestProbeBrokers(t *testing.T) {
 	kit.Do[*kmsg.BrokerHeartbeatResponse](h.dial().Conn, heartbeatOf(5)) // this broker is connected, so it is not probed
 	h.l.ProbeBrokers(h.image)
 	h.ctl.mustLose(t, slices.DeleteFunc(ids, func(id int32) bool { return id == 5 || id == 7 })...)
+}
+
+func TestOnlyClientsWaitForTheBroker(t *testing.T) {
+	h := startController(t)
+	c := h.dial()
+	for _, test := range []struct {
+		req   kmsg.Request
+		waits int32
+	}{
+		{heartbeatOf(1), 0},
+		{kmsg.NewPtrAllocateProducerIDsRequest(), 0},
+		{kmsg.NewPtrDescribeQuorumRequest(), 0},
+		{&kmsg.CreateTopicsRequest{Version: 7}, 1},
+	} {
+		kit.Do[kmsg.Response](c.Conn, test.req)
+		if got := h.waits.Swap(0); got != test.waits {
+			t.Errorf("%T has waited %d times, want %d", test.req, got, test.waits)
+		}
+	}
 }

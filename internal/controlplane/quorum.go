@@ -172,6 +172,8 @@ func (q *quorum) serveControllers(member *raft.Member) {
 		Denials:    q.o.Logs.Denials(),
 		Audit:      q.o.Audit,
 		Logger:     q.o.Logs.Part("broker"),
+
+		AfterPublished: q.controller.AfterPublished,
 	})
 	q.o.Problems.Watch(q.server.Server().ReportProblems)
 	q.o.Problems.Watch(q.server.ReportProblems)

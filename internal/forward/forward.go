@@ -102,7 +102,7 @@ func New(o Options) *Forwarder {
 // Close it is NOT_CONTROLLER. The caller must not change req until done was called.
 func (f *Forwarder) Do(ctx context.Context, from controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
 	now := time.Now()
-	c := &call{ctx: ctx, from: from, req: req, done: done, deadline: now.Add(f.timeout(req))}
+	c := &call{ctx: ctx, from: from, req: req, done: done, deadline: now.Add(timeoutOf(req, f.o.Timeout))}
 	f.mu.Lock()
 	if f.closed {
 		f.mu.Unlock()
@@ -140,29 +140,25 @@ func (f *Forwarder) Close() {
 	}
 }
 
-// timeout returns how long a request may take: Options.Timeout, or the request's own timeout if that is shorter.
-func (f *Forwarder) timeout(req kmsg.Request) time.Duration {
+// timeoutOf returns how long a request may take: the limit, or the request's own timeout if that is shorter.
+func timeoutOf(req kmsg.Request, limit time.Duration) time.Duration {
 	if t, ok := req.(kmsg.TimeoutRequest); ok && t.Timeout() > 0 {
-		return min(f.o.Timeout, time.Duration(t.Timeout())*time.Millisecond)
+		return min(limit, time.Duration(t.Timeout())*time.Millisecond)
 	}
-	return f.o.Timeout
+	return limit
 }
 
 func (f *Forwarder) isLocal(leader int32) bool { return leader == f.o.NodeID && f.o.Local != nil }
 
 // ask sends a call to the controller of this node.
 func (f *Forwarder) ask(c *call) {
-	f.o.Local.Do(c.ctx, c.from, c.req, func(resp kmsg.Response) {
+	local := Direct{Local: f.o.Local, AfterPublished: f.o.AfterPublished}
+	local.doUntil(c.ctx, c.deadline, c.from, c.req, func(resp kmsg.Response) {
 		if controller.IsNotController(resp) {
 			f.retry(c)
 			return
 		}
-		if own(c.req) || c.req.Key() == kmsg.DescribeQuorum.Int16() || f.o.AfterPublished == nil {
-			f.finish(c, resp)
-			return
-		}
-		// The change is made, so the client must get this answer, and not a timeout.
-		f.o.AfterPublished(time.Until(c.deadline)/2, func() { f.finish(c, resp) })
+		f.finish(c, resp)
 	})
 }
 
