@@ -100,10 +100,12 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 		return err
 	}
 	z.mirror = zk.NewMirror(engine)
-	z.mirror.ApplyConfigChanges(zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig})
-	z.mirror.RunOrders(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	store := zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig}
+	ask := func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return forward.Ask[kmsg.Response](ctx, z.controller, req)
-	})
+	}
+	z.mirror.ApplyConfigChanges(store)
+	z.mirror.RunOrders(ask, store)
 	return z.controller.AddControllerPublisher(ctx, z.mirror)
 }
 

@@ -83,17 +83,7 @@ func (c *twoDisksCluster) create(topic string, replicas ...int32) {
 
 func (c *twoDisksCluster) createEmpty(topic string, replicas ...int32) {
 	c.t.Helper()
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics = []kmsg.CreateTopicsRequestTopic{{
-		Topic: topic, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
-	}}
-	resp, err := req.RequestWith(kit.Context(c.t), c.client)
-	if err == nil {
-		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
-	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	createAssigned(c.t, c.healthy.Addr(""), topic, replicas...)
 }
 
 func (c *twoDisksCluster) write(topics ...string) {

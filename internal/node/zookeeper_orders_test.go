@@ -17,6 +17,72 @@ type quietZooKeeper struct{}
 
 func (quietZooKeeper) Printf(string, ...any) {}
 
+// orderer writes below /admin.
+type orderer struct {
+	*gozk.Conn
+	t *testing.T
+}
+
+func newOrderer(t *testing.T, z *keeper) orderer {
+	conn, _, err := gozk.Connect([]string{fmt.Sprintf("127.0.0.1:%d", z.port)}, 10*time.Second, gozk.WithLogger(quietZooKeeper{}), gozk.WithLogInfo(false))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(conn.Close)
+	return orderer{conn, t}
+}
+
+func (o orderer) create(path, data string) {
+	o.t.Helper()
+	if _, err := o.Create(path, []byte(data), 0, gozk.WorldACL(gozk.PermAll)); err != nil {
+		o.t.Fatalf("%s: %v", path, err)
+	}
+}
+
+func (o orderer) awaitGone(path string) {
+	o.t.Helper()
+	kit.Eventually(o.t, func() error {
+		if there, _, err := o.Exists(path); there || err != nil {
+			return fmt.Errorf("%s is still there (%v)", path, err)
+		}
+		return nil
+	})
+}
+
+// TestOrderDeletesOneTopic: an order that stays, here because it has a child, spares a newer topic with the same name.
+func TestOrderDeletesOneTopic(t *testing.T) {
+	const order = "/admin/delete_topics/t"
+	z := startZooKeeper(t)
+	dir := t.TempDir()
+	n := run(t, dir, z.connect(), "broker.id=0")
+	hasTopic := func() bool { return n.plane.Controller().Committed().Topic("t") != nil }
+	createAssigned(t, n.Addr(""), "t", 0)
+	admin := newOrderer(t, z)
+	open := gozk.WorldACL(gozk.PermAll)
+	if _, err := admin.Multi(&gozk.CreateRequest{Path: order, Acl: open}, &gozk.CreateRequest{Path: order + "/child", Acl: open}); err != nil {
+		t.Fatal(err)
+	}
+	kit.Until(t, "the topic is deleted", func() bool { return !hasTopic() })
+	createAssigned(t, n.Addr(""), "t", 0)
+	stop(t, n)
+	if err := admin.Delete(order+"/child", -1); err != nil {
+		t.Fatal(err)
+	}
+	n = run(t, dir, z.connect(), "broker.id=0")
+	admin.awaitGone(order)
+	if !hasTopic() {
+		t.Fatal("the order has deleted the new topic too")
+	}
+
+	if _, err := admin.Create(order, nil, 0, gozk.WorldACL(gozk.PermRead)); err != nil {
+		t.Fatal(err)
+	}
+	admin.awaitGone(order)
+	if hasTopic() {
+		t.Error("an order that the controller cannot change was not carried out")
+	}
+}
+
 // TestOrdersInZooKeeper: the controller carries out what people and old tools write below /admin in ZooKeeper, and
 // then removes it.
 func TestOrdersInZooKeeper(t *testing.T) {
@@ -32,22 +98,11 @@ func TestOrdersInZooKeeper(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	conn, _, err := gozk.Connect([]string{fmt.Sprintf("127.0.0.1:%d", z.port)}, 10*time.Second, gozk.WithLogger(quietZooKeeper{}), gozk.WithLogInfo(false))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
+	admin := newOrderer(t, z)
 	order := func(path, data string) {
 		t.Helper()
-		if _, err := conn.Create(path, []byte(data), 0, gozk.WorldACL(gozk.PermAll)); err != nil {
-			t.Fatalf("%s: %v", path, err)
-		}
-		kit.Eventually(t, func() error {
-			if there, _, err := conn.Exists(path); there || err != nil {
-				return fmt.Errorf("%s is still there (%v)", path, err)
-			}
-			return nil
-		})
+		admin.create(path, data)
+		admin.awaitGone(path)
 	}
 	// moved waits until the broker that is asked has the new assignment.
 	moved := func(what string, holds func(p kadm.PartitionDetail) bool) kadm.PartitionDetail {

@@ -139,7 +139,7 @@ func (m *Mirror) emptyAnnouncement(f *fence, p string) error {
 // brokerWait is how long a confirmation waits for the broker of this node, whose disk may hang.
 const brokerWait = 4 * time.Second
 
-// confirmChanges deletes announcements once the broker of this node has their changes. Our tool then reports its success.
+// confirmChanges deletes announcements or orders once the broker of this node has their changes. A tool then reports its success.
 func (m *Mirror) confirmChanges(f *fence, store ConfigStore, applied []string) error {
 	if len(applied) == 0 {
 		return nil

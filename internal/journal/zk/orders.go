@@ -32,6 +32,7 @@ type Ask func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 type orders struct {
 	m       *Mirror
 	ask     Ask
+	store   ConfigStore
 	f       *fence
 	started map[partitionID]struct{} // reassignments started under f
 	trusted bool                     // only owners of the znodes can have written the orders, or nobody has asked for that
@@ -58,7 +59,7 @@ type orderList struct {
 const ordersTask = "/admin"
 
 // RunOrders starts to carry out the orders below /admin. It stops when the mirror is closed.
-func (m *Mirror) RunOrders(ask Ask) {
+func (m *Mirror) RunOrders(ask Ask, store ConfigStore) {
 	led := m.e.signalLead()
 	wakeUp(led) // it may already be the leader
 	m.helpers.Go(func() {
@@ -69,7 +70,7 @@ func (m *Mirror) RunOrders(ask Ask) {
 				return
 			}
 			for f := m.e.leading(); f != nil && m.ctx.Err() == nil; f = m.e.leading() {
-				o := &orders{m: m, ask: ask, f: f, started: map[partitionID]struct{}{}, trusted: !m.e.c.o.OwnZnodes}
+				o := &orders{m: m, ask: ask, store: store, f: f, started: map[partitionID]struct{}{}, trusted: !m.e.c.o.OwnZnodes}
 				err := o.serve()
 				m.e.c.noteResult(ordersTask, err)
 				if ended(err) || errors.Is(err, errLost) {
@@ -179,47 +180,6 @@ func (s *session) dropOrders(ctx context.Context) (dropped []string, err error) 
 	return dropped, nil
 }
 
-// deleteTopics deletes the topics with a znode below deleteTopicsPath.
-func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
-	names, watch, err := o.f.s.childrenW(o.m.ctx, deleteTopicsPath)
-	if err != nil || len(names) == 0 {
-		return watch, err
-	}
-	if !o.trusted {
-		return watch, o.drop()
-	}
-	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.Version = 6
-	for _, name := range names {
-		t := kmsg.NewDeleteTopicsRequestTopic()
-		t.Topic = &name
-		req.Topics = append(req.Topics, t)
-	}
-	o.m.log.Info("deleting topics as requested in ZooKeeper", "znode", deleteTopicsPath, "topics", names)
-	resp, err := o.ask(o.m.ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	var done []string
-	for _, t := range resp.(*kmsg.DeleteTopicsResponse).Topics {
-		if t.Topic == nil {
-			continue
-		}
-		if refused(t.ErrorCode) {
-			o.m.log.Warn("cannot delete a topic as requested in ZooKeeper; the request is dropped", "znode", path.Join(deleteTopicsPath, *t.Topic), "error", answerText(t.ErrorCode, t.ErrorMessage))
-		} else if t.ErrorCode != 0 {
-			return nil, fmt.Errorf("cannot delete topic %s: %s", *t.Topic, answerText(t.ErrorCode, t.ErrorMessage))
-		}
-		done = append(done, path.Join(deleteTopicsPath, *t.Topic))
-	}
-	return watch, o.f.deleteAll(o.m.ctx, done)
-}
-
-// refused reports whether retrying would result in the same error.
-func refused(code int16) bool {
-	return code != 0 && !kerr.IsRetriable(kerr.ErrorForCode(code)) || code == kerr.UnknownTopicOrPartition.Code
-}
-
 func answerText(code int16, message *string) string {
 	if message != nil && *message != "" {
 		return *message
@@ -284,7 +244,32 @@ func (o *orders) elect() (<-chan gozk.Event, error) {
 			}
 		}
 	}
-	return n.watch, o.f.deleteAll(o.m.ctx, []string{electPath})
+	return n.watch, o.confirm(electPath, n, nil)
+}
+
+// confirm takes the finished partitions out of an order that was read as n, once the broker of this node has the result. The znode
+// is deleted if no partition is left. If somebody has written another order meanwhile, that one stays, and the watch fires.
+func (o *orders) confirm(p string, n znode, left []ordered) error {
+	if err := o.store.AwaitBroker(o.m.ctx, brokerWait); err != nil {
+		return err
+	}
+	now, err := o.f.s.exists(o.m.ctx, p)
+	if err != nil || now == nil || now.Mzxid != n.stat.Mzxid { // the version alone begins anew with a new znode
+		return err
+	}
+	op := o.f.s.delete(p, now.Version)
+	if len(left) > 0 {
+		data, err := json.Marshal(orderList{1, left})
+		if err != nil {
+			return err
+		}
+		op = o.f.s.set(p, data, now.Version)
+	}
+	err = o.f.write(o.m.ctx, op)
+	if errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNoNode) {
+		return nil
+	}
+	return err
 }
 
 // reassign starts the reassignments in reassignPath, and removes those that are done or refused. Tools assume that a
@@ -308,21 +293,14 @@ func (o *orders) reassign(wanted bool) (watch <-chan gozk.Event, pending bool, e
 	}
 	image := o.m.currentImage()
 	left := slices.DeleteFunc(slices.Clone(list.Partitions), func(p ordered) bool { return !isReassigning(image, p) })
-	switch {
-	case len(left) == 0:
-		clear(o.started)
-		return watch, false, o.f.deleteAll(o.m.ctx, []string{reassignPath})
-	case len(left) == len(list.Partitions):
+	if len(left) > 0 && len(left) == len(list.Partitions) {
 		return watch, true, nil
 	}
-	data, err := json.Marshal(orderList{1, left})
-	if err == nil {
-		_, err = o.f.s.try(o.m.ctx, ops{o.f.check(), o.f.s.set(reassignPath, data, n.stat.Version)})
+	clear(o.started) // the next order may move a finished partition again
+	for _, p := range left {
+		o.started[partitionID{p.Topic, p.Partition}] = struct{}{}
 	}
-	if errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNoNode) {
-		err = nil // somebody changed it: the watch fires and it is read again
-	}
-	return watch, true, err
+	return watch, len(left) > 0, o.confirm(reassignPath, n, left)
 }
 
 func (o *orders) beginReassignments(list []ordered) error {

@@ -1,0 +1,132 @@
+package zk
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"gregor/internal/metadata"
+
+	gozk "github.com/go-zookeeper/zk"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// An order to delete a topic has only the topic's name. The order is read again after an error or an election, and by then a client may
+// have created another topic with that name. So the controller first binds the order: it writes boundPrefix and the topic's id into the
+// znode. From then on, the order can delete no other topic.
+const boundPrefix = "topic_id="
+
+// deletion is an order below deleteTopicsPath.
+type deletion struct {
+	name    string
+	id      metadata.UUID // zero: the topic that was meant does not exist
+	unbound bool          // the ACL of the znode has refused the id
+}
+
+func (d deletion) path() string { return path.Join(deleteTopicsPath, d.name) }
+
+// deleteTopics deletes the topics with a znode below deleteTopicsPath.
+func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
+	names, watch, err := o.f.s.childrenW(o.m.ctx, deleteTopicsPath)
+	if err != nil || len(names) == 0 {
+		return watch, err
+	}
+	if !o.trusted {
+		return watch, o.drop()
+	}
+	o.m.log.Info("deleting topics as requested in ZooKeeper", "znode", deleteTopicsPath, "topics", names)
+	deletions, err := o.bindAll(names)
+	if err != nil {
+		return nil, err
+	}
+	if err := o.askToDelete(deletions); err != nil {
+		return nil, err
+	}
+	var paths []string
+	for _, d := range deletions {
+		paths = append(paths, d.path())
+	}
+	if slices.ContainsFunc(deletions, func(d deletion) bool { return d.unbound }) {
+		return watch, o.f.deleteAll(o.m.ctx, paths) // such an order must not stay during a wait
+	}
+	return watch, o.m.confirmChanges(o.f, o.store, paths)
+}
+
+// bindAll finds the topics that orders mean.
+func (o *orders) bindAll(names []string) ([]deletion, error) {
+	deletions := make([]deletion, len(names))
+	// The mirror's image may be outdated right after an election. A write without records sees the newest one.
+	err := o.m.write(o.f, o.store, func(image *metadata.Image) []metadata.Record {
+		for i, name := range names {
+			deletions[i] = deletion{name: name}
+			if topic := image.Topic(name); topic != nil {
+				deletions[i].id = topic.ID
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return deletions, parallel(len(deletions), window, func(i int) error { return o.bind(&deletions[i]) })
+}
+
+// bind writes the id of a deletion into its znode. If the znode has another id already, or is gone, the id becomes zero.
+func (o *orders) bind(d *deletion) error {
+	binding := boundPrefix + d.id.String()
+	n, err := o.f.s.get(o.m.ctx, d.path())
+	if err == nil && !strings.HasPrefix(string(n.data), boundPrefix) {
+		n.data = []byte(binding)
+		err = o.f.write(o.m.ctx, o.f.s.set(d.path(), n.data, -1))
+	}
+	switch {
+	case errors.Is(err, gozk.ErrNoAuth):
+		d.unbound = true
+	case errors.Is(err, gozk.ErrNoNode):
+		d.id = metadata.ZeroUUID
+	case err != nil:
+		return lostIfRefused(err)
+	case string(n.data) != binding:
+		d.id = metadata.ZeroUUID
+	}
+	return nil
+}
+
+// askToDelete deletes topics by their ids. It returns an error if a later attempt could delete more of them.
+func (o *orders) askToDelete(deletions []deletion) error {
+	req := kmsg.NewPtrDeleteTopicsRequest()
+	req.Version = 6
+	asked := map[metadata.UUID]deletion{}
+	for _, d := range deletions {
+		if d.id.IsZero() {
+			o.warnOfDropped(d, "the topic does not exist, or it was created after the request")
+			continue
+		}
+		asked[d.id] = d
+		req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: d.id})
+	}
+	resp, err := o.ask(o.m.ctx, req)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.(*kmsg.DeleteTopicsResponse).Topics {
+		if refused(t.ErrorCode) {
+			o.warnOfDropped(asked[t.TopicID], answerText(t.ErrorCode, t.ErrorMessage))
+		} else if t.ErrorCode != 0 {
+			return fmt.Errorf("cannot delete topic %s: %s", asked[t.TopicID].name, answerText(t.ErrorCode, t.ErrorMessage))
+		}
+	}
+	return nil
+}
+
+func (o *orders) warnOfDropped(d deletion, why string) {
+	o.m.log.Warn("cannot delete a topic as requested in ZooKeeper; the request is dropped", "znode", d.path(), "error", why)
+}
+
+// refused reports whether retrying would result in the same error.
+func refused(code int16) bool {
+	return code != 0 && !kerr.IsRetriable(kerr.ErrorForCode(code)) || code == kerr.UnknownTopicID.Code
+}

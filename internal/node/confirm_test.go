@@ -1,0 +1,93 @@
+package node
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// confirmationWait is less than a node waits for its hung broker before it confirms a change. A slow machine only waits longer.
+const confirmationWait = 3 * time.Second
+
+// hungPart is a part of a broker that takes only the first image before the test ends.
+type hungPart struct {
+	subscribed atomic.Bool
+	end        <-chan struct{}
+}
+
+func (p *hungPart) Publish(*metadata.Delta, *metadata.Image) {
+	if p.subscribed.Swap(true) {
+		<-p.end
+	}
+}
+
+func hangPublishing(t *testing.T, n *Node) {
+	t.Helper()
+	if err := n.plane.Controller().AddPublisher(t.Context(), &hungPart{end: t.Context().Done()}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// createAssigned creates a topic with one partition.
+func createAssigned(t *testing.T, addr, name string, replicas ...int32) {
+	t.Helper()
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Version = 7
+	req.Topics = []kmsg.CreateTopicsRequestTopic{{
+		Topic: name, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
+	}}
+	if code := kit.Do[*kmsg.CreateTopicsResponse](kit.Dial(t, addr), req).Topics[0].ErrorCode; code != 0 {
+		t.Fatalf("got error %d for the new topic %s", code, name)
+	}
+}
+
+// TestControllerListenerWaitsForItsBroker: a change is confirmed late, but it is confirmed, if the node's broker hangs.
+func TestControllerListenerWaitsForItsBroker(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.run()
+	hangPublishing(t, c.nodes[0])
+	began := time.Now()
+	createAssigned(t, fmt.Sprintf("127.0.0.1:%d", c.ports[0]), "t", 1)
+	if took := time.Since(began); took < confirmationWait {
+		t.Errorf("the change was confirmed after %v, although the broker lacks it", took)
+	}
+}
+
+// TestOrdersWaitForTheBroker: the same holds for orders in ZooKeeper, and an order that replaces another one during the wait counts.
+func TestOrdersWaitForTheBroker(t *testing.T) {
+	t.Parallel()
+	const reassign = "/admin/reassign_partitions"
+	z := startZooKeeper(t)
+	n := run(t, t.TempDir(), z.connect(), "broker.id=0")
+	run(t, t.TempDir(), z.connect(), "broker.id=1")
+	createAssigned(t, n.Addr(""), "t", 0, 1)
+	hangPublishing(t, n)
+	admin := newOrderer(t, z)
+	preferred := func() int32 { return n.plane.Controller().Committed().Partition("t", 0).Replicas[0] }
+	order := func(path, data string) {
+		t.Helper()
+		began := time.Now()
+		admin.create(path, data)
+		admin.awaitGone(path)
+		if took := time.Since(began); took < confirmationWait {
+			t.Errorf("%s was removed after %v, although the broker lacks the change", path, took)
+		}
+	}
+
+	admin.create(reassign, `{"partitions":[{"topic":"t","partition":0,"replicas":[1,0]}]}`)
+	kit.Until(t, "the replicas are turned round", func() bool { return preferred() == 1 })
+	_ = admin.Delete(reassign, -1) // on a slow machine the wait may be over
+	order(reassign, `{"partitions":[{"topic":"t","partition":0,"replicas":[0,1]}]}`)
+	if preferred() != 0 {
+		t.Error("the second order was removed, but not carried out")
+	}
+	order("/admin/preferred_replica_election", `{"partitions":[{"topic":"t","partition":0}]}`)
+	order("/admin/delete_topics/t", "")
+}
