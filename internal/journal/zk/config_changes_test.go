@@ -128,10 +128,6 @@ func TestWaitingChanges(t *testing.T) {
 			_, err := c.plain.Set(c.path(annsPath), configJSON(map[string]string{sha256Name: third}), -1)
 			c.succeeds(err)
 		}, map[string]string{sha256Name: first}},
-		"an announcement that can only be read and deleted": {func(c changes) {
-			_, err := c.plain.SetACL(c.byApachesTool(map[string]string{sha256Name: second}), gozk.WorldACL(gozk.PermRead), -1)
-			c.succeeds(err)
-		}, map[string]string{sha256Name: second}},
 		"an announcement that cannot be deleted, and would count again and again": {func(c changes) {
 			_, err := c.plain.Create(c.byApachesTool(map[string]string{sha256Name: second})+"/child", nil, 0, openACL)
 			c.succeeds(err)
@@ -149,19 +145,31 @@ func TestWaitingChanges(t *testing.T) {
 	}
 }
 
+func (c changes) wantAnnouncements(want int) {
+	c.t.Helper()
+	c.sync()
+	if names, _, err := c.plain.Children(c.path(changesPath)); err != nil || len(names) != want {
+		c.t.Errorf("got the announcements %v and the error %v, want %d announcements", names, err, want)
+	}
+}
+
+func TestAnnouncementThatCannotBeEmptiedIsDeleted(t *testing.T) {
+	t.Parallel()
+	c := newChanges(t)
+	p := c.byApachesTool(map[string]string{sha256Name: credential("second")})
+	_, err := c.plain.SetACL(p, gozk.WorldACL(gozk.PermRead), -1)
+	c.succeeds(err)
+	c.applyAll()
+	c.awaitPassword("second")
+	c.wantAnnouncements(0)
+}
+
 // TestChangesBesideAHungBroker: all changes are written, none is confirmed, and the next controller repeats none.
 func TestChangesBesideAHungBroker(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
 	c.byOurTool(map[string]string{sha256Name: credential("second")})
 	c.byOurTool(map[string]string{sha256Name: credential("third")})
-	wantAnnouncements := func(want int) {
-		t.Helper()
-		c.sync()
-		if names, _, err := c.plain.Children(c.path(changesPath)); err != nil || len(names) != want {
-			t.Errorf("got the announcements %v and the error %v, want %d announcements", names, err, want)
-		}
-	}
 	var waits atomic.Bool
 	c.replaceMirror(func(ctx context.Context, _ time.Duration) error {
 		waits.Store(true)
@@ -170,11 +178,11 @@ func TestChangesBesideAHungBroker(t *testing.T) {
 	})
 	kit.Until(t, "the mirror waits for the broker", waits.Load)
 	c.awaitPassword("third")
-	wantAnnouncements(2)
+	c.wantAnnouncements(2)
 
 	c.apply(&metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 1})
 	c.applyAll()
-	wantAnnouncements(0)
+	c.wantAnnouncements(0)
 	if got := settingsOf(c.image, annsPath); len(got) > 0 {
 		t.Errorf("the deleted user is back with %v", got)
 	}
