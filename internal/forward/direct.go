@@ -17,7 +17,7 @@ type Direct struct {
 	AfterPublished func(limit time.Duration, then func())
 }
 
-// directTimeout is short, because operators ask the controllers directly when a broker's disk hangs.
+// directTimeout is twice the longest wait. It is short, because operators ask the controllers directly when a broker's disk hangs.
 const directTimeout = 8 * time.Second
 
 // Do implements Controller.
@@ -28,6 +28,7 @@ func (d Direct) Do(ctx context.Context, from controller.Caller, req kmsg.Request
 func (d Direct) doUntil(ctx context.Context, deadline time.Time, from controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
 	d.Local.Do(ctx, from, req, func(resp kmsg.Response) {
 		// The other nodes, and whoever looks for the active controller, must not depend on the disks of this broker.
+		// A list of reassignments does wait: it tells a tool that a reassignment has ended.
 		if d.AfterPublished == nil || own(req) || req.Key() == kmsg.DescribeQuorum.Int16() || controller.IsNotController(resp) {
 			done(resp)
 			return
