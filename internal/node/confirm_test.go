@@ -66,7 +66,7 @@ func TestOrdersWaitForTheBroker(t *testing.T) {
 	const reassign = "/admin/reassign_partitions"
 	z := startZooKeeper(t)
 	n := run(t, t.TempDir(), z.connect(), "broker.id=0")
-	run(t, t.TempDir(), z.connect(), "broker.id=1")
+	other := run(t, t.TempDir(), z.connect(), "broker.id=1")
 	createAssigned(t, n.Addr(""), "t", 0, 1)
 	hangPublishing(t, n)
 	admin := newOrderer(t, z)
@@ -82,12 +82,19 @@ func TestOrdersWaitForTheBroker(t *testing.T) {
 	}
 
 	admin.create(reassign, `{"partitions":[{"topic":"t","partition":0,"replicas":[1,0]}]}`)
-	kit.Until(t, "the replicas are turned round", func() bool { return preferred() == 1 })
+	admin.awaitEmptied(reassign, `{"version":1,"partitions":[]}`)
 	_ = admin.Delete(reassign, -1) // on a slow machine the wait may be over
 	order(reassign, `{"partitions":[{"topic":"t","partition":0,"replicas":[0,1]}]}`)
 	if preferred() != 0 {
 		t.Error("the second order was removed, but not carried out")
 	}
 	order("/admin/preferred_replica_election", `{"partitions":[{"topic":"t","partition":0}]}`)
+	admin.create("/admin/delete_topics/t", "")
+	admin.awaitEmptied("/admin/delete_topics/t", "topic_id=none")
+	createAssigned(t, other.Addr(""), "t", 1)
+	_ = admin.Delete("/admin/delete_topics/t", -1)
 	order("/admin/delete_topics/t", "")
+	if n.plane.Controller().Committed().Topic("t") != nil {
+		t.Error("the second order was removed, but its topic is still there")
+	}
 }

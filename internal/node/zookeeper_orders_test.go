@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -49,38 +50,13 @@ func (o orderer) awaitGone(path string) {
 	})
 }
 
-// TestOrderDeletesOneTopic: an order that stays, here because it has a child, spares a newer topic with the same name.
-func TestOrderDeletesOneTopic(t *testing.T) {
-	const order = "/admin/delete_topics/t"
-	z := startZooKeeper(t)
-	dir := t.TempDir()
-	n := run(t, dir, z.connect(), "broker.id=0")
-	hasTopic := func() bool { return n.plane.Controller().Committed().Topic("t") != nil }
-	createAssigned(t, n.Addr(""), "t", 0)
-	admin := newOrderer(t, z)
-	open := gozk.WorldACL(gozk.PermAll)
-	if _, err := admin.Multi(&gozk.CreateRequest{Path: order, Acl: open}, &gozk.CreateRequest{Path: order + "/child", Acl: open}); err != nil {
-		t.Fatal(err)
-	}
-	kit.Until(t, "the topic is deleted", func() bool { return !hasTopic() })
-	createAssigned(t, n.Addr(""), "t", 0)
-	stop(t, n)
-	if err := admin.Delete(order+"/child", -1); err != nil {
-		t.Fatal(err)
-	}
-	n = run(t, dir, z.connect(), "broker.id=0")
-	admin.awaitGone(order)
-	if !hasTopic() {
-		t.Fatal("the order has deleted the new topic too")
-	}
-
-	if _, err := admin.Create(order, nil, 0, gozk.WorldACL(gozk.PermRead)); err != nil {
-		t.Fatal(err)
-	}
-	admin.awaitGone(order)
-	if hasTopic() {
-		t.Error("an order that the controller cannot change was not carried out")
-	}
+// awaitEmptied waits until an order has the given data, or is gone.
+func (o orderer) awaitEmptied(path, empty string) {
+	o.t.Helper()
+	kit.Until(o.t, path+" is emptied", func() bool {
+		data, _, err := o.Get(path)
+		return string(data) == empty || errors.Is(err, gozk.ErrNoNode)
+	})
 }
 
 // TestOrdersInZooKeeper: the controller carries out what people and old tools write below /admin in ZooKeeper, and

@@ -102,7 +102,7 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 			err = m.applyChange(f, store, waiting, p)
 		}
 		if err == nil {
-			err = m.emptyAnnouncement(f, p)
+			err = m.emptyRequest(f, p, anyVersion, emptyChange)
 		}
 		if err == nil {
 			applied = append(applied, p)
@@ -114,7 +114,7 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 			return err
 		}
 	}
-	if err := m.confirmChanges(f, store, applied); err != nil {
+	if _, err := m.confirmRequests(f, store, applied, emptyChange); err != nil {
 		return err
 	}
 	m.e.c.noteResult(changesPath, stuck)
@@ -125,30 +125,6 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 
 // emptyChange is an announcement that changes nothing, also for the controllers of older releases and for Apache Kafka's brokers.
 const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
-
-// emptyAnnouncement keeps the next controller from applying a change again if this one ends while it waits for its broker. That could
-// undo a later change.
-func (m *Mirror) emptyAnnouncement(f *fence, p string) error {
-	err := f.write(m.ctx, f.s.set(p, []byte(emptyChange), -1))
-	if errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNoNode) {
-		return f.deleteAll(m.ctx, []string{p}) // a deletion depends on the ACL of the parent
-	}
-	return lostIfRefused(err)
-}
-
-// brokerWait is how long a confirmation waits for the broker of this node, whose disk may hang.
-const brokerWait = 4 * time.Second
-
-// confirmChanges deletes announcements or orders once the broker of this node has their changes. A tool then reports its success.
-func (m *Mirror) confirmChanges(f *fence, store ConfigStore, applied []string) error {
-	if len(applied) == 0 {
-		return nil
-	}
-	if err := store.AwaitBroker(m.ctx, brokerWait); err != nil {
-		return err
-	}
-	return f.deleteAll(m.ctx, applied)
-}
 
 // waitingChanges are the announcements at one moment.
 type waitingChanges struct {

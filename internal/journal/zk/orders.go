@@ -34,13 +34,8 @@ type orders struct {
 	ask     Ask
 	store   ConfigStore
 	f       *fence
-	started map[partitionID]struct{} // reassignments started under f
-	trusted bool                     // only owners of the znodes can have written the orders, or nobody has asked for that
-}
-
-type partitionID struct {
-	topic string
-	id    int32
+	started map[string]bool // reassignments started under f, by ordered.key
+	trusted bool            // only owners of the znodes can have written the orders, or nobody has asked for that
 }
 
 // ordered is a partition in the JSON of reassignPath and electPath.
@@ -49,6 +44,9 @@ type ordered struct {
 	Partition int32   `json:"partition"`
 	Replicas  []int32 `json:"replicas,omitempty"`
 }
+
+// key identifies a reassignment. Another target for the same partition is another reassignment.
+func (p ordered) key() string { return fmt.Sprintf("%s-%d %v", p.Topic, p.Partition, p.Replicas) }
 
 type orderList struct {
 	Version    int       `json:"version"`
@@ -70,7 +68,7 @@ func (m *Mirror) RunOrders(ask Ask, store ConfigStore) {
 				return
 			}
 			for f := m.e.leading(); f != nil && m.ctx.Err() == nil; f = m.e.leading() {
-				o := &orders{m: m, ask: ask, store: store, f: f, started: map[partitionID]struct{}{}, trusted: !m.e.c.o.OwnZnodes}
+				o := &orders{m: m, ask: ask, store: store, f: f, started: map[string]bool{}, trusted: !m.e.c.o.OwnZnodes}
 				err := o.serve()
 				m.e.c.noteResult(ordersTask, err)
 				if ended(err) || errors.Is(err, errLost) {
@@ -80,6 +78,7 @@ func (m *Mirror) RunOrders(ask Ask, store ConfigStore) {
 				wait := time.NewTimer(retryAfter)
 				select {
 				case <-wait.C:
+				case <-led:
 				case <-m.ctx.Done():
 				}
 				wait.Stop()
@@ -233,42 +232,35 @@ func (o *orders) elect() (<-chan gozk.Event, error) {
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p.Partition)
 	}
 	o.m.log.Info("electing preferred leaders as requested in ZooKeeper", "znode", electPath, "partitions", len(list.Partitions))
-	resp, err := o.ask(o.m.ctx, req)
+	answer, err := o.ask(o.m.ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	for _, t := range resp.(*kmsg.ElectLeadersResponse).Topics {
+	resp := answer.(*kmsg.ElectLeadersResponse)
+	if resp.ErrorCode == kerr.NotController.Code {
+		return nil, fmt.Errorf("cannot elect leaders: %w", kerr.NotController)
+	}
+	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode != 0 && p.ErrorCode != kerr.ElectionNotNeeded.Code {
 				o.m.log.Warn("the preferred replica could not become leader", "topic", t.Topic, "partition", p.Partition, "error", answerText(p.ErrorCode, p.ErrorMessage))
 			}
 		}
 	}
-	return n.watch, o.confirm(electPath, n, nil)
+	return n.watch, o.finish(electPath, n)
 }
 
-// confirm takes the finished partitions out of an order that was read as n, once the broker of this node has the result. The znode
-// is deleted if no partition is left. If somebody has written another order meanwhile, that one stays, and the watch fires.
-func (o *orders) confirm(p string, n znode, left []ordered) error {
-	if err := o.store.AwaitBroker(o.m.ctx, brokerWait); err != nil {
-		return err
-	}
-	now, err := o.f.s.exists(o.m.ctx, p)
-	if err != nil || now == nil || now.Mzxid != n.stat.Mzxid { // the version alone begins anew with a new znode
-		return err
-	}
-	op := o.f.s.delete(p, now.Version)
-	if len(left) > 0 {
-		data, err := json.Marshal(orderList{1, left})
-		if err != nil {
+// emptyList is an order for no partition.
+const emptyList = `{"version":1,"partitions":[]}`
+
+// finish removes an order that was read as n. If somebody has written another order meanwhile, that one stays, and the watch fires.
+func (o *orders) finish(p string, n znode) error {
+	if string(n.data) != emptyList { // each write fires the watch
+		if err := o.m.emptyRequest(o.f, p, n.stat.Version, emptyList); err != nil {
 			return err
 		}
-		op = o.f.s.set(p, data, now.Version)
 	}
-	err = o.f.write(o.m.ctx, op)
-	if errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNoNode) {
-		return nil
-	}
+	_, err := o.m.confirmRequests(o.f, o.store, []string{p}, emptyList)
 	return err
 }
 
@@ -280,11 +272,12 @@ func (o *orders) reassign(wanted bool) (watch <-chan gozk.Event, pending bool, e
 		watch = n.watch
 	}
 	if err != nil || list == nil { // like Kafka, keep an invalid request
+		clear(o.started)
 		return watch, false, err
 	}
 	var begin []ordered
 	for _, p := range list.Partitions {
-		if _, ok := o.started[partitionID{p.Topic, p.Partition}]; !ok {
+		if !o.started[p.key()] {
 			begin = append(begin, p)
 		}
 	}
@@ -293,14 +286,21 @@ func (o *orders) reassign(wanted bool) (watch <-chan gozk.Event, pending bool, e
 	}
 	image := o.m.currentImage()
 	left := slices.DeleteFunc(slices.Clone(list.Partitions), func(p ordered) bool { return !isReassigning(image, p) })
-	if len(left) > 0 && len(left) == len(list.Partitions) {
+	clear(o.started) // the next order may repeat a reassignment that has finished
+	for _, p := range left {
+		o.started[p.key()] = true
+	}
+	switch len(left) {
+	case 0:
+		return watch, false, o.finish(reassignPath, n)
+	case len(list.Partitions):
 		return watch, true, nil
 	}
-	clear(o.started) // the next order may move a finished partition again
-	for _, p := range left {
-		o.started[partitionID{p.Topic, p.Partition}] = struct{}{}
+	data, err := json.Marshal(orderList{1, left})
+	if err == nil {
+		err = o.f.write(o.m.ctx, o.f.s.set(reassignPath, data, n.stat.Version))
 	}
-	return watch, len(left) > 0, o.confirm(reassignPath, n, left)
+	return watch, true, unlessChanged(err, n.stat.Version)
 }
 
 func (o *orders) beginReassignments(list []ordered) error {
@@ -329,7 +329,6 @@ func (o *orders) beginReassignments(list []ordered) error {
 			if p.ErrorCode != 0 {
 				o.m.log.Warn("cannot reassign a partition as requested in ZooKeeper; the request is dropped", "topic", t.Topic, "partition", p.Partition, "error", answerText(p.ErrorCode, p.ErrorMessage))
 			}
-			o.started[partitionID{t.Topic, p.Partition}] = struct{}{}
 		}
 	}
 	return nil

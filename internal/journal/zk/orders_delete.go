@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"slices"
 	"strings"
 
 	"gregor/internal/metadata"
@@ -19,16 +18,20 @@ import (
 // znode. From then on, the order can delete no other topic.
 const boundPrefix = "topic_id="
 
+// emptyDeletion is an order that has been carried out. The id would not do, because a topic returns from the trash with its id.
+const emptyDeletion = boundPrefix + "none"
+
 // deletion is an order below deleteTopicsPath.
 type deletion struct {
 	name    string
 	id      metadata.UUID // zero: the topic that was meant does not exist
-	unbound bool          // the ACL of the znode has refused the id
+	unbound bool          // the ACL of the znode does not let the controller read or write the id
+	ignored bool          // the order has been carried out before, was withdrawn, or would count for ever
 }
 
 func (d deletion) path() string { return path.Join(deleteTopicsPath, d.name) }
 
-// deleteTopics deletes the topics with a znode below deleteTopicsPath.
+// deleteTopics deletes the topics with a znode below deleteTopicsPath. It returns no watch if the orders must be read again.
 func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
 	names, watch, err := o.f.s.childrenW(o.m.ctx, deleteTopicsPath)
 	if err != nil || len(names) == 0 {
@@ -49,10 +52,20 @@ func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
 	for _, d := range deletions {
 		paths = append(paths, d.path())
 	}
-	if slices.ContainsFunc(deletions, func(d deletion) bool { return d.unbound }) {
-		return watch, o.f.deleteAll(o.m.ctx, paths) // such an order must not stay during a wait
+	err = parallel(len(paths), window, func(i int) error {
+		if deletions[i].unbound {
+			return o.m.deleteRequest(o.f, paths[i], anyVersion)
+		}
+		return o.m.emptyRequest(o.f, paths[i], anyVersion, emptyDeletion)
+	})
+	if err != nil {
+		return nil, err
 	}
-	return watch, o.m.confirmChanges(o.f, o.store, paths)
+	renewed, err := o.m.confirmRequests(o.f, o.store, paths, emptyDeletion)
+	if renewed {
+		return nil, err
+	}
+	return watch, err
 }
 
 // bindAll finds the topics that orders mean.
@@ -74,19 +87,22 @@ func (o *orders) bindAll(names []string) ([]deletion, error) {
 	return deletions, parallel(len(deletions), window, func(i int) error { return o.bind(&deletions[i]) })
 }
 
-// bind writes the id of a deletion into its znode. If the znode has another id already, or is gone, the id becomes zero.
+// bind writes the id of a deletion into its znode. If the znode has another id already, the id becomes zero.
 func (o *orders) bind(d *deletion) error {
 	binding := boundPrefix + d.id.String()
 	n, err := o.f.s.get(o.m.ctx, d.path())
 	if err == nil && !strings.HasPrefix(string(n.data), boundPrefix) {
 		n.data = []byte(binding)
-		err = o.f.write(o.m.ctx, o.f.s.set(d.path(), n.data, -1))
+		err = o.f.write(o.m.ctx, o.f.s.set(d.path(), n.data, anyVersion))
+	}
+	if errors.Is(err, gozk.ErrNoAuth) { // such an order counts only if it can be deleted afterwards
+		d.unbound = true
+		n.data = []byte(binding)
+		err = o.f.s.checkDeletable(o.m.ctx, d.path())
 	}
 	switch {
-	case errors.Is(err, gozk.ErrNoAuth):
-		d.unbound = true
-	case errors.Is(err, gozk.ErrNoNode):
-		d.id = metadata.ZeroUUID
+	case errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrNotEmpty), string(n.data) == emptyDeletion:
+		d.ignored = true
 	case err != nil:
 		return lostIfRefused(err)
 	case string(n.data) != binding:
@@ -101,6 +117,9 @@ func (o *orders) askToDelete(deletions []deletion) error {
 	req.Version = 6
 	asked := map[metadata.UUID]deletion{}
 	for _, d := range deletions {
+		if d.ignored {
+			continue
+		}
 		if d.id.IsZero() {
 			o.warnOfDropped(d, "the topic does not exist, or it was created after the request")
 			continue
