@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"gregor/internal/forward"
@@ -13,6 +14,9 @@ import (
 
 // heartbeat sends a heartbeat, and notes what the answer says about this broker. It touches no disk.
 func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.BrokerHeartbeatResponse, error) {
+	if g.sharesEpoch() {
+		return nil, fmt.Errorf("the metadata has another process with this broker's epoch: %w", kerr.StaleBrokerEpoch)
+	}
 	wantFence := !shutdown && (g.whyFence() != nil || g.disksNeedFence() != nil)
 	if wantFence {
 		// A delayed request must not fence the broker after the cause has passed.

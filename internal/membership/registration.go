@@ -47,6 +47,8 @@ type Registration struct {
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 
+	epochConfirmed atomic.Bool // the controller has given this process the same epoch twice, so a third registration would change nothing
+
 	obstacle func() string // see RegistrationOptions
 	standing *Standing     // the same
 	contact  contact
@@ -87,7 +89,8 @@ func (g *Registration) Register(ctx context.Context) error {
 		}
 		switch {
 		case err == nil:
-			g.epoch.Store(resp.BrokerEpoch)
+			previous := g.epoch.Swap(resp.BrokerEpoch)
+			g.epochConfirmed.Store(previous == resp.BrokerEpoch)
 			g.onEpoch(KnownRegistration{resp.BrokerEpoch, req.IncarnationID})
 			g.last.Store(req)
 			return nil
@@ -221,7 +224,18 @@ func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
 func (g *Registration) hasEnded() bool {
 	image, epoch := g.image(), g.epoch.Load()
 	b := image.Broker(g.id)
-	return image.Offset() >= epoch && (b == nil || b.Epoch != epoch)
+	return image.Offset() >= epoch && (b == nil || b.Epoch != epoch || g.sharesEpoch())
+}
+
+// sharesEpoch reports whether the metadata gives this broker's epoch to another process. An epoch is only an offset, so that can happen
+// when the log of a surviving voter replaces the one that formatted voters have begun. The controller cannot notice, because a
+// heartbeat has no incarnation. It would keep this process in the ISRs, or in the shutdown, of the other one.
+func (g *Registration) sharesEpoch() bool {
+	b, last := g.image().Broker(g.id), g.last.Load()
+	if b == nil || last == nil || g.epochConfirmed.Load() {
+		return false
+	}
+	return b.Epoch == g.epoch.Load() && b.Incarnation != last.IncarnationID
 }
 
 func (g *Registration) warnOfOlderController(refusal error) {

@@ -37,6 +37,35 @@ func (c *forgetfulController) Do(_ context.Context, _ controller.Caller, req kms
 	}
 }
 
+func registrationWith(t *testing.T, to *forgetfulController, image func() *metadata.Image, out *kit.Buffer) *Registration {
+	none := func() [][16]byte { return nil }
+	g := &Registration{
+		to: to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.NewTextHandler(out, nil)), image: image, dirs: none, cordoned: none,
+		request: kmsg.NewPtrBrokerRegistrationRequest, onAttempt: func(ID) {}, onEpoch: func(KnownRegistration) {},
+		inUse: func(context.Context) error { return nil }, fail: func(err error) { t.Error(err) }, lostZooKeeper: func() bool { return false },
+	}
+	g.obstacle = func() string { return "" }
+	return g
+}
+
+// The controller accepts the heartbeats of a broker that has the epoch of another process, so the broker must notice by itself.
+func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		image := imageOf(101, &metadata.RegisterBrokerRecord{BrokerID: 1, BrokerEpoch: forgetfulEpoch, IncarnationID: metadata.UUID{7}})
+		to := &forgetfulController{}
+		g := registrationWith(t, to, func() *metadata.Image { return image }, &kit.Buffer{})
+		if err := g.Register(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		g.heartbeats()
+		defer g.Close(t.Context())
+		clock.Sleep(t.Context(), time.Minute)
+		if n := to.registrations.Load(); n != 2 {
+			t.Errorf("got %d registrations, want 2", n)
+		}
+	})
+}
+
 // A broker registers again only when the metadata that it follows has dropped its registration. A controller that merely does not know
 // it may be an old copy.
 func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
@@ -44,13 +73,7 @@ func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
 		var image atomic.Pointer[metadata.Image]
 		image.Store(clusterWith(nil).image())
 		to, out := &forgetfulController{}, &kit.Buffer{}
-		none := func() [][16]byte { return nil }
-		g := &Registration{
-			to: to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.NewTextHandler(out, nil)), image: image.Load, dirs: none, cordoned: none,
-			request: kmsg.NewPtrBrokerRegistrationRequest, onAttempt: func(ID) {}, onEpoch: func(KnownRegistration) {},
-			inUse: func(context.Context) error { return nil }, fail: func(err error) { t.Error(err) }, lostZooKeeper: func() bool { return false },
-		}
-		g.obstacle = func() string { return "" }
+		g := registrationWith(t, to, image.Load, out)
 		g.epoch.Store(lastRun.BrokerEpoch)
 		g.heartbeats()
 		defer g.Close(t.Context())
