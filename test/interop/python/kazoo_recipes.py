@@ -171,10 +171,14 @@ barrier.create()
 in_threads(lambda: Barrier(b, "/kazoo/barrier").wait(PATIENCE), barrier.remove)
 check("barrier", a.exists("/kazoo/barrier"), None)
 
+# kazoo removes the znode "ready" when the first client leaves. A client that is still entering then waits for ever, on any server.
+all_entered = threading.Barrier(3)
+
 
 def twice(c):
     d = DoubleBarrier(c, "/kazoo/double", 3)
     d.enter()
+    all_entered.wait(PATIENCE)
     d.leave()
 
 
