@@ -99,13 +99,12 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 	if err := z.addPublishers(ctx, z.o.Publishers()...); err != nil {
 		return err
 	}
-	z.mirror = zk.NewMirror(engine)
 	store := zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig}
 	ask := func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return forward.Ask[kmsg.Response](ctx, z.controller, req)
 	}
-	z.mirror.ApplyConfigChanges(store)
-	z.mirror.RunOrders(ask, store)
+	z.mirror = zk.NewMirror(engine, store)
+	z.mirror.RunOrders(ask)
 	return z.controller.AddControllerPublisher(ctx, z.mirror)
 }
 

@@ -52,13 +52,6 @@ type ConfigStore struct {
 	CheckBroker func(values map[string]string, perBroker bool) error
 }
 
-// ApplyConfigChanges lets the mirror apply what kafka-configs --zookeeper has written. Call it before the first Publish.
-func (m *Mirror) ApplyConfigChanges(store ConfigStore) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.store = store
-}
-
 // AwaitConfigChanges waits briefly until the changes that were made before the start are applied, if this node leads.
 func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 	if m.e.leading() != nil {
@@ -78,7 +71,7 @@ func (m *Mirror) checkNoChanges() error {
 }
 
 // applyChanges applies and deletes all announcements, in their order, and sets a watch for the next.
-func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
+func (m *Mirror) applyChanges(f *fence) error {
 	names, watch, err := f.s.childrenW(m.ctx, changesPath)
 	if errors.Is(err, gozk.ErrNoNode) {
 		if err = f.s.ensure(m.ctx, changesPath, nil); err == nil {
@@ -99,7 +92,7 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
 		err := f.s.checkDeletable(m.ctx, p)
 		if err == nil {
-			err = m.applyChange(f, store, waiting, p)
+			err = m.applyChange(f, waiting, p)
 		}
 		if err == nil {
 			err = m.emptyRequest(f, p, anyVersion, emptyChange)
@@ -114,7 +107,7 @@ func (m *Mirror) applyChanges(f *fence, store ConfigStore) error {
 			return err
 		}
 	}
-	if _, err := m.confirmRequests(f, store, applied, emptyChange); err != nil {
+	if _, err := m.confirmRequests(f, applied, emptyChange); err != nil {
 		return err
 	}
 	m.e.c.noteResult(changesPath, stuck)
@@ -207,15 +200,15 @@ func (m *Mirror) readChange(f *fence, waiting waitingChanges, p string) (*config
 	return &change, nil
 }
 
-func (m *Mirror) applyChange(f *fence, store ConfigStore, waiting waitingChanges, p string) error {
+func (m *Mirror) applyChange(f *fence, waiting waitingChanges, p string) error {
 	change, err := m.readChange(f, waiting, p)
 	if change == nil {
 		return err
 	}
 	var refusal error
 	changed := false
-	err = m.write(f, store, func(image *metadata.Image) (records []metadata.Record) {
-		records, refusal = change.records(image, store)
+	err = m.write(f, func(image *metadata.Image) (records []metadata.Record) {
+		records, refusal = change.records(image, m.store)
 		changed = len(records) > 0
 		return records
 	})
@@ -237,9 +230,9 @@ func (m *Mirror) applyChange(f *fence, store ConfigStore, waiting waitingChanges
 // activeAgain is how often the mirror asks a controller that is not active yet, although its node leads.
 const activeAgain = 20 * time.Millisecond
 
-func (m *Mirror) write(f *fence, store ConfigStore, records func(*metadata.Image) []metadata.Record) error {
+func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record) error {
 	for m.e.leading() == f {
-		if err := store.Write(m.ctx, records); !errors.Is(err, journal.ErrNotLeader) {
+		if err := m.store.Write(m.ctx, records); !errors.Is(err, journal.ErrNotLeader) {
 			return err
 		}
 		select {

@@ -71,18 +71,6 @@ func (c changes) byApachesTool(values map[string]string) string {
 	return p
 }
 
-// replaceMirror starts the mirror of a new controller.
-func (c changes) replaceMirror(awaitBroker func(context.Context, time.Duration) error) {
-	c.mirror.Close()
-	c.mirror = NewMirror(c.engine)
-	c.t.Cleanup(c.mirror.Close)
-	c.mirror.ApplyConfigChanges(ConfigStore{AwaitBroker: awaitBroker, Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
-		c.apply(records(c.image)...)
-		return nil
-	}})
-	c.mirror.Publish(metadata.NewDelta(c.image), c.image)
-}
-
 // applyAll waits until a new controller has applied the announcements.
 func (c changes) applyAll() {
 	c.replaceMirror(func(context.Context, time.Duration) error { return nil })

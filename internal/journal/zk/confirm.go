@@ -30,11 +30,11 @@ func (m *Mirror) emptyRequest(f *fence, p string, version int32, empty string) e
 
 // confirmRequests deletes emptied requests once the broker of this node has their changes. renewed reports that a znode stays, because
 // somebody has written a new request into it.
-func (m *Mirror) confirmRequests(f *fence, store ConfigStore, paths []string, empty string) (renewed bool, err error) {
+func (m *Mirror) confirmRequests(f *fence, paths []string, empty string) (renewed bool, err error) {
 	if len(paths) == 0 {
 		return false, nil
 	}
-	if err := store.AwaitBroker(m.ctx, brokerWait); err != nil {
+	if err := m.store.AwaitBroker(m.ctx, brokerWait); err != nil {
 		return false, err
 	}
 	var stays atomic.Bool

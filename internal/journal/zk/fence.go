@@ -3,6 +3,7 @@ package zk
 import (
 	"context"
 	"errors"
+	"path"
 	"slices"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -52,4 +53,20 @@ func (f *fence) deleteEach(ctx context.Context, paths []string) error {
 		}
 	}
 	return nil
+}
+
+// deleteWithChildren deletes a znode and its children, if it exists.
+func (f *fence) deleteWithChildren(ctx context.Context, p string) error {
+	names, err := f.s.children(ctx, p)
+	if errors.Is(err, gozk.ErrNoNode) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	paths := make([]string, len(names), len(names)+1)
+	for i, name := range names {
+		paths[i] = path.Join(p, name)
+	}
+	return f.deleteAll(ctx, append(paths, p))
 }

@@ -18,6 +18,7 @@ import (
 // mirror itself: when its node becomes the controller, and when kafka-configs --zookeeper has written into them.
 type Mirror struct {
 	e       *Engine
+	store   ConfigStore
 	log     *slog.Logger
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -34,7 +35,6 @@ type Mirror struct {
 	configs map[metadata.ConfigResource]struct{}
 	settled *metadata.Image // newest image that is completely written
 	stale   bool            // somebody has changed the znodes
-	store   ConfigStore     // see ApplyConfigChanges
 
 	// Only the goroutine uses the following fields.
 	written *metadata.Image // current content of ZooKeeper; nil: unknown, must be read
@@ -48,9 +48,10 @@ type Mirror struct {
 
 var _ metadata.Publisher = (*Mirror)(nil)
 
-// NewMirror starts a mirror. The caller must close it before its engine.
-func NewMirror(e *Engine) *Mirror {
-	m := &Mirror{e: e, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
+// NewMirror starts a mirror. With an empty store, the mirror ignores what kafka-configs --zookeeper writes. The caller must close the
+// mirror before its engine.
+func NewMirror(e *Engine, store ConfigStore) *Mirror {
+	m := &Mirror{e: e, store: store, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
@@ -157,14 +158,11 @@ func (m *Mirror) step() error {
 		m.e.c.noteResult(changesPath, nil) // the next leader reports what is left
 		return nil
 	}
-	m.mu.Lock()
-	image, store := m.image, m.store
-	m.mu.Unlock()
-	if image == nil {
+	if m.currentImage() == nil {
 		return nil
 	}
-	if store.Write != nil && (m.changes == nil || m.changesUnder != f) {
-		if err := m.applyChanges(f, store); err != nil {
+	if m.store.Write != nil && (m.changes == nil || m.changesUnder != f) {
+		if err := m.applyChanges(f); err != nil {
 			return err
 		}
 	}

@@ -53,7 +53,7 @@ func TestClientsLikeKafka(t *testing.T) {
 	deleteTree(w.plain, w.path("/config/clients/<default>"))
 	_, _ = w.plain.Create(w.path("/config/users/nobody"), nil, 0, openACL)
 	_, _ = w.plain.Create(w.path("/config/users/nobody/clients"), nil, 0, openACL)
-	again := &cluster{member: a, mirror: NewMirror(a.engine), image: c.image}
+	again := &cluster{member: a, mirror: NewMirror(a.engine, ConfigStore{}), image: c.image}
 	defer again.mirror.Close()
 	d, err := c.image.DeltaFromEmpty()
 	if err != nil {

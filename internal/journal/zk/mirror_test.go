@@ -1,11 +1,13 @@
 package zk
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/metadata"
 	"gregor/test/kit"
@@ -19,9 +21,20 @@ type cluster struct {
 }
 
 func (m *member) mirrored() *cluster {
-	c := &cluster{member: m, mirror: NewMirror(m.engine), image: metadata.NewImage("cluster")}
+	c := &cluster{member: m, mirror: NewMirror(m.engine, ConfigStore{}), image: metadata.NewImage("cluster")}
 	m.t.Cleanup(c.mirror.Close)
 	return c
+}
+
+// replaceMirror starts the mirror of a new controller, which can change the metadata.
+func (c *cluster) replaceMirror(awaitBroker func(context.Context, time.Duration) error) {
+	c.mirror.Close()
+	c.mirror = NewMirror(c.engine, ConfigStore{AwaitBroker: awaitBroker, Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
+		c.apply(records(c.image)...)
+		return nil
+	}})
+	c.t.Cleanup(c.mirror.Close)
+	c.mirror.Publish(metadata.NewDelta(c.image), c.image)
 }
 
 // apply applies records to the image and publishes the result.
@@ -58,7 +71,7 @@ func (c *cluster) fromEmpty() {
 		}
 		return deliver
 	})
-	again := NewMirror(c.engine)
+	again := NewMirror(c.engine, ConfigStore{})
 	defer again.Close()
 	d, err := c.image.DeltaFromEmpty()
 	if err != nil {

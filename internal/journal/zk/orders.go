@@ -32,7 +32,6 @@ type Ask func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 type orders struct {
 	m       *Mirror
 	ask     Ask
-	store   ConfigStore
 	f       *fence
 	started map[string]bool // reassignments started under f, by ordered.key
 	trusted bool            // only owners of the znodes can have written the orders, or nobody has asked for that
@@ -57,7 +56,7 @@ type orderList struct {
 const ordersTask = "/admin"
 
 // RunOrders starts to carry out the orders below /admin. It stops when the mirror is closed.
-func (m *Mirror) RunOrders(ask Ask, store ConfigStore) {
+func (m *Mirror) RunOrders(ask Ask) {
 	led := m.e.signalLead()
 	wakeUp(led) // it may already be the leader
 	m.helpers.Go(func() {
@@ -68,7 +67,7 @@ func (m *Mirror) RunOrders(ask Ask, store ConfigStore) {
 				return
 			}
 			for f := m.e.leading(); f != nil && m.ctx.Err() == nil; f = m.e.leading() {
-				o := &orders{m: m, ask: ask, store: store, f: f, started: map[string]bool{}, trusted: !m.e.c.o.OwnZnodes}
+				o := &orders{m: m, ask: ask, f: f, started: map[string]bool{}, trusted: !m.e.c.o.OwnZnodes}
 				err := o.serve()
 				m.e.c.noteResult(ordersTask, err)
 				if ended(err) || errors.Is(err, errLost) {
@@ -260,7 +259,7 @@ func (o *orders) finish(p string, n znode) error {
 			return err
 		}
 	}
-	_, err := o.m.confirmRequests(o.f, o.store, []string{p}, emptyList)
+	_, err := o.m.confirmRequests(o.f, []string{p}, emptyList)
 	return err
 }
 

@@ -61,7 +61,7 @@ func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	renewed, err := o.m.confirmRequests(o.f, o.store, paths, emptyDeletion)
+	renewed, err := o.m.confirmRequests(o.f, paths, emptyDeletion)
 	if renewed {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
 func (o *orders) bindAll(names []string) ([]deletion, error) {
 	deletions := make([]deletion, len(names))
 	// The mirror's image may be outdated right after an election. A write without records sees the newest one.
-	err := o.m.write(o.f, o.store, func(image *metadata.Image) []metadata.Record {
+	err := o.m.write(o.f, func(image *metadata.Image) []metadata.Record {
 		for i, name := range names {
 			deletions[i] = deletion{name: name}
 			if topic := image.Topic(name); topic != nil {

@@ -31,13 +31,9 @@ func newDesk(t *testing.T) *desk {
 	t.Parallel()
 	w := newWorld(t)
 	d := &desk{cluster: w.leader(w.join(1)).mirrored()}
+	d.replaceMirror(func(context.Context, time.Duration) error { return d.waitErr })
 	d.createT(1)
 	d.orders = &orders{m: d.mirror, ask: d.ask, f: d.engine.leading(), started: map[string]bool{}, trusted: true}
-	d.orders.store.AwaitBroker = func(context.Context, time.Duration) error { return d.waitErr }
-	d.orders.store.Write = func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
-		records(d.image)
-		return nil
-	}
 	return d
 }
 

@@ -32,11 +32,11 @@ func (e *Engine) Save(ctx context.Context, snap journal.Snapshot) error {
 		Name:       fmt.Sprintf("%019d-%010d-%010d", snap.LastOffset+1, snap.Epoch, f.epoch),
 		LastOffset: snap.LastOffset, Epoch: snap.Epoch, TimestampMs: snap.TimestampMs,
 	}
-	if err := e.remove(ctx, f, snapshotPath(ref.Name)); err != nil { // left over from a failed attempt
+	if err := f.deleteWithChildren(ctx, snapshotPath(ref.Name)); err != nil { // left over from a failed attempt
 		return err
 	}
 	if err := f.writeChunks(ctx, ref, snap); err != nil {
-		return errors.Join(err, e.remove(ctx, f, snapshotPath(ref.Name)))
+		return errors.Join(err, f.deleteWithChildren(ctx, snapshotPath(ref.Name)))
 	}
 	if err := e.perform(ctx, func(context.Context) error { return e.useSnapshot(f, ref) }); err != nil {
 		return err

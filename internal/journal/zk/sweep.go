@@ -69,25 +69,9 @@ func (e *Engine) sweepOld(ctx context.Context, f *fence) error {
 		if h.Snapshot != nil && name == h.Snapshot.Name {
 			continue
 		}
-		if err := e.remove(ctx, f, snapshotPath(name)); err != nil {
+		if err := f.deleteWithChildren(ctx, snapshotPath(name)); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// remove deletes a znode and its children, if it exists.
-func (e *Engine) remove(ctx context.Context, f *fence, p string) error {
-	names, err := f.s.children(ctx, p)
-	if errors.Is(err, gozk.ErrNoNode) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	paths := make([]string, len(names), len(names)+1)
-	for i, name := range names {
-		paths[i] = path.Join(p, name)
-	}
-	return f.deleteAll(ctx, append(paths, p))
 }
