@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -179,8 +178,7 @@ func TestRegisterWaits(t *testing.T) {
 	if err := a.client.Register(t.Context(), BrokerInfo{ID: 1}); err != nil {
 		t.Fatal(err)
 	}
-	logged, o := new(kit.Buffer), w.options(newLink())
-	o.Logger = slog.New(slog.NewTextHandler(logged, nil))
+	o := w.options(newLink())
 	b, err := Connect(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -189,7 +187,7 @@ func TestRegisterWaits(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- b.Register(t.Context(), BrokerInfo{ID: 1}) }()
 	kit.Until(t, "the second process waits or is done", func() bool {
-		return len(done) > 0 || strings.Contains(logged.String(), "waiting for the end of an earlier session")
+		return len(done) > 0 || strings.Contains(w.logged.String(), "waiting for the end of an earlier session")
 	})
 	if len(done) > 0 {
 		t.Fatalf("Register returned %v while the other session was alive, want it to wait", <-done)

@@ -70,7 +70,7 @@ func (m *Mirror) checkNoChanges() error {
 	return nil
 }
 
-// applyChanges applies and deletes all announcements, in their order, and sets a watch for the next.
+// applyChanges applies and confirms all announcements, in their order, and sets a watch for the next.
 func (m *Mirror) applyChanges(f *fence) error {
 	names, watch, err := f.s.childrenW(m.ctx, changesPath)
 	if errors.Is(err, gozk.ErrNoNode) {
@@ -81,12 +81,17 @@ func (m *Mirror) applyChanges(f *fence) error {
 	if err != nil {
 		return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
 	}
-	waiting, err := m.listChanges(f, names)
+	paths := slices.DeleteFunc(childPaths(changesPath, names), func(p string) bool { return !strings.HasPrefix(p, changePrefix) })
+	slices.Sort(paths)
+	open, err := m.confirmEmptied(f, paths, emptyChange)
+	if err != nil {
+		return err
+	}
+	waiting, err := m.listChanges(f, open)
 	if err != nil {
 		return err
 	}
 	var stuck error
-	var applied []string
 	for _, p := range waiting.paths {
 		m.written = nil // the tool has written into the copy
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
@@ -97,9 +102,6 @@ func (m *Mirror) applyChanges(f *fence) error {
 		if err == nil {
 			err = m.emptyRequest(f, p, anyVersion, emptyChange)
 		}
-		if err == nil {
-			applied = append(applied, p)
-		}
 		if errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNotEmpty) {
 			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
 			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
@@ -107,7 +109,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 			return err
 		}
 	}
-	if _, err := m.confirmRequests(f, applied, emptyChange); err != nil {
+	if _, err := m.confirmEmptied(f, waiting.paths, emptyChange); err != nil {
 		return err
 	}
 	m.e.c.noteResult(changesPath, stuck)
@@ -126,14 +128,9 @@ type waitingChanges struct {
 	inherited bool           // this controller has not written into the copy yet
 }
 
-func (m *Mirror) listChanges(f *fence, names []string) (waitingChanges, error) {
-	w := waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
-	slices.Sort(names)
-	for _, name := range names {
-		p := changesPath + "/" + name
-		if !strings.HasPrefix(p, changePrefix) {
-			continue
-		}
+func (m *Mirror) listChanges(f *fence, paths []string) (waitingChanges, error) {
+	w := waitingChanges{paths: paths, zxids: map[int64]bool{}, inherited: m.changesUnder != f}
+	for _, p := range paths {
 		stat, err := f.s.exists(m.ctx, p)
 		if err != nil && !errors.Is(err, gozk.ErrNoAuth) {
 			return w, err
@@ -141,7 +138,6 @@ func (m *Mirror) listChanges(f *fence, names []string) (waitingChanges, error) {
 		if stat != nil {
 			w.zxids[stat.Czxid] = true
 		}
-		w.paths = append(w.paths, p)
 	}
 	return w, nil
 }
@@ -164,7 +160,7 @@ func (s *session) checkDeletable(ctx context.Context, p string) error {
 // readChange returns the change that an announcement stands for, or nil if there is nothing to apply.
 func (m *Mirror) readChange(f *fence, waiting waitingChanges, p string) (*configChange, error) {
 	n, err := f.s.find(m.ctx, p)
-	if err != nil || n.stat == nil || string(n.data) == emptyChange {
+	if err != nil || n.stat == nil {
 		return nil, err
 	}
 	var change configChange

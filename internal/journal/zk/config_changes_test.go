@@ -2,12 +2,10 @@ package zk
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"gregor/internal/metadata"
 	"gregor/test/kit"
@@ -73,7 +71,7 @@ func (c changes) byApachesTool(values map[string]string) string {
 
 // applyAll waits until a new controller has applied the announcements.
 func (c changes) applyAll() {
-	c.replaceMirror(func(context.Context, time.Duration) error { return nil })
+	c.replaceMirror(promptBroker)
 	kit.Until(c.t, "the announcements are applied", func() bool {
 		select {
 		case <-c.mirror.changesApplied:
@@ -133,12 +131,13 @@ func TestWaitingChanges(t *testing.T) {
 	}
 }
 
-func (c changes) wantAnnouncements(want int) {
+func (c changes) awaitAnnouncements(want int) {
 	c.t.Helper()
 	c.sync()
-	if names, _, err := c.plain.Children(c.path(changesPath)); err != nil || len(names) != want {
-		c.t.Errorf("got the announcements %v and the error %v, want %d announcements", names, err, want)
-	}
+	kit.Until(c.t, fmt.Sprintf("there are %d announcements", want), func() bool {
+		names, _, err := c.plain.Children(c.path(changesPath))
+		return err == nil && len(names) == want
+	})
 }
 
 func TestAnnouncementThatCannotBeEmptiedIsDeleted(t *testing.T) {
@@ -149,28 +148,26 @@ func TestAnnouncementThatCannotBeEmptiedIsDeleted(t *testing.T) {
 	c.succeeds(err)
 	c.applyAll()
 	c.awaitPassword("second")
-	c.wantAnnouncements(0)
+	c.awaitAnnouncements(0)
 }
 
-// TestChangesBesideAHungBroker: all changes are written, none is confirmed, and the next controller repeats none.
+// TestChangesBesideAHungBroker: all changes and the copy are written, no change is confirmed, and the next controller repeats none.
 func TestChangesBesideAHungBroker(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
 	c.byOurTool(map[string]string{sha256Name: credential("second")})
+	broker := make(hungBroker)
+	c.replaceMirror(broker.await)
+	broker.nextWait(t)
 	c.byOurTool(map[string]string{sha256Name: credential("third")})
-	var waits atomic.Bool
-	c.replaceMirror(func(ctx context.Context, _ time.Duration) error {
-		waits.Store(true)
-		<-ctx.Done()
-		return ctx.Err()
-	})
-	kit.Until(t, "the mirror waits for the broker", waits.Load)
+	broker.nextWait(t)
 	c.awaitPassword("third")
-	c.wantAnnouncements(2)
+	c.awaitAnnouncements(2)
 
 	c.apply(&metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 1})
+	c.settle()
 	c.applyAll()
-	c.wantAnnouncements(0)
+	c.awaitAnnouncements(0)
 	if got := settingsOf(c.image, annsPath); len(got) > 0 {
 		t.Errorf("the deleted user is back with %v", got)
 	}

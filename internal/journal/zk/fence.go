@@ -3,7 +3,6 @@ package zk
 import (
 	"context"
 	"errors"
-	"path"
 	"slices"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -64,9 +63,5 @@ func (f *fence) deleteWithChildren(ctx context.Context, p string) error {
 	if err != nil {
 		return err
 	}
-	paths := make([]string, len(names), len(names)+1)
-	for i, name := range names {
-		paths[i] = path.Join(p, name)
-	}
-	return f.deleteAll(ctx, append(paths, p))
+	return f.deleteAll(ctx, append(childPaths(p, names), p))
 }

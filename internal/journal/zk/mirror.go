@@ -24,7 +24,10 @@ type Mirror struct {
 	cancel  context.CancelFunc
 	wake    chan struct{}
 	done    chan struct{}
-	helpers sync.WaitGroup // see RunOrders and ProtectZnodes
+	helpers sync.WaitGroup // see RunOrders, ProtectZnodes and confirm
+
+	confirming sync.Map      // the keys are the confirmations that have started
+	renewed    chan struct{} // somebody has written into an emptied request, which fires no watch on its parent
 
 	changesApplied     chan struct{} // closed by noteChangesApplied
 	noteChangesApplied func()
@@ -53,6 +56,7 @@ var _ metadata.Publisher = (*Mirror)(nil)
 func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m := &Mirror{e: e, store: store, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
+	m.renewed = make(chan struct{}, 1)
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
 	m.ctx, m.cancel = context.WithCancel(context.Background())

@@ -83,6 +83,15 @@ func (s *session) children(ctx context.Context, p string) ([]string, error) {
 	})
 }
 
+// childPaths returns the paths of a znode's children, given their names.
+func childPaths(parent string, names []string) []string {
+	paths := make([]string, len(names))
+	for i, name := range names {
+		paths[i] = path.Join(parent, name)
+	}
+	return paths
+}
+
 // childrenW is children with a watch on the list.
 func (s *session) childrenW(ctx context.Context, p string) ([]string, <-chan gozk.Event, error) {
 	type found struct {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"time"
 
@@ -125,6 +124,8 @@ func (o *orders) serve() error {
 		select {
 		case <-deletions:
 			deletions = nil
+		case <-o.m.renewed:
+			deletions = nil
 		case <-reassignments:
 			reassignments = nil
 		case <-elections:
@@ -162,10 +163,7 @@ func (s *session) dropOrders(ctx context.Context) (dropped []string, err error) 
 	if err != nil {
 		return nil, err
 	}
-	paths := []string{reassignPath, electPath}
-	for _, name := range names {
-		paths = append(paths, path.Join(deleteTopicsPath, name))
-	}
+	paths := append([]string{reassignPath, electPath}, childPaths(deleteTopicsPath, names)...)
 	for _, p := range paths {
 		existed, err := s.removeTree(ctx, p)
 		if err != nil {
@@ -217,8 +215,8 @@ func (o *orders) elect() (<-chan gozk.Event, error) {
 	if err != nil || n.stat == nil {
 		return n.watch, err
 	}
-	if list == nil {
-		list = &orderList{} // like Kafka, delete an invalid request
+	if list == nil || len(list.Partitions) == 0 { // like Kafka, delete an invalid request
+		return n.watch, o.finish(electPath, n)
 	}
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.Version, req.Topics = 2, []kmsg.ElectLeadersRequestTopic{}
@@ -252,14 +250,14 @@ func (o *orders) elect() (<-chan gozk.Event, error) {
 // emptyList is an order for no partition.
 const emptyList = `{"version":1,"partitions":[]}`
 
-// finish removes an order that was read as n. If somebody has written another order meanwhile, that one stays, and the watch fires.
+// finish confirms an order that was read as n. If somebody has written another order meanwhile, that one stays, and the watch fires.
 func (o *orders) finish(p string, n znode) error {
 	if string(n.data) != emptyList { // each write fires the watch
 		if err := o.m.emptyRequest(o.f, p, n.stat.Version, emptyList); err != nil {
 			return err
 		}
 	}
-	_, err := o.m.confirmRequests(o.f, []string{p}, emptyList)
+	_, err := o.m.confirmEmptied(o.f, []string{p}, emptyList)
 	return err
 }
 

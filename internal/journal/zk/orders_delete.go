@@ -1,10 +1,11 @@
 package zk
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"path"
-	"strings"
+	"slices"
 
 	"gregor/internal/metadata"
 
@@ -23,15 +24,14 @@ const emptyDeletion = boundPrefix + "none"
 
 // deletion is an order below deleteTopicsPath.
 type deletion struct {
-	name    string
+	path    string
 	id      metadata.UUID // zero: the topic that was meant does not exist
-	unbound bool          // the ACL of the znode does not let the controller read or write the id
-	ignored bool          // the order has been carried out before, was withdrawn, or would count for ever
+	ignored bool          // the order was withdrawn, or would count for ever
 }
 
-func (d deletion) path() string { return path.Join(deleteTopicsPath, d.name) }
+func (d deletion) topic() string { return path.Base(d.path) }
 
-// deleteTopics deletes the topics with a znode below deleteTopicsPath. It returns no watch if the orders must be read again.
+// deleteTopics deletes the topics with a znode below deleteTopicsPath.
 func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
 	names, watch, err := o.f.s.childrenW(o.m.ctx, deleteTopicsPath)
 	if err != nil || len(names) == 0 {
@@ -40,42 +40,42 @@ func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
 	if !o.trusted {
 		return watch, o.drop()
 	}
-	o.m.log.Info("deleting topics as requested in ZooKeeper", "znode", deleteTopicsPath, "topics", names)
-	deletions, err := o.bindAll(names)
-	if err != nil {
-		return nil, err
+	open, err := o.m.confirmEmptied(o.f, childPaths(deleteTopicsPath, names), emptyDeletion)
+	if err != nil || len(open) == 0 {
+		return watch, err
 	}
+	deletions, err := o.bindAll(open)
+	if err != nil || len(deletions) == 0 {
+		return watch, err
+	}
+	var topics []string
+	for _, d := range deletions {
+		topics = append(topics, d.topic())
+	}
+	o.m.log.Info("deleting topics as requested in ZooKeeper", "znode", deleteTopicsPath, "topics", topics)
 	if err := o.askToDelete(deletions); err != nil {
 		return nil, err
 	}
-	var paths []string
-	for _, d := range deletions {
-		paths = append(paths, d.path())
-	}
-	err = parallel(len(paths), window, func(i int) error {
-		if deletions[i].unbound {
-			return o.m.deleteRequest(o.f, paths[i], anyVersion)
-		}
-		return o.m.emptyRequest(o.f, paths[i], anyVersion, emptyDeletion)
-	})
+	paths := childPaths(deleteTopicsPath, topics)
+	err = parallel(len(paths), window, func(i int) error { return o.m.emptyRequest(o.f, paths[i], anyVersion, emptyDeletion) })
 	if err != nil {
 		return nil, err
 	}
-	renewed, err := o.m.confirmRequests(o.f, paths, emptyDeletion)
-	if renewed {
-		return nil, err
+	open, err = o.m.confirmEmptied(o.f, paths, emptyDeletion)
+	if len(open) > 0 {
+		wakeUp(o.m.renewed)
 	}
 	return watch, err
 }
 
-// bindAll finds the topics that orders mean.
-func (o *orders) bindAll(names []string) ([]deletion, error) {
-	deletions := make([]deletion, len(names))
+// bindAll finds the topics that orders mean. It leaves out the orders that are ignored.
+func (o *orders) bindAll(paths []string) ([]deletion, error) {
+	deletions := make([]deletion, len(paths))
 	// The mirror's image may be outdated right after an election. A write without records sees the newest one.
 	err := o.m.write(o.f, func(image *metadata.Image) []metadata.Record {
-		for i, name := range names {
-			deletions[i] = deletion{name: name}
-			if topic := image.Topic(name); topic != nil {
+		for i, p := range paths {
+			deletions[i] = deletion{path: p}
+			if topic := image.Topic(deletions[i].topic()); topic != nil {
 				deletions[i].id = topic.ID
 			}
 		}
@@ -84,29 +84,35 @@ func (o *orders) bindAll(names []string) ([]deletion, error) {
 	if err != nil {
 		return nil, err
 	}
-	return deletions, parallel(len(deletions), window, func(i int) error { return o.bind(&deletions[i]) })
+	err = parallel(len(deletions), window, func(i int) error { return o.bind(&deletions[i]) })
+	return slices.DeleteFunc(deletions, func(d deletion) bool { return d.ignored }), err
 }
 
-// bind writes the id of a deletion into its znode. If the znode has another id already, the id becomes zero.
+// bind writes the id of a deletion into its znode. If the znode has another id already, the id becomes zero. An order that is bound
+// already is written again, which proves that the controller can empty it afterwards.
 func (o *orders) bind(d *deletion) error {
-	binding := boundPrefix + d.id.String()
-	n, err := o.f.s.get(o.m.ctx, d.path())
-	if err == nil && !strings.HasPrefix(string(n.data), boundPrefix) {
-		n.data = []byte(binding)
-		err = o.f.write(o.m.ctx, o.f.s.set(d.path(), n.data, anyVersion))
+	s := o.f.s
+	binding := []byte(boundPrefix + d.id.String())
+	n, err := s.get(o.m.ctx, d.path)
+	if bytes.HasPrefix(n.data, []byte(boundPrefix)) && !bytes.Equal(n.data, binding) {
+		d.id = metadata.ZeroUUID
+		binding = n.data
 	}
-	if errors.Is(err, gozk.ErrNoAuth) { // such an order counts only if it can be deleted afterwards
-		d.unbound = true
-		n.data = []byte(binding)
-		err = o.f.s.checkDeletable(o.m.ctx, d.path())
+	if err == nil {
+		err = o.f.write(o.m.ctx, s.set(d.path, binding, anyVersion))
+	}
+	if errors.Is(err, gozk.ErrNoAuth) { // to replace the znode depends only on the ACL of the parent
+		err = o.f.write(o.m.ctx, s.delete(d.path, anyVersion), s.create(d.path, binding, 0))
 	}
 	switch {
-	case errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrNotEmpty), string(n.data) == emptyDeletion:
+	case errors.Is(err, gozk.ErrNoNode):
 		d.ignored = true
-	case err != nil:
+	case errors.Is(err, gozk.ErrNotEmpty), errors.Is(err, gozk.ErrNoAuth):
+		d.ignored = true
+		o.m.log.Warn("ignoring a request in ZooKeeper to delete a topic, because the controller can neither change nor replace its znode; delete the znode, and use kafka-topics --delete",
+			"znode", s.c.path(d.path), "error", err)
+	default:
 		return lostIfRefused(err)
-	case string(n.data) != binding:
-		d.id = metadata.ZeroUUID
 	}
 	return nil
 }
@@ -117,9 +123,6 @@ func (o *orders) askToDelete(deletions []deletion) error {
 	req.Version = 6
 	asked := map[metadata.UUID]deletion{}
 	for _, d := range deletions {
-		if d.ignored {
-			continue
-		}
 		if d.id.IsZero() {
 			o.warnOfDropped(d, "the topic does not exist, or it was created after the request")
 			continue
@@ -135,14 +138,14 @@ func (o *orders) askToDelete(deletions []deletion) error {
 		if refused(t.ErrorCode) {
 			o.warnOfDropped(asked[t.TopicID], answerText(t.ErrorCode, t.ErrorMessage))
 		} else if t.ErrorCode != 0 {
-			return fmt.Errorf("cannot delete topic %s: %s", asked[t.TopicID].name, answerText(t.ErrorCode, t.ErrorMessage))
+			return fmt.Errorf("cannot delete topic %s: %s", asked[t.TopicID].topic(), answerText(t.ErrorCode, t.ErrorMessage))
 		}
 	}
 	return nil
 }
 
 func (o *orders) warnOfDropped(d deletion, why string) {
-	o.m.log.Warn("cannot delete a topic as requested in ZooKeeper; the request is dropped", "znode", d.path(), "error", why)
+	o.m.log.Warn("cannot delete a topic as requested in ZooKeeper; the request is dropped", "znode", d.path, "error", why)
 }
 
 // refused reports whether retrying would result in the same error.

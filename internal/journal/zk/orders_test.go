@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,20 +22,23 @@ var errEnded = errors.New("the controller has ended")
 // desk carries out orders step by step. Its controller notes what it is asked, and changes nothing. The topic t is being reassigned.
 type desk struct {
 	*cluster
-	orders  *orders
-	asked   []any // first bytes of the ids of deleted topics, and targets of reassignments
-	askErr  error
-	waitErr error
+	orders *orders
+	asked  []any // first bytes of the ids of deleted topics, and targets of reassignments
+	askErr error
 }
 
 func newDesk(t *testing.T) *desk {
 	t.Parallel()
 	w := newWorld(t)
 	d := &desk{cluster: w.leader(w.join(1)).mirrored()}
-	d.replaceMirror(func(context.Context, time.Duration) error { return d.waitErr })
 	d.createT(1)
-	d.orders = &orders{m: d.mirror, ask: d.ask, f: d.engine.leading(), started: map[string]bool{}, trusted: true}
+	d.replaceController(promptBroker)
 	return d
+}
+
+func (d *desk) replaceController(awaitBroker func(context.Context, time.Duration) error) {
+	d.replaceMirror(awaitBroker)
+	d.orders = &orders{m: d.mirror, ask: d.ask, f: d.engine.leading(), started: map[string]bool{}, trusted: true}
 }
 
 func (d *desk) createT(id byte) {
@@ -71,7 +75,25 @@ func (d *desk) deleteTopics(want error) {
 	}
 }
 
+func (d *desk) awaitConfirmations(running int) {
+	d.t.Helper()
+	kit.Until(d.t, fmt.Sprintf("%d confirmations are running", running), func() bool {
+		got := 0
+		for range d.mirror.confirming.Range {
+			got++
+		}
+		return got == running
+	})
+}
+
+// want is wantNow after all confirmations.
 func (d *desk) want(asked, p string, stays bool) {
+	d.t.Helper()
+	d.awaitConfirmations(0)
+	d.wantNow(asked, p, stays)
+}
+
+func (d *desk) wantNow(asked, p string, stays bool) {
 	d.t.Helper()
 	stat, err := d.orders.f.s.exists(d.t.Context(), p)
 	d.succeeds(err)
@@ -81,24 +103,30 @@ func (d *desk) want(asked, p string, stays bool) {
 }
 
 func TestOrderSparesANewerTopic(t *testing.T) {
-	d := newDesk(t)
-	d.order(deleteT, "", gozk.PermAll)
-	d.askErr = errEnded
-	d.deleteTopics(errEnded)
-	d.deleteTopics(errEnded) // the same topic is tried again
-	d.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{1}})
-	d.createT(2)
-	d.askErr = nil
-	d.deleteTopics(nil)
-	d.want("[1 1]", deleteT, false)
+	t.Parallel()
+	for name, permissions := range map[string]int32{"open": gozk.PermAll, "read-only": gozk.PermRead, "write-only": gozk.PermWrite} {
+		t.Run(name, func(t *testing.T) {
+			d := newDesk(t)
+			d.order(deleteT, "", permissions)
+			d.askErr = errEnded
+			d.deleteTopics(errEnded)
+			d.deleteTopics(errEnded) // the same topic is tried again
+			d.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{1}})
+			d.createT(2)
+			d.askErr = nil
+			d.deleteTopics(nil)
+			d.want("[1 1]", deleteT, false)
+		})
+	}
 }
 
 func TestOrderSparesARestoredTopic(t *testing.T) {
 	d := newDesk(t)
 	d.order(deleteT, "", gozk.PermAll)
-	d.waitErr = errEnded
-	d.deleteTopics(errEnded)
-	d.waitErr = nil
+	d.replaceController(make(hungBroker).await)
+	d.deleteTopics(nil)
+	d.wantNow("[1]", deleteT, true)
+	d.replaceController(promptBroker)
 	d.deleteTopics(nil)
 	d.want("[1]", deleteT, false)
 }

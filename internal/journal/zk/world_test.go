@@ -24,6 +24,7 @@ import (
 // world is a ZooKeeper with members of a log. By default the ZooKeeper server runs in this process. GREGOR_ZOOKEEPER
 // (host:port, or several servers of an ensemble) selects another one.
 type world struct {
+	logged   kit.Buffer // by all clients
 	t        *testing.T
 	servers  string
 	chroot   string
@@ -253,7 +254,7 @@ func (w *world) check() {
 }
 
 func (w *world) options(l *link) Options {
-	logger := slog.New(slog.NewTextHandler(testWriter{w.t}, &slog.HandlerOptions{Level: logLevel()}))
+	logger := slog.New(slog.NewTextHandler(io.MultiWriter(&w.logged, testWriter{w.t}), &slog.HandlerOptions{Level: logLevel()}))
 	return Options{Connect: w.servers + w.chroot, SessionTimeout: w.session, ConnectionTimeout: kit.Patience, MaxInFlight: w.inFlight, Dial: l.dial, Logger: logger}
 }
 

@@ -1,0 +1,95 @@
+package zk
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+func promptBroker(context.Context, time.Duration) error { return nil }
+
+// hungBroker lets each wait last until the test ends it.
+type hungBroker chan func()
+
+func (b hungBroker) await(ctx context.Context, _ time.Duration) error {
+	wait, end := context.WithCancel(ctx)
+	defer end()
+	select {
+	case b <- end:
+	case <-ctx.Done():
+	}
+	<-wait.Done()
+	return ctx.Err()
+}
+
+func (b hungBroker) nextWait(t *testing.T) (end func()) {
+	t.Helper()
+	select {
+	case end = <-b:
+	case <-kit.Context(t).Done():
+		t.Fatal("no further request waits for the broker")
+	}
+	return end
+}
+
+func (d *desk) renew(p string) {
+	d.t.Helper()
+	d.succeeds(d.orders.f.write(d.t.Context(), d.orders.f.s.set(p, nil, anyVersion)))
+}
+
+// TestOrdersBesideAHungBroker: no order waits for the confirmation of another one, and an order that is written anew counts anew.
+func TestOrdersBesideAHungBroker(t *testing.T) {
+	d := newDesk(t)
+	broker := make(hungBroker)
+	d.replaceController(broker.await)
+	d.mirror.RunOrders(d.ask)
+	d.order(electPath, "no JSON", gozk.PermAll)
+	endElection := broker.nextWait(t)
+	d.order(deleteT, "", gozk.PermAll)
+	endDeletion := broker.nextWait(t)
+	d.wantNow("[1]", deleteT, true)
+
+	d.renew(deleteT)
+	endDeletion()
+	broker.nextWait(t)()
+	endElection()
+	d.want("[1 1]", deleteT, false)
+	d.want("[1 1]", electPath, false)
+}
+
+func TestEachOrderInAZnodeHasItsOwnWait(t *testing.T) {
+	d := newDesk(t)
+	broker := make(hungBroker)
+	d.replaceController(broker.await)
+	d.order(deleteT, "", gozk.PermAll)
+	d.deleteTopics(nil)
+	endFirst := broker.nextWait(t)
+	d.deleteTopics(nil) // to read the emptied order starts no wait
+	d.renew(deleteT)
+	d.deleteTopics(nil)
+	endSecond := broker.nextWait(t)
+	endFirst()
+	d.awaitConfirmations(1)
+	d.wantNow("[1 1]", deleteT, true)
+	endSecond()
+	d.want("[1 1]", deleteT, false)
+}
+
+func TestRefusedConfirmationIsRepeated(t *testing.T) {
+	d := newDesk(t)
+	permit := func(permissions int32) {
+		_, err := d.orders.f.s.conn.SetACL(d.path(deleteTopicsPath), gozk.WorldACL(permissions), anyVersion)
+		d.succeeds(err)
+	}
+	permit(gozk.PermAll &^ gozk.PermDelete)
+	d.order(deleteT, "", gozk.PermAll)
+	d.deleteTopics(nil)
+	kit.Until(t, "the refusal is logged", func() bool { return strings.Contains(d.logged.String(), "cannot remove finished requests") })
+	permit(gozk.PermAll)
+	d.want("[1]", deleteT, false)
+}
