@@ -110,14 +110,23 @@ func TestOrderSparesANewerTopic(t *testing.T) {
 			d.order(deleteT, "", permissions)
 			d.askErr = errEnded
 			d.deleteTopics(errEnded)
-			d.deleteTopics(errEnded) // the same topic is tried again
 			d.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{1}})
 			d.createT(2)
 			d.askErr = nil
 			d.deleteTopics(nil)
-			d.want("[1 1]", deleteT, false)
+			d.want("[1]", deleteT, false)
 		})
 	}
+}
+
+func TestOrderIsRepeatedForTheSameTopic(t *testing.T) {
+	d := newDesk(t)
+	d.order(deleteT, "", gozk.PermAll)
+	d.askErr = errEnded
+	d.deleteTopics(errEnded)
+	d.askErr = nil
+	d.deleteTopics(nil)
+	d.want("[1 1]", deleteT, false)
 }
 
 func TestOrderSparesARestoredTopic(t *testing.T) {
