@@ -47,7 +47,9 @@ type Registration struct {
 	cancel  context.CancelFunc
 	done    sync.WaitGroup
 
-	epochConfirmed atomic.Bool // the controller has given this process the same epoch twice, so a third registration would change nothing
+	// epochConfirmedAt is the offset of the metadata when the controller gave this process the same epoch twice. Until the metadata moves
+	// on, another registration would change nothing.
+	epochConfirmedAt atomic.Int64
 
 	obstacle func() string // see RegistrationOptions
 	standing *Standing     // the same
@@ -89,8 +91,9 @@ func (g *Registration) Register(ctx context.Context) error {
 		}
 		switch {
 		case err == nil:
-			previous := g.epoch.Swap(resp.BrokerEpoch)
-			g.epochConfirmed.Store(previous == resp.BrokerEpoch)
+			if previous := g.epoch.Swap(resp.BrokerEpoch); previous == resp.BrokerEpoch && g.last.Load() != nil {
+				g.epochConfirmedAt.Store(g.image().Offset())
+			}
 			g.onEpoch(KnownRegistration{resp.BrokerEpoch, req.IncarnationID})
 			g.last.Store(req)
 			return nil
@@ -231,8 +234,9 @@ func (g *Registration) hasEnded() bool {
 // when the log of a surviving voter replaces the one that formatted voters have begun. The controller cannot notice, because a
 // heartbeat has no incarnation. It would keep this process in the ISRs, or in the shutdown, of the other one.
 func (g *Registration) sharesEpoch() bool {
-	b, last := g.image().Broker(g.id), g.last.Load()
-	if b == nil || last == nil || g.epochConfirmed.Load() {
+	image := g.image()
+	b, last := image.Broker(g.id), g.last.Load()
+	if b == nil || last == nil || g.epochConfirmedAt.Load() == image.Offset() {
 		return false
 	}
 	return b.Epoch == g.epoch.Load() && b.Incarnation != last.IncarnationID

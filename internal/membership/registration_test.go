@@ -51,9 +51,11 @@ func registrationWith(t *testing.T, to *forgetfulController, image func() *metad
 // The controller accepts the heartbeats of a broker that has the epoch of another process, so the broker must notice by itself.
 func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		image := imageOf(101, &metadata.RegisterBrokerRecord{BrokerID: 1, BrokerEpoch: forgetfulEpoch, IncarnationID: metadata.UUID{7}})
+		other := &metadata.RegisterBrokerRecord{BrokerID: 1, BrokerEpoch: forgetfulEpoch, IncarnationID: metadata.UUID{7}}
+		var image atomic.Pointer[metadata.Image]
+		image.Store(imageOf(101, other))
 		to := &forgetfulController{}
-		g := registrationWith(t, to, func() *metadata.Image { return image }, &kit.Buffer{})
+		g := registrationWith(t, to, image.Load, &kit.Buffer{})
 		if err := g.Register(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -62,6 +64,11 @@ func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
 		clock.Sleep(t.Context(), time.Minute)
 		if n := to.registrations.Load(); n != 2 {
 			t.Errorf("got %d registrations, want 2", n)
+		}
+		image.Store(imageOf(102, other))
+		clock.Sleep(t.Context(), time.Minute)
+		if n := to.registrations.Load(); n != 3 {
+			t.Errorf("got %d registrations after the metadata has moved on, want 3", n)
 		}
 	})
 }
