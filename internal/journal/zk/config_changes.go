@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/journal"
 	"gregor/internal/metadata"
 
@@ -72,14 +73,9 @@ func (m *Mirror) checkNoChanges() error {
 
 // applyChanges applies and confirms all announcements, in their order, and sets a watch for the next.
 func (m *Mirror) applyChanges(f *fence) error {
-	names, watch, err := f.s.childrenW(m.ctx, changesPath)
-	if errors.Is(err, gozk.ErrNoNode) {
-		if err = f.s.ensure(m.ctx, changesPath, nil); err == nil {
-			names, watch, err = f.s.childrenW(m.ctx, changesPath)
-		}
-	}
+	names, watch, err := f.s.watchRequests(m.ctx, changesPath)
 	if err != nil {
-		return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
+		return err
 	}
 	paths := slices.DeleteFunc(childPaths(changesPath, names), func(p string) bool { return !strings.HasPrefix(p, changePrefix) })
 	slices.Sort(paths)
@@ -92,7 +88,8 @@ func (m *Mirror) applyChanges(f *fence) error {
 		return err
 	}
 	var stuck error
-	for _, p := range waiting.paths {
+	for _, r := range open {
+		p := r.path
 		m.written = nil // the tool has written into the copy
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
 		err := f.s.checkDeletable(m.ctx, p)
@@ -100,16 +97,16 @@ func (m *Mirror) applyChanges(f *fence) error {
 			err = m.applyChange(f, waiting, p)
 		}
 		if err == nil {
-			err = m.emptyRequest(f, p, anyVersion, emptyChange)
+			err = m.emptyRequest(r, emptyChange)
 		}
-		if errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNotEmpty) {
+		if isStuck(err) {
 			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
 			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
 		} else if err != nil {
 			return err
 		}
 	}
-	if _, err := m.confirmEmptied(f, waiting.paths, emptyChange); err != nil {
+	if _, err := m.confirmEmptied(f, pathsOf(open), emptyChange); err != nil {
 		return err
 	}
 	m.e.c.noteResult(changesPath, stuck)
@@ -123,15 +120,14 @@ const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
 
 // waitingChanges are the announcements at one moment.
 type waitingChanges struct {
-	paths     []string       // in order
 	zxids     map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
 	inherited bool           // this controller has not written into the copy yet
 }
 
-func (m *Mirror) listChanges(f *fence, paths []string) (waitingChanges, error) {
-	w := waitingChanges{paths: paths, zxids: map[int64]bool{}, inherited: m.changesUnder != f}
-	for _, p := range paths {
-		stat, err := f.s.exists(m.ctx, p)
+func (m *Mirror) listChanges(f *fence, open []request) (waitingChanges, error) {
+	w := waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
+	for _, r := range open {
+		stat, err := f.s.exists(m.ctx, r.path)
 		if err != nil && !errors.Is(err, gozk.ErrNoAuth) {
 			return w, err
 		}
@@ -150,7 +146,7 @@ func (w waitingChanges) overwritten(entity, announcement znode) bool {
 
 // checkDeletable returns the error that deleting a znode would have, if it exists. The multi fails in any case.
 func (s *session) checkDeletable(ctx context.Context, p string) error {
-	err := s.multi(ctx, ops{s.delete(p, -1), s.delete(p, -1)})
+	err := s.multi(ctx, ops{s.delete(p, anyVersion), s.delete(p, anyVersion)})
 	if errors.Is(err, gozk.ErrNoNode) {
 		return nil
 	}
@@ -231,9 +227,7 @@ func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record
 		if err := m.store.Write(m.ctx, records); !errors.Is(err, journal.ErrNotLeader) {
 			return err
 		}
-		select {
-		case <-time.After(activeAgain):
-		case <-m.ctx.Done():
+		if !clock.Sleep(m.ctx, activeAgain) {
 			return ErrClosed
 		}
 	}

@@ -2,7 +2,6 @@ package zk
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -82,14 +81,11 @@ func TestEachOrderInAZnodeHasItsOwnWait(t *testing.T) {
 
 func TestRefusedConfirmationIsRepeated(t *testing.T) {
 	d := newDesk(t)
-	permit := func(permissions int32) {
-		_, err := d.orders.f.s.conn.SetACL(d.path(deleteTopicsPath), gozk.WorldACL(permissions), anyVersion)
-		d.succeeds(err)
-	}
-	permit(gozk.PermAll &^ gozk.PermDelete)
 	d.order(deleteT, "", gozk.PermAll)
+	d.order(deleteT+"/child", "", gozk.PermAll)
 	d.deleteTopics(nil)
-	kit.Until(t, "the refusal is logged", func() bool { return strings.Contains(d.logged.String(), "cannot remove finished requests") })
-	permit(gozk.PermAll)
+	d.awaitLogged("cannot remove a finished request")
+	d.deleteTopics(nil)
+	d.withdraw(deleteT + "/child")
 	d.want("[1]", deleteT, false)
 }

@@ -31,7 +31,7 @@ func (f *fence) deleteAll(ctx context.Context, paths []string) error {
 	for chunk := range slices.Chunk(paths, maxDeletes) {
 		var o ops
 		for _, p := range chunk {
-			o = append(o, f.s.delete(p, -1))
+			o = append(o, f.s.delete(p, anyVersion))
 		}
 		err := f.write(ctx, o...)
 		if errors.Is(err, gozk.ErrNoNode) {
@@ -46,7 +46,7 @@ func (f *fence) deleteAll(ctx context.Context, paths []string) error {
 
 func (f *fence) deleteEach(ctx context.Context, paths []string) error {
 	for _, p := range paths {
-		err := f.write(ctx, f.s.delete(p, -1))
+		err := f.write(ctx, f.s.delete(p, anyVersion))
 		if err != nil && !errors.Is(err, gozk.ErrNoNode) {
 			return err
 		}

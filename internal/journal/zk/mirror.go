@@ -5,8 +5,10 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"gregor/internal/clock"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -26,8 +28,8 @@ type Mirror struct {
 	done    chan struct{}
 	helpers sync.WaitGroup // see RunOrders, ProtectZnodes and confirm
 
-	confirming sync.Map      // the keys are the confirmations that have started
-	renewed    chan struct{} // somebody has written into an emptied request, which fires no watch on its parent
+	confirming sync.Map    // the keys are the emptied requests that wait for their deletion
+	renewed    atomic.Bool // somebody may have written into a request, which fires no watch on its parent
 
 	changesApplied     chan struct{} // closed by noteChangesApplied
 	noteChangesApplied func()
@@ -56,7 +58,6 @@ var _ metadata.Publisher = (*Mirror)(nil)
 func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m := &Mirror{e: e, store: store, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
-	m.renewed = make(chan struct{}, 1)
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -144,9 +145,7 @@ func (m *Mirror) run() {
 		}
 		m.written = nil
 		m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; only people and tools that read them are affected", "error", err, "retry_in", pause)
-		select {
-		case <-time.After(pause):
-		case <-m.ctx.Done():
+		if !clock.Sleep(m.ctx, pause) {
 			return
 		}
 		pause = min(2*pause, maxMirrorPause)

@@ -171,6 +171,9 @@ type creation struct {
 
 func (s *session) create(p string, data []byte, flags int32) any { return creation{p, data, flags} }
 
+// anyVersion lets a write succeed whatever the version of the znode is.
+const anyVersion = -1
+
 func (s *session) set(p string, data []byte, version int32) any {
 	return &gozk.SetDataRequest{Path: s.c.path(p), Data: data, Version: version}
 }

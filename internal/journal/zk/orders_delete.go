@@ -1,11 +1,11 @@
 package zk
 
 import (
-	"bytes"
-	"errors"
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"gregor/internal/metadata"
 
@@ -15,67 +15,89 @@ import (
 )
 
 // An order to delete a topic has only the topic's name. The order is read again after an error or an election, and by then a client may
-// have created another topic with that name. So the controller first binds the order: it writes boundPrefix and the topic's id into the
-// znode. From then on, the order can delete no other topic.
+// have created another topic with that name, or restored the deleted one. So the controller first binds the order: it writes the result
+// of bindingOf into the znode. From then on, the order can delete no other topic.
 const boundPrefix = "topic_id="
 
-// emptyDeletion is an order that has been carried out. The id would not do, because a topic returns from the trash with its id.
+// emptyDeletion is an order that has been carried out.
 const emptyDeletion = boundPrefix + "none"
+
+// bindingOf identifies a topic, which may be nil. The id alone would not do, because a topic returns from the trash with its id.
+func bindingOf(t *metadata.Topic) string {
+	switch {
+	case t == nil:
+		return boundPrefix + metadata.ZeroUUID.String()
+	case t.Comeback != nil:
+		return fmt.Sprintf("%s%s restored_ms=%d", boundPrefix, t.ID, t.Comeback.RestoredMs)
+	}
+	return boundPrefix + t.ID.String()
+}
+
+// deleteOrders deletes the topics with a znode below deleteTopicsPath.
+type deleteOrders struct {
+	*orders
+	unwritten map[string]string // the bindings that are not in their znodes yet, by path
+}
 
 // deletion is an order below deleteTopicsPath.
 type deletion struct {
-	path    string
-	id      metadata.UUID // zero: the topic that was meant does not exist
-	ignored bool          // the order was withdrawn, or would count for ever
+	request
+	id      metadata.UUID // of the topic that has the name now; zero if there is none
+	current string        // the binding of that topic
+	meant   string        // the binding of the order
+	bound   bool          // the znode has the binding of the order
+	stuck   error         // why the order cannot be bound
 }
 
-func (d deletion) topic() string { return path.Base(d.path) }
-
-// deleteTopics deletes the topics with a znode below deleteTopicsPath.
-func (o *orders) deleteTopics() (<-chan gozk.Event, error) {
-	names, watch, err := o.f.s.childrenW(o.m.ctx, deleteTopicsPath)
-	if err != nil || len(names) == 0 {
-		return watch, err
-	}
-	if !o.trusted {
-		return watch, o.drop()
-	}
-	open, err := o.m.confirmEmptied(o.f, childPaths(deleteTopicsPath, names), emptyDeletion)
-	if err != nil || len(open) == 0 {
-		return watch, err
-	}
-	deletions, err := o.bindAll(open)
-	if err != nil || len(deletions) == 0 {
-		return watch, err
-	}
-	var topics []string
-	for _, d := range deletions {
-		topics = append(topics, d.topic())
-	}
-	o.m.log.Info("deleting topics as requested in ZooKeeper", "znode", deleteTopicsPath, "topics", topics)
-	if err := o.askToDelete(deletions); err != nil {
-		return nil, err
-	}
-	paths := childPaths(deleteTopicsPath, topics)
-	err = parallel(len(paths), window, func(i int) error { return o.m.emptyRequest(o.f, paths[i], anyVersion, emptyDeletion) })
-	if err != nil {
-		return nil, err
-	}
-	open, err = o.m.confirmEmptied(o.f, paths, emptyDeletion)
-	if len(open) > 0 {
-		wakeUp(o.m.renewed)
-	}
+func (o *deleteOrders) watch() (<-chan gozk.Event, error) {
+	_, watch, err := o.f.s.watchRequests(o.m.ctx, deleteTopicsPath)
 	return watch, err
 }
 
-// bindAll finds the topics that orders mean. It leaves out the orders that are ignored.
-func (o *orders) bindAll(paths []string) ([]deletion, error) {
-	deletions := make([]deletion, len(paths))
+func (o *deleteOrders) isDue() bool { return o.m.renewed.Swap(false) }
+
+func (o *deleteOrders) carryOut() error {
+	names, err := o.f.s.list(o.m.ctx, deleteTopicsPath)
+	if err != nil {
+		return err
+	}
+	if !o.trusted && len(names) > 0 {
+		return o.drop()
+	}
+	open, err := o.m.confirmEmptied(o.f, childPaths(deleteTopicsPath, names), emptyDeletion)
+	if err != nil {
+		return err
+	}
+	deletions, err := o.bindAll(open)
+	if err != nil {
+		return err
+	}
+	var failure error
+	for _, d := range deletions {
+		failure = cmp.Or(failure, d.stuck)
+	}
+	deletions = slices.DeleteFunc(deletions, func(d deletion) bool { return !d.bound })
+	for some := range slices.Chunk(deletions, maxAsked) {
+		if err := o.deleteTopics(some); err != nil {
+			return err
+		}
+	}
+	return failure
+}
+
+// bindAll finds the topics that orders mean.
+func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
+	if len(open) == 0 {
+		o.unwritten = nil
+		return nil, nil
+	}
+	deletions := make([]deletion, len(open))
 	// The mirror's image may be outdated right after an election. A write without records sees the newest one.
 	err := o.m.write(o.f, func(image *metadata.Image) []metadata.Record {
-		for i, p := range paths {
-			deletions[i] = deletion{path: p}
-			if topic := image.Topic(deletions[i].topic()); topic != nil {
+		for i, r := range open {
+			topic := image.Topic(path.Base(r.path))
+			deletions[i] = deletion{request: r, current: bindingOf(topic)}
+			if topic != nil {
 				deletions[i].id = topic.ID
 			}
 		}
@@ -84,47 +106,73 @@ func (o *orders) bindAll(paths []string) ([]deletion, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i, d := range deletions {
+		deletions[i].meant = cmp.Or(o.unwritten[d.path], d.current)
+	}
 	err = parallel(len(deletions), window, func(i int) error { return o.bind(&deletions[i]) })
-	return slices.DeleteFunc(deletions, func(d deletion) bool { return d.ignored }), err
+	o.unwritten = map[string]string{}
+	for _, d := range deletions {
+		if d.stuck != nil || err != nil {
+			o.unwritten[d.path] = d.meant
+		}
+	}
+	return deletions, err
 }
 
-// bind writes the id of a deletion into its znode. If the znode has another id already, the id becomes zero. An order that is bound
-// already is written again, which proves that the controller can empty it afterwards.
-func (o *orders) bind(d *deletion) error {
-	s := o.f.s
-	binding := []byte(boundPrefix + d.id.String())
-	n, err := s.get(o.m.ctx, d.path)
-	if bytes.HasPrefix(n.data, []byte(boundPrefix)) && !bytes.Equal(n.data, binding) {
-		d.id = metadata.ZeroUUID
-		binding = n.data
+// bind writes the binding of an order into its znode, unless the znode has one.
+func (o *deleteOrders) bind(d *deletion) error {
+	if err := o.readBinding(d); err != nil || d.bound {
+		return err
+	}
+	err := o.m.rewriteRequest(d.request, []byte(d.meant))
+	if isStuck(err) {
+		d.stuck = fmt.Errorf("%w; delete the znode, and use kafka-topics --delete", err)
+		return nil
 	}
 	if err == nil {
-		err = o.f.write(o.m.ctx, s.set(d.path, binding, anyVersion))
+		err = o.readBinding(d)
 	}
-	if errors.Is(err, gozk.ErrNoAuth) { // to replace the znode depends only on the ACL of the parent
-		err = o.f.write(o.m.ctx, s.delete(d.path, anyVersion), s.create(d.path, binding, 0))
+	if !d.bound {
+		o.m.renewed.Store(true)
 	}
-	switch {
-	case errors.Is(err, gozk.ErrNoNode):
-		d.ignored = true
-	case errors.Is(err, gozk.ErrNotEmpty), errors.Is(err, gozk.ErrNoAuth):
-		d.ignored = true
-		o.m.log.Warn("ignoring a request in ZooKeeper to delete a topic, because the controller can neither change nor replace its znode; delete the znode, and use kafka-topics --delete",
-			"znode", s.c.path(d.path), "error", err)
-	default:
-		return lostIfRefused(err)
+	return err
+}
+
+func (o *deleteOrders) readBinding(d *deletion) error {
+	n, err := o.m.readRequest(o.f, d.path)
+	if strings.HasPrefix(string(n.data), boundPrefix) {
+		d.bound, d.meant, d.zxid = true, string(n.data), n.stat.Mzxid
 	}
-	return nil
+	return err
+}
+
+// deleteTopics carries out bound orders, and starts to confirm them.
+func (o *deleteOrders) deleteTopics(deletions []deletion) error {
+	var requests []request
+	for _, d := range deletions {
+		requests = append(requests, d.request)
+	}
+	paths := pathsOf(requests)
+	o.m.log.Info("deleting topics as requested in ZooKeeper", "znodes", Examples(paths))
+	if err := o.askToDelete(deletions); err != nil {
+		return err
+	}
+	_, failure := tryEach(requests, func(r request) error { return o.m.emptyRequest(r, emptyDeletion) })
+	open, err := o.m.confirmEmptied(o.f, paths, emptyDeletion)
+	if len(open) > 0 {
+		o.m.renewed.Store(true)
+	}
+	return cmp.Or(err, failure)
 }
 
 // askToDelete deletes topics by their ids. It returns an error if a later attempt could delete more of them.
-func (o *orders) askToDelete(deletions []deletion) error {
+func (o *deleteOrders) askToDelete(deletions []deletion) error {
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Version = 6
 	asked := map[metadata.UUID]deletion{}
 	for _, d := range deletions {
-		if d.id.IsZero() {
-			o.warnOfDropped(d, "the topic does not exist, or it was created after the request")
+		if d.id.IsZero() || d.meant != d.current {
+			o.warnOfDropped(d, "the topic does not exist, or it was created or restored after the request")
 			continue
 		}
 		asked[d.id] = d
@@ -138,13 +186,13 @@ func (o *orders) askToDelete(deletions []deletion) error {
 		if refused(t.ErrorCode) {
 			o.warnOfDropped(asked[t.TopicID], answerText(t.ErrorCode, t.ErrorMessage))
 		} else if t.ErrorCode != 0 {
-			return fmt.Errorf("cannot delete topic %s: %s", asked[t.TopicID].topic(), answerText(t.ErrorCode, t.ErrorMessage))
+			return fmt.Errorf("cannot delete topic %s: %s", path.Base(asked[t.TopicID].path), answerText(t.ErrorCode, t.ErrorMessage))
 		}
 	}
 	return nil
 }
 
-func (o *orders) warnOfDropped(d deletion, why string) {
+func (o *deleteOrders) warnOfDropped(d deletion, why string) {
 	o.m.log.Warn("cannot delete a topic as requested in ZooKeeper; the request is dropped", "znode", d.path, "error", why)
 }
 

@@ -2,8 +2,11 @@ package zk
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -25,6 +28,12 @@ type desk struct {
 	orders *orders
 	asked  []any // first bytes of the ids of deleted topics, and targets of reassignments
 	askErr error
+	onAsk  func()
+	sizes  []int // the numbers of partitions in reassignments and elections
+
+	deletions     *deleteOrders
+	elections     *electOrders
+	reassignments *reassignOrders
 }
 
 func newDesk(t *testing.T) *desk {
@@ -38,7 +47,10 @@ func newDesk(t *testing.T) *desk {
 
 func (d *desk) replaceController(awaitBroker func(context.Context, time.Duration) error) {
 	d.replaceMirror(awaitBroker)
-	d.orders = &orders{m: d.mirror, ask: d.ask, f: d.engine.leading(), started: map[string]bool{}, trusted: true}
+	d.orders = &orders{m: d.mirror, ask: d.ask, f: d.engine.leading(), trusted: true}
+	d.deletions = &deleteOrders{orders: d.orders}
+	d.elections = &electOrders{orders: d.orders}
+	d.reassignments = &reassignOrders{orders: d.orders}
 }
 
 func (d *desk) createT(id byte) {
@@ -48,6 +60,9 @@ func (d *desk) createT(id byte) {
 }
 
 func (d *desk) ask(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if d.onAsk != nil {
+		d.onAsk()
+	}
 	switch req := req.(type) {
 	case *kmsg.DeleteTopicsRequest:
 		for _, t := range req.Topics {
@@ -55,8 +70,12 @@ func (d *desk) ask(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 		}
 	case *kmsg.AlterPartitionAssignmentsRequest:
 		d.asked = append(d.asked, req.Topics[0].Partitions[0].Replicas)
+		d.sizes = append(d.sizes, len(req.Topics))
 	case *kmsg.ElectLeadersRequest:
-		return &kmsg.ElectLeadersResponse{ErrorCode: kerr.NotController.Code}, nil
+		d.sizes = append(d.sizes, len(req.Topics[0].Partitions))
+		if d.askErr != nil {
+			return &kmsg.ElectLeadersResponse{ErrorCode: kerr.NotController.Code}, nil
+		}
 	}
 	return req.ResponseKind(), d.askErr
 }
@@ -70,9 +89,31 @@ func (d *desk) order(p, data string, permissions int32) {
 
 func (d *desk) deleteTopics(want error) {
 	d.t.Helper()
-	if watch, err := d.orders.deleteTopics(); !errors.Is(err, want) || err == nil && watch == nil {
-		d.t.Fatalf("got the error %v and the watch %v, want the error %v", err, watch, want)
+	d.carryOut(d.deletions, want)
+}
+
+func (d *desk) carryOut(kind orderKind, want error) {
+	d.t.Helper()
+	if err := kind.carryOut(); !errors.Is(err, want) {
+		d.t.Fatalf("got the error %v, want %v", err, want)
 	}
+}
+
+// stuckOrder writes an order that the controller can neither change nor delete, until its child is withdrawn.
+func (d *desk) stuckOrder(p, data string) {
+	d.t.Helper()
+	d.order(p, data, gozk.PermAll&^gozk.PermWrite)
+	d.order(p+"/child", "", gozk.PermAll)
+}
+
+func (d *desk) withdraw(p string) {
+	d.t.Helper()
+	d.succeeds(d.orders.f.deleteAll(d.t.Context(), []string{p}))
+}
+
+func (d *desk) awaitLogged(text string) {
+	d.t.Helper()
+	kit.Until(d.t, "the log has "+text, func() bool { return strings.Contains(d.logged.String(), text) })
 }
 
 func (d *desk) awaitConfirmations(running int) {
@@ -112,6 +153,7 @@ func TestOrderSparesANewerTopic(t *testing.T) {
 			d.deleteTopics(errEnded)
 			d.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{1}})
 			d.createT(2)
+			d.replaceController(promptBroker)
 			d.askErr = nil
 			d.deleteTopics(nil)
 			d.want("[1]", deleteT, false)
@@ -132,6 +174,23 @@ func TestOrderIsRepeatedForTheSameTopic(t *testing.T) {
 func TestOrderSparesARestoredTopic(t *testing.T) {
 	d := newDesk(t)
 	d.order(deleteT, "", gozk.PermAll)
+	d.askErr = errEnded
+	d.deleteTopics(errEnded)
+	d.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{1}, DeletedMs: 1, ExpiresMs: 9})
+	d.apply(&metadata.TopicRecord{Name: "t", TopicID: metadata.UUID{1}, FormerName: new("t"), RestoredMs: 2})
+	d.replaceController(promptBroker)
+	d.askErr = nil
+	d.deleteTopics(nil)
+	d.want("[1]", deleteT, false)
+
+	d.order(deleteT, "", gozk.PermAll)
+	d.deleteTopics(nil)
+	d.want("[1 1]", deleteT, false)
+}
+
+func TestEmptiedOrderIsNotRepeated(t *testing.T) {
+	d := newDesk(t)
+	d.order(deleteT, "", gozk.PermAll)
 	d.replaceController(make(hungBroker).await)
 	d.deleteTopics(nil)
 	d.wantNow("[1]", deleteT, true)
@@ -140,47 +199,116 @@ func TestOrderSparesARestoredTopic(t *testing.T) {
 	d.want("[1]", deleteT, false)
 }
 
-func TestOrderCountsAtMostOnce(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct {
-		permissions int32
-		child       bool
-		asked       string
-	}{
-		"read-only":              {gozk.PermRead, false, "[1]"},
-		"write-only":             {gozk.PermWrite, false, "[1]"},
-		"with a child":           {gozk.PermAll, true, "[1]"},
-		"read-only with a child": {gozk.PermRead | gozk.PermCreate | gozk.PermDelete, true, "[]"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			d := newDesk(t)
-			d.order(deleteT, "", test.permissions)
-			if test.child {
-				d.order(deleteT+"/child", "", gozk.PermAll)
-			}
-			d.deleteTopics(nil)
-			d.deleteTopics(nil)
-			d.want(test.asked, deleteT, test.child)
-		})
+func TestStuckOrderSparesANewerTopic(t *testing.T) {
+	d := newDesk(t)
+	d.stuckOrder(deleteT, "")
+	d.order(deleteTopicsPath+"/other", "", gozk.PermAll)
+	d.deleteTopics(gozk.ErrNotEmpty)
+	d.want("[]", deleteTopicsPath+"/other", false)
+	d.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{1}})
+	d.createT(2)
+	d.withdraw(deleteT + "/child")
+	d.deleteTopics(nil)
+	d.want("[]", deleteT, false)
+}
+
+// finishedMove is an order for a partition that is not being reassigned afterwards.
+const finishedMove = `{"partitions":[{"topic":"u","replicas":[3]}]}`
+
+func TestStuckOrderCountsOnce(t *testing.T) {
+	d := newDesk(t)
+	for p, kind := range map[string]orderKind{electPath: d.elections, reassignPath: d.reassignments} {
+		d.sizes = nil
+		d.stuckOrder(p, finishedMove)
+		d.carryOut(kind, gozk.ErrNotEmpty)
+		d.withdraw(p + "/child")
+		d.carryOut(kind, nil)
+		if len(d.sizes) != 1 {
+			t.Errorf("%s was carried out %d times", p, len(d.sizes))
+		}
 	}
 }
 
 func TestOrderOfAnElectionStaysForTheNextController(t *testing.T) {
 	d := newDesk(t)
-	d.order(electPath, `{"partitions":[{"topic":"t"}]}`, gozk.PermAll)
-	if _, err := d.orders.elect(); !errors.Is(err, kerr.NotController) {
-		t.Errorf("got %v, want NOT_CONTROLLER", err)
-	}
+	d.order(electPath, finishedMove, gozk.PermAll)
+	d.askErr = errEnded
+	d.carryOut(d.elections, kerr.NotController)
 	d.want("[]", electPath, true)
 }
 
 func TestOrderChangesTheTargetOfAReassignment(t *testing.T) {
 	d := newDesk(t)
 	for _, target := range []int{2, 2, 3, 2} {
-		d.succeeds(d.orders.f.deleteAll(t.Context(), []string{reassignPath}))
+		d.withdraw(reassignPath)
 		d.order(reassignPath, fmt.Sprintf(`{"partitions":[{"topic":"t","replicas":[%d]}]}`, target), gozk.PermAll)
-		_, _, err := d.orders.reassign(true)
-		d.succeeds(err)
+		d.carryOut(d.reassignments, nil)
 	}
 	d.want("[[2] [3] [2]]", reassignPath, true)
+}
+
+func TestReadOnlyOrderLosesItsFinishedPartitions(t *testing.T) {
+	d := newDesk(t)
+	d.order(reassignPath, `{"partitions":[{"topic":"u","replicas":[3]},{"topic":"t","replicas":[2]}]}`, gozk.PermRead)
+	d.carryOut(d.reassignments, nil)
+	d.replaceController(promptBroker)
+	d.carryOut(d.reassignments, nil)
+	d.want("[[3] [2]]", reassignPath, true)
+}
+
+func TestOrderThatReplacesARunningOneCounts(t *testing.T) {
+	d := newDesk(t)
+	d.order(reassignPath, finishedMove, gozk.PermAll)
+	d.onAsk = func() {
+		d.onAsk = nil
+		d.withdraw(reassignPath)
+		d.order(reassignPath, finishedMove, gozk.PermAll)
+	}
+	d.carryOut(d.reassignments, nil)
+	d.carryOut(d.reassignments, nil)
+	d.want("[[3] [3]]", reassignPath, false)
+}
+
+func TestLargeOrderIsSplit(t *testing.T) {
+	d := newDesk(t)
+	var list orderList
+	for i := range int32(maxAsked + 1) {
+		list.Partitions = append(list.Partitions, ordered{Topic: "u", Partition: i})
+	}
+	data, err := json.Marshal(list)
+	d.succeeds(err)
+	for p, kind := range map[string]orderKind{electPath: d.elections, reassignPath: d.reassignments} {
+		d.sizes = nil
+		d.order(p, string(data), gozk.PermAll)
+		d.carryOut(kind, nil)
+		if want := []int{maxAsked, 1}; !slices.Equal(d.sizes, want) {
+			t.Errorf("%s: got requests with %v partitions, want %v", p, d.sizes, want)
+		}
+	}
+}
+
+// TestOrdersGoOnAfterSlips: an order is unreadable, and the parent of the deletions is deleted.
+func TestOrdersGoOnAfterSlips(t *testing.T) {
+	d := newDesk(t)
+	broker := make(hungBroker)
+	d.replaceController(broker.await)
+	d.withdraw(deleteTopicsPath)
+	d.mirror.RunOrders(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil })
+	carriedOut := func(p string) {
+		t.Helper()
+		d.order(p, finishedMove, gozk.PermAll)
+		broker.nextWait(t)()
+		d.want("[]", p, false)
+	}
+	carriedOut(reassignPath)
+	d.order(electPath, "", gozk.PermWrite)
+	d.awaitLogged(electPath)
+	carriedOut(reassignPath)
+	d.withdraw(electPath)
+	carriedOut(electPath)
+	kit.Eventually(t, func() error {
+		_, err := d.orders.f.s.get(t.Context(), deleteTopicsPath)
+		return err
+	})
+	carriedOut(deleteT)
 }

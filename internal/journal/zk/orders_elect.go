@@ -1,0 +1,66 @@
+package zk
+
+import (
+	"fmt"
+	"slices"
+
+	gozk "github.com/go-zookeeper/zk"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// electOrders elects the preferred leaders of the partitions in electPath.
+type electOrders struct {
+	*orders
+	done int64 // the zxid of the last order that was carried out
+}
+
+func (o *electOrders) watch() (<-chan gozk.Event, error) { return o.watchList(electPath) }
+
+func (o *electOrders) isDue() bool { return false }
+
+func (o *electOrders) carryOut() error {
+	n, list, err := o.readList(electPath)
+	if err != nil || n.stat == nil {
+		return err
+	}
+	if list != nil && n.stat.Mzxid != o.done {
+		for partitions := range slices.Chunk(list.Partitions, maxAsked) {
+			if err := o.elect(partitions); err != nil {
+				return err
+			}
+		}
+		o.done = n.stat.Mzxid
+	}
+	return o.finishList(electPath, n) // like Kafka, also delete an invalid order
+}
+
+func (o *electOrders) elect(partitions []ordered) error {
+	req := kmsg.NewPtrElectLeadersRequest()
+	req.Version, req.Topics = 2, []kmsg.ElectLeadersRequestTopic{}
+	for _, p := range partitions {
+		i := slices.IndexFunc(req.Topics, func(t kmsg.ElectLeadersRequestTopic) bool { return t.Topic == p.Topic })
+		if i < 0 {
+			i = len(req.Topics)
+			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: p.Topic})
+		}
+		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p.Partition)
+	}
+	o.m.log.Info("electing preferred leaders as requested in ZooKeeper", "znode", electPath, "partitions", len(partitions))
+	answer, err := o.ask(o.m.ctx, req)
+	if err != nil {
+		return err
+	}
+	resp := answer.(*kmsg.ElectLeadersResponse)
+	if resp.ErrorCode != 0 {
+		return fmt.Errorf("cannot elect leaders: %w", kerr.ErrorForCode(resp.ErrorCode))
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 && p.ErrorCode != kerr.ElectionNotNeeded.Code {
+				o.m.log.Warn("the preferred replica could not become leader", "topic", t.Topic, "partition", p.Partition, "error", answerText(p.ErrorCode, p.ErrorMessage))
+			}
+		}
+	}
+	return nil
+}

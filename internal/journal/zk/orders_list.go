@@ -1,0 +1,69 @@
+package zk
+
+import (
+	"encoding/json"
+	"errors"
+	"path"
+	"slices"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// ordered is a partition in the JSON of reassignPath and electPath.
+type ordered struct {
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	Replicas  []int32 `json:"replicas,omitempty"`
+}
+
+type orderList struct {
+	Version    int       `json:"version"`
+	Partitions []ordered `json:"partitions"`
+}
+
+// emptyList is an order for no partition.
+const emptyList = `{"version":1,"partitions":[]}`
+
+// watchList watches the znode of a list, or else its parent. A watch for the creation of the znode would not do: ZooKeeper drops such a
+// watch without an event if the controller may not read the new znode.
+func (o *orders) watchList(p string) (<-chan gozk.Event, error) {
+	for {
+		n, err := o.f.s.getW(o.m.ctx, p)
+		missing := errors.Is(err, gozk.ErrNoNode)
+		if !missing && !errors.Is(err, gozk.ErrNoAuth) {
+			return n.watch, err
+		}
+		names, watch, err := o.f.s.watchRequests(o.m.ctx, adminPath)
+		if appeared := missing && slices.Contains(names, path.Base(p)); !appeared {
+			return watch, err
+		}
+	}
+}
+
+// readList reads the list in a znode. n.stat is nil if there is no order, or if it is dropped. list is also nil if the data is invalid.
+func (o *orders) readList(p string) (n znode, list *orderList, err error) {
+	n, err = o.f.s.find(o.m.ctx, p)
+	if err != nil || n.stat == nil {
+		return n, nil, err
+	}
+	if !o.trusted {
+		return znode{}, nil, o.drop()
+	}
+	list = &orderList{}
+	if err := json.Unmarshal(n.data, list); err != nil {
+		o.m.log.Warn("ignoring an invalid request in ZooKeeper: it is not the JSON that Kafka expects; write the znode again", "znode", p, "error", err)
+		list = nil
+	}
+	return n, list, nil
+}
+
+// finishList empties and confirms an order that was read as n.
+func (o *orders) finishList(p string, n znode) error {
+	if string(n.data) != emptyList { // each write fires the watch
+		if err := o.m.emptyRequest(request{o.f, p, n.stat.Mzxid}, emptyList); err != nil {
+			return err
+		}
+	}
+	_, err := o.m.confirmEmptied(o.f, []string{p}, emptyList)
+	return err
+}

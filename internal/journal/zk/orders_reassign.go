@@ -1,0 +1,103 @@
+package zk
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"gregor/internal/metadata"
+
+	gozk "github.com/go-zookeeper/zk"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// reassignOrders starts the reassignments in reassignPath, and removes those that are done or refused. Tools assume that a partition in
+// this znode is being reassigned.
+type reassignOrders struct {
+	*orders
+	started []ordered // and not yet removed from the znode
+}
+
+// key identifies a reassignment. Another target for the same partition is another reassignment.
+func (p ordered) key() string { return fmt.Sprintf("%s-%d %v", p.Topic, p.Partition, p.Replicas) }
+
+func (o *reassignOrders) watch() (<-chan gozk.Event, error) { return o.watchList(reassignPath) }
+
+func (o *reassignOrders) isDue() bool { return len(o.unfinished(o.started)) < len(o.started) }
+
+func (o *reassignOrders) carryOut() error {
+	n, list, err := o.readList(reassignPath)
+	if err != nil {
+		return err
+	}
+	if list == nil { // like Kafka, keep an invalid order
+		o.started = nil
+		return nil
+	}
+	for partitions := range slices.Chunk(o.notStarted(list.Partitions), maxAsked) {
+		if err := o.start(partitions); err != nil {
+			return err
+		}
+		o.started = append(o.started, partitions...)
+	}
+	left := o.unfinished(list.Partitions)
+	if len(left) == 0 {
+		err = o.finishList(reassignPath, n)
+	} else if len(left) < len(list.Partitions) {
+		data, _ := json.Marshal(orderList{1, left}) // numbers and strings
+		err = o.m.rewriteRequest(request{o.f, reassignPath, n.stat.Mzxid}, data)
+	}
+	if err == nil {
+		o.started = left // the next order may repeat a reassignment that has finished
+	}
+	return err
+}
+
+func (o *reassignOrders) notStarted(list []ordered) []ordered {
+	started := map[string]bool{}
+	for _, p := range o.started {
+		started[p.key()] = true
+	}
+	return slices.DeleteFunc(slices.Clone(list), func(p ordered) bool { return started[p.key()] })
+}
+
+func (o *reassignOrders) unfinished(list []ordered) []ordered {
+	image := o.m.currentImage()
+	return slices.DeleteFunc(slices.Clone(list), func(p ordered) bool { return !isReassigning(image, p) })
+}
+
+func (o *reassignOrders) start(list []ordered) error {
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	for _, p := range list {
+		want := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
+		want.Partition, want.Replicas = p.Partition, append([]int32{}, p.Replicas...)
+		t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
+		t.Topic, t.Partitions = p.Topic, append(t.Partitions, want)
+		req.Topics = append(req.Topics, t)
+	}
+	o.m.log.Info("reassigning partitions as requested in ZooKeeper", "znode", reassignPath, "partitions", len(list))
+	answer, err := o.ask(o.m.ctx, req)
+	if err != nil {
+		return err
+	}
+	resp := answer.(*kmsg.AlterPartitionAssignmentsResponse)
+	if resp.ErrorCode != 0 {
+		return fmt.Errorf("cannot reassign partitions: %s", answerText(resp.ErrorCode, resp.ErrorMessage))
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 {
+				o.m.log.Warn("cannot reassign a partition as requested in ZooKeeper; the request is dropped", "topic", t.Topic, "partition", p.Partition, "error", answerText(p.ErrorCode, p.ErrorMessage))
+			}
+		}
+	}
+	return nil
+}
+
+func isReassigning(image *metadata.Image, p ordered) bool {
+	if image == nil {
+		return true // no metadata yet
+	}
+	t := image.Topic(p.Topic)
+	return t != nil && p.Partition >= 0 && int(p.Partition) < len(t.Partitions) && t.Partitions[p.Partition].IsReassigning()
+}
