@@ -119,7 +119,7 @@ func (c *aclChange) begin(st protection) error {
 	if err := c.s.ensure(c.ctx, protectingPath, nil); err != nil {
 		return err
 	}
-	return c.s.multi(c.ctx, ops{c.s.delete(protectingPath, -1), c.s.create(protectingPath, nil, 0)})
+	return c.s.multi(c.ctx, ops{c.s.delete(protectingPath, anyVersion), c.s.create(protectingPath, nil, 0)})
 }
 
 // closeOrders protects adminPath, and removes what was written there before.
@@ -127,11 +127,15 @@ func (c *aclChange) closeOrders() error {
 	if err := c.walk(adminPath); err != nil {
 		return err
 	}
-	if err := c.s.ensure(c.ctx, deleteTopicsPath, nil); err != nil && !errors.Is(err, gozk.ErrNoAuth) {
-		return err
+	err := c.s.ensure(c.ctx, deleteTopicsPath, nil)
+	if err == nil { // a broker that does not know the new owners yet may have created the znode after the walk
+		_, err = c.change(deleteTopicsPath)
 	}
-	dropped, err := c.s.dropOrders(c.ctx)
-	c.Dropped = append(c.Dropped, dropped...)
+	if err == nil {
+		var dropped []string
+		dropped, err = c.s.dropOrders(c.ctx)
+		c.Dropped = append(c.Dropped, dropped...)
+	}
 	if errors.Is(err, gozk.ErrNoAuth) {
 		c.note(&c.Locked, deleteTopicsPath)
 		return nil
@@ -139,7 +143,9 @@ func (c *aclChange) closeOrders() error {
 	if err != nil || len(c.Locked) > 0 {
 		return err
 	}
-	_, err = ask(c.ctx, c.s, func() (*gozk.Stat, error) { return c.s.conn.Set(c.s.c.path(protectingPath), []byte(ordersRemoved), -1) })
+	_, err = ask(c.ctx, c.s, func() (*gozk.Stat, error) {
+		return c.s.conn.Set(c.s.c.path(protectingPath), []byte(ordersRemoved), anyVersion)
+	})
 	return err
 }
 
@@ -339,7 +345,7 @@ func (c *aclChange) neighbors() (others []string, err error) {
 // removeTree deletes a znode and everything below it, and reports whether it existed.
 func (s *session) removeTree(ctx context.Context, p string) (existed bool, err error) {
 	remove := func() error {
-		_, err := ask(ctx, s, func() (struct{}, error) { return struct{}{}, s.conn.Delete(s.c.path(p), -1) })
+		_, err := ask(ctx, s, func() (struct{}, error) { return struct{}{}, s.conn.Delete(s.c.path(p), anyVersion) })
 		return err
 	}
 	err = remove()

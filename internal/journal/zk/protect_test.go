@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -136,6 +137,37 @@ func TestProtectionCorrectsTheCopy(t *testing.T) {
 		stat, err := s.exists(t.Context(), annsPath)
 		return stat == nil && err == nil
 	})
+}
+
+// TestOrdersStayOpenBelowAStrangersParent: a broker creates the parent of the deletions open while the tool closes the orders, and a
+// stranger takes that znode over.
+func TestOrdersStayOpenBelowAStrangersParent(t *testing.T) {
+	t.Parallel()
+	w, ctx, link := worldWithLogins(t), t.Context(), newLink()
+	w.join(1).close()
+	w.succeeds(w.plain.Delete(w.path(deleteTopicsPath), anyVersion))
+	_, broker := w.toolAsKafka()
+	tool, err := OpenTool(ctx, w.asKafka(link))
+	w.succeeds(err)
+	defer tool.Close()
+	s, err := tool.c.live(ctx)
+	w.succeeds(err)
+	c := &aclChange{s: s, ctx: ctx, hasLog: true}
+	w.succeeds(c.begin(protection{ordersOpen: true}))
+	link.once(deliver, func(frame []byte) bool {
+		if !bytes.Contains(frame, []byte(deleteTopicsPath)) {
+			return false
+		}
+		_, err := broker.conn.Create(w.path(deleteTopicsPath), nil, 0, aclFor(deleteTopicsPath, gozk.DigestACL(gozk.PermAll, "stranger", "p")))
+		return err == nil
+	})
+	for _, wantOpen := range []bool{true, false} { // the second attempt replaces the znode
+		c.Locked = nil
+		w.succeeds(c.closeOrders())
+		if st, err := s.readProtection(ctx); err != nil || st.ordersOpen != wantOpen {
+			t.Fatalf("got %+v and the error %v, want ordersOpen=%t", st, err, wantOpen)
+		}
+	}
 }
 
 // TestWaitForAnAbsentBroker: the time that a broker without replicas has for its restart begins when it stops.

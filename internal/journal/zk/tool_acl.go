@@ -134,7 +134,7 @@ func (s *session) deposeController(ctx context.Context) error {
 		}
 		o := ops{s.set(controllerEpochPath, epoch.data, epoch.stat.Version)}
 		if controller != nil {
-			o = append(o, s.delete(controllerPath, -1))
+			o = append(o, s.delete(controllerPath, anyVersion))
 		}
 		_, err = s.try(ctx, o)
 		if !errors.Is(err, gozk.ErrBadVersion) && !errors.Is(err, gozk.ErrNoNode) {
