@@ -346,7 +346,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: ZooKeeper refuses requests of a broker, so znodes are outdated or the changes of tools are not applied."
-          description: "Check the ACLs of the znode, and that no other process has the same broker.id."
+          description: "Check the ACLs of the znode, and that no other process has the same broker.id. Delete the znode of a request that is stuck."
       - alert: ZookeeperUnprotected
         expr: gregor_problems{kind="zookeeper_unprotected"} > 0
         for: 0s

@@ -111,7 +111,7 @@ func zooKeeperKinds() []Description {
 	}, {
 		Kind: ZooKeeperRequestsFail, Severity: Warning, Patience: electionPatience,
 		Summary: "ZooKeeper refuses requests of a broker, so znodes are outdated or the changes of tools are not applied.",
-		Advice:  "Check the ACLs of the znode, and that no other process has the same broker.id.",
+		Advice:  "Check the ACLs of the znode, and that no other process has the same broker.id. Delete the znode of a request that is stuck.",
 	}, {
 		Kind: ZooKeeperUnprotected, Severity: Warning, Patience: time.Minute,
 		Summary: "Others than the brokers can change the metadata in ZooKeeper, although the brokers check permissions or should protect it.",

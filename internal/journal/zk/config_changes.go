@@ -73,9 +73,14 @@ func (m *Mirror) checkNoChanges() error {
 
 // applyChanges applies and confirms all announcements, in their order, and sets a watch for the next.
 func (m *Mirror) applyChanges(f *fence) error {
-	names, watch, err := f.s.watchRequests(m.ctx, changesPath)
+	names, watch, err := f.s.childrenW(m.ctx, changesPath)
+	if errors.Is(err, gozk.ErrNoNode) {
+		if err = f.s.ensure(m.ctx, changesPath, nil); err == nil {
+			names, watch, err = f.s.childrenW(m.ctx, changesPath)
+		}
+	}
 	if err != nil {
-		return err
+		return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
 	}
 	paths := slices.DeleteFunc(childPaths(changesPath, names), func(p string) bool { return !strings.HasPrefix(p, changePrefix) })
 	slices.Sort(paths)
@@ -106,8 +111,13 @@ func (m *Mirror) applyChanges(f *fence) error {
 			return err
 		}
 	}
-	if _, err := m.confirmEmptied(f, pathsOf(open), emptyChange); err != nil {
+	left, err := m.confirmEmptied(f, pathsOf(open), emptyChange)
+	if err != nil {
 		return err
+	}
+	if slices.ContainsFunc(left, func(r request) bool { return !slices.Contains(open, r) }) {
+		m.signal() // somebody has written into an announcement, which fires no watch
+		return errChangesWaiting
 	}
 	m.e.c.noteResult(changesPath, stuck)
 	m.changes, m.changesUnder = watch, f

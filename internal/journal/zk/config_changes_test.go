@@ -173,6 +173,21 @@ func TestChangesBesideAHungBroker(t *testing.T) {
 	}
 }
 
+func TestAnnouncementThatIsWrittenAgainIsConfirmed(t *testing.T) {
+	t.Parallel()
+	c := newChanges(t)
+	p := c.byApachesTool(map[string]string{sha256Name: credential("second")})
+	c.link.once(deliver, func(frame []byte) bool {
+		if !bytes.Contains(frame, []byte(emptyChange)) {
+			return false
+		}
+		_, err := c.plain.Set(p, []byte(`{"version":2,"entity_path":"users/ann"}`), anyVersion)
+		return err == nil
+	})
+	c.applyAll()
+	c.awaitAnnouncements(0)
+}
+
 // TestChangeAfterCopy: a change counts although the controller overwrites its znode before it sees the announcement.
 func TestChangeAfterCopy(t *testing.T) {
 	t.Parallel()

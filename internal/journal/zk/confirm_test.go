@@ -51,14 +51,14 @@ func TestOrdersBesideAHungBroker(t *testing.T) {
 	endElection := broker.nextWait(t)
 	d.order(deleteT, "", gozk.PermAll)
 	endDeletion := broker.nextWait(t)
-	d.wantNow("[1]", deleteT, true)
-
 	d.renew(deleteT)
+	endRenewed := broker.nextWait(t)
+	d.wantNow("[1 1]", deleteT, true)
 	endDeletion()
-	broker.nextWait(t)()
+	endRenewed()
 	endElection()
-	d.want("[1 1]", deleteT, false)
-	d.want("[1 1]", electPath, false)
+	d.awaitGone(deleteT)
+	d.awaitGone(electPath)
 }
 
 func TestEachOrderInAZnodeHasItsOwnWait(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"gregor/internal/clock"
@@ -28,8 +27,7 @@ type Mirror struct {
 	done    chan struct{}
 	helpers sync.WaitGroup // see RunOrders, ProtectZnodes and confirm
 
-	confirming sync.Map    // the keys are the emptied requests that wait for their deletion
-	renewed    atomic.Bool // somebody may have written into a request, which fires no watch on its parent
+	confirming sync.Map // the keys are the emptied requests that wait for their deletion
 
 	changesApplied     chan struct{} // closed by noteChangesApplied
 	noteChangesApplied func()

@@ -31,18 +31,22 @@ type orders struct {
 	m       *Mirror
 	ask     Ask
 	f       *fence
-	trusted bool // only owners of the znodes can have written the orders, or nobody has asked for that
+	trusted bool  // only owners of the znodes can have written the orders, or zookeeper.set.acl is off
+	invalid int64 // the zxid of the last invalid list that was logged
 }
 
 // orderKind is what differs between deletions, elections and reassignments.
 type orderKind interface {
-	// watch sets a watch that a new order fires.
+	// watch sets a watch that a new order fires. The error is gozk.ErrNoNode if the parent of the orders is missing.
 	watch() (<-chan gozk.Event, error)
-	// carryOut reads the orders and carries them out. It is repeated after an error, and must then do nothing twice.
+	// carryOut reads the orders and carries them out. It may be repeated at any time, and must then do nothing twice.
 	carryOut() error
 	// isDue reports whether there is work of which the watch does not tell.
 	isDue() bool
 }
+
+// isDue is for the kinds whose orders are done at once.
+func (o *orders) isDue() bool { return false }
 
 // RunOrders starts to carry out the orders below /admin, for which the mirror needs a store. It stops when the mirror is closed. Each
 // kind has its own goroutine, so that an order which fails again and again holds up no other kind.
@@ -73,34 +77,34 @@ func (m *Mirror) runOrders(ask Ask, p string, newKind func(*orders) orderKind) {
 // ordersCheck is how often the controller checks whether work is due, and whether it still leads.
 const ordersCheck = 500 * time.Millisecond
 
-// serve runs until this node is no longer the leader.
+// serve runs until this node is no longer the leader. It also reads the orders again without an error or an event: a watch on children
+// does not tell of their data, and ZooKeeper silently drops the watch on a znode that has become unreadable.
 func (o *orders) serve(p string, kind orderKind) {
 	defer o.m.e.c.noteResult(p, nil)
 	tick := time.NewTicker(ordersCheck)
 	defer tick.Stop()
 	var watch <-chan gozk.Event
-	var retry <-chan time.Time
+	var again <-chan time.Time
+	var err error
 	for due := true; o.m.e.leading() == o.f; {
 		if due {
-			var err error
 			watch, err = o.step(kind, watch)
-			if ended(err) || errors.Is(err, errLost) {
+			if ended(err) || errors.Is(err, errLost) || o.m.e.leading() != o.f {
 				return
 			}
 			o.m.e.c.noteResult(p, err)
-			retry = nil
 			if err != nil {
 				o.m.log.Warn("cannot carry out the requests below /admin in ZooKeeper, retrying", "znode", o.f.s.c.path(p), "error", err, "retry_in", retryAfter)
-				retry = time.After(retryAfter)
 			}
+			again = time.After(retryAfter)
 		}
 		due = true
 		select {
 		case <-watch:
 			watch = nil
-		case <-retry:
+		case <-again:
 		case <-tick.C:
-			due = retry == nil && kind.isDue()
+			due = err == nil && (watch == nil || kind.isDue())
 		case <-o.f.s.over:
 			return
 		case <-o.m.ctx.Done():
@@ -113,6 +117,10 @@ func (o *orders) serve(p string, kind orderKind) {
 func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Event, err error) {
 	if watch == nil {
 		watch, err = kind.watch()
+	}
+	if errors.Is(err, gozk.ErrNoNode) {
+		// The parent is not created here. A tool that protects the znodes may just have deleted it, and this node would create it open.
+		return nil, nil
 	}
 	if err == nil && !o.trusted {
 		err = o.checkTrust()

@@ -36,7 +36,7 @@ func bindingOf(t *metadata.Topic) string {
 // deleteOrders deletes the topics with a znode below deleteTopicsPath.
 type deleteOrders struct {
 	*orders
-	unwritten map[string]string // the bindings that are not in their znodes yet, by path
+	unbound map[string]deletion // the orders whose bindings could not be written, by path
 }
 
 // deletion is an order below deleteTopicsPath.
@@ -50,11 +50,9 @@ type deletion struct {
 }
 
 func (o *deleteOrders) watch() (<-chan gozk.Event, error) {
-	_, watch, err := o.f.s.watchRequests(o.m.ctx, deleteTopicsPath)
+	_, watch, err := o.f.s.childrenW(o.m.ctx, deleteTopicsPath)
 	return watch, err
 }
-
-func (o *deleteOrders) isDue() bool { return o.m.renewed.Swap(false) }
 
 func (o *deleteOrders) carryOut() error {
 	names, err := o.f.s.list(o.m.ctx, deleteTopicsPath)
@@ -88,7 +86,7 @@ func (o *deleteOrders) carryOut() error {
 // bindAll finds the topics that orders mean.
 func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 	if len(open) == 0 {
-		o.unwritten = nil
+		o.unbound = nil
 		return nil, nil
 	}
 	deletions := make([]deletion, len(open))
@@ -107,13 +105,17 @@ func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 		return nil, err
 	}
 	for i, d := range deletions {
-		deletions[i].meant = cmp.Or(o.unwritten[d.path], d.current)
+		deletions[i].meant = d.current
+		// An unreadable znode has no zxid, so it may be the same order.
+		if old, seen := o.unbound[d.path]; seen && (old.zxid == d.zxid || old.zxid == 0 || d.zxid == 0) {
+			deletions[i].meant = old.meant
+		}
 	}
 	err = parallel(len(deletions), window, func(i int) error { return o.bind(&deletions[i]) })
-	o.unwritten = map[string]string{}
+	o.unbound = map[string]deletion{}
 	for _, d := range deletions {
 		if d.stuck != nil || err != nil {
-			o.unwritten[d.path] = d.meant
+			o.unbound[d.path] = d
 		}
 	}
 	return deletions, err
@@ -129,13 +131,10 @@ func (o *deleteOrders) bind(d *deletion) error {
 		d.stuck = fmt.Errorf("%w; delete the znode, and use kafka-topics --delete", err)
 		return nil
 	}
-	if err == nil {
-		err = o.readBinding(d)
+	if err != nil {
+		return err
 	}
-	if !d.bound {
-		o.m.renewed.Store(true)
-	}
-	return err
+	return o.readBinding(d)
 }
 
 func (o *deleteOrders) readBinding(d *deletion) error {
@@ -158,10 +157,7 @@ func (o *deleteOrders) deleteTopics(deletions []deletion) error {
 		return err
 	}
 	_, failure := tryEach(requests, func(r request) error { return o.m.emptyRequest(r, emptyDeletion) })
-	open, err := o.m.confirmEmptied(o.f, paths, emptyDeletion)
-	if len(open) > 0 {
-		o.m.renewed.Store(true)
-	}
+	_, err := o.m.confirmEmptied(o.f, paths, emptyDeletion)
 	return cmp.Or(err, failure)
 }
 

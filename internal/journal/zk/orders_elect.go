@@ -17,8 +17,6 @@ type electOrders struct {
 
 func (o *electOrders) watch() (<-chan gozk.Event, error) { return o.watchList(electPath) }
 
-func (o *electOrders) isDue() bool { return false }
-
 func (o *electOrders) carryOut() error {
 	n, list, err := o.readList(electPath)
 	if err != nil || n.stat == nil {

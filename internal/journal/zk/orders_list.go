@@ -33,7 +33,7 @@ func (o *orders) watchList(p string) (<-chan gozk.Event, error) {
 		if !missing && !errors.Is(err, gozk.ErrNoAuth) {
 			return n.watch, err
 		}
-		names, watch, err := o.f.s.watchRequests(o.m.ctx, adminPath)
+		names, watch, err := o.f.s.childrenW(o.m.ctx, adminPath)
 		if appeared := missing && slices.Contains(names, path.Base(p)); !appeared {
 			return watch, err
 		}
@@ -51,7 +51,10 @@ func (o *orders) readList(p string) (n znode, list *orderList, err error) {
 	}
 	list = &orderList{}
 	if err := json.Unmarshal(n.data, list); err != nil {
-		o.m.log.Warn("ignoring an invalid request in ZooKeeper: it is not the JSON that Kafka expects; write the znode again", "znode", p, "error", err)
+		if o.invalid != n.stat.Mzxid {
+			o.m.log.Warn("ignoring an invalid request in ZooKeeper: it is not the JSON that Kafka expects; write the znode again", "znode", p, "error", err)
+		}
+		o.invalid = n.stat.Mzxid
 		list = nil
 	}
 	return n, list, nil

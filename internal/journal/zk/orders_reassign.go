@@ -94,10 +94,16 @@ func (o *reassignOrders) start(list []ordered) error {
 	return nil
 }
 
+// isReassigning is false if somebody has given the partition another target. If the order stayed, the next controller would undo that.
 func isReassigning(image *metadata.Image, p ordered) bool {
 	if image == nil {
 		return true // no metadata yet
 	}
 	t := image.Topic(p.Topic)
-	return t != nil && p.Partition >= 0 && int(p.Partition) < len(t.Partitions) && t.Partitions[p.Partition].IsReassigning()
+	if t == nil || p.Partition < 0 || int(p.Partition) >= len(t.Partitions) {
+		return false
+	}
+	now := t.Partitions[p.Partition]
+	target := slices.DeleteFunc(slices.Clone(now.Replicas), func(id int32) bool { return slices.Contains(now.Removing, id) })
+	return now.IsReassigning() && slices.Equal(target, p.Replicas)
 }

@@ -55,7 +55,7 @@ func (d *desk) replaceController(awaitBroker func(context.Context, time.Duration
 
 func (d *desk) createT(id byte) {
 	d.apply(&metadata.TopicRecord{Name: "t", TopicID: metadata.UUID{id}},
-		&metadata.PartitionRecord{TopicID: metadata.UUID{id}, Replicas: []int32{1, 2}, ISR: []int32{1}, AddingReplicas: []int32{2}, Leader: 1})
+		&metadata.PartitionRecord{TopicID: metadata.UUID{id}, Replicas: []int32{1, 2}, ISR: []int32{1}, AddingReplicas: []int32{2}, RemovingReplicas: []int32{1}, Leader: 1})
 	d.settle()
 }
 
@@ -109,6 +109,14 @@ func (d *desk) stuckOrder(p, data string) {
 func (d *desk) withdraw(p string) {
 	d.t.Helper()
 	d.succeeds(d.orders.f.deleteAll(d.t.Context(), []string{p}))
+}
+
+func (d *desk) awaitGone(p string) {
+	d.t.Helper()
+	kit.Until(d.t, p+" is gone", func() bool {
+		stat, err := d.orders.f.s.exists(d.t.Context(), p)
+		return stat == nil && err == nil
+	})
 }
 
 func (d *desk) awaitLogged(text string) {
@@ -212,6 +220,34 @@ func TestStuckOrderSparesANewerTopic(t *testing.T) {
 	d.want("[]", deleteT, false)
 }
 
+func TestOrderThatReplacesAStuckOneCounts(t *testing.T) {
+	d := newDesk(t)
+	d.stuckOrder(deleteT, "")
+	d.deleteTopics(gozk.ErrNotEmpty)
+	d.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{1}})
+	d.createT(2)
+	d.succeeds(d.orders.f.deleteWithChildren(t.Context(), deleteT))
+	d.order(deleteT, "", gozk.PermAll)
+	d.deleteTopics(nil)
+	d.want("[2]", deleteT, false)
+}
+
+func TestOrderEndsWhenItsPartitionGetsAnotherTarget(t *testing.T) {
+	d := newDesk(t)
+	d.order(reassignPath, `{"partitions":[{"topic":"t","replicas":[2]}]}`, gozk.PermAll)
+	d.carryOut(d.reassignments, nil)
+	d.want("[[2]]", reassignPath, true)
+	change := metadata.NewPartitionChangeRecord()
+	change.TopicID, change.PartitionID = metadata.UUID{1}, 0
+	change.Replicas, change.AddingReplicas = []int32{3, 1}, []int32{3}
+	d.apply(change)
+	if !d.reassignments.isDue() {
+		t.Error("the other target is not noticed")
+	}
+	d.carryOut(d.reassignments, nil)
+	d.want("[[2]]", reassignPath, false)
+}
+
 // finishedMove is an order for a partition that is not being reassigned afterwards.
 const finishedMove = `{"partitions":[{"topic":"u","replicas":[3]}]}`
 
@@ -290,15 +326,13 @@ func TestLargeOrderIsSplit(t *testing.T) {
 // TestOrdersGoOnAfterSlips: an order is unreadable, and the parent of the deletions is deleted.
 func TestOrdersGoOnAfterSlips(t *testing.T) {
 	d := newDesk(t)
-	broker := make(hungBroker)
-	d.replaceController(broker.await)
+	d.settle()
 	d.withdraw(deleteTopicsPath)
 	d.mirror.RunOrders(func(_ context.Context, req kmsg.Request) (kmsg.Response, error) { return req.ResponseKind(), nil })
 	carriedOut := func(p string) {
 		t.Helper()
 		d.order(p, finishedMove, gozk.PermAll)
-		broker.nextWait(t)()
-		d.want("[]", p, false)
+		d.awaitGone(p)
 	}
 	carriedOut(reassignPath)
 	d.order(electPath, "", gozk.PermWrite)
@@ -306,9 +340,7 @@ func TestOrdersGoOnAfterSlips(t *testing.T) {
 	carriedOut(reassignPath)
 	d.withdraw(electPath)
 	carriedOut(electPath)
-	kit.Eventually(t, func() error {
-		_, err := d.orders.f.s.get(t.Context(), deleteTopicsPath)
-		return err
-	})
+	d.wantNow("[]", deleteTopicsPath, false) // the controller could give it an outdated ACL
+	d.order(deleteTopicsPath, "", gozk.PermAll)
 	carriedOut(deleteT)
 }

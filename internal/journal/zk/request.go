@@ -2,7 +2,6 @@ package zk
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 
@@ -21,20 +20,6 @@ func pathsOf(requests []request) (paths []string) {
 		paths = append(paths, r.path)
 	}
 	return paths
-}
-
-// watchRequests lists and watches the children of a znode. It creates the znode again if somebody has deleted it with its requests.
-func (s *session) watchRequests(ctx context.Context, parent string) ([]string, <-chan gozk.Event, error) {
-	names, watch, err := s.childrenW(ctx, parent)
-	if errors.Is(err, gozk.ErrNoNode) {
-		if err = s.ensure(ctx, parent, nil); err == nil {
-			names, watch, err = s.childrenW(ctx, parent)
-		}
-	}
-	if err != nil {
-		return nil, nil, fmt.Errorf("znode %s: %w", s.c.path(parent), err)
-	}
-	return names, watch, nil
 }
 
 // readRequest is find, except that a znode which the controller may not read counts as a request without data and zxid.
@@ -64,7 +49,6 @@ func (m *Mirror) changeRequest(r request, change func(s *session, version int32)
 		return err
 	})
 	if errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNoNode) {
-		m.renewed.Store(true)
 		return lostIfRefused(f.write(m.ctx)) // the error may also have been that of the fence
 	}
 	if err != nil {
