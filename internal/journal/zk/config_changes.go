@@ -60,17 +60,6 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 	}
 }
 
-// errChangesWaiting ends a step that has read znodes which a tool has just written. They must be applied, not corrected.
-var errChangesWaiting = errors.New("there are new changes below " + changesPath)
-
-// checkNoChanges returns errChangesWaiting if the watch has fired. ZooKeeper reports a change before it shows its result.
-func (m *Mirror) checkNoChanges() error {
-	if len(m.changes) > 0 {
-		return errChangesWaiting
-	}
-	return nil
-}
-
 // applyChanges applies and confirms all announcements, in their order, and sets a watch for the next.
 func (m *Mirror) applyChanges(f *fence) error {
 	names, watch, err := f.s.childrenW(m.ctx, changesPath)
@@ -182,6 +171,9 @@ func (m *Mirror) readChange(f *fence, waiting waitingChanges, p string) (*config
 		return nil, err
 	}
 	overwritten := waiting.overwritten(entity, n)
+	if !overwritten {
+		m.sighted[change.path()] = sighting{data: entity.data}
+	}
 	if change.Set != nil || change.Delete != nil {
 		// A controller of an older release ignores announcements. What it has written into the copy is newer than they are.
 		if waiting.inherited && (overwritten || entity.stat == nil) {

@@ -45,8 +45,9 @@ type Mirror struct {
 	clients clientZnodes    // those of written
 	warned  map[string]struct{}
 
-	changes      <-chan gozk.Event // the watch on changesPath; nil: it must be read
-	changesUnder *fence            // the fence under which the watch was set
+	changes      <-chan gozk.Event   // the watch on changesPath; nil: it must be read
+	changesUnder *fence              // the fence under which the watch was set
+	sighted      map[string]sighting // by path, until the copy is correct
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
@@ -56,6 +57,7 @@ var _ metadata.Publisher = (*Mirror)(nil)
 func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m := &Mirror{e: e, store: store, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
+	m.sighted = map[string]sighting{}
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -135,7 +137,7 @@ func (m *Mirror) run() {
 			pause = time.Second
 			continue
 		case errors.Is(err, errChangesWaiting):
-			m.written = nil // the watch starts the next step
+			m.written = nil // the watch or a signal starts the next step
 			continue
 		case ended(err) || errors.Is(err, errLost):
 			m.written = nil // Lead is called when this node leads again
@@ -192,6 +194,7 @@ func (m *Mirror) step() error {
 		return err
 	}
 	m.written = image
+	clear(m.sighted)
 	m.mu.Lock()
 	m.settled = image
 	m.mu.Unlock()

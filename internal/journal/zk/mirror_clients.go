@@ -133,11 +133,12 @@ func (w *mirrorWrite) reconcileClients(image *metadata.Image) error {
 			return err
 		}
 	}
-	if err := w.m.checkNoChanges(); err != nil {
+	w.m.clients = clientZnodes{}
+	want := w.m.clients.load(image)
+	if err := w.m.checkNoChanges(there, want); err != nil {
 		return err
 	}
-	w.m.clients = clientZnodes{}
-	return w.follow(there, w.m.clients.load(image))
+	return w.follow(there, want)
 }
 
 // gather reads everything below a znode.

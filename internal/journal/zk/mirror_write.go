@@ -361,7 +361,11 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 		}); err != nil {
 			return err
 		}
-		if err := w.m.checkNoChanges(); err != nil {
+		there := make(map[string][]byte, len(names))
+		for i, p := range childPaths(parent, names) {
+			there[p] = found[i]
+		}
+		if err := w.m.checkNoChanges(there, want); err != nil {
 			return err
 		}
 		for i, name := range names {

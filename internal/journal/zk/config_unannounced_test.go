@@ -1,0 +1,50 @@
+package zk
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// TestCorrectionWaitsForAnAnnouncement: the mirror compares the copy between the two writes of Apache Kafka's tool.
+func TestCorrectionWaitsForAnAnnouncement(t *testing.T) {
+	type znodes = map[string][]byte
+	old, changed := configJSON(map[string]string{"a": "1"}), configJSON(map[string]string{"a": "2"})
+	for name, test := range map[string]struct {
+		found, want, announced znodes
+		late                   bool
+		err                    error
+	}{
+		"a new user":              {found: znodes{annsPath: changed}, err: errChangesWaiting},
+		"a changed user":          {found: znodes{annsPath: changed}, want: znodes{annsPath: old}, announced: znodes{annsPath: old}, err: errChangesWaiting},
+		"a deleted user":          {want: znodes{annsPath: old}, err: errChangesWaiting},
+		"a broker":                {found: znodes{brokerConfigsPath + "/1": changed}, err: errChangesWaiting},
+		"a topic":                 {found: znodes{configsPath + "/topics/t": changed}},
+		"no difference":           {found: znodes{annsPath: old}, want: znodes{annsPath: old}},
+		"a refused change":        {found: znodes{annsPath: changed}, announced: znodes{annsPath: changed}},
+		"no announcement in time": {found: znodes{annsPath: changed}, late: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kit.Bubble(t, func(t *testing.T) {
+				watch := make(chan gozk.Event, 1)
+				if !test.late {
+					defer time.AfterFunc(announcementWait/2, func() { watch <- gozk.Event{} }).Stop()
+				}
+				m := &Mirror{ctx: t.Context(), changes: watch, sighted: map[string]sighting{}}
+				for p, data := range test.announced {
+					m.sighted[p] = sighting{data: data}
+				}
+				if err := m.checkNoChanges(test.found, test.want); !errors.Is(err, test.err) {
+					t.Errorf("got %v, want %v", err, test.err)
+				}
+				if left := m.timeToSpare(test.found, test.want); left > announcementWait/2 {
+					t.Errorf("the wait begins anew: %v is left", left)
+				}
+			})
+		})
+	}
+}
