@@ -118,11 +118,10 @@ func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Ev
 	if watch == nil {
 		watch, err = kind.watch()
 	}
-	if errors.Is(err, gozk.ErrNoNode) {
-		// The parent is not created here. A tool that protects the znodes may just have deleted it, and this node would create it open.
-		return nil, nil
+	if errors.Is(err, gozk.ErrNoNode) { // if /admin stayed missing, a stranger could create it in ZooKeeper's root
+		return nil, o.f.s.ensure(o.m.ctx, deleteTopicsPath, nil)
 	}
-	if err == nil && !o.trusted {
+	if err == nil && o.m.e.c.o.OwnZnodes {
 		err = o.checkTrust()
 	}
 	if err == nil {

@@ -340,7 +340,26 @@ func TestOrdersGoOnAfterSlips(t *testing.T) {
 	carriedOut(reassignPath)
 	d.withdraw(electPath)
 	carriedOut(electPath)
-	d.wantNow("[]", deleteTopicsPath, false) // the controller could give it an outdated ACL
-	d.order(deleteTopicsPath, "", gozk.PermAll)
+	kit.Eventually(t, func() error {
+		_, err := d.orders.f.s.get(t.Context(), deleteTopicsPath)
+		return err
+	})
 	carriedOut(deleteT)
+}
+
+// TestOrdersBelowAnOpenParentAreDropped: the parent has become open after the controller has begun to trust the orders.
+func TestOrdersBelowAnOpenParentAreDropped(t *testing.T) {
+	t.Parallel()
+	w := worldWithLogins(t)
+	d := &desk{cluster: w.leader(w.joinAsKafka(1)).mirrored()}
+	d.createT(1)
+	d.replaceController(promptBroker)
+	for _, acl := range [][]gozk.ACL{kafkaOwns, openACL} {
+		_, err := d.orders.f.s.setACL(t.Context(), deleteTopicsPath, acl)
+		d.succeeds(err)
+		d.order(deleteT, "", gozk.PermAll)
+		_, err = d.orders.step(d.deletions, nil)
+		d.succeeds(err)
+		d.want("[1]", deleteT, false)
+	}
 }
