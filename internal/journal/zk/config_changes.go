@@ -171,7 +171,7 @@ func (m *Mirror) readChange(f *fence, waiting waitingChanges, p string) (*config
 		return nil, err
 	}
 	overwritten := waiting.overwritten(entity, n)
-	if !overwritten {
+	if deletedSince := entity.stat == nil && len(change.Set) > 0; !overwritten && !deletedSince {
 		m.sighted[change.path()] = sighting{data: entity.data}
 	}
 	if change.Set != nil || change.Delete != nil {

@@ -214,6 +214,19 @@ func TestChangeDuringComparison(t *testing.T) {
 	c.awaitPassword("second")
 }
 
+// TestChangeBeforeCorrection: the same holds if the tool writes after the comparison, while the correction is on its way.
+func TestChangeBeforeCorrection(t *testing.T) {
+	t.Parallel()
+	c := newChanges(t)
+	c.applyAll()
+	c.settle()
+	c.link.once(deliver, func(frame []byte) bool {
+		return bytes.Contains(frame, []byte(credential("first"))) && c.byApachesTool(map[string]string{sha256Name: credential("second")}) != ""
+	})
+	c.byApachesTool(map[string]string{sha256Name: "invalid"})
+	c.awaitPassword("second")
+}
+
 func (c changes) awaitPassword(password string) {
 	c.t.Helper()
 	kit.Until(c.t, "the user has the password "+password, func() bool {

@@ -23,6 +23,9 @@ func (f *fence) write(ctx context.Context, o ...any) error {
 	return f.s.multi(ctx, append(ops{f.check()}, o...))
 }
 
+// verify returns errLost if another leader was elected. It tells whether a write has failed for the fence or for another operation.
+func (f *fence) verify(ctx context.Context) error { return lostIfRefused(f.write(ctx)) }
+
 // maxDeletes is how many znodes are deleted in one multi.
 const maxDeletes = 200
 

@@ -176,7 +176,7 @@ func (m *Mirror) step() error {
 		m.written, m.stale = nil, false
 	}
 	m.mu.Unlock()
-	w := &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx}
+	w := &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, versions: map[string]int32{}}
 	var err error
 	if m.written == nil || m.under != f {
 		m.written, m.under = nil, f

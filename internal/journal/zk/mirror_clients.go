@@ -160,6 +160,7 @@ func (w *mirrorWrite) gather(parent string, found map[string][]byte) error {
 		}
 		p := parent + "/" + names[i]
 		found[p] = n.data
+		w.versions[p] = n.stat.Version
 		if n.stat.NumChildren > 0 {
 			if err := w.gather(p, found); err != nil {
 				return err

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -29,6 +30,16 @@ type mirrorWrite struct {
 	ctx   context.Context
 	ops   ops
 	bytes int
+
+	versions map[string]int32 // of the znodes below configsPath that were read
+}
+
+// version keeps a correction from erasing what a tool has written since the znode was read.
+func (w *mirrorWrite) version(p string) int32 {
+	if version, read := w.versions[p]; read {
+		return version
+	}
+	return anyVersion
 }
 
 func (w *mirrorWrite) add(op any, size int) error {
@@ -49,7 +60,11 @@ func (w *mirrorWrite) flush() error {
 	_, err := w.s.try(w.ctx, append(ops{w.f.check()}, w.ops...))
 	w.ops, w.bytes = nil, 0
 	if errors.Is(err, gozk.ErrBadVersion) {
-		return errLost
+		if err := w.f.verify(w.ctx); err != nil {
+			return err
+		}
+		w.m.signal()
+		return errChangesWaiting
 	}
 	return err
 }
@@ -59,10 +74,10 @@ func (w *mirrorWrite) create(p string, data []byte) error {
 }
 
 func (w *mirrorWrite) set(p string, data []byte) error {
-	return w.add(w.s.set(p, data, -1), len(p)+len(data))
+	return w.add(w.s.set(p, data, w.version(p)), len(p)+len(data))
 }
 
-func (w *mirrorWrite) delete(p string) error { return w.add(w.s.delete(p, -1), len(p)) }
+func (w *mirrorWrite) delete(p string) error { return w.add(w.s.delete(p, w.version(p)), len(p)) }
 
 func topicPath(name string) string      { return topicsPath + "/" + name }
 func partitionsPath(name string) string { return topicPath(name) + "/partitions" }
@@ -349,32 +364,22 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 		}
 	}
 	for _, parent := range []string{"/config/topics", "/config/brokers"} {
-		names, err := w.s.children(w.ctx, parent)
-		if err != nil {
+		there := map[string][]byte{}
+		if err := w.gather(parent, there); err != nil {
 			return err
-		}
-		found := make([][]byte, len(names))
-		if err := parallel(len(names), mirrorReaders, func(i int) error {
-			n, err := w.s.get(w.ctx, parent+"/"+names[i])
-			found[i] = n.data
-			return err
-		}); err != nil {
-			return err
-		}
-		there := make(map[string][]byte, len(names))
-		for i, p := range childPaths(parent, names) {
-			there[p] = found[i]
 		}
 		if err := w.m.checkNoChanges(there, want); err != nil {
 			return err
 		}
-		for i, name := range names {
-			p := parent + "/" + name
+		for _, p := range slices.Sorted(maps.Keys(there)) {
+			if path.Dir(p) != parent {
+				continue
+			}
 			data, ok := want[p]
 			var err error
 			if !ok {
 				err = w.deleteTree(p)
-			} else if !sameJSON(found[i], data) {
+			} else if !sameJSON(there[p], data) {
 				err = w.set(p, data)
 			}
 			if err != nil {

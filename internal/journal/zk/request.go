@@ -49,7 +49,7 @@ func (m *Mirror) changeRequest(r request, change func(s *session, version int32)
 		return err
 	})
 	if errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNoNode) {
-		return lostIfRefused(f.write(m.ctx)) // the error may also have been that of the fence
+		return f.verify(m.ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot change or delete the znode %s: %w", f.s.c.path(r.path), err)
