@@ -138,6 +138,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 13781, Options{})
 	// A broker stayed fenced, because formatted voters had given it the epoch of its previous process.
 	checkSeed(t, 180254814144, Options{})
+	// A broker that had been cut off took up a filling that its successor had ended.
+	checkSeed(t, 774558205799, Options{})
 	// Voters refused each other for what they had seen before a recovery.
 	checkSeed(t, 16, Options{Mistakes: []string{"few-descriptors", "lost-voters"}})
 	// The only controller took a metadata log from before a topic that was created less than a second before its end.

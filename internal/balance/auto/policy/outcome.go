@@ -132,8 +132,12 @@ func (p *Policy) filled(ids []int32, outcome Outcome) {
 		if b == nil {
 			continue
 		}
+		unfinished := outcome == Interrupted || outcome == Failed
+		if unfinished && b.State != Filling {
+			continue // the run has not begun, or another broker has ended the filling since
+		}
 		// A run that does not reach its end may take its own moves back. That is no wish of an operator.
-		b.needsFilling = outcome == Interrupted || outcome == Failed
+		b.needsFilling = unfinished
 		b.leaveAlone = outcome == Cancelled
 	}
 }

@@ -380,3 +380,15 @@ func TestOneBrokerIsResponsible(t *testing.T) {
 		t.Errorf("broker %d is responsible, want 2", got)
 	}
 }
+
+// A broker that was cut off learns of the failure of its run only after its successor has ended the filling.
+func TestLateFailureDoesNotReviveAFilling(t *testing.T) {
+	s := newStory(t, 8)
+	s.add()
+	d := s.acts(interval, Fill, 2)
+	s.change(2, func(b *Broker) { b.State = Filling })
+	s.move(3, 1, 2)
+	s.change(2, func(b *Broker) { b.State = Ordinary })
+	s.finish(d, Failed)
+	s.waits(deadTime, "")
+}
