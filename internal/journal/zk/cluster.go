@@ -14,13 +14,14 @@ import (
 var kafkaPaths = []string{
 	"/consumers", brokerIDsPath, topicsPath, changesPath, deleteTopicsPath, seqIDPath, "/isr_change_notification",
 	"/latest_producer_id_block", "/log_dir_event_notification",
-	"/config/topics", "/config/clients", usersPath, brokerConfigsPath, "/config/ips",
+	topicConfigsPath, "/config/clients", usersPath, brokerConfigsPath, "/config/ips",
 }
 
 const (
 	configsPath         = "/config"
 	usersPath           = configsPath + "/users"
 	brokerConfigsPath   = configsPath + "/brokers"
+	topicConfigsPath    = configsPath + "/topics"
 	brokerIDsPath       = "/brokers/ids"
 	topicsPath          = "/brokers/topics"
 	seqIDPath           = "/brokers/seqid"

@@ -77,10 +77,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 	if err != nil {
 		return err
 	}
-	waiting, err := m.listChanges(f, open)
-	if err != nil {
-		return err
-	}
+	waiting := m.listChanges(f, open)
 	var stuck error
 	for _, r := range open {
 		p := r.path
@@ -88,7 +85,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
 		err := f.s.checkDeletable(m.ctx, p)
 		if err == nil {
-			err = m.applyChange(f, waiting, p)
+			err = m.applyChange(r, waiting)
 		}
 		if err == nil {
 			err = m.emptyRequest(r, emptyChange)
@@ -123,24 +120,18 @@ type waitingChanges struct {
 	inherited bool           // this controller has not written into the copy yet
 }
 
-func (m *Mirror) listChanges(f *fence, open []request) (waitingChanges, error) {
+func (m *Mirror) listChanges(f *fence, open []request) waitingChanges {
 	w := waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
 	for _, r := range open {
-		stat, err := f.s.exists(m.ctx, r.path)
-		if err != nil && !errors.Is(err, gozk.ErrNoAuth) {
-			return w, err
-		}
-		if stat != nil {
-			w.zxids[stat.Czxid] = true
-		}
+		w.zxids[r.created] = true
 	}
-	return w, nil
+	return w
 }
 
 // overwritten reports whether somebody other than our tool has written the znode of an entity after an announcement: a controller, or
 // Apache Kafka's tool, whose own announcement then stands for all that the entity has.
-func (w waitingChanges) overwritten(entity, announcement znode) bool {
-	return entity.stat != nil && entity.stat.Mzxid > announcement.stat.Czxid && !w.zxids[entity.stat.Mzxid]
+func (w waitingChanges) overwritten(entity znode, announcement request) bool {
+	return entity.stat != nil && entity.stat.Mzxid > announcement.created && !w.zxids[entity.stat.Mzxid]
 }
 
 // checkDeletable returns the error that deleting a znode would have, if it exists. The multi fails in any case.
@@ -153,14 +144,14 @@ func (s *session) checkDeletable(ctx context.Context, p string) error {
 }
 
 // readChange returns the change that an announcement stands for, or nil if there is nothing to apply.
-func (m *Mirror) readChange(f *fence, waiting waitingChanges, p string) (*configChange, error) {
-	n, err := f.s.find(m.ctx, p)
-	if err != nil || n.stat == nil {
-		return nil, err
+func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, error) {
+	if !r.isReadable() {
+		return nil, gozk.ErrNoAuth
 	}
+	f := r.under
 	var change configChange
-	if json.Unmarshal(n.data, &change) != nil || checkPath("/"+change.Entity) != nil {
-		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", f.s.c.path(p))
+	if json.Unmarshal([]byte(r.data), &change) != nil || checkPath("/"+change.Entity) != nil {
+		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", f.s.c.path(r.path))
 		return nil, nil
 	}
 	entity, err := f.s.find(m.ctx, change.path())
@@ -170,7 +161,7 @@ func (m *Mirror) readChange(f *fence, waiting waitingChanges, p string) (*config
 	if err != nil {
 		return nil, err
 	}
-	overwritten := waiting.overwritten(entity, n)
+	overwritten := waiting.overwritten(entity, r)
 	if deletedSince := entity.stat == nil && len(change.Set) > 0; !overwritten && !deletedSince {
 		m.sighted[change.path()] = sighting{data: entity.data}
 	}
@@ -194,14 +185,14 @@ func (m *Mirror) readChange(f *fence, waiting waitingChanges, p string) (*config
 	return &change, nil
 }
 
-func (m *Mirror) applyChange(f *fence, waiting waitingChanges, p string) error {
-	change, err := m.readChange(f, waiting, p)
+func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
+	change, err := m.readChange(r, waiting)
 	if change == nil {
 		return err
 	}
 	var refusal error
 	changed := false
-	err = m.write(f, func(image *metadata.Image) (records []metadata.Record) {
+	err = m.write(r.under, func(image *metadata.Image) (records []metadata.Record) {
 		records, refusal = change.records(image, m.store)
 		changed = len(records) > 0
 		return records
@@ -239,7 +230,7 @@ func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record
 // settingsOf returns what the copy of an image has in a znode below configsPath.
 func settingsOf(image *metadata.Image, p string) map[string]string {
 	switch parent, name := path.Split(p); parent {
-	case configsPath + "/topics/":
+	case topicConfigsPath + "/":
 		return image.Config(metadata.TopicConfig, name)
 	case brokerConfigsPath + "/":
 		return image.Config(metadata.BrokerConfig, strings.TrimSuffix(name, DefaultEntity))

@@ -32,8 +32,8 @@ func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []
 		if n.stat == nil {
 			continue
 		}
-		r := request{f, paths[i], n.stat.Mzxid}
-		if string(n.data) != empty {
+		r := newRequest(f, paths[i], n)
+		if r.data != empty {
 			open = append(open, r)
 		} else if _, started := m.confirming.LoadOrStore(r, nil); !started {
 			batch = append(batch, r)

@@ -2,17 +2,12 @@ package zk
 
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
-	"maps"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
 	"gregor/internal/metadata"
-
-	gozk "github.com/go-zookeeper/zk"
 )
 
 // Quotas and SCRAM credentials are stored as in Kafka 3.9: /config/clients/C, /config/users/U,
@@ -98,74 +93,4 @@ func quotaText(key string, v float64) string {
 		return strconv.FormatInt(int64(v+1e-6), 10)
 	}
 	return metadata.JavaDouble(v)
-}
-
-// follow changes the znodes of clients from one set to another.
-func (w *mirrorWrite) follow(old, now map[string][]byte) error {
-	for _, p := range slices.Sorted(maps.Keys(now)) { // parents first
-		was, there := old[p]
-		var err error
-		switch {
-		case !there:
-			err = w.create(p, now[p])
-		case len(was)+len(now[p]) > 0 && !sameJSON(was, now[p]):
-			err = w.set(p, now[p])
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for _, p := range slices.Backward(slices.Sorted(maps.Keys(old))) {
-		if _, stays := now[p]; !stays {
-			if err := w.delete(p); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// reconcileClients changes the existing znodes of clients so that they match an image.
-func (w *mirrorWrite) reconcileClients(image *metadata.Image) error {
-	there := map[string][]byte{}
-	for _, parent := range clientParents {
-		if err := w.gather(parent, there); err != nil {
-			return err
-		}
-	}
-	w.m.clients = clientZnodes{}
-	want := w.m.clients.load(image)
-	if err := w.m.checkNoChanges(there, want); err != nil {
-		return err
-	}
-	return w.follow(there, want)
-}
-
-// gather reads everything below a znode.
-func (w *mirrorWrite) gather(parent string, found map[string][]byte) error {
-	names, err := w.s.children(w.ctx, parent)
-	if err != nil {
-		return err
-	}
-	nodes := make([]znode, len(names))
-	if err := parallel(len(names), mirrorReaders, func(i int) (err error) {
-		nodes[i], err = w.s.get(w.ctx, parent+"/"+names[i])
-		return err
-	}); err != nil && !errors.Is(err, gozk.ErrNoNode) {
-		return err
-	}
-	for i, n := range nodes {
-		if n.stat == nil {
-			continue // deleted since it was listed
-		}
-		p := parent + "/" + names[i]
-		found[p] = n.data
-		w.versions[p] = n.stat.Version
-		if n.stat.NumChildren > 0 {
-			if err := w.gather(p, found); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }

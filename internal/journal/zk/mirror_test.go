@@ -11,6 +11,8 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/test/kit"
+
+	gozk "github.com/go-zookeeper/zk"
 )
 
 // cluster is an image that grows by records, with a mirror of it.
@@ -348,4 +350,11 @@ func TestMirrorOfTooMuch(t *testing.T) {
 	}
 	w.stat("/brokers/topics/wide/partitions/119/state")
 	c.fromEmpty()
+}
+
+func TestMirrorKeepsZnodesBelowTheSettingsOfATopic(t *testing.T) {
+	d := newDesk(t)
+	d.settle()
+	d.order(topicConfigPath("t")+"/notes", "", gozk.PermAll)
+	d.fromEmpty()
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strconv"
@@ -79,8 +78,9 @@ func (w *mirrorWrite) set(p string, data []byte) error {
 
 func (w *mirrorWrite) delete(p string) error { return w.add(w.s.delete(p, w.version(p)), len(p)) }
 
-func topicPath(name string) string      { return topicsPath + "/" + name }
-func partitionsPath(name string) string { return topicPath(name) + "/partitions" }
+func topicPath(name string) string       { return topicsPath + "/" + name }
+func topicConfigPath(name string) string { return topicConfigsPath + "/" + name }
+func partitionsPath(name string) string  { return topicPath(name) + "/partitions" }
 func partitionPath(name string, id int) string {
 	return partitionsPath(name) + "/" + strconv.Itoa(id)
 }
@@ -91,7 +91,7 @@ func statePath(name string, id int) string { return partitionPath(name, id) + "/
 func configPath(r metadata.ConfigResource) (p string, ok bool) {
 	switch {
 	case r.Kind == metadata.TopicConfig && r.Name != "":
-		return "/config/topics/" + r.Name, true
+		return topicConfigPath(r.Name), true
 	case r.Kind == metadata.BrokerConfig && r.Name == "":
 		return brokerConfigsPath + "/" + DefaultEntity, true
 	case r.Kind == metadata.BrokerConfig:
@@ -159,7 +159,7 @@ func (w *mirrorWrite) changeTopic(old, image *metadata.Image, name string) error
 		}
 	}
 	if was.ID != is.ID { // deleted and created again
-		if err := w.set("/config/topics/"+name, configJSON(image.Config(metadata.TopicConfig, name))); err != nil {
+		if err := w.set(topicConfigPath(name), configJSON(image.Config(metadata.TopicConfig, name))); err != nil {
 			return err
 		}
 	}
@@ -195,7 +195,7 @@ func sameState(a, b *metadata.Partition) bool {
 
 func (w *mirrorWrite) createTopic(image *metadata.Image, t *metadata.Topic) error {
 	err := errors.Join(
-		w.create("/config/topics/"+t.Name, configJSON(image.Config(metadata.TopicConfig, t.Name))),
+		w.create(topicConfigPath(t.Name), configJSON(image.Config(metadata.TopicConfig, t.Name))),
 		w.create(topicPath(t.Name), w.topic(t)),
 		w.create(partitionsPath(t.Name), nil))
 	for i, p := range t.Partitions {
@@ -223,7 +223,7 @@ func (w *mirrorWrite) deleteTopic(name string, partitions int) error {
 			return err
 		}
 	}
-	return errors.Join(w.delete(partitionsPath(name)), w.delete(topicPath(name)), w.delete("/config/topics/"+name))
+	return errors.Join(w.delete(partitionsPath(name)), w.delete(topicPath(name)), w.delete(topicConfigPath(name)))
 }
 
 // reconcile changes the existing znodes so that they match an image.
@@ -247,9 +247,6 @@ func (w *mirrorWrite) reconcile(image *metadata.Image) error {
 		}
 	}
 	if err := w.reconcileConfigs(image); err != nil {
-		return err
-	}
-	if err := w.reconcileClients(image); err != nil {
 		return err
 	}
 	for t := range image.Topics() {
@@ -351,49 +348,6 @@ func sameJSON(a, b []byte) bool {
 	p, _ := json.Marshal(x)
 	q, _ := json.Marshal(y)
 	return bytes.Equal(p, q)
-}
-
-func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
-	want := map[string][]byte{}
-	for t := range image.Topics() {
-		want["/config/topics/"+t.Name] = configJSON(nil)
-	}
-	for r, values := range image.Configs() {
-		if p, ok := configPath(r); ok {
-			want[p] = configJSON(values)
-		}
-	}
-	for _, parent := range []string{"/config/topics", "/config/brokers"} {
-		there := map[string][]byte{}
-		if err := w.gather(parent, there); err != nil {
-			return err
-		}
-		if err := w.m.checkNoChanges(there, want); err != nil {
-			return err
-		}
-		for _, p := range slices.Sorted(maps.Keys(there)) {
-			if path.Dir(p) != parent {
-				continue
-			}
-			data, ok := want[p]
-			var err error
-			if !ok {
-				err = w.deleteTree(p)
-			} else if !sameJSON(there[p], data) {
-				err = w.set(p, data)
-			}
-			if err != nil {
-				return err
-			}
-			delete(want, p)
-		}
-	}
-	for p, data := range want {
-		if err := w.create(p, data); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // deleteTree deletes a znode and everything below it.

@@ -63,7 +63,7 @@ func (o *orders) readList(p string) (n znode, list *orderList, err error) {
 // finishList empties and confirms an order that was read as n.
 func (o *orders) finishList(p string, n znode) error {
 	if string(n.data) != emptyList { // each write fires the watch
-		if err := o.m.emptyRequest(request{o.f, p, n.stat.Mzxid}, emptyList); err != nil {
+		if err := o.m.emptyRequest(newRequest(o.f, p, n), emptyList); err != nil {
 			return err
 		}
 	}

@@ -45,7 +45,7 @@ func (o *reassignOrders) carryOut() error {
 		err = o.finishList(reassignPath, n)
 	} else if len(left) < len(list.Partitions) {
 		data, _ := json.Marshal(orderList{1, left}) // numbers and strings
-		err = o.m.rewriteRequest(request{o.f, reassignPath, n.stat.Mzxid}, data)
+		err = o.m.rewriteRequest(newRequest(o.f, reassignPath, n), data)
 	}
 	if err == nil {
 		o.started = left // the next order may repeat a reassignment that has finished

@@ -10,10 +10,18 @@ import (
 
 // request is an announcement or an order, as a leader has read it. Its author may write another request into the znode at any time.
 type request struct {
-	under *fence
-	path  string
-	zxid  int64 // of the last write to the znode
+	under   *fence
+	path    string
+	data    string
+	created int64 // the zxid of the znode's creation
+	zxid    int64 // of the last write to the znode
 }
+
+func newRequest(f *fence, p string, n znode) request {
+	return request{under: f, path: p, data: string(n.data), created: n.stat.Czxid, zxid: n.stat.Mzxid}
+}
+
+func (r request) isReadable() bool { return r.zxid != 0 }
 
 func pathsOf(requests []request) (paths []string) {
 	for _, r := range requests {
@@ -68,7 +76,7 @@ func (m *Mirror) deleteRequest(r request) error {
 // rewriteRequest gives a request other data. If the controller may not read or write the znode, it replaces the znode, for which only
 // the ACL of the parent counts.
 func (m *Mirror) rewriteRequest(r request, data []byte) error {
-	if readable := r.zxid != 0; readable {
+	if r.isReadable() {
 		if err := m.setRequest(r, data); !errors.Is(err, gozk.ErrNoAuth) {
 			return err
 		}
