@@ -22,6 +22,8 @@ const boundPrefix = "topic_id="
 // emptyDeletion is an order that has been carried out.
 const emptyDeletion = boundPrefix + "none"
 
+func isBinding(data string) bool { return strings.HasPrefix(data, boundPrefix) }
+
 // bindingOf identifies a topic, which may be nil. The id alone would not do, because a topic returns from the trash with its id.
 func bindingOf(t *metadata.Topic) string {
 	switch {
@@ -34,18 +36,13 @@ func bindingOf(t *metadata.Topic) string {
 }
 
 // deleteOrders deletes the topics with a znode below deleteTopicsPath.
-type deleteOrders struct {
-	*orders
-	unbound map[string]deletion // the orders whose bindings could not be written, by path
-}
+type deleteOrders struct{ *orders }
 
 // deletion is an order below deleteTopicsPath.
 type deletion struct {
 	request
 	id      metadata.UUID // of the topic that has the name now; zero if there is none
 	current string        // the binding of that topic
-	meant   string        // the binding of the order
-	bound   bool          // the znode has the binding of the order
 	stuck   error         // why the order cannot be bound
 }
 
@@ -74,7 +71,7 @@ func (o *deleteOrders) carryOut() error {
 	for _, d := range deletions {
 		failure = cmp.Or(failure, d.stuck)
 	}
-	deletions = slices.DeleteFunc(deletions, func(d deletion) bool { return !d.bound })
+	deletions = slices.DeleteFunc(deletions, func(d deletion) bool { return !isBinding(d.data) })
 	for some := range slices.Chunk(deletions, maxAsked) {
 		if err := o.deleteTopics(some); err != nil {
 			return err
@@ -85,13 +82,13 @@ func (o *deleteOrders) carryOut() error {
 
 // bindAll finds the topics that orders mean.
 func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
-	if len(open) == 0 {
-		o.unbound = nil
-		return nil, nil
+	stored, err := o.readStoredBindings(open)
+	if err != nil || len(open) == 0 {
+		return nil, err
 	}
 	deletions := make([]deletion, len(open))
 	// The mirror's image may be outdated right after an election. A write without records sees the newest one.
-	err := o.m.write(o.f, func(image *metadata.Image) []metadata.Record {
+	err = o.m.write(o.f, func(image *metadata.Image) []metadata.Record {
 		for i, r := range open {
 			topic := image.Topic(path.Base(r.path))
 			deletions[i] = deletion{request: r, current: bindingOf(topic)}
@@ -104,43 +101,29 @@ func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i, d := range deletions {
-		deletions[i].meant = d.current
-		// An unreadable znode has no zxid, so it may be the same order.
-		if old, seen := o.unbound[d.path]; seen && (old.zxid == d.zxid || old.zxid == 0 || d.zxid == 0) {
-			deletions[i].meant = old.meant
-		}
-	}
-	err = parallel(len(deletions), window, func(i int) error { return o.bind(&deletions[i]) })
-	o.unbound = map[string]deletion{}
-	for _, d := range deletions {
-		if d.stuck != nil || err != nil {
-			o.unbound[d.path] = d
-		}
-	}
+	err = parallel(len(deletions), window, func(i int) error {
+		d := &deletions[i]
+		return o.bind(d, cmp.Or(stored[d.path], d.current))
+	})
 	return deletions, err
 }
 
-// bind writes the binding of an order into its znode, unless the znode has one.
-func (o *deleteOrders) bind(d *deletion) error {
-	if err := o.readBinding(d); err != nil || d.bound {
-		return err
+// bind writes a binding into the znode of an order, unless the znode has one. It then reads the order again.
+func (o *deleteOrders) bind(d *deletion, binding string) error {
+	if isBinding(d.data) {
+		return nil
 	}
-	err := o.m.rewriteRequest(d.request, []byte(d.meant))
+	err := o.m.rewriteRequest(d.request, []byte(binding))
 	if isStuck(err) {
 		d.stuck = fmt.Errorf("%w; delete the znode, and use kafka-topics --delete", err)
-		return nil
+		return o.storeBinding(d.request, binding)
 	}
 	if err != nil {
 		return err
 	}
-	return o.readBinding(d)
-}
-
-func (o *deleteOrders) readBinding(d *deletion) error {
 	n, err := o.m.readRequest(o.f, d.path)
-	if strings.HasPrefix(string(n.data), boundPrefix) {
-		d.bound, d.meant, d.zxid = true, string(n.data), n.stat.Mzxid
+	if n.stat != nil {
+		d.request = newRequest(o.f, d.path, n)
 	}
 	return err
 }
@@ -167,7 +150,7 @@ func (o *deleteOrders) askToDelete(deletions []deletion) error {
 	req.Version = 6
 	asked := map[metadata.UUID]deletion{}
 	for _, d := range deletions {
-		if d.id.IsZero() || d.meant != d.current {
+		if d.id.IsZero() || d.data != d.current {
 			o.warnOfDropped(d, "the topic does not exist, or it was created or restored after the request")
 			continue
 		}

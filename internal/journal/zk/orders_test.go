@@ -215,9 +215,13 @@ func TestStuckOrderSparesANewerTopic(t *testing.T) {
 	d.want("[]", deleteTopicsPath+"/other", false)
 	d.apply(&metadata.RemoveTopicRecord{TopicID: metadata.UUID{1}})
 	d.createT(2)
+	d.replaceController(promptBroker)
+	d.deleteTopics(gozk.ErrNotEmpty)
 	d.withdraw(deleteT + "/child")
 	d.deleteTopics(nil)
 	d.want("[]", deleteT, false)
+	d.deleteTopics(nil)
+	d.want("[]", bindingsPath+"/t", false)
 }
 
 func TestOrderThatReplacesAStuckOneCounts(t *testing.T) {
