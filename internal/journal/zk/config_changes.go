@@ -190,6 +190,9 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	if change == nil {
 		return err
 	}
+	if err := m.root.verify(m.ctx, r.under.s); err != nil {
+		return err
+	}
 	var refusal error
 	changed := false
 	err = m.write(r.under, func(image *metadata.Image) (records []metadata.Record) {

@@ -27,7 +27,8 @@ type Mirror struct {
 	done    chan struct{}
 	helpers sync.WaitGroup // see RunOrders, ProtectZnodes and confirm
 
-	confirming sync.Map // the keys are the emptied requests that wait for their deletion
+	confirming sync.Map      // the keys are the emptied requests that wait for their deletion
+	foundOpen  chan struct{} // tells the protector that strangers can write orders
 
 	changesApplied     chan struct{} // closed by noteChangesApplied
 	noteChangesApplied func()
@@ -42,6 +43,7 @@ type Mirror struct {
 	// Only the goroutine uses the following fields.
 	written *metadata.Image // current content of ZooKeeper; nil: unknown, must be read
 	under   *fence          // the fence under which it was written
+	root    ownedRoot       // configsPath
 	clients clientZnodes    // those of written
 	warned  map[string]struct{}
 
@@ -58,6 +60,7 @@ func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m := &Mirror{e: e, store: store, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
 	m.sighted = map[string]sighting{}
+	m.foundOpen = make(chan struct{}, 1)
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
 	m.ctx, m.cancel = context.WithCancel(context.Background())
@@ -164,6 +167,15 @@ func (m *Mirror) step() error {
 	if m.currentImage() == nil {
 		return nil
 	}
+	root, err := f.s.ownRoot(m.ctx, configsPath)
+	if err != nil {
+		return err
+	}
+	if root != m.root {
+		m.root = root
+		m.changes = nil
+		m.rewrite()
+	}
 	if m.store.Write != nil && (m.changes == nil || m.changesUnder != f) {
 		if err := m.applyChanges(f); err != nil {
 			return err
@@ -177,7 +189,6 @@ func (m *Mirror) step() error {
 	}
 	m.mu.Unlock()
 	w := &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, versions: map[string]int32{}}
-	var err error
 	if m.written == nil || m.under != f {
 		m.written, m.under = nil, f
 		err = w.reconcile(image)

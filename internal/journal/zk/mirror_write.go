@@ -56,6 +56,9 @@ func (w *mirrorWrite) flush() error {
 	if len(w.ops) == 0 {
 		return nil
 	}
+	if err := w.m.root.verify(w.ctx, w.s); err != nil { // the users' keys must not go into a stranger's znodes
+		return err
+	}
 	_, err := w.s.try(w.ctx, append(ops{w.f.check()}, w.ops...))
 	w.ops, w.bytes = nil, 0
 	if errors.Is(err, gozk.ErrBadVersion) {

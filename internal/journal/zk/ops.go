@@ -186,6 +186,11 @@ func (s *session) check(p string, version int32) any {
 	return &gozk.CheckVersionRequest{Path: s.c.path(p), Version: version}
 }
 
+// isConflict reports whether a write has failed because another client has changed, created or deleted a znode.
+func isConflict(err error) bool {
+	return errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNodeExists) || errors.Is(err, gozk.ErrNoNode)
+}
+
 // multi sends a multi until ZooKeeper answers. If an answer was lost, the error may come from the effect of the first attempt.
 func (s *session) multi(ctx context.Context, o ops) error {
 	return s.retry(ctx, func() error {

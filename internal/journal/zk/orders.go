@@ -28,11 +28,12 @@ const maxAsked = 1000
 
 // orders carries out the orders of one kind under one fence.
 type orders struct {
-	m       *Mirror
-	ask     Ask
-	f       *fence
-	trusted bool  // only owners of the znodes can have written the orders, or zookeeper.set.acl is off
-	invalid int64 // the zxid of the last invalid list that was logged
+	m          *Mirror
+	controller Ask
+	f          *fence
+	root       ownedRoot
+	trusted    bool  // only owners of the znodes can have written the orders, or zookeeper.set.acl is off
+	invalid    int64 // the zxid of the last invalid list that was logged
 }
 
 // orderKind is what differs between deletions, elections and reassignments.
@@ -67,7 +68,7 @@ func (m *Mirror) runOrders(ask Ask, p string, newKind func(*orders) orderKind) {
 				return
 			}
 			if f := m.e.leading(); f != nil {
-				o := &orders{m: m, ask: ask, f: f, trusted: !m.e.c.o.OwnZnodes}
+				o := &orders{m: m, controller: ask, f: f, trusted: !m.e.c.o.OwnZnodes}
 				o.serve(p, newKind(o))
 			}
 		}
@@ -115,10 +116,14 @@ func (o *orders) serve(p string, kind orderKind) {
 
 // step carries out the orders once. It keeps a watch that has not fired, because the library cannot remove one.
 func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Event, err error) {
+	o.root, err = o.f.s.ownRoot(o.m.ctx, adminPath)
+	if err != nil {
+		return watch, err
+	}
 	if watch == nil {
 		watch, err = kind.watch()
 	}
-	if errors.Is(err, gozk.ErrNoNode) { // if /admin stayed missing, a stranger could create it in ZooKeeper's root
+	if errors.Is(err, gozk.ErrNoNode) {
 		return nil, o.f.s.ensure(o.m.ctx, deleteTopicsPath, nil)
 	}
 	if err == nil && o.m.e.c.o.OwnZnodes {
@@ -130,12 +135,23 @@ func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Ev
 	return watch, err
 }
 
+// ask passes orders that have been read to the controller.
+func (o *orders) ask(req kmsg.Request) (kmsg.Response, error) {
+	if err := o.root.verify(o.m.ctx, o.f.s); err != nil {
+		return nil, err
+	}
+	return o.controller(o.m.ctx, req)
+}
+
 const ordersDropped = "requests below /admin in ZooKeeper are dropped, because anybody could have written them while the znodes were open; use Kafka's tools"
 
 // checkTrust finds out whether the orders that are read from now on come from an owner of the znodes.
 func (o *orders) checkTrust() error {
 	st, err := o.f.s.readProtection(o.m.ctx)
 	o.trusted = err == nil && !st.ordersOpen
+	if st.ordersOpen {
+		wakeUp(o.m.foundOpen)
+	}
 	return err
 }
 

@@ -157,7 +157,7 @@ func (o *deleteOrders) askToDelete(deletions []deletion) error {
 		asked[d.id] = d
 		req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{TopicID: d.id})
 	}
-	resp, err := o.ask(o.m.ctx, req)
+	resp, err := o.ask(req)
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func (o *electOrders) elect(partitions []ordered) error {
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p.Partition)
 	}
 	o.m.log.Info("electing preferred leaders as requested in ZooKeeper", "znode", electPath, "partitions", len(partitions))
-	answer, err := o.ask(o.m.ctx, req)
+	answer, err := o.ask(req)
 	if err != nil {
 		return err
 	}

@@ -76,7 +76,7 @@ func (o *reassignOrders) start(list []ordered) error {
 		req.Topics = append(req.Topics, t)
 	}
 	o.m.log.Info("reassigning partitions as requested in ZooKeeper", "znode", reassignPath, "partitions", len(list))
-	answer, err := o.ask(o.m.ctx, req)
+	answer, err := o.ask(req)
 	if err != nil {
 		return err
 	}

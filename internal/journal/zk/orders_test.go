@@ -47,7 +47,7 @@ func newDesk(t *testing.T) *desk {
 
 func (d *desk) replaceController(awaitBroker func(context.Context, time.Duration) error) {
 	d.replaceMirror(awaitBroker)
-	d.orders = &orders{m: d.mirror, ask: d.ask, f: d.engine.leading(), trusted: true}
+	d.orders = &orders{m: d.mirror, controller: d.ask, f: d.engine.leading(), trusted: true}
 	d.deletions = &deleteOrders{orders: d.orders}
 	d.elections = &electOrders{orders: d.orders}
 	d.reassignments = &reassignOrders{orders: d.orders}

@@ -342,18 +342,15 @@ func (c *aclChange) neighbors() (others []string, err error) {
 	return others, err
 }
 
-// removeTree deletes a znode and everything below it, and reports whether it existed.
-func (s *session) removeTree(ctx context.Context, p string) (existed bool, err error) {
-	remove := func() error {
-		_, err := ask(ctx, s, func() (struct{}, error) { return struct{}{}, s.conn.Delete(s.c.path(p), anyVersion) })
-		return err
-	}
+// removeTree deletes a znode and everything below it, and reports whether it existed. Each deletion depends on the checks.
+func (s *session) removeTree(ctx context.Context, p string, checks ...any) (existed bool, err error) {
+	remove := func() error { return s.multi(ctx, slices.Concat(checks, []any{s.delete(p, anyVersion)})) }
 	err = remove()
 	if errors.Is(err, gozk.ErrNotEmpty) {
 		var names []string
 		names, err = s.list(ctx, p)
 		for i := 0; err == nil && i < len(names); i++ {
-			_, err = s.removeTree(ctx, p+"/"+names[i])
+			_, err = s.removeTree(ctx, p+"/"+names[i], checks...)
 		}
 		if err == nil {
 			err = remove()

@@ -77,10 +77,14 @@ func (p *protector) run(led <-chan struct{}) {
 		}
 		p.release()
 		var again <-chan time.Time
-		if !done {
+		var foundOpen <-chan struct{}
+		if done {
+			foundOpen = p.m.foundOpen
+		} else {
 			again = time.After(protectAgain)
 		}
 		select {
+		case <-foundOpen:
 		case <-led:
 		case <-again:
 		case <-p.brokers:

@@ -106,7 +106,7 @@ func (s *session) announce(ctx context.Context, change configChange, check func(
 	}
 	for range maxConflicts {
 		announcement, err = s.announceOnce(ctx, change, check)
-		if !errors.Is(err, gozk.ErrBadVersion) && !errors.Is(err, gozk.ErrNodeExists) && !errors.Is(err, gozk.ErrNoNode) {
+		if !isConflict(err) {
 			break
 		}
 	}
@@ -114,6 +114,10 @@ func (s *session) announce(ctx context.Context, change configChange, check func(
 }
 
 func (s *session) announceOnce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (string, error) {
+	// The cluster may be new or Apache Kafka's, and an operator may have given this tool access to configsPath alone.
+	if _, err := s.ownRoot(ctx, configsPath); err != nil && !errors.Is(err, errNoLog) && !errors.Is(err, gozk.ErrNoAuth) {
+		return "", err
+	}
 	p := change.path()
 	n, before, err := s.readConfig(ctx, p)
 	if err != nil {

@@ -113,7 +113,7 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 
 // lostIfRefused translates an error that ZooKeeper returned for a leader's write.
 func lostIfRefused(err error) error {
-	if errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrNodeExists) {
+	if isConflict(err) {
 		return fmt.Errorf("%w (%w)", errLost, err)
 	}
 	return err

@@ -1,0 +1,114 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strconv"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// Everybody may create znodes in ZooKeeper's root. If an owner of a protected cluster without a chroot deletes adminPath or configsPath,
+// a stranger can create that znode again, fill it with requests, and give everything the owners' ACL. Only the zxid of the creation tells
+// the new znode from the old one. So that zxid is recorded below ownPath, where strangers cannot write.
+
+// ownedRoot is adminPath or configsPath, as the owners have recorded it. It is zero if there is nothing to check.
+type ownedRoot struct {
+	path    string
+	created int64
+}
+
+// recordPath returns the znode that has the zxid of a root's creation.
+func recordPath(root string) string { return ownPath + "/created-" + path.Base(root) }
+
+// verify comes between reading below a root and acting on the result. A znode that was the same before and after was the same in between.
+func (r ownedRoot) verify(ctx context.Context, s *session) error {
+	if r == (ownedRoot{}) {
+		return nil
+	}
+	created, err := s.createdZxid(ctx, r.path)
+	if err == nil && created != r.created {
+		return fmt.Errorf("somebody has deleted or replaced the znode %s", r.path)
+	}
+	return err
+}
+
+// createdZxid returns 0 for a znode that is missing or unreadable.
+func (s *session) createdZxid(ctx context.Context, p string) (int64, error) {
+	stat, err := s.exists(ctx, p)
+	if stat != nil {
+		return stat.Czxid, nil
+	}
+	if errors.Is(err, gozk.ErrNoAuth) {
+		return 0, nil
+	}
+	return 0, err
+}
+
+// ownRoot makes sure that a root is the recorded one. Without a record it records the root as it is: the first users of a new cluster
+// wait there, and older releases record nothing.
+func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
+	if s.c.chroot != "" || s.c.currentOwners() == nil {
+		return ownedRoot{}, nil
+	}
+	for range maxConflicts {
+		record, err := s.find(ctx, recordPath(root))
+		if err != nil {
+			return ownedRoot{}, err
+		}
+		created, err := s.createdZxid(ctx, root)
+		if err != nil {
+			return ownedRoot{}, err
+		}
+		text := strconv.FormatInt(created, 10)
+		switch {
+		case record.stat == nil:
+			err = s.multi(ctx, ops{s.check(headPath, anyVersion), s.create(recordPath(root), []byte(text), 0)})
+			if errors.Is(err, gozk.ErrNoNode) {
+				return ownedRoot{}, errNoLog
+			}
+		case created != 0 && string(record.data) == text:
+			return ownedRoot{root, created}, nil
+		default:
+			err = s.reclaimRoot(ctx, root, record.stat.Version)
+			if isStuck(err) {
+				return ownedRoot{}, fmt.Errorf("somebody has replaced the znode %s, and the brokers may not clear it; no request below it counts "+
+					"until a super user of ZooKeeper deletes it, or gives it to the brokers with setAcl -R", root)
+			}
+		}
+		if err != nil && !isConflict(err) {
+			return ownedRoot{}, fmt.Errorf("znode %s: %w", root, err)
+		}
+	}
+	return ownedRoot{}, fmt.Errorf("somebody keeps replacing the znode %s; find that client of ZooKeeper, and stop it", root)
+}
+
+var errNoLog = errors.New("ZooKeeper has no znode " + headPath)
+
+// reclaimRoot closes a root to strangers, deletes Kafka's znodes below it, and records it. Each deletion checks the version of the
+// record: another owner may have been faster, and the requests that have come since then count.
+func (s *session) reclaimRoot(ctx context.Context, root string, recordVersion int32) error {
+	unchanged := s.check(recordPath(root), recordVersion)
+	if err := s.ensure(ctx, root, nil); err != nil {
+		return err
+	}
+	stat, err := s.setACL(ctx, root, aclFor(root, s.c.currentOwners()))
+	if errors.Is(err, gozk.ErrNoAuth) || err == nil && stat.EphemeralOwner != 0 {
+		return s.multi(ctx, ops{unchanged, s.delete(root, anyVersion)}) // the next attempt creates it
+	}
+	if err != nil {
+		return err
+	}
+	for _, p := range childPaths(root, kafkaChildren[root]) {
+		if _, err := s.removeTree(ctx, p, unchanged); err != nil {
+			return err
+		}
+	}
+	if err := s.multi(ctx, ops{s.set(recordPath(root), strconv.AppendInt(nil, stat.Czxid, 10), recordVersion)}); err != nil {
+		return err
+	}
+	s.c.log.Warn("a znode in ZooKeeper's root was deleted, and anybody could have created it again; the requests below it are dropped, so repeat yours", "znode", root)
+	return nil
+}

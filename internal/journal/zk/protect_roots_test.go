@@ -1,0 +1,183 @@
+package zk
+
+import (
+	"bytes"
+	"path"
+	"strings"
+	"testing"
+
+	"gregor/test/kit"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// protectedRoot is a protected cluster without a chroot. Its controller has seen adminPath and configsPath.
+type protectedRoot struct {
+	*desk
+	tool  *Tool
+	owner *session
+}
+
+func newProtectedRoot(t *testing.T) protectedRoot {
+	t.Parallel()
+	w := worldWithLogins(t)
+	w.chroot = ""
+	r := protectedRoot{desk: &desk{cluster: w.leader(w.joinAsKafka(1)).mirrored()}}
+	r.tool, r.owner = w.toolAsKafka()
+	r.createT(1)
+	r.replaceController(promptBroker)
+	r.settle()
+	r.succeeds(r.step())
+	return r
+}
+
+func (r protectedRoot) changes() changes { return changes{r.cluster, r.tool} }
+
+// step reads the deletions twice, because the first time may only create their parent.
+func (r protectedRoot) step() error {
+	_, err := r.orders.step(r.deletions, nil)
+	if err == nil {
+		_, err = r.orders.step(r.deletions, nil)
+	}
+	return err
+}
+
+// replace has an owner delete a root. A client without a login then creates znodes with their parents, and gives them to newOwners.
+func (r protectedRoot) replace(root string, znodes map[string]string, newOwners []gozk.ACL) {
+	_, err := r.owner.removeTree(r.t.Context(), root)
+	r.succeeds(err)
+	created := map[string]bool{}
+	var create func(p string)
+	create = func(p string) {
+		if p != "/" && !created[p] {
+			create(path.Dir(p))
+			_, err := r.plain.Create(p, []byte(znodes[p]), 0, openACL)
+			r.succeeds(err)
+			created[p] = true
+		}
+	}
+	for p := range znodes {
+		create(p)
+	}
+	for p := range created {
+		_, err := r.plain.SetACL(p, aclFor(p, newOwners), anyVersion)
+		r.succeeds(err)
+	}
+}
+
+// before calls f once, before the controller's next request that names a path.
+func (r protectedRoot) before(p string, f func()) {
+	r.link.once(deliver, func(frame []byte) bool {
+		found := bytes.Contains(frame, []byte(p))
+		if found {
+			f()
+		}
+		return found
+	})
+}
+
+// wantOwnersOrderToCount also checks that no other order has counted.
+func (r protectedRoot) wantOwnersOrderToCount() {
+	r.t.Helper()
+	r.succeeds(r.step())
+	r.want("[]", deleteT, false)
+	r.order(deleteT, "", gozk.PermAll)
+	r.succeeds(r.step())
+	r.want("[1]", deleteT, false)
+}
+
+var (
+	strangerOwns = gozk.DigestACL(gozk.PermAll, "stranger", "p")
+	plantedOrder = map[string]string{deleteT: ""}
+	plantedUser  = map[string]string{
+		annsPath:              string(configJSON(map[string]string{sha512Name: credential("planted")})),
+		changePrefix + "0":    `{"version":2,"entity_path":"users/ann"}`,
+		"/config/application": "",
+	}
+)
+
+func TestOrderBelowAReplacedRootIsDropped(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.replace(adminPath, plantedOrder, kafkaOwns)
+	r.replaceController(promptBroker)
+	r.settle()
+	r.wantOwnersOrderToCount()
+}
+
+func TestRootIsReplacedWhileOrdersAreRead(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.before(deleteTopicsPath, func() { r.replace(adminPath, plantedOrder, kafkaOwns) })
+	if r.step() == nil {
+		t.Error("the replacement is not noticed")
+	}
+	r.wantOwnersOrderToCount()
+}
+
+func TestLockedRootIsReported(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.replace(adminPath, plantedOrder, strangerOwns)
+	if err := r.step(); err == nil || !strings.Contains(err.Error(), "super user") {
+		t.Errorf("got the error %v", err)
+	}
+	r.succeeds(r.plain.AddAuth("digest", []byte("stranger:p")))
+	deleteTree(r.plain, deleteTopicsPath)
+	r.wantOwnersOrderToCount()
+}
+
+func TestLateReclaimSparesNewOrders(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.replace(adminPath, nil, nil)
+	r.succeeds(r.step())
+	r.order(deleteT, "", gozk.PermAll)
+	if err := r.owner.reclaimRoot(t.Context(), adminPath, 0); !isConflict(err) {
+		t.Errorf("got the error %v", err)
+	}
+	r.want("[]", deleteT, true)
+}
+
+func TestUserBelowAReplacedRootIsDropped(t *testing.T) {
+	t.Parallel()
+	password := map[string]string{sha256Name: credential("first")}
+	for name, history := range map[string]func(r protectedRoot){
+		"the controller comes first": func(r protectedRoot) {
+			r.replace(configsPath, plantedUser, kafkaOwns)
+			r.changes().applyAll()
+			r.changes().byOurTool(password)
+		},
+		"the tool comes first": func(r protectedRoot) {
+			r.replace(configsPath, plantedUser, kafkaOwns)
+			r.changes().byOurTool(password)
+			r.changes().applyAll()
+		},
+		"while the controller reads": func(r protectedRoot) {
+			r.before(changesPath, func() { r.replace(configsPath, plantedUser, kafkaOwns) })
+			r.changes().applyAll()
+			r.changes().byOurTool(password)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newProtectedRoot(t)
+			r.mirror.Close()
+			history(r)
+			r.changes().awaitPassword("first")
+			if got := settingsOf(r.mirror.currentImage(), annsPath); len(got) != 1 {
+				t.Errorf("the user has %v", got)
+			}
+			r.want("[]", "/config/application", true)
+		})
+	}
+}
+
+func TestOpenedParentOfOrdersIsProtectedAgain(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.ProtectZnodes(t.Context())
+	r.awaitLogged("protected znodes that were open") // ZooKeeper's root
+	_, err := r.owner.setACL(t.Context(), deleteTopicsPath, openACL)
+	r.succeeds(err)
+	r.succeeds(r.step())
+	kit.Until(t, "the cluster is protected", func() bool {
+		st, err := r.owner.readProtection(t.Context())
+		return err == nil && !st.unfinished
+	})
+	r.wantOwnersOrderToCount()
+}
