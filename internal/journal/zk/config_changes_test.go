@@ -58,13 +58,21 @@ func (c changes) byOurTool(set map[string]string, remove ...string) {
 
 // byApachesTool does what AdminZkClient.changeEntityConfig does, and returns the full path of the announcement.
 func (c changes) byApachesTool(values map[string]string) string {
+	c.writeUnannounced(values)
+	return c.announce("users/ann")
+}
+
+func (c changes) writeUnannounced(values map[string]string) {
 	if len(values) == 0 {
 		c.succeeds(c.plain.Delete(c.path(annsPath), -1))
 	} else {
 		_, err := c.plain.Set(c.path(annsPath), configJSON(values), -1)
 		c.succeeds(err)
 	}
-	p, err := c.plain.Create(c.path(changePrefix), []byte(`{"version":2,"entity_path":"users/ann"}`), gozk.FlagSequence, openACL)
+}
+
+func (c changes) announce(entity string) string {
+	p, err := c.plain.Create(c.path(changePrefix), fmt.Appendf(nil, `{"version":2,"entity_path":%q}`, entity), gozk.FlagSequence, openACL)
 	c.succeeds(err)
 	return p
 }

@@ -3,20 +3,63 @@ package zk
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"path"
+	"slices"
 	"time"
 )
 
 // errChangesWaiting ends a step that has read znodes which a tool has just written. They must be applied, not corrected.
 var errChangesWaiting = errors.New("there are new changes below " + changesPath)
 
-// announcementWait is how long the mirror gives Apache Kafka's tool between its two writes: the znode of an entity, and the announcement.
+// Apache Kafka's tool writes twice: first the znode of an entity, then an announcement that lacks the change. A correction of the copy
+// between these writes would erase the change.
+
+// announcementWait is how long the mirror waits for an announcement if the data may also be outdated. Such data must not stay: the tool
+// would announce it with the next change of the entity, and so bring a deleted credential back.
 const announcementWait = time.Second
 
 // sighting is data that the mirror has found in the znode of an entity.
 type sighting struct {
 	data       []byte
 	spareUntil time.Time // zero if the announcement has come
+}
+
+// toolMayChange reports whether a znode is that of a user or a broker.
+func toolMayChange(p string) bool {
+	return path.Dir(p) == usersPath || path.Dir(p) == brokerConfigsPath
+}
+
+// differingEntities returns the znodes that differ from the metadata, and that the tool may have written or deleted.
+func differingEntities(found, want map[string][]byte) []string {
+	paths := slices.Collect(maps.Keys(found))
+	for p := range want { // the tool deletes the znode of a user together with the last credential, unless it has children
+		_, there := found[p]
+		_, hasChildren := want[p+"/clients"]
+		if !there && !hasChildren && path.Dir(p) == usersPath {
+			paths = append(paths, p)
+		}
+	}
+	return slices.DeleteFunc(paths, func(p string) bool { return !toolMayChange(p) || sameJSON(found[p], want[p]) })
+}
+
+// spareUnannounced changes want, so that a znode stays as it is if it was correct before somebody else wrote it. Its announcement may
+// then take any time. was is the copy as the mirror has left it.
+func (m *Mirror) spareUnannounced(found, want, was map[string][]byte) {
+	for _, p := range differingEntities(found, want) {
+		before := was[p]
+		if s, seen := m.sighted[p]; seen {
+			before = s.data
+		}
+		if !sameJSON(before, want[p]) {
+			continue
+		}
+		if data, there := found[p]; there {
+			want[p] = data
+		} else {
+			delete(want, p)
+		}
+	}
 }
 
 // checkNoChanges comes before the mirror corrects the znodes that it has found below configsPath. It returns errChangesWaiting if the
@@ -45,24 +88,11 @@ func (m *Mirror) checkNoChanges(found, want map[string][]byte) error {
 // The time counts from the first sighting, so that a stream of other announcements does not put the correction off for ever.
 func (m *Mirror) timeToSpare(found, want map[string][]byte) (longest time.Duration) {
 	now := time.Now()
-	compare := func(p string) {
-		if sameJSON(found[p], want[p]) {
-			return
-		}
+	for _, p := range differingEntities(found, want) {
 		if first, seen := m.sighted[p]; !seen || !bytes.Equal(first.data, found[p]) {
 			m.sighted[p] = sighting{found[p], now.Add(announcementWait)}
 		}
 		longest = max(longest, m.sighted[p].spareUntil.Sub(now))
-	}
-	for p := range found {
-		if parent := path.Dir(p); parent == usersPath || parent == brokerConfigsPath {
-			compare(p)
-		}
-	}
-	for p := range want { // the tool deletes the znode of a user together with the last credential
-		if _, there := found[p]; !there && path.Dir(p) == usersPath {
-			compare(p)
-		}
 	}
 	return longest
 }

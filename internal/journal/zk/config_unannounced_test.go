@@ -2,6 +2,7 @@ package zk
 
 import (
 	"errors"
+	"maps"
 	"testing"
 	"time"
 
@@ -47,4 +48,48 @@ func TestCorrectionWaitsForAnAnnouncement(t *testing.T) {
 			})
 		})
 	}
+}
+
+// awaitCorrection announces a change of another user that is refused, and waits until the mirror has corrected the copy.
+func (c changes) awaitCorrection() {
+	bob := c.path(usersPath + "/bob")
+	_, err := c.plain.Create(bob, configJSON(map[string]string{sha256Name: "invalid"}), 0, openACL)
+	c.succeeds(err)
+	c.announce("users/bob")
+	kit.Until(c.t, "the copy is corrected", func() bool {
+		there, _, err := c.plain.Exists(bob)
+		return !there && err == nil
+	})
+}
+
+func TestAnnouncementAfterACorrectionCounts(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]map[string]string{"a new password": {sha256Name: credential("second")}, "a deleted user": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newChanges(t)
+			c.applyAll()
+			c.settle()
+			c.writeUnannounced(want)
+			c.awaitCorrection()
+			c.awaitCorrection()
+			c.announce("users/ann")
+			c.awaitAnnouncements(0)
+			if got := settingsOf(c.mirror.currentImage(), annsPath); !maps.Equal(got, want) {
+				t.Errorf("the user has %v, want %v", got, want)
+			}
+		})
+	}
+}
+
+// TestNewControllerCorrectsUnannouncedData: the data may be a credential that the last controller had no time to remove from the copy.
+func TestNewControllerCorrectsUnannouncedData(t *testing.T) {
+	t.Parallel()
+	c := newChanges(t)
+	c.writeUnannounced(map[string]string{sha256Name: credential("outdated")})
+	c.applyAll()
+	c.settle()
+	c.announce("users/ann")
+	c.awaitLogged("has no effect")
+	c.awaitPassword("first")
 }

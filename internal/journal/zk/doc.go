@@ -21,7 +21,10 @@
 //	acl.go                                         who may read and change new znodes
 //	protect.go, protect_brokers.go                 changing the ACLs of existing znodes, and when that locks no broker out
 //	protect_loop.go                                a broker with zookeeper.set.acl does so by itself
+//	protect_roots.go                               /admin and /config, if somebody has created them again
+//	request.go, confirm.go                         what announcements and orders have in common
 //	config_changes.go                              what kafka-configs --zookeeper has written goes into the log
+//	config_unannounced.go                          what it has written and not yet announced
 //	tool.go, tool_acl.go                           kafka-configs --zookeeper and zookeeper-security-migration
 //	contact.go                                     how long the client has been connected
 //	engine.go, loop.go, elect.go                   a member of the log, and elections
@@ -29,7 +32,8 @@
 //	cluster.go, register.go, kafka.go              Kafka's znodes: cluster, brokers, controller
 //	mirror.go, mirror_clients.go, mirror_write.go  Kafka's znodes: topics, configurations, quotas
 //	mirror_client_znodes.go                        which of them a changed quota or credential affects
-//	orders.go                                      requests that people write below /admin
+//	mirror_configs.go                              comparing the znodes of settings with the metadata
+//	orders.go, orders_*.go                         requests that people write below /admin
 //	migration.go, migration_import.go              taking over a cluster of Apache Kafka
 //	migration_read.go, migration_standby.go        its znodes, and the brokers that wait for it
 //	rebuild.go                                     reading and replacing the log, for gregor recover

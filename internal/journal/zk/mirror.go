@@ -42,6 +42,7 @@ type Mirror struct {
 
 	// Only the goroutine uses the following fields.
 	written *metadata.Image // current content of ZooKeeper; nil: unknown, must be read
+	left    *metadata.Image // the content without what tools have written since; nil: unknown
 	under   *fence          // the fence under which it was written
 	root    ownedRoot       // configsPath
 	clients clientZnodes    // those of written
@@ -184,13 +185,13 @@ func (m *Mirror) step() error {
 	m.mu.Lock()
 	image, topics, configs := m.image, m.topics, m.configs
 	m.forgetChanges()
-	if m.stale {
-		m.written, m.stale = nil, false
+	if m.stale || m.under != f {
+		m.written, m.left = nil, nil
 	}
+	m.stale, m.under = false, f
 	m.mu.Unlock()
 	w := &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, versions: map[string]int32{}}
-	if m.written == nil || m.under != f {
-		m.written, m.under = nil, f
+	if m.written == nil {
 		err = w.reconcile(image)
 	} else {
 		err = w.changes(m.written, image, topics, configs)
@@ -204,7 +205,7 @@ func (m *Mirror) step() error {
 	if err != nil {
 		return err
 	}
-	m.written = image
+	m.written, m.left = image, image
 	clear(m.sighted)
 	m.mu.Lock()
 	m.settled = image

@@ -37,6 +37,9 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 			return err
 		}
 	}
+	if w.m.left != nil {
+		w.m.spareUnannounced(found, want, configZnodes(w.m.left, clientZnodes{}))
+	}
 	if err := w.m.checkNoChanges(found, want); err != nil {
 		return err
 	}

@@ -61,6 +61,9 @@ func (w *mirrorWrite) flush() error {
 	}
 	_, err := w.s.try(w.ctx, append(ops{w.f.check()}, w.ops...))
 	w.ops, w.bytes = nil, 0
+	if err == nil || !answered(err) {
+		w.m.left = nil // until the step is complete
+	}
 	if errors.Is(err, gozk.ErrBadVersion) {
 		if err := w.f.verify(w.ctx); err != nil {
 			return err
@@ -236,6 +239,9 @@ func (w *mirrorWrite) reconcile(image *metadata.Image) error {
 			return err
 		}
 	}
+	if err := w.reconcileConfigs(image); err != nil {
+		return err
+	}
 	names, err := w.s.children(w.ctx, topicsPath)
 	if err != nil {
 		return err
@@ -248,9 +254,6 @@ func (w *mirrorWrite) reconcile(image *metadata.Image) error {
 				return err
 			}
 		}
-	}
-	if err := w.reconcileConfigs(image); err != nil {
-		return err
 	}
 	for t := range image.Topics() {
 		if _, ok := there[t.Name]; !ok {

@@ -119,9 +119,9 @@ func (d *desk) awaitGone(p string) {
 	})
 }
 
-func (d *desk) awaitLogged(text string) {
-	d.t.Helper()
-	kit.Until(d.t, "the log has "+text, func() bool { return strings.Contains(d.logged.String(), text) })
+func (w *world) awaitLogged(text string) {
+	w.t.Helper()
+	kit.Until(w.t, "the log has "+text, func() bool { return strings.Contains(w.logged.String(), text) })
 }
 
 func (d *desk) awaitConfirmations(running int) {
