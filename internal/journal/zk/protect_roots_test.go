@@ -2,7 +2,9 @@ package zk
 
 import (
 	"bytes"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -56,7 +58,7 @@ func (r protectedRoot) replace(root string, znodes map[string]string, newOwners 
 			created[p] = true
 		}
 	}
-	for p := range znodes {
+	for _, p := range slices.Backward(slices.Sorted(maps.Keys(znodes))) { // a user before its announcement
 		create(p)
 	}
 	for p := range created {
@@ -165,6 +167,17 @@ func TestUserBelowAReplacedRootIsDropped(t *testing.T) {
 			}
 			r.want("[]", "/config/application", true)
 		})
+	}
+}
+
+func TestNoKeysAreCopiedBelowAReplacedRoot(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.replace(configsPath, plantedUser, nil)
+	w := &mirrorWrite{m: r.mirror, f: r.orders.f, s: r.orders.f.s, ctx: t.Context()}
+	r.succeeds(w.set(annsPath, []byte(credential("secret"))))
+	if w.flush() == nil {
+		t.Error("the keys were written into a stranger's znode")
 	}
 }
 
