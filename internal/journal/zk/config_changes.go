@@ -64,7 +64,6 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 func (m *Mirror) applyChanges(f *fence) error {
 	names, watch, err := f.s.childrenW(m.ctx, changesPath)
 	if errors.Is(err, gozk.ErrNoNode) {
-		m.rewrite() // more of the copy may have been deleted
 		if err = f.s.ensure(m.ctx, changesPath, nil); err == nil {
 			names, watch, err = f.s.childrenW(m.ctx, changesPath)
 		}
@@ -92,7 +91,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 			err = m.emptyRequest(r, emptyChange)
 		}
 		if isStuck(err) {
-			m.left = nil // the copy must not go on showing this change
+			m.lastComplete = nil // the copy must not go on showing this change
 			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
 			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
 		} else if err != nil {

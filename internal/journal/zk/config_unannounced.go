@@ -19,10 +19,21 @@ var errChangesWaiting = errors.New("there are new changes below " + changesPath)
 // would announce it with the next change of the entity, and so bring a deleted credential back.
 const announcementWait = time.Second
 
+// lateAnnouncementWait is for data that cannot be outdated, and holds nothing up. It is twice the session timeout of Apache Kafka's tool.
+const lateAnnouncementWait = time.Minute
+
 // sighting is data that the mirror has found in the znode of an entity.
 type sighting struct {
 	data       []byte
 	spareUntil time.Time // zero if the announcement has come
+}
+
+// firstSighting returns the earlier sighting of a znode if its data is still the same, and otherwise the latest one.
+func firstSighting(earlier map[string]sighting, p string, latest sighting) sighting {
+	if first, seen := earlier[p]; seen && bytes.Equal(first.data, latest.data) {
+		return first
+	}
+	return latest
 }
 
 // toolMayChange reports whether a znode is that of a user or a broker.
@@ -43,17 +54,29 @@ func differingEntities(found, want map[string][]byte) []string {
 	return slices.DeleteFunc(paths, func(p string) bool { return !toolMayChange(p) || sameJSON(found[p], want[p]) })
 }
 
-// spareUnannounced changes want, so that a znode stays as it is if it was correct before somebody else wrote it. Its announcement may
-// then take any time. was is the copy as the mirror has left it.
+// spareUnannounced changes want, so that a znode stays as it is if it was correct before somebody else wrote it. The copy is compared
+// again when lateAnnouncementWait has passed. was is the copy as the mirror has left it.
 func (m *Mirror) spareUnannounced(found, want, was map[string][]byte) {
+	now := time.Now()
+	earlier := m.spared
+	m.spared = map[string]sighting{}
+	m.sparingEnds = nil
+	shortest := lateAnnouncementWait
 	for _, p := range differingEntities(found, want) {
 		before := was[p]
 		if s, seen := m.sighted[p]; seen {
 			before = s.data
 		}
-		if !sameJSON(before, want[p]) {
+		if _, err := parseConfig(found[p]); err != nil || !sameJSON(before, want[p]) {
 			continue
 		}
+		m.spared[p] = firstSighting(earlier, p, sighting{found[p], now.Add(lateAnnouncementWait)})
+		wait := m.spared[p].spareUntil.Sub(now)
+		if wait <= 0 {
+			continue
+		}
+		shortest = min(shortest, wait)
+		m.sparingEnds = time.After(shortest)
 		if data, there := found[p]; there {
 			want[p] = data
 		} else {
@@ -89,9 +112,7 @@ func (m *Mirror) checkNoChanges(found, want map[string][]byte) error {
 func (m *Mirror) timeToSpare(found, want map[string][]byte) (longest time.Duration) {
 	now := time.Now()
 	for _, p := range differingEntities(found, want) {
-		if first, seen := m.sighted[p]; !seen || !bytes.Equal(first.data, found[p]) {
-			m.sighted[p] = sighting{found[p], now.Add(announcementWait)}
-		}
+		m.sighted[p] = firstSighting(m.sighted, p, sighting{found[p], now.Add(announcementWait)})
 		longest = max(longest, m.sighted[p].spareUntil.Sub(now))
 	}
 	return longest

@@ -1,7 +1,9 @@
 package zk
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"maps"
 	"testing"
 	"time"
@@ -92,4 +94,59 @@ func TestNewControllerCorrectsUnannouncedData(t *testing.T) {
 	c.announce("users/ann")
 	c.awaitLogged("has no effect")
 	c.awaitPassword("first")
+}
+
+func TestSparingEnds(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		m := &Mirror{}
+		isSpared := func(data []byte) bool {
+			want := map[string][]byte{}
+			m.spareUnannounced(map[string][]byte{annsPath: data}, want, nil)
+			return len(want) > 0
+		}
+		if isSpared([]byte("{")) {
+			t.Error("invalid data is spared")
+		}
+		start := time.Now()
+		if !isSpared(configJSON(nil)) {
+			t.Fatal("valid data is not spared")
+		}
+		<-m.sparingEnds
+		if spared := isSpared(configJSON(nil)); spared || time.Since(start) != lateAnnouncementWait {
+			t.Errorf("after %v, spared is %t", time.Since(start), spared)
+		}
+	})
+}
+
+func TestUsersAreCopiedAgainWithTheirParent(t *testing.T) {
+	t.Parallel()
+	c := newChanges(t)
+	c.applyAll()
+	c.settle()
+	deleteTree(c.plain, c.path(usersPath))
+	_, err := c.plain.Create(c.path(usersPath), nil, 0, openACL)
+	c.succeeds(err)
+	c.awaitCorrection()
+	_, _, err = c.plain.Get(c.path(annsPath))
+	c.succeeds(err)
+}
+
+// TestComparisonGoesOnAfterADeletedZnode: a znode that the comparison missed would keep a deleted credential.
+func TestComparisonGoesOnAfterADeletedZnode(t *testing.T) {
+	d := newDesk(t)
+	d.mirror.Close()
+	const users = 10 * mirrorReaders
+	for i := range users {
+		d.order(fmt.Sprint(annsPath, i), "", gozk.PermAll)
+	}
+	w := &mirrorWrite{s: d.orders.f.s, ctx: t.Context(), versions: map[string]int32{}}
+	d.link.once(deliver, func(frame []byte) bool {
+		_, rest, isUser := bytes.Cut(frame, []byte(annsPath))
+		return isUser && d.plain.Delete(d.path(annsPath)+string(rest[:len(rest)-1]), anyVersion) == nil // the last byte is the flag for a watch
+	})
+	found := map[string][]byte{}
+	d.succeeds(w.gather(usersPath, found, nil))
+	if len(found) < users-1 {
+		t.Errorf("found %d users, want %d", len(found), users-1)
+	}
 }

@@ -41,16 +41,19 @@ type Mirror struct {
 	stale   bool            // somebody has changed the znodes
 
 	// Only the goroutine uses the following fields.
-	written *metadata.Image // current content of ZooKeeper; nil: unknown, must be read
-	left    *metadata.Image // the content without what tools have written since; nil: unknown
-	under   *fence          // the fence under which it was written
-	root    ownedRoot       // configsPath
-	clients clientZnodes    // those of written
-	warned  map[string]struct{}
+	written      *metadata.Image // current content of ZooKeeper; nil: unknown, must be read
+	lastComplete *metadata.Image // the content without what tools have written since; nil: unknown
+	under        *fence          // the fence under which it was written
+	root         ownedRoot       // configsPath
+	clients      clientZnodes    // those of written
+	warned       map[string]struct{}
 
 	changes      <-chan gozk.Event   // the watch on changesPath; nil: it must be read
 	changesUnder *fence              // the fence under which the watch was set
 	sighted      map[string]sighting // by path, until the copy is correct
+	spared       map[string]sighting // by path; see spareUnannounced
+	sparingEnds  <-chan time.Time
+	usersCreated int64 // the zxid of the creation of usersPath
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
@@ -127,6 +130,8 @@ func (m *Mirror) run() {
 	for {
 		select {
 		case <-m.wake:
+		case <-m.sparingEnds:
+			m.written = nil
 		case <-m.changes:
 			m.changes = nil
 		case <-m.ctx.Done():
@@ -177,7 +182,7 @@ func (m *Mirror) step() error {
 		m.changes = nil
 		m.rewrite()
 	}
-	if m.store.Write != nil && (m.changes == nil || m.changesUnder != f) {
+	if m.store.Write != nil && (m.changes == nil || len(m.changes) > 0 || m.changesUnder != f) {
 		if err := m.applyChanges(f); err != nil {
 			return err
 		}
@@ -186,7 +191,7 @@ func (m *Mirror) step() error {
 	image, topics, configs := m.image, m.topics, m.configs
 	m.forgetChanges()
 	if m.stale || m.under != f {
-		m.written, m.left = nil, nil
+		m.written, m.lastComplete = nil, nil
 	}
 	m.stale, m.under = false, f
 	m.mu.Unlock()
@@ -205,7 +210,7 @@ func (m *Mirror) step() error {
 	if err != nil {
 		return err
 	}
-	m.written, m.left = image, image
+	m.written, m.lastComplete = image, image
 	clear(m.sighted)
 	m.mu.Lock()
 	m.settled = image

@@ -13,7 +13,7 @@ import (
 // Quotas and SCRAM credentials are stored as in Kafka 3.9: /config/clients/C, /config/users/U,
 // /config/users/U/clients/C and /config/ips/IP. Names are URL-encoded. <default> is the default for all.
 
-var clientParents = []string{"/config/clients", "/config/users", "/config/ips"}
+var clientParents = []string{"/config/clients", usersPath, "/config/ips"}
 
 var scramNames = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 

@@ -1,13 +1,10 @@
 package zk
 
 import (
-	"errors"
 	"maps"
 	"slices"
 
 	"gregor/internal/metadata"
-
-	gozk "github.com/go-zookeeper/zk"
 )
 
 // configParents are the znodes below which the copy has settings.
@@ -37,8 +34,16 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 			return err
 		}
 	}
-	if w.m.left != nil {
-		w.m.spareUnannounced(found, want, configZnodes(w.m.left, clientZnodes{}))
+	usersCreated, err := w.s.createdZxid(w.ctx, usersPath)
+	if err != nil {
+		return err
+	}
+	if usersCreated != w.m.usersCreated { // no tool deletes the parent, so the users are missing by a slip
+		w.m.usersCreated = usersCreated
+		w.m.lastComplete = nil
+	}
+	if w.m.lastComplete != nil {
+		w.m.spareUnannounced(found, want, configZnodes(w.m.lastComplete, clientZnodes{}))
 	}
 	if err := w.m.checkNoChanges(found, want); err != nil {
 		return err
@@ -79,9 +84,9 @@ func (w *mirrorWrite) gather(parent string, found, want map[string][]byte) error
 	}
 	nodes := make([]znode, len(names))
 	if err := parallel(len(names), mirrorReaders, func(i int) (err error) {
-		nodes[i], err = w.s.get(w.ctx, parent+"/"+names[i])
+		nodes[i], err = w.s.find(w.ctx, parent+"/"+names[i])
 		return err
-	}); err != nil && !errors.Is(err, gozk.ErrNoNode) {
+	}); err != nil {
 		return err
 	}
 	for i, n := range nodes {

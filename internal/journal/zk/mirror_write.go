@@ -62,7 +62,7 @@ func (w *mirrorWrite) flush() error {
 	_, err := w.s.try(w.ctx, append(ops{w.f.check()}, w.ops...))
 	w.ops, w.bytes = nil, 0
 	if err == nil || !answered(err) {
-		w.m.left = nil // until the step is complete
+		w.m.lastComplete = nil // until the step is complete
 	}
 	if errors.Is(err, gozk.ErrBadVersion) {
 		if err := w.f.verify(w.ctx); err != nil {
@@ -101,7 +101,7 @@ func configPath(r metadata.ConfigResource) (p string, ok bool) {
 	case r.Kind == metadata.BrokerConfig && r.Name == "":
 		return brokerConfigsPath + "/" + DefaultEntity, true
 	case r.Kind == metadata.BrokerConfig:
-		return "/config/brokers/" + r.Name, true
+		return brokerConfigsPath + "/" + r.Name, true
 	}
 	return "", false
 }
@@ -155,7 +155,10 @@ func (w *mirrorWrite) changeTopic(old, image *metadata.Image, name string) error
 	case was == nil && is == nil:
 		return nil
 	case was == nil:
-		return w.createTopic(image, is)
+		if err := w.create(topicConfigPath(name), configJSON(image.Config(metadata.TopicConfig, name))); err != nil {
+			return err
+		}
+		return w.createTopic(is)
 	case is == nil:
 		return w.deleteTopic(name, len(was.Partitions))
 	}
@@ -199,11 +202,8 @@ func sameState(a, b *metadata.Partition) bool {
 	return a.Leader == b.Leader && a.LeaderEpoch == b.LeaderEpoch && a.RecoveryState == b.RecoveryState && slices.Equal(a.ISR, b.ISR)
 }
 
-func (w *mirrorWrite) createTopic(image *metadata.Image, t *metadata.Topic) error {
-	err := errors.Join(
-		w.create(topicConfigPath(t.Name), configJSON(image.Config(metadata.TopicConfig, t.Name))),
-		w.create(topicPath(t.Name), w.topic(t)),
-		w.create(partitionsPath(t.Name), nil))
+func (w *mirrorWrite) createTopic(t *metadata.Topic) error {
+	err := errors.Join(w.create(topicPath(t.Name), w.topic(t)), w.create(partitionsPath(t.Name), nil))
 	for i, p := range t.Partitions {
 		if err != nil {
 			return err
@@ -256,19 +256,12 @@ func (w *mirrorWrite) reconcile(image *metadata.Image) error {
 		}
 	}
 	for t := range image.Topics() {
-		if _, ok := there[t.Name]; !ok {
-			if err := w.create(topicPath(t.Name), w.topic(t)); err != nil {
-				return err
-			}
-			if err := w.create(partitionsPath(t.Name), nil); err != nil {
-				return err
-			}
-			for i, p := range t.Partitions {
-				if err := w.createPartition(t.Name, i, p); err != nil {
-					return err
-				}
-			}
-		} else if err := w.reconcileTopic(t); err != nil {
+		if _, ok := there[t.Name]; ok {
+			err = w.reconcileTopic(t)
+		} else {
+			err = w.createTopic(t)
+		}
+		if err != nil {
 			return err
 		}
 	}
