@@ -59,7 +59,7 @@ func (c *Client) prepare(ctx context.Context) error {
 		}
 	}
 	for _, p := range kafkaPaths {
-		if err := s.ensure(ctx, p, nil); err != nil {
+		if err := s.ensureAtStart(ctx, p); err != nil {
 			return fmt.Errorf("znode %s: %w", c.path(p), err)
 		}
 	}

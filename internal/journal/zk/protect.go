@@ -115,7 +115,11 @@ func (c *aclChange) begin(st protection) error {
 	if !st.ordersOpen {
 		return nil
 	}
-	// Until now a stranger could create, change or delete the znode. It is replaced in one step, so that a crash leaves one.
+	return c.markOrdersOpen() // until now a stranger could create, change or delete the znode
+}
+
+// markOrdersOpen replaces protectingPath in one step, so that a crash leaves that znode.
+func (c *aclChange) markOrdersOpen() error {
 	if err := c.s.ensure(c.ctx, protectingPath, nil); err != nil {
 		return err
 	}

@@ -132,6 +132,10 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 	if p.walked == f && !st.unfinished {
 		return true, nil
 	}
+	if p.walked == f && !st.logOpen {
+		err := p.closeOrdersAgain(f)
+		return err == nil, err
+	}
 	if !st.unfinished {
 		p.warnAboutOtherOwners(f.s.c.currentOwners(), running[p.m.e.o.NodeID])
 	}
@@ -206,6 +210,7 @@ func (p *protector) log(message, why string) {
 func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true}
 	defer p.report(c)
+	p.walked = nil
 	if st.unfinished {
 		err = c.begin(st)
 	} else if err = f.s.readOwners(c.ctx); err == nil {
@@ -228,9 +233,8 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	if err := c.walkAll(); err != nil {
 		return false, err
 	}
-	if len(c.Locked) > 0 {
-		why := Examples(c.Locked) + "; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's"
-		return false, errors.New("the ACLs of some znodes do not let the brokers change them: " + why)
+	if err := c.lockedError(); err != nil {
+		return false, err
 	}
 	if st.unfinished {
 		if err := c.finish(); err != nil {
@@ -243,6 +247,30 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	}
 	p.walked = f
 	return true, nil
+}
+
+// closeOrdersAgain protects adminPath, which an owner has opened. The other znodes were never open, so the owners stay the same.
+func (p *protector) closeOrdersAgain(f *fence) error {
+	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true, replace: true}
+	if c.owners == nil {
+		return errLost // the tool has just opened the cluster, and deposed the controller
+	}
+	defer p.report(c)
+	for _, step := range []func() error{c.markOrdersOpen, c.closeOrders, c.lockedError, c.finish} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	p.m.log.Info("protected znodes that were open", "owners", idsText(c.owners), "changed", c.Changed)
+	return nil
+}
+
+func (c *aclChange) lockedError() error {
+	if len(c.Locked) == 0 {
+		return nil
+	}
+	why := Examples(c.Locked) + "; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's"
+	return errors.New("the ACLs of some znodes do not let the brokers change them: " + why)
 }
 
 func (p *protector) report(c *aclChange) {

@@ -10,9 +10,10 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Everybody may create znodes in ZooKeeper's root. If an owner of a protected cluster without a chroot deletes adminPath or configsPath,
+// Everybody may create znodes directly below /. If an owner of a protected cluster without a chroot deletes adminPath or configsPath,
 // a stranger can create that znode again, fill it with requests, and give everything the owners' ACL. Only the zxid of the creation tells
 // the new znode from the old one. So that zxid is recorded below ownPath, where strangers cannot write.
+// These two znodes are called roots here, as in kafkaRoots.
 
 // ownedRoot is adminPath or configsPath, as the owners have recorded it. It is zero if there is nothing to check.
 type ownedRoot struct {
@@ -74,8 +75,7 @@ func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 		default:
 			err = s.reclaimRoot(ctx, root, record.stat.Version)
 			if isStuck(err) {
-				return ownedRoot{}, fmt.Errorf("somebody has replaced the znode %s, and the brokers may not clear it; no request below it counts "+
-					"until a super user of ZooKeeper deletes it, or gives it to the brokers with setAcl -R", root)
+				return ownedRoot{}, fmt.Errorf("znode %s: %w", root, errRootLocked)
 			}
 		}
 		if err != nil && !isConflict(err) {
@@ -85,7 +85,28 @@ func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 	return ownedRoot{}, fmt.Errorf("somebody keeps replacing the znode %s; find that client of ZooKeeper, and stop it", root)
 }
 
-var errNoLog = errors.New("ZooKeeper has no znode " + headPath)
+var (
+	errNoLog      = errors.New("ZooKeeper has no znode " + headPath)
+	errRootLocked = errors.New("somebody has replaced this znode, and the brokers may not clear it; no request below it counts " +
+		"until a super user of ZooKeeper deletes it, or gives it to the brokers with setAcl -R")
+)
+
+// ensureAtStart is ensure, except that a stranger's root keeps no broker from starting. The controller reports such a root.
+func (s *session) ensureAtStart(ctx context.Context, p string) error {
+	err := s.ensure(ctx, p, nil)
+	root := path.Dir(p)
+	if err == nil || root != adminPath && root != configsPath {
+		return err
+	}
+	_, err = s.ownRoot(ctx, root)
+	if errors.Is(err, errRootLocked) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return s.ensure(ctx, p, nil)
+}
 
 // reclaimRoot closes a root to strangers, deletes Kafka's znodes below it, and records it. Each deletion checks the version of the
 // record: another owner may have been faster, and the requests that have come since then count.

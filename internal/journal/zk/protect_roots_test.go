@@ -126,6 +126,15 @@ func TestLockedRootIsReported(t *testing.T) {
 	r.wantOwnersOrderToCount()
 }
 
+func TestBrokerStartsBesideALockedRoot(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.replace(configsPath, plantedUser, strangerOwns)
+	r.joinAsKafka(2)
+	r.replaceMirror(promptBroker)
+	r.awaitLogged(errRootLocked.Error())
+}
+
 func TestLateReclaimSparesNewOrders(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.replace(adminPath, nil, nil)
@@ -185,12 +194,18 @@ func TestOpenedParentOfOrdersIsProtectedAgain(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.ProtectZnodes(t.Context())
 	r.awaitLogged("protected znodes that were open") // ZooKeeper's root
-	_, err := r.owner.setACL(t.Context(), deleteTopicsPath, openACL)
+	owners := slices.Concat(kafkaOwns, gozk.DigestACL(gozk.PermAll, "backup", "p"))
+	_, err := r.owner.setACL(t.Context(), ownPath, owners)
+	r.succeeds(err)
+	_, err = r.owner.setACL(t.Context(), deleteTopicsPath, openACL)
 	r.succeeds(err)
 	r.succeeds(r.step())
 	kit.Until(t, "the cluster is protected", func() bool {
 		st, err := r.owner.readProtection(t.Context())
 		return err == nil && !st.unfinished
 	})
+	if found, err := r.owner.getACL(t.Context(), ownPath); !sameACL(found.acl, owners) {
+		t.Errorf("the owners have changed to %v (%v)", found.acl, err)
+	}
 	r.wantOwnersOrderToCount()
 }
