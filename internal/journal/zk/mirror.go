@@ -211,6 +211,9 @@ func (m *Mirror) step() error {
 		return err
 	}
 	m.written, m.lastComplete = image, image
+	for p := range m.sighted { // announced or corrected, so the same data would be a new write
+		delete(m.spared, p)
+	}
 	clear(m.sighted)
 	m.mu.Lock()
 	m.settled = image
