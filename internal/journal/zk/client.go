@@ -88,6 +88,9 @@ type Client struct {
 	closed  bool
 	engines []*Engine
 	regs    []*registration
+
+	lockedOut     bool      // the ACLs of the log do not let this client read it
+	accessChanged time.Time // when lockedOut last changed
 }
 
 // Connect starts a session. It waits for ZooKeeper for up to Options.ConnectionTimeout, and creates missing znodes:

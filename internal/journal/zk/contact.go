@@ -1,17 +1,34 @@
 package zk
 
-import "time"
+import (
+	"errors"
+	"time"
 
-// Contact returns how long the client has been connected to ZooKeeper. If it is disconnected, it returns how long, as
-// a negative number.
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// Contact returns how long the client has been connected to ZooKeeper, and allowed to read the log. Otherwise it returns how long that
+// has not been so, as a negative number.
 func (c *Client) Contact() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
+	case c.lockedOut:
+		return -time.Since(c.accessChanged)
 	case c.current == nil: // ZooKeeper has just ended the session
 		return 0
 	case c.current.connected:
-		return time.Since(c.current.since)
+		return min(time.Since(c.current.since), time.Since(c.accessChanged))
 	}
 	return -time.Since(c.current.since)
+}
+
+// noteAccess takes the result of reading the log.
+func (c *Client) noteAccess(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lockedOut && err == nil || !c.lockedOut && errors.Is(err, gozk.ErrNoAuth) {
+		c.lockedOut = !c.lockedOut
+		c.accessChanged = time.Now()
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/journal"
@@ -40,6 +41,8 @@ type Engine struct {
 	done   chan struct{} // closed when the goroutine has ended; nil before Start
 	ctx    context.Context
 	cancel context.CancelFunc
+
+	watchedHead atomic.Int64 // the zxid of the head when the last watch was set
 
 	mu        sync.Mutex // guards the following fields
 	tasks     []func(ctx context.Context)

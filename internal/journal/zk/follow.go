@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"gregor/internal/clock"
 	"gregor/internal/journal"
 	"gregor/internal/record"
 
@@ -24,6 +25,30 @@ type position struct {
 type place struct{ entry, offset int64 }
 
 func corrupt(err error) error { return fmt.Errorf("%w: %w", journal.ErrCorrupt, err) }
+
+// watchHead sets a watch on the head, and catches up with it.
+func (e *Engine) watchHead(s *session) (<-chan gozk.Event, error) {
+	n, err := s.getW(e.ctx, headPath)
+	if err != nil {
+		return nil, e.explain(headPath, err)
+	}
+	e.watchedHead.Store(n.stat.Mzxid)
+	return n.watch, e.catchUp(s, n)
+}
+
+// pollHead signals when a follower must read the head, in case its watch is gone. ZooKeeper drops a watch without an event if the client
+// may not read the znode at the time of a change. So after an ACL that was wrong for a moment, a broker would never get metadata again.
+func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{}) {
+	for clock.Sleep(ctx, retryAfter) {
+		if e.leading() != nil {
+			continue
+		}
+		n, err := s.get(ctx, headPath)
+		if errors.Is(err, gozk.ErrNoAuth) || err == nil && n.stat.Mzxid > e.watchedHead.Load() {
+			wakeUp(missed)
+		}
+	}
+}
 
 // catchUp delivers everything up to the head that this node does not have yet.
 func (e *Engine) catchUp(s *session, n znode) error {

@@ -1,8 +1,10 @@
 package zk
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"gregor/internal/health"
@@ -78,16 +80,20 @@ func (e *Engine) serve(s *session) error {
 	var controller, changes <-chan gozk.Event
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
+	var poller sync.WaitGroup
+	defer poller.Wait()
+	ctx, cancel := context.WithCancel(e.ctx)
+	defer cancel()
+	missed := make(chan struct{}, 1)
+	poller.Go(func() { e.pollHead(ctx, s, missed) })
 	for {
 		if e.leading() == nil && changes == nil {
-			n, err := s.getW(e.ctx, headPath)
+			watch, err := e.watchHead(s)
+			e.c.noteAccess(err)
 			if err != nil {
-				return e.explain(headPath, err)
-			}
-			changes = n.watch
-			if err := e.catchUp(s, n); err != nil {
 				return err
 			}
+			changes = watch
 		}
 		if controller == nil {
 			watch, err := e.readController(s)
@@ -119,6 +125,8 @@ func (e *Engine) serve(s *session) error {
 		case <-controller:
 			controller = nil
 		case <-changes:
+			changes = nil
+		case <-missed:
 			changes = nil
 		case <-timer.C:
 			controller = nil

@@ -1,0 +1,41 @@
+package zk
+
+import (
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+func (w *world) setHeadPermissions(permissions int32) {
+	_, err := w.plain.SetACL(w.path(headPath), gozk.WorldACL(permissions), anyVersion)
+	w.succeeds(err)
+}
+
+func TestFollowerCatchesUpAfterAWrongACL(t *testing.T) {
+	t.Parallel()
+	for name, lasts := range map[string]bool{"for a moment": false, "until the follower notices": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			leader := w.settled(w.join(1))
+			follower := w.join(2)
+			w.all(leader.mustAppend("before"), leader, follower)
+			w.setHeadPermissions(gozk.PermAll &^ gozk.PermRead)
+			last := leader.mustAppend("meanwhile")
+			w.all(last, leader)
+			if lasts {
+				kit.Until(t, "the follower has no contact", func() bool { return follower.client.Contact() < 0 })
+			}
+			repaired := time.Now()
+			w.setHeadPermissions(gozk.PermAll)
+			w.all(last, follower)
+			kit.Until(t, "the follower has contact", func() bool { return follower.client.Contact() > 0 })
+			if lasts && follower.client.Contact() > time.Since(repaired) {
+				t.Error("the time without access counts as contact")
+			}
+		})
+	}
+}
