@@ -39,3 +39,15 @@ func TestFollowerCatchesUpAfterAWrongACL(t *testing.T) {
 		})
 	}
 }
+
+func TestLockedOutLeaderGivesWay(t *testing.T) {
+	t.Parallel()
+	w := worldWithLogins(t)
+	w.session = 5 * time.Second
+	leader := w.settled(w.join(1))
+	follower := w.joinAsKafka(2)
+	_, err := w.plain.SetACL(w.path(headPath), kafkaOwns, anyVersion)
+	w.succeeds(err)
+	_, _ = leader.append("refused") // on a slow machine its session may have ended already
+	w.leader(follower)
+}

@@ -25,6 +25,8 @@ type owner struct {
 // errLost is returned when this node has lost the leadership.
 var errLost = errors.New("another controller was elected, or somebody changed the znodes of the controller")
 
+var errLockedOut = errors.New("the controller has lost its permissions on the metadata log, and gives way to another broker")
+
 // run takes part in the log, in one session after the other.
 func (e *Engine) run() {
 	defer close(e.done)
@@ -46,6 +48,9 @@ func (e *Engine) run() {
 		default:
 			e.c.o.Problems.Set(health.NoMetadataLeader, "", "cannot read the metadata log in ZooKeeper: "+err.Error())
 			e.log.Error("cannot read the metadata log in ZooKeeper, retrying; this broker receives no metadata until then", "error", err)
+			if errors.Is(err, gozk.ErrNoAuth) && e.controller.session == s.id() {
+				s.end(errLockedOut) // ZooKeeper frees /controller when the session expires, even if the ACLs forbid its deletion
+			}
 			select {
 			case <-time.After(retryAfter):
 			case <-e.ctx.Done():
