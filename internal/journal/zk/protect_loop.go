@@ -133,8 +133,10 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 		return true, nil
 	}
 	if p.walked == f && !st.logOpen {
-		err := p.closeOrdersAgain(f)
-		return err == nil, err
+		if err := p.closeOrdersAgain(f); err != nil {
+			return false, err
+		}
+		st = protection{} // the owner may have opened other znodes too
 	}
 	if !st.unfinished {
 		p.warnAboutOtherOwners(f.s.c.currentOwners(), running[p.m.e.o.NodeID])
@@ -249,8 +251,11 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	return true, nil
 }
 
-// closeOrdersAgain protects adminPath, which an owner has opened. The other znodes were never open, so the owners stay the same.
+// closeOrdersAgain protects adminPath, which an owner has opened. This controller has seen ownPath closed, so the owners stay the same.
 func (p *protector) closeOrdersAgain(f *fence) error {
+	if err := f.s.readOwners(p.m.ctx); err != nil {
+		return err
+	}
 	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true, replace: true}
 	if c.owners == nil {
 		return errLost // the tool has just opened the cluster, and deposed the controller

@@ -197,15 +197,16 @@ func TestOpenedParentOfOrdersIsProtectedAgain(t *testing.T) {
 	owners := slices.Concat(kafkaOwns, gozk.DigestACL(gozk.PermAll, "backup", "p"))
 	_, err := r.owner.setACL(t.Context(), ownPath, owners)
 	r.succeeds(err)
-	_, err = r.owner.setACL(t.Context(), deleteTopicsPath, openACL)
-	r.succeeds(err)
+	for _, p := range []string{usersPath, deleteTopicsPath} {
+		_, err = r.owner.setACL(t.Context(), p, openACL)
+		r.succeeds(err)
+	}
 	r.succeeds(r.step())
-	kit.Until(t, "the cluster is protected", func() bool {
-		st, err := r.owner.readProtection(t.Context())
-		return err == nil && !st.unfinished
-	})
-	if found, err := r.owner.getACL(t.Context(), ownPath); !sameACL(found.acl, owners) {
-		t.Errorf("the owners have changed to %v (%v)", found.acl, err)
+	for _, p := range []string{usersPath, deleteTopicsPath, ownPath} {
+		kit.Until(t, p+" belongs to both owners", func() bool {
+			found, err := r.owner.getACL(t.Context(), p)
+			return err == nil && sameACL(ownersOf(found.acl), owners)
+		})
 	}
 	r.wantOwnersOrderToCount()
 }
