@@ -111,7 +111,7 @@ func (g *Registration) whyFence() error {
 
 func (g *Registration) warnOfFencing(cause error) {
 	if errors.Is(cause, errNoZooKeeper) {
-		g.log.Warn("this broker is fenced, because it lost its connection to ZooKeeper while the controller has one; it leads no partition until it has reconnected")
+		g.log.Warn("this broker is fenced, because it lost its connection to ZooKeeper while the controller has one, or may not read the metadata there; it leads no partition until that is over")
 		return
 	}
 	g.log.Warn("this broker is fenced, because its metadata stands still; it leads no partition until the cause has passed", "cause", cause.Error())

@@ -43,11 +43,20 @@ func TestFollowerCatchesUpAfterAWrongACL(t *testing.T) {
 func TestLockedOutLeaderGivesWay(t *testing.T) {
 	t.Parallel()
 	w := worldWithLogins(t)
-	w.session = 5 * time.Second
 	leader := w.settled(w.join(1))
 	follower := w.joinAsKafka(2)
-	_, err := w.plain.SetACL(w.path(headPath), kafkaOwns, anyVersion)
+	_, err := w.plain.SetACL(w.path(logPath), aclFor("/", kafkaOwns), anyVersion)
 	w.succeeds(err)
-	_, _ = leader.append("refused") // on a slow machine its session may have ended already
+	leader.mustAppend("refused")
 	w.leader(follower)
+}
+
+func TestIdleLeaderNoticesAWrongACL(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	leader := w.settled(w.join(1))
+	w.setHeadPermissions(gozk.PermAdmin)
+	kit.Until(t, "the leader has no contact", func() bool { return leader.client.Contact() < 0 })
+	w.setHeadPermissions(gozk.PermAll)
+	kit.Until(t, "the leader has contact", func() bool { return leader.client.Contact() > 0 })
 }

@@ -40,10 +40,11 @@ func (e *Engine) watchHead(s *session) (<-chan gozk.Event, error) {
 // may not read the znode at the time of a change. So after an ACL that was wrong for a moment, a broker would never get metadata again.
 func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{}) {
 	for clock.Sleep(ctx, retryAfter) {
+		n, err := s.get(ctx, headPath)
 		if e.leading() != nil {
+			e.c.noteAccess(err) // if all brokers are locked out, the controller must fence none when that ends
 			continue
 		}
-		n, err := s.get(ctx, headPath)
 		if errors.Is(err, gozk.ErrNoAuth) || err == nil && n.stat.Mzxid > e.watchedHead.Load() {
 			wakeUp(missed)
 		}

@@ -49,7 +49,8 @@ func (e *Engine) run() {
 			e.c.o.Problems.Set(health.NoMetadataLeader, "", "cannot read the metadata log in ZooKeeper: "+err.Error())
 			e.log.Error("cannot read the metadata log in ZooKeeper, retrying; this broker receives no metadata until then", "error", err)
 			if errors.Is(err, gozk.ErrNoAuth) && e.controller.session == s.id() {
-				s.end(errLockedOut) // ZooKeeper frees /controller when the session expires, even if the ACLs forbid its deletion
+				s.conn.Close() // ZooKeeper then deletes /controller, whatever the ACLs say
+				s.end(errLockedOut)
 			}
 			select {
 			case <-time.After(retryAfter):
