@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -50,9 +51,9 @@ func TestTutorial(t *testing.T) {
 	skipTutorial(t)
 	home := newHome(t)
 	parallelInGate(t)
-	var args []string
+	args := []string{"--port", strconv.Itoa(kit.FreePorts(t, 4))} // another tutorial could choose the port of a stopped broker
 	if os.Getenv("GREGOR_ZOOKEEPER") != "" {
-		args = []string{"--zookeeper", zookeeper.StartAny(t).Connect}
+		args = append(args, "--zookeeper", zookeeper.StartAny(t).Connect)
 	}
 	code, out, _ := play(t, filepath.Join(home, "build", "gregor"), args...)
 	if code != 0 || !strings.Contains(out, "Every outcome is as the tutorial says, in ") {

@@ -63,8 +63,9 @@ func (p place) choosePorts() ([]int, error) {
 	case p.port != 0:
 		return p.portsFrom(p.port)
 	}
-	// Systems give higher ports to outgoing connections, one of which could take a port before its server starts.
-	const from, to, tries = 16_000, 32_000, 200
+	// Systems give higher ports to outgoing connections, one of which could take a port before its server starts. The range also
+	// ends below the controllers of gregor up and the servers of the tests, whose ports look free during a restart.
+	const from, to, tries = 14_000, 18_000, 200
 	for try := 1; ; try++ {
 		ports, err := p.portsFrom(from + rand.IntN(to-from-brokerCount))
 		if err == nil || try == tries {
