@@ -541,7 +541,9 @@ public final class Clients {
     }
 
     private static String topicNamed(String name, int partitions) throws Exception {
-        admin.createTopics(List.of(new NewTopic(name, partitions, (short) 1))).all().get(20, TimeUnit.SECONDS);
+        // Some checks write old timestamps, and a broker applies the retention for the first time 30 seconds after its start.
+        NewTopic topic = new NewTopic(name, partitions, (short) 1).configs(Map.of("retention.ms", "-1"));
+        admin.createTopics(List.of(topic)).all().get(20, TimeUnit.SECONDS);
         return name;
     }
 
