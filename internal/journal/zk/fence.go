@@ -59,7 +59,10 @@ func (f *fence) deleteEach(ctx context.Context, paths []string) error {
 
 // deleteWithChildren deletes a znode and its children, if it exists.
 func (f *fence) deleteWithChildren(ctx context.Context, p string) error {
-	names, err := f.s.list(ctx, p)
+	names, err := f.s.children(ctx, p)
+	if errors.Is(err, gozk.ErrNoNode) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
