@@ -73,7 +73,7 @@ func zooKeeper(ctx context.Context, r *Request) view.Section {
 	since := contact.Abs().Round(time.Second).String()
 	session := view.Text("connected for " + since).As(view.Good)
 	if contact <= 0 {
-		session = view.Text("lost for " + since).As(view.Bad)
+		session = view.Text("lost or locked out for " + since).As(view.Bad)
 	}
 	controller := view.Text("none").As(view.Bad)
 	if r.state.Controller >= 0 {
