@@ -103,7 +103,11 @@ func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 	}
 	err = parallel(len(deletions), window, func(i int) error {
 		d := &deletions[i]
-		return o.bind(d, cmp.Or(stored[d.path], d.current))
+		err := o.bind(d, cmp.Or(stored[d.path], d.current))
+		if d.stuck != nil && stored[d.path] == "" {
+			return o.storeBinding(d.request, d.current)
+		}
+		return err
 	})
 	return deletions, err
 }
@@ -116,7 +120,7 @@ func (o *deleteOrders) bind(d *deletion, binding string) error {
 	err := o.m.rewriteRequest(d.request, []byte(binding))
 	if isStuck(err) {
 		d.stuck = fmt.Errorf("%w; delete the znode, and use kafka-topics --delete", err)
-		return o.storeBinding(d.request, binding)
+		return nil
 	}
 	if err != nil {
 		return err

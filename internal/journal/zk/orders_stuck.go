@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"path"
@@ -53,13 +54,13 @@ func (o *deleteOrders) readStoredBindings(open []request) (map[string]string, er
 	return bindings, o.f.deleteAll(o.m.ctx, obsolete)
 }
 
-// storeBinding stores the binding of a stuck order, unless the order has a stored binding.
+// storeBinding stores the binding of a stuck order.
 func (o *deleteOrders) storeBinding(r request, binding string) error {
 	data, _ := json.Marshal(storedBinding{r.zxid, binding}) // a number and a string
 	s := o.f.s
 	for _, create := range (ops{s.create(bindingsPath, nil, 0), s.create(path.Join(bindingsPath, path.Base(r.path)), data, 0)}) {
 		if err := o.f.write(o.m.ctx, create); err != nil && !errors.Is(err, gozk.ErrNodeExists) {
-			return lostIfRefused(err)
+			return cmp.Or(o.f.verify(o.m.ctx), err)
 		}
 	}
 	return nil
