@@ -147,10 +147,19 @@ func (s *session) setACL(ctx context.Context, p string, acl []gozk.ACL) (*gozk.S
 
 // readOwners finds out which ACL new znodes get. A client that ZooKeeper cannot know creates open ones.
 func (s *session) readOwners(ctx context.Context) error {
-	o := &s.c.o
-	if !o.Identified && !o.OwnZnodes {
+	if !s.c.o.Identified && !s.c.o.OwnZnodes {
 		return nil
 	}
+	owners, err := s.findOwners(ctx)
+	if err == nil {
+		s.c.setOwners(owners)
+	}
+	return err
+}
+
+// findOwners returns the owners that the cluster has now, or nil if the cluster is open.
+func (s *session) findOwners(ctx context.Context) ([]gozk.ACL, error) {
+	o := &s.c.o
 	found, err := s.getACL(ctx, ownPath)
 	if errors.Is(err, gozk.ErrNoNode) && !o.OwnZnodes {
 		// A new cluster whose first users were protected by kafka-configs must not copy their keys into an open log.
@@ -158,17 +167,11 @@ func (s *session) readOwners(ctx context.Context) error {
 	}
 	switch {
 	case err == nil:
-		owners, err := s.withKnownSchemes(ctx, ownersOf(found.acl))
-		if err != nil {
-			return err
-		}
-		s.c.setOwners(owners)
+		return s.withKnownSchemes(ctx, ownersOf(found.acl))
 	case errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrNoAuth): // the request that needs the znode reports it
-		s.c.setOwners(o.configuredOwners())
-	default:
-		return fmt.Errorf("cannot read the ACL of %s: %w", s.c.path(ownPath), err)
+		return o.configuredOwners(), nil
 	}
-	return nil
+	return nil, fmt.Errorf("cannot read the ACL of %s: %w", s.c.path(ownPath), err)
 }
 
 // withKnownSchemes leaves out the owners that ZooKeeper no longer takes in an ACL: brokers may have had a login and a certificate,

@@ -31,7 +31,7 @@ func (r ownedRoot) verify(ctx context.Context, s *session) error {
 	}
 	created, err := s.createdZxid(ctx, r.path)
 	if err == nil && created != r.created {
-		return fmt.Errorf("somebody has deleted or replaced the znode %s", r.path)
+		return fmt.Errorf("somebody has deleted, replaced or locked the znode %s", r.path)
 	}
 	return err
 }
@@ -73,7 +73,7 @@ func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 		case created != 0 && string(record.data) == text:
 			return ownedRoot{root, created}, nil
 		default:
-			err = s.reclaimRoot(ctx, root, record.stat.Version)
+			err = s.reclaimRoot(ctx, root, record)
 			if isStuck(err) {
 				return ownedRoot{}, fmt.Errorf("znode %s: %w", root, errRootLocked)
 			}
@@ -87,7 +87,7 @@ func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 
 var (
 	errNoLog      = errors.New("ZooKeeper has no znode " + headPath)
-	errRootLocked = errors.New("somebody has replaced this znode, and the brokers may not clear it; no request below it counts " +
+	errRootLocked = errors.New("somebody has replaced this znode or changed its ACL, and the brokers may not take it back; no request below it counts " +
 		"until a super user of ZooKeeper deletes it, or gives it to the brokers with setAcl -R")
 )
 
@@ -110,24 +110,32 @@ func (s *session) ensureAtStart(ctx context.Context, p string) error {
 
 // reclaimRoot closes a root to strangers, deletes Kafka's znodes below it, and records it. Each deletion checks the version of the
 // record: another owner may have been faster, and the requests that have come since then count.
-func (s *session) reclaimRoot(ctx context.Context, root string, recordVersion int32) error {
-	unchanged := s.check(recordPath(root), recordVersion)
+func (s *session) reclaimRoot(ctx context.Context, root string, record znode) error {
+	unchanged := s.check(recordPath(root), record.stat.Version)
+	owners, err := s.findOwners(ctx)
+	if err != nil {
+		return err
+	}
 	if err := s.ensure(ctx, root, nil); err != nil {
 		return err
 	}
-	stat, err := s.setACL(ctx, root, aclFor(root, s.c.currentOwners()))
+	stat, err := s.setACL(ctx, root, aclFor(root, owners))
 	if errors.Is(err, gozk.ErrNoAuth) || err == nil && stat.EphemeralOwner != 0 {
 		return s.multi(ctx, ops{unchanged, s.delete(root, anyVersion)}) // the next attempt creates it
 	}
 	if err != nil {
 		return err
 	}
+	created := strconv.FormatInt(stat.Czxid, 10)
+	if created == string(record.data) {
+		return nil // the root was only unreadable
+	}
 	for _, p := range childPaths(root, kafkaChildren[root]) {
 		if _, err := s.removeTree(ctx, p, unchanged); err != nil {
 			return err
 		}
 	}
-	if err := s.multi(ctx, ops{s.set(recordPath(root), strconv.AppendInt(nil, stat.Czxid, 10), recordVersion)}); err != nil {
+	if err := s.multi(ctx, ops{s.set(recordPath(root), []byte(created), record.stat.Version)}); err != nil {
 		return err
 	}
 	s.c.log.Warn("a znode in ZooKeeper's root was deleted, and anybody could have created it again; the requests below it are dropped, so repeat yours", "znode", root)

@@ -88,7 +88,22 @@ func (r protectedRoot) wantOwnersOrderToCount() {
 	r.want("[1]", deleteT, false)
 }
 
+func (r protectedRoot) setACL(p string, acl []gozk.ACL) {
+	r.t.Helper()
+	_, err := r.owner.setACL(r.t.Context(), p, acl)
+	r.succeeds(err)
+}
+
+func (r protectedRoot) awaitOwners(p string, owners []gozk.ACL) {
+	r.t.Helper()
+	kit.Until(r.t, p+" belongs to "+idsText(owners), func() bool {
+		found, err := r.owner.getACL(r.t.Context(), p)
+		return err == nil && sameACL(ownersOf(found.acl), owners)
+	})
+}
+
 var (
+	twoOwners    = slices.Concat(kafkaOwns, gozk.DigestACL(gozk.PermAll, "backup", "p"))
 	strangerOwns = gozk.DigestACL(gozk.PermAll, "stranger", "p")
 	plantedOrder = map[string]string{deleteT: ""}
 	plantedUser  = map[string]string{
@@ -140,7 +155,7 @@ func TestLateReclaimSparesNewOrders(t *testing.T) {
 	r.replace(adminPath, nil, nil)
 	r.succeeds(r.step())
 	r.order(deleteT, "", gozk.PermAll)
-	if err := r.owner.reclaimRoot(t.Context(), adminPath, 0); !isConflict(err) {
+	if err := r.owner.reclaimRoot(t.Context(), adminPath, znode{stat: &gozk.Stat{}}); !isConflict(err) {
 		t.Errorf("got the error %v", err)
 	}
 	r.want("[]", deleteT, true)
@@ -194,19 +209,28 @@ func TestOpenedParentOfOrdersIsProtectedAgain(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.ProtectZnodes(t.Context())
 	r.awaitLogged("protected znodes that were open") // ZooKeeper's root
-	owners := slices.Concat(kafkaOwns, gozk.DigestACL(gozk.PermAll, "backup", "p"))
-	_, err := r.owner.setACL(t.Context(), ownPath, owners)
-	r.succeeds(err)
-	for _, p := range []string{usersPath, deleteTopicsPath} {
-		_, err = r.owner.setACL(t.Context(), p, openACL)
-		r.succeeds(err)
-	}
+	r.setACL(ownPath, twoOwners)
+	r.setACL(topicsPath, openACL)
+	r.setACL(deleteTopicsPath, openACL)
 	r.succeeds(r.step())
-	for _, p := range []string{usersPath, deleteTopicsPath, ownPath} {
-		kit.Until(t, p+" belongs to both owners", func() bool {
-			found, err := r.owner.getACL(t.Context(), p)
-			return err == nil && sameACL(ownersOf(found.acl), owners)
-		})
+	for _, p := range []string{topicsPath, deleteTopicsPath, ownPath} {
+		r.awaitOwners(p, twoOwners)
 	}
 	r.wantOwnersOrderToCount()
+}
+
+func TestOrderBelowAnUnreadableRootCounts(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.order(deleteT, "", gozk.PermAll)
+	r.setACL(adminPath, gozk.AuthACL(gozk.PermAdmin))
+	r.succeeds(r.step())
+	r.want("[1]", deleteT, false)
+}
+
+func TestReclaimedRootGetsTheNewestOwners(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.setACL(ownPath, twoOwners)
+	r.replace(adminPath, plantedOrder, nil)
+	r.succeeds(r.step())
+	r.awaitOwners(adminPath, twoOwners)
 }
