@@ -60,6 +60,23 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 	}
 }
 
+// takeChanges applies the announcements, if there may be new ones.
+func (m *Mirror) takeChanges(f *fence) error {
+	root, err := f.s.ownRoot(m.ctx, configsPath)
+	if err != nil {
+		return err
+	}
+	if root != m.root {
+		m.root = root
+		m.changes = nil
+		m.rewrite()
+	}
+	if m.store.Write != nil && (m.changes == nil || len(m.changes) > 0 || m.changesUnder != f) {
+		return m.applyChanges(f)
+	}
+	return nil
+}
+
 // applyChanges applies and confirms all announcements, in their order, and sets a watch for the next.
 func (m *Mirror) applyChanges(f *fence) error {
 	names, watch, err := f.s.childrenW(m.ctx, changesPath)
@@ -81,7 +98,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 	var stuck error
 	for _, r := range open {
 		p := r.path
-		m.written = nil // the tool has written into the copy
+		m.writtenConfigs = nil // the tool has written into the copy
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
 		err := f.s.checkDeletable(m.ctx, p)
 		if err == nil {
@@ -91,7 +108,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 			err = m.emptyRequest(r, emptyChange)
 		}
 		if isStuck(err) {
-			m.lastComplete = nil // the copy must not go on showing this change
+			m.unannounced.lastComplete = nil // the copy must not go on showing this change
 			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
 			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
 		} else if err != nil {
@@ -164,7 +181,7 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, e
 	}
 	overwritten := waiting.overwritten(entity, r)
 	if deletedSince := entity.stat == nil && len(change.Set) > 0; !overwritten && !deletedSince {
-		m.sighted[change.path()] = sighting{data: entity.data}
+		m.unannounced.sighted[change.path()] = sighting{data: entity.data}
 	}
 	if change.Set != nil || change.Delete != nil {
 		// A controller of an older release ignores announcements. What it has written into the copy is newer than they are.

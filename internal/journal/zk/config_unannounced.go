@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"time"
+
+	"gregor/internal/metadata"
 )
 
 // errChangesWaiting ends a step that has read znodes which a tool has just written. They must be applied, not corrected.
@@ -21,6 +23,24 @@ const announcementWait = time.Second
 
 // lateAnnouncementWait is for data that cannot be outdated, and holds nothing up. It is twice the session timeout of Apache Kafka's tool.
 const lateAnnouncementWait = time.Minute
+
+// unannounced tells the znodes that the tool may have written from those that are outdated.
+type unannounced struct {
+	lastComplete *metadata.Image     // the copy without what tools have written since; nil: unknown
+	usersCreated int64               // the zxid of the creation of usersPath
+	sighted      map[string]sighting // by path, until the copy is correct
+	spared       map[string]sighting // by path; see spare
+	sparingEnds  <-chan time.Time
+}
+
+// noteComplete is called when the settings of an image have been copied.
+func (u *unannounced) noteComplete(image *metadata.Image) {
+	u.lastComplete = image
+	for p := range u.sighted { // announced or corrected, so the same data would be a new write
+		delete(u.spared, p)
+	}
+	clear(u.sighted)
+}
 
 // sighting is data that the mirror has found in the znode of an entity.
 type sighting struct {
@@ -54,29 +74,29 @@ func differingEntities(found, want map[string][]byte) []string {
 	return slices.DeleteFunc(paths, func(p string) bool { return !toolMayChange(p) || sameJSON(found[p], want[p]) })
 }
 
-// spareUnannounced changes want, so that a znode stays as it is if it was correct before somebody else wrote it. The copy is compared
+// spare changes want, so that a znode stays as it is if it was correct before somebody else wrote it. The copy is compared
 // again when lateAnnouncementWait has passed. was is the copy as the mirror has left it.
-func (m *Mirror) spareUnannounced(found, want, was map[string][]byte) {
+func (u *unannounced) spare(found, want, was map[string][]byte) {
 	now := time.Now()
-	earlier := m.spared
-	m.spared = map[string]sighting{}
-	m.sparingEnds = nil
+	earlier := u.spared
+	u.spared = map[string]sighting{}
+	u.sparingEnds = nil
 	shortest := lateAnnouncementWait
 	for _, p := range differingEntities(found, want) {
 		before := was[p]
-		if s, seen := m.sighted[p]; seen {
+		if s, seen := u.sighted[p]; seen {
 			before = s.data
 		}
 		if _, err := parseConfig(found[p]); err != nil || !sameJSON(before, want[p]) {
 			continue
 		}
-		m.spared[p] = firstSighting(earlier, p, sighting{found[p], now.Add(lateAnnouncementWait)})
-		wait := m.spared[p].spareUntil.Sub(now)
+		u.spared[p] = firstSighting(earlier, p, sighting{found[p], now.Add(lateAnnouncementWait)})
+		wait := u.spared[p].spareUntil.Sub(now)
 		if wait <= 0 {
 			continue
 		}
 		shortest = min(shortest, wait)
-		m.sparingEnds = time.After(shortest)
+		u.sparingEnds = time.After(shortest)
 		if data, there := found[p]; there {
 			want[p] = data
 		} else {
@@ -91,7 +111,7 @@ func (m *Mirror) checkNoChanges(found, want map[string][]byte) error {
 	if len(m.changes) > 0 {
 		return errChangesWaiting
 	}
-	wait := m.timeToSpare(found, want)
+	wait := m.unannounced.timeToSpare(found, want)
 	if m.changes == nil || wait == 0 {
 		return nil
 	}
@@ -109,11 +129,11 @@ func (m *Mirror) checkNoChanges(found, want map[string][]byte) error {
 
 // timeToSpare returns for how long an announcement may still explain the znode of a user or a broker that differs from the metadata.
 // The time counts from the first sighting, so that a stream of other announcements does not put the correction off for ever.
-func (m *Mirror) timeToSpare(found, want map[string][]byte) (longest time.Duration) {
+func (u *unannounced) timeToSpare(found, want map[string][]byte) (longest time.Duration) {
 	now := time.Now()
 	for _, p := range differingEntities(found, want) {
-		m.sighted[p] = firstSighting(m.sighted, p, sighting{found[p], now.Add(announcementWait)})
-		longest = max(longest, m.sighted[p].spareUntil.Sub(now))
+		u.sighted[p] = firstSighting(u.sighted, p, sighting{found[p], now.Add(announcementWait)})
+		longest = max(longest, u.sighted[p].spareUntil.Sub(now))
 	}
 	return longest
 }

@@ -37,14 +37,14 @@ func TestCorrectionWaitsForAnAnnouncement(t *testing.T) {
 				if !test.late {
 					defer time.AfterFunc(announcementWait/2, func() { watch <- gozk.Event{} }).Stop()
 				}
-				m := &Mirror{ctx: t.Context(), changes: watch, sighted: map[string]sighting{}}
+				m := &Mirror{ctx: t.Context(), changes: watch, unannounced: unannounced{sighted: map[string]sighting{}}}
 				for p, data := range test.announced {
-					m.sighted[p] = sighting{data: data}
+					m.unannounced.sighted[p] = sighting{data: data}
 				}
 				if err := m.checkNoChanges(test.found, test.want); !errors.Is(err, test.err) {
 					t.Errorf("got %v, want %v", err, test.err)
 				}
-				if left := m.timeToSpare(test.found, test.want); left > announcementWait/2 {
+				if left := m.unannounced.timeToSpare(test.found, test.want); left > announcementWait/2 {
 					t.Errorf("the wait begins anew: %v is left", left)
 				}
 			})
@@ -98,10 +98,10 @@ func TestNewControllerCorrectsUnannouncedData(t *testing.T) {
 
 func TestSparingEnds(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		m := &Mirror{}
+		var u unannounced
 		isSpared := func(data []byte) bool {
 			want := map[string][]byte{}
-			m.spareUnannounced(map[string][]byte{annsPath: data}, want, nil)
+			u.spare(map[string][]byte{annsPath: data}, want, nil)
 			return len(want) > 0
 		}
 		if isSpared([]byte("{")) {
@@ -111,7 +111,7 @@ func TestSparingEnds(t *testing.T) {
 		if !isSpared(configJSON(nil)) {
 			t.Fatal("valid data is not spared")
 		}
-		<-m.sparingEnds
+		<-u.sparingEnds
 		if spared := isSpared(configJSON(nil)); spared || time.Since(start) != lateAnnouncementWait {
 			t.Errorf("after %v, spared is %t", time.Since(start), spared)
 		}

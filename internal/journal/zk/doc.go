@@ -30,9 +30,9 @@
 //	engine.go, loop.go, elect.go                   a member of the log, and elections
 //	write.go, follow.go, snapshot.go, sweep.go     writing, reading and cleaning up the log
 //	cluster.go, register.go, kafka.go              Kafka's znodes: cluster, brokers, controller
-//	mirror.go, mirror_clients.go, mirror_write.go  Kafka's znodes: topics, configurations, quotas
-//	mirror_client_znodes.go                        which of them a changed quota or credential affects
-//	mirror_configs.go                              comparing the znodes of settings with the metadata
+//	mirror.go, mirror_task.go, mirror_write.go     the copy of the metadata in Kafka's znodes
+//	mirror_topics.go, mirror_configs.go            its topics and settings
+//	mirror_clients.go, mirror_client_znodes.go     its quotas and credentials
 //	orders.go, orders_*.go                         requests that people write below /admin
 //	migration.go, migration_import.go              taking over a cluster of Apache Kafka
 //	migration_read.go, migration_standby.go        its znodes, and the brokers that wait for it

@@ -2,12 +2,9 @@ package zk
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync"
-	"time"
 
-	"gregor/internal/clock"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -41,19 +38,21 @@ type Mirror struct {
 	stale   bool            // somebody has changed the znodes
 
 	// Only the goroutine uses the following fields.
-	written      *metadata.Image // current content of ZooKeeper; nil: unknown, must be read
-	lastComplete *metadata.Image // the content without what tools have written since; nil: unknown
-	under        *fence          // the fence under which it was written
-	root         ownedRoot       // configsPath
-	clients      clientZnodes    // those of written
-	warned       map[string]struct{}
+	under          *fence     // of the last step
+	applying       mirrorTask // the announced changes go into the log
+	copyingConfigs mirrorTask
+	copyingTopics  mirrorTask
 
-	changes      <-chan gozk.Event   // the watch on changesPath; nil: it must be read
-	changesUnder *fence              // the fence under which the watch was set
-	sighted      map[string]sighting // by path, until the copy is correct
-	spared       map[string]sighting // by path; see spareUnannounced
-	sparingEnds  <-chan time.Time
-	usersCreated int64 // the zxid of the creation of usersPath
+	writtenTopics *metadata.Image // the content of topicsPath; nil: unknown, must be read
+	warned        map[string]struct{}
+
+	writtenConfigs *metadata.Image // the content of configsPath; nil: unknown, must be read
+	clients        clientZnodes    // those of writtenConfigs
+	root           ownedRoot       // configsPath
+	unannounced    unannounced
+
+	changes      <-chan gozk.Event // the watch on changesPath; nil: it must be read
+	changesUnder *fence            // the fence under which the watch was set
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
@@ -63,7 +62,10 @@ var _ metadata.Publisher = (*Mirror)(nil)
 func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m := &Mirror{e: e, store: store, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
-	m.sighted = map[string]sighting{}
+	m.applying.name = "the changes of kafka-configs --zookeeper"
+	m.copyingConfigs.name = "Kafka's znodes below " + configsPath
+	m.copyingTopics.name = "Kafka's znodes"
+	m.unannounced.sighted = map[string]sighting{}
 	m.foundOpen = make(chan struct{}, 1)
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
@@ -85,6 +87,7 @@ func (m *Mirror) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if m.e.leading() != nil {
 		for t := range delta.Topics() {
 			m.topics[t.Name()] = struct{}{}
+			m.configs[metadata.ConfigResource{Kind: metadata.TopicConfig, Name: t.Name()}] = struct{}{} // that znode comes and goes with its topic
 		}
 		for r := range delta.Configs() {
 			m.configs[r] = struct{}{}
@@ -122,101 +125,78 @@ func (m *Mirror) forgetChanges() {
 	m.topics, m.configs = map[string]struct{}{}, map[metadata.ConfigResource]struct{}{}
 }
 
-const maxMirrorPause = time.Minute
-
 func (m *Mirror) run() {
 	defer close(m.done)
-	pause := time.Second
 	for {
 		select {
 		case <-m.wake:
-		case <-m.sparingEnds:
-			m.written = nil
+		case <-m.applying.pauseEnds:
+			m.applying.pauseEnds = nil
+		case <-m.copyingConfigs.pauseEnds:
+			m.copyingConfigs.pauseEnds = nil
+		case <-m.copyingTopics.pauseEnds:
+			m.copyingTopics.pauseEnds = nil
+		case <-m.unannounced.sparingEnds:
+			m.writtenConfigs = nil
 		case <-m.changes:
 			m.changes = nil
 		case <-m.ctx.Done():
 			return
 		}
-		err := m.step()
-		if !errors.Is(err, errChangesWaiting) {
-			m.e.c.noteResult("Kafka's znodes", err)
-		}
-		switch {
-		case err == nil:
-			pause = time.Second
-			continue
-		case errors.Is(err, errChangesWaiting):
-			m.written = nil // the watch or a signal starts the next step
-			continue
-		case ended(err) || errors.Is(err, errLost):
-			m.written = nil // Lead is called when this node leads again
-			continue
-		}
-		m.written = nil
-		m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; only people and tools that read them are affected", "error", err, "retry_in", pause)
-		if !clock.Sleep(m.ctx, pause) {
-			return
-		}
-		pause = min(2*pause, maxMirrorPause)
-		m.signal()
+		m.step()
 	}
 }
 
-// step writes the changes.
-func (m *Mirror) step() error {
+// step applies the changes of tools, and writes the copy. The settings of a new topic are written before the topic, as in Kafka.
+func (m *Mirror) step() {
 	f := m.e.leading()
-	if f == nil {
-		m.written = nil
-		m.e.c.noteResult(changesPath, nil) // the next leader reports what is left
-		return nil
+	if f != m.under {
+		m.startOver(f)
 	}
-	if m.currentImage() == nil {
-		return nil
+	if f == nil || m.currentImage() == nil {
+		return
 	}
-	root, err := f.s.ownRoot(m.ctx, configsPath)
-	if err != nil {
-		return err
-	}
-	if root != m.root {
-		m.root = root
-		m.changes = nil
-		m.rewrite()
-	}
-	if m.store.Write != nil && (m.changes == nil || len(m.changes) > 0 || m.changesUnder != f) {
-		if err := m.applyChanges(f); err != nil {
-			return err
-		}
-	}
+	applied := m.attempt(&m.applying, func() error { return m.takeChanges(f) })
+
 	m.mu.Lock()
 	image, topics, configs := m.image, m.topics, m.configs
 	m.forgetChanges()
-	if m.stale || m.under != f {
-		m.written, m.lastComplete = nil, nil
+	if m.stale {
+		m.forgetCopy()
 	}
-	m.stale, m.under = false, f
+	m.stale = false
 	m.mu.Unlock()
-	w := &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, versions: map[string]int32{}}
-	if m.written == nil {
-		err = w.reconcile(image)
-	} else {
-		err = w.changes(m.written, image, topics, configs)
-		if err == nil {
-			err = w.follow(m.clients.advance(m.written, image))
-		}
+
+	oldConfigs := m.writtenConfigs
+	m.writtenConfigs = nil
+	// The copy would erase a change that is not applied yet.
+	if applied && m.attempt(&m.copyingConfigs, func() error { return m.newWrite(f, m.root).copyConfigs(oldConfigs, image, configs) }) {
+		m.writtenConfigs = image
 	}
-	if err == nil {
-		err = w.flush()
+	oldTopics := m.writtenTopics
+	m.writtenTopics = nil
+	if m.attempt(&m.copyingTopics, func() error { return m.newWrite(f, ownedRoot{}).copyTopics(oldTopics, image, topics) }) {
+		m.writtenTopics = image
 	}
-	if err != nil {
-		return err
+	if m.writtenConfigs != nil && m.writtenTopics != nil {
+		m.mu.Lock()
+		m.settled = image
+		m.mu.Unlock()
 	}
-	m.written, m.lastComplete = image, image
-	for p := range m.sighted { // announced or corrected, so the same data would be a new write
-		delete(m.spared, p)
+}
+
+// startOver follows an election. f is nil if this node does not lead; the next leader then reports the failures that are left.
+func (m *Mirror) startOver(f *fence) {
+	m.under = f
+	m.forgetCopy()
+	for _, t := range []*mirrorTask{&m.applying, &m.copyingConfigs, &m.copyingTopics} {
+		m.forgetFailure(t)
 	}
-	clear(m.sighted)
-	m.mu.Lock()
-	m.settled = image
-	m.mu.Unlock()
-	return nil
+	m.e.c.noteResult(changesPath, nil)
+}
+
+func (m *Mirror) forgetCopy() {
+	m.writtenTopics = nil
+	m.writtenConfigs = nil
+	m.unannounced.lastComplete = nil
 }

@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -9,6 +10,22 @@ import (
 
 // configParents are the znodes below which the copy has settings.
 var configParents = append([]string{topicConfigsPath, brokerConfigsPath}, clientParents...)
+
+func topicConfigPath(name string) string { return topicConfigsPath + "/" + name }
+
+// configPath returns the znode of a resource's configuration. ok is false for resources that Kafka 3.9 does not store
+// there.
+func configPath(r metadata.ConfigResource) (p string, ok bool) {
+	switch {
+	case r.Kind == metadata.TopicConfig && r.Name != "":
+		return topicConfigPath(r.Name), true
+	case r.Kind == metadata.BrokerConfig && r.Name == "":
+		return brokerConfigsPath + "/" + DefaultEntity, true
+	case r.Kind == metadata.BrokerConfig:
+		return brokerConfigsPath + "/" + r.Name, true
+	}
+	return "", false
+}
 
 // configZnodes returns the data of all znodes below configParents, by path. It also fills clients, which must be empty.
 func configZnodes(image *metadata.Image, clients clientZnodes) map[string][]byte {
@@ -24,26 +41,65 @@ func configZnodes(image *metadata.Image, clients clientZnodes) map[string][]byte
 	return all
 }
 
+// copyConfigs writes the settings that have changed since an older image. If that image is nil, it compares all znodes.
+func (w *mirrorWrite) copyConfigs(old, image *metadata.Image, configs map[metadata.ConfigResource]struct{}) (err error) {
+	if old == nil {
+		err = w.reconcileConfigs(image)
+	} else {
+		err = w.follow(resourceZnodes(old, configs), resourceZnodes(image, configs))
+		if err == nil {
+			err = w.follow(w.m.clients.advance(old, image))
+		}
+	}
+	if err == nil {
+		err = w.flush()
+	}
+	if err == nil {
+		w.m.unannounced.noteComplete(image)
+	} else if w.wrote {
+		w.m.unannounced.lastComplete = nil
+	}
+	return err
+}
+
+// resourceZnodes returns the data of the znodes of some topics and brokers, by path. A topic has a znode even without settings.
+func resourceZnodes(image *metadata.Image, resources map[metadata.ConfigResource]struct{}) map[string][]byte {
+	znodes := map[string][]byte{}
+	for r := range resources {
+		values := image.Config(r.Kind, r.Name)
+		isTopic := r.Kind == metadata.TopicConfig && image.Topic(r.Name) != nil
+		if p, ok := configPath(r); ok && (values != nil || isTopic) {
+			znodes[p] = configJSON(values)
+		}
+	}
+	return znodes
+}
+
 // reconcileConfigs changes the znodes below configParents so that they match an image.
 func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 	w.m.clients = clientZnodes{}
 	want := configZnodes(image, w.m.clients)
 	found := map[string][]byte{}
 	for _, parent := range configParents {
-		if err := w.gather(parent, found, want); err != nil {
-			return err
+		err := w.s.ensure(w.ctx, parent, nil)
+		if err == nil {
+			err = w.gather(parent, found, want)
+		}
+		if err != nil {
+			return fmt.Errorf("znode %s: %w", w.s.c.path(parent), err)
 		}
 	}
 	usersCreated, err := w.s.createdZxid(w.ctx, usersPath)
 	if err != nil {
 		return err
 	}
-	if usersCreated != w.m.usersCreated { // no tool deletes the parent, so the users are missing by a slip
-		w.m.usersCreated = usersCreated
-		w.m.lastComplete = nil
+	u := &w.m.unannounced
+	if usersCreated != u.usersCreated { // no tool deletes the parent, so the users are missing by a slip
+		u.usersCreated = usersCreated
+		u.lastComplete = nil
 	}
-	if w.m.lastComplete != nil {
-		w.m.spareUnannounced(found, want, configZnodes(w.m.lastComplete, clientZnodes{}))
+	if u.lastComplete != nil {
+		u.spare(found, want, configZnodes(u.lastComplete, clientZnodes{}))
 	}
 	if err := w.m.checkNoChanges(found, want); err != nil {
 		return err

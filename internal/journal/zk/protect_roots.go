@@ -15,6 +15,8 @@ import (
 // the new znode from the old one. So that zxid is recorded below ownPath, where strangers cannot write.
 // These two znodes are called roots here, as in kafkaRoots.
 
+func isRoot(p string) bool { return p == adminPath || p == configsPath }
+
 // ownedRoot is adminPath or configsPath, as the owners have recorded it. It is zero if there is nothing to check.
 type ownedRoot struct {
 	path    string
@@ -95,7 +97,7 @@ var (
 func (s *session) ensureAtStart(ctx context.Context, p string) error {
 	err := s.ensure(ctx, p, nil)
 	root := path.Dir(p)
-	if err == nil || root != adminPath && root != configsPath {
+	if err == nil || !isRoot(root) {
 		return err
 	}
 	_, err = s.ownRoot(ctx, root)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/metadata"
 	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -198,7 +199,8 @@ func TestNoKeysAreCopiedBelowAReplacedRoot(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
 	r.replace(configsPath, plantedUser, nil)
-	w := &mirrorWrite{m: r.mirror, f: r.orders.f, s: r.orders.f.s, ctx: t.Context()}
+	w := r.mirror.newWrite(r.orders.f, r.mirror.root)
+	w.ctx = t.Context()
 	r.succeeds(w.set(annsPath, []byte(credential("secret"))))
 	if w.flush() == nil {
 		t.Error("the keys were written into a stranger's znode")
@@ -233,4 +235,37 @@ func TestReclaimedRootGetsTheNewestOwners(t *testing.T) {
 	r.replace(adminPath, plantedOrder, nil)
 	r.succeeds(r.step())
 	r.awaitOwners(adminPath, twoOwners)
+}
+
+func TestTopicsAreCopiedBesideLockedZnodes(t *testing.T) {
+	t.Parallel()
+	for name, lock := range map[string]func(r protectedRoot){
+		"the root of settings": func(r protectedRoot) { r.replace(configsPath, plantedUser, strangerOwns) },
+		"the root of orders":   func(r protectedRoot) { r.replace(adminPath, map[string]string{electPath: ""}, strangerOwns) },
+		"the users":            func(r protectedRoot) { r.setACL(usersPath, strangerOwns) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newProtectedRoot(t)
+			r.mirror.Close()
+			lock(r)
+			r.replaceMirror(promptBroker)
+			for i, topic := range []string{"first", "second"} {
+				r.apply(&metadata.TopicRecord{Name: topic, TopicID: metadata.UUID{2, byte(i)}})
+				kit.Until(t, "the copy has the topic "+topic, func() bool {
+					stat, err := r.owner.exists(t.Context(), topicPath(topic))
+					return err == nil && stat != nil
+				})
+			}
+		})
+	}
+}
+
+func TestSettingsAreCopiedWhenTheLockIsGone(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.setACL(topicConfigsPath, gozk.AuthACL(gozk.PermAdmin))
+	r.apply(&metadata.TopicRecord{Name: "new", TopicID: metadata.UUID{2}})
+	r.awaitLogged("cannot update Kafka's znodes")
+	r.setACL(topicConfigsPath, kafkaOwns)
+	r.settle()
+	r.want("[]", topicConfigPath("new"), true)
 }

@@ -1,0 +1,43 @@
+package zk
+
+import (
+	"errors"
+	"time"
+)
+
+const maxMirrorPause = time.Minute
+
+// mirrorTask is a part of the mirror's work. After a failure only that part pauses, so that a locked znode holds up as little as possible.
+type mirrorTask struct {
+	name      string // the subject of its problem
+	pause     time.Duration
+	pauseEnds <-chan time.Time // nil unless the task pauses
+}
+
+// attempt does the work of a task unless the task pauses, and reports whether the work is done.
+func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
+	if t.pauseEnds != nil {
+		return false
+	}
+	err := work()
+	if isConflict(err) { // somebody has changed the copy, maybe in more than one place
+		m.writtenTopics = nil
+		m.writtenConfigs = nil
+	}
+	switch {
+	case errors.Is(err, errChangesWaiting): // the watch or a signal starts the next step
+	case err == nil || ended(err) || errors.Is(err, errLost): // a signal comes when this node leads again
+		m.forgetFailure(t)
+	default:
+		t.pause = min(max(2*t.pause, time.Second), maxMirrorPause)
+		t.pauseEnds = time.After(t.pause)
+		m.e.c.noteResult(t.name, err)
+		m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; only people and tools that read them are affected", "part", t.name, "error", err, "retry_in", t.pause)
+	}
+	return err == nil
+}
+
+func (m *Mirror) forgetFailure(t *mirrorTask) {
+	*t = mirrorTask{name: t.name}
+	m.e.c.noteResult(t.name, nil)
+}
