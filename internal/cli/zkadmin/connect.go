@@ -29,9 +29,10 @@ func Options(connect string, tlsFile *tool.Flag, io tool.IO) (zk.Options, error)
 	if err != nil {
 		return zk.Options{}, err
 	}
+	warn := func(warning string) { fmt.Fprintln(io.Err, "WARN", warning) }
 	for _, warning := range dialer.Warnings {
-		fmt.Fprintln(io.Err, "WARN", warning)
+		warn(warning)
 	}
 	known := dialer.Authenticates()
-	return zk.Options{Connect: connect, Dial: dialer.Dial, Identified: known, OwnZnodes: known}, nil
+	return zk.Options{Connect: connect, Dial: dialer.Dial, Identified: known, OwnZnodes: known, OnDrop: warn}, nil
 }

@@ -29,6 +29,7 @@ type Options struct {
 	Dial              func(ctx context.Context, addr string) (net.Conn, error) // nil: TCP
 	DialWithoutLogin  func(ctx context.Context, addr string) (net.Conn, error) // for four-letter words; nil: Dial
 	Logger            *slog.Logger
+	OnDrop            func(warning string) // for a tool, which has no log: it has dropped the waiting requests of others; may be nil
 	Problems          *health.Board
 	Now               func() time.Time // for timestamps in znodes
 	// Check may refuse what the path holds. Connect calls it before it creates a znode.
@@ -52,6 +53,9 @@ func (o *Options) setDefaults() {
 	}
 	if o.DialWithoutLogin == nil {
 		o.DialWithoutLogin = o.Dial
+	}
+	if o.OnDrop == nil {
+		o.OnDrop = func(string) {}
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)

@@ -6,11 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
-	"net/url"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -27,21 +24,6 @@ const (
 	changesPath  = configsPath + "/changes"
 	changePrefix = changesPath + "/config_change_"
 )
-
-// configChange is the data of an announcement.
-type configChange struct {
-	Version int    `json:"version"`
-	Entity  string `json:"entity_path"` // below configsPath
-	// Apache Kafka's tool does not write the following fields, and its brokers ignore them. With them, the change does not depend on
-	// the znode of the entity, which is a copy that the controller may overwrite at any time.
-	Set    map[string]string `json:"set,omitempty"`
-	Delete []string          `json:"delete,omitempty"`
-
-	complete bool // Set has all settings of the entity
-}
-
-// path returns the znode of the entity.
-func (c configChange) path() string { return configsPath + "/" + c.Entity }
 
 // ConfigStore is how the mirror of the active controller changes the metadata.
 type ConfigStore struct {
@@ -71,10 +53,42 @@ func (m *Mirror) takeChanges(f *fence) error {
 		m.changes = nil
 		m.rewrite()
 	}
-	if m.store.Write != nil && (m.changes == nil || len(m.changes) > 0 || m.changesUnder != f) {
+	switch {
+	case m.store.Write == nil:
+		return nil
+	case m.changes == nil || len(m.changes) > 0 || m.changesUnder != f:
+		return m.applyChanges(f)
+	case m.nextPoll != nil:
+		return nil
+	}
+	// No watch tells of a changed ACL, and ZooKeeper silently drops the watch on a znode that is unreadable when it changes.
+	names, err := f.s.list(m.ctx, changesPath)
+	if err != nil || !slices.Equal(announcementPaths(names), m.listed) {
+		m.changes = nil
 		return m.applyChanges(f)
 	}
+	return m.checkClosed(f)
+}
+
+// checkClosed comes between listing the announcements and reading them, so that those of strangers are gone by then.
+func (m *Mirror) checkClosed(f *fence) error {
+	closedAgain, err := f.s.keepConfigsClosed(m.ctx)
+	if err != nil {
+		return err
+	}
+	if closedAgain != m.closedAgain {
+		m.closedAgain = closedAgain
+		m.rewrite() // strangers may have written into the copy
+	}
+	m.nextPoll = time.After(retryAfter)
 	return nil
+}
+
+// announcementPaths returns the announcements among the children of changesPath, in their order.
+func announcementPaths(names []string) []string {
+	paths := slices.DeleteFunc(childPaths(changesPath, names), func(p string) bool { return !strings.HasPrefix(p, changePrefix) })
+	slices.Sort(paths)
+	return paths
 }
 
 // applyChanges applies and confirms all announcements, in their order, and sets a watch for the next.
@@ -85,12 +99,14 @@ func (m *Mirror) applyChanges(f *fence) error {
 			names, watch, err = f.s.childrenW(m.ctx, changesPath)
 		}
 	}
+	if err := m.checkClosed(f); err != nil { // also if the listing has failed: a stranger may have locked changesPath
+		return err
+	}
 	if err != nil {
 		return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
 	}
-	paths := slices.DeleteFunc(childPaths(changesPath, names), func(p string) bool { return !strings.HasPrefix(p, changePrefix) })
-	slices.Sort(paths)
-	open, err := m.confirmEmptied(f, paths, emptyChange)
+	m.listed = announcementPaths(names)
+	open, err := m.confirmEmptied(f, m.listed, emptyChange)
 	if err != nil {
 		return err
 	}
@@ -261,91 +277,4 @@ func settingsOf(image *metadata.Image, p string) map[string]string {
 	}
 	values, _ := parseConfig(clientZnodes{}.load(image)[p]) // it was just encoded
 	return values
-}
-
-// parseConfig reads the data of a znode below configsPath. The error does not show the data, which may be a secret.
-func parseConfig(data []byte) (map[string]string, error) {
-	var v struct{ Config map[string]string }
-	if len(data) > 0 && json.Unmarshal(data, &v) != nil {
-		return nil, errors.New(`the data is not of the form {"version":1,"config":{"key":"value"}}`)
-	}
-	if v.Config == nil {
-		v.Config = map[string]string{}
-	}
-	return v.Config, nil
-}
-
-// records returns what makes the change in an image. There are none for other entities than users and brokers.
-func (c configChange) records(image *metadata.Image, store ConfigStore) ([]metadata.Record, error) {
-	switch kind, name := path.Split(c.Entity); {
-	case kind == "users/" && name != DefaultEntity:
-		return c.userRecords(image, name)
-	case kind == "brokers/":
-		return c.brokerRecords(image, name, store)
-	}
-	return nil, nil
-}
-
-func (c configChange) userRecords(image *metadata.Image, name string) (records []metadata.Record, err error) {
-	user, err := url.QueryUnescape(name)
-	if err != nil || len(user) > math.MaxInt16 {
-		return nil, errors.New("this is not the URL-encoded name of a user")
-	}
-	for _, mechanism := range slices.Sorted(maps.Keys(scramNames)) {
-		key, old := scramNames[mechanism], image.ScramCredential(mechanism, user)
-		text, set := c.Set[key]
-		switch {
-		case set && !slices.Contains(c.Delete, key):
-			r, err := ParseScramCredential(user, mechanism, text)
-			if err != nil {
-				return nil, err
-			}
-			if old == nil || scramText(r) != scramText(old) {
-				records = append(records, r)
-			}
-		case old != nil && (c.complete || slices.Contains(c.Delete, key)):
-			records = append(records, &metadata.RemoveUserScramCredentialRecord{Name: user, Mechanism: mechanism})
-		}
-	}
-	return records, nil
-}
-
-func (c configChange) brokerRecords(image *metadata.Image, name string, store ConfigStore) (records []metadata.Record, err error) {
-	if name == DefaultEntity {
-		name = ""
-	} else if id, err := strconv.ParseUint(name, 10, 31); err != nil || strconv.FormatUint(id, 10) != name {
-		return nil, errors.New("this is not a broker id")
-	}
-	old, values := image.Config(metadata.BrokerConfig, name), map[string]string{}
-	if !c.complete {
-		maps.Copy(values, old)
-	}
-	c.applyTo(values)
-	record := func(key string, value *string) {
-		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: name, Name: key, Value: value})
-	}
-	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if was, ok := old[key]; !ok || was != values[key] {
-			record(key, new(values[key]))
-		}
-	}
-	for _, key := range slices.Sorted(maps.Keys(old)) {
-		if _, stays := values[key]; !stays {
-			record(key, nil)
-		}
-	}
-	if len(records) == 0 {
-		return nil, nil
-	}
-	if err := store.CheckBroker(values, name != ""); err != nil {
-		return nil, err
-	}
-	return records, nil
-}
-
-func (c configChange) applyTo(values map[string]string) {
-	maps.Copy(values, c.Set)
-	for _, key := range c.Delete {
-		delete(values, key)
-	}
 }

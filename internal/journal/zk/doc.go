@@ -22,8 +22,9 @@
 //	protect.go, protect_brokers.go                 changing the ACLs of existing znodes, and when that locks no broker out
 //	protect_loop.go                                a broker with zookeeper.set.acl does so by itself
 //	protect_roots.go                               /admin and /config, if somebody has created them again
+//	protect_configs.go                             /config, if somebody has opened it again
 //	request.go, confirm.go                         what announcements and orders have in common
-//	config_changes.go                              what kafka-configs --zookeeper has written goes into the log
+//	config_changes.go, config_records.go           what kafka-configs --zookeeper has written goes into the log
 //	config_unannounced.go                          what it has written and not yet announced
 //	tool.go, tool_acl.go                           kafka-configs --zookeeper and zookeeper-security-migration
 //	contact.go                                     how long the client has been connected

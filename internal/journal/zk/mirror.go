@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"time"
 
 	"gregor/internal/metadata"
 
@@ -53,6 +54,9 @@ type Mirror struct {
 
 	changes      <-chan gozk.Event // the watch on changesPath; nil: it must be read
 	changesUnder *fence            // the fence under which the watch was set
+	listed       []string          // the announcements at that time
+	nextPoll     <-chan time.Time  // nil: the announcements and their ACLs must be looked at
+	closedAgain  int64             // the last result of keepConfigsClosed
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
@@ -138,6 +142,8 @@ func (m *Mirror) run() {
 			m.copyingTopics.pauseEnds = nil
 		case <-m.unannounced.sparingEnds:
 			m.writtenConfigs = nil
+		case <-m.nextPoll:
+			m.nextPoll = nil
 		case <-m.changes:
 			m.changes = nil
 		case <-m.ctx.Done():

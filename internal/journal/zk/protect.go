@@ -105,6 +105,11 @@ func (c *aclChange) begin(st protection) error {
 			return err
 		}
 	}
+	if st.logOpen { // the changes of an open cluster count, even if it was protected once
+		if _, err := c.s.removeTree(c.ctx, configsClosedPath); err != nil && !isStuck(err) {
+			return err
+		}
+	}
 	if _, err := c.s.setACL(c.ctx, ownPath, creatorACL); err != nil {
 		return fmt.Errorf("znode %s: %w", c.s.c.path(ownPath), err)
 	}
@@ -168,12 +173,27 @@ func (c *aclChange) walkAll() error {
 	if err != nil {
 		return err
 	}
+	if err := c.checkConfigs(); err != nil { // the walk would hide that the znodes were open
+		return err
+	}
 	for _, root := range roots {
 		if err := c.walk(root); err != nil {
 			return err
 		}
 	}
-	return nil
+	return c.checkConfigs() // notes that they are closed
+}
+
+// checkConfigs calls keepConfigsClosed in a cluster that is being protected. It leaves locked znodes to the walk, which reports them.
+func (c *aclChange) checkConfigs() error {
+	if !c.hasLog || c.owners == nil {
+		return nil
+	}
+	_, err := c.s.keepConfigsClosed(c.ctx)
+	if isStuck(err) || errors.Is(err, errLocked) {
+		return nil
+	}
+	return err
 }
 
 // roots returns the trees of the cluster. Below a cluster of Apache Kafka, ownPath may be the chroot of another one.

@@ -270,12 +270,13 @@ func (p *protector) closeOrdersAgain(f *fence) error {
 	return nil
 }
 
+var errLocked = errors.New("the ACLs of some znodes do not let the brokers change them")
+
 func (c *aclChange) lockedError() error {
 	if len(c.Locked) == 0 {
 		return nil
 	}
-	why := Examples(c.Locked) + "; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's"
-	return errors.New("the ACLs of some znodes do not let the brokers change them: " + why)
+	return fmt.Errorf("%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's", errLocked, Examples(c.Locked))
 }
 
 func (p *protector) report(c *aclChange) {

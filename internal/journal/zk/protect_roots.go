@@ -68,10 +68,7 @@ func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 		text := strconv.FormatInt(created, 10)
 		switch {
 		case record.stat == nil:
-			err = s.multi(ctx, ops{s.check(headPath, anyVersion), s.create(recordPath(root), []byte(text), 0)})
-			if errors.Is(err, gozk.ErrNoNode) {
-				return ownedRoot{}, errNoLog
-			}
+			err = s.createOwn(ctx, recordPath(root), []byte(text))
 		case created != 0 && string(record.data) == text:
 			return ownedRoot{root, created}, nil
 		default:
@@ -85,6 +82,15 @@ func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 		}
 	}
 	return ownedRoot{}, fmt.Errorf("somebody keeps replacing the znode %s; find that client of ZooKeeper, and stop it", root)
+}
+
+// createOwn creates a znode below ownPath. The error is errNoLog if the cluster is new or Apache Kafka's.
+func (s *session) createOwn(ctx context.Context, p string, data []byte) error {
+	err := s.multi(ctx, ops{s.check(headPath, anyVersion), s.create(p, data, 0)})
+	if errors.Is(err, gozk.ErrNoNode) {
+		return errNoLog
+	}
+	return err
 }
 
 var (
@@ -140,6 +146,8 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 	if err := s.multi(ctx, ops{s.set(recordPath(root), []byte(created), record.stat.Version)}); err != nil {
 		return err
 	}
-	s.c.log.Warn("a znode in ZooKeeper's root was deleted, and anybody could have created it again; the requests below it are dropped, so repeat yours", "znode", root)
+	const warning = "a znode in ZooKeeper's root was deleted, and anybody could have created it again; the requests that waited below it are dropped"
+	s.c.log.Warn(warning, "znode", root)
+	s.c.o.OnDrop(warning + ": " + root)
 	return nil
 }

@@ -115,7 +115,11 @@ func (s *session) announce(ctx context.Context, change configChange, check func(
 
 func (s *session) announceOnce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (string, error) {
 	// The cluster may be new or Apache Kafka's, and an operator may have given this tool access to configsPath alone.
-	if _, err := s.ownRoot(ctx, configsPath); err != nil && !errors.Is(err, errNoLog) && !errors.Is(err, gozk.ErrNoAuth) {
+	_, err := s.ownRoot(ctx, configsPath)
+	if err == nil {
+		_, err = s.keepConfigsClosed(ctx) // or the controller would drop this change
+	}
+	if err != nil && !errors.Is(err, errNoLog) && !errors.Is(err, gozk.ErrNoAuth) {
 		return "", err
 	}
 	p := change.path()

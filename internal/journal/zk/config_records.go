@@ -1,0 +1,116 @@
+package zk
+
+import (
+	"encoding/json"
+	"errors"
+	"maps"
+	"math"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+
+	"gregor/internal/metadata"
+)
+
+// configChange is the data of an announcement.
+type configChange struct {
+	Version int    `json:"version"`
+	Entity  string `json:"entity_path"` // below configsPath
+	// Apache Kafka's tool does not write the following fields, and its brokers ignore them. With them, the change does not depend on
+	// the znode of the entity, which is a copy that the controller may overwrite at any time.
+	Set    map[string]string `json:"set,omitempty"`
+	Delete []string          `json:"delete,omitempty"`
+
+	complete bool // Set has all settings of the entity
+}
+
+// path returns the znode of the entity.
+func (c configChange) path() string { return configsPath + "/" + c.Entity }
+
+// parseConfig reads the data of a znode below configsPath. The error does not show the data, which may be a secret.
+func parseConfig(data []byte) (map[string]string, error) {
+	var v struct{ Config map[string]string }
+	if len(data) > 0 && json.Unmarshal(data, &v) != nil {
+		return nil, errors.New(`the data is not of the form {"version":1,"config":{"key":"value"}}`)
+	}
+	if v.Config == nil {
+		v.Config = map[string]string{}
+	}
+	return v.Config, nil
+}
+
+// records returns what makes the change in an image. There are none for other entities than users and brokers.
+func (c configChange) records(image *metadata.Image, store ConfigStore) ([]metadata.Record, error) {
+	switch kind, name := path.Split(c.Entity); {
+	case kind == "users/" && name != DefaultEntity:
+		return c.userRecords(image, name)
+	case kind == "brokers/":
+		return c.brokerRecords(image, name, store)
+	}
+	return nil, nil
+}
+
+func (c configChange) userRecords(image *metadata.Image, name string) (records []metadata.Record, err error) {
+	user, err := url.QueryUnescape(name)
+	if err != nil || len(user) > math.MaxInt16 {
+		return nil, errors.New("this is not the URL-encoded name of a user")
+	}
+	for _, mechanism := range slices.Sorted(maps.Keys(scramNames)) {
+		key, old := scramNames[mechanism], image.ScramCredential(mechanism, user)
+		text, set := c.Set[key]
+		switch {
+		case set && !slices.Contains(c.Delete, key):
+			r, err := ParseScramCredential(user, mechanism, text)
+			if err != nil {
+				return nil, err
+			}
+			if old == nil || scramText(r) != scramText(old) {
+				records = append(records, r)
+			}
+		case old != nil && (c.complete || slices.Contains(c.Delete, key)):
+			records = append(records, &metadata.RemoveUserScramCredentialRecord{Name: user, Mechanism: mechanism})
+		}
+	}
+	return records, nil
+}
+
+func (c configChange) brokerRecords(image *metadata.Image, name string, store ConfigStore) (records []metadata.Record, err error) {
+	if name == DefaultEntity {
+		name = ""
+	} else if id, err := strconv.ParseUint(name, 10, 31); err != nil || strconv.FormatUint(id, 10) != name {
+		return nil, errors.New("this is not a broker id")
+	}
+	old, values := image.Config(metadata.BrokerConfig, name), map[string]string{}
+	if !c.complete {
+		maps.Copy(values, old)
+	}
+	c.applyTo(values)
+	record := func(key string, value *string) {
+		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: name, Name: key, Value: value})
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if was, ok := old[key]; !ok || was != values[key] {
+			record(key, new(values[key]))
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(old)) {
+		if _, stays := values[key]; !stays {
+			record(key, nil)
+		}
+	}
+	if len(records) == 0 {
+		return nil, nil
+	}
+	if err := store.CheckBroker(values, name != ""); err != nil {
+		return nil, err
+	}
+	return records, nil
+}
+
+func (c configChange) applyTo(values map[string]string) {
+	maps.Copy(values, c.Set)
+	for _, key := range c.Delete {
+		delete(values, key)
+	}
+}

@@ -1,0 +1,132 @@
+package zk
+
+import (
+	"errors"
+	"testing"
+
+	"gregor/test/kit"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// openAndPlant has an owner open the znodes of settings. A client without a login then announces a credential of SCRAM-SHA-512.
+func (r protectedRoot) openAndPlant() {
+	for _, p := range changeParents {
+		r.setACL(p, openACL)
+	}
+	_, err := r.plain.Create(annsPath, []byte(plantedUser[annsPath]), 0, openACL)
+	r.succeeds(err)
+	r.changes().announce("users/ann")
+}
+
+func (r protectedRoot) protectByTool() {
+	_, err := r.tool.SetACLs(r.t.Context(), true)
+	r.succeeds(err)
+	r.settled(r.member)
+}
+
+func TestUserBelowOpenedZnodesIsDropped(t *testing.T) {
+	t.Parallel()
+	for name, history := range map[string]func(r protectedRoot){
+		"the controller comes first": func(r protectedRoot) {
+			r.openAndPlant()
+			r.changes().applyAll()
+		},
+		"while the controller reads": func(r protectedRoot) {
+			r.before(changesPath, r.openAndPlant)
+			r.changes().applyAll()
+		},
+		"kafka-configs comes first": protectedRoot.openAndPlant,
+		"zookeeper-security-migration comes first": func(r protectedRoot) {
+			r.openAndPlant()
+			r.protectByTool()
+		},
+		"the closing is interrupted": func(r protectedRoot) {
+			r.openAndPlant()
+			r.setACL(usersPath, strangerOwns)
+			if _, err := r.owner.keepConfigsClosed(r.t.Context()); !errors.Is(err, errLocked) {
+				r.t.Fatalf("got the error %v", err)
+			}
+			r.succeeds(r.plain.AddAuth("digest", []byte("stranger:p")))
+			_, err := r.plain.SetACL(usersPath, kafkaOwns, anyVersion)
+			r.succeeds(err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newProtectedRoot(t)
+			r.mirror.Close()
+			history(r)
+			r.mirror.Close()
+			r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
+			r.changes().applyAll()
+			r.changes().awaitPassword("first")
+			if got := settingsOf(r.mirror.currentImage(), annsPath); len(got) != 1 {
+				t.Errorf("the user has %v", got)
+			}
+		})
+	}
+}
+
+// TestOpenedZnodesAreClosedWithoutAnAnnouncement also checks that the stranger's credential leaves the copy, where Apache Kafka's tool would find it.
+func TestOpenedZnodesAreClosedWithoutAnAnnouncement(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.succeeds(r.owner.ensure(t.Context(), annsPath, []byte(plantedUser[annsPath])))
+	r.setACL(usersPath, openACL)
+	r.awaitOwners(usersPath, kafkaOwns)
+	kit.Until(t, "the credential is removed", func() bool {
+		stat, err := r.owner.exists(t.Context(), annsPath)
+		return stat == nil && err == nil
+	})
+}
+
+func TestLateClosingSparesNewChanges(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.openAndPlant()
+	warnings := 0
+	r.tool.c.o.OnDrop = func(string) { warnings++ }
+	r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
+	if err := r.owner.closeConfigsAgain(t.Context(), znode{data: []byte(closingAgain), stat: &gozk.Stat{Version: 1}}); !isConflict(err) {
+		t.Errorf("got the error %v", err)
+	}
+	r.changes().awaitAnnouncements(1)
+	if warnings != 1 {
+		t.Errorf("the tool has warned %d times", warnings)
+	}
+}
+
+// TestUsersOfAnOpenClusterAreKept: the cluster is protected, opened as a whole, and protected again.
+func TestUsersOfAnOpenClusterAreKept(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.setACL(ownPath, openACL)
+	r.openAndPlant()
+	_, err := r.owner.keepConfigsClosed(t.Context())
+	r.succeeds(err)
+	r.protectByTool()
+	r.changes().applyAll()
+	if got := settingsOf(r.mirror.currentImage(), annsPath); len(got) != 1 {
+		t.Errorf("the user has %v", got)
+	}
+}
+
+func TestAddedIdentityMayAnnounce(t *testing.T) {
+	r := newProtectedRoot(t)
+	for _, p := range changeParents {
+		r.setACL(p, aclFor(p, twoOwners))
+	}
+	r.succeeds(r.plain.AddAuth("digest", []byte("backup:p")))
+	_, err := r.plain.Create(annsPath, configJSON(map[string]string{sha256Name: credential("first")}), 0, twoOwners)
+	r.succeeds(err)
+	r.changes().announce("users/ann")
+	r.changes().awaitPassword("first")
+	r.awaitOwners(changesPath, twoOwners)
+}
+
+func TestAnnouncementBelowAnUnreadableParentIsFound(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.setACL(changesPath, gozk.AuthACL(gozk.PermAll&^gozk.PermRead))
+	r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
+	r.setACL(changesPath, kafkaOwns)
+	r.changes().awaitPassword("first")
+}
