@@ -99,10 +99,13 @@ func everybodyMay(acl []gozk.ACL) (perms int32) {
 	return perms
 }
 
+// isOpen reports whether everybody may change a znode or its children.
+func isOpen(acl []gozk.ACL) bool { return everybodyMay(acl)&^gozk.PermRead != 0 }
+
 // ownersOf returns the entries of an ACL that name somebody, or nil if everybody may change the znode.
 func ownersOf(acl []gozk.ACL) []gozk.ACL {
 	owners := slices.DeleteFunc(slices.Clone(acl), isEverybody)
-	if len(owners) == 0 || everybodyMay(acl)&^gozk.PermRead != 0 {
+	if len(owners) == 0 || isOpen(acl) {
 		return nil
 	}
 	return owners

@@ -67,17 +67,17 @@ func (m *Mirror) takeChanges(f *fence) error {
 		m.changes = nil
 		return m.applyChanges(f)
 	}
-	return m.checkClosed(f)
+	return m.shutOutStrangers(f)
 }
 
-// checkClosed comes between listing the announcements and reading them, so that those of strangers are gone by then.
-func (m *Mirror) checkClosed(f *fence) error {
-	closedAgain, err := f.s.keepConfigsClosed(m.ctx)
+// shutOutStrangers comes between listing the announcements and reading them, so that those of strangers are gone by then.
+func (m *Mirror) shutOutStrangers(f *fence) error {
+	closingZxid, err := f.s.keepConfigsClosed(m.ctx)
 	if err != nil {
 		return err
 	}
-	if closedAgain != m.closedAgain {
-		m.closedAgain = closedAgain
+	if closingZxid != m.closingZxid {
+		m.closingZxid = closingZxid
 		m.rewrite() // strangers may have written into the copy
 	}
 	m.nextPoll = time.After(retryAfter)
@@ -99,7 +99,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 			names, watch, err = f.s.childrenW(m.ctx, changesPath)
 		}
 	}
-	if err := m.checkClosed(f); err != nil { // also if the listing has failed: a stranger may have locked changesPath
+	if err := m.shutOutStrangers(f); err != nil { // also if the listing has failed: a stranger may have locked changesPath
 		return err
 	}
 	if err != nil {
@@ -181,6 +181,9 @@ func (s *session) checkDeletable(ctx context.Context, p string) error {
 func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, error) {
 	if !r.isReadable() {
 		return nil, gozk.ErrNoAuth
+	}
+	if r.created < m.closingZxid {
+		return nil, nil // closeConfigsAgain has reported it as dropped, but could not delete it
 	}
 	f := r.under
 	var change configChange

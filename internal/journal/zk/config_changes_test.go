@@ -51,7 +51,7 @@ func (c changes) inLog(mechanism int8, password string) {
 
 func (c changes) byOurTool(set map[string]string, remove ...string) {
 	c.succeeds(c.tool.c.inSession(c.t.Context(), func(s *session) error {
-		_, err := s.announce(c.t.Context(), configChange{Entity: "users/ann", Set: set, Delete: remove}, func(_, _ map[string]string) error { return nil })
+		_, _, err := s.announce(c.t.Context(), configChange{Entity: "users/ann", Set: set, Delete: remove}, func(_, _ map[string]string) error { return nil })
 		return err
 	}))
 }

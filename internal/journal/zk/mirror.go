@@ -56,7 +56,7 @@ type Mirror struct {
 	changesUnder *fence            // the fence under which the watch was set
 	listed       []string          // the announcements at that time
 	nextPoll     <-chan time.Time  // nil: the announcements and their ACLs must be looked at
-	closedAgain  int64             // the last result of keepConfigsClosed
+	closingZxid  int64             // the last result of keepConfigsClosed
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
@@ -153,7 +153,7 @@ func (m *Mirror) run() {
 	}
 }
 
-// step applies the changes of tools, and writes the copy. The settings of a new topic are written before the topic, as in Kafka.
+// step applies the changes of tools, and writes the copy. Settings come before topics, as in Kafka, unless they are held up.
 func (m *Mirror) step() {
 	f := m.e.leading()
 	if f != m.under {

@@ -32,7 +32,7 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 		t.pause = min(max(2*t.pause, time.Second), maxMirrorPause)
 		t.pauseEnds = time.After(t.pause)
 		m.e.c.noteResult(t.name, err)
-		m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; only people and tools that read them are affected", "part", t.name, "error", err, "retry_in", t.pause)
+		m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; they may be outdated, and changes of kafka-configs --zookeeper may have to wait", "part", t.name, "error", err, "retry_in", t.pause)
 	}
 	return err == nil
 }

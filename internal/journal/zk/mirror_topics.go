@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strconv"
@@ -35,19 +36,28 @@ func (w *mirrorWrite) topic(t *metadata.Topic) []byte {
 }
 
 // copyTopics writes the topics that have changed since an older image. If that image is nil, it compares all znodes.
-func (w *mirrorWrite) copyTopics(old, image *metadata.Image, topics map[string]struct{}) error {
+func (w *mirrorWrite) copyTopics(old, image *metadata.Image, topics map[string]struct{}) (err error) {
 	if old == nil {
-		if err := w.reconcileTopics(image); err != nil {
-			return err
-		}
-		return w.flush()
+		err = w.reconcileTopics(image)
+	} else {
+		err = w.changeTopics(old, image, topics)
 	}
+	if err == nil {
+		err = w.flush()
+	}
+	if err != nil {
+		return fmt.Errorf("cannot copy the topics to %s: %w", w.s.c.path(topicsPath), err)
+	}
+	return nil
+}
+
+func (w *mirrorWrite) changeTopics(old, image *metadata.Image, topics map[string]struct{}) error {
 	for name := range topics {
 		if err := w.changeTopic(old, image, name); err != nil {
 			return err
 		}
 	}
-	return w.flush()
+	return nil
 }
 
 func (w *mirrorWrite) changeTopic(old, image *metadata.Image, name string) error {

@@ -45,7 +45,7 @@ func (o *deleteOrders) readStoredBindings(open []request) (map[string]string, er
 		if json.Unmarshal(n.data, &b) != nil || !isBinding(b.Binding) {
 			b = storedBinding{Binding: bindingOf(nil)}
 		}
-		if r, isOpen := byTopic[path.Base(p)]; isOpen && b.mayBelongTo(r) {
+		if r, waits := byTopic[path.Base(p)]; waits && b.mayBelongTo(r) {
 			bindings[r.path] = b.Binding
 		} else {
 			obsolete = append(obsolete, p)

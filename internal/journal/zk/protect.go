@@ -173,7 +173,7 @@ func (c *aclChange) walkAll() error {
 	if err != nil {
 		return err
 	}
-	if err := c.checkConfigs(); err != nil { // the walk would hide that the znodes were open
+	if err := c.guardConfigs(); err != nil { // the walk would hide that the znodes were open
 		return err
 	}
 	for _, root := range roots {
@@ -181,11 +181,11 @@ func (c *aclChange) walkAll() error {
 			return err
 		}
 	}
-	return c.checkConfigs() // notes that they are closed
+	return c.guardConfigs() // notes that they are closed
 }
 
-// checkConfigs calls keepConfigsClosed in a cluster that is being protected. It leaves locked znodes to the walk, which reports them.
-func (c *aclChange) checkConfigs() error {
+// guardConfigs calls keepConfigsClosed in a cluster that is being protected. It leaves locked znodes to the walk, which reports them.
+func (c *aclChange) guardConfigs() error {
 	if !c.hasLog || c.owners == nil {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -12,9 +13,9 @@ import (
 // to drop the announcements, because the first users of a cluster may wait in such znodes. So the owners note that they have seen the
 // znodes closed. An owner who finds them open after that closes them, and drops the announcements.
 const (
-	// configsClosedPath is that note. Its data is closingAgain until the announcements are dropped, so that the work continues after a crash.
+	// configsClosedPath is that note. Its data is configsFoundOpen until the announcements are dropped, so that the work continues after a crash.
 	configsClosedPath = ownPath + "/config-closed"
-	closingAgain      = "the znodes were found open"
+	configsFoundOpen  = "the znodes were found open"
 )
 
 // changeParents are the znodes whose ACLs say who can make a change, or add to that of Apache Kafka's tool.
@@ -24,33 +25,49 @@ var changeParents = []string{configsPath, changesPath, usersPath, brokerConfigsP
 func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 	for _, p := range changeParents {
 		found, err := s.getACL(ctx, p)
-		if err != nil && !errors.Is(err, gozk.ErrNoNode) && !errors.Is(err, gozk.ErrNoAuth) {
+		// An unreadable configsPath may let everybody replace changesPath. The others cannot hide a way to announce changes:
+		// an unreadable changesPath cannot be listed either.
+		if errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrNoAuth) && p != configsPath {
+			continue
+		}
+		if err != nil {
 			return false, fmt.Errorf("znode %s: %w", s.c.path(p), err)
 		}
-		if everybodyMay(found.acl)&^gozk.PermRead != 0 {
+		if isOpen(found.acl) {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-// keepConfigsClosed closes changeParents if somebody has opened them again. It returns the zxid of the last such closing, or 0.
-//
-// It reads the ACLs before the note, and closeConfigsAgain writes the note before it changes an ACL. So a closing by another owner
-// does not hide that the znodes were open: an announcement that exists both before and after the call can be trusted.
-func (s *session) keepConfigsClosed(ctx context.Context) (closedAgain int64, err error) {
+// readConfigsState returns the note, and whether the znodes were open while the note was so. The error is a conflict if another owner
+// has changed the note meanwhile. closeConfigsAgain writes the note before it changes an ACL, so no opening is missed or counted twice.
+func (s *session) readConfigsState(ctx context.Context) (note znode, open bool, err error) {
+	note, err = s.find(ctx, configsClosedPath)
+	if err != nil {
+		return note, false, fmt.Errorf("znode %s: %w", s.c.path(configsClosedPath), err)
+	}
+	open, err = s.configsAreOpen(ctx)
+	if err != nil || note.stat == nil {
+		return note, open, err
+	}
+	after, err := s.get(ctx, configsClosedPath)
+	if err == nil && after.stat.Mzxid != note.stat.Mzxid {
+		err = gozk.ErrBadVersion
+	}
+	return note, open, err
+}
+
+// keepConfigsClosed closes changeParents if somebody has opened them again. It returns the zxid of the last such closing, or 0. An
+// announcement can be trusted if it was created after that zxid, and before the call.
+func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err error) {
 	if !s.c.o.OwnZnodes || s.c.currentOwners() == nil {
 		return 0, nil
 	}
 	for range maxConflicts {
-		open, err := s.configsAreOpen(ctx)
-		if err != nil {
-			return 0, err
-		}
-		note, err := s.find(ctx, configsClosedPath)
+		note, open, err := s.readConfigsState(ctx)
 		switch {
-		case err != nil:
-			return 0, fmt.Errorf("znode %s: %w", s.c.path(configsClosedPath), err)
+		case err != nil: // a conflict is tried again
 		case note.stat == nil && open:
 			return 0, nil // the protector will close them for the first time
 		case note.stat == nil:
@@ -86,7 +103,7 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	}
 	version := note.stat.Version
 	if len(note.data) == 0 {
-		if err := s.multi(ctx, ops{s.set(configsClosedPath, []byte(closingAgain), version)}); err != nil {
+		if err := s.multi(ctx, ops{s.set(configsClosedPath, []byte(configsFoundOpen), version)}); err != nil {
 			return err
 		}
 		version++
@@ -95,24 +112,25 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	if err := c.walk(configsPath); err != nil {
 		return err
 	}
-	if err := c.lockedError(); err != nil {
-		return err
+	if slices.ContainsFunc(changeParents, func(p string) bool { return slices.Contains(c.Locked, s.c.path(p)) }) {
+		return c.lockedError() // other locked znodes let no stranger announce anything, so they hold nothing up
 	}
 	names, err := s.list(ctx, changesPath)
 	if err != nil {
 		return err
 	}
 	for _, p := range childPaths(changesPath, names) {
-		if _, err := s.removeTree(ctx, p, s.check(configsClosedPath, version)); err != nil {
+		_, err := s.removeTree(ctx, p, s.check(configsClosedPath, version))
+		if err != nil && !isStuck(err) { // the controller ignores what stays, because it is older than the note
 			return fmt.Errorf("znode %s: %w", s.c.path(p), err)
 		}
 	}
 	if err := s.multi(ctx, ops{s.set(configsClosedPath, nil, version)}); err != nil {
 		return err
 	}
-	const warning = "znodes below /config were open to everybody, and are protected again; the waiting changes of kafka-configs --zookeeper are dropped, " +
-		"so check the users and settings"
-	s.c.log.Warn(warning, "dropped", len(names))
-	s.c.o.OnDrop(warning)
+	const warning = "znodes below /config were open to everybody, and are protected again; changes that waited there are dropped, " +
+		"so check the users and settings with kafka-configs --bootstrap-server"
+	s.c.log.Warn(warning, "dropped", len(names), "locked", Examples(c.Locked), "locked_and_deleted", Examples(c.Deleted))
+	s.c.o.OnDrop(fmt.Sprintf("%s (earlier changes dropped: %d)", warning, len(names)))
 	return nil
 }

@@ -2,6 +2,7 @@ package zk
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"gregor/test/kit"
@@ -40,6 +41,18 @@ func TestUserBelowOpenedZnodesIsDropped(t *testing.T) {
 		"zookeeper-security-migration comes first": func(r protectedRoot) {
 			r.openAndPlant()
 			r.protectByTool()
+		},
+		"the announcement outlasts the closing": func(r protectedRoot) {
+			r.setACL(changesPath, openACL)
+			r.succeeds(r.plain.AddAuth("digest", []byte("stranger:p")))
+			data := `{"entity_path":"users/ann","set":{"SCRAM-SHA-512":"` + credential("planted") + `"}}`
+			for _, p := range []string{changePrefix, changePrefix + "/child"} {
+				_, err := r.plain.Create(p, []byte(data), 0, aclFor(changesPath, strangerOwns))
+				r.succeeds(err)
+			}
+			_, err := r.owner.keepConfigsClosed(r.t.Context())
+			r.succeeds(err)
+			r.succeeds(r.plain.Delete(changePrefix+"/child", anyVersion))
 		},
 		"the closing is interrupted": func(r protectedRoot) {
 			r.openAndPlant()
@@ -86,7 +99,7 @@ func TestLateClosingSparesNewChanges(t *testing.T) {
 	warnings := 0
 	r.tool.c.o.OnDrop = func(string) { warnings++ }
 	r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
-	if err := r.owner.closeConfigsAgain(t.Context(), znode{data: []byte(closingAgain), stat: &gozk.Stat{Version: 1}}); !isConflict(err) {
+	if err := r.owner.closeConfigsAgain(t.Context(), znode{data: []byte(configsFoundOpen), stat: &gozk.Stat{Version: 1}}); !isConflict(err) {
 		t.Errorf("got the error %v", err)
 	}
 	r.changes().awaitAnnouncements(1)
@@ -129,4 +142,44 @@ func TestAnnouncementBelowAnUnreadableParentIsFound(t *testing.T) {
 	r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
 	r.setACL(changesPath, kafkaOwns)
 	r.changes().awaitPassword("first")
+}
+
+func TestOpeningCountsOnce(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.openAndPlant()
+	sawOpen := false
+	r.link.once(deliver, func(frame []byte) bool { // another owner closes the znodes right after the controller has read the open ACL
+		readsNote := strings.Contains(string(frame), configsClosedPath)
+		if sawOpen && readsNote {
+			r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
+			return true
+		}
+		sawOpen = sawOpen || !readsNote && strings.Contains(string(frame), configsPath)
+		return false
+	})
+	_, err := r.orders.f.s.keepConfigsClosed(t.Context())
+	r.succeeds(err)
+	r.changes().applyAll()
+	r.changes().awaitPassword("first")
+}
+
+func TestToolReportsItsDroppedChange(t *testing.T) {
+	r := newProtectedRoot(t)
+	err := r.tool.AlterConfig(t.Context(), "users/ann", map[string]string{sha256Name: credential("first")}, nil, func(_, _ map[string]string) error {
+		r.setACL(changesPath, openACL)
+		return nil
+	})
+	if err == nil || !strings.Contains(err.Error(), "repeat the command") {
+		t.Errorf("got the error %v", err)
+	}
+}
+
+func TestUnreadableACLIsNotTakenForClosed(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.setACL(configsPath, gozk.WorldACL(gozk.PermCreate|gozk.PermDelete))
+	if _, err := r.owner.keepConfigsClosed(t.Context()); !errors.Is(err, gozk.ErrNoAuth) {
+		t.Errorf("got the error %v", err)
+	}
 }

@@ -127,7 +127,15 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 	if err := s.ensure(ctx, root, nil); err != nil {
 		return err
 	}
-	stat, err := s.setACL(ctx, root, aclFor(root, owners))
+	found, err := s.getACL(ctx, root)
+	if err == nil && isOpen(found.acl) && len(record.data) > 0 {
+		// Closing the root would hide that strangers could write there. So the next attempt must take it for a replaced one.
+		return s.multi(ctx, ops{s.set(recordPath(root), nil, record.stat.Version)})
+	}
+	var stat *gozk.Stat
+	if err == nil {
+		stat, err = s.setACL(ctx, root, aclFor(root, owners))
+	}
 	if errors.Is(err, gozk.ErrNoAuth) || err == nil && stat.EphemeralOwner != 0 {
 		return s.multi(ctx, ops{unchanged, s.delete(root, anyVersion)}) // the next attempt creates it
 	}
@@ -146,7 +154,7 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 	if err := s.multi(ctx, ops{s.set(recordPath(root), []byte(created), record.stat.Version)}); err != nil {
 		return err
 	}
-	const warning = "a znode in ZooKeeper's root was deleted, and anybody could have created it again; the requests that waited below it are dropped"
+	const warning = "a znode in ZooKeeper's root was deleted or opened, so anybody could have written there; the requests that waited below it are dropped"
 	s.c.log.Warn(warning, "znode", root)
 	s.c.o.OnDrop(warning + ": " + root)
 	return nil

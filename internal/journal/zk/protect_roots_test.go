@@ -269,3 +269,10 @@ func TestSettingsAreCopiedWhenTheLockIsGone(t *testing.T) {
 	r.settle()
 	r.want("[]", topicConfigPath("new"), true)
 }
+
+func TestOrderBelowAnOpenAndUnreadableRootIsDropped(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.order(deleteT, "", gozk.PermAll)
+	r.setACL(adminPath, gozk.WorldACL(gozk.PermAll&^gozk.PermRead))
+	r.wantOwnersOrderToCount()
+}

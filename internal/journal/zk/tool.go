@@ -80,18 +80,25 @@ func (t *Tool) AlterConfig(ctx context.Context, entity string, set map[string]st
 	if err != nil {
 		return err
 	}
-	announcement, err := s.announce(ctx, configChange{Version: changeVersion, Entity: entity, Set: set, Delete: remove}, check)
+	announcement, closedBefore, err := s.announce(ctx, configChange{Version: changeVersion, Entity: entity, Set: set, Delete: remove}, check)
 	if err != nil {
 		return err
 	}
-	return s.awaitApplied(ctx, announcement)
+	if err := s.awaitApplied(ctx, announcement); err != nil {
+		return err
+	}
+	closedAfter, err := s.ownConfigs(ctx)
+	if err == nil && closedAfter > closedBefore {
+		return fmt.Errorf("the change may have been dropped, because somebody opened the znodes below %s to everybody meanwhile; repeat the command", s.c.path(configsPath))
+	}
+	return err
 }
 
 // SetScramCredential is AlterConfig for one credential. It does not wait for a controller.
 func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCredentialRecord) error {
 	change := configChange{Version: changeVersion, Entity: "users/" + EntityName(r.Name), Set: map[string]string{scramNames[r.Mechanism]: scramText(r)}}
 	return t.c.inSession(ctx, func(s *session) error {
-		_, err := s.announce(ctx, change, func(_, _ map[string]string) error { return nil })
+		_, _, err := s.announce(ctx, change, func(_, _ map[string]string) error { return nil })
 		return err
 	})
 }
@@ -99,29 +106,37 @@ func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCred
 // changeVersion is that of Kafka 3.9's announcements.
 const changeVersion = 2
 
-// announce writes the znode of an entity and the announcement in one step, and returns the path of the latter.
-func (s *session) announce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (announcement string, err error) {
+// ownConfigs takes configsPath back from strangers, or the controller would drop the next change. It returns what keepConfigsClosed returns.
+func (s *session) ownConfigs(ctx context.Context) (closingZxid int64, err error) {
+	_, err = s.ownRoot(ctx, configsPath)
+	if err == nil {
+		closingZxid, err = s.keepConfigsClosed(ctx)
+	}
+	// The cluster may be new or Apache Kafka's, and an operator may have given this tool access to configsPath alone.
+	if errors.Is(err, errNoLog) || errors.Is(err, gozk.ErrNoAuth) {
+		return 0, nil
+	}
+	return closingZxid, err
+}
+
+// announce writes the znode of an entity and the announcement in one step. It returns the path of the latter, and the result of ownConfigs.
+func (s *session) announce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (announcement string, closingZxid int64, err error) {
 	if err := s.refuseMoved(ctx); err != nil { // no controller would ever apply the change
-		return "", err
+		return "", 0, err
 	}
 	for range maxConflicts {
-		announcement, err = s.announceOnce(ctx, change, check)
+		closingZxid, err = s.ownConfigs(ctx)
+		if err == nil {
+			announcement, err = s.announceOnce(ctx, change, check)
+		}
 		if !isConflict(err) {
 			break
 		}
 	}
-	return announcement, err
+	return announcement, closingZxid, err
 }
 
 func (s *session) announceOnce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (string, error) {
-	// The cluster may be new or Apache Kafka's, and an operator may have given this tool access to configsPath alone.
-	_, err := s.ownRoot(ctx, configsPath)
-	if err == nil {
-		_, err = s.keepConfigsClosed(ctx) // or the controller would drop this change
-	}
-	if err != nil && !errors.Is(err, errNoLog) && !errors.Is(err, gozk.ErrNoAuth) {
-		return "", err
-	}
 	p := change.path()
 	n, before, err := s.readConfig(ctx, p)
 	if err != nil {
