@@ -233,6 +233,9 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	var refusal error
 	changed := false
 	err = m.write(r.under, func(image *metadata.Image) (records []metadata.Record) {
+		if slices.Contains(slices.Collect(maps.Values(change.Set)), withheld) { // settingsOf is slow if there are many users
+			change.Set = resolveWithheld(change.Set, settingsOf(image, change.path()))
+		}
 		records, refusal = change.records(image, m.store)
 		changed = len(records) > 0
 		return records

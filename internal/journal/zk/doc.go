@@ -26,6 +26,7 @@
 //	request.go, confirm.go                         what announcements and orders have in common
 //	config_changes.go, config_records.go           what kafka-configs --zookeeper has written goes into the log
 //	config_unannounced.go                          what it has written and not yet announced
+//	config_withheld.go                             what it must not take over from a stranger
 //	tool.go, tool_acl.go                           kafka-configs --zookeeper and zookeeper-security-migration
 //	contact.go                                     how long the client has been connected
 //	engine.go, loop.go, elect.go                   a member of the log, and elections

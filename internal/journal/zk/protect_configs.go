@@ -91,7 +91,7 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 
 var errClusterOpen = errors.New("the whole cluster has been opened")
 
-// closeConfigsAgain replaces the ACLs below configsPath, and drops the announcements. Each deletion checks the version of the note:
+// closeConfigsAgain replaces the ACLs below configsPath, and drops what strangers may have written. That checks the version of the note:
 // another owner may have been faster, and the announcements that have come since then count.
 func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	owners, err := s.findOwners(ctx)
@@ -115,12 +115,16 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	if slices.ContainsFunc(changeParents, func(p string) bool { return slices.Contains(c.Locked, s.c.path(p)) }) {
 		return c.lockedError() // other locked znodes let no stranger announce anything, so they hold nothing up
 	}
+	unchanged := s.check(configsClosedPath, version)
+	if err := s.withholdValues(ctx, unchanged); err != nil {
+		return err
+	}
 	names, err := s.list(ctx, changesPath)
 	if err != nil {
 		return err
 	}
 	for _, p := range childPaths(changesPath, names) {
-		_, err := s.removeTree(ctx, p, s.check(configsClosedPath, version))
+		_, err := s.removeTree(ctx, p, unchanged)
 		if err != nil && !isStuck(err) { // the controller ignores what stays, because it is older than the note
 			return fmt.Errorf("znode %s: %w", s.c.path(p), err)
 		}

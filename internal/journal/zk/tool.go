@@ -144,7 +144,7 @@ func (s *session) announceOnce(ctx context.Context, change configChange, check f
 	}
 	after, _ := parseConfig(n.data) // readConfig has checked it
 	change.applyTo(after)
-	if err := check(before, after); err != nil {
+	if err := check(before, resolveWithheld(after, nil)); err != nil {
 		return "", err
 	}
 	for _, parent := range []string{path.Dir(p), changesPath} {
