@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -233,9 +232,6 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	var refusal error
 	changed := false
 	err = m.write(r.under, func(image *metadata.Image) (records []metadata.Record) {
-		if slices.Contains(slices.Collect(maps.Values(change.Set)), withheld) { // settingsOf is slow if there are many users
-			change.Set = resolveWithheld(change.Set, settingsOf(image, change.path()))
-		}
 		records, refusal = change.records(image, m.store)
 		changed = len(records) > 0
 		return records
@@ -243,7 +239,7 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	if err != nil {
 		return err
 	}
-	if refusal == nil && change.complete && !maps.Equal(change.Set, settingsOf(m.currentImage(), change.path())) {
+	if refusal == nil && change.complete && !change.equals(settingsOf(m.currentImage(), change.path())) {
 		refusal = errors.New("only SCRAM credentials and settings of brokers can be changed in ZooKeeper; use kafka-configs --bootstrap-server")
 	}
 	if changed {

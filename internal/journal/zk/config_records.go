@@ -28,6 +28,11 @@ type configChange struct {
 // path returns the znode of the entity.
 func (c configChange) path() string { return configsPath + "/" + c.Entity }
 
+// equals reports whether a complete change asks for exactly the given settings.
+func (c configChange) equals(actual map[string]string) bool {
+	return maps.Equal(resolveWithheld(c.Set, actual), actual)
+}
+
 // parseConfig reads the data of a znode below configsPath. The error does not show the data, which may be a secret.
 func parseConfig(data []byte) (map[string]string, error) {
 	var v struct{ Config map[string]string }
@@ -60,6 +65,7 @@ func (c configChange) userRecords(image *metadata.Image, name string) (records [
 		key, old := scramNames[mechanism], image.ScramCredential(mechanism, user)
 		text, set := c.Set[key]
 		switch {
+		case text == withheld:
 		case set && !slices.Contains(c.Delete, key):
 			r, err := ParseScramCredential(user, mechanism, text)
 			if err != nil {
@@ -86,6 +92,7 @@ func (c configChange) brokerRecords(image *metadata.Image, name string, store Co
 		maps.Copy(values, old)
 	}
 	c.applyTo(values)
+	values = resolveWithheld(values, old)
 	record := func(key string, value *string) {
 		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: name, Name: key, Value: value})
 	}

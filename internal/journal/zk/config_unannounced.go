@@ -56,10 +56,11 @@ func firstSighting(earlier map[string]sighting, p string, latest sighting) sight
 	return latest
 }
 
+// entityParents are the parents of the znodes that kafka-configs --zookeeper changes.
+var entityParents = []string{usersPath, brokerConfigsPath}
+
 // toolMayChange reports whether a znode is that of a user or a broker.
-func toolMayChange(p string) bool {
-	return path.Dir(p) == usersPath || path.Dir(p) == brokerConfigsPath
-}
+func toolMayChange(p string) bool { return slices.Contains(entityParents, path.Dir(p)) }
 
 // differingEntities returns the znodes that differ from the metadata, and that the tool may have written or deleted.
 func differingEntities(found, want map[string][]byte) []string {

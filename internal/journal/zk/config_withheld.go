@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -13,41 +14,100 @@ import (
 // So each value is replaced with this text, which stands for whatever the metadata has.
 const withheld = "unknown until a broker runs"
 
-// withholdValues replaces the credentials of all users and the settings of all brokers in the copy. Each write depends on the check.
-func (s *session) withholdValues(ctx context.Context, check any) error {
-	var paths []string
-	for _, parent := range []string{usersPath, brokerConfigsPath} {
+// numericSetting is withheld for each broker. Older releases then refuse the znode, instead of taking the text for a real value.
+const numericSetting = "num.io.threads"
+
+// listEntities returns the paths of the znodes of users and brokers, as far as their parents are readable.
+func (s *session) listEntities(ctx context.Context) (paths []string, err error) {
+	for _, parent := range entityParents {
 		names, err := s.list(ctx, parent)
-		if err != nil {
-			return fmt.Errorf("znode %s: %w", s.c.path(parent), err)
+		if err != nil && !isStuck(err) {
+			return nil, fmt.Errorf("znode %s: %w", s.c.path(parent), err)
 		}
 		paths = append(paths, childPaths(parent, names)...)
 	}
-	return parallel(len(paths), aclRequests, func(i int) error {
-		if err := s.withholdValuesOf(ctx, paths[i], check); err != nil && !isStuck(err) { // Apache Kafka's tool cannot use a locked znode either
-			return fmt.Errorf("znode %s: %w", s.c.path(paths[i]), err)
+	return paths, nil
+}
+
+// readEntities returns the data of those znodes by path. It is nil for a znode that is unreadable.
+func (s *session) readEntities(ctx context.Context) (map[string][]byte, error) {
+	paths, err := s.listEntities(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found := make([]znode, len(paths))
+	err = parallel(len(paths), aclRequests, func(i int) (err error) {
+		found[i], err = s.find(ctx, paths[i])
+		if isStuck(err) {
+			return nil
 		}
-		return nil
+		return err
+	})
+	entities := map[string][]byte{}
+	for i, p := range paths {
+		entities[p] = found[i].data
+	}
+	return entities, err
+}
+
+// withholdValues replaces the credentials of all users and the settings of all brokers in the copy. Each write depends on the check.
+// Of the earlier entities, it creates those again that were deleted because an ACL could not be changed.
+func (s *session) withholdValues(ctx context.Context, earlier map[string][]byte, check any) error {
+	for _, parent := range entityParents {
+		if err := s.ensure(ctx, parent, nil); err != nil {
+			return err
+		}
+	}
+	paths, err := s.listEntities(ctx)
+	if err != nil {
+		return err
+	}
+	paths = slices.AppendSeq(paths, maps.Keys(earlier))
+	slices.Sort(paths)
+	paths = slices.Compact(paths)
+	return parallel(len(paths), aclRequests, func(i int) error {
+		p := paths[i]
+		err := s.withholdValuesOf(ctx, p, earlier[p], check)
+		if isConflict(err) { // another owner does the same work, and was faster with this znode
+			err = s.withholdValuesOf(ctx, p, earlier[p], check)
+		}
+		return err
 	})
 }
 
-func (s *session) withholdValuesOf(ctx context.Context, p string, check any) error {
+func (s *session) withholdValuesOf(ctx context.Context, p string, earlier []byte, check any) error {
 	n, err := s.find(ctx, p)
-	if err != nil || len(n.data) == 0 {
-		return err
+	if err != nil {
+		return fmt.Errorf("znode %s: %w", s.c.path(p), err)
 	}
-	values, _ := parseConfig(n.data) // invalid data is replaced with no values
-	credentials := slices.Collect(maps.Values(scramNames))
-	for key := range values {
-		if path.Dir(p) != usersPath || slices.Contains(credentials, key) { // no announcement changes a quota
-			values[key] = withheld
-		}
+	if n.stat == nil && len(earlier) > 0 {
+		return s.multi(ctx, ops{check, s.create(p, withheldData(p, earlier), 0)})
 	}
-	data := configJSON(values)
-	if len(data) > maxZnodeBytes { // only a stranger writes so many keys
-		data = configJSON(nil)
+	data := withheldData(p, n.data)
+	if len(n.data) == 0 || bytes.Equal(data, n.data) {
+		return nil
 	}
 	return s.multi(ctx, ops{check, s.set(p, data, n.stat.Version)})
+}
+
+func withheldData(p string, data []byte) []byte {
+	found, _ := parseConfig(data) // invalid data has no values
+	values := map[string]string{}
+	if path.Dir(p) == brokerConfigsPath {
+		values[numericSetting] = withheld
+	}
+	credentials := slices.Collect(maps.Values(scramNames))
+	for key, value := range found {
+		if path.Dir(p) != usersPath || slices.Contains(credentials, key) { // no announcement changes a quota
+			value = withheld
+		}
+		values[key] = value
+	}
+	data = configJSON(values)
+	if len(data) > maxZnodeBytes { // only a stranger writes so many keys
+		return configJSON(nil)
+	}
+	return data
 }
 
 // resolveWithheld returns values in which each withheld one is replaced with the actual one, or left out if there is none.

@@ -1,8 +1,13 @@
 package zk
 
 import (
+	"errors"
 	"maps"
 	"testing"
+
+	"gregor/internal/metadata"
+
+	gozk "github.com/go-zookeeper/zk"
 )
 
 // TestApachesToolTakesOverNoPlantedCredential: a tool closes the znodes while no controller could correct the copy.
@@ -45,10 +50,63 @@ func TestWithheldSettingsAreNotChecked(t *testing.T) {
 	r.setACL(brokerConfigsPath, openACL)
 	change := configChange{Entity: "brokers/2", Set: map[string]string{"new": "1"}}
 	_, _, err := r.owner.announce(t.Context(), change, func(before, after map[string]string) error {
-		if before["old"] != withheld || !maps.Equal(after, change.Set) {
+		if before["old"] != withheld || before["num.io.threads"] != withheld || !maps.Equal(after, change.Set) {
 			t.Errorf("the check sees %v, and then %v", before, after)
 		}
 		return nil
 	})
 	r.succeeds(err)
+}
+
+// TestClosingKeepsTheNamesOfCredentials: Apache Kafka's tool would delete a credential that the copy lacks.
+func TestClosingKeepsTheNamesOfCredentials(t *testing.T) {
+	t.Parallel()
+	for p, missing := range map[string]int32{configsPath: gozk.PermRead, usersPath: gozk.PermAdmin} {
+		t.Run(p, func(t *testing.T) {
+			r := newProtectedRoot(t)
+			r.changes().inLog(1, "first")
+			r.mirror.Close()
+			r.setACL(p, gozk.WorldACL(gozk.PermAll&^missing))
+			_, err := r.owner.ownConfigs(t.Context())
+			r.succeeds(err)
+			if _, values, err := r.owner.readConfig(t.Context(), annsPath); values[sha256Name] != withheld {
+				t.Fatalf("the copy has %v (%v)", values, err)
+			}
+			r.awaitOwners(p, kafkaOwns)
+		})
+	}
+}
+
+func TestUserThatStaysWritableIsReported(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.openAndPlant()
+	r.order(annsPath+"/child", "", gozk.PermAll)
+	r.setACL(annsPath, gozk.WorldACL(gozk.PermRead|gozk.PermWrite))
+	if _, err := r.owner.ownConfigs(t.Context()); !errors.Is(err, errLocked) {
+		t.Errorf("got the error %v", err)
+	}
+}
+
+func TestWithheldSettingIsNotApplied(t *testing.T) {
+	t.Parallel()
+	change := configChange{Entity: "brokers/2", Set: map[string]string{"planted": withheld}, complete: true}
+	store := ConfigStore{CheckBroker: func(map[string]string, bool) error { return nil }}
+	if records, err := change.records(metadata.NewImage(""), store); len(records) > 0 || err != nil {
+		t.Errorf("got %d records and the error %v", len(records), err)
+	}
+}
+
+func TestTwoOwnersWithholdAValueOnce(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.changes().inLog(1, "first")
+	r.mirror.Close()
+	f := r.orders.f
+	r.before(withheld, func() { r.succeeds(r.owner.withholdValues(t.Context(), nil, f.check())) })
+	r.succeeds(f.s.withholdValues(t.Context(), nil, f.check()))
+	n, err := r.owner.get(t.Context(), annsPath)
+	r.succeeds(err)
+	if n.stat.Version != 1 {
+		t.Errorf("the znode was written %d times", n.stat.Version)
+	}
 }

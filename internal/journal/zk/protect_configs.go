@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -108,15 +109,21 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 		}
 		version++
 	}
+	entities, err := s.readEntities(ctx)
+	if err != nil {
+		return err
+	}
 	c := &aclChange{s: s, ctx: ctx, owners: owners, hasLog: true, replace: true}
 	if err := c.walk(configsPath); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(changeParents, func(p string) bool { return slices.Contains(c.Locked, s.c.path(p)) }) {
-		return c.lockedError() // other locked znodes let no stranger announce anything, so they hold nothing up
+	for _, full := range c.Locked {
+		if p := strings.TrimPrefix(full, s.c.chroot); slices.Contains(changeParents, p) || toolMayChange(p) {
+			return c.lockedError() // other locked znodes have no part in a change, so they hold nothing up
+		}
 	}
 	unchanged := s.check(configsClosedPath, version)
-	if err := s.withholdValues(ctx, unchanged); err != nil {
+	if err := s.withholdValues(ctx, entities, unchanged); err != nil {
 		return err
 	}
 	names, err := s.list(ctx, changesPath)

@@ -73,7 +73,7 @@ func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 			return ownedRoot{root, created}, nil
 		default:
 			err = s.reclaimRoot(ctx, root, record)
-			if isStuck(err) {
+			if isStuck(err) || errors.Is(err, errLocked) {
 				return ownedRoot{}, fmt.Errorf("znode %s: %w", root, errRootLocked)
 			}
 		}
@@ -128,6 +128,12 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 		return err
 	}
 	found, err := s.getACL(ctx, root)
+	if err == nil && root == configsPath && strconv.FormatInt(found.stat.Czxid, 10) == string(record.data) {
+		if _, err := s.keepConfigsClosed(ctx); err != nil { // it closes an open root without deleting the copy
+			return err
+		}
+		found, err = s.getACL(ctx, root)
+	}
 	if err == nil && isOpen(found.acl) && len(record.data) > 0 {
 		// Closing the root would hide that strangers could write there. So the next attempt must take it for a replaced one.
 		return s.multi(ctx, ops{s.set(recordPath(root), nil, record.stat.Version)})

@@ -88,10 +88,13 @@ func (t *Tool) AlterConfig(ctx context.Context, entity string, set map[string]st
 		return err
 	}
 	closedAfter, err := s.ownConfigs(ctx)
-	if err == nil && closedAfter > closedBefore {
+	if err != nil {
+		return fmt.Errorf("the change is stored, but the controller may drop it: %w", err)
+	}
+	if closedAfter > closedBefore {
 		return fmt.Errorf("the change may have been dropped, because somebody opened the znodes below %s to everybody meanwhile; repeat the command", s.c.path(configsPath))
 	}
-	return err
+	return nil
 }
 
 // SetScramCredential is AlterConfig for one credential. It does not wait for a controller.
