@@ -1,6 +1,7 @@
 package signals
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -59,7 +60,6 @@ func forEachFault(t *testing.T, rows []row, late func(row) bool, test func(*test
 func TestEveryToolEndsWhenInterrupted(t *testing.T) {
 	t.Parallel()
 	forEachFault(t, rows, func(row) bool { return true }, func(t *testing.T, r row, p *peer) {
-		tool := start(t, p, longTimeout, openInput(t, "\"a\"\n"), r.line)
 		// A silent server must see the tool, which proves that the row is valid. The other faults may never be noticed or reached,
 		// and an interruption must work at any time.
 		isSilent := !p.refuses && p.at == nil
@@ -67,10 +67,20 @@ func TestEveryToolEndsWhenInterrupted(t *testing.T) {
 		if isSilent {
 			latest = kit.Patience
 		}
-		select {
-		case <-p.failed.Done():
-		case <-tool.done:
-		case <-time.After(latest):
+		run := func() *running {
+			tool := start(t, p, longTimeout, openInput(t, "\"a\"\n"), r.line)
+			select {
+			case <-p.failed.Done():
+			case <-tool.done:
+			case <-time.After(latest):
+			}
+			return tool
+		}
+		tool := run()
+		// Some tools have a fixed timeout, which can pass before they connect if the machine stalls.
+		if isSilent && p.failed.Err() == nil && strings.Contains(tool.out.String(), context.DeadlineExceeded.Error()) {
+			tool.wait(t, endsWithin)
+			tool = run()
 		}
 		if isSilent && p.failed.Err() == nil {
 			t.Errorf("%s has not connected:\n%s", r.line, &tool.out)
