@@ -15,7 +15,7 @@ import (
 const withheld = "unknown until a broker runs"
 
 // numericSetting is withheld for each broker. Older releases then refuse the znode, instead of taking the text for a real value.
-const numericSetting = "num.io.threads"
+const numericSetting = "log.index.interval.bytes"
 
 // listEntities returns the paths of the znodes of users and brokers, as far as their parents are readable.
 func (s *session) listEntities(ctx context.Context) (paths []string, err error) {
