@@ -65,7 +65,7 @@ func (c configChange) userRecords(image *metadata.Image, name string) (records [
 		key, old := scramNames[mechanism], image.ScramCredential(mechanism, user)
 		text, set := c.Set[key]
 		switch {
-		case text == withheld:
+		case text == withheld: // the credential stays as it is
 		case set && !slices.Contains(c.Delete, key):
 			r, err := ParseScramCredential(user, mechanism, text)
 			if err != nil {

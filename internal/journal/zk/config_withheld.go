@@ -10,8 +10,8 @@ import (
 )
 
 // Apache Kafka's tool announces all that it finds in the znode of an entity, also what a stranger has written while that znode was open.
-// Only a controller can correct the copy, and none may run. Deleting the values would have the tool delete them from the metadata too.
-// So each value is replaced with this text, which stands for whatever the metadata has.
+// Only a controller can correct the copy, and all brokers may be stopped. If the values were deleted, the tool would delete them from
+// the metadata too. So each value is replaced with this text, which stands for whatever the metadata has.
 const withheld = "unknown until a broker runs"
 
 // numericSetting is withheld for each broker. Older releases then refuse the znode, instead of taking the text for a real value.

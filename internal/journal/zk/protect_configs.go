@@ -75,7 +75,7 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 			err = s.createOwn(ctx, configsClosedPath, nil)
 		case open || len(note.data) > 0:
 			err = s.closeConfigsAgain(ctx, note)
-		case note.stat.Version == 0:
+		case note.stat.Version == 0: // nobody has had to close the znodes again
 			return 0, nil
 		default:
 			return note.stat.Mzxid, nil
@@ -92,8 +92,8 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 
 var errClusterOpen = errors.New("the whole cluster has been opened")
 
-// closeConfigsAgain replaces the ACLs below configsPath, and drops what strangers may have written. That checks the version of the note:
-// another owner may have been faster, and the announcements that have come since then count.
+// closeConfigsAgain replaces the ACLs below configsPath, and drops what strangers may have written. Each drop checks the version of
+// the note: another owner may have been faster, and the announcements that have come since then count.
 func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	owners, err := s.findOwners(ctx)
 	if err != nil {
