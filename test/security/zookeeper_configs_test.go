@@ -10,6 +10,7 @@ import (
 
 	"gregor/test/kit"
 
+	gozk "github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
@@ -140,6 +141,23 @@ func TestOtherChangesInZooKeeper(t *testing.T) {
 	z.create(z.stranger, "/config/clients/app", `{"version":1,"config":{"producer_byte_rate":"1"}}`, openACL)
 	z.create(z.stranger, "/config/changes/config_change_0000000200", `{"version":2,"entity_path":"clients/app"}`, openACL)
 	kit.AwaitText(t, b.run().log, "is not applied entity=clients/app")
+}
+
+func TestUsersAreDescribedBesideALockedOne(t *testing.T) {
+	t.Parallel()
+	z := startZooKeeper(t, "", saslProvider)
+	b := z.broker(0).run()
+	z.mustConfigs("", "--alter", "--user", "ann", "--add-config", bothMechanisms("x"))
+	b.stop()
+	z.create(z.stranger, "/config/users/ann/child", "", openACL)
+	z.setACL(z.stranger, "/config/users/ann", gozk.WorldACL(gozk.PermWrite)...)
+	kit.AwaitText(t, b.run().log, "do not let the brokers change them: /config/users/ann")
+	z.mustConfigs("", "--alter", "--user", "bob", "--add-config", bothMechanisms("x"))
+	out, err := z.configs("", "--describe", "--entity-type", "users")
+	wantError(t, err, "znode /config/users/ann: the znode was locked")
+	if !strings.Contains(out, "Configs for user-principal 'bob'") {
+		t.Errorf("the tool describes\n%s", out)
+	}
 }
 
 // TestTwoMechanisms: one command of kafka-configs adds or deletes both credentials of a user, or neither.

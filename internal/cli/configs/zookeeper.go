@@ -217,9 +217,14 @@ func describeOnZooKeeper(ctx context.Context, t *zk.Tool, asked znodeEntity, io 
 			return err
 		}
 	}
+	var distrusted []error
 	for _, name := range names {
 		e := znodeEntity{asked.kind, name}
 		values, err := t.Config(ctx, e.path())
+		if errors.Is(err, zk.ErrDistrusted) {
+			distrusted = append(distrusted, err)
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -237,5 +242,5 @@ func describeOnZooKeeper(ctx context.Context, t *zk.Tool, asked znodeEntity, io 
 		}
 		fmt.Fprintf(io.Out, "Configs for %s are %s\n", e, strings.Join(pairs, ","))
 	}
-	return nil
+	return errors.Join(distrusted...)
 }

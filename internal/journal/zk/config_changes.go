@@ -90,7 +90,8 @@ func announcementPaths(names []string) []string {
 	return paths
 }
 
-// applyChanges applies and confirms all announcements, in their order, and sets a watch for the next.
+// applyChanges applies and confirms all announcements, in their order, and sets a watch for the next. After a failure it sets
+// a new watch, because ZooKeeper may have dropped the old one. The next announcement frees them all.
 func (m *Mirror) applyChanges(f *fence) error {
 	names, watch, err := f.s.childrenW(m.ctx, changesPath)
 	if errors.Is(err, gozk.ErrNoNode) {
@@ -109,11 +110,14 @@ func (m *Mirror) applyChanges(f *fence) error {
 	if err != nil {
 		return err
 	}
-	waiting := m.listChanges(f, open)
+	waiting, err := m.listChanges(f, open)
+	if err != nil {
+		return err
+	}
 	var stuck error
 	for _, r := range open {
 		p := r.path
-		m.writtenConfigs = nil // the tool has written into the copy
+		m.configsCopy.written = nil // the tool has written into the copy
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
 		err := f.s.checkDeletable(m.ctx, p)
 		if err == nil {
@@ -149,16 +153,18 @@ const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
 
 // waitingChanges are the announcements at one moment.
 type waitingChanges struct {
-	zxids     map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
-	inherited bool           // this controller has not written into the copy yet
+	zxids      map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
+	inherited  bool           // this controller has not written into the copy yet
+	distrusted subtrees
 }
 
-func (m *Mirror) listChanges(f *fence, open []request) waitingChanges {
-	w := waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
+func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err error) {
+	w = waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
 	for _, r := range open {
 		w.zxids[r.created] = true
 	}
-	return w
+	w.distrusted, err = f.s.readDistrusted(m.ctx)
+	return w, err
 }
 
 // overwritten reports whether somebody other than our tool has written the znode of an entity after an announcement: a controller, or
@@ -190,6 +196,13 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, e
 		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", f.s.c.path(r.path))
 		return nil, nil
 	}
+	if waiting.distrusted.contains(change.path()) {
+		if change.hasValues() {
+			return &change, nil
+		}
+		m.logRefusal(change, ErrDistrusted)
+		return nil, nil
+	}
 	entity, err := f.s.find(m.ctx, change.path())
 	if errors.Is(err, gozk.ErrInvalidPath) {
 		return nil, nil
@@ -201,7 +214,7 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, e
 	if deletedSince := entity.stat == nil && len(change.Set) > 0; !overwritten && !deletedSince {
 		m.unannounced.sighted[change.path()] = sighting{data: entity.data}
 	}
-	if change.Set != nil || change.Delete != nil {
+	if change.hasValues() {
 		// A controller of an older release ignores announcements. What it has written into the copy is newer than they are.
 		if waiting.inherited && (overwritten || entity.stat == nil) {
 			m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
@@ -219,6 +232,10 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, e
 		return nil, nil
 	}
 	return &change, nil
+}
+
+func (m *Mirror) logRefusal(change configChange, reason error) {
+	m.log.Error("a change of kafka-configs --zookeeper is not applied", "entity", change.Entity, "error", reason)
 }
 
 func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
@@ -249,7 +266,7 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 		m.log.Warn("a change of kafka-configs --zookeeper has no effect: nothing is new, or the controller has overwritten its znode; check the settings", "entity", change.Entity)
 	}
 	if refusal != nil {
-		m.log.Error("a change of kafka-configs --zookeeper is not applied", "entity", change.Entity, "error", refusal)
+		m.logRefusal(*change, refusal)
 	}
 	return nil
 }

@@ -28,6 +28,9 @@ type configChange struct {
 // path returns the znode of the entity.
 func (c configChange) path() string { return configsPath + "/" + c.Entity }
 
+// hasValues reports whether the announcement has the change itself, as those of our tool do.
+func (c configChange) hasValues() bool { return c.Set != nil || c.Delete != nil }
+
 // equals reports whether a complete change asks for exactly the given settings.
 func (c configChange) equals(actual map[string]string) bool {
 	return maps.Equal(resolveWithheld(c.Set, actual), actual)

@@ -76,14 +76,14 @@ func differingEntities(found, want map[string][]byte) []string {
 }
 
 // spare changes want, so that a znode stays as it is if it was correct before somebody else wrote it. The copy is compared
-// again when lateAnnouncementWait has passed. was is the copy as the mirror has left it.
-func (u *unannounced) spare(found, want, was map[string][]byte) {
+// again when lateAnnouncementWait has passed. was is the copy as the mirror has left it. It returns the paths that still differ.
+func (u *unannounced) spare(differing []string, found, want, was map[string][]byte) []string {
 	now := time.Now()
 	earlier := u.spared
 	u.spared = map[string]sighting{}
 	u.sparingEnds = nil
 	shortest := lateAnnouncementWait
-	for _, p := range differingEntities(found, want) {
+	for _, p := range differing {
 		before := was[p]
 		if s, seen := u.sighted[p]; seen {
 			before = s.data
@@ -104,15 +104,16 @@ func (u *unannounced) spare(found, want, was map[string][]byte) {
 			delete(want, p)
 		}
 	}
+	return slices.DeleteFunc(differing, func(p string) bool { return sameJSON(found[p], want[p]) })
 }
 
 // checkNoChanges comes before the mirror corrects the znodes that it has found below configsPath. It returns errChangesWaiting if the
 // watch has fired; ZooKeeper reports a change before it shows its result. It waits only if a correction could erase a tool's change.
-func (m *Mirror) checkNoChanges(found, want map[string][]byte) error {
+func (m *Mirror) checkNoChanges(differing []string, found map[string][]byte) error {
 	if len(m.changes) > 0 {
 		return errChangesWaiting
 	}
-	wait := m.unannounced.timeToSpare(found, want)
+	wait := m.unannounced.timeToSpare(differing, found)
 	if m.changes == nil || wait == 0 {
 		return nil
 	}
@@ -130,9 +131,9 @@ func (m *Mirror) checkNoChanges(found, want map[string][]byte) error {
 
 // timeToSpare returns for how long an announcement may still explain the znode of a user or a broker that differs from the metadata.
 // The time counts from the first sighting, so that a stream of other announcements does not put the correction off for ever.
-func (u *unannounced) timeToSpare(found, want map[string][]byte) (longest time.Duration) {
+func (u *unannounced) timeToSpare(differing []string, found map[string][]byte) (longest time.Duration) {
 	now := time.Now()
-	for _, p := range differingEntities(found, want) {
+	for _, p := range differing {
 		u.sighted[p] = firstSighting(u.sighted, p, sighting{found[p], now.Add(announcementWait)})
 		longest = max(longest, u.sighted[p].spareUntil.Sub(now))
 	}

@@ -41,10 +41,11 @@ func TestCorrectionWaitsForAnAnnouncement(t *testing.T) {
 				for p, data := range test.announced {
 					m.unannounced.sighted[p] = sighting{data: data}
 				}
-				if err := m.checkNoChanges(test.found, test.want); !errors.Is(err, test.err) {
+				differing := differingEntities(test.found, test.want)
+				if err := m.checkNoChanges(differing, test.found); !errors.Is(err, test.err) {
 					t.Errorf("got %v, want %v", err, test.err)
 				}
-				if left := m.unannounced.timeToSpare(test.found, test.want); left > announcementWait/2 {
+				if left := m.unannounced.timeToSpare(differing, test.found); left > announcementWait/2 {
 					t.Errorf("the wait begins anew: %v is left", left)
 				}
 			})
@@ -101,7 +102,7 @@ func TestSparingEnds(t *testing.T) {
 		var u unannounced
 		isSpared := func(data []byte) bool {
 			want := map[string][]byte{}
-			u.spare(map[string][]byte{annsPath: data}, want, nil)
+			u.spare([]string{annsPath}, map[string][]byte{annsPath: data}, want, nil)
 			return len(want) > 0
 		}
 		if isSpared([]byte("{")) {

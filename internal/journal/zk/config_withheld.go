@@ -62,7 +62,12 @@ func (s *session) withholdValues(ctx context.Context, earlier map[string][]byte,
 	if err != nil {
 		return err
 	}
+	distrusted, err := s.readDistrusted(ctx)
+	if err != nil {
+		return err
+	}
 	paths = slices.AppendSeq(paths, maps.Keys(earlier))
+	paths = slices.DeleteFunc(paths, distrusted.contains)
 	slices.Sort(paths)
 	paths = slices.Compact(paths)
 	return parallel(len(paths), aclRequests, func(i int) error {

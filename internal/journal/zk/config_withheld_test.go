@@ -1,7 +1,6 @@
 package zk
 
 import (
-	"errors"
 	"maps"
 	"testing"
 
@@ -74,17 +73,6 @@ func TestClosingKeepsTheNamesOfCredentials(t *testing.T) {
 			}
 			r.awaitOwners(p, kafkaOwns)
 		})
-	}
-}
-
-func TestUserThatStaysWritableIsReported(t *testing.T) {
-	r := newProtectedRoot(t)
-	r.mirror.Close()
-	r.openAndPlant()
-	r.order(annsPath+"/child", "", gozk.PermAll)
-	r.setACL(annsPath, gozk.WorldACL(gozk.PermRead|gozk.PermWrite))
-	if _, err := r.owner.ownConfigs(t.Context()); !errors.Is(err, errLocked) {
-		t.Errorf("got the error %v", err)
 	}
 }
 

@@ -27,12 +27,14 @@
 //	config_changes.go, config_records.go           what kafka-configs --zookeeper has written goes into the log
 //	config_unannounced.go                          what it has written and not yet announced
 //	config_withheld.go                             what it must not take over from a stranger
+//	config_distrusted.go                           znodes of users and brokers that cannot be protected or corrected
 //	tool.go, tool_acl.go                           kafka-configs --zookeeper and zookeeper-security-migration
 //	contact.go                                     how long the client has been connected
 //	engine.go, loop.go, elect.go                   a member of the log, and elections
 //	write.go, follow.go, snapshot.go, sweep.go     writing, reading and cleaning up the log
 //	cluster.go, register.go, kafka.go              Kafka's znodes: cluster, brokers, controller
 //	mirror.go, mirror_task.go, mirror_write.go     the copy of the metadata in Kafka's znodes
+//	mirror_tree.go, subtrees.go                    how far the copy is, and which locked znodes it leaves out
 //	mirror_topics.go, mirror_configs.go            its topics and settings
 //	mirror_clients.go, mirror_client_znodes.go     its quotas and credentials
 //	orders.go, orders_*.go                         requests that people write below /admin

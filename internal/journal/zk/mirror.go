@@ -35,22 +35,20 @@ type Mirror struct {
 	image   *metadata.Image
 	topics  map[string]struct{} // changed since the goroutine took the image
 	configs map[metadata.ConfigResource]struct{}
-	settled *metadata.Image // newest image that is completely written
+	settled *metadata.Image // newest image that is written, except to locked znodes
 	stale   bool            // somebody has changed the znodes
 
 	// Only the goroutine uses the following fields.
-	under          *fence     // of the last step
-	applying       mirrorTask // the announced changes go into the log
-	copyingConfigs mirrorTask
-	copyingTopics  mirrorTask
+	under    *fence     // of the last step
+	applying mirrorTask // the announced changes go into the log
 
-	writtenTopics *metadata.Image // the content of topicsPath; nil: unknown, must be read
-	warned        map[string]struct{}
+	topicsCopy copiedTree
+	warned     map[string]struct{}
 
-	writtenConfigs *metadata.Image // the content of configsPath; nil: unknown, must be read
-	clients        clientZnodes    // those of writtenConfigs
-	root           ownedRoot       // configsPath
-	unannounced    unannounced
+	configsCopy copiedTree
+	clients     clientZnodes // those of configsCopy.written
+	root        ownedRoot    // configsPath
+	unannounced unannounced
 
 	changes      <-chan gozk.Event // the watch on changesPath; nil: it must be read
 	changesUnder *fence            // the fence under which the watch was set
@@ -67,8 +65,8 @@ func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m := &Mirror{e: e, store: store, log: e.log, wake: make(chan struct{}, 1), done: make(chan struct{}), warned: map[string]struct{}{}}
 	m.forgetChanges()
 	m.applying.name = "the changes of kafka-configs --zookeeper"
-	m.copyingConfigs.name = "Kafka's znodes below " + configsPath
-	m.copyingTopics.name = "Kafka's znodes"
+	m.configsCopy = newCopiedTree("Kafka's znodes below " + configsPath)
+	m.topicsCopy = newCopiedTree("Kafka's znodes")
 	m.unannounced.sighted = map[string]sighting{}
 	m.foundOpen = make(chan struct{}, 1)
 	m.changesApplied = make(chan struct{})
@@ -91,7 +89,9 @@ func (m *Mirror) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if m.e.leading() != nil {
 		for t := range delta.Topics() {
 			m.topics[t.Name()] = struct{}{}
-			m.configs[metadata.ConfigResource{Kind: metadata.TopicConfig, Name: t.Name()}] = struct{}{} // that znode comes and goes with its topic
+			if t.Old == nil || t.New == nil { // the znode of the settings comes and goes with its topic
+				m.configs[metadata.ConfigResource{Kind: metadata.TopicConfig, Name: t.Name()}] = struct{}{}
+			}
 		}
 		for r := range delta.Configs() {
 			m.configs[r] = struct{}{}
@@ -136,12 +136,16 @@ func (m *Mirror) run() {
 		case <-m.wake:
 		case <-m.applying.pauseEnds:
 			m.applying.pauseEnds = nil
-		case <-m.copyingConfigs.pauseEnds:
-			m.copyingConfigs.pauseEnds = nil
-		case <-m.copyingTopics.pauseEnds:
-			m.copyingTopics.pauseEnds = nil
+		case <-m.configsCopy.copying.pauseEnds:
+			m.configsCopy.copying.pauseEnds = nil
+		case <-m.topicsCopy.copying.pauseEnds:
+			m.topicsCopy.copying.pauseEnds = nil
+		case <-m.configsCopy.completing.pauseEnds:
+			m.configsCopy.tryLeftOutAgain()
+		case <-m.topicsCopy.completing.pauseEnds:
+			m.topicsCopy.tryLeftOutAgain()
 		case <-m.unannounced.sparingEnds:
-			m.writtenConfigs = nil
+			m.configsCopy.written = nil
 		case <-m.nextPoll:
 			m.nextPoll = nil
 		case <-m.changes:
@@ -173,18 +177,13 @@ func (m *Mirror) step() {
 	m.stale = false
 	m.mu.Unlock()
 
-	oldConfigs := m.writtenConfigs
-	m.writtenConfigs = nil
-	// The copy would erase a change that is not applied yet.
-	if applied && m.attempt(&m.copyingConfigs, func() error { return m.newWrite(f, m.root).copyConfigs(oldConfigs, image, configs) }) {
-		m.writtenConfigs = image
+	if applied {
+		m.copyTree(&m.configsCopy, m.root, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyConfigs(old, image, configs) })
+	} else { // the copy would erase a change that is not applied yet
+		m.configsCopy.written = nil
 	}
-	oldTopics := m.writtenTopics
-	m.writtenTopics = nil
-	if m.attempt(&m.copyingTopics, func() error { return m.newWrite(f, ownedRoot{}).copyTopics(oldTopics, image, topics) }) {
-		m.writtenTopics = image
-	}
-	if m.writtenConfigs != nil && m.writtenTopics != nil {
+	m.copyTree(&m.topicsCopy, ownedRoot{}, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyTopics(old, image, topics) })
+	if m.configsCopy.written != nil && m.topicsCopy.written != nil {
 		m.mu.Lock()
 		m.settled = image
 		m.mu.Unlock()
@@ -195,14 +194,16 @@ func (m *Mirror) step() {
 func (m *Mirror) startOver(f *fence) {
 	m.under = f
 	m.forgetCopy()
-	for _, t := range []*mirrorTask{&m.applying, &m.copyingConfigs, &m.copyingTopics} {
-		m.forgetFailure(t)
+	m.forgetFailure(&m.applying)
+	for _, t := range []*copiedTree{&m.configsCopy, &m.topicsCopy} {
+		m.forgetFailure(&t.copying)
+		m.forgetFailure(&t.completing)
 	}
 	m.e.c.noteResult(changesPath, nil)
 }
 
 func (m *Mirror) forgetCopy() {
-	m.writtenTopics = nil
-	m.writtenConfigs = nil
+	m.topicsCopy.written = nil
+	m.configsCopy.written = nil
 	m.unannounced.lastComplete = nil
 }

@@ -77,15 +77,25 @@ func resourceZnodes(image *metadata.Image, resources map[metadata.ConfigResource
 
 // reconcileConfigs changes the znodes below configParents so that they match an image.
 func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
+	distrusted, err := w.s.readDistrusted(w.ctx)
+	if err != nil {
+		return err
+	}
+	if err := w.deleteDistrusted(distrusted); err != nil {
+		return err
+	}
 	w.m.clients = clientZnodes{}
 	want := configZnodes(image, w.m.clients)
 	found := map[string][]byte{}
 	for _, parent := range configParents {
+		if w.leftOut[parent] {
+			continue
+		}
 		err := w.s.ensure(w.ctx, parent, nil)
 		if err == nil {
 			err = w.gather(parent, found, want)
 		}
-		if err != nil {
+		if err := w.leaveOutIfStuck(parent, err); err != nil {
 			return fmt.Errorf("znode %s: %w", w.s.c.path(parent), err)
 		}
 	}
@@ -98,13 +108,19 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 		u.usersCreated = usersCreated
 		u.lastComplete = nil
 	}
+	// No announcement counts for a znode that is or was locked, so its correction need not wait for one.
+	wasLocked := func(p string) bool { return distrusted.contains(p) || w.leftOut.contains(p) }
+	differing := slices.DeleteFunc(differingEntities(found, want), wasLocked)
 	if u.lastComplete != nil {
-		u.spare(found, want, configZnodes(u.lastComplete, clientZnodes{}))
+		differing = u.spare(differing, found, want, configZnodes(u.lastComplete, clientZnodes{}))
 	}
-	if err := w.m.checkNoChanges(found, want); err != nil {
+	if err := w.m.checkNoChanges(differing, found); err != nil {
 		return err
 	}
-	return w.follow(found, want)
+	if err := w.follow(found, want); err != nil {
+		return err
+	}
+	return w.trustAgain(distrusted)
 }
 
 // follow changes znodes from one set to another.
@@ -132,28 +148,39 @@ func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 	return nil
 }
 
-// gather reads the znodes below a parent. It leaves out what others keep below the settings of a topic or a broker that stay.
+// gather reads the znodes below a parent. It ignores what others keep below the settings of a topic or a broker that stay.
 func (w *mirrorWrite) gather(parent string, found, want map[string][]byte) error {
 	names, err := w.s.children(w.ctx, parent)
 	if err != nil {
-		return err
+		return w.leaveOutIfStuck(parent, err)
 	}
-	nodes := make([]znode, len(names))
-	if err := parallel(len(names), mirrorReaders, func(i int) (err error) {
-		nodes[i], err = w.s.find(w.ctx, parent+"/"+names[i])
+	paths := slices.DeleteFunc(childPaths(parent, names), w.leftOut.contains)
+	nodes := make([]znode, len(paths))
+	unreadable := make([]bool, len(paths))
+	if err := parallel(len(paths), mirrorReaders, func(i int) (err error) {
+		nodes[i], err = w.s.find(w.ctx, paths[i])
+		if isStuck(err) {
+			unreadable[i] = true
+			return nil
+		}
 		return err
 	}); err != nil {
 		return err
 	}
 	for i, n := range nodes {
-		if n.stat == nil {
-			continue // deleted since it was listed
+		p := paths[i]
+		if unreadable[i] {
+			if err := w.leaveOut(p); err != nil {
+				return err
+			}
 		}
-		p := parent + "/" + names[i]
+		if n.stat == nil {
+			continue // unreadable, or deleted since it was listed
+		}
 		found[p] = n.data
 		w.versions[p] = n.stat.Version
-		leftOut := want[p] != nil && (parent == topicConfigsPath || parent == brokerConfigsPath)
-		if n.stat.NumChildren > 0 && !leftOut {
+		keepsChildren := want[p] != nil && (parent == topicConfigsPath || parent == brokerConfigsPath)
+		if n.stat.NumChildren > 0 && !keepsChildren {
 			if err := w.gather(p, found, want); err != nil {
 				return err
 			}

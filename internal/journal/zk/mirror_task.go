@@ -21,20 +21,25 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 	}
 	err := work()
 	if isConflict(err) { // somebody has changed the copy, maybe in more than one place
-		m.writtenTopics = nil
-		m.writtenConfigs = nil
+		m.topicsCopy.written = nil
+		m.configsCopy.written = nil
 	}
 	switch {
 	case errors.Is(err, errChangesWaiting): // the watch or a signal starts the next step
 	case err == nil || ended(err) || errors.Is(err, errLost): // a signal comes when this node leads again
 		m.forgetFailure(t)
 	default:
-		t.pause = min(max(2*t.pause, time.Second), maxMirrorPause)
-		t.pauseEnds = time.After(t.pause)
-		m.e.c.noteResult(t.name, err)
-		m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; they may be outdated, and changes of kafka-configs --zookeeper may have to wait", "part", t.name, "error", err, "retry_in", t.pause)
+		m.pauseAfter(t, err)
 	}
 	return err == nil
+}
+
+// pauseAfter reports a failure. Each failure in a row doubles the pause.
+func (m *Mirror) pauseAfter(t *mirrorTask, err error) {
+	t.pause = min(max(2*t.pause, time.Second), maxMirrorPause)
+	t.pauseEnds = time.After(t.pause)
+	m.e.c.noteResult(t.name, err)
+	m.log.Warn("cannot update Kafka's znodes in ZooKeeper, retrying; they may be outdated, and changes of kafka-configs --zookeeper may have to wait", "part", t.name, "error", err, "retry_in", t.pause)
 }
 
 func (m *Mirror) forgetFailure(t *mirrorTask) {

@@ -175,7 +175,7 @@ func (w *mirrorWrite) reconcileTopics(image *metadata.Image) error {
 func (w *mirrorWrite) reconcileTopic(t *metadata.Topic) error {
 	n, err := w.s.get(w.ctx, topicPath(t.Name))
 	if err != nil {
-		return err
+		return w.leaveOutIfStuck(topicPath(t.Name), err)
 	}
 	if want := w.topic(t); !sameJSON(n.data, want) {
 		if err := w.set(topicPath(t.Name), want); err != nil {
@@ -185,6 +185,8 @@ func (w *mirrorWrite) reconcileTopic(t *metadata.Topic) error {
 	names, err := w.s.children(w.ctx, partitionsPath(t.Name))
 	if errors.Is(err, gozk.ErrNoNode) {
 		err = w.create(partitionsPath(t.Name), nil)
+	} else {
+		err = w.leaveOutIfStuck(partitionsPath(t.Name), err)
 	}
 	if err != nil {
 		return err
@@ -209,7 +211,7 @@ func (w *mirrorWrite) reconcileTopic(t *metadata.Topic) error {
 		states[i] = append([]byte{}, n.data...)
 		return err
 	}); err != nil {
-		return err
+		return w.leaveOutIfStuck(partitionsPath(t.Name), err)
 	}
 	for i, p := range t.Partitions {
 		var err error

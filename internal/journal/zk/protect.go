@@ -181,6 +181,9 @@ func (c *aclChange) walkAll() error {
 			return err
 		}
 	}
+	if err := c.distrustLocked(); err != nil {
+		return err
+	}
 	return c.guardConfigs() // notes that they are closed
 }
 
@@ -265,6 +268,10 @@ func (c *aclChange) change(p string) (*gozk.Stat, error) {
 			return nil, c.removeOrReport(p) // it would keep the broker with that id from starting
 		}
 	}
+	isOrder := p == reassignPath || p == electPath || path.Dir(p) == deleteTopicsPath
+	if found.stat.EphemeralOwner != 0 && !isOrder && c.mayRemove(p) {
+		return nil, c.removeOrReport(p) // it can have no children, and vanishes when its creator wants
+	}
 	want := aclFor(p, c.owners)
 	if sameACL(found.acl, want) || !c.replace && everybodyMay(found.acl)&^strangersMay(p) == 0 {
 		return found.stat, nil
@@ -282,16 +289,20 @@ func (c *aclChange) set(p string, acl []gozk.ACL) (*gozk.Stat, error) {
 	return stat, err
 }
 
-// removeOrReport deletes a znode whose ACL cannot be changed, if the controller can write it again or does not need it. The
-// permission to delete a znode is in the ACL of its parent.
+// mayRemove reports whether a znode may be a stranger's, and the controller can write it again or does not need it.
+func (c *aclChange) mayRemove(p string) bool {
+	dispensable := []string{adminPath + "/", configsPath + "/", topicsPath, brokerIDsPath + "/"}
+	return c.hasLog && c.replace && slices.ContainsFunc(dispensable, func(prefix string) bool { return strings.HasPrefix(p, prefix) })
+}
+
+// removeOrReport deletes a znode that cannot be protected, if it may. The permission to delete a znode is in the ACL of its parent.
 func (c *aclChange) removeOrReport(p string) error {
-	dispensable := slices.ContainsFunc([]string{adminPath + "/", configsPath + "/", topicsPath, brokerIDsPath + "/"}, func(prefix string) bool { return strings.HasPrefix(p, prefix) })
-	if c.hasLog && c.replace && dispensable {
+	if c.mayRemove(p) {
 		_, err := c.s.removeTree(c.ctx, p)
 		if err == nil {
 			c.note(&c.Deleted, p)
 		}
-		if !errors.Is(err, gozk.ErrNoAuth) {
+		if !isStuck(err) {
 			return err
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -22,9 +21,16 @@ const (
 // changeParents are the znodes whose ACLs say who can make a change, or add to that of Apache Kafka's tool.
 var changeParents = []string{configsPath, changesPath, usersPath, brokerConfigsPath}
 
-// configsAreOpen reports whether everybody may change one of changeParents.
+// configsAreOpen reports whether everybody may change one of changeParents. A distrusted one has no part in a change.
 func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
+	distrusted, err := s.readDistrusted(ctx)
+	if err != nil {
+		return false, err
+	}
 	for _, p := range changeParents {
+		if distrusted[p] {
+			continue
+		}
 		found, err := s.getACL(ctx, p)
 		// An unreadable configsPath may let everybody replace changesPath. The others cannot hide a way to announce changes:
 		// an unreadable changesPath cannot be listed either.
@@ -117,10 +123,11 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	if err := c.walk(configsPath); err != nil {
 		return err
 	}
-	for _, full := range c.Locked {
-		if p := strings.TrimPrefix(full, s.c.chroot); slices.Contains(changeParents, p) || toolMayChange(p) {
-			return c.lockedError() // other locked znodes have no part in a change, so they hold nothing up
-		}
+	if err := c.distrustLocked(); err != nil {
+		return err
+	}
+	if slices.Contains(c.Locked, s.c.path(configsPath)) || slices.Contains(c.Locked, s.c.path(changesPath)) {
+		return c.lockedError() // a stranger can go on writing announcements, so none counts
 	}
 	unchanged := s.check(configsClosedPath, version)
 	if err := s.withholdValues(ctx, entities, unchanged); err != nil {
@@ -143,5 +150,8 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 		"so check the users and settings with kafka-configs --bootstrap-server"
 	s.c.log.Warn(warning, "dropped", len(names), "locked", Examples(c.Locked), "locked_and_deleted", Examples(c.Deleted))
 	s.c.o.OnDrop(fmt.Sprintf("%s (earlier changes dropped: %d)", warning, len(names)))
+	if err := c.lockedError(); err != nil {
+		s.c.o.OnDrop(err.Error())
+	}
 	return nil
 }

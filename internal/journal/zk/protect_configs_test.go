@@ -56,12 +56,12 @@ func TestUserBelowOpenedZnodesIsDropped(t *testing.T) {
 		},
 		"the closing is interrupted": func(r protectedRoot) {
 			r.openAndPlant()
-			r.setACL(usersPath, strangerOwns)
+			r.setACL(changesPath, strangerOwns)
 			if _, err := r.owner.keepConfigsClosed(r.t.Context()); !errors.Is(err, errLocked) {
 				r.t.Fatalf("got the error %v", err)
 			}
 			r.succeeds(r.plain.AddAuth("digest", []byte("stranger:p")))
-			_, err := r.plain.SetACL(usersPath, kafkaOwns, anyVersion)
+			_, err := r.plain.SetACL(changesPath, kafkaOwns, anyVersion)
 			r.succeeds(err)
 		},
 	} {

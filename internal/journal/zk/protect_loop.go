@@ -272,11 +272,13 @@ func (p *protector) closeOrdersAgain(f *fence) error {
 
 var errLocked = errors.New("the ACLs of some znodes do not let the brokers change them")
 
-func (c *aclChange) lockedError() error {
-	if len(c.Locked) == 0 {
+func (c *aclChange) lockedError() error { return lockedError(c.Locked) }
+
+func lockedError(fullPaths []string) error {
+	if len(fullPaths) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's", errLocked, Examples(c.Locked))
+	return fmt.Errorf("%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's", errLocked, Examples(fullPaths))
 }
 
 func (p *protector) report(c *aclChange) {

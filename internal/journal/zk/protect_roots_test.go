@@ -266,8 +266,7 @@ func TestSettingsAreCopiedWhenTheLockIsGone(t *testing.T) {
 	r.apply(&metadata.TopicRecord{Name: "new", TopicID: metadata.UUID{2}})
 	r.awaitLogged("cannot update Kafka's znodes")
 	r.setACL(topicConfigsPath, kafkaOwns)
-	r.settle()
-	r.want("[]", topicConfigPath("new"), true)
+	kit.Until(t, "the settings are copied", func() bool { return r.exists(topicConfigPath("new")) })
 }
 
 func TestOrderBelowAnOpenAndUnreadableRootIsDropped(t *testing.T) {

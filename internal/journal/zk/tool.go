@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -41,21 +42,46 @@ func (t *Tool) Brokers(ctx context.Context) (ids []string, err error) {
 
 // Entities returns the names below a path such as users or users/ann/clients, in order. They are encoded as by EntityName.
 func (t *Tool) Entities(ctx context.Context, parent string) (names []string, err error) {
-	err = t.c.inSession(ctx, func(s *session) (err error) {
-		names, err = s.list(ctx, configsPath+"/"+parent)
+	err = t.c.inSession(ctx, func(s *session) error {
+		p := configsPath + "/" + parent
+		if err := s.refuseDistrusted(ctx, p); err != nil {
+			return err
+		}
+		names, err = s.list(ctx, p)
 		return err
 	})
 	slices.Sort(names)
 	return names, err
 }
 
-// Config returns the settings of an entity such as users/ann.
+// Config returns the settings of an entity such as users/ann. The error ErrDistrusted concerns only that entity.
 func (t *Tool) Config(ctx context.Context, entity string) (values map[string]string, err error) {
-	err = t.c.inSession(ctx, func(s *session) (err error) {
-		_, values, err = s.readConfig(ctx, configsPath+"/"+entity)
+	err = t.c.inSession(ctx, func(s *session) error {
+		p := configsPath + "/" + entity
+		if err := s.refuseDistrusted(ctx, p); err != nil {
+			return err
+		}
+		_, values, err = s.readConfig(ctx, p)
 		return err
 	})
 	return values, err
+}
+
+// findDistrusted returns the distrusted znode that is p or above p, or "".
+func (s *session) findDistrusted(ctx context.Context, p string) (string, error) {
+	distrusted, err := s.readDistrusted(ctx)
+	if errors.Is(err, gozk.ErrNoAuth) { // an operator may have given this tool access to configsPath alone
+		return "", nil
+	}
+	return distrusted.topOf(p), err
+}
+
+func (s *session) refuseDistrusted(ctx context.Context, p string) error {
+	top, err := s.findDistrusted(ctx, p)
+	if top != "" {
+		return fmt.Errorf("znode %s: %w", s.c.path(top), ErrDistrusted)
+	}
+	return err
 }
 
 func (s *session) readConfig(ctx context.Context, p string) (znode, map[string]string, error) {
@@ -141,35 +167,66 @@ func (s *session) announce(ctx context.Context, change configChange, check func(
 
 func (s *session) announceOnce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (string, error) {
 	p := change.path()
-	n, before, err := s.readConfig(ctx, p)
+	distrusted, err := s.findDistrusted(ctx, p)
 	if err != nil {
 		return "", err
 	}
-	after, _ := parseConfig(n.data) // readConfig has checked it
-	change.applyTo(after)
-	if err := check(before, resolveWithheld(after, nil)); err != nil {
+	var entityOp any
+	if distrusted == "" {
+		entityOp, err = s.prepareEntity(ctx, change, check)
+	} else { // no keys may go there, and the announcement has all that the controller needs
+		entityOp = s.check(markerPath(distrusted), anyVersion)
+		err = checkWithoutZnode(change, check)
+	}
+	if err != nil {
 		return "", err
 	}
-	for _, parent := range []string{path.Dir(p), changesPath} {
-		if err := s.ensure(ctx, parent, nil); err != nil {
-			return "", fmt.Errorf("znode %s: %w", s.c.path(parent), err)
-		}
-	}
-	write := s.create(p, configJSON(after), 0)
-	if n.stat != nil {
-		write = s.set(p, configJSON(after), n.stat.Version)
-		if owners := s.c.currentOwners(); owners != nil {
-			if _, err := (&aclChange{s: s, ctx: ctx, owners: owners}).change(p); err != nil {
-				return "", fmt.Errorf("znode %s: %w", s.c.path(p), err)
-			}
-		}
+	if err := s.ensure(ctx, changesPath, nil); err != nil {
+		return "", fmt.Errorf("znode %s: %w", s.c.path(changesPath), err)
 	}
 	data, _ := json.Marshal(change) // numbers and strings
-	results, err := s.try(ctx, ops{write, s.create(changePrefix, data, gozk.FlagSequence)})
+	results, err := s.try(ctx, ops{entityOp, s.create(changePrefix, data, gozk.FlagSequence)})
 	if err != nil {
 		return "", fmt.Errorf("znode %s: %w", s.c.path(p), err)
 	}
 	return strings.TrimPrefix(results[1].String, s.c.chroot), nil
+}
+
+// prepareEntity checks a change, protects the znode of its entity, and returns the operation that writes the change there.
+func (s *session) prepareEntity(ctx context.Context, change configChange, check func(before, after map[string]string) error) (any, error) {
+	p := change.path()
+	n, before, err := s.readConfig(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	after := maps.Clone(before)
+	change.applyTo(after)
+	if err := check(before, resolveWithheld(after, nil)); err != nil {
+		return nil, err
+	}
+	if err := s.ensure(ctx, path.Dir(p), nil); err != nil {
+		return nil, fmt.Errorf("znode %s: %w", s.c.path(path.Dir(p)), err)
+	}
+	if n.stat == nil {
+		return s.create(p, configJSON(after), 0), nil
+	}
+	if owners := s.c.currentOwners(); owners != nil {
+		if _, err := (&aclChange{s: s, ctx: ctx, owners: owners}).change(p); err != nil {
+			return nil, fmt.Errorf("znode %s: %w", s.c.path(p), err)
+		}
+	}
+	return s.set(p, configJSON(after), n.stat.Version), nil
+}
+
+// checkWithoutZnode checks a change of an entity whose settings are unknown. Those that it deletes may exist.
+func checkWithoutZnode(change configChange, check func(before, after map[string]string) error) error {
+	before := map[string]string{}
+	for _, key := range change.Delete {
+		before[key] = withheld
+	}
+	after := map[string]string{}
+	change.applyTo(after)
+	return check(before, after)
 }
 
 // awaitApplied waits until an announcement is deleted, or there is no controller of this program that could do it.

@@ -1,0 +1,173 @@
+package zk
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"testing"
+
+	"gregor/internal/metadata"
+	"gregor/test/kit"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+const bobsPath = usersPath + "/bob"
+
+// lock gives a znode to the stranger, and some permissions to everybody. A child keeps the brokers from deleting the znode.
+func (r protectedRoot) lock(p string, everybodyMay int32) {
+	r.succeeds(r.plain.AddAuth("digest", []byte("stranger:p")))
+	r.order(p+"/child", "", gozk.PermAll)
+	r.setACL(p, slices.Concat(strangerOwns, gozk.WorldACL(everybodyMay)))
+}
+
+func (r protectedRoot) unlock(p string) {
+	_, err := r.plain.SetACL(p, aclFor(p, kafkaOwns), anyVersion)
+	r.succeeds(err)
+}
+
+// byApachesToolAsOwner sets a credential of SCRAM-SHA-256, and announces it together with all else that the znode has.
+func (r protectedRoot) byApachesToolAsOwner(user, password string) {
+	p := usersPath + "/" + user
+	r.succeeds(r.owner.ensure(r.t.Context(), p, nil))
+	_, values, err := r.owner.readConfig(r.t.Context(), p)
+	r.succeeds(err)
+	values[sha256Name] = credential(password)
+	r.succeeds(r.owner.multi(r.t.Context(), ops{r.owner.set(p, configJSON(values), anyVersion)}))
+	announcement := []byte(`{"version":2,"entity_path":"users/` + user + `"}`)
+	r.succeeds(r.owner.multi(r.t.Context(), ops{r.owner.create(changePrefix, announcement, gozk.FlagSequence)}))
+}
+
+// awaitOnlyPassword waits until the metadata and a trusted copy have one credential for a user.
+func (r protectedRoot) awaitOnlyPassword(user, password string) {
+	r.t.Helper()
+	want := map[string]string{sha256Name: credential(password)}
+	kit.Until(r.t, user+" has only the password "+password, func() bool {
+		copied, _ := r.tool.Config(r.t.Context(), "users/"+user)
+		return maps.Equal(copied, want) && maps.Equal(settingsOf(r.mirror.currentImage(), usersPath+"/"+user), want)
+	})
+}
+
+func TestLockedUserHoldsUpNobody(t *testing.T) {
+	t.Parallel()
+	for name, everybodyMay := range map[string]int32{"readable": gozk.PermRead, "writable": gozk.PermWrite, "both": gozk.PermRead | gozk.PermWrite} {
+		t.Run(name, func(t *testing.T) {
+			r := newProtectedRoot(t)
+			r.mirror.Close()
+			r.openAndPlant()
+			r.lock(annsPath, everybodyMay)
+			r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
+			r.byApachesToolAsOwner("bob", "other")
+			r.changes().applyAll()
+			r.changes().awaitPassword("first")
+			r.awaitOnlyPassword("bob", "other")
+			r.awaitLogged(errLocked.Error() + ": " + annsPath)
+
+			r.changes().inLog(1, "second")
+			if data, _, err := r.plain.Get(annsPath); string(data) != plantedUser[annsPath] {
+				t.Errorf("the stranger reads %s (%v)", data, err)
+			}
+			if _, err := r.tool.Config(t.Context(), "users/ann"); !errors.Is(err, ErrDistrusted) {
+				t.Errorf("got the error %v", err)
+			}
+			r.unlock(annsPath)
+			r.awaitOnlyPassword("ann", "second")
+			r.byApachesToolAsOwner("ann", "third")
+			r.awaitOnlyPassword("ann", "third")
+		})
+	}
+}
+
+func TestUsersAreChangedBesideALockedParent(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.changes().inLog(2, "deleted")
+	r.lock(usersPath, gozk.PermRead|gozk.PermCreate)
+	set := map[string]string{sha256Name: credential("first")}
+	r.succeeds(r.tool.AlterConfig(t.Context(), "users/ann", set, []string{sha512Name}, func(before, after map[string]string) error {
+		if before[sha512Name] == "" || !maps.Equal(after, set) {
+			t.Errorf("the check sees %v, and then %v", before, after)
+		}
+		return nil
+	}))
+	r.changes().awaitPassword("first")
+	r.unlock(usersPath)
+	r.awaitOnlyPassword("ann", "first")
+}
+
+// TestFreedZnodeBringsNoCredential: the znode has a credential that the metadata lacks, and gets the right ACL while no controller runs.
+func TestFreedZnodeBringsNoCredential(t *testing.T) {
+	t.Parallel()
+	plant := func(r protectedRoot) {
+		r.mirror.Close()
+		r.lock(annsPath, gozk.PermRead|gozk.PermWrite)
+		r.protectByTool()
+		r.changes().writeUnannounced(map[string]string{sha512Name: credential("planted")})
+	}
+	removal := &metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 2}
+	for name, history := range map[string]func(r protectedRoot){
+		"planted": plant,
+		"deleted while the znode was not writable": func(r protectedRoot) {
+			r.changes().inLog(2, "deleted")
+			r.lock(annsPath, gozk.PermRead)
+			r.apply(removal)
+			r.settle()
+		},
+		"deleted while the znode was not readable": func(r protectedRoot) {
+			r.changes().inLog(2, "deleted")
+			r.mirror.Close()
+			r.lock(annsPath, gozk.PermWrite)
+			r.apply(removal)
+			r.changes().applyAll()
+			r.settle()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newProtectedRoot(t)
+			r.changes().inLog(1, "first")
+			history(r)
+			r.mirror.Close()
+			r.unlock(annsPath)
+			r.byApachesToolAsOwner("ann", "second")
+			r.changes().applyAll()
+			r.awaitLogged(ErrDistrusted.Error())
+			r.awaitOnlyPassword("ann", "first")
+		})
+	}
+}
+
+func TestZnodeThatIsLockedAgainStaysDistrusted(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.succeeds(r.owner.distrust(t.Context(), bobsPath))
+	w := r.mirror.newWrite(r.orders.f, r.mirror.root)
+	w.ctx = t.Context()
+	r.succeeds(w.reconcileConfigs(r.image))
+	r.succeeds(r.owner.distrust(t.Context(), bobsPath))
+	if w.flush() == nil {
+		t.Error("the marker was deleted")
+	}
+}
+
+func TestMarkersNameOnlyUsersAndBrokers(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	for _, name := range []string{"application", "changes", "users:", "users:..", "users:a:b", "brokers"} {
+		r.succeeds(r.owner.ensure(t.Context(), distrustedPath+"/"+name, nil))
+	}
+	got, err := r.owner.readDistrusted(t.Context())
+	if !maps.Equal(got, subtrees{usersPath + "/a:b": true, brokerConfigsPath: true}) {
+		t.Errorf("got %v (%v)", got, err)
+	}
+}
+
+func TestEphemeralParentIsReplaced(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.setACL(configsPath, openACL)
+	r.succeeds(r.plain.Delete(changesPath, anyVersion))
+	_, err := r.plain.Create(changesPath, nil, gozk.FlagEphemeral, openACL)
+	r.succeeds(err)
+	r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
+	r.changes().applyAll()
+	r.awaitOnlyPassword("ann", "first")
+}

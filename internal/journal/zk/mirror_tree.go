@@ -1,0 +1,47 @@
+package zk
+
+import (
+	"maps"
+	"slices"
+
+	"gregor/internal/metadata"
+)
+
+// copiedTree is what the mirror knows about the copy of the topics, or about that of the settings.
+type copiedTree struct {
+	copying mirrorTask
+	written *metadata.Image // the content of the tree; nil: unknown, must be read
+
+	leftOut    subtrees   // locked znodes, which may differ from written
+	completing mirrorTask // pauses while znodes are left out; then the tree is read again
+}
+
+func newCopiedTree(name string) copiedTree {
+	return copiedTree{copying: mirrorTask{name: name}, completing: mirrorTask{name: "some of " + name}}
+}
+
+// copyTree brings a tree up to an image. write gets the earlier content, or nil.
+func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, write func(w *mirrorWrite, old *metadata.Image) error) {
+	w := m.newWrite(m.under, root)
+	if t.written != nil {
+		w.leftOut = t.leftOut
+	}
+	if !m.attempt(&t.copying, func() error { return write(w, t.written) }) {
+		t.written = nil
+		return
+	}
+	t.written = image
+	t.leftOut = w.leftOut
+	switch {
+	case len(t.leftOut) == 0:
+		m.forgetFailure(&t.completing)
+	case t.completing.pauseEnds == nil:
+		m.pauseAfter(&t.completing, lockedError(childPaths(m.e.c.path("/"), slices.Sorted(maps.Keys(t.leftOut)))))
+	}
+}
+
+// tryLeftOutAgain follows the pause of completing. No watch tells of a changed ACL.
+func (t *copiedTree) tryLeftOutAgain() {
+	t.completing.pauseEnds = nil
+	t.written = nil
+}

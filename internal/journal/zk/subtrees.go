@@ -1,0 +1,32 @@
+package zk
+
+import (
+	"path"
+	"strings"
+)
+
+// subtrees is a set of znodes together with everything below them. The keys are their paths.
+type subtrees map[string]bool
+
+// topOf returns the nearest member that is p or above p, or "".
+func (t subtrees) topOf(p string) string {
+	for ; len(t) > 0 && len(p) > 1; p = path.Dir(p) {
+		if t[p] {
+			return p
+		}
+	}
+	return ""
+}
+
+func (t subtrees) contains(p string) bool { return t.topOf(p) != "" }
+
+// kindOf returns the start of a path in the copy that names a kind of items, such as /brokers/topics or /config/users.
+func kindOf(p string) string { return firstNames(p, 2) }
+
+// itemOf returns the start of a path in the copy that names one topic, user, client or broker. A shorter path stays as it is.
+func itemOf(p string) string { return firstNames(p, 3) }
+
+func firstNames(p string, count int) string {
+	names := strings.Split(p, "/")[1:]
+	return "/" + strings.Join(names[:min(count, len(names))], "/")
+}
