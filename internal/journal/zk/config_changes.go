@@ -91,7 +91,7 @@ func announcementPaths(names []string) []string {
 }
 
 // applyChanges applies and confirms all announcements, in their order, and sets a watch for the next. After a failure it sets
-// a new watch, because ZooKeeper may have dropped the old one. The next announcement frees them all.
+// a new watch, because ZooKeeper may have dropped the old one. The unused watches end with the next announcement.
 func (m *Mirror) applyChanges(f *fence) error {
 	names, watch, err := f.s.childrenW(m.ctx, changesPath)
 	if errors.Is(err, gozk.ErrNoNode) {
@@ -114,6 +114,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 	if err != nil {
 		return err
 	}
+	m.newAndUnreadable = subtrees{}
 	var stuck error
 	for _, r := range open {
 		p := r.path
@@ -197,13 +198,12 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, e
 		return nil, nil
 	}
 	if waiting.distrusted.contains(change.path()) {
-		if change.hasValues() {
-			return &change, nil
-		}
-		m.logRefusal(change, ErrDistrusted)
-		return nil, nil
+		return m.withoutZnode(change), nil
 	}
 	entity, err := f.s.find(m.ctx, change.path())
+	if errors.Is(err, gozk.ErrNoAuth) {
+		return m.withUnreadableZnode(change)
+	}
 	if errors.Is(err, gozk.ErrInvalidPath) {
 		return nil, nil
 	}
@@ -232,6 +232,25 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, e
 		return nil, nil
 	}
 	return &change, nil
+}
+
+// withoutZnode returns a change that does not depend on the znode of its entity. It refuses all others.
+func (m *Mirror) withoutZnode(change configChange) *configChange {
+	if change.hasValues() {
+		return &change
+	}
+	m.logRefusal(change, ErrDistrusted)
+	return nil
+}
+
+// withUnreadableZnode lets only a new entity wait: Apache Kafka's tool may have a login before the brokers have one. Any other change
+// that waited could undo a later one.
+func (m *Mirror) withUnreadableZnode(change configChange) (*configChange, error) {
+	if change.hasValues() || len(settingsOf(m.currentImage(), change.path())) > 0 {
+		return m.withoutZnode(change), nil
+	}
+	m.newAndUnreadable[change.path()] = true
+	return nil, gozk.ErrNoAuth
 }
 
 func (m *Mirror) logRefusal(change configChange, reason error) {

@@ -1,7 +1,6 @@
 package zk
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,12 +12,12 @@ import (
 
 // Somebody can lock the znode of a user or a broker, or their parent, so that the brokers can neither protect nor correct it. Such a znode
 // is distrusted: no keys go there, and nothing is taken from there. A correct ACL does not end that, because the znode may still have a
-// deleted credential, or one that a stranger has planted. So it has a marker below distrustedPath until the controller has replaced it.
+// deleted credential, or one that a stranger has planted. So it has a marker below distrustedPath until the controller has corrected it.
 const distrustedPath = ownPath + "/distrusted"
 
 // ErrDistrusted says that a znode may have outdated values, or those of a stranger.
-var ErrDistrusted = errors.New("the znode was locked against the brokers, and its data does not count until the controller has written it again; " +
-	"use kafka-configs --bootstrap-server")
+var ErrDistrusted = errors.New("the znode was locked against the brokers, and its data does not count until the controller has corrected it; " +
+	"repeat the command with --bootstrap-server, and see gregor doctor for the znodes that a super user of ZooKeeper must free")
 
 // markerPath returns the marker of a znode. That of /config/users/ann has the name users:ann.
 func markerPath(p string) string {
@@ -31,12 +30,12 @@ func isReadBack(p string) bool { return slices.Contains(entityParents, kindOf(p)
 func (s *session) readDistrusted(ctx context.Context) (subtrees, error) {
 	names, err := s.list(ctx, distrustedPath)
 	if err != nil {
-		return nil, fmt.Errorf("znode %s: %w", s.c.path(distrustedPath), err)
+		return nil, err
 	}
 	distrusted := subtrees{}
 	for _, name := range names {
 		p := configsPath + "/" + strings.Replace(name, ":", "/", 1)
-		// The controller deletes these znodes, and anybody could create a marker while the cluster was open.
+		// The controller may delete these znodes, and anybody could create a marker while the cluster was open.
 		if checkPath(p) == nil && isReadBack(p) {
 			distrusted[p] = true
 		}
@@ -61,46 +60,12 @@ func (s *session) distrust(ctx context.Context, p string) error {
 	return nil
 }
 
-// distrustLocked follows a walk that has taken znodes back from strangers.
+// distrustLocked follows a walk that protects znodes.
 func (c *aclChange) distrustLocked() error {
-	if !c.hasLog || !c.replace || c.owners == nil {
+	if !c.hasLog || c.owners == nil {
 		return nil
 	}
 	return parallel(len(c.Locked), aclRequests, func(i int) error {
 		return c.s.distrust(c.ctx, strings.TrimPrefix(c.Locked[i], c.s.c.chroot))
 	})
-}
-
-// deleteDistrusted deletes the distrusted znodes that somebody has freed, and leaves the others out of the copy.
-func (w *mirrorWrite) deleteDistrusted(distrusted subtrees) error {
-	for p := range distrusted {
-		marker, err := w.s.get(w.ctx, markerPath(p))
-		if err == nil {
-			w.versions[markerPath(p)] = marker.stat.Version
-			_, err = w.s.removeTree(w.ctx, p, w.f.check())
-		}
-		if isStuck(err) {
-			w.leftOut[p] = true
-		} else if err != nil {
-			return cmp.Or(w.f.verify(w.ctx), err)
-		}
-	}
-	return nil
-}
-
-// trustAgain deletes the markers of the znodes that have been replaced. It first completes the copy, because an announcement for a
-// missing znode would delete the user.
-func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
-	if err := w.flush(); err != nil {
-		return err
-	}
-	for p := range distrusted {
-		if w.leftOut.contains(p) {
-			continue
-		}
-		if err := w.delete(markerPath(p)); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -2,6 +2,7 @@ package zk
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -106,6 +107,12 @@ func TestFreedZnodeBringsNoCredential(t *testing.T) {
 	removal := &metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 2}
 	for name, history := range map[string]func(r protectedRoot){
 		"planted": plant,
+		"planted after the controller has found the lock": func(r protectedRoot) {
+			r.lock(annsPath, gozk.PermRead|gozk.PermWrite)
+			r.mirror.ProtectZnodes(r.t.Context())
+			r.awaitLogged("cannot update Kafka's znodes")
+			r.changes().writeUnannounced(map[string]string{sha512Name: credential("planted")})
+		},
 		"deleted while the znode was not writable": func(r protectedRoot) {
 			r.changes().inLog(2, "deleted")
 			r.lock(annsPath, gozk.PermRead)
@@ -170,4 +177,68 @@ func TestEphemeralParentIsReplaced(t *testing.T) {
 	r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
 	r.changes().applyAll()
 	r.awaitOnlyPassword("ann", "first")
+}
+
+func (r protectedRoot) awaitDistrusted(want subtrees) {
+	r.t.Helper()
+	kit.Until(r.t, fmt.Sprint("the distrusted znodes are ", want), func() bool {
+		got, err := r.owner.readDistrusted(r.t.Context())
+		return err == nil && maps.Equal(got, want)
+	})
+}
+
+func TestFreedParentIsTrustedBesideALockedUser(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.changes().inLog(1, "first")
+	r.mirror.Close()
+	r.order(bobsPath, "", gozk.PermAll)
+	r.lock(bobsPath, gozk.PermRead|gozk.PermWrite)
+	r.succeeds(r.owner.ensure(t.Context(), markerPath(usersPath)+"/child", nil))
+	r.changes().applyAll()
+	r.awaitDistrusted(subtrees{bobsPath: true})
+	r.awaitOnlyPassword("ann", "first")
+}
+
+func TestCredentialStaysDeletedAfterTheCopyStoodStill(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.changes().inLog(1, "first")
+	r.changes().inLog(2, "deleted")
+	r.lock(changesPath, gozk.PermWrite)
+	r.awaitLogged("cannot update Kafka's znodes")
+	r.apply(&metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 2})
+	r.awaitDistrusted(subtrees{annsPath: true})
+	r.mirror.Close()
+	r.unlock(changesPath)
+	r.byApachesToolAsOwner("ann", "second")
+	r.changes().applyAll()
+	r.awaitOnlyPassword("ann", "first")
+}
+
+func TestOnlyANewUserWaitsForItsUnreadableZnode(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.changes().byOurTool(map[string]string{sha256Name: credential("first")})
+	r.byApachesToolAsOwner("bob", "other")
+	r.lock(annsPath, gozk.PermWrite)
+	r.lock(bobsPath, gozk.PermWrite)
+	r.changes().applyAll()
+	r.changes().awaitPassword("first")
+	r.settle()
+	r.awaitDistrusted(subtrees{annsPath: true})
+	r.unlock(bobsPath)
+	r.awaitOnlyPassword("bob", "other")
+}
+
+func TestOpenClusterOpensNoLockedUser(t *testing.T) {
+	t.Parallel()
+	c := newChanges(t)
+	c.succeeds(c.plain.AddAuth("digest", []byte("stranger:p")))
+	_, err := c.plain.SetACL(c.path(annsPath), strangerOwns, anyVersion)
+	c.succeeds(err)
+	c.inLog(1, "second")
+	c.applyAll()
+	c.settle()
+	if acl, _, err := c.plain.GetACL(c.path(annsPath)); !sameACL(acl, strangerOwns) {
+		t.Errorf("the ACL is %v (%v)", acl, err)
+	}
 }

@@ -35,6 +35,7 @@
 //	cluster.go, register.go, kafka.go              Kafka's znodes: cluster, brokers, controller
 //	mirror.go, mirror_task.go, mirror_write.go     the copy of the metadata in Kafka's znodes
 //	mirror_tree.go, subtrees.go                    how far the copy is, and which locked znodes it leaves out
+//	mirror_distrusted.go                           how it corrects distrusted znodes, and marks outdated ones
 //	mirror_topics.go, mirror_configs.go            its topics and settings
 //	mirror_clients.go, mirror_client_znodes.go     its quotas and credentials
 //	orders.go, orders_*.go                         requests that people write below /admin

@@ -45,16 +45,19 @@ type Mirror struct {
 	topicsCopy copiedTree
 	warned     map[string]struct{}
 
-	configsCopy copiedTree
-	clients     clientZnodes // those of configsCopy.written
-	root        ownedRoot    // configsPath
-	unannounced unannounced
+	configsCopy    copiedTree
+	clients        clientZnodes // those of configsCopy.written
+	root           ownedRoot    // configsPath
+	unannounced    unannounced
+	copiedOrMarked *metadata.Image // see distrustOutdated
 
 	changes      <-chan gozk.Event // the watch on changesPath; nil: it must be read
 	changesUnder *fence            // the fence under which the watch was set
 	listed       []string          // the announcements at that time
 	nextPoll     <-chan time.Time  // nil: the announcements and their ACLs must be looked at
 	closingZxid  int64             // the last result of keepConfigsClosed
+
+	newAndUnreadable subtrees // entities that the metadata lacks; their announcements wait until the brokers may read the znodes
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
@@ -142,6 +145,9 @@ func (m *Mirror) run() {
 			m.topicsCopy.copying.pauseEnds = nil
 		case <-m.configsCopy.completing.pauseEnds:
 			m.configsCopy.tryLeftOutAgain()
+			if len(m.newAndUnreadable) > 0 {
+				m.changes = nil
+			}
 		case <-m.topicsCopy.completing.pauseEnds:
 			m.topicsCopy.tryLeftOutAgain()
 		case <-m.unannounced.sparingEnds:
@@ -182,6 +188,7 @@ func (m *Mirror) step() {
 	} else { // the copy would erase a change that is not applied yet
 		m.configsCopy.written = nil
 	}
+	m.distrustOutdated(image)
 	m.copyTree(&m.topicsCopy, ownedRoot{}, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyTopics(old, image, topics) })
 	if m.configsCopy.written != nil && m.topicsCopy.written != nil {
 		m.mu.Lock()
@@ -190,9 +197,16 @@ func (m *Mirror) step() {
 	}
 }
 
+// hasUrgentWork reports whether an announcement waits, or the copy of a user or a broker has become outdated.
+func (m *Mirror) hasUrgentWork() bool {
+	written := m.configsCopy.written
+	return len(m.changes) > 0 || written != nil && len(changedEntities(written, m.currentImage())) > 0
+}
+
 // startOver follows an election. f is nil if this node does not lead; the next leader then reports the failures that are left.
 func (m *Mirror) startOver(f *fence) {
 	m.under = f
+	m.copiedOrMarked = nil
 	m.forgetCopy()
 	m.forgetFailure(&m.applying)
 	for _, t := range []*copiedTree{&m.configsCopy, &m.topicsCopy} {

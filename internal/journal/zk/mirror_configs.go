@@ -81,7 +81,7 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 	if err != nil {
 		return err
 	}
-	if err := w.deleteDistrusted(distrusted); err != nil {
+	if err := w.reclaimDistrusted(distrusted); err != nil {
 		return err
 	}
 	w.m.clients = clientZnodes{}
@@ -108,7 +108,7 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 		u.usersCreated = usersCreated
 		u.lastComplete = nil
 	}
-	// No announcement counts for a znode that is or was locked, so its correction need not wait for one.
+	// A distrusted znode must be corrected before its marker goes, and the announcement that might follow would not count.
 	wasLocked := func(p string) bool { return distrusted.contains(p) || w.leftOut.contains(p) }
 	differing := slices.DeleteFunc(differingEntities(found, want), wasLocked)
 	if u.lastComplete != nil {
@@ -169,7 +169,9 @@ func (w *mirrorWrite) gather(parent string, found, want map[string][]byte) error
 	}
 	for i, n := range nodes {
 		p := paths[i]
-		if unreadable[i] {
+		if unreadable[i] && w.m.newAndUnreadable[p] && want[p] == nil {
+			w.leftOut[p] = true // it has nothing outdated, so its announcement may still count
+		} else if unreadable[i] {
 			if err := w.leaveOut(p); err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -23,11 +24,12 @@ func newCopiedTree(name string) copiedTree {
 // copyTree brings a tree up to an image. write gets the earlier content, or nil.
 func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, write func(w *mirrorWrite, old *metadata.Image) error) {
 	w := m.newWrite(m.under, root)
-	if t.written != nil {
+	old := t.written
+	t.written = nil
+	if old != nil {
 		w.leftOut = t.leftOut
 	}
-	if !m.attempt(&t.copying, func() error { return write(w, t.written) }) {
-		t.written = nil
+	if !m.attempt(&t.copying, func() error { return write(w, old) }) {
 		return
 	}
 	t.written = image
@@ -36,7 +38,9 @@ func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, 
 	case len(t.leftOut) == 0:
 		m.forgetFailure(&t.completing)
 	case t.completing.pauseEnds == nil:
-		m.pauseAfter(&t.completing, lockedError(childPaths(m.e.c.path("/"), slices.Sorted(maps.Keys(t.leftOut)))))
+		paths := childPaths(m.e.c.path("/"), slices.Sorted(maps.Keys(t.leftOut)))
+		m.pauseAfter(&t.completing, fmt.Errorf("%w: %s; as a super user of ZooKeeper, give these znodes, their parents and their children "+
+			"to the brokers with setAcl", errLocked, Examples(paths)))
 	}
 }
 

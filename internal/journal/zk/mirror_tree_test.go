@@ -1,7 +1,7 @@
 package zk
 
 import (
-	"fmt"
+	"errors"
 	"strings"
 	"testing"
 
@@ -41,18 +41,16 @@ func TestLockedTopicHoldsUpNoOther(t *testing.T) {
 	}
 }
 
-func TestSearchForLockedZnodesIsLimited(t *testing.T) {
+func TestSearchForLockedZnodesGivesWay(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
-	r.lock(topicConfigsPath, gozk.PermRead)
-	w := r.mirror.newWrite(r.orders.f, r.mirror.root)
+	r.lock(topicPath("t"), gozk.PermRead)
+	r.mirror.configsCopy.written = r.image
+	r.apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: "log.cleaner.threads", Value: new("2")})
+	w := r.mirror.newWrite(r.orders.f, ownedRoot{})
 	w.ctx = t.Context()
-	for i := range 10 * maxRefusals {
-		r.succeeds(w.create(topicConfigPath(fmt.Sprint(i)), nil))
-	}
-	r.succeeds(w.create(annsPath, nil))
-	r.succeeds(w.flush())
-	if got := w.refusals[topicConfigsPath]; got != maxRefusals+1 || !r.exists(annsPath) {
-		t.Errorf("%d writes were refused; the user is copied: %v", got, r.exists(annsPath))
+	r.succeeds(w.set(topicPath("t"), nil))
+	if err := w.flush(); !errors.Is(err, errChangesWaiting) {
+		t.Errorf("got the error %v", err)
 	}
 }

@@ -16,8 +16,6 @@ const (
 	mirrorOps     = 500       // operations in a multi, approximately
 	mirrorBytes   = 256 << 10 // maximum size of a multi
 	mirrorReaders = 4         // requests in flight; requests of the journal are sent in between
-	// maxRefusals is how many items of a kind may refuse a write before the whole kind is left out. Each takes several requests to find.
-	maxRefusals = 100
 )
 
 // mirrorWrite writes the topics or the settings once. It groups operations into multis.
@@ -33,7 +31,6 @@ type mirrorWrite struct {
 
 	versions map[string]int32 // of the znodes that were read, and that tools write too
 	leftOut  subtrees         // locked znodes; nothing is written there
-	refusals map[string]int   // by kindOf
 }
 
 // mirrorOp is an operation with the path of its znode.
@@ -43,7 +40,7 @@ type mirrorOp struct {
 }
 
 func (m *Mirror) newWrite(f *fence, root ownedRoot) *mirrorWrite {
-	return &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, root: root, versions: map[string]int32{}, leftOut: subtrees{}, refusals: map[string]int{}}
+	return &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, root: root, versions: map[string]int32{}, leftOut: subtrees{}}
 }
 
 // version keeps a correction from erasing what a tool has written since the znode was read.
@@ -109,13 +106,13 @@ func (w *mirrorWrite) sendAroundLocked(batch []mirrorOp) error {
 		}
 		return w.send(batch[half:])
 	}
-	locked := batch[0].path
-	kind := kindOf(locked)
-	w.refusals[kind]++
-	if w.refusals[kind] > maxRefusals {
-		locked = kind
+	if err := w.leaveOut(batch[0].path); err != nil {
+		return err
 	}
-	return w.leaveOut(locked)
+	if w.m.hasUrgentWork() { // the search takes long if thousands of znodes are locked
+		return errChangesWaiting
+	}
+	return nil
 }
 
 // leaveOut stops copying the item to which a locked znode belongs.
