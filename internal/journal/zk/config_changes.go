@@ -80,7 +80,7 @@ func (m *Mirror) shutOutStrangers(f *fence) error {
 		m.rewrite() // strangers may have written into the copy
 	}
 	m.nextPoll = time.After(retryAfter)
-	return nil
+	return m.noticeMarkers(f)
 }
 
 // announcementPaths returns the announcements among the children of changesPath, in their order.

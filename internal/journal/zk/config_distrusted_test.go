@@ -107,12 +107,6 @@ func TestFreedZnodeBringsNoCredential(t *testing.T) {
 	removal := &metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 2}
 	for name, history := range map[string]func(r protectedRoot){
 		"planted": plant,
-		"planted after the controller has found the lock": func(r protectedRoot) {
-			r.lock(annsPath, gozk.PermRead|gozk.PermWrite)
-			r.mirror.ProtectZnodes(r.t.Context())
-			r.awaitLogged("cannot update Kafka's znodes")
-			r.changes().writeUnannounced(map[string]string{sha512Name: credential("planted")})
-		},
 		"deleted while the znode was not writable": func(r protectedRoot) {
 			r.changes().inLog(2, "deleted")
 			r.lock(annsPath, gozk.PermRead)
@@ -240,5 +234,23 @@ func TestOpenClusterOpensNoLockedUser(t *testing.T) {
 	c.settle()
 	if acl, _, err := c.plain.GetACL(c.path(annsPath)); !sameACL(acl, strangerOwns) {
 		t.Errorf("the ACL is %v (%v)", acl, err)
+	}
+}
+
+// TestWritableButLockedUserIsReplaced: the mirror itself meets no refusal there.
+func TestWritableButLockedUserIsReplaced(t *testing.T) {
+	t.Parallel()
+	for name, find := range map[string]func(r protectedRoot){
+		"the controller finds it": func(r protectedRoot) { r.mirror.ProtectZnodes(r.t.Context()) },
+		"a tool finds it":         func(r protectedRoot) { r.succeeds(r.owner.distrust(r.t.Context(), annsPath)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newProtectedRoot(t)
+			r.changes().inLog(1, "first")
+			r.setACL(annsPath, gozk.WorldACL(gozk.PermRead|gozk.PermWrite))
+			find(r)
+			r.awaitOwners(annsPath, kafkaOwns)
+			r.awaitOnlyPassword("ann", "first")
+		})
 	}
 }

@@ -58,6 +58,17 @@ func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
 	return nil
 }
 
+// noticeMarkers has the settings compared again if a tool has marked a znode that the mirror still writes to.
+func (m *Mirror) noticeMarkers(f *fence) error {
+	distrusted, err := f.s.readDistrusted(m.ctx)
+	for p := range distrusted {
+		if !m.configsCopy.leftOut.contains(p) {
+			m.configsCopy.written = nil
+		}
+	}
+	return err
+}
+
 // distrustOutdated follows each attempt to copy the settings. The copy stands still while announcements cannot be applied, and Apache
 // Kafka's tool would later bring back what is deleted meanwhile.
 func (m *Mirror) distrustOutdated(image *metadata.Image) {

@@ -2,6 +2,7 @@ package zk
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -44,12 +45,14 @@ func TestLockedTopicHoldsUpNoOther(t *testing.T) {
 func TestSearchForLockedZnodesGivesWay(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
-	r.lock(topicPath("t"), gozk.PermRead)
+	r.lock(topicsPath, gozk.PermRead)
 	r.mirror.configsCopy.written = r.image
 	r.apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: "log.cleaner.threads", Value: new("2")})
 	w := r.mirror.newWrite(r.orders.f, ownedRoot{})
 	w.ctx = t.Context()
-	r.succeeds(w.set(topicPath("t"), nil))
+	for i := range 2 * manyLocked {
+		r.succeeds(w.create(topicPath(fmt.Sprint(i)), nil))
+	}
 	if err := w.flush(); !errors.Is(err, errChangesWaiting) {
 		t.Errorf("got the error %v", err)
 	}

@@ -16,6 +16,7 @@ const (
 	mirrorOps     = 500       // operations in a multi, approximately
 	mirrorBytes   = 256 << 10 // maximum size of a multi
 	mirrorReaders = 4         // requests in flight; requests of the journal are sent in between
+	manyLocked    = 100       // the search for more locked items takes long, so it gives way to other work
 )
 
 // mirrorWrite writes the topics or the settings once. It groups operations into multis.
@@ -109,7 +110,7 @@ func (w *mirrorWrite) sendAroundLocked(batch []mirrorOp) error {
 	if err := w.leaveOut(batch[0].path); err != nil {
 		return err
 	}
-	if w.m.hasUrgentWork() { // the search takes long if thousands of znodes are locked
+	if len(w.leftOut) > manyLocked && w.m.hasUrgentWork() {
 		return errChangesWaiting
 	}
 	return nil
