@@ -1,6 +1,8 @@
 package zk
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -109,12 +111,16 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 		u.lastComplete = nil
 	}
 	// A distrusted znode must be corrected before its marker goes, and the announcement that might follow would not count.
-	wasLocked := func(p string) bool { return distrusted.contains(p) || w.leftOut.contains(p) }
-	differing := slices.DeleteFunc(differingEntities(found, want), wasLocked)
+	isDistrusted := func(p string) bool { return distrusted.contains(p) || w.leftOut.contains(p) }
+	differing := slices.DeleteFunc(differingEntities(found, want), isDistrusted)
 	if u.lastComplete != nil {
 		differing = u.spare(differing, found, want, configZnodes(u.lastComplete, clientZnodes{}))
 	}
-	if err := w.m.checkNoChanges(differing, found); err != nil {
+	err = w.m.checkNoChanges(differing, found)
+	if errors.Is(err, errChangesWaiting) {
+		return cmp.Or(w.correctOverdue(differing, found, want), err)
+	}
+	if err != nil {
 		return err
 	}
 	if err := w.follow(found, want); err != nil {
