@@ -202,7 +202,7 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, e
 	}
 	entity, err := f.s.find(m.ctx, change.path())
 	if errors.Is(err, gozk.ErrNoAuth) {
-		return m.withUnreadableZnode(change, err)
+		return m.withUnreadableZnode(change)
 	}
 	if errors.Is(err, gozk.ErrInvalidPath) {
 		return nil, nil
@@ -245,12 +245,12 @@ func (m *Mirror) withoutZnode(change configChange) *configChange {
 
 // withUnreadableZnode lets only a new entity wait: Apache Kafka's tool may have a login before the brokers have one. Any other change
 // that waited could undo a later one.
-func (m *Mirror) withUnreadableZnode(change configChange, refusal error) (*configChange, error) {
+func (m *Mirror) withUnreadableZnode(change configChange) (*configChange, error) {
 	if change.hasValues() || len(settingsOf(m.currentImage(), change.path())) > 0 {
 		return m.withoutZnode(change), nil
 	}
 	m.newAndUnreadable[change.path()] = true
-	return nil, refusal
+	return nil, gozk.ErrNoAuth
 }
 
 func (m *Mirror) logRefusal(change configChange, reason error) {

@@ -16,7 +16,7 @@ import (
 const distrustedPath = ownPath + "/distrusted"
 
 // ErrDistrusted says that a znode may have outdated values, or those of a stranger.
-var ErrDistrusted = errors.New("the znode was locked against the brokers or is outdated, and its data does not count until the controller has corrected it; " +
+var ErrDistrusted = errors.New("the znode was locked against the brokers, and its data does not count until the controller has corrected it; " +
 	"repeat the command with --bootstrap-server, and see gregor doctor for the znodes that a super user of ZooKeeper must free")
 
 // markerPath returns the marker of a znode. That of /config/users/ann has the name users:ann.
@@ -58,4 +58,14 @@ func (s *session) distrust(ctx context.Context, p string) error {
 		return fmt.Errorf("znode %s: %w", s.c.path(marker), err)
 	}
 	return nil
+}
+
+// distrustLocked follows a walk that protects znodes.
+func (c *aclChange) distrustLocked() error {
+	if !c.hasLog || c.owners == nil {
+		return nil
+	}
+	return parallel(len(c.Locked), aclRequests, func(i int) error {
+		return c.s.distrust(c.ctx, strings.TrimPrefix(c.Locked[i], c.s.c.chroot))
+	})
 }

@@ -140,7 +140,8 @@ func TestZnodeThatIsLockedAgainStaysDistrusted(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
 	r.succeeds(r.owner.distrust(t.Context(), bobsPath))
-	w := r.writeByHand()
+	w := r.mirror.newWrite(r.orders.f, r.mirror.root)
+	w.ctx = t.Context()
 	r.succeeds(w.reconcileConfigs(r.image))
 	r.succeeds(r.owner.distrust(t.Context(), bobsPath))
 	if w.flush() == nil {
@@ -251,40 +252,5 @@ func TestWritableButLockedUserIsReplaced(t *testing.T) {
 			r.awaitOwners(annsPath, kafkaOwns)
 			r.awaitOnlyPassword("ann", "first")
 		})
-	}
-}
-
-func TestNewMarkerStopsTheNextKeys(t *testing.T) {
-	r := newProtectedRoot(t)
-	r.mirror.Close()
-	r.succeeds(r.owner.distrust(t.Context(), annsPath))
-	w := r.writeByHand()
-	r.succeeds(w.create(annsPath, []byte(credential("secret"))))
-	r.succeeds(w.flush())
-	if r.exists(annsPath) {
-		t.Error("the keys were written")
-	}
-}
-
-func TestNewControllerMarksWhatIsOutdated(t *testing.T) {
-	r := newProtectedRoot(t)
-	r.changes().inLog(1, "deleted")
-	r.mirror.Close()
-	r.lock(changesPath, gozk.PermWrite)
-	r.apply(&metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 1})
-	r.replaceMirror(promptBroker)
-	r.awaitDistrusted(subtrees{annsPath: true})
-}
-
-func TestUserWhoseLockedZnodeWasDeletedKeepsItsCredential(t *testing.T) {
-	r := newProtectedRoot(t)
-	r.changes().inLog(2, "kept")
-	r.mirror.Close()
-	r.setACL(annsPath, strangerOwns)
-	r.protectByTool()
-	r.byApachesToolAsOwner("ann", "second")
-	r.changes().applyAll()
-	if got := settingsOf(r.mirror.currentImage(), annsPath); got[sha512Name] != credential("kept") {
-		t.Errorf("the user has %v", got)
 	}
 }

@@ -2,7 +2,6 @@ package zk
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"maps"
 	"path"
@@ -111,10 +110,10 @@ func (u *unannounced) spare(differing []string, found, want, was map[string][]by
 // checkNoChanges comes before the mirror corrects the znodes that it has found below configsPath. It returns errChangesWaiting if the
 // watch has fired; ZooKeeper reports a change before it shows its result. It waits only if a correction could erase a tool's change.
 func (m *Mirror) checkNoChanges(differing []string, found map[string][]byte) error {
-	wait := m.unannounced.timeToSpare(differing, found)
 	if len(m.changes) > 0 {
 		return errChangesWaiting
 	}
+	wait := m.unannounced.timeToSpare(differing, found)
 	if m.changes == nil || wait == 0 {
 		return nil
 	}
@@ -139,54 +138,4 @@ func (u *unannounced) timeToSpare(differing []string, found map[string][]byte) (
 		longest = max(longest, u.sighted[p].spareUntil.Sub(now))
 	}
 	return longest
-}
-
-// correctOverdue corrects the znodes for which no announcement has come in time, although other announcements wait. If these came faster
-// than the mirror can compare the copy, a deleted credential would otherwise stay for as long as they come.
-func (w *mirrorWrite) correctOverdue(differing []string, found, want map[string][]byte) error {
-	sighted := w.m.unannounced.sighted
-	overdue := slices.DeleteFunc(differing, func(p string) bool { return time.Now().Before(sighted[p].spareUntil) })
-	if len(overdue) == 0 {
-		return nil
-	}
-	announced, err := w.m.announcedEntities(w.f)
-	if err != nil {
-		return err
-	}
-	old := map[string][]byte{}
-	now := map[string][]byte{}
-	for _, p := range slices.DeleteFunc(overdue, announced.contains) {
-		if data, there := found[p]; there {
-			old[p] = data
-		}
-		now[p] = want[p] // a znode that must go is only emptied, because it may have children
-	}
-	if err := w.follow(old, now); err != nil {
-		return err
-	}
-	if err := w.flush(); err != nil {
-		return err
-	}
-	for p, data := range now {
-		sighted[p] = sighting{data: data}
-	}
-	w.wrote = false // the sightings say how the copy differs from lastComplete
-	return nil
-}
-
-// announcedEntities returns the znodes that the waiting announcements name.
-func (m *Mirror) announcedEntities(f *fence) (subtrees, error) {
-	names, err := f.s.list(m.ctx, changesPath)
-	if err != nil {
-		return nil, err
-	}
-	open, err := m.confirmEmptied(f, announcementPaths(names), emptyChange)
-	announced := subtrees{}
-	for _, r := range open {
-		var change configChange
-		if json.Unmarshal([]byte(r.data), &change) == nil {
-			announced[change.path()] = true
-		}
-	}
-	return announced, err
 }

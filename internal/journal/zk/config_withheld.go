@@ -51,7 +51,8 @@ func (s *session) readEntities(ctx context.Context) (map[string][]byte, error) {
 }
 
 // withholdValues replaces the credentials of all users and the settings of all brokers in the copy. Each write depends on the check.
-func (s *session) withholdValues(ctx context.Context, check any) error {
+// Of the earlier entities, it creates those again that were deleted because an ACL could not be changed.
+func (s *session) withholdValues(ctx context.Context, earlier map[string][]byte, check any) error {
 	for _, parent := range entityParents {
 		if err := s.ensure(ctx, parent, nil); err != nil {
 			return err
@@ -65,21 +66,27 @@ func (s *session) withholdValues(ctx context.Context, check any) error {
 	if err != nil {
 		return err
 	}
+	paths = slices.AppendSeq(paths, maps.Keys(earlier))
 	paths = slices.DeleteFunc(paths, distrusted.contains)
+	slices.Sort(paths)
+	paths = slices.Compact(paths)
 	return parallel(len(paths), aclRequests, func(i int) error {
 		p := paths[i]
-		err := s.withholdValuesOf(ctx, p, check)
+		err := s.withholdValuesOf(ctx, p, earlier[p], check)
 		if isConflict(err) { // another owner does the same work, and was faster with this znode
-			err = s.withholdValuesOf(ctx, p, check)
+			err = s.withholdValuesOf(ctx, p, earlier[p], check)
 		}
 		return err
 	})
 }
 
-func (s *session) withholdValuesOf(ctx context.Context, p string, check any) error {
+func (s *session) withholdValuesOf(ctx context.Context, p string, earlier []byte, check any) error {
 	n, err := s.find(ctx, p)
 	if err != nil {
 		return fmt.Errorf("znode %s: %w", s.c.path(p), err)
+	}
+	if n.stat == nil && len(earlier) > 0 {
+		return s.multi(ctx, ops{check, s.create(p, withheldData(p, earlier), 0)})
 	}
 	data := withheldData(p, n.data)
 	if len(n.data) == 0 || bytes.Equal(data, n.data) {

@@ -1,7 +1,6 @@
 package zk
 
 import (
-	"errors"
 	"maps"
 	"testing"
 
@@ -58,7 +57,7 @@ func TestWithheldSettingsAreNotChecked(t *testing.T) {
 	r.succeeds(err)
 }
 
-// TestClosingKeepsTheNamesOfCredentials: Apache Kafka's tool would delete a credential that a trusted copy lacks.
+// TestClosingKeepsTheNamesOfCredentials: Apache Kafka's tool would delete a credential that the copy lacks.
 func TestClosingKeepsTheNamesOfCredentials(t *testing.T) {
 	t.Parallel()
 	for p, missing := range map[string]int32{configsPath: gozk.PermRead, usersPath: gozk.PermAdmin} {
@@ -69,7 +68,7 @@ func TestClosingKeepsTheNamesOfCredentials(t *testing.T) {
 			r.setACL(p, gozk.WorldACL(gozk.PermAll&^missing))
 			_, err := r.owner.ownConfigs(t.Context())
 			r.succeeds(err)
-			if values, err := r.tool.Config(t.Context(), "users/ann"); values[sha256Name] != withheld && !errors.Is(err, ErrDistrusted) {
+			if _, values, err := r.owner.readConfig(t.Context(), annsPath); values[sha256Name] != withheld {
 				t.Fatalf("the copy has %v (%v)", values, err)
 			}
 			r.awaitOwners(p, kafkaOwns)
@@ -91,8 +90,8 @@ func TestTwoOwnersWithholdAValueOnce(t *testing.T) {
 	r.changes().inLog(1, "first")
 	r.mirror.Close()
 	f := r.orders.f
-	r.before(withheld, func() { r.succeeds(r.owner.withholdValues(t.Context(), f.check())) })
-	r.succeeds(f.s.withholdValues(t.Context(), f.check()))
+	r.before(withheld, func() { r.succeeds(r.owner.withholdValues(t.Context(), nil, f.check())) })
+	r.succeeds(f.s.withholdValues(t.Context(), nil, f.check()))
 	n, err := r.owner.get(t.Context(), annsPath)
 	r.succeeds(err)
 	if n.stat.Version != 1 {

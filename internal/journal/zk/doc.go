@@ -36,7 +36,6 @@
 //	mirror.go, mirror_task.go, mirror_write.go     the copy of the metadata in Kafka's znodes
 //	mirror_tree.go, subtrees.go                    how far the copy is, and which locked znodes it leaves out
 //	mirror_distrusted.go                           how it corrects distrusted znodes, and marks outdated ones
-//	mirror_waiters.go                              answers that wait for it
 //	mirror_topics.go, mirror_configs.go            its topics and settings
 //	mirror_clients.go, mirror_client_znodes.go     its quotas and credentials
 //	orders.go, orders_*.go                         requests that people write below /admin

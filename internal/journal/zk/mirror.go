@@ -26,7 +26,6 @@ type Mirror struct {
 	helpers sync.WaitGroup // see RunOrders, ProtectZnodes and confirm
 
 	confirming sync.Map      // the keys are the emptied requests that wait for their deletion
-	waiters    sync.Map      // the keys are of the type *copyWaiter
 	foundOpen  chan struct{} // tells the protector that strangers can write orders
 
 	changesApplied     chan struct{} // closed by noteChangesApplied
@@ -175,7 +174,6 @@ func (m *Mirror) step() {
 	}
 	applied := m.attempt(&m.applying, func() error { return m.takeChanges(f) })
 
-	waiters := m.currentWaiters()
 	m.mu.Lock()
 	image, topics, configs := m.image, m.topics, m.configs
 	m.forgetChanges()
@@ -191,11 +189,6 @@ func (m *Mirror) step() {
 		m.configsCopy.written = nil
 	}
 	m.distrustOutdated(image)
-	if m.copiedOrMarked == image {
-		for _, w := range waiters {
-			w.release()
-		}
-	}
 	m.copyTree(&m.topicsCopy, ownedRoot{}, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyTopics(old, image, topics) })
 	if m.configsCopy.written != nil && m.topicsCopy.written != nil {
 		m.mu.Lock()
@@ -219,7 +212,6 @@ func (m *Mirror) startOver(f *fence) {
 	for _, t := range []*copiedTree{&m.configsCopy, &m.topicsCopy} {
 		m.forgetFailure(&t.copying)
 		m.forgetFailure(&t.completing)
-		clear(t.leftOut)
 	}
 	m.e.c.noteResult(changesPath, nil)
 }

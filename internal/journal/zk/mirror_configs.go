@@ -1,8 +1,6 @@
 package zk
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -111,16 +109,12 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 		u.lastComplete = nil
 	}
 	// A distrusted znode must be corrected before its marker goes, and the announcement that might follow would not count.
-	isDistrusted := func(p string) bool { return distrusted.contains(p) || w.leftOut.contains(p) }
-	differing := slices.DeleteFunc(differingEntities(found, want), isDistrusted)
+	wasLocked := func(p string) bool { return distrusted.contains(p) || w.leftOut.contains(p) }
+	differing := slices.DeleteFunc(differingEntities(found, want), wasLocked)
 	if u.lastComplete != nil {
 		differing = u.spare(differing, found, want, configZnodes(u.lastComplete, clientZnodes{}))
 	}
-	err = w.m.checkNoChanges(differing, found)
-	if errors.Is(err, errChangesWaiting) {
-		return cmp.Or(w.correctOverdue(differing, found, want), err)
-	}
-	if err != nil {
+	if err := w.m.checkNoChanges(differing, found); err != nil {
 		return err
 	}
 	if err := w.follow(found, want); err != nil {

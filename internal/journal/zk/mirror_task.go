@@ -10,7 +10,6 @@ const maxMirrorPause = time.Minute
 // mirrorTask is a part of the mirror's work. After a failure only that part pauses, so that a locked znode holds up as little as possible.
 type mirrorTask struct {
 	name      string // the subject of its problem
-	failure   error  // the reason for the last pause
 	pause     time.Duration
 	pauseEnds <-chan time.Time // nil unless the task pauses
 }
@@ -37,7 +36,6 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 
 // pauseAfter reports a failure. Each failure in a row doubles the pause.
 func (m *Mirror) pauseAfter(t *mirrorTask, err error) {
-	t.failure = err
 	t.pause = min(max(2*t.pause, time.Second), maxMirrorPause)
 	t.pauseEnds = time.After(t.pause)
 	m.e.c.noteResult(t.name, err)

@@ -16,7 +16,7 @@ const (
 	mirrorOps     = 500       // operations in a multi, approximately
 	mirrorBytes   = 256 << 10 // maximum size of a multi
 	mirrorReaders = 4         // requests in flight; requests of the journal are sent in between
-	manyLocked    = 100       // items; see giveWay
+	manyLocked    = 100       // the search for more locked items takes long, so it gives way to other work
 )
 
 // mirrorWrite writes the topics or the settings once. It groups operations into multis.
@@ -28,12 +28,10 @@ type mirrorWrite struct {
 	ops   []mirrorOp
 	bytes int
 	root  ownedRoot // above the znodes
-	wrote bool      // a multi may have had an effect that the mirror has not noted
+	wrote bool      // a multi may have had an effect
 
-	versions        map[string]int32 // of the znodes that were read, and that tools write too
-	leftOut         subtrees         // locked znodes; nothing is written there
-	slowItems       int              // see giveWay
-	knowsDistrusted bool
+	versions map[string]int32 // of the znodes that were read, and that tools write too
+	leftOut  subtrees         // locked znodes; nothing is written there
 }
 
 // mirrorOp is an operation with the path of its znode.
@@ -55,9 +53,6 @@ func (w *mirrorWrite) version(p string) int32 {
 }
 
 func (w *mirrorWrite) add(p string, op any, dataBytes int) error {
-	if err := w.leaveOutDistrusted(p); err != nil {
-		return err
-	}
 	w.ops = append(w.ops, mirrorOp{p, op})
 	w.bytes += len(p) + dataBytes + 100
 	if len(w.ops) < mirrorOps && w.bytes < mirrorBytes {
@@ -115,14 +110,7 @@ func (w *mirrorWrite) sendAroundLocked(batch []mirrorOp) error {
 	if err := w.leaveOut(batch[0].path); err != nil {
 		return err
 	}
-	return w.giveWay()
-}
-
-// giveWay follows each locked item, which has taken several requests. After many of them it ends the attempt if other work waits. The
-// next attempt skips these items, so the copy still comes to an end.
-func (w *mirrorWrite) giveWay() error {
-	w.slowItems++
-	if w.slowItems > manyLocked && w.m.hasUrgentWork() {
+	if len(w.leftOut) > manyLocked && w.m.hasUrgentWork() {
 		return errChangesWaiting
 	}
 	return nil
@@ -130,11 +118,8 @@ func (w *mirrorWrite) giveWay() error {
 
 // leaveOut stops copying the item to which a locked znode belongs.
 func (w *mirrorWrite) leaveOut(p string) error {
-	if err := w.s.distrust(w.ctx, p); err != nil {
-		return err
-	}
 	w.leftOut[itemOf(p)] = true
-	return nil
+	return w.s.distrust(w.ctx, p)
 }
 
 // leaveOutIfStuck calls leaveOut if the error concerns only that znode. It returns all other errors.

@@ -181,6 +181,9 @@ func (c *aclChange) walkAll() error {
 			return err
 		}
 	}
+	if err := c.distrustLocked(); err != nil {
+		return err
+	}
 	return c.guardConfigs() // notes that they are closed
 }
 
@@ -294,11 +297,6 @@ func (c *aclChange) mayRemove(p string) bool {
 
 // removeOrReport deletes a znode that cannot be protected, if it may. The permission to delete a znode is in the ACL of its parent.
 func (c *aclChange) removeOrReport(p string) error {
-	if c.hasLog { // also before a deletion: Apache Kafka's tool would delete the credentials that the copy lacks
-		if err := c.s.distrust(c.ctx, p); err != nil {
-			return err
-		}
-	}
 	if c.mayRemove(p) {
 		_, err := c.s.removeTree(c.ctx, p)
 		if err == nil {

@@ -115,15 +115,22 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 		}
 		version++
 	}
+	entities, err := s.readEntities(ctx)
+	if err != nil {
+		return err
+	}
 	c := &aclChange{s: s, ctx: ctx, owners: owners, hasLog: true, replace: true}
 	if err := c.walk(configsPath); err != nil {
+		return err
+	}
+	if err := c.distrustLocked(); err != nil {
 		return err
 	}
 	if slices.Contains(c.Locked, s.c.path(configsPath)) || slices.Contains(c.Locked, s.c.path(changesPath)) {
 		return c.lockedError() // a stranger can go on writing announcements, so none counts
 	}
 	unchanged := s.check(configsClosedPath, version)
-	if err := s.withholdValues(ctx, unchanged); err != nil {
+	if err := s.withholdValues(ctx, entities, unchanged); err != nil {
 		return err
 	}
 	names, err := s.list(ctx, changesPath)

@@ -33,6 +33,7 @@ type protector struct {
 	brokers  <-chan gozk.Event // fires when a broker comes or goes; nil: not set
 	walked   *fence            // under which all znodes were checked
 	idle     time.Time         // since when nothing is in the way, while another node leads
+	locked   []string          // the result of the last walk, in order
 	warning  string
 	warnedAt time.Time
 
@@ -272,14 +273,11 @@ func (p *protector) closeOrdersAgain(f *fence) error {
 
 var errLocked = errors.New("the ACLs of some znodes do not let the brokers change them")
 
-func (c *aclChange) lockedError() error { return lockedError(c.Locked) }
-
-func lockedError(fullPaths []string) error {
-	if len(fullPaths) == 0 {
+func (c *aclChange) lockedError() error {
+	if len(c.Locked) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's; "+
-		"for a znode that is missing or cannot be deleted, check the ACL of its parent", errLocked, Examples(fullPaths))
+	return fmt.Errorf("%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's", errLocked, Examples(c.Locked))
 }
 
 func (p *protector) report(c *aclChange) {
@@ -289,7 +287,9 @@ func (p *protector) report(c *aclChange) {
 	if len(c.Deleted) > 0 {
 		p.m.log.Warn("deleted znodes that somebody had closed to the brokers; the controller writes those again that it needs", "znodes", Examples(c.Deleted))
 	}
-	if c.Changed > 0 || len(c.Deleted) > 0 {
+	lockedBefore := p.locked
+	p.locked = slices.Sorted(slices.Values(c.Locked))
+	if c.Changed > 0 || len(c.Deleted) > 0 || !slices.Equal(p.locked, lockedBefore) {
 		p.m.rewrite() // strangers may have written into the copy, which Apache Kafka's kafka-configs builds on
 	}
 	if len(c.Neighbors) > 0 {

@@ -199,7 +199,8 @@ func TestNoKeysAreCopiedBelowAReplacedRoot(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
 	r.replace(configsPath, plantedUser, nil)
-	w := r.writeByHand()
+	w := r.mirror.newWrite(r.orders.f, r.mirror.root)
+	w.ctx = t.Context()
 	r.succeeds(w.set(annsPath, []byte(credential("secret"))))
 	if w.flush() == nil {
 		t.Error("the keys were written into a stranger's znode")

@@ -73,13 +73,13 @@ func (s *session) findDistrusted(ctx context.Context, p string) (string, error) 
 	if errors.Is(err, gozk.ErrNoAuth) { // an operator may have given this tool access to configsPath alone
 		return "", nil
 	}
-	return distrusted.nearest(p), err
+	return distrusted.topOf(p), err
 }
 
 func (s *session) refuseDistrusted(ctx context.Context, p string) error {
-	found, err := s.findDistrusted(ctx, p)
-	if found != "" {
-		return fmt.Errorf("znode %s: %w", s.c.path(found), ErrDistrusted)
+	top, err := s.findDistrusted(ctx, p)
+	if top != "" {
+		return fmt.Errorf("znode %s: %w", s.c.path(top), ErrDistrusted)
 	}
 	return err
 }
