@@ -1,8 +1,8 @@
 package zk
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path"
@@ -23,6 +23,9 @@ const (
 	changesPath  = configsPath + "/changes"
 	changePrefix = changesPath + "/config_change_"
 )
+
+// errChangesWaiting ends a part of the mirror's work, because the changes of tools come first.
+var errChangesWaiting = errors.New("there are new changes below " + changesPath)
 
 // ConfigStore is how the mirror of the active controller changes the metadata.
 type ConfigStore struct {
@@ -66,11 +69,11 @@ func (m *Mirror) takeChanges(f *fence) error {
 		m.changes = nil
 		return m.applyChanges(f)
 	}
-	return m.shutOutStrangers(f)
+	return m.checkConfigs(f)
 }
 
-// shutOutStrangers comes between listing the announcements and reading them, so that those of strangers are gone by then.
-func (m *Mirror) shutOutStrangers(f *fence) error {
+// checkConfigs comes between listing the announcements and reading them, so that those of strangers are gone by then.
+func (m *Mirror) checkConfigs(f *fence) error {
 	closingZxid, err := f.s.keepConfigsClosed(m.ctx)
 	if err != nil {
 		return err
@@ -79,8 +82,12 @@ func (m *Mirror) shutOutStrangers(f *fence) error {
 		m.closingZxid = closingZxid
 		m.rewrite() // strangers may have written into the copy
 	}
+	if err := m.ensureBaselines(f); err != nil {
+		return err
+	}
 	m.nextPoll = time.After(retryAfter)
-	return m.noticeMarkers(f)
+	m.entities.erased.expire(m.entities.appliedUntil)
+	return m.noticeDamage(f)
 }
 
 // announcementPaths returns the announcements among the children of changesPath, in their order.
@@ -99,7 +106,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 			names, watch, err = f.s.childrenW(m.ctx, changesPath)
 		}
 	}
-	if err := m.shutOutStrangers(f); err != nil { // also if the listing has failed: a stranger may have locked changesPath
+	if err := m.checkConfigs(f); err != nil { // also if the listing has failed: a stranger may have locked changesPath
 		return err
 	}
 	if err != nil {
@@ -114,11 +121,14 @@ func (m *Mirror) applyChanges(f *fence) error {
 	if err != nil {
 		return err
 	}
-	m.newAndUnreadable = subtrees{}
+	for p := range m.entities.newAndUnreadable {
+		delete(m.entities.newAndUnreadable, p)
+		delete(m.configsCopy.leftOut, p)
+		m.configsCopy.written = nil
+	}
 	var stuck error
 	for _, r := range open {
 		p := r.path
-		m.configsCopy.written = nil // the tool has written into the copy
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
 		err := f.s.checkDeletable(m.ctx, p)
 		if err == nil {
@@ -128,7 +138,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 			err = m.emptyRequest(r, emptyChange)
 		}
 		if isStuck(err) {
-			m.unannounced.lastComplete = nil // the copy must not go on showing this change
+			m.doubtConfigs() // the copy must not go on showing this change
 			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
 			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
 		} else if err != nil {
@@ -152,28 +162,6 @@ func (m *Mirror) applyChanges(f *fence) error {
 // emptyChange is an announcement that changes nothing, also for the controllers of older releases and for Apache Kafka's brokers.
 const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
 
-// waitingChanges are the announcements at one moment.
-type waitingChanges struct {
-	zxids      map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
-	inherited  bool           // this controller has not written into the copy yet
-	distrusted subtrees
-}
-
-func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err error) {
-	w = waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
-	for _, r := range open {
-		w.zxids[r.created] = true
-	}
-	w.distrusted, err = f.s.readDistrusted(m.ctx)
-	return w, err
-}
-
-// overwritten reports whether somebody other than our tool has written the znode of an entity after an announcement: a controller, or
-// Apache Kafka's tool, whose own announcement then stands for all that the entity has.
-func (w waitingChanges) overwritten(entity znode, announcement request) bool {
-	return entity.stat != nil && entity.stat.Mzxid > announcement.created && !w.zxids[entity.stat.Mzxid]
-}
-
 // checkDeletable returns the error that deleting a znode would have, if it exists. The multi fails in any case.
 func (s *session) checkDeletable(ctx context.Context, p string) error {
 	err := s.multi(ctx, ops{s.delete(p, anyVersion), s.delete(p, anyVersion)})
@@ -181,76 +169,6 @@ func (s *session) checkDeletable(ctx context.Context, p string) error {
 		return nil
 	}
 	return err
-}
-
-// readChange returns the change that an announcement stands for, or nil if there is nothing to apply.
-func (m *Mirror) readChange(r request, waiting waitingChanges) (*configChange, error) {
-	if !r.isReadable() {
-		return nil, gozk.ErrNoAuth
-	}
-	if r.created < m.closingZxid {
-		return nil, nil // closeConfigsAgain has reported it as dropped, but could not delete it
-	}
-	f := r.under
-	var change configChange
-	if json.Unmarshal([]byte(r.data), &change) != nil || checkPath("/"+change.Entity) != nil {
-		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", f.s.c.path(r.path))
-		return nil, nil
-	}
-	if waiting.distrusted.contains(change.path()) {
-		return m.withoutZnode(change), nil
-	}
-	entity, err := f.s.find(m.ctx, change.path())
-	if errors.Is(err, gozk.ErrNoAuth) {
-		return m.withUnreadableZnode(change)
-	}
-	if errors.Is(err, gozk.ErrInvalidPath) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	overwritten := waiting.overwritten(entity, r)
-	if deletedSince := entity.stat == nil && len(change.Set) > 0; !overwritten && !deletedSince {
-		m.unannounced.sighted[change.path()] = sighting{data: entity.data}
-	}
-	if change.hasValues() {
-		// A controller of an older release ignores announcements. What it has written into the copy is newer than they are.
-		if waiting.inherited && (overwritten || entity.stat == nil) {
-			m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
-			return nil, nil
-		}
-		return &change, nil
-	}
-	// Apache Kafka's tool deletes the znode of a user together with the last credential.
-	if overwritten || entity.stat == nil && path.Dir(change.path()) != usersPath {
-		return nil, nil
-	}
-	change.complete = true
-	if change.Set, err = parseConfig(entity.data); err != nil {
-		m.log.Warn("ignoring an invalid change in ZooKeeper", "znode", f.s.c.path(change.path()), "error", err)
-		return nil, nil
-	}
-	return &change, nil
-}
-
-// withoutZnode returns a change that does not depend on the znode of its entity. It refuses all others.
-func (m *Mirror) withoutZnode(change configChange) *configChange {
-	if change.hasValues() {
-		return &change
-	}
-	m.logRefusal(change, ErrDistrusted)
-	return nil
-}
-
-// withUnreadableZnode lets only a new entity wait: Apache Kafka's tool may have a login before the brokers have one. Any other change
-// that waited could undo a later one.
-func (m *Mirror) withUnreadableZnode(change configChange) (*configChange, error) {
-	if change.hasValues() || len(settingsOf(m.currentImage(), change.path())) > 0 {
-		return m.withoutZnode(change), nil
-	}
-	m.newAndUnreadable[change.path()] = true
-	return nil, gozk.ErrNoAuth
 }
 
 func (m *Mirror) logRefusal(change configChange, reason error) {
@@ -275,17 +193,28 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	if err != nil {
 		return err
 	}
-	if refusal == nil && change.complete && !change.equals(settingsOf(m.currentImage(), change.path())) {
+	if refusal == nil && change.fromZnode && !change.isSupported() {
 		refusal = errors.New("only SCRAM credentials and settings of brokers can be changed in ZooKeeper; use kafka-configs --bootstrap-server")
 	}
 	if changed {
 		m.log.Info("applied a change of kafka-configs --zookeeper", "entity", change.Entity)
 	}
-	if !changed && refusal == nil && change.complete && toolMayChange(change.path()) {
+	if !changed && refusal == nil && change.fromZnode && isEntity(change.path()) {
 		m.log.Warn("a change of kafka-configs --zookeeper has no effect: nothing is new, or the controller has overwritten its znode; check the settings", "entity", change.Entity)
 	}
 	if refusal != nil {
-		m.logRefusal(*change, refusal)
+		m.logRefusal(change.configChange, refusal)
+	}
+	if change.newBaseline == nil {
+		return nil
+	}
+	// After a crash before this write, the next controller applies the same change again.
+	err = r.under.write(m.ctx, change.newBaseline...)
+	if isStuck(err) { // the announcement must not stay
+		return r.under.s.distrust(m.ctx, change.path())
+	}
+	if err != nil {
+		return cmp.Or(r.under.verify(m.ctx), err)
 	}
 	return nil
 }
@@ -303,6 +232,12 @@ func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record
 		}
 	}
 	return errLost
+}
+
+// newestImage is for decisions, because the mirror's image may be outdated right after an election.
+func (m *Mirror) newestImage(f *fence) (*metadata.Image, error) {
+	err := m.write(f, func(*metadata.Image) []metadata.Record { return nil })
+	return m.currentImage(), err
 }
 
 // settingsOf returns what the copy of an image has in a znode below configsPath.

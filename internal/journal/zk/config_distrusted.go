@@ -16,31 +16,38 @@ import (
 const distrustedPath = ownPath + "/distrusted"
 
 // ErrDistrusted says that a znode may have outdated values, or those of a stranger.
-var ErrDistrusted = errors.New("the znode was locked against the brokers, and its data does not count until the controller has corrected it; " +
+var ErrDistrusted = errors.New("the znode was locked against the brokers or is outdated, and its data does not count until the controller has corrected it; " +
 	"repeat the command with --bootstrap-server, and see gregor doctor for the znodes that a super user of ZooKeeper must free")
 
-// markerPath returns the marker of a znode. That of /config/users/ann has the name users:ann.
-func markerPath(p string) string {
-	return distrustedPath + "/" + strings.Replace(strings.TrimPrefix(p, configsPath+"/"), "/", ":", 1)
+func markerPath(p string) string { return distrustedPath + "/" + flatName(p) }
+
+// flatName returns the name of a marker or a baseline. It is users:ann for /config/users/ann.
+func flatName(p string) string {
+	return strings.Replace(strings.TrimPrefix(p, configsPath+"/"), "/", ":", 1)
 }
 
-// isReadBack reports whether Apache Kafka's tool builds its changes on this part of the copy.
+// isReadBack reports whether a znode is an entity, its parent or below it.
 func isReadBack(p string) bool { return slices.Contains(entityParents, kindOf(p)) }
 
 func (s *session) readDistrusted(ctx context.Context) (subtrees, error) {
-	names, err := s.list(ctx, distrustedPath)
+	return s.listFlatNames(ctx, distrustedPath)
+}
+
+// listFlatNames returns the znodes for which the children of a parent stand.
+func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, error) {
+	names, err := s.list(ctx, parent)
 	if err != nil {
 		return nil, err
 	}
-	distrusted := subtrees{}
+	paths := subtrees{}
 	for _, name := range names {
 		p := configsPath + "/" + strings.Replace(name, ":", "/", 1)
-		// The controller may delete these znodes, and anybody could create a marker while the cluster was open.
+		// The controller may delete these znodes, and anybody could create a child while the cluster was open.
 		if checkPath(p) == nil && isReadBack(p) {
-			distrusted[p] = true
+			paths[p] = true
 		}
 	}
-	return distrusted, nil
+	return paths, nil
 }
 
 // distrust creates the marker for a locked znode, if that znode is read back.
@@ -58,14 +65,4 @@ func (s *session) distrust(ctx context.Context, p string) error {
 		return fmt.Errorf("znode %s: %w", s.c.path(marker), err)
 	}
 	return nil
-}
-
-// distrustLocked follows a walk that protects znodes.
-func (c *aclChange) distrustLocked() error {
-	if !c.hasLog || c.owners == nil {
-		return nil
-	}
-	return parallel(len(c.Locked), aclRequests, func(i int) error {
-		return c.s.distrust(c.ctx, strings.TrimPrefix(c.Locked[i], c.s.c.chroot))
-	})
 }

@@ -140,8 +140,8 @@ func TestZnodeThatIsLockedAgainStaysDistrusted(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
 	r.succeeds(r.owner.distrust(t.Context(), bobsPath))
-	w := r.mirror.newWrite(r.orders.f, r.mirror.root)
-	w.ctx = t.Context()
+	r.mirror.entities.corrected = map[string]correction{bobsPath: {}}
+	w := r.writeByHand()
 	r.succeeds(w.reconcileConfigs(r.image))
 	r.succeeds(r.owner.distrust(t.Context(), bobsPath))
 	if w.flush() == nil {
@@ -200,12 +200,11 @@ func TestCredentialStaysDeletedAfterTheCopyStoodStill(t *testing.T) {
 	r.lock(changesPath, gozk.PermWrite)
 	r.awaitLogged("cannot update Kafka's znodes")
 	r.apply(&metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 2})
-	r.awaitDistrusted(subtrees{annsPath: true})
 	r.mirror.Close()
 	r.unlock(changesPath)
 	r.byApachesToolAsOwner("ann", "second")
 	r.changes().applyAll()
-	r.awaitOnlyPassword("ann", "first")
+	r.awaitOnlyPassword("ann", "second")
 }
 
 func TestOnlyANewUserWaitsForItsUnreadableZnode(t *testing.T) {
@@ -252,5 +251,42 @@ func TestWritableButLockedUserIsReplaced(t *testing.T) {
 			r.awaitOwners(annsPath, kafkaOwns)
 			r.awaitOnlyPassword("ann", "first")
 		})
+	}
+}
+
+func TestNewMarkerStopsTheNextKeys(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.changes().inLog(1, "first")
+	r.lock(annsPath, gozk.PermRead|gozk.PermWrite)
+	r.succeeds(r.owner.distrust(t.Context(), annsPath))
+	r.changes().inLog(1, "secret")
+	if _, values, err := r.owner.readConfig(t.Context(), annsPath); values[sha256Name] != credential("first") {
+		t.Errorf("the stranger reads %v (%v)", values, err)
+	}
+}
+
+func TestWaitingUserIsDistrustedAfterANewerChange(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.byApachesToolAsOwner("ann", "first")
+	r.lock(annsPath, gozk.PermWrite)
+	r.changes().applyAll()
+	r.settle()
+	r.changes().inLog(1, "second")
+	if !r.exists(markerPath(annsPath)) {
+		t.Error("the announcement could still undo the change")
+	}
+}
+
+func TestUserWhoseLockedZnodeWasDeletedKeepsItsCredential(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.changes().inLog(2, "kept")
+	r.mirror.Close()
+	r.setACL(annsPath, strangerOwns)
+	r.protectByTool()
+	r.byApachesToolAsOwner("ann", "second")
+	r.changes().applyAll()
+	if got := settingsOf(r.mirror.currentImage(), annsPath); got[sha512Name] != credential("kept") {
+		t.Errorf("the user has %v", got)
 	}
 }

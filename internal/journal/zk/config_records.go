@@ -21,8 +21,6 @@ type configChange struct {
 	// the znode of the entity, which is a copy that the controller may overwrite at any time.
 	Set    map[string]string `json:"set,omitempty"`
 	Delete []string          `json:"delete,omitempty"`
-
-	complete bool // Set has all settings of the entity
 }
 
 // path returns the znode of the entity.
@@ -31,9 +29,16 @@ func (c configChange) path() string { return configsPath + "/" + c.Entity }
 // hasValues reports whether the announcement has the change itself, as those of our tool do.
 func (c configChange) hasValues() bool { return c.Set != nil || c.Delete != nil }
 
-// equals reports whether a complete change asks for exactly the given settings.
-func (c configChange) equals(actual map[string]string) bool {
-	return maps.Equal(resolveWithheld(c.Set, actual), actual)
+// isSupported reports whether a change has only SCRAM credentials or settings of a broker.
+func (c configChange) isSupported() bool {
+	keys := slices.Concat(slices.Collect(maps.Keys(c.Set)), c.Delete)
+	switch kind, name := path.Split(c.Entity); {
+	case kind == "users/" && name != DefaultEntity:
+		keys = slices.DeleteFunc(keys, isCredential)
+	case kind == "brokers/":
+		return true
+	}
+	return len(keys) == 0
 }
 
 // parseConfig reads the data of a znode below configsPath. The error does not show the data, which may be a secret.
@@ -68,7 +73,6 @@ func (c configChange) userRecords(image *metadata.Image, name string) (records [
 		key, old := scramNames[mechanism], image.ScramCredential(mechanism, user)
 		text, set := c.Set[key]
 		switch {
-		case text == withheld: // the credential stays as it is
 		case set && !slices.Contains(c.Delete, key):
 			r, err := ParseScramCredential(user, mechanism, text)
 			if err != nil {
@@ -77,7 +81,7 @@ func (c configChange) userRecords(image *metadata.Image, name string) (records [
 			if old == nil || scramText(r) != scramText(old) {
 				records = append(records, r)
 			}
-		case old != nil && (c.complete || slices.Contains(c.Delete, key)):
+		case old != nil && slices.Contains(c.Delete, key):
 			records = append(records, &metadata.RemoveUserScramCredentialRecord{Name: user, Mechanism: mechanism})
 		}
 	}
@@ -91,11 +95,8 @@ func (c configChange) brokerRecords(image *metadata.Image, name string, store Co
 		return nil, errors.New("this is not a broker id")
 	}
 	old, values := image.Config(metadata.BrokerConfig, name), map[string]string{}
-	if !c.complete {
-		maps.Copy(values, old)
-	}
+	maps.Copy(values, old)
 	c.applyTo(values)
-	values = resolveWithheld(values, old)
 	record := func(key string, value *string) {
 		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: name, Name: key, Value: value})
 	}

@@ -2,7 +2,6 @@ package zk
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"maps"
 	"testing"
@@ -13,52 +12,13 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// TestCorrectionWaitsForAnAnnouncement: the mirror compares the copy between the two writes of Apache Kafka's tool.
-func TestCorrectionWaitsForAnAnnouncement(t *testing.T) {
-	type znodes = map[string][]byte
-	old, changed := configJSON(map[string]string{"a": "1"}), configJSON(map[string]string{"a": "2"})
-	for name, test := range map[string]struct {
-		found, want, announced znodes
-		late                   bool
-		err                    error
-	}{
-		"a new user":              {found: znodes{annsPath: changed}, err: errChangesWaiting},
-		"a changed user":          {found: znodes{annsPath: changed}, want: znodes{annsPath: old}, announced: znodes{annsPath: old}, err: errChangesWaiting},
-		"a deleted user":          {want: znodes{annsPath: old}, err: errChangesWaiting},
-		"a broker":                {found: znodes{brokerConfigsPath + "/1": changed}, err: errChangesWaiting},
-		"a topic":                 {found: znodes{configsPath + "/topics/t": changed}},
-		"no difference":           {found: znodes{annsPath: old}, want: znodes{annsPath: old}},
-		"a refused change":        {found: znodes{annsPath: changed}, announced: znodes{annsPath: changed}},
-		"no announcement in time": {found: znodes{annsPath: changed}, late: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			kit.Bubble(t, func(t *testing.T) {
-				watch := make(chan gozk.Event, 1)
-				if !test.late {
-					defer time.AfterFunc(announcementWait/2, func() { watch <- gozk.Event{} }).Stop()
-				}
-				m := &Mirror{ctx: t.Context(), changes: watch, unannounced: unannounced{sighted: map[string]sighting{}}}
-				for p, data := range test.announced {
-					m.unannounced.sighted[p] = sighting{data: data}
-				}
-				differing := differingEntities(test.found, test.want)
-				if err := m.checkNoChanges(differing, test.found); !errors.Is(err, test.err) {
-					t.Errorf("got %v, want %v", err, test.err)
-				}
-				if left := m.unannounced.timeToSpare(differing, test.found); left > announcementWait/2 {
-					t.Errorf("the wait begins anew: %v is left", left)
-				}
-			})
-		})
-	}
-}
-
 // awaitCorrection announces a change of another user that is refused, and waits until the mirror has corrected the copy.
 func (c changes) awaitCorrection() {
 	bob := c.path(usersPath + "/bob")
 	_, err := c.plain.Create(bob, configJSON(map[string]string{sha256Name: "invalid"}), 0, openACL)
 	c.succeeds(err)
 	c.announce("users/bob")
+	c.announce("topics/t") // has all znodes compared
 	kit.Until(c.t, "the copy is corrected", func() bool {
 		there, _, err := c.plain.Exists(bob)
 		return !there && err == nil
@@ -85,7 +45,7 @@ func TestAnnouncementAfterACorrectionCounts(t *testing.T) {
 	}
 }
 
-// TestNewControllerCorrectsUnannouncedData: the data may be a credential that the last controller had no time to remove from the copy.
+// TestNewControllerCorrectsUnannouncedData: the data may be a stranger's, or outdated after an older release.
 func TestNewControllerCorrectsUnannouncedData(t *testing.T) {
 	t.Parallel()
 	c := newChanges(t)
@@ -98,25 +58,26 @@ func TestNewControllerCorrectsUnannouncedData(t *testing.T) {
 }
 
 func TestSparingEnds(t *testing.T) {
-	kit.Bubble(t, func(t *testing.T) {
-		var u unannounced
-		isSpared := func(data []byte) bool {
-			want := map[string][]byte{}
-			u.spare([]string{annsPath}, map[string][]byte{annsPath: data}, want, nil)
-			return len(want) > 0
-		}
-		if isSpared([]byte("{")) {
-			t.Error("invalid data is spared")
-		}
-		start := time.Now()
-		if !isSpared(configJSON(nil)) {
-			t.Fatal("valid data is not spared")
-		}
-		<-u.sparingEnds
-		if spared := isSpared(configJSON(nil)); spared || time.Since(start) != lateAnnouncementWait {
-			t.Errorf("after %v, spared is %t", time.Since(start), spared)
-		}
-	})
+	for urgent, want := range map[bool]time.Duration{false: lateAnnouncementWait, true: announcementWait} {
+		kit.Bubble(t, func(t *testing.T) {
+			u := unannounced{}
+			start := time.Now()
+			u.spares(annsPath, sighting{since: start, urgent: urgent}, start)
+			end := <-u.nextDeadline()
+			if end.Sub(start) != want || !u.overdue(end)[annsPath] {
+				t.Errorf("after %v, the overdue znodes are %v", end.Sub(start), u.overdue(end))
+			}
+			if !u.spares(annsPath, sighting{since: end}, start) {
+				t.Error("the znode is corrected before the announcements have been read again")
+			}
+			if !maps.Clone(u).spares(annsPath, sighting{prints: fingerprints{}, since: end}, end) {
+				t.Error("new data is not spared")
+			}
+			if u.spares(annsPath, sighting{since: end}, end) {
+				t.Error("the wait begins anew")
+			}
+		})
+	}
 }
 
 func TestUsersAreCopiedAgainWithTheirParent(t *testing.T) {
@@ -127,9 +88,7 @@ func TestUsersAreCopiedAgainWithTheirParent(t *testing.T) {
 	deleteTree(c.plain, c.path(usersPath))
 	_, err := c.plain.Create(c.path(usersPath), nil, 0, openACL)
 	c.succeeds(err)
-	c.awaitCorrection()
-	_, _, err = c.plain.Get(c.path(annsPath))
-	c.succeeds(err)
+	c.awaitUser("first", "")
 }
 
 // TestComparisonGoesOnAfterADeletedZnode: a znode that the comparison missed would keep a deleted credential.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 )
@@ -29,30 +28,8 @@ func (s *session) listEntities(ctx context.Context) (paths []string, err error) 
 	return paths, nil
 }
 
-// readEntities returns the data of those znodes by path. It is nil for a znode that is unreadable.
-func (s *session) readEntities(ctx context.Context) (map[string][]byte, error) {
-	paths, err := s.listEntities(ctx)
-	if err != nil {
-		return nil, err
-	}
-	found := make([]znode, len(paths))
-	err = parallel(len(paths), aclRequests, func(i int) (err error) {
-		found[i], err = s.find(ctx, paths[i])
-		if isStuck(err) {
-			return nil
-		}
-		return err
-	})
-	entities := map[string][]byte{}
-	for i, p := range paths {
-		entities[p] = found[i].data
-	}
-	return entities, err
-}
-
 // withholdValues replaces the credentials of all users and the settings of all brokers in the copy. Each write depends on the check.
-// Of the earlier entities, it creates those again that were deleted because an ACL could not be changed.
-func (s *session) withholdValues(ctx context.Context, earlier map[string][]byte, check any) error {
+func (s *session) withholdValues(ctx context.Context, check any) error {
 	for _, parent := range entityParents {
 		if err := s.ensure(ctx, parent, nil); err != nil {
 			return err
@@ -66,27 +43,21 @@ func (s *session) withholdValues(ctx context.Context, earlier map[string][]byte,
 	if err != nil {
 		return err
 	}
-	paths = slices.AppendSeq(paths, maps.Keys(earlier))
 	paths = slices.DeleteFunc(paths, distrusted.contains)
-	slices.Sort(paths)
-	paths = slices.Compact(paths)
 	return parallel(len(paths), aclRequests, func(i int) error {
 		p := paths[i]
-		err := s.withholdValuesOf(ctx, p, earlier[p], check)
+		err := s.withholdValuesOf(ctx, p, check)
 		if isConflict(err) { // another owner does the same work, and was faster with this znode
-			err = s.withholdValuesOf(ctx, p, earlier[p], check)
+			err = s.withholdValuesOf(ctx, p, check)
 		}
 		return err
 	})
 }
 
-func (s *session) withholdValuesOf(ctx context.Context, p string, earlier []byte, check any) error {
+func (s *session) withholdValuesOf(ctx context.Context, p string, check any) error {
 	n, err := s.find(ctx, p)
 	if err != nil {
 		return fmt.Errorf("znode %s: %w", s.c.path(p), err)
-	}
-	if n.stat == nil && len(earlier) > 0 {
-		return s.multi(ctx, ops{check, s.create(p, withheldData(p, earlier), 0)})
 	}
 	data := withheldData(p, n.data)
 	if len(n.data) == 0 || bytes.Equal(data, n.data) {
@@ -101,9 +72,8 @@ func withheldData(p string, data []byte) []byte {
 	if path.Dir(p) == brokerConfigsPath {
 		values[numericSetting] = withheld
 	}
-	credentials := slices.Collect(maps.Values(scramNames))
 	for key, value := range found {
-		if path.Dir(p) != usersPath || slices.Contains(credentials, key) { // no announcement changes a quota
+		if path.Dir(p) != usersPath || isCredential(key) { // no announcement changes a quota
 			value = withheld
 		}
 		values[key] = value
@@ -113,19 +83,4 @@ func withheldData(p string, data []byte) []byte {
 		return configJSON(nil)
 	}
 	return data
-}
-
-// resolveWithheld returns values in which each withheld one is replaced with the actual one, or left out if there is none.
-func resolveWithheld(values, actual map[string]string) map[string]string {
-	resolved := map[string]string{}
-	for key, value := range values {
-		exists := true
-		if value == withheld {
-			value, exists = actual[key]
-		}
-		if exists {
-			resolved[key] = value
-		}
-	}
-	return resolved
 }

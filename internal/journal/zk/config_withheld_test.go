@@ -1,10 +1,9 @@
 package zk
 
 import (
+	"errors"
 	"maps"
 	"testing"
-
-	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -57,7 +56,7 @@ func TestWithheldSettingsAreNotChecked(t *testing.T) {
 	r.succeeds(err)
 }
 
-// TestClosingKeepsTheNamesOfCredentials: Apache Kafka's tool would delete a credential that the copy lacks.
+// TestClosingKeepsTheNamesOfCredentials: Apache Kafka's tool would delete a credential that a trusted copy lacks.
 func TestClosingKeepsTheNamesOfCredentials(t *testing.T) {
 	t.Parallel()
 	for p, missing := range map[string]int32{configsPath: gozk.PermRead, usersPath: gozk.PermAdmin} {
@@ -68,7 +67,7 @@ func TestClosingKeepsTheNamesOfCredentials(t *testing.T) {
 			r.setACL(p, gozk.WorldACL(gozk.PermAll&^missing))
 			_, err := r.owner.ownConfigs(t.Context())
 			r.succeeds(err)
-			if _, values, err := r.owner.readConfig(t.Context(), annsPath); values[sha256Name] != withheld {
+			if values, err := r.tool.Config(t.Context(), "users/ann"); values[sha256Name] != withheld && !errors.Is(err, ErrDistrusted) {
 				t.Fatalf("the copy has %v (%v)", values, err)
 			}
 			r.awaitOwners(p, kafkaOwns)
@@ -78,10 +77,9 @@ func TestClosingKeepsTheNamesOfCredentials(t *testing.T) {
 
 func TestWithheldSettingIsNotApplied(t *testing.T) {
 	t.Parallel()
-	change := configChange{Entity: "brokers/2", Set: map[string]string{"planted": withheld}, complete: true}
-	store := ConfigStore{CheckBroker: func(map[string]string, bool) error { return nil }}
-	if records, err := change.records(metadata.NewImage(""), store); len(records) > 0 || err != nil {
-		t.Errorf("got %d records and the error %v", len(records), err)
+	set, deleted := fingerprintsOf(map[string]string{"kept": "1"}).changeTo(map[string]string{"planted": withheld, "kept": withheld})
+	if len(set)+len(deleted) > 0 {
+		t.Errorf("the change sets %v, and deletes %v", set, deleted)
 	}
 }
 
@@ -90,8 +88,8 @@ func TestTwoOwnersWithholdAValueOnce(t *testing.T) {
 	r.changes().inLog(1, "first")
 	r.mirror.Close()
 	f := r.orders.f
-	r.before(withheld, func() { r.succeeds(r.owner.withholdValues(t.Context(), nil, f.check())) })
-	r.succeeds(f.s.withholdValues(t.Context(), nil, f.check()))
+	r.before(withheld, func() { r.succeeds(r.owner.withholdValues(t.Context(), f.check())) })
+	r.succeeds(f.s.withholdValues(t.Context(), f.check()))
 	n, err := r.owner.get(t.Context(), annsPath)
 	r.succeeds(err)
 	if n.stat.Version != 1 {

@@ -21,10 +21,13 @@
 //	acl.go                                         who may read and change new znodes
 //	protect.go, protect_brokers.go                 changing the ACLs of existing znodes, and when that locks no broker out
 //	protect_loop.go                                a broker with zookeeper.set.acl does so by itself
+//	protect_orders.go                              the orders that strangers may have written
 //	protect_roots.go                               /admin and /config, if somebody has created them again
 //	protect_configs.go                             /config, if somebody has opened it again
 //	request.go, confirm.go                         what announcements and orders have in common
 //	config_changes.go, config_records.go           what kafka-configs --zookeeper has written goes into the log
+//	config_announcement.go                         which change an announcement stands for
+//	config_baselines.go, config_erased.go          which values the tool has only taken over from the copy
 //	config_unannounced.go                          what it has written and not yet announced
 //	config_withheld.go                             what it must not take over from a stranger
 //	config_distrusted.go                           znodes of users and brokers that cannot be protected or corrected
@@ -35,8 +38,9 @@
 //	cluster.go, register.go, kafka.go              Kafka's znodes: cluster, brokers, controller
 //	mirror.go, mirror_task.go, mirror_write.go     the copy of the metadata in Kafka's znodes
 //	mirror_tree.go, subtrees.go                    how far the copy is, and which locked znodes it leaves out
-//	mirror_distrusted.go                           how it corrects distrusted znodes, and marks outdated ones
+//	mirror_distrusted.go                           how it corrects distrusted znodes
 //	mirror_topics.go, mirror_configs.go            its topics and settings
+//	mirror_entities.go                             its users and brokers, which tools write too
 //	mirror_clients.go, mirror_client_znodes.go     its quotas and credentials
 //	orders.go, orders_*.go                         requests that people write below /admin
 //	migration.go, migration_import.go              taking over a cluster of Apache Kafka

@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -139,6 +140,7 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		}
 		epoch := max(epochBefore, h.Epoch) + 1
 		h.Epoch, h.Leader, h.Endpoint, h.Directory, h.Writer = epoch, e.o.NodeID, e.o.Endpoint, e.o.Directory, e.writer
+		h.BaselinesSince = cmp.Or(h.BaselinesSince, epoch)
 		var o ops
 		if there {
 			o = append(o, s.delete(controllerPath, e.controller.version))
@@ -197,7 +199,7 @@ func (e *Engine) becomeLeader(s *session, n znode, epochVersion int32) error {
 	if err := e.catchUp(s, n); err != nil {
 		return err
 	}
-	f := &fence{s: s, epoch: e.head.Epoch, epochVersion: epochVersion}
+	f := &fence{s: s, epoch: e.head.Epoch, epochVersion: epochVersion, baselinesSince: e.head.BaselinesSince}
 	if err := e.sweepBehind(f); err != nil {
 		return err
 	}

@@ -13,6 +13,8 @@ type fence struct {
 	s            *session
 	epoch        int32
 	epochVersion int32 // version of controllerEpochPath
+
+	baselinesSince int32 // as in the head
 }
 
 // check returns the first operation of each write of a leader.

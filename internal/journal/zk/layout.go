@@ -63,6 +63,9 @@ type head struct {
 	Directory string `json:"directory,omitempty"`
 	Writer    string `json:"writer"` // process of the leader, so that it recognizes its own election if the answer was lost
 
+	// BaselinesSince is the epoch since which all leaders have kept baselinesPath up to date. A leader of an older release drops the field.
+	BaselinesSince int32 `json:"baselinesSince,omitempty"`
+
 	First     int64 `json:"first"`     // first znode of the log; it starts with a batch
 	Last      int64 `json:"last"`      // last znode; First-1 if the log is empty. It ends with a batch
 	EndOffset int64 `json:"endOffset"` // offset of the next record

@@ -45,19 +45,17 @@ type Mirror struct {
 	topicsCopy copiedTree
 	warned     map[string]struct{}
 
-	configsCopy    copiedTree
-	clients        clientZnodes // those of configsCopy.written
-	root           ownedRoot    // configsPath
-	unannounced    unannounced
-	copiedOrMarked *metadata.Image // see distrustOutdated
+	configsCopy copiedTree
+	clients     clientZnodes // those of configsCopy.written
+	root        ownedRoot    // configsPath
+	entities    copiedEntities
+	sparingEnds <-chan time.Time
 
 	changes      <-chan gozk.Event // the watch on changesPath; nil: it must be read
 	changesUnder *fence            // the fence under which the watch was set
 	listed       []string          // the announcements at that time
 	nextPoll     <-chan time.Time  // nil: the announcements and their ACLs must be looked at
 	closingZxid  int64             // the last result of keepConfigsClosed
-
-	newAndUnreadable subtrees // entities that the metadata lacks; their announcements wait until the brokers may read the znodes
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
@@ -70,7 +68,7 @@ func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m.applying.name = "the changes of kafka-configs --zookeeper"
 	m.configsCopy = newCopiedTree("Kafka's znodes below " + configsPath)
 	m.topicsCopy = newCopiedTree("Kafka's znodes")
-	m.unannounced.sighted = map[string]sighting{}
+	m.entities = newCopiedEntities()
 	m.foundOpen = make(chan struct{}, 1)
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
@@ -145,13 +143,12 @@ func (m *Mirror) run() {
 			m.topicsCopy.copying.pauseEnds = nil
 		case <-m.configsCopy.completing.pauseEnds:
 			m.configsCopy.tryLeftOutAgain()
-			if len(m.newAndUnreadable) > 0 {
+			if len(m.entities.newAndUnreadable) > 0 {
 				m.changes = nil
 			}
 		case <-m.topicsCopy.completing.pauseEnds:
 			m.topicsCopy.tryLeftOutAgain()
-		case <-m.unannounced.sparingEnds:
-			m.configsCopy.written = nil
+		case <-m.sparingEnds:
 		case <-m.nextPoll:
 			m.nextPoll = nil
 		case <-m.changes:
@@ -172,6 +169,7 @@ func (m *Mirror) step() {
 	if f == nil || m.currentImage() == nil {
 		return
 	}
+	start := time.Now()
 	applied := m.attempt(&m.applying, func() error { return m.takeChanges(f) })
 
 	m.mu.Lock()
@@ -184,29 +182,26 @@ func (m *Mirror) step() {
 	m.mu.Unlock()
 
 	if applied {
+		m.entities.appliedUntil = start
 		m.copyTree(&m.configsCopy, m.root, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyConfigs(old, image, configs) })
 	} else { // the copy would erase a change that is not applied yet
 		m.configsCopy.written = nil
 	}
-	m.distrustOutdated(image)
+	if m.configsCopy.written != nil { // otherwise the end of a pause starts the next step
+		m.sparingEnds = m.entities.spared.nextDeadline()
+	}
 	m.copyTree(&m.topicsCopy, ownedRoot{}, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyTopics(old, image, topics) })
-	if m.configsCopy.written != nil && m.topicsCopy.written != nil {
+	if m.configsCopy.written != nil && m.topicsCopy.written != nil && !m.entities.spared.hasUrgent() {
 		m.mu.Lock()
 		m.settled = image
 		m.mu.Unlock()
 	}
 }
 
-// hasUrgentWork reports whether an announcement waits, or the copy of a user or a broker has become outdated.
-func (m *Mirror) hasUrgentWork() bool {
-	written := m.configsCopy.written
-	return len(m.changes) > 0 || written != nil && len(changedEntities(written, m.currentImage())) > 0
-}
-
 // startOver follows an election. f is nil if this node does not lead; the next leader then reports the failures that are left.
 func (m *Mirror) startOver(f *fence) {
 	m.under = f
-	m.copiedOrMarked = nil
+	m.entities = newCopiedEntities()
 	m.forgetCopy()
 	m.forgetFailure(&m.applying)
 	for _, t := range []*copiedTree{&m.configsCopy, &m.topicsCopy} {
@@ -217,7 +212,13 @@ func (m *Mirror) startOver(f *fence) {
 }
 
 func (m *Mirror) forgetCopy() {
-	m.topicsCopy.written = nil
+	m.topicsCopy.forget()
+	m.configsCopy.forget()
+	m.doubtConfigs()
+}
+
+// doubtConfigs has all settings compared, and corrected soon.
+func (m *Mirror) doubtConfigs() {
 	m.configsCopy.written = nil
-	m.unannounced.lastComplete = nil
+	m.entities.doubtful = true
 }

@@ -66,21 +66,26 @@ func (z clientZnodes) remove(s clientSetting) {
 	}
 }
 
-// data returns the data of those znodes of some settings that exist. It is nil for znodes that only have children.
+// data returns the data of those znodes of some settings that exist.
 func (z clientZnodes) data(settings []clientSetting) map[string][]byte {
-	data := map[string][]byte{}
+	all := map[string][]byte{}
 	for _, s := range settings {
 		for _, p := range s.znodes() {
-			switch n := z[p]; {
-			case n == nil:
-			case len(n.values) == 0:
-				data[p] = nil
-			default:
-				data[p] = configJSON(n.values)
+			if data, exists := z.dataOf(p); exists {
+				all[p] = data
 			}
 		}
 	}
-	return data
+	return all
+}
+
+// dataOf returns no data for a znode that only has children.
+func (z clientZnodes) dataOf(p string) (data []byte, exists bool) {
+	n := z[p]
+	if n == nil || len(n.values) == 0 {
+		return nil, n != nil
+	}
+	return configJSON(n.values), true
 }
 
 // znodes returns the path of a setting, and its parents below clientParents.

@@ -3,7 +3,9 @@ package zk
 import (
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +18,10 @@ import (
 var clientParents = []string{"/config/clients", usersPath, "/config/ips"}
 
 var scramNames = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
+
+func isCredential(key string) bool {
+	return slices.Contains(slices.Collect(maps.Values(scramNames)), key)
+}
 
 func scramText(r *metadata.UserScramCredentialRecord) string {
 	return ScramText(r.Salt, r.StoredKey, r.ServerKey, r.Iterations)

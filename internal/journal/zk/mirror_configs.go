@@ -46,18 +46,56 @@ func (w *mirrorWrite) copyConfigs(old, image *metadata.Image, configs map[metada
 	if old == nil {
 		err = w.reconcileConfigs(image)
 	} else {
-		err = w.follow(resourceZnodes(old, configs), resourceZnodes(image, configs))
-		if err == nil {
-			err = w.follow(w.m.clients.advance(old, image))
+		err = w.changeConfigs(old, image, configs)
+	}
+	if err != nil {
+		return err
+	}
+	return w.flush()
+}
+
+func (w *mirrorWrite) changeConfigs(old, image *metadata.Image, configs map[metadata.ConfigResource]struct{}) error {
+	found, want := w.m.clients.advance(old, image)
+	maps.Copy(found, resourceZnodes(old, configs))
+	maps.Copy(want, resourceZnodes(image, configs))
+	entities, err := w.rereadEntities(image, found, want)
+	if err != nil {
+		return err
+	}
+	if len(entities) > 0 { // no keys may go into a znode that has got a marker since the last comparison
+		damaged, err := w.m.findDamage(w.f)
+		if err != nil {
+			return err
+		}
+		if damaged {
+			return w.reconcileConfigs(image)
 		}
 	}
-	if err == nil {
-		err = w.flush()
+	if err := w.compareEntities(entities, nil, found, want); err != nil {
+		return err
 	}
-	if err == nil {
-		w.m.unannounced.noteComplete(image)
-	} else if w.wrote {
-		w.m.unannounced.lastComplete = nil
+	return w.follow(found, want)
+}
+
+// findDamage reports whether all settings must be compared: a distrusted znode waits for that, or somebody has deleted usersPath.
+func (m *Mirror) findDamage(f *fence) (bool, error) {
+	distrusted, err := f.s.readDistrusted(m.ctx)
+	if err != nil {
+		return false, err
+	}
+	for p := range distrusted {
+		if !m.configsCopy.leftOut.contains(p) {
+			return true, nil
+		}
+	}
+	usersCreated, err := f.s.createdZxid(m.ctx, usersPath)
+	return usersCreated != m.entities.usersCreated, err
+}
+
+func (m *Mirror) noticeDamage(f *fence) error {
+	damaged, err := m.findDamage(f)
+	if damaged {
+		m.configsCopy.written = nil
 	}
 	return err
 }
@@ -86,6 +124,9 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 	}
 	w.m.clients = clientZnodes{}
 	want := configZnodes(image, w.m.clients)
+	if err := w.leaveOutNewAndUnreadable(want); err != nil {
+		return err
+	}
 	found := map[string][]byte{}
 	for _, parent := range configParents {
 		if w.leftOut[parent] {
@@ -99,22 +140,7 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 			return fmt.Errorf("znode %s: %w", w.s.c.path(parent), err)
 		}
 	}
-	usersCreated, err := w.s.createdZxid(w.ctx, usersPath)
-	if err != nil {
-		return err
-	}
-	u := &w.m.unannounced
-	if usersCreated != u.usersCreated { // no tool deletes the parent, so the users are missing by a slip
-		u.usersCreated = usersCreated
-		u.lastComplete = nil
-	}
-	// A distrusted znode must be corrected before its marker goes, and the announcement that might follow would not count.
-	wasLocked := func(p string) bool { return distrusted.contains(p) || w.leftOut.contains(p) }
-	differing := slices.DeleteFunc(differingEntities(found, want), wasLocked)
-	if u.lastComplete != nil {
-		differing = u.spare(differing, found, want, configZnodes(u.lastComplete, clientZnodes{}))
-	}
-	if err := w.m.checkNoChanges(differing, found); err != nil {
+	if err := w.compareAllEntities(distrusted, found, want); err != nil {
 		return err
 	}
 	if err := w.follow(found, want); err != nil {
@@ -145,6 +171,11 @@ func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 			}
 		}
 	}
+	for _, baseline := range w.baselines { // of the znodes that were correct
+		if err := w.add(baseline); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -154,7 +185,24 @@ func (w *mirrorWrite) gather(parent string, found, want map[string][]byte) error
 	if err != nil {
 		return w.leaveOutIfStuck(parent, err)
 	}
-	paths := slices.DeleteFunc(childPaths(parent, names), w.leftOut.contains)
+	withChildren, err := w.read(childPaths(parent, names), found)
+	if err != nil {
+		return err
+	}
+	for _, p := range withChildren {
+		if want[p] != nil && (parent == topicConfigsPath || parent == brokerConfigsPath) {
+			continue
+		}
+		if err := w.gather(p, found, want); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read adds the data of some znodes to found, and leaves the unreadable ones out of the copy.
+func (w *mirrorWrite) read(paths []string, found map[string][]byte) (withChildren []string, err error) {
+	paths = slices.DeleteFunc(paths, w.leftOut.contains)
 	nodes := make([]znode, len(paths))
 	unreadable := make([]bool, len(paths))
 	if err := parallel(len(paths), mirrorReaders, func(i int) (err error) {
@@ -165,28 +213,23 @@ func (w *mirrorWrite) gather(parent string, found, want map[string][]byte) error
 		}
 		return err
 	}); err != nil {
-		return err
+		return nil, err
 	}
 	for i, n := range nodes {
 		p := paths[i]
-		if unreadable[i] && w.m.newAndUnreadable[p] && want[p] == nil {
-			w.leftOut[p] = true // it has nothing outdated, so its announcement may still count
-		} else if unreadable[i] {
+		if unreadable[i] {
 			if err := w.leaveOut(p); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		if n.stat == nil {
-			continue // unreadable, or deleted since it was listed
+			continue // unreadable or deleted
 		}
 		found[p] = n.data
 		w.versions[p] = n.stat.Version
-		keepsChildren := want[p] != nil && (parent == topicConfigsPath || parent == brokerConfigsPath)
-		if n.stat.NumChildren > 0 && !keepsChildren {
-			if err := w.gather(p, found, want); err != nil {
-				return err
-			}
+		if n.stat.NumChildren > 0 {
+			withChildren = append(withChildren, p)
 		}
 	}
-	return nil
+	return withChildren, nil
 }

@@ -1,10 +1,10 @@
 package zk
 
 import (
-	"maps"
 	"strings"
+	"time"
 
-	"gregor/internal/metadata"
+	gozk "github.com/go-zookeeper/zk"
 )
 
 // reclaimDistrusted comes before the distrusted znodes are compared with the metadata. In a protected cluster it replaces their ACLs,
@@ -13,95 +13,81 @@ func (w *mirrorWrite) reclaimDistrusted(distrusted subtrees) error {
 	if len(distrusted) == 0 {
 		return nil
 	}
-	for p := range distrusted {
-		marker, err := w.s.get(w.ctx, markerPath(p))
-		if err != nil {
-			return err
-		}
-		w.versions[markerPath(p)] = marker.stat.Version
-	}
 	owners, err := w.s.findOwners(w.ctx)
-	if err != nil || owners == nil {
-		return err
-	}
-	c := &aclChange{s: w.s, ctx: w.ctx, owners: owners, hasLog: true, replace: true}
-	for p := range distrusted {
-		if err := c.walk(p); err != nil {
-			return err
-		}
-	}
-	if c.Changed > 0 || len(c.Deleted) > 0 {
-		w.m.log.Info("reset the ACLs of znodes of users or brokers that were locked", "changed", c.Changed, "replaced", Examples(c.Deleted))
-	}
-	for _, full := range c.Locked {
-		if err := w.leaveOut(strings.TrimPrefix(full, w.s.c.chroot)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// trustAgain deletes the markers of the znodes that have been corrected. It first completes the copy, because only then is it known
-// which znodes are still locked.
-func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
-	if err := w.flush(); err != nil {
+	if err != nil {
 		return err
 	}
 	for p := range distrusted {
 		if w.leftOut.contains(p) {
 			continue
 		}
-		if err := w.deleteTree(markerPath(p)); err != nil {
+		if owners != nil {
+			if err := w.resetACLs(p, owners); err != nil {
+				return err
+			}
+		}
+		marker, err := w.s.get(w.ctx, markerPath(p))
+		if err != nil {
 			return err
 		}
+		w.versions[markerPath(p)] = marker.stat.Version
 	}
 	return nil
 }
 
-// noticeMarkers has the settings compared again if a tool has marked a znode that the mirror still writes to.
-func (m *Mirror) noticeMarkers(f *fence) error {
-	distrusted, err := f.s.readDistrusted(m.ctx)
+func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
+	c := &aclChange{s: w.s, ctx: w.ctx, owners: owners, hasLog: true, replace: true}
+	if err := c.walk(p); err != nil {
+		return err
+	}
+	if c.Changed > 0 || len(c.Deleted) > 0 {
+		w.m.log.Info("reset the ACLs of a znode that was locked", "znode", w.s.c.path(p))
+	}
+	if len(c.Locked) == 0 {
+		return nil
+	}
+	for _, full := range c.Locked { // the walk has marked them
+		w.leftOut[itemOf(strings.TrimPrefix(full, w.s.c.chroot))] = true
+	}
+	return w.giveWay()
+}
+
+// distrustAfterCorrection is how long a marker stays at least. Apache Kafka's tool may have read a stranger's values just before the
+// correction, and writes them back.
+const distrustAfterCorrection = 3 * time.Second
+
+// correction is the first one of a distrusted znode.
+type correction struct {
+	markerVersion int32
+	at            time.Time
+}
+
+// trustAgain deletes the markers of the znodes that were corrected long enough ago; noticeDamage repeats the comparison until then. It
+// first completes the copy, because only then is it known which znodes are still locked.
+func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
+	if err := w.flush(); err != nil {
+		return err
+	}
+	e := &w.m.entities
+	earlier := e.corrected
+	e.corrected = map[string]correction{}
+	for p := range e.touched { // a tool was faster than the correction
+		delete(distrusted, p)
+		delete(distrusted, kindOf(p))
+	}
 	for p := range distrusted {
-		if !m.configsCopy.leftOut.contains(p) {
-			m.configsCopy.written = nil
+		if w.leftOut.contains(p) {
+			continue
+		}
+		first, corrected := earlier[p]
+		if version := w.version(markerPath(p)); !corrected || first.markerVersion != version {
+			first = correction{version, time.Now()}
+		}
+		if e.appliedUntil.Sub(first.at) < distrustAfterCorrection {
+			e.corrected[p] = first
+		} else if err := w.deleteTree(markerPath(p)); err != nil {
+			return err
 		}
 	}
-	return err
-}
-
-// distrustOutdated follows each attempt to copy the settings. The copy stands still while announcements cannot be applied, and Apache
-// Kafka's tool would later bring back what is deleted meanwhile.
-func (m *Mirror) distrustOutdated(image *metadata.Image) {
-	if m.copiedOrMarked == nil || m.configsCopy.written != nil {
-		m.copiedOrMarked = image
-		return
-	}
-	if m.applying.pauseEnds == nil {
-		return // the copy follows soon
-	}
-	for p := range changedEntities(m.copiedOrMarked, image) {
-		if m.under.s.distrust(m.ctx, p) != nil {
-			return // the problem is reported already, and the next step tries again
-		}
-	}
-	m.copiedOrMarked = image
-}
-
-// changedEntities returns the znodes of the users whose credentials differ between two images, and of the brokers whose settings do.
-func changedEntities(from, to *metadata.Image) subtrees {
-	changed := subtrees{}
-	for old, now := range to.ScramCredentialsSince(from) {
-		for _, s := range appendCredential(appendCredential(nil, old), now) {
-			changed[s.path] = true
-		}
-	}
-	for _, image := range []*metadata.Image{from, to} {
-		for r := range image.Configs() {
-			if r.Kind == metadata.BrokerConfig && !maps.Equal(from.Config(r.Kind, r.Name), to.Config(r.Kind, r.Name)) {
-				p, _ := configPath(r) // each broker has a znode
-				changed[p] = true
-			}
-		}
-	}
-	return changed
+	return nil
 }

@@ -32,7 +32,9 @@ func (m *member) mirrored() *cluster {
 func (c *cluster) replaceMirror(awaitBroker func(context.Context, time.Duration) error) {
 	c.mirror.Close()
 	c.mirror = NewMirror(c.engine, ConfigStore{AwaitBroker: awaitBroker, Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
-		c.apply(records(c.image)...)
+		if some := records(c.mirror.currentImage()); len(some) > 0 {
+			c.apply(some...)
+		}
 		return nil
 	}})
 	c.t.Cleanup(c.mirror.Close)

@@ -1,7 +1,6 @@
 package zk
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -18,34 +17,35 @@ type copiedTree struct {
 }
 
 func newCopiedTree(name string) copiedTree {
-	return copiedTree{copying: mirrorTask{name: name}, completing: mirrorTask{name: "some of " + name}}
+	return copiedTree{copying: mirrorTask{name: name}, leftOut: subtrees{}, completing: mirrorTask{name: "some of " + name}}
 }
 
 // copyTree brings a tree up to an image. write gets the earlier content, or nil.
 func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, write func(w *mirrorWrite, old *metadata.Image) error) {
 	w := m.newWrite(m.under, root)
+	w.leftOut = t.leftOut // what an attempt finds stays known, even if the attempt fails
 	old := t.written
 	t.written = nil
-	if old != nil {
-		w.leftOut = t.leftOut
-	}
 	if !m.attempt(&t.copying, func() error { return write(w, old) }) {
 		return
 	}
 	t.written = image
-	t.leftOut = w.leftOut
 	switch {
 	case len(t.leftOut) == 0:
 		m.forgetFailure(&t.completing)
 	case t.completing.pauseEnds == nil:
 		paths := childPaths(m.e.c.path("/"), slices.Sorted(maps.Keys(t.leftOut)))
-		m.pauseAfter(&t.completing, fmt.Errorf("%w: %s; as a super user of ZooKeeper, give these znodes, their parents and their children "+
-			"to the brokers with setAcl", errLocked, Examples(paths)))
+		m.pauseAfter(&t.completing, lockedError(paths))
 	}
 }
 
 // tryLeftOutAgain follows the pause of completing. No watch tells of a changed ACL.
 func (t *copiedTree) tryLeftOutAgain() {
 	t.completing.pauseEnds = nil
+	t.forget()
+}
+
+func (t *copiedTree) forget() {
+	clear(t.leftOut)
 	t.written = nil
 }

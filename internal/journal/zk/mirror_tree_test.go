@@ -1,7 +1,6 @@
 package zk
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -42,18 +41,33 @@ func TestLockedTopicHoldsUpNoOther(t *testing.T) {
 	}
 }
 
-func TestSearchForLockedZnodesGivesWay(t *testing.T) {
+// writeByHand returns a write of the mirror, whose goroutine must have ended.
+func (r protectedRoot) writeByHand() *mirrorWrite {
+	r.mirror.ctx = r.t.Context()
+	return r.mirror.newWrite(r.orders.f, r.mirror.root)
+}
+
+// pretendAnnouncement fires the watch of a mirror whose goroutine has ended.
+func (r protectedRoot) pretendAnnouncement() {
+	fired := make(chan gozk.Event, 1)
+	fired <- gozk.Event{}
+	r.mirror.changes = fired
+	r.mirror.ctx = r.t.Context()
+}
+
+func TestInterruptedSearchForLockedZnodesGoesOn(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
 	r.lock(topicsPath, gozk.PermRead)
-	r.mirror.configsCopy.written = r.image
-	r.apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), Name: "log.cleaner.threads", Value: new("2")})
-	w := r.mirror.newWrite(r.orders.f, ownedRoot{})
-	w.ctx = t.Context()
 	for i := range 2 * manyLocked {
-		r.succeeds(w.create(topicPath(fmt.Sprint(i)), nil))
+		r.apply(&metadata.TopicRecord{Name: fmt.Sprint(i), TopicID: metadata.UUID{2, byte(i)}})
 	}
-	if err := w.flush(); !errors.Is(err, errChangesWaiting) {
-		t.Errorf("got the error %v", err)
+	r.pretendAnnouncement()
+	tree := &r.mirror.topicsCopy
+	for _, wantDone := range []bool{false, true} {
+		r.mirror.copyTree(tree, ownedRoot{}, r.image, func(w *mirrorWrite, _ *metadata.Image) error { return w.copyTopics(nil, r.image, nil) })
+		if done := tree.written != nil; done != wantDone {
+			t.Fatalf("the copy is done: %v, want %v", done, wantDone)
+		}
 	}
 }

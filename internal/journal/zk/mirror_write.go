@@ -16,7 +16,7 @@ const (
 	mirrorOps     = 500       // operations in a multi, approximately
 	mirrorBytes   = 256 << 10 // maximum size of a multi
 	mirrorReaders = 4         // requests in flight; requests of the journal are sent in between
-	manyLocked    = 100       // the search for more locked items takes long, so it gives way to other work
+	manyLocked    = 100       // items; see giveWay
 )
 
 // mirrorWrite writes the topics or the settings once. It groups operations into multis.
@@ -28,20 +28,22 @@ type mirrorWrite struct {
 	ops   []mirrorOp
 	bytes int
 	root  ownedRoot // above the znodes
-	wrote bool      // a multi may have had an effect
 
-	versions map[string]int32 // of the znodes that were read, and that tools write too
-	leftOut  subtrees         // locked znodes; nothing is written there
+	versions  map[string]int32    // of the znodes that were read, and that tools write too
+	leftOut   subtrees            // locked znodes; nothing is written there
+	slowItems int                 // see giveWay
+	baselines map[string]mirrorOp // by the paths of entities; each is written together with its entity
 }
 
-// mirrorOp is an operation with the path of its znode.
+// mirrorOp has the operations for one znode. They always go into the same multi.
 type mirrorOp struct {
-	path string
-	op   any
+	path  string
+	ops   ops
+	bytes int // of their data
 }
 
 func (m *Mirror) newWrite(f *fence, root ownedRoot) *mirrorWrite {
-	return &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, root: root, versions: map[string]int32{}, leftOut: subtrees{}}
+	return &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, root: root, versions: map[string]int32{}, leftOut: subtrees{}, baselines: map[string]mirrorOp{}}
 }
 
 // version keeps a correction from erasing what a tool has written since the znode was read.
@@ -52,9 +54,19 @@ func (w *mirrorWrite) version(p string) int32 {
 	return anyVersion
 }
 
-func (w *mirrorWrite) add(p string, op any, dataBytes int) error {
-	w.ops = append(w.ops, mirrorOp{p, op})
-	w.bytes += len(p) + dataBytes + 100
+// write adds an operation, together with that for the baseline of its znode.
+func (w *mirrorWrite) write(p string, op any, dataBytes int) error {
+	baseline := w.baselines[p]
+	delete(w.baselines, p)
+	return w.add(mirrorOp{p, append(ops{op}, baseline.ops...), dataBytes + baseline.bytes})
+}
+
+func (w *mirrorWrite) add(o mirrorOp) error {
+	if len(o.ops) == 0 {
+		return nil
+	}
+	w.ops = append(w.ops, o)
+	w.bytes += len(o.ops)*(len(o.path)+100) + o.bytes
 	if len(w.ops) < mirrorOps && w.bytes < mirrorBytes {
 		return nil
 	}
@@ -80,37 +92,49 @@ func (w *mirrorWrite) send(batch []mirrorOp) error {
 	}
 	multi := ops{w.f.check()}
 	for _, o := range batch {
-		multi = append(multi, o.op)
+		multi = append(multi, o.ops...)
 	}
 	_, err := w.s.try(w.ctx, multi)
-	if err == nil || !answered(err) {
-		w.wrote = true
-	}
-	if !isStuck(err) && !errors.Is(err, gozk.ErrBadVersion) {
+	toolWasFaster := errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNodeExists)
+	if !isStuck(err) && !toolWasFaster {
 		return err
 	}
 	if err := w.f.verify(w.ctx); err != nil {
 		return err
 	}
-	if isStuck(err) {
-		return w.sendAroundLocked(batch)
-	}
-	w.m.signal()
-	return errChangesWaiting
-}
-
-// sendAroundLocked halves a batch that ZooKeeper has refused, until it has found the items that must be left out.
-func (w *mirrorWrite) sendAroundLocked(batch []mirrorOp) error {
-	if half := len(batch) / 2; half > 0 {
+	if half := len(batch) / 2; half > 0 { // ZooKeeper refuses a multi as a whole
 		if err := w.send(batch[:half]); err != nil {
 			return err
 		}
 		return w.send(batch[half:])
 	}
-	if err := w.leaveOut(batch[0].path); err != nil {
-		return err
+	return w.skipRefused(batch[0].path, err)
+}
+
+// skipRefused lets the copy go on without a znode, if that is possible.
+func (w *mirrorWrite) skipRefused(p string, refusal error) error {
+	switch {
+	case isStuck(refusal):
+		if err := w.leaveOut(p); err != nil {
+			return err
+		}
+		return w.giveWay()
+	case isEntity(p):
+		w.m.entities.touched[p] = true
+		w.m.signal()
+		return nil
+	case errors.Is(refusal, gozk.ErrBadVersion):
+		w.m.signal()
+		return errChangesWaiting
 	}
-	if len(w.leftOut) > manyLocked && w.m.hasUrgentWork() {
+	return refusal
+}
+
+// giveWay follows each locked item, which has taken several requests. After many of them it ends the attempt if an announcement waits.
+// The next attempt skips these items, so the copy still comes to an end.
+func (w *mirrorWrite) giveWay() error {
+	w.slowItems++
+	if w.slowItems > manyLocked && len(w.m.changes) > 0 {
 		return errChangesWaiting
 	}
 	return nil
@@ -118,8 +142,11 @@ func (w *mirrorWrite) sendAroundLocked(batch []mirrorOp) error {
 
 // leaveOut stops copying the item to which a locked znode belongs.
 func (w *mirrorWrite) leaveOut(p string) error {
+	if err := w.s.distrust(w.ctx, p); err != nil {
+		return err
+	}
 	w.leftOut[itemOf(p)] = true
-	return w.s.distrust(w.ctx, p)
+	return nil
 }
 
 // leaveOutIfStuck calls leaveOut if the error concerns only that znode. It returns all other errors.
@@ -131,14 +158,14 @@ func (w *mirrorWrite) leaveOutIfStuck(p string, err error) error {
 }
 
 func (w *mirrorWrite) create(p string, data []byte) error {
-	return w.add(p, w.s.create(p, data, 0), len(data))
+	return w.write(p, w.s.create(p, data, 0), len(data))
 }
 
 func (w *mirrorWrite) set(p string, data []byte) error {
-	return w.add(p, w.s.set(p, data, w.version(p)), len(data))
+	return w.write(p, w.s.set(p, data, w.version(p)), len(data))
 }
 
-func (w *mirrorWrite) delete(p string) error { return w.add(p, w.s.delete(p, w.version(p)), 0) }
+func (w *mirrorWrite) delete(p string) error { return w.write(p, w.s.delete(p, w.version(p)), 0) }
 
 // sameJSON reports whether two JSON texts have the same value.
 func sameJSON(a, b []byte) bool {

@@ -1,9 +1,11 @@
 package zk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"time"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -20,6 +22,10 @@ const (
 	electPath        = "/admin/preferred_replica_election"
 )
 
+func isOrder(p string) bool {
+	return p == reassignPath || p == electPath || path.Dir(p) == deleteTopicsPath
+}
+
 // Ask sends a request to the active controller, which is on this node, and waits for the answer.
 type Ask func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 
@@ -32,8 +38,9 @@ type orders struct {
 	controller Ask
 	f          *fence
 	root       ownedRoot
-	trusted    bool  // only owners of the znodes can have written the orders, or zookeeper.set.acl is off
-	invalid    int64 // the zxid of the last invalid list that was logged
+	trusted    bool     // only owners of the znodes can have written the orders, or zookeeper.set.acl is off
+	ignored    []string // the exceptions; the protector removes them when it can
+	invalid    int64    // the zxid of the last invalid list that was logged
 }
 
 // orderKind is what differs between deletions, elections and reassignments.
@@ -149,6 +156,7 @@ const ordersDropped = "requests below /admin in ZooKeeper are dropped, because a
 func (o *orders) checkTrust() error {
 	st, err := o.f.s.readProtection(o.m.ctx)
 	o.trusted = err == nil && !st.ordersOpen
+	o.ignored = st.leftOrders
 	if st.ordersOpen {
 		wakeUp(o.m.foundOpen)
 	}
@@ -157,30 +165,16 @@ func (o *orders) checkTrust() error {
 
 // drop deletes all orders without carrying them out.
 func (o *orders) drop() error {
-	dropped, err := o.f.s.dropOrders(o.m.ctx)
-	if len(dropped) > 0 {
-		o.m.log.Warn(ordersDropped, "znodes", Examples(dropped))
-	}
-	return err
-}
-
-// dropOrders deletes all orders, and returns their full paths.
-func (s *session) dropOrders(ctx context.Context) (dropped []string, err error) {
-	names, err := s.list(ctx, deleteTopicsPath)
+	paths, err := o.f.s.listOrders(o.m.ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	paths := append([]string{reassignPath, electPath}, childPaths(deleteTopicsPath, names)...)
-	for _, p := range paths {
-		existed, err := s.removeTree(ctx, p)
-		if err != nil {
-			return dropped, fmt.Errorf("znode %s: %w", s.c.path(p), err)
-		}
-		if existed {
-			dropped = append(dropped, s.c.path(p))
-		}
+	c := &aclChange{s: o.f.s, ctx: o.m.ctx}
+	_, err = c.dropOrders(paths)
+	if len(c.Dropped) > 0 {
+		o.m.log.Warn(ordersDropped, "znodes", Examples(c.Dropped))
 	}
-	return dropped, nil
+	return cmp.Or(err, c.lockedError())
 }
 
 func answerText(code int16, message *string) string {

@@ -59,7 +59,8 @@ func (o *deleteOrders) carryOut() error {
 	if !o.trusted && len(names) > 0 {
 		return o.drop()
 	}
-	open, err := o.m.confirmEmptied(o.f, childPaths(deleteTopicsPath, names), emptyDeletion)
+	paths := slices.DeleteFunc(childPaths(deleteTopicsPath, names), func(p string) bool { return slices.Contains(o.ignored, p) })
+	open, err := o.m.confirmEmptied(o.f, paths, emptyDeletion)
 	if err != nil {
 		return err
 	}

@@ -42,6 +42,9 @@ func (o *orders) watchList(p string) (<-chan gozk.Event, error) {
 
 // readList reads the list in a znode. n.stat is nil if there is no order, or if it is dropped. list is also nil if the data is invalid.
 func (o *orders) readList(p string) (n znode, list *orderList, err error) {
+	if slices.Contains(o.ignored, p) {
+		return znode{}, nil, nil
+	}
 	n, err = o.f.s.find(o.m.ctx, p)
 	if err != nil || n.stat == nil {
 		return n, nil, err

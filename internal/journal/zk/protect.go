@@ -15,7 +15,8 @@ import (
 )
 
 // protectingPath exists from the first step of protecting an open cluster to the last, so that the work continues after a crash. Its
-// data is ordersRemoved when the orders from before the protection are removed.
+// data is ordersRemoved when the orders from before the protection are removed. Each further line is the path of such an order that
+// cannot be removed yet. Older releases obey no order while there are such lines.
 const (
 	protectingPath = ownPath + "/protecting"
 	ordersRemoved  = "the requests below /admin are removed"
@@ -70,10 +71,12 @@ type protection struct {
 	logOpen    bool // brokers without a login may be using the cluster
 	ordersOpen bool // strangers may have written orders that still exist
 	unfinished bool
+	leftOrders []string // they may be a stranger's, but cannot be removed
 }
 
 // readProtection reads the ACLs first, and protectingPath afterwards. protect creates that znode before it changes an ACL, and
-// changes its data after it has removed the orders. So if ordersOpen is false, all orders that are read later come from an owner.
+// changes its data after it has removed the orders. So if ordersOpen is false, all orders that are read later come from an owner,
+// except leftOrders.
 func (s *session) readProtection(ctx context.Context) (st protection, err error) {
 	for _, p := range []string{ownPath, adminPath, deleteTopicsPath} {
 		found, err := s.getACL(ctx, p)
@@ -94,7 +97,9 @@ func (s *session) readProtection(ctx context.Context) (st protection, err error)
 	}
 	marker, err := s.find(ctx, protectingPath)
 	st.unfinished = marker.stat != nil
-	st.ordersOpen = st.unfinished && string(marker.data) != ordersRemoved
+	lines := strings.Split(string(marker.data), "\n")
+	st.ordersOpen = st.unfinished && lines[0] != ordersRemoved
+	st.leftOrders = slices.DeleteFunc(lines[1:], func(p string) bool { return !isOrder(p) })
 	return st, err
 }
 
@@ -117,45 +122,7 @@ func (c *aclChange) begin(st protection) error {
 		return err
 	}
 	c.owners, c.replace = c.s.c.currentOwners(), true
-	if !st.ordersOpen {
-		return nil
-	}
-	return c.markOrdersOpen() // until now a stranger could create, change or delete the znode
-}
-
-// markOrdersOpen replaces protectingPath in one step, so that a crash leaves that znode.
-func (c *aclChange) markOrdersOpen() error {
-	if err := c.s.ensure(c.ctx, protectingPath, nil); err != nil {
-		return err
-	}
-	return c.s.multi(c.ctx, ops{c.s.delete(protectingPath, anyVersion), c.s.create(protectingPath, nil, 0)})
-}
-
-// closeOrders protects adminPath, and removes what was written there before.
-func (c *aclChange) closeOrders() error {
-	if err := c.walk(adminPath); err != nil {
-		return err
-	}
-	err := c.s.ensure(c.ctx, deleteTopicsPath, nil)
-	if err == nil { // a broker that does not know the new owners yet may have created the znode after the walk
-		_, err = c.change(deleteTopicsPath)
-	}
-	if err == nil {
-		var dropped []string
-		dropped, err = c.s.dropOrders(c.ctx)
-		c.Dropped = append(c.Dropped, dropped...)
-	}
-	if errors.Is(err, gozk.ErrNoAuth) {
-		c.note(&c.Locked, deleteTopicsPath)
-		return nil
-	}
-	if err != nil || len(c.Locked) > 0 {
-		return err
-	}
-	_, err = ask(c.ctx, c.s, func() (*gozk.Stat, error) {
-		return c.s.conn.Set(c.s.c.path(protectingPath), []byte(ordersRemoved), anyVersion)
-	})
-	return err
+	return c.markOrdersOpen(st) // until now a stranger could create, change or delete the znode
 }
 
 // finish records that the cluster is protected, unless the ACL of a znode could not be changed.
@@ -180,9 +147,6 @@ func (c *aclChange) walkAll() error {
 		if err := c.walk(root); err != nil {
 			return err
 		}
-	}
-	if err := c.distrustLocked(); err != nil {
-		return err
 	}
 	return c.guardConfigs() // notes that they are closed
 }
@@ -268,8 +232,7 @@ func (c *aclChange) change(p string) (*gozk.Stat, error) {
 			return nil, c.removeOrReport(p) // it would keep the broker with that id from starting
 		}
 	}
-	isOrder := p == reassignPath || p == electPath || path.Dir(p) == deleteTopicsPath
-	if found.stat.EphemeralOwner != 0 && !isOrder && c.mayRemove(p) {
+	if found.stat.EphemeralOwner != 0 && !isOrder(p) && c.mayRemove(p) {
 		return nil, c.removeOrReport(p) // it can have no children, and vanishes when its creator wants
 	}
 	want := aclFor(p, c.owners)
@@ -297,6 +260,11 @@ func (c *aclChange) mayRemove(p string) bool {
 
 // removeOrReport deletes a znode that cannot be protected, if it may. The permission to delete a znode is in the ACL of its parent.
 func (c *aclChange) removeOrReport(p string) error {
+	if c.hasLog { // also before a deletion: Apache Kafka's tool would delete the credentials that the copy lacks
+		if err := c.s.distrust(c.ctx, p); err != nil {
+			return err
+		}
+	}
 	if c.mayRemove(p) {
 		_, err := c.s.removeTree(c.ctx, p)
 		if err == nil {
@@ -317,6 +285,8 @@ func (c *aclChange) note(list *[]string, p string) {
 		*list = append(*list, full)
 	}
 }
+
+func (c *aclChange) isLocked(p string) bool { return slices.Contains(c.Locked, c.s.c.path(p)) }
 
 // protectParent protects the znode above the cluster's, whose ACL says who may delete /controller.
 //

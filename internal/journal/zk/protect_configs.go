@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	gozk "github.com/go-zookeeper/zk"
 )
@@ -115,22 +114,15 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 		}
 		version++
 	}
-	entities, err := s.readEntities(ctx)
-	if err != nil {
-		return err
-	}
 	c := &aclChange{s: s, ctx: ctx, owners: owners, hasLog: true, replace: true}
 	if err := c.walk(configsPath); err != nil {
 		return err
 	}
-	if err := c.distrustLocked(); err != nil {
-		return err
-	}
-	if slices.Contains(c.Locked, s.c.path(configsPath)) || slices.Contains(c.Locked, s.c.path(changesPath)) {
+	if c.isLocked(configsPath) || c.isLocked(changesPath) {
 		return c.lockedError() // a stranger can go on writing announcements, so none counts
 	}
 	unchanged := s.check(configsClosedPath, version)
-	if err := s.withholdValues(ctx, entities, unchanged); err != nil {
+	if err := s.withholdValues(ctx, unchanged); err != nil {
 		return err
 	}
 	names, err := s.list(ctx, changesPath)

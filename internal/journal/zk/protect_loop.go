@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,6 @@ type protector struct {
 	brokers  <-chan gozk.Event // fires when a broker comes or goes; nil: not set
 	walked   *fence            // under which all znodes were checked
 	idle     time.Time         // since when nothing is in the way, while another node leads
-	locked   []string          // the result of the last walk, in order
 	warning  string
 	warnedAt time.Time
 
@@ -134,7 +134,7 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 		return true, nil
 	}
 	if p.walked == f && !st.logOpen {
-		if err := p.closeOrdersAgain(f); err != nil {
+		if err := p.closeOrdersAgain(f, st); err != nil {
 			return false, err
 		}
 		st = protection{} // the owner may have opened other znodes too
@@ -222,10 +222,8 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	if err != nil || c.owners == nil { // the tool has just opened the cluster
 		return false, err
 	}
-	if st.ordersOpen {
-		if err := c.closeOrders(); err != nil {
-			return false, err
-		}
+	if err := c.closeOrders(st); err != nil {
+		return false, err
 	}
 	if err := c.protectParent(); err != nil {
 		return false, err
@@ -253,7 +251,7 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 }
 
 // closeOrdersAgain protects adminPath, which an owner has opened. This controller has seen ownPath closed, so the owners stay the same.
-func (p *protector) closeOrdersAgain(f *fence) error {
+func (p *protector) closeOrdersAgain(f *fence, st protection) error {
 	if err := f.s.readOwners(p.m.ctx); err != nil {
 		return err
 	}
@@ -262,10 +260,14 @@ func (p *protector) closeOrdersAgain(f *fence) error {
 		return errLost // the tool has just opened the cluster, and deposed the controller
 	}
 	defer p.report(c)
-	for _, step := range []func() error{c.markOrdersOpen, c.closeOrders, c.lockedError, c.finish} {
-		if err := step(); err != nil {
-			return err
-		}
+	if err := c.markOrdersOpen(st); err != nil {
+		return err
+	}
+	if err := c.closeOrders(st); err != nil {
+		return err
+	}
+	if err := cmp.Or(c.finish(), c.lockedError()); err != nil {
+		return err
 	}
 	p.m.log.Info("protected znodes that were open", "owners", idsText(c.owners), "changed", c.Changed)
 	return nil
@@ -273,11 +275,14 @@ func (p *protector) closeOrdersAgain(f *fence) error {
 
 var errLocked = errors.New("the ACLs of some znodes do not let the brokers change them")
 
-func (c *aclChange) lockedError() error {
-	if len(c.Locked) == 0 {
+func (c *aclChange) lockedError() error { return lockedError(c.Locked) }
+
+func lockedError(fullPaths []string) error {
+	if len(fullPaths) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's", errLocked, Examples(c.Locked))
+	return fmt.Errorf("%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's; "+
+		"for a znode that is missing or cannot be deleted, check the ACL of its parent", errLocked, Examples(fullPaths))
 }
 
 func (p *protector) report(c *aclChange) {
@@ -287,9 +292,7 @@ func (p *protector) report(c *aclChange) {
 	if len(c.Deleted) > 0 {
 		p.m.log.Warn("deleted znodes that somebody had closed to the brokers; the controller writes those again that it needs", "znodes", Examples(c.Deleted))
 	}
-	lockedBefore := p.locked
-	p.locked = slices.Sorted(slices.Values(c.Locked))
-	if c.Changed > 0 || len(c.Deleted) > 0 || !slices.Equal(p.locked, lockedBefore) {
+	if c.Changed > 0 || len(c.Deleted) > 0 {
 		p.m.rewrite() // strangers may have written into the copy, which Apache Kafka's kafka-configs builds on
 	}
 	if len(c.Neighbors) > 0 {

@@ -199,8 +199,7 @@ func TestNoKeysAreCopiedBelowAReplacedRoot(t *testing.T) {
 	r := newProtectedRoot(t)
 	r.mirror.Close()
 	r.replace(configsPath, plantedUser, nil)
-	w := r.mirror.newWrite(r.orders.f, r.mirror.root)
-	w.ctx = t.Context()
+	w := r.writeByHand()
 	r.succeeds(w.set(annsPath, []byte(credential("secret"))))
 	if w.flush() == nil {
 		t.Error("the keys were written into a stranger's znode")

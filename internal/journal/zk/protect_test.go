@@ -163,7 +163,7 @@ func TestOrdersStayOpenBelowAStrangersParent(t *testing.T) {
 	})
 	for _, wantOpen := range []bool{true, false} { // the second attempt replaces the znode
 		c.Locked = nil
-		w.succeeds(c.closeOrders())
+		w.succeeds(c.closeOrders(protection{ordersOpen: true}))
 		if st, err := s.readProtection(ctx); err != nil || st.ordersOpen != wantOpen {
 			t.Fatalf("got %+v and the error %v, want ordersOpen=%t", st, err, wantOpen)
 		}

@@ -194,7 +194,7 @@ func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapsh
 	}
 	// The numbers of the znodes jump with the offsets, so that they are above those of every older log too.
 	last := max(end, old.Last)
-	return head{Epoch: snap.Epoch, Leader: -1, First: last + 1, Last: last, EndOffset: end, Snapshot: ref}, nil
+	return head{Epoch: snap.Epoch, Leader: -1, First: last + 1, Last: last, EndOffset: end, Snapshot: ref, BaselinesSince: old.BaselinesSince}, nil
 }
 
 // prepareReplace creates the missing parents, and returns a fence that ends with the next election.

@@ -8,8 +8,8 @@ import (
 // subtrees is a set of znodes together with everything below them. The keys are their paths.
 type subtrees map[string]bool
 
-// topOf returns the nearest member that is p or above p, or "".
-func (t subtrees) topOf(p string) string {
+// nearest returns the lowest member that is p or above p, or "".
+func (t subtrees) nearest(p string) string {
 	for ; len(t) > 0 && len(p) > 1; p = path.Dir(p) {
 		if t[p] {
 			return p
@@ -18,7 +18,7 @@ func (t subtrees) topOf(p string) string {
 	return ""
 }
 
-func (t subtrees) contains(p string) bool { return t.topOf(p) != "" }
+func (t subtrees) contains(p string) bool { return t.nearest(p) != "" }
 
 // kindOf returns the start of a path in the copy that names a kind of items, such as /brokers/topics or /config/users.
 func kindOf(p string) string { return firstNames(p, 2) }

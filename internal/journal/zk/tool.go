@@ -73,13 +73,13 @@ func (s *session) findDistrusted(ctx context.Context, p string) (string, error) 
 	if errors.Is(err, gozk.ErrNoAuth) { // an operator may have given this tool access to configsPath alone
 		return "", nil
 	}
-	return distrusted.topOf(p), err
+	return distrusted.nearest(p), err
 }
 
 func (s *session) refuseDistrusted(ctx context.Context, p string) error {
-	top, err := s.findDistrusted(ctx, p)
-	if top != "" {
-		return fmt.Errorf("znode %s: %w", s.c.path(top), ErrDistrusted)
+	found, err := s.findDistrusted(ctx, p)
+	if found != "" {
+		return fmt.Errorf("znode %s: %w", s.c.path(found), ErrDistrusted)
 	}
 	return err
 }
@@ -201,7 +201,9 @@ func (s *session) prepareEntity(ctx context.Context, change configChange, check 
 	}
 	after := maps.Clone(before)
 	change.applyTo(after)
-	if err := check(before, resolveWithheld(after, nil)); err != nil {
+	known := maps.Clone(after)
+	maps.DeleteFunc(known, func(_, value string) bool { return value == withheld })
+	if err := check(before, known); err != nil {
 		return nil, err
 	}
 	if err := s.ensure(ctx, path.Dir(p), nil); err != nil {

@@ -68,8 +68,8 @@ func (c *aclChange) protectByTool(running runningBrokers, own []gozk.ACL) error 
 		if err == nil {
 			err = c.begin(st)
 		}
-		if err == nil && st.ordersOpen {
-			err = c.closeOrders()
+		if err == nil {
+			err = c.closeOrders(st)
 		}
 		if err == nil { // also in a protected cluster, whose owners may have changed
 			err = c.s.deposeController(c.ctx)

@@ -1,0 +1,150 @@
+package zk
+
+import (
+	"encoding/json"
+	"errors"
+	"path"
+	"time"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// waitingChanges are the announcements at one moment.
+type waitingChanges struct {
+	zxids      map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
+	inherited  bool           // this controller has not written into the copy yet
+	distrusted subtrees
+}
+
+func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err error) {
+	w = waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
+	for _, r := range open {
+		w.zxids[r.created] = true
+	}
+	w.distrusted, err = f.s.readDistrusted(m.ctx)
+	return w, err
+}
+
+// overwritten reports whether somebody other than our tool has written the znode of an entity after an announcement: a controller, or
+// Apache Kafka's tool, whose own announcement then stands for both changes.
+func (w waitingChanges) overwritten(entity znode, announcement request) bool {
+	return entity.stat != nil && entity.stat.Mzxid > announcement.created && !w.zxids[entity.stat.Mzxid]
+}
+
+// announcedChange is what an announcement stands for.
+type announcedChange struct {
+	configChange
+	fromZnode   bool // the announcement has no values
+	newBaseline ops  // notes that the change is no longer new
+}
+
+// readChange returns nil if there is nothing to apply.
+func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange, error) {
+	if !r.isReadable() {
+		return nil, gozk.ErrNoAuth
+	}
+	if r.created < m.closingZxid {
+		return nil, nil // closeConfigsAgain has reported it as dropped, but could not delete it
+	}
+	s := r.under.s
+	var change configChange
+	if json.Unmarshal([]byte(r.data), &change) != nil || checkPath("/"+change.Entity) != nil {
+		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", s.c.path(r.path))
+		m.configsCopy.written = nil // its author may have written anywhere
+		return nil, nil
+	}
+	p := change.path()
+	if waiting.distrusted.contains(p) {
+		return m.withoutZnode(change), nil
+	}
+	entity, err := s.find(m.ctx, p)
+	if errors.Is(err, gozk.ErrInvalidPath) {
+		return nil, nil
+	}
+	if isEntity(p) {
+		m.entities.touched[p] = true
+	} else {
+		m.configsCopy.written = nil
+	}
+	switch {
+	case errors.Is(err, gozk.ErrNoAuth):
+		return m.withUnreadableZnode(change, err)
+	case err != nil:
+		return nil, err
+	case change.hasValues():
+		return m.withOwnValues(change, entity, r, waiting)
+	case waiting.overwritten(entity, r):
+		return nil, nil
+	case entity.stat == nil && path.Dir(p) != usersPath: // Apache Kafka's tool deletes only the znodes of users
+		return nil, nil
+	}
+	return m.withValuesOfZnode(change, entity, s)
+}
+
+// withOwnValues reads an announcement of our tool.
+func (m *Mirror) withOwnValues(change configChange, entity znode, r request, waiting waitingChanges) (*announcedChange, error) {
+	// A controller of an older release ignores announcements. What it has written into the copy is newer than they are.
+	if waiting.inherited && (entity.stat == nil || waiting.overwritten(entity, r)) {
+		m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
+		return nil, nil
+	}
+	announced := &announcedChange{configChange: change}
+	if !isEntity(change.path()) {
+		return announced, nil
+	}
+	b, err := r.under.s.readBaseline(m.ctx, change.path())
+	if err != nil {
+		return nil, err
+	}
+	if entity.stat == nil {
+		m.entities.spared[b.path] = sighting{since: time.Now(), urgent: true} // the tool may not have written the znode
+	} else if entity.stat.Mzxid < r.created || entity.stat.Mzxid == b.zxid {
+		return announced, nil // the tool has left a distrusted znode alone, or a controller has overwritten the znode since
+	}
+	// Other differences from the baseline stay, because Apache Kafka's tool may be about to announce them.
+	announced.newBaseline = b.update(r.under.s, b.prints.after(change)).ops
+	return announced, nil
+}
+
+// withValuesOfZnode reads an announcement of Apache Kafka's tool.
+func (m *Mirror) withValuesOfZnode(change configChange, entity znode, s *session) (*announcedChange, error) {
+	p := change.path()
+	values, err := parseConfig(entity.data)
+	if err != nil {
+		m.log.Warn("ignoring an invalid change in ZooKeeper", "znode", s.c.path(p), "error", err)
+		return nil, nil
+	}
+	if !isEntity(p) {
+		change.Set, change.Delete = fingerprintsOf(settingsOf(m.currentImage(), p)).changeTo(values)
+		return &announcedChange{configChange: change, fromZnode: true}, nil
+	}
+	b, err := s.readBaseline(m.ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	var next fingerprints
+	if entity.stat != nil {
+		next = fingerprintsOf(values)
+	}
+	change.Set, change.Delete = b.prints.changeTo(values)
+	return &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true, newBaseline: b.update(s, next).ops}, nil
+}
+
+// withoutZnode returns a change that does not depend on the znode of its entity. It refuses all others.
+func (m *Mirror) withoutZnode(change configChange) *announcedChange {
+	if change.hasValues() {
+		return &announcedChange{configChange: change}
+	}
+	m.logRefusal(change, ErrDistrusted)
+	return nil
+}
+
+// withUnreadableZnode lets only a new entity wait: Apache Kafka's tool may have a login before the brokers have one. Any other change
+// that waited could undo a later one.
+func (m *Mirror) withUnreadableZnode(change configChange, refusal error) (*announcedChange, error) {
+	if change.hasValues() || len(settingsOf(m.currentImage(), change.path())) > 0 {
+		return m.withoutZnode(change), nil
+	}
+	m.entities.newAndUnreadable[change.path()] = true
+	return nil, refusal
+}

@@ -1,0 +1,155 @@
+package zk
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"gregor/internal/metadata"
+)
+
+// Apache Kafka's tool reads the znode of a user or a broker, changes some values, and writes all of them back. That znode is a copy, and
+// after a crash it may lag behind the metadata for days. If all its values counted, the tool would bring a deleted credential back.
+//
+// So each such znode has a baseline below baselinesPath: the values that a controller has written there, or that have been announced. Only
+// what differs from the baseline is a tool's change. The controller writes a znode and its baseline in one multi.
+//
+// The data of baselinesPath is head.BaselinesSince, once all baselines are written.
+const baselinesPath = ownPath + "/baselines"
+
+func baselinePath(p string) string { return baselinesPath + "/" + flatName(p) }
+
+// fingerprints has a hash for each value of a znode, by key. It is nil for a znode that does not exist.
+type fingerprints map[string]string
+
+func fingerprint(value string) string {
+	sum := sha256.Sum256([]byte(value))
+	return base64.RawStdEncoding.EncodeToString(sum[:12])
+}
+
+func fingerprintsOf(values map[string]string) fingerprints {
+	prints := fingerprints{}
+	for key, value := range values {
+		prints[key] = fingerprint(value)
+	}
+	return prints
+}
+
+// fingerprintsAt returns those of one among some znodes.
+func fingerprintsAt(znodes map[string][]byte, p string) fingerprints {
+	data, exists := znodes[p]
+	if !exists {
+		return nil
+	}
+	values, _ := parseConfig(data) // invalid data has no values
+	return fingerprintsOf(values)
+}
+
+func (f fingerprints) equal(other fingerprints) bool {
+	return (f == nil) == (other == nil) && maps.Equal(f, other)
+}
+
+// changeTo returns what a tool has done that has left these values in the znode.
+func (f fingerprints) changeTo(values map[string]string) (set map[string]string, deleted []string) {
+	set = map[string]string{}
+	for key, value := range values {
+		if value != withheld && fingerprint(value) != f[key] {
+			set[key] = value
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(f)) {
+		if _, stays := values[key]; !stays {
+			deleted = append(deleted, key)
+		}
+	}
+	return set, deleted
+}
+
+// after returns the fingerprints of a znode in which a change has been made.
+func (f fingerprints) after(change configChange) fingerprints {
+	next := fingerprints{}
+	maps.Copy(next, f)
+	configChange{Set: fingerprintsOf(change.Set), Delete: change.Delete}.applyTo(next)
+	return next
+}
+
+// baseline is a znode below baselinesPath.
+type baseline struct {
+	path   string // of the user or the broker
+	prints fingerprints
+	zxid   int64 // of the last write; 0 if the baseline does not exist
+}
+
+func (s *session) readBaseline(ctx context.Context, p string) (baseline, error) {
+	b := baseline{path: p}
+	n, err := s.find(ctx, baselinePath(p))
+	if err != nil || n.stat == nil {
+		return b, err
+	}
+	b.zxid = n.stat.Mzxid
+	if b.prints, err = parseConfig(n.data); err != nil {
+		b.prints = fingerprints{} // the next copy repairs the baseline
+	}
+	return b, nil
+}
+
+// update returns the operation that gives a baseline other fingerprints, if one is needed. Only the leader writes baselines, so its
+// fence makes a check of the version unnecessary.
+func (b baseline) update(s *session, next fingerprints) mirrorOp {
+	o := mirrorOp{path: b.path}
+	data := configJSON(next)
+	p := baselinePath(b.path)
+	switch {
+	case b.prints.equal(next):
+		return o
+	case len(data) > maxZnodeBytes: // no broker has so many settings, and ZooKeeper might refuse the request
+		return o
+	case next == nil:
+		o.ops = ops{s.delete(p, anyVersion)}
+	case b.prints == nil:
+		o.ops = ops{s.create(p, data, 0)}
+	default:
+		o.ops = ops{s.set(p, data, anyVersion)}
+	}
+	o.bytes = len(data)
+	return o
+}
+
+// ensureBaselines writes all baselines anew if a controller of an older release has led since they were written. Nothing says then what
+// that controller has copied, so the copy is taken to be up to date.
+func (m *Mirror) ensureBaselines(f *fence) error {
+	since := strconv.Itoa(int(f.baselinesSince))
+	parent, err := f.s.find(m.ctx, baselinesPath)
+	if err != nil || string(parent.data) == since {
+		return err
+	}
+	image, err := m.newestImage(f)
+	if err != nil {
+		return err
+	}
+	if err := f.deleteWithChildren(m.ctx, baselinesPath); err != nil {
+		return fmt.Errorf("znode %s: %w", f.s.c.path(baselinesPath), err)
+	}
+	m.rewrite()
+	return m.newWrite(f, ownedRoot{}).createBaselines(image, since)
+}
+
+func (w *mirrorWrite) createBaselines(image *metadata.Image, since string) error {
+	if err := w.create(baselinesPath, nil); err != nil {
+		return err
+	}
+	znodes := configZnodes(image, clientZnodes{})
+	for p := range entitiesAmong(znodes) {
+		if err := w.add(baseline{path: p}.update(w.s, fingerprintsAt(znodes, p))); err != nil {
+			return err
+		}
+	}
+	if err := w.set(baselinesPath, []byte(since)); err != nil {
+		return err
+	}
+	return w.flush()
+}
