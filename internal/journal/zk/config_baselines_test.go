@@ -178,11 +178,27 @@ func TestStreamOfAnnouncementsHoldsUpNoCopy(t *testing.T) {
 
 func TestAnnouncementReadsNoOtherUser(t *testing.T) {
 	r := newProtectedRoot(t)
+	r.mirror.Close()
+	r.stuckOrder(changePrefix+"stuck", "")
+	r.changes().applyAll()
 	r.changes().inLog(1, "first")
 	r.before(annsPath, func() { t.Error("the controller compares all users") })
 	for i := range 3 {
 		r.byApachesToolAsOwner("bob", fmt.Sprint(i))
 		r.awaitOnlyPassword("bob", fmt.Sprint(i))
+	}
+}
+
+func TestBaselinesAreWrittenBesideALockedRoot(t *testing.T) {
+	r := newProtectedRoot(t)
+	r.changes().inLog(1, "first")
+	r.mirror.Close()
+	r.succeeds(r.orders.f.deleteWithChildren(t.Context(), baselinesPath))
+	r.lock(configsPath, gozk.PermWrite)
+	r.replaceMirror(promptBroker)
+	r.awaitLogged(errRootLocked.Error())
+	if !r.exists(baselinePath(annsPath)) {
+		t.Error("the user has no baseline")
 	}
 }
 

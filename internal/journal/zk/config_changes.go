@@ -46,6 +46,12 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 
 // takeChanges applies the announcements, if there may be new ones.
 func (m *Mirror) takeChanges(f *fence) error {
+	// The baselines come first, because the copy becomes outdated while a locked znode keeps the rest from working.
+	if m.store.Write != nil && (m.changes == nil || m.nextPoll == nil) {
+		if err := m.ensureBaselines(f); err != nil {
+			return err
+		}
+	}
 	root, err := f.s.ownRoot(m.ctx, configsPath)
 	if err != nil {
 		return err
@@ -58,7 +64,7 @@ func (m *Mirror) takeChanges(f *fence) error {
 	switch {
 	case m.store.Write == nil:
 		return nil
-	case m.changes == nil || len(m.changes) > 0 || m.changesUnder != f:
+	case m.changes == nil || len(m.changes) > 0:
 		return m.applyChanges(f)
 	case m.nextPoll != nil:
 		return nil
@@ -81,9 +87,6 @@ func (m *Mirror) checkConfigs(f *fence) error {
 	if closingZxid != m.closingZxid {
 		m.closingZxid = closingZxid
 		m.rewrite() // strangers may have written into the copy
-	}
-	if err := m.ensureBaselines(f); err != nil {
-		return err
 	}
 	m.nextPoll = time.After(retryAfter)
 	m.entities.erased.expire(m.entities.appliedUntil)
@@ -138,7 +141,10 @@ func (m *Mirror) applyChanges(f *fence) error {
 			err = m.emptyRequest(r, emptyChange)
 		}
 		if isStuck(err) {
-			m.doubtConfigs() // the copy must not go on showing this change
+			if !m.entities.stuck[r] { // the copy must not go on showing this change
+				m.entities.stuck[r] = true
+				m.doubtConfigs()
+			}
 			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
 			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
 		} else if err != nil {

@@ -201,6 +201,7 @@ func (m *Mirror) step() {
 // startOver follows an election. f is nil if this node does not lead; the next leader then reports the failures that are left.
 func (m *Mirror) startOver(f *fence) {
 	m.under = f
+	m.changes = nil
 	m.entities = newCopiedEntities()
 	m.forgetCopy()
 	m.forgetFailure(&m.applying)

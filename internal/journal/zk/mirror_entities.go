@@ -38,12 +38,13 @@ type copiedEntities struct {
 	doubtful     bool  // until the next comparison of all: what differs from its baseline is probably no tool's change
 	usersCreated int64 // the zxid of the creation of usersPath
 
+	stuck            map[request]bool      // the announcements that could not be applied
 	newAndUnreadable subtrees              // the metadata lacks them; their announcements wait until the brokers may read the znodes
 	corrected        map[string]correction // the distrusted ones; see trustAgain
 }
 
 func newCopiedEntities() copiedEntities {
-	return copiedEntities{touched: subtrees{}, spared: unannounced{}, erased: erasedCredentials{}, newAndUnreadable: subtrees{}}
+	return copiedEntities{touched: subtrees{}, spared: unannounced{}, erased: erasedCredentials{}, stuck: map[request]bool{}, newAndUnreadable: subtrees{}}
 }
 
 // rereadEntities prepares a change of the copy from one set of znodes to another. It replaces the entities among the old znodes with
