@@ -3,7 +3,9 @@ package zk
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"path"
+	"slices"
 	"time"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -25,17 +27,20 @@ func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err er
 	return w, err
 }
 
-// overwritten reports whether somebody other than our tool has written the znode of an entity after an announcement: a controller, or
-// Apache Kafka's tool, whose own announcement then stands for both changes.
-func (w waitingChanges) overwritten(entity znode, announcement request) bool {
-	return entity.stat != nil && entity.stat.Mzxid > announcement.created && !w.zxids[entity.stat.Mzxid]
+// overwritten reports whether the znode of an entity has lost the values of a change, other than by a waiting change of our tool.
+func (w waitingChanges) overwritten(entity znode, change configChange, announcement request) bool {
+	values, _ := parseConfig(entity.data) // invalid data has no values
+	if prints := fingerprintsOf(values); prints.after(change).equal(prints) {
+		return false
+	}
+	return entity.stat == nil || entity.stat.Mzxid > announcement.created && !w.zxids[entity.stat.Mzxid]
 }
 
 // announcedChange is what an announcement stands for.
 type announcedChange struct {
 	configChange
 	fromZnode   bool // the announcement has no values
-	newBaseline ops  // notes that the change is no longer new
+	newBaseline ops  // adds the change to the baseline
 }
 
 // readChange returns nil if there is nothing to apply.
@@ -73,18 +78,16 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 		return nil, err
 	case change.hasValues():
 		return m.withOwnValues(change, entity, r, waiting)
-	case waiting.overwritten(entity, r):
-		return nil, nil
 	case entity.stat == nil && path.Dir(p) != usersPath: // Apache Kafka's tool deletes only the znodes of users
 		return nil, nil
 	}
-	return m.withValuesOfZnode(change, entity, s)
+	return m.withValuesOfZnode(change, entity, r)
 }
 
 // withOwnValues reads an announcement of our tool.
 func (m *Mirror) withOwnValues(change configChange, entity znode, r request, waiting waitingChanges) (*announcedChange, error) {
 	// A controller of an older release ignores announcements. What it has written into the copy is newer than they are.
-	if waiting.inherited && (entity.stat == nil || waiting.overwritten(entity, r)) {
+	if waiting.inherited && waiting.overwritten(entity, change, r) {
 		m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
 		return nil, nil
 	}
@@ -107,7 +110,8 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r request, wai
 }
 
 // withValuesOfZnode reads an announcement of Apache Kafka's tool.
-func (m *Mirror) withValuesOfZnode(change configChange, entity znode, s *session) (*announcedChange, error) {
+func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request) (*announcedChange, error) {
+	s := r.under.s
 	p := change.path()
 	values, err := parseConfig(entity.data)
 	if err != nil {
@@ -126,8 +130,23 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, s *session
 	if entity.stat != nil {
 		next = fingerprintsOf(values)
 	}
+	if entity.stat != nil && next.equal(b.prints) && b.zxid > max(r.created, entity.stat.Mzxid) {
+		return nil, nil // an earlier announcement has found this change in the znode too
+	}
 	change.Set, change.Delete = b.prints.changeTo(values)
+	if change.isOfBroker() {
+		m.warnOfOutdated(change, values)
+	}
 	return &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true, newBaseline: b.update(s, next).ops}, nil
+}
+
+// warnOfOutdated names the settings that are taken for leftovers in an outdated copy. Unlike a credential, such a value may be meant.
+func (m *Mirror) warnOfOutdated(change configChange, values map[string]string) {
+	outdated, _ := fingerprintsOf(settingsOf(m.currentImage(), change.path())).after(change).changeTo(values)
+	if len(outdated) > 0 {
+		m.log.Warn("kafka-configs --zookeeper has written outdated settings back, which are ignored; if you meant to set them, repeat the command with --bootstrap-server",
+			"entity", change.Entity, "settings", Examples(slices.Sorted(maps.Keys(outdated))))
+	}
 }
 
 // withoutZnode returns a change that does not depend on the znode of its entity. It refuses all others.

@@ -39,7 +39,7 @@ func fingerprintsOf(values map[string]string) fingerprints {
 	return prints
 }
 
-// fingerprintsAt returns those of one among some znodes.
+// fingerprintsAt returns the fingerprints of the znode with the path p.
 func fingerprintsAt(znodes map[string][]byte, p string) fingerprints {
 	data, exists := znodes[p]
 	if !exists {
@@ -152,4 +152,18 @@ func (w *mirrorWrite) createBaselines(image *metadata.Image, since string) error
 		return err
 	}
 	return w.flush()
+}
+
+// startEmptyBaselines is for a log that is rebuilt in an empty ZooKeeper. ensureBaselines would take the copy to be up to date, and so
+// the first change of Apache Kafka's tool would delete all other values of its entity.
+func (f *fence) startEmptyBaselines(ctx context.Context, h *head) error {
+	copied, err := f.s.list(ctx, topicConfigsPath)
+	if err != nil || len(copied) > 0 || h.BaselinesSince != 0 {
+		return err
+	}
+	if err := f.deleteWithChildren(ctx, baselinesPath); err != nil {
+		return err
+	}
+	h.BaselinesSince = h.Epoch
+	return f.write(ctx, f.s.create(baselinesPath, []byte(strconv.Itoa(int(h.Epoch))), 0))
 }

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"testing"
 
+	"gregor/internal/journal"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 
@@ -109,6 +110,28 @@ func TestBaselinesAreRenewedAfterAnOlderRelease(t *testing.T) {
 	c.awaitUser("first", "")
 }
 
+func TestEmptyCopyAfterARecoveryDeletesNothing(t *testing.T) {
+	c := newCopiedUser(t)
+	c.mirror.Close()
+	c.close()
+	for _, p := range []string{ownPath, configsPath} {
+		deleteTree(c.plain, c.path(p))
+	}
+	r, err := OpenRebuilder(t.Context(), c.options(newLink()))
+	c.succeeds(err)
+	defer r.Close()
+	empty, err := r.Read(t.Context(), func(journal.Snapshot) error { return nil }, func(journal.Batch) {})
+	c.succeeds(err)
+	c.succeeds(r.Replace(t.Context(), empty, Rebuilt{ClusterID: "recovered", Snapshot: journal.Snapshot{LastOffset: 1000, Epoch: 50, Values: values("state")}}))
+	c.member = c.leader(c.join(2))
+	for _, p := range []string{annsPath, changesPath} {
+		c.succeeds(c.engine.leading().s.ensure(t.Context(), p, nil))
+	}
+	c.byApachesTool(map[string]string{sha256Name: credential("second")})
+	c.applyAll()
+	c.awaitUser("second", "old")
+}
+
 // TestAnnouncedValuesAreNoLongerNew: the controller applies an announcement, and crashes before the next copy.
 func TestAnnouncedValuesAreNoLongerNew(t *testing.T) {
 	t.Parallel()
@@ -140,6 +163,32 @@ func TestOurToolHidesNoUnannouncedChange(t *testing.T) {
 	c.awaitCorrection()
 	c.announce("users/ann")
 	c.awaitUser("second", "")
+}
+
+// TestOurToolHidesNoWaitingChange: our tool comes after the controller has listed the announcements.
+func TestOurToolHidesNoWaitingChange(t *testing.T) {
+	c := newCopiedUser(t)
+	c.mirror.Close()
+	c.byApachesTool(map[string]string{sha256Name: credential("first")})
+	c.before(annsPath, func() { c.byOurTool(map[string]string{sha256Name: credential("second")}) })
+	c.applyAll()
+	c.awaitUser("second", "")
+}
+
+func TestOutdatedSettingIsNamed(t *testing.T) {
+	r := newProtectedRoot(t)
+	const p = brokerConfigsPath + "/1"
+	r.apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: "1", Name: "deleted", Value: new("1")})
+	r.settle()
+	r.mirror.Close()
+	r.apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: "1", Name: "deleted"})
+	r.succeeds(r.owner.multi(t.Context(), ops{r.owner.set(p, configJSON(map[string]string{"deleted": "1", "new": "2"}), anyVersion)}))
+	r.order(changePrefix+"0", `{"version":2,"entity_path":"brokers/1"}`, gozk.PermAll)
+	r.changes().applyAll()
+	if got := settingsOf(r.mirror.currentImage(), p); !maps.Equal(got, map[string]string{"new": "2"}) {
+		t.Errorf("the broker has %v", got)
+	}
+	r.awaitLogged("settings=deleted")
 }
 
 // TestErasedCredential: a credential is deleted and leaves the copy between the read and the write of a tool.

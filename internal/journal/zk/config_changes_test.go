@@ -121,7 +121,7 @@ func TestWaitingChanges(t *testing.T) {
 			c.byApachesTool(map[string]string{sha256Name: second})
 			_, err := c.plain.Set(c.path(annsPath), configJSON(map[string]string{sha256Name: third}), -1)
 			c.succeeds(err)
-		}, map[string]string{sha256Name: first}},
+		}, map[string]string{sha256Name: third}}, // Apache Kafka's brokers also take what the znode has by then
 		"an announcement that cannot be deleted, and would count again and again": {func(c changes) {
 			_, err := c.plain.Create(c.byApachesTool(map[string]string{sha256Name: second})+"/child", nil, 0, openACL)
 			c.succeeds(err)

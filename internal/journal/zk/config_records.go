@@ -32,14 +32,17 @@ func (c configChange) hasValues() bool { return c.Set != nil || c.Delete != nil 
 // isSupported reports whether a change has only SCRAM credentials or settings of a broker.
 func (c configChange) isSupported() bool {
 	keys := slices.Concat(slices.Collect(maps.Keys(c.Set)), c.Delete)
-	switch kind, name := path.Split(c.Entity); {
-	case kind == "users/" && name != DefaultEntity:
+	if c.isOfUser() {
 		keys = slices.DeleteFunc(keys, isCredential)
-	case kind == "brokers/":
-		return true
 	}
-	return len(keys) == 0
+	return c.isOfBroker() || len(keys) == 0
 }
+
+func (c configChange) isOfUser() bool {
+	return path.Dir(c.path()) == usersPath && path.Base(c.Entity) != DefaultEntity
+}
+
+func (c configChange) isOfBroker() bool { return path.Dir(c.path()) == brokerConfigsPath }
 
 // parseConfig reads the data of a znode below configsPath. The error does not show the data, which may be a secret.
 func parseConfig(data []byte) (map[string]string, error) {
@@ -55,11 +58,11 @@ func parseConfig(data []byte) (map[string]string, error) {
 
 // records returns what makes the change in an image. There are none for other entities than users and brokers.
 func (c configChange) records(image *metadata.Image, store ConfigStore) ([]metadata.Record, error) {
-	switch kind, name := path.Split(c.Entity); {
-	case kind == "users/" && name != DefaultEntity:
-		return c.userRecords(image, name)
-	case kind == "brokers/":
-		return c.brokerRecords(image, name, store)
+	switch {
+	case c.isOfUser():
+		return c.userRecords(image, path.Base(c.Entity))
+	case c.isOfBroker():
+		return c.brokerRecords(image, path.Base(c.Entity), store)
 	}
 	return nil, nil
 }

@@ -18,6 +18,9 @@ type clientZnode struct {
 // clientSetting is one value of a znode.
 type clientSetting struct{ path, key, value string }
 
+// hasNoZnode is true for the names "." and "..", which ZooKeeper refuses.
+func (s clientSetting) hasNoZnode() bool { return checkPath(s.path) != nil }
+
 // load fills an empty set, and returns the data of all its znodes.
 func (z clientZnodes) load(image *metadata.Image) map[string][]byte {
 	_, all := z.advance(metadata.NewImage(""), image)
@@ -35,6 +38,8 @@ func (z clientZnodes) advance(from, to *metadata.Image) (before, after map[strin
 		removed = appendCredential(removed, old)
 		added = appendCredential(added, now)
 	}
+	removed = slices.DeleteFunc(removed, clientSetting.hasNoZnode)
+	added = slices.DeleteFunc(added, clientSetting.hasNoZnode)
 	changed := slices.Concat(removed, added)
 	before = z.data(changed)
 	for _, s := range removed {

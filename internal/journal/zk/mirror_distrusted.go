@@ -1,7 +1,6 @@
 package zk
 
 import (
-	"strings"
 	"time"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -46,8 +45,8 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 	if len(c.Locked) == 0 {
 		return nil
 	}
-	for _, full := range c.Locked { // the walk has marked them
-		w.leftOut[itemOf(strings.TrimPrefix(full, w.s.c.chroot))] = true
+	for locked := range c.lockedTrees() { // the walk has marked them
+		w.leftOut[itemOf(locked)] = true
 	}
 	return w.giveWay()
 }
@@ -56,7 +55,7 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 // correction, and writes them back.
 const distrustAfterCorrection = 3 * time.Second
 
-// correction is the first one of a distrusted znode.
+// correction says when a distrusted znode was first corrected.
 type correction struct {
 	markerVersion int32
 	at            time.Time

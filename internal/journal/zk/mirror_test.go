@@ -31,7 +31,8 @@ func (m *member) mirrored() *cluster {
 // replaceMirror starts the mirror of a new controller, which can change the metadata.
 func (c *cluster) replaceMirror(awaitBroker func(context.Context, time.Duration) error) {
 	c.mirror.Close()
-	c.mirror = NewMirror(c.engine, ConfigStore{AwaitBroker: awaitBroker, Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
+	accept := func(map[string]string, bool) error { return nil }
+	c.mirror = NewMirror(c.engine, ConfigStore{AwaitBroker: awaitBroker, CheckBroker: accept, Write: func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
 		if some := records(c.mirror.currentImage()); len(some) > 0 {
 			c.apply(some...)
 		}

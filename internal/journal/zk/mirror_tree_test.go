@@ -71,3 +71,16 @@ func TestInterruptedSearchForLockedZnodesGoesOn(t *testing.T) {
 		}
 	}
 }
+
+func TestNamesThatZooKeeperRefusesHoldUpNobody(t *testing.T) {
+	c := newCopiedUser(t)
+	for _, name := range []string{".", ".."} {
+		user, err := ParseScramCredential(name, 1, credential("first"))
+		c.succeeds(err)
+		c.apply(user, &metadata.ClientQuotaRecord{Entity: []metadata.QuotaEntity{{EntityType: "client-id", EntityName: &name}}, Key: "producer_byte_rate", Value: 1})
+		c.settle()
+		c.apply(&metadata.RemoveUserScramCredentialRecord{Name: name, Mechanism: 1})
+	}
+	c.apply(deletionOf512)
+	c.awaitUser("first", "")
+}

@@ -39,7 +39,7 @@ type orders struct {
 	f          *fence
 	root       ownedRoot
 	trusted    bool     // only owners of the znodes can have written the orders, or zookeeper.set.acl is off
-	ignored    []string // the exceptions; the protector removes them when it can
+	ignored    []string // orders that never count; see protection.leftOrders
 	invalid    int64    // the zxid of the last invalid list that was logged
 }
 
@@ -135,6 +135,8 @@ func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Ev
 	}
 	if err == nil && o.m.e.c.o.OwnZnodes {
 		err = o.checkTrust()
+	} else if err == nil && o.m.e.c.currentOwners() != nil {
+		err = o.dropLeft()
 	}
 	if err == nil {
 		err = kind.carryOut()
@@ -163,6 +165,20 @@ func (o *orders) checkTrust() error {
 	return err
 }
 
+// dropLeft is for a controller without zookeeper.set.acl in a protected cluster, where no protector removes the strangers' orders.
+func (o *orders) dropLeft() (err error) {
+	c := &aclChange{s: o.f.s, ctx: o.m.ctx}
+	o.ignored, err = c.dropLeftOrders()
+	o.warnOfDrops(c)
+	return err
+}
+
+func (o *orders) warnOfDrops(c *aclChange) {
+	if len(c.Dropped) > 0 {
+		o.m.log.Warn(ordersDropped, "znodes", Examples(c.Dropped))
+	}
+}
+
 // drop deletes all orders without carrying them out.
 func (o *orders) drop() error {
 	paths, err := o.f.s.listOrders(o.m.ctx)
@@ -171,9 +187,7 @@ func (o *orders) drop() error {
 	}
 	c := &aclChange{s: o.f.s, ctx: o.m.ctx}
 	_, err = c.dropOrders(paths)
-	if len(c.Dropped) > 0 {
-		o.m.log.Warn(ordersDropped, "znodes", Examples(c.Dropped))
-	}
+	o.warnOfDrops(c)
 	return cmp.Or(err, c.lockedError())
 }
 

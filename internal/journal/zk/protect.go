@@ -49,6 +49,8 @@ type aclChange struct {
 	// replace says that every ACL is replaced, because strangers may have put their own names into them. Otherwise only those that
 	// allow too much to everybody are, and what an operator has added stays.
 	replace bool
+	// replaceIn says the same for some trees only.
+	replaceIn subtrees
 	// hasLog says that the metadata is in the log. Kafka's znodes are only a copy then, and one that cannot be changed may be deleted.
 	hasLog bool
 
@@ -236,10 +238,14 @@ func (c *aclChange) change(p string) (*gozk.Stat, error) {
 		return nil, c.removeOrReport(p) // it can have no children, and vanishes when its creator wants
 	}
 	want := aclFor(p, c.owners)
-	if sameACL(found.acl, want) || !c.replace && everybodyMay(found.acl)&^strangersMay(p) == 0 {
+	if sameACL(found.acl, want) || !c.replaces(p) && everybodyMay(found.acl)&^strangersMay(p) == 0 {
 		return found.stat, nil
 	}
 	return c.set(p, want)
+}
+
+func (c *aclChange) replaces(p string) bool {
+	return c.replace || c.replaceIn[p] || c.replaceIn.contains(p)
 }
 
 func (c *aclChange) set(p string, acl []gozk.ACL) (*gozk.Stat, error) {
@@ -255,7 +261,7 @@ func (c *aclChange) set(p string, acl []gozk.ACL) (*gozk.Stat, error) {
 // mayRemove reports whether a znode may be a stranger's, and the controller can write it again or does not need it.
 func (c *aclChange) mayRemove(p string) bool {
 	dispensable := []string{adminPath + "/", configsPath + "/", topicsPath, brokerIDsPath + "/"}
-	return c.hasLog && c.replace && slices.ContainsFunc(dispensable, func(prefix string) bool { return strings.HasPrefix(p, prefix) })
+	return c.hasLog && c.replaces(p) && slices.ContainsFunc(dispensable, func(prefix string) bool { return strings.HasPrefix(p, prefix) })
 }
 
 // removeOrReport deletes a znode that cannot be protected, if it may. The permission to delete a znode is in the ACL of its parent.
@@ -284,6 +290,15 @@ func (c *aclChange) note(list *[]string, p string) {
 	if full := c.s.c.path(p); !slices.Contains(*list, full) {
 		*list = append(*list, full)
 	}
+}
+
+// lockedTrees returns Locked without the chroot.
+func (c *aclChange) lockedTrees() subtrees {
+	trees := subtrees{}
+	for _, full := range c.Locked {
+		trees[path.Join("/", strings.TrimPrefix(full, c.s.c.chroot))] = true
+	}
+	return trees
 }
 
 func (c *aclChange) isLocked(p string) bool { return slices.Contains(c.Locked, c.s.c.path(p)) }

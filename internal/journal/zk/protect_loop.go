@@ -37,6 +37,9 @@ type protector struct {
 	warning  string
 	warnedAt time.Time
 
+	replaced    *fence // under which all ACLs were replaced, except those of stillLocked
+	stillLocked subtrees
+
 	absent      []int32 // the brokers that do not run
 	absentSince time.Time
 }
@@ -79,9 +82,10 @@ func (p *protector) run(led <-chan struct{}) {
 		p.release()
 		var again <-chan time.Time
 		var foundOpen <-chan struct{}
-		if done {
+		if done || p.ordersAreClosed(s) { // otherwise the signal would tell nothing new
 			foundOpen = p.m.foundOpen
-		} else {
+		}
+		if !done {
 			again = time.After(protectAgain)
 		}
 		select {
@@ -96,6 +100,11 @@ func (p *protector) run(led <-chan struct{}) {
 			return
 		}
 	}
+}
+
+func (p *protector) ordersAreClosed(s *session) bool {
+	st, err := s.readProtection(p.m.ctx)
+	return err == nil && !st.ordersOpen
 }
 
 // protectTask is the subject of the problem that the znodes are not protected as they should be.
@@ -214,7 +223,13 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true}
 	defer p.report(c)
 	p.walked = nil
-	if st.unfinished {
+	if st.ordersOpen || !st.unfinished {
+		p.replaced = nil
+	}
+	if p.replaced == f { // the identities that an operator has added since then stay
+		c.replaceIn = p.stillLocked
+	}
+	if st.unfinished && p.replaced != f {
 		err = c.begin(st)
 	} else if err = f.s.readOwners(c.ctx); err == nil {
 		c.owners = f.s.c.currentOwners()
@@ -235,6 +250,10 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 		return false, err
 	}
 	if err := c.lockedError(); err != nil {
+		if st.unfinished {
+			p.replaced = f
+			p.stillLocked = c.lockedTrees()
+		}
 		return false, err
 	}
 	if st.unfinished {

@@ -41,11 +41,23 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 	if err != nil || c.isLocked(adminPath) || c.isLocked(deleteTopicsPath) { // a stranger can go on writing orders
 		return err
 	}
+	if !st.ordersOpen && slices.Equal(left, suspects) {
+		return nil
+	}
 	data := strings.Join(slices.Insert(left, 0, ordersRemoved), "\n")
 	if len(data) > maxZnodeBytes {
 		return nil // no order counts until there are fewer
 	}
 	return c.s.multi(c.ctx, ops{c.s.set(protectingPath, []byte(data), anyVersion)})
+}
+
+// dropLeftOrders tries again to remove the orders that closeOrders had to leave, and returns them all.
+func (c *aclChange) dropLeftOrders() ([]string, error) {
+	st, err := c.s.readProtection(c.ctx)
+	if err != nil {
+		return nil, err
+	}
+	return st.leftOrders, c.closeOrders(protection{leftOrders: st.leftOrders})
 }
 
 // closeParentsOfOrders returns the result of listOrders after the closing.

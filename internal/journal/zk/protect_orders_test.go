@@ -42,3 +42,46 @@ func TestStrangersLockedOrdersHoldUpNoOther(t *testing.T) {
 	}
 	r.want("[1]", protectingPath, false)
 }
+
+// newLockedOrder returns a cluster in which a stranger has locked an order while adminPath was open.
+func newLockedOrder(t *testing.T) protectedRoot {
+	r := newProtectedRoot(t)
+	r.setACL(adminPath, openACL)
+	r.order(deleteT, "", gozk.PermAll)
+	r.lock(deleteT, gozk.PermRead|gozk.PermWrite)
+	return r
+}
+
+func TestLockedOrderDoesNotCountWhenTheProtectionEnds(t *testing.T) {
+	r := newLockedOrder(t)
+	r.protectByTool()
+	r.mirror.Close()
+	r.close()
+	r.member = r.leader(r.joinWithLogin(2, false))
+	if _, err := r.tool.SetACLs(t.Context(), false); !errors.Is(err, errLocked) {
+		t.Errorf("opening the cluster has the error %v", err)
+	}
+	r.replaceController(promptBroker)
+	r.succeeds(r.step())
+	r.want("[]", deleteT, true)
+	r.unlock(deleteT)
+	r.wantOwnersOrderToCount()
+}
+
+func TestAddedIdentityStaysBesideALockedZnode(t *testing.T) {
+	r := newLockedOrder(t)
+	r.lock(topicPath("t"), gozk.PermRead)
+	protector := &protector{m: r.mirror, release: func() {}}
+	attempt := func() {
+		if _, err := protector.attempt(r.orders.f.s); !errors.Is(err, errLocked) {
+			t.Fatalf("got the error %v", err)
+		}
+	}
+	attempt()
+	r.setACL(deleteTopicsPath, twoOwners)
+	_, err := r.plain.SetACL(topicPath("t"), twoOwners, anyVersion)
+	r.succeeds(err)
+	attempt()
+	r.awaitOwners(deleteTopicsPath, twoOwners)
+	r.awaitOwners(topicPath("t"), kafkaOwns)
+}

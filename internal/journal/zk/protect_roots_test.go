@@ -69,8 +69,8 @@ func (r protectedRoot) replace(root string, znodes map[string]string, newOwners 
 }
 
 // before calls f once, before the controller's next request that names a path.
-func (r protectedRoot) before(p string, f func()) {
-	r.link.once(deliver, func(frame []byte) bool {
+func (c *cluster) before(p string, f func()) {
+	c.link.once(deliver, func(frame []byte) bool {
 		found := bytes.Contains(frame, []byte(p))
 		if found {
 			f()

@@ -39,10 +39,14 @@ func (w *world) asKafka(l *link) Options {
 }
 
 // joinAsKafka starts a registered member that logs in.
-func (w *world) joinAsKafka(id int32) *member {
+func (w *world) joinAsKafka(id int32) *member { return w.joinWithLogin(id, true) }
+
+func (w *world) joinWithLogin(id int32, ownZnodes bool) *member {
 	m := &member{world: w, id: id, link: newLink(), directory: fmt.Sprint("directory of ", id)}
+	o := w.asKafka(m.link)
+	o.OwnZnodes = ownZnodes
 	var err error
-	m.client, err = Connect(w.t.Context(), w.asKafka(m.link))
+	m.client, err = Connect(w.t.Context(), o)
 	w.succeeds(err)
 	w.t.Cleanup(m.close)
 	w.succeeds(m.client.Register(w.t.Context(), BrokerInfo{ID: id}))
