@@ -93,17 +93,17 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 		return err
 	}
 	z.watchStall(z.Stall)
+	store := zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig}
+	z.mirror = zk.NewMirror(engine, store)
 	// The members of this log do not talk to each other. So the log knows the address of the active controller, and must be told
 	// when the process of that controller has ended.
 	z.openForwarder(forward.Options{Endpoint: engine.Endpoint, ProcessEnded: engine.PeerEnded, Local: z.zkController()})
 	if err := z.addPublishers(ctx, z.o.Publishers()...); err != nil {
 		return err
 	}
-	store := zk.ConfigStore{Write: z.controller.Write, AwaitBroker: z.controller.AwaitPublishedWithin, CheckBroker: CheckBrokerConfig}
 	ask := func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return forward.Ask[kmsg.Response](ctx, z.controller, req)
 	}
-	z.mirror = zk.NewMirror(engine, store)
 	z.mirror.RunOrders(ask)
 	return z.controller.AddControllerPublisher(ctx, z.mirror)
 }

@@ -3,9 +3,7 @@ package zk
 import (
 	"encoding/json"
 	"errors"
-	"maps"
 	"path"
-	"slices"
 	"time"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -16,19 +14,33 @@ type waitingChanges struct {
 	zxids      map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
 	inherited  bool           // this controller has not written into the copy yet
 	distrusted subtrees
+
+	baselinesZxid int64            // no older release has led since
+	lastOfApache  map[string]int64 // by entity: the zxid of the last announcement of Apache Kafka's tool
 }
 
 func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err error) {
 	w = waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
+	w.lastOfApache = map[string]int64{}
 	for _, r := range open {
 		w.zxids[r.created] = true
+		var change configChange
+		if json.Unmarshal([]byte(r.data), &change) == nil && !change.hasValues() {
+			w.lastOfApache[change.Entity] = r.created
+		}
+	}
+	if w.baselinesZxid, err = f.s.createdZxid(m.ctx, baselinesPath); err != nil {
+		return w, err
 	}
 	w.distrusted, err = f.s.readDistrusted(m.ctx)
 	return w, err
 }
 
-// overwritten reports whether the znode of an entity has lost the values of a change, other than by a waiting change of our tool.
+// overwritten reports whether the znode of an entity has lost the values of a change, other than by a waiting change of a tool.
 func (w waitingChanges) overwritten(entity znode, change configChange, announcement request) bool {
+	if w.baselinesZxid < announcement.created && announcement.created < w.lastOfApache[change.Entity] {
+		return false
+	}
 	values, _ := parseConfig(entity.data) // invalid data has no values
 	if prints := fingerprintsOf(values); prints.after(change).equal(prints) {
 		return false
@@ -39,8 +51,8 @@ func (w waitingChanges) overwritten(entity znode, change configChange, announcem
 // announcedChange is what an announcement stands for.
 type announcedChange struct {
 	configChange
-	fromZnode   bool // the announcement has no values
-	newBaseline ops  // adds the change to the baseline
+	fromZnode bool // the announcement has no values
+	baseline  baselineUpdate
 }
 
 // readChange returns nil if there is nothing to apply.
@@ -105,7 +117,7 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r request, wai
 		return announced, nil // the tool has left a distrusted znode alone, or a controller has overwritten the znode since
 	}
 	// Other differences from the baseline stay, because Apache Kafka's tool may be about to announce them.
-	announced.newBaseline = b.update(r.under.s, b.prints.after(change)).ops
+	announced.baseline = b.updateWith(r.under.s, change, b.prints.after(change))
 	return announced, nil
 }
 
@@ -130,22 +142,31 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request)
 	if entity.stat != nil {
 		next = fingerprintsOf(values)
 	}
+	change.Set, change.Delete = b.prints.changeTo(values)
+	m.warnOfOutdated(change, values)
 	if entity.stat != nil && next.equal(b.prints) && b.zxid > max(r.created, entity.stat.Mzxid) {
 		return nil, nil // an earlier announcement has found this change in the znode too
 	}
-	change.Set, change.Delete = b.prints.changeTo(values)
-	if change.isOfBroker() {
-		m.warnOfOutdated(change, values)
-	}
-	return &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true, newBaseline: b.update(s, next).ops}, nil
+	announced := &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true}
+	announced.baseline = b.updateWith(s, announced.configChange, next)
+	return announced, nil
 }
 
-// warnOfOutdated names the settings that are taken for leftovers in an outdated copy. Unlike a credential, such a value may be meant.
+// warnOfOutdated names the values in which a znode still differs from the metadata after a change. They are taken for leftovers in an
+// outdated copy, but the tool's user may have meant them.
 func (m *Mirror) warnOfOutdated(change configChange, values map[string]string) {
-	outdated, _ := fingerprintsOf(settingsOf(m.currentImage(), change.path())).after(change).changeTo(values)
-	if len(outdated) > 0 {
-		m.log.Warn("kafka-configs --zookeeper has written outdated settings back, which are ignored; if you meant to set them, repeat the command with --bootstrap-server",
-			"entity", change.Entity, "settings", Examples(slices.Sorted(maps.Keys(outdated))))
+	image := m.currentImage()
+	var actual map[string]string
+	if change.isOfBroker() {
+		actual = settingsOf(image, change.path())
+	} else if change.isOfUser() {
+		actual = credentialsOf(image, path.Base(change.Entity))
+	}
+	rest := configChange{Entity: change.Entity}
+	rest.Set, rest.Delete = fingerprintsOf(actual).after(change).changeTo(values)
+	if keys := rest.supportedKeys(); len(keys) > 0 {
+		m.log.Warn("kafka-configs --zookeeper has built on an outdated znode, and some settings keep their newer values; check them with --bootstrap-server",
+			"entity", change.Entity, "settings", Examples(keys))
 	}
 }
 

@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -117,6 +118,40 @@ func (b baseline) update(s *session, next fingerprints) mirrorOp {
 	}
 	o.bytes = len(data)
 	return o
+}
+
+// baselineUpdate goes with an announced change, which the log may or may not have after a crash. Between the two steps, the keys of the
+// change have unknownPrint. So the next controller applies whatever the znode has by then, even if a tool has undone the change.
+type baselineUpdate struct{ beforeLog, afterLog ops }
+
+// unknownPrint is the fingerprint of no value.
+const unknownPrint = "unknown"
+
+func (b baseline) updateWith(s *session, change configChange, next fingerprints) baselineUpdate {
+	between := baseline{path: b.path, prints: b.prints.after(change)}
+	for _, key := range change.keys() {
+		between.prints[key] = unknownPrint
+	}
+	before := b.update(s, between.prints).ops
+	if before == nil {
+		between = b
+	}
+	return baselineUpdate{beforeLog: before, afterLog: between.update(s, next).ops}
+}
+
+// writeBaseline takes a step of a baselineUpdate for the entity with the path p.
+func (m *Mirror) writeBaseline(f *fence, p string, step ops) error {
+	if step == nil {
+		return nil
+	}
+	err := f.write(m.ctx, step...)
+	if isStuck(err) { // an announcement that stayed would be applied again and again
+		return f.s.distrust(m.ctx, p)
+	}
+	if err != nil {
+		return cmp.Or(f.verify(m.ctx), err)
+	}
+	return nil
 }
 
 // ensureBaselines writes all baselines anew if a controller of an older release has led since they were written. Nothing says then what

@@ -1,6 +1,7 @@
 package zk
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -76,6 +77,7 @@ func TestOutdatedCopyUndoesNothing(t *testing.T) {
 			c.byApachesTool(values)
 			c.applyAll()
 			c.awaitUser("second", test.want)
+			c.awaitLogged("settings=" + sha512Name)
 		})
 	}
 }
@@ -142,16 +144,49 @@ func TestAnnouncedValuesAreNoLongerNew(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCopiedUser(t)
-			c.mirror.Close()
+			c.holdMirror()
 			announce(c)
 			f := c.engine.leading()
-			c.succeeds(f.verify(t.Context())) // after a write, each server shows the announcement
-			c.mirror.ctx = t.Context()
+			c.succeeds(f.s.sync(t.Context()))
 			c.succeeds(c.mirror.applyChanges(f))
 			c.apply(deletionOf512)
 			c.byApachesTool(map[string]string{sha256Name: credential("second"), sha512Name: credential("deleted")})
 			c.applyAll()
 			c.awaitUser("second", "")
+		})
+	}
+}
+
+// TestDeletionFollowsAnUnfinishedChange: the metadata has a credential that the last complete baseline lacks.
+func TestDeletionFollowsAnUnfinishedChange(t *testing.T) {
+	t.Parallel()
+	added := map[string]string{sha256Name: credential("first"), sha512Name: credential("new")}
+	for name, history := range map[string]func(c changes){
+		"the controller ends right after its write to the log": func(c changes) {
+			c.byApachesTool(added)
+			c.mirror.store.Write = func(_ context.Context, records func(*metadata.Image) []metadata.Record) error {
+				c.apply(records(c.image)...)
+				return errEnded
+			}
+			c.succeeds(c.engine.leading().s.sync(c.t.Context()))
+			c.mirror.step()
+			c.awaitLogged(errEnded.Error())
+		},
+		"our tool replaces a credential that was not copied": func(c changes) {
+			notCopied, _ := ParseScramCredential("ann", 2, credential("old"))
+			c.apply(notCopied)
+			c.byOurTool(added)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCopiedUser(t)
+			c.apply(deletionOf512)
+			c.settle()
+			c.holdMirror()
+			history(c)
+			c.byApachesTool(map[string]string{sha256Name: credential("first")})
+			c.applyAll()
+			c.awaitUser("first", "")
 		})
 	}
 }

@@ -1,10 +1,10 @@
 package zk
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -129,6 +129,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 		delete(m.configsCopy.leftOut, p)
 		m.configsCopy.written = nil
 	}
+	maps.DeleteFunc(m.entities.stuck, func(r request, _ bool) bool { return !slices.Contains(open, r) })
 	var stuck error
 	for _, r := range open {
 		p := r.path
@@ -189,6 +190,9 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	if err := m.root.verify(m.ctx, r.under.s); err != nil {
 		return err
 	}
+	if err := m.writeBaseline(r.under, change.path(), change.baseline.beforeLog); err != nil {
+		return err
+	}
 	var refusal error
 	changed := false
 	err = m.write(r.under, func(image *metadata.Image) (records []metadata.Record) {
@@ -199,7 +203,7 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	if err != nil {
 		return err
 	}
-	if refusal == nil && change.fromZnode && !change.isSupported() {
+	if refusal == nil && change.fromZnode && len(change.supportedKeys()) < len(change.keys()) {
 		refusal = errors.New("only SCRAM credentials and settings of brokers can be changed in ZooKeeper; use kafka-configs --bootstrap-server")
 	}
 	if changed {
@@ -211,18 +215,7 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	if refusal != nil {
 		m.logRefusal(change.configChange, refusal)
 	}
-	if change.newBaseline == nil {
-		return nil
-	}
-	// After a crash before this write, the next controller applies the same change again.
-	err = r.under.write(m.ctx, change.newBaseline...)
-	if isStuck(err) { // the announcement must not stay
-		return r.under.s.distrust(m.ctx, change.path())
-	}
-	if err != nil {
-		return cmp.Or(r.under.verify(m.ctx), err)
-	}
-	return nil
+	return m.writeBaseline(r.under, change.path(), change.baseline.afterLog)
 }
 
 // activeAgain is how often the mirror asks a controller that is not active yet, although its node leads.

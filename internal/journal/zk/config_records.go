@@ -29,13 +29,19 @@ func (c configChange) path() string { return configsPath + "/" + c.Entity }
 // hasValues reports whether the announcement has the change itself, as those of our tool do.
 func (c configChange) hasValues() bool { return c.Set != nil || c.Delete != nil }
 
-// isSupported reports whether a change has only SCRAM credentials or settings of a broker.
-func (c configChange) isSupported() bool {
-	keys := slices.Concat(slices.Collect(maps.Keys(c.Set)), c.Delete)
-	if c.isOfUser() {
-		keys = slices.DeleteFunc(keys, isCredential)
+func (c configChange) keys() []string {
+	return slices.Concat(slices.Sorted(maps.Keys(c.Set)), c.Delete)
+}
+
+// supportedKeys returns the keys that are SCRAM credentials or settings of a broker.
+func (c configChange) supportedKeys() []string {
+	switch {
+	case c.isOfUser():
+		return slices.DeleteFunc(c.keys(), func(key string) bool { return !isCredential(key) })
+	case c.isOfBroker():
+		return c.keys()
 	}
-	return c.isOfBroker() || len(keys) == 0
+	return nil
 }
 
 func (c configChange) isOfUser() bool {

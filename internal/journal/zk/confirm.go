@@ -19,20 +19,12 @@ const brokerWait = 4 * time.Second
 // confirmEmptied starts to confirm the emptied requests among paths, unless that has started before. It returns the other requests
 // that exist, in the given order.
 func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []request, err error) {
-	found := make([]znode, len(paths))
-	err = parallel(len(paths), window, func(i int) (err error) {
-		found[i], err = m.readRequest(f, paths[i])
-		return err
-	})
+	requests, err := m.readRequests(f, paths)
 	if err != nil {
 		return nil, err
 	}
 	var batch []request
-	for i, n := range found {
-		if n.stat == nil {
-			continue
-		}
-		r := newRequest(f, paths[i], n)
+	for _, r := range requests {
 		if r.data != empty {
 			open = append(open, r)
 		} else if _, started := m.confirming.LoadOrStore(r, nil); !started {

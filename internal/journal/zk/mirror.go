@@ -37,6 +37,9 @@ type Mirror struct {
 	configs map[metadata.ConfigResource]struct{}
 	settled *metadata.Image // newest image that is written, except to locked znodes
 	stale   bool            // somebody has changed the znodes
+	pass    chan struct{}   // see nextPass
+
+	lastInLine map[string]chan struct{} // by entity, under mu; see lineUp
 
 	// Only the goroutine uses the following fields.
 	under    *fence     // of the last step
@@ -69,6 +72,8 @@ func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m.configsCopy = newCopiedTree("Kafka's znodes below " + configsPath)
 	m.topicsCopy = newCopiedTree("Kafka's znodes")
 	m.entities = newCopiedEntities()
+	m.pass = make(chan struct{})
+	m.lastInLine = map[string]chan struct{}{}
 	m.foundOpen = make(chan struct{}, 1)
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })
@@ -162,11 +167,16 @@ func (m *Mirror) run() {
 
 // step applies the changes of tools, and writes the copy. Settings come before topics, as in Kafka, unless they are held up.
 func (m *Mirror) step() {
+	if m.currentImage() == nil {
+		return
+	}
+	endPass := m.beginPass()
 	f := m.e.leading()
 	if f != m.under {
 		m.startOver(f)
 	}
-	if f == nil || m.currentImage() == nil {
+	if f == nil {
+		endPass()
 		return
 	}
 	start := time.Now()
@@ -190,6 +200,7 @@ func (m *Mirror) step() {
 	if m.configsCopy.written != nil { // otherwise the end of a pause starts the next step
 		m.sparingEnds = m.entities.spared.nextDeadline()
 	}
+	endPass()
 	m.copyTree(&m.topicsCopy, ownedRoot{}, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyTopics(old, image, topics) })
 	if m.configsCopy.written != nil && m.topicsCopy.written != nil && !m.entities.spared.hasUrgent() {
 		m.mu.Lock()

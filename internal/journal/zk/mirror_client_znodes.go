@@ -117,5 +117,5 @@ func appendCredential(settings []clientSetting, r *metadata.UserScramCredentialR
 	if r == nil || scramNames[r.Mechanism] == "" {
 		return settings
 	}
-	return append(settings, clientSetting{usersPath + "/" + entityName(&r.Name), scramNames[r.Mechanism], scramText(r)})
+	return append(settings, clientSetting{userPath(r.Name), scramNames[r.Mechanism], scramText(r)})
 }

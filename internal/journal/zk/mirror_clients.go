@@ -23,6 +23,18 @@ func isCredential(key string) bool {
 	return slices.Contains(slices.Collect(maps.Values(scramNames)), key)
 }
 
+// credentialsOf returns the credentials that belong into the znode of a user.
+func credentialsOf(image *metadata.Image, znodeName string) map[string]string {
+	user, _ := url.QueryUnescape(znodeName) // an invalid name has no credentials
+	credentials := map[string]string{}
+	for mechanism, key := range scramNames {
+		if r := image.ScramCredential(mechanism, user); r != nil {
+			credentials[key] = scramText(r)
+		}
+	}
+	return credentials
+}
+
 func scramText(r *metadata.UserScramCredentialRecord) string {
 	return ScramText(r.Salt, r.StoredKey, r.ServerKey, r.Iterations)
 }
@@ -79,6 +91,8 @@ func quotaPath(entity []metadata.QuotaEntity) string {
 
 // DefaultEntity names the znode that is for all brokers, users, clients or addresses.
 const DefaultEntity = "<default>"
+
+func userPath(name string) string { return usersPath + "/" + EntityName(name) }
 
 func entityName(name *string) string {
 	if name == nil {

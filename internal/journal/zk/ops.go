@@ -83,6 +83,12 @@ func (s *session) children(ctx context.Context, p string) ([]string, error) {
 	})
 }
 
+// sync waits until the server of this session has all that other servers of its ensemble have confirmed.
+func (s *session) sync(ctx context.Context) error {
+	_, err := ask(ctx, s, func() (string, error) { return s.conn.Sync("/") })
+	return err
+}
+
 // childPaths returns the paths of a znode's children, given their names.
 func childPaths(parent string, names []string) []string {
 	paths := make([]string, len(names))

@@ -245,7 +245,7 @@ func (c *aclChange) change(p string) (*gozk.Stat, error) {
 }
 
 func (c *aclChange) replaces(p string) bool {
-	return c.replace || c.replaceIn[p] || c.replaceIn.contains(p)
+	return c.replace || c.replaceIn["/"] || c.replaceIn.contains(p)
 }
 
 func (c *aclChange) set(p string, acl []gozk.ACL) (*gozk.Stat, error) {

@@ -51,7 +51,7 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 	return c.s.multi(c.ctx, ops{c.s.set(protectingPath, []byte(data), anyVersion)})
 }
 
-// dropLeftOrders tries again to remove the orders that closeOrders had to leave, and returns them all.
+// dropLeftOrders tries again to remove the orders that closeOrders had to leave, and returns them, also the removed ones.
 func (c *aclChange) dropLeftOrders() ([]string, error) {
 	st, err := c.s.readProtection(c.ctx)
 	if err != nil {

@@ -85,3 +85,13 @@ func TestAddedIdentityStaysBesideALockedZnode(t *testing.T) {
 	r.awaitOwners(deleteTopicsPath, twoOwners)
 	r.awaitOwners(topicPath("t"), kafkaOwns)
 }
+
+// TestAllIsReplacedBelowALockedChroot: its owner can create any of the cluster's znodes again.
+func TestAllIsReplacedBelowALockedChroot(t *testing.T) {
+	c := &aclChange{s: &session{c: &Client{chroot: "/kafka"}}}
+	c.note(&c.Locked, "/")
+	c.replaceIn = c.lockedTrees()
+	if !c.replaces(controllerEpochPath) {
+		t.Error("a stranger stays in the ACL")
+	}
+}

@@ -39,6 +39,24 @@ func (m *Mirror) readRequest(f *fence, p string) (znode, error) {
 	return n, err
 }
 
+// readRequests returns those of some requests that exist, in the given order.
+func (m *Mirror) readRequests(f *fence, paths []string) (requests []request, err error) {
+	found := make([]znode, len(paths))
+	err = parallel(len(paths), window, func(i int) (err error) {
+		found[i], err = m.readRequest(f, paths[i])
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, n := range found {
+		if n.stat != nil {
+			requests = append(requests, newRequest(f, paths[i], n))
+		}
+	}
+	return requests, nil
+}
+
 // changeRequest writes to the znode of a request, unless the request is gone or another one has taken its place.
 //
 // ZooKeeper can only check the version, which is the same for each new znode. So the zxid is compared before each attempt. That leaves

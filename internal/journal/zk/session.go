@@ -251,7 +251,7 @@ func (s *session) refresh(ctx context.Context) error {
 	if fresh {
 		return nil
 	}
-	_, err := ask(ctx, s, func() (string, error) { return s.conn.Sync("/") })
+	err := s.sync(ctx)
 	if err == nil {
 		s.c.mu.Lock()
 		s.fresh = true
