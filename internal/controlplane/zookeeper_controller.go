@@ -7,6 +7,7 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/journal/zk"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -33,8 +34,13 @@ func (c zkController) Do(ctx context.Context, from controller.Caller, req kmsg.R
 		changed.WantFence = false
 		req = &changed
 	}
-	handle := func(done func(kmsg.Response)) { c.Controller.Do(ctx, from, req, done) }
-	c.mirror.InOrderWithTools(req, handle, done)
+	c.mirror.InOrderWithTools(zk.ClientRequest{
+		Body:   req,
+		Handle: func(answer func(kmsg.Response)) { c.Controller.Do(ctx, from, req, answer) },
+		Answer: done,
+		// The forwarders of all releases repeat the request after this error, until it times out.
+		PutOff: func() { done(controller.Refusal(req, kerr.NotController)) },
+	})
 }
 
 func (z *zooKeeper) zkController() zkController {

@@ -3,63 +3,94 @@ package zk
 import (
 	"encoding/json"
 	"slices"
+	"sync"
+	"time"
 
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// InOrderWithTools has the controller handle a request, and does not block. In Apache Kafka, a request for a user or a broker writes
-// the same znode as kafka-configs --zookeeper, so the later change wins. For the same result, such a request first waits for the earlier
-// announcements of its entities. Its answer then waits briefly for the copy, on which the next tool builds.
-func (m *Mirror) InOrderWithTools(req kmsg.Request, handle func(done func(kmsg.Response)), done func(kmsg.Response)) {
-	entities := entitiesOf(req)
-	if len(entities) == 0 {
-		handle(done)
-		return
-	}
-	earlier, leave := m.lineUp(entities)
-	go func() {
-		for _, handled := range earlier {
-			<-handled
-		}
-		if m.isAnnounced(entities) {
-			select {
-			case <-m.nextPass():
-			case <-m.ctx.Done():
-			}
-		}
-		answer := make(chan kmsg.Response, 1)
-		handle(func(resp kmsg.Response) { answer <- resp })
-		leave()
-		resp := <-answer
-		awaitBriefly(m.ctx, m.nextPass())
-		done(resp)
-	}()
+// In Apache Kafka, a client's request for a user or a broker writes the same znode as kafka-configs --zookeeper, so the later change wins.
+// For the same result, such a request is put off while an announcement for its entity waits. The request itself must not wait long: the
+// controller answers a broker in order, also its heartbeats.
+
+// ClientRequest is a request on its way to the controller. None of its functions may block.
+type ClientRequest struct {
+	Body   kmsg.Request
+	Handle func(answer func(kmsg.Response))
+	Answer func(kmsg.Response)
+	PutOff func() // answers so that the sender tries again
 }
 
-// lineUp keeps the requests for an entity in their order, so that one which has timed out cannot undo the next. The channels are
-// closed when the earlier requests have left the line.
-func (m *Mirror) lineUp(entities []string) (earlier []chan struct{}, leave func()) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	own := make(chan struct{})
-	for _, p := range entities {
-		if last := m.lastInLine[p]; last != nil && last != own {
-			earlier = append(earlier, last)
-		}
-		m.lastInLine[p] = own
+// copyWait is how long an answer waits for the copy, on which the next tool builds.
+const copyWait = 100 * time.Millisecond
+
+// requestLine has the requests that wait for a look at the announcements. They keep their order, and share that look.
+type requestLine struct {
+	mu       sync.Mutex
+	requests []ClientRequest
+	served   bool // serveLine runs
+
+	known map[string]*knownAnnouncement // by path; only serveLine uses it
+}
+
+type knownAnnouncement struct {
+	entity  string
+	triedAs request
+	tried   <-chan struct{} // closed when the mirror has tried to apply triedAs
+}
+
+// InOrderWithTools has a request handled or put off. It does not block.
+func (m *Mirror) InOrderWithTools(r ClientRequest) {
+	if len(entitiesOf(r.Body)) == 0 {
+		r.Handle(r.Answer)
+		return
 	}
-	return earlier, func() {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		close(own)
-		for _, p := range entities {
-			if m.lastInLine[p] == own {
-				delete(m.lastInLine, p)
+	m.line.mu.Lock()
+	defer m.line.mu.Unlock()
+	m.line.requests = append(m.line.requests, r)
+	if !m.line.served {
+		m.line.served = true
+		go m.serveLine()
+	}
+}
+
+func (l *requestLine) takeAll() []ClientRequest {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	requests := l.requests
+	l.requests = nil
+	l.served = len(requests) > 0
+	return requests
+}
+
+// serveLine runs until the line is empty.
+func (m *Mirror) serveLine() {
+	for requests := m.line.takeAll(); len(requests) > 0; requests = m.line.takeAll() {
+		wanted := subtrees{}
+		for _, r := range requests {
+			for _, p := range entitiesOf(r.Body) {
+				wanted[p] = true
+			}
+		}
+		announced := m.findAnnounced(wanted)
+		for _, r := range requests {
+			if slices.ContainsFunc(entitiesOf(r.Body), announced.contains) {
+				r.PutOff()
+			} else {
+				r.Handle(func(resp kmsg.Response) { go m.answerAfterCopy(r, resp) })
 			}
 		}
 	}
+}
+
+func (m *Mirror) answerAfterCopy(r ClientRequest, resp kmsg.Response) {
+	select {
+	case <-m.nextPass(false):
+	case <-time.After(copyWait):
+	}
+	r.Answer(resp)
 }
 
 // entitiesOf returns the znodes of the users and brokers that a request changes.
@@ -90,37 +121,56 @@ func entitiesOf(req kmsg.Request) (paths []string) {
 	return paths
 }
 
-// isAnnounced reports whether a change of one of some entities waits. It is false after an error: a locked znode must not keep an
-// operator from deleting a credential.
-func (m *Mirror) isAnnounced(entities []string) bool {
+// findAnnounced returns those of the wanted entities for which a change waits. It ignores what cannot be read or applied, because a
+// locked znode must not keep an operator from deleting a credential.
+func (m *Mirror) findAnnounced(wanted subtrees) subtrees {
 	f := m.e.leading()
 	if f == nil || f.s.sync(m.ctx) != nil {
-		return false
+		return nil
 	}
 	names, err := f.s.list(m.ctx, changesPath)
 	if err != nil {
-		return false
+		return nil
 	}
-	waiting, err := m.readRequests(f, announcementPaths(names))
-	return err == nil && slices.ContainsFunc(waiting, func(r request) bool {
+	waiting, err := m.readRequests(f, m.line.mayConcern(wanted, announcementPaths(names)))
+	if err != nil {
+		return nil
+	}
+	announced := subtrees{}
+	for _, r := range waiting {
 		var change configChange
-		return json.Unmarshal([]byte(r.data), &change) == nil && slices.Contains(entities, change.path())
-	})
+		_ = json.Unmarshal([]byte(r.data), &change) // an invalid announcement names no entity
+		a := m.line.known[r.path]
+		a.entity = change.path()
+		if !wanted[a.entity] {
+			continue
+		}
+		if a.triedAs != r { // another leader tries again
+			a.triedAs = r
+			a.tried = m.nextPass(true)
+		}
+		select {
+		case <-a.tried:
+		default:
+			announced[a.entity] = true
+		}
+	}
+	return announced
 }
 
-// nextPass returns a channel that is closed when the mirror has once more tried to apply the announcements and to copy the settings.
-func (m *Mirror) nextPass() <-chan struct{} {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.signal()
-	return m.pass
-}
-
-// beginPass returns the function that ends the pass.
-func (m *Mirror) beginPass() (end func()) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	pass := m.pass
-	m.pass = make(chan struct{})
-	return func() { close(pass) }
+// mayConcern returns the listed announcements without those that are known to name other entities. It forgets those that are gone.
+func (l *requestLine) mayConcern(wanted subtrees, listed []string) (paths []string) {
+	earlier := l.known
+	l.known = map[string]*knownAnnouncement{}
+	for _, p := range listed {
+		a := earlier[p]
+		if a == nil {
+			a = &knownAnnouncement{}
+		}
+		l.known[p] = a
+		if a.entity == "" || wanted[a.entity] {
+			paths = append(paths, p)
+		}
+	}
+	return paths
 }

@@ -5,37 +5,46 @@ import (
 	"testing"
 	"time"
 
+	"gregor/test/kit"
+
 	gozk "github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// deleteByRequest deletes the user's credential of SCRAM-SHA-512. The channel is closed with the answer.
-func (c changes) deleteByRequest() <-chan struct{} {
-	answered := make(chan struct{})
-	req := &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "ann"}}}
-	handle := func(done func(kmsg.Response)) {
-		c.apply(deletionOf512)
-		done(nil)
-	}
-	c.mirror.InOrderWithTools(req, handle, func(kmsg.Response) { close(answered) })
-	return answered
+// deleteByRequest tries to delete the user's credential of SCRAM-SHA-512. It returns false if the request is put off.
+func (c changes) deleteByRequest() bool {
+	handled := make(chan bool, 1)
+	c.mirror.InOrderWithTools(ClientRequest{
+		Body: &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "ann"}}},
+		Handle: func(answer func(kmsg.Response)) {
+			c.apply(deletionOf512)
+			answer(nil)
+		},
+		Answer: func(kmsg.Response) { handled <- true },
+		PutOff: func() { handled <- false },
+	})
+	return <-handled
 }
 
 // holdMirror stops the goroutine of the mirror, so that the test takes its steps.
 func (c changes) holdMirror() {
 	c.mirror.Close()
 	c.mirror.ctx = c.t.Context()
-	c.mirror.wake = make(chan struct{}, 1)
 }
 
 func TestRequestFollowsAnEarlierAnnouncement(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()
 	c.byApachesTool(map[string]string{sha256Name: credential("first"), sha512Name: credential("new")})
-	answered := c.deleteByRequest()
-	<-c.mirror.wake
+	c.mirror.applying.pauseEnds = time.After(time.Hour)
+	if c.deleteByRequest() {
+		t.Fatal("the request overtakes the announcement")
+	}
 	c.mirror.step()
-	<-answered
+	c.awaitUser("first", "new")
+	if !c.deleteByRequest() {
+		t.Fatal("the request is still put off")
+	}
 	c.mirror.step()
 	c.awaitUser("first", "")
 }
@@ -45,10 +54,14 @@ func TestRequestWaitsForNoOtherUser(t *testing.T) {
 	c.holdMirror()
 	c.announce("users/bob")
 	start := time.Now()
-	<-c.deleteByRequest()
-	if time.Since(start) < briefWait {
+	if !c.deleteByRequest() {
+		t.Fatal("the request is put off")
+	}
+	if time.Since(start) < copyWait {
 		t.Error("the answer has not waited for the copy")
 	}
+	c.before(changePrefix, func() { t.Error("the other user's announcement is read again") })
+	c.mirror.findAnnounced(subtrees{annsPath: true})
 }
 
 func TestRequestWaitsForNoStuckAnnouncement(t *testing.T) {
@@ -58,7 +71,7 @@ func TestRequestWaitsForNoStuckAnnouncement(t *testing.T) {
 	r.order(changePrefix+"0", `{"version":2,"entity_path":"users/ann"}`, gozk.PermAll)
 	r.lock(changePrefix+"0", gozk.PermRead)
 	r.changes().applyAll()
-	<-r.changes().deleteByRequest()
+	kit.Until(t, "the request is handled", r.changes().deleteByRequest)
 	if got := settingsOf(r.mirror.currentImage(), annsPath); len(got) > 0 {
 		t.Errorf("the user has %v", got)
 	}
@@ -74,7 +87,7 @@ func TestRequestsForOneUserKeepTheirOrder(t *testing.T) {
 			handled <- i
 			done(nil)
 		}
-		c.mirror.InOrderWithTools(req, handle, func(kmsg.Response) {})
+		c.mirror.InOrderWithTools(ClientRequest{Body: req, Handle: handle, Answer: func(kmsg.Response) {}})
 	}
 	for want := range requests {
 		if got := <-handled; got != want {

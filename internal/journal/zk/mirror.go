@@ -25,6 +25,7 @@ type Mirror struct {
 	done    chan struct{}
 	helpers sync.WaitGroup // see RunOrders, ProtectZnodes and confirm
 
+	line       requestLine
 	confirming sync.Map      // the keys are the emptied requests that wait for their deletion
 	foundOpen  chan struct{} // tells the protector that strangers can write orders
 
@@ -37,9 +38,7 @@ type Mirror struct {
 	configs map[metadata.ConfigResource]struct{}
 	settled *metadata.Image // newest image that is written, except to locked znodes
 	stale   bool            // somebody has changed the znodes
-	pass    chan struct{}   // see nextPass
-
-	lastInLine map[string]chan struct{} // by entity, under mu; see lineUp
+	pass    mirrorPass      // the next one
 
 	// Only the goroutine uses the following fields.
 	under    *fence     // of the last step
@@ -72,8 +71,7 @@ func NewMirror(e *Engine, store ConfigStore) *Mirror {
 	m.configsCopy = newCopiedTree("Kafka's znodes below " + configsPath)
 	m.topicsCopy = newCopiedTree("Kafka's znodes")
 	m.entities = newCopiedEntities()
-	m.pass = make(chan struct{})
-	m.lastInLine = map[string]chan struct{}{}
+	m.pass.done = make(chan struct{})
 	m.foundOpen = make(chan struct{}, 1)
 	m.changesApplied = make(chan struct{})
 	m.noteChangesApplied = sync.OnceFunc(func() { close(m.changesApplied) })

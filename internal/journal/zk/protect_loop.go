@@ -21,8 +21,8 @@ const (
 	warnAgain = 10 * time.Minute
 	// absentBrokerWait is how long a broker without replicas is expected back. One that was taken out of service stays in the metadata.
 	absentBrokerWait = 5 * time.Minute
-	// briefWait limits how long the start of a broker, or an answer, waits for work in ZooKeeper that continues in the background.
-	briefWait = time.Second
+	// startWait limits how long the start of a broker waits for work in ZooKeeper that continues in the background.
+	startWait = time.Second
 )
 
 // protector runs on each broker with zookeeper.set.acl=true. While its node leads, it protects the znodes as soon as that locks no
@@ -45,7 +45,7 @@ type protector struct {
 }
 
 // ProtectZnodes starts to protect the znodes that exist, if the client has OwnZnodes. The broker must be registered, and the
-// mirror must have an image. It returns when an open cluster is protected, or after briefWait.
+// mirror must have an image. It returns when an open cluster is protected, or after startWait.
 func (m *Mirror) ProtectZnodes(ctx context.Context) {
 	if !m.e.c.o.OwnZnodes {
 		return
@@ -58,7 +58,7 @@ func (m *Mirror) ProtectZnodes(ctx context.Context) {
 }
 
 func awaitBriefly(ctx context.Context, done <-chan struct{}) {
-	limit, cancel := context.WithTimeout(ctx, briefWait)
+	limit, cancel := context.WithTimeout(ctx, startWait)
 	defer cancel()
 	select {
 	case <-done:
