@@ -15,19 +15,13 @@ type waitingChanges struct {
 	inherited  bool           // this controller has not written into the copy yet
 	distrusted subtrees
 
-	baselinesZxid int64            // no older release has led since
-	lastOfApache  map[string]int64 // by entity: the zxid of the last announcement of Apache Kafka's tool
+	baselinesZxid int64 // no older release has led since
 }
 
 func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err error) {
 	w = waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
-	w.lastOfApache = map[string]int64{}
 	for _, r := range open {
 		w.zxids[r.created] = true
-		var change configChange
-		if json.Unmarshal([]byte(r.data), &change) == nil && !change.hasValues() {
-			w.lastOfApache[change.Entity] = r.created
-		}
 	}
 	if w.baselinesZxid, err = f.s.createdZxid(m.ctx, baselinesPath); err != nil {
 		return w, err
@@ -36,9 +30,10 @@ func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err er
 	return w, err
 }
 
-// overwritten reports whether the znode of an entity has lost the values of a change, other than by a waiting change of a tool.
+// overwritten reports whether a controller of an older release may have replaced the values of a change in the znode of its entity.
+// Such a controller ignores announcements, and what it has written into the copy is newer than they are.
 func (w waitingChanges) overwritten(entity znode, change configChange, announcement request) bool {
-	if w.baselinesZxid < announcement.created && announcement.created < w.lastOfApache[change.Entity] {
+	if !w.inherited || w.baselinesZxid < announcement.created {
 		return false
 	}
 	values, _ := parseConfig(entity.data) // invalid data has no values
@@ -98,8 +93,7 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 
 // withOwnValues reads an announcement of our tool.
 func (m *Mirror) withOwnValues(change configChange, entity znode, r request, waiting waitingChanges) (*announcedChange, error) {
-	// A controller of an older release ignores announcements. What it has written into the copy is newer than they are.
-	if waiting.inherited && waiting.overwritten(entity, change, r) {
+	if waiting.overwritten(entity, change, r) {
 		m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
 		return nil, nil
 	}

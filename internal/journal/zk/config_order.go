@@ -76,7 +76,7 @@ func (m *Mirror) serveLine() {
 		}
 		announced := m.findAnnounced(wanted)
 		for _, r := range requests {
-			if slices.ContainsFunc(entitiesOf(r.Body), announced.contains) {
+			if slices.ContainsFunc(entitiesOf(r.Body), func(p string) bool { return announced[p] }) {
 				r.PutOff()
 			} else {
 				r.Handle(func(resp kmsg.Response) { go m.answerAfterCopy(r, resp) })
