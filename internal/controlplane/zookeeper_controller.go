@@ -38,8 +38,7 @@ func (c zkController) Do(ctx context.Context, from controller.Caller, req kmsg.R
 		Body:   req,
 		Handle: func(answer func(kmsg.Response)) { c.Controller.Do(ctx, from, req, answer) },
 		Answer: done,
-		// The forwarders of all releases repeat the request after this error, until it times out.
-		PutOff: func() { done(controller.Refusal(req, kerr.NotController)) },
+		Refuse: func(code *kerr.Error, text string) { done(controller.RefusalText(req, code, text)) },
 	})
 }
 

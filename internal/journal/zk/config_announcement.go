@@ -65,6 +65,12 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 		m.configsCopy.written = nil // its author may have written anywhere
 		return nil, nil
 	}
+	if change.hasValues() {
+		var err error
+		if change, err = m.withoutOvertaken(change, r); err != nil {
+			return nil, err
+		}
+	}
 	p := change.path()
 	if waiting.distrusted.contains(p) {
 		return m.withoutZnode(change), nil

@@ -80,9 +80,10 @@ func (f fingerprints) after(change configChange) fingerprints {
 
 // baseline is a znode below baselinesPath.
 type baseline struct {
-	path   string // of the user or the broker
-	prints fingerprints
-	zxid   int64 // of the last write; 0 if the baseline does not exist
+	path    string // of the user or the broker
+	prints  fingerprints
+	zxid    int64 // of the last write; 0 if the baseline does not exist
+	version int32
 }
 
 func (s *session) readBaseline(ctx context.Context, p string) (baseline, error) {
@@ -92,20 +93,37 @@ func (s *session) readBaseline(ctx context.Context, p string) (baseline, error) 
 		return b, err
 	}
 	b.zxid = n.stat.Mzxid
+	b.version = n.stat.Version
 	if b.prints, err = parseConfig(n.data); err != nil {
 		b.prints = fingerprints{} // the next copy repairs the baseline
 	}
 	return b, nil
 }
 
-// update returns the operation that gives a baseline other fingerprints, if one is needed. Only the leader writes baselines, so its
-// fence makes a check of the version unnecessary.
+// update returns the operation that gives a baseline other fingerprints, if one is needed.
 func (b baseline) update(s *session, next fingerprints) mirrorOp {
+	if b.prints.equal(next) {
+		return mirrorOp{path: b.path}
+	}
+	return b.rewrite(s, next)
+}
+
+// updateIfUnchanged is update, but fails with a conflict if the baseline has been written since it was read.
+func (b baseline) updateIfUnchanged(s *session, next fingerprints) mirrorOp {
+	o := b.update(s, next)
+	if b.prints != nil {
+		o.ops = append(ops{s.check(baselinePath(b.path), b.version)}, o.ops...)
+	}
+	return o
+}
+
+// rewrite is update, but also writes the same fingerprints again.
+func (b baseline) rewrite(s *session, next fingerprints) mirrorOp {
 	o := mirrorOp{path: b.path}
 	data := configJSON(next)
 	p := baselinePath(b.path)
 	switch {
-	case b.prints.equal(next):
+	case b.prints == nil && next == nil:
 		return o
 	case len(data) > maxZnodeBytes: // no broker has so many settings, and ZooKeeper might refuse the request
 		return o
@@ -139,23 +157,23 @@ func (b baseline) updateWith(s *session, change configChange, next fingerprints)
 	return baselineUpdate{beforeLog: before, afterLog: between.update(s, next).ops}
 }
 
-// writeBaseline takes a step of a baselineUpdate for the entity with the path p.
-func (m *Mirror) writeBaseline(f *fence, p string, step ops) error {
+// writeBaseline changes the baseline of the entity with the path p.
+func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 	if step == nil {
 		return nil
 	}
-	err := f.write(m.ctx, step...)
+	err := f.write(ctx, step...)
 	if isStuck(err) { // an announcement that stayed would be applied again and again
-		return f.s.distrust(m.ctx, p)
+		return f.s.distrust(ctx, p)
 	}
 	if err != nil {
-		return cmp.Or(f.verify(m.ctx), err)
+		return cmp.Or(f.verify(ctx), err)
 	}
 	return nil
 }
 
 // ensureBaselines writes all baselines anew if a controller of an older release has led since they were written. Nothing says then what
-// that controller has copied, so the copy is taken to be up to date.
+// that controller has copied, so the copy is taken to be up to date. The caller must hold m.ordering.
 func (m *Mirror) ensureBaselines(f *fence) error {
 	since := strconv.Itoa(int(f.baselinesSince))
 	parent, err := f.s.find(m.ctx, baselinesPath)
@@ -191,10 +209,18 @@ func (w *mirrorWrite) createBaselines(image *metadata.Image, since string) error
 
 // startEmptyBaselines is for a log that is rebuilt in an empty ZooKeeper. ensureBaselines would take the copy to be up to date, and so
 // the first change of Apache Kafka's tool would delete all other values of its entity.
-func (f *fence) startEmptyBaselines(ctx context.Context, h *head) error {
-	copied, err := f.s.list(ctx, topicConfigsPath)
-	if err != nil || len(copied) > 0 || h.BaselinesSince != 0 {
-		return err
+func (f *fence) startEmptyBaselines(ctx context.Context, h *head, knowsCluster bool) error {
+	if h.BaselinesSince != 0 {
+		return nil
+	}
+	signsOfCopy := []string{topicConfigsPath}
+	if knowsCluster { // otherwise a tool has written them, for the first start
+		signsOfCopy = append(signsOfCopy, usersPath, brokerConfigsPath, changesPath)
+	}
+	for _, p := range signsOfCopy {
+		if names, err := f.s.list(ctx, p); err != nil || len(names) > 0 {
+			return err
+		}
 	}
 	if err := f.deleteWithChildren(ctx, baselinesPath); err != nil {
 		return err

@@ -112,6 +112,31 @@ func TestBaselinesAreRenewedAfterAnOlderRelease(t *testing.T) {
 	c.awaitUser("first", "")
 }
 
+// rebuildLog replaces the log of a stopped cluster, and starts another node.
+func (c changes) rebuildLog() {
+	r, err := OpenRebuilder(c.t.Context(), c.options(newLink()))
+	c.succeeds(err)
+	defer r.Close()
+	stored, err := r.Read(c.t.Context(), func(journal.Snapshot) error { return nil }, func(journal.Batch) {})
+	c.succeeds(err)
+	c.succeeds(r.Replace(c.t.Context(), stored, Rebuilt{ClusterID: "recovered", Snapshot: journal.Snapshot{LastOffset: 1000, Epoch: 50, Values: values("state")}}))
+	c.member = c.leader(c.join(2))
+}
+
+func TestCopyWithoutTopicsCountsAfterARecovery(t *testing.T) {
+	c := newCopiedUser(t)
+	c.mirror.Close()
+	s := c.engine.leading().s
+	c.succeeds(s.ensure(t.Context(), clusterIDPath, nil))
+	c.succeeds(c.engine.leading().put(t.Context(), clusterIDPath, clusterIDJSON("recovered")))
+	c.close()
+	deleteTree(c.plain, c.path(headPath))
+	c.rebuildLog()
+	c.byApachesTool(map[string]string{sha256Name: credential("first")})
+	c.applyAll()
+	c.awaitUser("first", "")
+}
+
 func TestEmptyCopyAfterARecoveryDeletesNothing(t *testing.T) {
 	c := newCopiedUser(t)
 	c.mirror.Close()
@@ -119,13 +144,7 @@ func TestEmptyCopyAfterARecoveryDeletesNothing(t *testing.T) {
 	for _, p := range []string{ownPath, configsPath} {
 		deleteTree(c.plain, c.path(p))
 	}
-	r, err := OpenRebuilder(t.Context(), c.options(newLink()))
-	c.succeeds(err)
-	defer r.Close()
-	empty, err := r.Read(t.Context(), func(journal.Snapshot) error { return nil }, func(journal.Batch) {})
-	c.succeeds(err)
-	c.succeeds(r.Replace(t.Context(), empty, Rebuilt{ClusterID: "recovered", Snapshot: journal.Snapshot{LastOffset: 1000, Epoch: 50, Values: values("state")}}))
-	c.member = c.leader(c.join(2))
+	c.rebuildLog()
 	for _, p := range []string{annsPath, changesPath} {
 		c.succeeds(c.engine.leading().s.ensure(t.Context(), p, nil))
 	}

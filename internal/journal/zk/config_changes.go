@@ -48,7 +48,10 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 func (m *Mirror) takeChanges(f *fence) error {
 	// The baselines come first, because the copy becomes outdated while a locked znode keeps the rest from working.
 	if m.store.Write != nil && (m.changes == nil || m.nextPoll == nil) {
-		if err := m.ensureBaselines(f); err != nil {
+		m.ordering.Lock()
+		err := m.ensureBaselines(f)
+		m.ordering.Unlock()
+		if err != nil {
 			return err
 		}
 	}
@@ -75,6 +78,7 @@ func (m *Mirror) takeChanges(f *fence) error {
 		m.changes = nil
 		return m.applyChanges(f)
 	}
+	m.sweepStamps(f)
 	return m.checkConfigs(f)
 }
 
@@ -183,6 +187,8 @@ func (m *Mirror) logRefusal(change configChange, reason error) {
 }
 
 func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
+	m.ordering.Lock()
+	defer m.ordering.Unlock()
 	change, err := m.readChange(r, waiting)
 	if change == nil {
 		return err
@@ -190,7 +196,7 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	if err := m.root.verify(m.ctx, r.under.s); err != nil {
 		return err
 	}
-	if err := m.writeBaseline(r.under, change.path(), change.baseline.beforeLog); err != nil {
+	if err := r.under.writeBaseline(m.ctx, change.path(), change.baseline.beforeLog); err != nil {
 		return err
 	}
 	var refusal error
@@ -215,7 +221,7 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	if refusal != nil {
 		m.logRefusal(change.configChange, refusal)
 	}
-	return m.writeBaseline(r.under, change.path(), change.baseline.afterLog)
+	return r.under.writeBaseline(m.ctx, change.path(), change.baseline.afterLog)
 }
 
 // activeAgain is how often the mirror asks a controller that is not active yet, although its node leads.

@@ -16,7 +16,7 @@ import (
 const distrustedPath = ownPath + "/distrusted"
 
 // ErrDistrusted says that a znode may have outdated values, or those of a stranger.
-var ErrDistrusted = errors.New("the znode was locked against the brokers or is outdated, and its data does not count until the controller has corrected it; " +
+var ErrDistrusted = errors.New("the znode was locked against the brokers, and its data does not count until the controller has corrected it; " +
 	"repeat the command with --bootstrap-server, and see gregor doctor for the znodes that a super user of ZooKeeper must free")
 
 func markerPath(p string) string { return distrustedPath + "/" + flatName(p) }

@@ -1,49 +1,62 @@
 package zk
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"gregor/internal/metadata"
-
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // In Apache Kafka, a client's request for a user or a broker writes the same znode as kafka-configs --zookeeper, so the later change wins.
-// For the same result, such a request is put off while an announcement for its entity waits. The request itself must not wait long: the
-// controller answers a broker in order, also its heartbeats.
+// Here such a request gives the announcements for its entity a moment, and then overtakes them; see config_overtaken.go. It must not wait
+// longer: the controller answers a broker in order, also its heartbeats, and no locked znode may keep an operator from deleting a credential.
 
 // ClientRequest is a request on its way to the controller. None of its functions may block.
 type ClientRequest struct {
 	Body   kmsg.Request
 	Handle func(answer func(kmsg.Response))
 	Answer func(kmsg.Response)
-	PutOff func() // answers so that the sender tries again
+	Refuse func(code *kerr.Error, text string) // answers without Handle
+
+	entities subtrees // that the request changes
 }
 
-// copyWait is how long an answer waits for the copy, on which the next tool builds.
-const copyWait = 100 * time.Millisecond
+const (
+	// passWait is how long a request waits for earlier announcements, and its answer for the copy, on which the next tool builds.
+	passWait = 100 * time.Millisecond
+	// manyAnnouncements are too many to read before each request.
+	manyAnnouncements = 64
+	// A request with more than manyEntities is refused if it must overtake, and their znodes cannot be read within readingWait.
+	manyEntities = 100
+	readingWait  = 2 * time.Second
+)
+
+var errSlowReading = fmt.Errorf("changes of kafka-configs --zookeeper may be waiting, and ZooKeeper is too slow to compare so many users or brokers with them; "+
+	"nothing was changed, so try again later, or name at most %d in one request", manyEntities)
+
+func (r ClientRequest) isLarge() bool { return len(r.entities) > manyEntities }
 
 // requestLine has the requests that wait for a look at the announcements. They keep their order, and share that look.
 type requestLine struct {
 	mu       sync.Mutex
 	requests []ClientRequest
 	served   bool // serveLine runs
-
-	known map[string]*knownAnnouncement // by path; only serveLine uses it
 }
 
-type knownAnnouncement struct {
-	entity  string
-	triedAs request
-	tried   <-chan struct{} // closed when the mirror has tried to apply triedAs
-}
-
-// InOrderWithTools has a request handled or put off. It does not block.
+// InOrderWithTools has a request handled, so that no earlier announcement undoes it. It does not block.
 func (m *Mirror) InOrderWithTools(r ClientRequest) {
-	if len(entitiesOf(r.Body)) == 0 {
+	r.entities = subtrees{}
+	for _, s := range requestedSettings(r.Body, nil) {
+		r.entities[s.entity] = true
+	}
+	if len(r.entities) == 0 {
 		r.Handle(r.Answer)
 		return
 	}
@@ -56,121 +69,145 @@ func (m *Mirror) InOrderWithTools(r ClientRequest) {
 	}
 }
 
-func (l *requestLine) takeAll() []ClientRequest {
+// take returns the requests before the first large one, or that one alone.
+func (l *requestLine) take() []ClientRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	requests := l.requests
-	l.requests = nil
-	l.served = len(requests) > 0
-	return requests
+	n := len(l.requests)
+	if large := slices.IndexFunc(l.requests, ClientRequest.isLarge); large >= 0 {
+		n = max(large, 1)
+	}
+	taken := slices.Clone(l.requests[:n])
+	l.requests = slices.Delete(l.requests, 0, n)
+	l.served = n > 0
+	return taken
 }
 
 // serveLine runs until the line is empty.
 func (m *Mirror) serveLine() {
-	for requests := m.line.takeAll(); len(requests) > 0; requests = m.line.takeAll() {
-		wanted := subtrees{}
+	for requests := m.line.take(); len(requests) > 0; requests = m.line.take() {
+		err := m.serveRequests(requests)
 		for _, r := range requests {
-			for _, p := range entitiesOf(r.Body) {
-				wanted[p] = true
-			}
-		}
-		announced := m.findAnnounced(wanted)
-		for _, r := range requests {
-			if slices.ContainsFunc(entitiesOf(r.Body), func(p string) bool { return announced[p] }) {
-				r.PutOff()
-			} else {
-				r.Handle(func(resp kmsg.Response) { go m.answerAfterCopy(r, resp) })
+			if errors.Is(err, errSlowReading) {
+				r.Refuse(kerr.RequestTimedOut, err.Error())
+			} else if err != nil { // the forwarders of all releases repeat the request
+				r.Refuse(kerr.NotController, kerr.NotController.Description)
 			}
 		}
 	}
+}
+
+// serveRequests answers no request if it fails, which it does with errSlowReading, or because this node does not lead.
+func (m *Mirror) serveRequests(requests []ClientRequest) error {
+	f := m.e.leading()
+	if f == nil {
+		return errLost
+	}
+	entities := subtrees{}
+	for _, r := range requests {
+		maps.Copy(entities, r.entities)
+	}
+	announced, certain := m.findAnnounced(f, entities)
+	if certain && len(announced) > 0 {
+		m.awaitPass(true)
+		announced, _ = m.findAnnounced(f, announced)
+	}
+	if len(announced) > 0 {
+		return m.overtake(f, requests, announced)
+	}
+	for _, r := range requests {
+		r.Handle(func(resp kmsg.Response) { go m.answerAfterCopy(r, resp) })
+	}
+	return nil
+}
+
+// findAnnounced returns those of some entities for which a change waits. If that is not certain, it returns all of them.
+func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees, certain bool) {
+	if f.s.sync(m.ctx) != nil {
+		return entities, false
+	}
+	names, err := f.s.list(m.ctx, changesPath)
+	if err != nil || len(names) > manyAnnouncements {
+		return entities, false
+	}
+	waiting, err := m.readRequests(f, announcementPaths(names))
+	if err != nil {
+		return entities, false
+	}
+	announced = subtrees{}
+	for _, r := range waiting {
+		if !r.isReadable() {
+			return entities, false
+		}
+		var change configChange
+		_ = json.Unmarshal([]byte(r.data), &change) // an invalid announcement names no entity
+		if entities[change.path()] {
+			announced[change.path()] = true
+		}
+	}
+	return announced, true
+}
+
+// overtake has requests handled although changes may wait for the announced entities. The answers follow the record of the overtaking.
+// So if this node fails in between, the sender repeats its request, or does not rely on it.
+func (m *Mirror) overtake(f *fence, requests []ClientRequest, announced subtrees) error {
+	m.ordering.Lock()
+	defer m.ordering.Unlock()
+	reading := m.ctx
+	if requests[0].isLarge() {
+		var cancel context.CancelFunc
+		reading, cancel = context.WithTimeout(reading, readingWait)
+		defer cancel()
+	}
+	o, err := m.beginOvertaking(reading, f, announced)
+	if isDeposed(err) || errors.Is(err, errSlowReading) {
+		return err
+	}
+	responses := handleAll(requests)
+	changed := map[string][]setting{}
+	for i, r := range requests {
+		for _, s := range requestedSettings(r.Body, responses[i]) {
+			changed[s.entity] = append(changed[s.entity], s)
+		}
+	}
+	if err == nil {
+		err = o.record(m.ctx, changed)
+	}
+	if isDeposed(err) {
+		return err
+	}
+	if err != nil {
+		m.log.Warn("a waiting change of kafka-configs --zookeeper may undo a newer one; delete the znodes below /config/changes, and give /gregor to the brokers", "error", err)
+	}
+	for i, r := range requests {
+		go m.answerAfterCopy(r, responses[i])
+	}
+	return nil
+}
+
+// handleAll waits for the controller's answers.
+func handleAll(requests []ClientRequest) []kmsg.Response {
+	responses := make([]kmsg.Response, len(requests))
+	var open sync.WaitGroup
+	open.Add(len(requests))
+	for i, r := range requests {
+		r.Handle(func(resp kmsg.Response) {
+			responses[i] = resp
+			open.Done()
+		})
+	}
+	open.Wait()
+	return responses
 }
 
 func (m *Mirror) answerAfterCopy(r ClientRequest, resp kmsg.Response) {
-	select {
-	case <-m.nextPass(false):
-	case <-time.After(copyWait):
-	}
+	m.awaitPass(false)
 	r.Answer(resp)
 }
 
-// entitiesOf returns the znodes of the users and brokers that a request changes.
-func entitiesOf(req kmsg.Request) (paths []string) {
-	addBroker := func(kind kmsg.ConfigResourceType, name string) {
-		if kind == kmsg.ConfigResourceTypeBroker {
-			p, _ := configPath(metadata.ConfigResource{Kind: metadata.BrokerConfig, Name: name}) // each broker has a znode
-			paths = append(paths, p)
-		}
+func (m *Mirror) awaitPass(endPause bool) {
+	select {
+	case <-m.nextPass(endPause):
+	case <-time.After(passWait):
 	}
-	switch req := req.(type) {
-	case *kmsg.AlterUserSCRAMCredentialsRequest:
-		for _, d := range req.Deletions {
-			paths = append(paths, userPath(d.Name))
-		}
-		for _, u := range req.Upsertions {
-			paths = append(paths, userPath(u.Name))
-		}
-	case *kmsg.AlterConfigsRequest:
-		for _, r := range req.Resources {
-			addBroker(r.ResourceType, r.ResourceName)
-		}
-	case *kmsg.IncrementalAlterConfigsRequest:
-		for _, r := range req.Resources {
-			addBroker(r.ResourceType, r.ResourceName)
-		}
-	}
-	return paths
-}
-
-// findAnnounced returns those of the wanted entities for which a change waits. It ignores what cannot be read or applied, because a
-// locked znode must not keep an operator from deleting a credential.
-func (m *Mirror) findAnnounced(wanted subtrees) subtrees {
-	f := m.e.leading()
-	if f == nil || f.s.sync(m.ctx) != nil {
-		return nil
-	}
-	names, err := f.s.list(m.ctx, changesPath)
-	if err != nil {
-		return nil
-	}
-	waiting, err := m.readRequests(f, m.line.mayConcern(wanted, announcementPaths(names)))
-	if err != nil {
-		return nil
-	}
-	announced := subtrees{}
-	for _, r := range waiting {
-		var change configChange
-		_ = json.Unmarshal([]byte(r.data), &change) // an invalid announcement names no entity
-		a := m.line.known[r.path]
-		a.entity = change.path()
-		if !wanted[a.entity] {
-			continue
-		}
-		if a.triedAs != r { // another leader tries again
-			a.triedAs = r
-			a.tried = m.nextPass(true)
-		}
-		select {
-		case <-a.tried:
-		default:
-			announced[a.entity] = true
-		}
-	}
-	return announced
-}
-
-// mayConcern returns the listed announcements without those that are known to name other entities. It forgets those that are gone.
-func (l *requestLine) mayConcern(wanted subtrees, listed []string) (paths []string) {
-	earlier := l.known
-	l.known = map[string]*knownAnnouncement{}
-	for _, p := range listed {
-		a := earlier[p]
-		if a == nil {
-			a = &knownAnnouncement{}
-		}
-		l.known[p] = a
-		if a.entity == "" || wanted[a.entity] {
-			paths = append(paths, p)
-		}
-	}
-	return paths
 }

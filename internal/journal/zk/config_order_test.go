@@ -1,29 +1,53 @@
 package zk
 
 import (
+	"bytes"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
-	"gregor/test/kit"
-
-	gozk "github.com/go-zookeeper/zk"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// deleteByRequest tries to delete the user's credential of SCRAM-SHA-512. It returns false if the request is put off.
-func (c changes) deleteByRequest() bool {
-	handled := make(chan bool, 1)
+// deletionsOf returns a request that deletes credentials of SCRAM-SHA-512.
+func deletionsOf(users ...string) kmsg.Request {
+	req := &kmsg.AlterUserSCRAMCredentialsRequest{}
+	for _, user := range users {
+		req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: user, Mechanism: 2})
+	}
+	return req
+}
+
+func answerForAnn(code *kerr.Error) kmsg.Response {
+	return &kmsg.AlterUserSCRAMCredentialsResponse{Results: []kmsg.AlterUserSCRAMCredentialsResponseResult{{User: "ann", ErrorCode: code.Code}}}
+}
+
+// send has handle stand for the controller. The channel gets nil with the answer, or the mirror's own refusal.
+func (c changes) send(req kmsg.Request, handle func() kmsg.Response) <-chan error {
+	result := make(chan error, 1)
 	c.mirror.InOrderWithTools(ClientRequest{
-		Body: &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "ann"}}},
-		Handle: func(answer func(kmsg.Response)) {
-			c.apply(deletionOf512)
-			answer(nil)
-		},
-		Answer: func(kmsg.Response) { handled <- true },
-		PutOff: func() { handled <- false },
+		Body:   req,
+		Handle: func(answer func(kmsg.Response)) { answer(handle()) },
+		Answer: func(kmsg.Response) { result <- nil },
+		Refuse: func(code *kerr.Error, _ string) { result <- code },
 	})
-	return <-handled
+	return result
+}
+
+// deleteByRequest deletes the user's credential of SCRAM-SHA-512, and then calls more before the controller answers.
+func (c changes) deleteByRequest(more ...func()) {
+	c.succeeds(<-c.send(deletionsOf("ann"), func() kmsg.Response {
+		if c.mirror.currentImage().ScramCredential(2, "ann") == nil {
+			return answerForAnn(kerr.ResourceNotFound)
+		}
+		c.apply(deletionOf512)
+		for _, f := range more {
+			f()
+		}
+		return nil
+	}))
 }
 
 // holdMirror stops the goroutine of the mirror, so that the test takes its steps.
@@ -32,62 +56,39 @@ func (c changes) holdMirror() {
 	c.mirror.ctx = c.t.Context()
 }
 
-func TestRequestFollowsAnEarlierAnnouncement(t *testing.T) {
-	c := newCopiedUser(t)
-	c.holdMirror()
-	c.byApachesTool(map[string]string{sha256Name: credential("first"), sha512Name: credential("new")})
-	c.mirror.applying.pauseEnds = time.After(time.Hour)
-	if c.deleteByRequest() {
-		t.Fatal("the request overtakes the announcement")
-	}
-	c.mirror.step()
-	c.awaitUser("first", "new")
-	if !c.deleteByRequest() {
-		t.Fatal("the request is still put off")
-	}
-	c.mirror.step()
-	c.awaitUser("first", "")
-}
-
-func TestRequestWaitsForNoOtherUser(t *testing.T) {
+func TestRequestOvertakesNoOtherUser(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()
 	c.announce("users/bob")
+	c.before(overtakenPath, func() { t.Error("the request overtakes") })
 	start := time.Now()
-	if !c.deleteByRequest() {
-		t.Fatal("the request is put off")
-	}
-	if time.Since(start) < copyWait {
+	c.deleteByRequest()
+	if time.Since(start) < passWait {
 		t.Error("the answer has not waited for the copy")
 	}
-	c.before(changePrefix, func() { t.Error("the other user's announcement is read again") })
-	c.mirror.findAnnounced(subtrees{annsPath: true})
 }
 
-func TestRequestWaitsForNoStuckAnnouncement(t *testing.T) {
-	r := newProtectedRoot(t)
-	r.changes().inLog(2, "deleted")
-	r.mirror.Close()
-	r.order(changePrefix+"0", `{"version":2,"entity_path":"users/ann"}`, gozk.PermAll)
-	r.lock(changePrefix+"0", gozk.PermRead)
-	r.changes().applyAll()
-	kit.Until(t, "the request is handled", r.changes().deleteByRequest)
-	if got := settingsOf(r.mirror.currentImage(), annsPath); len(got) > 0 {
-		t.Errorf("the user has %v", got)
-	}
+func TestRequestGivesAnAnnouncementAMoment(t *testing.T) {
+	c := newCopiedUser(t)
+	c.holdMirror()
+	c.announce("users/ann")
+	start := time.Now()
+	c.deleteByRequest(func() {
+		if time.Since(start) < passWait || !c.mirror.pass.endsPause {
+			t.Error("the mirror has had no chance to apply the announcement")
+		}
+	})
 }
 
 func TestRequestsForOneUserKeepTheirOrder(t *testing.T) {
 	c := newCopiedUser(t)
 	const requests = 100
-	req := &kmsg.AlterUserSCRAMCredentialsRequest{Deletions: []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: "ann"}, {Name: "ann"}}}
 	handled := make(chan int, requests)
 	for i := range requests {
-		handle := func(done func(kmsg.Response)) {
+		c.send(deletionsOf("ann"), func() kmsg.Response {
 			handled <- i
-			done(nil)
-		}
-		c.mirror.InOrderWithTools(ClientRequest{Body: req, Handle: handle, Answer: func(kmsg.Response) {}})
+			return nil
+		})
 	}
 	for want := range requests {
 		if got := <-handled; got != want {
@@ -96,15 +97,58 @@ func TestRequestsForOneUserKeepTheirOrder(t *testing.T) {
 	}
 }
 
-func TestEntitiesOfRequests(t *testing.T) {
+func TestSlowLargeRequestIsRefusedAlone(t *testing.T) {
+	c := newCopiedUser(t)
+	c.holdMirror()
+	var users []string
+	for i := range 3 * manyEntities {
+		users = append(users, fmt.Sprint("slow", i))
+	}
+	for range manyAnnouncements + 1 {
+		c.announce("users/bob")
+	}
+	c.link.judge(func(frame []byte) verdict {
+		if bytes.Contains(frame, []byte("slow")) {
+			time.Sleep(readingWait / manyEntities)
+		}
+		return deliver
+	})
+	large := c.send(deletionsOf(users...), func() kmsg.Response {
+		t.Error("the large request is handled")
+		return nil
+	})
+	c.deleteByRequest()
+	if err := <-large; err != kerr.RequestTimedOut {
+		t.Errorf("got the error %v", err)
+	}
+}
+
+func TestRequestedSettings(t *testing.T) {
 	const broker, topic = kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeTopic
-	for want, req := range map[string]kmsg.Request{
-		"/config/users/a%20b":       &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{{Name: "a b"}}},
-		"/config/brokers/<default>": &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: broker}, {ResourceType: topic}}},
-		"/config/brokers/1":         &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: broker, ResourceName: "1"}}},
+	replaced := []kmsg.AlterConfigsRequestResource{{ResourceType: broker}, {ResourceType: topic}, {ResourceType: broker, ResourceName: "2"}}
+	key := []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "k"}}
+	altered := []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: broker, ResourceName: "1", Configs: key}, {ResourceType: broker, Configs: key}}
+	for _, test := range []struct {
+		req  kmsg.Request
+		resp kmsg.Response
+		want []setting
+	}{
+		{deletionsOf("a b", "ann"), answerForAnn(kerr.DuplicateResource), []setting{{entity: "/config/users/a%20b", key: sha512Name}}},
+		{req: &kmsg.AlterConfigsRequest{Resources: replaced, ValidateOnly: true}},
+		{req: &kmsg.IncrementalAlterConfigsRequest{Resources: altered, ValidateOnly: true}},
+		{
+			&kmsg.AlterConfigsRequest{Resources: replaced},
+			&kmsg.AlterConfigsResponse{Resources: []kmsg.AlterConfigsResponseResource{2: {ErrorCode: kerr.InvalidConfig.Code}}},
+			[]setting{{entity: "/config/brokers/<default>", allKeys: true}},
+		},
+		{
+			&kmsg.IncrementalAlterConfigsRequest{Resources: altered},
+			&kmsg.IncrementalAlterConfigsResponse{Resources: []kmsg.IncrementalAlterConfigsResponseResource{1: {ErrorCode: kerr.InvalidConfig.Code}}},
+			[]setting{{entity: "/config/brokers/1", key: "k"}},
+		},
 	} {
-		if got := entitiesOf(req); !slices.Equal(got, []string{want}) {
-			t.Errorf("got %v, want %s", got, want)
+		if got := requestedSettings(test.req, test.resp); !slices.Equal(got, test.want) {
+			t.Errorf("got %v, want %v", got, test.want)
 		}
 	}
 }

@@ -44,6 +44,14 @@ func (c configChange) supportedKeys() []string {
 	return nil
 }
 
+// without returns a change that leaves some keys alone. The result of hasValues stays the same.
+func (c configChange) without(keys []string) configChange {
+	c.Set = maps.Clone(c.Set)
+	configChange{Delete: keys}.applyTo(c.Set)
+	c.Delete = slices.DeleteFunc(slices.Clone(c.Delete), func(key string) bool { return slices.Contains(keys, key) })
+	return c
+}
+
 func (c configChange) isOfUser() bool {
 	return path.Dir(c.path()) == usersPath && path.Base(c.Entity) != DefaultEntity
 }

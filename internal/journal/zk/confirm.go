@@ -1,7 +1,6 @@
 package zk
 
 import (
-	"errors"
 	"path"
 	"time"
 
@@ -51,7 +50,7 @@ func (m *Mirror) confirm(f *fence, batch []request) {
 	for left := batch; m.e.leading() == f; {
 		var err error
 		left, err = tryEach(left, m.deleteRequest)
-		if err == nil || ended(err) || errors.Is(err, errLost) {
+		if err == nil || isDeposed(err) {
 			break
 		}
 		m.e.c.noteResult(task, err)

@@ -1,8 +1,10 @@
 package zk
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -27,6 +29,67 @@ func (f *fence) write(ctx context.Context, o ...any) error {
 
 // verify returns errLost if another leader was elected. It tells whether a write has failed for the fence or for another operation.
 func (f *fence) verify(ctx context.Context) error { return lostIfRefused(f.write(ctx)) }
+
+// isDeposed reports whether an error says that this node no longer leads.
+func isDeposed(err error) bool { return ended(err) || errors.Is(err, errLost) }
+
+// put writes or creates a znode. If the znode appears meanwhile, it is taken to have the same data: an answer was lost.
+func (f *fence) put(ctx context.Context, p string, data []byte) error {
+	err := f.write(ctx, f.s.set(p, data, anyVersion))
+	if errors.Is(err, gozk.ErrNoNode) {
+		err = f.write(ctx, f.s.create(p, data, 0))
+	}
+	if err == nil || errors.Is(err, gozk.ErrNodeExists) {
+		return nil
+	}
+	return fmt.Errorf("znode %s: %w", f.s.c.path(p), cmp.Or(f.verify(ctx), err))
+}
+
+// putAll is put for many children of a znode.
+func (f *fence) putAll(ctx context.Context, parent string, paths subtrees, data []byte) error {
+	if len(paths) == 0 {
+		return nil
+	}
+	names, err := f.s.children(ctx, parent)
+	if errors.Is(err, gozk.ErrNoNode) {
+		err = f.put(ctx, parent, nil)
+	}
+	if err != nil {
+		return err
+	}
+	existing := subtrees{}
+	for _, p := range childPaths(parent, names) {
+		existing[p] = true
+	}
+	var writes []mirrorOp
+	for p := range paths {
+		write := f.s.create(p, data, 0)
+		if existing[p] {
+			write = f.s.set(p, data, anyVersion)
+		}
+		writes = append(writes, mirrorOp{p, ops{write}, len(data)})
+	}
+	return f.writeAll(ctx, writes, func(o mirrorOp) error { return f.put(ctx, o.path, data) })
+}
+
+// writeAll groups writes into few multis. If ZooKeeper refuses one, writeAll calls alone for each of its writes.
+func (f *fence) writeAll(ctx context.Context, writes []mirrorOp, alone func(mirrorOp) error) error {
+	for len(writes) > 0 {
+		var multi ops
+		n := 0
+		for size := 0; n < len(writes) && len(multi) < mirrorOps && size < mirrorBytes; n++ {
+			multi = append(multi, writes[n].ops...)
+			size += writes[n].size()
+		}
+		if f.write(ctx, multi...) != nil {
+			if err := parallel(n, window, func(i int) error { return alone(writes[i]) }); err != nil {
+				return err
+			}
+		}
+		writes = writes[n:]
+	}
+	return nil
+}
 
 // maxDeletes is how many znodes are deleted in one multi.
 const maxDeletes = 200

@@ -25,6 +25,10 @@ type Mirror struct {
 	done    chan struct{}
 	helpers sync.WaitGroup // see RunOrders, ProtectZnodes and confirm
 
+	// ordering is held while one announcement is applied, and while requests overtake the announcements. So an announcement is either
+	// in the log before such a request, or sees its record. ordering is locked before mu.
+	ordering sync.Mutex
+
 	line       requestLine
 	confirming sync.Map      // the keys are the emptied requests that wait for their deletion
 	foundOpen  chan struct{} // tells the protector that strangers can write orders

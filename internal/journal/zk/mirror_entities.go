@@ -141,7 +141,11 @@ func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want
 		}
 		delete(e.spared, p)
 		e.erased.note(p, actual, wanted, now)
-		w.baselines[p] = b.update(w.s, wanted)
+		if actual.equal(wanted) {
+			w.baselines[p] = b.update(w.s, wanted)
+		} else { // an overtaking request may just be putting the values that are erased here into the baseline
+			w.baselines[p] = b.rewrite(w.s, wanted)
+		}
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 	}
 	switch {
 	case errors.Is(err, errChangesWaiting): // the watch or a signal starts the next step
-	case err == nil || ended(err) || errors.Is(err, errLost): // a signal comes when this node leads again
+	case err == nil || isDeposed(err): // a signal comes when this node leads again
 		m.forgetFailure(t)
 	default:
 		m.pauseAfter(t, err)

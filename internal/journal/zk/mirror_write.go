@@ -42,6 +42,9 @@ type mirrorOp struct {
 	bytes int // of their data
 }
 
+// size returns approximately how many bytes the operations add to a multi.
+func (o mirrorOp) size() int { return len(o.ops)*(len(o.path)+100) + o.bytes }
+
 func (m *Mirror) newWrite(f *fence, root ownedRoot) *mirrorWrite {
 	return &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, root: root, versions: map[string]int32{}, leftOut: subtrees{}, baselines: map[string]mirrorOp{}}
 }
@@ -66,7 +69,7 @@ func (w *mirrorWrite) add(o mirrorOp) error {
 		return nil
 	}
 	w.ops = append(w.ops, o)
-	w.bytes += len(o.ops)*(len(o.path)+100) + o.bytes
+	w.bytes += o.size()
 	if len(w.ops) < mirrorOps && w.bytes < mirrorBytes {
 		return nil
 	}

@@ -97,7 +97,7 @@ func (o *orders) serve(p string, kind orderKind) {
 	for due := true; o.m.e.leading() == o.f; {
 		if due {
 			watch, err = o.step(kind, watch)
-			if ended(err) || errors.Is(err, errLost) || o.m.e.leading() != o.f {
+			if isDeposed(err) || o.m.e.leading() != o.f {
 				return
 			}
 			o.m.e.c.noteResult(p, err)
@@ -152,8 +152,6 @@ func (o *orders) ask(req kmsg.Request) (kmsg.Response, error) {
 	return o.controller(o.m.ctx, req)
 }
 
-const ordersDropped = "requests below /admin in ZooKeeper are dropped, because anybody could have written them while the znodes were open; use Kafka's tools"
-
 // checkTrust finds out whether the orders that are read from now on come from an owner of the znodes.
 func (o *orders) checkTrust() error {
 	st, err := o.f.s.readProtection(o.m.ctx)
@@ -166,17 +164,16 @@ func (o *orders) checkTrust() error {
 }
 
 // dropLeft is for a controller without zookeeper.set.acl in a protected cluster, where no protector removes the strangers' orders.
-func (o *orders) dropLeft() (err error) {
-	c := &aclChange{s: o.f.s, ctx: o.m.ctx}
-	o.ignored, err = c.dropLeftOrders()
-	o.warnOfDrops(c)
-	return err
-}
-
-func (o *orders) warnOfDrops(c *aclChange) {
-	if len(c.Dropped) > 0 {
-		o.m.log.Warn(ordersDropped, "znodes", Examples(c.Dropped))
+func (o *orders) dropLeft() error {
+	c := &aclChange{s: o.f.s, ctx: o.m.ctx, hasLog: true, replace: true}
+	st, err := c.resumeClosing()
+	c.warnOfDrops(o.m.log)
+	o.trusted = !st.closing
+	o.ignored = st.leftOrders
+	if st.closing {
+		return cmp.Or(err, c.lockedError())
 	}
+	return err
 }
 
 // drop deletes all orders without carrying them out.
@@ -187,7 +184,7 @@ func (o *orders) drop() error {
 	}
 	c := &aclChange{s: o.f.s, ctx: o.m.ctx}
 	_, err = c.dropOrders(paths)
-	o.warnOfDrops(c)
+	c.warnOfDrops(o.m.log)
 	return cmp.Or(err, c.lockedError())
 }
 

@@ -102,7 +102,7 @@ func (s *session) whyAway() string {
 
 // noteResult keeps the problem of a task that is repeated until it succeeds. The end of a session or of the leadership is not a problem.
 func (c *Client) noteResult(task string, err error) {
-	if ended(err) || errors.Is(err, errLost) {
+	if isDeposed(err) {
 		err = nil
 	}
 	c.o.Problems.Track(health.ZooKeeperRequestsFail, task, err)

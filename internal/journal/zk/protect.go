@@ -73,6 +73,7 @@ type protection struct {
 	logOpen    bool // brokers without a login may be using the cluster
 	ordersOpen bool // strangers may have written orders that still exist
 	unfinished bool
+	closing    bool     // an owner has found the orders open, and has not removed them yet
 	leftOrders []string // they may be a stranger's, but cannot be removed
 }
 
@@ -93,14 +94,18 @@ func (s *session) readProtection(ctx context.Context) (st protection, err error)
 			st.logOpen = st.logOpen || p == ownPath
 		}
 	}
-	if st.ordersOpen {
+	if st.logOpen {
 		st.unfinished = true
 		return st, nil
 	}
 	marker, err := s.find(ctx, protectingPath)
-	st.unfinished = marker.stat != nil
+	if st.ordersOpen && errors.Is(err, gozk.ErrNoAuth) { // markOrdersOpen replaces the znode
+		return protection{ordersOpen: true, unfinished: true, closing: true}, nil
+	}
 	lines := strings.Split(string(marker.data), "\n")
-	st.ordersOpen = st.unfinished && lines[0] != ordersRemoved
+	st.closing = marker.stat != nil && lines[0] != ordersRemoved
+	st.ordersOpen = st.ordersOpen || st.closing
+	st.unfinished = st.ordersOpen || marker.stat != nil
 	st.leftOrders = slices.DeleteFunc(lines[1:], func(p string) bool { return !isOrder(p) })
 	return st, err
 }

@@ -305,9 +305,7 @@ func lockedError(fullPaths []string) error {
 }
 
 func (p *protector) report(c *aclChange) {
-	if len(c.Dropped) > 0 {
-		p.m.log.Warn(ordersDropped, "znodes", Examples(c.Dropped))
-	}
+	c.warnOfDrops(p.m.log)
 	if len(c.Deleted) > 0 {
 		p.m.log.Warn("deleted znodes that somebody had closed to the brokers; the controller writes those again that it needs", "znodes", Examples(c.Deleted))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -51,13 +52,27 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 	return c.s.multi(c.ctx, ops{c.s.set(protectingPath, []byte(data), anyVersion)})
 }
 
-// dropLeftOrders tries again to remove the orders that closeOrders had to leave, and returns them, also the removed ones.
-func (c *aclChange) dropLeftOrders() ([]string, error) {
+// resumeClosing is for those who do not protect the cluster any more. It goes on with what closeOrders had to leave, but closes no orders
+// that an operator has opened since. It returns the state before its work.
+func (c *aclChange) resumeClosing() (protection, error) {
 	st, err := c.s.readProtection(c.ctx)
 	if err != nil {
-		return nil, err
+		return st, err
 	}
-	return st.leftOrders, c.closeOrders(protection{leftOrders: st.leftOrders})
+	if st.closing {
+		if c.owners, err = c.s.findOwners(c.ctx); err != nil {
+			return st, err
+		}
+	}
+	return st, c.closeOrders(protection{ordersOpen: st.closing, leftOrders: st.leftOrders})
+}
+
+// warnOfDrops logs the orders that were deleted.
+func (c *aclChange) warnOfDrops(log *slog.Logger) {
+	if len(c.Dropped) > 0 {
+		log.Warn("requests below /admin in ZooKeeper are dropped, because anybody could have written them while the znodes were open; use Kafka's tools",
+			"znodes", Examples(c.Dropped))
+	}
 }
 
 // closeParentsOfOrders returns the result of listOrders after the closing.

@@ -68,6 +68,34 @@ func TestLockedOrderDoesNotCountWhenTheProtectionEnds(t *testing.T) {
 	r.wantOwnersOrderToCount()
 }
 
+func TestOrderBelowALockedParentDoesNotCountWhenTheProtectionEnds(t *testing.T) {
+	t.Parallel()
+	for name, everybodyMay := range map[string]int32{"the parent is open": gozk.PermRead | gozk.PermDelete, "the parent is closed": gozk.PermRead} {
+		t.Run(name, func(t *testing.T) {
+			r := newLockedOrder(t)
+			r.lock(deleteTopicsPath, everybodyMay)
+			r.protectByTool()
+			r.mirror.Close()
+			r.close()
+			r.member = r.leader(r.joinWithLogin(2, false))
+			if _, err := r.tool.SetACLs(t.Context(), false); !errors.Is(err, errLocked) {
+				t.Fatalf("opening the cluster has the error %v", err)
+			}
+			r.replaceController(promptBroker)
+			if err := r.step(); !errors.Is(err, errLocked) {
+				t.Errorf("the orders have the error %v", err)
+			}
+			r.want("[]", deleteT, true)
+			r.unlock(deleteTopicsPath)
+			r.unlock(deleteT)
+			r.succeeds(r.step())
+			r.setACL(adminPath, openACL) // without zookeeper.set.acl, that is the operator's choice
+			r.wantOwnersOrderToCount()
+			r.awaitOwners(adminPath, nil)
+		})
+	}
+}
+
 func TestAddedIdentityStaysBesideALockedZnode(t *testing.T) {
 	r := newLockedOrder(t)
 	r.lock(topicPath("t"), gozk.PermRead)

@@ -160,7 +160,7 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	if err != nil {
 		return err
 	}
-	if err := f.startEmptyBaselines(ctx, &h); err != nil && !isStuck(err) { // no lock may stop a recovery
+	if err := f.startEmptyBaselines(ctx, &h, now.ClusterID == next.ClusterID); err != nil && !isStuck(err) { // no lock may stop a recovery
 		return fmt.Errorf("znode %s: %w", s.c.path(baselinesPath), err)
 	}
 	o := ops{s.set(controllerEpochPath, strconv.AppendInt(nil, int64(h.Epoch), 10), f.epochVersion)}

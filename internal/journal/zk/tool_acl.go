@@ -93,11 +93,12 @@ func (c *aclChange) openByTool(running runningBrokers, own []gozk.ACL) error {
 			brokersText(with, "runs", "run"))
 	}
 	if c.hasLog {
-		if _, err := c.dropLeftOrders(); err != nil {
+		if _, err := c.resumeClosing(); err != nil {
 			return err
 		}
+		c.owners = nil
 		if err := c.lockedError(); err != nil {
-			return fmt.Errorf("no ACL was changed, because an open cluster would carry out a stranger's requests: %w", err)
+			return fmt.Errorf("no znode was opened, because an open cluster would carry out a stranger's requests: %w", err)
 		}
 		if _, err := c.change(ownPath); err != nil {
 			return fmt.Errorf("znode %s: %w", c.s.c.path(ownPath), err)

@@ -1,0 +1,217 @@
+package zk
+
+import (
+	"context"
+	"maps"
+	"testing"
+	"time"
+
+	"gregor/internal/metadata"
+
+	gozk "github.com/go-zookeeper/zk"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// passwordTools set a password of the user, or delete it if the password is "".
+var passwordTools = map[string]func(c changes, key, password string){
+	"our tool": func(c changes, key, password string) {
+		if password == "" {
+			c.byOurTool(nil, key)
+		} else {
+			c.byOurTool(map[string]string{key: credential(password)})
+		}
+	},
+	"Apache's tool": func(c changes, key, password string) {
+		values := c.copied()
+		values[key] = credential(password)
+		if password == "" {
+			delete(values, key)
+		}
+		c.byApachesTool(values)
+	},
+}
+
+func (c changes) setByRequest(password string) {
+	record, err := ParseScramCredential("ann", 2, credential(password))
+	c.succeeds(err)
+	req := &kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{{Name: "ann", Mechanism: 2}}}
+	c.succeeds(<-c.send(req, func() kmsg.Response {
+		c.apply(record)
+		return nil
+	}))
+}
+
+// whileLocked keeps the controller from reading a znode during a call.
+func (c changes) whileLocked(p string, f func()) {
+	_, err := c.plain.SetACL(c.path(p), gozk.WorldACL(gozk.PermAdmin), anyVersion)
+	c.succeeds(err)
+	f()
+	_, err = c.plain.SetACL(c.path(p), openACL, anyVersion)
+	c.succeeds(err)
+}
+
+// TestLaterChangeWins: a tool's password waits while more happens, and another controller applies the announcements. The same tool
+// changes the other credential at the end, which always counts.
+func TestLaterChangeWins(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		isNew bool // the metadata has no such credential at first
+		then  func(c changes, byTool func(password string))
+		want  string
+	}{
+		"a deletion":                     {false, func(c changes, _ func(string)) { c.deleteByRequest() }, ""},
+		"a deletion of a new credential": {true, func(c changes, _ func(string)) { c.deleteByRequest() }, ""},
+		"a deletion beside a locked parent": {false, func(c changes, _ func(string)) {
+			c.whileLocked(changesPath, func() {
+				c.deleteByRequest()
+				c.mirror.sweepStamps(c.engine.leading())
+			})
+		}, ""},
+		"a deletion beside a locked announcement": {false, func(c changes, _ func(string)) {
+			c.whileLocked(changePrefix+"0000000000", func() { c.deleteByRequest() })
+		}, ""},
+		"a refused request": {false, func(c changes, _ func(string)) {
+			c.succeeds(<-c.send(deletionsOf("ann"), func() kmsg.Response { return answerForAnn(kerr.DuplicateResource) }))
+		}, "waiting"},
+		"the tool again, before the answer": {false, func(c changes, byTool func(string)) {
+			c.deleteByRequest(func() { byTool("last") })
+		}, "last"},
+		"a password, which the tool deletes": {true, func(c changes, byTool func(string)) {
+			c.setByRequest("requested")
+			byTool("")
+		}, ""},
+		"a password after the tool's deletion": {false, func(c changes, byTool func(string)) {
+			c.setByRequest("requested")
+			byTool("")
+			c.setByRequest("last")
+		}, "last"},
+	} {
+		for toolName, tool := range passwordTools {
+			t.Run(toolName+", then "+name, func(t *testing.T) {
+				c := newCopiedUser(t)
+				if test.isNew {
+					c.apply(deletionOf512)
+					c.settle()
+				}
+				c.holdMirror()
+				tool(c, sha512Name, "waiting")
+				test.then(c, func(password string) { tool(c, sha512Name, password) })
+				tool(c, sha256Name, "second")
+				c.mirror.sweepStamps(c.engine.leading())
+				c.reelect(func(*head) {})
+				c.applyAll()
+				c.awaitUser("second", test.want)
+			})
+		}
+	}
+}
+
+func TestRequestOvertakesWithoutReadingTheUser(t *testing.T) {
+	t.Parallel()
+	for name, tool := range passwordTools {
+		t.Run(name, func(t *testing.T) {
+			c := newCopiedUser(t)
+			c.holdMirror()
+			tool(c, sha512Name, "waiting")
+			c.whileLocked(annsPath, func() { c.deleteByRequest() })
+			c.applyAll()
+			c.awaitUser("first", "")
+		})
+	}
+}
+
+func TestRequestOvertakesRightAfterAnUpgrade(t *testing.T) {
+	c := newCopiedUser(t)
+	c.holdMirror()
+	passwordTools["Apache's tool"](c, sha512Name, "waiting")
+	c.reelect(func(h *head) { h.BaselinesSince = 0 })
+	c.deleteByRequest()
+	c.applyAll()
+	c.awaitUser("first", "")
+}
+
+func TestOldClientOvertakesAllSettings(t *testing.T) {
+	c := newCopiedUser(t)
+	c.holdMirror()
+	const p = brokerConfigsPath + "/1"
+	f := c.engine.leading()
+	byOurTool := func(key string) {
+		_, _, err := f.s.announce(t.Context(), configChange{Entity: "brokers/1", Set: map[string]string{key: "1"}}, func(_, _ map[string]string) error { return nil })
+		c.succeeds(err)
+	}
+	c.succeeds(f.put(t.Context(), p, configJSON(map[string]string{"apache": "1"})))
+	c.announce("brokers/1")
+	byOurTool("earlier")
+	req := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"}}}
+	c.succeeds(<-c.send(req, func() kmsg.Response { return nil }))
+	byOurTool("later")
+	c.applyAll()
+	if got := settingsOf(c.mirror.currentImage(), p); !maps.Equal(got, map[string]string{"later": "1"}) {
+		t.Errorf("the broker has %v", got)
+	}
+
+	c.awaitAnnouncements(0)
+	c.holdMirror()
+	c.succeeds(f.s.sync(t.Context()))
+	c.mirror.sweepStamps(f)
+	if stamps, err := f.s.list(t.Context(), overtakenPath); err != nil || len(stamps) > 0 {
+		t.Errorf("the stamps %v are left (error: %v)", stamps, err)
+	}
+}
+
+// TestRequestFollowsAChangeOnItsWayToTheLog: the mirror has read the announcement before the request came.
+func TestRequestFollowsAChangeOnItsWayToTheLog(t *testing.T) {
+	c := newCopiedUser(t)
+	c.holdMirror()
+	c.byOurTool(map[string]string{sha512Name: credential("waiting")})
+	answered := make(chan struct{})
+	write := c.mirror.store.Write
+	c.mirror.store.Write = func(ctx context.Context, records func(*metadata.Image) []metadata.Record) error {
+		go func() {
+			defer close(answered)
+			c.deleteByRequest()
+		}()
+		time.Sleep(5 * passWait)
+		return write(ctx, records)
+	}
+	c.succeeds(c.engine.leading().s.sync(t.Context()))
+	c.succeeds(c.mirror.applyChanges(c.engine.leading()))
+	<-answered
+	c.applyAll()
+	c.awaitUser("first", "")
+}
+
+// TestCorrectionDuringARequestKeepsItsBaseline: a baseline with the overtaken value would make the corrected one look new.
+func TestCorrectionDuringARequestKeepsItsBaseline(t *testing.T) {
+	c := newCopiedUser(t)
+	c.holdMirror()
+	passwordTools["Apache's tool"](c, sha512Name, "waiting")
+	outdated := c.image
+	c.deleteByRequest(func() {
+		c.mirror.entities.appliedUntil = time.Now().Add(time.Hour)
+		c.succeeds(c.mirror.newWrite(c.engine.leading(), ownedRoot{}).copyConfigs(nil, outdated, nil))
+	})
+	if c.copied()[sha512Name] != credential("old") {
+		t.Fatal("the znode was not corrected")
+	}
+	c.applyAll()
+	c.awaitUser("first", "")
+}
+
+func TestRequestIsRepeatedIfItsOvertakingIsNotRecorded(t *testing.T) {
+	c := newCopiedUser(t)
+	c.holdMirror()
+	c.byOurTool(map[string]string{sha512Name: credential("waiting")})
+	err := <-c.send(deletionsOf("ann"), func() kmsg.Response {
+		c.apply(deletionOf512)
+		c.reelect(func(*head) {})
+		return nil
+	})
+	if err != kerr.NotController {
+		t.Fatalf("got the error %v", err)
+	}
+	c.deleteByRequest()
+	c.applyAll()
+	c.awaitUser("first", "")
+}
