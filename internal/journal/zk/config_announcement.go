@@ -14,6 +14,7 @@ type waitingChanges struct {
 	zxids      map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
 	inherited  bool           // this controller has not written into the copy yet
 	distrusted subtrees
+	stuck      error // of the last announcement that could not be applied
 
 	baselinesZxid int64 // no older release has led since
 }
@@ -31,7 +32,7 @@ func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err er
 }
 
 // overwritten reports whether a controller of an older release may have replaced the values of a change in the znode of its entity.
-// Such a controller ignores announcements, and what it has written into the copy is newer than they are.
+// Such a controller ignores announcements, and what it has written into the copy is newer than they are. This release writes stamps instead.
 func (w waitingChanges) overwritten(entity znode, change configChange, announcement request) bool {
 	if !w.inherited || w.baselinesZxid < announcement.created {
 		return false
@@ -46,7 +47,8 @@ func (w waitingChanges) overwritten(entity znode, change configChange, announcem
 // announcedChange is what an announcement stands for.
 type announcedChange struct {
 	configChange
-	fromZnode bool // the announcement has no values
+	fromZnode bool  // the announcement has no values
+	zxid      int64 // of the znode, if the values come from there
 	baseline  baselineUpdate
 }
 
@@ -67,7 +69,7 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 	}
 	if change.hasValues() {
 		var err error
-		if change, err = m.withoutOvertaken(change, r); err != nil {
+		if change, err = m.withoutOvertaken(s, change, r.zxid); err != nil {
 			return nil, err
 		}
 	}
@@ -143,18 +145,25 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request)
 		next = fingerprintsOf(values)
 	}
 	change.Set, change.Delete = b.prints.changeTo(values)
-	m.warnOfOutdated(change, values)
-	if entity.stat != nil && next.equal(b.prints) && b.zxid > max(r.created, entity.stat.Mzxid) {
+	var written int64
+	if entity.stat != nil { // the baseline lacks the overtaken values if an older release has led since
+		written = entity.stat.Mzxid
+		if change, err = m.withoutOvertaken(s, change, written); err != nil {
+			return nil, err
+		}
+	}
+	m.warnOfOutdated(change, values, r)
+	if entity.stat != nil && next.equal(b.prints) && b.zxid > max(r.created, written) {
 		return nil, nil // an earlier announcement has found this change in the znode too
 	}
-	announced := &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true}
+	announced := &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true, zxid: written}
 	announced.baseline = b.updateWith(s, announced.configChange, next)
 	return announced, nil
 }
 
 // warnOfOutdated names the values in which a znode still differs from the metadata after a change. They are taken for leftovers in an
 // outdated copy, but the tool's user may have meant them.
-func (m *Mirror) warnOfOutdated(change configChange, values map[string]string) {
+func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r request) {
 	image := m.currentImage()
 	var actual map[string]string
 	if change.isOfBroker() {
@@ -164,6 +173,7 @@ func (m *Mirror) warnOfOutdated(change configChange, values map[string]string) {
 	}
 	rest := configChange{Entity: change.Entity}
 	rest.Set, rest.Delete = fingerprintsOf(actual).after(change).changeTo(values)
+	rest, _ = m.withoutOvertaken(r.under.s, rest, r.zxid) // after a failure the warning only names more
 	if keys := rest.supportedKeys(); len(keys) > 0 {
 		m.log.Warn("kafka-configs --zookeeper has built on an outdated znode, and some settings keep their newer values; check them with --bootstrap-server",
 			"entity", change.Entity, "settings", Examples(keys))

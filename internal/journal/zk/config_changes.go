@@ -69,7 +69,7 @@ func (m *Mirror) takeChanges(f *fence) error {
 		return nil
 	case m.changes == nil || len(m.changes) > 0:
 		return m.applyChanges(f)
-	case m.nextPoll != nil:
+	case m.nextPoll != nil && len(m.entities.spared) == 0: // only a listing proves that a spared znode has no announcement
 		return nil
 	}
 	// No watch tells of a changed ACL, and ZooKeeper silently drops the watch on a znode that is unreadable when it changes.
@@ -77,6 +77,9 @@ func (m *Mirror) takeChanges(f *fence) error {
 	if err != nil || !slices.Equal(announcementPaths(names), m.listed) {
 		m.changes = nil
 		return m.applyChanges(f)
+	}
+	if m.nextPoll != nil {
+		return nil
 	}
 	m.sweepStamps(f)
 	return m.checkConfigs(f)
@@ -134,13 +137,12 @@ func (m *Mirror) applyChanges(f *fence) error {
 		m.configsCopy.written = nil
 	}
 	maps.DeleteFunc(m.entities.stuck, func(r request, _ bool) bool { return !slices.Contains(open, r) })
-	var stuck error
 	for _, r := range open {
 		p := r.path
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
 		err := f.s.checkDeletable(m.ctx, p)
 		if err == nil {
-			err = m.applyChange(r, waiting)
+			err = m.applyChange(r, &waiting)
 		}
 		if err == nil {
 			err = m.emptyRequest(r, emptyChange)
@@ -150,7 +152,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 				m.entities.stuck[r] = true
 				m.doubtConfigs()
 			}
-			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
+			waiting.stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
 			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
 		} else if err != nil {
 			return err
@@ -164,7 +166,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 		m.signal() // somebody has written into an announcement, which fires no watch
 		return errChangesWaiting
 	}
-	m.e.c.noteResult(changesPath, stuck)
+	m.e.c.noteResult(changesPath, waiting.stuck)
 	m.changes, m.changesUnder = watch, f
 	m.noteChangesApplied()
 	return nil
@@ -186,10 +188,16 @@ func (m *Mirror) logRefusal(change configChange, reason error) {
 	m.log.Error("a change of kafka-configs --zookeeper is not applied", "entity", change.Entity, "error", reason)
 }
 
-func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
+func (m *Mirror) applyChange(r request, waiting *waitingChanges) (err error) {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()
-	change, err := m.readChange(r, waiting)
+	if m.overtaken { // the requests may have left markers
+		if waiting.distrusted, err = r.under.s.readDistrusted(m.ctx); err != nil {
+			return err
+		}
+		m.overtaken = false
+	}
+	change, err := m.readChange(r, *waiting)
 	if change == nil {
 		return err
 	}
@@ -206,9 +214,17 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 		changed = len(records) > 0
 		return records
 	})
+	if err == nil && refusal == nil && waiting.stuck != nil {
+		err = m.overtakeStuck(r, change)
+	}
 	if err != nil {
 		return err
 	}
+	m.logOutcome(change, changed, refusal)
+	return r.under.writeBaseline(m.ctx, change.path(), change.baseline.afterLog)
+}
+
+func (m *Mirror) logOutcome(change *announcedChange, changed bool, refusal error) {
 	if refusal == nil && change.fromZnode && len(change.supportedKeys()) < len(change.keys()) {
 		refusal = errors.New("only SCRAM credentials and settings of brokers can be changed in ZooKeeper; use kafka-configs --bootstrap-server")
 	}
@@ -221,7 +237,6 @@ func (m *Mirror) applyChange(r request, waiting waitingChanges) error {
 	if refusal != nil {
 		m.logRefusal(change.configChange, refusal)
 	}
-	return r.under.writeBaseline(m.ctx, change.path(), change.baseline.afterLog)
 }
 
 // activeAgain is how often the mirror asks a controller that is not active yet, although its node leads.

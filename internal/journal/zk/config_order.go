@@ -1,12 +1,9 @@
 package zk
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -25,7 +22,7 @@ type ClientRequest struct {
 	Answer func(kmsg.Response)
 	Refuse func(code *kerr.Error, text string) // answers without Handle
 
-	entities subtrees // that the request changes
+	entities entityKeys // that the request changes
 }
 
 const (
@@ -33,15 +30,13 @@ const (
 	passWait = 100 * time.Millisecond
 	// manyAnnouncements are too many to read before each request.
 	manyAnnouncements = 64
-	// A request with more than manyEntities is refused if it must overtake, and their znodes cannot be read within readingWait.
-	manyEntities = 100
-	readingWait  = 2 * time.Second
+	// readingWait limits how long the znodes of more than fewEntities are read before an overtaking.
+	readingWait = 2 * time.Second
+	fewEntities = 20
 )
 
 var errSlowReading = fmt.Errorf("changes of kafka-configs --zookeeper may be waiting, and ZooKeeper is too slow to compare so many users or brokers with them; "+
-	"nothing was changed, so try again later, or name at most %d in one request", manyEntities)
-
-func (r ClientRequest) isLarge() bool { return len(r.entities) > manyEntities }
+	"nothing was changed, so try again later, or change at most %d at a time", fewEntities)
 
 // requestLine has the requests that wait for a look at the announcements. They keep their order, and share that look.
 type requestLine struct {
@@ -52,10 +47,8 @@ type requestLine struct {
 
 // InOrderWithTools has a request handled, so that no earlier announcement undoes it. It does not block.
 func (m *Mirror) InOrderWithTools(r ClientRequest) {
-	r.entities = subtrees{}
-	for _, s := range requestedSettings(r.Body, nil) {
-		r.entities[s.entity] = true
-	}
+	r.entities = entityKeys{}
+	r.entities.addRequested(r.Body, nil, nil)
 	if len(r.entities) == 0 {
 		r.Handle(r.Answer)
 		return
@@ -69,32 +62,45 @@ func (m *Mirror) InOrderWithTools(r ClientRequest) {
 	}
 }
 
-// take returns the requests before the first large one, or that one alone.
-func (l *requestLine) take() []ClientRequest {
+func (l *requestLine) takeAll() []ClientRequest {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := len(l.requests)
-	if large := slices.IndexFunc(l.requests, ClientRequest.isLarge); large >= 0 {
-		n = max(large, 1)
-	}
-	taken := slices.Clone(l.requests[:n])
-	l.requests = slices.Delete(l.requests, 0, n)
-	l.served = n > 0
-	return taken
+	requests := l.requests
+	l.requests = nil
+	l.served = len(requests) > 0
+	return requests
 }
 
-// serveLine runs until the line is empty.
+// serveLine runs until the line is empty. Each round takes all requests, and its reading is limited. So no request stays in the line
+// after its client has given up, and then undoes what a tool has changed since.
 func (m *Mirror) serveLine() {
-	for requests := m.line.take(); len(requests) > 0; requests = m.line.take() {
+	for requests := m.line.takeAll(); len(requests) > 0; requests = m.line.takeAll() {
 		err := m.serveRequests(requests)
+		if errors.Is(err, errSlowReading) {
+			requests = refuseAllButFew(requests)
+			err = m.serveRequests(requests)
+		}
+		if err == nil {
+			continue
+		}
 		for _, r := range requests {
-			if errors.Is(err, errSlowReading) {
-				r.Refuse(kerr.RequestTimedOut, err.Error())
-			} else if err != nil { // the forwarders of all releases repeat the request
-				r.Refuse(kerr.NotController, kerr.NotController.Description)
-			}
+			r.Refuse(kerr.NotController, kerr.NotController.Description) // the forwarders of all releases repeat the request
 		}
 	}
+}
+
+// refuseAllButFew returns the first requests that have at most fewEntities together.
+func refuseAllButFew(requests []ClientRequest) (kept []ClientRequest) {
+	room := fewEntities
+	for _, r := range requests {
+		if len(r.entities) > room {
+			r.Refuse(kerr.RequestTimedOut, errSlowReading.Error())
+			continue
+		}
+		room -= len(r.entities)
+		kept = append(kept, r)
+	}
+	return kept
 }
 
 // serveRequests answers no request if it fails, which it does with errSlowReading, or because this node does not lead.
@@ -105,7 +111,9 @@ func (m *Mirror) serveRequests(requests []ClientRequest) error {
 	}
 	entities := subtrees{}
 	for _, r := range requests {
-		maps.Copy(entities, r.entities)
+		for p := range r.entities {
+			entities[p] = true
+		}
 	}
 	announced, certain := m.findAnnounced(f, entities)
 	if certain && len(announced) > 0 {
@@ -153,31 +161,21 @@ func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees,
 func (m *Mirror) overtake(f *fence, requests []ClientRequest, announced subtrees) error {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()
-	reading := m.ctx
-	if requests[0].isLarge() {
-		var cancel context.CancelFunc
-		reading, cancel = context.WithTimeout(reading, readingWait)
-		defer cancel()
-	}
-	o, err := m.beginOvertaking(reading, f, announced)
+	m.overtaken = true
+	o, err := m.beginOvertaking(f, announced)
 	if isDeposed(err) || errors.Is(err, errSlowReading) {
 		return err
 	}
 	responses := handleAll(requests)
-	changed := map[string][]setting{}
-	for i, r := range requests {
-		for _, s := range requestedSettings(r.Body, responses[i]) {
-			changed[s.entity] = append(changed[s.entity], s)
-		}
-	}
 	if err == nil {
+		changed := entityKeys{}
+		for i, r := range requests {
+			changed.addRequested(r.Body, responses[i], o.before)
+		}
 		err = o.record(m.ctx, changed)
 	}
-	if isDeposed(err) {
+	if err := m.warnUnlessDeposed(err); err != nil {
 		return err
-	}
-	if err != nil {
-		m.log.Warn("a waiting change of kafka-configs --zookeeper may undo a newer one; delete the znodes below /config/changes, and give /gregor to the brokers", "error", err)
 	}
 	for i, r := range requests {
 		go m.answerAfterCopy(r, responses[i])

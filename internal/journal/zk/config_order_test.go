@@ -2,7 +2,9 @@ package zk
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -97,11 +99,11 @@ func TestRequestsForOneUserKeepTheirOrder(t *testing.T) {
 	}
 }
 
-func TestSlowLargeRequestIsRefusedAlone(t *testing.T) {
+func TestFewRequestsOvertakeIfZooKeeperIsSlow(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()
 	var users []string
-	for i := range 3 * manyEntities {
+	for i := range 15 * fewEntities {
 		users = append(users, fmt.Sprint("slow", i))
 	}
 	for range manyAnnouncements + 1 {
@@ -109,17 +111,27 @@ func TestSlowLargeRequestIsRefusedAlone(t *testing.T) {
 	}
 	c.link.judge(func(frame []byte) verdict {
 		if bytes.Contains(frame, []byte("slow")) {
-			time.Sleep(readingWait / manyEntities)
+			time.Sleep(readingWait / 100)
 		}
 		return deliver
 	})
-	large := c.send(deletionsOf(users...), func() kmsg.Response {
-		t.Error("the large request is handled")
+	// The first request holds the line until all others are in it.
+	full := make(chan struct{})
+	var results []<-chan error
+	served := c.send(deletionsOf("bob"), func() kmsg.Response {
+		for some := range slices.Chunk(users, fewEntities-1) {
+			results = append(results, c.send(deletionsOf(some...), func() kmsg.Response { return nil }))
+		}
+		close(full)
 		return nil
 	})
+	<-full
 	c.deleteByRequest()
-	if err := <-large; err != kerr.RequestTimedOut {
-		t.Errorf("got the error %v", err)
+	c.succeeds(errors.Join(<-served, <-results[0]))
+	for _, result := range results[1:] {
+		if err := <-result; err != kerr.RequestTimedOut {
+			t.Errorf("got the error %v", err)
+		}
 	}
 }
 
@@ -131,23 +143,25 @@ func TestRequestedSettings(t *testing.T) {
 	for _, test := range []struct {
 		req  kmsg.Request
 		resp kmsg.Response
-		want []setting
+		want entityKeys
 	}{
-		{deletionsOf("a b", "ann"), answerForAnn(kerr.DuplicateResource), []setting{{entity: "/config/users/a%20b", key: sha512Name}}},
+		{deletionsOf("a b", "ann"), answerForAnn(kerr.DuplicateResource), entityKeys{"/config/users/a%20b": {sha512Name}}},
 		{req: &kmsg.AlterConfigsRequest{Resources: replaced, ValidateOnly: true}},
 		{req: &kmsg.IncrementalAlterConfigsRequest{Resources: altered, ValidateOnly: true}},
 		{
 			&kmsg.AlterConfigsRequest{Resources: replaced},
 			&kmsg.AlterConfigsResponse{Resources: []kmsg.AlterConfigsResponseResource{2: {ErrorCode: kerr.InvalidConfig.Code}}},
-			[]setting{{entity: "/config/brokers/<default>", allKeys: true}},
+			entityKeys{"/config/brokers/<default>": nil},
 		},
 		{
 			&kmsg.IncrementalAlterConfigsRequest{Resources: altered},
 			&kmsg.IncrementalAlterConfigsResponse{Resources: []kmsg.IncrementalAlterConfigsResponseResource{1: {ErrorCode: kerr.InvalidConfig.Code}}},
-			[]setting{{entity: "/config/brokers/1", key: "k"}},
+			entityKeys{"/config/brokers/1": {"k"}},
 		},
 	} {
-		if got := requestedSettings(test.req, test.resp); !slices.Equal(got, test.want) {
+		got := entityKeys{}
+		got.addRequested(test.req, test.resp, nil)
+		if !maps.EqualFunc(got, test.want, slices.Equal) {
 			t.Errorf("got %v, want %v", got, test.want)
 		}
 	}

@@ -2,6 +2,7 @@ package zk
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"testing"
 	"time"
@@ -46,9 +47,11 @@ func (c changes) setByRequest(password string) {
 func (c changes) whileLocked(p string, f func()) {
 	_, err := c.plain.SetACL(c.path(p), gozk.WorldACL(gozk.PermAdmin), anyVersion)
 	c.succeeds(err)
+	c.succeeds(c.engine.leading().s.sync(c.t.Context()))
 	f()
 	_, err = c.plain.SetACL(c.path(p), openACL, anyVersion)
 	c.succeeds(err)
+	c.succeeds(c.engine.leading().s.sync(c.t.Context()))
 }
 
 // TestLaterChangeWins: a tool's password waits while more happens, and another controller applies the announcements. The same tool
@@ -127,27 +130,100 @@ func TestRequestOvertakesRightAfterAnUpgrade(t *testing.T) {
 	passwordTools["Apache's tool"](c, sha512Name, "waiting")
 	c.reelect(func(h *head) { h.BaselinesSince = 0 })
 	c.deleteByRequest()
+	passwordTools["Apache's tool"](c, sha256Name, "second")
+	c.applyAll()
+	c.awaitUser("second", "")
+}
+
+func TestOvertakingOutlastsAnOlderLeader(t *testing.T) {
+	c := newCopiedUser(t)
+	c.holdMirror()
+	passwordTools["Apache's tool"](c, sha512Name, "waiting")
+	c.deleteByRequest()
+	c.reelect(func(h *head) { h.BaselinesSince = 0 })
 	c.applyAll()
 	c.awaitUser("first", "")
 }
 
-func TestOldClientOvertakesAllSettings(t *testing.T) {
+func TestFreedAnnouncementUndoesNoLaterOne(t *testing.T) {
+	t.Parallel()
+	for name, tool := range passwordTools {
+		for _, isNew := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", new credential: ", isNew), func(t *testing.T) {
+				c := newCopiedUser(t)
+				if isNew {
+					c.apply(deletionOf512)
+					c.settle()
+				}
+				c.holdMirror()
+				c.byOurTool(map[string]string{sha512Name: credential("waiting")})
+				tool(c, sha512Name, "")
+				c.whileLocked(changePrefix+"0000000000", c.applyAll)
+				c.applyAll()
+				c.awaitUser("first", "")
+			})
+		}
+	}
+}
+
+func TestRunningPassSeesTheMarkerOfARequest(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()
-	const p = brokerConfigsPath + "/1"
-	f := c.engine.leading()
-	byOurTool := func(key string) {
-		_, _, err := f.s.announce(t.Context(), configChange{Entity: "brokers/1", Set: map[string]string{key: "1"}}, func(_, _ map[string]string) error { return nil })
-		c.succeeds(err)
+	tool := passwordTools["Apache's tool"]
+	tool(c, sha512Name, "waiting")
+	c.whileLocked(annsPath, func() { c.deleteByRequest() })
+	tool(c, sha256Name, "second")
+	open, err := c.mirror.readRequests(c.engine.leading(), []string{changePrefix + "0000000000"})
+	c.succeeds(err)
+	c.succeeds(c.mirror.applyChange(open[0], &waitingChanges{}))
+	if c.image.ScramCredential(2, "ann") != nil {
+		t.Error("the credential is back")
 	}
-	c.succeeds(f.put(t.Context(), p, configJSON(map[string]string{"apache": "1"})))
-	c.announce("brokers/1")
-	byOurTool("earlier")
-	req := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1"}}}
-	c.succeeds(<-c.send(req, func() kmsg.Response { return nil }))
-	byOurTool("later")
+}
+
+// TestCopyErasesNoUnseenChange: ZooKeeper has dropped the watch, and the next poll is far away.
+func TestCopyErasesNoUnseenChange(t *testing.T) {
+	c := newCopiedUser(t)
+	c.holdMirror()
+	c.mirror.changes = make(chan gozk.Event)
+	c.mirror.nextPoll = time.After(time.Hour)
+	passwordTools["Apache's tool"](c, sha256Name, "")
+	c.whileLocked(changesPath, func() {
+		c.setByRequest("requested")
+		c.mirror.step()
+		time.Sleep(announcementWait)
+		c.mirror.step()
+	})
 	c.applyAll()
-	if got := settingsOf(c.mirror.currentImage(), p); !maps.Equal(got, map[string]string{"later": "1"}) {
+	c.awaitUser("", "requested")
+}
+
+// TestOldClientOvertakesOnlyWhatItChanges: such a client sends back all settings that the metadata has.
+func TestOldClientOvertakesOnlyWhatItChanges(t *testing.T) {
+	c := newCopiedUser(t)
+	const p = brokerConfigsPath + "/1"
+	set := func(key string, value *string) {
+		c.apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: "1", Name: key, Value: value})
+	}
+	waiting := map[string]string{"new": "tool"}
+	for _, key := range []string{"same", "changed", "deleted"} {
+		set(key, new("old"))
+		waiting[key] = "tool"
+	}
+	c.settle()
+	c.holdMirror()
+	f := c.engine.leading()
+	_, _, err := f.s.announce(t.Context(), configChange{Entity: "brokers/1", Set: waiting}, func(_, _ map[string]string) error { return nil })
+	c.succeeds(err)
+	sent := []kmsg.AlterConfigsRequestResourceConfig{{Name: "same", Value: new("old")}, {Name: "changed", Value: new("client")}}
+	req := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1", Configs: sent}}}
+	c.succeeds(<-c.send(req, func() kmsg.Response {
+		set("changed", new("client"))
+		set("deleted", nil)
+		return nil
+	}))
+	c.applyAll()
+	if got := settingsOf(c.mirror.currentImage(), p); !maps.Equal(got, map[string]string{"new": "tool", "same": "tool", "changed": "client"}) {
 		t.Errorf("the broker has %v", got)
 	}
 
@@ -168,6 +244,7 @@ func TestRequestFollowsAChangeOnItsWayToTheLog(t *testing.T) {
 	answered := make(chan struct{})
 	write := c.mirror.store.Write
 	c.mirror.store.Write = func(ctx context.Context, records func(*metadata.Image) []metadata.Record) error {
+		c.mirror.store.Write = write
 		go func() {
 			defer close(answered)
 			c.deleteByRequest()

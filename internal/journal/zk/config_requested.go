@@ -7,30 +7,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// setting is a credential of a user, or one or all settings of a broker.
-type setting struct {
-	entity  string // the path of the znode
-	key     string
-	allKeys bool
-}
+// entityKeys has keys of credentials and settings, by the znodes of their users and brokers.
+type entityKeys map[string][]string
 
-// requestedSettings returns what a request sets or deletes. If resp is not nil, the parts that the controller has refused are left out.
-func requestedSettings(req kmsg.Request, resp kmsg.Response) []setting {
+// addRequested adds what a request sets or deletes. resp and before, the metadata that the request has changed, are nil until the
+// controller has answered. Only the entities are exact then. Afterwards the parts that the controller has refused are left out.
+func (k entityKeys) addRequested(req kmsg.Request, resp kmsg.Response, before *metadata.Image) {
 	switch req := req.(type) {
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
 		resp, _ := resp.(*kmsg.AlterUserSCRAMCredentialsResponse)
-		return requestedCredentials(req, resp)
+		k.addCredentials(req, resp)
 	case *kmsg.AlterConfigsRequest:
 		resp, _ := resp.(*kmsg.AlterConfigsResponse)
-		return replacedSettings(req, resp)
+		k.addReplaced(req, resp, before)
 	case *kmsg.IncrementalAlterConfigsRequest:
 		resp, _ := resp.(*kmsg.IncrementalAlterConfigsResponse)
-		return alteredSettings(req, resp)
+		k.addAltered(req, resp)
 	}
-	return nil
 }
 
-func requestedCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) (settings []setting) {
+func (k entityKeys) add(entity string, keys ...string) { k[entity] = append(k[entity], keys...) }
+
+func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg.AlterUserSCRAMCredentialsResponse) {
 	refused := map[string]bool{}
 	if resp != nil {
 		for _, result := range resp.Results {
@@ -40,7 +38,7 @@ func requestedCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg
 	}
 	add := func(user string, mechanism int8) {
 		if user != "" && !refused[user] {
-			settings = append(settings, setting{entity: userPath(user), key: scramNames[mechanism]})
+			k.add(userPath(user), scramNames[mechanism])
 		}
 	}
 	for _, d := range req.Deletions {
@@ -49,32 +47,38 @@ func requestedCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, resp *kmsg
 	for _, u := range req.Upsertions {
 		add(u.Name, u.Mechanism)
 	}
-	return settings
 }
 
-// In the following functions, the controller's answer has the resources in the order of the request.
-
-func replacedSettings(req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse) (settings []setting) {
+// addReplaced adds only the keys that change. Apache Kafka's tool up to 3.9 describes a broker and sends all its settings back, so a
+// request that lacks a waiting setting does not mean to delete it.
+func (k entityKeys) addReplaced(req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse, before *metadata.Image) {
 	for i, r := range req.Resources {
-		refused := resp != nil && resp.Resources[i].ErrorCode != 0
-		if r.ResourceType == kmsg.ConfigResourceTypeBroker && !refused && !req.ValidateOnly {
-			settings = append(settings, setting{entity: brokerConfigPath(r.ResourceName), allKeys: true})
+		refused := resp != nil && resp.Resources[i].ErrorCode != 0 // the controller keeps the order of the resources
+		if r.ResourceType != kmsg.ConfigResourceTypeBroker || refused || req.ValidateOnly {
+			continue
 		}
+		var change configChange
+		if before != nil {
+			values := map[string]string{}
+			for _, c := range r.Configs {
+				values[c.Name] = *c.Value // the controller refuses null
+			}
+			change.Set, change.Delete = fingerprintsOf(before.Config(metadata.BrokerConfig, r.ResourceName)).changeTo(values)
+		}
+		k.add(brokerConfigPath(r.ResourceName), change.keys()...)
 	}
-	return settings
 }
 
-func alteredSettings(req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) (settings []setting) {
+func (k entityKeys) addAltered(req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) {
 	for i, r := range req.Resources {
 		refused := resp != nil && resp.Resources[i].ErrorCode != 0
 		if r.ResourceType != kmsg.ConfigResourceTypeBroker || refused || req.ValidateOnly {
 			continue
 		}
 		for _, c := range r.Configs {
-			settings = append(settings, setting{entity: brokerConfigPath(r.ResourceName), key: c.Name})
+			k.add(brokerConfigPath(r.ResourceName), c.Name)
 		}
 	}
-	return settings
 }
 
 func brokerConfigPath(name string) string {

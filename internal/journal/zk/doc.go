@@ -30,7 +30,7 @@
 //	config_baselines.go, config_erased.go          which values the tool has only taken over from the copy
 //	config_unannounced.go                          what it has written and not yet announced
 //	config_order.go, config_requested.go           requests that change the same users and brokers
-//	config_overtaken.go                            why an earlier announcement does not undo such a request
+//	config_overtaken.go, config_stamps.go          why an earlier announcement does not undo such a request
 //	config_withheld.go                             what the tool must not take over from a stranger
 //	config_distrusted.go                           znodes of users and brokers that cannot be protected or corrected
 //	tool.go, tool_acl.go                           kafka-configs --zookeeper and zookeeper-security-migration

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -48,6 +49,9 @@ func (f *fence) put(ctx context.Context, p string, data []byte) error {
 // putAll is put for many children of a znode.
 func (f *fence) putAll(ctx context.Context, parent string, paths subtrees, data []byte) error {
 	if len(paths) == 0 {
+		return nil
+	}
+	if len(paths) == 1 && f.put(ctx, slices.Collect(maps.Keys(paths))[0], data) == nil { // the list of the children may be long
 		return nil
 	}
 	names, err := f.s.children(ctx, parent)

@@ -15,7 +15,7 @@ func (t *Tool) MissingPaths(ctx context.Context) (missing []string, err error) {
 		for _, p := range []string{adminPath, "/brokers", "/cluster", configsPath} {
 			stat, err := s.exists(ctx, p)
 			if err != nil {
-				return err
+				return fmt.Errorf("znode %s: %w", s.c.path(p), err)
 			}
 			if stat == nil {
 				missing = append(missing, p)

@@ -1,0 +1,81 @@
+package zk
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strconv"
+)
+
+// overtakenPath has a stamp for each setting that was changed while earlier announcements waited. Its data is the zxid of that change.
+const overtakenPath = ownPath + "/overtaken"
+
+// stampPath uses a hash, because a key may have any characters.
+func stampPath(entity, key string) string {
+	sum := sha256.Sum256([]byte(entity + "\n" + key))
+	return fmt.Sprintf("%s/%x", overtakenPath, sum[:12])
+}
+
+func (f *fence) writeStamps(ctx context.Context, changed entityKeys, zxid int64) error {
+	stamps := subtrees{}
+	for entity, keys := range changed {
+		for _, key := range keys {
+			stamps[stampPath(entity, key)] = true
+		}
+	}
+	return f.putAll(ctx, overtakenPath, stamps, strconv.AppendInt(nil, zxid, 10))
+}
+
+// withoutOvertaken returns a change without the settings that have been changed after its zxid.
+func (m *Mirror) withoutOvertaken(s *session, change configChange, zxid int64) (configChange, error) {
+	overtaken, _, err := s.splitByStamps(m.ctx, change.path(), change.supportedKeys(), zxid)
+	if len(overtaken) > 0 {
+		m.log.Info("a change of kafka-configs --zookeeper has waited, and some settings keep their newer values", "entity", change.Entity, "settings", Examples(overtaken))
+	}
+	return change.without(overtaken), err
+}
+
+// splitByStamps returns the keys whose stamps are newer than a zxid, and the others.
+func (s *session) splitByStamps(ctx context.Context, entity string, keys []string, zxid int64) (newer, others []string, err error) {
+	stamps := make([]int64, len(keys))
+	err = parallel(len(keys), window, func(i int) (err error) {
+		stamps[i], err = s.readStamp(ctx, entity, keys[i])
+		return err
+	})
+	for i, key := range keys {
+		if stamps[i] > zxid {
+			newer = append(newer, key)
+		} else {
+			others = append(others, key)
+		}
+	}
+	return newer, others, err
+}
+
+// readStamp returns the zxid of the last change that has overtaken a setting, or 0.
+func (s *session) readStamp(ctx context.Context, entity, key string) (int64, error) {
+	n, err := s.find(ctx, stampPath(entity, key))
+	if err != nil || n.stat == nil {
+		return 0, err
+	}
+	zxid, _ := strconv.ParseInt(string(n.data), 10, 64) // invalid data overtakes nothing
+	return min(zxid, n.stat.Mzxid), nil                 // the zxids start anew if the znodes are copied to another ensemble
+}
+
+// sweepStamps deletes the stamps while no announcement waits. Stamps that stay do no harm, so a failure is left to the next poll.
+func (m *Mirror) sweepStamps(f *fence) {
+	names, _ := f.s.list(m.ctx, overtakenPath)
+	for some := range slices.Chunk(childPaths(overtakenPath, names), maxDeletes) {
+		if !m.deleteUnusedStamps(f, some) {
+			return
+		}
+	}
+}
+
+func (m *Mirror) deleteUnusedStamps(f *fence, paths []string) (deleted bool) {
+	m.ordering.Lock()
+	defer m.ordering.Unlock()
+	names, err := f.s.list(m.ctx, changesPath)
+	return err == nil && len(announcementPaths(names)) == 0 && f.deleteAll(m.ctx, paths) == nil
+}
