@@ -30,6 +30,16 @@ func GivesUpSooner(before, after map[string]string) bool {
 // IsProtected reports whether the overrides of a topic turn [DeletionProtectionKey] on.
 func IsProtected(overrides map[string]string) bool { return isTrue(overrides[DeletionProtectionKey]) }
 
+// checkBrokerProtection refuses the topic setting among those of a broker, where it would be ignored like any unknown name.
+func checkBrokerProtection(props map[string]string) error {
+	for _, name := range []string{DeletionProtectionKey, "log." + DeletionProtectionKey} {
+		if isTrue(props[name]) {
+			return whole(name, "%s=true protects nothing as a setting of a broker. Remove it, and set %s=true for each topic", name, DeletionProtectionKey)
+		}
+	}
+	return nil
+}
+
 // ProtectionRefusal says that a topic is protected, and how to lift that. reason continues the first sentence.
 func ProtectionRefusal(topic, reason string) string {
 	lift := words.Command("kafka-configs", "--bootstrap-server", "HOST:PORT", "--alter", "--topic", topic, "--add-config", DeletionProtectionKey+"=false")

@@ -28,6 +28,9 @@ func checkRefused(v *Values) error {
 	if err := checkConfluent(v); err != nil {
 		return err
 	}
+	if err := checkBrokerProtection(v.staticProps()); err != nil {
+		return err
+	}
 	usesSASL := v.usesSASL()
 	for _, name := range sortedKeys(v.texts()) {
 		k := Lookup(ScopeBroker, name)

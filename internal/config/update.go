@@ -40,6 +40,9 @@ func ValidateBrokerUpdate(static *Values, props map[string]string, perBroker boo
 	if err := checkJavaUpdate(props); err != nil {
 		return err
 	}
+	if err := checkBrokerProtection(props); err != nil {
+		return err
+	}
 	var readOnly, onlyBroker, onlyListener []string
 	for _, name := range sortedKeys(props) {
 		if IsProviderKey(name) {
