@@ -205,7 +205,9 @@ func (c *Controller) submit(e event) {
 
 // Write appends the records that decide returns for the newest metadata, and waits until they are committed. It
 // is for changes that no request can express. decide runs in the event loop, and must not block or keep the image. The records
-// must be valid. The error is journal.ErrNotLeader if this node is not the active controller, or no longer.
+// must be valid. Protected topics keep their retention, whatever the records say about brokers.
+//
+// The error is journal.ErrNotLeader if this node is not the active controller, or no longer.
 func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []metadata.Record) error {
 	// A request and its reply stand for the change. Every failure is answered with another reply than this one.
 	req, written := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewPtrIncrementalAlterConfigsResponse()
@@ -216,7 +218,9 @@ func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []m
 			e.done(nil)
 			return
 		}
-		c.decide(e, decision{records: decide(c.machine.hard.image), reply: written})
+		records := decide(c.machine.hard.image)
+		pins, warnings := c.machine.pinsForDefaults(records)
+		c.decide(e, decision{records: append(pins, records...), splittable: true, warnings: warnings, reply: written})
 	}})
 	if !queued {
 		return journal.ErrClosed

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -57,6 +58,19 @@ func (s pendingSettings) of(kind metadata.ConfigKind, name string) map[string]st
 		return next
 	}
 	return s.image.Config(kind, name)
+}
+
+func (s pendingSettings) acceptRecord(r *metadata.ConfigRecord) {
+	resource := metadata.ConfigResource{Kind: metadata.ConfigKind(r.ResourceType), Name: r.ResourceName}
+	if s.accepted[resource] == nil {
+		s.accepted[resource] = map[string]string{}
+		maps.Copy(s.accepted[resource], s.image.Config(resource.Kind, resource.Name))
+	}
+	if r.Value == nil {
+		delete(s.accepted[resource], r.Name)
+	} else {
+		s.accepted[resource][r.Name] = *r.Value
+	}
 }
 
 // inherited returns what a broker gives the topics without overrides.

@@ -13,8 +13,9 @@ import (
 
 // Any replica may come to lead, and all replicas drop what their leader drops. So no replica of a protected topic may inherit a default
 // that keeps less than the topic has kept so far. Before that could happen, the controller pins the present value: it makes it a setting
-// of the topic, which counts on every broker. It can happen when the protection begins, when replicas are added or moved, and when a
-// broker registers with another file. In each case the pins come first in the metadata log, so no broker sees the change without them.
+// of the topic, which counts on every broker. It can happen when the protection begins, when replicas are added or moved, when a
+// broker registers with another file, and when kafka-configs --zookeeper has changed a default. In each case the pins come first in the
+// metadata log, so no broker sees the change without them.
 //
 // A topic whose brokers agree gets no pins, and so it still follows when their defaults are raised.
 
@@ -103,6 +104,35 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 			records = append(records, topicConfigRecords(topic.Name, pins)...)
 			warnings = append(warnings, warning{"the file of a broker would remove records of a protected topic sooner; the topic now sets its former values itself",
 				[]any{"broker", r.BrokerID, "topic", topic.Name, "settings", pins}})
+		}
+	}
+	return records, warnings
+}
+
+// pinsForDefaults returns the records that must come before some that change the settings of brokers. It is too late to refuse
+// those: kafka-configs --zookeeper reports success while the brokers are stopped.
+func (m *machine) pinsForDefaults(changes []metadata.Record) (records []metadata.Record, warnings []warning) {
+	before := m.newPendingSettings()
+	after := m.newPendingSettings()
+	for _, r := range changes {
+		if r, ok := r.(*metadata.ConfigRecord); ok && metadata.ConfigKind(r.ResourceType) == metadata.BrokerConfig {
+			after.acceptRecord(r)
+		}
+	}
+	if len(after.accepted) == 0 {
+		return nil, nil
+	}
+	for topic := range m.hard.image.Topics() {
+		overrides := before.of(metadata.TopicConfig, topic.Name)
+		if !config.IsProtected(overrides) {
+			continue
+		}
+		brokers := brokersOf(topic.Partitions)
+		pins, _ := config.Pins(before.cleanupsOn(brokers, overrides), after.cleanupsOn(brokers, overrides))
+		if len(pins) > 0 {
+			records = append(records, topicConfigRecords(topic.Name, pins)...)
+			warnings = append(warnings, warning{"a default from kafka-configs --zookeeper would remove records of a protected topic sooner; the topic now sets its former values itself",
+				[]any{"topic", topic.Name, "settings", pins}})
 		}
 	}
 	return records, warnings

@@ -66,6 +66,28 @@ func TestNoReplicaOfAProtectedTopicKeepsLess(t *testing.T) {
 	w.wantPins("placed", "u", "retention.ms:-1")
 }
 
+func TestNoDefaultFromZooKeeperShortensAProtectedTopic(t *testing.T) {
+	setting := func(broker, key string, value *string) metadata.Record {
+		return &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: broker, Name: key, Value: value}
+	}
+	for history, test := range map[string]struct {
+		change metadata.Record
+		want   string
+	}{
+		"lowered":           {setting("", "log.retention.ms", new("1000")), "retention.ms:5000"},
+		"deleted":           {setting("", "log.retention.ms", nil), "retention.ms:5000"},
+		"raised":            {setting("", "log.retention.ms", new("9000")), ""},
+		"on its broker":     {setting("2", "log.cleanup.policy", new("compact")), "cleanup.policy:delete"},
+		"on another broker": {setting("1", "log.retention.ms", new("1000")), ""},
+	} {
+		w := protectedWorld(t, 2)
+		w.write(setting("", "log.retention.ms", new("5000")))
+		pins, _ := w.m.pinsForDefaults([]metadata.Record{test.change})
+		w.write(append(pins, test.change)...)
+		w.wantPins(history, "t", test.want)
+	}
+}
+
 func TestProtectionNeedsAPolicyIfTheReplicasHaveTwo(t *testing.T) {
 	w := protectedWorld(t, 2, 3)
 	w.set(config.DeletionProtectionKey, "false", nil)

@@ -143,6 +143,33 @@ func TestOtherChangesInZooKeeper(t *testing.T) {
 	kit.AwaitText(t, b.run().log, "is not applied entity=clients/app")
 }
 
+func TestDefaultInZooKeeperSparesAProtectedTopic(t *testing.T) {
+	t.Parallel()
+	z := startZooKeeper(t, "", saslProvider)
+	b := z.broker(0).run()
+	admin := func() *kadm.Client { return kadm.NewClient(kit.Client(t, b.addr["ADMIN"])) }
+	if _, err := admin().CreateTopic(kit.Context(t), 1, 1, map[string]*string{"deletion.protection": new("true")}, "ledger"); err != nil {
+		t.Fatal(err)
+	}
+	b.stop()
+	z.mustConfigs("", "--alter", "--broker-defaults", "--add-config", "log.retention.ms=1,log.segment.delete.delay.ms=7")
+	b.run()
+	settings := map[string]string{}
+	kit.Until(t, "the broker has the new defaults", func() bool {
+		described, err := admin().DescribeTopicConfigs(kit.Context(t), "ledger")
+		if err != nil {
+			return false
+		}
+		for _, c := range described[0].Configs {
+			settings[c.Key] = c.MaybeValue()
+		}
+		return settings["file.delete.delay.ms"] == "7"
+	})
+	if got := settings["retention.ms"]; got != "604800000" {
+		t.Errorf("the topic has retention.ms=%s", got)
+	}
+}
+
 func TestUsersAreDescribedBesideALockedOne(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t, "", saslProvider)
