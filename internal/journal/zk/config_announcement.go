@@ -14,7 +14,6 @@ type waitingChanges struct {
 	zxids      map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
 	inherited  bool           // this controller has not written into the copy yet
 	distrusted subtrees
-	stuck      error // of the last announcement that could not be applied
 
 	baselinesZxid int64 // no older release has led since
 }
@@ -47,10 +46,11 @@ func (w waitingChanges) overwritten(entity znode, change configChange, announcem
 // announcedChange is what an announcement stands for.
 type announcedChange struct {
 	configChange
-	fromZnode bool  // the announcement has no values
-	zxid      int64 // of the znode, if the values come from there
+	fromZnode bool // the announcement has no values
 	baseline  baselineUpdate
 }
+
+var errPassedOver = errors.New("its znode below " + changesPath + " was locked, and it could undo later changes; repeat the command if it is still needed")
 
 // readChange returns nil if there is nothing to apply.
 func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange, error) {
@@ -68,7 +68,14 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 		return nil, nil
 	}
 	if change.hasValues() {
-		var err error
+		passedOver, err := s.readStamp(m.ctx, r.path, wholeAnnouncement)
+		if err != nil {
+			return nil, err
+		}
+		if passedOver > r.zxid {
+			m.logRefusal(change, errPassedOver)
+			return nil, nil
+		}
 		if change, err = m.withoutOvertaken(s, change, r.zxid); err != nil {
 			return nil, err
 		}
@@ -140,23 +147,20 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request)
 	if err != nil {
 		return nil, err
 	}
+	change.Set, change.Delete = b.prints.changeTo(values)
 	var next fingerprints
 	if entity.stat != nil {
 		next = fingerprintsOf(values)
-	}
-	change.Set, change.Delete = b.prints.changeTo(values)
-	var written int64
-	if entity.stat != nil { // the baseline lacks the overtaken values if an older release has led since
-		written = entity.stat.Mzxid
-		if change, err = m.withoutOvertaken(s, change, written); err != nil {
+		// The baseline lacks the overtaken values if an older release has led since.
+		if change, err = m.withoutOvertaken(s, change, entity.stat.Mzxid); err != nil {
 			return nil, err
 		}
 	}
 	m.warnOfOutdated(change, values, r)
-	if entity.stat != nil && next.equal(b.prints) && b.zxid > max(r.created, written) {
+	if entity.stat != nil && next.equal(b.prints) && b.zxid > max(r.created, entity.stat.Mzxid) {
 		return nil, nil // an earlier announcement has found this change in the znode too
 	}
-	announced := &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true, zxid: written}
+	announced := &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true}
 	announced.baseline = b.updateWith(s, announced.configChange, next)
 	return announced, nil
 }
@@ -173,8 +177,8 @@ func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r
 	}
 	rest := configChange{Entity: change.Entity}
 	rest.Set, rest.Delete = fingerprintsOf(actual).after(change).changeTo(values)
-	rest, _ = m.withoutOvertaken(r.under.s, rest, r.zxid) // after a failure the warning only names more
-	if keys := rest.supportedKeys(); len(keys) > 0 {
+	_, keys, _ := r.under.s.splitByStamps(m.ctx, change.path(), rest.supportedKeys(), r.zxid) // after a failure the warning only names more
+	if len(keys) > 0 {
 		m.log.Warn("kafka-configs --zookeeper has built on an outdated znode, and some settings keep their newer values; check them with --bootstrap-server",
 			"entity", change.Entity, "settings", Examples(keys))
 	}

@@ -69,10 +69,9 @@ func (m *Mirror) takeChanges(f *fence) error {
 		return nil
 	case m.changes == nil || len(m.changes) > 0:
 		return m.applyChanges(f)
-	case m.nextPoll != nil && len(m.entities.spared) == 0: // only a listing proves that a spared znode has no announcement
-		return nil
 	}
-	// No watch tells of a changed ACL, and ZooKeeper silently drops the watch on a znode that is unreadable when it changes.
+	// No watch tells of a changed ACL, and ZooKeeper silently drops the watch on a znode that is unreadable when it changes. So only a
+	// listing proves that the next copy erases no announced change.
 	names, err := f.s.list(m.ctx, changesPath)
 	if err != nil || !slices.Equal(announcementPaths(names), m.listed) {
 		m.changes = nil
@@ -137,10 +136,14 @@ func (m *Mirror) applyChanges(f *fence) error {
 		m.configsCopy.written = nil
 	}
 	maps.DeleteFunc(m.entities.stuck, func(r request, _ bool) bool { return !slices.Contains(open, r) })
+	var stuck error
 	for _, r := range open {
 		p := r.path
 		// An announcement that stayed would be applied again and again, and undo what was changed since.
 		err := f.s.checkDeletable(m.ctx, p)
+		if errors.Is(err, gozk.ErrNoAuth) { // the parent is locked, so all announcements wait, and keep their order
+			return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
+		}
 		if err == nil {
 			err = m.applyChange(r, &waiting)
 		}
@@ -148,11 +151,10 @@ func (m *Mirror) applyChanges(f *fence) error {
 			err = m.emptyRequest(r, emptyChange)
 		}
 		if isStuck(err) {
-			if !m.entities.stuck[r] { // the copy must not go on showing this change
-				m.entities.stuck[r] = true
-				m.doubtConfigs()
+			if err := m.passOver(r); err != nil {
+				return err
 			}
-			waiting.stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode: %w", f.s.c.path(p), err)
+			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode, and repeat the command: %w", f.s.c.path(p), err)
 			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
 		} else if err != nil {
 			return err
@@ -166,9 +168,22 @@ func (m *Mirror) applyChanges(f *fence) error {
 		m.signal() // somebody has written into an announcement, which fires no watch
 		return errChangesWaiting
 	}
-	m.e.c.noteResult(changesPath, waiting.stuck)
+	m.e.c.noteResult(changesPath, stuck)
 	m.changes, m.changesUnder = watch, f
 	m.noteChangesApplied()
+	return nil
+}
+
+// passOver lets the work go on without a stuck announcement. Later changes and the copy then overwrite its values, so these never count.
+func (m *Mirror) passOver(r request) error {
+	if m.entities.stuck[r] {
+		return nil
+	}
+	if err := m.warnUnlessDeposed(r.under.stampAnnouncement(m.ctx, r.path)); err != nil {
+		return err
+	}
+	m.entities.stuck[r] = true
+	m.doubtConfigs()
 	return nil
 }
 
@@ -191,11 +206,11 @@ func (m *Mirror) logRefusal(change configChange, reason error) {
 func (m *Mirror) applyChange(r request, waiting *waitingChanges) (err error) {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()
-	if m.overtaken { // the requests may have left markers
+	if m.rereadMarkers {
 		if waiting.distrusted, err = r.under.s.readDistrusted(m.ctx); err != nil {
 			return err
 		}
-		m.overtaken = false
+		m.rereadMarkers = false
 	}
 	change, err := m.readChange(r, *waiting)
 	if change == nil {
@@ -214,9 +229,6 @@ func (m *Mirror) applyChange(r request, waiting *waitingChanges) (err error) {
 		changed = len(records) > 0
 		return records
 	})
-	if err == nil && refusal == nil && waiting.stuck != nil {
-		err = m.overtakeStuck(r, change)
-	}
 	if err != nil {
 		return err
 	}

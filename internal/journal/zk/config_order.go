@@ -36,7 +36,7 @@ const (
 )
 
 var errSlowReading = fmt.Errorf("changes of kafka-configs --zookeeper may be waiting, and ZooKeeper is too slow to compare so many users or brokers with them; "+
-	"nothing was changed, so try again later, or change at most %d at a time", fewEntities)
+	"nothing was changed, so try again later, or change at most %d in all concurrent requests together", fewEntities)
 
 // requestLine has the requests that wait for a look at the announcements. They keep their order, and share that look.
 type requestLine struct {
@@ -161,7 +161,7 @@ func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees,
 func (m *Mirror) overtake(f *fence, requests []ClientRequest, announced subtrees) error {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()
-	m.overtaken = true
+	m.rereadMarkers = true
 	o, err := m.beginOvertaking(f, announced)
 	if isDeposed(err) || errors.Is(err, errSlowReading) {
 		return err
@@ -169,8 +169,9 @@ func (m *Mirror) overtake(f *fence, requests []ClientRequest, announced subtrees
 	responses := handleAll(requests)
 	if err == nil {
 		changed := entityKeys{}
+		known := o.keysOfBrokers()
 		for i, r := range requests {
-			changed.addRequested(r.Body, responses[i], o.before)
+			changed.addRequested(r.Body, responses[i], known)
 		}
 		err = o.record(m.ctx, changed)
 	}

@@ -14,12 +14,11 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// An announcement must not undo a request that has overtaken it, even days later and under another controller. Each tool needs its own record:
+// An announcement must not undo a request that has overtaken it, even days later and under another controller. There are two records:
 //
-//   - An announcement of our tool has its values. So each overtaken setting gets a stamp, and older announcements skip that
-//     setting; see config_stamps.go.
-//   - An announcement of Apache Kafka's tool stands for what differs from the baseline by the time that it is applied, so its age says
-//     nothing. Instead the overtaken value goes into the baseline. What the tool writes after the request differs again, and counts.
+//   - Each overtaken setting gets a stamp, and what a tool has written earlier skips that setting; see config_stamps.go.
+//   - Apache Kafka's tool writes the overtaken value again with each change of another key, so that value also goes into the baseline. A
+//     value that the tool changes after the request differs from the baseline again, and counts.
 
 // overtaking is what ZooKeeper had just before some requests were handled. Whatever a tool does later wins.
 type overtaking struct {
@@ -37,12 +36,6 @@ type overtakenEntity struct {
 
 // beginOvertaking needs m.ordering until the overtaking is recorded.
 func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, error) {
-	ctx := m.ctx
-	if len(entities) > fewEntities {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, readingWait)
-		defer cancel()
-	}
 	before, err := m.newestImage(f)
 	if err != nil {
 		return nil, fmt.Errorf("%w (%w)", errLost, err)
@@ -56,6 +49,12 @@ func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, erro
 	parent, err := f.s.get(m.ctx, overtakenPath)
 	if err != nil {
 		return nil, err
+	}
+	ctx := m.ctx
+	if len(entities) > fewEntities {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, readingWait)
+		defer cancel()
 	}
 	paths := slices.Collect(maps.Keys(entities))
 	o := &overtaking{f: f, zxid: parent.stat.Mzxid, before: before, entities: make([]overtakenEntity, len(paths))}
@@ -83,6 +82,17 @@ func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntit
 		return e, nil
 	}
 	return e, err
+}
+
+// keysOfBrokers returns the settings that the brokers have had. The baseline still has those that an earlier attempt of a request has deleted.
+func (o *overtaking) keysOfBrokers() entityKeys {
+	known := entityKeys{}
+	for _, e := range o.entities {
+		if p := e.baseline.path; path.Dir(p) == brokerConfigsPath {
+			known[p] = slices.AppendSeq(slices.Collect(maps.Keys(e.baseline.prints)), maps.Keys(settingsOf(o.before, p)))
+		}
+	}
+	return known
 }
 
 // record makes the earlier announcements skip the settings that the requests have changed.
@@ -126,23 +136,6 @@ func (f fingerprints) takeOver(other fingerprints, keys []string) fingerprints {
 		}
 	}
 	return next
-}
-
-// overtakeStuck follows a change that was applied although an earlier announcement is stuck, which somebody may free later.
-func (m *Mirror) overtakeStuck(r request, change *announcedChange) error {
-	f := r.under
-	zxid := max(r.zxid, change.zxid)
-	keys := change.supportedKeys()
-	if len(keys) == 0 && change.fromZnode && change.isOfUser() { // the tool may have deleted a credential that the stuck change adds
-		zxid = r.zxid
-		existing := credentialsOf(m.currentImage(), path.Base(change.Entity))
-		keys = slices.DeleteFunc(slices.Collect(maps.Values(scramNames)), func(key string) bool { return existing[key] != "" })
-	}
-	_, keys, err := f.s.splitByStamps(m.ctx, change.path(), keys, zxid) // no stamp may go back
-	if err == nil {
-		err = f.writeStamps(m.ctx, entityKeys{change.path(): keys}, zxid)
-	}
-	return m.warnUnlessDeposed(err)
 }
 
 // warnUnlessDeposed handles the result of recording an overtaking. A leader fails in that only if its own znodes are locked. The newer

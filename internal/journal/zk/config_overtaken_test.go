@@ -44,8 +44,10 @@ func (c changes) setByRequest(password string) {
 }
 
 // whileLocked keeps the controller from reading a znode during a call.
-func (c changes) whileLocked(p string, f func()) {
-	_, err := c.plain.SetACL(c.path(p), gozk.WorldACL(gozk.PermAdmin), anyVersion)
+func (c changes) whileLocked(p string, f func()) { c.whileAllowing(p, 0, f) }
+
+func (c changes) whileAllowing(p string, permissions int32, f func()) {
+	_, err := c.plain.SetACL(c.path(p), gozk.WorldACL(permissions|gozk.PermAdmin), anyVersion)
 	c.succeeds(err)
 	c.succeeds(c.engine.leading().s.sync(c.t.Context()))
 	f()
@@ -166,6 +168,51 @@ func TestFreedAnnouncementUndoesNoLaterOne(t *testing.T) {
 	}
 }
 
+func TestReadOnlyParentLosesNoChange(t *testing.T) {
+	t.Parallel()
+	for name, tool := range passwordTools {
+		t.Run(name, func(t *testing.T) {
+			c := newCopiedUser(t)
+			c.holdMirror()
+			tool(c, sha512Name, "")
+			c.whileAllowing(changesPath, gozk.PermRead, func() {
+				c.mirror.step()
+				time.Sleep(announcementWait)
+				c.mirror.step()
+			})
+			c.applyAll()
+			c.awaitUser("first", "")
+		})
+	}
+}
+
+// TestComparisonKeepsANewerBaseline: a tool and a request come after the mirror has read the znode, and before it reads the baseline.
+func TestComparisonKeepsANewerBaseline(t *testing.T) {
+	t.Parallel()
+	for _, isNew := range []bool{false, true} {
+		t.Run(fmt.Sprint("new user: ", isNew), func(t *testing.T) {
+			c := newCopiedUser(t)
+			if isNew {
+				c.apply(deletionOf512, &metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 1})
+				c.settle()
+			}
+			c.holdMirror()
+			w := c.mirror.newWrite(c.engine.leading(), ownedRoot{})
+			found := map[string][]byte{}
+			_, err := w.read([]string{annsPath}, found)
+			c.succeeds(err)
+			c.succeeds(w.s.ensure(t.Context(), annsPath, nil))
+			passwordTools["Apache's tool"](c, sha512Name, "waiting")
+			c.deleteByRequest()
+			c.succeeds(w.compareEntities(subtrees{annsPath: true}, nil, found, maps.Clone(found)))
+			c.succeeds(w.send([]mirrorOp{w.baselines[annsPath]}))
+			passwordTools["Apache's tool"](c, sha256Name, "second")
+			c.applyAll()
+			c.awaitUser("second", "")
+		})
+	}
+}
+
 func TestRunningPassSeesTheMarkerOfARequest(t *testing.T) {
 	c := newCopiedUser(t)
 	c.holdMirror()
@@ -198,15 +245,15 @@ func TestCopyErasesNoUnseenChange(t *testing.T) {
 	c.awaitUser("", "requested")
 }
 
-// TestOldClientOvertakesOnlyWhatItChanges: such a client sends back all settings that the metadata has.
-func TestOldClientOvertakesOnlyWhatItChanges(t *testing.T) {
+// TestOldClientOvertakesOnlyWhatItHasSeen: such a client sends back all settings that the metadata has.
+func TestOldClientOvertakesOnlyWhatItHasSeen(t *testing.T) {
 	c := newCopiedUser(t)
 	const p = brokerConfigsPath + "/1"
 	set := func(key string, value *string) {
 		c.apply(&metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: "1", Name: key, Value: value})
 	}
 	waiting := map[string]string{"new": "tool"}
-	for _, key := range []string{"same", "changed", "deleted"} {
+	for _, key := range []string{"same", "changed", "deleted", "deleted at the first attempt"} {
 		set(key, new("old"))
 		waiting[key] = "tool"
 	}
@@ -215,6 +262,7 @@ func TestOldClientOvertakesOnlyWhatItChanges(t *testing.T) {
 	f := c.engine.leading()
 	_, _, err := f.s.announce(t.Context(), configChange{Entity: "brokers/1", Set: waiting}, func(_, _ map[string]string) error { return nil })
 	c.succeeds(err)
+	set("deleted at the first attempt", nil)
 	sent := []kmsg.AlterConfigsRequestResourceConfig{{Name: "same", Value: new("old")}, {Name: "changed", Value: new("client")}}
 	req := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1", Configs: sent}}}
 	c.succeeds(<-c.send(req, func() kmsg.Response {
@@ -223,7 +271,7 @@ func TestOldClientOvertakesOnlyWhatItChanges(t *testing.T) {
 		return nil
 	}))
 	c.applyAll()
-	if got := settingsOf(c.mirror.currentImage(), p); !maps.Equal(got, map[string]string{"new": "tool", "same": "tool", "changed": "client"}) {
+	if got := settingsOf(c.mirror.currentImage(), p); !maps.Equal(got, map[string]string{"new": "tool", "same": "old", "changed": "client"}) {
 		t.Errorf("the broker has %v", got)
 	}
 

@@ -10,16 +10,16 @@ import (
 // entityKeys has keys of credentials and settings, by the znodes of their users and brokers.
 type entityKeys map[string][]string
 
-// addRequested adds what a request sets or deletes. resp and before, the metadata that the request has changed, are nil until the
-// controller has answered. Only the entities are exact then. Afterwards the parts that the controller has refused are left out.
-func (k entityKeys) addRequested(req kmsg.Request, resp kmsg.Response, before *metadata.Image) {
+// addRequested adds what a request sets or deletes. If resp is not nil, the parts that the controller has refused are left out. known are
+// the settings that an AlterConfigs replaces.
+func (k entityKeys) addRequested(req kmsg.Request, resp kmsg.Response, known entityKeys) {
 	switch req := req.(type) {
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
 		resp, _ := resp.(*kmsg.AlterUserSCRAMCredentialsResponse)
 		k.addCredentials(req, resp)
 	case *kmsg.AlterConfigsRequest:
 		resp, _ := resp.(*kmsg.AlterConfigsResponse)
-		k.addReplaced(req, resp, before)
+		k.addReplaced(req, resp, known)
 	case *kmsg.IncrementalAlterConfigsRequest:
 		resp, _ := resp.(*kmsg.IncrementalAlterConfigsResponse)
 		k.addAltered(req, resp)
@@ -49,23 +49,19 @@ func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, r
 	}
 }
 
-// addReplaced adds only the keys that change. Apache Kafka's tool up to 3.9 describes a broker and sends all its settings back, so a
-// request that lacks a waiting setting does not mean to delete it.
-func (k entityKeys) addReplaced(req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse, before *metadata.Image) {
+// addReplaced adds only named and known keys. Apache Kafka's tool up to 3.9 describes a broker and sends all its settings back, so a
+// request that lacks a new, waiting setting does not mean to delete it.
+func (k entityKeys) addReplaced(req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse, known entityKeys) {
 	for i, r := range req.Resources {
 		refused := resp != nil && resp.Resources[i].ErrorCode != 0 // the controller keeps the order of the resources
 		if r.ResourceType != kmsg.ConfigResourceTypeBroker || refused || req.ValidateOnly {
 			continue
 		}
-		var change configChange
-		if before != nil {
-			values := map[string]string{}
-			for _, c := range r.Configs {
-				values[c.Name] = *c.Value // the controller refuses null
-			}
-			change.Set, change.Delete = fingerprintsOf(before.Config(metadata.BrokerConfig, r.ResourceName)).changeTo(values)
+		p := brokerConfigPath(r.ResourceName)
+		k.add(p, known[p]...)
+		for _, c := range r.Configs {
+			k.add(p, c.Name)
 		}
-		k.add(brokerConfigPath(r.ResourceName), change.keys()...)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 )
@@ -26,6 +27,13 @@ func (f *fence) writeStamps(ctx context.Context, changed entityKeys, zxid int64)
 	}
 	return f.putAll(ctx, overtakenPath, stamps, strconv.AppendInt(nil, zxid, 10))
 }
+
+// stampAnnouncement marks a whole announcement as overtaken. readStamp returns the zxid of this write for it.
+func (f *fence) stampAnnouncement(ctx context.Context, p string) error {
+	return f.writeStamps(ctx, entityKeys{p: {wholeAnnouncement}}, math.MaxInt64)
+}
+
+const wholeAnnouncement = ""
 
 // withoutOvertaken returns a change without the settings that have been changed after its zxid.
 func (m *Mirror) withoutOvertaken(s *session, change configChange, zxid int64) (configChange, error) {

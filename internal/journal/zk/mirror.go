@@ -27,8 +27,8 @@ type Mirror struct {
 
 	// ordering is held while one announcement is applied, and while requests overtake the announcements. So an announcement is either
 	// in the log before such a request, or sees its record. ordering is locked before mu.
-	ordering  sync.Mutex
-	overtaken bool // since the last announcement was applied; ordering guards the field
+	ordering      sync.Mutex
+	rereadMarkers bool // an overtaking may have distrusted znodes; ordering guards the field
 
 	line       requestLine
 	confirming sync.Map      // the keys are the emptied requests that wait for their deletion

@@ -141,13 +141,26 @@ func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want
 		}
 		delete(e.spared, p)
 		e.erased.note(p, actual, wanted, now)
-		if actual.equal(wanted) {
-			w.baselines[p] = b.update(w.s, wanted)
-		} else { // an overtaking request may just be putting the values that are erased here into the baseline
-			w.baselines[p] = b.rewrite(w.s, wanted)
-		}
+		w.baselines[p] = w.baselineOp(b, actual, wanted)
 	}
 	return nil
+}
+
+// baselineOp returns what goes with the copy of an entity. Meanwhile an overtaking request may put a tool's values into the baseline.
+func (w *mirrorWrite) baselineOp(b baseline, actual, wanted fingerprints) mirrorOp {
+	if !actual.equal(wanted) { // those values leave the znode, so they must not stay in the baseline
+		return b.rewrite(w.s, wanted)
+	}
+	// The znode was read before the baseline. If a tool has written it since, the baseline may be right.
+	o := b.update(w.s, wanted)
+	switch {
+	case len(o.ops) == 0:
+	case actual != nil:
+		o.ops = append(o.ops, w.s.check(b.path, w.version(b.path)))
+	default: // ZooKeeper has no other check that a znode is missing
+		o.ops = append(o.ops, w.s.create(b.path, nil, 0), w.s.delete(b.path, anyVersion))
+	}
+	return o
 }
 
 // toolMayLeave reports whether Apache Kafka's tool can leave an entity as it was found. The tool deletes the znode of a user together

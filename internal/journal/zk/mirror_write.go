@@ -57,11 +57,11 @@ func (w *mirrorWrite) version(p string) int32 {
 	return anyVersion
 }
 
-// write adds an operation, together with that for the baseline of its znode.
+// write adds an operation, after those for the baseline of its znode, which may check the version of that znode.
 func (w *mirrorWrite) write(p string, op any, dataBytes int) error {
 	baseline := w.baselines[p]
 	delete(w.baselines, p)
-	return w.add(mirrorOp{p, append(ops{op}, baseline.ops...), dataBytes + baseline.bytes})
+	return w.add(mirrorOp{p, append(baseline.ops, op), dataBytes + baseline.bytes})
 }
 
 func (w *mirrorWrite) add(o mirrorOp) error {
