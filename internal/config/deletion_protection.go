@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"gregor/internal/words"
 )
@@ -30,14 +31,26 @@ func GivesUpSooner(before, after map[string]string) bool {
 // IsProtected reports whether the overrides of a topic turn [DeletionProtectionKey] on.
 func IsProtected(overrides map[string]string) bool { return isTrue(overrides[DeletionProtectionKey]) }
 
-// checkBrokerProtection refuses the topic setting among those of a broker, where it would be ignored like any unknown name.
+// checkBrokerProtection refuses the settings of a broker that ask to keep topics, but would be ignored like any unknown name.
 func checkBrokerProtection(props map[string]string) error {
-	for _, name := range []string{DeletionProtectionKey, "log." + DeletionProtectionKey} {
-		if isTrue(props[name]) {
-			return whole(name, "%s=true protects nothing as a setting of a broker. Remove it, and set %s=true for each topic", name, DeletionProtectionKey)
+	for _, name := range sortedKeys(props) {
+		meant := strings.TrimPrefix(name, "log.")
+		switch {
+		case strings.HasPrefix(meant, DeletionProtectionKey) && !strings.EqualFold(trim(props[name]), "false"):
+			return whole(name, "%s protects nothing as a setting of a broker. Remove it, and set %s=true for each topic", name, DeletionProtectionKey)
+		case strings.HasPrefix(meant, "deleted.topic.retention") && Lookup(ScopeBroker, name) == nil:
+			return whole(name, "%s is unknown, and would keep no deleted topic. Replace it with deleted.topic.retention.ms", name)
 		}
 	}
 	return nil
+}
+
+// ShortestCleanup keeps less than any other. It stands for a broker whose file is unknown.
+func ShortestCleanup() Cleanup {
+	return InheritedCleanup().With(map[string]string{
+		"cleanup.policy": "compact,delete", "retention.ms": "0", "retention.bytes": "0",
+		"min.compaction.lag.ms": "0", "max.compaction.lag.ms": "1", "delete.retention.ms": "0",
+	})
 }
 
 // ProtectionRefusal says that a topic is protected, and how to lift that. reason continues the first sentence.

@@ -1,19 +1,23 @@
 package config
 
 import (
-	"strconv"
+	"strings"
 	"testing"
 )
 
-func TestBrokersRefuseTheProtectionOfTopics(t *testing.T) {
-	for _, key := range []string{"deletion.protection", "log.deletion.protection"} {
-		for _, on := range []bool{false, true} {
-			value := strconv.FormatBool(on)
-			_, _, inFile := ParseBroker(withJava("PLAINTEXT", "", key+"="+value))
-			atRunTime := ValidateBrokerUpdate(nil, map[string]string{key: value}, false)
-			if (inFile != nil) != on || (atRunTime != nil) != on {
-				t.Errorf("%s=%s has the error %v in the file, and %v at run time", key, value, inFile, atRunTime)
-			}
+func TestBrokersRefuseAProtectionThatTheyWouldIgnore(t *testing.T) {
+	for line, refused := range map[string]bool{
+		"deletion.protection=true":           true,
+		"log.deletion.protection.enable=yes": true,
+		"deletion.protection=false":          false,
+		"deleted.topic.retention.hours=24":   true,
+		"deleted.topic.retention.ms=24":      false,
+	} {
+		key, value, _ := strings.Cut(line, "=")
+		_, _, inFile := ParseBroker(withJava("PLAINTEXT", "", line))
+		atRunTime := ValidateBrokerUpdate(nil, map[string]string{key: value}, false)
+		if (inFile != nil) != refused || (atRunTime != nil) != refused {
+			t.Errorf("%s has the error %v in the file, and %v at run time", line, inFile, atRunTime)
 		}
 	}
 }
