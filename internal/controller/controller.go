@@ -220,7 +220,12 @@ func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []m
 		}
 		records := decide(c.machine.hard.image)
 		pins, warnings := c.machine.pinsForDefaults(records)
-		c.decide(e, decision{records: append(pins, records...), splittable: true, warnings: warnings, reply: written})
+		c.decide(event{}, decision{records: pins, splittable: true, warnings: warnings})
+		if c.machine == nil {
+			e.done(nil)
+			return
+		}
+		c.decide(e, decision{records: records, splittable: true, reply: written}) // one batch, if they fit
 	}})
 	if !queued {
 		return journal.ErrClosed

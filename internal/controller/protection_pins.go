@@ -17,6 +17,8 @@ import (
 // broker registers with another file, and when kafka-configs --zookeeper has changed a default. In each case the pins come first in the
 // metadata log, so no broker sees the change without them.
 //
+// Only registrations say what the files have. So all inherited values are pinned before the last such registration of a topic goes.
+//
 // A topic whose brokers agree gets no pins, and so it still follows when their defaults are raised.
 
 // brokersOf returns the brokers with a replica of some partitions.
@@ -65,6 +67,9 @@ func (m *machine) beginProtection(s pendingSettings, topic string, overrides map
 		return err
 	}
 	brokers := brokersOf(partitions)
+	if len(s.cleanupsOn(brokers, nil)) == 0 {
+		return refuse(kerr.InvalidConfig, "%s cannot be turned on for topic %s, because none of its brokers is registered. Start one of them.", config.DeletionProtectionKey, topic)
+	}
 	pins, err := s.pins(topic, overrides, slices.Concat(brokers, candidates), brokers)
 	maps.Copy(overrides, pins)
 	return err
@@ -86,10 +91,13 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 	for _, f := range r.Features {
 		b.Features[f.Name] = metadata.VersionRange{Max: f.MaxSupportedVersion}
 	}
+	if !b.HonoursProtection() {
+		return m.pinsBeforeForgetting(r.BrokerID), nil
+	}
 	s := m.newPendingSettings()
 	self := []int32{r.BrokerID}
 	next := s.inheritedWith(r.BrokerID, metadata.AnnouncedSettings(b.Features))
-	if !b.HonoursProtection() || slices.Contains(s.cleanupsOn(self, nil), next) {
+	if slices.Contains(s.cleanupsOn(self, nil), next) {
 		return nil, nil
 	}
 	for _, topic := range m.sortedTopics(m.hard.replicasOn[r.BrokerID]) {
@@ -107,6 +115,28 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 		}
 	}
 	return records, warnings
+}
+
+// pinsBeforeForgetting returns the records that must come before a broker is unregistered, or registers with an older release.
+func (m *machine) pinsBeforeForgetting(broker int32) (records []metadata.Record) {
+	s := m.newPendingSettings()
+	for _, topic := range m.sortedTopics(m.hard.replicasOn[broker]) {
+		if m.isProtected(topic.Name) && len(s.cleanupsOn(difference(brokersOf(topic.Partitions), []int32{broker}), nil)) == 0 {
+			records = append(records, topicConfigRecords(topic.Name, PinsForAnyBroker(m.hard.image, topic))...)
+		}
+	}
+	return records
+}
+
+// PinsForAnyBroker returns the settings with which a protected topic keeps its records as it does in an image, whatever the defaults are.
+func PinsForAnyBroker(image *metadata.Image, topic *metadata.Topic) map[string]string {
+	overrides := image.Config(metadata.TopicConfig, topic.Name)
+	if !config.IsProtected(overrides) {
+		return nil
+	}
+	before := pendingSettings{image: image}.cleanupsOn(brokersOf(topic.Partitions), overrides)
+	pins, _ := config.Pins(before, []config.Cleanup{config.ShortestCleanup().With(overrides)})
+	return pins
 }
 
 // pinsForDefaults returns the records that must come before some that change the settings of brokers. It is too late to refuse

@@ -88,6 +88,41 @@ func TestNoDefaultFromZooKeeperShortensAProtectedTopic(t *testing.T) {
 	}
 }
 
+func TestProtectedTopicOutlastsItsRegistrations(t *testing.T) {
+	const all = "cleanup.policy:delete retention.bytes:-1 retention.ms:-1"
+	unregister := func(w trashWorld, id int32) {
+		_, _ = w.Request(t.Context(), &kmsg.UnregisterBrokerRequest{BrokerID: id})
+	}
+	w := protectedWorld(t, 1, 3)
+	unregister(w, 1)
+	w.wantPins("one broker is left", "t", "")
+	unregister(w, 3)
+	w.wantPins("no broker is left", "t", all)
+	unpinned := maps.Clone(w.m.hard.image.Config(metadata.TopicConfig, "t"))
+	delete(unpinned, "retention.bytes")
+	if w.m.checkProtectedOverrides(w.m.newPendingSettings(), "t", unpinned) == nil {
+		t.Error("a pin can be removed")
+	}
+	w.set(config.DeletionProtectionKey, "false", nil)
+	w.set(config.DeletionProtectionKey, "true", kerr.InvalidConfig)
+
+	w = protectedWorld(t, 1)
+	pins, _ := w.m.pinsForRegistration(&metadata.RegisterBrokerRecord{BrokerID: 1})
+	w.write(pins...)
+	w.wantPins("rolled back", "t", all)
+}
+
+func TestTheControllersOwnDefaultCompactsNoTopic(t *testing.T) {
+	w := trashWorld{newScenario(t, map[string]string{"log.cleanup.policy": "compact"}), t, nil}
+	w.write(&metadata.TopicRecord{Name: "t", TopicID: trashedID}, &metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
+	for policy, want := range map[string]int{"delete": 0, "compact": 1} {
+		w.register(1, false, metadata.NodeFeatures(map[string]string{"log.cleanup.policy": policy})...)
+		if got := w.m.keepSchemasCompacted(w.e, "t"); len(got) != want {
+			t.Errorf("with the broker's policy %s there are %d records, want %d", policy, len(got), want)
+		}
+	}
+}
+
 func TestProtectionNeedsAPolicyIfTheReplicasHaveTwo(t *testing.T) {
 	w := protectedWorld(t, 2, 3)
 	w.set(config.DeletionProtectionKey, "false", nil)

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/registry/usage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,7 +36,7 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 	}
 	resp.BrokerEpoch = record.BrokerEpoch
 	records = append(records, record)
-	return decision{records: append(records, m.keepSchemasCompacted(e, req)...), splittable: true, warnings: warnings, reply: resp}
+	return decision{records: append(records, m.keepSchemasCompacted(e, usage.ServedTopic(req))...), splittable: true, warnings: warnings, reply: resp}
 }
 
 // brokerStart is what a registration says about the logs of its broker.
@@ -171,7 +172,7 @@ func (m *machine) unregisterBroker(e env, req *kmsg.UnregisterBrokerRequest) dec
 		return decision{reply: resp}
 	}
 	delete(m.soft.sessions, b.ID)
-	var records []metadata.Record
+	records := m.pinsBeforeForgetting(b.ID)
 	for at := range m.partitions(e, m.hard.replicasOn[b.ID]) {
 		c := m.withoutReplica(e, at, b.ID)
 		c.editDeparture(b.ID, func(d *metadata.Departure) { d.Unregistered = true })

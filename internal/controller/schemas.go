@@ -9,7 +9,6 @@ import (
 	"gregor/internal/registry/usage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The topic _schemas is the only copy of the schemas. Without it no record that names one can be read, and new schemas get the old
@@ -54,10 +53,17 @@ func isOnlyCompacted(overrides map[string]string) bool {
 
 // keepSchemasCompacted makes compaction a setting of the topic that a registering broker serves, if only a default gives it so far. It
 // never starts compaction: schema.registry.topic may name the wrong topic.
-func (m *machine) keepSchemasCompacted(e env, req *kmsg.BrokerRegistrationRequest) []metadata.Record {
-	topic := usage.ServedTopic(req)
+func (m *machine) keepSchemasCompacted(e env, topic string) []metadata.Record {
 	_, isSet := m.hard.image.Config(metadata.TopicConfig, topic)[cleanupPolicyKey]
-	if isSet || m.hard.image.Topic(topic) == nil || !slices.Equal(e.config.List("log.cleanup.policy"), []string{"compact"}) {
+	if isSet || m.hard.image.Topic(topic) == nil {
+		return nil
+	}
+	inherited := m.newPendingSettings().cleanupsOn(brokersOf(m.hard.image.Topic(topic).Partitions), nil)
+	compacted := !slices.ContainsFunc(inherited, func(c config.Cleanup) bool { return !isOnlyCompacted(c.Settings()) })
+	if len(inherited) == 0 { // older releases do not announce their files, which are taken to be like the controller's
+		compacted = slices.Equal(e.config.List("log.cleanup.policy"), []string{"compact"}) && !m.isProtected(topic)
+	}
+	if !compacted {
 		return nil
 	}
 	return []metadata.Record{

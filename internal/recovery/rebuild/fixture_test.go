@@ -123,3 +123,12 @@ func expectTopics(t *testing.T, r *Result, labels ...string) {
 		t.Errorf("the topics are %q, want %q", got, labels)
 	}
 }
+
+// registration is that of a broker with one setting in its file.
+func registration(id int32, key, value string) metadata.Record {
+	r := &metadata.RegisterBrokerRecord{BrokerID: id, BrokerEpoch: 2}
+	for _, name := range metadata.NodeFeatures(map[string]string{key: value}) {
+		r.Features = append(r.Features, metadata.RecordFeature{Name: name, MaxSupportedVersion: 1})
+	}
+	return r
+}

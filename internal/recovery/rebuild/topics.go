@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"gregor/internal/controller"
 	"gregor/internal/metadata"
 	"gregor/internal/words"
 )
@@ -33,16 +35,21 @@ const maxPartitions = 1_000_000
 // MaxMissingPartitions limits the partitions that are added without a log, only because a directory has a higher number.
 const MaxMissingPartitions = 100_000
 
-func topicOf(image *metadata.Image, t *metadata.Topic) *topic {
+func (b *builder) topicOf(image *metadata.Image, t *metadata.Topic) *topic {
 	config := map[string]string{}
 	maps.Copy(config, image.Config(metadata.TopicConfig, t.Name))
+	if pins := controller.PinsForAnyBroker(image, t); len(pins) > 0 {
+		maps.Copy(config, pins)
+		b.change("Let the protected topic %s keep what it inherits as settings of its own (%s), because its brokers may start with other files.",
+			t.Name, strings.Join(slices.Sorted(maps.Keys(pins)), ", "))
+	}
 	return &topic{name: t.Name, id: t.ID, partitions: slices.Clone(t.Partitions), config: config}
 }
 
 // mergeTopics adds to the topics of the base what the directories show.
 func (b *builder) mergeTopics() error {
 	for t := range b.base.Topics() {
-		b.topics[t.Name] = topicOf(b.base, t)
+		b.topics[t.Name] = b.topicOf(b.base, t)
 	}
 	logs := b.usableLogs()
 	if err := b.checkGaps(logs); err != nil {
@@ -234,7 +241,7 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	}
 	for _, c := range b.ranked {
 		if t := c.Image.TopicByID(id); t != nil && t.Name == name {
-			b.topics[name], b.lent[c] = topicOf(c.Image, t), true
+			b.topics[name], b.lent[c] = b.topicOf(c.Image, t), true
 			b.change("Add topic %s (id %s) with its settings and replicas from %s.", name, id, c.Path)
 			return
 		}
