@@ -111,16 +111,14 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 		return refuseProtected(topic, "and "+config.RecoveryTimeoutKey+" would let a leader give up its remote records")
 	}
 	brokers := brokersOf(m.hard.image.Topic(topic).Partitions)
-	noFileIsKnown := len(s.cleanupsOn(brokers, nil)) == 0
+	for _, key := range sortedNames(old) {
+		if _, stays := next[key]; !stays && config.IsCleanupKey(key) && s.knowsNoFileOf(brokers) {
+			return refuseProtected(topic, "and needs its own "+key+" while the defaults of its brokers are unknown")
+		}
+	}
 	for _, broker := range brokers {
 		inherited := s.inherited(broker)
-		after := inherited
-		if noFileIsKnown { // a pin must stay, because nothing says what the topic would inherit
-			unpinned := inherited.Settings()
-			maps.DeleteFunc(unpinned, func(key, _ string) bool { return old[key] != "" })
-			after = config.ShortestCleanup().With(unpinned)
-		}
-		if removal := config.RemovesSooner(inherited.With(old), after.With(next)); removal != nil {
+		if removal := config.RemovesSooner(inherited.With(old), inherited.With(next)); removal != nil {
 			return refuseProtected(topic, fmt.Sprintf("and %s would remove its records sooner", removal))
 		}
 	}

@@ -42,6 +42,10 @@ func (s pendingSettings) cleanupsOn(brokers []int32, overrides map[string]string
 	return all
 }
 
+func (s pendingSettings) knowsNoFileOf(brokers []int32) bool {
+	return len(s.cleanupsOn(brokers, nil)) == 0
+}
+
 // pins returns the settings with which the brokers in after keep all records of a topic that any in before keeps.
 func (s pendingSettings) pins(topic string, overrides map[string]string, before, after []int32) (map[string]string, *apiError) {
 	for _, id := range difference(after, before) {
@@ -67,8 +71,9 @@ func (m *machine) beginProtection(s pendingSettings, topic string, overrides map
 		return err
 	}
 	brokers := brokersOf(partitions)
-	if len(s.cleanupsOn(brokers, nil)) == 0 {
-		return refuse(kerr.InvalidConfig, "%s cannot be turned on for topic %s, because none of its brokers is registered. Start one of them.", config.DeletionProtectionKey, topic)
+	if s.knowsNoFileOf(brokers) {
+		return refuse(kerr.InvalidConfig, "%s cannot be turned on for topic %s, because none of its brokers is registered. "+
+			"Turn it on when one of them has started, or when the topic has other replicas.", config.DeletionProtectionKey, topic)
 	}
 	pins, err := s.pins(topic, overrides, slices.Concat(brokers, candidates), brokers)
 	maps.Copy(overrides, pins)
@@ -92,7 +97,7 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 		b.Features[f.Name] = metadata.VersionRange{Max: f.MaxSupportedVersion}
 	}
 	if !b.HonoursProtection() {
-		return m.pinsBeforeForgetting(r.BrokerID), nil
+		return m.pinsForRollback(r.BrokerID), nil
 	}
 	s := m.newPendingSettings()
 	self := []int32{r.BrokerID}
@@ -117,11 +122,22 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 	return records, warnings
 }
 
-// pinsBeforeForgetting returns the records that must come before a broker is unregistered, or registers with an older release.
-func (m *machine) pinsBeforeForgetting(broker int32) (records []metadata.Record) {
+// pinsForRollback pins all topics when a broker goes back to an older release. The last broker may register with an older controller.
+func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
+	if m.newPendingSettings().knowsNoFileOf([]int32{broker}) {
+		return nil
+	}
+	for topic := range m.hard.image.Topics() {
+		records = append(records, topicConfigRecords(topic.Name, PinsForAnyBroker(m.hard.image, topic))...)
+	}
+	return records
+}
+
+// pinsForUnregistration returns the records that must come before a broker is unregistered.
+func (m *machine) pinsForUnregistration(broker int32) (records []metadata.Record) {
 	s := m.newPendingSettings()
 	for _, topic := range m.sortedTopics(m.hard.replicasOn[broker]) {
-		if m.isProtected(topic.Name) && len(s.cleanupsOn(difference(brokersOf(topic.Partitions), []int32{broker}), nil)) == 0 {
+		if m.isProtected(topic.Name) && s.knowsNoFileOf(difference(brokersOf(topic.Partitions), []int32{broker})) {
 			records = append(records, topicConfigRecords(topic.Name, PinsForAnyBroker(m.hard.image, topic))...)
 		}
 	}

@@ -106,7 +106,7 @@ func TestProtectedTopicOutlastsItsRegistrations(t *testing.T) {
 	w.set(config.DeletionProtectionKey, "false", nil)
 	w.set(config.DeletionProtectionKey, "true", kerr.InvalidConfig)
 
-	w = protectedWorld(t, 1)
+	w = protectedWorld(t, 3)
 	pins, _ := w.m.pinsForRegistration(&metadata.RegisterBrokerRecord{BrokerID: 1})
 	w.write(pins...)
 	w.wantPins("rolled back", "t", all)

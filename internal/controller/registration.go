@@ -172,7 +172,7 @@ func (m *machine) unregisterBroker(e env, req *kmsg.UnregisterBrokerRequest) dec
 		return decision{reply: resp}
 	}
 	delete(m.soft.sessions, b.ID)
-	records := m.pinsBeforeForgetting(b.ID)
+	records := m.pinsForUnregistration(b.ID)
 	for at := range m.partitions(e, m.hard.replicasOn[b.ID]) {
 		c := m.withoutReplica(e, at, b.ID)
 		c.editDeparture(b.ID, func(d *metadata.Departure) { d.Unregistered = true })

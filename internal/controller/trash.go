@@ -3,6 +3,8 @@ package controller
 import (
 	"math"
 	"slices"
+	"strconv"
+	"strings"
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -65,7 +67,7 @@ func expiryOf(deletedMs, retentionMs int64) int64 {
 // trashRules is what the registrations and the settings of all nodes say about the trash.
 type trashRules struct {
 	retentionMs int64
-	isSet       bool // some node sets a retention
+	mayShorten  bool // the topics that are in the trash already follow a lower retention
 }
 
 func (m *machine) trashRules(e env) trashRules {
@@ -74,9 +76,22 @@ func (m *machine) trashRules(e env) trashRules {
 	}
 	var r trashRules
 	id, _ := e.config.NodeID()
-	r.retentionMs, r.isSet = m.hard.image.TrashRetentionMs(id, e.config.Static())
+	r.retentionMs = m.hard.image.TrashRetentionMs(id, e.config.Static())
+	r.mayShorten = m.noAbsentNodeKeepsLonger(r.retentionMs)
 	m.hard.trashRules = &r
 	return r
+}
+
+// noAbsentNodeKeepsLonger is about nodes that are only unregistered, as after a recovery. Their files are unknown, so the dynamic default
+// must override all files.
+func (m *machine) noAbsentNodeKeepsLonger(retentionMs int64) bool {
+	for _, settings := range m.hard.image.Configs() {
+		ms, err := strconv.ParseInt(strings.TrimSpace(settings[metadata.TrashRetentionKey]), 10, 64)
+		if err == nil && ms > retentionMs {
+			return false
+		}
+	}
+	return m.hard.image.Config(metadata.BrokerConfig, "")[metadata.TrashRetentionKey] != ""
 }
 
 func changesTrashRules(record metadata.Record) bool {
@@ -101,8 +116,7 @@ func (d *topicDeletion) purge(id metadata.UUID) {
 }
 
 // expireTrash removes the topics whose time is up, and passes a changed retention on to the others. It also returns in how many
-// milliseconds the next one expires. While no node sets a retention, each topic keeps the one that it has: the nodes that set one may
-// only be unregistered, as after a recovery.
+// milliseconds the next one expires.
 func (m *machine) expireTrash(e env) (records []metadata.Record, nextMs int64) {
 	nextMs = math.MaxInt64
 	topics := slices.Collect(m.hard.image.Trash())
@@ -111,9 +125,9 @@ func (m *machine) expireTrash(e env) (records []metadata.Record, nextMs int64) {
 	}
 	rules := m.trashRules(e)
 	for _, t := range topics {
-		expiresMs := t.ExpiresMs
-		if rules.isSet && !t.Held {
-			expiresMs = expiryOf(t.DeletedMs, rules.retentionMs)
+		expiresMs := expiryOf(t.DeletedMs, rules.retentionMs)
+		if !rules.mayShorten || t.Held {
+			expiresMs = max(expiresMs, t.ExpiresMs)
 		}
 		switch {
 		case len(records) == maxRecordsPerBatch:

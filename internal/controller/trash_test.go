@@ -190,6 +190,26 @@ func TestTheTrashExpiresByTheLatestRetentionThatANodeHasSet(t *testing.T) {
 	}
 }
 
+func trashRetention(broker, ms string) metadata.Record {
+	return &metadata.ConfigRecord{ResourceType: int8(metadata.BrokerConfig), ResourceName: broker, Name: metadata.TrashRetentionKey, Value: &ms}
+}
+
+func TestTheTrashOutlastsTheNodeWithTheLongestRetention(t *testing.T) {
+	w := newTrashWorld(t)
+	w.write(trashRetention("3", "9000"))
+	w.delete("t", nil)
+	for _, r := range []metadata.Record{&metadata.UnregisterBrokerRecord{BrokerID: 3}, trashRetention("", "0"), trashRetention("3", "0")} {
+		if w.m.hard.image.Trashed(trashedID) == nil {
+			t.Fatalf("the topic has expired before %+v", r)
+		}
+		w.write(r)
+		w.tick(t, 2000)
+	}
+	if !w.m.hard.image.WasDeleted(trashedID) {
+		t.Error("the topic has not expired")
+	}
+}
+
 func TestADeletionIsRefusedWhileABrokerHasNoTrash(t *testing.T) {
 	w := newTrashWorld(t)
 	w.write(&metadata.RegisterBrokerRecord{BrokerID: 4}, &metadata.TopicRecord{Name: "__consumer_offsets", TopicID: metadata.UUID{8}})
@@ -271,7 +291,7 @@ func TestATieredTopicGetsOnlySpareBrokersWithTheStore(t *testing.T) {
 func TestAHeldTopicDoesNotExpire(t *testing.T) {
 	w := newTrashWorld(t)
 	held := &metadata.TrashedTopic{Name: "u", ID: metadata.UUID{8}, Held: true, ExpiresMs: math.MaxInt64}
-	w.write(held.Records()...)
+	w.write(append(held.Records(), trashRetention("", "0"))...)
 	w.tick(t, 2000)
 	if w.m.hard.image.Trashed(held.ID) == nil {
 		t.Error("the topic has expired")

@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"path/filepath"
+	"maps"
 	"slices"
 	"time"
 
@@ -48,6 +49,11 @@ func changesDefinitions(delta *metadata.Delta) bool {
 	}
 	for range delta.ACLs() {
 		return true
+	}
+	for _, b := range delta.Brokers() { // a recovery gives protected topics the defaults of these files
+		if b.New != nil && (b.Old == nil || !maps.Equal(b.Old.Features, b.New.Features)) {
+			return true
+		}
 	}
 	for t := range delta.Topics() {
 		reassigned := func(id int32) bool {

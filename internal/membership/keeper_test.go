@@ -94,3 +94,16 @@ func TestRevokedTokenIsWorthACopy(t *testing.T) {
 		t.Error("got no new copy of the metadata")
 	}
 }
+
+func TestChangedFileOfABrokerIsWorthACopy(t *testing.T) {
+	with := func(feature string) metadata.Record {
+		return &metadata.RegisterBrokerRecord{BrokerID: 7, Features: []metadata.RecordFeature{{Name: feature}}}
+	}
+	for feature, want := range map[string]bool{"same": false, "other": true} {
+		delta := metadata.NewDelta(imageOf(5, with("same")))
+		must(t, delta.Apply(with(feature)))
+		if got := changesDefinitions(delta); got != want {
+			t.Errorf("a copy after the %s registration: got %t", feature, got)
+		}
+	}
+}

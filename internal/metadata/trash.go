@@ -16,8 +16,7 @@ type TrashedTopic struct {
 	Settings     map[string]string
 	PauseLeftMs  int64    // what was left of Comeback.PauseMs at the deletion
 	EarlierNames []string // see Comeback
-	// Held says that neither a changed retention nor a full disk removes the topic. If it may have been restored in metadata that is
-	// lost, it does not expire either.
+	// Held says that it may have been restored in metadata that is lost. Only the operator removes it, not its age or a full disk.
 	Held bool
 	// Partitions are as a restore creates them: without a leader, in the next leader epoch, and with a departure for each replica.
 	Partitions []*Partition

@@ -37,19 +37,13 @@ func TrashRefusal(role string, id int32) string {
 		"To delete topics for good, set %s=0, which also empties the trash.", role, id, TrashRetentionKey)
 }
 
-// TrashRetentionMs returns the longest time for which any node wants deleted topics to be kept, and whether any sets one. The arguments
+// TrashRetentionMs returns the longest time for which any node wants deleted topics to be kept. The arguments
 // are the id and the properties of the caller, which may not be registered.
-func (i *Image) TrashRetentionMs(self int32, file map[string]string) (longest int64, isSet bool) {
-	all := i.TrashRetentionsMs(self, file)
-	return slices.Max(append(all, 0)), len(all) > 0
-}
-
-// TrashRetentionsMs returns the times of all nodes that set one.
-func (i *Image) TrashRetentionsMs(self int32, file map[string]string) (all []int64) {
+func (i *Image) TrashRetentionMs(self int32, file map[string]string) (longest int64) {
 	consider := func(node int32, inFile string) {
 		text := cmp.Or(i.Config(BrokerConfig, strconv.Itoa(int(node)))[TrashRetentionKey], i.Config(BrokerConfig, "")[TrashRetentionKey], inFile)
 		if ms, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64); err == nil {
-			all = append(all, ms)
+			longest = max(longest, ms)
 		}
 	}
 	consider(self, file[TrashRetentionKey])
@@ -59,7 +53,7 @@ func (i *Image) TrashRetentionsMs(self int32, file map[string]string) (all []int
 	for c := range i.Controllers() {
 		consider(c.ID, AnnouncedSettings(c.Features)[TrashRetentionKey])
 	}
-	return all
+	return longest
 }
 
 // Keepers returns the brokers that have all committed records of a partition of the trash, as far as the metadata knows.

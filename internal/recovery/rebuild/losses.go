@@ -151,7 +151,8 @@ func (b *builder) onlyIn(other *metadata.Image) (lacking []string) {
 		}
 	}
 	for r, values := range other.Configs() {
-		if !maps.Equal(values, b.Image.Config(r.Kind, r.Name)) && (r.Kind != metadata.TopicConfig || b.Image.Topic(r.Name) != nil) {
+		isTaken := maps.Equal(values, b.Image.Config(r.Kind, r.Name)) || maps.Equal(values, b.base.Config(r.Kind, r.Name))
+		if !isTaken && (r.Kind != metadata.TopicConfig || b.Image.Topic(r.Name) != nil) {
 			settings = append(settings, strings.TrimSpace(strings.ToLower(r.Kind.String())+" "+r.Name))
 		}
 	}

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
-	"gregor/internal/controller"
 	"gregor/internal/metadata"
 	"gregor/internal/words"
 )
@@ -38,11 +36,7 @@ const MaxMissingPartitions = 100_000
 func (b *builder) topicOf(image *metadata.Image, t *metadata.Topic) *topic {
 	config := map[string]string{}
 	maps.Copy(config, image.Config(metadata.TopicConfig, t.Name))
-	if pins := controller.PinsForAnyBroker(image, t); len(pins) > 0 {
-		maps.Copy(config, pins)
-		b.change("Let the protected topic %s keep what it inherits as settings of its own (%s), because its brokers may start with other files.",
-			t.Name, strings.Join(slices.Sorted(maps.Keys(pins)), ", "))
-	}
+	maps.Copy(config, b.pinsOf(image, t))
 	return &topic{name: t.Name, id: t.ID, partitions: slices.Clone(t.Partitions), config: config}
 }
 

@@ -36,9 +36,7 @@ func (b *builder) trashRecords() (records []metadata.Record, err error) {
 		return nil, nil
 	}
 	_, isOlder := b.evidenceOfLater()
-	// The nodes register again one by one, and the first would apply its own time.
-	nodesDiffer := len(slices.Compact(b.base.TrashRetentionsMs(b.NodeID, nil))) > 1
-	var held, fixed []string
+	var held []string
 	for t := range b.base.Trash() {
 		if b.nameOf(t.ID) != "" {
 			continue
@@ -49,10 +47,6 @@ func (b *builder) trashRecords() (records []metadata.Record, err error) {
 				return nil, err
 			}
 			held = append(held, t.Name)
-		} else if nodesDiffer && !t.Held {
-			t = new(*t)
-			t.Held = true
-			fixed = append(fixed, t.Name)
 		}
 		records = append(records, t.Records()...)
 	}
@@ -60,11 +54,6 @@ func (b *builder) trashRecords() (records []metadata.Record, err error) {
 		slices.Sort(held)
 		b.change("Keep the deleted %s in the trash without a time limit, because the metadata may lack a later restore. "+
 			"Decide with gregor trash restore or gregor trash empty.", words.SomeNamed("topic", slices.Compact(held), 10))
-	}
-	if len(fixed) > 0 {
-		slices.Sort(fixed)
-		b.change("Keep the deleted %s in the trash until the present expiry, even on a full disk, because the nodes differ in %s.",
-			words.SomeNamed("topic", slices.Compact(fixed), 10), metadata.TrashRetentionKey)
 	}
 	return records, nil
 }

@@ -37,15 +37,3 @@ func TestATopicIsHeldInTheTrashIfTheMetadataMayLackItsRestore(t *testing.T) {
 		}
 	}
 }
-
-func TestTheFirstNodeCannotShortenTheTrash(t *testing.T) {
-	id := idOf("orders")
-	for other, want := range map[string]bool{"0": true, "9000": false} {
-		backup := newHistory().with(1, 1500, registration(1, metadata.TrashRetentionKey, other), registration(2, metadata.TrashRetentionKey, "9000")).
-			with(1, 2000, topicRecords("orders", 2)...).with(1, 3000, &metadata.RemoveTopicRecord{TopicID: id, ExpiresMs: 9000})
-		dirs := []*Directory{dirOf(1, backup.mark()), dirOf(2, backup.mark())}
-		if trashed := mustRebuild(t, Settings{}, dirs, backup.copy("", Replaced)).Image.Trashed(id); trashed.Held != want || trashed.ExpiresMs != 9000 {
-			t.Errorf("beside a node with %s ms, the trash has %+v", other, trashed)
-		}
-	}
-}
