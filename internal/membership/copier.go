@@ -2,8 +2,8 @@ package membership
 
 import (
 	"context"
-	"path/filepath"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
