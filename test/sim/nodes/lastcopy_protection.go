@@ -12,23 +12,50 @@ const protectionKey = "deletion.protection"
 // meetProtection sends the requests that would remove records of the protected topic.
 func (w *lastCopyWorld) meetProtection(meanwhile func()) {
 	t := w.protected
+	lowerDefault := alterRequest(metadata.BrokerConfig, "", map[string]string{"log.retention.ms": "9000"})
 	requests := []kmsg.Request{
 		deletionRequest(t),
 		alterRequest(metadata.TopicConfig, t.name, map[string]string{"retention.ms": "9000"}),
 		alterRequest(metadata.TopicConfig, t.name, map[string]string{"retention.bytes": "1", protectionKey: "false"}),
-		alterRequest(metadata.BrokerConfig, "", map[string]string{"log.retention.ms": "9000"}),
+		lowerDefault,
 	}
 	if t.isTiered() {
 		off := map[string]string{"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}
 		requests = append(requests, alterRequest(metadata.TopicConfig, t.name, off))
 	}
 	for _, req := range shuffled(w.world, requests) {
+		if req == lowerDefault {
+			w.inheritRetentionAgain()
+		}
 		w.expectRefusal(kmsg.NameForKey(req.Key()), func() error { return w.send(req) })
 		if w.oneIn(4) {
 			meanwhile()
 		}
 	}
 	w.expectRefusal("DeleteRecords", func() error { return w.deleteRecords(partitionName{t.name, 0}, latestOffset) })
+}
+
+// inheritRetentionAgain does what the plan of a recovery says. Until then the topic has a retention of its own, and no default concerns it.
+func (w *lastCopyWorld) inheritRetentionAgain() {
+	const key = "retention.ms"
+	pin := ""
+	w.awaitImages("the protected topic", func(image *metadata.Image) bool {
+		pin = image.Config(metadata.TopicConfig, w.protected.name)[key]
+		return image.Topic(w.protected.name) != nil
+	})
+	if pin == "" {
+		return
+	}
+	if pin != "-1" {
+		w.fail("the protected topic has got %s=%s", key, pin)
+	}
+	w.setProtection("false")
+	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: w.protected.name,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}},
+	}}}
+	w.await("the protected topic keeps its own retention", func() error { return w.send(req) })
+	w.setProtection("true")
 }
 
 func (w *lastCopyWorld) expectRefusal(what string, send func() error) {

@@ -160,6 +160,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 769888689996, Options{Groups: true})
 	// After a long cut a broker avoided the active controller for six seconds.
 	checkSeed(t, 395247226042, Options{})
+	// The operator expected a protected topic to inherit its retention after a recovery.
+	checkSeed(t, 1050139869885, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
