@@ -24,7 +24,7 @@ func (b *builder) pinsOf(image *metadata.Image, t *metadata.Topic) map[string]st
 	}
 	if len(texts) > 0 {
 		b.change("Give the protected topic %s settings of its own, because its brokers may start with other defaults: %s. "+
-			"To undo that later, lift the protection and delete these settings.", t.Name, strings.Join(texts, ", "))
+			"To limit its retention later, lift the protection, set the former values for the topic, and turn the protection on again.", t.Name, strings.Join(texts, ", "))
 	}
 	return pins
 }

@@ -24,8 +24,8 @@ func (w *lastCopyWorld) meetProtection(meanwhile func()) {
 		requests = append(requests, alterRequest(metadata.TopicConfig, t.name, off))
 	}
 	for _, req := range shuffled(w.world, requests) {
-		if req == lowerDefault {
-			w.inheritRetentionAgain()
+		if req == lowerDefault && w.limitPinnedRetention() {
+			continue
 		}
 		w.expectRefusal(kmsg.NameForKey(req.Key()), func() error { return w.send(req) })
 		if w.oneIn(4) {
@@ -35,27 +35,25 @@ func (w *lastCopyWorld) meetProtection(meanwhile func()) {
 	w.expectRefusal("DeleteRecords", func() error { return w.deleteRecords(partitionName{t.name, 0}, latestOffset) })
 }
 
-// inheritRetentionAgain does what the plan of a recovery says. Until then the topic has a retention of its own, and no default concerns it.
-func (w *lastCopyWorld) inheritRetentionAgain() {
-	const key = "retention.ms"
+// limitPinnedRetention does what the plan of a recovery says. It reports whether the topic has a retention of its own, so that no default
+// concerns it.
+func (w *lastCopyWorld) limitPinnedRetention() bool {
+	const key, former = "retention.ms", "604800000"
 	pin := ""
 	w.awaitImages("the protected topic", func(image *metadata.Image) bool {
 		pin = image.Config(metadata.TopicConfig, w.protected.name)[key]
 		return image.Topic(w.protected.name) != nil
 	})
-	if pin == "" {
-		return
-	}
-	if pin != "-1" {
+	switch pin {
+	case "", former:
+	case "-1":
+		w.setProtection("false")
+		w.alter(metadata.TopicConfig, w.protected.name, map[string]string{key: former})
+		w.setProtection("true")
+	default:
 		w.fail("the protected topic has got %s=%s", key, pin)
 	}
-	w.setProtection("false")
-	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: w.protected.name,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}},
-	}}}
-	w.await("the protected topic keeps its own retention", func() error { return w.send(req) })
-	w.setProtection("true")
+	return pin != ""
 }
 
 func (w *lastCopyWorld) expectRefusal(what string, send func() error) {

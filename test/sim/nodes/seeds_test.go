@@ -162,6 +162,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 395247226042, Options{})
 	// The operator expected a protected topic to inherit its retention after a recovery.
 	checkSeed(t, 1050139869885, Options{LastCopy: true})
+	// The plan said to delete that retention, although a replica had moved to a broker that keeps less.
+	checkSeed(t, 670325462289, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
