@@ -8,7 +8,7 @@
 //	topics.go    topics, partitions and replicas that only directories know
 //	tiered.go    topics whose logs have had tiered storage
 //	trash.go     topics in the trash
-//	pins.go      what protected topics inherit
+//	cleanup.go   stops retention and compaction where the settings may be outdated
 //	margins.go   how far offsets, epochs and producer ids jump
 //	losses.go    what the result lacks
 //	words.go     lists, counts and times in sentences

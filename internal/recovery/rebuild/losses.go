@@ -14,7 +14,7 @@ import (
 func (b *builder) describeLosses() {
 	ofTopics := b.Losses
 	b.Losses = nil
-	if b.Image.NumTopics() == 0 {
+	if b.Image.NumTopics() == 0 && sizeOf(b.Image.Trash()) == 0 {
 		b.lose("WARNING: NO TOPIC WAS FOUND, so the cluster will have none. If it had any, a source is missing: add the directories of all brokers with --from.")
 	}
 	if b.Chosen == nil {
@@ -68,7 +68,8 @@ func (b *builder) laterChanges() {
 	}
 	b.lose("%s", text)
 	if !b.StopRetention {
-		b.lose("WARNING: a topic whose retention was raised since then deletes records by its old setting as soon as its brokers start. To rule that out, add --stop-retention.")
+		b.lose("WARNING: a topic whose retention was raised since then deletes records by its old setting as soon as its brokers start. To rule that out, add --stop-retention. " +
+			"That option also stops a compaction that was turned off since.")
 	}
 }
 

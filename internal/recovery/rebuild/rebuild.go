@@ -25,7 +25,7 @@ type Settings struct {
 
 	Prefer        string // the path of the copy to take; "": the best
 	WithStrays    bool   // stray logs count like the others
-	StopRetention bool   // no topic deletes records by age or size afterwards
+	StopRetention bool   // no topic deletes or compacts records afterwards
 }
 
 // InternalTopic is how brokers create a topic of their own.

@@ -263,16 +263,3 @@ func TestALoaderDropsAnOpenTransactionAndStopsAtAGap(t *testing.T) {
 	r := mustRebuild(t, Settings{}, nil, c)
 	expectText(t, append(r.Found, r.Losses...), "are missing, so the later ones cannot be used", "the best copy is damaged")
 }
-
-func TestAProtectedTopicKeepsWhatItInherits(t *testing.T) {
-	protection := &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "ledger", Name: "deletion.protection", Value: new("true")}
-	backup := newHistory().with(1, 1500, registration(2, "log.retention.bytes", "777")).
-		with(1, 2000, topicRecords("ledger", 2)...).with(1, 2000, topicRecords("other", 2)...).with(1, 3000, protection)
-	r := mustRebuild(t, Settings{}, nil, backup.copy("", Replaced))
-	for topic, want := range map[string]string{"ledger": "-1", "other": ""} {
-		if got := r.Image.Config(metadata.TopicConfig, topic); got["retention.bytes"] != want || got["retention.ms"] != "5" {
-			t.Errorf("topic %s has %v", topic, got)
-		}
-	}
-	expectText(t, r.Changes, "protected topic ledger .*cleanup.policy=delete, retention.bytes=-1 instead of 777")
-}

@@ -36,7 +36,7 @@ const MaxMissingPartitions = 100_000
 func (b *builder) topicOf(image *metadata.Image, t *metadata.Topic) *topic {
 	config := map[string]string{}
 	maps.Copy(config, image.Config(metadata.TopicConfig, t.Name))
-	maps.Copy(config, b.pinsOf(image, t))
+	b.pinInherited(image, t, config)
 	return &topic{name: t.Name, id: t.ID, partitions: slices.Clone(t.Partitions), config: config}
 }
 
@@ -69,7 +69,7 @@ func (b *builder) mergeTopics() error {
 	}
 	b.keepRemoteParts()
 	if b.StopRetention {
-		b.stopRetention()
+		b.stopCleanup()
 	}
 	return nil
 }
@@ -344,17 +344,4 @@ func (b *builder) withoutLog(t *topic) *metadata.Partition {
 		return &metadata.Partition{Leader: metadata.NoLeader, Replicas: b.Unseen, Dirs: make([]metadata.UUID, len(b.Unseen))}
 	}
 	return &metadata.Partition{Leader: metadata.NoLeader, Replicas: []int32{t.logs[0].dir.NodeID}, Dirs: []metadata.UUID{t.id}} // the id of no directory
-}
-
-func (b *builder) stopRetention() {
-	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
-		config := b.topics[name].config
-		if _, internal := b.Internal[name]; internal || config["retention.ms"] == "-1" && config["retention.bytes"] == "-1" {
-			continue
-		}
-		b.change("Set retention.ms=-1 and retention.bytes=-1 for topic %s. They were %s and %s.",
-			name, cmp.Or(config["retention.ms"], "the broker's default"), cmp.Or(config["retention.bytes"], "the broker's default"))
-		config["retention.ms"], config["retention.bytes"] = "-1", "-1"
-		followTotalRetention(config)
-	}
 }

@@ -31,7 +31,9 @@ func TestATopicIsHeldInTheTrashIfTheMetadataMayLackItsRestore(t *testing.T) {
 		"has gone on":         {dirOf(2, backup.with(1, 4000, noOps(5)...).mark())},
 		"confirms the backup": {dirOf(2, backup.mark())},
 	} {
-		trashed := mustRebuild(t, Settings{}, dirs, backup.copy("", Replaced)).Image.Trashed(id)
+		r := mustRebuild(t, Settings{}, dirs, backup.copy("", Replaced))
+		expectText(t, r.Losses, "!NO TOPIC")
+		trashed := r.Image.Trashed(id)
 		if want := name != "confirms the backup"; trashed.Held != want || (trashed.ExpiresMs > 9000) != want || trashed.Partition(0).Comeback.EndsLost != want {
 			t.Errorf("if the broker %s, the trash has %+v, want it held: %t", name, trashed, want)
 		}

@@ -1,0 +1,88 @@
+package rebuild
+
+import (
+	"strings"
+	"testing"
+
+	"gregor/internal/metadata"
+)
+
+// settingRecords returns the records for settings that are written as "a=1 b=2".
+func settingRecords(kind metadata.ConfigKind, name, settings string) (records []metadata.Record) {
+	for setting := range strings.FieldsSeq(settings) {
+		key, value, _ := strings.Cut(setting, "=")
+		records = append(records, &metadata.ConfigRecord{ResourceType: int8(kind), ResourceName: name, Name: key, Value: &value})
+	}
+	return records
+}
+
+// ledgerHistory has one broker with one setting in its file, and the topic ledger, which also has retention.ms=5.
+func ledgerHistory(file, settings string) history {
+	key, value, _ := strings.Cut(file, "=")
+	return newHistory().
+		with(1, 1500, registration(2, key, value)).
+		with(1, 2000, topicRecords("ledger", 2)...).
+		with(1, 3000, settingRecords(metadata.TopicConfig, "ledger", settings)...)
+}
+
+func TestWhichCleanupARecoveryStops(t *testing.T) {
+	const (
+		protected = "deletion.protection=true "
+		limited   = "log.retention.bytes=777"
+		compact   = "log.cleanup.policy=compact"
+		stopped   = "min.compaction.lag.ms=9223372036854775807 max.compaction.lag.ms=9223372036854775807 "
+		unstopped = "min.compaction.lag.ms= "
+	)
+	stop := Settings{StopRetention: true}
+	internal := Settings{StopRetention: true, Internal: map[string]InternalTopic{"ledger": {}}}
+	for name, c := range map[string]struct {
+		options             Settings
+		file, defaults, own string
+		want, text          string // an empty value means that the topic lacks the setting
+	}{
+		"none of an unprotected topic": {
+			file: compact, want: unstopped + "retention.bytes= retention.ms=5", text: "!ledger"},
+		"an inherited retention": {
+			file: limited, own: protected, want: unstopped + "retention.bytes=-1 retention.ms=5", text: "cleanup.policy=delete, retention.bytes=-1 instead of 777"},
+		"and the local one that must equal it": {
+			file: limited, own: protected + "remote.log.copy.disable=true local.retention.bytes=777", want: "local.retention.bytes=", text: "instead of 777"},
+		"an inherited compaction": {
+			file: compact, own: protected, want: stopped + "cleanup.policy=compact", text: `min.compaction.lag.ms=\d+ instead of 0\.`},
+		"also with lags of its own": {
+			file: compact, own: protected + "min.compaction.lag.ms=3 max.compaction.lag.ms=4 delete.retention.ms=5", want: stopped, text: "instead of 4, .* instead of 3"},
+		"a compaction with an inherited lag": {
+			file: "log.cleaner.min.compaction.lag.ms=9", own: protected + "cleanup.policy=compact", want: stopped, text: `instead of 9\.`},
+		"no compaction that inherits nothing": {
+			file: limited, own: protected + "cleanup.policy=compact min.compaction.lag.ms=3 max.compaction.lag.ms=4 delete.retention.ms=5",
+			want: "min.compaction.lag.ms=3", text: "!ledger"},
+		"on request a topic's own compaction": {
+			options: stop, file: limited, own: "cleanup.policy=compact max.compaction.lag.ms=4", want: stopped, text: "They were the broker's default and 4"},
+		"and that of a file":            {options: stop, file: compact, want: stopped, text: "Stop the compaction"},
+		"and that of a dynamic default": {options: stop, file: limited, defaults: compact, want: stopped, text: "Stop the compaction"},
+		"but none that does not exist":  {options: stop, file: limited, want: unstopped + "retention.ms=-1", text: "!compaction"},
+		"or that the topic turns off":   {options: stop, file: compact, own: "cleanup.policy=delete", want: unstopped, text: "!compaction"},
+		"or that of an internal topic":  {options: internal, file: compact, own: protected, want: unstopped, text: "!min.compaction"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := ledgerHistory(c.file, c.own).with(1, 3000, settingRecords(metadata.BrokerConfig, "", c.defaults)...)
+			r := mustRebuild(t, c.options, nil, h.copy("", Replaced))
+			got := r.Image.Config(metadata.TopicConfig, "ledger")
+			for setting := range strings.FieldsSeq(c.want) {
+				if key, value, _ := strings.Cut(setting, "="); got[key] != value {
+					t.Errorf("the topic has %v, want %s", got, setting)
+				}
+			}
+			expectText(t, r.Changes, c.text)
+		})
+	}
+}
+
+func TestThePlansOwnSettingsAreNoLoss(t *testing.T) {
+	h := ledgerHistory("log.retention.bytes=777", "deletion.protection=true")
+	best := h.with(3, 5000, noOps(5)...).copy("", Replaced)
+	for settings, text := range map[string]string{"retention.ms=5": "!Not taken", "retention.ms=6": "Not taken from it: the settings of topic ledger"} {
+		fork := h.with(2, 4000, settingRecords(metadata.TopicConfig, "ledger", settings)...)
+		r := mustRebuild(t, Settings{}, nil, best, fork.copy("", OtherLog))
+		expectText(t, r.Losses, text)
+	}
+}
