@@ -39,6 +39,7 @@
 //	write.go, follow.go, snapshot.go, sweep.go     writing, reading and cleaning up the log
 //	cluster.go, register.go, kafka.go              Kafka's znodes: cluster, brokers, controller
 //	mirror.go, mirror_task.go, mirror_write.go     the copy of the metadata in Kafka's znodes
+//	ops_batch.go                                   how many writes go into one multi
 //	mirror_pass.go                                 how others wait for the copy
 //	mirror_tree.go, subtrees.go                    how far the copy is, and which locked znodes it leaves out
 //	mirror_distrusted.go                           how it corrects distrusted znodes

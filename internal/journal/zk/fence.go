@@ -78,19 +78,19 @@ func (f *fence) putAll(ctx context.Context, parent string, paths subtrees, data 
 
 // writeAll groups writes into few multis. If ZooKeeper refuses one, writeAll calls alone for each of its writes.
 func (f *fence) writeAll(ctx context.Context, writes []mirrorOp, alone func(mirrorOp) error) error {
-	for len(writes) > 0 {
-		var multi ops
-		n := 0
-		for size := 0; n < len(writes) && len(multi) < mirrorOps && size < mirrorBytes; n++ {
-			multi = append(multi, writes[n].ops...)
-			size += writes[n].size()
+	var batch opBatch
+	for i, o := range writes {
+		batch.add(o)
+		if !batch.isFull() && i < len(writes)-1 {
+			continue
 		}
-		if f.write(ctx, multi...) != nil {
-			if err := parallel(n, window, func(i int) error { return alone(writes[i]) }); err != nil {
-				return err
-			}
+		group := batch.take()
+		if f.write(ctx, joinOps(group)...) == nil {
+			continue
 		}
-		writes = writes[n:]
+		if err := parallel(len(group), window, func(i int) error { return alone(group[i]) }); err != nil {
+			return err
+		}
 	}
 	return nil
 }

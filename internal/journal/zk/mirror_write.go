@@ -13,10 +13,8 @@ import (
 )
 
 const (
-	mirrorOps     = 500       // operations in a multi, approximately
-	mirrorBytes   = 256 << 10 // maximum size of a multi
-	mirrorReaders = 4         // requests in flight; requests of the journal are sent in between
-	manyLocked    = 100       // items; see giveWay
+	mirrorReaders = 4   // requests in flight; requests of the journal are sent in between
+	manyLocked    = 100 // items; see giveWay
 )
 
 // mirrorWrite writes the topics or the settings once. It groups operations into multis.
@@ -25,8 +23,7 @@ type mirrorWrite struct {
 	f     *fence
 	s     *session
 	ctx   context.Context
-	ops   []mirrorOp
-	bytes int
+	batch opBatch
 	root  ownedRoot // above the znodes
 
 	versions  map[string]int32    // of the znodes that were read, and that tools write too
@@ -34,16 +31,6 @@ type mirrorWrite struct {
 	slowItems int                 // see giveWay
 	baselines map[string]mirrorOp // by the paths of entities; each is written together with its entity
 }
-
-// mirrorOp has the operations for one znode. They always go into the same multi.
-type mirrorOp struct {
-	path  string
-	ops   ops
-	bytes int // of their data
-}
-
-// size returns approximately how many bytes the operations add to a multi.
-func (o mirrorOp) size() int { return len(o.ops)*(len(o.path)+100) + o.bytes }
 
 func (m *Mirror) newWrite(f *fence, root ownedRoot) *mirrorWrite {
 	return &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, root: root, versions: map[string]int32{}, leftOut: subtrees{}, baselines: map[string]mirrorOp{}}
@@ -68,9 +55,8 @@ func (w *mirrorWrite) add(o mirrorOp) error {
 	if len(o.ops) == 0 {
 		return nil
 	}
-	w.ops = append(w.ops, o)
-	w.bytes += o.size()
-	if len(w.ops) < mirrorOps && w.bytes < mirrorBytes {
+	w.batch.add(o)
+	if !w.batch.isFull() {
 		return nil
 	}
 	return w.flush()
@@ -78,12 +64,7 @@ func (w *mirrorWrite) add(o mirrorOp) error {
 
 // flush writes the collected operations. If the result is unknown it does not retry: the next step reads the existing
 // znodes.
-func (w *mirrorWrite) flush() error {
-	batch := w.ops
-	w.ops = nil
-	w.bytes = 0
-	return w.send(batch)
-}
+func (w *mirrorWrite) flush() error { return w.send(w.batch.take()) }
 
 func (w *mirrorWrite) send(batch []mirrorOp) error {
 	batch = slices.DeleteFunc(batch, func(o mirrorOp) bool { return w.leftOut.contains(o.path) })
@@ -93,11 +74,7 @@ func (w *mirrorWrite) send(batch []mirrorOp) error {
 	if err := w.root.verify(w.ctx, w.s); err != nil { // the users' keys must not go into a stranger's znodes
 		return err
 	}
-	multi := ops{w.f.check()}
-	for _, o := range batch {
-		multi = append(multi, o.ops...)
-	}
-	_, err := w.s.try(w.ctx, multi)
+	_, err := w.s.try(w.ctx, append(ops{w.f.check()}, joinOps(batch)...))
 	toolWasFaster := errors.Is(err, gozk.ErrBadVersion) || errors.Is(err, gozk.ErrNodeExists)
 	if !isStuck(err) && !toolWasFaster {
 		return err
