@@ -1,13 +1,18 @@
 package nodes
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/metadata"
 )
 
-const protectionKey = "deletion.protection"
+const (
+	protectionKey  = "deletion.protection"
+	usualRetention = "604800000"
+)
 
 // meetProtection sends the requests that would remove records of the protected topic.
 func (w *lastCopyWorld) meetProtection(meanwhile func()) {
@@ -25,6 +30,7 @@ func (w *lastCopyWorld) meetProtection(meanwhile func()) {
 	}
 	for _, req := range shuffled(w.world, requests) {
 		if req == lowerDefault && w.limitPinnedRetention() {
+			w.lowerDefaultBesidePin()
 			continue
 		}
 		w.expectRefusal(kmsg.NameForKey(req.Key()), func() error { return w.send(req) })
@@ -38,22 +44,37 @@ func (w *lastCopyWorld) meetProtection(meanwhile func()) {
 // limitPinnedRetention does what the plan of a recovery says. It reports whether the topic has a retention of its own, so that no default
 // concerns it.
 func (w *lastCopyWorld) limitPinnedRetention() bool {
-	const key, former = "retention.ms", "604800000"
+	const key = "retention.ms"
 	pin := ""
 	w.awaitImages("the protected topic", func(image *metadata.Image) bool {
 		pin = image.Config(metadata.TopicConfig, w.protected.name)[key]
 		return image.Topic(w.protected.name) != nil
 	})
 	switch pin {
-	case "", former:
+	case "", usualRetention:
 	case "-1":
 		w.setProtection("false")
-		w.alter(metadata.TopicConfig, w.protected.name, map[string]string{key: former})
+		w.alter(metadata.TopicConfig, w.protected.name, map[string]string{key: usualRetention})
 		w.setProtection("true")
 	default:
 		w.fail("the protected topic has got %s=%s", key, pin)
 	}
 	return pin != ""
+}
+
+// lowerDefaultBesidePin lets a short default count for a while. Nothing refuses it, and the protected topic must keep its records.
+func (w *lastCopyWorld) lowerDefaultBesidePin() {
+	heirs := slices.DeleteFunc(w.ledger.allTopics(), func(t *topic) bool { return t == w.protected || t.settings["retention.ms"] != "" })
+	for _, t := range heirs {
+		w.changeEverywhere(metadata.TopicConfig, t.name, "retention.ms", usualRetention)
+	}
+	w.changeEverywhere(metadata.BrokerConfig, "", "log.retention.ms", "9000")
+	w.pause(2 * sessionTimeout)
+	w.takeCensus()
+	w.changeEverywhere(metadata.BrokerConfig, "", "log.retention.ms", "")
+	for _, t := range heirs {
+		w.changeEverywhere(metadata.TopicConfig, t.name, "retention.ms", "")
+	}
 }
 
 func (w *lastCopyWorld) expectRefusal(what string, send func() error) {
@@ -90,10 +111,12 @@ func (w *lastCopyWorld) confirmDeletion(name partitionName, offset int64) error 
 	return err
 }
 
-// setProtection returns when all brokers that serve know the new value.
 func (w *lastCopyWorld) setProtection(value string) {
-	w.alter(metadata.TopicConfig, w.protected.name, map[string]string{protectionKey: value})
-	w.awaitImages("the protection", func(image *metadata.Image) bool {
-		return image.Config(metadata.TopicConfig, w.protected.name)[protectionKey] == value
-	})
+	w.changeEverywhere(metadata.TopicConfig, w.protected.name, protectionKey, value)
+}
+
+// changeEverywhere returns when all brokers that serve know the new value of a setting. An empty value deletes the setting.
+func (w *lastCopyWorld) changeEverywhere(kind metadata.ConfigKind, name, key, value string) {
+	w.alter(kind, name, map[string]string{key: value})
+	w.awaitImages(key, func(image *metadata.Image) bool { return image.Config(kind, name)[key] == value })
 }

@@ -112,7 +112,7 @@ func (w *lastCopyWorld) buildCluster(seed uint64) {
 	settings := w.buildTiered(names[seed%uint64(len(names))])
 	maps.Copy(settings, map[string]string{
 		"rsm.config.compression.enabled": "false", // the census reads the objects by itself
-		"log.retention.ms":               "604800000",
+		"log.retention.ms":               usualRetention,
 		"log.dirs.reserved.bytes":        strconv.Itoa(reservedBytes),
 		"min.insync.replicas":            strconv.Itoa(min(2, len(w.brokers()))),
 		trashRetentionKey:                "86400000",

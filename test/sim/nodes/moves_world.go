@@ -121,10 +121,15 @@ func (w *world) setSettings(kind metadata.ConfigKind, name string, values map[st
 	})
 }
 
+// alterRequest deletes the settings whose values are empty.
 func alterRequest(kind metadata.ConfigKind, name string, values map[string]string) kmsg.Request {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceType(kind), ResourceName: name}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(values[key])})
+		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(values[key])}
+		if values[key] == "" {
+			change.Op = kmsg.IncrementalAlterConfigOpDelete
+		}
+		resource.Configs = append(resource.Configs, change)
 	}
 	return &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 }
