@@ -85,7 +85,7 @@ var rules = []rule{
 		"it reads and writes the files of stopped nodes, and starts none"},
 	{"internal/tocontrollers", []string{"internal/auth/loginconfig", "internal/auth/sasl", "internal/config", "internal/controlplane", "internal/journal", "internal/listeners", "internal/log", "internal/membership", "internal/metadata", "internal/peer", "internal/properties", "internal/recovery"},
 		"it changes ZooKeeper and the files of stopped nodes, and starts none"},
-	{"internal/recovery/rebuild", []string{"internal/controller", "internal/journal", "internal/metadata"},
+	{"internal/recovery/rebuild", []string{"internal/config", "internal/controller", "internal/journal", "internal/metadata"},
 		"what the metadata becomes is a function of the evidence, wherever that was read"},
 	{"internal/cli/storage", []string{"internal/cli/clusterdir", "internal/auth/sasl", "internal/cli/tool", "internal/config", "internal/log", "internal/membership", "internal/metadata", "internal/format", "internal/properties"},
 		"it formats and checks directories, and starts no node"},

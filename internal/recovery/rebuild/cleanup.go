@@ -11,101 +11,104 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A copy may have outdated settings, and brokers apply them as soon as they start. The functions here stop retention and compaction until
-// the operator has checked. Compaction is stopped by its lag, because clients such as Kafka Connect insist on the policy.
+// A copy may have outdated settings, and brokers apply them as soon as they start. So a recovery stops retention and compaction until the
+// operator has checked: for all topics with --stop-retention, and otherwise where a protected topic inherits a value.
 
 const (
-	policyKey       = "cleanup.policy"
-	brokerPolicyKey = "log.cleanup.policy"
-	minLagKey       = "min.compaction.lag.ms"
-	maxLagKey       = "max.compaction.lag.ms" // must not be below the minimum
-	endlessLag      = "9223372036854775807"
+	policyKey  = "cleanup.policy"
+	minLagKey  = "min.compaction.lag.ms"
+	maxLagKey  = "max.compaction.lag.ms" // must not be below the minimum
+	endlessLag = "9223372036854775807"
 )
 
-// pinInherited gives a protected topic settings in place of those that it inherits, because the result has no registrations. The
-// brokers' files may keep less than the copy says, or more. So no inherited value may remove a record.
-func (b *builder) pinInherited(image *metadata.Image, t *metadata.Topic, settings map[string]string) {
-	pins := controller.PinsForAnyBroker(image, t)
-	if len(pins) == 0 {
+// pinInherited gives a protected topic settings in place of those that it inherits, because the result has no registrations.
+func (t *topic) pinInherited(image *metadata.Image) {
+	if !config.IsProtected(t.config) {
 		return
 	}
-	former := config.ShortestCleanup().With(settings).With(pins).Settings() // only the shortest values need no pin
-	for _, key := range []string{"retention.ms", "retention.bytes"} {
-		if pins[key] != "" && pins[key] != "-1" {
-			pins[key] = "-1"
-			followTotalRetention(settings)
+	for key := range config.InheritedCleanup().Settings() {
+		if _, isOwn := t.config[key]; !isOwn {
+			t.inherited = append(t.inherited, key)
 		}
 	}
-	if _, internal := b.Internal[t.Name]; !internal && concernsCompaction(pins) {
-		stopCompaction(pins)
-	}
-	maps.Copy(settings, pins)
-	var texts []string
-	for _, key := range slices.Sorted(maps.Keys(pins)) {
-		text := key + "=" + pins[key]
-		if pins[key] != former[key] {
-			text += " instead of " + former[key]
-		}
-		texts = append(texts, text)
-	}
-	b.change("Give the protected topic %s settings of its own, because its brokers may start with other defaults: %s. "+
-		"To limit its growth later, lift the protection, set the former values for the topic, and turn the protection on again.", t.Name, strings.Join(texts, ", "))
+	t.pins = controller.PinsForAnyBroker(image, image.TopicByID(t.id))
+	maps.Copy(t.config, t.pins)
 }
 
-// stopCleanup carries out --stop-retention.
-func (b *builder) stopCleanup() {
-	compactsByDefault := b.compactsByDefault()
+// stopCleanups must follow all other changes of settings.
+func (b *builder) stopCleanups() {
+	isAnyStopped := false
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
-		if _, internal := b.Internal[name]; internal {
-			continue
+		t := b.topics[name]
+		if _, internal := b.Internal[name]; !internal {
+			isAnyStopped = b.stopRetention(t) || isAnyStopped
+			isAnyStopped = b.stopCompaction(t) || isAnyStopped
 		}
-		settings := b.topics[name].config
-		former := func(key string) string { return cmp.Or(settings[key], "the broker's default") }
-		if settings["retention.ms"] != "-1" || settings["retention.bytes"] != "-1" {
-			b.change("Set retention.ms=-1 and retention.bytes=-1 for topic %s. They were %s and %s.", name, former("retention.ms"), former("retention.bytes"))
-			settings["retention.ms"] = "-1"
-			settings["retention.bytes"] = "-1"
-			followTotalRetention(settings)
-		}
-		_, hasPolicy := settings[policyKey]
-		mayCompact := concernsCompaction(settings) || !hasPolicy && compactsByDefault
-		if mayCompact && settings[minLagKey] != endlessLag {
-			b.change("Stop the compaction of topic %s: set %s and %s to %s. They were %s and %s.", name, minLagKey, maxLagKey, endlessLag, former(minLagKey), former(maxLagKey))
-			stopCompaction(settings)
-		}
+		b.describePins(t)
+	}
+	if isAnyStopped {
+		b.change("Topics whose retention or compaction is stopped grow until you set these values again, both lags in one command. " +
+			"The former values may be outdated, so check first that they were not raised since, and that cleanup.policy is right. " +
+			"For a protected topic, wait until all nodes run this release, lift the protection, set the values for the topic, and turn the protection on again.")
 	}
 }
 
-// stopCompaction also keeps the tombstones, because only a compaction removes them.
-func stopCompaction(settings map[string]string) {
-	settings[minLagKey] = endlessLag
-	settings[maxLagKey] = endlessLag
-}
-
-// concernsCompaction reports whether some settings of a topic turn compaction on, or adjust one that the topic may have anyway.
-func concernsCompaction(settings map[string]string) bool {
-	if policy, isSet := settings[policyKey]; isSet {
-		return hasCompact(policy)
-	}
-	return settings[minLagKey] != "" || settings[maxLagKey] != "" || settings["delete.retention.ms"] != ""
-}
-
-// compactsByDefault reports whether the base knows of a file or a dynamic default that turns compaction on.
-func (b *builder) compactsByDefault() bool {
-	for broker := range b.base.Brokers() {
-		if hasCompact(metadata.AnnouncedSettings(broker.Features)[brokerPolicyKey]) {
-			return true
+// stopRetention reports whether it has changed a setting.
+func (b *builder) stopRetention(t *topic) bool {
+	var keys []string
+	for _, key := range []string{"retention.ms", "retention.bytes"} {
+		if b.StopRetention || t.inherits(key) && t.mayHavePolicy("delete") {
+			keys = append(keys, key)
 		}
 	}
-	for r, values := range b.base.Configs() {
-		if r.Kind == metadata.BrokerConfig && hasCompact(values[brokerPolicyKey]) {
-			return true
-		}
+	if !b.override(t, keys, "-1") {
+		return false
 	}
-	return false
+	followTotalRetention(t.config)
+	return true
 }
 
-// hasCompact is also true for a reference to a config provider, which only a broker can resolve.
-func hasCompact(policy string) bool {
-	return strings.Contains(policy, "compact") || strings.Contains(policy, "${")
+// stopCompaction reports whether it has changed a setting. It leaves the policy, on which clients such as Kafka Connect insist. The
+// tombstones stay too, because only a compaction removes them.
+func (b *builder) stopCompaction(t *topic) bool {
+	isInDoubt := b.StopRetention || slices.ContainsFunc([]string{policyKey, minLagKey, maxLagKey, "delete.retention.ms"}, t.inherits)
+	return isInDoubt && t.mayHavePolicy("compact") && b.override(t, []string{minLagKey, maxLagKey}, endlessLag)
+}
+
+// override gives one or two settings a value, and reports whether that is a change.
+func (b *builder) override(t *topic, keys []string, value string) bool {
+	if !slices.ContainsFunc(keys, func(key string) bool { return t.config[key] != value }) {
+		return false
+	}
+	var next, former []string
+	for _, key := range keys {
+		next = append(next, key+"="+value)
+		former = append(former, cmp.Or(t.config[key], "the broker's default"))
+		t.config[key] = value
+		delete(t.pins, key)
+	}
+	verb := "They were"
+	if len(keys) == 1 {
+		verb = "It was"
+	}
+	b.change("Set %s for topic %s. %s %s.", strings.Join(next, " and "), t.name, verb, strings.Join(former, " and "))
+	return true
+}
+
+func (b *builder) describePins(t *topic) {
+	var texts []string
+	for _, key := range slices.Sorted(maps.Keys(t.pins)) {
+		texts = append(texts, key+"="+t.pins[key])
+	}
+	if len(texts) > 0 {
+		b.change("Give the protected topic %s settings of its own, because its brokers may start with other defaults: %s.", t.name, strings.Join(texts, ", "))
+	}
+}
+
+func (t *topic) inherits(key string) bool { return slices.Contains(t.inherited, key) }
+
+// mayHavePolicy is true for a topic without a policy of its own, because no copy knows the files with which the brokers will start.
+func (t *topic) mayHavePolicy(policy string) bool {
+	policies, isSet := t.config[policyKey]
+	return !isSet || strings.Contains(policies, policy)
 }

@@ -8,21 +8,21 @@ import (
 )
 
 // settingRecords returns the records for settings that are written as "a=1 b=2".
-func settingRecords(kind metadata.ConfigKind, name, settings string) (records []metadata.Record) {
+func settingRecords(settings string) (records []metadata.Record) {
 	for setting := range strings.FieldsSeq(settings) {
 		key, value, _ := strings.Cut(setting, "=")
-		records = append(records, &metadata.ConfigRecord{ResourceType: int8(kind), ResourceName: name, Name: key, Value: &value})
+		records = append(records, &metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: "ledger", Name: key, Value: &value})
 	}
 	return records
 }
 
-// ledgerHistory has one broker with one setting in its file, and the topic ledger, which also has retention.ms=5.
+// ledgerHistory has one broker with one setting in its file, if that is known, and the topic ledger, which also has retention.ms=5.
 func ledgerHistory(file, settings string) history {
-	key, value, _ := strings.Cut(file, "=")
-	return newHistory().
-		with(1, 1500, registration(2, key, value)).
-		with(1, 2000, topicRecords("ledger", 2)...).
-		with(1, 3000, settingRecords(metadata.TopicConfig, "ledger", settings)...)
+	h := newHistory()
+	if key, value, isKnown := strings.Cut(file, "="); isKnown {
+		h = h.with(1, 1500, registration(2, key, value))
+	}
+	return h.with(1, 2000, topicRecords("ledger", 2)...).with(1, 3000, settingRecords(settings)...)
 }
 
 func TestWhichCleanupARecoveryStops(t *testing.T) {
@@ -36,35 +36,39 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 	stop := Settings{StopRetention: true}
 	internal := Settings{StopRetention: true, Internal: map[string]InternalTopic{"ledger": {}}}
 	for name, c := range map[string]struct {
-		options             Settings
-		file, defaults, own string
-		want, text          string // an empty value means that the topic lacks the setting
+		options    Settings
+		file, own  string
+		want, text string // an empty value means that the topic lacks the setting
 	}{
 		"none of an unprotected topic": {
 			file: compact, want: unstopped + "retention.bytes= retention.ms=5", text: "!ledger"},
 		"an inherited retention": {
-			file: limited, own: protected, want: unstopped + "retention.bytes=-1 retention.ms=5", text: "cleanup.policy=delete, retention.bytes=-1 instead of 777"},
+			file: limited, own: protected, want: unstopped + "retention.bytes=-1 retention.ms=5", text: "retention.bytes=-1 for topic ledger. It was 777"},
 		"and the local one that must equal it": {
-			file: limited, own: protected + "remote.log.copy.disable=true local.retention.bytes=777", want: "local.retention.bytes=", text: "instead of 777"},
+			file: limited, own: protected + "remote.log.copy.disable=true local.retention.bytes=777", want: "local.retention.bytes=-2", text: "check first"},
 		"an inherited compaction": {
-			file: compact, own: protected, want: stopped + "cleanup.policy=compact", text: `min.compaction.lag.ms=\d+ instead of 0\.`},
+			file: compact, own: protected, want: stopped + "cleanup.policy=compact", text: "defaults: cleanup.policy=compact, delete.retention.ms=86400000[.]"},
 		"also with lags of its own": {
-			file: compact, own: protected + "min.compaction.lag.ms=3 max.compaction.lag.ms=4 delete.retention.ms=5", want: stopped, text: "instead of 4, .* instead of 3"},
+			file: compact, own: protected + "min.compaction.lag.ms=3 max.compaction.lag.ms=4 delete.retention.ms=5", want: stopped, text: "They were 3 and 4"},
 		"a compaction with an inherited lag": {
-			file: "log.cleaner.min.compaction.lag.ms=9", own: protected + "cleanup.policy=compact", want: stopped, text: `instead of 9\.`},
+			file: "log.cleaner.min.compaction.lag.ms=9", own: protected + "cleanup.policy=compact", want: stopped, text: "They were 9 and"},
+		"also if that lag was 0": {
+			file: limited, own: protected + "cleanup.policy=compact max.compaction.lag.ms=4 delete.retention.ms=5", want: stopped, text: "default and 4"},
+		"all that is inherited from an unknown file": {
+			own: protected, want: stopped + "retention.bytes=-1 retention.ms=5", text: "It was the broker's default"},
+		"with the former values on request too": {
+			options: stop, file: limited, own: protected, want: "retention.ms=-1", text: "They were 5 and 777"},
 		"no compaction that inherits nothing": {
 			file: limited, own: protected + "cleanup.policy=compact min.compaction.lag.ms=3 max.compaction.lag.ms=4 delete.retention.ms=5",
 			want: "min.compaction.lag.ms=3", text: "!ledger"},
 		"on request a topic's own compaction": {
 			options: stop, file: limited, own: "cleanup.policy=compact max.compaction.lag.ms=4", want: stopped, text: "They were the broker's default and 4"},
-		"and that of a file":            {options: stop, file: compact, want: stopped, text: "Stop the compaction"},
-		"and that of a dynamic default": {options: stop, file: limited, defaults: compact, want: stopped, text: "Stop the compaction"},
-		"but none that does not exist":  {options: stop, file: limited, want: unstopped + "retention.ms=-1", text: "!compaction"},
-		"or that the topic turns off":   {options: stop, file: compact, own: "cleanup.policy=delete", want: unstopped, text: "!compaction"},
-		"or that of an internal topic":  {options: internal, file: compact, own: protected, want: unstopped, text: "!min.compaction"},
+		"and one that a file may have":      {options: stop, file: limited, want: stopped, text: "both lags"},
+		"but none that the topic turns off": {options: stop, file: compact, own: "cleanup.policy=delete", want: unstopped, text: "!min.compaction"},
+		"or that of an internal topic":      {options: internal, file: compact, own: protected, want: unstopped, text: "!min.compaction"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			h := ledgerHistory(c.file, c.own).with(1, 3000, settingRecords(metadata.BrokerConfig, "", c.defaults)...)
+			h := ledgerHistory(c.file, c.own)
 			r := mustRebuild(t, c.options, nil, h.copy("", Replaced))
 			got := r.Image.Config(metadata.TopicConfig, "ledger")
 			for setting := range strings.FieldsSeq(c.want) {
@@ -81,7 +85,7 @@ func TestThePlansOwnSettingsAreNoLoss(t *testing.T) {
 	h := ledgerHistory("log.retention.bytes=777", "deletion.protection=true")
 	best := h.with(3, 5000, noOps(5)...).copy("", Replaced)
 	for settings, text := range map[string]string{"retention.ms=5": "!Not taken", "retention.ms=6": "Not taken from it: the settings of topic ledger"} {
-		fork := h.with(2, 4000, settingRecords(metadata.TopicConfig, "ledger", settings)...)
+		fork := h.with(2, 4000, settingRecords(settings)...)
 		r := mustRebuild(t, Settings{}, nil, best, fork.copy("", OtherLog))
 		expectText(t, r.Losses, text)
 	}

@@ -42,11 +42,13 @@ func (b *builder) isTieredUnknown(l located) bool {
 	return (l.Tiered || ofKafka) && !isKnown
 }
 
-// followTotalRetention removes the local retention of a topic that copies nothing: it must be the same as the total one.
+// followTotalRetention makes the local retention of a topic that copies nothing the same as the total one, as it must be. Without a
+// value the topic would inherit that of its broker.
 func followTotalRetention(config map[string]string) {
+	const sameAsTotal = "-2"
 	if isTrue(config[copyDisabledKey]) {
-		delete(config, "local.retention.ms")
-		delete(config, "local.retention.bytes")
+		config["local.retention.ms"] = sameAsTotal
+		config["local.retention.bytes"] = sameAsTotal
 	}
 }
 

@@ -19,6 +19,10 @@ type topic struct {
 	logs       []located
 
 	settingsLost bool // config has only what keeps the records
+
+	// Only a protected topic has these.
+	inherited []string          // the cleanup settings that the topic lacks in the copy
+	pins      map[string]string // the inherited values that are now in config
 }
 
 // located is a replica with its directory.
@@ -33,17 +37,17 @@ const maxPartitions = 1_000_000
 // MaxMissingPartitions limits the partitions that are added without a log, only because a directory has a higher number.
 const MaxMissingPartitions = 100_000
 
-func (b *builder) topicOf(image *metadata.Image, t *metadata.Topic) *topic {
-	config := map[string]string{}
-	maps.Copy(config, image.Config(metadata.TopicConfig, t.Name))
-	b.pinInherited(image, t, config)
-	return &topic{name: t.Name, id: t.ID, partitions: slices.Clone(t.Partitions), config: config}
+func topicOf(image *metadata.Image, known *metadata.Topic) *topic {
+	t := &topic{name: known.Name, id: known.ID, partitions: slices.Clone(known.Partitions), config: map[string]string{}}
+	maps.Copy(t.config, image.Config(metadata.TopicConfig, known.Name))
+	t.pinInherited(image)
+	return t
 }
 
 // mergeTopics adds to the topics of the base what the directories show.
 func (b *builder) mergeTopics() error {
 	for t := range b.base.Topics() {
-		b.topics[t.Name] = b.topicOf(b.base, t)
+		b.topics[t.Name] = topicOf(b.base, t)
 	}
 	logs := b.usableLogs()
 	if err := b.checkGaps(logs); err != nil {
@@ -68,9 +72,7 @@ func (b *builder) mergeTopics() error {
 		}
 	}
 	b.keepRemoteParts()
-	if b.StopRetention {
-		b.stopCleanup()
-	}
+	b.stopCleanups()
 	return nil
 }
 
@@ -235,7 +237,7 @@ func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
 	}
 	for _, c := range b.ranked {
 		if t := c.Image.TopicByID(id); t != nil && t.Name == name {
-			b.topics[name], b.lent[c] = b.topicOf(c.Image, t), true
+			b.topics[name], b.lent[c] = topicOf(c.Image, t), true
 			b.change("Add topic %s (id %s) with its settings and replicas from %s.", name, id, c.Path)
 			return
 		}
