@@ -116,8 +116,14 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 			return refuseProtected(topic, "and needs its own "+key+" while the defaults of its brokers are unknown")
 		}
 	}
+	var defaults []config.Cleanup
 	for _, broker := range brokers {
-		inherited := s.inherited(broker)
+		defaults = append(defaults, s.inherited(broker))
+	}
+	if s.knowsNoFileOf(brokers) { // a setting without a pin had the shortest value, or did not count under the topic's policy
+		defaults = append(defaults, config.ShortestCleanup())
+	}
+	for _, inherited := range defaults {
 		if removal := config.RemovesSooner(inherited.With(old), inherited.With(next)); removal != nil {
 			return refuseProtected(topic, fmt.Sprintf("and %s would remove its records sooner", removal))
 		}

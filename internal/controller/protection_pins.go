@@ -122,7 +122,7 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 	return records, warnings
 }
 
-// pinsForRollback pins all topics when a broker goes back to an older release. The last broker may register with an older controller.
+// pinsForRollback pins all protected topics when a broker goes back to an older release. The last broker may register with an older controller.
 func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	if m.newPendingSettings().knowsNoFileOf([]int32{broker}) {
 		return nil

@@ -153,3 +153,19 @@ func TestAProtectedTopicGetsNoTimeoutThatGivesUpRemoteRecords(t *testing.T) {
 	w.set(config.RecoveryTimeoutKey, "0", kerr.PolicyViolation)
 	w.set(config.RecoveryTimeoutKey, "-1", nil)
 }
+
+func TestUnknownDefaultsCountAsTheShortest(t *testing.T) {
+	for _, c := range []struct {
+		own        map[string]string
+		key, value string
+		want       error
+	}{
+		{map[string]string{"min.compaction.lag.ms": "9"}, "min.compaction.lag.ms", "0", kerr.PolicyViolation},
+		{map[string]string{"min.compaction.lag.ms": "9"}, "min.compaction.lag.ms", "10", nil},
+		{map[string]string{"cleanup.policy": "compact", "retention.ms": "-1"}, "cleanup.policy", "compact,delete", kerr.PolicyViolation},
+	} {
+		w := protectedWorld(t, 1)
+		w.write(append(topicConfigRecords("t", c.own), &metadata.UnregisterBrokerRecord{BrokerID: 1})...)
+		w.set(c.key, c.value, c.want)
+	}
+}
