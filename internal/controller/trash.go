@@ -67,7 +67,7 @@ func expiryOf(deletedMs, retentionMs int64) int64 {
 // trashRules is what the registrations and the settings of all nodes say about the trash.
 type trashRules struct {
 	retentionMs int64
-	mayShorten  bool // the topics that are in the trash already follow a lower retention
+	absentMs    int64 // the time of a topic that is in the trash already is never shortened below this
 }
 
 func (m *machine) trashRules(e env) trashRules {
@@ -77,21 +77,23 @@ func (m *machine) trashRules(e env) trashRules {
 	var r trashRules
 	id, _ := e.config.NodeID()
 	r.retentionMs = m.hard.image.TrashRetentionMs(id, e.config.Static())
-	r.mayShorten = m.noAbsentNodeKeepsLonger(r.retentionMs)
+	r.absentMs = m.retentionOfAbsentNodes()
 	m.hard.trashRules = &r
 	return r
 }
 
-// noAbsentNodeKeepsLonger is about nodes that are only unregistered, as after a recovery. Their files are unknown, so the dynamic default
-// must override all files.
-func (m *machine) noAbsentNodeKeepsLonger(retentionMs int64) bool {
+// retentionOfAbsentNodes returns the longest time that a node may want which is only unregistered, as after a recovery. Its file is
+// unknown, so that time has no limit unless the dynamic default overrides all files.
+func (m *machine) retentionOfAbsentNodes() (longestMs int64) {
+	if m.hard.image.Config(metadata.BrokerConfig, "")[metadata.TrashRetentionKey] == "" {
+		return math.MaxInt64
+	}
 	for _, settings := range m.hard.image.Configs() {
-		ms, err := strconv.ParseInt(strings.TrimSpace(settings[metadata.TrashRetentionKey]), 10, 64)
-		if err == nil && ms > retentionMs {
-			return false
+		if ms, err := strconv.ParseInt(strings.TrimSpace(settings[metadata.TrashRetentionKey]), 10, 64); err == nil {
+			longestMs = max(longestMs, ms)
 		}
 	}
-	return m.hard.image.Config(metadata.BrokerConfig, "")[metadata.TrashRetentionKey] != ""
+	return longestMs
 }
 
 func changesTrashRules(record metadata.Record) bool {
@@ -125,10 +127,11 @@ func (m *machine) expireTrash(e env) (records []metadata.Record, nextMs int64) {
 	}
 	rules := m.trashRules(e)
 	for _, t := range topics {
-		expiresMs := expiryOf(t.DeletedMs, rules.retentionMs)
-		if !rules.mayShorten || t.Held {
-			expiresMs = max(expiresMs, t.ExpiresMs)
+		earliestMs := t.ExpiresMs
+		if !t.Held {
+			earliestMs = min(earliestMs, expiryOf(t.DeletedMs, rules.absentMs))
 		}
+		expiresMs := max(earliestMs, expiryOf(t.DeletedMs, rules.retentionMs))
 		switch {
 		case len(records) == maxRecordsPerBatch:
 			return records, 1

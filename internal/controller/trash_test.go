@@ -198,7 +198,7 @@ func TestTheTrashOutlastsTheNodeWithTheLongestRetention(t *testing.T) {
 	w := newTrashWorld(t)
 	w.write(trashRetention("3", "9000"))
 	w.delete("t", nil)
-	for _, r := range []metadata.Record{&metadata.UnregisterBrokerRecord{BrokerID: 3}, trashRetention("", "0"), trashRetention("3", "0")} {
+	for _, r := range []metadata.Record{&metadata.UnregisterBrokerRecord{BrokerID: 3}, trashRetention("", "0"), trashRetention("3", "5000")} {
 		if w.m.hard.image.Trashed(trashedID) == nil {
 			t.Fatalf("the topic has expired before %+v", r)
 		}

@@ -34,7 +34,7 @@ func SkipsTrash(topic string) bool {
 // TrashRefusal is the answer to a deletion that a node would make final. role is "broker" or "controller".
 func TrashRefusal(role string, id int32) string {
 	return fmt.Sprintf("The topic would not go into the trash, because %s %d runs Apache Kafka or an older release. Upgrade or stop that node. "+
-		"To delete topics for good, set %s=0, which also empties the trash.", role, id, TrashRetentionKey)
+		"To delete topics for good, set %s=0 as the default of the cluster, which also empties the trash.", role, id, TrashRetentionKey)
 }
 
 // TrashRetentionMs returns the longest time for which any node wants deleted topics to be kept. The arguments
