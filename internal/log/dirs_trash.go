@@ -13,6 +13,9 @@ import (
 // reasonTrash is the reason of a stray log whose topic has gone into the trash.
 const reasonTrash = "the topic was deleted, and was put into the trash"
 
+// WentIntoTrash reports whether a log was set aside because its topic was deleted.
+func (a SetAside) WentIntoTrash() bool { return a.Reason == reasonTrash }
+
 // Trash is what the metadata says about deleted topics. Its methods are called with locks held, and must not wait.
 type Trash interface {
 	// Deleted returns the name of a topic of the trash and the time of its deletion, or false for any other topic.

@@ -19,7 +19,12 @@ type Inspection struct {
 	SizeBytes      int64
 	Tiered         bool // the topic has had tiered storage, as far as the directory says
 	StartsEarlier  bool // the leader epochs begin below the first segment
+
+	openTxns map[int64]bool // by producer id
 }
+
+// HasOpenTxn reports whether a transaction lacks its marker.
+func (in *Inspection) HasOpenTxn() bool { return len(in.openTxns) > 0 }
 
 // maxAssignedProducerID is more than a controller ever assigns. A client can put any id into a batch, and one near the end of the
 // range must not make the ids look used up.
@@ -28,7 +33,7 @@ const maxAssignedProducerID = 1 << 62
 // Inspect reads a partition's directory that no process uses, and changes nothing. It reads only the batches after the newest
 // producer snapshot. Damaged files are no error: the result has what the others say.
 func Inspect(fsys vfs.FS, dir string) (Inspection, error) {
-	in := Inspection{LatestEpoch: -1}
+	in := Inspection{LatestEpoch: -1, openTxns: map[int64]bool{}}
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return in, err
@@ -111,6 +116,7 @@ func (in *Inspection) readProducers(fsys vfs.FS, dir string, snapshots []int64) 
 		}
 		for _, p := range producers {
 			in.noteProducer(p.producerID)
+			in.noteTxn(p.producerID, p.txnFirstOffset >= 0)
 		}
 		return snapshots[i], nil
 	}
@@ -120,6 +126,14 @@ func (in *Inspection) readProducers(fsys vfs.FS, dir string, snapshots []int64) 
 func (in *Inspection) noteProducer(id int64) {
 	if id < maxAssignedProducerID {
 		in.NextProducerID = max(in.NextProducerID, id+1)
+	}
+}
+
+func (in *Inspection) noteTxn(producerID int64, isOpen bool) {
+	if isOpen {
+		in.openTxns[producerID] = true
+	} else {
+		delete(in.openTxns, producerID)
 	}
 }
 
@@ -152,6 +166,9 @@ func (in *Inspection) readBatches(fsys vfs.FS, dir string, base, from int64) err
 		}
 		in.EndOffset, in.LatestEpoch = max(in.EndOffset, b.NextOffset()), max(in.LatestEpoch, b.LeaderEpoch())
 		in.noteProducer(b.ProducerID())
+		if b.IsTransactional() {
+			in.noteTxn(b.ProducerID(), !b.IsControl())
+		}
 		pos += n
 	}
 	return nil
