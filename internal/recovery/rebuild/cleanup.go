@@ -47,7 +47,7 @@ func (b *builder) stopCleanups() {
 		b.describePins(t)
 	}
 	if isAnyStopped {
-		b.change("Topics whose retention or compaction is stopped grow until you set these values again, both lags in one command. " +
+		b.change("Topics whose retention or compaction is stopped grow until you set these values again, so keep this plan. Set the values of a topic in one command. " +
 			"The former values may be outdated, so check first that they were not raised since, and that cleanup.policy is right. " +
 			"For a protected topic, wait until all nodes run this release, lift the protection, set the values for the topic, and turn the protection on again.")
 	}
@@ -55,16 +55,20 @@ func (b *builder) stopCleanups() {
 
 // stopRetention reports whether it has changed a setting.
 func (b *builder) stopRetention(t *topic) bool {
+	_, hasPolicy := t.config[policyKey]
+	isPolicyInDoubt := t.inherits(policyKey) && !hasPolicy // it has no pin, and may have kept the topic's own retention from counting
 	var keys []string
 	for _, key := range []string{"retention.ms", "retention.bytes"} {
-		if b.StopRetention || t.inherits(key) && t.mayHavePolicy("delete") {
+		if b.StopRetention || isPolicyInDoubt || t.inherits(key) && t.mayHavePolicy("delete") {
 			keys = append(keys, key)
 		}
 	}
 	if !b.override(t, keys, "-1") {
 		return false
 	}
-	followTotalRetention(t.config)
+	if isTrue(t.config[copyDisabledKey]) { // then the local retention must be the total one, for which -2 stands
+		b.override(t, []string{"local.retention.ms", "local.retention.bytes"}, "-2")
+	}
 	return true
 }
 

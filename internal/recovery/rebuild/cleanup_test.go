@@ -55,7 +55,9 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 		"also if that lag was 0": {
 			file: limited, own: protected + "cleanup.policy=compact max.compaction.lag.ms=4 delete.retention.ms=5", want: stopped, text: "default and 4"},
 		"all that is inherited from an unknown file": {
-			own: protected, want: stopped + "retention.bytes=-1 retention.ms=5", text: "It was the broker's default"},
+			own: protected, want: stopped + "retention.bytes=-1 retention.ms=-1", text: "They were 5 and the broker's default"},
+		"an own retention under a policy without a pin": {
+			file: "log.cleanup.policy=compact,delete", own: protected, want: stopped + "retention.ms=-1", text: "They were 5 and -1"},
 		"with the former values on request too": {
 			options: stop, file: limited, own: protected, want: "retention.ms=-1", text: "They were 5 and 777"},
 		"no compaction that inherits nothing": {
@@ -63,7 +65,7 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 			want: "min.compaction.lag.ms=3", text: "!ledger"},
 		"on request a topic's own compaction": {
 			options: stop, file: limited, own: "cleanup.policy=compact max.compaction.lag.ms=4", want: stopped, text: "They were the broker's default and 4"},
-		"and one that a file may have":      {options: stop, file: limited, want: stopped, text: "both lags"},
+		"and one that a file may have":      {options: stop, file: limited, want: stopped, text: "keep this plan"},
 		"but none that the topic turns off": {options: stop, file: compact, own: "cleanup.policy=delete", want: unstopped, text: "!min.compaction"},
 		"or that of an internal topic":      {options: internal, file: compact, own: protected, want: unstopped, text: "!min.compaction"},
 	} {

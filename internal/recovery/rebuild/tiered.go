@@ -42,14 +42,4 @@ func (b *builder) isTieredUnknown(l located) bool {
 	return (l.Tiered || ofKafka) && !isKnown
 }
 
-// followTotalRetention makes the local retention of a topic that copies nothing the same as the total one, as it must be. Without a
-// value the topic would inherit that of its broker.
-func followTotalRetention(config map[string]string) {
-	const sameAsTotal = "-2"
-	if isTrue(config[copyDisabledKey]) {
-		config["local.retention.ms"] = sameAsTotal
-		config["local.retention.bytes"] = sameAsTotal
-	}
-}
-
 func isTrue(text string) bool { return strings.EqualFold(strings.TrimSpace(text), "true") }
