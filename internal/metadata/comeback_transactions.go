@@ -111,14 +111,14 @@ func (c *PartitionComeback) addEnd(end TxnEnd) {
 		c.doubt(func(e TxnEnd) bool { return e.ProducerID == end.ProducerID })
 	case end.InDoubt, !c.NeedsEnd(end.ProducerID):
 	case len(c.TxnEnds) >= maxEarlyEnds && !c.Lists(end.ProducerID):
-		c.loseEnds()
+		c.LoseEnds()
 	default:
 		c.TxnEnds = append(slices.Clip(c.TxnEnds), end)
 	}
 }
 
-// loseEnds is called when the coordinators no longer tell of each transaction.
-func (c *PartitionComeback) loseEnds() {
+// LoseEnds is called when the coordinators no longer tell of each transaction.
+func (c *PartitionComeback) LoseEnds() {
 	c.EndsLost = true
 	if len(c.Unlisted) > 0 {
 		c.DoubtEnds()

@@ -92,7 +92,7 @@ func (d *Delta) noteOlderNode(features map[string]VersionRange) {
 		for index, p := range partitions {
 			if p.IsComingBack() && !p.Comeback.EndsLost {
 				next := p.afterTrashChange(TrashChange{})
-				next.Comeback.loseEnds()
+				next.Comeback.LoseEnds()
 				d.storeKept(id, int32(index), next)
 			}
 		}

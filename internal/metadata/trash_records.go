@@ -88,7 +88,7 @@ func (p *Partition) afterTrashChange(c TrashChange) *Partition {
 	next.Comeback = new(*p.Comeback)
 	if c.GivesUpTxns {
 		next.Comeback.LossAccepted = true
-		next.Comeback.loseEnds()
+		next.Comeback.LoseEnds()
 	}
 	for _, list := range c.TxnLists {
 		next.Comeback.addList(list)

@@ -272,6 +272,7 @@ func (s *sources) readReplica(d *rebuild.Directory, path string, r rebuild.Repli
 	}
 	r.TopicID, r.CreatedMs, r.LatestEpoch = in.TopicID, in.CreatedMs, in.LatestEpoch
 	r.EndOffset, r.NextProducerID, r.SizeBytes = in.EndOffset, in.NextProducerID, in.SizeBytes
+	r.HasOpenTxn = in.HasOpenTxn()
 	r.Tiered = in.Tiered
 	r.StartsEarlier = in.StartsEarlier
 	if !r.TopicID.IsZero() || r.SizeBytes > 0 {
@@ -289,7 +290,7 @@ func (s *sources) readSetAside(d *rebuild.Directory) error {
 		case a.MetadataLog:
 			err = s.readMetadataLog(path, rebuild.SetAsideLog, d)
 		case a.ComesBack:
-			err = s.readReplica(d, path, rebuild.Replica{Topic: a.Topic, Partition: a.Partition, Stray: true})
+			err = s.readReplica(d, path, rebuild.Replica{Topic: a.Topic, Partition: a.Partition, Stray: true, Trashed: a.WentIntoTrash()})
 		}
 		if err != nil {
 			break

@@ -54,7 +54,7 @@ var trash = []mutation{
 		"if r.ComesBackShort {", "if false {",
 		"internal/controller", "TestACommitDoesNotCountForAShortLog"},
 	{"trust the ends of transactions beside an older node", "metadata/trash_nodes.go",
-		"next.Comeback.loseEnds()", "",
+		"next.Comeback.LoseEnds()", "",
 		"internal/metadata", "TestTheResultOfATransactionIsKnownOnlyIfNoEndCanBeMissing"},
 	{"forget markers at a second deletion", "metadata/trash.go",
 		" || len(old.TxnEnds) > 0", "",

@@ -48,6 +48,8 @@ type Replica struct {
 	SizeBytes      int64         `json:"sizeBytes"`
 	Stray          bool          `json:"stray"` // set aside, because the metadata did not name it
 
+	Trashed       bool `json:"trashed,omitempty"`       // it is a stray log because its topic was deleted
+	HasOpenTxn    bool `json:"hasOpenTxn,omitempty"`    // a transaction lacks its marker
 	Tiered        bool `json:"tiered,omitempty"`        // its directory says that the topic has had tiered storage
 	StartsEarlier bool `json:"startsEarlier,omitempty"` // its leader epochs begin below its first segment
 }

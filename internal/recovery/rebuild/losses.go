@@ -57,7 +57,7 @@ func (b *builder) laterChanges() {
 	b.Differs = true
 	if !isOlder {
 		b.lose("Changes of topics, settings, ACLs, users and quotas in the last seconds before the metadata was lost may be missing: %s, but the best copy ends at offset %d. "+
-			"Brokers write that file only when one of those changes, so the rest is about leaders and is not needed.", evidence, c.Image.Offset())
+			"Brokers write that file only when one of those changes, so the rest is most likely about leaders, and is not needed.", evidence, c.Image.Offset())
 		if !b.StopRetention {
 			b.lose("If a retention was raised or a compaction was turned off after that copy was written, add --stop-retention.")
 		}

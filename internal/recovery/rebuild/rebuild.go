@@ -285,14 +285,18 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 	} else if old := b.base.Trashed(t.id); old != nil {
 		made.Restored, made.Comeback = old.Restored, &metadata.Comeback{FormerName: old.Name, EarlierNames: old.EarlierNames}
 	}
+	if made.Comeback == nil && slices.ContainsFunc(t.partitions, (*metadata.Partition).IsComingBack) {
+		made.Comeback = &metadata.Comeback{FormerName: t.name} // gregor trash lists only such topics
+	}
 	records := []metadata.Record{made.Record()}
 	for i, p := range t.partitions {
+		if p.IsComingBack() {
+			p = withEndsLost(p)
+			p.Comeback.TxnLists = nil // the lost metadata may have had a leader that has written markers
+			p.Comeback.Unlisted = p.Replicas
+		}
 		r := p.Record(t.id, int32(i))
 		controller.ForRecovery(b.base, r)
-		if p.IsComingBack() { // the lost metadata may have had more ends, and a leader that has written markers
-			r.EndsLost, r.TxnLists = true, nil
-			r.Unlisted = p.Replicas
-		}
 		known := h.partitions[partitionKey{t.name, int32(i)}]
 		leaderEpoch, err := epochs.above(int64(max(r.LeaderEpoch, known.leader)), b.NowMs)
 		if err != nil {

@@ -71,6 +71,7 @@ func (b *builder) mergeTopics() error {
 			}
 		}
 	}
+	b.awaitMissedMarkers()
 	b.keepRemoteParts()
 	b.stopCleanups()
 	return nil

@@ -48,7 +48,12 @@ func (b *builder) trashRecords() (records []metadata.Record, err error) {
 			}
 			held = append(held, t.Name)
 		}
-		records = append(records, t.Records()...)
+		kept := *t
+		kept.Partitions = nil
+		for _, p := range t.Partitions {
+			kept.Partitions = append(kept.Partitions, withEndsLost(p))
+		}
+		records = append(records, kept.Records()...)
 	}
 	if len(held) > 0 {
 		slices.Sort(held)

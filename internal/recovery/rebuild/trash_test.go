@@ -34,7 +34,7 @@ func TestATopicIsHeldInTheTrashIfTheMetadataMayLackItsRestore(t *testing.T) {
 		r := mustRebuild(t, Settings{}, dirs, backup.copy("", Replaced))
 		expectText(t, r.Losses, "!NO TOPIC")
 		trashed := r.Image.Trashed(id)
-		if want := name != "confirms the backup"; trashed.Held != want || (trashed.ExpiresMs > 9000) != want || trashed.Partition(0).Comeback.EndsLost != want {
+		if want := name != "confirms the backup"; trashed.Held != want || (trashed.ExpiresMs > 9000) != want || !trashed.Partition(0).Comeback.EndsLost {
 			t.Errorf("if the broker %s, the trash has %+v, want it held: %t", name, trashed, want)
 		}
 	}
