@@ -14,6 +14,7 @@
 //	quorum.go     new metadata on a controller
 //	zookeeper.go  new metadata in ZooKeeper
 //	oldercopy.go  accepting an older copy of a broker's directory
-//	elections.go  leaders for partitions whose replicas are gone; elections_store.go: what the remote store has of them
+//	elections.go  leaders for partitions whose replicas are gone; elections_store.go: what the remote store has of them;
+//	              elections_trash.go: the transactions that an election aborts
 //	setaside.go   removing what was set aside
 package recovery

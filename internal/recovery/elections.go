@@ -147,6 +147,7 @@ func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
 	add(&plan.Next, "A replica that comes back follows the new leader, and sets aside the committed records that the leader lacks.")
 	o.adviseOnCatalog(plan, electable)
 	warnOfCutTransactions(plan, electable)
+	warnOfUnknownResults(ctx, plan, askedBroker{o.Ask, via}, electable)
 	plan.execute = func(ctx context.Context, w io.Writer) error {
 		if err := o.elect(ctx, via, electable, w); err != nil {
 			return err

@@ -40,6 +40,8 @@ func (c *fakeCluster) ask(_ context.Context, addr string, req kmsg.Request) (kms
 			own.ErrorCode = kerr.NotLeaderForPartition.Code // the topic has no tiered storage
 		}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "orders", Partitions: []kmsg.ListOffsetsResponseTopicPartition{own}}}}, nil
+	case *kmsg.DescribeClusterRequest:
+		return req.ResponseKind(), nil
 	}
 	c.elections++
 	return &kmsg.ElectLeadersResponse{Topics: []kmsg.ElectLeadersResponseTopic{{Topic: "orders", Partitions: []kmsg.ElectLeadersResponseTopicPartition{{ErrorCode: c.election}}}}}, nil

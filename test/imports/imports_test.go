@@ -81,7 +81,7 @@ var rules = []rule{
 		"files for servers and clients: it starts no node and asks no cluster"},
 	{"internal/cli/recover", []string{"internal/cli/clusterdir", "internal/cli/client", "internal/cli/tool", "internal/config", "internal/recovery"},
 		"only the options of gregor recover: the simulation calls the same recovery without them"},
-	{"internal/recovery", []string{"internal/clock", "internal/config", "internal/controller", "internal/controlplane", "internal/holder", "internal/journal", "internal/listeners", "internal/log", "internal/membership", "internal/metadata", "internal/peer", "internal/settings"},
+	{"internal/recovery", []string{"internal/clock", "internal/config", "internal/controller", "internal/controlplane", "internal/holder", "internal/journal", "internal/listeners", "internal/log", "internal/membership", "internal/metadata", "internal/peer", "internal/settings", "internal/trash"},
 		"it reads and writes the files of stopped nodes, and starts none"},
 	{"internal/tocontrollers", []string{"internal/auth/loginconfig", "internal/auth/sasl", "internal/config", "internal/controlplane", "internal/journal", "internal/listeners", "internal/log", "internal/membership", "internal/metadata", "internal/peer", "internal/properties", "internal/recovery"},
 		"it changes ZooKeeper and the files of stopped nodes, and starts none"},

@@ -33,6 +33,7 @@ func TestNoTransactionHangsInATopicWhoseDeletionARecoveryForgets(t *testing.T) {
 		list, _ := trash.ListWithRestored(kit.Context(t), client)
 		return len(list) == 1
 	})
+	c.run("recover --topic t", "t-0: its open transactions")
 	_, command, _ := strings.Cut(plan, "started, run: gregor ")
 	command, _, _ = strings.Cut(command, "\n")
 	c.run(strings.Replace(command, "--bootstrap-server HOST:PORT", "", 1), "are aborted in partition 0")
