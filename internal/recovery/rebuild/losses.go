@@ -176,7 +176,8 @@ func (b *builder) onlyIn(other *metadata.Image) (lacking []string) {
 
 // missingSources names the brokers and directories that were not given.
 func (b *builder) missingSources() {
-	const cost = "Topics and replicas that only they know are set aside when they start, and are not served."
+	const cost = "Topics and replicas that only they know are set aside when they start, and are not served. " +
+		"A topic whose deletion only they know comes back, and a transaction that was open in it may hang or get the wrong result."
 	switch {
 	case len(b.Unseen) > 0:
 		b.lose("Not seen: %s. They may know later changes of the metadata, which are lost. %s If their disks exist, add them with --from.", words.Named("broker", b.Unseen), cost)

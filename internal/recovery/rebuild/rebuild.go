@@ -307,6 +307,9 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 			return nil, err
 		}
 		r.LeaderEpoch, r.PartitionEpoch = int32(leaderEpoch), int32(partitionEpoch)
+		if p.IsComingBack() && r.ComebackEpoch == raisedEpoch {
+			r.ComebackEpoch = r.LeaderEpoch
+		}
 		records = append(records, r)
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.config)) {

@@ -14,32 +14,58 @@ import (
 
 const transactionTopic = "__transaction_state"
 
+// raisedEpoch stands for the leader epoch that the recovery will give a partition.
+const raisedEpoch = -1
+
 // awaitMissedMarkers finds the partitions that may have missed markers without the base knowing it.
 func (b *builder) awaitMissedMarkers() {
-	// If wrong metadata has set the coordinators' logs aside too, the coordinators have ended nothing, and still send the markers.
-	coordinators := b.topics[transactionTopic]
-	coordinatorsWentOn := coordinators == nil || !slices.ContainsFunc(coordinators.latestLogs(), func(l located) bool { return l.Stray })
+	coordinatorsWentOn := b.coordinatorsWentOn()
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]
 		logs := t.latestLogs()
+		wasAway := func(l located) bool { return l.Trashed || l.Stray && coordinatorsWentOn }
 		wasDeleted := slices.ContainsFunc(logs, func(l located) bool { return l.Trashed }) // other brokers may have missed that
-		var waiting []int32
+		anyWasAway := slices.ContainsFunc(logs, wasAway)
+		byPartition := map[int32][]located{}
 		for _, l := range logs {
-			wasAway := wasDeleted || l.Stray && coordinatorsWentOn
-			if !wasAway || !l.HasOpenTxn || t.partitions[l.Partition].IsComingBack() {
+			byPartition[l.Partition] = append(byPartition[l.Partition], l)
+		}
+		var waiting []int
+		for i, p := range t.partitions {
+			own := byPartition[int32(i)]
+			if !b.mayHaveOpenTxn(p, own) {
 				continue
 			}
-			p := *t.partitions[l.Partition]
-			p.Comeback = &metadata.PartitionComeback{LeaderEpoch: l.LatestEpoch + 1, Pending: true, WrittenAs: name}
-			t.partitions[l.Partition] = &p
-			waiting = append(waiting, l.Partition)
+			mayLackMarkers := wasDeleted || slices.ContainsFunc(own, wasAway) || len(own) == 0 && anyWasAway
+			isKnown := p.IsComingBack() && !slices.ContainsFunc(own, func(l located) bool { return l.LatestEpoch >= p.Comeback.LeaderEpoch })
+			if mayLackMarkers && !isKnown {
+				p = new(*p)
+				p.Comeback = &metadata.PartitionComeback{LeaderEpoch: raisedEpoch, Pending: true, WrittenAs: name}
+				t.partitions[i] = p
+			}
+			if p.IsComingBack() {
+				waiting = append(waiting, i)
+			}
 		}
 		if len(waiting) > 0 {
-			b.lose("WARNING: topic %s was deleted or set aside with open transactions, whose results are unknown. No leader is elected for %s until you abort them. "+
-				"If one was committed, only read_uncommitted then shows its records. When the brokers have started, run: %s", name, words.Named("partition", waiting),
+			b.lose("WARNING: topic %s was deleted or set aside, so %s may have open transactions whose results are unknown. Such a partition gets no leader "+
+				"until you abort them. If one was committed, only read_uncommitted then shows its records. "+
+				"If gregor trash list shows the topic when the brokers have started, run: %s", name, words.Named("partition", waiting),
 				words.Command("gregor", "trash", "restore", name, "--bootstrap-server", "HOST:PORT", "--accept-loss", "--execute"))
 		}
 	}
+}
+
+// coordinatorsWentOn is false if wrong metadata has set all their logs aside too. Then they have ended nothing, and still send the markers.
+func (b *builder) coordinatorsWentOn() bool {
+	t := b.topics[transactionTopic]
+	return t == nil || len(t.logs) == 0 || slices.ContainsFunc(t.latestLogs(), func(l located) bool { return !l.Stray })
+}
+
+// mayHaveOpenTxn can afford to be wrong about a broker that was not given: a log that lists no open transaction waits for nothing.
+func (b *builder) mayHaveOpenTxn(p *metadata.Partition, logs []located) bool {
+	return slices.ContainsFunc(logs, func(l located) bool { return l.HasOpenTxn }) ||
+		slices.ContainsFunc(p.Replicas, func(id int32) bool { return !b.seen[id] })
 }
 
 // latestLogs leaves out the logs without which their partitions have gone on. It needs the order that placeReplicas gives them.

@@ -55,3 +55,27 @@ func TestWhichPartitionsMayHaveMissedMarkers(t *testing.T) {
 		})
 	}
 }
+
+func TestAPartitionOnAnUnseenBrokerWaitsWithItsTopic(t *testing.T) {
+	second := &metadata.PartitionRecord{TopicID: idOf("orders"), PartitionID: 1, Replicas: []int32{3}, ISR: []int32{3}, Leader: 3}
+	h := newHistory(2, 3).with(1, 2000, append(topicRecords("orders", 2), second)...)
+	for _, isStray := range []bool{false, true} {
+		l := logOf("orders", 0)
+		l.Stray = isStray
+		p := mustRebuild(t, Settings{}, []*Directory{dirOf(2, h.mark(), l)}, h.copy("", Replaced)).Image.Partition("orders", 1)
+		if p.IsComingBack() != isStray || isStray && p.Comeback.LeaderEpoch != p.LeaderEpoch {
+			t.Errorf("beside a stray log (%t) the partition has %+v in epoch %d", isStray, p.Comeback, p.LeaderEpoch)
+		}
+	}
+}
+
+func TestTheTransactionsOfATopicThatWasDeletedAgainCount(t *testing.T) {
+	id := idOf("orders")
+	h := newHistory(2).with(1, 2000, topicRecords("orders", 2)...).with(1, 3000, &metadata.RemoveTopicRecord{TopicID: id, ExpiresMs: 9000})
+	l := Replica{Topic: "orders", TopicID: id, LatestEpoch: 100, Stray: true, Trashed: true, HasOpenTxn: true}
+	r := mustRebuild(t, Settings{}, []*Directory{dirOf(2, h.mark(), l)}, h.copy("", Replaced))
+	if c := r.Image.KeptPartition(id, 0).Comeback; c.LeaderEpoch <= l.LatestEpoch {
+		t.Errorf("the partition has %+v, want an epoch above that of its log", c)
+	}
+	expectText(t, r.Losses, "deleted topic orders has open transactions")
+}

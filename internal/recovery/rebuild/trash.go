@@ -14,12 +14,29 @@ func (b *builder) restoredFromTrash() map[metadata.UUID]string {
 	names := map[metadata.UUID]string{}
 	for _, d := range b.Directories {
 		for _, r := range d.Replicas {
-			if p := b.base.Trashed(r.TopicID).Partition(r.Partition); p != nil && !r.Stray && r.LatestEpoch >= p.LeaderEpoch {
+			if !r.Stray && b.showsRestore(r) {
 				names[r.TopicID] = r.Topic
 			}
 		}
 	}
 	return names
+}
+
+// showsRestore reports whether a log has had a leader since the base put its topic into the trash.
+func (b *builder) showsRestore(r Replica) bool {
+	p := b.base.Trashed(r.TopicID).Partition(r.Partition)
+	return p != nil && r.LatestEpoch >= p.LeaderEpoch
+}
+
+// topicsWithLog returns the ids of the topics that have a log of some kind.
+func (b *builder) topicsWithLog(matches func(Replica) bool) map[metadata.UUID]bool {
+	ids := map[metadata.UUID]bool{}
+	for _, d := range b.Directories {
+		for _, r := range d.Replicas {
+			ids[r.TopicID] = ids[r.TopicID] || matches(r)
+		}
+	}
+	return ids
 }
 
 func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
@@ -36,17 +53,22 @@ func (b *builder) trashRecords() (records []metadata.Record, err error) {
 		return nil, nil
 	}
 	_, isOlder := b.evidenceOfLater()
+	deletedAgain := b.topicsWithLog(b.showsRestore)
+	hasOpenTxn := b.topicsWithLog(func(r Replica) bool { return r.HasOpenTxn })
 	var held []string
 	for t := range b.base.Trash() {
 		if b.nameOf(t.ID) != "" {
 			continue
 		}
-		if isOlder || len(b.Unseen) > 0 || slices.ContainsFunc(t.Partitions, b.hasUnseenReplica) {
+		if isOlder || deletedAgain[t.ID] || len(b.Unseen) > 0 || slices.ContainsFunc(t.Partitions, b.hasUnseenReplica) {
 			t, err = b.hold(t)
 			if err != nil {
 				return nil, err
 			}
 			held = append(held, t.Name)
+		}
+		if hasOpenTxn[t.ID] {
+			b.lose("The deleted topic %s has open transactions. Results that the copy lacks stay unknown, and a restore then needs --accept-loss, which aborts them.", t.Name)
 		}
 		kept := *t
 		kept.Partitions = nil
