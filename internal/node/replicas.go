@@ -20,12 +20,13 @@ import (
 // newReplicas creates the manager of this broker's partitions.
 func (n *Node) newReplicas() {
 	n.broker.replicas = replica.NewManager(replica.Options{
-		NodeID:       n.NodeID(),
-		Dirs:         n.storage.dirs,
-		TopicConfig:  n.dynamicConfig.TopicConfig,
-		Logger:       n.logs.Part("replica"),
-		Patience:     n.diskPatience(),
-		SeveralDisks: len(n.live.Load().LogDirs()) > 1,
+		NodeID:        n.NodeID(),
+		Dirs:          n.storage.dirs,
+		TopicConfig:   n.dynamicConfig.TopicConfig,
+		SharedCleanup: settings.SharedCleanup,
+		Logger:        n.logs.Part("replica"),
+		Patience:      n.diskPatience(),
+		SeveralDisks:  len(n.live.Load().LogDirs()) > 1,
 		OnLeader: func(topic string, partition, epoch int32, p *replica.Partition) {
 			switch topic {
 			case group.Topic:

@@ -81,7 +81,9 @@ type Options struct {
 	// TopicConfig returns a topic's configuration for its overrides. An error is logged, and nothing is deleted from
 	// the topic's logs until there is a valid configuration.
 	TopicConfig func(topic string, overrides map[string]string) (TopicConfig, error)
-	Logger      *slog.Logger
+	// SharedCleanup returns the overrides that stand for a topic's cleanup on some brokers, or nil if these may differ. It may be nil.
+	SharedCleanup func(image *metadata.Image, topic string, brokers []int32) map[string]string
+	Logger        *slog.Logger
 
 	// Patience is how long Publish waits for a disk; 0: without limit.
 	Patience time.Duration

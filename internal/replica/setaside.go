@@ -1,6 +1,9 @@
 package replica
 
 import (
+	"maps"
+	"slices"
+
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 )
@@ -45,7 +48,7 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 		rule.MovedFrom = max(mp.CleanSince(), 0)
 		rule.MovedTo = mp.RemovalEpoch(m.o.NodeID)
 	}
-	if c := m.configForExpiry(t, image); c != nil && !c.Restoring && !c.Log.IsProvisional() {
+	if c := m.configForExpiry(t, partition, image); c != nil && !c.Restoring && !c.Log.IsProvisional() {
 		rule.RetentionMs = c.Log.RetentionMsAt(m.now().UnixMilli())
 		rule.Expires = c.Log.CleanupDelete && rule.RetentionMs >= 0
 	}
@@ -53,8 +56,8 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 }
 
 // configForExpiry returns the settings that a replica of the topic has on this broker. Without one it returns nil, unless the topic has
-// a retention and a cleanup policy of its own: the brokers that serve the topic may have other defaults than this one.
-func (m *Manager) configForExpiry(t *metadata.Topic, image *metadata.Image) *TopicConfig {
+// a retention and a cleanup policy of its own, or the image shows that the brokers of the partition have the same defaults as this one.
+func (m *Manager) configForExpiry(t *metadata.Topic, partition int32, image *metadata.Image) *TopicConfig {
 	for index, mp := range t.Partitions {
 		if !mp.IsReplica(m.o.NodeID) {
 			continue
@@ -63,7 +66,12 @@ func (m *Manager) configForExpiry(t *metadata.Topic, image *metadata.Image) *Top
 			return p.config.Load()
 		}
 	}
-	overrides := image.Config(metadata.TopicConfig, t.Name)
+	overrides := map[string]string{}
+	maps.Copy(overrides, image.Config(metadata.TopicConfig, t.Name))
+	if m.o.SharedCleanup != nil {
+		brokers := slices.Concat(t.Partitions[partition].Replicas, []int32{m.o.NodeID})
+		maps.Copy(overrides, m.o.SharedCleanup(image, t.Name, brokers))
+	}
 	c, err := m.o.TopicConfig(t.Name, overrides)
 	if err != nil || overrides["retention.ms"] == "" || overrides["cleanup.policy"] == "" {
 		return nil
