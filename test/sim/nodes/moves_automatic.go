@@ -17,7 +17,7 @@ import (
 const (
 	// autoInterval is balance.auto.interval.ms.
 	autoInterval = time.Second
-	// deadAfter is balance.auto.dead.broker.ms. A broker is back from a restart, and from each fault of failServer, before that.
+	// deadAfter is balance.auto.dead.broker.ms. A broker is back from a restart before that, and mostly from a fault.
 	deadAfter = 5 * sessionTimeout
 	// deleteDelay is how long the old copies take space. That is longer than the pause after a relief.
 	deleteDelay = 13 * autoInterval
@@ -79,6 +79,10 @@ func (w *moveWorld) addBrokerToFill() *machine {
 	pick(w.world, []func(){w.failServer, w.failServer, w.failPower, func() {}, func() {}})()
 	w.awaitShare(m)
 	w.checkDecision(from, "fill", fmt.Sprintf("broker %d had no replicas", m.id))
+	if by, _ := w.history.find(from, regexp.MustCompile(`automatic balancing begins .*action=replace`)); by != nil {
+		w.pause(deadAfter + 4*autoInterval) // the fault has lasted so long that its broker is rightly filled again
+		w.awaitRest()
+	}
 	return m
 }
 

@@ -164,6 +164,10 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 1050139869885, Options{LastCopy: true})
 	// The plan said to delete that retention, although a replica had moved to a broker that keeps less.
 	checkSeed(t, 670325462289, Options{LastCopy: true})
+	// A check took the filling of a broker that had been replaced during a long fault for the relief of a full disk.
+	checkSeed(t, 637904742017, Options{})
+	// A stray log outlasted its retention, because its broker had no replica of a topic that inherited its policy.
+	checkSeed(t, 900149, Options{Mistakes: []string{"automatic-balancing"}})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
