@@ -85,16 +85,19 @@ func (c *Copy) includes(other *Copy) bool {
 //
 // The highest offset does not make the best copy. A controller that was restored from a backup, or formatted again, writes
 // records of its own, and may soon be ahead of the true history. But no broker acts on them. So what counts is, in this order:
-// that no broker has seen another history, that no broker has seen more, that the copy knows the topics in the directories, and
-// only then Raft's own order. A copy that another one continues is never the best.
+// that no broker has seen another history, that no broker has seen more, that the copy knows the topics in the directories, that
+// it is no blank fork, and only then Raft's own order. A copy that another one continues is never the best.
 func rank(e Evidence) []*Copy {
-	type key struct{ continued, forked, behind, unknownTopics int }
+	type key struct{ continued, forked, behind, unknownTopics, blank int }
 	keys := map[*Copy]key{}
 	copies := slices.DeleteFunc(slices.Clone(e.Copies), (*Copy).IsEmpty)
 	for _, c := range copies {
 		k := key{forked: brokersWith(e, c, forked), behind: brokersWith(e, c, behind), unknownTopics: unknownTopics(e, c)}
 		if slices.ContainsFunc(copies, func(o *Copy) bool { return o.includes(c) && !c.includes(o) && brokersWith(e, o, forked) <= k.forked }) {
 			k.continued = 1
+		}
+		if c.isBlankFork(e) {
+			k.blank = 1
 		}
 		keys[c] = k
 	}
@@ -106,10 +109,17 @@ func rank(e Evidence) []*Copy {
 	}
 	slices.SortStableFunc(copies, func(a, b *Copy) int {
 		x, y := keys[a], keys[b]
-		return cmp.Or(x.continued-y.continued, x.forked-y.forked, x.behind-y.behind, x.unknownTopics-y.unknownTopics,
+		return cmp.Or(x.continued-y.continued, x.forked-y.forked, x.behind-y.behind, x.unknownTopics-y.unknownTopics, x.blank-y.blank,
 			cmp.Compare(b.Image.Epoch(), a.Image.Epoch()), cmp.Compare(b.Image.Offset(), a.Image.Offset()), isOther(a)-isOther(b))
 	})
 	return copies
+}
+
+// isBlankFork reports whether a copy knows of no topic, while some node has seen another history. Voters that were formatted again
+// write such a copy, and nothing else shows that if no directory has a partition.
+func (c *Copy) isBlankFork(e Evidence) bool {
+	isBlank := c.Image.NumTopics() == 0 && len(c.Deleted) == 0 && sizeOf(c.Image.Trash()) == 0
+	return isBlank && slices.ContainsFunc(e.Directories, func(d *Directory) bool { return c.relationTo(d) == forked })
 }
 
 // brokersWith counts the nodes with partitions to which a copy stands in a relation.

@@ -14,6 +14,7 @@ func TestTheBestCopyIsTheHistoryThatBrokersHaveSeen(t *testing.T) {
 	lagging := backup.with(1, 3000, acl("User:a"))
 	truth := lagging.with(2, 4000, acl("User:b"))
 	restored := backup.with(5, 9000, noOps(50)...)
+	formatted := newHistory().with(5, 9000, noOps(50)...)
 	shortRestored := backup.with(2, 9000, noOps(1)...)
 	newer := backup.with(1, 3000, topicRecords("newer", 2)...)
 	saw := func(h history) []*Directory { return []*Directory{dirOf(2, h.mark(), logOf("orders", 0))} }
@@ -27,6 +28,7 @@ func TestTheBestCopyIsTheHistoryThatBrokersHaveSeen(t *testing.T) {
 		"a restored controller has gone further":            {saw(truth), restored.copy("", Replaced), truth.copy("", OtherLog)},
 		"and the true copy lags":                            {saw(truth), restored.copy("", Replaced), lagging.copy("", OtherLog)},
 		"and so does the restored one, in a later epoch":    {saw(truth), shortRestored.copy("", Replaced), lagging.copy("", OtherLog)},
+		"formatted voters, and no partition is left":        {[]*Directory{dirOf(2, truth.mark())}, formatted.copy("", OtherLog), truth.copy("", Replaced)},
 		"a broker has seen more than the own log":           {saw(truth), lagging.snapshot("", Replaced), truth.snapshot("", OtherLog)},
 		"the longer of one history":                         {saw(backup), lagging.copy("", Replaced), truth.copy("", OtherLog)},
 		"the own log among equal ones":                      {saw(truth), truth.copy("", OtherLog), truth.copy("", Replaced)},
