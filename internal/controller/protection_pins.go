@@ -32,7 +32,7 @@ func brokersOf(partitions []*metadata.Partition) (brokers []int32) {
 // cleanupsOn returns the different cleanups that a topic has on those of some brokers whose files are known.
 func (s pendingSettings) cleanupsOn(brokers []int32, overrides map[string]string) (all []config.Cleanup) {
 	for _, id := range brokers {
-		if b := s.image.Broker(id); b == nil || !b.HonoursProtection() {
+		if s.lacksFileOf(id) {
 			continue
 		}
 		if c := s.inherited(id).With(overrides); !slices.Contains(all, c) {
@@ -40,6 +40,11 @@ func (s pendingSettings) cleanupsOn(brokers []int32, overrides map[string]string
 		}
 	}
 	return all
+}
+
+func (s pendingSettings) lacksFileOf(broker int32) bool {
+	b := s.image.Broker(broker)
+	return b == nil || !b.HonoursProtection()
 }
 
 func (s pendingSettings) knowsNoFileOf(brokers []int32) bool {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/broker"
+	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/coordinator/txn"
@@ -23,7 +24,7 @@ func (n *Node) newReplicas() {
 		NodeID:        n.NodeID(),
 		Dirs:          n.storage.dirs,
 		TopicConfig:   n.dynamicConfig.TopicConfig,
-		SharedCleanup: settings.SharedCleanup,
+		SharedCleanup: controller.SharedCleanup,
 		Logger:        n.logs.Part("replica"),
 		Patience:      n.diskPatience(),
 		SeveralDisks:  len(n.live.Load().LogDirs()) > 1,
