@@ -19,15 +19,17 @@ func (o mirrorOp) size() int { return len(o.ops)*(len(o.path)+100) + o.bytes }
 // opBatch collects the operations for one multi.
 type opBatch struct {
 	ops   []mirrorOp
+	count int // of the operations in ops
 	bytes int
 }
 
 func (b *opBatch) add(o mirrorOp) {
 	b.ops = append(b.ops, o)
+	b.count += len(o.ops)
 	b.bytes += o.size()
 }
 
-func (b *opBatch) isFull() bool { return len(b.ops) >= mirrorOps || b.bytes >= mirrorBytes }
+func (b *opBatch) isFull() bool { return b.count >= mirrorOps || b.bytes >= mirrorBytes }
 
 // take returns the operations, and empties the batch.
 func (b *opBatch) take() []mirrorOp {
