@@ -20,6 +20,10 @@ func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 
 // AddPartitionsToTxn answers a request that this broker sends to itself, without a connection.
 func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
+	if version > protocol.LastProducerVersion && txn.IsInquiry(req) { // these versions need ClusterAction
+		b.txns.Inquire(req, done)
+		return
+	}
 	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
 	all := req.Transactions
 	if version <= protocol.LastProducerVersion {

@@ -81,6 +81,13 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 	if id := metadata.UUID(txn.MarkedTopicID(t)); err == nil && !id.IsZero() && id != part.TopicID() {
 		err = kerr.UnknownTopicOrPartition // the coordinator looks at the metadata again
 	}
+	marker := log.Marker{
+		ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,
+		CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion,
+	}
+	if err == nil {
+		err = part.CheckMarker(marker)
+	}
 	if err == nil && t.Topic == group.Topic {
 		w.b.groups.EndTransaction(partition, coordinator.Marker{
 			ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,
@@ -100,10 +107,7 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 	}
 	var info replica.Appended
 	if err == nil {
-		info, err = part.AppendMarker(log.Marker{
-			ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,
-			CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion,
-		}, replica.NoEpoch)
+		info, err = part.AppendMarker(marker, replica.NoEpoch)
 	}
 	if err != nil {
 		*code = w.b.errorCode("WriteTxnMarkers", err)

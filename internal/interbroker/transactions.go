@@ -28,6 +28,7 @@ type Transactions struct {
 	broker func() LocalBroker
 	image  atomic.Pointer[metadata.Image]
 	trash  *trashEnds
+	logger *slog.Logger
 
 	// calls counts the verifications, and the calls from this broker to itself. Each has its own goroutine, because the callers are event
 	// loops, which must not block.
@@ -57,7 +58,7 @@ type TransactionsOptions struct {
 
 // NewTransactions starts the transaction coordinator.
 func NewTransactions(o TransactionsOptions) *Transactions {
-	t := &Transactions{nodeID: o.NodeID, live: o.Live, links: o.Links, lanes: newLanes(o.Links), broker: o.Broker}
+	t := &Transactions{nodeID: o.NodeID, live: o.Live, links: o.Links, lanes: newLanes(o.Links), broker: o.Broker, logger: o.Logger}
 	t.image.Store(o.Image)
 	t.trash = newTrashEnds(o.NodeID, o.Image, func(news logreport.TrashNews, done func(error)) {
 		t.goCall(func() { o.TellTrash(news, done) })

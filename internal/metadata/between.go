@@ -90,7 +90,8 @@ func (p *Partition) same(o *Partition) bool {
 		slices.Equal(p.Replicas, o.Replicas) && slices.Equal(p.ISR, o.ISR) && slices.Equal(p.Departures, o.Departures) &&
 		slices.Equal(p.ELR, o.ELR) && slices.Equal(p.LastKnownELR, o.LastKnownELR) &&
 		slices.Equal(p.Adding, o.Adding) && slices.Equal(p.Removing, o.Removing) && slices.Equal(p.Dirs, o.Dirs) &&
-		(p.Comeback == o.Comeback || reflect.DeepEqual(p.Comeback, o.Comeback))
+		(p.Comeback == o.Comeback || reflect.DeepEqual(p.Comeback, o.Comeback)) &&
+		(p.Recovery == o.Recovery || reflect.DeepEqual(p.Recovery, o.Recovery))
 }
 
 func (d *Delta) brokersTo(target *Image) {

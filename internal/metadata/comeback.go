@@ -41,6 +41,7 @@ type PartitionComeback struct {
 	TxnLists     []TxnList // the transactions that are open in each log
 	TxnEnds      []TxnEnd  // the markers that the partition has missed, at most one for each producer
 	EndsLost     bool      // a transaction may have ended without an entry in TxnEnds
+	DoubtedEpoch int32     // a transaction from before this leader epoch may have ended before the deletion
 	LossAccepted bool      // the operator lets the first leader abort the transactions whose result is unknown
 }
 
@@ -50,7 +51,7 @@ func comebackOf(r *PartitionRecord) *PartitionComeback {
 	}
 	return &PartitionComeback{
 		LeaderEpoch: r.ComebackEpoch, Pending: r.ComebackPending, WrittenAs: *r.WrittenAs, Unlisted: r.Unlisted,
-		TxnLists: r.TxnLists, TxnEnds: r.TxnEnds, EndsLost: r.EndsLost, LossAccepted: r.LossAccepted,
+		TxnLists: r.TxnLists, TxnEnds: r.TxnEnds, EndsLost: r.EndsLost, LossAccepted: r.LossAccepted, DoubtedEpoch: r.DoubtedEpoch,
 	}
 }
 
@@ -59,6 +60,7 @@ func (c *PartitionComeback) addTo(r *PartitionRecord) {
 	r.WrittenAs, r.Unlisted = &c.WrittenAs, c.Unlisted
 	r.TxnLists, r.TxnEnds = c.TxnLists, c.TxnEnds
 	r.EndsLost, r.LossAccepted = c.EndsLost, c.LossAccepted
+	r.DoubtedEpoch = c.DoubtedEpoch
 }
 
 // IsComingBack reports whether a partition has had no leader since it went into the trash.

@@ -13,7 +13,11 @@ import "slices"
 // A leader that has missed the deletion may add the producer's next transaction to the open one. From transactions version 2 on, the epoch
 // in its list shows that. For older producers the coordinator puts the end in doubt before the next transaction begins.
 //
-// A result that is unknown becomes an abort. That may hide committed records, so the partition gets no leader until the operator accepts it.
+// If a result is unknown, the first leader asks the coordinator, and aborts the transaction unless that can vouch for it. The abort may hide
+// committed records, so the partition gets no leader until the operator accepts it.
+
+// EpochInDoubt is the producer epoch of a listed transaction that may have ended before the deletion. No stored end counts for it.
+const EpochInDoubt = -1
 
 // maxEarlyEnds is how many ends a partition stores while lists are missing.
 const maxEarlyEnds = 1000
@@ -36,6 +40,8 @@ func (c *PartitionComeback) Result(open OpenTxn) TxnResult {
 	raised := end.ProducerEpoch-1 == open.ProducerEpoch && (end.TransactionVersion >= 2 || !end.Commit)
 	kept := end.ProducerEpoch == open.ProducerEpoch && end.TransactionVersion < 2
 	switch {
+	case open.ProducerEpoch == EpochInDoubt:
+		return TxnUnknown
 	case !stored && !c.EndsLost:
 		return TxnRunning
 	case !stored, end.InDoubt, !raised && !kept:

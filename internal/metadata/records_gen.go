@@ -347,6 +347,9 @@ type PartitionRecord struct {
 	WrittenAs              *string // nil means null
 	Unlisted               []int32 // nil means null
 	TxnLists               []TxnList
+	DoubtedEpoch           int32
+	RecoveredEpoch         int32
+	RecoveredMs            int64
 }
 
 // NewPartitionRecord returns a record with default values in all fields.
@@ -424,6 +427,15 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	if len(r.TxnLists) > 0 {
 		tags = append(tags, codec.Tag(26527, func(e *codec.Encoder) { codec.Array(e, r.TxnLists, writeTxnList) }))
 	}
+	if r.DoubtedEpoch != 0 {
+		tags = append(tags, codec.Tag(26528, func(e *codec.Encoder) { e.Int32(r.DoubtedEpoch) }))
+	}
+	if r.RecoveredEpoch != 0 {
+		tags = append(tags, codec.Tag(26529, func(e *codec.Encoder) { e.Int32(r.RecoveredEpoch) }))
+	}
+	if r.RecoveredMs != 0 {
+		tags = append(tags, codec.Tag(26530, func(e *codec.Encoder) { e.Int64(r.RecoveredMs) }))
+	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -476,6 +488,12 @@ func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 			r.Unlisted = codec.ReadNullArray(d, (*codec.Decoder).Int32)
 		case tag == 26527:
 			r.TxnLists = codec.ReadArray(d, readTxnList)
+		case tag == 26528:
+			r.DoubtedEpoch = d.Int32()
+		case tag == 26529:
+			r.RecoveredEpoch = d.Int32()
+		case tag == 26530:
+			r.RecoveredMs = d.Int64()
 		default:
 			return false
 		}

@@ -53,6 +53,7 @@ type Partition struct {
 
 	Departures []Departure        // see departure.go
 	Comeback   *PartitionComeback // nil unless it is or was in the trash
+	Recovery   *Recovery          // nil unless gregor recover has made it
 
 	Leader         int32 // NoLeader if offline
 	LeaderEpoch    int32
@@ -98,6 +99,9 @@ func (p *Partition) Record(topic UUID, id int32) *PartitionRecord {
 	if p.Comeback != nil {
 		p.Comeback.addTo(r)
 	}
+	if p.Recovery != nil {
+		r.RecoveredEpoch, r.RecoveredMs = p.Recovery.LeaderEpoch, p.Recovery.TimeMs
+	}
 	return r
 }
 
@@ -109,6 +113,7 @@ func partitionOf(r *PartitionRecord) *Partition {
 		RecoveryState: LeaderRecoveryState(r.LeaderRecoveryState),
 		history:       history{r.CleanEpochs, r.UncleanEpoch, r.Removals},
 		Comeback:      comebackOf(r),
+		Recovery:      recoveryOf(r),
 	}
 }
 

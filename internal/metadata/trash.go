@@ -114,7 +114,7 @@ func (p *Partition) nextComeback(topic string, departures []Departure) *Partitio
 		c.LossAccepted = false
 		return &c
 	}
-	c := &PartitionComeback{Pending: true, WrittenAs: topic}
+	c := &PartitionComeback{Pending: true, WrittenAs: topic, DoubtedEpoch: p.doubtedEpoch()}
 	if old := p.Comeback; old != nil && p.RecoveryState == LeaderRecovering {
 		c.EndsLost = old.EndsLost || len(old.TxnEnds) > 0 // its leader may not have written those markers yet
 	}

@@ -64,8 +64,9 @@ func (n *Node) newReplicas() {
 
 		OnTieredDeletion: n.tiering.saveSoon,
 
-		Verify:   n.broker.transactions.Verify,
-		Verified: func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
+		Verify:       n.broker.transactions.Verify,
+		SettleDoubts: n.broker.transactions.SettleDoubts,
+		Verified:     func() bool { return n.live.Load().Bool("transaction.partition.verification.enable") },
 	})
 }
 

@@ -31,10 +31,11 @@ type Options struct {
 	ConfigFile   string // for the commands in the output; "": FILE
 	HasOverrides bool   // Config has settings that are not in that file
 	// From are log directories of other nodes, metadata logs, snapshot files of brokers on ZooKeeper, and results of Export.
-	From          []string
-	Prefer        string // see rebuild.Settings
-	WithStrays    bool
-	StopRetention bool
+	From           []string
+	Prefer         string // see rebuild.Settings
+	WithStrays     bool
+	StopRetention  bool
+	StopCompaction bool
 
 	FS   vfs.FS           // nil: that of the operating system
 	Dial peer.Dialer      // without TLS and login; nil: TCP
@@ -120,7 +121,8 @@ func (r *recovery) prepare(ctx context.Context) (err error) {
 func (r *recovery) rebuild(first []metadata.Versioned) (*rebuild.Result, error) {
 	result, err := rebuild.Metadata(r.Evidence, rebuild.Settings{
 		ClusterID: r.clusterID, NodeID: r.nodeID, NowMs: r.Now().UnixMilli(), First: first, Internal: r.internal,
-		Authorizer: r.authorizer, AllowEveryone: r.allowEveryone, Prefer: r.Prefer, WithStrays: r.WithStrays, StopRetention: r.StopRetention,
+		Authorizer: r.authorizer, AllowEveryone: r.allowEveryone, Prefer: r.Prefer, WithStrays: r.WithStrays,
+		StopRetention: r.StopRetention, StopCompaction: r.StopCompaction,
 	})
 	if err != nil {
 		return nil, err

@@ -56,7 +56,8 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	if !goesOn {
 		p.announceEnd(m, previous)
 	}
-	if err := p.beginEpoch(l, mp); err != nil {
+	doubts, err := p.beginEpoch(l, mp)
+	if err != nil {
 		m.logger.Error("cannot begin a leader epoch; the partition is offline", "topic", p.topic, "partition", p.index, "error", err.Error())
 		p.noteOffline(err)
 		p.swap(&role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
@@ -67,6 +68,7 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	}
 	p.acceptHole(m, l)
 	ld := newLeader(p, l, mp)
+	ld.raise(doubts)
 	if goesOn {
 		ld.leadership = previous.leadership
 		ld.leadership.newest.Store(ld)

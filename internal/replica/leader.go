@@ -21,6 +21,7 @@ type leader struct {
 	leadership *leadership
 	wait       atomic.Pointer[Wait]             // not nil: it serves nobody yet, see tier_resume.go
 	continued  atomic.Pointer[log.Continuation] // how that wait has ended
+	doubts     map[int64]*Doubt                 // by producer id; it does not change once the leader serves
 
 	mu             sync.Mutex
 	partitionEpoch int32

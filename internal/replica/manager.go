@@ -112,6 +112,9 @@ type Options struct {
 	// returns, with an error for each partition (of kerr, or of the connection to the coordinator), or with nil if all are
 	// valid. nil: transactional batches are not verified.
 	Verify func(v Verification, done func(errs []error))
+	// SettleDoubts asks the coordinators about transactions, and writes the markers that they call for. It must not block. Doubts that are
+	// not settled when it calls done come again. nil: they stay.
+	SettleDoubts func(doubts []*Doubt, done func())
 	// Verified is transaction.partition.verification.enable; nil: true. Transactions version 2 is verified in any case.
 	Verified func() bool
 	// Nearest reports whether clients are sent to a replica in their own rack (replica.selector.class); nil: no.
@@ -163,6 +166,7 @@ type Manager struct {
 	repairs    repairs
 	losses     losses
 	trash      trash
+	doubts     doubtQueue
 	followers  fetchers
 	watched    watchedLeaders
 	stalls     stalls

@@ -105,6 +105,7 @@ func (m *Manager) Tick() time.Duration {
 	m.followers.noticeBrokerEpoch()
 	m.sendReports()
 	m.trash.send()
+	m.settleDoubts()
 	m.startRepairs()
 	m.reviewFullDisks()
 	if m.o.Inline {

@@ -112,13 +112,15 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 		return nil, err
 	}
 	mp := p.manager.metadataOf(p)
-	if err := p.appendMissedMarkers(l, mp, oldTransactions(l, mp), ld.epoch); err != nil {
+	doubts, err := p.appendMissedMarkers(l, mp, openTransactions(l, mp), ld.epoch)
+	if err != nil {
 		return nil, err
 	}
 	if err := l.UnmarkOlderCopy(); err != nil {
 		return nil, err
 	}
 	ld.continued.Store(&log.Continuation{Compared: !how.Uncompared, End: end, Cut: cut})
+	ld.raise(doubts)
 	ld.wait.Store(nil)
 	return ld, nil
 }

@@ -23,7 +23,7 @@ type trash struct {
 
 type logNews struct {
 	logreport.TrashedLog
-	open []log.ProducerState // with logreport.Listed
+	open []metadata.OpenTxn // with logreport.Listed
 }
 
 // Deleted implements [log.Trash].
@@ -52,9 +52,14 @@ func (t *trash) listTransactions(l *log.Log, mp *metadata.Partition) {
 	if l == nil || mp == nil || !mp.IsReplica(t.manager.o.NodeID) {
 		return
 	}
-	open := oldTransactions(l, mp)
+	var open []metadata.OpenTxn
+	for _, txn := range openTransactions(l, mp) {
+		if txn.precedes(mp.Comeback.LeaderEpoch) {
+			open = append(open, txn.entry(mp.Comeback))
+		}
+	}
 	known, listed := mp.Comeback.OpenOn(t.manager.o.NodeID)
-	if !listed || !slices.EqualFunc(open, known, func(p log.ProducerState, k metadata.OpenTxn) bool { return openTxnOf(p) == k }) {
+	if !listed || !slices.Equal(open, known) {
 		t.queue(mp, logNews{logreport.TrashedLog{TopicID: l.TopicID(), Partition: l.Partition(), Fate: logreport.Listed}, open})
 	}
 }

@@ -120,8 +120,8 @@ func TestARestoredLeaderEndsOnlyTransactionsFromBeforeTheDeletion(t *testing.T) 
 	w.deleteIntoTrash()
 	w.restoreAs("u") // no marker can follow them there
 	w.electFirst()
-	if aborted, err := b.dirs.Get("u", 0).LocalAborted(0, 100); len(aborted) != 2 {
-		t.Errorf("the aborted transactions are %+v (%v), want both", aborted, err)
+	if doubts := w.doubts("u"); len(doubts) != 2 || doubts[1].WrittenAs != "t" {
+		t.Errorf("the doubts are %+v, want both transactions under the former name", doubts)
 	}
 }
 

@@ -44,7 +44,8 @@ type Opening struct {
 func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	if m.o.Verify == nil || !add && m.o.Verified != nil && !m.o.Verified() {
 		for i := range batches {
-			batches[i].Append(log.Unverified, nil)
+			_, err := batches[i].Partition.leadFor(batches[i].ProducerID)
+			batches[i].Append(log.Unverified, err)
 		}
 		return
 	}
@@ -138,7 +139,7 @@ func (p *Partition) holdOpening(o *Opening, add bool) (*heldQueue, error) {
 }
 
 func (p *Partition) hold(o *Opening, add bool) (*heldQueue, error) {
-	ld, err := p.lead(NoEpoch)
+	ld, err := p.leadFor(o.ProducerID)
 	if err != nil {
 		return nil, err
 	}

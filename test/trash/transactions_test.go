@@ -1,6 +1,7 @@
 package trash
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -18,17 +19,28 @@ const abortSoon = "transaction.abort.timed.out.transaction.cleanup.interval.ms=1
 
 // begin writes the record "a" in a transaction. commit returns when the coordinator has completed it.
 func (c *cluster) begin(topic string) (commit func()) {
-	producer := c.client(kgo.TransactionalID("x"), kgo.TransactionTimeout(10*time.Minute))
+	producer := c.transactional(kversion.Stable(), "a", topic)
+	return func() { c.end(producer, kgo.TryCommit) }
+}
+
+// transactional returns a producer whose open transaction has written its transactional id to some topics.
+func (c *cluster) transactional(versions *kversion.Versions, id string, topics ...string) *kgo.Client {
+	producer := c.client(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(versions))
 	c.must(producer.BeginTransaction())
-	kit.Produce(c.t, producer, &kgo.Record{Topic: topic, Value: []byte("a")})
-	admin := c.admin()
-	return func() {
-		c.must(producer.EndTransaction(kit.Context(c.t), kgo.TryCommit))
-		kit.Until(c.t, "the transaction is complete", func() bool {
-			described, _ := admin.DescribeTransactions(kit.Context(c.t), "x")
-			return described["x"].State == "CompleteCommit"
-		})
+	for _, topic := range topics {
+		kit.Produce(c.t, producer, &kgo.Record{Topic: topic, Value: []byte(id)})
 	}
+	return producer
+}
+
+func (c *cluster) end(producer *kgo.Client, how kgo.TransactionEndTry) {
+	c.must(producer.EndTransaction(kit.Context(c.t), how))
+	id := producer.OptValue(kgo.TransactionalID).(string)
+	admin := c.admin()
+	kit.Until(c.t, "the transaction is complete", func() bool {
+		described, _ := admin.DescribeTransactions(kit.Context(c.t), id)
+		return strings.HasPrefix(described[id].State, "Complete")
+	})
 }
 
 func TestATransactionFollowsItsTopicThroughTwoDeletions(t *testing.T) {
@@ -108,5 +120,5 @@ func TestAnUnknownResultIsAbortedOnlyWhenTheOperatorAcceptsThat(t *testing.T) {
 	c.ends(1, "trash restore old --execute", "waits for the results", "--accept-loss")
 	c.run("trash restore old --accept-loss --execute", "are aborted in partition 0")
 	c.wantRecords("old", "")
-	kit.AwaitText(t, c.brokers[1].Log, "its result is unknown", "first_offset=0", "marker_offset=1")
+	kit.AwaitText(t, c.brokers[1].Log, "its result is unknown", "first_offset=0", "below_offset=1")
 }

@@ -26,10 +26,10 @@ type options struct {
 	*tool.Flags
 	connection *client.Connection
 
-	config, override, from, prefer, withStrays, stopRetention *tool.Flag
-	export, removeSetAside                                    *tool.Flag
-	topic, partition                                          *tool.Flag
-	execute                                                   *tool.Flag
+	config, override, from, prefer, withStrays, stopRetention, stopCompaction *tool.Flag
+	export, removeSetAside                                                    *tool.Flag
+	topic, partition                                                          *tool.Flag
+	execute                                                                   *tool.Flag
 }
 
 func build(flags *tool.Flags) tool.Action {
@@ -51,7 +51,8 @@ func build(flags *tool.Flags) tool.Action {
 	o.from = o.String("from", "path", "One more source: a log directory of another node, a __cluster_metadata-0, a gregor-metadata.checkpoint, or a file of --export. Give all that still exist.").Repeatable()
 	o.prefer = o.String("prefer", "copy", "Take the metadata from this copy instead of the best one. Write it as it is listed under Found.")
 	o.withStrays = o.Switch("with-stray-logs", "Also serve the logs that brokers have set aside because the metadata did not name them.")
-	o.stopRetention = o.Switch("stop-retention", "Set retention.ms=-1 and retention.bytes=-1 for all topics except the internal ones, and stop their compaction, in case the metadata has outdated settings.")
+	o.stopRetention = o.Switch("stop-retention", "Set retention.ms=-1 and retention.bytes=-1 for all topics except the internal ones, in case the metadata has outdated settings.")
+	o.stopCompaction = o.Switch("stop-compaction", "Set endless compaction lags for all topics that may be compacted, except the internal ones, in case the metadata has outdated settings.")
 	o.export = o.String("export", "file", "Write what this stopped node knows to a new file, for --from on another machine. It changes nothing else.")
 	o.removeSetAside = o.Switch("remove-set-aside", "Remove what this node has set aside. The node may run.")
 	o.connection = client.NewConnection(flags)
@@ -74,10 +75,10 @@ func (o *options) check() error {
 		return tool.Usagef("--topic needs the name of a topic")
 	}
 	for _, excluded := range [][]*tool.Flag{
-		{bootstrap, o.override, o.from, o.prefer, o.withStrays, o.stopRetention, o.export, o.removeSetAside},
+		{bootstrap, o.override, o.from, o.prefer, o.withStrays, o.stopRetention, o.stopCompaction, o.export, o.removeSetAside},
 		{o.config, o.connection.Config, o.topic},
-		{o.export, o.from, o.prefer, o.withStrays, o.stopRetention, o.removeSetAside},
-		{o.removeSetAside, o.from, o.prefer, o.withStrays, o.stopRetention},
+		{o.export, o.from, o.prefer, o.withStrays, o.stopRetention, o.stopCompaction, o.removeSetAside},
+		{o.removeSetAside, o.from, o.prefer, o.withStrays, o.stopRetention, o.stopCompaction},
 	} {
 		if err := tool.Exclude(excluded[0], excluded[1:]...); err != nil {
 			return err
@@ -110,7 +111,10 @@ func (o *options) run(ctx context.Context, io tool.IO) error {
 }
 
 func (o *options) node(io tool.IO) (recovery.Options, error) {
-	node := recovery.Options{ConfigFile: o.config.Value(), From: o.from.Values(), Prefer: o.prefer.Value(), WithStrays: o.withStrays.Seen(), StopRetention: o.stopRetention.Seen()}
+	node := recovery.Options{
+		ConfigFile: o.config.Value(), From: o.from.Values(), Prefer: o.prefer.Value(), WithStrays: o.withStrays.Seen(),
+		StopRetention: o.stopRetention.Seen(), StopCompaction: o.stopCompaction.Seen(),
+	}
 	node.HasOverrides = o.override.Seen()
 	if err := clusterdir.Follow(node.ConfigFile, o.override.Values(), io.Err); err != nil {
 		return node, err

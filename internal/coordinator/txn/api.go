@@ -175,31 +175,39 @@ func (s *Service) List(req *kmsg.ListTransactionsRequest, done func(*kmsg.ListTr
 	}
 	partitions := s.runtime.Partitions()
 	slices.Sort(partitions)
-	if len(partitions) == 0 {
+	s.askShards(partitions, &list{f}, func(r Reply, err error) {
+		switch {
+		case err == nil:
+			resp.TransactionStates = append(resp.TransactionStates, r.([]kmsg.ListTransactionsResponseTransactionState)...)
+		case coordinator.Code(err) != kerr.NotCoordinator: // otherwise another broker has the partition and is asked too
+			resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code
+		}
+	}, func() {
+		if resp.ErrorCode != 0 {
+			resp.TransactionStates = nil
+		}
 		done(resp)
+	})
+}
+
+// askShards submits an event to several partitions. It calls collect for one reply at a time, and then done.
+func (s *Service) askShards(partitions []int32, e Event, collect func(Reply, error), done func()) {
+	if len(partitions) == 0 {
+		done()
 		return
 	}
 	var mu sync.Mutex
 	left := len(partitions)
 	for _, p := range partitions {
-		s.runtime.Submit(p, &list{f}, func(r Reply, err error) {
+		s.runtime.Submit(p, e, func(r Reply, err error) {
 			mu.Lock()
-			switch {
-			case err == nil:
-				resp.TransactionStates = append(resp.TransactionStates, r.([]kmsg.ListTransactionsResponseTransactionState)...)
-			case coordinator.Code(err) != kerr.NotCoordinator: // otherwise another broker has the partition and is asked too
-				resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code
-			}
+			collect(r, err)
 			left--
 			last := left == 0
 			mu.Unlock()
-			if !last {
-				return
+			if last {
+				done()
 			}
-			if resp.ErrorCode != 0 {
-				resp.TransactionStates = nil
-			}
-			done(resp)
 		})
 	}
 }

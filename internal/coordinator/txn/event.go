@@ -64,6 +64,9 @@ type describe struct{ id string }
 // list is a ListTransactions. The reply is a []kmsg.ListTransactionsResponseTransactionState.
 type list struct{ filter filter }
 
+// askRulings is an Inquiry. The reply is a map[int]Ruling, for the doubts whose producers the machine has.
+type askRulings struct{ doubts []Doubt }
+
 // countOpen asks about the open transactions. The reply is an openReply.
 type countOpen struct{}
 
@@ -82,6 +85,7 @@ func (*addPartitions) event()  {}
 func (*endTxn) event()         {}
 func (*describe) event()       {}
 func (*list) event()           {}
+func (*askRulings) event()     {}
 func (*countOpen) event()      {}
 func (*markersWritten) event() {}
 

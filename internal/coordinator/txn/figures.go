@@ -1,9 +1,6 @@
 package txn
 
-import (
-	"sync"
-	"time"
-)
+import "time"
 
 // Figures are what metrics tell about the transactions that a broker coordinates.
 type Figures struct {
@@ -17,29 +14,13 @@ func (s *Service) Figures(done func(*Figures)) {
 	s.sender.mu.Lock()
 	all := &Figures{Ending: len(s.sender.pending)}
 	s.sender.mu.Unlock()
-	partitions := s.runtime.Partitions()
-	if len(partitions) == 0 {
-		done(all)
-		return
-	}
-	var mu sync.Mutex
-	left := len(partitions)
-	for _, p := range partitions {
-		s.runtime.Submit(p, &countOpen{}, func(reply Reply, err error) {
-			mu.Lock()
-			if err == nil {
-				open := reply.(openReply)
-				all.Open += open.count
-				all.OldestOpen = max(all.OldestOpen, time.Duration(open.oldestMs)*time.Millisecond)
-			}
-			left--
-			last := left == 0
-			mu.Unlock()
-			if last {
-				done(all)
-			}
-		})
-	}
+	s.askShards(s.runtime.Partitions(), &countOpen{}, func(reply Reply, err error) {
+		if err == nil {
+			open := reply.(openReply)
+			all.Open += open.count
+			all.OldestOpen = max(all.OldestOpen, time.Duration(open.oldestMs)*time.Millisecond)
+		}
+	}, func() { done(all) })
 }
 
 // Ended returns how many transactions this broker has ended since its start, by outcome.

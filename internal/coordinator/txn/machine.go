@@ -75,6 +75,9 @@ func (m *Machine) Apply(_ int64, r coordinator.Record) {
 		t.changedNow(s, m.now.MonotonicMs)
 	}
 	t.stored = *s
+	if len(s.partitions) == 0 {
+		t.inherited = nil
+	}
 	if s.state == Ongoing {
 		m.ongoing[id] = t
 	} else {
@@ -95,6 +98,9 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[Reply]) {
 	for _, id := range slices.Sorted(maps.Keys(m.txns)) {
 		t := m.txns[id]
 		t.loadedAt(now)
+		if len(t.partitions) > 0 {
+			t.inherited = new(t.stored)
+		}
 		if t.state.preparing() {
 			t.sent = t.markers(id)
 			out.Send(t.sent)
@@ -150,6 +156,8 @@ func (m *Machine) decide(t coordinator.Token, e Event) {
 		m.describe(t, e)
 	case *list:
 		m.list(t, e)
+	case *askRulings:
+		m.rule(t, e)
 	case *countOpen:
 		m.countOpen(t)
 	default:

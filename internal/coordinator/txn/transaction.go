@@ -39,6 +39,8 @@ type transaction struct {
 	lastEpoch int16
 	// sent are the markers that are being sent. This is soft state too: a new coordinator sends them again.
 	sent *Markers
+	// inherited is the present transaction as this coordinator has loaded it; nil if it has begun since.
+	inherited *stored
 	// waiting are the requests that wait for those markers, in the order of arrival.
 	waiting []*waiter
 	// startedMs and updatedMs are startMs and updateMs by the monotonic clock, for the timeouts. They are soft state as well.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"gregor/internal/journal"
-	"gregor/internal/metadata"
 )
 
 // relation is how a copy of the metadata stands to what a directory has seen.
@@ -139,14 +138,7 @@ func (e Evidence) hasPartitions(node int32) bool {
 
 // unknownTopics counts the topics in the directories that a copy neither has nor has deleted.
 func unknownTopics(e Evidence, c *Copy) int {
-	topics := map[metadata.UUID]bool{}
-	for _, d := range e.Directories {
-		for _, r := range d.Replicas {
-			if !r.Stray && !r.TopicID.IsZero() && c.Image.TopicByID(r.TopicID) == nil {
-				topics[r.TopicID] = true
-			}
-		}
-	}
+	topics := e.topicsWithLog(func(r Replica) bool { return !r.Stray && !r.TopicID.IsZero() && c.Image.TopicByID(r.TopicID) == nil })
 	for _, id := range c.Deleted {
 		delete(topics, id)
 	}

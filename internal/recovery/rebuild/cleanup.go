@@ -12,7 +12,7 @@ import (
 )
 
 // A copy may have outdated settings, and brokers apply them as soon as they start. So a recovery stops retention and compaction until the
-// operator has checked: for all topics with --stop-retention, and otherwise where a protected topic inherits a value.
+// operator has checked: for all topics with --stop-retention and --stop-compaction, and otherwise where a protected topic inherits a value.
 
 const (
 	policyKey  = "cleanup.policy"
@@ -75,7 +75,7 @@ func (b *builder) stopRetention(t *topic) bool {
 // stopCompaction reports whether it has changed a setting. It leaves the policy, on which clients such as Kafka Connect insist. The
 // tombstones stay too, because only a compaction removes them.
 func (b *builder) stopCompaction(t *topic) bool {
-	isInDoubt := b.StopRetention || slices.ContainsFunc([]string{policyKey, minLagKey, maxLagKey, "delete.retention.ms"}, t.inherits)
+	isInDoubt := b.StopCompaction || slices.ContainsFunc([]string{policyKey, minLagKey, maxLagKey, "delete.retention.ms"}, t.inherits)
 	return isInDoubt && t.mayHavePolicy("compact") && b.override(t, []string{minLagKey, maxLagKey}, endlessLag)
 }
 

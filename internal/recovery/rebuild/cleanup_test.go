@@ -33,8 +33,9 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 		stopped   = "min.compaction.lag.ms=9223372036854775807 max.compaction.lag.ms=9223372036854775807 "
 		unstopped = "min.compaction.lag.ms= "
 	)
-	stop := Settings{StopRetention: true}
-	internal := Settings{StopRetention: true, Internal: map[string]InternalTopic{"ledger": {}}}
+	stop := Settings{StopCompaction: true}
+	keep := Settings{StopRetention: true}
+	internal := Settings{StopRetention: true, StopCompaction: true, Internal: map[string]InternalTopic{"ledger": {}}}
 	for name, c := range map[string]struct {
 		options    Settings
 		file, own  string
@@ -43,7 +44,7 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 		"none of an unprotected topic": {
 			file: compact, want: unstopped + "retention.bytes= retention.ms=5", text: "!ledger"},
 		"an inherited retention": {
-			file: limited, own: protected, want: unstopped + "retention.bytes=-1 retention.ms=5", text: "retention.bytes=-1 for topic ledger. It was 777"},
+			file: limited, own: protected, want: unstopped + "cleanup.policy=delete retention.bytes=-1 retention.ms=5", text: "retention.bytes=-1 for topic ledger. It was 777"},
 		"and the local one that must equal it": {
 			file: limited, own: protected + "remote.log.copy.disable=true local.retention.bytes=777", want: "local.retention.bytes=-2", text: "check first"},
 		"an inherited compaction": {
@@ -59,13 +60,15 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 		"an own retention under a policy without a pin": {
 			file: "log.cleanup.policy=compact,delete", own: protected, want: stopped + "retention.ms=-1", text: "They were 5 and -1"},
 		"with the former values on request too": {
-			options: stop, file: limited, own: protected, want: "retention.ms=-1", text: "They were 5 and 777"},
+			options: keep, file: limited, own: protected, want: "retention.ms=-1", text: "They were 5 and 777"},
+		"no compaction with the retention": {
+			options: keep, file: compact, want: unstopped + "retention.ms=-1", text: "!min.compaction"},
 		"no compaction that inherits nothing": {
 			file: limited, own: protected + "cleanup.policy=compact min.compaction.lag.ms=3 max.compaction.lag.ms=4 delete.retention.ms=5",
 			want: "min.compaction.lag.ms=3", text: "!ledger"},
 		"on request a topic's own compaction": {
 			options: stop, file: limited, own: "cleanup.policy=compact max.compaction.lag.ms=4", want: stopped, text: "They were the broker's default and 4"},
-		"and one that a file may have":      {options: stop, file: limited, want: stopped, text: "keep this plan"},
+		"and one that a file may have":      {options: stop, file: limited, want: stopped + "retention.ms=5", text: "keep this plan"},
 		"but none that the topic turns off": {options: stop, file: compact, own: "cleanup.policy=delete", want: unstopped, text: "!min.compaction"},
 		"or that of an internal topic":      {options: internal, file: compact, own: protected, want: unstopped, text: "!min.compaction"},
 	} {

@@ -114,3 +114,16 @@ func SnapshotOf(at journal.Mark, values [][]byte) journal.Snapshot {
 		}
 	}}
 }
+
+// topicsWithLog returns the ids of the topics that have a log of some kind.
+func (e Evidence) topicsWithLog(matches func(Replica) bool) map[metadata.UUID]bool {
+	ids := map[metadata.UUID]bool{}
+	for _, d := range e.Directories {
+		for _, r := range d.Replicas {
+			if matches(r) {
+				ids[r.TopicID] = true
+			}
+		}
+	}
+	return ids
+}

@@ -59,8 +59,9 @@ func (b *builder) laterChanges() {
 		b.lose("Changes of topics, settings, ACLs, users and quotas in the last seconds before the metadata was lost may be missing: %s, but the best copy ends at offset %d. "+
 			"Brokers write that file only when one of those changes, so the rest is most likely about leaders, and is not needed.", evidence, c.Image.Offset())
 		if !b.StopRetention {
-			b.lose("If a retention was raised or a compaction was turned off after that copy was written, add --stop-retention.")
+			b.lose("If a retention was raised after that copy was written, add --stop-retention.")
 		}
+		b.warnOfCompaction()
 		return
 	}
 	b.lose("WARNING: THE BEST COPY IS OLDER THAN THE CLUSTER WAS: %s, but the copy ends at offset %d (%s). If another node or a backup has a later one, add it with --from.",
@@ -71,8 +72,14 @@ func (b *builder) laterChanges() {
 	}
 	b.lose("%s", text)
 	if !b.StopRetention {
-		b.lose("WARNING: a topic whose retention was raised since then deletes records by its old setting as soon as its brokers start. To rule that out, add --stop-retention. " +
-			"That option also stops a compaction that was turned off since.")
+		b.lose("WARNING: a topic whose retention was raised since then deletes records by its old setting as soon as its brokers start. To rule that out, add --stop-retention.")
+	}
+	b.warnOfCompaction()
+}
+
+func (b *builder) warnOfCompaction() {
+	if !b.StopCompaction {
+		b.lose("If the compaction of a topic was turned off or delayed after that copy was written, add --stop-compaction. Otherwise the old setting removes records.")
 	}
 }
 
@@ -177,7 +184,7 @@ func (b *builder) onlyIn(other *metadata.Image) (lacking []string) {
 // missingSources names the brokers and directories that were not given.
 func (b *builder) missingSources() {
 	const cost = "Topics and replicas that only they know are set aside when they start, and are not served. " +
-		"A topic whose deletion only they know comes back, and a transaction that was open in it may hang or get the wrong result."
+		"A topic whose deletion only they know comes back, and a transaction that was open in it may be aborted although it was committed."
 	switch {
 	case len(b.Unseen) > 0:
 		b.lose("Not seen: %s. They may know later changes of the metadata, which are lost. %s If their disks exist, add them with --from.", words.Named("broker", b.Unseen), cost)

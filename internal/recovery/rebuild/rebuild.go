@@ -23,9 +23,10 @@ type Settings struct {
 	Authorizer    bool // authorizer.class.name is set
 	AllowEveryone bool // allow.everyone.if.no.acl.found
 
-	Prefer        string // the path of the copy to take; "": the best
-	WithStrays    bool   // stray logs count like the others
-	StopRetention bool   // no topic deletes or compacts records afterwards
+	Prefer         string // the path of the copy to take; "": the best
+	WithStrays     bool   // stray logs count like the others
+	StopRetention  bool   // no topic deletes records afterwards
+	StopCompaction bool   // no topic compacts records afterwards
 }
 
 // InternalTopic is how brokers create a topic of their own.
@@ -255,6 +256,9 @@ func (b *builder) makeImage() error {
 	b.change("Let the metadata log go on at offset %d and epoch %d, and producer ids at %d, and raise all leader epochs likewise, so that no number repeats.",
 		end, epoch, producerID)
 	b.change("Leave all partitions without a leader. When the brokers of a partition have started, its most complete replica leads.")
+	if b.topics[transactionTopic] != nil {
+		b.change("Let the leaders abort each open transaction that its coordinator has neither as running nor as committed.")
+	}
 	return nil
 }
 
@@ -307,6 +311,7 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 			return nil, err
 		}
 		r.LeaderEpoch, r.PartitionEpoch = int32(leaderEpoch), int32(partitionEpoch)
+		r.RecoveredEpoch, r.RecoveredMs = r.LeaderEpoch, b.NowMs
 		if p.IsComingBack() && r.ComebackEpoch == raisedEpoch {
 			r.ComebackEpoch = r.LeaderEpoch
 		}

@@ -8,9 +8,9 @@ import (
 	"gregor/internal/words"
 )
 
-// A log takes no markers while the metadata lacks its topic, but the coordinators go on. If such a log were simply served again, an open
-// transaction would hang, or would share the result of its producer's next one. So its partition waits like one that comes back from the
-// trash with an unknown result.
+// A log takes no markers while the metadata lacks its topic, but the coordinators go on. Its leader will abort the open transactions for
+// which they no longer vouch (decision 44). Where the sources show that a log was away, the partition first waits for the operator's consent,
+// like one that comes back from the trash with an unknown result.
 
 const transactionTopic = "__transaction_state"
 
@@ -21,32 +21,7 @@ const raisedEpoch = -1
 func (b *builder) awaitMissedMarkers() {
 	coordinatorsWentOn := b.coordinatorsWentOn()
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
-		t := b.topics[name]
-		logs := t.latestLogs()
-		wasAway := func(l located) bool { return l.Trashed || l.Stray && coordinatorsWentOn }
-		wasDeleted := slices.ContainsFunc(logs, func(l located) bool { return l.Trashed }) // other brokers may have missed that
-		anyWasAway := slices.ContainsFunc(logs, wasAway)
-		byPartition := map[int32][]located{}
-		for _, l := range logs {
-			byPartition[l.Partition] = append(byPartition[l.Partition], l)
-		}
-		var waiting []int
-		for i, p := range t.partitions {
-			own := byPartition[int32(i)]
-			if !b.mayHaveOpenTxn(p, own) {
-				continue
-			}
-			mayLackMarkers := wasDeleted || slices.ContainsFunc(own, wasAway) || len(own) == 0 && anyWasAway
-			isKnown := p.IsComingBack() && !slices.ContainsFunc(own, func(l located) bool { return l.LatestEpoch >= p.Comeback.LeaderEpoch })
-			if mayLackMarkers && !isKnown {
-				p = new(*p)
-				p.Comeback = &metadata.PartitionComeback{LeaderEpoch: raisedEpoch, Pending: true, WrittenAs: name}
-				t.partitions[i] = p
-			}
-			if p.IsComingBack() {
-				waiting = append(waiting, i)
-			}
-		}
+		waiting := b.markComebacks(b.topics[name], coordinatorsWentOn)
 		if len(waiting) > 0 {
 			b.lose("WARNING: topic %s was deleted or set aside, so %s may have open transactions whose results are unknown. Such a partition gets no leader "+
 				"until you abort them. If one was committed, only read_uncommitted then shows its records. "+
@@ -54,6 +29,36 @@ func (b *builder) awaitMissedMarkers() {
 				words.Command("gregor", "trash", "restore", name, "--bootstrap-server", "HOST:PORT", "--accept-loss", "--execute"))
 		}
 	}
+}
+
+// markComebacks returns the partitions of a topic that are coming back, and may have open transactions.
+func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
+	logs := t.latestLogs()
+	wasAway := func(l located) bool { return l.Trashed || l.Stray && coordinatorsWentOn }
+	wasDeleted := slices.ContainsFunc(logs, func(l located) bool { return l.Trashed }) // other brokers may have missed that
+	anyWasAway := slices.ContainsFunc(logs, wasAway)
+	byPartition := map[int32][]located{}
+	for _, l := range logs {
+		byPartition[l.Partition] = append(byPartition[l.Partition], l)
+	}
+	var waiting []int
+	for i, p := range t.partitions {
+		own := byPartition[int32(i)]
+		if !b.mayHaveOpenTxn(p, own) {
+			continue
+		}
+		mayLackMarkers := wasDeleted || slices.ContainsFunc(own, wasAway) || len(own) == 0 && anyWasAway
+		isKnown := p.IsComingBack() && !slices.ContainsFunc(own, func(l located) bool { return l.LatestEpoch >= p.Comeback.LeaderEpoch })
+		if mayLackMarkers && !isKnown {
+			p = new(*p)
+			p.Comeback = &metadata.PartitionComeback{LeaderEpoch: raisedEpoch, Pending: true, WrittenAs: t.name}
+			t.partitions[i] = p
+		}
+		if p.IsComingBack() {
+			waiting = append(waiting, i)
+		}
+	}
+	return waiting
 }
 
 // coordinatorsWentOn is false if wrong metadata has set all their logs aside too. Then they have ended nothing, and still send the markers.

@@ -28,17 +28,6 @@ func (b *builder) showsRestore(r Replica) bool {
 	return p != nil && r.LatestEpoch >= p.LeaderEpoch
 }
 
-// topicsWithLog returns the ids of the topics that have a log of some kind.
-func (b *builder) topicsWithLog(matches func(Replica) bool) map[metadata.UUID]bool {
-	ids := map[metadata.UUID]bool{}
-	for _, d := range b.Directories {
-		for _, r := range d.Replicas {
-			ids[r.TopicID] = ids[r.TopicID] || matches(r)
-		}
-	}
-	return ids
-}
-
 func (b *builder) addFromTrash(name string, old *metadata.TrashedTopic) {
 	t := &topic{name: name, id: old.ID, config: old.SettingsAs(name)}
 	t.partitions = slices.Clone(old.Partitions) // they stay as they come back, because some may not have had a leader yet

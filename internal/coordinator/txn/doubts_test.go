@@ -1,0 +1,86 @@
+package txn
+
+import (
+	"strings"
+	"testing"
+)
+
+// Each story begins with a transaction that has written to t. Without a recovery, the doubt comes from the trash.
+func TestRulings(t *testing.T) {
+	for _, c := range []struct {
+		version int16
+		story   string
+		want    Ruling
+		state   State
+	}{
+		{2, "recover", RuledRunning, Ongoing},
+		{2, "", RuledRunning, Ongoing},
+		{2, "rename", RuledAbort, PrepareAbort},
+		{2, "commit", RuledCommit, PrepareCommit},
+		{2, "commit done recover", RuledCommit, CompleteCommit},
+		{2, "abort done recover", RuledAbort, CompleteAbort},
+		{2, "abort done t recover", RuledAbort, Ongoing},
+		{2, "abort done t commit recover", RuledAbort, PrepareCommit},
+		{0, "recover", RuledRunning, Ongoing},
+		{0, "recover elect u", RuledRunning, Ongoing},
+		{0, "recover commit elect", RuledRunning, PrepareCommit},
+		{0, "recover behind commit", RuledRunning, PrepareCommit},
+		{0, "recover behind", RuledAbort, PrepareAbort},
+		{0, "", RuledAbort, PrepareAbort},
+		{0, "abort done t commit", RuledAbort, PrepareCommit},
+		{0, "abort done u recover", RuledAbort, Ongoing},
+		{0, "abort done u recover t", RuledAbort, PrepareAbort},
+		{0, "abort done recover t", RuledAbort, Ongoing},
+		{0, "abort recover done t", RuledAbort, Ongoing},
+		{0, "abort done recover t elect", RuledAbort, PrepareAbort},
+		{0, "abort done init t recover", RuledAbort, Ongoing},
+	} {
+		w := endingWorld{world: newWorld()}
+		d := w.play(c.version, "t "+c.story)
+		stranger := Doubt{Producer: Producer{ID: 7}}
+		before := len(w.log)
+		got := w.answered[w.submit(&askRulings{[]Doubt{stranger, d, d}})].(map[int]Ruling)
+		if state := w.m.txns["a"].state; got[0] != RuledNothing || got[1] != c.want || got[2] != c.want || state != c.state || len(w.log) > before+1 {
+			t.Errorf("version %d, %q: the rulings are %v, with %d records and the state %v; want %v and %v",
+				c.version, c.story, got, len(w.log)-before, state, c.want, c.state)
+		}
+	}
+}
+
+func TestARulingWaitsUntilItsAbortIsCommitted(t *testing.T) {
+	w := endingWorld{world: newWorld()}
+	d := w.play(0, "t")
+	w.hold = true
+	if got := w.answered[w.submit(&askRulings{[]Doubt{d}})]; got != nil {
+		t.Errorf("the answer %v comes while the next coordinator could still commit the transaction", got)
+	}
+}
+
+// play returns the doubt about the first transaction of a story.
+func (w endingWorld) play(version int16, story string) Doubt {
+	p := w.answered[w.init("a")].(initReply).producer
+	d := Doubt{Producer: p, Partition: TopicPartition{"t", 0}}
+	for step := range strings.FieldsSeq(story) {
+		w.pass(10)
+		switch step {
+		case "commit", "abort":
+			p = w.answered[w.submit(&endTxn{id: "a", producer: p, commit: step == "commit", version: version, newID: noProducerID})].(endReply).producer
+		case "done":
+			w.submit(&markersWritten{w.m.txns["a"].sent})
+		case "init":
+			p = w.answered[w.init("a")].(initReply).producer
+		case "recover":
+			d.RecoveredMs = w.now
+			w.elect()
+		case "behind": // the clock of the recovery
+			d.RecoveredMs = 1
+		case "elect":
+			w.elect()
+		case "rename":
+			d.Renamed = true
+		default:
+			w.submit(&addPartitions{id: "a", producer: p, partitions: []TopicPartition{{step, 0}}, version: version})
+		}
+	}
+	return d
+}

@@ -1,0 +1,79 @@
+package txn
+
+import (
+	"encoding/json"
+	"maps"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
+)
+
+// inquiryTag is a tagged field of ours in the brokers' versions of AddPartitionsToTxn. It has an Inquiry or its Answer as JSON.
+const inquiryTag = 26520
+
+// Inquiry brings doubts to all coordinators on a broker, because a log does not know the transactional ids of its producers.
+type Inquiry struct {
+	Shards []int32 // partitions of __transaction_state
+	Doubts []Doubt
+}
+
+// Answer has the rulings on an Inquiry, by the index of the doubt.
+type Answer struct {
+	Rulings  map[int]Ruling
+	Complete bool // each shard has answered
+}
+
+// Request returns the request that carries the inquiry. Apache Kafka would never answer it, because it has no transaction.
+func (q Inquiry) Request() *kmsg.AddPartitionsToTxnRequest {
+	req := kmsg.NewPtrAddPartitionsToTxnRequest()
+	setJSON(&req.UnknownTags, q)
+	return req
+}
+
+// IsInquiry reports whether a request carries an Inquiry.
+func IsInquiry(req *kmsg.AddPartitionsToTxnRequest) bool {
+	return tagged.Has(&req.UnknownTags, inquiryTag)
+}
+
+// AnswerIn returns the Answer that a response carries.
+func AnswerIn(resp *kmsg.AddPartitionsToTxnResponse) (Answer, error) {
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return Answer{}, err
+	}
+	return readJSON[Answer](&resp.UnknownTags)
+}
+
+// Inquire answers an Inquiry. That may abort transactions, so only brokers may ask.
+func (s *Service) Inquire(req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse)) {
+	resp := kmsg.NewPtrAddPartitionsToTxnResponse()
+	q, err := readJSON[Inquiry](&req.UnknownTags)
+	if err != nil || len(q.Shards) == 0 || len(q.Shards) > int(s.partitions.Load()) {
+		resp.ErrorCode = kerr.InvalidRequest.Code
+		done(resp)
+		return
+	}
+	answer := Answer{Rulings: map[int]Ruling{}, Complete: true}
+	s.askShards(q.Shards, &askRulings{q.Doubts}, func(r Reply, err error) {
+		if err != nil {
+			answer.Complete = false
+			return
+		}
+		maps.Copy(answer.Rulings, r.(map[int]Ruling))
+	}, func() {
+		setJSON(&resp.UnknownTags, answer)
+		done(resp)
+	})
+}
+
+func setJSON[T Inquiry | Answer](tags *kmsg.Tags, content T) {
+	encoded, _ := json.Marshal(content) // these types always encode
+	tags.Set(inquiryTag, encoded)
+}
+
+func readJSON[T Inquiry | Answer](tags *kmsg.Tags) (content T, err error) {
+	encoded, _ := tagged.Value(tags, inquiryTag)
+	err = json.Unmarshal(encoded, &content)
+	return content, err
+}

@@ -1,0 +1,76 @@
+package replica
+
+import (
+	"errors"
+	"testing"
+
+	"gregor/internal/log"
+	"gregor/internal/metadata"
+)
+
+// recoveredWorld has a transaction of producer 1 that has been open in t since before a recovery.
+func recoveredWorld(t *testing.T) *world {
+	w := worldWithDirs(t, 1)
+	_, err := w.partition(1, "t").Append(txnBatch(1, 0, 0), AcksLeader, NoEpoch, log.Client)
+	w.must(err)
+	r := w.truth.Partition("t", 0).Record(id("t"), 0)
+	r.LeaderEpoch, r.PartitionEpoch, r.RecoveredEpoch, r.RecoveredMs = 100, 100, 100, 5
+	w.publish(r)
+	return w
+}
+
+func (w *world) doubts(topic string) map[int64]*Doubt {
+	return w.partition(1, topic).role.Load().leader.doubts
+}
+
+func TestNothingJoinsATransactionThatIsInDoubt(t *testing.T) {
+	w := recoveredWorld(t)
+	w.electFirst() // each leader has the doubt
+	p := w.partition(1, "t")
+	wantRefused := func(producer int64, want bool) {
+		t.Helper()
+		agree := func(_ Verification, done func([]error)) { done(nil) }
+		for _, verify := range []func(Verification, func([]error)){nil, agree} {
+			p.manager.o.Verify = verify
+			var refusal error
+			p.manager.Verify("x", false, []Opening{{Partition: p, ProducerID: producer, Append: func(_ log.Guard, err error) { refusal = err }}})
+			if errors.Is(refusal, ErrNotVerified) != want {
+				t.Errorf("the records of producer %d get %v", producer, refusal)
+			}
+		}
+		for _, epoch := range []int16{0, 2} {
+			err := p.CheckMarker(log.Marker{ProducerID: producer, ProducerEpoch: epoch, TransactionVersion: int8(epoch), Commit: true})
+			if (err != nil) != want {
+				t.Errorf("the commit of producer %d in epoch %d gets %v", producer, epoch, err)
+			}
+		}
+	}
+	wantRefused(1, true)
+	wantRefused(2, false)
+	w.must(p.CheckMarker(log.Marker{ProducerID: 1}))
+	w.must(p.CheckMarker(log.Marker{ProducerID: 1, ProducerEpoch: 1, TransactionVersion: 2, Commit: true}))
+	w.doubts("t")[1].Settle()
+	wantRefused(1, false)
+}
+
+func TestAFormerLeaderWritesNoMarkerForItsDoubt(t *testing.T) {
+	w := recoveredWorld(t)
+	former := w.doubts("t")[1]
+	w.electFirst()
+	if former.NeedsMarker() || !w.doubts("t")[1].NeedsMarker() {
+		t.Error("only the doubt of the present leader may get a marker")
+	}
+}
+
+func TestADoubtOutlastsTheTrash(t *testing.T) {
+	w := recoveredWorld(t)
+	for range 2 {
+		w.deleteIntoTrash()
+		w.storeEnd(metadata.TxnEnd{ProducerID: 1, Commit: true}) // it may be that of a later transaction
+		w.restoreAs("t")
+		w.electFirst()
+		if w.doubts("t")[1] == nil {
+			t.Fatal("the transaction is no longer in doubt")
+		}
+	}
+}
