@@ -37,6 +37,7 @@
 //	schemas.go                                             guards _schemas, and checks where schemas can be validated
 //	restore.go                                             a new topic that continues an old one in the remote tier
 //	protection_pins.go                                     what keeps a protected topic whole on brokers that differ
+//	shared_cleanup.go                                      the retention of a topic on other brokers
 //	trash.go, trash_restore.go, trash_election.go          deleted topics that are kept, their restore, and their first leaders
 //	trash_news.go                                          what brokers say about their logs and transactions in the trash
 //	quotas.go, quotahosts.go, scram.go, acls.go            client quotas, users, ACLs

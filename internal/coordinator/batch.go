@@ -20,11 +20,17 @@ type mark struct{ next, position int64 }
 // lengths.
 const recordOverhead = 32
 
+// headerOverhead is an upper limit for the two lengths in a header of a record.
+const headerOverhead = 10
+
 // sizeOf returns an upper limit for the size of records in a batch, without its header.
 func sizeOf(records []Record) int {
 	size := 0
 	for i := range records {
 		size += recordOverhead + len(records[i].Key) + len(records[i].Value)
+		for _, h := range records[i].Headers {
+			size += headerOverhead + len(h.Key) + len(h.Value)
+		}
 	}
 	return size
 }
@@ -44,7 +50,7 @@ func (b *batch) encodeAs(o record.BuilderOptions, records []Record, now int64) [
 		b.builder.Reset(o)
 	}
 	for i := range records {
-		b.builder.Append(now, records[i].Key, records[i].Value)
+		b.builder.Append(now, records[i].Key, records[i].Value, records[i].Headers...)
 	}
 	return b.builder.Build()
 }

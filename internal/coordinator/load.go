@@ -95,7 +95,7 @@ func (s *Shard[E, R]) replayBatch(b record.Batch, from int64) error {
 		s.batch.position++
 		if !b.IsControl() {
 			s.machine.Apply(s.batch.position, Record{
-				Key: r.Key, Value: r.Value, ProducerID: producer, ProducerEpoch: b.ProducerEpoch(),
+				Key: r.Key, Value: r.Value, Headers: r.Headers, ProducerID: producer, ProducerEpoch: b.ProducerEpoch(),
 			})
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"gregor/internal/clock"
+	"gregor/internal/record"
 )
 
 // Log is the partition that stores the state of a shard. Apart from transaction markers, only the shard writes to it.
@@ -32,6 +33,7 @@ type Log interface {
 // Record is one record of the log. A nil Value is a tombstone.
 type Record struct {
 	Key, Value []byte
+	Headers    []record.Header
 	// ProducerID and ProducerEpoch identify the transaction of the record. ProducerID is NoProducer outside
 	// transactions.
 	ProducerID    int64

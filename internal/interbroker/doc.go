@@ -8,4 +8,6 @@
 //	transactions.go  markers to partition leaders
 //	trash.go         the ends of transactions in deleted topics
 //	verify.go        questions to transaction coordinators
+//	doubts.go        transactions that may have missed their markers
+//	hearing.go       what all coordinators say about those
 package interbroker

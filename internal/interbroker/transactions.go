@@ -68,6 +68,7 @@ func NewTransactions(o TransactionsOptions) *Transactions {
 		ProducerID: func(done func(int64, error)) { o.Broker().NextProducerID(context.Background(), done) },
 		Cluster:    t,
 		Trash:      t.trash,
+		Stint:      t.presentStint,
 		WallClock:  o.WallClock,
 		Logger:     o.Logger,
 	})

@@ -86,12 +86,11 @@ func (d *Delta) topicsTo(target *Image) {
 // same reports whether two partitions are equal.
 func (p *Partition) same(o *Partition) bool {
 	return p.Leader == o.Leader && p.LeaderEpoch == o.LeaderEpoch && p.PartitionEpoch == o.PartitionEpoch &&
-		p.RecoveryState == o.RecoveryState &&
+		p.RecoveryState == o.RecoveryState && p.RecoveredEpoch == o.RecoveredEpoch &&
 		slices.Equal(p.Replicas, o.Replicas) && slices.Equal(p.ISR, o.ISR) && slices.Equal(p.Departures, o.Departures) &&
 		slices.Equal(p.ELR, o.ELR) && slices.Equal(p.LastKnownELR, o.LastKnownELR) &&
 		slices.Equal(p.Adding, o.Adding) && slices.Equal(p.Removing, o.Removing) && slices.Equal(p.Dirs, o.Dirs) &&
-		(p.Comeback == o.Comeback || reflect.DeepEqual(p.Comeback, o.Comeback)) &&
-		(p.Recovery == o.Recovery || reflect.DeepEqual(p.Recovery, o.Recovery))
+		(p.Comeback == o.Comeback || reflect.DeepEqual(p.Comeback, o.Comeback))
 }
 
 func (d *Delta) brokersTo(target *Image) {

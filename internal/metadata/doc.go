@@ -19,6 +19,7 @@
 //	trash_nodes.go                           what the nodes say about the trash
 //	comeback.go                              what a topic remembers of its time in the trash
 //	comeback_transactions.go                 the transactions that were open at a deletion
+//	doubts.go                                since when a partition has missed no marker
 //	floor.go                                 numbers that must not repeat after a loss of metadata
 //	snapshot.go                              an image as a list of records
 //	versions.go, releases.go                 feature levels, and the releases of Kafka that have them

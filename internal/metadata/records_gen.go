@@ -349,7 +349,6 @@ type PartitionRecord struct {
 	TxnLists               []TxnList
 	DoubtedEpoch           int32
 	RecoveredEpoch         int32
-	RecoveredMs            int64
 }
 
 // NewPartitionRecord returns a record with default values in all fields.
@@ -433,9 +432,6 @@ func (r *PartitionRecord) AppendTo(b []byte, version int16) []byte {
 	if r.RecoveredEpoch != 0 {
 		tags = append(tags, codec.Tag(26529, func(e *codec.Encoder) { e.Int32(r.RecoveredEpoch) }))
 	}
-	if r.RecoveredMs != 0 {
-		tags = append(tags, codec.Tag(26530, func(e *codec.Encoder) { e.Int64(r.RecoveredMs) }))
-	}
 	e.Tags(tags...)
 	return e.B
 }
@@ -492,8 +488,6 @@ func (r *PartitionRecord) ReadFrom(b []byte, version int16) error {
 			r.DoubtedEpoch = d.Int32()
 		case tag == 26529:
 			r.RecoveredEpoch = d.Int32()
-		case tag == 26530:
-			r.RecoveredMs = d.Int64()
 		default:
 			return false
 		}

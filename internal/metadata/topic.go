@@ -53,11 +53,11 @@ type Partition struct {
 
 	Departures []Departure        // see departure.go
 	Comeback   *PartitionComeback // nil unless it is or was in the trash
-	Recovery   *Recovery          // nil unless gregor recover has made it
 
 	Leader         int32 // NoLeader if offline
 	LeaderEpoch    int32
 	PartitionEpoch int32
+	RecoveredEpoch int32 // the leader epoch that the last gregor recover has given it, or 0
 	RecoveryState  LeaderRecoveryState
 
 	history history
@@ -94,13 +94,10 @@ func (p *Partition) Record(topic UUID, id int32) *PartitionRecord {
 		Replicas: p.Replicas, ISR: p.ISR, RemovingReplicas: p.Removing, AddingReplicas: p.Adding,
 		Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		LeaderRecoveryState: int8(p.RecoveryState), Directories: p.Dirs,
-		EligibleLeaderReplicas: p.ELR, LastKnownELR: p.LastKnownELR, Departures: p.Departures,
+		EligibleLeaderReplicas: p.ELR, LastKnownELR: p.LastKnownELR, Departures: p.Departures, RecoveredEpoch: p.RecoveredEpoch,
 	}
 	if p.Comeback != nil {
 		p.Comeback.addTo(r)
-	}
-	if p.Recovery != nil {
-		r.RecoveredEpoch, r.RecoveredMs = p.Recovery.LeaderEpoch, p.Recovery.TimeMs
 	}
 	return r
 }
@@ -110,10 +107,10 @@ func partitionOf(r *PartitionRecord) *Partition {
 		Replicas: r.Replicas, ISR: r.ISR, ELR: r.EligibleLeaderReplicas, LastKnownELR: r.LastKnownELR,
 		Adding: r.AddingReplicas, Removing: r.RemovingReplicas, Dirs: r.Directories, Departures: r.Departures,
 		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
-		RecoveryState: LeaderRecoveryState(r.LeaderRecoveryState),
-		history:       history{r.CleanEpochs, r.UncleanEpoch, r.Removals},
-		Comeback:      comebackOf(r),
-		Recovery:      recoveryOf(r),
+		RecoveryState:  LeaderRecoveryState(r.LeaderRecoveryState),
+		history:        history{r.CleanEpochs, r.UncleanEpoch, r.Removals},
+		Comeback:       comebackOf(r),
+		RecoveredEpoch: r.RecoveredEpoch,
 	}
 }
 

@@ -33,6 +33,7 @@
 //	setaside.go                                      which records need not be set aside, or stay so
 //	follower_hole.go                                 a log from which segments were removed by hand
 //	trash.go, comeback.go                            the logs of deleted topics that are kept, and their return
+//	missed_markers.go, doubts.go                     transactions from before the trash or a recovery
 //	tier.go, tier_read.go                            tiered storage: the replicas that have it; reads and offsets below the local start
 //	follower_tier.go, tier_resume.go                 a follower, or a leader that lacks them, continues after remote records
 //	tier_restore.go                                  what clients may do during a restore

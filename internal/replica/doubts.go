@@ -2,24 +2,29 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/health"
 	"gregor/internal/log"
 )
 
 // Doubt is an open transaction that may have missed its marker (decision 44). Until it is settled, the leader refuses what could join
 // its records to the producer's next transaction. Nothing of this is stored, because the next leader finds the same doubt in its log.
 type Doubt struct {
-	Partition   *Partition
-	Producer    log.ProducerState
-	WrittenAs   string // the name under which the coordinator knows the topic
-	RecoveredMs int64  // the time of the recovery that has raised the doubt; 0 after a restore from the trash
+	Partition  *Partition
+	Producer   log.ProducerState
+	WrittenAs  string // the name under which the coordinator knows the topic
+	FirstEpoch int32  // the leader epoch of its first record, or a later one
+	FromTrash  bool   // otherwise a recovery has raised the doubt
 
 	leader  *leader
+	raised  time.Time
 	settled atomic.Bool
 	warned  atomic.Bool
 }
@@ -30,8 +35,11 @@ var errInDoubt = errors.Join(ErrNotVerified, kerr.ConcurrentTransactions)
 // Settle lets the producer write again. Its transaction still runs, or has got its marker.
 func (d *Doubt) Settle() { d.settled.Store(true) }
 
-// NeedsMarker reports whether the transaction is still open under the leader that has the doubt. If it has ended, the doubt is settled.
-func (d *Doubt) NeedsMarker() bool {
+// Age returns how long this leader has had the doubt.
+func (d *Doubt) Age() time.Duration { return d.Partition.manager.now().Sub(d.raised) }
+
+// Review settles the doubt if its transaction has got a marker. It reports whether that is still open, under the leader that has the doubt.
+func (d *Doubt) Review() (isOpen bool) {
 	open, err := OnDisk(d.Partition, func() ([]log.ProducerState, error) {
 		return d.leader.log.load().OpenTransactionsBelow(d.Producer.CurrentTxnStartOffset + 1), nil
 	})
@@ -50,7 +58,7 @@ func (d *Doubt) WarnOfAbort() {
 		return
 	}
 	p := d.Partition
-	p.manager.logger.Warn("aborting a transaction of a restored topic, because its result is unknown; if it was committed, only read_uncommitted shows its records",
+	p.manager.logger.Warn("aborting a transaction of a restored or recovered topic, because no commit is known; if it was committed, only read_uncommitted shows its records",
 		"topic", p.topic, "partition", p.index, "producer_id", d.Producer.ProducerID, "producer_epoch", d.Producer.ProducerEpoch,
 		"first_offset", d.Producer.CurrentTxnStartOffset, "below_offset", d.leader.start)
 }
@@ -98,6 +106,7 @@ func (ld *leader) raise(doubts []*Doubt) {
 	ld.doubts = map[int64]*Doubt{}
 	for _, d := range doubts {
 		d.leader = ld
+		d.raised = ld.p.manager.now()
 		ld.doubts[d.Producer.ProducerID] = d
 	}
 	m := ld.p.manager
@@ -105,6 +114,25 @@ func (ld *leader) raise(doubts []*Doubt) {
 		"topic", ld.p.topic, "partition", ld.p.index, "transactions", len(doubts))
 	m.doubts.add(doubts)
 	m.wake()
+}
+
+func (p *Partition) reportDoubts(report health.Report) {
+	r := p.role.Load()
+	if r.leader == nil || r.waits() != nil {
+		return
+	}
+	var first *Doubt
+	for _, d := range r.leader.doubts {
+		if !d.settled.Load() && (first == nil || d.Producer.CurrentTxnStartOffset < first.Producer.CurrentTxnStartOffset) {
+			first = d
+		}
+	}
+	if first == nil {
+		return
+	}
+	detail := fmt.Sprintf("the transaction of producer %d at offset %d may have missed its marker, and waits for its coordinator; "+
+		"check that all partitions of __transaction_state were recovered and have leaders", first.Producer.ProducerID, first.Producer.CurrentTxnStartOffset)
+	report(health.Problem{Kind: health.TransactionUnfinished, Subject: p.subject(), Detail: detail, Since: first.raised})
 }
 
 // doubtQueue has the doubts of all leaders, except those that are being asked about.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"gregor/internal/health"
 	"gregor/internal/log"
 	"gregor/internal/metadata"
 )
@@ -14,7 +15,7 @@ func recoveredWorld(t *testing.T) *world {
 	_, err := w.partition(1, "t").Append(txnBatch(1, 0, 0), AcksLeader, NoEpoch, log.Client)
 	w.must(err)
 	r := w.truth.Partition("t", 0).Record(id("t"), 0)
-	r.LeaderEpoch, r.PartitionEpoch, r.RecoveredEpoch, r.RecoveredMs = 100, 100, 100, 5
+	r.LeaderEpoch, r.PartitionEpoch, r.RecoveredEpoch = 100, 100, 100
 	w.publish(r)
 	return w
 }
@@ -53,11 +54,23 @@ func TestNothingJoinsATransactionThatIsInDoubt(t *testing.T) {
 	wantRefused(1, false)
 }
 
+func TestADoubtIsAProblemUntilItIsSettled(t *testing.T) {
+	w := recoveredWorld(t)
+	for _, want := range []bool{true, false} {
+		reported := false
+		w.partition(1, "t").manager.ReportProblems(func(p health.Problem) { reported = reported || p.Kind == health.TransactionUnfinished })
+		if reported != want {
+			t.Errorf("the problem is reported: %v, want %v", reported, want)
+		}
+		w.doubts("t")[1].Settle()
+	}
+}
+
 func TestAFormerLeaderWritesNoMarkerForItsDoubt(t *testing.T) {
 	w := recoveredWorld(t)
 	former := w.doubts("t")[1]
 	w.electFirst()
-	if former.NeedsMarker() || !w.doubts("t")[1].NeedsMarker() {
+	if former.Review() || !w.doubts("t")[1].Review() {
 		t.Error("only the doubt of the present leader may get a marker")
 	}
 }

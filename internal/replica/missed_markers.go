@@ -10,25 +10,25 @@ import (
 // openTxn is a transaction that is open in a log.
 type openTxn struct {
 	log.ProducerState
-	firstEpoch  int32 // the leader epoch of its first record; -1 if the log has forgotten that
-	latestEpoch int32 // of the log
+	firstEpoch int32 // the leader epoch of its first record; the latest one if the log has forgotten that
 }
 
 // openTransactions returns nothing for a partition that has never been in the trash or recovered. l and mp may be nil.
 func openTransactions(l *log.Log, mp *metadata.Partition) (open []openTxn) {
-	if l == nil || mp == nil || mp.Comeback == nil && mp.Recovery == nil {
+	if l == nil || mp == nil || mp.PresentSince() == 0 {
 		return nil
 	}
 	for _, producer := range l.OpenTransactionsBelow(l.EndOffset()) {
 		first := l.EpochForOffset(max(producer.CurrentTxnStartOffset, l.StartOffset()))
-		open = append(open, openTxn{producer, first, l.LatestEpoch()})
+		if first < 0 {
+			first = max(l.LatestEpoch(), 0)
+		}
+		open = append(open, openTxn{producer, first})
 	}
 	return open
 }
 
-func (t openTxn) precedes(leaderEpoch int32) bool {
-	return leaderEpoch > 0 && (t.latestEpoch < leaderEpoch || t.firstEpoch >= 0 && t.firstEpoch < leaderEpoch)
-}
+func (t openTxn) precedes(leaderEpoch int32) bool { return t.firstEpoch < leaderEpoch }
 
 // entry returns the transaction as the metadata lists it.
 func (t openTxn) entry(c *metadata.PartitionComeback) metadata.OpenTxn {
@@ -59,6 +59,7 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 		if c := mp.Comeback; c != nil && t.precedes(c.LeaderEpoch) {
 			result, writtenAs = c.Result(t.entry(c)), c.WrittenAs
 		}
+		fromTrash := result == metadata.TxnUnknown || writtenAs != p.topic
 		switch {
 		case result == metadata.TxnCommitted, result == metadata.TxnAborted:
 			end, _ := mp.Comeback.TxnEnd(t.ProducerID)
@@ -66,10 +67,8 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 			if _, err := l.AppendMarker(marker, leaderEpoch); err != nil {
 				return nil, err
 			}
-		case result == metadata.TxnUnknown, writtenAs != p.topic:
-			doubts = append(doubts, &Doubt{Partition: p, Producer: t.ProducerState, WrittenAs: writtenAs})
-		case mp.Recovery != nil && t.precedes(mp.Recovery.LeaderEpoch):
-			doubts = append(doubts, &Doubt{Partition: p, Producer: t.ProducerState, WrittenAs: writtenAs, RecoveredMs: mp.Recovery.TimeMs})
+		case fromTrash, t.precedes(mp.RecoveredEpoch):
+			doubts = append(doubts, &Doubt{Partition: p, Producer: t.ProducerState, WrittenAs: writtenAs, FirstEpoch: t.firstEpoch, FromTrash: fromTrash})
 		}
 	}
 	return doubts, nil

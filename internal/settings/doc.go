@@ -5,7 +5,6 @@
 //	references.go      those of them whose provider has no value yet
 //	cached.go          a conversion that is repeated only after a change
 //	topic.go           topics and the log cleaner
-//	shared_cleanup.go  the retention of a topic on other brokers
 //	tiered.go          the parts of tiered storage
 //	replication.go     followers, throttles and the replica selector
 //	coordinators.go    the coordinators of groups, transactions and share state

@@ -74,6 +74,24 @@ func TestARecoveryThatSeesNoDeletionEndsOnlyTheTransactionThatIsOver(t *testing.
 	}
 }
 
+func TestATransactionInALaterTopicOfTheSameNameCommitsNoAbortedRecords(t *testing.T) {
+	t.Parallel()
+	c := start(t, 2, nil)
+	c.run("topics --create --topic __transaction_state --replica-assignment 1")
+	c.run("topics --create --topic t --replica-assignment 2")
+	producer := c.transactional(transactionVersions["version 1"], "x", "t")
+	c.must(c.brokers[1].Stop())
+	c.run("topics --delete --topic t")
+	c.end(producer, kgo.TryAbort)
+	c.run("topics --create --topic t --replica-assignment 1")
+	c.addToNext(producer)
+	c.loseController()
+	c.recoverAndStart("--from", c.brokers[1].Dir)
+	c.awaitWhole()
+	c.wantRecords("t", "")
+	kit.AwaitText(t, c.brokers[0].Log, "cannot continue it")
+}
+
 func TestAnAcceptedLossCommitsNoPartOfARunningTransaction(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{"version 1": "", "version 2": "0:x"} {

@@ -43,6 +43,18 @@ func (c *cluster) end(producer *kgo.Client, how kgo.TransactionEndTry) {
 	})
 }
 
+// addToNext begins the next transaction of x with the topic t, without writing to that.
+func (c *cluster) addToNext(producer *kgo.Client) {
+	id, epoch, err := producer.ProducerID(kit.Context(c.t))
+	c.must(err)
+	next := &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: id, ProducerEpoch: epoch}
+	next.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}
+	kit.Until(c.t, "the next transaction begins", func() bool {
+		resp, err := next.RequestWith(kit.Context(c.t), producer.Broker(1))
+		return err == nil && resp.Topics[0].Partitions[0].ErrorCode == 0
+	})
+}
+
 func TestATransactionFollowsItsTopicThroughTwoDeletions(t *testing.T) {
 	t.Parallel()
 	c := startBrokers(t, 1, keepADay)
@@ -101,12 +113,7 @@ func TestAnUnknownResultIsAbortedOnlyWhenTheOperatorAcceptsThat(t *testing.T) {
 	end, err := (&kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: first.ProducerID, ProducerEpoch: first.ProducerEpoch, Commit: true}).RequestWith(kit.Context(t), producer.Broker(1))
 	c.must(err)
 	c.must(kerr.ErrorForCode(end.ErrorCode))
-	next := &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: first.ProducerID, ProducerEpoch: first.ProducerEpoch}
-	next.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}
-	kit.Until(t, "the next transaction begins", func() bool {
-		resp, err := next.RequestWith(kit.Context(t), producer.Broker(1))
-		return err == nil && resp.Topics[0].Partitions[0].ErrorCode == 0
-	})
+	c.addToNext(producer)
 	c.awaitTrash("the broker is down", func(list []trash.Topic) bool { return len(list[0].Waiting) == 1 })
 	c.run("trash restore t --as old --execute", "Start the brokers")
 	c.brokers[1].Restart(t)
@@ -120,5 +127,5 @@ func TestAnUnknownResultIsAbortedOnlyWhenTheOperatorAcceptsThat(t *testing.T) {
 	c.ends(1, "trash restore old --execute", "waits for the results", "--accept-loss")
 	c.run("trash restore old --accept-loss --execute", "are aborted in partition 0")
 	c.wantRecords("old", "")
-	kit.AwaitText(t, c.brokers[1].Log, "its result is unknown", "first_offset=0", "below_offset=1")
+	kit.AwaitText(t, c.brokers[1].Log, "no commit is known", "first_offset=0", "below_offset=1")
 }

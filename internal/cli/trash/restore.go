@@ -101,7 +101,7 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 		s.say("Records are missing in %s.", partitionsText(t.Incomplete))
 	}
 	if len(t.Undecided) > 0 {
-		s.say("Transactions without a known result are aborted in %s, unless their coordinators know better. The leaders log their producers and offsets.", partitionsText(t.Undecided))
+		s.say("Transactions without a known result are aborted in %s, unless their coordinators can prove that they run or were committed. The leaders log their producers and offsets.", partitionsText(t.Undecided))
 	}
 	if len(t.Waiting) > 0 {
 		s.say("Start the brokers that have %s. Until then there is no leader.", partitionsText(t.Waiting))

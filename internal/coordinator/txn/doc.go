@@ -22,6 +22,7 @@
 //	waiting.go                                                requests that wait for markers
 //	sender.go                                                 sends markers to partition leaders
 //	trash.go                                                  transactions in topics that were deleted meanwhile
+//	doubts.go, inquiry.go, stints.go                          rulings for logs that may have missed a marker
 //	figures.go, problems.go                                   what metrics read
 //	records.go                                                stored records
 //

@@ -1,6 +1,10 @@
 package txn
 
-import "gregor/internal/coordinator"
+import (
+	"math"
+
+	"gregor/internal/coordinator"
+)
 
 // Doubt is a transaction that is open in a log which may have missed its marker (decision 44). Until the leader of that log has a
 // ruling, it takes no records of the producer.
@@ -8,9 +12,8 @@ type Doubt struct {
 	Producer  Producer
 	Partition TopicPartition // with the name under which the records were written
 	Renamed   bool           // no marker can reach the log
-	// RecoveredMs is the time of the recovery that has raised the doubt. It is 0 if the log is known to have been away. Then the
-	// producer may have gone on in another topic of the same name.
-	RecoveredMs int64
+	FromTrash bool           // the log is known to have been away, and may be short; otherwise a recovery has raised the doubt
+	Written   Stint          // the log's topic, and the leader epoch of the first record, with which its stint has begun at the latest
 }
 
 // Ruling is a coordinator's answer to a Doubt. The numbers are sent between brokers.
@@ -18,7 +21,7 @@ type Ruling int8
 
 // The rulings.
 const (
-	RuledNothing Ruling = iota // the coordinator does not have the producer
+	RuledNothing Ruling = iota // no coordinator with the producer has answered
 	RuledRunning               // the marker will come as usual
 	RuledCommit                // the leader commits the records, with the producer's next epoch
 	RuledAbort                 // the leader aborts the records; their transaction is over, or can no longer commit
@@ -27,10 +30,7 @@ const (
 // rule answers only when its aborts, and all else that the rulings rest on, are committed.
 func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 	m.out.Divisible = true
-	byProducer := make(map[int64]*transaction, len(m.txns))
-	for _, t := range m.txns {
-		byProducer[t.producerID] = t
-	}
+	byProducer := m.ownersOf(e.doubts)
 	rulings := map[int]Ruling{}
 	fenced := map[*transaction]bool{}
 	for i, d := range e.doubts {
@@ -41,18 +41,41 @@ func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 		ruling, mayBeSame := t.ruleOn(d)
 		rulings[i] = ruling
 		if ruling == RuledAbort && mayBeSame && t.state == Ongoing && !fenced[t] {
-			m.logger.Info("aborting a transaction, because a restored partition cannot continue it",
+			m.logger.Info("aborting a transaction, because a partition that was restored or recovered cannot continue it",
 				"transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch, "topic", d.Partition.Topic, "partition", d.Partition.Partition)
 			fenced[t] = true
-			m.countEnd(outcomeTimedOut)
+			m.countEnd(outcomeTimedOut) // as for each abort that no producer has caused
 			m.fence(t)
 		}
 	}
 	m.out.Reply(to, rulings)
 }
 
+// ownersOf returns the transactional ids that have the producer ids of some doubts, or have just used them up.
+func (m *Machine) ownersOf(doubts []Doubt) map[int64]*transaction {
+	owners := map[int64]*transaction{}
+	for _, d := range doubts {
+		owners[d.Producer.ID] = nil
+	}
+	for _, t := range m.txns {
+		if _, wanted := owners[t.producerID]; wanted {
+			owners[t.producerID] = t
+		}
+		if _, wanted := owners[t.previousID]; wanted {
+			owners[t.previousID] = t
+		}
+	}
+	return owners
+}
+
 // ruleOn also reports whether the doubted records may belong to the producer's present transaction.
 func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
+	if t.producerID != d.Producer.ID {
+		if t.state == CompleteCommit && d.Producer.Epoch == math.MaxInt16-1 {
+			return RuledCommit, true
+		}
+		return RuledAbort, false
+	}
 	if t.version < epochBump {
 		return t.ruleOnV1(d)
 	}
@@ -68,20 +91,18 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	return RuledAbort, isOpen
 }
 
-// ruleOnV1 is for a producer whose transactions share an epoch. The present one is the doubted one if it had the partition before the
-// recovery. Each coordinator was elected after the recovery, so a clock that is behind can only abort a transaction as a whole.
+// ruleOnV1 is for a producer whose transactions share an epoch. If the doubted one has missed its marker, the stint of its records was
+// over by then. So a transaction that has added the partition in that stint is the doubted one.
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
-	isInherited := t.inherited != nil && t.inherited.contains(d.Partition)
+	added, found := t.stintOf(d.Partition)
+	isSameTopic := added.Topic == d.Written.Topic
 	switch {
-	case t.epoch != d.Producer.Epoch, !t.contains(d.Partition):
+	case t.epoch != d.Producer.Epoch, !found, isSameTopic && added.Since > d.Written.Since:
 		return RuledAbort, false
-	case d.RecoveredMs == 0:
+	case d.FromTrash: // a short log may lack a marker of that stint
 		return RuledAbort, true
-	case !isInherited && t.startMs > d.RecoveredMs:
-		return RuledAbort, false
-	case t.state.preparing(), isInherited && t.inherited.updateMs <= d.RecoveredMs:
-		// Without a ruling the producer could not write to the partition. So if it commits, it has written before the recovery.
+	case isSameTopic, added == Stint{}:
 		return RuledRunning, true
 	}
-	return RuledAbort, true
+	return RuledAbort, true // one transaction can write to two topics of a name
 }

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"math"
 	"strings"
 	"testing"
 )
@@ -15,6 +16,8 @@ func TestRulings(t *testing.T) {
 	}{
 		{2, "recover", RuledRunning, Ongoing},
 		{2, "", RuledRunning, Ongoing},
+		{2, "exhaust commit done recover", RuledCommit, CompleteCommit},
+		{2, "exhaust abort done recover", RuledAbort, CompleteAbort},
 		{2, "rename", RuledAbort, PrepareAbort},
 		{2, "commit", RuledCommit, PrepareCommit},
 		{2, "commit done recover", RuledCommit, CompleteCommit},
@@ -24,15 +27,18 @@ func TestRulings(t *testing.T) {
 		{0, "recover", RuledRunning, Ongoing},
 		{0, "recover elect u", RuledRunning, Ongoing},
 		{0, "recover commit elect", RuledRunning, PrepareCommit},
-		{0, "recover behind commit", RuledRunning, PrepareCommit},
-		{0, "recover behind", RuledAbort, PrepareAbort},
+		{0, "recover u elect", RuledRunning, Ongoing},
+		{0, "strip recover u", RuledRunning, Ongoing},
+		{0, "recreate abort done t recover", RuledAbort, PrepareAbort},
+		{0, "recreate abort done t commit recover", RuledAbort, PrepareCommit},
+		{0, "abort done recover t recover", RuledAbort, Ongoing},
 		{0, "", RuledAbort, PrepareAbort},
 		{0, "abort done t commit", RuledAbort, PrepareCommit},
 		{0, "abort done u recover", RuledAbort, Ongoing},
-		{0, "abort done u recover t", RuledAbort, PrepareAbort},
+		{0, "abort done u recover t", RuledAbort, Ongoing},
 		{0, "abort done recover t", RuledAbort, Ongoing},
 		{0, "abort recover done t", RuledAbort, Ongoing},
-		{0, "abort done recover t elect", RuledAbort, PrepareAbort},
+		{0, "abort done recover t elect", RuledAbort, Ongoing},
 		{0, "abort done init t recover", RuledAbort, Ongoing},
 	} {
 		w := endingWorld{world: newWorld()}
@@ -44,6 +50,18 @@ func TestRulings(t *testing.T) {
 			t.Errorf("version %d, %q: the rulings are %v, with %d records and the state %v; want %v and %v",
 				c.version, c.story, got, len(w.log)-before, state, c.want, c.state)
 		}
+	}
+}
+
+func TestStintsGiveWayToPartitions(t *testing.T) {
+	w := endingWorld{world: newWorld()}
+	add := &addPartitions{id: "a", producer: w.play(0, "t").Producer}
+	for i := range int32(100) {
+		add.partitions = append(add.partitions, TopicPartition{"t", i})
+	}
+	w.config.MaxBatchBytes = 1000
+	if err := w.answered[w.submit(add)].(addReply).err; err != nil || w.m.txns["a"].hasStints() {
+		t.Errorf("a transaction that fits only without stints gets %v, and has %d bytes of them", err, len(w.m.txns["a"].stints))
 	}
 }
 
@@ -59,21 +77,29 @@ func TestARulingWaitsUntilItsAbortIsCommitted(t *testing.T) {
 // play returns the doubt about the first transaction of a story.
 func (w endingWorld) play(version int16, story string) Doubt {
 	p := w.answered[w.init("a")].(initReply).producer
-	d := Doubt{Producer: p, Partition: TopicPartition{"t", 0}}
+	present := Stint{Topic: 1, Since: 3}
+	d := Doubt{Producer: p, Partition: TopicPartition{"t", 0}, Written: present, FromTrash: true}
 	for step := range strings.FieldsSeq(story) {
-		w.pass(10)
+		w.m.presentStint = func(TopicPartition) Stint { return present }
 		switch step {
 		case "commit", "abort":
-			p = w.answered[w.submit(&endTxn{id: "a", producer: p, commit: step == "commit", version: version, newID: noProducerID})].(endReply).producer
+			p = w.answered[w.submit(&endTxn{id: "a", producer: p, commit: step == "commit", version: version, newID: 500})].(endReply).producer
 		case "done":
 			w.submit(&markersWritten{w.m.txns["a"].sent})
 		case "init":
 			p = w.answered[w.init("a")].(initReply).producer
 		case "recover":
-			d.RecoveredMs = w.now
+			d.FromTrash = false
+			present.Since++
 			w.elect()
-		case "behind": // the clock of the recovery
-			d.RecoveredMs = 1
+		case "recreate":
+			present = Stint{Topic: 2}
+		case "strip": // an older release has written the record
+			w.log[len(w.log)-1].Headers = nil
+		case "exhaust":
+			p.Epoch = math.MaxInt16 - 1
+			w.m.txns["a"].epoch = p.Epoch
+			d.Producer = p
 		case "elect":
 			w.elect()
 		case "rename":

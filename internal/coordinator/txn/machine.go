@@ -25,6 +25,8 @@ type Machine struct {
 	countEnd func(outcome)
 	// holdsUpRestore is that of [Trash]. It reads the present metadata, as config does.
 	holdsUpRestore func(producerID int64, partitions []TopicPartition) bool
+	// presentStint is Options.Stint, which reads the metadata too.
+	presentStint func(TopicPartition) Stint
 
 	txns     map[string]*transaction
 	ongoing  map[string]*transaction // transactions in state Ongoing
@@ -44,7 +46,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 		logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 	}
 	return &Machine{
-		config: config, logger: logger, countEnd: func(outcome) {}, holdsUpRestore: noTrash{}.HoldsUpRestore,
+		config: config, logger: logger, countEnd: func(outcome) {}, holdsUpRestore: noTrash{}.HoldsUpRestore, presentStint: unknownStint,
 		txns: map[string]*transaction{}, ongoing: map[string]*transaction{},
 	}
 }
@@ -75,9 +77,7 @@ func (m *Machine) Apply(_ int64, r coordinator.Record) {
 		t.changedNow(s, m.now.MonotonicMs)
 	}
 	t.stored = *s
-	if len(s.partitions) == 0 {
-		t.inherited = nil
-	}
+	t.stints = stintsIn(r.Headers)
 	if s.state == Ongoing {
 		m.ongoing[id] = t
 	} else {
@@ -98,9 +98,6 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[Reply]) {
 	for _, id := range slices.Sorted(maps.Keys(m.txns)) {
 		t := m.txns[id]
 		t.loadedAt(now)
-		if len(t.partitions) > 0 {
-			t.inherited = new(t.stored)
-		}
 		if t.state.preparing() {
 			t.sent = t.markers(id)
 			out.Send(t.sent)

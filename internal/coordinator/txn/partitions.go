@@ -29,16 +29,22 @@ func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 	}
 	s := t.become(Ongoing, m.now.WallMs)
 	s.partitions, s.version = all, e.version
+	s.stints = nil
 	if t.state != Ongoing {
 		s.startMs = m.now.WallMs
 	}
-	if r := recordOf(t.id, &s, m.config().TransactionVersion); !m.fits(r) {
+	r := recordOf(t.id, &s, m.config().TransactionVersion)
+	if !m.fits(r, 0) {
 		// More partitions than fit into a record. Kafka only notices when the append fails.
 		m.logger.Error("a transaction has too many partitions for a record of "+Topic+"; use fewer partitions in one transaction", "transactional_id", t.id, "partitions", len(all), "bytes", len(r.Value))
 		m.out.ReplyNow(to, addReply{err: kerr.UnknownServerError})
 		return
 	}
-	m.store(t.id, &s)
+	if e.version < epochBump && m.fits(r, len(all)*stintBytes) {
+		s.stints = t.stintsWith(all, m.presentStint)
+		r.Headers = s.headers()
+	}
+	m.out.Append(r)
 	m.out.Reply(to, addReply{})
 }
 
@@ -59,8 +65,8 @@ func (t *transaction) mayAdd(p Producer) *kerr.Error {
 	return nil
 }
 
-// fits reports whether a record fits into a batch of the topic.
-func (m *Machine) fits(r coordinator.Record) bool {
-	const overhead = 128 // of a batch with one record
-	return len(r.Key)+len(r.Value)+overhead <= m.config().MaxBatchBytes
+// fits reports whether a record with some more bytes fits into a batch of the topic.
+func (m *Machine) fits(r coordinator.Record, more int) bool {
+	const overhead = 128 // of a batch with one record, and the name of its header
+	return len(r.Key)+len(r.Value)+more+overhead <= m.config().MaxBatchBytes
 }

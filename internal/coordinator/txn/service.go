@@ -44,8 +44,9 @@ type Options struct {
 	// ProducerID calls done once with a new producer id, or with an error.
 	ProducerID func(done func(id int64, err error))
 	Cluster    Cluster
-	Trash      Trash             // nil: every deletion is final
-	Clock      coordinator.Clock // nil: system clock
+	Trash      Trash                      // nil: every deletion is final
+	Stint      func(TopicPartition) Stint // the present one; it must not block; nil: unknown
+	Clock      coordinator.Clock          // nil: system clock
 	// WallClock returns the time for timestamps that are stored or shown. nil: that of Clock.
 	WallClock func() time.Time
 	Logger    *slog.Logger // nil: no log
@@ -84,6 +85,9 @@ func NewService(o Options) *Service {
 			m := NewMachine(s.config, o.Logger)
 			m.countEnd = func(how outcome) { s.ended[how].Add(1) }
 			m.holdsUpRestore = o.Trash.HoldsUpRestore
+			if o.Stint != nil {
+				m.presentStint = o.Stint
+			}
 			return m
 		},
 		MaxBatchBytes:  func() int { return s.config().MaxBatchBytes },

@@ -39,8 +39,6 @@ type transaction struct {
 	lastEpoch int16
 	// sent are the markers that are being sent. This is soft state too: a new coordinator sends them again.
 	sent *Markers
-	// inherited is the present transaction as this coordinator has loaded it; nil if it has begun since.
-	inherited *stored
 	// waiting are the requests that wait for those markers, in the order of arrival.
 	waiting []*waiter
 	// startedMs and updatedMs are startMs and updateMs by the monotonic clock, for the timeouts. They are soft state as well.
@@ -57,6 +55,7 @@ type stored struct {
 	epoch      int16
 	timeoutMs  int32
 	partitions []TopicPartition // sorted
+	stints     []byte           // of the partitions, in their order; it may be empty
 	startMs    int64            // start of the transaction, -1 if there is none
 	updateMs   int64
 	version    int16 // transaction version of the client

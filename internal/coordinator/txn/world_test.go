@@ -92,7 +92,7 @@ func (w *world) decide(t coordinator.Token, e Event) {
 func (w *world) carryOut(out *coordinator.Effects[Reply]) {
 	for _, r := range out.Records {
 		fmt.Fprintf(&w.story, "record  %s\n", describeRecord(r))
-		w.log = append(w.log, coordinator.Record{Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), ProducerID: r.ProducerID})
+		w.log = append(w.log, coordinator.Record{Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Headers: r.Headers, ProducerID: r.ProducerID})
 		w.m.Apply(int64(len(w.log)), r)
 	}
 	for _, body := range out.Outgoing {

@@ -25,6 +25,7 @@ func (b *builder) describeLosses() {
 	}
 	b.missingSources()
 	b.missingLogs()
+	b.openTransactions()
 	b.Losses = append(b.Losses, ofTopics...)
 }
 

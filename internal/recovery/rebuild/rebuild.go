@@ -256,9 +256,6 @@ func (b *builder) makeImage() error {
 	b.change("Let the metadata log go on at offset %d and epoch %d, and producer ids at %d, and raise all leader epochs likewise, so that no number repeats.",
 		end, epoch, producerID)
 	b.change("Leave all partitions without a leader. When the brokers of a partition have started, its most complete replica leads.")
-	if b.topics[transactionTopic] != nil {
-		b.change("Let the leaders abort each open transaction that its coordinator has neither as running nor as committed.")
-	}
 	return nil
 }
 
@@ -311,7 +308,7 @@ func (b *builder) topicRecords(t *topic, h highest) ([]metadata.Record, error) {
 			return nil, err
 		}
 		r.LeaderEpoch, r.PartitionEpoch = int32(leaderEpoch), int32(partitionEpoch)
-		r.RecoveredEpoch, r.RecoveredMs = r.LeaderEpoch, b.NowMs
+		r.RecoveredEpoch = r.LeaderEpoch
 		if p.IsComingBack() && r.ComebackEpoch == raisedEpoch {
 			r.ComebackEpoch = r.LeaderEpoch
 		}

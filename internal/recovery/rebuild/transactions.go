@@ -31,6 +31,17 @@ func (b *builder) awaitMissedMarkers() {
 	}
 }
 
+// openTransactions says what the leaders will do without waiting for the operator.
+func (b *builder) openTransactions() {
+	if len(b.topicsWithLog(func(r Replica) bool { return r.HasOpenTxn && !r.Stray })) == 0 {
+		return
+	}
+	b.lose("Some logs have open transactions. Those that still run go on. One that has ended without a marker in the log may be aborted there, even if it was committed.")
+	if b.topics[transactionTopic] == nil {
+		b.lose("WARNING: no source has %s, so all open transactions are aborted after transaction.max.timeout.ms. Add the brokers of that topic with --from.", transactionTopic)
+	}
+}
+
 // markComebacks returns the partitions of a topic that are coming back, and may have open transactions.
 func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 	logs := t.latestLogs()

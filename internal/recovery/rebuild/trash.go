@@ -57,7 +57,7 @@ func (b *builder) trashRecords() (records []metadata.Record, err error) {
 			held = append(held, t.Name)
 		}
 		if hasOpenTxn[t.ID] {
-			b.lose("The deleted topic %s has open transactions. Results that the copy lacks stay unknown, and a restore then needs --accept-loss, which aborts them.", t.Name)
+			b.lose("The deleted topic %s has open transactions. Results that the copy lacks stay unknown, and a restore then needs --accept-loss, which may abort them.", t.Name)
 		}
 		kept := *t
 		kept.Partitions = nil

@@ -1,0 +1,40 @@
+package interbroker
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/coordinator/txn"
+	"gregor/internal/metadata"
+)
+
+func TestNoTransactionIsAbortedWhileItsCoordinatorMayStillAnswer(t *testing.T) {
+	const answers, silent, older, loading = 2, 3, 4, 5
+	// These are the rulings for a producer that nobody has: after the trash, after a recovery, and long after a recovery.
+	for leader, want := range map[int32][3]txn.Ruling{
+		answers:           {txn.RuledAbort, txn.RuledNothing, txn.RuledAbort},
+		silent:            {},
+		loading:           {},
+		metadata.NoLeader: {},
+		older:             {txn.RuledAbort, txn.RuledRunning, txn.RuledRunning},
+	} {
+		e := newEndsTest(t)
+		e.apply(&metadata.RegisterBrokerRecord{BrokerID: older},
+			&metadata.PartitionRecord{TopicID: metadata.UUID{1}, PartitionID: 1, Replicas: []int32{2, 3, 4, 5}, Leader: leader})
+		ask := func(broker int32, _ txn.Inquiry, to chan<- txn.Answer) {
+			if broker == 1 {
+				to <- txn.Answer{Rulings: map[int]txn.Ruling{0: txn.RuledCommit}, Complete: true}
+			} else if broker != silent {
+				to <- txn.Answer{Complete: broker == answers}
+			}
+		}
+		synctest.Test(t, func(t *testing.T) {
+			h := hear(make([]txn.Doubt, 2), e.image, time.Second, ask)
+			got := [3]txn.Ruling{h.rulingOn(1, true, false), h.rulingOn(1, false, false), h.rulingOn(1, false, true)}
+			if got != want || h.rulingOn(0, true, true) != txn.RuledCommit {
+				t.Errorf("with a coordinator on broker %d the rulings are %v and %v, want a commit and %v", leader, h.Rulings, got, want)
+			}
+		})
+	}
+}
