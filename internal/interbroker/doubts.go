@@ -2,10 +2,8 @@ package interbroker
 
 import (
 	"slices"
-	"time"
 
 	"gregor/internal/coordinator/txn"
-	"gregor/internal/metadata"
 	"gregor/internal/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,13 +19,10 @@ func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 			return
 		}
 		var questions []txn.Doubt
-		youngest := doubts[0].Age()
 		for _, d := range doubts {
 			questions = append(questions, questionAbout(d))
-			youngest = min(youngest, d.Age())
 		}
-		// A silent coordinator delays the rulings of the others only briefly, and a slow one gets more time in each round.
-		h := hear(questions, t.image.Load(), max(youngest, time.Second), t.inquire)
+		h := hear(questions, t.image.Load(), t.inquire)
 		maxTimeout := t.live.Load().Millis("transaction.max.timeout.ms")
 		markers := kmsg.NewPtrWriteTxnMarkersRequest()
 		for i, d := range doubts {
@@ -48,7 +43,7 @@ func (t *Transactions) presentStint(name txn.TopicPartition) txn.Stint {
 	image := t.image.Load()
 	p := image.Partition(name.Topic, name.Partition)
 	if p == nil {
-		return txn.NewStint(metadata.ZeroUUID, 0) // no log has this id
+		return txn.Stint{} // the first producer adds __consumer_offsets before that exists
 	}
 	return txn.NewStint(image.Topic(name.Topic).ID, p.PresentSince())
 }

@@ -9,6 +9,9 @@ import (
 	"gregor/internal/metadata"
 )
 
+// hearingPatience is how long a silent coordinator can delay the rulings of the others.
+const hearingPatience = 5 * time.Second
+
 // hearing is what the coordinators have said in one round.
 type hearing struct {
 	txn.Answer
@@ -16,7 +19,7 @@ type hearing struct {
 }
 
 // hear asks all coordinators, and waits until each doubt has a ruling, all have answered, or the patience is over. ask must not block.
-func hear(doubts []txn.Doubt, image *metadata.Image, patience time.Duration, ask func(int32, txn.Inquiry, chan<- txn.Answer)) hearing {
+func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry, chan<- txn.Answer)) hearing {
 	shards, anyOlder := coordinatorsIn(image)
 	h := hearing{txn.Answer{Rulings: map[int]txn.Ruling{}, Complete: shards[metadata.NoLeader] == nil}, anyOlder}
 	delete(shards, metadata.NoLeader)
@@ -24,7 +27,7 @@ func hear(doubts []txn.Doubt, image *metadata.Image, patience time.Duration, ask
 	for _, broker := range slices.Sorted(maps.Keys(shards)) {
 		ask(broker, txn.Inquiry{Shards: shards[broker], Doubts: doubts}, answers)
 	}
-	timeout := time.After(patience)
+	timeout := time.After(hearingPatience)
 	for left := len(shards); left > 0 && len(h.Rulings) < len(doubts); left-- {
 		select {
 		case a := <-answers:
@@ -38,7 +41,7 @@ func hear(doubts []txn.Doubt, image *metadata.Image, patience time.Duration, ask
 	return h
 }
 
-// rulingOn returns txn.RuledNothing while a later answer could differ. isOverdue says that no transaction may run as long as this doubt has.
+// rulingOn returns txn.RuledNothing while a later answer could differ. isOverdue says that the doubt is older than transaction.max.timeout.ms.
 func (h hearing) rulingOn(doubt int, fromTrash, isOverdue bool) txn.Ruling {
 	switch {
 	case h.Rulings[doubt] != txn.RuledNothing, !h.Complete:

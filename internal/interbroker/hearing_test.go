@@ -2,11 +2,10 @@ package interbroker
 
 import (
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 )
 
 func TestNoTransactionIsAbortedWhileItsCoordinatorMayStillAnswer(t *testing.T) {
@@ -29,12 +28,20 @@ func TestNoTransactionIsAbortedWhileItsCoordinatorMayStillAnswer(t *testing.T) {
 				to <- txn.Answer{Complete: broker == answers}
 			}
 		}
-		synctest.Test(t, func(t *testing.T) {
-			h := hear(make([]txn.Doubt, 2), e.image, time.Second, ask)
+		kit.Bubble(t, func(t *testing.T) {
+			h := hear(make([]txn.Doubt, 2), e.image, ask)
 			got := [3]txn.Ruling{h.rulingOn(1, true, false), h.rulingOn(1, false, false), h.rulingOn(1, false, true)}
 			if got != want || h.rulingOn(0, true, true) != txn.RuledCommit {
 				t.Errorf("with a coordinator on broker %d the rulings are %v and %v, want a commit and %v", leader, h.Rulings, got, want)
 			}
 		})
+	}
+}
+
+func TestAPartitionThatDoesNotExistYetHasAnUnknownStint(t *testing.T) {
+	var transactions Transactions
+	transactions.image.Store(metadata.NewImage("c"))
+	if got := transactions.presentStint(txn.TopicPartition{Topic: "__consumer_offsets"}); got != (txn.Stint{}) {
+		t.Errorf("the stint %v would pass for that of another topic", got)
 	}
 }

@@ -13,7 +13,7 @@ import "slices"
 // A leader that has missed the deletion may add the producer's next transaction to the open one. From transactions version 2 on, the epoch
 // in its list shows that. For older producers the coordinator puts the end in doubt before the next transaction begins.
 //
-// If a result is unknown, the first leader asks the coordinator, and aborts the transaction unless that can vouch for it. The abort may hide
+// If a result is unknown, the first leader asks the coordinator, and aborts the transaction unless it runs or was committed. The abort may hide
 // committed records, so the partition gets no leader until the operator accepts it.
 
 // EpochInDoubt is the producer epoch of a listed transaction that may have ended before the deletion. No stored end counts for it.

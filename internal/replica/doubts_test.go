@@ -75,6 +75,19 @@ func TestAFormerLeaderWritesNoMarkerForItsDoubt(t *testing.T) {
 	}
 }
 
+func TestADoubtOutlastsItsRecords(t *testing.T) {
+	w := recoveredWorld(t)
+	p := w.partition(1, "t")
+	later, err := p.Append(txnBatch(2, 0, 0), AcksLeader, NoEpoch, log.Client)
+	w.must(err)
+	_, err = p.Log().DeleteRecordsBefore(later.FirstOffset)
+	w.must(err)
+	w.electFirst()
+	if doubts := w.doubts("t"); len(doubts) != 1 || doubts[1] == nil {
+		t.Errorf("the doubts are %v, want that of producer 1", doubts)
+	}
+}
+
 func TestADoubtOutlastsTheTrash(t *testing.T) {
 	w := recoveredWorld(t)
 	for range 2 {

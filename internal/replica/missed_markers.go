@@ -10,7 +10,7 @@ import (
 // openTxn is a transaction that is open in a log.
 type openTxn struct {
 	log.ProducerState
-	firstEpoch int32 // the leader epoch of its first record; the latest one if the log has forgotten that
+	firstEpoch int32 // the leader epoch of its first record; a later one if the log has forgotten that
 }
 
 // openTransactions returns nothing for a partition that has never been in the trash or recovered. l and mp may be nil.
@@ -60,6 +60,7 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 			result, writtenAs = c.Result(t.entry(c)), c.WrittenAs
 		}
 		fromTrash := result == metadata.TxnUnknown || writtenAs != p.topic
+		mayBeOlder := t.CurrentTxnStartOffset < l.StartOffset() // than firstEpoch says
 		switch {
 		case result == metadata.TxnCommitted, result == metadata.TxnAborted:
 			end, _ := mp.Comeback.TxnEnd(t.ProducerID)
@@ -67,7 +68,7 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 			if _, err := l.AppendMarker(marker, leaderEpoch); err != nil {
 				return nil, err
 			}
-		case fromTrash, t.precedes(mp.RecoveredEpoch):
+		case fromTrash, t.precedes(mp.RecoveredEpoch), mayBeOlder:
 			doubts = append(doubts, &Doubt{Partition: p, Producer: t.ProducerState, WrittenAs: writtenAs, FirstEpoch: t.firstEpoch, FromTrash: fromTrash})
 		}
 	}

@@ -30,18 +30,19 @@ func TestNoTransactionHangsInATopicWhoseDeletionARecoveryForgets(t *testing.T) {
 	c.wantRecords("t", "0:kept 1:a") // the coordinator still has the commit
 }
 
-func TestARecoverySeesADeletionInTheLogsAlone(t *testing.T) {
+func TestARecoverySeesADeletionInTheLogOfAnotherPartition(t *testing.T) {
 	t.Parallel()
-	c := start(t, 1, nil, keepADay)
-	c.run("topics --create --topic t")
-	rollBack := c.saveMetadata()
+	c := start(t, 2, nil, keepADay)
+	c.run("topics --create --topic __transaction_state --replica-assignment 1")
+	c.run("topics --create --topic t --replica-assignment 2,1")
 	producer := c.transactional(kversion.Stable(), "a", "t")
+	c.must(c.brokers[1].Stop())
 	c.run("topics --delete --topic t")
 	c.awaitTrash("the log is in the trash", func([]trash.Topic) bool { return len(c.strays(1)) == 1 })
 	c.end(producer, kgo.TryAbort)
-	rollBack()
+	c.loseController()
 	c.must(os.RemoveAll(metadataOf(c.brokers[0])))
-	c.abortAsPlanned(c.recoverAndStart("--from", c.brokers[0].Dir))
+	c.abortAsPlanned(c.recoverAndStart("--from", c.brokers[0].Dir, "--from", c.brokers[1].Dir))
 	c.wantRecords("t", "")
 }
 
@@ -131,18 +132,6 @@ func (c *cluster) loseController() {
 	c.must(os.RemoveAll(metadataOf(c.controller)))
 }
 
-// saveMetadata returns a function that stops all nodes, and gives the controller its present metadata back.
-func (c *cluster) saveMetadata() (rollBack func()) {
-	saved := c.t.TempDir()
-	c.must(c.controller.Stop())
-	c.must(os.CopyFS(saved, os.DirFS(metadataOf(c.controller))))
-	c.controller.Restart(c.t)
-	return func() {
-		c.loseController()
-		c.must(os.CopyFS(metadataOf(c.controller), os.DirFS(saved)))
-	}
-}
-
 func (c *cluster) recoverAndStart(options ...string) (plan string) {
 	config := filepath.Join(c.controller.Dir+".config", "server.properties")
 	plan = kit.MustTool(c.t, "recover", append(options, "--config", config, "--execute")...)
@@ -155,12 +144,7 @@ func (c *cluster) recoverAndStart(options ...string) (plan string) {
 
 // abortAsPlanned runs the command that a plan has for the topic t.
 func (c *cluster) abortAsPlanned(plan string) {
-	t := c.t
-	client := c.client()
-	kit.Until(t, "the topic is listed as one that waits", func() bool {
-		list, _ := trash.ListWithRestored(kit.Context(t), client)
-		return len(list) == 1
-	})
+	c.awaitWaitingTopic()
 	c.run("recover --topic t", "t-0: its open transactions")
 	_, command, _ := strings.Cut(plan, "started, run: gregor ")
 	command, _, _ = strings.Cut(command, "\n")

@@ -43,6 +43,16 @@ func (c *cluster) end(producer *kgo.Client, how kgo.TransactionEndTry) {
 	})
 }
 
+func (c *cluster) awaitWaitingTopic() {
+	client := c.client()
+	for i := range c.brokers {
+		kit.Until(c.t, "the topic is listed as one that waits", func() bool {
+			list, _ := trash.ListWithRestored(kit.Context(c.t), client.Broker(i+1))
+			return len(list) == 1
+		})
+	}
+}
+
 // addToNext begins the next transaction of x with the topic t, without writing to that.
 func (c *cluster) addToNext(producer *kgo.Client) {
 	id, epoch, err := producer.ProducerID(kit.Context(c.t))
@@ -117,12 +127,7 @@ func TestAnUnknownResultIsAbortedOnlyWhenTheOperatorAcceptsThat(t *testing.T) {
 	c.awaitTrash("the broker is down", func(list []trash.Topic) bool { return len(list[0].Waiting) == 1 })
 	c.run("trash restore t --as old --execute", "Start the brokers")
 	c.brokers[1].Restart(t)
-	admin := c.client()
-	kit.Until(t, "the topic is listed as one that waits", func() bool {
-		list, _ := trash.ListWithRestored(kit.Context(t), admin.Broker(1))
-		other, _ := trash.ListWithRestored(kit.Context(t), admin.Broker(2))
-		return len(list) == 1 && len(other) == 1
-	})
+	c.awaitWaitingTopic()
 	c.run("trash empty --execute", "The trash is empty")
 	c.ends(1, "trash restore old --execute", "waits for the results", "--accept-loss")
 	c.run("trash restore old --accept-loss --execute", "are aborted in partition 0")

@@ -1,10 +1,6 @@
 package txn
 
-import (
-	"math"
-
-	"gregor/internal/coordinator"
-)
+import "gregor/internal/coordinator"
 
 // Doubt is a transaction that is open in a log which may have missed its marker (decision 44). Until the leader of that log has a
 // ruling, it takes no records of the producer.
@@ -13,7 +9,7 @@ type Doubt struct {
 	Partition TopicPartition // with the name under which the records were written
 	Renamed   bool           // no marker can reach the log
 	FromTrash bool           // the log is known to have been away, and may be short; otherwise a recovery has raised the doubt
-	Written   Stint          // the log's topic, and the leader epoch of the first record, with which its stint has begun at the latest
+	Written   Stint          // the latest stint that the records can have: it begins with the leader epoch of the first one
 }
 
 // Ruling is a coordinator's answer to a Doubt. The numbers are sent between brokers.
@@ -24,7 +20,7 @@ const (
 	RuledNothing Ruling = iota // no coordinator with the producer has answered
 	RuledRunning               // the marker will come as usual
 	RuledCommit                // the leader commits the records, with the producer's next epoch
-	RuledAbort                 // the leader aborts the records; their transaction is over, or can no longer commit
+	RuledAbort                 // the leader aborts the records; no transaction that may have them still runs
 )
 
 // rule answers only when its aborts, and all else that the rulings rest on, are committed.
@@ -71,7 +67,7 @@ func (m *Machine) ownersOf(doubts []Doubt) map[int64]*transaction {
 // ruleOn also reports whether the doubted records may belong to the producer's present transaction.
 func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	if t.producerID != d.Producer.ID {
-		if t.state == CompleteCommit && d.Producer.Epoch == math.MaxInt16-1 {
+		if t.state == CompleteCommit && exhausted(d.Producer.Epoch) {
 			return RuledCommit, true
 		}
 		return RuledAbort, false
@@ -91,7 +87,7 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	return RuledAbort, isOpen
 }
 
-// ruleOnV1 is for a producer whose transactions share an epoch. If the doubted one has missed its marker, the stint of its records was
+// ruleOnV1 is for a producer whose transactions share an epoch. If the marker of the doubted one was left out, the stint of its records was
 // over by then. So a transaction that has added the partition in that stint is the doubted one.
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	added, found := t.stintOf(d.Partition)

@@ -28,6 +28,7 @@ func TestRulings(t *testing.T) {
 		{0, "recover elect u", RuledRunning, Ongoing},
 		{0, "recover commit elect", RuledRunning, PrepareCommit},
 		{0, "recover u elect", RuledRunning, Ongoing},
+		{0, "recreate write commit recover", RuledRunning, PrepareCommit},
 		{0, "strip recover u", RuledRunning, Ongoing},
 		{0, "recreate abort done t recover", RuledAbort, PrepareAbort},
 		{0, "recreate abort done t commit recover", RuledAbort, PrepareCommit},
@@ -94,6 +95,9 @@ func (w endingWorld) play(version int16, story string) Doubt {
 			w.elect()
 		case "recreate":
 			present = Stint{Topic: 2}
+		case "write": // the doubt is about these records
+			d.Written = present
+			w.submit(&addPartitions{id: "a", producer: p, partitions: []TopicPartition{d.Partition}, verifyOnly: true})
 		case "strip": // an older release has written the record
 			w.log[len(w.log)-1].Headers = nil
 		case "exhaust":

@@ -19,6 +19,7 @@ func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 		for i, p := range e.partitions {
 			missing[i] = !t.contains(p)
 		}
+		m.followNewTopics(t, e.partitions)
 		m.out.Reply(to, addReply{missing: missing})
 		return
 	}

@@ -44,16 +44,45 @@ func (s *stored) hasStints() bool {
 
 // stintsWith returns the stints of the transaction when it has more partitions. Those that it has already keep theirs.
 func (s *stored) stintsWith(all []TopicPartition, present func(TopicPartition) Stint) []byte {
-	encoded := make([]byte, 0, len(all)*stintBytes)
-	for _, p := range all {
+	encoded := make([]byte, len(all)*stintBytes)
+	for i, p := range all {
 		stint, found := s.stintOf(p)
 		if !found {
 			stint = present(p)
 		}
-		encoded = binary.BigEndian.AppendUint32(encoded, stint.Topic)
-		encoded = binary.BigEndian.AppendUint32(encoded, uint32(stint.Since))
+		stint.putAt(encoded, i)
 	}
 	return encoded
+}
+
+func (s Stint) putAt(encoded []byte, i int) {
+	binary.BigEndian.PutUint32(encoded[i*stintBytes:], s.Topic)
+	binary.BigEndian.PutUint32(encoded[i*stintBytes+4:], uint32(s.Since))
+}
+
+// followNewTopics replaces the stints of partitions whose names have gone to other topics, when the transaction begins to write there.
+// A leader verifies nothing while it has a doubt, so this never makes a later transaction pass for the doubted one.
+func (m *Machine) followNewTopics(t *transaction, verified []TopicPartition) {
+	if !t.hasStints() {
+		return
+	}
+	var changed []byte
+	for _, p := range verified {
+		added, found := t.stintOf(p)
+		present := m.presentStint(p)
+		if !found || present == (Stint{}) || present.Topic == added.Topic {
+			continue
+		}
+		if changed == nil {
+			changed = slices.Clone(t.stints)
+		}
+		present.putAt(changed, slices.Index(t.partitions, p))
+	}
+	if changed != nil {
+		s := t.stored
+		s.stints = changed
+		m.store(t.id, &s)
+	}
 }
 
 func (s *stored) headers() []record.Header {

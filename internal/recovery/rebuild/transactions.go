@@ -8,8 +8,8 @@ import (
 	"gregor/internal/words"
 )
 
-// A log takes no markers while the metadata lacks its topic, but the coordinators go on. Its leader will abort the open transactions for
-// which they no longer vouch (decision 44). Where the sources show that a log was away, the partition first waits for the operator's consent,
+// A log takes no markers while the metadata lacks its topic, but the coordinators go on. Its leader will abort the open transactions that
+// they cannot show to be running or committed (decision 44). Where the sources show that a log was away, the partition first waits for the operator's consent,
 // like one that comes back from the trash with an unknown result.
 
 const transactionTopic = "__transaction_state"
