@@ -269,9 +269,22 @@ func (ps *producers) restore(entries []snapshotEntry, end, expiredBeforeMs int64
 	slices.SortFunc(ps.ongoing, func(a, b openTxn) int { return cmp.Compare(a.firstOffset, b.firstOffset) })
 }
 
-func (ps *producers) list() []ProducerState {
-	list := make([]ProducerState, 0, len(ps.byID))
-	for _, p := range ps.byID {
+func (ps *producers) list() []ProducerState { return statesOf(ps.byID) }
+
+// openBelow looks only at the open transactions, because a log may know very many other producers.
+func (ps *producers) openBelow(offset int64) []ProducerState {
+	open := map[int64]*producer{}
+	for _, txn := range ps.ongoing {
+		if p := ps.byID[txn.producerID]; p != nil && p.txnFirstOffset >= 0 && p.txnFirstOffset < offset {
+			open[p.id] = p
+		}
+	}
+	return statesOf(open)
+}
+
+func statesOf(byID map[int64]*producer) []ProducerState {
+	list := make([]ProducerState, 0, len(byID))
+	for _, p := range byID {
 		list = append(list, ProducerState{ProducerID: p.id, ProducerEpoch: p.epoch, LastSequence: p.lastSequence(),
 			LastTimestampMs: p.lastTimestampMs, CoordinatorEpoch: p.coordinatorEpoch, CurrentTxnStartOffset: p.txnFirstOffset})
 	}

@@ -1,12 +1,10 @@
 package log
 
-import "slices"
-
 // OpenTransactionsBelow returns the producers whose transactions began below an offset, and have no marker in the log.
 func (l *Log) OpenTransactionsBelow(offset int64) []ProducerState {
-	return slices.DeleteFunc(l.Producers(), func(p ProducerState) bool {
-		return p.CurrentTxnStartOffset < 0 || p.CurrentTxnStartOffset >= offset
-	})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.producers.openBelow(offset)
 }
 
 // ParseProducers decodes a producer snapshot.
