@@ -10,7 +10,7 @@ import (
 )
 
 // hearingPatience is how long a silent coordinator can delay the rulings of the others.
-const hearingPatience = 5 * time.Second
+const hearingPatience = txn.InquiryPatience + time.Second
 
 // hearing is what the coordinators have said in one round.
 type hearing struct {

@@ -3,6 +3,8 @@ package txn
 import (
 	"encoding/json"
 	"maps"
+	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,6 +14,9 @@ import (
 
 // inquiryTag is a tagged field of ours in the brokers' versions of AddPartitionsToTxn. It has an Inquiry or its Answer as JSON.
 const inquiryTag = 26520
+
+// InquiryPatience is how long an Answer waits for a shard whose writes are slow. Then it has the rulings of the other shards.
+const InquiryPatience = 4 * time.Second
 
 // Inquiry brings doubts to all coordinators on a broker, because a log does not know the transactional ids of its producers.
 type Inquiry struct {
@@ -54,16 +59,26 @@ func (s *Service) Inquire(req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.A
 		done(resp)
 		return
 	}
-	answer := Answer{Rulings: map[int]Ruling{}, Complete: true}
-	s.askShards(q.Shards, &askRulings{q.Doubts}, func(r Reply, err error) {
-		if err != nil {
-			answer.Complete = false
-			return
-		}
-		maps.Copy(answer.Rulings, r.(map[int]Ruling))
-	}, func() {
-		setJSON(&resp.UnknownTags, answer)
+	var mu sync.Mutex
+	rulings := map[int]Ruling{}
+	answered := 0
+	respond := sync.OnceFunc(func() {
+		mu.Lock()
+		setJSON(&resp.UnknownTags, Answer{Rulings: rulings, Complete: answered == len(q.Shards)})
+		mu.Unlock()
 		done(resp)
+	})
+	cancel := s.sender.clock.AfterFunc(InquiryPatience, respond)
+	s.askShards(q.Shards, &askRulings{q.Doubts}, func(r Reply, err error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if err == nil {
+			answered++
+			maps.Copy(rulings, r.(map[int]Ruling))
+		}
+	}, func() {
+		cancel()
+		respond()
 	})
 }
 
