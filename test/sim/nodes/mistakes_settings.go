@@ -2,6 +2,7 @@ package nodes
 
 import (
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +32,11 @@ func droppedLogDir(w *world) {
 		w.erase(m, dropped)
 	}
 	lost := w.partitionsWithoutLog()
+	for _, name := range lost { // the directory of the metadata stays, so the operator discards only the logs that will be given up
+		if dir := path.Join(dropped, name.String()); exists(m.disk, dir) {
+			w.erase(m, dir)
+		}
+	}
 	w.startInAnyOrder()
 	w.giveUp(lost)
 }

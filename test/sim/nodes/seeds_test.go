@@ -168,6 +168,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 637904742017, Options{})
 	// A stray log outlasted its retention, because its broker had no replica of a topic that inherited its policy.
 	checkSeed(t, 900149, Options{Mistakes: []string{"automatic-balancing"}})
+	// The ledger still owed records that the operator had given up, because their logs had stayed beside the metadata.
+	checkSeed(t, 516569990981, Options{})
 	// A recovery preferred the empty log of formatted voters, because a power failure had left no partition.
 	checkSeed(t, 912152511416, Options{})
 }
