@@ -150,7 +150,7 @@ func TestOlderMetadataGetsTheLaterPartitionsAndReplicas(t *testing.T) {
 	if want := [][]int32{{2, 3}, {5}, {3}}; !slices.EqualFunc(got, want, slices.Equal) || !r.Differs {
 		t.Errorf("the replicas are %v (differs: %v), want %v", got, r.Differs, want)
 	}
-	expectText(t, r.Losses, "OLDER THAN THE CLUSTER WAS", "OPEN TO EVERY CLIENT", "add --stop-retention", "Not seen: broker 5", "No directory has partition 1")
+	expectText(t, r.Losses, "OLDER THAN THE CLUSTER WAS", "OPEN TO EVERY CLIENT", "add --stop-retention", "add --stop-compaction", "Not seen: broker 5", "No directory has partition 1")
 
 	r = mustRebuild(t, Settings{StopRetention: true}, dirs, backup.copy("", Replaced))
 	if got := r.Image.Config(metadata.TopicConfig, "orders")["retention.ms"]; got != "-1" {

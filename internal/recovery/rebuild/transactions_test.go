@@ -79,3 +79,16 @@ func TestTheTransactionsOfATopicThatWasDeletedAgainCount(t *testing.T) {
 	}
 	expectText(t, r.Losses, "deleted topic orders has open transactions")
 }
+
+func TestThePlanSaysWhatBecomesOfOpenTransactions(t *testing.T) {
+	h := newHistory(2).with(1, 2000, topicRecords("orders", 2)...)
+	losses := func(logs ...Replica) []string {
+		seen := h.with(1, 3000, noOps(1)...).mark()
+		return mustRebuild(t, Settings{}, []*Directory{dirOf(2, seen, logs...)}, h.copy("", Replaced)).Losses
+	}
+	orders := logOf("orders", 0)
+	expectText(t, losses(orders), "!open transactions")
+	orders.HasOpenTxn = true
+	expectText(t, losses(orders, logOf(transactionTopic, 0)), "Those that still run go on", "!no source has")
+	expectText(t, losses(orders), "no source has __transaction_state")
+}
