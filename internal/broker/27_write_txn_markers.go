@@ -47,7 +47,7 @@ func (b *Broker) WriteTxnMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*km
 			rt.Partitions = make([]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(t.Partitions))
 			for i, p := range t.Partitions {
 				rt.Partitions[i].Partition = p
-				w.write(m, t, p, &rt.Partitions[i].ErrorCode)
+				w.write(m, t, &rt.Partitions[i])
 			}
 			return rt
 		})
@@ -74,8 +74,9 @@ type markerWait struct {
 	cancel func() bool
 }
 
-// write writes one marker. It sets code before it calls waiting.end.
-func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.WriteTxnMarkersRequestMarkerTopic, partition int32, code *int16) {
+// write writes one marker. It completes the answer before it calls waiting.end.
+func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.WriteTxnMarkersRequestMarkerTopic, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) {
+	partition, code := answer.Partition, &answer.ErrorCode
 	w.waiting.begin()
 	part, err := w.b.replicas.Partition(t.Topic, partition)
 	if id := metadata.UUID(txn.MarkedTopicID(t)); err == nil && !id.IsZero() && id != part.TopicID() {
@@ -87,6 +88,9 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 	}
 	if err == nil {
 		err = part.CheckMarker(marker)
+	}
+	if err == nil && txn.WantsPosition(m) {
+		err = reportPosition(part, answer)
 	}
 	if err == nil && t.Topic == group.Topic {
 		w.b.groups.EndTransaction(partition, coordinator.Marker{
@@ -123,6 +127,14 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 		w.waits = append(w.waits, markerWait{code, cancel})
 		w.mu.Unlock()
 	}
+}
+
+func reportPosition(part *replica.Partition, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) error {
+	end, err := part.LeaderEnd()
+	if err == nil {
+		txn.SetPosition(answer, txn.NewPosition(part.TopicID(), part.Index(), end.LeaderEpoch, end.Offset))
+	}
+	return err
 }
 
 // expire sets REQUEST_TIMED_OUT for markers that are not committed in time. They stay in the log.

@@ -12,10 +12,10 @@ import (
 // SettleDoubts implements replica.Options.SettleDoubts.
 func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 	t.goCall(func() {
+		defer done()
 		// No question is asked about a transaction that has its marker, because it could abort the producer's next one.
 		doubts := slices.DeleteFunc(slices.Clone(all), func(d *replica.Doubt) bool { return !d.Review() })
 		if len(doubts) == 0 {
-			done()
 			return
 		}
 		var questions []txn.Doubt
@@ -34,7 +34,8 @@ func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 			}
 		}
 		// The markers take the usual way, on which the group coordinator learns of them. The next round sees which were written.
-		t.broker().WriteTxnMarkers(markers, func(*kmsg.WriteTxnMarkersResponse) { done() })
+		// It need not wait for their replication: when this call returns, each is ahead of whatever its producer sends later.
+		t.broker().WriteTxnMarkers(markers, func(*kmsg.WriteTxnMarkersResponse) {})
 	})
 }
 
@@ -50,15 +51,16 @@ func (t *Transactions) presentStint(name txn.TopicPartition) txn.Stint {
 
 func questionAbout(d *replica.Doubt) txn.Doubt {
 	return txn.Doubt{
-		Producer:  txn.Producer{ID: d.Producer.ProducerID, Epoch: d.Producer.ProducerEpoch},
-		Partition: txn.TopicPartition{Topic: d.WrittenAs, Partition: d.Partition.Index()},
-		Renamed:   d.WrittenAs != d.Partition.Topic(),
-		FromTrash: d.FromTrash,
-		Written:   txn.NewStint(d.Partition.TopicID(), d.FirstEpoch),
+		Producer:     txn.Producer{ID: d.Producer.ProducerID, Epoch: d.Producer.ProducerEpoch},
+		Partition:    txn.TopicPartition{Topic: d.WrittenAs, Partition: d.Partition.Index()},
+		Renamed:      d.WrittenAs != d.Partition.Topic(),
+		FromTrash:    d.FromTrash,
+		MayBeSkipped: d.MayBeSkipped,
+		First:        txn.NewPosition(d.Partition.TopicID(), d.Partition.Index(), d.FirstEpoch, d.Producer.CurrentTxnStartOffset),
 	}
 }
 
-// markerFor returns the marker for a commit or an abort, and warns of the latter.
+// markerFor returns the marker for a commit or an abort, and tells the doubt which it is.
 func markerFor(d *replica.Doubt, ruling txn.Ruling) kmsg.WriteTxnMarkersRequestMarker {
 	topic := kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: d.Partition.Topic(), Partitions: []int32{d.Partition.Index()}}
 	txn.MarkTopicID(&topic, d.Partition.TopicID())
@@ -66,11 +68,15 @@ func markerFor(d *replica.Doubt, ruling txn.Ruling) kmsg.WriteTxnMarkersRequestM
 		ProducerID: d.Producer.ProducerID, ProducerEpoch: d.Producer.ProducerEpoch, CoordinatorEpoch: max(d.Producer.CoordinatorEpoch, 0),
 		Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{topic},
 	}
-	if ruling == txn.RuledCommit {
+	switch ruling {
+	case txn.RuledCommit:
 		marker.Committed = true
 		marker.ProducerEpoch++
 		marker.TransactionVersion = 2
-	} else {
+	case txn.RuledCommitV1:
+		marker.Committed = true
+		d.AllowCommit()
+	case txn.RuledAbort:
 		d.WarnOfAbort()
 	}
 	return marker

@@ -17,16 +17,18 @@ import (
 // Doubt is an open transaction that may have missed its marker (decision 44). Until it is settled, the leader refuses what could join
 // its records to the producer's next transaction. Nothing of this is stored, because the next leader finds the same doubt in its log.
 type Doubt struct {
-	Partition  *Partition
-	Producer   log.ProducerState
-	WrittenAs  string // the name under which the coordinator knows the topic
-	FirstEpoch int32  // the leader epoch of its first record, or a later one
-	FromTrash  bool   // otherwise a recovery has raised the doubt
+	Partition    *Partition
+	Producer     log.ProducerState
+	WrittenAs    string // the name under which the coordinator knows the topic
+	FirstEpoch   int32  // the leader epoch of its first record, or a later one
+	MayBeSkipped bool   // a coordinator may have sent no marker; otherwise that can only be lost with the end of the log
+	FromTrash    bool   // the log is known to have been away
 
-	leader  *leader
-	raised  time.Time
-	settled atomic.Bool
-	warned  atomic.Bool
+	leader    *leader
+	raised    time.Time
+	settled   atomic.Bool
+	warned    atomic.Bool
+	mayCommit atomic.Bool
 }
 
 // errInDoubt makes a producer try again.
@@ -34,6 +36,9 @@ var errInDoubt = errors.Join(ErrNotVerified, kerr.ConcurrentTransactions)
 
 // Settle lets the producer write again. Its transaction still runs, or has got its marker.
 func (d *Doubt) Settle() { d.settled.Store(true) }
+
+// AllowCommit lets a commit marker in. The producer's records still wait, so whichever marker comes first ends only the doubted ones.
+func (d *Doubt) AllowCommit() { d.mayCommit.Store(true) }
 
 // Age returns how long this leader has had the doubt.
 func (d *Doubt) Age() time.Duration { return d.Partition.manager.now().Sub(d.raised) }
@@ -58,7 +63,7 @@ func (d *Doubt) WarnOfAbort() {
 		return
 	}
 	p := d.Partition
-	p.manager.logger.Warn("aborting a transaction of a restored or recovered topic, because no commit is known; if it was committed, only read_uncommitted shows its records",
+	p.manager.logger.Warn("aborting a transaction whose marker is missing, because no commit is known; if it was committed, only read_uncommitted shows its records",
 		"topic", p.topic, "partition", p.index, "producer_id", d.Producer.ProducerID, "producer_epoch", d.Producer.ProducerEpoch,
 		"first_offset", d.Producer.CurrentTxnStartOffset, "below_offset", d.leader.start)
 }
@@ -76,7 +81,7 @@ func (p *Partition) CheckMarker(m log.Marker) error {
 		return err
 	}
 	d := ld.doubtAbout(m.ProducerID)
-	if d == nil || !m.Commit || m.TransactionVersion >= 2 && m.ProducerEpoch-1 == d.Producer.ProducerEpoch {
+	if d == nil || !m.Commit || d.mayCommit.Load() || m.TransactionVersion >= 2 && m.ProducerEpoch-1 == d.Producer.ProducerEpoch {
 		return nil
 	}
 	return p.errorf(ErrNotEnoughReplicas) // a coordinator of Apache Kafka repeats the marker after this error too

@@ -9,11 +9,17 @@ import (
 	"gregor/internal/metadata"
 )
 
-// recoveredWorld has a transaction of producer 1 that has been open in t since before a recovery.
-func recoveredWorld(t *testing.T) *world {
+// transactionWorld has an open transaction of producer 1 in t.
+func transactionWorld(t *testing.T) *world {
 	w := worldWithDirs(t, 1)
 	_, err := w.partition(1, "t").Append(txnBatch(1, 0, 0), AcksLeader, NoEpoch, log.Client)
 	w.must(err)
+	return w
+}
+
+// recoveredWorld has had that transaction since before a recovery.
+func recoveredWorld(t *testing.T) *world {
+	w := transactionWorld(t)
 	r := w.truth.Partition("t", 0).Record(id("t"), 0)
 	r.LeaderEpoch, r.PartitionEpoch, r.RecoveredEpoch = 100, 100, 100
 	w.publish(r)
@@ -89,7 +95,16 @@ func TestADoubtOutlastsItsRecords(t *testing.T) {
 }
 
 func TestADoubtOutlastsTheTrash(t *testing.T) {
-	w := recoveredWorld(t)
+	t.Run("recovery", func(t *testing.T) { wantDoubtAfterTrash(t, recoveredWorld(t)) })
+	t.Run("unclean election", func(t *testing.T) {
+		w := transactionWorld(t)
+		w.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: metadata.NoLeader, ISR: []int32{}})
+		w.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: 1, ISR: []int32{1}, LeaderRecoveryState: int8(metadata.LeaderRecovering)})
+		wantDoubtAfterTrash(t, w)
+	})
+}
+
+func wantDoubtAfterTrash(t *testing.T, w *world) {
 	for range 2 {
 		w.deleteIntoTrash()
 		w.storeEnd(metadata.TxnEnd{ProducerID: 1, Commit: true}) // it may be that of a later transaction

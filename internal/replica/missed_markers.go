@@ -5,7 +5,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// This file finds the transactions that have been open in a log since before its time in the trash, or a recovery of the metadata.
+// This file finds the transactions that have been open in a log since before its time in the trash, a recovery of the metadata, or
+// an election that is not known to be clean.
 
 // openTxn is a transaction that is open in a log.
 type openTxn struct {
@@ -13,9 +14,9 @@ type openTxn struct {
 	firstEpoch int32 // the leader epoch of its first record; a later one if the log has forgotten that
 }
 
-// openTransactions returns nothing for a partition that has never been in the trash or recovered. l and mp may be nil.
+// openTransactions returns nothing for a partition that can lack no marker. l and mp may be nil.
 func openTransactions(l *log.Log, mp *metadata.Partition) (open []openTxn) {
-	if l == nil || mp == nil || mp.PresentSince() == 0 {
+	if l == nil || mp == nil || max(mp.PresentSince(), mp.CleanSince()) == 0 {
 		return nil
 	}
 	for _, producer := range l.OpenTransactionsBelow(l.EndOffset()) {
@@ -61,6 +62,7 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 		}
 		fromTrash := result == metadata.TxnUnknown || writtenAs != p.topic
 		mayBeOlder := t.CurrentTxnStartOffset < l.StartOffset() // than firstEpoch says
+		mayBeSkipped := fromTrash || t.precedes(mp.RecoveredEpoch) || mayBeOlder && mp.PresentSince() > 0
 		switch {
 		case result == metadata.TxnCommitted, result == metadata.TxnAborted:
 			end, _ := mp.Comeback.TxnEnd(t.ProducerID)
@@ -68,8 +70,10 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 			if _, err := l.AppendMarker(marker, leaderEpoch); err != nil {
 				return nil, err
 			}
-		case fromTrash, t.precedes(mp.RecoveredEpoch), mayBeOlder:
-			doubts = append(doubts, &Doubt{Partition: p, Producer: t.ProducerState, WrittenAs: writtenAs, FirstEpoch: t.firstEpoch, FromTrash: fromTrash})
+		case mayBeSkipped, mayBeOlder, t.precedes(mp.CleanSince()):
+			doubts = append(doubts, &Doubt{
+				Partition: p, Producer: t.ProducerState, WrittenAs: writtenAs, FirstEpoch: t.firstEpoch, MayBeSkipped: mayBeSkipped, FromTrash: fromTrash,
+			})
 		}
 	}
 	return doubts, nil

@@ -142,3 +142,12 @@ func (p *Partition) Producers() ([]log.ProducerState, error) {
 	}
 	return l.Producers(), nil
 }
+
+// LeaderEnd returns the end of the leader's log, and its present epoch. It does not wait for the disk.
+func (p *Partition) LeaderEnd() (OffsetInfo, error) {
+	ld, err := p.lead(NoEpoch)
+	if err != nil {
+		return noOffset, err
+	}
+	return OffsetInfo{Offset: ld.log.load().EndOffset(), Timestamp: -1, LeaderEpoch: ld.epoch}, nil
+}

@@ -1,15 +1,20 @@
 package txn
 
-import "gregor/internal/coordinator"
+import (
+	"slices"
+
+	"gregor/internal/coordinator"
+)
 
 // Doubt is a transaction that is open in a log which may have missed its marker (decision 44). Until the leader of that log has a
 // ruling, it takes no records of the producer.
 type Doubt struct {
-	Producer  Producer
-	Partition TopicPartition // with the name under which the records were written
-	Renamed   bool           // no marker can reach the log
-	FromTrash bool           // the log is known to have been away, and may be short; otherwise a recovery has raised the doubt
-	Written   Stint          // the latest stint that the records can have: it begins with the leader epoch of the first one
+	Producer     Producer
+	Partition    TopicPartition // with the name under which the records were written
+	Renamed      bool           // no marker can reach the log
+	First        Position       // of its first record; the leader epoch may be a later one
+	MayBeSkipped bool           // the metadata may have lacked the partition since then; otherwise only the end of the log may be lost
+	FromTrash    bool           // the log is known to have been away
 }
 
 // Ruling is a coordinator's answer to a Doubt. The numbers are sent between brokers.
@@ -17,10 +22,12 @@ type Ruling int8
 
 // The rulings.
 const (
-	RuledNothing Ruling = iota // no coordinator with the producer has answered
-	RuledRunning               // the marker will come as usual
-	RuledCommit                // the leader commits the records, with the producer's next epoch
-	RuledAbort                 // the leader aborts the records; no transaction that may have them still runs
+	RuledNothing  Ruling = iota // no coordinator with the producer has answered
+	RuledRunning                // the marker will come as usual
+	RuledCommit                 // the leader commits the records, with the producer's next epoch
+	RuledAbort                  // the leader aborts the records; no transaction that may have them still runs
+	RuledCommitV1               // RuledCommit with the same epoch
+	RuledAborting               // RuledAbort that needs no warning, because the coordinator is sending the same marker
 )
 
 // rule answers only when its aborts, and all else that the rulings rest on, are committed.
@@ -36,8 +43,8 @@ func (m *Machine) rule(to coordinator.Token, e *askRulings) {
 		}
 		ruling, mayBeSame := t.ruleOn(d)
 		rulings[i] = ruling
-		if ruling == RuledAbort && mayBeSame && t.state == Ongoing && !fenced[t] {
-			m.logger.Info("aborting a transaction, because a partition that was restored or recovered cannot continue it",
+		if ruling == RuledAbort && mayBeSame && !t.state.preparing() && !fenced[t] {
+			m.logger.Info("aborting a transaction, because a partition cannot continue it after a restore, a recovery or a loss of records",
 				"transactional_id", t.id, "producer_id", t.producerID, "epoch", t.epoch, "topic", d.Partition.Topic, "partition", d.Partition.Partition)
 			fenced[t] = true
 			m.countEnd(outcomeTimedOut) // as for each abort that no producer has caused
@@ -72,6 +79,13 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 		}
 		return RuledAbort, false
 	}
+	if t.epoch == d.Producer.Epoch && (t.state == Empty || t.version >= epochBump && t.state != Ongoing) {
+		return RuledAbort, true // it is the coordinator's log that has lost its end, so the producer may still be in that transaction
+	}
+	// A decided transaction never counts as running: its marker for this log may have been written already, and lost.
+	if t.state == PrepareAbort && t.contains(d.Partition) && !d.MayBeSkipped && (t.epoch == d.Producer.Epoch || t.epoch-1 == d.Producer.Epoch) {
+		return RuledAborting, true
+	}
 	if t.version < epochBump {
 		return t.ruleOnV1(d)
 	}
@@ -88,17 +102,23 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 }
 
 // ruleOnV1 is for a producer whose transactions share an epoch. If the marker of the doubted one was left out, the stint of its records was
-// over by then. So a transaction that has added the partition in that stint is the doubted one.
+// over by then. So a transaction that has added the partition in that stint is the doubted one, or follows it without an abort between them.
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	added, found := t.stintOf(d.Partition)
-	isSameTopic := added.Topic == d.Written.Topic
+	isSameTopic := added.Topic == d.First.Topic
 	switch {
-	case t.epoch != d.Producer.Epoch, !found, isSameTopic && added.Since > d.Written.Since:
+	case t.epoch != d.Producer.Epoch, !found, d.MayBeSkipped && isSameTopic && added.Since > d.First.LeaderEpoch:
 		return RuledAbort, false
-	case d.FromTrash: // a short log may lack a marker of that stint
+	case d.FromTrash: // its markers may have gone to the metadata, where they have no positions
 		return RuledAbort, true
-	case isSameTopic, added == Stint{}:
+	case slices.ContainsFunc(t.aborts.decode(), d.First.precedes):
+		return RuledAbort, false
+	case d.MayBeSkipped && !isSameTopic && added != Stint{}: // one transaction can write to two topics of a name
+		return RuledAbort, true
+	case t.state == Ongoing:
 		return RuledRunning, true
+	case t.state == PrepareCommit:
+		return RuledCommitV1, true
 	}
-	return RuledAbort, true // one transaction can write to two topics of a name
+	return RuledAborting, true
 }

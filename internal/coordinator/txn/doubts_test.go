@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Each story begins with a transaction that has written to t. Without a recovery, the doubt comes from the trash.
+// Each story begins with a transaction that has written to t. Without a recovery or an unclean election, the doubt comes from the trash.
 func TestRulings(t *testing.T) {
 	for _, c := range []struct {
 		version int16
@@ -24,11 +24,27 @@ func TestRulings(t *testing.T) {
 		{2, "abort done recover", RuledAbort, CompleteAbort},
 		{2, "abort done t recover", RuledAbort, Ongoing},
 		{2, "abort done t commit recover", RuledAbort, PrepareCommit},
+		{2, "unclean", RuledRunning, Ongoing},
+		{2, "commit done t write forget unclean", RuledAbort, CompleteAbort},
+		{2, "abort unclean", RuledAborting, PrepareAbort},
+		{2, "commit done t abort unclean", RuledAbort, PrepareAbort},
+		{0, "abort recover", RuledAborting, PrepareAbort},
+		{0, "forget unclean", RuledAbort, CompleteAbort},
+		{0, "commit unclean", RuledCommitV1, PrepareCommit},
+		{0, "commit done t unclean", RuledRunning, Ongoing},
+		{0, "abort reported t recover", RuledAbort, Ongoing},
+		{0, "abort reported t commit done t commit unclean", RuledAbort, PrepareCommit},
+		{0, "abort reported u abort elsewhere reported t unclean", RuledAbort, Ongoing},
+		{0, "abort reported t write commit recover", RuledCommitV1, PrepareCommit},
+		{0, "abort reported t write abort reported t unclean", RuledAbort, Ongoing},
+		{0, "abort reported truncate t write unclean", RuledRunning, Ongoing},
+		{0, "write truncate abort reported t unclean", RuledAbort, Ongoing},
+		{0, "abort reported recreate t write unclean", RuledRunning, Ongoing},
 		{0, "recover", RuledRunning, Ongoing},
 		{0, "recover elect u", RuledRunning, Ongoing},
-		{0, "recover commit elect", RuledRunning, PrepareCommit},
+		{0, "recover commit elect", RuledCommitV1, PrepareCommit},
 		{0, "recover u elect", RuledRunning, Ongoing},
-		{0, "recreate write commit recover", RuledRunning, PrepareCommit},
+		{0, "recreate write commit recover", RuledCommitV1, PrepareCommit},
 		{0, "strip recover u", RuledRunning, Ongoing},
 		{0, "recreate abort done t recover", RuledAbort, PrepareAbort},
 		{0, "recreate abort done t commit recover", RuledAbort, PrepareCommit},
@@ -47,7 +63,11 @@ func TestRulings(t *testing.T) {
 		stranger := Doubt{Producer: Producer{ID: 7}}
 		before := len(w.log)
 		got := w.answered[w.submit(&askRulings{[]Doubt{stranger, d, d}})].(map[int]Ruling)
-		if state := w.m.txns["a"].state; got[0] != RuledNothing || got[1] != c.want || got[2] != c.want || state != c.state || len(w.log) > before+1 {
+		limit := before + 1
+		if strings.Contains(c.story, "forget") {
+			limit++ // an abort without partitions is complete at once
+		}
+		if state := w.m.txns["a"].state; got[0] != RuledNothing || got[1] != c.want || got[2] != c.want || state != c.state || len(w.log) > limit {
 			t.Errorf("version %d, %q: the rulings are %v, with %d records and the state %v; want %v and %v",
 				c.version, c.story, got, len(w.log)-before, state, c.want, c.state)
 		}
@@ -66,6 +86,20 @@ func TestStintsGiveWayToPartitions(t *testing.T) {
 	}
 }
 
+func TestAProducerKeepsFewPositionsOfAborts(t *testing.T) {
+	for story, want := range map[string]int{
+		"t abort reported t abort reported":                        1,
+		"t abort reported init":                                    0,
+		strings.Repeat("t abort elsewhere reported ", maxAborts+5): maxAborts,
+	} {
+		w := endingWorld{world: newWorld()}
+		w.play(0, story)
+		if got := len(w.m.txns["a"].aborts.decode()); got != want {
+			t.Errorf("%.40q leaves %d positions, want %d", story, got, want)
+		}
+	}
+}
+
 func TestARulingWaitsUntilItsAbortIsCommitted(t *testing.T) {
 	w := endingWorld{world: newWorld()}
 	d := w.play(0, "t")
@@ -79,14 +113,28 @@ func TestARulingWaitsUntilItsAbortIsCommitted(t *testing.T) {
 func (w endingWorld) play(version int16, story string) Doubt {
 	p := w.answered[w.init("a")].(initReply).producer
 	present := Stint{Topic: 1, Since: 3}
-	d := Doubt{Producer: p, Partition: TopicPartition{"t", 0}, Written: present, FromTrash: true}
+	d := Doubt{Producer: p, Partition: TopicPartition{"t", 0}, First: Position{Topic: 1, LeaderEpoch: 3}, MayBeSkipped: true, FromTrash: true}
+	end := Position{Topic: 1, LeaderEpoch: 3, Offset: 10}
 	for step := range strings.FieldsSeq(story) {
 		w.m.presentStint = func(TopicPartition) Stint { return present }
 		switch step {
 		case "commit", "abort":
 			p = w.answered[w.submit(&endTxn{id: "a", producer: p, commit: step == "commit", version: version, newID: 500})].(endReply).producer
 		case "done":
-			w.submit(&markersWritten{w.m.txns["a"].sent})
+			w.submit(&markersWritten{markers: w.m.txns["a"].sent})
+		case "reported": // done, with the position of the marker
+			w.submit(&markersWritten{w.m.txns["a"].sent, []Position{end}})
+			end.Offset++
+		case "truncate":
+			end.LeaderEpoch++
+			end.Offset = 0
+		case "elsewhere":
+			end.Partition++
+		case "unclean":
+			d.FromTrash, d.MayBeSkipped = false, false
+			w.elect()
+		case "forget": // the coordinator's log loses its last record
+			w.log = w.log[:len(w.log)-1]
 		case "init":
 			p = w.answered[w.init("a")].(initReply).producer
 		case "recover":
@@ -95,8 +143,10 @@ func (w endingWorld) play(version int16, story string) Doubt {
 			w.elect()
 		case "recreate":
 			present = Stint{Topic: 2}
+			end = Position{Topic: 2}
 		case "write": // the doubt is about these records
-			d.Written = present
+			d.First, d.Producer = end, p
+			end.Offset++
 			w.submit(&addPartitions{id: "a", producer: p, partitions: []TopicPartition{d.Partition}, verifyOnly: true})
 		case "strip": // an older release has written the record
 			w.log[len(w.log)-1].Headers = nil

@@ -191,6 +191,11 @@ func (s *stored) markers(id string) *Markers {
 func (m *Machine) complete(to coordinator.Token, e *markersWritten) {
 	if t := m.txns[e.markers.TransactionalID]; t != nil && t.state.preparing() && t.sent == e.markers {
 		s := t.completed(m.now.WallMs)
+		if t.version < epochBump {
+			s.aborts = t.aborts.updatedBy(e.aborts)
+		} else {
+			s.aborts = nil // the epoch has changed
+		}
 		t.sent = nil
 		m.store(t.id, &s)
 		m.release(t, Producer{s.producerID, s.epoch})

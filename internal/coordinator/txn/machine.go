@@ -77,7 +77,7 @@ func (m *Machine) Apply(_ int64, r coordinator.Record) {
 		t.changedNow(s, m.now.MonotonicMs)
 	}
 	t.stored = *s
-	t.stints = stintsIn(r.Headers)
+	t.readHeaders(r.Headers)
 	if s.state == Ongoing {
 		m.ongoing[id] = t
 	} else {
@@ -164,5 +164,5 @@ func (m *Machine) decide(t coordinator.Token, e Event) {
 
 // store appends the record of t's next state.
 func (m *Machine) store(id string, s *stored) {
-	m.out.Append(recordOf(id, s, m.config().TransactionVersion))
+	m.out.Append(m.withHeaders(recordOf(id, s, m.config().TransactionVersion), s))
 }

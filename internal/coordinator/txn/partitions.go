@@ -41,11 +41,10 @@ func (m *Machine) addPartitions(to coordinator.Token, e *addPartitions) {
 		m.out.ReplyNow(to, addReply{err: kerr.UnknownServerError})
 		return
 	}
-	if e.version < epochBump && m.fits(r, len(all)*stintBytes) {
+	if e.version < epochBump {
 		s.stints = t.stintsWith(all, m.presentStint)
-		r.Headers = s.headers()
 	}
-	m.out.Append(r)
+	m.out.Append(m.withHeaders(r, &s))
 	m.out.Reply(to, addReply{})
 }
 
@@ -68,6 +67,6 @@ func (t *transaction) mayAdd(p Producer) *kerr.Error {
 
 // fits reports whether a record with some more bytes fits into a batch of the topic.
 func (m *Machine) fits(r coordinator.Record, more int) bool {
-	const overhead = 128 // of a batch with one record, and the name of its header
+	const overhead = 128 // of a batch with one record, and the names of its headers
 	return len(r.Key)+len(r.Value)+more+overhead <= m.config().MaxBatchBytes
 }

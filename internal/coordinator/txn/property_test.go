@@ -170,7 +170,7 @@ func (h *history) end(t *rapid.T) {
 func (h *history) writeFirst() {
 	m := h.w.sent[0]
 	h.w.sent = h.w.sent[1:]
-	h.w.ask(func(int64) Event { return &markersWritten{m} })
+	h.w.ask(func(int64) Event { return &markersWritten{markers: m} })
 }
 
 func (h *history) written(*rapid.T) {

@@ -96,7 +96,7 @@ func recordOf(id string, s *stored, transactionVersion int16) coordinator.Record
 		topic := &v.Topics[len(v.Topics)-1]
 		topic.Partitions = append(topic.Partitions, p.Partition)
 	}
-	return coordinator.Record{Key: keyOf(id), Value: v.AppendTo(nil), Headers: s.headers(), ProducerID: coordinator.NoProducer}
+	return coordinator.Record{Key: keyOf(id), Value: v.AppendTo(nil), ProducerID: coordinator.NoProducer}
 }
 
 func tombstone(id string) coordinator.Record {

@@ -146,7 +146,7 @@ func (s *scenario) run(a args) string {
 			m = w.sent[i]
 			w.sent = slices.Delete(w.sent, i, i+1)
 		}
-		w.ask(func(int64) Event { return &markersWritten{m} })
+		w.ask(func(int64) Event { return &markersWritten{markers: m} })
 	case "describe":
 		w.ask(func(int64) Event { return &describe{id} })
 	case "list":
@@ -191,7 +191,7 @@ func (s *scenario) given(t *testing.T, state string, version, epoch int16) {
 	written := func() {
 		m := w.sent[0]
 		w.sent = nil
-		w.ask(func(int64) Event { return &markersWritten{m} })
+		w.ask(func(int64) Event { return &markersWritten{markers: m} })
 	}
 	if state == "None" {
 		return

@@ -41,7 +41,7 @@ type sender struct {
 	trash   Trash
 	clock   coordinator.Clock
 	logger  *slog.Logger
-	written func(partition int32, m *Markers, done func(error))
+	written func(partition int32, e *markersWritten, done func(error))
 
 	mu      sync.Mutex
 	closed  bool
@@ -64,6 +64,7 @@ type markerDelivery struct {
 	epoch     int32 // coordinator epoch
 	markers   *Markers
 	remaining map[TopicPartition]struct{}
+	aborts    []Position
 	dropped   bool
 
 	failures     map[TopicPartition]string // why markers that remain have failed last; nil before the first failure
@@ -83,7 +84,7 @@ type brokerQueue struct {
 	waiting []marker
 }
 
-func newSender(c Cluster, clock coordinator.Clock, logger *slog.Logger, written func(int32, *Markers, func(error))) *sender {
+func newSender(c Cluster, clock coordinator.Clock, logger *slog.Logger, written func(int32, *markersWritten, func(error))) *sender {
 	return &sender{
 		cluster: c, trash: noTrash{}, clock: clock, logger: logger, written: written,
 		pending: map[senderKey]*markerDelivery{}, queues: map[int32]*brokerQueue{}, backoff: minRetry,
@@ -259,22 +260,24 @@ func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMar
 		producerID int64
 		to         TopicPartition
 	}
-	codes := make(map[place]int16, len(batch))
+	answers := make(map[place]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(batch))
 	for _, m := range resp.Markers {
 		for _, t := range m.Topics {
 			for _, p := range t.Partitions {
-				codes[place{m.ProducerID, TopicPartition{t.Topic, p.Partition}}] = p.ErrorCode
+				answers[place{m.ProducerID, TopicPartition{t.Topic, p.Partition}}] = p
 			}
 		}
 	}
 	progress := false
 	for _, p := range batch {
-		code, ok := codes[place{p.of.markers.Producer.ID, p.to}]
+		answer, ok := answers[place{p.of.markers.Producer.ID, p.to}]
+		code := answer.ErrorCode
 		if p.of.dropped {
 			continue
 		}
 		if ok && code == 0 {
 			progress = true
+			p.of.aborts = append(p.of.aborts, positionIn(&answer)...)
 			s.delivered(p)
 			continue
 		}
@@ -317,9 +320,9 @@ func (s *sender) report(x *markerDelivery) {
 	if x.dropped {
 		return
 	}
-	markers := x.markers
+	event := &markersWritten{x.markers, x.aborts}
 	s.calls = append(s.calls, func() {
-		s.written(x.key.partition, markers, func(err error) {
+		s.written(x.key.partition, event, func(err error) {
 			s.do(func() {
 				if err == nil || errors.Is(err, coordinator.ErrNotCoordinator) {
 					s.forget(x)

@@ -128,7 +128,8 @@ type senderTest struct {
 func send(t *testing.T, f func(s *senderTest)) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := &senderTest{brokers: &brokers{t: t, leaders: map[TopicPartition]int32{}}}
-		s.sender = newSender(s.brokers, coordinator.SystemClock{}, slog.New(slog.DiscardHandler), func(_ int32, m *Markers, done func(error)) {
+		s.sender = newSender(s.brokers, coordinator.SystemClock{}, slog.New(slog.DiscardHandler), func(_ int32, e *markersWritten, done func(error)) {
+			m := e.markers
 			s.brokers.mu.Lock()
 			s.written = append(s.written, m.TransactionalID)
 			var err error

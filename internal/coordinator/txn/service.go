@@ -138,6 +138,6 @@ func (s *Service) PartitionFor(id string) int32 {
 func (s *Service) LeadersChanged() { s.sender.retryNow() }
 
 // written tells the machine that the markers of a transaction are written.
-func (s *Service) written(partition int32, m *Markers, done func(error)) {
-	s.runtime.Submit(partition, &markersWritten{m}, func(_ Reply, err error) { done(err) })
+func (s *Service) written(partition int32, e *markersWritten, done func(error)) {
+	s.runtime.Submit(partition, e, func(_ Reply, err error) { done(err) })
 }

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
-
-	"gregor/internal/record"
 )
 
 // Stint is a time in which the metadata has had a partition without a break, so that no coordinator has left out a marker for it. A
@@ -22,11 +20,7 @@ func NewStint(topicID [16]byte, since int32) Stint {
 
 func unknownStint(TopicPartition) Stint { return Stint{} }
 
-// The stints are in a header of the transaction's record, because a value of version 0 has no tagged fields. Apache Kafka ignores it.
-const (
-	stintsHeader = "gregor.stints"
-	stintBytes   = 8
-)
+const stintBytes = 8
 
 // stintOf also reports whether the transaction has the partition.
 func (s *stored) stintOf(p TopicPartition) (stint Stint, found bool) {
@@ -83,20 +77,4 @@ func (m *Machine) followNewTopics(t *transaction, verified []TopicPartition) {
 		s.stints = changed
 		m.store(t.id, &s)
 	}
-}
-
-func (s *stored) headers() []record.Header {
-	if !s.hasStints() {
-		return nil
-	}
-	return []record.Header{{Key: stintsHeader, Value: s.stints}}
-}
-
-func stintsIn(headers []record.Header) []byte {
-	for _, h := range headers {
-		if h.Key == stintsHeader {
-			return slices.Clone(h.Value)
-		}
-	}
-	return nil
 }

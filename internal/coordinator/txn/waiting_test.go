@@ -33,7 +33,7 @@ func (w endingWorld) init(id string) coordinator.Token {
 func (w endingWorld) submit(e Event) coordinator.Token { return w.ask(func(int64) Event { return e }) }
 
 func (w endingWorld) writeMarkers() {
-	w.submit(&markersWritten{w.sent[0]})
+	w.submit(&markersWritten{markers: w.sent[0]})
 	w.pass(0)
 }
 

@@ -1,0 +1,96 @@
+package txn
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
+)
+
+// The transactions of a version 1 producer share an epoch. If a log loses an abort marker with its end, the next commit would include the
+// aborted records. So the coordinator keeps the position of the producer's last abort in each log, until the epoch changes (decision 44).
+
+// Position is a place in a log.
+type Position struct {
+	Topic       uint32 // a checksum of the topic's id
+	Partition   int32
+	LeaderEpoch int32
+	Offset      int64
+}
+
+// NewPosition returns a position in the topic with an id.
+func NewPosition(topicID [16]byte, partition, leaderEpoch int32, offset int64) Position {
+	return Position{crc32.ChecksumIEEE(topicID[:]), partition, leaderEpoch, offset}
+}
+
+func (p Position) sharesLogWith(q Position) bool {
+	return p.Topic == q.Topic && p.Partition == q.Partition
+}
+
+// precedes compares the epochs first, because an unclean election assigns offsets a second time.
+func (p Position) precedes(q Position) bool {
+	return p.sharesLogWith(q) && (p.LeaderEpoch < q.LeaderEpoch || p.LeaderEpoch == q.LeaderEpoch && p.Offset < q.Offset)
+}
+
+const (
+	// positionTag is a tagged field of ours in a partition of the response to WriteTxnMarkers. Apache Kafka ignores it.
+	positionTag   = 26520
+	positionBytes = 20
+	// maxAborts limits what each later record of the producer must repeat.
+	maxAborts = 1000
+)
+
+// positions are encoded, because most are only copied from one record to the next.
+type positions []byte
+
+func (all positions) with(p Position) positions {
+	all = binary.BigEndian.AppendUint32(all, p.Topic)
+	all = binary.BigEndian.AppendUint32(all, uint32(p.Partition))
+	all = binary.BigEndian.AppendUint32(all, uint32(p.LeaderEpoch))
+	return binary.BigEndian.AppendUint64(all, uint64(p.Offset))
+}
+
+func (all positions) decode() (decoded []Position) {
+	for ; len(all) >= positionBytes; all = all[positionBytes:] {
+		decoded = append(decoded, Position{
+			Topic:       binary.BigEndian.Uint32(all),
+			Partition:   int32(binary.BigEndian.Uint32(all[4:])),
+			LeaderEpoch: int32(binary.BigEndian.Uint32(all[8:])),
+			Offset:      int64(binary.BigEndian.Uint64(all[12:])),
+		})
+	}
+	return decoded
+}
+
+// updatedBy keeps one position for each log, the newest first.
+func (all positions) updatedBy(newer []Position) (updated positions) {
+	if len(newer) == 0 {
+		return all
+	}
+	newer = newer[:min(len(newer), maxAborts)]
+	older := slices.DeleteFunc(all.decode(), func(p Position) bool { return slices.ContainsFunc(newer, p.sharesLogWith) })
+	older = older[:min(len(older), maxAborts-len(newer))]
+	for _, p := range slices.Concat(newer, older) {
+		updated = updated.with(p)
+	}
+	return updated
+}
+
+// WantsPosition reports whether the coordinator must learn where a marker was written.
+func WantsPosition(m *kmsg.WriteTxnMarkersRequestMarker) bool {
+	return !m.Committed && m.TransactionVersion < epochBump
+}
+
+// SetPosition tells the coordinator where the log has ended before the marker.
+func SetPosition(answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition, end Position) {
+	answer.UnknownTags.Set(positionTag, positions(nil).with(end))
+}
+
+// positionIn returns the position of SetPosition, or none.
+func positionIn(answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) []Position {
+	encoded, _ := tagged.Value(&answer.UnknownTags, positionTag)
+	return positions(encoded).decode()
+}

@@ -1,0 +1,91 @@
+package trash
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func TestNoCommitIncludesRecordsWhoseAbortMarkerIsLost(t *testing.T) {
+	t.Parallel()
+	// Each story calls abort, and makes broker 2 lead t without the marker.
+	for name, story := range map[string]func(c *cluster, abort func()){
+		"unclean election": func(c *cluster, abort func()) {
+			c.must(c.brokers[1].Stop())
+			abort()
+			c.must(c.brokers[2].Stop())
+			c.brokers[1].Restart(c.t)
+			c.run("configs --alter --topic t --add-config unclean.leader.election.enable=true")
+		},
+		"recovery": func(c *cluster, abort func()) {
+			c.must(c.brokers[1].Stop())
+			abort()
+			c.loseController()
+			c.must(os.RemoveAll(filepath.Join(c.brokers[2].Dir, "t-0")))
+			c.recoverAndStart("--from", c.brokers[0].Dir)
+			c.awaitWhole()
+		},
+		"sole replica": (*cluster).loseWritesOf,
+	} {
+		for version, versions := range transactionVersions {
+			t.Run(name+" with "+version, func(t *testing.T) {
+				t.Parallel()
+				c := start(t, 3, nil)
+				replicas := "3:2"
+				if name == "sole replica" {
+					replicas = "2"
+				}
+				c.run("topics --create --topic __transaction_state --replica-assignment 1")
+				c.run("topics --create --topic t --replica-assignment " + replicas)
+				healthy := c.transactional(versions, "first", "t")
+				c.end(healthy, kgo.TryAbort)
+				c.must(healthy.BeginTransaction())
+				kit.Produce(t, healthy, &kgo.Record{Topic: "t", Value: []byte("healthy")})
+				producer := c.transactional(versions, "x", "t")
+				story(c, func() {
+					c.end(producer, kgo.TryAbort)
+					if version == "version 1" {
+						c.addToNext(producer)
+					}
+				})
+				c.must(producer.BeginTransaction())
+				kit.Produce(t, producer, &kgo.Record{Topic: "t", Value: []byte("next")})
+				c.end(producer, kgo.TryCommit)
+				c.end(healthy, kgo.TryCommit)
+				c.wantRecords("t", "2:healthy 5:next")
+			})
+		}
+	}
+}
+
+func TestALostMarkerIsWrittenAgainWhileItsTransactionWaitsForAnotherPartition(t *testing.T) {
+	t.Parallel()
+	for want, how := range map[string]kgo.TransactionEndTry{"": kgo.TryAbort, "0:x": kgo.TryCommit} {
+		c := start(t, 3, nil)
+		c.run("topics --create --topic __transaction_state --replica-assignment 1")
+		c.run("topics --create --topic t --replica-assignment 2")
+		c.run("topics --create --topic u --replica-assignment 3")
+		producer := c.transactional(transactionVersions["version 1"], "x", "t", "u")
+		c.must(c.brokers[2].Stop())
+		c.loseWritesOf(func() {
+			c.must(producer.EndTransaction(kit.Context(t), how))
+			c.wantRecords("t", want)
+		})
+		c.wantRecords("t", want)
+	}
+}
+
+// loseWritesOf restarts broker 2 without what a function has written to t, as after a power failure.
+func (c *cluster) loseWritesOf(write func()) {
+	segment := filepath.Join(c.brokers[1].Dir, "t-0", "00000000000000000000.log")
+	before, err := os.Stat(segment)
+	c.must(err)
+	write()
+	c.brokers[1].Kill()
+	c.must(os.Truncate(segment, before.Size()))
+	c.brokers[1].Restart(c.t)
+}
