@@ -241,7 +241,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: The markers that end transactions cannot be written to a partition, so its read_committed consumers stand still."
-          description: "Give the partition a leader and enough replicas in sync. Check that this broker reaches that leader. After a recovery or a restore, check the partitions of __transaction_state too."
+          description: "Give the partition a leader and enough replicas in sync. Check that this broker reaches that leader. Check the partitions of __transaction_state too."
       - alert: DeadLettersLost
         expr: gregor_problems{kind="dead_letters_lost"} > 0
         for: 0s

@@ -89,10 +89,13 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 	if err == nil {
 		err = part.CheckMarker(marker)
 	}
-	if err == nil && txn.WantsPosition(m) {
-		err = reportPosition(part, answer)
+	var end replica.OffsetInfo
+	if err == nil {
+		end, err = part.LeaderEnd()
 	}
 	if err == nil && t.Topic == group.Topic {
+		// A client ends its transaction after the answer to its offsets, so those are in the log.
+		txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), partition, end.LeaderEpoch, end.Offset))
 		w.b.groups.EndTransaction(partition, coordinator.Marker{
 			ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,
 			CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion,
@@ -118,6 +121,7 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 		w.waiting.end()
 		return
 	}
+	txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), partition, info.LeaderEpoch, info.LastOffset))
 	cancel := part.AwaitCommit(info.LastOffset, info.LeaderEpoch, func(err error) {
 		*code = w.b.errorCode("WriteTxnMarkers", err)
 		w.waiting.end()
@@ -127,14 +131,6 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 		w.waits = append(w.waits, markerWait{code, cancel})
 		w.mu.Unlock()
 	}
-}
-
-func reportPosition(part *replica.Partition, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) error {
-	end, err := part.LeaderEnd()
-	if err == nil {
-		txn.SetPosition(answer, txn.NewPosition(part.TopicID(), part.Index(), end.LeaderEpoch, end.Offset))
-	}
-	return err
 }
 
 // expire sets REQUEST_TIMED_OUT for markers that are not committed in time. They stay in the log.

@@ -163,7 +163,7 @@ func coordinatorKinds() []Description {
 		Severity: Error,
 		Patience: time.Minute,
 		Summary:  "The markers that end transactions cannot be written to a partition, so its read_committed consumers stand still.",
-		Advice:   "Give the partition a leader and enough replicas in sync. Check that this broker reaches that leader. After a recovery or a restore, check the partitions of __transaction_state too.",
+		Advice:   "Give the partition a leader and enough replicas in sync. Check that this broker reaches that leader. Check the partitions of __transaction_state too.",
 	}, {
 		Kind:     DeadLettersLost,
 		Severity: Warning,

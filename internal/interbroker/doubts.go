@@ -24,19 +24,23 @@ func (t *Transactions) SettleDoubts(all []*replica.Doubt, done func()) {
 		}
 		h := hear(questions, t.image.Load(), t.inquire)
 		maxTimeout := t.live.Load().Millis("transaction.max.timeout.ms")
-		markers := kmsg.NewPtrWriteTxnMarkersRequest()
 		for i, d := range doubts {
-			switch ruling := h.rulingOn(i, d.FromTrash, d.Age() > maxTimeout); {
+			switch ruling := h.rulingOn(i, questions[i], d.Age() > maxTimeout); {
 			case ruling == txn.RuledRunning:
 				d.Settle()
 			case ruling != txn.RuledNothing && d.Review():
-				markers.Markers = append(markers.Markers, markerFor(d, ruling))
+				t.writeMarker(markerFor(d, ruling))
 			}
 		}
-		// The markers take the usual way, on which the group coordinator learns of them. The next round sees which were written.
-		// It need not wait for their replication: when this call returns, each is ahead of whatever its producer sends later.
-		t.broker().WriteTxnMarkers(markers, func(*kmsg.WriteTxnMarkersResponse) {})
 	})
+}
+
+// writeMarker takes the usual way, on which the group coordinator learns of the marker. The next round sees whether it was written, and
+// need not wait for its replication: when this call returns, the marker is ahead of whatever its producer sends later.
+func (t *Transactions) writeMarker(marker kmsg.WriteTxnMarkersRequestMarker) {
+	req := kmsg.NewPtrWriteTxnMarkersRequest()
+	req.Markers = append(req.Markers, marker)
+	t.broker().WriteTxnMarkers(req, func(*kmsg.WriteTxnMarkersResponse) {})
 }
 
 // presentStint implements txn.Options.Stint.

@@ -42,11 +42,15 @@ func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry
 }
 
 // rulingOn returns txn.RuledNothing while a later answer could differ. isOverdue says that the doubt is older than transaction.max.timeout.ms.
-func (h hearing) rulingOn(doubt int, fromTrash, isOverdue bool) txn.Ruling {
+func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	switch {
-	case h.Rulings[doubt] != txn.RuledNothing, !h.Complete:
-		return h.Rulings[doubt]
-	case fromTrash: // the operator has accepted the loss
+	case h.Rulings[index] != txn.RuledNothing:
+		return h.Rulings[index]
+	case h.anyOlder && !d.MayBeSkipped: // during an upgrade, a mere restart must not make a producer wait for the coordinators of others
+		return txn.RuledRunning
+	case !h.Complete:
+		return txn.RuledNothing
+	case d.FromTrash: // the operator has accepted the loss
 		return txn.RuledAbort
 	case h.anyOlder: // nothing shows that a marker was missed, and no answer will come
 		return txn.RuledRunning

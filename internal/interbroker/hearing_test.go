@@ -30,8 +30,10 @@ func TestNoTransactionIsAbortedWhileItsCoordinatorMayStillAnswer(t *testing.T) {
 		}
 		kit.Bubble(t, func(t *testing.T) {
 			h := hear(make([]txn.Doubt, 2), e.image, ask)
-			got := [3]txn.Ruling{h.rulingOn(1, true, false), h.rulingOn(1, false, false), h.rulingOn(1, false, true)}
-			if got != want || h.rulingOn(0, true, true) != txn.RuledCommit {
+			trashed := txn.Doubt{FromTrash: true, MayBeSkipped: true}
+			recovered := txn.Doubt{MayBeSkipped: true}
+			got := [3]txn.Ruling{h.rulingOn(1, trashed, false), h.rulingOn(1, recovered, false), h.rulingOn(1, recovered, true)}
+			if got != want || h.rulingOn(0, trashed, true) != txn.RuledCommit {
 				t.Errorf("with a coordinator on broker %d the rulings are %v and %v, want a commit and %v", leader, h.Rulings, got, want)
 			}
 		})
@@ -43,5 +45,14 @@ func TestAPartitionThatDoesNotExistYetHasAnUnknownStint(t *testing.T) {
 	transactions.image.Store(metadata.NewImage("c"))
 	if got := transactions.presentStint(txn.TopicPartition{Topic: "__consumer_offsets"}); got != (txn.Stint{}) {
 		t.Errorf("the stint %v would pass for that of another topic", got)
+	}
+}
+
+func TestDuringAnUpgradeOnlyARecoveryWaitsForAllCoordinators(t *testing.T) {
+	h := hearing{anyOlder: true}
+	for recovered, want := range map[bool]txn.Ruling{false: txn.RuledRunning, true: txn.RuledNothing} {
+		if got := h.rulingOn(0, txn.Doubt{MayBeSkipped: recovered}, false); got != want {
+			t.Errorf("recovered: %v; the ruling is %v, want %v", recovered, got, want)
+		}
 	}
 }

@@ -115,7 +115,7 @@ func (ld *leader) raise(doubts []*Doubt) {
 		ld.doubts[d.Producer.ProducerID] = d
 	}
 	m := ld.p.manager
-	m.logger.Info("open transactions may have missed their markers; their producers wait until the coordinators have answered",
+	m.logger.Debug("open transactions may have missed their markers; their producers wait until the coordinators have answered",
 		"topic", ld.p.topic, "partition", ld.p.index, "transactions", len(doubts))
 	m.doubts.add(doubts)
 	m.wake()
@@ -136,7 +136,7 @@ func (p *Partition) reportDoubts(report health.Report) {
 		return
 	}
 	detail := fmt.Sprintf("the transaction of producer %d at offset %d may have missed its marker, and waits for its coordinator; "+
-		"check that all partitions of __transaction_state were recovered and have leaders", first.Producer.ProducerID, first.Producer.CurrentTxnStartOffset)
+		"check that all partitions of __transaction_state have leaders, and that no recovery has left them out", first.Producer.ProducerID, first.Producer.CurrentTxnStartOffset)
 	report(health.Problem{Kind: health.TransactionUnfinished, Subject: p.subject(), Detail: detail, Since: first.raised})
 }
 

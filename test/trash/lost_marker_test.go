@@ -79,6 +79,22 @@ func TestALostMarkerIsWrittenAgainWhileItsTransactionWaitsForAnotherPartition(t 
 	}
 }
 
+func TestACommitOutlastsItsMarker(t *testing.T) {
+	t.Parallel()
+	for _, versions := range transactionVersions {
+		c := start(t, 2, nil)
+		c.run("topics --create --topic __transaction_state --replica-assignment 1")
+		c.run("topics --create --topic t --replica-assignment 2")
+		c.run("topics --create --topic u --replica-assignment 1")
+		producer := c.transactional(versions, "x", "t")
+		c.loseWritesOf(func() {
+			c.end(producer, kgo.TryCommit)
+			c.transactional(versions, "x", "u")
+		})
+		c.wantRecords("t", "0:x")
+	}
+}
+
 // loseWritesOf restarts broker 2 without what a function has written to t, as after a power failure.
 func (c *cluster) loseWritesOf(write func()) {
 	segment := filepath.Join(c.brokers[1].Dir, "t-0", "00000000000000000000.log")

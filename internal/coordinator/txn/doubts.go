@@ -1,10 +1,6 @@
 package txn
 
-import (
-	"slices"
-
-	"gregor/internal/coordinator"
-)
+import "gregor/internal/coordinator"
 
 // Doubt is a transaction that is open in a log which may have missed its marker (decision 44). Until the leader of that log has a
 // ruling, it takes no records of the producer.
@@ -79,40 +75,39 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 		}
 		return RuledAbort, false
 	}
-	if t.epoch == d.Producer.Epoch && (t.state == Empty || t.version >= epochBump && t.state != Ongoing) {
-		return RuledAbort, true // it is the coordinator's log that has lost its end, so the producer may still be in that transaction
-	}
+	isSameEpoch := t.epoch == d.Producer.Epoch
+	isNextEpoch := t.epoch-1 == d.Producer.Epoch
 	// A decided transaction never counts as running: its marker for this log may have been written already, and lost.
-	if t.state == PrepareAbort && t.contains(d.Partition) && !d.MayBeSkipped && (t.epoch == d.Producer.Epoch || t.epoch-1 == d.Producer.Epoch) {
-		return RuledAborting, true
-	}
-	if t.version < epochBump {
-		return t.ruleOnV1(d)
-	}
-	// Each transaction has its own epoch, and its end has the next one.
-	isOpen := t.state == Ongoing && t.epoch == d.Producer.Epoch
-	isCommitted := (t.state == PrepareCommit || t.state == CompleteCommit) && t.epoch-1 == d.Producer.Epoch
 	switch {
-	case isCommitted:
+	case t.history.committed.contains(d.Producer.Epoch):
+		return RuledCommit, false
+	case t.history.hasOnlyCommitsAfter(d.First) && !d.FromTrash:
+		return RuledCommitV1, false
+	case t.state == PrepareAbort && t.contains(d.Partition) && !d.MayBeSkipped && (isSameEpoch || isNextEpoch):
+		return RuledAborting, true
+	case t.version < epochBump:
+		return t.ruleOnV1(d)
+	case (t.state == PrepareCommit || t.state == CompleteCommit) && isNextEpoch: // an older coordinator has stored no history
 		return RuledCommit, true
-	case isOpen && t.contains(d.Partition) && !d.Renamed:
+	case t.state == Ongoing && isSameEpoch && t.contains(d.Partition) && !d.Renamed:
 		return RuledRunning, true
 	}
-	return RuledAbort, isOpen
+	return RuledAbort, isSameEpoch // also without a transaction, whose start the coordinator's own log may have lost
 }
 
 // ruleOnV1 is for a producer whose transactions share an epoch. If the marker of the doubted one was left out, the stint of its records was
-// over by then. So a transaction that has added the partition in that stint is the doubted one, or follows it without an abort between them.
+// over by then. So a transaction that has added the partition in that stint is the doubted one, unless a marker was written and lost.
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	added, found := t.stintOf(d.Partition)
 	isSameTopic := added.Topic == d.First.Topic
+	isLater := !found || isSameTopic && added.Since > d.First.LeaderEpoch
 	switch {
-	case t.epoch != d.Producer.Epoch, !found, d.MayBeSkipped && isSameTopic && added.Since > d.First.LeaderEpoch:
+	case t.epoch != d.Producer.Epoch, d.MayBeSkipped && isLater, t.history.hasAbortAfter(d.First):
 		return RuledAbort, false
+	case !found: // the coordinator's own log may have lost that the partition was added
+		return RuledAbort, true
 	case d.FromTrash: // its markers may have gone to the metadata, where they have no positions
 		return RuledAbort, true
-	case slices.ContainsFunc(t.aborts.decode(), d.First.precedes):
-		return RuledAbort, false
 	case d.MayBeSkipped && !isSameTopic && added != Stint{}: // one transaction can write to two topics of a name
 		return RuledAbort, true
 	case t.state == Ongoing:
@@ -120,5 +115,5 @@ func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	case t.state == PrepareCommit:
 		return RuledCommitV1, true
 	}
-	return RuledAborting, true
+	return RuledAbort, true
 }

@@ -27,8 +27,18 @@ func TestRulings(t *testing.T) {
 		{2, "unclean", RuledRunning, Ongoing},
 		{2, "commit done t write forget unclean", RuledAbort, CompleteAbort},
 		{2, "abort unclean", RuledAborting, PrepareAbort},
-		{2, "commit done t abort unclean", RuledAbort, PrepareAbort},
-		{0, "abort recover", RuledAborting, PrepareAbort},
+		{2, "commit done t abort unclean", RuledCommit, PrepareAbort},
+		{2, "commit done t commit done init unclean", RuledCommit, Empty},
+		{2, "commit done t write abort done t commit done unclean", RuledAbort, CompleteCommit},
+		{2, "commit strip unclean", RuledCommit, PrepareCommit},
+		{2, "downgrade commit unclean", RuledCommit, PrepareCommit},
+		{2, "commit done t exhaust abort done t write unclean", RuledRunning, Ongoing},
+		{2, "commit done exhaust init t write unclean", RuledRunning, Ongoing},
+		{0, "commit reported u commit elsewhere reported init unclean", RuledCommitV1, Empty},
+		{0, "commit reported t write unclean", RuledRunning, Ongoing},
+		{0, "commit reported t write forget unclean", RuledAbort, CompleteAbort},
+		{0, "abort reported init t commit reported unclean", RuledAbort, CompleteCommit},
+		{0, "abort recover", RuledAbort, PrepareAbort},
 		{0, "forget unclean", RuledAbort, CompleteAbort},
 		{0, "commit unclean", RuledCommitV1, PrepareCommit},
 		{0, "commit done t unclean", RuledRunning, Ongoing},
@@ -89,12 +99,11 @@ func TestStintsGiveWayToPartitions(t *testing.T) {
 func TestAProducerKeepsFewPositionsOfAborts(t *testing.T) {
 	for story, want := range map[string]int{
 		"t abort reported t abort reported":                        1,
-		"t abort reported init":                                    0,
 		strings.Repeat("t abort elsewhere reported ", maxAborts+5): maxAborts,
 	} {
 		w := endingWorld{world: newWorld()}
 		w.play(0, story)
-		if got := len(w.m.txns["a"].aborts.decode()); got != want {
+		if got := len(w.m.txns["a"].history.aborts.decode()); got != want {
 			t.Errorf("%.40q leaves %d positions, want %d", story, got, want)
 		}
 	}
@@ -125,6 +134,8 @@ func (w endingWorld) play(version int16, story string) Doubt {
 		case "reported": // done, with the position of the marker
 			w.submit(&markersWritten{w.m.txns["a"].sent, []Position{end}})
 			end.Offset++
+		case "downgrade":
+			w.config.TransactionVersion = 0
 		case "truncate":
 			end.LeaderEpoch++
 			end.Offset = 0
@@ -136,7 +147,7 @@ func (w endingWorld) play(version int16, story string) Doubt {
 		case "forget": // the coordinator's log loses its last record
 			w.log = w.log[:len(w.log)-1]
 		case "init":
-			p = w.answered[w.init("a")].(initReply).producer
+			p = w.answered[w.submit(&initProducer{id: "a", timeoutMs: 60_000, newID: 500})].(initReply).producer
 		case "recover":
 			d.FromTrash = false
 			present.Since++

@@ -136,6 +136,9 @@ func (m *Machine) end(t *transaction, commit bool, version int16, newID int64) P
 			s.epoch++
 			t.lastEpoch = t.epoch
 		}
+		if commit {
+			s.history = t.history.withCommitOf(t.epoch)
+		}
 		next.Epoch = s.epoch
 		if exhausted(t.epoch) && newID >= 0 {
 			s.nextID = newID
@@ -191,11 +194,7 @@ func (s *stored) markers(id string) *Markers {
 func (m *Machine) complete(to coordinator.Token, e *markersWritten) {
 	if t := m.txns[e.markers.TransactionalID]; t != nil && t.state.preparing() && t.sent == e.markers {
 		s := t.completed(m.now.WallMs)
-		if t.version < epochBump {
-			s.aborts = t.aborts.updatedBy(e.aborts)
-		} else {
-			s.aborts = nil // the epoch has changed
-		}
+		s.history = s.history.withMarkersOf(&t.stored, e.positions)
 		t.sent = nil
 		m.store(t.id, &s)
 		m.release(t, Producer{s.producerID, s.epoch})
@@ -208,6 +207,7 @@ func (t *transaction) completed(now int64) stored {
 	s.partitions, s.nextID = nil, noProducerID
 	if t.nextID >= 0 && t.version >= epochBump {
 		s.producerID, s.epoch = t.nextID, 0
+		s.history = history{}
 	}
 	return s
 }

@@ -77,8 +77,8 @@ type openReply struct {
 
 // markersWritten says that each partition of a transaction has its marker or is deleted. The reply is nil.
 type markersWritten struct {
-	markers *Markers   // the same pointer as was sent, because markers of an earlier transaction may be equal
-	aborts  []Position // those that the leaders have reported
+	markers   *Markers   // the same pointer as was sent, because markers of an earlier transaction may be equal
+	positions []Position // those that the leaders have reported
 }
 
 func (*initProducer) event()   {}

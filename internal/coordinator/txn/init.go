@@ -78,7 +78,9 @@ func (m *Machine) giveProducer(to coordinator.Token, t *transaction, e *initProd
 	if p == (Producer{t.producerID, t.epoch}) {
 		s.previousID = t.previousID // as in the first request
 	}
-	s.aborts = nil // the producer has yet to use this epoch
+	if p.ID != t.producerID {
+		s.history = history{}
+	}
 	s.producerID, s.epoch, s.timeoutMs = p.ID, p.Epoch, e.timeoutMs
 	s.nextID, s.partitions, s.startMs = noProducerID, nil, noTimestamp
 	t.lastEpoch = lastEpoch

@@ -67,6 +67,6 @@ func (t *transaction) mayAdd(p Producer) *kerr.Error {
 
 // fits reports whether a record with some more bytes fits into a batch of the topic.
 func (m *Machine) fits(r coordinator.Record, more int) bool {
-	const overhead = 128 // of a batch with one record, and the names of its headers
+	const overhead = 128 // of a batch with one record
 	return len(r.Key)+len(r.Value)+more+overhead <= m.config().MaxBatchBytes
 }

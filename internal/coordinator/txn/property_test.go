@@ -18,7 +18,7 @@ import (
 // In the end all markers are written, time passes, and no transaction is still open.
 func TestRandomHistories(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		h := &history{t: t, w: newWorld(), newest: map[string]Producer{}}
+		h := &trial{t: t, w: newWorld(), newest: map[string]Producer{}}
 		h.w.config.IDExpirationMs, h.w.config.ExpireIntervalMs = 400_000, 100_000
 		h.w.config.TransactionVersion = rapid.SampledFrom([]int16{0, 1, 2}).Draw(t, "level")
 		for i := range h.producers {
@@ -64,22 +64,22 @@ type producer struct {
 	partitions []TopicPartition // added and acknowledged in the current transaction
 }
 
-type history struct {
+type trial struct {
 	t         *rapid.T
 	w         *world
 	producers [4]*producer
 	newest    map[string]Producer // newest assigned producer, by transactional id
 }
 
-func (h *history) draw(t *rapid.T) *producer {
+func (h *trial) draw(t *rapid.T) *producer {
 	return rapid.SampledFrom(h.producers[:]).Draw(t, "producer")
 }
 
 // reply returns the answer to a token, or nil.
-func (h *history) reply(token coordinator.Token) Reply { return h.w.answered[token] }
+func (h *trial) reply(token coordinator.Token) Reply { return h.w.answered[token] }
 
 // given records that a producer id and epoch was assigned.
-func (h *history) given(id string, p Producer) {
+func (h *trial) given(id string, p Producer) {
 	old, ok := h.newest[id]
 	if ok && old.ID == p.ID && p.Epoch < old.Epoch {
 		h.t.Fatalf("%s: epoch %d of producer %d was assigned after epoch %d", id, p.Epoch, p.ID, old.Epoch)
@@ -87,7 +87,7 @@ func (h *history) given(id string, p Producer) {
 	h.newest[id] = p
 }
 
-func (h *history) init(t *rapid.T) {
+func (h *trial) init(t *rapid.T) {
 	p := h.draw(t)
 	var expected *Producer
 	if p.ready && rapid.Bool().Draw(t, "goes on") {
@@ -113,7 +113,7 @@ func (h *history) init(t *rapid.T) {
 	h.given(p.id, p.is)
 }
 
-func (h *history) add(t *rapid.T) {
+func (h *trial) add(t *rapid.T) {
 	p := h.draw(t)
 	if !p.ready {
 		return
@@ -131,7 +131,7 @@ func (h *history) add(t *rapid.T) {
 	p.partitions = union(p.partitions, to)
 }
 
-func (h *history) end(t *rapid.T) {
+func (h *trial) end(t *rapid.T) {
 	p := h.draw(t)
 	if !p.ready || p.version == 0 && len(p.partitions) == 0 {
 		return
@@ -167,20 +167,20 @@ func (h *history) end(t *rapid.T) {
 	}
 }
 
-func (h *history) writeFirst() {
+func (h *trial) writeFirst() {
 	m := h.w.sent[0]
 	h.w.sent = h.w.sent[1:]
 	h.w.ask(func(int64) Event { return &markersWritten{markers: m} })
 }
 
-func (h *history) written(*rapid.T) {
+func (h *trial) written(*rapid.T) {
 	if len(h.w.sent) > 0 {
 		h.writeFirst()
 	}
 }
 
 // exhaust brings an idle producer close to its last epoch.
-func (h *history) exhaust(t *rapid.T) {
+func (h *trial) exhaust(t *rapid.T) {
 	x := h.w.m.txns["a"]
 	if x == nil || !x.state.mayExpire() || h.w.hold || x.epoch > 32_000 {
 		return
@@ -197,12 +197,12 @@ func (h *history) exhaust(t *rapid.T) {
 	}
 }
 
-func (h *history) release() {
+func (h *trial) release() {
 	h.w.hold = false
 	h.w.advance()
 }
 
-func (h *history) failover(t *rapid.T) {
+func (h *trial) failover(t *rapid.T) {
 	if rapid.Bool().Draw(t, "truncate") {
 		h.w.log = h.w.log[:h.w.committed]
 	}
@@ -217,7 +217,7 @@ func (h *history) failover(t *rapid.T) {
 	}
 }
 
-func (h *history) check() {
+func (h *trial) check() {
 	w := h.w
 	if got, want := hardState(replayed(func() Config { return w.config }, w.log)), hardState(w.m); got != want {
 		h.t.Fatalf("a replay results in\n%s, the machine has\n%s", got, want)

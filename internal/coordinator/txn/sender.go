@@ -64,7 +64,7 @@ type markerDelivery struct {
 	epoch     int32 // coordinator epoch
 	markers   *Markers
 	remaining map[TopicPartition]struct{}
-	aborts    []Position
+	positions []Position
 	dropped   bool
 
 	failures     map[TopicPartition]string // why markers that remain have failed last; nil before the first failure
@@ -277,7 +277,7 @@ func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMar
 		}
 		if ok && code == 0 {
 			progress = true
-			p.of.aborts = append(p.of.aborts, positionIn(&answer)...)
+			p.of.positions = append(p.of.positions, positionIn(&answer)...)
 			s.delivered(p)
 			continue
 		}
@@ -320,7 +320,7 @@ func (s *sender) report(x *markerDelivery) {
 	if x.dropped {
 		return
 	}
-	event := &markersWritten{x.markers, x.aborts}
+	event := &markersWritten{x.markers, x.positions}
 	s.calls = append(s.calls, func() {
 		s.written(x.key.partition, event, func(err error) {
 			s.do(func() {

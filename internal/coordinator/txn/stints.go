@@ -2,7 +2,6 @@ package txn
 
 import (
 	"encoding/binary"
-	"hash/crc32"
 	"slices"
 )
 
@@ -15,7 +14,7 @@ type Stint struct {
 
 // NewStint returns a stint of the topic with an id.
 func NewStint(topicID [16]byte, since int32) Stint {
-	return Stint{crc32.ChecksumIEEE(topicID[:]), since}
+	return Stint{checksumOf(topicID), since}
 }
 
 func unknownStint(TopicPartition) Stint { return Stint{} }

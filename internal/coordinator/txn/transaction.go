@@ -56,8 +56,8 @@ type stored struct {
 	timeoutMs  int32
 	partitions []TopicPartition // sorted
 	stints     []byte           // of the partitions, in their order; it may be empty
-	aborts     positions        // of the producer's last abort in each log; see aborts.go
-	startMs    int64            // start of the transaction, -1 if there is none
+	history    history
+	startMs    int64 // start of the transaction, -1 if there is none
 	updateMs   int64
 	version    int16 // transaction version of the client
 	nextEpoch  int16 // of nextID with two-phase commit (KIP-939), which is not supported; always -1

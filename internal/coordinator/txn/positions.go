@@ -10,10 +10,7 @@ import (
 	"gregor/internal/tagged"
 )
 
-// The transactions of a version 1 producer share an epoch. If a log loses an abort marker with its end, the next commit would include the
-// aborted records. So the coordinator keeps the position of the producer's last abort in each log, until the epoch changes (decision 44).
-
-// Position is a place in a log.
+// Position is a place in a log. Only that tells the transactions of a version 1 producer apart, because they share an epoch.
 type Position struct {
 	Topic       uint32 // a checksum of the topic's id
 	Partition   int32
@@ -23,8 +20,10 @@ type Position struct {
 
 // NewPosition returns a position in the topic with an id.
 func NewPosition(topicID [16]byte, partition, leaderEpoch int32, offset int64) Position {
-	return Position{crc32.ChecksumIEEE(topicID[:]), partition, leaderEpoch, offset}
+	return Position{checksumOf(topicID), partition, leaderEpoch, offset}
 }
+
+func checksumOf(topicID [16]byte) uint32 { return crc32.ChecksumIEEE(topicID[:]) }
 
 func (p Position) sharesLogWith(q Position) bool {
 	return p.Topic == q.Topic && p.Partition == q.Partition
@@ -39,8 +38,6 @@ const (
 	// positionTag is a tagged field of ours in a partition of the response to WriteTxnMarkers. Apache Kafka ignores it.
 	positionTag   = 26520
 	positionBytes = 20
-	// maxAborts limits what each later record of the producer must repeat.
-	maxAborts = 1000
 )
 
 // positions are encoded, because most are only copied from one record to the next.
@@ -66,30 +63,27 @@ func (all positions) decode() (decoded []Position) {
 }
 
 // updatedBy keeps one position for each log, the newest first.
-func (all positions) updatedBy(newer []Position) (updated positions) {
+func (all positions) updatedBy(newer []Position, limit int) (updated positions) {
 	if len(newer) == 0 {
 		return all
 	}
-	newer = newer[:min(len(newer), maxAborts)]
+	newer = newer[:min(len(newer), limit)]
 	older := slices.DeleteFunc(all.decode(), func(p Position) bool { return slices.ContainsFunc(newer, p.sharesLogWith) })
-	older = older[:min(len(older), maxAborts-len(newer))]
+	older = older[:min(len(older), limit-len(newer))]
 	for _, p := range slices.Concat(newer, older) {
 		updated = updated.with(p)
 	}
 	return updated
 }
 
-// WantsPosition reports whether the coordinator must learn where a marker was written.
-func WantsPosition(m *kmsg.WriteTxnMarkersRequestMarker) bool {
-	return !m.Committed && m.TransactionVersion < epochBump
+// ReportPosition tells the coordinator where a marker is, if it needs to know that.
+func ReportPosition(m *kmsg.WriteTxnMarkersRequestMarker, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition, at Position) {
+	if m.TransactionVersion < epochBump {
+		answer.UnknownTags.Set(positionTag, make(positions, 0, positionBytes).with(at))
+	}
 }
 
-// SetPosition tells the coordinator where the log has ended before the marker.
-func SetPosition(answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition, end Position) {
-	answer.UnknownTags.Set(positionTag, positions(nil).with(end))
-}
-
-// positionIn returns the position of SetPosition, or none.
+// positionIn returns the position of ReportPosition, or none.
 func positionIn(answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) []Position {
 	encoded, _ := tagged.Value(&answer.UnknownTags, positionTag)
 	return positions(encoded).decode()

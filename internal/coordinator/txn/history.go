@@ -1,0 +1,68 @@
+package txn
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// history is what a coordinator remembers of a producer's earlier transactions, for a log that has lost their markers (decision 44).
+type history struct {
+	committed epochRange // of version 2, where each transaction has its own epoch
+	commits   positions  // of version 1: the last commit marker in each log
+	aborts    positions  // and the last abort marker
+}
+
+// Each record of a producer repeats its history. Aborts get more room: they are rare, and a forgotten one can expose records.
+const (
+	maxCommits = 100
+	maxAborts  = 1000
+)
+
+// withCommitOf returns the history after the decision to commit a transaction of version 2.
+func (h history) withCommitOf(epoch int16) history {
+	if h.committed.to != epoch {
+		h.committed.from = epoch
+	}
+	return history{committed: epochRange{h.committed.from, epoch + 1}}
+}
+
+// withMarkersOf returns the history after the markers of a transaction are written.
+func (h history) withMarkersOf(s *stored, written []Position) history {
+	switch {
+	case s.version >= epochBump:
+		return history{committed: h.committed}
+	case s.state == PrepareCommit:
+		h.commits = h.commits.updatedBy(written, maxCommits)
+	default:
+		h.aborts = h.aborts.updatedBy(written, maxAborts)
+	}
+	return h
+}
+
+func (h history) hasAbortAfter(p Position) bool {
+	return slices.ContainsFunc(h.aborts.decode(), p.precedes)
+}
+
+// hasOnlyCommitsAfter reports whether the producer's next marker after a position is known to have been a commit.
+func (h history) hasOnlyCommitsAfter(p Position) bool {
+	return slices.ContainsFunc(h.commits.decode(), p.precedes) && !h.hasAbortAfter(p)
+}
+
+// epochRange has the producer epochs from the first one to just below the second.
+type epochRange struct{ from, to int16 }
+
+func (r epochRange) contains(epoch int16) bool { return r.from <= epoch && epoch < r.to }
+
+func (r epochRange) encode() []byte {
+	if r.from == r.to {
+		return nil
+	}
+	return binary.BigEndian.AppendUint32(nil, uint32(r.from)<<16|uint32(r.to))
+}
+
+func decodeEpochRange(encoded []byte) epochRange {
+	if len(encoded) != 4 {
+		return epochRange{}
+	}
+	return epochRange{int16(binary.BigEndian.Uint16(encoded)), int16(binary.BigEndian.Uint16(encoded[2:]))}
+}
