@@ -94,7 +94,7 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 		end, err = part.LeaderEnd()
 	}
 	if err == nil && t.Topic == group.Topic {
-		// A client ends its transaction after the answer to its offsets, so those are in the log.
+		// A client that keeps its epoch ends its transaction after the answer to its offsets, so those are in the log.
 		txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), partition, end.LeaderEpoch, end.Offset))
 		w.b.groups.EndTransaction(partition, coordinator.Marker{
 			ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,

@@ -89,7 +89,8 @@ func TestACommitOutlastsItsMarker(t *testing.T) {
 		producer := c.transactional(versions, "x", "t")
 		c.loseWritesOf(func() {
 			c.end(producer, kgo.TryCommit)
-			c.transactional(versions, "x", "u")
+			c.must(producer.BeginTransaction())
+			kit.Produce(t, producer, &kgo.Record{Topic: "u"})
 		})
 		c.wantRecords("t", "0:x")
 	}

@@ -79,20 +79,26 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 	isNextEpoch := t.epoch-1 == d.Producer.Epoch
 	// A decided transaction never counts as running: its marker for this log may have been written already, and lost.
 	switch {
-	case t.history.committed.contains(d.Producer.Epoch):
+	case t.history.committed.contains(d.Producer.Epoch), isNextEpoch && t.commitsAsV2(d.Partition):
 		return RuledCommit, false
-	case t.history.hasOnlyCommitsAfter(d.First) && !d.FromTrash:
+	case isSameEpoch && !d.MayBeSkipped && t.history.hasOnlyCommitsAfter(d.First): // neither a fencing nor a skipped abort has a position
 		return RuledCommitV1, false
 	case t.state == PrepareAbort && t.contains(d.Partition) && !d.MayBeSkipped && (isSameEpoch || isNextEpoch):
 		return RuledAborting, true
 	case t.version < epochBump:
 		return t.ruleOnV1(d)
-	case (t.state == PrepareCommit || t.state == CompleteCommit) && isNextEpoch: // an older coordinator has stored no history
-		return RuledCommit, true
 	case t.state == Ongoing && isSameEpoch && t.contains(d.Partition) && !d.Renamed:
 		return RuledRunning, true
 	}
 	return RuledAbort, isSameEpoch // also without a transaction, whose start the coordinator's own log may have lost
+}
+
+// commitsAsV2 is for the record of an older coordinator, which has no history. With transaction.version=0 it has no version either.
+func (t *transaction) commitsAsV2(p TopicPartition) bool {
+	if t.version >= epochBump {
+		return t.state == PrepareCommit || t.state == CompleteCommit
+	}
+	return t.state == PrepareCommit && t.contains(p) && !t.hasStints()
 }
 
 // ruleOnV1 is for a producer whose transactions share an epoch. If the marker of the doubted one was left out, the stint of its records was
@@ -100,13 +106,13 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 func (t *transaction) ruleOnV1(d Doubt) (_ Ruling, mayBeSame bool) {
 	added, found := t.stintOf(d.Partition)
 	isSameTopic := added.Topic == d.First.Topic
-	isLater := !found || isSameTopic && added.Since > d.First.LeaderEpoch
+	isLater := found && isSameTopic && added.Since > d.First.LeaderEpoch
 	switch {
 	case t.epoch != d.Producer.Epoch, d.MayBeSkipped && isLater, t.history.hasAbortAfter(d.First):
 		return RuledAbort, false
-	case !found: // the coordinator's own log may have lost that the partition was added
-		return RuledAbort, true
 	case d.FromTrash: // its markers may have gone to the metadata, where they have no positions
+		return RuledAbort, found
+	case !found: // the coordinator's own log may have lost that the partition was added
 		return RuledAbort, true
 	case d.MayBeSkipped && !isSameTopic && added != Stint{}: // one transaction can write to two topics of a name
 		return RuledAbort, true

@@ -34,7 +34,12 @@ func TestRulings(t *testing.T) {
 		{2, "downgrade commit unclean", RuledCommit, PrepareCommit},
 		{2, "commit done t exhaust abort done t write unclean", RuledRunning, Ongoing},
 		{2, "commit done exhaust init t write unclean", RuledRunning, Ongoing},
-		{0, "commit reported u commit elsewhere reported init unclean", RuledCommitV1, Empty},
+		{0, "commit reported u commit elsewhere reported unclean", RuledCommitV1, CompleteCommit},
+		{0, "init done init t commit reported unclean", RuledAbort, CompleteCommit},
+		{0, "abort done recover t commit reported", RuledAbort, CompleteAbort},
+		{0, "commit reported t write forget recover", RuledAbort, CompleteAbort},
+		{0, "abort done init t commit unclean", RuledAbort, PrepareCommit},
+		{2, "downgrade commit strip unclean", RuledCommit, PrepareCommit},
 		{0, "commit reported t write unclean", RuledRunning, Ongoing},
 		{0, "commit reported t write forget unclean", RuledAbort, CompleteAbort},
 		{0, "abort reported init t commit reported unclean", RuledAbort, CompleteCommit},
@@ -61,7 +66,7 @@ func TestRulings(t *testing.T) {
 		{0, "abort done recover t recover", RuledAbort, Ongoing},
 		{0, "", RuledAbort, PrepareAbort},
 		{0, "abort done t commit", RuledAbort, PrepareCommit},
-		{0, "abort done u recover", RuledAbort, Ongoing},
+		{0, "abort done u recover", RuledAbort, PrepareAbort},
 		{0, "abort done u recover t", RuledAbort, Ongoing},
 		{0, "abort done recover t", RuledAbort, Ongoing},
 		{0, "abort recover done t", RuledAbort, Ongoing},
@@ -74,7 +79,7 @@ func TestRulings(t *testing.T) {
 		before := len(w.log)
 		got := w.answered[w.submit(&askRulings{[]Doubt{stranger, d, d}})].(map[int]Ruling)
 		limit := before + 1
-		if strings.Contains(c.story, "forget") {
+		if c.state == CompleteAbort {
 			limit++ // an abort without partitions is complete at once
 		}
 		if state := w.m.txns["a"].state; got[0] != RuledNothing || got[1] != c.want || got[2] != c.want || state != c.state || len(w.log) > limit {
@@ -99,6 +104,7 @@ func TestStintsGiveWayToPartitions(t *testing.T) {
 func TestAProducerKeepsFewPositionsOfAborts(t *testing.T) {
 	for story, want := range map[string]int{
 		"t abort reported t abort reported":                        1,
+		"t abort reported init":                                    0,
 		strings.Repeat("t abort elsewhere reported ", maxAborts+5): maxAborts,
 	} {
 		w := endingWorld{world: newWorld()}

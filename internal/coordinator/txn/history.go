@@ -18,19 +18,23 @@ const (
 	maxAborts  = 1000
 )
 
+// inNextEpoch drops the positions, which count only within an epoch.
+func (h history) inNextEpoch() history { return history{committed: h.committed} }
+
 // withCommitOf returns the history after the decision to commit a transaction of version 2.
 func (h history) withCommitOf(epoch int16) history {
 	if h.committed.to != epoch {
 		h.committed.from = epoch
 	}
-	return history{committed: epochRange{h.committed.from, epoch + 1}}
+	h.committed.to = epoch + 1
+	return h
 }
 
 // withMarkersOf returns the history after the markers of a transaction are written.
 func (h history) withMarkersOf(s *stored, written []Position) history {
 	switch {
 	case s.version >= epochBump:
-		return history{committed: h.committed}
+		return h.inNextEpoch()
 	case s.state == PrepareCommit:
 		h.commits = h.commits.updatedBy(written, maxCommits)
 	default:
@@ -43,7 +47,7 @@ func (h history) hasAbortAfter(p Position) bool {
 	return slices.ContainsFunc(h.aborts.decode(), p.precedes)
 }
 
-// hasOnlyCommitsAfter reports whether the producer's next marker after a position is known to have been a commit.
+// hasOnlyCommitsAfter reports whether a commit is known after a position, and no abort.
 func (h history) hasOnlyCommitsAfter(p Position) bool {
 	return slices.ContainsFunc(h.commits.decode(), p.precedes) && !h.hasAbortAfter(p)
 }

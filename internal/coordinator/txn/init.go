@@ -78,6 +78,7 @@ func (m *Machine) giveProducer(to coordinator.Token, t *transaction, e *initProd
 	if p == (Producer{t.producerID, t.epoch}) {
 		s.previousID = t.previousID // as in the first request
 	}
+	s.history = t.history.inNextEpoch()
 	if p.ID != t.producerID {
 		s.history = history{}
 	}
