@@ -187,8 +187,11 @@ func (b *Broker) metadataBase(r *server.Request, image *metadata.Image) *wire.Me
 	resp := &wire.MetadataResponse{MetadataResponse: kmsg.NewMetadataResponse()}
 	resp.ClusterID = &b.clusterID
 	resp.ControllerID = b.clientController(image)
+	// The last broker that stops or is fenced still names itself. After an empty list, librdkafka forgets all brokers and may never connect again.
+	allFenced := resp.ControllerID < 0
 	for broker := range image.Brokers() {
-		if broker.Fenced {
+		isLast := allFenced && broker.ID == b.nodeID
+		if broker.Fenced && !isLast {
 			continue
 		}
 		if e, ok := broker.Endpoint(r.Conn.Listener()); ok {

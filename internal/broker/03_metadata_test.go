@@ -3,6 +3,7 @@ package broker
 import (
 	"testing"
 
+	"gregor/internal/metadata"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,5 +26,20 @@ func TestMetadataWaitsForANewTopicID(t *testing.T) {
 	tb.createTopic("new", 1)
 	if got := c.Receive(req, c.Corr).(*kmsg.MetadataResponse).Topics[0]; got.ErrorCode != 0 || deref(got.Topic) != "new" {
 		t.Errorf("got %+v, want the topic new", got)
+	}
+}
+
+func TestAFencedBrokerNamesItselfOnlyIfNoOtherIsLeft(t *testing.T) {
+	t.Parallel()
+	tb := startBroker(t, nil)
+	other := *tb.registration
+	other.BrokerID = 5
+	tb.publish(&other)
+	for _, step := range []struct{ fenced, want int32 }{{1, 5}, {5, 1}} {
+		tb.publish(&metadata.FenceBrokerRecord{ID: step.fenced, Epoch: other.BrokerEpoch})
+		got := kit.Do[*kmsg.MetadataResponse](tb.dial().Conn, &kmsg.MetadataRequest{Version: 12}).Brokers
+		if len(got) != 1 || got[0].NodeID != step.want {
+			t.Errorf("without broker %d the brokers are %+v, want %d", step.fenced, got, step.want)
+		}
 	}
 }
