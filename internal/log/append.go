@@ -238,6 +238,9 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t appendOptio
 	if err := l.checkBatches(records, info, t); err != nil {
 		return err
 	}
+	if err := l.syncID(); err != nil {
+		return l.writeFailed(err)
+	}
 	s, err := l.segmentFor(len(records), info, cfg, nowMs)
 	if err != nil {
 		return l.writeFailed(err)

@@ -94,6 +94,7 @@ func (d *Dirs) closeDir(dir *logDir) error {
 	if err := d.noteUnconfirmed(dir, list); err != nil {
 		return err
 	}
+	d.forgetNewIDs(dir)
 	marker := cleanShutdown{Version: 0, BrokerEpoch: d.brokerEpoch.Load()}
 	if err := vfs.WriteFile(d.fs, filepath.Join(dir.path, cleanShutdownFile), marker.encode(), true); err != nil {
 		return err

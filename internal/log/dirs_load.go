@@ -38,6 +38,9 @@ func (d *Dirs) loadDir(dir *logDir, places map[partitionKey]int) error {
 		err = d.checkpoint(dir, true)
 	}
 	if err == nil {
+		if !dir.boot { // after a kill, an id may still be only in the page cache
+			d.forgetNewIDs(dir)
+		}
 		err = d.writeBoot(dir)
 	}
 	if isShortage(err) {
@@ -59,6 +62,9 @@ func (d *Dirs) loadLogs(dir *logDir, places map[partitionKey]int) (int, error) {
 	}
 	c, err := d.readCheckpoints(dir)
 	if err != nil {
+		return 0, err
+	}
+	if err := d.restoreLostIDs(dir, keys, c); err != nil {
 		return 0, err
 	}
 	here := map[partitionKey]bool{}
@@ -149,6 +155,9 @@ func (d *Dirs) openWith(key partitionKey, b brokenLog) (*Log, error) {
 	o.movedIn = b.dir.isMovedIn(b)
 	o.mustExist = true
 	o.hadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot) // a power failure can lose files
+	if err := d.restoreLostID(b.dir, b.path, o.RecoveryPoint); err != nil {
+		return nil, fmt.Errorf("restoring the topic id of %s: %w", b.path, err)
+	}
 	l, err := Open(o)
 	if offset := b.offsets[cleanerCheckpoint]; offset >= 0 && err == nil {
 		l.compaction.upTo.Store(min(offset, l.EndOffset()))

@@ -37,6 +37,7 @@ const (
 
 	// The files of our own. Apache Kafka ignores them.
 	runFileName     = ".gregor_run"             // see file_run.go
+	newIDsFile      = ".gregor_new_ids"         // see file_new_ids.go
 	dirMissingFile  = ".gregor_dir_missing"     // empty; see Dirs.DirMayBeMissing
 	unconfirmedFile = ".gregor_unconfirmed"     // empty; a log was closed while it was Unconfirmed
 	segmentListFile = ".gregor_segments"        // see file_segment_list.go

@@ -17,6 +17,7 @@ type flusher struct {
 	lastMs       atomic.Int64 // when the last flush ended
 	dirty        atomic.Bool  // files were created or removed since the last sync of the directory
 	neverFlushed atomic.Bool  // the log's directory itself may not be on disk
+	idNotedAt    int64        // see newIDs.note; 0 if no append must wait for that. Log.mu guards it.
 	mu           sync.Mutex
 	cond         sync.Cond
 	running      bool
@@ -238,6 +239,18 @@ func (l *Log) syncNames() (err error) {
 		return err
 	}
 	return l.fs.SyncDir(filepath.Dir(l.dir))
+}
+
+// syncID makes the topic id of a log that was never flushed survive a power failure. mu is held.
+func (l *Log) syncID() error {
+	if l.flush.idNotedAt == 0 || !l.flush.neverFlushed.Load() {
+		return nil
+	}
+	err := l.o.newIDs.sync(l.fs, filepath.Dir(l.dir), l.flush.idNotedAt)
+	if err == nil {
+		l.flush.idNotedAt = 0
+	}
+	return err
 }
 
 // syncFailed takes the log offline after a failed fsync, see syncError. If the fsync could not start, for example without a

@@ -116,6 +116,9 @@ func Open(o Options) (*Log, error) {
 		}
 		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
 	}
+	if o.newIDs != nil && l.flush.neverFlushed.Load() && l.id != [16]byte{} {
+		l.flush.idNotedAt = o.newIDs.note(l.dir, l.id)
+	}
 	l.SetConfig(o.Config)
 	return l, nil
 }

@@ -91,6 +91,7 @@ type Options struct {
 	epochsOverdue func(change int) // see Dirs.countOverdueEpochs; may be nil
 
 	watchdog *vfs.Watchdog // may be nil
+	newIDs   *newIDs       // of the log directory; may be nil
 
 	inTurn func(work func(context.Context)) // see background.inTurn; nil: there is no background
 

@@ -125,6 +125,8 @@ func TestLeadershipEndsAlthoughAnAppendIsStuck(t *testing.T) {
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
 	f.manager.o.Patience = time.Millisecond
 	p := f.partition("t", 0)
+	_, err := p.Append(batch("first"), AcksLeader, NoEpoch, log.Client)
+	wantErr(t, "an append before the hang", err, nil)
 	freezer.Freeze("/a")
 	stuck := make(chan Appended, 1)
 	go func() {
@@ -134,7 +136,7 @@ func TestLeadershipEndsAlthoughAnAppendIsStuck(t *testing.T) {
 	kit.Until(t, "the append waits", func() bool { return freezer.Blocks("t-0") })
 
 	f.publish(elect("t", metadata.NoLeader, node), config("t", "max.message.bytes", "777"))
-	_, err := p.Append(batch("late"), AcksLeader, NoEpoch, log.Client)
+	_, err = p.Append(batch("late"), AcksLeader, NoEpoch, log.Client)
 	wantErr(t, "an append after the election", err, ErrNotLeader)
 	if !slices.Contains(f.events, "resign t-0 in 0") {
 		t.Errorf("the coordinators have heard only: %s", strings.Join(f.events, ", "))

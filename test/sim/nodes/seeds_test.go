@@ -170,6 +170,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 900149, Options{Mistakes: []string{"automatic-balancing"}})
 	// The ledger still owed records that the operator had given up, because their logs had stayed beside the metadata.
 	checkSeed(t, 516569990981, Options{})
+	// A new topic got the records of a deleted one of its name, whose id a power failure had taken.
+	checkSeed(t, 629734949097, Options{Groups: true})
 	// A recovery preferred the empty log of formatted voters, because a power failure had left no partition.
 	checkSeed(t, 912152511416, Options{})
 }
