@@ -2,9 +2,13 @@ package reader
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
+	"time"
 
+	"gregor/internal/clock"
+	"gregor/internal/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
@@ -12,6 +16,9 @@ import (
 
 // concurrentLooks is how many copies one call looks at together.
 const concurrentLooks = 4
+
+// lookPatience is how long the look at one copy is repeated.
+const lookPatience = 10 * time.Second
 
 // LostEnd looks at the copies of the records of a lineage. It returns the offset after the last record whose copy the catalog lists and
 // the store has lost; 0 if there is none. It takes as long as the store needs, but fails if that stops answering.
@@ -49,11 +56,7 @@ func (r *Reader) lookAt(ctx context.Context, copies []tiered.Segment) (tiered.Se
 		errs := make([]error, len(group))
 		var looks sync.WaitGroup
 		for i, s := range group {
-			looks.Go(func() {
-				errs[i] = retry(ctx, patienceFor(3, layout.DefaultChunkSize), func(ctx context.Context, _ func()) error {
-					return r.o.Bucket.Look(ctx, s)
-				})
-			})
+			looks.Go(func() { errs[i] = r.look(ctx, s) })
 		}
 		looks.Wait()
 		if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
@@ -61,6 +64,20 @@ func (r *Reader) lookAt(ctx context.Context, copies []tiered.Segment) (tiered.Se
 		}
 	}
 	return tiered.Segment{}, nil
+}
+
+// look outlasts a store that fails some requests. One failure makes the caller begin again with all its copies, which might never end.
+func (r *Reader) look(ctx context.Context, s tiered.Segment) error {
+	began := time.Now()
+	for {
+		err := retry(ctx, patienceFor(3, layout.DefaultChunkSize), func(ctx context.Context, _ func()) error {
+			return r.o.Bucket.Look(ctx, s)
+		})
+		isFinal := err == nil || layout.IsLost(err) || errors.Is(err, objstore.ErrRefused)
+		if isFinal || time.Since(began) > lookPatience || !clock.Sleep(ctx, attemptPause) {
+			return err
+		}
+	}
 }
 
 // checkStillListed returns cause if a copy was not lost but deleted. The caller then begins again, with the new log start.

@@ -1,8 +1,10 @@
 package reader
 
 import (
+	"sync/atomic"
 	"testing"
 
+	"gregor/internal/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
@@ -53,4 +55,26 @@ func TestLostEndFindsTheLastCopyOfARangeThatTheStoreLacks(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheCheckOfCopiesOutlastsThrottlingButNotAnOutage(t *testing.T) {
+	run(t, setup{}, func(w *world) {
+		l := w.newLog("t", 0)
+		l.write(1, 10, 0)
+		l.copyRange(0, 2)
+		var requests atomic.Int64
+		w.store.SetFaults(func(objstore.Request) objstore.Fault {
+			if requests.Add(1) < 30 {
+				return objstore.Fault{Err: objstore.ErrThrottled}
+			}
+			return objstore.Fault{}
+		})
+		if err := w.reader.CheckCopies(w.t.Context(), l.partition, 0, 2); err != nil {
+			w.t.Errorf("a store that throttles for a moment gives %v", err)
+		}
+		w.store.SetDown(objstore.ErrDown)
+		if w.reader.CheckCopies(w.t.Context(), l.partition, 0, 2) == nil {
+			w.t.Error("a store that is down passes the check")
+		}
+	})
 }
