@@ -105,6 +105,7 @@ func (b *background) beginIn(dir *logDir) {
 	b.every(dir, o.CheckpointInterval, func() {
 		b.saveIndexes(dir)
 		b.checkpoint(dir, d.checkpointRecovery)
+		d.pruneNewIDs(dir)
 	})
 	b.every(dir, o.StartCheckpointInterval, func() {
 		b.saveFollowedStarts(dir)

@@ -38,7 +38,8 @@ func (d *Dirs) loadDir(dir *logDir, places map[partitionKey]int) error {
 		err = d.checkpoint(dir, true)
 	}
 	if err == nil {
-		if !dir.boot { // after a kill, an id may still be only in the page cache
+		// After a kill, an id may still be only in the page cache. Without the same boot id, the recovery has flushed each log with records.
+		if !dir.boot {
 			d.forgetNewIDs(dir)
 		}
 		err = d.writeBoot(dir)

@@ -34,6 +34,16 @@ func (d *Dirs) restoreLostID(dir *logDir, path string, recoveryPoint int64) erro
 	return vfs.ReplaceFile(d.fs, filepath.Join(path, partitionMetadataFile), encodePartitionMetadata(noted), true)
 }
 
+// pruneNewIDs keeps the file small on a broker whose topics come and go. After a failure the file is only longer than needed.
+func (d *Dirs) pruneNewIDs(dir *logDir) {
+	if dir.offline() != nil {
+		return
+	}
+	if err := dir.newIDs.prune(d.fs, dir.path); err != nil {
+		d.noteFailure(dir.path, err)
+	}
+}
+
 // forgetNewIDs is called when the ids of all open logs with records are on disk.
 func (d *Dirs) forgetNewIDs(dir *logDir) {
 	if !dir.notSynced.Load() && !d.hasBroken(dir) {

@@ -1,15 +1,21 @@
 package log
 
 import (
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/log/vfs"
 )
 
 func TestAPowerFailureLeavesNoRecordsWithoutTheirTopicID(t *testing.T) {
-	for _, story := range []string{"torn", "missing", "restarted", "killed", "empty"} {
+	for _, story := range []string{"torn", "missing", "restarted", "killed", "killed without boot ids", "pruned", "empty"} {
 		t.Run(story, func(t *testing.T) {
 			f := newSteppedFixture(t)
+			if story == "killed without boot ids" {
+				f.o.FS = withoutBootID{f.disk}
+			}
 			d := f.open()
 			f.committed(d, "/a", 0, "of the deleted topic")
 			f.must(d.Delete(topicT))
@@ -19,6 +25,9 @@ func TestAPowerFailureLeavesNoRecordsWithoutTheirTopicID(t *testing.T) {
 			switch story {
 			case "missing":
 				f.must(f.disk.Remove("/a/t-0/" + partitionMetadataFile))
+			case "pruned":
+				f.churnTopics(d)
+				d.pruneNewIDs(d.dirs[0])
 			case "restarted":
 				f.disk.Kill()
 				d = f.open()
@@ -29,7 +38,7 @@ func TestAPowerFailureLeavesNoRecordsWithoutTheirTopicID(t *testing.T) {
 				_, err = d.Get("t", 0).AppendLeader(batch("a"), 0, Client)
 				f.must(err)
 			}
-			if story == "killed" {
+			if strings.HasPrefix(story, "killed") {
 				f.disk.Kill()
 				f.open()
 			}
@@ -43,6 +52,44 @@ func TestAPowerFailureLeavesNoRecordsWithoutTheirTopicID(t *testing.T) {
 				t.Errorf("the log has the topic id %v, want %v", got, want)
 			}
 		})
+	}
+}
+
+type withoutBootID struct{ vfs.FS }
+
+func (withoutBootID) BootID() string { return "" }
+
+// churnTopics creates and deletes so many logs in /a that their ids are due to be pruned.
+func (f *dirsFixture) churnTopics(d *Dirs) {
+	const nameLength = 200
+	for i := range newIDsSlack / nameLength {
+		topic := fmt.Sprintf("%0*d", nameLength, i)
+		_, err := d.Create(topic, [16]byte{1}, 0, dirID(d, "/a"), nil)
+		f.must(err)
+		f.must(d.Delete(Name{topic, 0}))
+	}
+}
+
+func TestTheIDsOfDeletedLogsDoNotPileUp(t *testing.T) {
+	f := newSteppedFixture(t)
+	now := time.Now()
+	f.o.Clock = func() time.Time { return now }
+	d := f.open()
+	defer f.close(d)
+	f.committed(d, "/a", 0, "a")
+	for _, isWritten := range []bool{false, true} {
+		f.churnTopics(d)
+		n := &d.dirs[0].newIDs
+		if isWritten {
+			f.must(n.write(f.disk, "/a", n.pending))
+		}
+		now = now.Add(time.Hour)
+		d.Step()
+		ids, err := readNewIDs(f.disk, "/a")
+		f.must(err)
+		if len(ids) != 1 || ids["t-0"] != idOfT || len(n.pending) > 0 {
+			t.Errorf("written=%v: %d ids are on disk and %d bytes in memory, want only the id of t-0 on disk", isWritten, len(ids), len(n.pending))
+		}
 	}
 }
 
