@@ -2,13 +2,10 @@ package reader
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
@@ -17,7 +14,7 @@ import (
 // concurrentLooks is how many copies one call looks at together.
 const concurrentLooks = 4
 
-// lookPatience is how long the look at one copy is repeated.
+// lookPatience is how long the look at one copy is repeated. No request of a client waits for it.
 const lookPatience = 10 * time.Second
 
 // LostEnd looks at the copies of the records of a lineage. It returns the offset after the last record whose copy the catalog lists and
@@ -68,16 +65,9 @@ func (r *Reader) lookAt(ctx context.Context, copies []tiered.Segment) (tiered.Se
 
 // look outlasts a store that fails some requests. One failure makes the caller begin again with all its copies, which might never end.
 func (r *Reader) look(ctx context.Context, s tiered.Segment) error {
-	began := time.Now()
-	for {
-		err := retry(ctx, patienceFor(3, layout.DefaultChunkSize), func(ctx context.Context, _ func()) error {
-			return r.o.Bucket.Look(ctx, s)
-		})
-		isFinal := err == nil || layout.IsLost(err) || errors.Is(err, objstore.ErrRefused)
-		if isFinal || time.Since(began) > lookPatience || !clock.Sleep(ctx, attemptPause) {
-			return err
-		}
-	}
+	return retryFor(ctx, lookPatience, patienceFor(3, layout.DefaultChunkSize), func(ctx context.Context, _ func()) error {
+		return r.o.Bucket.Look(ctx, s)
+	})
 }
 
 // checkStillListed returns cause if a copy was not lost but deleted. The caller then begins again, with the new log start.

@@ -39,10 +39,17 @@ func patienceFor(requests int, bytes int64) time.Duration {
 
 // retry calls attempt until it succeeds, at most attempts times. An attempt calls progress after each step.
 func retry(ctx context.Context, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
-	for i := 0; ; i++ {
+	return retryFor(ctx, 0, patience, attempt)
+}
+
+// retryFor is retry with further attempts until a period has passed, unless the store says that the copy is lost.
+func retryFor(ctx context.Context, period, patience time.Duration, attempt func(ctx context.Context, progress func()) error) error {
+	began := time.Now()
+	for i := 0; ; i = min(i+1, attempts-1) {
 		err := attemptWithin(ctx, patience<<i, attempt)
 		isFinal := errors.Is(err, objstore.ErrRefused) || errors.Is(err, objstore.ErrNotFound)
-		if err == nil || isFinal || i == attempts-1 || !clock.Sleep(ctx, attemptPause<<i) {
+		isLast := i == attempts-1 && (time.Since(began) >= period || layout.IsLost(err))
+		if err == nil || isFinal || isLast || !clock.Sleep(ctx, attemptPause<<i) {
 			return err
 		}
 	}
