@@ -89,27 +89,8 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 	if err == nil {
 		err = part.CheckMarker(marker)
 	}
-	var end replica.OffsetInfo
-	if err == nil {
-		end, err = part.LeaderEnd()
-	}
 	if err == nil && t.Topic == group.Topic {
-		// A client that keeps its epoch ends its transaction after the answer to its offsets, so those are in the log.
-		txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), partition, end.LeaderEpoch, end.Offset))
-		w.b.groups.EndTransaction(partition, coordinator.Marker{
-			ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,
-			CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion,
-		}, func(kafka *kerr.Error, err error) {
-			switch {
-			case kafka == kerr.CoordinatorNotAvailable, kafka == kerr.CoordinatorLoadInProgress, kafka == kerr.NotCoordinator:
-				*code = kerr.NotLeaderForPartition.Code // the sender of markers retries after this error
-			case kafka != nil:
-				*code = kafka.Code
-			case err != nil:
-				*code = w.b.errorCode("WriteTxnMarkers", err)
-			}
-			w.waiting.end()
-		})
+		w.writeToGroups(m, part, answer)
 		return
 	}
 	var info replica.Appended
@@ -131,6 +112,32 @@ func (w *writeMarkersState) write(m *kmsg.WriteTxnMarkersRequestMarker, t *kmsg.
 		w.waits = append(w.waits, markerWait{code, cancel})
 		w.mu.Unlock()
 	}
+}
+
+// writeToGroups is the rest of write for a partition of __consumer_offsets.
+func (w *writeMarkersState) writeToGroups(m *kmsg.WriteTxnMarkersRequestMarker, part *replica.Partition, answer *kmsg.WriteTxnMarkersResponseMarkerTopicPartition) {
+	done := func(kafka *kerr.Error, err error) {
+		switch {
+		case kafka == kerr.CoordinatorNotAvailable, kafka == kerr.CoordinatorLoadInProgress, kafka == kerr.NotCoordinator:
+			answer.ErrorCode = kerr.NotLeaderForPartition.Code // the sender of markers retries after this error
+		case kafka != nil:
+			answer.ErrorCode = kafka.Code
+		case err != nil:
+			answer.ErrorCode = w.b.errorCode("WriteTxnMarkers", err)
+		}
+		w.waiting.end()
+	}
+	end, err := part.LeaderEnd()
+	if err != nil {
+		done(nil, err)
+		return
+	}
+	// A client that keeps its epoch ends its transaction after the answer to its offsets, so those are in the log.
+	txn.ReportPosition(m, answer, txn.NewPosition(part.TopicID(), answer.Partition, end.LeaderEpoch, end.Offset))
+	w.b.groups.EndTransaction(answer.Partition, coordinator.Marker{
+		ProducerID: m.ProducerID, ProducerEpoch: m.ProducerEpoch, Commit: m.Committed,
+		CoordinatorEpoch: m.CoordinatorEpoch, TransactionVersion: m.TransactionVersion,
+	}, done)
 }
 
 // expire sets REQUEST_TIMED_OUT for markers that are not committed in time. They stay in the log.
