@@ -31,16 +31,22 @@ func (d *Dirs) restoreLostID(dir *logDir, path string, recoveryPoint int64) erro
 	if s, err := summarize(d.fs, path); err != nil || s.end <= s.start {
 		return err // an empty log may be newer than the line
 	}
-	return vfs.ReplaceFile(d.fs, filepath.Join(path, partitionMetadataFile), encodePartitionMetadata(noted), true)
+	// After a rollback, an older release may have created the topic again without a line. A file system with a journal keeps the time of
+	// partition.metadata if it keeps the segment, which was created later.
+	if writtenNs, err := idWrittenNs(d.fs, path); writtenNs > noted.writtenNs || err != nil {
+		return err
+	}
+	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", path, "topic_id", formatID(noted.id))
+	return vfs.ReplaceFile(d.fs, filepath.Join(path, partitionMetadataFile), encodePartitionMetadata(noted.id), true)
 }
 
-// pruneNewIDs keeps the file small on a broker whose topics come and go. After a failure the file is only longer than needed.
+// pruneNewIDs keeps the file small on a broker whose topics come and go.
 func (d *Dirs) pruneNewIDs(dir *logDir) {
 	if dir.offline() != nil {
 		return
 	}
 	if err := dir.newIDs.prune(d.fs, dir.path); err != nil {
-		d.noteFailure(dir.path, err)
+		d.noteFailure(dir.path, d.explain(dir, err))
 	}
 }
 

@@ -2,7 +2,9 @@ package log
 
 import (
 	"fmt"
+	"io/fs"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -42,16 +44,96 @@ func TestAPowerFailureLeavesNoRecordsWithoutTheirTopicID(t *testing.T) {
 				f.disk.Kill()
 				f.open()
 			}
-			f.must(syncFileIfThere(f.disk, "/a/t-0/00000000000000000000.log"))
-			f.must(f.disk.SyncDir("/a/t-0"))
-			f.must(f.disk.SyncDir("/a"))
-			f.powerFails()
-			d = f.open()
-			defer f.close(d)
-			if got := d.Get("t", 0).TopicID(); got != want {
-				t.Errorf("the log has the topic id %v, want %v", got, want)
-			}
+			f.syncAllButID()
+			f.wantIDAfterPowerFailure(want)
 		})
+	}
+}
+
+// syncAllButID puts the records and names of /a/t-0 on disk, as the system may do by itself.
+func (f *dirsFixture) syncAllButID() {
+	f.must(syncFileIfThere(f.disk, "/a/t-0/00000000000000000000.log"))
+	f.must(f.disk.SyncDir("/a/t-0"))
+	f.must(f.disk.SyncDir("/a"))
+}
+
+func (f *dirsFixture) wantIDAfterPowerFailure(want [16]byte) {
+	f.t.Helper()
+	f.powerFails()
+	d := f.open()
+	defer f.close(d)
+	if got := d.Get("t", 0).TopicID(); got != want {
+		f.t.Errorf("the log has the topic id %v, want %v", got, want)
+	}
+}
+
+func TestALogOfAnOlderReleaseDoesNotGetTheIDOfADeletedTopic(t *testing.T) {
+	for story, want := range map[string][16]byte{"rolled back": {}, "upgraded again": {}, "written again": {99}} {
+		t.Run(story, func(t *testing.T) {
+			now := time.Now()
+			f := newSteppedFixture(t)
+			f.disk = vfs.NewMem(func() time.Time { return now })
+			f.o.FS = f.disk
+			d := f.open()
+			f.committed(d, "/a", 0, "of the deleted topic")
+			now = now.Add(time.Second)
+			f.must(d.Delete(topicT))
+			l, err := d.Create("t", [16]byte{99}, 0, dirID(d, "/a"), nil)
+			f.must(err)
+			l.flush.idNotedAt = 0 // older releases write no line
+			put(t, l, "a")
+			if story != "rolled back" {
+				f.disk.Kill()
+				d = f.open()
+			}
+			if story == "written again" {
+				now = now.Add(-time.Hour) // a clock that is set back changes nothing
+				other, err := d.Create("other", [16]byte{98}, 0, dirID(d, "/a"), nil)
+				f.must(err)
+				put(t, other, "a")
+			}
+			f.syncAllButID()
+			f.wantIDAfterPowerFailure(want)
+		})
+	}
+}
+
+func TestALogWhoseDeletionWasNotSyncedComesBackWithItsOwnID(t *testing.T) {
+	f := newSteppedFixture(t)
+	hook := f.refusing()
+	d := f.open()
+	f.committed(d, "/a", 0, "of the deleted topic")
+	f.syncAllButID()
+	*hook = func(op vfs.Op, name string) error {
+		if op == vfs.OpSyncDir && name == "/a" {
+			return syscall.EMFILE
+		}
+		return nil
+	}
+	f.must(d.Delete(topicT))
+	l, err := d.Create("t", [16]byte{99}, 0, dirID(d, "/a"), nil)
+	f.must(err)
+	if _, err := l.AppendLeader(batch("a"), 0, Client); err == nil {
+		t.Error("the new log takes a record while the old one can come back")
+	}
+	f.wantIDAfterPowerFailure(idOfT)
+}
+
+func TestAFailedSyncWhileIDsArePrunedTakesTheDirectoryOffline(t *testing.T) {
+	f := newSteppedFixture(t)
+	hook := f.refusing()
+	d := f.open()
+	defer f.close(d)
+	f.churnTopics(d)
+	*hook = func(op vfs.Op, name string) error {
+		if op == vfs.OpSync && strings.HasSuffix(name, newIDsFile) {
+			return &fs.PathError{Op: "sync", Path: name, Err: syscall.EIO}
+		}
+		return nil
+	}
+	d.pruneNewIDs(d.dirs[0])
+	if d.dirs[0].offline() == nil {
+		t.Error("the directory is still online")
 	}
 }
 
@@ -87,8 +169,8 @@ func TestTheIDsOfDeletedLogsDoNotPileUp(t *testing.T) {
 		d.Step()
 		ids, err := readNewIDs(f.disk, "/a")
 		f.must(err)
-		if len(ids) != 1 || ids["t-0"] != idOfT || len(n.pending) > 0 {
-			t.Errorf("written=%v: %d ids are on disk and %d bytes in memory, want only the id of t-0 on disk", isWritten, len(ids), len(n.pending))
+		if len(ids) != 1 || ids["t-0"].id != idOfT || len(n.pending) > 0 {
+			t.Errorf("written=%v: %d ids are on disk and %d in memory, want only the id of t-0 on disk", isWritten, len(ids), len(n.pending))
 		}
 	}
 }

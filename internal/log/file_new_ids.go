@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -12,33 +13,55 @@ import (
 
 // A log's topic id must be on disk before its first record. Otherwise a power failure could leave records without it, and a new topic of
 // the same name would get them. A sync of each partition.metadata would make large topics slow to begin, so the logs of a directory share
-// one: .gregor_new_ids has a line "NAME ID" for each log that was never flushed. The last line of a name counts.
+// one: .gregor_new_ids gets a line "NAME TIME ID" for each log that was never flushed. The last line of a name counts.
 
-// newIDsSlack is how much the file may grow before the lines of deleted logs are removed.
-const newIDsSlack = 64 << 10
+const (
+	// newIDsSlack is by how many bytes the file may grow before the lines of deleted logs are removed.
+	newIDsSlack = 64 << 10
+	// maxPendingIDs is how many lines may stay in memory while no new log gets a record.
+	maxPendingIDs = 256
+)
 
-// newIDs writes that file.
+// idLine is a line of that file.
+type idLine struct {
+	name      string // of the partition's directory
+	id        [16]byte
+	writtenNs int64 // see idWrittenNs
+}
+
+func (line idLine) appendTo(b []byte) []byte {
+	return fmt.Appendf(b, "\n%s %d %s\n", line.name, line.writtenNs, formatID(line.id)) // the line before may be torn
+}
+
+// idWrittenNs returns the modification time of a log's partition.metadata; 0 if that is missing.
+func idWrittenNs(fsys vfs.FS, path string) (int64, error) {
+	info, err := fsys.Stat(filepath.Join(path, partitionMetadataFile))
+	if isNotExist(err) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return info.ModTime().UnixNano(), nil
+}
+
+// newIDs writes the file.
 type newIDs struct {
-	writing sync.Mutex // after Log.mu; it is held during the sync, and guards the next three fields
-	named   bool       // the file's name is on disk
+	writing sync.Mutex // after Log.mu; it is held during the sync, and guards the next two fields
 	size    int64      // of the file; 0 until this process has written it
 	kept    int64      // its size after the last prune
 
 	mu      sync.Mutex // a leaf
-	pending []byte
-	synced  int64 // how many bytes have left pending
+	pending []idLine   // without their times, which would slow the start
+	synced  int64      // how many lines have left pending
 }
 
 // note returns what to pass to sync before the log's first record. It does not wait for the disk.
 func (n *newIDs) note(path string, id [16]byte) (end int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.pending = appendNewID(n.pending, filepath.Base(path), id)
+	n.pending = append(n.pending, idLine{name: filepath.Base(path), id: id})
 	return n.synced + int64(len(n.pending))
-}
-
-func appendNewID(b []byte, name string, id [16]byte) []byte {
-	return fmt.Appendf(b, "\n%s %s\n", name, formatID(id)) // the line before may be torn
 }
 
 // sync writes all lines that are noted, unless those up to end are on disk.
@@ -52,21 +75,23 @@ func (n *newIDs) sync(fsys vfs.FS, dir string, end int64) error {
 }
 
 // write moves lines from the start of pending to the disk. writing is held.
-func (n *newIDs) write(fsys vfs.FS, dir string, lines []byte) error {
+func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	size, err := appendAndSync(fsys, filepath.Join(dir, newIDsFile), lines)
+	var text []byte
+	for _, line := range lines {
+		var err error
+		if line.writtenNs, err = idWrittenNs(fsys, filepath.Join(dir, line.name)); err != nil {
+			line.writtenNs = math.MaxInt64 // one log's fault must not stop the others
+		}
+		text = line.appendTo(text)
+	}
+	size, err := extendNewIDs(fsys, dir, text)
 	if err != nil {
 		return err
 	}
 	n.size = size
-	if !n.named {
-		if err := fsys.SyncDir(dir); err != nil {
-			return err
-		}
-		n.named = true
-	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.pending = n.pending[len(lines):]
@@ -74,7 +99,7 @@ func (n *newIDs) write(fsys vfs.FS, dir string, lines []byte) error {
 	return nil
 }
 
-func (n *newIDs) linesFor(end int64) []byte {
+func (n *newIDs) linesFor(end int64) []idLine {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if end <= n.synced {
@@ -83,12 +108,12 @@ func (n *newIDs) linesFor(end int64) []byte {
 	return n.pending
 }
 
-// prune leaves one line for each log that still exists, if the lines in the file and in memory have more than doubled.
+// prune leaves one line for each log that still exists, if the file has more than doubled or many lines are in memory.
 func (n *newIDs) prune(fsys vfs.FS, dir string) error {
 	n.writing.Lock()
 	defer n.writing.Unlock()
 	pending := n.linesFor(math.MaxInt64)
-	if n.size+int64(len(pending)) <= 2*n.kept+newIDsSlack {
+	if n.size <= 2*n.kept+newIDsSlack && len(pending) <= maxPendingIDs {
 		return nil
 	}
 	if err := n.write(fsys, dir, pending); err != nil {
@@ -98,9 +123,7 @@ func (n *newIDs) prune(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	err = vfs.ReplaceFile(fsys, filepath.Join(dir, newIDsFile), lines, true)
-	if err != nil {
-		n.named = false // the rename may have been done, but not synced
+	if err := vfs.ReplaceFile(fsys, filepath.Join(dir, newIDsFile), lines, true); err != nil {
 		return err
 	}
 	n.size = int64(len(lines))
@@ -119,16 +142,20 @@ func neededNewIDs(fsys vfs.FS, dir string) (lines []byte, err error) {
 		return nil, err
 	}
 	for _, e := range entries {
-		if id, found := ids[e.Name()]; found {
-			lines = appendNewID(lines, e.Name(), id)
+		if line, found := ids[e.Name()]; found {
+			lines = line.appendTo(lines)
 		}
 	}
 	return lines, fsys.SyncDir(dir) // so that no power failure brings one of the other logs back
 }
 
-// appendAndSync returns the new size of the file.
-func appendAndSync(fsys vfs.FS, path string, b []byte) (end int64, err error) {
-	err = updateFile(fsys, path, func(f vfs.File) error {
+// extendNewIDs appends to the file, syncs it, and returns its new size.
+func extendNewIDs(fsys vfs.FS, dir string, b []byte) (end int64, err error) {
+	err = updateFile(fsys, filepath.Join(dir, newIDsFile), func(f vfs.File) error {
+		// This keeps the file's name. It comes first, so that a deleted log cannot come back and take the line of its successor.
+		if err := fsys.SyncDir(dir); err != nil {
+			return err
+		}
 		size, err := f.Size()
 		if err != nil {
 			return err
@@ -142,17 +169,22 @@ func appendAndSync(fsys vfs.FS, path string, b []byte) (end int64, err error) {
 	return end, err
 }
 
-// readNewIDs returns the topic ids by the names of the partitions' directories.
-func readNewIDs(fsys vfs.FS, dir string) (map[string][16]byte, error) {
+// readNewIDs returns the last whole line of each name.
+func readNewIDs(fsys vfs.FS, dir string) (map[string]idLine, error) {
 	b, err := readFile(fsys, filepath.Join(dir, newIDsFile))
 	if isNotExist(err) {
 		return nil, nil
 	}
-	ids := map[string][16]byte{}
-	for line := range strings.SplitSeq(string(b), "\n") {
-		name, text, _ := strings.Cut(line, " ")
-		if id, err := parseID(text); err == nil {
-			ids[name] = id
+	ids := map[string]idLine{}
+	for text := range strings.Lines(string(b)) {
+		fields := strings.Fields(text)
+		if len(fields) != 3 {
+			continue
+		}
+		id, idErr := parseID(fields[2])
+		writtenNs, timeErr := strconv.ParseInt(fields[1], 10, 64)
+		if idErr == nil && timeErr == nil { // the id comes last, because a torn one cannot be parsed
+			ids[fields[0]] = idLine{fields[0], id, writtenNs}
 		}
 	}
 	return ids, err
