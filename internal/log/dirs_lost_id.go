@@ -22,7 +22,7 @@ func (d *Dirs) restoreLostIDs(dir *logDir, keys []partitionKey, c checkpoints) (
 // belongs to the topic of its name.
 func (d *Dirs) restoreLostID(dir *logDir, path string, recoveryPoint int64) error {
 	noted, found := dir.lastNewIDs[filepath.Base(path)]
-	if !found || recoveryPoint > 0 || !exists(d.fs, path) {
+	if !found || noted.writtenNs == noTime || recoveryPoint > 0 || !exists(d.fs, path) {
 		return nil
 	}
 	if id, err := readTopicID(d.fs, path); id != [16]byte{} || err != nil {
@@ -31,10 +31,12 @@ func (d *Dirs) restoreLostID(dir *logDir, path string, recoveryPoint int64) erro
 	if s, err := summarize(d.fs, path); err != nil || s.end <= s.start {
 		return err // an empty log may be newer than the line
 	}
-	// After a rollback, an older release may have created the topic again without a line. A file system with a journal keeps the time of
-	// partition.metadata if it keeps the segment, which was created later.
-	if writtenNs, err := idWrittenNs(d.fs, path); writtenNs > noted.writtenNs || err != nil {
+	writtenNs, err := idWrittenNs(d.fs, path)
+	if err != nil {
 		return err
+	}
+	if !noted.fits(writtenNs) {
+		return dir.newIDs.cancel(d.fs, dir.path, noted) // opening the log removes partition.metadata, and may have to be repeated
 	}
 	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", path, "topic_id", formatID(noted.id))
 	return vfs.ReplaceFile(d.fs, filepath.Join(path, partitionMetadataFile), encodePartitionMetadata(noted.id), true)

@@ -68,7 +68,9 @@ func (f *dirsFixture) wantIDAfterPowerFailure(want [16]byte) {
 }
 
 func TestALogOfAnOlderReleaseDoesNotGetTheIDOfADeletedTopic(t *testing.T) {
-	for story, want := range map[string][16]byte{"rolled back": {}, "upgraded again": {}, "written again": {99}} {
+	for story, want := range map[string][16]byte{
+		"rolled back": {}, "clock set back": {}, "opened twice": {}, "started twice": {}, "upgraded again": {}, "written again": {99},
+	} {
 		t.Run(story, func(t *testing.T) {
 			now := time.Now()
 			f := newSteppedFixture(t)
@@ -77,25 +79,50 @@ func TestALogOfAnOlderReleaseDoesNotGetTheIDOfADeletedTopic(t *testing.T) {
 			d := f.open()
 			f.committed(d, "/a", 0, "of the deleted topic")
 			now = now.Add(time.Second)
+			if story == "clock set back" {
+				now = now.Add(-time.Hour)
+			}
 			f.must(d.Delete(topicT))
 			l, err := d.Create("t", [16]byte{99}, 0, dirID(d, "/a"), nil)
 			f.must(err)
 			l.flush.idNotedAt = 0 // older releases write no line
 			put(t, l, "a")
-			if story != "rolled back" {
+			if strings.HasSuffix(story, "again") {
 				f.disk.Kill()
 				d = f.open()
 			}
 			if story == "written again" {
-				now = now.Add(-time.Hour) // a clock that is set back changes nothing
 				other, err := d.Create("other", [16]byte{98}, 0, dirID(d, "/a"), nil)
 				f.must(err)
 				put(t, other, "a")
 			}
 			f.syncAllButID()
+			if strings.HasSuffix(story, "twice") {
+				d = f.failToOpenWithoutID()
+			}
+			if story == "opened twice" {
+				_, err := d.Reopen("t", 0)
+				f.must(err)
+			}
 			f.wantIDAfterPowerFailure(want)
 		})
 	}
+}
+
+// failToOpenWithoutID starts after a power failure. The opening of /a/t-0 fails when its torn partition.metadata is gone.
+func (f *dirsFixture) failToOpenWithoutID() *Dirs {
+	f.powerFails()
+	hook := f.refusing()
+	*hook = func(_ vfs.Op, name string) error {
+		if strings.HasPrefix(name, "/a/t-0/0") && !exists(f.disk, "/a/t-0/"+partitionMetadataFile) {
+			return syscall.EMFILE
+		}
+		return nil
+	}
+	d := f.open()
+	*hook = func(vfs.Op, string) error { return nil }
+	f.syncAllButID()
+	return d
 }
 
 func TestALogWhoseDeletionWasNotSyncedComesBackWithItsOwnID(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"gregor/internal/log/vfs"
 )
@@ -27,6 +28,23 @@ type idLine struct {
 	name      string // of the partition's directory
 	id        [16]byte
 	writtenNs int64 // see idWrittenNs
+}
+
+// These stand for the time of a line.
+const (
+	anyTime = math.MaxInt64 // it could not be read
+	noTime  = -1            // the line is cancelled
+)
+
+// fits reports whether the line is that of a log with this result of idWrittenNs. After a rollback, an older release may have created the
+// topic again without a line. A file system with a journal keeps partition.metadata if it keeps the segment, which was created later, but
+// perhaps with the time of the file's creation, a moment before its write.
+func (line idLine) fits(writtenNs int64) bool {
+	if writtenNs == 0 || line.writtenNs == anyTime {
+		return true
+	}
+	earlier := time.Duration(line.writtenNs - writtenNs)
+	return earlier >= 0 && earlier < time.Minute
 }
 
 func (line idLine) appendTo(b []byte) []byte {
@@ -83,7 +101,7 @@ func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	for _, line := range lines {
 		var err error
 		if line.writtenNs, err = idWrittenNs(fsys, filepath.Join(dir, line.name)); err != nil {
-			line.writtenNs = math.MaxInt64 // one log's fault must not stop the others
+			line.writtenNs = anyTime // one log's fault must not stop the others
 		}
 		text = line.appendTo(text)
 	}
@@ -96,6 +114,17 @@ func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	defer n.mu.Unlock()
 	n.pending = n.pending[len(lines):]
 	n.synced += int64(len(lines))
+	return nil
+}
+
+// cancel makes a line count no longer, on disk and in memory.
+func (n *newIDs) cancel(fsys vfs.FS, dir string, line *idLine) error {
+	n.writing.Lock()
+	defer n.writing.Unlock()
+	if _, err := extendNewIDs(fsys, dir, idLine{line.name, line.id, noTime}.appendTo(nil)); err != nil {
+		return err
+	}
+	line.writtenNs = noTime
 	return nil
 }
 
@@ -170,12 +199,12 @@ func extendNewIDs(fsys vfs.FS, dir string, b []byte) (end int64, err error) {
 }
 
 // readNewIDs returns the last whole line of each name.
-func readNewIDs(fsys vfs.FS, dir string) (map[string]idLine, error) {
+func readNewIDs(fsys vfs.FS, dir string) (map[string]*idLine, error) {
 	b, err := readFile(fsys, filepath.Join(dir, newIDsFile))
 	if isNotExist(err) {
 		return nil, nil
 	}
-	ids := map[string]idLine{}
+	ids := map[string]*idLine{}
 	for text := range strings.Lines(string(b)) {
 		fields := strings.Fields(text)
 		if len(fields) != 3 {
@@ -184,7 +213,7 @@ func readNewIDs(fsys vfs.FS, dir string) (map[string]idLine, error) {
 		id, idErr := parseID(fields[2])
 		writtenNs, timeErr := strconv.ParseInt(fields[1], 10, 64)
 		if idErr == nil && timeErr == nil { // the id comes last, because a torn one cannot be parsed
-			ids[fields[0]] = idLine{fields[0], id, writtenNs}
+			ids[fields[0]] = &idLine{fields[0], id, writtenNs}
 		}
 	}
 	return ids, err
