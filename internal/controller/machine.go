@@ -186,7 +186,7 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 	d.records = append(d.records, expired...)
 	purged, trashMs := m.expireTrash(e)
 	d.records = append(d.records, purged...)
-	return d, min(m.beforeBalance(e, period), trashMs, tokensMs, graceMs)
+	return d, min(m.beforeBalance(e, period), m.soft.beforeExpiry(e.nowMs, sessionMs), trashMs, tokensMs, graceMs)
 }
 
 // checkEpoch checks that a request comes from the current registration of a broker.

@@ -207,6 +207,15 @@ func (s *softState) lowestOffset(h *hardState) int64 {
 	return lowest
 }
 
+// beforeExpiry returns in how many milliseconds the next session expires, unless it is renewed. None has expired yet.
+func (s *softState) beforeExpiry(nowMs, sessionMs int64) int64 {
+	oldest := nowMs
+	for _, it := range s.sessions {
+		oldest = min(oldest, it.renewedMs)
+	}
+	return oldest + sessionMs + 1 - nowMs
+}
+
 // expired returns the broker with the oldest expired session, or false.
 func (s *softState) expired(nowMs, sessionMs int64) (int32, bool) {
 	found, oldest := int32(-1), nowMs-sessionMs

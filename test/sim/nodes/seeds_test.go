@@ -172,6 +172,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 516569990981, Options{})
 	// A new topic got the records of a deleted one of its name, whose id a power failure had taken.
 	checkSeed(t, 629734949097, Options{Groups: true})
+	// A new controller fenced its silent predecessor a quarter of a session late.
+	checkSeed(t, 873500340845, Options{})
 	// A new replica never began while the store throttled, because one failed look made it look at all copies again.
 	checkSeed(t, 544793205298, Options{Tiered: true})
 	// A recovery preferred the empty log of formatted voters, because a power failure had left no partition.
