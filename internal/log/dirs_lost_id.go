@@ -20,9 +20,9 @@ func (d *Dirs) restoreLostIDs(dir *logDir, keys []partitionKey, c checkpoints) (
 
 // restoreLostID gives a log the topic id that a power failure has taken from its records: see file_new_ids.go. Any other log without an id
 // belongs to the topic of its name.
-func (d *Dirs) restoreLostID(dir *logDir, path string, recoveryPoint int64) error {
+func (d *Dirs) restoreLostID(dir *logDir, path string, recoveryPoint int64) (err error) {
 	noted, found := dir.lastNewIDs[filepath.Base(path)]
-	if !found || noted.writtenNs == noTime || recoveryPoint > 0 || !exists(d.fs, path) {
+	if !found || noted.times == cancelledTimes || recoveryPoint > 0 || !exists(d.fs, path) {
 		return nil
 	}
 	if id, err := readTopicID(d.fs, path); id != [16]byte{} || err != nil {
@@ -31,15 +31,21 @@ func (d *Dirs) restoreLostID(dir *logDir, path string, recoveryPoint int64) erro
 	if s, err := summarize(d.fs, path); err != nil || s.end <= s.start {
 		return err // an empty log may be newer than the line
 	}
-	writtenNs, err := idWrittenNs(d.fs, path)
-	if err != nil {
+	idFile := filepath.Join(path, partitionMetadataFile)
+	var times fileTimes
+	if times.idNs, err = modifiedNs(d.fs, idFile); err != nil {
 		return err
 	}
-	if !noted.fits(writtenNs) {
+	if times.dirNs, err = modifiedNs(d.fs, MetaPropertiesPath(dir.path)); err != nil {
+		return err
+	}
+	if times.showAnotherLog(noted.times) {
+		d.slog.Info("a log that an older release created has lost its topic id in a power failure; it now belongs to the topic of its name",
+			"dir", path, "earlier_topic_id", formatID(noted.id))
 		return dir.newIDs.cancel(d.fs, dir.path, noted) // opening the log removes partition.metadata, and may have to be repeated
 	}
 	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", path, "topic_id", formatID(noted.id))
-	return vfs.ReplaceFile(d.fs, filepath.Join(path, partitionMetadataFile), encodePartitionMetadata(noted.id), true)
+	return vfs.ReplaceFile(d.fs, idFile, encodePartitionMetadata(noted.id), true)
 }
 
 // pruneNewIDs keeps the file small on a broker whose topics come and go.

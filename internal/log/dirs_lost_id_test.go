@@ -67,15 +67,60 @@ func (f *dirsFixture) wantIDAfterPowerFailure(want [16]byte) {
 	}
 }
 
+// newFixtureWithDiskClock gives files the time that the test sets.
+func newFixtureWithDiskClock(t *testing.T, now *time.Time) *dirsFixture {
+	f := newSteppedFixture(t)
+	f.disk = vfs.NewMem(func() time.Time { return *now })
+	f.o.FS = f.disk
+	return f
+}
+
+func TestACopyWithOtherFileTimesGetsItsLostIDsBack(t *testing.T) {
+	for _, later := range []time.Duration{time.Second, time.Hour, -time.Hour} {
+		t.Run(later.String(), func(t *testing.T) {
+			now := time.Now()
+			f := newFixtureWithDiskClock(t, &now)
+			f.committed(f.open(), "/a", 0, "a")
+			f.syncAllButID()
+			f.powerFails()
+			now = now.Add(later)
+			f.copyTree("/a", "/copy")
+			f.replace("/a", "/copy")
+			f.must(f.disk.SyncDir("/"))
+			f.wantIDAfterPowerFailure(idOfT)
+		})
+	}
+}
+
+func TestAnIDIsRestoredIfAFileTimeCouldNotBeNoted(t *testing.T) {
+	for _, file := range []string{MetaPropertiesPath("/a"), "/a/t-0/" + partitionMetadataFile} {
+		t.Run(file, func(t *testing.T) {
+			f := newSteppedFixture(t)
+			hook := f.refusing()
+			d := f.open()
+			l, err := d.Create("t", idOfT, 0, dirID(d, "/a"), nil)
+			f.must(err)
+			*hook = func(_ vfs.Op, name string) error {
+				if name == file {
+					return syscall.ENOMEM
+				}
+				return nil
+			}
+			put(t, l, "a")
+			*hook = func(vfs.Op, string) error { return nil }
+			f.syncAllButID()
+			f.wantIDAfterPowerFailure(idOfT)
+		})
+	}
+}
+
 func TestALogOfAnOlderReleaseDoesNotGetTheIDOfADeletedTopic(t *testing.T) {
 	for story, want := range map[string][16]byte{
 		"rolled back": {}, "clock set back": {}, "opened twice": {}, "started twice": {}, "upgraded again": {}, "written again": {99},
 	} {
 		t.Run(story, func(t *testing.T) {
 			now := time.Now()
-			f := newSteppedFixture(t)
-			f.disk = vfs.NewMem(func() time.Time { return now })
-			f.o.FS = f.disk
+			f := newFixtureWithDiskClock(t, &now)
 			d := f.open()
 			f.committed(d, "/a", 0, "of the deleted topic")
 			now = now.Add(time.Second)

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -14,7 +15,7 @@ import (
 
 // A log's topic id must be on disk before its first record. Otherwise a power failure could leave records without it, and a new topic of
 // the same name would get them. A sync of each partition.metadata would make large topics slow to begin, so the logs of a directory share
-// one: .gregor_new_ids gets a line "NAME TIME ID" for each log that was never flushed. The last line of a name counts.
+// one: .gregor_new_ids gets a line "NAME TIME TIME ID" for each log that was never flushed. The last line of a name counts.
 
 const (
 	// newIDsSlack is by how many bytes the file may grow before the lines of deleted logs are removed.
@@ -25,35 +26,45 @@ const (
 
 // idLine is a line of that file.
 type idLine struct {
-	name      string // of the partition's directory
-	id        [16]byte
-	writtenNs int64 // see idWrittenNs
+	name  string // of the partition's directory
+	id    [16]byte
+	times fileTimes
 }
 
-// These stand for the time of a line.
-const (
-	anyTime = math.MaxInt64 // it could not be read
-	noTime  = -1            // the line is cancelled
-)
+// fileTimes tell a log from a later one of the same name. They are modification times, or 0 if unknown.
+type fileTimes struct {
+	idNs  int64 // of the log's partition.metadata
+	dirNs int64 // of the log directory's meta.properties
+}
 
-// fits reports whether the line is that of a log with this result of idWrittenNs. After a rollback, an older release may have created the
-// topic again without a line. A file system with a journal keeps partition.metadata if it keeps the segment, which was created later, but
-// perhaps with the time of the file's creation, a moment before its write.
-func (line idLine) fits(writtenNs int64) bool {
-	if writtenNs == 0 || line.writtenNs == anyTime {
-		return true
+// cancelledTimes mark a line that no longer counts.
+var cancelledTimes = fileTimes{-1, -1}
+
+// showAnotherLog reports whether a log with these times is proven not to be the one that was noted. After a rollback, an older release may
+// have created the topic again without a line. A file system with a journal keeps partition.metadata if it keeps the later segment.
+//
+// A copy of the directory may have new times, which prove nothing. Without a proof the line counts, because that breaks no promise: a log
+// that has lost its id was never flushed, so the power failure could have taken its records as well. No topic may get those of another.
+func (t fileTimes) showAnotherLog(noted fileTimes) bool {
+	if t.idNs == 0 || noted.idNs == 0 {
+		return false
 	}
-	earlier := time.Duration(line.writtenNs - writtenNs)
+	return isSameTime(t.dirNs, noted.dirNs) && !isSameTime(t.idNs, noted.idNs)
+}
+
+// isSameTime allows for a power failure that leaves the time of a file's creation, a moment before its write.
+func isSameTime(foundNs, notedNs int64) bool {
+	earlier := time.Duration(notedNs - foundNs)
 	return earlier >= 0 && earlier < time.Minute
 }
 
 func (line idLine) appendTo(b []byte) []byte {
-	return fmt.Appendf(b, "\n%s %d %s\n", line.name, line.writtenNs, formatID(line.id)) // the line before may be torn
+	return fmt.Appendf(b, "\n%s %d %d %s\n", line.name, line.times.idNs, line.times.dirNs, formatID(line.id)) // the line before may be torn
 }
 
-// idWrittenNs returns the modification time of a log's partition.metadata; 0 if that is missing.
-func idWrittenNs(fsys vfs.FS, path string) (int64, error) {
-	info, err := fsys.Stat(filepath.Join(path, partitionMetadataFile))
+// modifiedNs returns the modification time of a file; 0 if the file is missing, and after an error.
+func modifiedNs(fsys vfs.FS, path string) (int64, error) {
+	info, err := fsys.Stat(path)
 	if isNotExist(err) {
 		return 0, nil
 	}
@@ -97,12 +108,12 @@ func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	if len(lines) == 0 {
 		return nil
 	}
+	// A line counts without its times, and one log's fault must not stop the others.
+	dirNs, _ := modifiedNs(fsys, MetaPropertiesPath(dir))
 	var text []byte
 	for _, line := range lines {
-		var err error
-		if line.writtenNs, err = idWrittenNs(fsys, filepath.Join(dir, line.name)); err != nil {
-			line.writtenNs = anyTime // one log's fault must not stop the others
-		}
+		idNs, _ := modifiedNs(fsys, filepath.Join(dir, line.name, partitionMetadataFile))
+		line.times = fileTimes{idNs, dirNs}
 		text = line.appendTo(text)
 	}
 	size, err := extendNewIDs(fsys, dir, text)
@@ -121,10 +132,10 @@ func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 func (n *newIDs) cancel(fsys vfs.FS, dir string, line *idLine) error {
 	n.writing.Lock()
 	defer n.writing.Unlock()
-	if _, err := extendNewIDs(fsys, dir, idLine{line.name, line.id, noTime}.appendTo(nil)); err != nil {
+	if _, err := extendNewIDs(fsys, dir, idLine{line.name, line.id, cancelledTimes}.appendTo(nil)); err != nil {
 		return err
 	}
-	line.writtenNs = noTime
+	line.times = cancelledTimes
 	return nil
 }
 
@@ -207,13 +218,14 @@ func readNewIDs(fsys vfs.FS, dir string) (map[string]*idLine, error) {
 	ids := map[string]*idLine{}
 	for text := range strings.Lines(string(b)) {
 		fields := strings.Fields(text)
-		if len(fields) != 3 {
+		if len(fields) != 4 {
 			continue
 		}
-		id, idErr := parseID(fields[2])
-		writtenNs, timeErr := strconv.ParseInt(fields[1], 10, 64)
-		if idErr == nil && timeErr == nil { // the id comes last, because a torn one cannot be parsed
-			ids[fields[0]] = &idLine{fields[0], id, writtenNs}
+		idNs, idTimeErr := strconv.ParseInt(fields[1], 10, 64)
+		dirNs, dirTimeErr := strconv.ParseInt(fields[2], 10, 64)
+		id, idErr := parseID(fields[3]) // the id comes last, because a torn one cannot be parsed
+		if errors.Join(idTimeErr, dirTimeErr, idErr) == nil {
+			ids[fields[0]] = &idLine{fields[0], id, fileTimes{idNs, dirNs}}
 		}
 	}
 	return ids, err
