@@ -167,7 +167,8 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 		}
 	}
 	m.soft.lastTickMs = e.nowMs
-	if broker, ok := m.soft.expired(e.nowMs, sessionMs); ok {
+	broker, expiryMs := m.soft.nextExpiry(e.nowMs, sessionMs)
+	if expiryMs <= 0 {
 		delete(m.soft.sessions, broker)
 		if b := m.hard.image.Broker(broker); b != nil && !b.Fenced {
 			// Fence one broker at a time: the next decision depends on the result of this one.
@@ -186,7 +187,7 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 	d.records = append(d.records, expired...)
 	purged, trashMs := m.expireTrash(e)
 	d.records = append(d.records, purged...)
-	return d, min(m.beforeBalance(e, period), m.soft.beforeExpiry(e.nowMs, sessionMs), trashMs, tokensMs, graceMs)
+	return d, min(m.beforeBalance(e, period), expiryMs, trashMs, tokensMs, graceMs)
 }
 
 // checkEpoch checks that a request comes from the current registration of a broker.

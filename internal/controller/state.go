@@ -207,22 +207,14 @@ func (s *softState) lowestOffset(h *hardState) int64 {
 	return lowest
 }
 
-// beforeExpiry returns in how many milliseconds the next session expires, unless it is renewed. None has expired yet.
-func (s *softState) beforeExpiry(nowMs, sessionMs int64) int64 {
-	oldest := nowMs
-	for _, it := range s.sessions {
-		oldest = min(oldest, it.renewedMs)
-	}
-	return oldest + sessionMs + 1 - nowMs
-}
-
-// expired returns the broker with the oldest expired session, or false.
-func (s *softState) expired(nowMs, sessionMs int64) (int32, bool) {
-	found, oldest := int32(-1), nowMs-sessionMs
+// nextExpiry returns the broker with the oldest session, and in how many milliseconds that expires unless it is renewed. At 0 or less it
+// has expired. If no session is older than nowMs, the broker is -1.
+func (s *softState) nextExpiry(nowMs, sessionMs int64) (broker int32, inMs int64) {
+	broker, oldest := int32(-1), nowMs
 	for id, it := range s.sessions {
-		if it.renewedMs < oldest || it.renewedMs == oldest && found >= 0 && id < found {
-			found, oldest = id, it.renewedMs
+		if it.renewedMs < oldest || it.renewedMs == oldest && id < broker {
+			broker, oldest = id, it.renewedMs
 		}
 	}
-	return found, found >= 0
+	return broker, oldest + sessionMs + 1 - nowMs
 }
