@@ -92,22 +92,31 @@ func TestACopyWithOtherFileTimesGetsItsLostIDsBack(t *testing.T) {
 	}
 }
 
+// failingStat cannot describe one file.
+type failingStat struct {
+	vfs.FS
+	path string
+}
+
+func (d *failingStat) Stat(path string) (fs.FileInfo, error) {
+	if path == d.path {
+		return nil, syscall.ENOMEM
+	}
+	return d.FS.Stat(path)
+}
+
 func TestAnIDIsRestoredIfAFileTimeCouldNotBeNoted(t *testing.T) {
 	for _, file := range []string{MetaPropertiesPath("/a"), "/a/t-0/" + partitionMetadataFile} {
 		t.Run(file, func(t *testing.T) {
 			f := newSteppedFixture(t)
-			hook := f.refusing()
+			disk := &failingStat{FS: f.disk}
+			f.o.FS = disk
 			d := f.open()
 			l, err := d.Create("t", idOfT, 0, dirID(d, "/a"), nil)
 			f.must(err)
-			*hook = func(_ vfs.Op, name string) error {
-				if name == file {
-					return syscall.ENOMEM
-				}
-				return nil
-			}
+			disk.path = file
 			put(t, l, "a")
-			*hook = func(vfs.Op, string) error { return nil }
+			disk.path = ""
 			f.syncAllButID()
 			f.wantIDAfterPowerFailure(idOfT)
 		})
