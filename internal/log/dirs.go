@@ -149,6 +149,8 @@ type brokenLog struct {
 	writtenByThisProcess bool                   // this process has written to it
 	atStop               segmentList            // see Options.atStop
 	minEnd               int64                  // the log was in use with this high watermark, so it must reach it
+
+	wantedID [16]byte // the topic id in the metadata; zero before Select
 }
 
 // errNotOpened is the error of a brokenLog that nobody has tried to open yet.

@@ -2,6 +2,7 @@ package log
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 )
@@ -21,7 +22,11 @@ type Placement struct {
 // stray logs. Of several copies it opens the best one, and sets the others aside. Get and Broken then tell the result.
 func (d *Dirs) Select(p Placement) error {
 	d.mu.Lock()
-	_, broken := d.broken[p.key()]
+	b, broken := d.broken[p.key()]
+	if broken {
+		b.wantedID = p.TopicID
+		d.broken[p.key()] = b
+	}
 	several := len(d.notOpen.copies[p.key()]) > 0
 	d.mu.Unlock()
 	if !broken && !several {
@@ -34,6 +39,10 @@ func (d *Dirs) Select(p Placement) error {
 	b, err := d.brokenOf(p.Topic, p.Partition)
 	if err != nil {
 		return nil // it was opened meanwhile, or its directory has failed
+	}
+	if errors.Is(b.err, errIDInDoubt) {
+		_, _ = d.reopen(p.key()) // Get and Broken tell the result
+		return nil
 	}
 	if id, err := readTopicID(d.fs, b.path); err != nil || isOfTopic(id, p.TopicID) {
 		return nil // Broken says what is wrong
@@ -91,18 +100,32 @@ func (d *Dirs) candidates(p Placement) ([]candidate, error) {
 	}
 	var list []candidate
 	for _, b := range copies {
-		c := candidate{brokenLog: b}
-		id, err := readTopicID(d.fs, b.path)
-		if err == nil {
-			c.summary, err = summarize(d.fs, b.path)
-		}
+		b.wantedID = p.TopicID
+		c, err := d.candidateOf(b)
 		if err != nil {
 			return nil, fmt.Errorf("comparing the copies of %s: %w", PartitionDirName(p.Topic, p.Partition), err)
 		}
-		c.ofTopic = isOfTopic(id, p.TopicID)
 		list = append(list, c)
 	}
 	return list, nil
+}
+
+func (d *Dirs) candidateOf(b brokenLog) (candidate, error) {
+	c := candidate{brokenLog: b}
+	err := d.restoreLostID(b)
+	if errors.Is(err, errIDInDoubt) {
+		return c, nil // it is set aside
+	}
+	if err != nil {
+		return c, err
+	}
+	id, err := readTopicID(d.fs, b.path)
+	if err != nil {
+		return c, err
+	}
+	c.ofTopic = isOfTopic(id, b.wantedID)
+	c.summary, err = summarize(d.fs, b.path)
+	return c, err
 }
 
 // compare orders copies, the best one last.

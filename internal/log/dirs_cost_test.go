@@ -87,7 +87,7 @@ func TestFileOperationsOfAPartition(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			disk.expect(t, "first append", map[vfs.Op]int{"stat": 1, "open": 2, "truncate": 1, "write": 1}) // the stat is idWrittenNs
+			disk.expect(t, "first append", map[vfs.Op]int{"stat": 1, "open": 2, "truncate": 1, "write": 1}) // the stat is in newIDs.write
 			if err := d.Close(); err != nil {
 				t.Fatal(err)
 			}

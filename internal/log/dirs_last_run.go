@@ -30,7 +30,7 @@ type dirHistory struct {
 	identities  map[partitionKey]string // of the logs before they were loaded; nil after the start
 	lastRunFile runFile                 // written only during the start, see noteChanged
 	run         runFile
-	lastNewIDs  map[string]*idLine // nil unless the power may have failed
+	lastNewIDs  map[string]idLine // nil unless the power may have failed
 	newIDs      newIDs
 
 	epochsShowStart bool // see leaveEmptyList

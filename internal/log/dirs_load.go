@@ -156,7 +156,7 @@ func (d *Dirs) openWith(key partitionKey, b brokenLog) (*Log, error) {
 	o.movedIn = b.dir.isMovedIn(b)
 	o.mustExist = true
 	o.hadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot) // a power failure can lose files
-	if err := d.restoreLostID(b.dir, b.path, o.RecoveryPoint); err != nil {
+	if err := d.restoreLostID(b); err != nil {
 		return nil, fmt.Errorf("restoring the topic id of %s: %w", b.path, err)
 	}
 	l, err := Open(o)

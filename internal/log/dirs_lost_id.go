@@ -1,51 +1,56 @@
 package log
 
 import (
+	"errors"
+	"fmt"
 	"path/filepath"
 
 	"gregor/internal/log/vfs"
 )
 
+var errIDInDoubt = errors.New("a power failure has taken the topic id, and the file is a copy or was written by an older release")
+
 // restoreLostIDs comes before anything else reads the ids. A log for which it fails is tried again, or refused, when it is opened.
 func (d *Dirs) restoreLostIDs(dir *logDir, keys []partitionKey, c checkpoints) (err error) {
-	if dir.clean || dir.boot {
+	if dir.clean || dir.boot && !dir.pagesLost {
 		return nil
 	}
 	dir.lastNewIDs, err = readNewIDs(d.fs, dir.path)
 	parallel(len(keys), d.o.RecoveryThreads, func(i int) {
-		_ = d.restoreLostID(dir, dir.pathOf(keys[i]), c.of(keys[i])[recoveryPointCheckpoint])
+		_ = d.restoreLostID(brokenLog{path: dir.pathOf(keys[i]), dir: dir, offsets: c.of(keys[i])})
 	})
 	return err
 }
 
 // restoreLostID gives a log the topic id that a power failure has taken from its records: see file_new_ids.go. Any other log without an id
 // belongs to the topic of its name.
-func (d *Dirs) restoreLostID(dir *logDir, path string, recoveryPoint int64) (err error) {
-	noted, found := dir.lastNewIDs[filepath.Base(path)]
-	if !found || noted.times == cancelledTimes || recoveryPoint > 0 || !exists(d.fs, path) {
+//
+// A file with another time than the line's may be a copy of the noted one. Or an older release, which writes no lines, has created the topic
+// again after a rollback. The metadata rules that out if it still has the noted id. Otherwise either guess could give one topic the records
+// of another, so the log counts as damaged, and its files stay as they are.
+func (d *Dirs) restoreLostID(b brokenLog) error {
+	noted, found := b.dir.lastNewIDs[filepath.Base(b.path)]
+	if !found || b.offsets[recoveryPointCheckpoint] > 0 || !exists(d.fs, b.path) {
 		return nil
 	}
-	if id, err := readTopicID(d.fs, path); id != [16]byte{} || err != nil {
+	if id, err := readTopicID(d.fs, b.path); id != [16]byte{} || err != nil {
 		return err
 	}
-	if s, err := summarize(d.fs, path); err != nil || s.end <= s.start {
+	if s, err := summarize(d.fs, b.path); err != nil || s.end <= s.start {
 		return err // an empty log may be newer than the line
 	}
-	idFile := filepath.Join(path, partitionMetadataFile)
-	var times fileTimes
-	if times.idNs, err = modifiedNs(d.fs, idFile); err != nil {
+	file := filepath.Join(b.path, partitionMetadataFile)
+	switch info, err := d.fs.Stat(file); {
+	case isNotExist(err): // a file system with a journal keeps the file if it keeps the segment, which was created later
+	case err != nil:
 		return err
+	case !noted.fits(info.ModTime()) && noted.id != b.wantedID:
+		return fmt.Errorf("%w: %s: %w; if the replica stays offline, read its records with kafka-dump-log, write their topic's id into the file "+
+			"(version: 0, topic_id: ID), and restart the broker; the id is either %s or the one that kafka-topics --describe shows",
+			ErrCorrupt, file, errIDInDoubt, formatID(noted.id))
 	}
-	if times.dirNs, err = modifiedNs(d.fs, MetaPropertiesPath(dir.path)); err != nil {
-		return err
-	}
-	if times.showAnotherLog(noted.times) {
-		d.slog.Info("a log that an older release created has lost its topic id in a power failure; it now belongs to the topic of its name",
-			"dir", path, "earlier_topic_id", formatID(noted.id))
-		return dir.newIDs.cancel(d.fs, dir.path, noted) // opening the log removes partition.metadata, and may have to be repeated
-	}
-	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", path, "topic_id", formatID(noted.id))
-	return vfs.ReplaceFile(d.fs, idFile, encodePartitionMetadata(noted.id), true)
+	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", b.path, "topic_id", formatID(noted.id))
+	return vfs.ReplaceFile(d.fs, file, encodePartitionMetadata(noted.id), true)
 }
 
 // pruneNewIDs keeps the file small on a broker whose topics come and go.

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"strings"
@@ -75,21 +76,96 @@ func newFixtureWithDiskClock(t *testing.T, now *time.Time) *dirsFixture {
 	return f
 }
 
-func TestACopyWithOtherFileTimesGetsItsLostIDsBack(t *testing.T) {
-	for _, later := range []time.Duration{time.Second, time.Hour, -time.Hour} {
-		t.Run(later.String(), func(t *testing.T) {
-			now := time.Now()
-			f := newFixtureWithDiskClock(t, &now)
-			f.committed(f.open(), "/a", 0, "a")
-			f.syncAllButID()
-			f.powerFails()
-			now = now.Add(later)
-			f.copyTree("/a", "/copy")
-			f.replace("/a", "/copy")
-			f.must(f.disk.SyncDir("/"))
-			f.wantIDAfterPowerFailure(idOfT)
-		})
+// wantServed checks that t-0 has its one record when the metadata names an id.
+func (f *dirsFixture) wantServed(d *Dirs, id [16]byte) {
+	f.t.Helper()
+	f.must(d.Select(Placement{Name: topicT, TopicID: id}))
+	if l := d.Get("t", 0); l == nil || l.TopicID() != id || l.EndOffset() != 1 {
+		f.t.Errorf("the log with the topic id %v and one record is not served; its error is %v", id, d.Broken("t", 0))
 	}
+}
+
+// wantInDoubt checks that t-0 stays closed for a later topic of its name, also after a restart.
+func (f *dirsFixture) wantInDoubt() {
+	f.t.Helper()
+	for range 2 {
+		d := f.open()
+		f.must(d.Select(Placement{Name: topicT, TopicID: [16]byte{99}}))
+		if _, err := d.Reopen("t", 0); !errors.Is(err, errIDInDoubt) || !errors.Is(err, ErrCorrupt) {
+			f.t.Fatalf("opening the log gives %v, want %v", err, errIDInDoubt)
+		}
+		f.close(d)
+	}
+}
+
+// copyAfterPowerFailure leaves /a/t-0 with a record and without its id, and replaces a path with a copy that has other file times.
+func copyAfterPowerFailure(t *testing.T, path string, later time.Duration) *dirsFixture {
+	now := time.Now()
+	f := newFixtureWithDiskClock(t, &now)
+	f.committed(f.open(), "/a", 0, "a")
+	f.syncAllButID()
+	f.powerFails()
+	now = now.Add(later)
+	f.copyTree(path, "/copy")
+	f.replace(path, "/copy")
+	return f
+}
+
+func TestACopyWithoutItsIDIsServedOnlyToItsOwnTopic(t *testing.T) {
+	for _, path := range []string{"/a", "/a/t-0"} {
+		for _, later := range []time.Duration{time.Millisecond, time.Hour, -time.Hour} {
+			t.Run(fmt.Sprint(path, " ", later), func(t *testing.T) {
+				f := copyAfterPowerFailure(t, path, later)
+				f.wantInDoubt()
+				d := f.open()
+				defer f.close(d)
+				f.wantServed(d, idOfT)
+			})
+		}
+	}
+}
+
+func TestACopyGetsItsIDWhenItsDiskHasSpaceAgain(t *testing.T) {
+	f := copyAfterPowerFailure(t, "/a", time.Hour)
+	hook := f.refusing()
+	d := f.open()
+	defer f.close(d)
+	*hook = func(op vfs.Op, _ string) error {
+		if op == vfs.OpWrite {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	f.must(d.Select(Placement{Name: topicT, TopicID: idOfT}))
+	if err := d.Broken("t", 0); !isNoSpace(err) {
+		t.Fatalf("the log has the error %v, want a lack of space", err)
+	}
+	*hook = func(vfs.Op, string) error { return nil }
+	_, err := d.Reopen("t", 0)
+	f.must(err)
+	f.wantServed(d, idOfT)
+}
+
+func TestACopyWithoutItsIDDoesNotReplaceTheLogOfALaterTopic(t *testing.T) {
+	f := copyAfterPowerFailure(t, "/a", time.Hour)
+	later := [16]byte{99}
+	f.copyTree("/a/t-0", "/b/t-0")
+	f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+partitionMetadataFile, encodePartitionMetadata(later), true))
+	d := f.open()
+	defer f.close(d)
+	f.wantServed(d, later)
+}
+
+func TestAnIDIsRestoredAfterAFailedSyncWithoutAReboot(t *testing.T) {
+	f := newSteppedFixture(t)
+	d := f.open()
+	f.committed(d, "/a", 0, "a")
+	d.notePagesLost(d.dirs[0])
+	f.disk.Kill()
+	f.must(vfs.WriteFile(f.disk, "/a/t-0/"+partitionMetadataFile, nil, false))
+	d = f.open()
+	defer f.close(d)
+	f.wantServed(d, idOfT)
 }
 
 // failingStat cannot describe one file.
@@ -98,85 +174,60 @@ type failingStat struct {
 	path string
 }
 
-func (d *failingStat) Stat(path string) (fs.FileInfo, error) {
+func (d failingStat) Stat(path string) (fs.FileInfo, error) {
 	if path == d.path {
 		return nil, syscall.ENOMEM
 	}
 	return d.FS.Stat(path)
 }
 
-func TestAnIDIsRestoredIfAFileTimeCouldNotBeNoted(t *testing.T) {
-	for _, file := range []string{MetaPropertiesPath("/a"), "/a/t-0/" + partitionMetadataFile} {
-		t.Run(file, func(t *testing.T) {
-			f := newSteppedFixture(t)
-			disk := &failingStat{FS: f.disk}
-			f.o.FS = disk
-			d := f.open()
-			l, err := d.Create("t", idOfT, 0, dirID(d, "/a"), nil)
-			f.must(err)
-			disk.path = file
-			put(t, l, "a")
-			disk.path = ""
-			f.syncAllButID()
-			f.wantIDAfterPowerFailure(idOfT)
-		})
-	}
+func TestAnIDIsRestoredIfItsTimeCouldNotBeNoted(t *testing.T) {
+	f := newSteppedFixture(t)
+	f.o.FS = failingStat{f.disk, "/a/t-0/" + partitionMetadataFile}
+	f.committed(f.open(), "/a", 0, "a")
+	f.syncAllButID()
+	f.powerFails()
+	d := f.open()
+	defer f.close(d)
+	f.wantServed(d, idOfT)
 }
 
 func TestALogOfAnOlderReleaseDoesNotGetTheIDOfADeletedTopic(t *testing.T) {
-	for story, want := range map[string][16]byte{
-		"rolled back": {}, "clock set back": {}, "opened twice": {}, "started twice": {}, "upgraded again": {}, "written again": {99},
-	} {
-		t.Run(story, func(t *testing.T) {
-			now := time.Now()
-			f := newFixtureWithDiskClock(t, &now)
-			d := f.open()
-			f.committed(d, "/a", 0, "of the deleted topic")
-			now = now.Add(time.Second)
-			if story == "clock set back" {
-				now = now.Add(-time.Hour)
-			}
-			f.must(d.Delete(topicT))
-			l, err := d.Create("t", [16]byte{99}, 0, dirID(d, "/a"), nil)
-			f.must(err)
-			l.flush.idNotedAt = 0 // older releases write no line
-			put(t, l, "a")
-			if strings.HasSuffix(story, "again") {
-				f.disk.Kill()
+	for _, story := range []string{"rolled back", "upgraded again", "written again"} {
+		for _, later := range []time.Duration{time.Second, -time.Hour} {
+			t.Run(fmt.Sprint(story, " ", later), func(t *testing.T) {
+				now := time.Now()
+				f := newFixtureWithDiskClock(t, &now)
+				d := f.open()
+				f.committed(d, "/a", 0, "of the deleted topic")
+				now = now.Add(later)
+				f.must(d.Delete(topicT))
+				id := [16]byte{99}
+				l, err := d.Create("t", id, 0, dirID(d, "/a"), nil)
+				f.must(err)
+				l.flush.idNotedAt = 0 // older releases write no line
+				put(t, l, "a")
+				if story != "rolled back" {
+					f.disk.Kill()
+					d = f.open()
+				}
+				if story == "written again" {
+					other, err := d.Create("other", [16]byte{98}, 0, dirID(d, "/a"), nil)
+					f.must(err)
+					put(t, other, "a")
+				}
+				f.syncAllButID()
+				f.powerFails()
+				if story != "written again" {
+					f.wantInDoubt()
+					f.must(vfs.WriteFile(f.disk, "/a/t-0/"+partitionMetadataFile, encodePartitionMetadata(id), true)) // as the error says
+				}
 				d = f.open()
-			}
-			if story == "written again" {
-				other, err := d.Create("other", [16]byte{98}, 0, dirID(d, "/a"), nil)
-				f.must(err)
-				put(t, other, "a")
-			}
-			f.syncAllButID()
-			if strings.HasSuffix(story, "twice") {
-				d = f.failToOpenWithoutID()
-			}
-			if story == "opened twice" {
-				_, err := d.Reopen("t", 0)
-				f.must(err)
-			}
-			f.wantIDAfterPowerFailure(want)
-		})
-	}
-}
-
-// failToOpenWithoutID starts after a power failure. The opening of /a/t-0 fails when its torn partition.metadata is gone.
-func (f *dirsFixture) failToOpenWithoutID() *Dirs {
-	f.powerFails()
-	hook := f.refusing()
-	*hook = func(_ vfs.Op, name string) error {
-		if strings.HasPrefix(name, "/a/t-0/0") && !exists(f.disk, "/a/t-0/"+partitionMetadataFile) {
-			return syscall.EMFILE
+				defer f.close(d)
+				f.wantServed(d, id)
+			})
 		}
-		return nil
 	}
-	d := f.open()
-	*hook = func(vfs.Op, string) error { return nil }
-	f.syncAllButID()
-	return d
 }
 
 func TestALogWhoseDeletionWasNotSyncedComesBackWithItsOwnID(t *testing.T) {

@@ -1,7 +1,6 @@
 package log
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -15,7 +14,7 @@ import (
 
 // A log's topic id must be on disk before its first record. Otherwise a power failure could leave records without it, and a new topic of
 // the same name would get them. A sync of each partition.metadata would make large topics slow to begin, so the logs of a directory share
-// one: .gregor_new_ids gets a line "NAME TIME TIME ID" for each log that was never flushed. The last line of a name counts.
+// one: .gregor_new_ids gets a line "NAME TIME ID" for each log that was never flushed. The last line of a name counts.
 
 const (
 	// newIDsSlack is by how many bytes the file may grow before the lines of deleted logs are removed.
@@ -26,52 +25,20 @@ const (
 
 // idLine is a line of that file.
 type idLine struct {
-	name  string // of the partition's directory
-	id    [16]byte
-	times fileTimes
+	name      string // of the partition's directory
+	id        [16]byte
+	writtenNs int64 // the modification time of its partition.metadata; -1 if unknown
 }
 
-// fileTimes tell a log from a later one of the same name. They are modification times, or 0 if unknown.
-type fileTimes struct {
-	idNs  int64 // of the log's partition.metadata
-	dirNs int64 // of the log directory's meta.properties
-}
-
-// cancelledTimes mark a line that no longer counts.
-var cancelledTimes = fileTimes{-1, -1}
-
-// showAnotherLog reports whether a log with these times is proven not to be the one that was noted. After a rollback, an older release may
-// have created the topic again without a line. A file system with a journal keeps partition.metadata if it keeps the later segment.
-//
-// A copy of the directory may have new times, which prove nothing. Without a proof the line counts, because that breaks no promise: a log
-// that has lost its id was never flushed, so the power failure could have taken its records as well. No topic may get those of another.
-func (t fileTimes) showAnotherLog(noted fileTimes) bool {
-	if t.idNs == 0 || noted.idNs == 0 {
-		return false
-	}
-	return isSameTime(t.dirNs, noted.dirNs) && !isSameTime(t.idNs, noted.idNs)
-}
-
-// isSameTime allows for a power failure that leaves the time of a file's creation, a moment before its write.
-func isSameTime(foundNs, notedNs int64) bool {
-	earlier := time.Duration(notedNs - foundNs)
+// fits reports whether a partition.metadata with this time is the file that was noted. A power failure may leave the time of the file's
+// creation, which on a slow disk is seconds before its write.
+func (line idLine) fits(modified time.Time) bool {
+	earlier := time.Unix(0, line.writtenNs).Sub(modified)
 	return earlier >= 0 && earlier < time.Minute
 }
 
 func (line idLine) appendTo(b []byte) []byte {
-	return fmt.Appendf(b, "\n%s %d %d %s\n", line.name, line.times.idNs, line.times.dirNs, formatID(line.id)) // the line before may be torn
-}
-
-// modifiedNs returns the modification time of a file; 0 if the file is missing, and after an error.
-func modifiedNs(fsys vfs.FS, path string) (int64, error) {
-	info, err := fsys.Stat(path)
-	if isNotExist(err) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, err
-	}
-	return info.ModTime().UnixNano(), nil
+	return fmt.Appendf(b, "\n%s %d %s\n", line.name, line.writtenNs, formatID(line.id)) // the line before may be torn
 }
 
 // newIDs writes the file.
@@ -108,12 +75,12 @@ func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	if len(lines) == 0 {
 		return nil
 	}
-	// A line counts without its times, and one log's fault must not stop the others.
-	dirNs, _ := modifiedNs(fsys, MetaPropertiesPath(dir))
 	var text []byte
 	for _, line := range lines {
-		idNs, _ := modifiedNs(fsys, filepath.Join(dir, line.name, partitionMetadataFile))
-		line.times = fileTimes{idNs, dirNs}
+		line.writtenNs = -1 // one log's fault must not stop the others
+		if info, err := fsys.Stat(filepath.Join(dir, line.name, partitionMetadataFile)); err == nil {
+			line.writtenNs = info.ModTime().UnixNano()
+		}
 		text = line.appendTo(text)
 	}
 	size, err := extendNewIDs(fsys, dir, text)
@@ -125,17 +92,6 @@ func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	defer n.mu.Unlock()
 	n.pending = n.pending[len(lines):]
 	n.synced += int64(len(lines))
-	return nil
-}
-
-// cancel makes a line count no longer, on disk and in memory.
-func (n *newIDs) cancel(fsys vfs.FS, dir string, line *idLine) error {
-	n.writing.Lock()
-	defer n.writing.Unlock()
-	if _, err := extendNewIDs(fsys, dir, idLine{line.name, line.id, cancelledTimes}.appendTo(nil)); err != nil {
-		return err
-	}
-	line.times = cancelledTimes
 	return nil
 }
 
@@ -210,22 +166,21 @@ func extendNewIDs(fsys vfs.FS, dir string, b []byte) (end int64, err error) {
 }
 
 // readNewIDs returns the last whole line of each name.
-func readNewIDs(fsys vfs.FS, dir string) (map[string]*idLine, error) {
+func readNewIDs(fsys vfs.FS, dir string) (map[string]idLine, error) {
 	b, err := readFile(fsys, filepath.Join(dir, newIDsFile))
 	if isNotExist(err) {
 		return nil, nil
 	}
-	ids := map[string]*idLine{}
+	ids := map[string]idLine{}
 	for text := range strings.Lines(string(b)) {
 		fields := strings.Fields(text)
-		if len(fields) != 4 {
+		if len(fields) != 3 {
 			continue
 		}
-		idNs, idTimeErr := strconv.ParseInt(fields[1], 10, 64)
-		dirNs, dirTimeErr := strconv.ParseInt(fields[2], 10, 64)
-		id, idErr := parseID(fields[3]) // the id comes last, because a torn one cannot be parsed
-		if errors.Join(idTimeErr, dirTimeErr, idErr) == nil {
-			ids[fields[0]] = &idLine{fields[0], id, fileTimes{idNs, dirNs}}
+		id, idErr := parseID(fields[2])
+		writtenNs, timeErr := strconv.ParseInt(fields[1], 10, 64)
+		if idErr == nil && timeErr == nil { // the id comes last, because a torn one cannot be parsed
+			ids[fields[0]] = idLine{fields[0], id, writtenNs}
 		}
 	}
 	return ids, err
