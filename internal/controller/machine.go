@@ -157,7 +157,7 @@ func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 
 // tick handles timeouts. It returns in how many milliseconds the next tick is needed.
 func (m *machine) tick(e env) (d decision, nextMs int64) {
-	sessionMs := e.config.Int64("broker.session.timeout.ms")
+	sessionMs := max(e.config.Int64("broker.session.timeout.ms"), 0) // Kafka accepts negative values too
 	period := max(sessionMs/4, 1)
 	// If this process was paused, heartbeats of the brokers are still waiting to be read. So extend all sessions by
 	// the length of the pause.

@@ -254,12 +254,26 @@ func TestSessionTimeout(t *testing.T) {
 		if c.Image().Broker(1).Fenced {
 			t.Fatal("fenced before its session expired")
 		}
-		time.Sleep(4 * time.Second)
+		time.Sleep(time.Second + time.Millisecond)
 		synctest.Wait()
 		if !c.Image().Broker(1).Fenced {
 			t.Fatal("not fenced after its session expired")
 		}
 	})
+}
+
+func TestNegativeSessionTimeoutLetsTheControllerRest(t *testing.T) {
+	values, _, err := config.ParseBroker(map[string]string{"node.id": "1", "broker.session.timeout.ms": "-1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := newMachine("C", metadata.NewImage("C"), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, nextMs := m.tick(env{nowMs: 1, config: values}); nextMs <= 0 {
+		t.Errorf("a controller without brokers wants its next tick in %d ms", nextMs)
+	}
 }
 
 // A snapshot is written when enough was committed since the last one. It has the whole image.
