@@ -62,10 +62,16 @@ func (z *zooKeeper) heardFrom(broker int32) {
 	}
 }
 
+// toleratedSilence must be longer than the time between two heartbeats. It must not be much longer, because it counts from the newest
+// heartbeat, while the oldest session began up to one interval earlier.
+func toleratedSilence(session, heartbeat time.Duration) time.Duration {
+	return max(session/2, heartbeat+heartbeat/4, 100*time.Millisecond)
+}
+
 // giveWayWhenUnreached runs until ctx ends.
 func (z *zooKeeper) giveWayWhenUnreached(ctx context.Context) {
 	v := z.o.Live.Load()
-	patience := max(v.Millis("broker.session.timeout.ms")/2, 2*v.Millis("broker.heartbeat.interval.ms"), 100*time.Millisecond)
+	patience := toleratedSilence(v.Millis("broker.session.timeout.ms"), v.Millis("broker.heartbeat.interval.ms"))
 	ticker := time.NewTicker(patience / silentTicks)
 	defer ticker.Stop()
 	s := silence{self: z.o.Member.ID().NodeID, leader: -1}

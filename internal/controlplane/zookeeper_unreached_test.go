@@ -1,6 +1,19 @@
 package controlplane
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
+
+func TestControllerAsksBeforeTheOldestSessionEnds(t *testing.T) {
+	const session = 9 * time.Second
+	for _, heartbeat := range []time.Duration{2 * time.Second, session / 3, session * 2 / 5} {
+		patience := toleratedSilence(session, heartbeat)
+		if latest := heartbeat + patience + patience/silentTicks; patience <= heartbeat || latest >= session {
+			t.Errorf("with a heartbeat every %v, the controller tolerates %v of silence, and asks %v into a session of %v", heartbeat, patience, latest, session)
+		}
+	}
+}
 
 func TestControllerGivesWayOnlyOnce(t *testing.T) {
 	s := silence{self: 1, leader: -1}
