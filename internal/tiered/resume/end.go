@@ -129,6 +129,9 @@ func (a *attempt) findCopies(ctx context.Context, view catalog.View) (copies, er
 func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, error) {
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
+	// A catalog without copies may be a new one. One that has deleted them knows the partition, and is trusted like one that has kept them.
+	deletedEnd := view.LastDeletedEnd()
+	hasPassedDeletions := deletedEnd > 0 && deletedEnd <= a.local.End
 	switch {
 	case a.Restore:
 		return false, nil
@@ -137,7 +140,7 @@ func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, er
 	case catalogMayLack && (a.isLost() || a.Log.IsOlderCopy()):
 		err := a.checkStore(ctx)
 		return err == nil, err
-	case !hasCopies, hasGap(view, a.remotePart()), !a.Sole && catalogMayLack:
+	case !hasCopies && !hasPassedDeletions, hasGap(view, a.remotePart()), !a.Sole && catalogMayLack:
 		return a.checkStore(ctx) == nil, nil
 	}
 	return false, nil

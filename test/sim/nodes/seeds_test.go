@@ -176,6 +176,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 873500340845, Options{})
 	// A new replica never began while the store throttled, because one failed look made it look at all copies again.
 	checkSeed(t, 544793205298, Options{Tiered: true})
+	// After a kill, a sole replica whose copies were all deleted waited for a store that hung.
+	checkSeed(t, 348252733757, Options{Tiered: true})
 	// A recovery preferred the empty log of formatted voters, because a power failure had left no partition.
 	checkSeed(t, 912152511416, Options{})
 }

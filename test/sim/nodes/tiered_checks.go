@@ -320,6 +320,11 @@ func (w *tierWorld) checkNobodyWaits() {
 		if err == nil {
 			err = w.producer.write(v, name)
 		}
+		// After a crash, a sole replica first reads the catalog. That needs no store, so it must fit into the same time.
+		for errors.Is(err, kerr.NotLeaderForPartition) && len(v.partitions[name].Replicas) == 1 && time.Since(began) < localLatency {
+			w.pause(localLatency / 20)
+			err = w.producer.write(v, name)
+		}
 		owed := w.ledger.owed(name)
 		if err == nil {
 			_, err = r.read(owed[len(owed)-1].offset)
