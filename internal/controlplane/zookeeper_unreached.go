@@ -22,7 +22,7 @@ import (
 const (
 	// minWitnesses brokers must answer. One alone does not show on which side the fault is.
 	minWitnesses = 2
-	// silentTicks make half a session. Ticks are counted instead of time, so that a pause of this process is no silence of the others.
+	// silentTicks make toleratedSilence. Ticks are counted instead of time, so that a pause of this process is no silence of the others.
 	silentTicks = 8
 	// settledTicks is much longer than an unreached controller needs to give way.
 	settledTicks = 4 * silentTicks
