@@ -22,11 +22,7 @@ type Placement struct {
 // stray logs. Of several copies it opens the best one, and sets the others aside. Get and Broken then tell the result.
 func (d *Dirs) Select(p Placement) error {
 	d.mu.Lock()
-	b, broken := d.broken[p.key()]
-	if broken {
-		b.wantedID = p.TopicID
-		d.broken[p.key()] = b
-	}
+	_, broken := d.broken[p.key()]
 	several := len(d.notOpen.copies[p.key()]) > 0
 	d.mu.Unlock()
 	if !broken && !several {
@@ -40,6 +36,10 @@ func (d *Dirs) Select(p Placement) error {
 	if err != nil {
 		return nil // it was opened meanwhile, or its directory has failed
 	}
+	b.wantedID = p.TopicID
+	d.mu.Lock()
+	d.broken[p.key()] = b
+	d.mu.Unlock()
 	if errors.Is(b.err, errIDInDoubt) {
 		_, _ = d.reopen(p.key()) // Get and Broken tell the result
 		return nil
@@ -114,7 +114,10 @@ func (d *Dirs) candidateOf(b brokenLog) (candidate, error) {
 	c := candidate{brokenLog: b}
 	err := d.restoreLostID(b)
 	if errors.Is(err, errIDInDoubt) {
-		return c, nil // it is set aside
+		// It loses against any other copy of the topic. Without one it stays in its place, so that no empty log is served.
+		c.ofTopic = true
+		c.lastEpoch, c.end = -1, -1
+		return c, nil
 	}
 	if err != nil {
 		return c, err

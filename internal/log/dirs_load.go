@@ -194,6 +194,8 @@ func (d *Dirs) loaded(key partitionKey, b brokenLog, l *Log, err error) {
 	case d.failsDir(b.dir, err):
 		d.fail(b.dir, err)
 		return
+	case errors.Is(err, errIDInDoubt):
+		d.slog.Info("a log has lost its topic id in a power failure; it stays closed until the metadata is known", "dir", b.path)
 	case err != nil:
 		d.slog.Error("cannot open a log; the replica is offline", "dir", b.path, "error", err)
 	default:

@@ -10,6 +10,12 @@ import (
 
 var errIDInDoubt = errors.New("a power failure has taken the topic id, and the file is a copy or was written by an older release")
 
+func lostIDAdvice(noted [16]byte) string {
+	return "to serve its records, find out with kafka-dump-log whether they are of the deleted topic with the id " + formatID(noted) +
+		" or of a later one, write the two lines 'version: 0' and 'topic_id: ID' into its partition.metadata, and restart the broker; " +
+		"the id of a topic that is deleted and not in the trash removes them"
+}
+
 // restoreLostIDs comes before anything else reads the ids. A log for which it fails is tried again, or refused, when it is opened.
 func (d *Dirs) restoreLostIDs(dir *logDir, keys []partitionKey, c checkpoints) (err error) {
 	if dir.clean || dir.boot && !dir.pagesLost {
@@ -45,12 +51,21 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 	case err != nil:
 		return err
 	case !noted.fits(info.ModTime()) && noted.id != b.wantedID:
-		return fmt.Errorf("%w: %s: %w; if the replica stays offline, read its records with kafka-dump-log, write their topic's id into the file "+
-			"(version: 0, topic_id: ID), and restart the broker; the id is either %s or the one that kafka-topics --describe shows",
-			ErrCorrupt, file, errIDInDoubt, formatID(noted.id))
+		return fmt.Errorf("%w: %s: %w; %s", ErrCorrupt, file, errIDInDoubt, lostIDAdvice(noted.id))
 	}
 	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", b.path, "topic_id", formatID(noted.id))
 	return vfs.ReplaceFile(d.fs, file, encodePartitionMetadata(noted.id), true)
+}
+
+// noteLostID keeps the advice for a log that is set aside while its id is in doubt, because the log's line will be removed.
+func (d *Dirs) noteLostID(l *removedLog) error {
+	err := d.restoreLostID(brokenLog{path: l.path, dir: l.dir, offsets: l.offsets})
+	if !errors.Is(err, errIDInDoubt) {
+		return err
+	}
+	l.note.ComesBack = true // whatever replaces it, it may be the only log of a topic in the trash
+	l.note.LostID = "a power failure has taken its topic id; " + lostIDAdvice(l.dir.lastNewIDs[filepath.Base(l.path)].id)
+	return nil
 }
 
 // pruneNewIDs keeps the file small on a broker whose topics come and go.

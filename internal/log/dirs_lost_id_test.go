@@ -156,6 +156,59 @@ func TestACopyWithoutItsIDDoesNotReplaceTheLogOfALaterTopic(t *testing.T) {
 	f.wantServed(d, later)
 }
 
+func TestNoEmptyLogReplacesACopyWhoseIDIsInDoubt(t *testing.T) {
+	f := copyAfterPowerFailure(t, "/a", time.Hour)
+	f.copyTree("/a/t-0", "/b/t-0")
+	f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+partitionMetadataFile, encodePartitionMetadata(idOfT), true))
+	d := f.open()
+	expectError(t, d.Select(Placement{Name: topicT, TopicID: [16]byte{99}}), errIDInDoubt)
+	f.close(d)
+	f.wantInDoubt()
+}
+
+func TestALogInDoubtComesBackAsItsNoteSays(t *testing.T) {
+	f := copyAfterPowerFailure(t, "/a", time.Hour)
+	d := f.open()
+	f.must(d.SetAside(topicT, "a later topic was copied from another replica"))
+	f.close(d)
+	list, err := ListSetAside(f.disk, "/a")
+	f.must(err)
+	if len(list) != 1 || !strings.Contains(list[0].LostID, formatID(idOfT)) {
+		t.Fatalf("set aside are %+v, want one log whose note has the id", list)
+	}
+	f.must(vfs.WriteFile(f.disk, "/a/"+list[0].Name+"/"+partitionMetadataFile, encodePartitionMetadata(idOfT), true))
+	d = f.open()
+	defer f.close(d)
+	f.must(d.Restore(topicT, idOfT))
+	f.wantServed(d, idOfT)
+}
+
+func TestAKillIsNoPowerFailureOnceNoLogIsClosed(t *testing.T) {
+	for fate, wantSameBoot := range map[string]bool{"opened": true, "set aside": true, "missing": true, "still closed": false} {
+		t.Run(fate, func(t *testing.T) {
+			f := copyAfterPowerFailure(t, "/a", time.Hour)
+			d := f.open()
+			switch fate {
+			case "opened":
+				f.wantServed(d, idOfT)
+			case "missing":
+				f.must(f.disk.RemoveAll("/a/t-0"))
+				_, err := d.Reopen("t", 0)
+				expectError(t, err, errNoLog)
+				f.create(d, "t", 0)
+			case "set aside":
+				f.must(d.MarkStray("t", 0))
+			}
+			f.disk.Kill()
+			d = f.open()
+			defer f.close(d)
+			if got := d.dirs[0].boot; got != wantSameBoot {
+				t.Errorf("the start has found its own boot id: %t, want %t", got, wantSameBoot)
+			}
+		})
+	}
+}
+
 func TestAnIDIsRestoredAfterAFailedSyncWithoutAReboot(t *testing.T) {
 	f := newSteppedFixture(t)
 	d := f.open()

@@ -90,6 +90,7 @@ func (d *Dirs) forgetMissing(key partitionKey) error {
 		}
 	}
 	m.dir.run.remove(m.path)
+	d.writeOwedBoot(m.dir)
 	return nil
 }
 

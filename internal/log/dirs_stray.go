@@ -113,6 +113,11 @@ func (d *Dirs) writeNote(l *removedLog, reason string) error {
 			return d.explain(l.dir, err)
 		}
 	}
+	if l.log == nil {
+		if err := d.noteLostID(l); err != nil {
+			return d.explain(l.dir, err)
+		}
+	}
 	var err error
 	if l.topicID, err = readTopicID(d.fs, l.path); err == nil {
 		err = l.note.write(d.fs, l.path)

@@ -19,6 +19,8 @@ type asideNote struct {
 	ComesBack bool `json:"comesBack"`
 	// Empty says that this is a log of the trash that never had records.
 	Empty bool `json:"empty,omitempty"`
+	// LostID tells the operator how to give the log the topic id without which it cannot come back.
+	LostID string `json:"lostId,omitempty"`
 
 	// The offsets that the checkpoints had for the log.
 	LogStartOffset int64 `json:"logStartOffset"`

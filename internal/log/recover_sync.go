@@ -81,7 +81,11 @@ const syncThreads = 16
 
 // writeBoot stores the current boot id after the recovery of a directory, unless a log could not be opened or synced.
 func (d *Dirs) writeBoot(dir *logDir) error {
-	if dir.boot && !dir.pagesLost || dir.notSynced.Load() || d.hasBroken(dir) {
+	if dir.boot && !dir.pagesLost || dir.notSynced.Load() {
+		return nil
+	}
+	if d.hasBroken(dir) {
+		dir.owesBoot.Store(true)
 		return nil
 	}
 	if err := dir.lock.NoteBoot(d.fs.BootID()); retriable(err) != nil {
@@ -94,6 +98,16 @@ func (d *Dirs) writeBoot(dir *logDir) error {
 		d.notePagesLost(dir)
 	}
 	return nil
+}
+
+// writeOwedBoot is called when a log has been opened and synced, or removed. After the last closed log, a kill must no longer look like a
+// power failure, whose recovery truncates intact records behind damage.
+func (d *Dirs) writeOwedBoot(dir *logDir) {
+	if dir.owesBoot.Load() && !d.hasBroken(dir) && dir.owesBoot.Swap(false) {
+		if err := d.writeBoot(dir); err != nil {
+			d.noteFailure(dir.path, err)
+		}
+	}
 }
 
 // writebackTime is longer than systems keep written data in memory. Linux: 30 seconds.

@@ -20,6 +20,7 @@ type SetAside struct {
 	Topic     string // may be shortened if Apache Kafka or an older version has set it aside
 	Partition int32
 	TopicID   [16]byte // zero if unknown
+	LostID    string   // how to give it the topic id that it has lost; empty for other logs
 	Reason    string
 	Bytes     int64
 
@@ -92,6 +93,9 @@ func describeSetAside(fsys vfs.FS, path string) (SetAside, error) {
 	}
 	if a.TopicID, err = readTopicID(fsys, path); err != nil {
 		return a, err
+	}
+	if a.TopicID == [16]byte{} {
+		a.LostID = note.LostID
 	}
 	if a.Bytes, err = sizeOf(fsys, path); err != nil {
 		return a, err

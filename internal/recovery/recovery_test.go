@@ -511,6 +511,17 @@ func TestRemovalKeepsAStrayLogThatARecoveryHasNotSeen(t *testing.T) {
 	}
 }
 
+func TestRemovalKeepsAStrayLogThatHasLostItsID(t *testing.T) {
+	const stray = "/1/orders-0.00000000000000000000000000000001-stray"
+	d := newDisk(t)
+	d.node("/1", ownCluster, 1)
+	d.partition(stray)
+	d.write(stray+"/partition.metadata", nil)
+	d.write(stray+"/gregor-set-aside.json", []byte(`{"topic":"orders","comesBack":true,"lostId":"write the id"}`))
+	p, err := PrepareRemoval(d.options())
+	expectText(t, fmt.Sprint(textOf(p), err), "KEPT: write the id", "nothing is removed")
+}
+
 func TestRemovalKeepsAMetadataLogThatItCannotRead(t *testing.T) {
 	const oldLog = "/1/" + raft.TopicDir + ".00000000000000000000000000000002-stray"
 	d := newDisk(t)

@@ -132,6 +132,8 @@ func (r *removal) whyNeeded(a aside) string {
 	switch {
 	case !a.ComesBack && !a.MetadataLog:
 		return ""
+	case a.LostID != "":
+		return a.LostID + "; to give it up, delete the directory by hand"
 	case r.current == nil:
 		return "this node has no current metadata, so it may be the only copy; start the node, and wait until it serves"
 	case r.current.Image.Trashed(a.TopicID) != nil:
