@@ -39,8 +39,8 @@ var resumption = []mutation{{
 }, {
 	name: "a history that was given up replaces a later one",
 	file: "tiered/resume/history.go",
-	old:  "return LastEpoch(s) > epoch",
-	new:  "return s.Last >= local.End",
+	old:  "return epoch > last",
+	new:  "return offset >= local.End",
 	pkg:  "internal/tiered/resume",
 	test: "TestTheStoreWinsOnlyWithANewerRecord",
 }, {

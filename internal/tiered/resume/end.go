@@ -130,8 +130,7 @@ func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, er
 	newest, hasCopies := Newest(view)
 	catalogMayLack := CatalogLoss(a.o.Image(), a.name) > 0
 	// A catalog without copies may be a new one. One that has deleted them knows the partition, and is trusted like one that has kept them.
-	deletedEnd := view.LastDeletedEnd()
-	hasPassedDeletions := deletedEnd > 0 && deletedEnd <= a.local.End
+	isKnown := hasCopies || hasPassedDeletions(view, a.local)
 	switch {
 	case a.Restore:
 		return false, nil
@@ -140,7 +139,7 @@ func (a *attempt) needsListing(ctx context.Context, view catalog.View) (bool, er
 	case catalogMayLack && (a.isLost() || a.Log.IsOlderCopy()):
 		err := a.checkStore(ctx)
 		return err == nil, err
-	case !hasCopies && !hasPassedDeletions, hasGap(view, a.remotePart()), !a.Sole && catalogMayLack:
+	case !isKnown, hasGap(view, a.remotePart()), !a.Sole && catalogMayLack:
 		return a.checkStore(ctx) == nil, nil
 	}
 	return false, nil

@@ -44,11 +44,21 @@ func finished(view catalog.View) []tiered.Segment {
 // isNewer reports whether a segment ends with a newer record than a log. It is the rule by which the controller compares replicas: the
 // later epoch wins, so a history that was given up never replaces the one that followed it. A log without records has only its offset.
 func isNewer(s tiered.Segment, local catalog.Lineage) bool {
-	epoch := local.EpochAt(local.End - 1)
-	if epoch < 0 || epoch == LastEpoch(s) {
-		return s.Last >= local.End
+	return isNewerRecord(LastEpoch(s), s.Last, local)
+}
+
+func isNewerRecord(epoch int32, offset int64, local catalog.Lineage) bool {
+	last := local.EpochAt(local.End - 1)
+	if last < 0 || last == epoch {
+		return offset >= local.End
 	}
-	return LastEpoch(s) > epoch
+	return epoch > last
+}
+
+// hasPassedDeletions reports whether the catalog has deleted copies, and none had a newer record or a higher offset than the log.
+func hasPassedDeletions(view catalog.View, local catalog.Lineage) bool {
+	epoch, end := view.LastDeleted()
+	return end > 0 && end <= local.End && !isNewerRecord(epoch, end-1, local)
 }
 
 // contradicts reports whether a log has records of a later epoch where a segment has its own.

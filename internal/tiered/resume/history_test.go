@@ -150,3 +150,29 @@ func TestALaterLeadersCopyWinsAgainstALaterRecord(t *testing.T) {
 		}
 	}
 }
+
+func TestALogPassesDeletedCopiesByEpochAndOffset(t *testing.T) {
+	var state catalog.State
+	if hasPassedDeletions(state.View(orders), lineage(0, 30, 3, 0)) {
+		t.Error("a new catalog is trusted")
+	}
+	s := segment(10, 20, 3, 10)
+	state.Apply(catalog.Record{Kind: catalog.AddSegment, Segment: s})
+	s.State = tiered.CopyFinished
+	state.Apply(catalog.Record{Kind: catalog.UpdateSegment, Segment: s})
+	s.State = tiered.DeleteStarted
+	state.Apply(catalog.Record{Kind: catalog.UpdateSegment, Segment: s})
+	for name, c := range map[string]struct {
+		local catalog.Lineage
+		want  bool
+	}{
+		"it has later records":        {lineage(20, 30, 3, 20), true},
+		"all its records are deleted": {lineage(20, 20, 4, 20), true},
+		"it is shorter":               {lineage(0, 19, 3, 0), false},
+		"its epoch is earlier":        {lineage(0, 30, 2, 0), false},
+	} {
+		if got := hasPassedDeletions(state.View(orders), c.local); got != c.want {
+			t.Errorf("%s: the log has passed the deletions: %t, want %t", name, got, c.want)
+		}
+	}
+}
