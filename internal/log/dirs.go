@@ -176,7 +176,6 @@ type logDir struct {
 	pagesLost bool        // see Options.PagesLost
 	notSynced atomic.Bool // a log could not be synced after the recovery
 	noted     atomic.Bool // the lock file has the current boot id
-	owesBoot  atomic.Bool // only closed logs have kept the start from writing that id
 
 	err atomic.Pointer[error]
 

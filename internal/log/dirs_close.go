@@ -122,44 +122,30 @@ func (d *Dirs) closeThreads() int {
 }
 
 // hasBroken reports whether a directory has logs that are not open, and so may need a recovery.
-func (d *Dirs) hasBroken(dir *logDir) bool {
-	for _, b := range d.eachClosed {
-		if b.dir == dir {
-			return true
-		}
-	}
-	return false
-}
+func (d *Dirs) hasBroken(dir *logDir) bool { return len(d.closedLogs(dir)) > 0 }
 
 // closedLogs returns the logs of a directory that are broken, missing, or one of several copies.
 func (d *Dirs) closedLogs(dir *logDir) map[partitionKey]brokenLog {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	closed := map[partitionKey]brokenLog{}
-	for key, b := range d.eachClosed {
+	add := func(key partitionKey, b brokenLog) {
 		if b.dir == dir {
 			closed[key] = b
 		}
 	}
-	return closed
-}
-
-// eachClosed yields the closed logs of all directories, with mu held.
-func (d *Dirs) eachClosed(yield func(partitionKey, brokenLog) bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, logs := range [...]map[partitionKey]brokenLog{d.notOpen.missing, d.broken} {
-		for key, b := range logs {
-			if !yield(key, b) {
-				return
-			}
-		}
+	for key, b := range d.notOpen.missing {
+		add(key, b)
+	}
+	for key, b := range d.broken {
+		add(key, b)
 	}
 	for key, copies := range d.notOpen.copies {
 		for _, b := range copies {
-			if !yield(key, b) {
-				return
-			}
+			add(key, b)
 		}
 	}
+	return closed
 }
 
 // noteUnconfirmed tells the next start if a high watermark is not to be trusted although the stop is clean. The sync of the

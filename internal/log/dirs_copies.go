@@ -58,6 +58,7 @@ type candidate struct {
 	brokenLog
 	summary
 	ofTopic bool
+	inDoubt bool // see errIDInDoubt
 }
 
 // selectCopy sets all copies aside except the best one, and opens that. After an error or a crash, the copies that are left
@@ -107,19 +108,20 @@ func (d *Dirs) candidates(p Placement) ([]candidate, error) {
 		}
 		list = append(list, c)
 	}
+	// A copy whose id is in doubt gives way to the topic's records, but not to an empty log.
+	if slices.ContainsFunc(list, func(c candidate) bool { return c.ofTopic && !c.inDoubt && c.end > 0 }) {
+		for i, c := range list {
+			list[i].ofTopic = c.ofTopic && !c.inDoubt
+		}
+	}
 	return list, nil
 }
 
 func (d *Dirs) candidateOf(b brokenLog) (candidate, error) {
 	c := candidate{brokenLog: b}
 	err := d.restoreLostID(b)
-	if errors.Is(err, errIDInDoubt) {
-		// It loses against any other copy of the topic. Without one it stays in its place, so that no empty log is served.
-		c.ofTopic = true
-		c.lastEpoch, c.end = -1, -1
-		return c, nil
-	}
-	if err != nil {
+	c.inDoubt = errors.Is(err, errIDInDoubt)
+	if err != nil && !c.inDoubt {
 		return c, err
 	}
 	id, err := readTopicID(d.fs, b.path)

@@ -35,6 +35,8 @@ type dirHistory struct {
 
 	epochsShowStart bool // see leaveEmptyList
 	overdueEpochs   overdueEpochs
+
+	unrecovered map[string]bool // the paths of the closed logs for which writeBoot waits; guarded by Dirs.mu
 }
 
 // PreviousBrokerEpoch is the broker epoch of the last stop if that was clean (KIP-966), else -1. It was clean if all

@@ -12,8 +12,8 @@ var errIDInDoubt = errors.New("a power failure has taken the topic id, and the f
 
 func lostIDAdvice(noted [16]byte) string {
 	return "to serve its records, find out with kafka-dump-log whether they are of the deleted topic with the id " + formatID(noted) +
-		" or of a later one, write the two lines 'version: 0' and 'topic_id: ID' into its partition.metadata, and restart the broker; " +
-		"the id of a topic that is deleted and not in the trash removes them"
+		" or of a later one, whose id kafka-topics --describe shows; write the two lines 'version: 0' and 'topic_id: ID' into its " +
+		"partition.metadata, and restart the broker; if you write the id of a deleted topic that is not in the trash, the broker deletes the records"
 }
 
 // restoreLostIDs comes before anything else reads the ids. A log for which it fails is tried again, or refused, when it is opened.
@@ -66,6 +66,10 @@ func (d *Dirs) noteLostID(l *removedLog) error {
 	l.note.ComesBack = true // whatever replaces it, it may be the only log of a topic in the trash
 	l.note.LostID = "a power failure has taken its topic id; " + lostIDAdvice(l.dir.lastNewIDs[filepath.Base(l.path)].id)
 	return nil
+}
+
+func (d *Dirs) warnOfLostID(path string, note asideNote) {
+	d.slog.Warn("log set aside without its topic id", "topic", note.Topic, "partition", note.Partition, "dir", path, "reason", note.LostID)
 }
 
 // pruneNewIDs keeps the file small on a broker whose topics come and go.

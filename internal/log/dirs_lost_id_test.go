@@ -157,12 +157,31 @@ func TestACopyWithoutItsIDDoesNotReplaceTheLogOfALaterTopic(t *testing.T) {
 }
 
 func TestNoEmptyLogReplacesACopyWhoseIDIsInDoubt(t *testing.T) {
+	// The other copy is of the deleted topic, or empty.
+	for file, content := range map[string][]byte{partitionMetadataFile: encodePartitionMetadata(idOfT), "00000000000000000000.log": nil} {
+		f := copyAfterPowerFailure(t, "/a", time.Hour)
+		f.copyTree("/a/t-0", "/b/t-0")
+		f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+file, content, true))
+		d := f.open()
+		expectError(t, d.Select(Placement{Name: topicT, TopicID: [16]byte{99}, Sole: true}), errIDInDoubt)
+		f.close(d)
+		f.wantInDoubt()
+	}
+}
+
+func TestALogThatCouldNotBeSetAsideStaysInDoubt(t *testing.T) {
 	f := copyAfterPowerFailure(t, "/a", time.Hour)
-	f.copyTree("/a/t-0", "/b/t-0")
-	f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+partitionMetadataFile, encodePartitionMetadata(idOfT), true))
+	f.must(vfs.ReplaceFile(f.disk, "/a/"+recoveryPointCheckpointFile, []byte("0\n1\nmissing 0 1\n"), true))
+	hook := f.refusing()
 	d := f.open()
-	expectError(t, d.Select(Placement{Name: topicT, TopicID: [16]byte{99}}), errIDInDoubt)
-	f.close(d)
+	*hook = func(op vfs.Op, name string) error {
+		if op == vfs.OpRename && (name == "/a/t-0" || strings.HasSuffix(name, strayDirSuffix)) {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	expectError(t, d.MarkStrays(topicT, Name{"missing", 0}), syscall.ENOSPC)
+	f.disk.Kill()
 	f.wantInDoubt()
 }
 

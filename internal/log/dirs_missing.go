@@ -90,7 +90,7 @@ func (d *Dirs) forgetMissing(key partitionKey) error {
 		}
 	}
 	m.dir.run.remove(m.path)
-	d.writeOwedBoot(m.dir)
+	d.noteRecovered(m.dir, m.path)
 	return nil
 }
 

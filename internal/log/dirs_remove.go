@@ -123,7 +123,6 @@ func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 		}
 		if err != nil {
 			errs = append(errs, err)
-			dir.owesBoot.Store(false) // the next start may find this log, and must recover it
 			d.noteFailure(dir.path, err)
 			if retriable(err) != nil {
 				d.retireLater(dir, l)
@@ -140,8 +139,8 @@ func (d *Dirs) retire(dir *logDir, list []removedLog) error {
 	}
 	for _, l := range moved {
 		d.retired(l)
+		d.noteRecovered(dir, l.path)
 	}
-	d.writeOwedBoot(dir)
 	return errors.Join(errs...)
 }
 
@@ -156,7 +155,7 @@ func (d *Dirs) retired(l removedLog) {
 		}
 		d.removeDirAfter(l.dir, delay, l.retired)
 	case l.note.LostID != "":
-		d.slog.Warn("log set aside without its topic id", "topic", l.Topic, "partition", l.Partition, "dir", l.retired, "reason", l.note.LostID)
+		d.warnOfLostID(l.retired, *l.note)
 	case l.note.Reason == reasonTrash:
 		d.slog.Info("log moved to the trash", "topic", l.Topic, "partition", l.Partition, "dir", l.retired)
 		d.rememberStray(strayKey{l.topicID, l.Partition}, strayOf(l.dir, l.retired, *l.note))

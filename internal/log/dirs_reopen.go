@@ -68,7 +68,7 @@ func (d *Dirs) reopen(key partitionKey) (*Log, error) {
 	}
 	if err == nil {
 		b.dir.run.add(b.path)
-		defer d.writeOwedBoot(b.dir) // when the log no longer counts as broken
+		defer d.noteRecovered(b.dir, b.path) // when the log no longer counts as broken
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

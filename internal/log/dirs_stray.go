@@ -142,6 +142,10 @@ func (d *Dirs) foundSetAside(dir *logDir, path string) error {
 		d.slog.Warn("cannot read a directory that was set aside", "dir", path, "error", err)
 		return nil
 	}
+	if note.LostID != "" && id == [16]byte{} {
+		d.warnOfLostID(path, note)
+		return nil
+	}
 	bytes, _ := sizeOf(d.fs, path) // only for the message
 	if !note.ComesBack || id == [16]byte{} || PartitionDirName(note.Topic, note.Partition) == metadataTopicDir {
 		d.slog.Warn("set-aside data found; it is kept but not served", "dir", path, "bytes", bytes, "remove_with", RemoveSetAsideCommand)

@@ -84,8 +84,13 @@ func (d *Dirs) writeBoot(dir *logDir) error {
 	if dir.boot && !dir.pagesLost || dir.notSynced.Load() {
 		return nil
 	}
-	if d.hasBroken(dir) {
-		dir.owesBoot.Store(true)
+	if closed := d.closedLogs(dir); len(closed) > 0 {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		dir.unrecovered = map[string]bool{}
+		for _, b := range closed {
+			dir.unrecovered[b.path] = true
+		}
 		return nil
 	}
 	if err := dir.lock.NoteBoot(d.fs.BootID()); retriable(err) != nil {
@@ -100,13 +105,18 @@ func (d *Dirs) writeBoot(dir *logDir) error {
 	return nil
 }
 
-// writeOwedBoot is called when a log has been opened and synced, or removed. After the last closed log, a kill must no longer look like a
-// power failure, whose recovery truncates intact records behind damage.
-func (d *Dirs) writeOwedBoot(dir *logDir) {
-	if dir.owesBoot.Load() && !d.hasBroken(dir) && dir.owesBoot.Swap(false) {
-		if err := d.writeBoot(dir); err != nil {
-			d.noteFailure(dir.path, err)
-		}
+// noteRecovered is called when the log at a path has been opened and synced, or is gone from the disk. After the last closed log, a kill
+// must no longer look like a power failure, whose recovery truncates intact records behind damage.
+func (d *Dirs) noteRecovered(dir *logDir, path string) {
+	d.mu.Lock()
+	isLast := dir.unrecovered[path] && len(dir.unrecovered) == 1
+	delete(dir.unrecovered, path)
+	d.mu.Unlock()
+	if !isLast || dir.offline() != nil {
+		return
+	}
+	if err := d.writeBoot(dir); err != nil {
+		d.noteFailure(dir.path, err)
 	}
 }
 

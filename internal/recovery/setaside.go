@@ -128,24 +128,25 @@ func contentOf(a aside) string {
 
 // whyNeeded says why a directory must stay, or returns "".
 func (r *removal) whyNeeded(a aside) string {
-	const byHand = "to serve it again, see --with-stray-logs of gregor recover; to give it up, delete the directory by hand"
+	const giveUp = "; to give it up, delete the directory by hand"
+	const byHand = "to serve it again, see --with-stray-logs of gregor recover" + giveUp
 	switch {
 	case !a.ComesBack && !a.MetadataLog:
 		return ""
 	case a.LostID != "":
-		return a.LostID + "; to give it up, delete the directory by hand"
+		return a.LostID + giveUp
 	case r.current == nil:
 		return "this node has no current metadata, so it may be the only copy; start the node, and wait until it serves"
 	case r.current.Image.Trashed(a.TopicID) != nil:
 		return "its topic is in the trash; to give it up, use gregor trash empty"
 	case a.err != nil:
-		return fmt.Sprintf("it cannot be read, so it may have topics that the cluster lacks (%v); to give it up, delete the directory by hand", a.err)
+		return fmt.Sprintf("it cannot be read, so it may have topics that the cluster lacks (%v)", a.err) + giveUp
 	case a.MetadataLog:
 		if a.copy == nil {
 			return ""
 		}
 		if now, then := r.current.Image, a.copy.Image; then.Offset() > now.Offset() && then.Epoch() >= now.Epoch() {
-			return "it has later metadata than this node's own; to give it up, delete the directory by hand"
+			return "it has later metadata than this node's own" + giveUp
 		}
 		if i := slices.IndexFunc(r.all, func(stray aside) bool { return stray.ComesBack && r.isForgotten(a, stray.TopicID) }); i >= 0 {
 			return "it has topic " + r.all[i].Topic + ", which the cluster lacks and has not deleted; " + byHand

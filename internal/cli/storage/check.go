@@ -121,7 +121,7 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 
 // advice says what follows from a severity.
 var advice = []struct{ severity, text string }{
-	{log.Lost.String(), "Damaged records are not served: the broker repairs them from another replica in sync, or answers KAFKA_STORAGE_ERROR for them; if it took the replica offline when it started, and another replica is intact, delete the partition's directory here, and it copies it from another one."},
+	{log.Lost.String(), "Damaged records are not served: the broker repairs them from another replica in sync, or answers KAFKA_STORAGE_ERROR for them; if it took the replica offline when it started, and another replica is intact, delete the partition's directory here, and the broker copies that replica."},
 	{log.Cut.String(), "A crash can leave a torn tail; the next start cuts it off."},
 	{log.Remade.String(), "Files marked as remade are derived from the records; the broker rebuilds them."},
 }
