@@ -223,7 +223,7 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 		return Claim{}, g.notAdmittedError(claim)
 	}
 	if g.MayResume != nil {
-		if err := g.MayResume(ctx, claim, a.failedReadings); err != nil {
+		if err := g.MayResume(ctx, claim, a.past, a.failedReadings); err != nil {
 			return Claim{}, err
 		}
 	}

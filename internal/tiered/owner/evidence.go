@@ -97,7 +97,7 @@ func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (ha
 }
 
 // MayResume returns why this process must not replace the silent writers of a claim whose token its cluster has.
-func (e *Evidence) MayResume(ctx context.Context, claim Claim, failedReadings int) error {
+func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failedReadings int) error {
 	if claim.Token.IsZero() {
 		return e.checkOlderRelease(ctx, claim, failedReadings)
 	}
@@ -108,8 +108,11 @@ func (e *Evidence) MayResume(ctx context.Context, claim Claim, failedReadings in
 		}
 		return nil
 	}
-	if err := e.checkFiles(ctx, claim); err != nil {
-		return err
+	// A claim that was written anew may not list all writers yet. A process that was one, and has the new token, is no copy.
+	if past != WasWriter {
+		if err := e.checkFiles(ctx, claim); err != nil {
+			return err
+		}
 	}
 	if err := e.checkStoreIsCurrent(ctx, claim); err != nil {
 		return err

@@ -250,6 +250,27 @@ func TestAnOutageOfTheStoreDoesNotCountAsTheSilenceOfAnOlderRelease(t *testing.T
 	}
 }
 
+func TestARunningWriterGoesOnIfTheFirstWriterOfANewClaimIsSilent(t *testing.T) {
+	for isOwnToken, want := range map[bool]error{true: nil, false: ErrBehind} {
+		withSegment(t, func(t *testing.T, s *scene) {
+			one := s.start()
+			one.wantAfter(time.Minute, nil)
+			claimant := s.site
+			if !isOwnToken {
+				claimant = s.copyTo("copy")
+			}
+			claim, readErr := Read(t.Context(), s.store, "p/")
+			token, tokenErr := claimant.tokens.NewToken(t.Context())
+			claim.Token = token
+			claim.writers = []Process{claimant.guard(2).Self}
+			if err := errors.Join(readErr, tokenErr, write(t.Context(), s.store, "p/", claim)); err != nil {
+				t.Fatal(err)
+			}
+			one.wantAfter(time.Minute, want)
+		})
+	}
+}
+
 func TestOnlyTheFilesOfAFormerWriterResumeByThemselves(t *testing.T) {
 	for _, c := range []struct {
 		name     string

@@ -42,7 +42,7 @@ type Options struct {
 	MayClaim func(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error)
 	// MayResume returns why this process must not replace writers that have stopped: see [Evidence]. It may be nil.
 	// failedReadings rises whenever the store is found to be down.
-	MayResume func(ctx context.Context, claim Claim, failedReadings int) error
+	MayResume func(ctx context.Context, claim Claim, past Past, failedReadings int) error
 	// Needed reports whether a topic has tiered storage. With nil one always has.
 	Needed func() bool
 	Lease  time.Duration // how long a reading of the claim is trusted; 0 is DefaultLease
