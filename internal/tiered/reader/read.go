@@ -9,6 +9,7 @@ import (
 	"gregor/internal/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/layout"
 )
 
 const (
@@ -105,6 +106,24 @@ func (r *Reader) read(rd *read) (log.RemoteRecords, error) {
 	if !found {
 		return log.RemoteRecords{}, gapAt(rd.log, rd.view, rd.lineage, rd.Offset)
 	}
+	result, err := r.readFrom(rd, described)
+	if !layout.IsLost(err) {
+		return result, err
+	}
+	// A leader may have died before it could record that it had copied the lost records again. Such a copy is whole if it opens, because
+	// its manifest is written last.
+	for _, other := range rd.view.CopiesOf(rd.lineage, rd.Offset) {
+		if other.ID == described.ID {
+			continue
+		}
+		if result, err := r.readFrom(rd, other); !layout.IsLost(err) {
+			return result, err
+		}
+	}
+	return result, err
+}
+
+func (r *Reader) readFrom(rd *read, described tiered.Segment) (log.RemoteRecords, error) {
 	rd.validEnd = rd.lineage.ValidEnd(described)
 
 	c, pending, err := r.beginRead(rd, described)

@@ -179,15 +179,9 @@ func (w *lastCopyWorld) gapEnd(name partitionName, removedEnd int64) int64 {
 	for _, m := range w.replicasOf(name) {
 		end = max(end, min(removedEnd, w.localStart(name, m.id)))
 	}
-	segments := slices.DeleteFunc(w.remoteSegments(name), w.isKeptButNotServed)
+	segments := w.remoteSegments(name)
 	for slices.ContainsFunc(segments, func(s tiered.Segment) bool { return s.First < end && end-1 <= s.Last }) {
 		end--
 	}
 	return end
-}
-
-// isKeptButNotServed reports whether a broker has said that it keeps a failed copy in the place of a lost one.
-func (w *lastCopyWorld) isKeptButNotServed(s tiered.Segment) bool {
-	by, _ := w.history.find(0, regexp.MustCompile(`a copy that was being deleted is kept.* segment_id=`+s.ID.String()))
-	return by != nil
 }

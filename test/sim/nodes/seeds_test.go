@@ -176,6 +176,10 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 873500340845, Options{})
 	// A new replica never began while the store throttled, because one failed look made it look at all copies again.
 	checkSeed(t, 544793205298, Options{Tiered: true})
+	// The first writer of a new claim was killed. The other brokers took themselves for copies, and left the store to a snapshot.
+	checkSeed(t, 1038025930295, Options{LastCopy: true})
+	// The only copy of a record in the store was not served, because its leader had died before it was recorded as finished.
+	checkSeed(t, 1038025930302, Options{LastCopy: true})
 	// After a kill, a sole replica whose copies were all deleted waited for a store that hung.
 	checkSeed(t, 348252733757, Options{Tiered: true})
 	// A recovery preferred the empty log of formatted voters, because a power failure had left no partition.
