@@ -149,6 +149,7 @@ func (n *Node) feedOptions(plugins *config.Values) feed.Options {
 func (n *Node) guardOptions(p *tieredParts) owner.Options {
 	self := n.ownProcess()
 	evidence := &owner.Evidence{
+		Registered:     n.tiering.isRegistered,
 		Bucket:         n.tiering.bucket,
 		Catalog:        p.feed,
 		Image:          n.tiering.image.Load,

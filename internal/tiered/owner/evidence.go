@@ -46,6 +46,8 @@ type Evidence struct {
 	Self    Process
 	// AwaitMetadata returns when Image is current. It fails on a broker that is cut off from the controllers.
 	AwaitMetadata func(context.Context) error
+	// Registered is as in [Options].
+	Registered func(Process) bool
 	// BackupInterval is how often this broker writes its backup.
 	BackupInterval time.Duration
 	// IsOlderBackup reports whether an older release has written the backup with a key.
@@ -109,7 +111,8 @@ func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failed
 		return nil
 	}
 	// A claim that was written anew may not list all writers yet. A process that was one, and has the new token, is no copy.
-	if past != WasWriter {
+	// But another process may have taken its place as a broker.
+	if past != WasWriter || e.AwaitMetadata(ctx) != nil || !e.Registered(e.Self) {
 		if err := e.checkFiles(ctx, claim); err != nil {
 			return err
 		}

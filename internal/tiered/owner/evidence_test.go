@@ -90,6 +90,7 @@ func (s *scene) start() broker {
 	g.Self.Files = s.files
 	g.Self.Places = s.places
 	e.Self = g.Self
+	e.Registered = g.Registered
 	g.MayClaim = e.MayClaim
 	g.MayResume = e.MayResume
 	return s.run(g)
@@ -251,13 +252,18 @@ func TestAnOutageOfTheStoreDoesNotCountAsTheSilenceOfAnOlderRelease(t *testing.T
 }
 
 func TestARunningWriterGoesOnIfTheFirstWriterOfANewClaimIsSilent(t *testing.T) {
-	for isOwnToken, want := range map[bool]error{true: nil, false: ErrBehind} {
+	for story, want := range map[string]error{"its cluster": nil, "a copy": ErrBehind, "replaced": ErrCopiedFiles, "cut off": ErrCopiedFiles} {
 		withSegment(t, func(t *testing.T, s *scene) {
 			one := s.start()
 			one.wantAfter(time.Minute, nil)
 			claimant := s.site
-			if !isOwnToken {
+			switch story {
+			case "a copy":
 				claimant = s.copyTo("copy")
+			case "replaced":
+				s.guard(1)
+			case "cut off":
+				s.cutOff = errors.New("no controller answers")
 			}
 			claim, readErr := Read(t.Context(), s.store, "p/")
 			token, tokenErr := claimant.tokens.NewToken(t.Context())

@@ -13,7 +13,7 @@ import (
 )
 
 // The copy of a stopped cluster has the token, and no writer answers it. Only its files are not those of the original: cp, tar and rsync
-// make new ones. So a process replaces silent writers only if it runs on the files of one of them. Any other waits for a writer to
+// make new ones. So a new process replaces silent writers only if it runs on the files of one of them. Any other waits for a writer to
 // admit it, or for the operator, who alone knows whether the cluster has moved.
 
 // AnyDirectoriesName follows the prefix in the key of an object that switches this comparison off. Its content does not matter.
