@@ -159,13 +159,15 @@ func TestACopyWithoutItsIDDoesNotReplaceTheLogOfALaterTopic(t *testing.T) {
 func TestNoEmptyLogReplacesACopyWhoseIDIsInDoubt(t *testing.T) {
 	// The other copy is of the deleted topic, or empty.
 	for file, content := range map[string][]byte{partitionMetadataFile: encodePartitionMetadata(idOfT), "00000000000000000000.log": nil} {
-		f := copyAfterPowerFailure(t, "/a", time.Hour)
-		f.copyTree("/a/t-0", "/b/t-0")
-		f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+file, content, true))
-		d := f.open()
-		expectError(t, d.Select(Placement{Name: topicT, TopicID: [16]byte{99}, Sole: true}), errIDInDoubt)
-		f.close(d)
-		f.wantInDoubt()
+		for _, sole := range []bool{false, true} {
+			f := copyAfterPowerFailure(t, "/a", time.Hour)
+			f.copyTree("/a/t-0", "/b/t-0")
+			f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+file, content, true))
+			d := f.open()
+			expectError(t, d.Select(Placement{Name: topicT, TopicID: [16]byte{99}, Sole: sole}), errIDInDoubt)
+			f.close(d)
+			f.wantInDoubt()
+		}
 	}
 }
 
