@@ -130,17 +130,6 @@ func (v View) Find(l Lineage, offset int64) (tiered.Segment, bool) {
 	return best.segment(v.partition), true
 }
 
-// CopiesOf returns the segments in all states that have the record of the lineage at an offset.
-func (v View) CopiesOf(l Lineage, offset int64) (copies []tiered.Segment) {
-	v.reaching(offset, func(e *entry) bool {
-		if e.first <= offset && l.validEndOf(e) > offset {
-			copies = append(copies, e.segment(v.partition))
-		}
-		return e.first <= offset
-	})
-	return copies
-}
-
 // FindInEpoch returns a finished segment that has an offset in an epoch, for a caller that has no lineage. Among several, it
 // returns the one that ends first, because nothing is known of the records after that offset.
 func (v View) FindInEpoch(offset int64, epoch int32) (tiered.Segment, bool) {

@@ -98,9 +98,13 @@ func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pendi
 			continue
 		}
 		if !s.TxnIndexEmpty {
-			r.mu.Lock()
-			c, pending, err := r.contentsOf(s, rd.segment, time.Now())
-			r.mu.Unlock()
+			var c *contents
+			pending, err := r.useAnyCopy(s, copiesOf(view, lineage, later.upTo, validEnd), func(s tiered.Segment) (pending log.Pending, err error) {
+				r.mu.Lock()
+				defer r.mu.Unlock()
+				c, pending, err = r.contentsOf(s, rd.segment, time.Now())
+				return pending, err
+			})
 			if c == nil {
 				return pending, err
 			}

@@ -4,40 +4,59 @@ import (
 	"bytes"
 	"io"
 	"testing"
+	"time"
 
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
 
+// copyAgain uploads the records of a segment once more, and does not record that copy as finished.
+func (l *testLog) copyAgain(s tiered.Segment) tiered.Segment {
+	spare, c, records := l.describe(s.First, s.Last+1)
+	c.Records = io.NopCloser(bytes.NewReader(records))
+	if _, err := l.w.bucket.Upload(l.w.t.Context(), spare, c); err != nil {
+		l.w.t.Fatal(err)
+	}
+	l.w.record(catalog.AddSegment, spare, tiered.CopyStarted)
+	return spare
+}
+
 func TestAWholeUnfinishedCopyIsServedInThePlaceOfALostOne(t *testing.T) {
-	for _, story := range []string{"lost manifest", "lost records", "upload cut short"} {
-		t.Run(story, func(t *testing.T) {
-			run(t, setup{}, func(w *world) {
-				l := w.newLog("t", 0)
-				l.write(2, 100, 7)
-				lost := l.seal()
-				l.endTransaction(7, false)
-				l.fill(1, 2, 10)
-				spare, c, records := l.describe(lost.First, lost.Last+1)
-				c.Records = io.NopCloser(bytes.NewReader(records))
-				if _, err := w.bucket.Upload(w.t.Context(), spare, c); err != nil {
-					w.t.Fatal(err)
-				}
-				w.record(catalog.AddSegment, spare, tiered.CopyStarted)
+	for _, losesManifest := range []bool{false, true} {
+		run(t, setup{}, func(w *world) {
+			l := w.newLog("t", 0)
+			l.write(2, 100, 7)
+			first := l.seal()
+			l.endTransaction(7, false)
+			for _, lost := range append(l.fill(1, 2, 10), first) {
+				l.copyAgain(lost)
 				w.store.Remove(w.bucket.Keys(lost).Log)
-				switch story {
-				case "lost manifest":
+				if losesManifest {
 					w.store.Remove(w.bucket.Keys(lost).Manifest)
-				case "upload cut short":
-					w.store.Remove(w.bucket.Keys(spare).Manifest)
-					if stop, err := l.consume(0, 1000); stop != 0 || !isUnreadable(err) {
-						w.t.Errorf("reading stops at offset %d with %v, want an error at offset 0", stop, err)
-					}
-					return
 				}
-				l.mustConsume(0, 1000)
-				l.expectCommitted(1)
-			})
+			}
+			l.mustConsume(0, 1000)
+			l.expectCommitted(1)
+			if got, _, _, err := w.reader.OffsetForTimestamp(w.t.Context(), l, timeOf(2)); got != 2 || err != nil {
+				w.t.Errorf("a search for the time of offset 2 finds %d, with the error %v", got, err)
+			}
 		})
 	}
+}
+
+func TestAReadFailsIfASlowStoreHasLostAllCopies(t *testing.T) {
+	run(t, setup{}, func(w *world) {
+		l := w.newLog("t", 0)
+		lost := l.fill(1, 2, 100)[0]
+		for _, s := range []tiered.Segment{lost, l.copyAgain(lost), l.copyAgain(lost)} {
+			w.store.Remove(w.bucket.Keys(s).Manifest)
+		}
+		w.store.SetLatency(2 * maxBackoff)
+		for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(minBackoff / 2) {
+			if _, err := w.reader.Read(l, l.query(0, 1000)); isUnreadable(err) {
+				return
+			}
+		}
+		w.t.Error("no read has said within a minute that the records are lost")
+	})
 }

@@ -20,6 +20,7 @@
 //	walk.go      steps through the batches of a segment, and checks them
 //	aborted.go   the aborted transactions of a read
 //	search.go    a search by time
+//	copies.go    another copy in the place of a lost one
 //	state.go     the epochs and producers with which a follower continues
 //	lost.go      whether the store has the records that a follower drops
 //	segments.go  the cache of opened segments

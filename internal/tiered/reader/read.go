@@ -9,7 +9,6 @@ import (
 	"gregor/internal/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
-	"gregor/internal/tiered/layout"
 )
 
 const (
@@ -106,20 +105,13 @@ func (r *Reader) read(rd *read) (log.RemoteRecords, error) {
 	if !found {
 		return log.RemoteRecords{}, gapAt(rd.log, rd.view, rd.lineage, rd.Offset)
 	}
-	result, err := r.readFrom(rd, described)
-	if !layout.IsLost(err) {
-		return result, err
-	}
-	// A leader may have died before it could record that it had copied the lost records again. Such a copy is whole if it opens, because
-	// its manifest is written last.
-	for _, other := range rd.view.CopiesOf(rd.lineage, rd.Offset) {
-		if other.ID == described.ID {
-			continue
-		}
-		if result, err := r.readFrom(rd, other); !layout.IsLost(err) {
-			return result, err
-		}
-	}
+	var result log.RemoteRecords
+	others := copiesOf(rd.view, rd.lineage, rd.Offset, rd.Offset+1)
+	pending, err := r.useAnyCopy(described, others, func(s tiered.Segment) (_ log.Pending, err error) {
+		result, err = r.readFrom(rd, s)
+		return result.Pending, err
+	})
+	result.Pending = pending
 	return result, err
 }
 

@@ -19,7 +19,7 @@ const (
 	abortedTxnBytes = 32
 )
 
-// segmentKey names a copy of a segment. The objects of a finished copy never change, so nothing cached under it gets outdated.
+// segmentKey names a copy of a segment. The objects of a copy with a manifest never change, so nothing cached under it gets outdated.
 type segmentKey struct {
 	topicID, id metadata.UUID
 	partition   int32
