@@ -3,8 +3,10 @@ package controlplane
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"gregor/internal/broker"
+	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/forward"
 	"gregor/internal/journal"
@@ -108,6 +110,7 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 			Seen:            q.o.Member.Seen(),
 		},
 		FetchLimit: v.Millis("controller.quorum.fetch.timeout.ms"),
+		Patience:   patienceWithLeader(v),
 	}
 	if !q.alone() {
 		o.Bootstrap = q.o.Member.Quorum().Bootstrap
@@ -226,4 +229,14 @@ func (q *quorum) Probes() (p Probes) {
 		p.SilentVoter = q.silentVoter
 	}
 	return p
+}
+
+// patienceWithLeader returns how long a node that does not vote waits for a silent controller. A broker must find the next one within its
+// session, so a short session shortens the default.
+func patienceWithLeader(v *config.Values) time.Duration {
+	const key = "controller.quorum.fetch.timeout.ms"
+	if v.Source(key) != config.SourceDefault {
+		return v.Millis(key)
+	}
+	return min(v.Millis(key), max(v.Millis("broker.session.timeout.ms")/2, 500*time.Millisecond))
 }

@@ -24,7 +24,8 @@ type ObserverOptions struct {
 	committed  int64         // after a change from voter to observer: the known committed offset
 	removalEnd int64         // the same: where the change ends that has removed this node; 0 if that is not known
 	added      func()        // called when the log of an Apache Kafka leader names this node as a voter
-	FetchLimit time.Duration // longest time without an answer of the leader (controller.quorum.fetch.timeout.ms); 0: two seconds
+	FetchLimit time.Duration // a voter that is silent for longer has stopped (controller.quorum.fetch.timeout.ms); 0: two seconds
+	Patience   time.Duration // longest time without an answer of the leader, beyond FetchWait; 0: FetchLimit
 }
 
 // Observer is a node's part of the metadata log when it does not vote. Like Apache Kafka's brokers it fetches committed records
@@ -88,6 +89,9 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 	}
 	if o.FetchLimit == 0 {
 		o.FetchLimit = 2 * time.Second
+	}
+	if o.Patience == 0 {
+		o.Patience = o.FetchLimit
 	}
 	e := &Observer{
 		o: o, dir: filepath.Join(o.Dir, TopicDir), wake: make(chan struct{}, 1), leader: -1,
@@ -412,7 +416,7 @@ func (e *Observer) do(ctx context.Context, f func() error) error {
 func (e *Observer) peerOptions(addr string) peer.Options {
 	return peer.Options{
 		Addr: addr, ClientID: e.o.ClientID, Dial: e.o.Dial, Logger: e.o.Logger,
-		MaxResponseBytes: 64 << 20, Timeout: e.o.FetchWait + e.o.FetchLimit,
+		MaxResponseBytes: 64 << 20, Timeout: e.o.FetchWait + e.o.Patience,
 	}
 }
 

@@ -180,6 +180,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 1038025930295, Options{LastCopy: true})
 	// The only copy of a record in the store was not served, because its leader had died before it was recorded as finished.
 	checkSeed(t, 1038025930302, Options{LastCopy: true})
+	// A broker waited for a silent controller until the next one had fenced it.
+	checkSeed(t, 684490286261, Options{})
 	// After a kill, a sole replica whose copies were all deleted waited for a store that hung.
 	checkSeed(t, 348252733757, Options{Tiered: true})
 	// A recovery preferred the empty log of formatted voters, because a power failure had left no partition.
