@@ -192,9 +192,12 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 
 // nextHighWatermark returns the new high watermark, or -1 if it must not move. It is the lowest log end of the replicas that the
 // controller may elect next: the ISR, the proposed ISR, and followers that could join at any moment. Below min.insync.replicas
-// nothing is committed (KIP-966), because an eligible leader replica must have all committed records. ld.mu is held.
+// nothing new is committed (KIP-966), because an eligible leader replica must have all committed records. ld.mu is held.
 func (ld *leader) nextHighWatermark(now time.Time) int64 {
-	if len(ld.isr) < ld.minISR() || ld.departures.holdCommits() {
+	if len(ld.isr) < ld.minISR() {
+		return ld.inheritedEnd()
+	}
+	if ld.departures.holdCommits() {
 		return -1
 	}
 	end := ld.log.EndOffset()
@@ -209,6 +212,18 @@ func (ld *leader) nextHighWatermark(now time.Time) int64 {
 		}
 	}
 	return hw
+}
+
+// inheritedEnd returns how far all replicas have the records from before this epoch; -1 if one has not fetched. After a crash the high
+// watermark may be lower. Nothing above it is copied or deleted, so a follower with a full disk would never get the space to catch up.
+//
+// Those records can be committed with any ISR: whichever replica is elected has them, and progress already counts them. ld.mu is held.
+func (ld *leader) inheritedEnd() int64 {
+	end := ld.start
+	for _, r := range ld.remote {
+		end = min(end, r.endOffset)
+	}
+	return end
 }
 
 // inMaximal reports whether a broker is in the ISR or in the proposed one. ld.mu is held.
