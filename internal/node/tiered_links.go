@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"gregor/internal/config"
@@ -12,6 +13,7 @@ import (
 	"gregor/internal/replica"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
+	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/tasks"
 )
 
@@ -51,7 +53,11 @@ func (t *tiering) StateAt(ctx context.Context, l *log.Log, offset int64, epoch i
 	if p == nil {
 		return log.RemoteState{}, errTieringNotStarted
 	}
-	return p.reader.StateAt(ctx, l, offset, epoch)
+	state, err := p.reader.StateAt(ctx, l, offset, epoch)
+	if layout.IsLost(err) {
+		return state, fmt.Errorf("%w: %w", replica.ErrCopyLost, err)
+	}
+	return state, err
 }
 
 // LostEnd implements [replica.Tier].

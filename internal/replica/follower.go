@@ -26,7 +26,7 @@ type follower struct {
 	firstSync  firstSync
 	tierOffset int64 // the leader has local records from here on, and those before are remote; 0 unless the log was replaced
 
-	skipsNothing atomic.Bool // see errSkippedCopyLost
+	skipsNothing atomic.Bool // see ErrCopyLost
 }
 
 // errRoleEnded: the partition has another role now. The fetcher will be told.

@@ -23,15 +23,17 @@ func TestFollowerThatStartsOverSetsAsideRecordsWhoseCopyIsLost(t *testing.T) {
 }
 
 func TestNewReplicaSkipsNoRecordWhoseCopyIsLost(t *testing.T) {
-	w, _ := offloadedWorld(t)
-	w.copyTo(1, 8)
-	w.tier.lostEnd = 6
-	w.addBroker(2, "/d")
-	fetching := DefaultFetching()
-	fetching.FromLastTiered = true
-	w.brokers[2].manager.o.Fetching = func() Fetching { return fetching }
-	w.settle()
-	w.wantOffsets(2, 0, 4, w.partition(1, "t").Log().EndOffset())
+	for _, lostEnd := range []int64{6, 8} {
+		w, _ := offloadedWorld(t)
+		w.copyTo(1, 8)
+		w.tier.lostEnd = lostEnd
+		w.addBroker(2, "/d")
+		fetching := DefaultFetching()
+		fetching.FromLastTiered = true
+		w.brokers[2].manager.o.Fetching = func() Fetching { return fetching }
+		w.settle()
+		w.wantOffsets(2, 0, 4, w.partition(1, "t").Log().EndOffset())
+	}
 }
 
 func TestReplicaThatIsMovedAwayStaysUntilItsCopiesAreSeen(t *testing.T) {

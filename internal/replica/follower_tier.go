@@ -120,7 +120,7 @@ func (f *follower) remoteState(ctx context.Context, at tierStart) (log.RemoteSta
 	if err == nil {
 		err = lookAtCopies(ctx, tier, l, at, &state)
 	}
-	if errors.Is(err, errSkippedCopyLost) {
+	if errors.Is(err, ErrCopyLost) && at.skipped > 0 {
 		f.skipsNothing.Store(true)
 	}
 	if err != nil {
@@ -130,7 +130,8 @@ func (f *follower) remoteState(ctx context.Context, at tierStart) (log.RemoteSta
 	return state, nil
 }
 
-var errSkippedCopyLost = errors.New("the store has lost records that the leader still has, so this replica fetches them")
+// ErrCopyLost says that asking the store again will not help. A follower then fetches all records that the leader still has.
+var ErrCopyLost = errors.New("the store has lost records")
 
 // lookAtCopies looks at the copies of the records that a follower is about to drop, and raises state.LacksBelow. It also looks at those of
 // the leader's local records that it skips, because a reassignment may remove the other replicas as soon as this one is in sync.
@@ -140,7 +141,7 @@ func lookAtCopies(ctx context.Context, tier Tier, l *log.Log, at tierStart, stat
 		return err
 	}
 	if lost > 0 {
-		return errSkippedCopyLost
+		return fmt.Errorf("%w that the leader still has, so this replica fetches them", ErrCopyLost)
 	}
 	lost, err = tier.LostEnd(ctx, l, l.Epochs(), max(at.logStart, l.LocalStartOffset()), min(l.EndOffset(), state.End))
 	state.LacksBelow = max(state.LacksBelow, lost)

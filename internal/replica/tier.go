@@ -19,7 +19,7 @@ type Tier interface {
 	// there is none. If ctx has ended, it asks the store nothing, and fails unless it knows that all those records are older.
 	OffsetForTimestamp(ctx context.Context, l *log.Log, timestamp int64) (offset, found int64, epoch int32, err error)
 	// StateAt returns the state after the finished segment that has an offset in a leader epoch. The caller sets Start. The records
-	// of l count only for LacksBelow.
+	// of l count only for LacksBelow. It returns ErrCopyLost if the segment is missing or damaged.
 	StateAt(ctx context.Context, l *log.Log, offset int64, epoch int32) (log.RemoteState, error)
 	// LostEnd looks at the copies of the records between two offsets, which have the given leader epochs. It returns the offset after
 	// the last record whose copy is lost; 0 if there is none.

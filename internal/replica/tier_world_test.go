@@ -48,7 +48,7 @@ func (t *fakeTier) LostEnd(_ context.Context, _ *log.Log, _ []log.EpochStart, fr
 func (t *fakeTier) CheckCopies(ctx context.Context, _ [16]byte, _ int32, from, end int64) error {
 	lost, err := t.LostEnd(ctx, nil, nil, from, end)
 	if lost > 0 {
-		return errSkippedCopyLost
+		return ErrCopyLost
 	}
 	return err
 }
@@ -132,6 +132,9 @@ func (t *fakeTier) StateAt(ctx context.Context, _ *log.Log, offset int64, epoch 
 		}
 	}
 	for _, s := range t.segments {
+		if s.end == t.lostEnd && s.has(offset, epoch) {
+			return log.RemoteState{}, ErrCopyLost
+		}
 		if t.err == nil && s.has(offset, epoch) {
 			return log.RemoteState{End: s.end, Epochs: s.epochs, Producers: s.producers, LacksBelow: t.lacksBelow}, nil
 		}

@@ -186,6 +186,10 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 348252733757, Options{Tiered: true})
 	// A recovery preferred the empty log of formatted voters, because a power failure had left no partition.
 	checkSeed(t, 912152511416, Options{})
+	// After a kill the high watermark stayed at 0, so the full follower that could have raised it never got space.
+	checkSeed(t, 844893092622, Options{LastCopy: true})
+	// A new replica insisted on continuing after a lost copy, whose records the leader still had.
+	checkSeed(t, 551200450474, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
