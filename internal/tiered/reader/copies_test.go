@@ -1,24 +1,15 @@
 package reader
 
 import (
-	"bytes"
-	"io"
 	"testing"
 	"time"
 
 	"gregor/internal/tiered"
-	"gregor/internal/tiered/catalog"
 )
 
 // copyAgain uploads the records of a segment once more, and does not record that copy as finished.
 func (l *testLog) copyAgain(s tiered.Segment) tiered.Segment {
-	spare, c, records := l.describe(s.First, s.Last+1)
-	c.Records = io.NopCloser(bytes.NewReader(records))
-	if _, err := l.w.bucket.Upload(l.w.t.Context(), spare, c); err != nil {
-		l.w.t.Fatal(err)
-	}
-	l.w.record(catalog.AddSegment, spare, tiered.CopyStarted)
-	return spare
+	return l.upload(l.describe(s.First, s.Last+1))
 }
 
 func TestAWholeUnfinishedCopyIsServedInThePlaceOfALostOne(t *testing.T) {
@@ -58,5 +49,22 @@ func TestAReadFailsIfASlowStoreHasLostAllCopies(t *testing.T) {
 			}
 		}
 		w.t.Error("no read has said within a minute that the records are lost")
+	})
+}
+
+func TestAReplicaContinuesAfterAnotherCopyOnlyIfThatLeavesNoGap(t *testing.T) {
+	run(t, setup{}, func(w *world) {
+		l := w.newLog("t", 0)
+		lost := l.fill(1, 2, 100)[0]
+		w.store.Remove(w.bucket.Keys(lost).Manifest)
+		l.write(2, 100, 0)
+		l.upload(l.describe(0, l.end))
+		if state, err := w.reader.StateAt(w.t.Context(), l, lost.Last, 0); !isUnreadable(err) {
+			w.t.Errorf("the state ends at %d, with the error %v, although the last records have no finished copy", state.End, err)
+		}
+		l.seal()
+		if state, err := w.reader.StateAt(w.t.Context(), l, lost.Last, 0); err != nil || state.End != l.end {
+			w.t.Errorf("the state ends at %d, with the error %v, want %d", state.End, err, l.end)
+		}
 	})
 }

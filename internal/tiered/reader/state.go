@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"gregor/internal/log"
@@ -50,13 +51,29 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 		return log.RemoteState{}, ctx.Err()
 	}
 	var state log.RemoteState
-	err = retry(ctx, patienceFor(2, maxRunBytes), func(ctx context.Context, _ func()) error {
-		var err error
-		state, err = r.loadState(ctx, s)
-		return err
+	_, err = r.useAnyCopy(s, copiesWithState(view, s, offset), func(s tiered.Segment) (log.Pending, error) {
+		return nil, retry(ctx, patienceFor(2, maxRunBytes), func(ctx context.Context, _ func()) (err error) {
+			state, err = r.loadState(ctx, s)
+			return err
+		})
 	})
 	state.LacksBelow = lastGapEnd(view, l)
 	return state, err
+}
+
+// copiesWithState yields the segments that have the same record as a finished one at an offset, and after which a replica may continue.
+// The catalog must list their later records as copied, because the replica will not have those.
+func copiesWithState(view catalog.View, finished tiered.Segment, offset int64) iter.Seq[tiered.Segment] {
+	rest := func(s tiered.Segment) catalog.Lineage {
+		return catalog.Lineage{Epochs: s.Epochs, Start: offset, End: s.Last + 1}
+	}
+	return func(yield func(tiered.Segment) bool) {
+		for s := range copiesOf(view, rest(finished), offset, offset+1) {
+			if end, _ := view.CopiedEnd(rest(s), offset); end > s.Last && !yield(s) {
+				return
+			}
+		}
+	}
 }
 
 // lastGapEnd returns the offset after the last local record that no finished segment has, and that was not deleted on purpose; 0 if

@@ -241,6 +241,11 @@ func emptySnapshot() []byte {
 }
 
 func (l *testLog) store(s tiered.Segment, c *log.SegmentCopy, records []byte) {
+	l.w.record(catalog.UpdateSegment, l.upload(s, c, records), tiered.CopyFinished)
+}
+
+// upload leaves a whole copy that is not recorded as finished.
+func (l *testLog) upload(s tiered.Segment, c *log.SegmentCopy, records []byte) tiered.Segment {
 	w := l.w
 	c.Records = io.NopCloser(bytes.NewReader(records))
 	if _, err := w.bucket.Upload(w.t.Context(), s, c); err != nil {
@@ -252,7 +257,7 @@ func (l *testLog) store(s tiered.Segment, c *log.SegmentCopy, records []byte) {
 		w.store.SetBytes(key, indexes[:bytes.LastIndex(indexes, []byte("gregor"))])
 	}
 	w.record(catalog.AddSegment, s, tiered.CopyStarted)
-	w.record(catalog.UpdateSegment, s, tiered.CopyFinished)
+	return s
 }
 
 // fill writes and seals segments of count batches.
