@@ -105,22 +105,38 @@ func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failed
 	}
 	if !claim.HadWriters() {
 		// The operator has decided. But a first writer with stale metadata would refuse the other brokers.
-		if err := e.AwaitMetadata(ctx); err != nil {
-			return fmt.Errorf("%w: this broker does not reach the controllers: %v", ErrNotYet, err)
-		}
-		return nil
+		return e.reachControllers(ctx)
 	}
-	// A claim that was written anew may not list all writers yet. A process that was one, and has the new token, is no copy.
-	// But another process may have taken its place as a broker.
-	if past != WasWriter || e.AwaitMetadata(ctx) != nil || !e.Registered(e.Self) {
-		if err := e.checkFiles(ctx, claim); err != nil {
-			return err
-		}
+	if err := e.checkNoCopy(ctx, claim, past); err != nil {
+		return err
 	}
 	if err := e.checkStoreIsCurrent(ctx, claim); err != nil {
 		return err
 	}
 	return e.checkOlderRelease(ctx, claim, failedReadings)
+}
+
+func (e *Evidence) reachControllers(ctx context.Context) error {
+	if err := e.AwaitMetadata(ctx); err != nil {
+		return fmt.Errorf("%w: this broker does not reach the controllers: %v", ErrNotYet, err)
+	}
+	return nil
+}
+
+// checkNoCopy is checkFiles for a claim that may have been written anew, and not list all writers yet. A process that was one, and has the
+// new token, is no copy. But another process may have taken its place as a broker, which only the controllers know.
+func (e *Evidence) checkNoCopy(ctx context.Context, claim Claim, past Past) error {
+	refusal := e.checkFiles(ctx, claim)
+	if refusal == nil || past != WasWriter {
+		return refusal
+	}
+	if err := e.reachControllers(ctx); err != nil {
+		return err
+	}
+	if e.Registered(e.Self) {
+		return nil
+	}
+	return refusal
 }
 
 // checkStoreIsCurrent returns ErrOtherStore for an old copy of the bucket. The catalog has its token too, and the writers are silent

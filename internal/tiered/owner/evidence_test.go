@@ -252,7 +252,7 @@ func TestAnOutageOfTheStoreDoesNotCountAsTheSilenceOfAnOlderRelease(t *testing.T
 }
 
 func TestARunningWriterGoesOnIfTheFirstWriterOfANewClaimIsSilent(t *testing.T) {
-	for story, want := range map[string]error{"its cluster": nil, "a copy": ErrBehind, "replaced": ErrCopiedFiles, "cut off": ErrCopiedFiles} {
+	for story, want := range map[string]error{"its cluster": nil, "a copy": ErrBehind, "replaced": ErrCopiedFiles, "cut off": ErrNotYet} {
 		withSegment(t, func(t *testing.T, s *scene) {
 			one := s.start()
 			one.wantAfter(time.Minute, nil)
@@ -273,6 +273,10 @@ func TestARunningWriterGoesOnIfTheFirstWriterOfANewClaimIsSilent(t *testing.T) {
 				t.Fatal(err)
 			}
 			one.wantAfter(time.Minute, want)
+			if s.cutOff != nil {
+				s.cutOff = nil
+				one.wantAfter(time.Minute, nil)
+			}
 		})
 	}
 }
