@@ -11,8 +11,8 @@ import (
 var errIDInDoubt = errors.New("a power failure has taken the topic id, and the file is a copy or was written by an older release")
 
 func lostIDAdvice(noted [16]byte) string {
-	return "to serve its records, find out with kafka-dump-log whether they are of the deleted topic with the id " + formatID(noted) +
-		" or of a later one, whose id kafka-topics --describe shows; write the two lines 'version: 0' and 'topic_id: ID' into its " +
+	return "to serve its records, find out with kafka-dump-log whether they are of the topic with the id " + formatID(noted) +
+		" or of a later one; kafka-topics --describe shows the present id; write the two lines 'version: 0' and 'topic_id: ID' into its " +
 		"partition.metadata, and restart the broker; if you write the id of a deleted topic that is not in the trash, the broker deletes the records"
 }
 
@@ -22,10 +22,30 @@ func (d *Dirs) restoreLostIDs(dir *logDir, keys []partitionKey, c checkpoints) (
 		return nil
 	}
 	dir.lastNewIDs, err = readNewIDs(d.fs, dir.path)
+	inDoubt := make([]string, len(keys))
 	parallel(len(keys), d.o.RecoveryThreads, func(i int) {
-		_ = d.restoreLostID(brokenLog{path: dir.pathOf(keys[i]), dir: dir, offsets: c.of(keys[i])})
+		b := brokenLog{path: dir.pathOf(keys[i]), dir: dir, offsets: c.of(keys[i])}
+		if errors.Is(d.restoreLostID(b), errIDInDoubt) {
+			inDoubt[i] = filepath.Base(b.path)
+		}
 	})
+	d.keepDoubts(dir, inDoubt)
 	return err
+}
+
+// keepDoubts takes the times out of the lines of some logs. They then stay in doubt if the operator removes their partition.metadata.
+func (d *Dirs) keepDoubts(dir *logDir, names []string) {
+	var text []byte
+	for _, name := range names {
+		if line, found := dir.lastNewIDs[name]; found && line.writtenNs != doubtedTime {
+			line.writtenNs = doubtedTime
+			dir.lastNewIDs[name] = line
+			text = line.appendTo(text)
+		}
+	}
+	if len(text) > 0 {
+		_, _ = extendNewIDs(d.fs, dir.path, text) // a full disk must not stop the start, and the next one tries again
+	}
 }
 
 // restoreLostID gives a log the topic id that a power failure has taken from its records: see file_new_ids.go. Any other log without an id
@@ -46,11 +66,13 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 		return err // an empty log may be newer than the line
 	}
 	file := filepath.Join(b.path, partitionMetadataFile)
-	switch info, err := d.fs.Stat(file); {
-	case isNotExist(err): // a file system with a journal keeps the file if it keeps the segment, which was created later
-	case err != nil:
+	fits := noted.writtenNs != doubtedTime // only a file system without a journal can lose the file and keep the later segment
+	if info, err := d.fs.Stat(file); err == nil {
+		fits = noted.fits(info.ModTime())
+	} else if !isNotExist(err) {
 		return err
-	case !noted.fits(info.ModTime()) && noted.id != b.wantedID:
+	}
+	if !fits && noted.id != b.wantedID {
 		return fmt.Errorf("%w: %s: %w; %s", ErrCorrupt, file, errIDInDoubt, lostIDAdvice(noted.id))
 	}
 	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", b.path, "topic_id", formatID(noted.id))

@@ -125,6 +125,16 @@ func TestACopyWithoutItsIDIsServedOnlyToItsOwnTopic(t *testing.T) {
 	}
 }
 
+func TestALogStaysInDoubtIfItsEmptyIDFileIsRemoved(t *testing.T) {
+	f := copyAfterPowerFailure(t, "/a", time.Hour)
+	f.wantInDoubt()
+	f.must(f.disk.Remove("/a/t-0/" + partitionMetadataFile))
+	f.wantInDoubt()
+	d := f.open()
+	defer f.close(d)
+	f.wantServed(d, idOfT)
+}
+
 func TestACopyGetsItsIDWhenItsDiskHasSpaceAgain(t *testing.T) {
 	f := copyAfterPowerFailure(t, "/a", time.Hour)
 	hook := f.refusing()
