@@ -23,7 +23,8 @@ type process struct {
 	machine   *machine
 	port      *port
 	disk      *processDisk
-	firstLine int  // the position in the history at which it began
+	firstLine int // the position in the history at which it began
+	began     time.Time
 	stopping  bool // the operator has sent SIGTERM
 
 	node      atomic.Pointer[node.Node] // nil until a node has started
@@ -41,7 +42,7 @@ func (w *world) newProcess(m *machine) *process {
 	if !m.isRunning() {
 		m.disk.Kill() // releases the locks of the processes before
 	}
-	p := &process{world: w, machine: m, port: w.network.attach(m.host, m.foreign.Load()), firstLine: w.history.end()}
+	p := &process{world: w, machine: m, port: w.network.attach(m.host, m.foreign.Load()), firstLine: w.history.end(), began: time.Now()}
 	w.processes = append(w.processes, p)
 	p.disk = &processDisk{Mem: m.disk, process: p, unreadable: m.unreadable}
 	p.killed, p.kill = context.WithCancel(context.Background())

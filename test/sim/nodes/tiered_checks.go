@@ -321,7 +321,9 @@ func (w *tierWorld) checkNobodyWaits() {
 			err = w.producer.write(v, name)
 		}
 		// After a crash, a sole replica first reads the catalog. That needs no store, so it must fit into the same time.
-		for errors.Is(err, kerr.NotLeaderForPartition) && len(v.partitions[name].Replicas) == 1 && time.Since(began) < localLatency {
+		replicas := v.partitions[name].Replicas
+		readsCatalog := len(replicas) == 1 && time.Since(w.broker(replicas[0]).process.began) < 10*time.Second
+		for errors.Is(err, kerr.NotLeaderForPartition) && readsCatalog && time.Since(began) < localLatency {
 			w.pause(localLatency / 20)
 			err = w.producer.write(v, name)
 		}
