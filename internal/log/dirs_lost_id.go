@@ -29,12 +29,11 @@ func (d *Dirs) restoreLostIDs(dir *logDir, keys []partitionKey, c checkpoints) (
 			inDoubt[i] = filepath.Base(b.path)
 		}
 	})
-	d.keepDoubts(dir, inDoubt)
-	return err
+	return errors.Join(err, d.keepDoubts(dir, inDoubt))
 }
 
 // keepDoubts takes the times out of the lines of some logs. They then stay in doubt if the operator removes their partition.metadata.
-func (d *Dirs) keepDoubts(dir *logDir, names []string) {
+func (d *Dirs) keepDoubts(dir *logDir, names []string) error {
 	var text []byte
 	for _, name := range names {
 		if line, found := dir.lastNewIDs[name]; found && line.writtenNs != doubtedTime {
@@ -43,9 +42,14 @@ func (d *Dirs) keepDoubts(dir *logDir, names []string) {
 			text = line.appendTo(text)
 		}
 	}
-	if len(text) > 0 {
-		_, _ = extendNewIDs(d.fs, dir.path, text) // a full disk must not stop the start, and the next one tries again
+	if len(text) == 0 {
+		return nil
 	}
+	_, err := extendNewIDs(d.fs, dir.path, text)
+	if isNoSpace(err) {
+		return nil // a full disk must not stop the start, and the next one tries again
+	}
+	return err
 }
 
 // restoreLostID gives a log the topic id that a power failure has taken from its records: see file_new_ids.go. Any other log without an id
