@@ -200,7 +200,7 @@ const maxCommitWait = 10 * time.Second
 
 // awaitCommitted waits until all loaded records are committed. A new leader learns only from its followers what its
 // predecessor had committed. Until then it would return offsets older than acknowledged ones (KIP-207 solves the same
-// problem for ListOffsets). It does not wait forever: with too few replicas in sync nothing is committed, but groups
+// problem for ListOffsets). It does not wait forever: with too few replicas in sync nothing new is committed, but groups
 // that write no records should work.
 func (s *Shard[E, R]) awaitCommitted() error {
 	end := s.log.EndOffset()

@@ -8,13 +8,15 @@ import (
 )
 
 // The controller takes a dead follower out of the ISR without knowing whether the leader is still alive. If the leader is dead too, that
-// follower has all committed records, and may lead when it returns. For the controller to be sure of that, a leader commits nothing
+// follower has all committed records, and may lead when it returns. For the controller to be sure of that, a leader commits nothing new
 // while a metadata.Departure is not marked as behind. It first proposes its unchanged ISR, and the controller's record sets the mark.
 //
 // Each proposal also says how far records may be committed. So the controller knows which records a replica had when it left.
 
 // departures is what a leader has yet to tell the controller about the replicas outside the ISR. The leader's mutex guards it.
 type departures struct {
+	recorded []metadata.Departure // by the controller
+
 	unmarked bool      // one of them is not marked as behind
 	lacksEnd bool      // one of them has no end offset
 	answered bool      // a controller has been told that the leader commits, but has written no record
@@ -25,7 +27,7 @@ type departures struct {
 const unrecordedPause = 2 * time.Second
 
 func departuresOf(mp *metadata.Partition) departures {
-	var ds departures
+	ds := departures{recorded: mp.Departures}
 	for _, d := range mp.Departures {
 		ds.unmarked = ds.unmarked || !d.Behind
 		ds.lacksEnd = ds.lacksEnd || !d.HasEnd()
@@ -35,6 +37,32 @@ func departuresOf(mp *metadata.Partition) departures {
 
 // holdCommits reports whether the high watermark must not move.
 func (ds *departures) holdCommits() bool { return ds.unmarked && !ds.answered }
+
+// inheritedEnd returns how far a leader below min.insync.replicas may commit the records from before its epoch; -1 if a follower has not
+// fetched. After a crash the high watermark may be too low. Nothing above it is copied or deleted, so a follower with a full disk would never
+// get the space to catch up. ld.mu is held.
+//
+// All replicas must have those records, so that any of them may be elected. An election also takes the end of a departure for the end of all
+// commits that have relied on that replica. So the recorded ends are limits, and those that are yet to be named will not be below ld.start.
+// The commit relies on a replica that is behind only if the others are too few.
+func (ld *leader) inheritedEnd() int64 {
+	end := ld.start
+	for _, r := range ld.remote {
+		end = min(end, r.endOffset)
+	}
+	spare := len(ld.replicas) - ld.minISR()
+	for _, d := range ld.departures.recorded {
+		if !d.HasEnd() || d.EndOffset >= end {
+			continue
+		}
+		if d.Behind && spare > 0 {
+			spare--
+		} else {
+			end = d.EndOffset
+		}
+	}
+	return end
+}
 
 // owesProgress reports whether the controller needs a proposal, even if the ISR does not change. ld.mu is held.
 func (ld *leader) owesProgress() bool {
@@ -67,5 +95,5 @@ func (ld *leader) progressAccepted(pr *proposal, partitionEpoch int32, now time.
 		return
 	}
 	shrinks := len(pr.isr) < len(ld.isr)
-	*ds = departures{unmarked: !pr.progress.Commits && (ds.unmarked || shrinks)}
+	*ds = departures{recorded: ds.recorded, unmarked: !pr.progress.Commits && (ds.unmarked || shrinks)}
 }

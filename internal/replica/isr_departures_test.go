@@ -55,26 +55,40 @@ func TestLeaderAsksBeforeItCommitsWithoutAFollower(t *testing.T) {
 }
 
 func TestALeaderBelowTheMinimumCommitsOnlyEarlierRecordsThatAllReplicasHave(t *testing.T) {
-	w := newWorld(t, 1, 2, 3)
-	w.topic("t", 1, 2, 3)
-	w.brokers[1].manager.o.Alter = nil // nobody joins the ISR
-	w.publish(config("t", "min.insync.replicas", "2"), elect("t", 1, 1))
-	w.produce(1, "t", AcksLeader, nil, "a", "b")
-	w.settle()
-	wantCommitted := func(want int64, when string) {
-		t.Helper()
-		if got := w.partition(1, "t").Log().HighWatermark(); got != want {
-			t.Errorf("the high watermark is %d %s, want %d", got, when, want)
-		}
+	for name, c := range map[string]struct {
+		departures []metadata.Departure
+		want       int64
+	}{
+		"no departures":   {want: 2},
+		"an earlier end":  {[]metadata.Departure{{BrokerID: 3, EndOffset: 1}}, 1},
+		"one is behind":   {[]metadata.Departure{{BrokerID: 2, Behind: true}, {BrokerID: 3, EndOffset: 2}}, 2},
+		"both are behind": {[]metadata.Departure{{BrokerID: 2, Behind: true}, {BrokerID: 3, Behind: true, EndOffset: 1}}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, 1, 2, 3)
+			w.topic("t", 1, 2, 3)
+			w.brokers[1].manager.o.Alter = nil // nobody joins the ISR
+			w.publish(config("t", "min.insync.replicas", "2"), elect("t", 1, 1))
+			w.produce(1, "t", AcksLeader, nil, "a", "b")
+			w.settle()
+			wantCommitted := func(want int64, when string) {
+				t.Helper()
+				if got := w.partition(1, "t").Log().HighWatermark(); got != want {
+					t.Errorf("the high watermark is %d %s, want %d", got, when, want)
+				}
+			}
+			wantCommitted(0, "in the epoch of the records")
+			disk := w.brokers[3].fs
+			disk.SetLimit(disk.Used())
+			w.produce(1, "t", AcksLeader, nil, strings.Repeat("c", 10_000))
+			election := elect("t", 1, 1)
+			election.Departures = c.departures
+			w.publish(election)
+			w.fetch(2, 1)
+			w.fetch(2, 1)
+			wantCommitted(0, "before all followers have fetched")
+			w.fetch(3, 1)
+			wantCommitted(c.want, "with a full follower")
+		})
 	}
-	wantCommitted(0, "in the epoch of the records")
-	disk := w.brokers[3].fs
-	disk.SetLimit(disk.Used())
-	w.produce(1, "t", AcksLeader, nil, strings.Repeat("c", 10_000))
-	w.publish(elect("t", 1, 1))
-	w.fetch(2, 1)
-	w.fetch(2, 1)
-	wantCommitted(0, "before all followers have fetched")
-	w.fetch(3, 1)
-	wantCommitted(2, "with a full follower")
 }

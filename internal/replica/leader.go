@@ -214,18 +214,6 @@ func (ld *leader) nextHighWatermark(now time.Time) int64 {
 	return hw
 }
 
-// inheritedEnd returns how far all replicas have the records from before this epoch; -1 if one has not fetched. After a crash the high
-// watermark may be lower. Nothing above it is copied or deleted, so a follower with a full disk would never get the space to catch up.
-//
-// Those records can be committed with any ISR: whichever replica is elected has them, and progress already counts them. ld.mu is held.
-func (ld *leader) inheritedEnd() int64 {
-	end := ld.start
-	for _, r := range ld.remote {
-		end = min(end, r.endOffset)
-	}
-	return end
-}
-
 // inMaximal reports whether a broker is in the ISR or in the proposed one. ld.mu is held.
 func (ld *leader) inMaximal(id int32) bool {
 	return slices.Contains(ld.isr, id) || ld.proposed != nil && slices.Contains(ld.proposed.isr, id)
