@@ -99,7 +99,8 @@ func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pendi
 		}
 		if !s.TxnIndexEmpty {
 			var c *contents
-			pending, err := r.useAnyCopy(s, copiesOf(view, lineage, later.upTo, validEnd), func(s tiered.Segment) (pending log.Pending, err error) {
+			others := copiesOf(view, lineage, later.upTo, validEnd)
+			pending, err := r.useAnyCopy(s, later.upTo, others, func(s tiered.Segment) (pending log.Pending, err error) {
 				r.mu.Lock()
 				defer r.mu.Unlock()
 				c, pending, err = r.contentsOf(s, rd.segment, time.Now())

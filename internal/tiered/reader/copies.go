@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"errors"
 	"iter"
 
 	"gregor/internal/log"
@@ -23,26 +24,27 @@ func copiesOf(view catalog.View, lineage catalog.Lineage, from, end int64) iter.
 	}
 }
 
-// useAnyCopy calls use with a finished segment, and if that is lost, with the others. It never waits for a retry of those, because
+// useAnyCopy calls use with a finished segment, and if that is lost at an offset, with the others. It never waits for a retry of those, because
 // copies that are all lost would then take turns for ever.
-func (r *Reader) useAnyCopy(finished tiered.Segment, others iter.Seq[tiered.Segment], use func(tiered.Segment) (log.Pending, error)) (log.Pending, error) {
+func (r *Reader) useAnyCopy(finished tiered.Segment, offset int64, others iter.Seq[tiered.Segment],
+	use func(tiered.Segment) (log.Pending, error)) (log.Pending, error) {
 	pending, err := use(finished)
-	if !r.seemsLost(finished, pending, err) {
+	if !r.seemsLost(finished, offset, pending, err) {
 		return pending, err
 	}
 	for s := range others {
 		if s.ID == finished.ID {
 			continue
 		}
-		if pending, err := use(s); !r.seemsLost(s, pending, err) {
+		if pending, err := use(s); !r.seemsLost(s, offset, pending, err) {
 			return pending, err
 		}
 	}
 	return pending, err
 }
 
-// seemsLost reports whether the use of a segment has found it lost, or is pending after an earlier use has.
-func (r *Reader) seemsLost(described tiered.Segment, pending log.Pending, err error) bool {
+// seemsLost reports whether the use of a segment has found it lost, or is pending after an earlier use has. Damage elsewhere does not count.
+func (r *Reader) seemsLost(described tiered.Segment, offset int64, pending log.Pending, err error) bool {
 	if pending == nil {
 		return layout.IsLost(err)
 	}
@@ -52,10 +54,16 @@ func (r *Reader) seemsLost(described tiered.Segment, pending log.Pending, err er
 	if s == nil {
 		return false
 	}
-	for _, f := range s.pageFailures {
-		if layout.IsLost(f.err) {
+	var first, after int64
+	if j, isJob := pending.(*job); isJob && j.segment == s {
+		first, after = pagesOf(j.from, j.upTo)
+	}
+	for page, f := range s.pageFailures {
+		isElsewhere := errors.Is(f.err, layout.ErrCorrupt) && (page < first || page >= after)
+		if layout.IsLost(f.err) && !isElsewhere {
 			return true
 		}
 	}
-	return layout.IsLost(s.openFailure.err) || len(s.badReads) > 0
+	_, wasBad := s.badReads[offset]
+	return wasBad || layout.IsLost(s.openFailure.err)
 }

@@ -107,7 +107,7 @@ func (r *Reader) read(rd *read) (log.RemoteRecords, error) {
 	}
 	var result log.RemoteRecords
 	others := copiesOf(rd.view, rd.lineage, rd.Offset, rd.Offset+1)
-	pending, err := r.useAnyCopy(described, others, func(s tiered.Segment) (_ log.Pending, err error) {
+	pending, err := r.useAnyCopy(described, rd.Offset, others, func(s tiered.Segment) (_ log.Pending, err error) {
 		result, err = r.readFrom(rd, s)
 		return result.Pending, err
 	})

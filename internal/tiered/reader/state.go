@@ -40,7 +40,7 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 	if err != nil {
 		return log.RemoteState{}, err
 	}
-	s, found := view.FindInEpoch(offset, epoch)
+	finished, found := view.FindInEpoch(offset, epoch)
 	if !found {
 		return log.RemoteState{}, fmt.Errorf("%w at offset %d in leader epoch %d", ErrNoSegment, offset, epoch)
 	}
@@ -51,7 +51,12 @@ func (r *Reader) stateAt(ctx context.Context, l tiered.Log, offset int64, epoch 
 		return log.RemoteState{}, ctx.Err()
 	}
 	var state log.RemoteState
-	_, err = r.useAnyCopy(s, copiesWithState(view, s, offset), func(s tiered.Segment) (log.Pending, error) {
+	_, err = r.useAnyCopy(finished, offset, copiesWithState(view, finished, offset), func(s tiered.Segment) (log.Pending, error) {
+		if s.Last > finished.Last { // the replica will skip more records than it has looked at
+			if err := r.look(ctx, s); err != nil {
+				return nil, err
+			}
+		}
 		return nil, retry(ctx, patienceFor(2, maxRunBytes), func(ctx context.Context, _ func()) (err error) {
 			state, err = r.loadState(ctx, s)
 			return err
