@@ -292,12 +292,13 @@ func (w *lastCopyWorld) alter(kind metadata.ConfigKind, name string, values map[
 }
 
 // send returns when a request can no longer take effect. A fenced broker closes the connections of its clients, and as in Kafka it may
-// still forward their requests after that.
+// still forward their requests after that. A deletion that has timed out may be on its way to the controller, and hit the restored topic.
 func (w *lastCopyWorld) send(req kmsg.Request) error {
 	const roundTrip = 10 * time.Millisecond // a connection that ends sooner was closed before the request
 	began := time.Now()
 	err := w.admin.send(req)
-	if errors.Is(err, io.EOF) && time.Since(began) > roundTrip {
+	isLateDeletion := req.Key() == kmsg.DeleteTopics.Int16() && errors.Is(err, kerr.RequestTimedOut)
+	if isLateDeletion || errors.Is(err, io.EOF) && time.Since(began) > roundTrip {
 		w.logf("%s may still take effect: %v", kmsg.NameForKey(req.Key()), err)
 		w.pause(operatorTimeout)
 	}

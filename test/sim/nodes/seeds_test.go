@@ -190,6 +190,10 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 844893092622, Options{LastCopy: true})
 	// A new replica insisted on continuing after a lost copy, whose records the leader still had.
 	checkSeed(t, 551200450474, Options{LastCopy: true})
+	// The operator restored a topic while an earlier attempt to delete it was on its way.
+	checkSeed(t, 756898744910, Options{LastCopy: true})
+	// The ledger expected expired records in a partition that the operator had begun again.
+	checkSeed(t, 756898745181, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
