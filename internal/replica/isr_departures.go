@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"slices"
 	"time"
 
 	"gregor/internal/logreport"
@@ -50,18 +51,39 @@ func (ld *leader) inheritedEnd() int64 {
 	for _, r := range ld.remote {
 		end = min(end, r.endOffset)
 	}
-	spare := len(ld.replicas) - ld.minISR()
+	if end <= ld.log.HighWatermark() {
+		return end
+	}
+	var behind []int64
 	for _, d := range ld.departures.recorded {
-		if !d.HasEnd() || d.EndOffset >= end {
-			continue
-		}
-		if d.Behind && spare > 0 {
-			spare--
-		} else {
-			end = d.EndOffset
+		switch {
+		case !d.HasEnd():
+		case d.Behind:
+			behind = append(behind, ld.endInLog(d))
+		default:
+			end = min(end, ld.endInLog(d))
 		}
 	}
+	if spare := len(ld.replicas) - ld.minISR(); len(behind) > spare {
+		slices.Sort(behind)
+		end = min(end, behind[spare])
+	}
 	return end
+}
+
+// endInLog returns how much of the leader's log the end of a departure covers. The end may be that of a former leader's uncommitted tail,
+// in whose place this log has records of later epochs.
+func (ld *leader) endInLog(d metadata.Departure) int64 {
+	last := d.LastEpoch
+	if last < 0 {
+		last = d.LeaderEpoch
+	}
+	for _, e := range ld.log.load().Epochs() {
+		if e.Epoch > last {
+			return min(d.EndOffset, e.Start)
+		}
+	}
+	return d.EndOffset
 }
 
 // owesProgress reports whether the controller needs a proposal, even if the ISR does not change. ld.mu is held.

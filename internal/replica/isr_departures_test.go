@@ -60,9 +60,10 @@ func TestALeaderBelowTheMinimumCommitsOnlyEarlierRecordsThatAllReplicasHave(t *t
 		want       int64
 	}{
 		"no departures":   {want: 2},
-		"an earlier end":  {[]metadata.Departure{{BrokerID: 3, EndOffset: 1}}, 1},
-		"one is behind":   {[]metadata.Departure{{BrokerID: 2, Behind: true}, {BrokerID: 3, EndOffset: 2}}, 2},
-		"both are behind": {[]metadata.Departure{{BrokerID: 2, Behind: true}, {BrokerID: 3, Behind: true, EndOffset: 1}}, 1},
+		"an earlier end":  {[]metadata.Departure{{BrokerID: 3, EndOffset: 1, LastEpoch: 1}}, 1},
+		"another tail":    {[]metadata.Departure{{BrokerID: 3, EndOffset: 2, LeaderEpoch: 1}}, 0},
+		"one is behind":   {[]metadata.Departure{{BrokerID: 2, Behind: true}, {BrokerID: 3, EndOffset: 2, LastEpoch: 1}}, 2},
+		"both are behind": {[]metadata.Departure{{BrokerID: 2, Behind: true, EndOffset: 1, LastEpoch: 1}, {BrokerID: 3, Behind: true}}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1, 2, 3)
