@@ -89,6 +89,7 @@ func isLeaderless(p *replica.Partition) bool {
 func addRecoveryTags(answer *offsetAnswer, p *replica.Partition) {
 	if l := p.Log(); l != nil && isLeaderless(p) {
 		answer.UnknownTags.Set(log.HighWatermarkTag, binary.BigEndian.AppendUint64(nil, uint64(l.HighWatermark())))
+		answer.UnknownTags.Set(log.CleanSinceTag, binary.BigEndian.AppendUint32(nil, uint32(p.CleanSince())))
 	}
 	if c := p.Continuation(); c != nil {
 		text, _ := json.Marshal(c) // numbers always have a text

@@ -13,6 +13,9 @@ const ContinuationTag = 26530
 // HighWatermarkTag is the tagged field beside it that has the replica's high watermark, in eight bytes.
 const HighWatermarkTag = 26539
 
+// CleanSinceTag has the leader epoch since which all elections are known to be clean, in four bytes.
+const CleanSinceTag = 26538
+
 // Continuation says how a leader has gone on after it had waited for the remote tier.
 type Continuation struct {
 	Compared bool             `json:"compared"`

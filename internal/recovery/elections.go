@@ -61,6 +61,7 @@ type replica struct {
 	store  storeCopy // as its broker knows it
 
 	uncommitted int64 // so many offsets before end are above its high watermark
+	cleanSince  int32 // all elections after this leader epoch were clean
 }
 
 func (r replica) String() string {
@@ -214,6 +215,9 @@ func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponse
 			if value, _ := tagged.Value(&answer.UnknownTags, log.HighWatermarkTag); len(value) == 8 {
 				r.uncommitted = r.end - int64(binary.BigEndian.Uint64(value))
 			}
+			if value, _ := tagged.Value(&answer.UnknownTags, log.CleanSinceTag); len(value) == 4 {
+				r.cleanSince = int32(binary.BigEndian.Uint32(value))
+			}
 		case kerr.LogDirNotFound.Code:
 			r.state = logLost
 		case kerr.KafkaStorageError.Code:
@@ -296,9 +300,8 @@ func describeElection(plan *Plan, p *leaderless) bool {
 	}
 	add(&plan.Found, "%s", found)
 	instead := "If a broker can be started or a disk mounted, do that instead."
-	if len(absent) > 0 && w.uncommitted > 0 && !w.isBehindStore() {
-		add(&plan.Losses, "%s: any other records that a later leader has written at the offsets %d to %d. Broker %d keeps its own there, "+
-			"but does not know whether they were committed.", p, w.end-w.uncommitted, w.end-1, w.broker)
+	if len(absent) > 0 && !w.isBehindStore() {
+		describeDivergence(plan, p, w)
 	}
 	if describeContinuation(plan, p, w, instead) {
 		return true
@@ -320,6 +323,19 @@ func describeElection(plan *Plan, p *leaderless) bool {
 		add(&plan.Losses, "%s: the records from offset %d on, if there were any on %s. %s", p, w.end, words.Named("broker", absent), instead)
 	}
 	return true
+}
+
+// describeDivergence adds the loss of the records that absent replicas may have in the place of the winner's. Even its committed records
+// are the same on all replicas only if no unclean election came after them.
+func describeDivergence(plan *Plan, p *leaderless, w *replica) {
+	switch {
+	case w.end > 0 && max(w.epoch, 0) < w.cleanSince:
+		add(&plan.Losses, "%s: any records that were written after the last one of broker %d, even below offset %d. "+
+			"An election since then may have been unclean, and have used those offsets again.", p, w.broker, w.end)
+	case w.uncommitted > 0:
+		add(&plan.Losses, "%s: any other records that a later leader has written at the offsets %d to %d. Broker %d keeps its own there, "+
+			"but does not know whether they were committed.", p, w.end-w.uncommitted, w.end-1, w.broker)
+	}
 }
 
 func (o ElectionOptions) elect(ctx context.Context, via string, partitions []*leaderless, w io.Writer) error {

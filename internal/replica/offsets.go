@@ -151,3 +151,11 @@ func (p *Partition) LeaderEnd() (OffsetInfo, error) {
 	}
 	return OffsetInfo{Offset: ld.log.load().EndOffset(), Timestamp: -1, LeaderEpoch: ld.epoch}, nil
 }
+
+// CleanSince returns the leader epoch since which all elections are known to be clean; 0 for a replica that was removed.
+func (p *Partition) CleanSince() int32 {
+	if mp := p.manager.metadataOf(p); mp != nil {
+		return mp.CleanSince()
+	}
+	return 0
+}

@@ -127,7 +127,10 @@ func (w *lastCopyWorld) leaveToStore(h holdings, why string, isMeant func(promis
 	w.release(why, func(p promise) bool { return isMeant(p) && !w.isSafeInStore(h, p) })
 }
 
-var announcedLoss = regexp.MustCompile(`ALL RECORDS|(?:from offset|at the offsets) (\d+) `)
+var (
+	announcedLoss       = regexp.MustCompile(`ALL RECORDS|(?:from offset|at the offsets) (\d+) `)
+	announcedDivergence = regexp.MustCompile(`written after the last one of broker (\d+),`)
+)
 
 // confirmElection runs gregor recover for a partition. It gives up the records that the tool announces as lost, unless the store has them.
 func (w *lastCopyWorld) confirmElection(name partitionName) error {
@@ -144,7 +147,16 @@ func (w *lastCopyWorld) confirmElection(name partitionName) error {
 	if groups := announcedLoss.FindStringSubmatch(fmt.Sprint(plan.Losses)); groups != nil {
 		first, _ = strconv.ParseInt(groups[1], 10, 64) // 0 for all records
 	}
-	w.leaveToStore(w.takeCensus(), "the operator confirms the plan", func(p promise) bool {
+	h := w.takeCensus()
+	if groups := announcedDivergence.FindStringSubmatch(fmt.Sprint(plan.Losses)); groups != nil {
+		winner, _ := strconv.ParseInt(groups[1], 10, 32)
+		for _, r := range w.ledger.owed(name) {
+			if r.offset >= w.localStart(name, int32(winner)) && !h.inLogs[int32(winner)][r.value] {
+				first = min(first, r.offset)
+			}
+		}
+	}
+	w.leaveToStore(h, "the operator confirms the plan", func(p promise) bool {
 		return p.topic == w.topicOf(name) && p.index == name.index && p.offset >= first
 	})
 	return plan.Execute(w.failed, w.history)

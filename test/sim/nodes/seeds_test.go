@@ -194,6 +194,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 756898744910, Options{LastCopy: true})
 	// The ledger expected expired records in a partition that the operator had begun again.
 	checkSeed(t, 756898745181, Options{LastCopy: true})
+	// The plan of an unclean election named too few lost records, because its winner had missed an earlier one.
+	checkSeed(t, 491270902494, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
