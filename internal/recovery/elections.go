@@ -328,12 +328,12 @@ func describeElection(plan *Plan, p *leaderless) bool {
 // describeDivergence adds the loss of the records that absent replicas may have in the place of the winner's. Even its committed records
 // are the same on all replicas only if no unclean election came after them.
 func describeDivergence(plan *Plan, p *leaderless, w *replica) {
-	switch {
-	case w.end > 0 && max(w.epoch, 0) < w.cleanSince:
+	if w.end > 0 && max(w.epoch, 0) < w.cleanSince {
 		add(&plan.Losses, "%s: any records that were written after the last one of broker %d, even below offset %d. "+
 			"An election since then may have been unclean, and have used those offsets again.", p, w.broker, w.end)
-	case w.uncommitted > 0:
-		add(&plan.Losses, "%s: any other records that a later leader has written at the offsets %d to %d. Broker %d keeps its own there, "+
+	}
+	if w.uncommitted > 0 {
+		add(&plan.Losses, "%s: any other records that a later leader had at the offsets %d to %d. Broker %d keeps its own there, "+
 			"but does not know whether they were committed.", p, w.end-w.uncommitted, w.end-1, w.broker)
 	}
 }

@@ -58,8 +58,8 @@ func TestThePlanOfAnElectionNamesTheLeaderAndTheLoss(t *testing.T) {
 		want []string
 	}{
 		{logs{1: {Offset: 90, LeaderEpoch: 1}, 2: {Offset: 40, LeaderEpoch: 2}}, []string{"Let broker 2 lead", "from offset 40 on, if there were any on broker 3"}},
-		{logs{1: {Offset: 11, LeaderEpoch: 5, UnknownTags: committedBelow8}}, []string{"a later leader has written at the offsets 8 to 10", "from offset 11 on"}},
-		{logs{1: {Offset: 11, LeaderEpoch: 4, UnknownTags: committedBelow8}}, []string{"after the last one of broker 1, even below offset 11"}},
+		{logs{1: {Offset: 11, LeaderEpoch: 5, UnknownTags: committedBelow8}}, []string{"a later leader had at the offsets 8 to 10", "from offset 11 on"}},
+		{logs{1: {Offset: 11, LeaderEpoch: 4, UnknownTags: committedBelow8}}, []string{"after the last one of broker 1, even below offset 11", "8 to 10"}},
 		{logs{1: {ErrorCode: lost}, 2: {Offset: 40}, 3: {ErrorCode: unreadable}}, []string{"Let broker 2 lead", "on brokers 1, 3"}},
 		{logs{1: {LeaderEpoch: -1}, 2: {ErrorCode: old}}, []string{"Let broker 2 lead", "is not known"}},
 		{logs{1: {ErrorCode: lost}, 2: {LeaderEpoch: -1}}, []string{"broker 2 lead orders-0 with its empty log", "ALL RECORDS"}},

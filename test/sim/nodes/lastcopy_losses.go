@@ -148,18 +148,28 @@ func (w *lastCopyWorld) confirmElection(name partitionName) error {
 		first, _ = strconv.ParseInt(groups[1], 10, 64) // 0 for all records
 	}
 	h := w.takeCensus()
+	var later []*ackedRecord
 	if groups := announcedDivergence.FindStringSubmatch(fmt.Sprint(plan.Losses)); groups != nil {
 		winner, _ := strconv.ParseInt(groups[1], 10, 32)
-		for _, r := range w.ledger.owed(name) {
-			if r.offset >= w.localStart(name, int32(winner)) && !h.inLogs[int32(winner)][r.value] {
-				first = min(first, r.offset)
-			}
-		}
+		later = w.ledger.afterLastOf(name, h.inLogs[int32(winner)], w.localStart(name, int32(winner)))
 	}
 	w.leaveToStore(h, "the operator confirms the plan", func(p promise) bool {
-		return p.topic == w.topicOf(name) && p.index == name.index && p.offset >= first
+		return p.topic == w.topicOf(name) && p.index == name.index && (p.offset >= first || slices.Contains(later, p.ackedRecord))
 	})
 	return plan.Execute(w.failed, w.history)
+}
+
+// afterLastOf returns the records that were acknowledged after the last one of a log, which has some values from its local start on.
+func (l *ledger) afterLastOf(name partitionName, values map[string]bool, localStart int64) (later []*ackedRecord) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range slices.Backward(l.records[name]) {
+		if values[r.value] || r.offset < localStart {
+			break
+		}
+		later = append(later, r)
+	}
+	return later
 }
 
 // loseMetadata gives the only controller, or ZooKeeper, an empty disk. The operator recovers from what the brokers have.
