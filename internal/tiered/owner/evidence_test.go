@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,7 +35,7 @@ type scene struct {
 	places        Places
 	image         *metadata.Image // may be nil
 	hasOwnBackups bool            // this release has written them
-	cutOff        error           // from the controllers
+	cutOff        atomic.Bool     // from the controllers
 }
 
 func newScene(t *testing.T) *scene {
@@ -84,7 +85,12 @@ func (s *scene) registerOlder(id int32, isFenced bool) {
 func (s *scene) start() broker {
 	e := &Evidence{Bucket: s.bucket, Catalog: &s.known, BackupInterval: 30 * time.Second}
 	e.Image = func() *metadata.Image { return cmp.Or(s.image, metadata.NewImage("same")) }
-	e.AwaitMetadata = func(context.Context) error { return s.cutOff }
+	e.AwaitMetadata = func(context.Context) error {
+		if s.cutOff.Load() {
+			return errors.New("no controller answers")
+		}
+		return nil
+	}
 	e.IsOlderBackup = func(context.Context, objstore.Store, string) (bool, error) { return !s.hasOwnBackups, nil }
 	g := s.guard(1)
 	g.Self.Files = s.files
@@ -263,7 +269,7 @@ func TestARunningWriterGoesOnIfTheFirstWriterOfANewClaimIsSilent(t *testing.T) {
 			case "replaced":
 				s.guard(1)
 			case "cut off":
-				s.cutOff = errors.New("no controller answers")
+				s.cutOff.Store(true)
 			}
 			claim, readErr := Read(t.Context(), s.store, "p/")
 			token, tokenErr := claimant.tokens.NewToken(t.Context())
@@ -273,8 +279,7 @@ func TestARunningWriterGoesOnIfTheFirstWriterOfANewClaimIsSilent(t *testing.T) {
 				t.Fatal(err)
 			}
 			one.wantAfter(time.Minute, want)
-			if s.cutOff != nil {
-				s.cutOff = nil
+			if s.cutOff.Swap(false) {
 				one.wantAfter(time.Minute, nil)
 			}
 		})
@@ -347,7 +352,7 @@ func TestABrokerWithoutControllersIsNotTheFirstWriterAfterATakeover(t *testing.T
 		if _, err := Replace(t.Context(), s.store, "p/", Claim{}, first, token); err != nil {
 			t.Fatal(err)
 		}
-		s.cutOff = errors.New("no controller")
+		s.cutOff.Store(true)
 		s.start().wantAfter(time.Minute, ErrNotYet)
 	})
 }
