@@ -72,7 +72,7 @@ func (ld *leader) inheritedEnd() int64 {
 }
 
 // endInLog returns how much of the leader's log the end of a departure covers. The end may be that of a former leader's uncommitted tail,
-// in whose place this log has records of later epochs.
+// in whose place this log has records of later epochs. Log.EndOffsetForEpoch will not do, because it may read the disk while ld.mu is held.
 func (ld *leader) endInLog(d metadata.Departure) int64 {
 	last := d.LastEpoch
 	if last < 0 {
