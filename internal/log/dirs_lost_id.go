@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"time"
 
 	"gregor/internal/log/vfs"
 )
@@ -22,33 +23,9 @@ func (d *Dirs) restoreLostIDs(dir *logDir, keys []partitionKey, c checkpoints) (
 		return nil
 	}
 	dir.lastNewIDs, err = readNewIDs(d.fs, dir.path)
-	inDoubt := make([]string, len(keys))
 	parallel(len(keys), d.o.RecoveryThreads, func(i int) {
-		b := brokenLog{path: dir.pathOf(keys[i]), dir: dir, offsets: c.of(keys[i])}
-		if errors.Is(d.restoreLostID(b), errIDInDoubt) {
-			inDoubt[i] = filepath.Base(b.path)
-		}
+		_ = d.restoreLostID(brokenLog{path: dir.pathOf(keys[i]), dir: dir, offsets: c.of(keys[i])})
 	})
-	return errors.Join(err, d.keepDoubts(dir, inDoubt))
-}
-
-// keepDoubts takes the times out of the lines of some logs. They then stay in doubt if the operator removes their partition.metadata.
-func (d *Dirs) keepDoubts(dir *logDir, names []string) error {
-	var text []byte
-	for _, name := range names {
-		if line, found := dir.lastNewIDs[name]; found && line.writtenNs != doubtedTime {
-			line.writtenNs = doubtedTime
-			dir.lastNewIDs[name] = line
-			text = line.appendTo(text)
-		}
-	}
-	if len(text) == 0 {
-		return nil
-	}
-	_, err := extendNewIDs(d.fs, dir.path, text)
-	if isNoSpace(err) {
-		return nil // a full disk must not stop the start, and the next one tries again
-	}
 	return err
 }
 
@@ -70,17 +47,29 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 		return err // an empty log may be newer than the line
 	}
 	file := filepath.Join(b.path, partitionMetadataFile)
-	fits := noted.writtenNs != doubtedTime // only a file system without a journal can lose the file and keep the later segment
-	if info, err := d.fs.Stat(file); err == nil {
-		fits = noted.fits(info.ModTime())
-	} else if !isNotExist(err) {
+	written, err := timeOfIDFile(d.fs, file)
+	if err != nil {
 		return err
 	}
-	if !fits && noted.id != b.wantedID {
+	if !noted.fits(written) && noted.id != b.wantedID {
 		return fmt.Errorf("%w: %s: %w; %s", ErrCorrupt, file, errIDInDoubt, lostIDAdvice(noted.id))
 	}
 	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", b.path, "topic_id", formatID(noted.id))
 	return vfs.ReplaceFile(d.fs, file, encodePartitionMetadata(noted.id), true)
+}
+
+// timeOfIDFile returns when a partition.metadata was written. If the power failure or the operator has removed the file, the birth of its
+// directory counts, which came just before. A system that does not tell that time leaves the log in doubt.
+func timeOfIDFile(fsys vfs.FS, file string) (time.Time, error) {
+	info, err := fsys.Stat(file)
+	if isNotExist(err) {
+		origin, err := vfs.OriginOf(fsys, filepath.Dir(file))
+		return time.Unix(0, origin.BornNs), err
+	}
+	if err != nil {
+		return time.Time{}, err
+	}
+	return info.ModTime(), nil
 }
 
 // noteLostID keeps the advice for a log that is set aside while its id is in doubt, because the log's line will be removed.

@@ -26,8 +26,6 @@ func TestAPowerFailureLeavesNoRecordsWithoutTheirTopicID(t *testing.T) {
 			_, err := d.Create("t", want, 0, dirID(d, "/a"), nil)
 			f.must(err)
 			switch story {
-			case "missing":
-				f.must(f.disk.Remove("/a/t-0/" + partitionMetadataFile))
 			case "pruned":
 				f.churnTopics(d)
 				d.pruneNewIDs(d.dirs[0])
@@ -40,6 +38,9 @@ func TestAPowerFailureLeavesNoRecordsWithoutTheirTopicID(t *testing.T) {
 			} else {
 				_, err = d.Get("t", 0).AppendLeader(batch("a"), 0, Client)
 				f.must(err)
+			}
+			if story == "missing" {
+				f.must(f.disk.Remove("/a/t-0/" + partitionMetadataFile))
 			}
 			if strings.HasPrefix(story, "killed") {
 				f.disk.Kill()
@@ -126,13 +127,17 @@ func TestACopyWithoutItsIDIsServedOnlyToItsOwnTopic(t *testing.T) {
 }
 
 func TestALogStaysInDoubtIfItsEmptyIDFileIsRemoved(t *testing.T) {
-	f := copyAfterPowerFailure(t, "/a", time.Hour)
-	f.wantInDoubt()
-	f.must(f.disk.Remove("/a/t-0/" + partitionMetadataFile))
-	f.wantInDoubt()
-	d := f.open()
-	defer f.close(d)
-	f.wantServed(d, idOfT)
+	for _, hasStarted := range []bool{true, false} {
+		f := copyAfterPowerFailure(t, "/a", time.Hour)
+		if hasStarted {
+			f.wantInDoubt()
+		}
+		f.must(f.disk.Remove("/a/t-0/" + partitionMetadataFile))
+		f.wantInDoubt()
+		d := f.open()
+		f.wantServed(d, idOfT)
+		f.close(d)
+	}
 }
 
 func TestACopyGetsItsIDWhenItsDiskHasSpaceAgain(t *testing.T) {

@@ -21,16 +21,13 @@ const (
 	newIDsSlack = 64 << 10
 	// maxPendingIDs is how many lines may stay in memory while no new log gets a record.
 	maxPendingIDs = 256
-	// unknownTime and doubtedTime fit no file. See Dirs.keepDoubts for the second.
-	unknownTime = -1
-	doubtedTime = -2
 )
 
 // idLine is a line of that file.
 type idLine struct {
 	name      string // of the partition's directory
 	id        [16]byte
-	writtenNs int64 // the modification time of its partition.metadata, unknownTime or doubtedTime
+	writtenNs int64 // the modification time of its partition.metadata; -1 if unknown
 }
 
 // fits reports whether a partition.metadata with this time is the file that was noted. A power failure may leave the time of the file's
@@ -80,7 +77,7 @@ func (n *newIDs) write(fsys vfs.FS, dir string, lines []idLine) error {
 	}
 	var text []byte
 	for _, line := range lines {
-		line.writtenNs = unknownTime // one log's fault must not stop the others
+		line.writtenNs = -1 // one log's fault must not stop the others
 		if info, err := fsys.Stat(filepath.Join(dir, line.name, partitionMetadataFile)); err == nil {
 			line.writtenNs = info.ModTime().UnixNano()
 		}

@@ -15,7 +15,11 @@ func OriginOf(fsys FS, name string) (Origin, error) {
 		return Origin{}, err
 	}
 	if inMemory, ok := info.(fileInfo); ok {
-		return Origin{Inode: uint64(inMemory.firstID)}, nil
+		origin := Origin{Inode: uint64(inMemory.firstID)}
+		if inMemory.dir {
+			origin.BornNs = inMemory.mod.UnixNano() // Mem never changes the time of a directory
+		}
+		return origin, nil
 	}
 	return osOrigin(name, info)
 }
