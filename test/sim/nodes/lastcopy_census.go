@@ -43,18 +43,20 @@ func newCensus() census {
 	return census{objects: map[string][]string{}, copied: map[string]bool{}, leftToStore: map[string]bool{}, gaps: map[partitionID]int64{}}
 }
 
-// promise is a record that the cluster must keep.
+// promise is a record that the cluster must keep until it expires. Even then, no other record may get its offset.
 type promise struct {
 	*ackedRecord
 	topic *topic
 	index int32
 }
 
+func (p promise) hasExpired() bool { return p.topic.hasExpired(p.ackedRecord) }
+
 // promises returns the records of all topics, including those in the trash.
 func (w *lastCopyWorld) promises() (all []promise) {
 	add := func(t *topic, index int32, records []*ackedRecord) {
 		for _, r := range records {
-			if !r.destroyed && !t.hasExpired(r) {
+			if !r.destroyed {
 				all = append(all, promise{r, t, index})
 			}
 		}
@@ -149,7 +151,7 @@ func (w *lastCopyWorld) takeCensus() holdings {
 	h := w.findCopies()
 	w.excuseTrashThatGaveWay(h)
 	w.excuseDeletionsAfterALook(h)
-	for _, p := range w.promises() {
+	for _, p := range slices.DeleteFunc(w.promises(), promise.hasExpired) {
 		if !h.has(p) {
 			w.fail("a last copy is gone: no disk and no object has record %s, offset %d of %v", p.value, p.offset, partitionName{p.topic.name, p.index})
 		}
@@ -181,6 +183,14 @@ func (w *lastCopyWorld) canBeServed(h holdings, p promise) bool {
 	return w.isSafeInStore(h, p) || isAtReplica && !w.census.leftToStore[p.value]
 }
 
+// isOffsetTaken reports whether a replica's log has an expired record, or begins after it. The store may delete its copy at any time.
+func (w *lastCopyWorld) isOffsetTaken(h holdings, p promise) bool {
+	name := partitionName{p.topic.name, p.index}
+	return !w.census.leftToStore[p.value] && slices.ContainsFunc(w.replicaIDs(p.topic, p.index), func(id int32) bool {
+		return h.inLogs[id][p.value] || w.topicOf(name) == p.topic && w.localStart(name, id) > p.offset
+	})
+}
+
 func (w *lastCopyWorld) replicaIDs(t *topic, index int32) []int32 {
 	if live := w.census.image.TopicByID(t.id); live != nil {
 		return live.Partitions[index].Replicas
@@ -205,6 +215,9 @@ func (w *lastCopyWorld) judgeLoss(step func()) {
 	after := w.findCopies()
 	w.census.hadLoss = true
 	w.release("that was their last copy", func(p promise) bool {
+		if p.hasExpired() {
+			return !w.isOffsetTaken(after, p)
+		}
 		return !after.has(p) || (w.canBeServed(before, p) || before.inStore[p.value] && !after.inStore[p.value]) && !w.canBeServed(after, p)
 	})
 }

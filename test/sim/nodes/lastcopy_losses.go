@@ -3,12 +3,10 @@ package nodes
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"gregor/internal/metadata"
@@ -65,22 +63,8 @@ func (w *lastCopyWorld) recoverLeaderless() (hasElected bool) {
 		return false
 	}
 	w.logf("run gregor recover")
-	var text strings.Builder
-	plan.Print(io.MultiWriter(w.history, &text))
-	for _, name := range w.ledger.partitions() {
-		if strings.Contains(text.String(), name.String()+" has no leader") {
-			w.ledger.forgetExpired(w.topicOf(name), name)
-		}
-	}
+	plan.Print(w.history)
 	return plan.Execute(w.failed, w.history) == nil
-}
-
-// forgetExpired is for a partition that may use the offsets of expired records again. The census releases only those that are promises.
-func (l *ledger) forgetExpired(t *topic, name partitionName) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.destructions++
-	l.records[name] = slices.DeleteFunc(l.records[name], t.hasExpired)
 }
 
 // electStaleReplica lets a replica fall behind, and elects it while the others are away.

@@ -105,7 +105,7 @@ func (w *lastCopyWorld) restoreTopic(t *trashedTopic, name string) {
 	}
 	w.pause(50 * time.Millisecond)
 	w.takeCensus()
-	isOwed := slices.ContainsFunc(w.promises(), func(p promise) bool { return p.topic == t.topic })
+	isOwed := slices.ContainsFunc(w.promises(), func(p promise) bool { return p.topic == t.topic && !p.hasExpired() })
 	if refusal != nil && (isOwed || !t.gaveWay) {
 		w.fail("a deleted topic does not come back: %s: %v", t.name, refusal)
 	}

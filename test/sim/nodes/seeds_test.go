@@ -192,8 +192,9 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 551200450474, Options{LastCopy: true})
 	// The operator restored a topic while an earlier attempt to delete it was on its way.
 	checkSeed(t, 756898744910, Options{LastCopy: true})
-	// The ledger expected expired records in a partition that the operator had begun again.
+	// The ledger expected expired records at their offsets after the operator had erased the last log that reached so far.
 	checkSeed(t, 756898745181, Options{LastCopy: true})
+	checkSeed(t, 7731200078, Options{LastCopy: true})
 	// The plan of an unclean election named too few lost records, because its winner had missed an earlier one.
 	checkSeed(t, 491270902494, Options{LastCopy: true})
 }
