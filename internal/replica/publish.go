@@ -147,13 +147,7 @@ func (m *Manager) addRemovals(r *round, removed []*step, image *metadata.Image, 
 		r.add(laneKey{dir, true}, func() { m.trash.keep(image, group) }, namesOf(group)...)
 	}
 	for dir, group := range byDir(others) {
-		names := namesOf(group)
-		r.add(laneKey{dir, true}, func() {
-			for _, s := range group {
-				m.remove(s.p)
-			}
-			m.deleteRemoved(names, fromSnapshot)
-		}, names...)
+		r.add(laneKey{dir, true}, func() { m.deleteRemoved(group, fromSnapshot) }, namesOf(group)...)
 	}
 }
 
