@@ -89,8 +89,8 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 	switch state := trash.Describe(b.hard.image, old); {
 	case trash.AcceptsLoss(t):
 	case len(state.Incomplete) > 0:
-		return refuse(kerr.PolicyViolation, "No broker has all records of %s any more: the logs were given up for space, or their disks or brokers are gone. "+
-			"Bring those back, or restore what is left with --accept-loss.", words.SomeNamed("partition", state.Incomplete, namedPartitions))
+		return refuse(kerr.PolicyViolation, "No broker has all records of %s any more: the logs were given up for space, or set aside without their topic id, "+
+			"or their disks or brokers are gone. Bring those back, or restore what is left with --accept-loss.", words.SomeNamed("partition", state.Incomplete, namedPartitions))
 	case len(state.Undecided) > 0:
 		return refuse(kerr.PolicyViolation, "Transactions were open in %s at the deletion, and their results are unknown. "+
 			"With --accept-loss they are aborted, which may hide committed records.", words.SomeNamed("partition", state.Undecided, namedPartitions))
