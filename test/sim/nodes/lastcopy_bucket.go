@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,6 +17,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
+	"gregor/internal/tiered/check"
 	"gregor/internal/tiered/owner"
 	"gregor/internal/tiered/restore"
 )
@@ -88,11 +90,53 @@ func (w *lastCopyWorld) claimIfAdvised() bool {
 
 // hasLostAllWriters reports whether the operator has thrown away a disk of each broker that the claim lists.
 func (w *lastCopyWorld) hasLostAllWriters() bool {
-	type writer struct{ Broker int32 }
-	var claim struct{ Writers []writer }
+	writers := w.readClaim().Writers
+	hasItsDisks := func(listed listedWriter) bool { return !slices.Contains(w.discarded, listed.Broker) }
+	return len(writers) > 0 && !slices.ContainsFunc(writers, hasItsDisks)
+}
+
+// storedClaim is what the operator reads in the object that names the owner.
+type storedClaim struct {
+	Since   time.Time
+	Writers []listedWriter
+}
+
+type listedWriter struct{ Broker int32 }
+
+// readClaim returns zero if the bucket has no claim.
+func (w *lastCopyWorld) readClaim() (claim storedClaim) {
 	text, _ := w.bucket.objects.Bytes(owner.ClaimName)
-	hasItsDisks := func(listed writer) bool { return !slices.Contains(w.discarded, listed.Broker) }
-	return json.Unmarshal(text, &claim) == nil && len(claim.Writers) > 0 && !slices.ContainsFunc(claim.Writers, hasItsDisks)
+	_ = json.Unmarshal(text, &claim)
+	return claim
+}
+
+// awaitEmptyStore waits until the brokers have removed the objects of the topics that were deleted under the present claim. An earlier
+// deletion may have been that of a copy of the cluster, so the brokers leave its objects to the operator, whose command must remove them.
+func (w *lastCopyWorld) awaitEmptyStore() {
+	var earlier []*topic
+	for _, t := range w.deleted {
+		if t.trashedAt.Before(w.readClaim().Since) {
+			earlier = append(earlier, t)
+		} else {
+			w.awaitNoObjects(t)
+		}
+	}
+	for _, t := range earlier {
+		if len(w.bucket.keysOf(t)) > 0 {
+			w.deleteOrphans()
+		}
+		w.awaitNoObjects(t)
+	}
+}
+
+func (w *lastCopyWorld) deleteOrphans() {
+	w.runTool("gregor tiered check --delete-orphans --unknown-topics", func(ctx context.Context, client run.Client, _ func(string)) error {
+		found, err := check.Run(ctx, admin.Client(client), w.bucket.layout, check.Options{UnknownTopics: true})
+		if err != nil {
+			return err
+		}
+		return found.DeleteOrphans(ctx)
+	})
 }
 
 // giveUpGaps takes the ways out for the partitions whose objects the operator has removed.

@@ -71,6 +71,7 @@ func deletionRequest(t *topic) kmsg.Request {
 func (w *lastCopyWorld) moveToTrash(t *topic) *trashedTopic {
 	deleted := &trashedTopic{topic: t, firstLine: w.history.end()}
 	w.trash = append(w.trash, deleted)
+	t.trashedAt = time.Now()
 	w.logf("delete topic %s, whose id is %v", t.name, metadata.UUID(t.id))
 	w.await("the cluster deletes no topic", func() error { return unless(w.send(deletionRequest(t)), kerr.UnknownTopicOrPartition) })
 	for _, name := range t.partitions() {

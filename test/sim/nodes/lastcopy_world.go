@@ -279,8 +279,8 @@ func (w *lastCopyWorld) checkDisksAreFreed() {
 	} else {
 		w.letTrashExpire(began)
 	}
+	w.awaitEmptyStore()
 	for _, t := range w.deleted {
-		w.awaitNoObjects(t)
 		w.checkDeleted(t)
 	}
 }

@@ -21,7 +21,8 @@ type topic struct {
 	minISR   int
 	settings map[string]string // in addition to those that all topics have, or in their place; "" removes one
 
-	firstName string // stays in the keys of its objects; "" unless it has come back from the trash
+	firstName string    // stays in the keys of its objects; "" unless it has come back from the trash
+	trashedAt time.Time // when the operator last asked for its deletion
 }
 
 func (t *topic) partitions() (names []partitionName) {

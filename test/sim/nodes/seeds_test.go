@@ -197,6 +197,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 7731200078, Options{LastCopy: true})
 	// The plan of an unclean election named too few lost records, because its winner had missed an earlier one.
 	checkSeed(t, 491270902494, Options{LastCopy: true})
+	// The operator waited for the brokers to remove the objects of a topic that was deleted before the claim.
+	checkSeed(t, 536859692227, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
