@@ -28,17 +28,6 @@ func (d *Dirs) Delete(logs ...Name) error {
 	return d.delete(logs)
 }
 
-// HasOnlyLogsOf reports whether all logs with this name, open or not, are known to have this topic id.
-func (d *Dirs) HasOnlyLogsOf(name Name, topicID [16]byte) bool {
-	defer d.moving.lock(name)()
-	for _, l := range d.filesOf(name) {
-		if id, err := readTopicID(d.fs, l.path); err != nil || id != topicID {
-			return false
-		}
-	}
-	return true
-}
-
 // removedLog is a log that is being removed.
 type removedLog struct {
 	Name

@@ -56,14 +56,30 @@ func (d *Dirs) MarkStrays(names ...Name) error {
 	return d.setAside(reasonStray, names...)
 }
 
+// Abandon is MarkStrays for logs whose names must become free. Like Delete, it needs neither space nor a descriptor, because a stray log
+// can do without its note. If even the topic id cannot be read now, the log can come back only after the next start.
+func (d *Dirs) Abandon(names ...Name) error {
+	defer d.moving.lock(names...)()
+	return d.setAsideWith(names, func(l *removedLog) error {
+		if err := d.writeNote(l, reasonStray); retriable(err) == nil {
+			return err
+		}
+		return nil
+	})
+}
+
 // setAside sets logs aside. moving is held.
 func (d *Dirs) setAside(reason string, names ...Name) error {
+	return d.setAsideWith(names, func(l *removedLog) error { return d.writeNote(l, reason) })
+}
+
+func (d *Dirs) setAsideWith(names []Name, writeNote func(*removedLog) error) error {
 	d.PrepareReplacing(names...)
 	var errs []error
 	byDir := map[*logDir][]removedLog{}
 	for _, name := range names {
 		list := d.filesOf(name)
-		if err := d.writeNotes(list, reason); err != nil {
+		if err := writeNotes(list, writeNote); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", PartitionDirName(name.Topic, name.Partition), err))
 			continue
 		}
@@ -81,9 +97,9 @@ func (d *Dirs) setAside(reason string, names ...Name) error {
 	return errors.Join(errs...)
 }
 
-func (d *Dirs) writeNotes(list []removedLog, reason string) error {
+func writeNotes(list []removedLog, writeNote func(*removedLog) error) error {
 	for i := range list {
-		if err := d.writeNote(&list[i], reason); err != nil {
+		if err := writeNote(&list[i]); err != nil {
 			return err
 		}
 	}
@@ -91,8 +107,10 @@ func (d *Dirs) writeNotes(list []removedLog, reason string) error {
 }
 
 // writeNote prepares a log for being set aside. It stores the offsets that the checkpoints are about to forget, and syncs the
-// log, which nobody will do later.
+// log, which nobody will do later. l has its note and its new name even after an error.
 func (d *Dirs) writeNote(l *removedLog, reason string) error {
+	l.retired = newRetiredPath(l.dir.path, l.Name, strayDirSuffix)
+	l.note = &asideNote{Topic: l.Topic, Partition: l.Partition, Reason: reason, ComesBack: reason == reasonStray || reason == reasonTrash}
 	if err := l.dir.offline(); err != nil {
 		return err
 	}
@@ -102,12 +120,10 @@ func (d *Dirs) writeNote(l *removedLog, reason string) error {
 		}
 		l.offsets = l.log.offsets()
 	}
-	l.retired = newRetiredPath(l.dir.path, l.Name, strayDirSuffix)
-	l.note = &asideNote{Topic: l.Topic, Partition: l.Partition, Reason: reason, ComesBack: reason == reasonStray || reason == reasonTrash,
-		Empty:          reason == reasonTrash && l.log != nil && l.log.EndOffset() == 0,
-		LogStartOffset: max(l.offsets[logStartCheckpoint], 0),
-		RecoveryPoint:  max(l.offsets[recoveryPointCheckpoint], 0),
-		HighWatermark:  max(l.offsets[highWatermarkCheckpoint], 0)}
+	l.note.Empty = reason == reasonTrash && l.log != nil && l.log.EndOffset() == 0
+	l.note.LogStartOffset = max(l.offsets[logStartCheckpoint], 0)
+	l.note.RecoveryPoint = max(l.offsets[recoveryPointCheckpoint], 0)
+	l.note.HighWatermark = max(l.offsets[highWatermarkCheckpoint], 0)
 	if l.note.Empty { // no flush has synced its id
 		if err := syncFileIfThere(d.fs, filepath.Join(l.path, partitionMetadataFile)); err != nil {
 			return d.explain(l.dir, err)

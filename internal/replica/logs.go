@@ -145,32 +145,31 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 //
 // A snapshot may lack a partition that nobody has deleted: it may have been restored, or rebuilt from an older copy. So the logs are
 // treated as at a start.
+//
+// Nobody has examined the files under the name of an offline replica. They may be those of an earlier topic, which is in the trash, or have
+// records that an election or the store has lost. So they are left to the review of stray logs.
 func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
-	var gone, strays []log.Name
+	var online, offline []log.Name
 	for _, s := range removed {
-		hadLog := s.p.log.Load() != nil
-		m.remove(s.p)
-		if !fromSnapshot && (hadLog || m.mayDeleteOffline(s.p)) {
-			gone = append(gone, s.p.name())
+		if s.p.log.Load() != nil {
+			online = append(online, s.p.name())
 		} else {
-			strays = append(strays, s.p.name())
+			offline = append(offline, s.p.name())
 		}
+		m.remove(s.p)
 	}
-	if err := m.o.Dirs.Delete(m.setLastCopiesAside(gone)...); err != nil {
+	if fromSnapshot {
+		m.markAsStray(namesOf(removed))
+		return
+	}
+	err := m.o.Dirs.Delete(m.setLastCopiesAside(online)...)
+	if len(offline) > 0 {
+		err = errors.Join(err, m.o.Dirs.Abandon(offline...))
+		m.reviewSetAside()
+	}
+	if err != nil {
 		m.logger.Error("cannot delete logs", "error", err.Error())
 	}
-	if len(strays) > 0 {
-		m.markAsStray(strays)
-	}
-}
-
-// mayDeleteOffline reports whether the files under the name of an offline replica go with the replica. They may be those of an earlier
-// topic, which is in the trash, or have records that the store has lost. The review of stray logs looks at both.
-func (m *Manager) mayDeleteOffline(p *Partition) bool {
-	if p.hasTier() && m.current.Load().TopicByID(p.id) != nil {
-		return false
-	}
-	return m.o.Dirs.HasOnlyLogsOf(p.name(), p.id)
 }
 
 // markStrays marks logs as stray that the metadata does not place here. Their files are kept, because they contain records.

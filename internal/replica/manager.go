@@ -43,7 +43,7 @@ type Logs interface {
 	Unplan(name log.Name)
 	Watchdog(dir [16]byte) *vfs.Watchdog
 	Delete(logs ...log.Name) error
-	HasOnlyLogsOf(name log.Name, topicID [16]byte) bool
+	Abandon(names ...log.Name) error
 	MarkStray(topic string, partition int32) error
 	MarkStrays(names ...log.Name) error
 	MoveToTrash(names ...log.Name) error

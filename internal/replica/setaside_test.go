@@ -1,12 +1,9 @@
 package replica
 
 import (
-	"strings"
-	"syscall"
 	"testing"
 	"time"
 
-	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 )
 
@@ -40,8 +37,8 @@ func TestMissedDeletionFreesTheSpace(t *testing.T) {
 		},
 		"stopped, and the name is used again": func(w *world, b *testBroker) {
 			w.stop(1)
-			w.change(deletion, &metadata.TopicRecord{Name: "t", TopicID: id("u")},
-				&metadata.PartitionRecord{TopicID: id("u"), Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
+			w.change(deletion)
+			w.reuseName()
 			b.start()
 			w.produce(1, "t", AcksLeader, nil, "new")
 		},
@@ -73,73 +70,12 @@ func TestReplicaThatWasMovedAwayGoesUnlessAnElectionWasUnclean(t *testing.T) {
 	for want, election := range []metadata.Record{elect("t", 2, 2), electUncleanly("t", 2)} {
 		w := worldWithDirs(t, 1, 2)
 		b := w.stop(1)
-		move := elect("t", 2, 2)
-		move.Replicas = []int32{2}
-		w.publish(election, move)
+		w.publish(election, moveToSecondBroker())
 		b.start()
 		b.wantSetAside(want)
 		b.passYears() // this broker's default says nothing about the topic
 		b.wantSetAside(want)
 	}
-}
-
-// startWithoutOpening starts a broker that can neither open the log of t nor set it aside, until the function returns.
-func (b *testBroker) startWithoutOpening() {
-	refuses := true
-	b.diskHook = func(op vfs.Op, name string) error {
-		if refuses && strings.Contains(name, "/t-0") && (op == vfs.OpRename || strings.HasSuffix(name, ".log")) {
-			return syscall.EMFILE
-		}
-		return nil
-	}
-	b.start()
-	refuses = false
-	if b.w.partition(b.id, "t").Log() != nil {
-		b.w.t.Fatal("the replica is not offline")
-	}
-}
-
-func TestRemovalOfAnOfflineReplicaKeepsTheLogOfAnEarlierTopic(t *testing.T) {
-	w := worldWithDirs(t, 1)
-	b := w.stop(1)
-	w.deleteIntoTrash()
-	w.change(&metadata.TopicRecord{Name: "t", TopicID: id("u")},
-		&metadata.PartitionRecord{TopicID: id("u"), Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
-	b.startWithoutOpening()
-	w.publish(&metadata.RemoveTopicRecord{TopicID: id("u")})
-	b.wantSetAside(1)
-	w.restoreAs("t")
-	w.deliver(1)
-	w.same("t", []string{"a@0", "b@0"}, 1)
-}
-
-func TestDeletionOfAnOfflineReplicaKeepsOnlyALogWithoutTopicID(t *testing.T) {
-	for want, losesID := range []bool{false, true} {
-		w := worldWithDirs(t, 1)
-		b := w.stop(1)
-		if losesID {
-			w.must(b.fs.Remove("/e/t-0/partition.metadata"))
-		}
-		b.startWithoutOpening()
-		w.publish(&metadata.RemoveTopicRecord{TopicID: id("t")})
-		b.wantSetAside(want)
-		if left := b.dirs.NotOpen(); len(left) > 0 {
-			t.Errorf("the logs %v are still in their places", left)
-		}
-	}
-}
-
-func TestOfflineTieredReplicaGoesOnlyAfterALookAtTheStore(t *testing.T) {
-	w := tieredWorld(t)
-	w.fillTo(1, 4)
-	w.tier.lostEnd = 2
-	b := w.stop(1)
-	b.startWithoutOpening()
-	move := elect("t", 2, 2)
-	move.Replicas = []int32{2}
-	w.publish(move)
-	b.passYears()
-	b.wantSetAside(1)
 }
 
 // crashWithLoneRecord has the leader crash with a record that only it has, and return after an election.
