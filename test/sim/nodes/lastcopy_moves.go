@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -139,10 +141,25 @@ func (w *lastCopyWorld) complete(c command) (succeeded bool) {
 		if isRefusal && len(w.differing)+len(w.trash) > 0 {
 			return false
 		}
+		if w.dropAddedReplica(err) {
+			healthyTries--
+		}
 		if healthyTries == 3 {
 			w.fail("%s fails in a healthy cluster: %v", c.name, err)
 		}
 	}
+}
+
+var adviceOnFactor = regexp.MustCompile(`The partition (\S+) needs .*(gregor balance --replication-factor (\d+) --topic (\w+))`)
+
+// dropAddedReplica lowers a replication factor as a refusal advises, but only if the plan of gregor recover has raised that factor.
+func (w *lastCopyWorld) dropAddedReplica(refusal error) (hasDropped bool) {
+	advice := adviceOnFactor.FindStringSubmatch(refusal.Error())
+	if advice == nil || !strings.Contains(w.history.String(), "to the replicas of "+advice[1]+", because") {
+		return false
+	}
+	factor, _ := strconv.Atoi(advice[3])
+	return w.complete(balanceCommand(advice[2], plan.Goal{Topics: []string{advice[4]}, ReplicationFactor: factor}))
 }
 
 func (w *lastCopyWorld) awaitCommand(t *tool) error {

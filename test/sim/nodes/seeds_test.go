@@ -199,6 +199,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 491270902494, Options{LastCopy: true})
 	// The operator waited for the brokers to remove the objects of a topic that was deleted before the claim.
 	checkSeed(t, 536859692227, Options{LastCopy: true})
+	// A recovery made a fourth replica of a stray log, and the operator did not follow the advice of gregor decommission.
+	checkSeed(t, 336314399076, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
