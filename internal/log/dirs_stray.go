@@ -56,15 +56,13 @@ func (d *Dirs) MarkStrays(names ...Name) error {
 	return d.setAside(reasonStray, names...)
 }
 
-// Abandon is MarkStrays for logs whose names must become free. Like Delete, it needs neither space nor a descriptor, because a stray log
+// Abandon is MarkStrays for logs whose names must become free. Like Delete, it only needs to rename their directories, because a stray log
 // can do without its note. If even the topic id cannot be read now, the log can come back only after the next start.
 func (d *Dirs) Abandon(names ...Name) error {
 	defer d.moving.lock(names...)()
 	return d.setAsideWith(names, func(l *removedLog) error {
-		if err := d.writeNote(l, reasonStray); retriable(err) == nil {
-			return err
-		}
-		return nil
+		_ = d.writeNote(l, reasonStray)
+		return l.dir.offline()
 	})
 }
 

@@ -121,7 +121,7 @@ func contentOf(a aside) string {
 	case a.MetadataLog:
 		return "metadata"
 	case a.EndOffset <= a.StartOffset:
-		return fmt.Sprintf("%s-%d, no records", a.Topic, a.Partition)
+		return fmt.Sprintf("%s-%d, no records that can be read", a.Topic, a.Partition)
 	}
 	return fmt.Sprintf("%s-%d, offsets %d to %d", a.Topic, a.Partition, a.StartOffset, a.EndOffset-1)
 }

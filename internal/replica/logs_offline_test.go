@@ -21,6 +21,7 @@ func eachShortage(t *testing.T, do func(t *testing.T, s shortage)) {
 	for _, s := range []shortage{
 		{},
 		{syscall.ENOSPC, []vfs.Op{vfs.OpWrite, vfs.OpMkdir}},
+		{syscall.EACCES, []vfs.Op{vfs.OpCreate}},
 		{syscall.EMFILE, []vfs.Op{vfs.OpOpen, vfs.OpCreate, vfs.OpSyncDir}},
 	} {
 		t.Run(fmt.Sprint(s.err), func(t *testing.T) { do(t, s) })
@@ -34,7 +35,8 @@ func (b *testBroker) removeOffline(s shortage, records ...metadata.Record) {
 		if isStarting && strings.Contains(name, "/t-0") && (op == vfs.OpRename || strings.HasSuffix(name, ".log")) {
 			return syscall.EMFILE
 		}
-		if !isStarting && slices.Contains(s.ops, op) {
+		isAffected := s.err != syscall.EACCES || strings.Contains(name, "/t-0") // another user owns only that directory
+		if !isStarting && isAffected && slices.Contains(s.ops, op) {
 			return s.err
 		}
 		return nil
