@@ -9,6 +9,7 @@ import (
 // become gives the partition the role that the metadata says, and reports its log if the controller needs that.
 func (p *Partition) become(m *Manager, mp *metadata.Partition) {
 	p.inISR.Store(mp.InISR(m.o.NodeID))
+	p.oldOneStays.Store(keepsOldReplica(mp))
 	p.adding.Store(slices.Contains(mp.Adding, m.o.NodeID) && !mp.InISR(m.o.NodeID))
 	p.takeRole(m, mp)
 	m.noteForReport(p, mp)

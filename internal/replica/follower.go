@@ -23,7 +23,7 @@ type follower struct {
 	log *log.Log      // for which dir was looked up
 	dir metadata.UUID // its directory
 
-	firstSync  firstSync
+	joinSync   joinSync
 	tierOffset int64 // the leader has local records from here on, and those before are remote; 0 unless the log was replaced
 
 	skipsNothing atomic.Bool // see ErrCopyLost

@@ -2,22 +2,31 @@ package replica
 
 import (
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/metadata"
 )
 
 // syncPoll is how often a follower looks whether its log has reached the disk.
 const syncPoll = 5 * time.Millisecond
 
-// firstSync puts the copy that a reassignment makes on the disk before it joins the ISR. Joining ends the reassignment, and the old
+// joinSync puts the copy that a reassignment makes on the disk before it joins the ISR. Joining ends the reassignment, and the old
 // replica is deleted. Without the sync, a power failure of the new broker could take records that had been on a disk for months.
 //
-// It is needed once. What the replica gets afterwards has just been written, and is as durable as on every other replica. A sync
-// before each fetch could keep it from ever catching up.
-type firstSync struct {
+// If an old replica stays, one sync is enough, because that replica has the later records too. Otherwise the follower syncs before each
+// fetch until it has joined: the leader's request to add it may end the reassignment even after its power has failed. It still catches
+// up, because the high watermark waits for a follower that has reached the log end of its previous fetch.
+type joinSync struct {
 	done    bool // only the fetcher uses it
 	running atomic.Bool
 	upTo    atomic.Int64 // the records below this offset are on the disk
+}
+
+// keepsOldReplica reports whether a replica is in sync that a reassignment neither adds nor removes.
+func keepsOldReplica(mp *metadata.Partition) bool {
+	return slices.ContainsFunc(mp.ISR, func(id int32) bool { return !slices.Contains(mp.Adding, id) && !slices.Contains(mp.Removing, id) })
 }
 
 // awaitsDisk reports whether the follower must not yet tell the leader that its log ends at an offset. leaderHW is the high watermark
@@ -25,9 +34,9 @@ type firstSync struct {
 //
 // The sync runs beside the fetcher, which has other partitions to serve.
 func (f *follower) awaitsDisk(offset, leaderHW int64) bool {
-	s := &f.firstSync
+	s := &f.joinSync
 	answered := leaderHW != math.MaxInt64
-	if s.done || answered && offset < leaderHW || !f.p.adding.Load() {
+	if !f.p.adding.Load() || answered && offset < leaderHW || s.done && f.p.oldOneStays.Load() {
 		return false
 	}
 	if s.upTo.Load() < offset && !s.running.Swap(true) {

@@ -41,6 +41,7 @@ type Partition struct {
 	leaving      atomic.Bool             // it must be copied again: see giveUp
 	inISR        atomic.Bool             // by the metadata that this broker has
 	adding       atomic.Bool             // a reassignment adds it, and it is not in the ISR yet
+	oldOneStays  atomic.Bool             // see keepsOldReplica
 	lost         atomic.Bool             // see LogLost
 	offlineCause atomic.Pointer[error]   // why it went offline last
 	// refill says how far a log has come that replaces a lost one, and refilled is that log: see report_filling.go.

@@ -201,6 +201,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 536859692227, Options{LastCopy: true})
 	// A recovery made a fourth replica of a stray log, and the operator did not follow the advice of gregor decommission.
 	checkSeed(t, 336314399076, Options{LastCopy: true})
+	// The move of a sole replica ended after a power failure had taken the newest record from its new broker.
+	checkSeed(t, 63232498459, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
