@@ -165,6 +165,7 @@ func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChan
 		if name.topic == w.protected.name {
 			w.setProtection("false")
 		}
+		w.giveUpAwaitedRecords(w.topicOf(name), v)
 		w.alter(metadata.TopicConfig, name.topic, map[string]string{config.RecoveryTimeoutKey: "0"})
 		err := w.within(obstaclePatience, serves)
 		w.alter(metadata.TopicConfig, name.topic, map[string]string{config.RecoveryTimeoutKey: "-1"})
@@ -177,6 +178,19 @@ func (w *lastCopyWorld) giveUpGap(name partitionName, removedEnd int64) (hasChan
 		return unless(w.confirmDeletion(name, end), kerr.RequestTimedOut) == nil
 	}
 	return w.electLongestLog(name, v.partitions[name], removedEnd)
+}
+
+// giveUpAwaitedRecords releases what the end of the wait for the store gives up: the removed records after the end of a leader's log.
+func (w *lastCopyWorld) giveUpAwaitedRecords(t *topic, v view) {
+	h := w.takeCensus()
+	for _, name := range t.partitions() {
+		leader := v.partitions[name].Leader
+		inLog, hasLeader := h.inLogs[leader]
+		w.releaseIn(name, "the operator ends the wait for their objects", func(p promise) bool {
+			isRemoved := p.offset < w.census.gaps[partitionID{t.id, name.index}] && !h.inStore[p.value]
+			return isRemoved && hasLeader && !inLog[p.value] && p.offset >= w.localStart(name, leader)
+		})
+	}
 }
 
 // removeCopiesOfGaps follows the advice of set_aside_data on a full disk. A follower sets its log aside if the bucket has lost some of the

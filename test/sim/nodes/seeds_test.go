@@ -203,6 +203,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 336314399076, Options{LastCopy: true})
 	// The move of a sole replica ended after a power failure had taken the newest record from its new broker.
 	checkSeed(t, 63232498459, Options{LastCopy: true})
+	// The ledger still owed a record that the operator had given up with remote.log.recovery.timeout.ms=0.
+	checkSeed(t, 1723982946, Options{LastCopy: true})
 }
 
 func checkSeed(t *testing.T, seed uint64, o Options) {
