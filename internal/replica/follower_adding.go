@@ -18,10 +18,13 @@ const syncPoll = 5 * time.Millisecond
 // If an old replica stays, one sync is enough, because that replica has the later records too. Otherwise the follower syncs before each
 // fetch until it has joined: the leader's request to add it may end the reassignment even after its power has failed. It still catches
 // up, because the high watermark waits for a follower that has reached the log end of its previous fetch.
+//
+// That wait ends after replica.lag.time.max.ms, and must cover two syncs. On a disk that is too slow for that, the follower stops syncing.
 type joinSync struct {
-	done    bool // only the fetcher uses it
-	running atomic.Bool
-	upTo    atomic.Int64 // the records below this offset are on the disk
+	hasSynced bool // since the first answer; only the fetcher uses it
+	running   atomic.Bool
+	tooSlow   atomic.Bool
+	upTo      atomic.Int64 // the records below this offset are on the disk
 }
 
 // keepsOldReplica reports whether a replica is in sync that a reassignment neither adds nor removes.
@@ -34,28 +37,43 @@ func keepsOldReplica(mp *metadata.Partition) bool {
 //
 // The sync runs beside the fetcher, which has other partitions to serve.
 func (f *follower) awaitsDisk(offset, leaderHW int64) bool {
+	if !f.p.adding.Load() {
+		return false
+	}
 	s := &f.joinSync
+	if offset < s.upTo.Load() { // the log was truncated
+		s.upTo.Store(offset)
+	}
 	answered := leaderHW != math.MaxInt64
-	if !f.p.adding.Load() || answered && offset < leaderHW || s.done && f.p.oldOneStays.Load() {
+	if answered && offset < leaderHW || s.hasSynced && f.p.oldOneStays.Load() || s.tooSlow.Load() {
 		return false
 	}
 	if s.upTo.Load() < offset && !s.running.Swap(true) {
-		l := f.log
-		flush := func() {
-			if l.Flush(offset) == nil { // after an error the log goes offline, or the next look tries again
-				s.upTo.Store(offset)
-			}
-			s.running.Store(false)
-		}
-		if f.p.manager.o.Inline {
-			flush()
-		} else {
-			f.p.manager.ticker.run(flush)
-		}
+		f.startSync(offset)
 	}
 	if s.upTo.Load() < offset {
 		return true
 	}
-	s.done = answered
+	s.hasSynced = answered
 	return false
+}
+
+func (f *follower) startSync(offset int64) {
+	s := &f.joinSync
+	m := f.p.manager
+	l := f.log
+	isRepeated := s.hasSynced // the first sync has the whole copy, and may take any time
+	flush := func() {
+		began := m.now()
+		if l.Flush(offset) == nil { // after an error the log goes offline, or the next look tries again
+			s.upTo.Store(offset)
+			s.tooSlow.Store(isRepeated && m.now().Sub(began) > m.lag()/3)
+		}
+		s.running.Store(false)
+	}
+	if m.o.Inline {
+		flush()
+	} else {
+		m.ticker.run(flush)
+	}
 }

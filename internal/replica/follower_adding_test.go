@@ -1,8 +1,11 @@
 package replica
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
+	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
 )
 
@@ -12,7 +15,7 @@ func TestNewReplicaIsOnDiskBeforeItJoins(t *testing.T) {
 		w := newWorld(t, 1, 2)
 		w.topic("t", 1)
 		w.produce(1, "t", 1, nil, "a", "b", "c")
-		w.addSecondReplica()
+		w.addReplica(2)
 		target := w.brokers[2]
 		if restarted { // with the whole copy in the page cache, and without an answer of the leader
 			copyLog(t, w.partition(1, "t"), w.partition(2, "t"))
@@ -30,36 +33,78 @@ func TestNewReplicaIsOnDiskBeforeItJoins(t *testing.T) {
 	}
 }
 
-func (w *world) addSecondReplica(removing ...int32) {
+func (w *world) addReplica(added int32, removing ...int32) {
 	move := metadata.NewPartitionChangeRecord()
 	move.TopicID = id("t")
 	move.PartitionID = 0
-	move.Replicas = []int32{1, 2}
-	move.AddingReplicas = []int32{2}
+	move.Replicas = append(slices.Clone(w.truth.Partition("t", 0).Replicas), added)
+	move.AddingReplicas = []int32{added}
 	move.RemovingReplicas = removing
-	move.Directories = []metadata.UUID{metadata.DirUnassigned, metadata.DirUnassigned}
+	move.Directories = slices.Repeat([]metadata.UUID{metadata.DirUnassigned}, len(move.Replicas))
 	w.publish(move)
 }
 
-// The leader is always a record ahead, and the follower does not learn that it has joined.
+// joinUnderLoad keeps the leader a record ahead. The follower does not learn that it has joined.
+func (w *world) joinUnderLoad(leader, follower int32) {
+	w.t.Helper()
+	for range 10 {
+		w.produce(leader, "t", AcksLeader, nil, "a")
+		w.fetch(follower, leader)
+		w.brokers[leader].manager.Tick()
+	}
+	w.isr("t", leader, follower)
+}
+
+// survivesPowerFailure reports whether a follower still has all committed records after one.
+func (w *world) survivesPowerFailure(leader, follower int32) bool {
+	committed := w.partition(leader, "t").Log().HighWatermark()
+	w.brokers[follower].cut(nil)
+	w.brokers[follower].start()
+	return w.partition(follower, "t").Log().EndOffset() >= committed
+}
+
 func TestNewReplicaSyncsAllThatIsCommittedOnlyIfNoOldOneStays(t *testing.T) {
 	for _, removing := range [][]int32{nil, {1}} {
 		w := newWorld(t, 1, 2)
 		w.topic("t", 1)
-		w.addSecondReplica(removing...)
-		for range 10 {
-			w.produce(1, "t", AcksLeader, nil, "a")
-			w.fetch(2, 1)
-			w.brokers[1].manager.Tick()
-		}
-		w.isr("t", 1, 2)
-		committed := w.partition(1, "t").Log().HighWatermark()
-		w.brokers[2].cut(nil)
-		w.brokers[2].start()
-		if left := w.partition(2, "t").Log().EndOffset(); (left >= committed) != (removing != nil) {
-			t.Errorf("removing %v: a power failure leaves %d records, and %d are committed", removing, left, committed)
+		w.addReplica(2, removing...)
+		w.joinUnderLoad(1, 2)
+		if got := w.survivesPowerFailure(1, 2); got != (removing != nil) {
+			t.Errorf("removing %v: all committed records are on the new disk: %t", removing, got)
 		}
 	}
+}
+
+func TestNewReplicaSyncsAgainAfterATruncation(t *testing.T) {
+	w := newWorld(t, 1, 2, 3)
+	w.topic("t", 1, 2)
+	w.produce(1, "t", AcksLeader, nil, "a")
+	w.settle()
+	w.addReplica(3, 1, 2)
+	w.produce(1, "t", AcksLeader, nil, slices.Repeat([]string{"not at broker 2"}, 20)...)
+	w.fetch(3, 1)
+	w.brokers[1].kill()
+	w.fence(1)
+	w.deliver(2, 3)
+	w.joinUnderLoad(2, 3)
+	if !w.survivesPowerFailure(2, 3) {
+		t.Error("a power failure takes committed records from the new replica")
+	}
+}
+
+func TestNewReplicaJoinsAlthoughItsSyncsAreSlow(t *testing.T) {
+	w := newWorld(t, 1, 2)
+	target := w.stop(2)
+	target.diskHook = func(op vfs.Op, name string) error {
+		if op == vfs.OpSync && strings.HasSuffix(name, ".log") {
+			w.clock = w.clock.Add(2 * target.manager.lag())
+		}
+		return nil
+	}
+	target.start()
+	w.topic("t", 1)
+	w.addReplica(2, 1)
+	w.joinUnderLoad(1, 2)
 }
 
 func copyLog(t *testing.T, leader, follower *Partition) {
