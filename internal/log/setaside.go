@@ -25,6 +25,7 @@ type SetAside struct {
 	Bytes     int64
 
 	StartOffset, EndOffset int64 // of its records
+	Unreadable             bool  // its segments have bytes, but no batch whose header can be read
 
 	ComesBack   bool // a stray log: it is served again when the metadata places it on this broker
 	MetadataLog bool // it is no partition, but a metadata log
@@ -102,6 +103,7 @@ func describeSetAside(fsys vfs.FS, path string) (SetAside, error) {
 	}
 	s, err := summarize(fsys, path)
 	a.StartOffset, a.EndOffset = min(max(s.start, note.LogStartOffset), s.end), s.end
+	a.Unreadable = s.bytes > 0 && s.end <= s.start
 	return a, err
 }
 

@@ -120,8 +120,10 @@ func contentOf(a aside) string {
 		return fmt.Sprintf("metadata up to offset %d with %s", a.copy.Image.Offset(), words.Count(a.copy.Image.NumTopics(), "topic"))
 	case a.MetadataLog:
 		return "metadata"
+	case a.Unreadable:
+		return fmt.Sprintf("%s-%d, damaged records", a.Topic, a.Partition)
 	case a.EndOffset <= a.StartOffset:
-		return fmt.Sprintf("%s-%d, no records that can be read", a.Topic, a.Partition)
+		return fmt.Sprintf("%s-%d, no records", a.Topic, a.Partition)
 	}
 	return fmt.Sprintf("%s-%d, offsets %d to %d", a.Topic, a.Partition, a.StartOffset, a.EndOffset-1)
 }
