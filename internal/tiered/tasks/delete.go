@@ -67,7 +67,7 @@ func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view 
 	if err != nil || f.mode == switchedOff {
 		return plan.segments, err
 	}
-	return t.withoutRenewals(ctx, f, plan.segments)
+	return t.withoutRenewals(ctx, p, f, plan.segments)
 }
 
 // expireStep raises the start of a log that this broker leads. It has workers of its own, because it must not wait for the store.

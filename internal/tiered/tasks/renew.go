@@ -85,6 +85,10 @@ func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lo
 		}
 		return t.tryCopy(ctx, p, l, f, next[0])
 	}
+	// A later leader may have seen a new copy unfinished, and be about to delete it: see isLeftUnfinished.
+	if err := t.awaitMetadata(ctx); err != nil || p.currentReplica().Role() != f.role {
+		return err
+	}
 	if t.mayLog("lost copies", p.id) {
 		t.o.Log.Warn("the remote store has lost a segment, which was copied again; look for other losses with gregor tiered check",
 			"topic", p.id.Topic, "partition", p.id.Index, "error", cause)
@@ -99,7 +103,7 @@ func (t *Tasks) renewedEnd(ctx context.Context, r *renewal, f facts, lost tiered
 		if s.First > end || end >= f.lineage.ValidEnd(lost) {
 			break
 		}
-		if _, isOld := r.view.Get(s.First, s.ID); isOld {
+		if _, isOld := r.view.Get(s.First, s.ID); isOld || s.Broker != t.o.Broker {
 			continue
 		}
 		err := t.look(ctx, s)

@@ -14,11 +14,14 @@ import (
 // withoutRenewals takes the unfinished copies out of a deletion that may be about to replace lost ones. The catalog shows them as
 // needless, because finished copies have their records. But the deletion may be recorded much later than the view of f was taken, when
 // the new copy is finished, and the lost one and the local segment are gone. So the store must show the finished copies first.
-func (t *Tasks) withoutRenewals(ctx context.Context, f facts, due []tiered.Segment) (safe []tiered.Segment, err error) {
+func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due []tiered.Segment) (safe []tiered.Segment, err error) {
 	for _, s := range due {
 		if s.State == tiered.CopyStarted && !isNotice(s) && s.Last >= f.lineage.Start {
-			err := t.lookAtOthers(ctx, f, s)
-			if layout.IsLost(err) {
+			isLeft, err := t.isLeftUnfinished(ctx, p, s)
+			if isLeft {
+				err = t.lookAtOthers(ctx, f, s)
+			}
+			if !isLeft && err == nil || layout.IsLost(err) {
 				continue
 			}
 			if err != nil {
@@ -28,6 +31,21 @@ func (t *Tasks) withoutRenewals(ctx context.Context, f facts, due []tiered.Segme
 		safe = append(safe, s)
 	}
 	return safe, nil
+}
+
+// isLeftUnfinished reports whether no renewal can come to count on a copy. The store cannot tell that, because the old copy may look lost
+// to the renewal and whole to the deletion. A renewal counts only on its own copies, and only on those that were finished while its broker
+// led. This broker has confirmed that it leads, and finishes none but its newest copy.
+func (t *Tasks) isLeftUnfinished(ctx context.Context, p *partition, s tiered.Segment) (bool, error) {
+	if p.newestCopy.Load() == s.ID {
+		return false, nil
+	}
+	view, err := t.currentView(ctx, p.id)
+	if err != nil {
+		return false, err
+	}
+	now, found := view.Get(s.First, s.ID)
+	return found && now.State == tiered.CopyStarted, nil
 }
 
 // lookAtOthers looks at the finished copies that have records of an unfinished one.

@@ -93,3 +93,41 @@ func TestAbandonedCopyIsNotForgottenAfterAFailedLook(t *testing.T) {
 		}
 	})
 }
+
+// withUnfinishedRenewal returns a leader that has lost the copy of its first segment, and waits to commit the new one.
+func withUnfinishedRenewal(t *testing.T) (leader *testReplica, putBack, finish func()) {
+	c, leader, _ := newCopiedPair(t)
+	key := leader.b.bucket.Keys(c.view(orders).At(0)).Log
+	records, _ := c.store.Bytes(key)
+	c.store.Remove(key)
+	finish = leader.b.holdAt("before CopyFinished")
+	leader.trim()
+	pass(soon)
+	return leader, func() { c.store.SetBytes(key, records) }, finish
+}
+
+func TestRenewalKeepsItsCopyAlthoughTheLostOneShowsUpForAMoment(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		leader, putBack, finish := withUnfinishedRenewal(t)
+		putBack()
+		leader.b.tasks.Changed(orders)
+		pass(soon)
+		finish()
+		pass(soon)
+		leader.b.c.wantSegments("0-9", "0-9", "10-19", "20-29")
+	})
+}
+
+func TestDeposedLeaderDoesNotDeleteTheCopyThatItHasRenewed(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		leader, putBack, finish := withUnfinishedRenewal(t)
+		catchUp := leader.b.holdAt("AwaitMetadata")
+		finish()
+		pass(soon)
+		leader.setRole(Role{Epoch: 2})
+		putBack()
+		catchUp()
+		pass(soon)
+		leader.b.c.wantSegments("0-9", "0-9", "10-19", "20-29")
+	})
+}
