@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"gregor/internal/objstore"
 	"gregor/internal/tiered"
@@ -17,7 +18,7 @@ import (
 func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due []tiered.Segment) (safe []tiered.Segment, err error) {
 	for _, s := range due {
 		if s.State == tiered.CopyStarted && !isNotice(s) && s.Last >= f.lineage.Start {
-			isLeft, err := t.isLeftUnfinished(ctx, p, s)
+			isLeft, err := t.isLeftUnfinished(ctx, p, f, s)
 			if isLeft {
 				err = t.lookAtOthers(ctx, f, s)
 			}
@@ -36,8 +37,16 @@ func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due 
 // isLeftUnfinished reports whether no renewal can come to count on a copy. The store cannot tell that, because the old copy may look lost
 // to the renewal and whole to the deletion. A renewal counts only on its own copies, and only on those that were finished while its broker
 // led. This broker has confirmed that it leads, and finishes none but its newest copy.
-func (t *Tasks) isLeftUnfinished(ctx context.Context, p *partition, s tiered.Segment) (bool, error) {
+//
+// A former leader whose metadata lags may not know that it was deposed. So its copy also stays beside an older one, which it may replace.
+func (t *Tasks) isLeftUnfinished(ctx context.Context, p *partition, f facts, s tiered.Segment) (bool, error) {
 	if p.newestCopy.Load() == s.ID {
+		t.copies.add(p.id) // its last record may have to be sent again
+		return false, nil
+	}
+	isOlder := func(other tiered.Segment) bool { return other.EventMs < s.EventMs }
+	mayStillRun := s.Broker != t.o.Broker && f.nowMs-s.EventMs < uploadAge.Milliseconds()
+	if mayStillRun && slices.ContainsFunc(finishedCopiesOf(f, s), isOlder) {
 		return false, nil
 	}
 	view, err := t.currentView(ctx, p.id)
@@ -48,12 +57,19 @@ func (t *Tasks) isLeftUnfinished(ctx context.Context, p *partition, s tiered.Seg
 	return found && now.State == tiered.CopyStarted, nil
 }
 
-// lookAtOthers looks at the finished copies that have records of an unfinished one.
-func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
+// finishedCopiesOf returns the finished copies that have records of an unfinished one.
+func finishedCopiesOf(f facts, unfinished tiered.Segment) (finished []tiered.Segment) {
 	for s := range f.view.From(f.lineage, max(unfinished.First, f.lineage.Start)) {
 		if s.First > unfinished.Last {
 			break
 		}
+		finished = append(finished, s)
+	}
+	return finished
+}
+
+func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
+	for _, s := range finishedCopiesOf(f, unfinished) {
 		if err := t.look(ctx, s); err != nil {
 			return err
 		}

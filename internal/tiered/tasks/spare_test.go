@@ -95,32 +95,56 @@ func TestAbandonedCopyIsNotForgottenAfterAFailedLook(t *testing.T) {
 }
 
 // withUnfinishedRenewal returns a leader that has lost the copy of its first segment, and waits to commit the new one.
-func withUnfinishedRenewal(t *testing.T) (leader *testReplica, putBack, finish func()) {
-	c, leader, _ := newCopiedPair(t)
+func withUnfinishedRenewal(t *testing.T) (leader, follower *testReplica, putBack, finish func()) {
+	c, leader, follower := newCopiedPair(t)
 	key := leader.b.bucket.Keys(c.view(orders).At(0)).Log
 	records, _ := c.store.Bytes(key)
 	c.store.Remove(key)
 	finish = leader.b.holdAt("before CopyFinished")
 	leader.trim()
 	pass(soon)
-	return leader, func() { c.store.SetBytes(key, records) }, finish
+	return leader, follower, func() { c.store.SetBytes(key, records) }, finish
 }
 
 func TestRenewalKeepsItsCopyAlthoughTheLostOneShowsUpForAMoment(t *testing.T) {
+	for name, meanwhile := range map[string]func(leader, follower *testReplica){
+		"to its leader":     func(leader, _ *testReplica) { leader.b.tasks.Changed(orders) },
+		"to a later leader": func(_, follower *testReplica) { follower.lead(2) },
+		"in the next epoch": func(leader, _ *testReplica) {
+			leader.setRole(Role{Epoch: 2})
+			pass(soon)
+			leader.lead(3)
+		},
+	} {
+		inBubble(t, name, func(t *testing.T) {
+			leader, follower, putBack, finish := withUnfinishedRenewal(t)
+			putBack()
+			meanwhile(leader, follower)
+			pass(soon)
+			finish()
+			pass(soon)
+			leader.b.c.wantSegments("0-9", "0-9", "10-19", "20-29")
+		})
+	}
+}
+
+func TestUnfinishedRenewalOfAFormerLeaderGoesAfterADay(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		leader, putBack, finish := withUnfinishedRenewal(t)
+		leader, follower, putBack, _ := withUnfinishedRenewal(t)
+		leader.b.stop()
+		follower.b.stop()
 		putBack()
-		leader.b.tasks.Changed(orders)
-		pass(soon)
-		finish()
-		pass(soon)
-		leader.b.c.wantSegments("0-9", "0-9", "10-19", "20-29")
+		pass(uploadAge)
+		follower.b.start()
+		follower.lead(2)
+		pass(interval + soon)
+		leader.b.c.wantSegments("0-9", "10-19", "20-29")
 	})
 }
 
 func TestDeposedLeaderDoesNotDeleteTheCopyThatItHasRenewed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		leader, putBack, finish := withUnfinishedRenewal(t)
+		leader, _, putBack, finish := withUnfinishedRenewal(t)
 		catchUp := leader.b.holdAt("AwaitMetadata")
 		finish()
 		pass(soon)
