@@ -12,6 +12,9 @@ import (
 // syncPoll is how often a follower looks whether its log has reached the disk.
 const syncPoll = 5 * time.Millisecond
 
+// maxSlowSyncs is how many syncs in a row show that a disk is too slow for a joinSync. One may only have waited behind another copy.
+const maxSlowSyncs = 2
+
 // joinSync puts the copy that a reassignment makes on the disk before it joins the ISR. Joining ends the reassignment, and the old
 // replica is deleted. Without the sync, a power failure of the new broker could take records that had been on a disk for months.
 //
@@ -23,7 +26,7 @@ const syncPoll = 5 * time.Millisecond
 type joinSync struct {
 	hasSynced bool // since the first answer; only the fetcher uses it
 	running   atomic.Bool
-	tooSlow   atomic.Bool
+	slowSyncs atomic.Int32 // in a row
 	upTo      atomic.Int64 // the records below this offset are on the disk
 }
 
@@ -45,7 +48,7 @@ func (f *follower) awaitsDisk(offset, leaderHW int64) bool {
 		s.upTo.Store(offset)
 	}
 	answered := leaderHW != math.MaxInt64
-	if answered && offset < leaderHW || s.hasSynced && f.p.oldOneStays.Load() || s.tooSlow.Load() {
+	if answered && offset < leaderHW || s.hasSynced && f.p.oldOneStays.Load() || s.slowSyncs.Load() >= maxSlowSyncs {
 		return false
 	}
 	if s.upTo.Load() < offset && !s.running.Swap(true) {
@@ -67,7 +70,9 @@ func (f *follower) startSync(offset int64) {
 		began := m.now()
 		if l.Flush(offset) == nil { // after an error the log goes offline, or the next look tries again
 			s.upTo.Store(offset)
-			s.tooSlow.Store(isRepeated && m.now().Sub(began) > m.lag()/3)
+			if isRepeated {
+				f.noteSyncTime(m.now().Sub(began))
+			}
 		}
 		s.running.Store(false)
 	}
@@ -75,5 +80,15 @@ func (f *follower) startSync(offset int64) {
 		flush()
 	} else {
 		m.ticker.run(flush)
+	}
+}
+
+func (f *follower) noteSyncTime(took time.Duration) {
+	m := f.p.manager
+	if took <= m.lag()/3 {
+		f.joinSync.slowSyncs.Store(0)
+	} else if f.joinSync.slowSyncs.Add(1) == maxSlowSyncs {
+		m.logger.Warn("the disk is too slow to sync each fetch of a new replica, so its newest records may be unsynced when the old replicas are deleted",
+			"topic", f.p.topic, "partition", f.p.index, "took", took.String(), "action", "check the disk, or raise replica.lag.time.max.ms")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
@@ -93,18 +94,32 @@ func TestNewReplicaSyncsAgainAfterATruncation(t *testing.T) {
 }
 
 func TestNewReplicaJoinsAlthoughItsSyncsAreSlow(t *testing.T) {
-	w := newWorld(t, 1, 2)
-	target := w.stop(2)
-	target.diskHook = func(op vfs.Op, name string) error {
-		if op == vfs.OpSync && strings.HasSuffix(name, ".log") {
-			w.clock = w.clock.Add(2 * target.manager.lag())
+	for _, test := range []struct {
+		slowEvery    int
+		partOfLag    float64 // that a slow sync takes
+		keepsSyncing bool
+	}{{1, 2, false}, {2, 0.5, true}} {
+		w := newWorld(t, 1, 2)
+		target := w.stop(2)
+		syncs := 0
+		target.diskHook = func(op vfs.Op, name string) error {
+			if op != vfs.OpSync || !strings.HasSuffix(name, ".log") {
+				return nil
+			}
+			syncs++
+			if syncs%test.slowEvery == 0 {
+				w.clock = w.clock.Add(time.Duration(test.partOfLag * float64(target.manager.lag())))
+			}
+			return nil
 		}
-		return nil
+		target.start()
+		w.topic("t", 1)
+		w.addReplica(2, 1)
+		w.joinUnderLoad(1, 2)
+		if got := w.survivesPowerFailure(1, 2); got != test.keepsSyncing {
+			t.Errorf("%+v: all committed records are on the new disk: %t", test, got)
+		}
 	}
-	target.start()
-	w.topic("t", 1)
-	w.addReplica(2, 1)
-	w.joinUnderLoad(1, 2)
 }
 
 func copyLog(t *testing.T, leader, follower *Partition) {
