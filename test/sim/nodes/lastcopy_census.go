@@ -17,7 +17,8 @@ import (
 // a last copy is for good, so a census after each step finds it. Only five things release the cluster from a record:
 //
 //   - Its retention, or that of the trash, has passed.
-//   - The operator has asked for that: with DeleteRecords, by emptying the trash, or with an unclean election.
+//   - The operator has asked for that: with DeleteRecords, by emptying the trash, with an unclean election, or by ending a
+//     leader's wait for removed objects with remote.log.recovery.timeout.ms.
 //   - The operator or a power failure has destroyed its last copy. A census comes first, so that this excuses no earlier loss.
 //   - It was in the trash on a full disk, and the broker has said that it gives it up.
 //   - The operator has removed its object between a broker's look at that and the deletion of its file: see lastcopy_looks.go.
@@ -187,7 +188,8 @@ func (w *lastCopyWorld) canBeServed(h holdings, p promise) bool {
 func (w *lastCopyWorld) isOffsetTaken(h holdings, p promise) bool {
 	name := partitionName{p.topic.name, p.index}
 	return !w.census.leftToStore[p.value] && slices.ContainsFunc(w.replicaIDs(p.topic, p.index), func(id int32) bool {
-		return h.inLogs[id][p.value] || w.topicOf(name) == p.topic && w.localStart(name, id) > p.offset
+		inLog, exists := h.inLogs[id]
+		return inLog[p.value] || exists && w.topicOf(name) == p.topic && w.localStart(name, id) > p.offset
 	})
 }
 
