@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -77,6 +78,11 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	resp.IsCaughtUp = req.CurrentMetadataOffset >= b.Epoch
 	resp.IsFenced = next == stateFenced || next == stateMayStop
 	resp.ShouldShutdown = next == stateMayStop
+	if !resp.IsFenced && tagged.MetadataOffset(&req.UnknownTags) >= 0 {
+		var offset int64
+		offset, records = m.currentOffset(e, records)
+		tagged.SetMetadataOffset(&resp.UnknownTags, offset)
+	}
 	return decision{records: records, splittable: true, reply: resp}
 }
 

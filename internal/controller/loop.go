@@ -3,6 +3,7 @@ package controller
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"gregor/internal/journal"
@@ -69,10 +70,13 @@ func (c *Controller) handle(e event, closed bool) {
 
 func (c *Controller) env() env {
 	values, now := c.o.Config.Load(), c.clock.Now()
+	status := c.Status()
+	_, hasVoters := c.o.Journal.(journal.Quorum)
 	return env{
 		nowMs: now.MonotonicMs, wallAheadMs: now.WallMs - now.MonotonicMs,
-		config: values, kraftVersion: c.KRaftVersion(), newUUID: metadata.NewUUID, random: c.o.Random,
+		config: values, kraftVersion: status.KRaftVersion, newUUID: metadata.NewUUID, random: c.o.Random,
 		hasAuthorizer: values.HasAuthorizer(), mayLackRecords: c.mayLackRecords(), isStandby: c.isStandby,
+		isOnlyVoter: hasVoters && slices.Equal(status.Voters, []int32{c.o.NodeID}), isDisconnected: status.Disconnected,
 	}
 }
 

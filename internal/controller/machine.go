@@ -32,6 +32,8 @@ type env struct {
 	mayPostpone bool
 	// mayLackRecords says that a silent voter may have committed records that this controller lacks: see firstProducerID.
 	mayLackRecords bool
+	isOnlyVoter    bool // no other controller can be elected
+	isDisconnected bool // see journal.Status
 	// isStandby reports whether another controller is a voter that runs. It may wait for the disk, so it is only for rare cases.
 	isStandby func(id int32) bool
 }

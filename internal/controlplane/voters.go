@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/clock"
-	"gregor/internal/controller"
+	"gregor/internal/forward"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -49,13 +49,9 @@ func (q *quorum) silentVoter() error {
 
 // describeVoters returns the voters as the active controller sees them, or none if it does not answer.
 func (q *quorum) describeVoters(ctx context.Context) []voterState {
-	answered := make(chan kmsg.Response, 1)
-	req := &kmsg.DescribeQuorumRequest{Version: 1, Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}}
-	from := controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: q.authorizer != nil}
-	q.forwarder.Do(ctx, from, req, func(resp kmsg.Response) { answered <- resp })
-	resp, ok := (<-answered).(*kmsg.DescribeQuorumResponse)
-	if !ok || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+	state, err := forward.DescribeQuorum(ctx, q.forwarder)
+	if err != nil {
 		return nil
 	}
-	return resp.Topics[0].Partitions[0].CurrentVoters
+	return state.CurrentVoters
 }

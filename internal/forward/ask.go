@@ -11,8 +11,12 @@ import (
 
 // Ask sends a request of this node itself to a controller and waits for the answer.
 func Ask[R kmsg.Response](ctx context.Context, c Controller, req kmsg.Request) (R, error) {
+	return askAs[R](ctx, c, controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker"}, req)
+}
+
+func askAs[R kmsg.Response](ctx context.Context, c Controller, from controller.Caller, req kmsg.Request) (R, error) {
 	answer := make(chan kmsg.Response, 1)
-	c.Do(ctx, controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker"}, req, func(resp kmsg.Response) { answer <- resp })
+	c.Do(ctx, from, req, func(resp kmsg.Response) { answer <- resp })
 	select {
 	case resp := <-answer:
 		r, ok := resp.(R)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/controller"
+	"gregor/internal/tagged"
 	"gregor/internal/wire"
 	"gregor/test/kit"
 
@@ -161,7 +162,7 @@ func (r *remote) request(h wire.RequestHeader, body []byte) kmsg.Response {
 	if controller.IsNotController(inner) {
 		resp.ErrorCode = kerr.NotController.Code
 	} else {
-		wire.SetMetadataOffset(&resp.UnknownTags, r.offset)
+		tagged.SetMetadataOffset(&resp.UnknownTags, r.offset)
 		inner.SetVersion(h.Version)
 		resp.ResponseData = inner.AppendTo(wire.AppendResponseHeader(nil, h.CorrelationID, inner))
 	}

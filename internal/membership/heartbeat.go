@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/forward"
 	"gregor/internal/logreport"
+	"gregor/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,6 +26,7 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 		ctx = short
 	}
 	began := time.Now()
+	asked := g.questions.asked.Load()
 	g.contact.beginHeartbeat()
 	resp, err := g.repeatUntilAnswered(ctx, shutdown, wantFence)
 	if err == nil {
@@ -38,6 +40,7 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 	g.noteFencing(resp.IsFenced && !shutdown)
 	if !resp.IsFenced {
 		g.contact.confirm(began)
+		g.questions.answer(asked, tagged.MetadataOffset(&resp.UnknownTags))
 	}
 	if wantFence || !resp.IsFenced {
 		g.setFenced(resp.IsFenced, time.Time{})
@@ -87,6 +90,9 @@ func (g *Registration) heartbeatRequest(shutdown, wantFence bool) *kmsg.BrokerHe
 	req.BrokerID, req.BrokerEpoch, req.WantShutdown, req.WantFence = g.id, g.epoch.Load(), shutdown, wantFence
 	req.CurrentMetadataOffset = g.image().Offset()
 	req.OfflineLogDirs = g.dirs()
+	if g.questions.areOpen() {
+		tagged.SetMetadataOffset(&req.UnknownTags, 0) // asks for the controller's
+	}
 	if g.unreached != nil {
 		logreport.SetUnreachedLeaders(&req.UnknownTags, g.unreached())
 	}

@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/clock"
 	"gregor/internal/metadata"
-	"gregor/internal/wire"
+	"gregor/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -143,14 +143,14 @@ func (g *Registration) askOtherBroker(ctx context.Context, turn int) (fenced, kn
 		return false, false
 	}
 	req := kmsg.NewPtrDescribeClusterRequest()
-	wire.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
+	tagged.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
 	answer, err := g.standing.AskBroker(ctx, others[turn%len(others)].ID, req)
 	if err != nil {
 		return false, false
 	}
 	resp, image := answer.(*kmsg.DescribeClusterResponse), g.image()
 	listed := slices.ContainsFunc(resp.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == g.id })
-	return !listed, resp.ErrorCode == 0 && resp.ClusterID == image.ClusterID() && wire.MetadataOffset(&resp.UnknownTags) > image.Offset()
+	return !listed, resp.ErrorCode == 0 && resp.ClusterID == image.ClusterID() && tagged.MetadataOffset(&resp.UnknownTags) > image.Offset()
 }
 
 // setFenced passes on what was found out while heartbeats were unanswered since a time, or with the zero time by a heartbeat. So the
@@ -171,6 +171,13 @@ func (c *contact) unansweredSince() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.asking
+}
+
+// confirm notes that a heartbeat that began at a time has found the broker in service.
+func (c *contact) confirm(began time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.confirmed = began
 }
 
 // InService returns an error unless the active controller has said within the last session that this broker is not fenced.

@@ -175,8 +175,10 @@ func (e *Engine) PeerEnded(id int32) {
 // Status implements journal.Journal.
 func (e *Engine) Status() journal.Status {
 	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.status
+	status := e.status
+	e.mu.Unlock()
+	status.Disconnected = e.c.Contact() < 0
+	return status
 }
 
 // Endpoint returns the address where a node answers requests for the active controller. Only that of the leader is

@@ -1,0 +1,65 @@
+package node
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+)
+
+func wantCurrent(t *testing.T, n *Node) {
+	t.Helper()
+	kit.Eventually(t, func() error { return n.awaitMetadata(kit.Context(t)) })
+}
+
+func wantNotCurrent(t *testing.T, n *Node) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	if n.awaitMetadata(ctx) == nil {
+		t.Errorf("node %d takes its metadata for current", n.NodeID())
+	}
+}
+
+func TestBrokerThatHasNotHeardOfAChangeIsNotCurrent(t *testing.T) {
+	t.Parallel()
+	c, disks := startOnSickDisks(t, 1, 1)
+	voter, observer := c.nodes[0], c.nodes[1]
+	wantCurrent(t, observer)
+	heal := disks.hang(t, metadataLogOf(observer))
+	requestTopic(t, voter, "orders", voter)
+	awaitNamedLeader(t, voter, "orders", voter)
+	wantNotCurrent(t, observer)
+	heal()
+	wantCurrent(t, observer)
+}
+
+func TestControllerThatCannotCommitCallsNoBrokerCurrent(t *testing.T) {
+	t.Parallel()
+	c, disks := startOnSickDisks(t, 2, 0)
+	nodes := activeFirst(t, c.nodes)
+	kit.CreateTopic(t, nodes[0].Addr(""), "orders", 1) // after this, no record of the start holds up the heartbeats
+	heal := disks.hang(t, metadataLogOf(nodes[1]))
+	wantNotCurrent(t, nodes[0])
+	heal()
+	wantCurrent(t, nodes[0])
+}
+
+func TestControllerWithoutZooKeeperAnswersThatItMayNotBeCurrent(t *testing.T) {
+	t.Parallel()
+	z := startZooKeeper(t)
+	n, err := startOver(t, nil, t.TempDir(), z.connect(), "broker.id=0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantCurrent(t, n)
+	z.end()
+	kit.Until(t, "the node has lost ZooKeeper", func() bool { return n.plane.Controller().Status().Disconnected })
+	if err := n.awaitMetadata(kit.Context(t)); err == nil || !strings.Contains(err.Error(), "no connection to ZooKeeper") {
+		t.Errorf("got %v", err)
+	}
+	z.start()
+	wantCurrent(t, n)
+}
