@@ -132,7 +132,7 @@ func (t *Tasks) copySegment(ctx context.Context, p *partition, l *log.Log, f fac
 		return fmt.Errorf("the leader epochs of the log do not fit its segment at offset %d", s.First)
 	}
 
-	p.newestCopy.Store(s.ID)
+	p.newestCopy.Store(new(s.ID))
 	err = withTimeout(ctx, func(ctx context.Context) error { return t.o.Catalog.Add(ctx, s) })
 	if err != nil {
 		t.abandon(s)

@@ -86,7 +86,7 @@ type Options struct {
 	LateDeletions func(tiered.Partition) LateDeletions
 	// CommitPending is Catalog.Sync for the records that are not committed yet too. It writes one. LateDeletions needs it.
 	CommitPending func(context.Context, tiered.Partition) error
-	// AwaitMetadata returns when the replicas have the roles and the settings that this broker knows to be committed. It fails on a
+	// AwaitMetadata returns when the replicas have the roles and the settings that were committed before the call. It fails on a
 	// broker that is cut off from the controllers. It is called only when there is something to delete. It may be nil.
 	AwaitMetadata func(context.Context) error
 	// AbortUploads removes what unfinished uploads that began before a time have left below the prefix. It may be nil.

@@ -85,7 +85,7 @@ func (t *Tasks) renew(ctx context.Context, p *partition, l *log.Log, f facts, lo
 		}
 		return t.tryCopy(ctx, p, l, f, next[0])
 	}
-	// A later leader may have seen a new copy unfinished, and be about to delete it: see isLeftUnfinished.
+	// A later leader may have seen a new copy unfinished, and be about to delete it: see withoutRenewals.
 	if err := t.awaitMetadata(ctx); err != nil || p.currentReplica().Role() != f.role {
 		return err
 	}

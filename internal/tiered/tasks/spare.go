@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 
 	"gregor/internal/objstore"
 	"gregor/internal/tiered"
@@ -15,61 +14,50 @@ import (
 // withoutRenewals takes the unfinished copies out of a deletion that may be about to replace lost ones. The catalog shows them as
 // needless, because finished copies have their records. But the deletion may be recorded much later than the view of f was taken, when
 // the new copy is finished, and the lost one and the local segment are gone. So the store must show the finished copies first.
-func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due []tiered.Segment) (safe []tiered.Segment, err error) {
+//
+// That is not enough, because an old copy may look lost to the renewal and whole to the deletion. But a renewal counts only on its own
+// copies, and only on those that were finished while its broker led. This broker has confirmed that it leads, and finishes none but its
+// newest copy. So no renewal can come to count on another copy that a later view still shows unfinished.
+func (t *Tasks) withoutRenewals(ctx context.Context, p *partition, f facts, due []tiered.Segment) ([]tiered.Segment, error) {
+	var safe, unfinished []tiered.Segment
+	newest := p.newestCopy.Load()
 	for _, s := range due {
-		if s.State == tiered.CopyStarted && !isNotice(s) && s.Last >= f.lineage.Start {
-			isLeft, err := t.isLeftUnfinished(ctx, p, f, s)
-			if isLeft {
-				err = t.lookAtOthers(ctx, f, s)
-			}
-			if !isLeft && err == nil || layout.IsLost(err) {
-				continue
-			}
-			if err != nil {
-				return safe, err
-			}
+		switch {
+		case s.State != tiered.CopyStarted || isNotice(s) || s.Last < f.lineage.Start:
+			safe = append(safe, s)
+		case newest != nil && *newest == s.ID:
+			t.copies.add(p.id) // its last record may have to be sent again
+		default:
+			unfinished = append(unfinished, s)
 		}
-		safe = append(safe, s)
+	}
+	if len(unfinished) == 0 {
+		return safe, nil
+	}
+	later, err := t.currentView(ctx, p.id)
+	if err != nil {
+		return safe, err
+	}
+	for _, s := range unfinished {
+		if now, found := later.Get(s.First, s.ID); !found || now.State != tiered.CopyStarted {
+			continue
+		}
+		err := t.lookAtOthers(ctx, f, s)
+		if err == nil {
+			safe = append(safe, s)
+		} else if !layout.IsLost(err) {
+			return safe, err
+		}
 	}
 	return safe, nil
 }
 
-// isLeftUnfinished reports whether no renewal can come to count on a copy. The store cannot tell that, because the old copy may look lost
-// to the renewal and whole to the deletion. A renewal counts only on its own copies, and only on those that were finished while its broker
-// led. This broker has confirmed that it leads, and finishes none but its newest copy.
-//
-// A former leader whose metadata lags may not know that it was deposed. So its copy also stays beside an older one, which it may replace.
-func (t *Tasks) isLeftUnfinished(ctx context.Context, p *partition, f facts, s tiered.Segment) (bool, error) {
-	if p.newestCopy.Load() == s.ID {
-		t.copies.add(p.id) // its last record may have to be sent again
-		return false, nil
-	}
-	isOlder := func(other tiered.Segment) bool { return other.EventMs < s.EventMs }
-	mayStillRun := s.Broker != t.o.Broker && f.nowMs-s.EventMs < uploadAge.Milliseconds()
-	if mayStillRun && slices.ContainsFunc(finishedCopiesOf(f, s), isOlder) {
-		return false, nil
-	}
-	view, err := t.currentView(ctx, p.id)
-	if err != nil {
-		return false, err
-	}
-	now, found := view.Get(s.First, s.ID)
-	return found && now.State == tiered.CopyStarted, nil
-}
-
-// finishedCopiesOf returns the finished copies that have records of an unfinished one.
-func finishedCopiesOf(f facts, unfinished tiered.Segment) (finished []tiered.Segment) {
+// lookAtOthers looks at the finished copies that have records of an unfinished one.
+func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
 	for s := range f.view.From(f.lineage, max(unfinished.First, f.lineage.Start)) {
 		if s.First > unfinished.Last {
 			break
 		}
-		finished = append(finished, s)
-	}
-	return finished
-}
-
-func (t *Tasks) lookAtOthers(ctx context.Context, f facts, unfinished tiered.Segment) error {
-	for _, s := range finishedCopiesOf(f, unfinished) {
 		if err := t.look(ctx, s); err != nil {
 			return err
 		}

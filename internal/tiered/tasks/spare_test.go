@@ -107,19 +107,18 @@ func withUnfinishedRenewal(t *testing.T) (leader, follower *testReplica, putBack
 }
 
 func TestRenewalKeepsItsCopyAlthoughTheLostOneShowsUpForAMoment(t *testing.T) {
-	for name, meanwhile := range map[string]func(leader, follower *testReplica){
-		"to its leader":     func(leader, _ *testReplica) { leader.b.tasks.Changed(orders) },
-		"to a later leader": func(_, follower *testReplica) { follower.lead(2) },
-		"in the next epoch": func(leader, _ *testReplica) {
+	for name, meanwhile := range map[string]func(leader *testReplica){
+		"to its leader": func(leader *testReplica) { leader.b.tasks.Changed(orders) },
+		"in the next epoch": func(leader *testReplica) {
 			leader.setRole(Role{Epoch: 2})
 			pass(soon)
 			leader.lead(3)
 		},
 	} {
 		inBubble(t, name, func(t *testing.T) {
-			leader, follower, putBack, finish := withUnfinishedRenewal(t)
+			leader, _, putBack, finish := withUnfinishedRenewal(t)
 			putBack()
-			meanwhile(leader, follower)
+			meanwhile(leader)
 			pass(soon)
 			finish()
 			pass(soon)
@@ -128,17 +127,18 @@ func TestRenewalKeepsItsCopyAlthoughTheLostOneShowsUpForAMoment(t *testing.T) {
 	}
 }
 
-func TestUnfinishedRenewalOfAFormerLeaderGoesAfterADay(t *testing.T) {
+func TestRenewalThatEndsAfterTheViewOfALaterLeaderIsKept(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		leader, follower, putBack, _ := withUnfinishedRenewal(t)
-		leader.b.stop()
-		follower.b.stop()
+		leader, follower, putBack, finish := withUnfinishedRenewal(t)
 		putBack()
-		pass(uploadAge)
-		follower.b.start()
+		catchUp := follower.b.holdAt("AwaitMetadata")
 		follower.lead(2)
-		pass(interval + soon)
-		leader.b.c.wantSegments("0-9", "10-19", "20-29")
+		pass(soon)
+		finish()
+		pass(soon)
+		catchUp()
+		pass(soon)
+		leader.b.c.wantSegments("0-9", "0-9", "10-19", "20-29")
 	})
 }
 

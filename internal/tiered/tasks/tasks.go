@@ -61,7 +61,7 @@ type partition struct {
 	renewalDue atomic.Bool // a copy of local records is lost: see renew.go
 	grace      grace
 
-	newestCopy atomic.Value // the id of the last copy that this process has begun
+	newestCopy atomic.Pointer[metadata.UUID] // the id of the last copy that this process has begun
 
 	plannedAt time.Time     // only surveys use it
 	lastLost  metadata.UUID // the copy that was last found lost; only offloads use it
