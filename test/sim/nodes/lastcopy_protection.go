@@ -72,6 +72,9 @@ func (w *lastCopyWorld) lowerDefaultBesidePin() {
 	w.pause(2 * sessionTimeout)
 	w.takeCensus()
 	w.changeEverywhere(metadata.BrokerConfig, "", "log.retention.ms", "")
+	if slices.ContainsFunc(w.differing, func(m *machine) bool { return m.settings["log.retention.ms"] != usualRetention }) {
+		return // a move may have counted on the settings of the topics, so their removal would ask for that broker's short retention
+	}
 	for _, t := range heirs {
 		w.changeEverywhere(metadata.TopicConfig, t.name, "retention.ms", "")
 	}

@@ -205,6 +205,8 @@ func TestSeedsThatFailed(t *testing.T) {
 	checkSeed(t, 63232498459, Options{LastCopy: true})
 	// The ledger still owed a record that the operator had given up with remote.log.recovery.timeout.ms=0.
 	checkSeed(t, 1723982946, Options{LastCopy: true})
+	// The operator removed the retention.ms of a topic, under which it had moved to a broker with a short default.
+	checkSeed(t, 702341978996, Options{LastCopy: true})
 	// A renewal deleted a copy that only looked damaged, while the same leader deleted the new one as unfinished.
 	checkSeed(t, 480483920690, Options{Tiered: true})
 }
