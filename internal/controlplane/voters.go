@@ -10,6 +10,7 @@ import (
 	"gregor/internal/clock"
 	"gregor/internal/forward"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -28,30 +29,25 @@ func (q *quorum) silentVoter() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), voterPatience)
 	defer cancel()
-	voters := q.describeVoters(ctx)
+	state, err := forward.DescribeQuorum(ctx, q.forwarder)
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return errors.New("this node may not ask for the state of the controllers; give its principal Describe on the cluster")
+	}
 	calledMs := int64(0) // by the clock of the active controller, which is always caught up
-	for _, v := range voters {
+	for _, v := range state.CurrentVoters {
 		calledMs = max(calledMs, v.LastCaughtUpTimestamp)
 	}
-	err := errors.New("the active controller does not answer")
-	for ; len(voters) > 0; voters = q.describeVoters(ctx) {
+	finding := errors.New("the active controller does not answer")
+	for ; err == nil && len(state.CurrentVoters) > 0; state, err = forward.DescribeQuorum(ctx, q.forwarder) {
+		voters := state.CurrentVoters
 		i := slices.IndexFunc(voters, func(v voterState) bool { return v.LastCaughtUpTimestamp < calledMs })
 		if i < 0 {
 			return nil
 		}
-		err = fmt.Errorf("controller %d is behind", voters[i].ReplicaID)
+		finding = fmt.Errorf("controller %d is behind", voters[i].ReplicaID)
 		if calledMs-voters[i].LastCaughtUpTimestamp > voterPatience.Milliseconds() || !clock.Sleep(ctx, voterPoll) {
 			break
 		}
 	}
-	return err
-}
-
-// describeVoters returns the voters as the active controller sees them, or none if it does not answer.
-func (q *quorum) describeVoters(ctx context.Context) []voterState {
-	state, err := forward.DescribeQuorum(ctx, q.forwarder)
-	if err != nil {
-		return nil
-	}
-	return state.CurrentVoters
+	return finding
 }
