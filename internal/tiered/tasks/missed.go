@@ -22,14 +22,9 @@ func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, m
 	ownerSince := sync.OnceValues(func() (time.Time, error) {
 		ctx, cancel := context.WithTimeout(ctx, catalogTimeout)
 		defer cancel()
-		// The topic may have been restored since, and this broker may have yet to learn of that.
-		if t.o.AwaitMetadata != nil {
-			if err := t.o.AwaitMetadata(ctx); err != nil {
-				return time.Time{}, err
-			}
-		}
 		return t.o.OwnerSince(ctx)
 	})
+	awaitMetadata := sync.OnceValue(func() error { return t.awaitMetadata(ctx) })
 	for _, view := range views {
 		id := view.Partition().TopicID
 		if marked[id] || t.sweeper.sawDeleted(id) || !t.o.TopicDeleted(id) {
@@ -39,7 +34,8 @@ func (t *Tasks) noteMissedDeletions(ctx context.Context, views []catalog.View, m
 		if err != nil {
 			return // the next sweep tries again
 		}
-		if t.o.TopicDeleted(id) && hasCopySince(view, since) {
+		// The topic may have been restored since, and this broker may have yet to learn of that.
+		if hasCopySince(view, since) && awaitMetadata() == nil && t.o.TopicDeleted(id) {
 			t.sweeper.noteDeleted([]metadata.UUID{id})
 		}
 	}

@@ -88,6 +88,7 @@ type Options struct {
 	CommitPending func(context.Context, tiered.Partition) error
 	// AwaitMetadata returns when the replicas have the roles and the settings that were committed before the call. It fails on a
 	// broker that is cut off from the controllers. It is called only when there is something to delete. It may be nil.
+	// Decision 33 has its limits.
 	AwaitMetadata func(context.Context) error
 	// AbortUploads removes what unfinished uploads that began before a time have left below the prefix. It may be nil.
 	AbortUploads func(ctx context.Context, before time.Time) (int, error)
