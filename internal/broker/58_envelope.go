@@ -6,7 +6,6 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/forward"
 	"gregor/internal/server"
-	"gregor/internal/tagged"
 	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,7 +31,7 @@ func (p *controlPlane) envelope(ctx context.Context, r *server.Request) {
 			record(inner)
 		}
 		inner.SetVersion(h.Version)
-		tagged.SetMetadataOffset(&resp.UnknownTags, p.image().Offset()) // the broker waits for it before it answers its client
+		wire.SetMetadataOffset(&resp.UnknownTags, p.image().Offset()) // the broker waits for it before it answers its client
 		resp.ResponseData = wire.AppendResponseMessage(nil, h.CorrelationID, inner)
 		if resp.ResponseData == nil {
 			p.log.Warn("cannot send the response in an Envelope", "address", from.ClientHost, "error", wire.TooLong(inner).Error())

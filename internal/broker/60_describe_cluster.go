@@ -5,8 +5,8 @@ import (
 
 	"gregor/internal/health"
 	"gregor/internal/server"
-	"gregor/internal/tagged"
 	"gregor/internal/trash"
+	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,8 +42,8 @@ func (b *Broker) describeCluster(_ context.Context, r *server.Request) {
 			resp.Brokers = append(resp.Brokers, m)
 		}
 	}
-	if tagged.MetadataOffset(&req.UnknownTags) >= 0 { // a tool waits for its change
-		tagged.SetMetadataOffset(&resp.UnknownTags, image.Offset())
+	if wire.MetadataOffset(&req.UnknownTags) >= 0 { // a tool waits for its change
+		wire.SetMetadataOffset(&resp.UnknownTags, image.Offset())
 	}
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = b.caller(r).ClusterOperations()

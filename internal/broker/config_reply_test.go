@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/tagged"
+	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -27,7 +27,7 @@ func (b *laggingBroker) Request(ctx context.Context, _ kmsg.Request) (kmsg.Respo
 		return nil, ctx.Err()
 	}
 	resp := kmsg.NewPtrDescribeClusterResponse()
-	tagged.SetMetadataOffset(&resp.UnknownTags, offset)
+	wire.SetMetadataOffset(&resp.UnknownTags, offset)
 	return resp, nil
 }
 

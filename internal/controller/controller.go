@@ -85,6 +85,7 @@ type Controller struct {
 	waiting   []pendingReply // replies that wait for their records, ordered by offset
 	postponed []postponed
 	committed int64 // last offset that the loader has applied
+	changed   int64 // last offset on which a reply may depend
 	tickAfter int64 // the machine gets no tick until the loader has this offset
 	commits   commitTimer
 }

@@ -1,25 +1,26 @@
 package controller
 
 import (
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
-	"gregor/internal/tagged"
 )
 
-// proofLastsMs is how long one record shows that this controller is the active one. The others wait longer than that before they replace
-// a controller that has reached them. So the log grows no faster than that of an idle Apache Kafka, however many brokers ask.
-const proofLastsMs = 500
+// maxProofAgeMs is how long one record shows that this controller is the active one. So the log grows no faster than that of an idle
+// Apache Kafka, however many brokers ask. A broker can miss only what a successor has committed within that time.
+const maxProofAgeMs = 500
 
-// currentOffset answers a broker that asks in its heartbeat how far it must apply the metadata before it may delete by it.
+// proveMetadataEnd answers a broker that asks in its heartbeat how far it must apply the metadata before it may delete by it.
 //
-// A controller that is cut off, or was paused, may not know that it has been replaced. But it cannot commit any more. So it adds a record
-// to those of the heartbeat, and the reply waits for that record as for all earlier ones.
-func (m *machine) currentOffset(e env, records []metadata.Record) (offset int64, withProof []metadata.Record) {
-	if e.isDisconnected { // the record would hold up the replies to all heartbeats
-		return tagged.UnknownMetadataOffset, records
+// A controller that is cut off, or was paused, may not know that it has been replaced. So it names a new record, which it adds to the
+// decision if needed. If that record is ever committed, then all records that were committed before the heartbeat precede it.
+func (m *machine) proveMetadataEnd(e env, d *decision) logreport.MetadataEnd {
+	if e.isDisconnected { // the records would pile up
+		return logreport.MetadataEnd{Offset: -1}
 	}
-	if !e.isOnlyVoter && e.nowMs >= m.soft.proofDueMs {
-		m.soft.proofDueMs = e.nowMs + proofLastsMs
-		records = append(records, &metadata.NoOpRecord{})
+	if len(d.records) == 0 && !e.isOnlyVoter && e.nowMs >= m.soft.proofDueMs {
+		m.soft.proofDueMs = e.nowMs + min(maxProofAgeMs, e.config.Int64("controller.quorum.election.timeout.ms")/2)
+		d.records = []metadata.Record{&metadata.NoOpRecord{}}
+		d.changesNothing = true
 	}
-	return m.nextOffset() + int64(len(records)) - 1, records
+	return logreport.MetadataEnd{Offset: m.nextOffset() + int64(len(d.records)) - 1, Epoch: e.epoch}
 }

@@ -3,20 +3,26 @@ package controller
 import (
 	"testing"
 
-	"gregor/internal/tagged"
+	"gregor/internal/config"
+	"gregor/internal/logreport"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestControllerProvesAtMostTwiceASecondThatItIsActive(t *testing.T) {
 	m := newScenario(t, nil).m
+	values, _, err := config.ParseBroker(map[string]string{"node.id": "1"})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, step := range []struct {
 		nowMs   int64
 		records int
 	}{{1000, 1}, {1499, 0}, {1500, 1}} {
-		offset, records := m.currentOffset(env{nowMs: step.nowMs}, nil)
-		if len(records) != step.records || offset != m.hard.image.Offset()+int64(step.records) {
-			t.Errorf("%+v: got offset %d and the records %v", step, offset, records)
+		var d decision
+		end := m.proveMetadataEnd(env{nowMs: step.nowMs, config: values}, &d)
+		if len(d.records) != step.records || end.Offset != m.hard.image.Offset()+int64(step.records) {
+			t.Errorf("%+v: got %+v and the records %v", step, end, d.records)
 		}
 	}
 }
@@ -25,10 +31,10 @@ func TestControllerProvesAtMostTwiceASecondThatItIsActive(t *testing.T) {
 func TestOnlyVoterNamesItsOffsetWithoutWriting(t *testing.T) {
 	c := openAt(t, t.TempDir())
 	beat := &kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: registerOne(t, c)}
-	tagged.SetMetadataOffset(&beat.UnknownTags, 0)
-	want := c.Committed().Offset()
+	logreport.AskForMetadataEnd(&beat.UnknownTags)
+	want := logreport.MetadataEnd{Offset: c.Committed().Offset(), Epoch: c.Committed().Epoch()}
 	resp := do[*kmsg.BrokerHeartbeatResponse](t, c, beat)
-	if got := tagged.MetadataOffset(&resp.UnknownTags); got != want {
-		t.Errorf("got offset %d, want %d", got, want)
+	if got := logreport.MetadataEndOf(&resp.UnknownTags); got == nil || *got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -27,6 +27,7 @@
 //	balance.go, electleaders.go                            elections of preferred leaders, and on request
 //	alterpartition.go, reassign.go, placement.go           ISR changes, reassignments, new replicas
 //	registration.go, heartbeat.go, dirs.go                 brokers: registration, fencing, log directories
+//	current.go                                             how a broker learns that its metadata is current
 //	dirs_hung.go                                           disks that hang or stay full
 //	unreached.go                                           leaders to which no follower can connect
 //	createtopics.go, createpartitions.go, deletetopics.go  topics

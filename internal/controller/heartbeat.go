@@ -5,7 +5,6 @@ import (
 
 	"gregor/internal/logreport"
 	"gregor/internal/metadata"
-	"gregor/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -78,12 +77,11 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	resp.IsCaughtUp = req.CurrentMetadataOffset >= b.Epoch
 	resp.IsFenced = next == stateFenced || next == stateMayStop
 	resp.ShouldShutdown = next == stateMayStop
-	if !resp.IsFenced && tagged.MetadataOffset(&req.UnknownTags) >= 0 {
-		var offset int64
-		offset, records = m.currentOffset(e, records)
-		tagged.SetMetadataOffset(&resp.UnknownTags, offset)
+	d := decision{records: records, splittable: true, reply: resp}
+	if !resp.IsFenced && logreport.AsksForMetadataEnd(&req.UnknownTags) {
+		logreport.SetMetadataEnd(&resp.UnknownTags, m.proveMetadataEnd(e, &d))
 	}
-	return decision{records: records, splittable: true, reply: resp}
+	return d
 }
 
 // lost fences a broker whose process has ended, unless another process has registered since.

@@ -76,7 +76,7 @@ func (c *Controller) env() env {
 		nowMs: now.MonotonicMs, wallAheadMs: now.WallMs - now.MonotonicMs,
 		config: values, kraftVersion: status.KRaftVersion, newUUID: metadata.NewUUID, random: c.o.Random,
 		hasAuthorizer: values.HasAuthorizer(), mayLackRecords: c.mayLackRecords(), isStandby: c.isStandby,
-		isOnlyVoter: hasVoters && slices.Equal(status.Voters, []int32{c.o.NodeID}), isDisconnected: status.Disconnected,
+		epoch: c.tenure.epoch, isOnlyVoter: hasVoters && slices.Equal(status.Voters, []int32{c.o.NodeID}), isDisconnected: status.Disconnected,
 	}
 }
 
@@ -150,6 +150,9 @@ func (c *Controller) decide(e event, d decision) {
 			}
 			break
 		}
+		if !d.changesNothing {
+			c.changed = c.machine.hard.image.Offset()
+		}
 		d.records = d.records[n:]
 	}
 	if e.done == nil {
@@ -159,8 +162,8 @@ func (c *Controller) decide(e event, d decision) {
 		c.upgradeQuorum(e, d.reply)
 		return
 	}
-	if offset := c.machine.hard.image.Offset(); offset > c.committed {
-		c.waiting = append(c.waiting, pendingReply{offset, e, d.reply})
+	if c.changed > c.committed {
+		c.waiting = append(c.waiting, pendingReply{c.changed, e, d.reply})
 	} else {
 		e.done(d.reply)
 	}
@@ -241,6 +244,7 @@ func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 	}
 	m.tenure = int64(t.epoch)<<32 | int64(t.number) // an epoch has one leader, but a change of the voters makes it lead anew
 	c.machine, c.tenure = m, t
+	c.changed = image.Offset()
 	c.leader.Store(c.o.NodeID)
 	c.o.Logger.Info("this node is the active controller", "epoch", t.epoch, "offset", t.nextOffset)
 	records, err := c.firstRecords()

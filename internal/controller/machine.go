@@ -32,8 +32,9 @@ type env struct {
 	mayPostpone bool
 	// mayLackRecords says that a silent voter may have committed records that this controller lacks: see firstProducerID.
 	mayLackRecords bool
-	isOnlyVoter    bool // no other controller can be elected
-	isDisconnected bool // see journal.Status
+	epoch          int32 // in which this controller leads
+	isOnlyVoter    bool  // no other controller can be elected
+	isDisconnected bool  // see journal.Status
 	// isStandby reports whether another controller is a voter that runs. It may wait for the disk, so it is only for rare cases.
 	isStandby func(id int32) bool
 }
@@ -47,6 +48,8 @@ type decision struct {
 	// splittable means that the records may be committed in several batches: each record is valid without the later
 	// ones.
 	splittable bool
+	// changesNothing means that no reply depends on the records, so none waits for them.
+	changesNothing bool
 	// upgradeQuorum asks the journal for kraft.version 1. The reply waits for it.
 	upgradeQuorum bool
 	// awaitsReports means that nothing is decided yet. The request must be repeated when brokers have reported their logs.

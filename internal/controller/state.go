@@ -158,7 +158,7 @@ type softState struct {
 	reports     reports
 	disks       map[int32]sickDisks // by broker; see dirs_hung.go
 	warnAtMs    int64               // no warning about waiting partitions before this
-	proofDueMs  int64               // see currentOffset
+	proofDueMs  int64               // see proveMetadataEnd
 }
 
 type session struct {

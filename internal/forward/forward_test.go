@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"gregor/internal/controller"
-	"gregor/internal/tagged"
 	"gregor/internal/wire"
 	"gregor/test/kit"
 
@@ -162,7 +161,7 @@ func (r *remote) request(h wire.RequestHeader, body []byte) kmsg.Response {
 	if controller.IsNotController(inner) {
 		resp.ErrorCode = kerr.NotController.Code
 	} else {
-		tagged.SetMetadataOffset(&resp.UnknownTags, r.offset)
+		wire.SetMetadataOffset(&resp.UnknownTags, r.offset)
 		inner.SetVersion(h.Version)
 		resp.ResponseData = inner.AppendTo(wire.AppendResponseHeader(nil, h.CorrelationID, inner))
 	}

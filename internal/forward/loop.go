@@ -9,7 +9,6 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/neterr"
 	"gregor/internal/peer"
-	"gregor/internal/tagged"
 	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -190,7 +189,7 @@ func (f *Forwarder) send(conn *peer.Conn, c *call) {
 		offset := int64(-1)
 		if err == nil {
 			e := resp.(*kmsg.EnvelopeResponse)
-			offset = tagged.MetadataOffset(&e.UnknownTags)
+			offset = wire.MetadataOffset(&e.UnknownTags)
 			resp, err = unwrap(c.req, e)
 		}
 		if err != nil || f.o.Applied == nil || f.o.Applied() >= offset || !f.later(func() {

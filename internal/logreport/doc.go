@@ -10,5 +10,5 @@
 //	request.go       the request and its response
 //	registration.go  the feature and the tagged field of BrokerRegistration
 //	progress.go      the tagged field of AlterPartition
-//	hung.go, unreached.go  the tagged fields of BrokerHeartbeat
+//	hung.go, unreached.go, current.go  the tagged fields of BrokerHeartbeat
 package logreport

@@ -4,76 +4,100 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
 	"gregor/internal/clock"
 	"gregor/internal/forward"
-	"gregor/internal/tagged"
+	"gregor/internal/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// currentPoll is how often AwaitCurrent looks whether it may return.
-const currentPoll = 20 * time.Millisecond
+const (
+	// currentPoll is how often AwaitCurrent looks whether it may return.
+	currentPoll = 20 * time.Millisecond
+	// deniedPause is the time without DescribeQuorum after a denial, because Apache Kafka logs an error for each.
+	deniedPause = 10 * time.Minute
+)
 
-// offsetQuestions counts the calls of AwaitCurrent. One heartbeat asks for all the calls that came before it.
-type offsetQuestions struct {
+// endQuestions counts how often callers have asked where the metadata log ends. One heartbeat asks for all that came before it.
+type endQuestions struct {
 	asked    atomic.Int64
 	answered atomic.Int64
-	offset   atomic.Int64 // the last answer; -1 from a controller that does not know the question
+	end      atomic.Pointer[logreport.MetadataEnd] // the last answer; nil from a controller that does not know the question
+	deniedAt atomic.Pointer[time.Time]
 }
 
-func (q *offsetQuestions) areOpen() bool { return q.asked.Load() > q.answered.Load() }
+func (q *endQuestions) areOpen() bool { return q.asked.Load() > q.answered.Load() }
 
-// answer takes the offset from the reply to a heartbeat that began after a number of calls.
-func (q *offsetQuestions) answer(asked, offset int64) {
+// answer takes the reply to a heartbeat that began after a number of questions.
+func (q *endQuestions) answer(asked int64, end *logreport.MetadataEnd) {
 	if asked > q.answered.Load() {
-		q.offset.Store(offset)
+		q.end.Store(end)
 		q.answered.Store(asked)
 	}
 }
 
 // AwaitCurrent returns when the active controller has accepted a heartbeat that began after the call, without calling this broker
 // fenced, and the broker has applied the metadata that was committed before the call. A broker that is cut off never gets that far,
-// however long it still takes itself for a leader. heardEnd returns the last high watermark of which this node has heard.
+// however long it still takes itself for a leader. Decision 33 has the limits under controllers of Apache Kafka and of older releases.
+// heardEnd returns the last high watermark that this node has fetched.
 func (g *Registration) AwaitCurrent(ctx context.Context, heardEnd func() int64) error {
+	for {
+		end, err := g.askForEnd(ctx, heardEnd)
+		if err != nil {
+			return err
+		}
+		// A later controller may have put another record at that offset, so it is asked again.
+		for image := g.image(); image.Epoch() <= end.Epoch; image = g.image() {
+			if image.Offset() >= end.Offset {
+				return nil
+			}
+			if !clock.Sleep(ctx, currentPoll) {
+				return fmt.Errorf("this broker has not applied the metadata up to offset %d: %w", end.Offset, ctx.Err())
+			}
+		}
+	}
+}
+
+func (g *Registration) askForEnd(ctx context.Context, heardEnd func() int64) (*logreport.MetadataEnd, error) {
 	question := g.questions.asked.Add(1)
 	signal(g.soon) // with the next regular heartbeat, each caller would wait for seconds
 	for g.questions.answered.Load() < question {
 		if !clock.Sleep(ctx, currentPoll) {
-			return fmt.Errorf("the controller has not confirmed that this broker is in service: %w", ctx.Err())
+			return nil, fmt.Errorf("the controller has not confirmed that this broker is in service: %w", ctx.Err())
 		}
 	}
-	target, err := g.currentOffset(ctx, heardEnd)
-	if err != nil {
-		return err
+	end := g.questions.end.Load()
+	if end == nil {
+		committed, err := g.askForHighWatermark(ctx, heardEnd)
+		return &logreport.MetadataEnd{Offset: committed - 1, Epoch: math.MaxInt32}, err // no later controller replaces a committed record
 	}
-	for g.image().Offset() < target {
-		if !clock.Sleep(ctx, currentPoll) {
-			return fmt.Errorf("this broker has not applied the metadata up to offset %d: %w", target, ctx.Err())
-		}
+	if end.Offset < 0 {
+		return nil, errors.New("the controller has no connection to ZooKeeper, so its metadata may be outdated")
 	}
-	return nil
+	return end, nil
 }
 
-// currentOffset returns the offset from the last heartbeat. Apache Kafka and older releases name none, so they are asked for their high
-// watermark. If they will never tell that either, what this node has heard must do, because no wait would change their answer.
-func (g *Registration) currentOffset(ctx context.Context, heardEnd func() int64) (int64, error) {
-	switch offset := g.questions.offset.Load(); {
-	case offset == tagged.UnknownMetadataOffset:
-		return 0, errors.New("the controller has no connection to ZooKeeper, so its metadata may be outdated")
-	case offset >= 0:
-		return offset, nil
+// askForHighWatermark is for controllers of Apache Kafka and of older releases. If they refuse the request, it returns heardEnd,
+// because no wait would change their answer.
+func (g *Registration) askForHighWatermark(ctx context.Context, heardEnd func() int64) (int64, error) {
+	if at := g.questions.deniedAt.Load(); at != nil && time.Since(*at) < deniedPause {
+		return heardEnd(), nil
 	}
 	quorum, err := forward.DescribeQuorum(ctx, g.to)
 	switch {
-	case errors.Is(err, kerr.UnsupportedVersion), errors.Is(err, kerr.ClusterAuthorizationFailed):
-		return heardEnd() - 1, nil
+	case errors.Is(err, kerr.ClusterAuthorizationFailed):
+		g.questions.deniedAt.Store(new(time.Now()))
+		return heardEnd(), nil
+	case errors.Is(err, kerr.UnsupportedVersion):
+		return heardEnd(), nil
 	case err != nil:
 		return 0, fmt.Errorf("cannot ask the controller where the metadata log ends: %w", err)
 	case quorum.HighWatermark < 0:
 		return 0, errors.New("the controller has just been elected, and does not know yet where the metadata log ends")
 	}
-	return quorum.HighWatermark - 1, nil
+	return quorum.HighWatermark, nil
 }

@@ -8,8 +8,8 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/controller"
+	"gregor/internal/logreport"
 	"gregor/internal/metadata"
-	"gregor/internal/tagged"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,6 +20,7 @@ import (
 type tellingController struct {
 	fenced  bool
 	offset  int64 // 0: it does not know the question
+	epoch   int32
 	end     int64
 	refusal *kerr.Error
 }
@@ -29,8 +30,8 @@ func (c tellingController) Do(_ context.Context, _ controller.Caller, req kmsg.R
 	switch {
 	case isBeat:
 		resp := &kmsg.BrokerHeartbeatResponse{IsFenced: c.fenced, ShouldShutdown: beat.WantShutdown}
-		if c.offset > 0 && tagged.MetadataOffset(&beat.UnknownTags) >= 0 {
-			tagged.SetMetadataOffset(&resp.UnknownTags, c.offset)
+		if c.offset != 0 && logreport.AsksForMetadataEnd(&beat.UnknownTags) {
+			logreport.SetMetadataEnd(&resp.UnknownTags, logreport.MetadataEnd{Offset: c.offset, Epoch: c.epoch})
 		}
 		done(resp)
 	case c.refusal != nil:
@@ -47,10 +48,11 @@ func TestOnlyABrokerInServiceWithAllMetadataIsCurrent(t *testing.T) {
 		heardEnd int64
 		current  bool
 	}{
-		{tellingController{offset: 9}, 10, true},
-		{tellingController{offset: 9, fenced: true}, 10, false},
-		{tellingController{offset: 10}, 10, false},
-		{tellingController{offset: tagged.UnknownMetadataOffset}, 10, false},
+		{tellingController{offset: 9, epoch: 3}, 10, true},
+		{tellingController{offset: 9, epoch: 3, fenced: true}, 10, false},
+		{tellingController{offset: 9, epoch: 2}, 10, false},
+		{tellingController{offset: 10, epoch: 3}, 10, false},
+		{tellingController{offset: -1, epoch: 3}, 10, false},
 		{tellingController{end: 10}, 10, true},
 		{tellingController{end: 11}, 10, false},
 		{tellingController{end: -1}, 10, false},

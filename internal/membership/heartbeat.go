@@ -7,7 +7,6 @@ import (
 
 	"gregor/internal/forward"
 	"gregor/internal/logreport"
-	"gregor/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,7 +39,7 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 	g.noteFencing(resp.IsFenced && !shutdown)
 	if !resp.IsFenced {
 		g.contact.confirm(began)
-		g.questions.answer(asked, tagged.MetadataOffset(&resp.UnknownTags))
+		g.questions.answer(asked, logreport.MetadataEndOf(&resp.UnknownTags))
 	}
 	if wantFence || !resp.IsFenced {
 		g.setFenced(resp.IsFenced, time.Time{})
@@ -91,7 +90,7 @@ func (g *Registration) heartbeatRequest(shutdown, wantFence bool) *kmsg.BrokerHe
 	req.CurrentMetadataOffset = g.image().Offset()
 	req.OfflineLogDirs = g.dirs()
 	if g.questions.areOpen() {
-		tagged.SetMetadataOffset(&req.UnknownTags, 0) // asks for the controller's
+		logreport.AskForMetadataEnd(&req.UnknownTags)
 	}
 	if g.unreached != nil {
 		logreport.SetUnreachedLeaders(&req.UnknownTags, g.unreached())

@@ -33,7 +33,7 @@ type Registration struct {
 	cordoned  func() (dirs [][16]byte) // see cordoned.log.dirs
 	unreached func() (leaders []int32) // may be nil
 	hung      hungDisks
-	questions offsetQuestions
+	questions endQuestions
 
 	onAttempt     func(incarnation ID)            // called before the controller learns of an incarnation
 	onEpoch       func(KnownRegistration)         // called with each broker epoch that the controller assigns

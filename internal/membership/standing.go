@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/clock"
 	"gregor/internal/metadata"
-	"gregor/internal/tagged"
+	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -143,14 +143,14 @@ func (g *Registration) askOtherBroker(ctx context.Context, turn int) (fenced, kn
 		return false, false
 	}
 	req := kmsg.NewPtrDescribeClusterRequest()
-	tagged.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
+	wire.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
 	answer, err := g.standing.AskBroker(ctx, others[turn%len(others)].ID, req)
 	if err != nil {
 		return false, false
 	}
 	resp, image := answer.(*kmsg.DescribeClusterResponse), g.image()
 	listed := slices.ContainsFunc(resp.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == g.id })
-	return !listed, resp.ErrorCode == 0 && resp.ClusterID == image.ClusterID() && tagged.MetadataOffset(&resp.UnknownTags) > image.Offset()
+	return !listed, resp.ErrorCode == 0 && resp.ClusterID == image.ClusterID() && wire.MetadataOffset(&resp.UnknownTags) > image.Offset()
 }
 
 // setFenced passes on what was found out while heartbeats were unanswered since a time, or with the zero time by a heartbeat. So the

@@ -15,7 +15,7 @@ import (
 	"gregor/internal/log"
 	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
-	"gregor/internal/tagged"
+	"gregor/internal/wire"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,7 +51,7 @@ func startStanding(t *testing.T) *standingScene {
 	s.standing = &Standing{Stall: s.stalled.Load, HasLeader: func() bool { return true }, SetFenced: s.sendsAway.Store}
 	s.standing.AskBroker = func(context.Context, int32, kmsg.Request) (kmsg.Response, error) {
 		resp := &kmsg.DescribeClusterResponse{ClusterID: image.ClusterID()}
-		tagged.SetMetadataOffset(&resp.UnknownTags, s.otherOffset.Load())
+		wire.SetMetadataOffset(&resp.UnknownTags, s.otherOffset.Load())
 		return resp, nil
 	}
 	must(t, s.Start(t.Context(), func(context.Context) error { return nil }))

@@ -6,7 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/forward"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func wantCurrent(t *testing.T, n *Node) {
@@ -61,5 +64,25 @@ func TestControllerWithoutZooKeeperAnswersThatItMayNotBeCurrent(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	z.start()
+	wantCurrent(t, n)
+}
+
+func TestSilentZooKeeperHoldsUpDeletionsButNoHeartbeats(t *testing.T) {
+	t.Parallel()
+	z := startZooKeeper(t)
+	var link cable
+	n, err := startOver(t, &link, t.TempDir(), z.connect(), "broker.id=0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	kit.CreateTopic(t, n.Addr(""), "orders", 1) // after this, no record of the start holds up the heartbeats
+	link.silence.Lock()
+	wantNotCurrent(t, n)
+	beat := &kmsg.BrokerHeartbeatRequest{BrokerEpoch: n.broker.registration.Epoch()}
+	resp, err := forward.Ask[*kmsg.BrokerHeartbeatResponse](kit.Context(t), n.plane.Forwarder(), beat)
+	link.silence.Unlock()
+	if err != nil || resp.ErrorCode != 0 {
+		t.Fatalf("a heartbeat gets %+v, %v", resp, err)
+	}
 	wantCurrent(t, n)
 }

@@ -72,6 +72,19 @@ type cable struct {
 	mu   sync.Mutex
 	cut  string // address that cannot be reached
 	open map[net.Conn]string
+
+	silence sync.RWMutex // nothing is sent while it is locked
+}
+
+type cableEnd struct {
+	net.Conn
+	cable *cable
+}
+
+func (e cableEnd) Write(b []byte) (int, error) {
+	e.cable.silence.RLock()
+	defer e.cable.silence.RUnlock()
+	return e.Conn.Write(b)
 }
 
 func (c *cable) dial(ctx context.Context, addr string) (net.Conn, error) {
@@ -90,6 +103,7 @@ func (c *cable) dial(ctx context.Context, addr string) (net.Conn, error) {
 			c.open = map[net.Conn]string{}
 		}
 		c.open[conn] = addr
+		conn = cableEnd{conn, c}
 	}
 	return conn, err
 }

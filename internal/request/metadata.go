@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/clock"
-	"gregor/internal/tagged"
+	"gregor/internal/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -40,10 +40,10 @@ func MetadataOffset(ctx context.Context, broker kmsg.Requestor) (int64, []kmsg.D
 	ctx, cancel := context.WithTimeout(ctx, offsetTimeout)
 	defer cancel()
 	req := kmsg.NewPtrDescribeClusterRequest()
-	tagged.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
+	wire.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
 	resp, err := req.RequestWith(ctx, broker)
 	if err != nil {
 		return -1, nil
 	}
-	return tagged.MetadataOffset(&resp.UnknownTags), resp.Brokers
+	return wire.MetadataOffset(&resp.UnknownTags), resp.Brokers
 }

@@ -1,4 +1,4 @@
-// Package tagged has what several packages need for the tagged fields (KIP-482) that gregor adds to Kafka's messages. Apache Kafka ignores them.
+// Package tagged reads the tagged fields (KIP-482) that gregor adds to Kafka's messages. Apache Kafka ignores them.
 package tagged
 
 import "github.com/twmb/franz-go/pkg/kmsg"

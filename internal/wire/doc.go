@@ -16,4 +16,5 @@
 //	shape.go, requests.txt, responses.txt  the check of a message before it is decoded
 //	produce.go, fetch.go                   the two messages that carry records
 //	metadata.go                            a Metadata response that is put together from encoded topics
+//	metadata_offset.go                     a private tagged field
 package wire

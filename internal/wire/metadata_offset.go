@@ -1,18 +1,16 @@
-package tagged
+package wire
 
 import (
 	"encoding/binary"
-	"math"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tagged"
 )
 
 // metadataOffsetTag is a private tagged field: how far a node has applied the metadata log. With it a broker or a tool can wait
 // until a change has arrived. Apache Kafka ignores unknown tags.
 const metadataOffsetTag = 26484
-
-// UnknownMetadataOffset is the answer of a controller that cannot tell whether its metadata is current. No node ever reaches it.
-const UnknownMetadataOffset = math.MaxInt64
 
 // SetMetadataOffset puts an offset into the tagged fields of a message.
 func SetMetadataOffset(tags *kmsg.Tags, offset int64) {
@@ -21,7 +19,7 @@ func SetMetadataOffset(tags *kmsg.Tags, offset int64) {
 
 // MetadataOffset returns the value of SetMetadataOffset, or -1.
 func MetadataOffset(tags *kmsg.Tags) int64 {
-	value, _ := Value(tags, metadataOffsetTag)
+	value, _ := tagged.Value(tags, metadataOffsetTag)
 	if len(value) != 8 {
 		return -1
 	}
