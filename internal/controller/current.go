@@ -6,7 +6,8 @@ import (
 )
 
 // maxProofAgeMs is how long one record shows that this controller is the active one. So the log grows no faster than that of an idle
-// Apache Kafka, however many brokers ask. A broker can miss only what a successor has committed within that time.
+// Apache Kafka, however many brokers ask. A broker can miss only what a successor has committed within that time. Voters
+// elect a successor only after their election timeout, so half of that timeout counts if it is shorter.
 const maxProofAgeMs = 500
 
 // proveMetadataEnd answers a broker that asks in its heartbeat how far it must apply the metadata before it may delete by it.
@@ -14,7 +15,7 @@ const maxProofAgeMs = 500
 // A controller that is cut off, or was paused, may not know that it has been replaced. So it names a new record, which it adds to the
 // decision if needed. If that record is ever committed, then all records that were committed before the heartbeat precede it.
 func (m *machine) proveMetadataEnd(e env, d *decision) logreport.MetadataEnd {
-	if e.isDisconnected { // the records would pile up
+	if e.isLogUnreachable { // the records would pile up
 		return logreport.MetadataEnd{Offset: -1}
 	}
 	if len(d.records) == 0 && !e.isOnlyVoter && e.nowMs >= m.soft.proofDueMs {

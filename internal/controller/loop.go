@@ -76,7 +76,7 @@ func (c *Controller) env() env {
 		nowMs: now.MonotonicMs, wallAheadMs: now.WallMs - now.MonotonicMs,
 		config: values, kraftVersion: status.KRaftVersion, newUUID: metadata.NewUUID, random: c.o.Random,
 		hasAuthorizer: values.HasAuthorizer(), mayLackRecords: c.mayLackRecords(), isStandby: c.isStandby,
-		epoch: c.tenure.epoch, isOnlyVoter: hasVoters && slices.Equal(status.Voters, []int32{c.o.NodeID}), isDisconnected: status.Disconnected,
+		epoch: c.tenure.epoch, isOnlyVoter: hasVoters && slices.Equal(status.Voters, []int32{c.o.NodeID}), isLogUnreachable: status.Unreachable,
 	}
 }
 
@@ -118,8 +118,8 @@ func (c *Controller) hasEvents() bool {
 	return len(c.queue) > 0
 }
 
-// decide appends the records of a decision and lets the reply wait for them. A reply without records may still depend
-// on earlier decisions, so it waits for those.
+// decide appends the records of a decision and lets the reply wait for them, unless they change nothing. A reply without
+// records may still depend on earlier decisions, so it waits for those.
 func (c *Controller) decide(e event, d decision) {
 	for _, w := range append(d.warnings, c.machine.electionWarnings(d.records)...) {
 		c.o.Logger.Warn(w.message, w.attrs...)

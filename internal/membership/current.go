@@ -42,7 +42,7 @@ func (q *endQuestions) answer(asked int64, end *logreport.MetadataEnd) {
 
 // AwaitCurrent returns when the active controller has accepted a heartbeat that began after the call, without calling this broker
 // fenced, and the broker has applied the metadata that was committed before the call. A broker that is cut off never gets that far,
-// however long it still takes itself for a leader. Decision 33 has the limits under controllers of Apache Kafka and of older releases.
+// however long it still takes itself for a leader. Decision 33 has the limits.
 // heardEnd returns the last high watermark that this node has fetched.
 func (g *Registration) AwaitCurrent(ctx context.Context, heardEnd func() int64) error {
 	for {

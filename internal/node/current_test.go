@@ -59,7 +59,7 @@ func TestControllerWithoutZooKeeperAnswersThatItMayNotBeCurrent(t *testing.T) {
 	}
 	wantCurrent(t, n)
 	z.end()
-	kit.Until(t, "the node has lost ZooKeeper", func() bool { return n.plane.Controller().Status().Disconnected })
+	kit.Until(t, "the node has lost ZooKeeper", func() bool { return n.plane.Controller().Status().Unreachable })
 	if err := n.awaitMetadata(kit.Context(t)); err == nil || !strings.Contains(err.Error(), "no connection to ZooKeeper") {
 		t.Errorf("got %v", err)
 	}

@@ -177,7 +177,7 @@ func (e *Engine) Status() journal.Status {
 	e.mu.Lock()
 	status := e.status
 	e.mu.Unlock()
-	status.Disconnected = e.c.Contact() < 0
+	status.Unreachable = e.c.Contact() < 0
 	return status
 }
 
