@@ -35,8 +35,17 @@ func TestDeletionThatNoBrokerHasSeenCountsOnlyUnderTheClustersOwnClaim(t *testin
 		if err := leader.b.Update(t.Context(), restored); err != nil {
 			t.Fatal(err)
 		}
+		leader.b.setHook(func(_ context.Context, point string) error {
+			if point == "AwaitMetadata" {
+				t.Error("the controller is asked about a topic whose objects stay")
+			}
+			return nil
+		})
 		restart(takenOver, nil)
+		leader.b.failAt("AwaitMetadata", errFailing)
+		restart(claimed, nil)
 		c.wantSegments("0-9", "10-19", "20-29")
+		leader.b.setHook(nil)
 		restart(claimed, nil)
 		c.wantSegments()
 	})
