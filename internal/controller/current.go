@@ -15,9 +15,6 @@ const maxProofAgeMs = 500
 // A controller that is cut off, or was paused, may not know that it has been replaced. So it names a new record, which it adds to the
 // decision if needed. If that record is ever committed, then all records that were committed before the heartbeat precede it.
 func (m *machine) proveMetadataEnd(e env, d *decision) logreport.MetadataEnd {
-	if e.isLogUnreachable { // the records would pile up
-		return logreport.MetadataEnd{Offset: -1}
-	}
 	if len(d.records) == 0 && !e.isOnlyVoter && e.nowMs >= m.soft.proofDueMs {
 		m.soft.proofDueMs = e.nowMs + min(maxProofAgeMs, e.config.Int64("controller.quorum.election.timeout.ms")/2)
 		d.records = []metadata.Record{&metadata.NoOpRecord{}}

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/logreport"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -37,4 +38,19 @@ func TestOnlyVoterNamesItsOffsetWithoutWriting(t *testing.T) {
 	if got := logreport.MetadataEndOf(&resp.UnknownTags); got == nil || *got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
+}
+
+func TestNoHeartbeatWaitsForTheProof(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		c, j := shell(t, nil)
+		beat := &kmsg.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: registerOne(t, c)}
+		logreport.AskForMetadataEnd(&beat.UnknownTags)
+		j.hold()
+		for range 2 {
+			resp := do[*kmsg.BrokerHeartbeatResponse](t, c, beat)
+			if end := logreport.MetadataEndOf(&resp.UnknownTags); end == nil || end.Offset != c.Committed().Offset()+1 {
+				t.Errorf("got %+v, want the offset after %d", end, c.Committed().Offset())
+			}
+		}
+	})
 }

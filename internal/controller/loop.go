@@ -76,7 +76,7 @@ func (c *Controller) env() env {
 		nowMs: now.MonotonicMs, wallAheadMs: now.WallMs - now.MonotonicMs,
 		config: values, kraftVersion: status.KRaftVersion, newUUID: metadata.NewUUID, random: c.o.Random,
 		hasAuthorizer: values.HasAuthorizer(), mayLackRecords: c.mayLackRecords(), isStandby: c.isStandby,
-		epoch: c.tenure.epoch, isOnlyVoter: hasVoters && slices.Equal(status.Voters, []int32{c.o.NodeID}), isLogUnreachable: status.Unreachable,
+		epoch: c.tenure.epoch, isOnlyVoter: hasVoters && slices.Equal(status.Voters, []int32{c.o.NodeID}),
 	}
 }
 

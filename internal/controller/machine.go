@@ -31,10 +31,9 @@ type env struct {
 	// mayPostpone says that the request may wait for reports: see decision.awaitsReports.
 	mayPostpone bool
 	// mayLackRecords says that a silent voter may have committed records that this controller lacks: see firstProducerID.
-	mayLackRecords   bool
-	epoch            int32 // in which this controller leads
-	isOnlyVoter      bool  // no other controller can be elected
-	isLogUnreachable bool  // see journal.Status
+	mayLackRecords bool
+	epoch          int32 // in which this controller leads
+	isOnlyVoter    bool  // no other controller can be elected
 	// isStandby reports whether another controller is a voter that runs. It may wait for the disk, so it is only for rare cases.
 	isStandby func(id int32) bool
 }

@@ -7,6 +7,7 @@
 //	zookeeper.go             the metadata log in ZooKeeper, where every broker may be the controller
 //	watched.go               each engine of the log, with the Member between it and its handler
 //	stall.go                 why the metadata of this node stands still
+//	barrier.go               a write that shows where the metadata log ends
 //	voters.go                whether the quorum can spare a voter
 //	zookeeper_dial.go        how a broker connects to ZooKeeper
 //	zookeeper_configs.go     users and settings of brokers that are written into ZooKeeper before a start

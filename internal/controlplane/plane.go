@@ -61,6 +61,8 @@ type Plane interface {
 	Journal() journal.Journal
 	// Disconnected reports whether the broker receives no metadata although it may reach the controller. It must then be fenced.
 	Disconnected() bool
+	// WriteBarrier is a [membership.WriteBarrier]. It needs a registered broker.
+	WriteBarrier(ctx context.Context, brokerEpoch int64) (membership.Barrier, error)
 	// Stall says why this node cannot store or apply changes of the metadata, or returns nil. It needs an open Plane, and does not block.
 	Stall() *membership.Stall
 	// Probes returns what monitoring can ask. It needs an open Plane.

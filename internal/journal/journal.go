@@ -112,8 +112,6 @@ type Status struct {
 
 	Votes bool   // this node is a voter, and takes part in elections now
 	Stall *Stall // nil unless the journal has been waiting for its disk for an election timeout
-
-	Unreachable bool // the log is in ZooKeeper, and this node cannot read it now
 }
 
 // Stall is the state of a journal that waits for its disk. Its offsets and its epoch stand still meanwhile.

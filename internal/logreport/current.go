@@ -9,12 +9,12 @@ import (
 )
 
 // metadataEndTag is the tagged field of BrokerHeartbeat with which a broker asks where the metadata log ends. It is empty in the request.
-// Controllers of Apache Kafka and of older versions ignore it.
+// Controllers of Apache Kafka and of older versions ignore it, and so do those on ZooKeeper.
 const metadataEndTag = 26511
 
 // MetadataEnd is the last record that a controller has appended. It may not be committed yet.
 type MetadataEnd struct {
-	Offset int64 // -1 from a controller that has lost ZooKeeper
+	Offset int64
 	Epoch  int32 // of the controller
 }
 

@@ -25,6 +25,8 @@ type RegistrationOptions struct {
 	BrokerAddr func(id int32) (string, error)
 	// LostZooKeeper reports whether the broker no longer receives metadata, and so must be fenced.
 	LostZooKeeper func() bool
+	// WriteBarrier is called if the controller does not say in a heartbeat where the metadata log ends.
+	WriteBarrier WriteBarrier
 	// Obstacle says why there is no connection to the active controller, or returns "".
 	Obstacle func() string
 	// UnreachedLeaders returns the brokers from which this one should fetch, but to which it cannot connect.
@@ -44,6 +46,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 		inUse:         func(ctx context.Context) error { return m.idInUse(ctx, o.BrokerAddr) },
 		fail:          m.o.Fail,
 		lostZooKeeper: o.LostZooKeeper,
+		barriers:      newBarriers(o.WriteBarrier),
 		soon:          m.heartbeatSoon,
 		obstacle:      o.Obstacle,
 		unreached:     o.UnreachedLeaders,

@@ -34,6 +34,7 @@ type Registration struct {
 	unreached func() (leaders []int32) // may be nil
 	hung      hungDisks
 	questions endQuestions
+	barriers  *barriers
 
 	onAttempt     func(incarnation ID)            // called before the controller learns of an incarnation
 	onEpoch       func(KnownRegistration)         // called with each broker epoch that the controller assigns

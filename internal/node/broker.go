@@ -46,7 +46,7 @@ func (n *Node) brokerDialer() interbroker.Dialer {
 func (n *Node) newRegistration() {
 	n.broker.registration = n.member.NewRegistration(membership.RegistrationOptions{
 		To: n.plane.Forwarder(), Image: n.Image, Dirs: n.storage.dirs, BrokerAddr: n.brokerDialer().Addr, LostZooKeeper: n.plane.Disconnected,
-		Obstacle: n.plane.Forwarder().Obstacle, Standing: n.standing(),
+		Obstacle: n.plane.Forwarder().Obstacle, Standing: n.standing(), WriteBarrier: n.plane.WriteBarrier,
 		Announced: watch.Features(n.live.Load().Static(), n.storeIdentity()),
 		UnreachedLeaders: func() []int32 {
 			return n.broker.replicas.UnreachedLeaders(n.live.Load().Millis("broker.session.timeout.ms") / 4)
@@ -133,5 +133,5 @@ func (n *Node) createOwnTopic(ctx context.Context, req *kmsg.CreateTopicsRequest
 
 // awaitMetadata returns when the active controller has confirmed that this broker is in service, and has the current metadata.
 func (n *Node) awaitMetadata(ctx context.Context) error {
-	return n.broker.registration.AwaitCurrent(ctx, func() int64 { return n.plane.Controller().Status().LeaderCommitted })
+	return n.broker.registration.AwaitCurrent(ctx)
 }

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/forward"
 	"gregor/test/kit"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -50,7 +51,7 @@ func TestControllerThatCannotCommitCallsNoBrokerCurrent(t *testing.T) {
 	wantCurrent(t, nodes[0])
 }
 
-func TestControllerWithoutZooKeeperAnswersThatItMayNotBeCurrent(t *testing.T) {
+func TestBrokerWithoutZooKeeperSaysAtOnceThatItMayNotBeCurrent(t *testing.T) {
 	t.Parallel()
 	z := startZooKeeper(t)
 	n, err := startOver(t, nil, t.TempDir(), z.connect(), "broker.id=0")
@@ -59,7 +60,7 @@ func TestControllerWithoutZooKeeperAnswersThatItMayNotBeCurrent(t *testing.T) {
 	}
 	wantCurrent(t, n)
 	z.end()
-	kit.Until(t, "the node has lost ZooKeeper", func() bool { return n.plane.Controller().Status().Unreachable })
+	kit.Until(t, "the node has lost ZooKeeper", func() bool { return n.plane.Probes().ZooKeeperContact() < 0 })
 	if err := n.awaitMetadata(kit.Context(t)); err == nil || !strings.Contains(err.Error(), "no connection to ZooKeeper") {
 		t.Errorf("got %v", err)
 	}
@@ -85,4 +86,41 @@ func TestSilentZooKeeperHoldsUpDeletionsButNoHeartbeats(t *testing.T) {
 		t.Fatalf("a heartbeat gets %+v, %v", resp, err)
 	}
 	wantCurrent(t, n)
+}
+
+func wantBarrierAfterAChange(t *testing.T, n *Node) {
+	t.Helper()
+	before := n.Image()
+	kit.CreateTopic(t, n.Addr(""), "orders", 1)
+	isPassed, err := n.plane.WriteBarrier(kit.Context(t), n.broker.registration.Epoch())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if isPassed(before) {
+		t.Error("an image without the topic has passed the barrier")
+	}
+	kit.Until(t, "the broker has passed the barrier", func() bool { return isPassed(n.Image()) })
+}
+
+func TestBarrierInZooKeeperFollowsEachChange(t *testing.T) {
+	t.Parallel()
+	wantBarrierAfterAChange(t, run(t, t.TempDir(), startZooKeeper(t).connect(), "broker.id=0"))
+}
+
+func TestBarrierInAQuorumNeedsNoDescribeUnlikeTheCheckBeforeARestart(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")
+	c.run()
+	n := c.addObserver(2)
+	acls := kadm.NewACLs().Clusters().ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:*").Operations(kadm.OpClusterAction)
+	if results, err := kadm.NewClient(kit.Client(t, n.Addr(""))).CreateACLs(kit.Context(t), acls); err != nil || results[0].Err != nil {
+		t.Fatalf("cannot create the ACL: %v, %+v", err, results)
+	}
+	wantBarrierAfterAChange(t, n)
+	if _, err := n.plane.WriteBarrier(kit.Context(t), n.broker.registration.Epoch()+1); err == nil {
+		t.Error("a refused request counts as a barrier")
+	}
+	if err := n.plane.Probes().SilentVoter(); err == nil || !strings.Contains(err.Error(), "give its principal Describe") {
+		t.Errorf("the check before a restart says %v", err)
+	}
 }

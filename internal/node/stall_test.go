@@ -61,14 +61,19 @@ func startOnSickDisks(t *testing.T, voters, observers int) (*cluster, *sickDisks
 	c.hooks.Disk = disks.wrap
 	c.run()
 	for id := voters + 1; id <= voters+observers; id++ {
-		n, err := c.start(1, "process.roles=broker", fmt.Sprint("node.id=", id), "listeners=PLAINTEXT://127.0.0.1:0", "log.dirs="+filepath.Join(c.dir, fmt.Sprint(id)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { stop(t, n) })
-		c.nodes = append(c.nodes, n)
+		c.addObserver(id)
 	}
 	return c, disks
+}
+
+func (c *cluster) addObserver(id int) *Node {
+	n, err := c.start(1, "process.roles=broker", fmt.Sprint("node.id=", id), "listeners=PLAINTEXT://127.0.0.1:0", "log.dirs="+filepath.Join(c.dir, fmt.Sprint(id)))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() { stop(c.t, n) })
+	c.nodes = append(c.nodes, n)
+	return n
 }
 
 // activeFirst returns the nodes with the active controller in front.

@@ -35,6 +35,7 @@
 //	config_distrusted.go                           znodes of users and brokers that cannot be protected or corrected
 //	tool.go, tool_acl.go                           kafka-configs --zookeeper and zookeeper-security-migration
 //	contact.go                                     how long the client has been connected
+//	barrier.go                                     where the log ends now
 //	engine.go, loop.go, elect.go                   a member of the log, and elections
 //	write.go, follow.go, snapshot.go, sweep.go     writing, reading and cleaning up the log
 //	cluster.go, register.go, kafka.go              Kafka's znodes: cluster, brokers, controller

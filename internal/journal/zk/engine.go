@@ -175,10 +175,8 @@ func (e *Engine) PeerEnded(id int32) {
 // Status implements journal.Journal.
 func (e *Engine) Status() journal.Status {
 	e.mu.Lock()
-	status := e.status
-	e.mu.Unlock()
-	status.Unreachable = e.c.Contact() < 0
-	return status
+	defer e.mu.Unlock()
+	return e.status
 }
 
 // Endpoint returns the address where a node answers requests for the active controller. Only that of the leader is
