@@ -60,6 +60,13 @@ func (t *Tasks) unneededSegments(ctx context.Context, id tiered.Partition, view 
 	if p == nil {
 		return nil, nil
 	}
+	if _, plan := t.presentPlan(p, view); len(plan.segments) == 0 {
+		return nil, nil
+	}
+	// The store is asked first, because a confirmation can cost the controller a write, and an outage of the store can last for days.
+	if err := t.allowDeletion(ctx, id); err != nil {
+		return nil, err
+	}
 	f, plan, err := t.confirmedPlan(ctx, p, view)
 	if plan.needsNotice {
 		return nil, t.giveUpCopies(ctx, p, f)
@@ -86,6 +93,9 @@ func (t *Tasks) raiseStart(ctx context.Context, p *partition) error {
 	if err != nil {
 		return err
 	}
+	if f, plan := t.presentPlan(p, view); plan.start <= f.lineage.Start {
+		return nil
+	}
 	f, plan, err := t.confirmedPlan(ctx, p, view)
 	if plan.start <= f.lineage.Start {
 		return err
@@ -98,24 +108,26 @@ func (t *Tasks) raiseStart(ctx context.Context, p *partition) error {
 	return nil
 }
 
-// confirmedPlan returns zero values if there is nothing to do, and with an error.
+// presentPlan plans by the metadata that this broker has now. It returns zero values if the replica has no log.
+func (t *Tasks) presentPlan(p *partition, view catalog.View) (facts, deletionPlan) {
+	f, l := t.readFacts(p.currentReplica(), view)
+	if l == nil {
+		return facts{}, deletionPlan{}
+	}
+	return f, planDeletion(f)
+}
+
+// confirmedPlan is presentPlan with current metadata. It returns zero values with an error.
 //
 // A broker that is cut off from the controllers may still think that it leads, and have settings that were changed long ago:
 // a short retention, or tiering switched off. It would delete what the real leader has copied. So the plan that counts is
 // made with metadata that is newer than the view.
 func (t *Tasks) confirmedPlan(ctx context.Context, p *partition, view catalog.View) (facts, deletionPlan, error) {
-	f, l := t.readFacts(p.currentReplica(), view)
-	if l == nil || !planDeletion(f).hasWork(f) {
-		return facts{}, deletionPlan{}, nil
-	}
 	if err := t.awaitMetadata(ctx); err != nil {
 		return facts{}, deletionPlan{}, err
 	}
-	f, l = t.readFacts(p.currentReplica(), view)
-	if l == nil {
-		return facts{}, deletionPlan{}, nil
-	}
-	return f, planDeletion(f), nil
+	f, plan := t.presentPlan(p, view)
+	return f, plan, nil
 }
 
 // awaitMetadata returns when this broker has the metadata that was committed before the call.

@@ -134,6 +134,27 @@ func TestDeletionIsRetriedAfterAFailureAtEachStep(t *testing.T) {
 	}
 }
 
+func TestRetriesInAnOutageOfTheStoreDoNotAskTheController(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		_, leader, _ := newRemotePair(t)
+		leader.b.failAt("Allow", errFailing)
+		leader.configure(expireOld)
+		pass(soon)
+		leader.wantStart(20)
+		leader.b.setHook(func(_ context.Context, point string) error {
+			if point == "AwaitMetadata" {
+				t.Error("the controller is asked")
+			}
+			if point == "Allow" {
+				return errFailing
+			}
+			return nil
+		})
+		pass(3 * interval)
+		leader.b.wantProblems(health.RemoteDeletionFailing)
+	})
+}
+
 func TestFormerLeaderWithOldSettingsDeletesNothing(t *testing.T) {
 	for name, old := range map[string]func(*log.Config){"short retention": expireOld, "switched off": switchOff} {
 		inBubble(t, name+"/cut off from the controllers", func(t *testing.T) {

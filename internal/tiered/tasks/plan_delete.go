@@ -40,9 +40,6 @@ type offsets struct{ first, end int64 }
 
 func (o offsets) isEmpty() bool { return o.end <= o.first }
 
-// hasWork reports whether the plan changes anything.
-func (p deletionPlan) hasWork(f facts) bool { return p.start > f.lineage.Start || len(p.segments) > 0 }
-
 // planDeletion decides what the leader of a partition deletes.
 func planDeletion(f facts) deletionPlan {
 	nothing := deletionPlan{start: f.lineage.Start, laterEpoch: -1}

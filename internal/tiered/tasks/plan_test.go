@@ -359,7 +359,7 @@ func BenchmarkPlanOfManySegments(b *testing.B) {
 	f.localStart = f.lineage.End
 	f.config.RetentionBytes = 20 * count
 	for b.Loop() {
-		if plan := planDeletion(f); plan.hasWork(f) {
+		if plan := planDeletion(f); plan.start > f.lineage.Start || len(plan.segments) > 0 {
 			b.Fatal(describePlan(plan))
 		}
 	}
