@@ -14,7 +14,7 @@ import (
 // are down may know them. So the new values are far above the reported ones.
 const (
 	leaderEpochMargin = 1000
-	producerIDMargin  = 1 << 30
+	producerIDMargin  = metadata.ProducerIDMargin
 
 	// Higher values come only from damaged files. Following them would leave no room for later epochs and ids.
 	maxReportedEpoch      = math.MaxInt32 - 1<<24

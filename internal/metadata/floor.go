@@ -9,6 +9,10 @@ const (
 // ProducerIDsPerSecond is the growth of the Floor of producer ids.
 const ProducerIDsPerSecond = 100_000
 
+// ProducerIDMargin is how many producer ids a cluster skips after it has lost metadata. It covers the blocks that brokers have taken
+// since, for producers or as barriers.
+const ProducerIDMargin = 1_000_000_000
+
 // Floor returns a value for a number that must never repeat, although the highest one so far may be lost. It grows with the wall clock,
 // faster than the number does in a cluster. Controllers and recoveries use the same one, so each lies above what the other has given out.
 func Floor(perSecond, nowMs int64) int64 {

@@ -22,7 +22,7 @@ type counter struct {
 var (
 	// Floors of the 64-bit numbers stay below 2^53 for centuries, so that JSON and metrics show them exactly.
 	offsets     = counter{name: "offset of the metadata log", margin: 1e9, perSecond: 1e5, limit: 1 << 62}
-	producerIDs = counter{name: "producer id", margin: 1e9, perSecond: metadata.ProducerIDsPerSecond, limit: math.MaxInt64 - 1<<40}
+	producerIDs = counter{name: "producer id", margin: metadata.ProducerIDMargin, perSecond: metadata.ProducerIDsPerSecond, limit: math.MaxInt64 - 1<<40}
 	epochs      = counter{name: "epoch", margin: 1e5, perSecond: 1, limit: math.MaxInt32 - 1<<21}
 )
 

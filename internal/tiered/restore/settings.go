@@ -31,7 +31,7 @@ const (
 // using it.
 const (
 	epochMargin    = 100
-	producerMargin = 1_000_000_000
+	producerMargin = metadata.ProducerIDMargin
 )
 
 // startsBytes is the room for the log starts in the value of a setting, which has at most 32,767 bytes.
