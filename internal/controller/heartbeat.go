@@ -78,7 +78,7 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	resp.IsFenced = next == stateFenced || next == stateMayStop
 	resp.ShouldShutdown = next == stateMayStop
 	d := decision{records: records, splittable: true, reply: resp}
-	// Brokers ask ZooKeeper themselves, because the records of the proof would pile up in its outages.
+	// On ZooKeeper, brokers write their own barrier, because the records of the proof would pile up in an outage.
 	if !resp.IsFenced && logreport.AsksForMetadataEnd(&req.UnknownTags) && !e.config.OnZooKeeper() {
 		logreport.SetMetadataEnd(&resp.UnknownTags, m.proveMetadataEnd(e, &d))
 	}

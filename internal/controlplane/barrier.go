@@ -21,7 +21,7 @@ func (q *quorum) WriteBarrier(ctx context.Context, brokerEpoch int64) (membershi
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the controller has not committed the record that shows where the metadata log ends: %w", err)
+		return nil, fmt.Errorf("cannot ask the controller with AllocateProducerIds where the metadata log ends: %w", err)
 	}
 	return func(image *metadata.Image) bool {
 		return image.NextProducerID() >= resp.ProducerIDStart+int64(resp.ProducerIDLen)

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// barrierPause is the least time between two barriers of a broker. Each is a synced write, and may use up a block of producer ids.
+// barrierPause is how long a broker waits after a committed barrier. Each is a synced write, and may use up a block of producer ids.
 const barrierPause = 250 * time.Millisecond
 
 // Barrier reports whether an image has all records that were committed before the barrier was written.
@@ -47,7 +47,7 @@ func (b *barriers) next(ctx context.Context, brokerEpoch int64) (Barrier, error)
 		return b.last, nil
 	}
 	if !clock.Sleep(ctx, time.Until(b.due)) {
-		return nil, ctx.Err()
+		return nil, fmt.Errorf("this broker has not asked yet where the metadata log ends: %w", ctx.Err())
 	}
 	calls := b.calls.Load()
 	barrier, err := b.write(ctx, brokerEpoch)

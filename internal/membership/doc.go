@@ -45,7 +45,7 @@
 //	heartbeat.go            one heartbeat
 //	standing.go             a broker whose metadata stands still
 //	current.go              whether the broker is in service and has current metadata
-//	barrier.go              the write that shows it, if the controller does not
+//	barrier.go              how callers share the writes that prove the metadata current
 //	problems.go             what the node waits for, and how its heartbeats go
 //	problems_relay.go       the problems of other nodes, for gregor doctor
 package membership

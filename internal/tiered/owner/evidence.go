@@ -118,7 +118,7 @@ func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failed
 
 func (e *Evidence) reachControllers(ctx context.Context) error {
 	if err := e.AwaitMetadata(ctx); err != nil {
-		return fmt.Errorf("%w: this broker does not reach the controllers: %v", ErrNotYet, err)
+		return fmt.Errorf("%w: this broker cannot confirm that its metadata is current: %v", ErrNotYet, err)
 	}
 	return nil
 }
