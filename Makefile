@@ -24,17 +24,17 @@ export RAPID_SEED ?= 1
 
 # Every package is tested with the race detector, except these:
 #   test/sim     is one goroutine, and would be seven times slower. test/sim/nodes runs on one processor, and too many nodes.
-#   test/memory  measures another process under full load, which the detector would not let it make.
-#   test/faults, interop, upgrade, packages and console only drive other processes, and do that in targets of their own.
-#   test/security, operators, balance, tiered, groups, datapath, admin, monitoring and crash only drive other processes too. The detector
+#   test/e2e/memory  measures another process under full load, which the detector would not let it make.
+#   test/failures/faults, interop, upgrade, packages and console only drive other processes, and do that in targets of their own.
+#   test/features/security, operators, balance, tiered, groups, datapath, admin, monitoring and crash only drive other processes too. The detector
 #                would see no code of a server.
 #   internal/auth/keystore, balance/plan, zookeeper/tree, the registry's formats and state machine, and test/docs have no goroutine,
 #                and would take up to ten times as long.
-#   internal/registry/rest would take ten times as long too. test/registry runs it in whole brokers, with the detector.
+#   internal/registry/rest would take ten times as long too. test/features/registry runs it in whole brokers, with the detector.
 #   bench/growth counts allocations, which the detector changes.
-NORACE := (bench/growth|test/(sim|sim/nodes|memory|faults|interop|upgrade|packages|console|security|operators|balance|tiered|trash|groups|datapath|admin|monitoring|crash|docs|docs/page|style)|internal/(auth/keystore|balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects|rest)))$$
+NORACE := (bench/growth|test/(sim|sim/nodes|e2e/memory|failures/.*|interop|release/.*|features/(console|security|balance|tiered|trash|monitoring)|protocol/(groups|datapath|admin)|docs|docs/page|source/style)|internal/(auth/keystore|admin/balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects|rest)))$$
 # These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
-BOTH := internal/(log|journal/raft|record)$$
+BOTH := internal/(storage/log|controller/journal/raft|protocol/record)$$
 
 GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
@@ -112,14 +112,14 @@ packages: DESKTOPS =
 packages: export PGO = off
 packages: dist
 	$(GO) -C packaging test ./shell
-	GREGOR_PACKAGES=1 $(GO) test ./test/packages -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
+	GREGOR_PACKAGES=1 $(GO) test ./test/release/packages -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
 
 # Part of the soak: the archive for arm64 under qemu, that for Windows under Wine, and what those for macOS contain. Needs Linux 6.7 on
 # amd64, root, mmdebstrap, iproute2, unzip and qemu-user-static. The first run installs Wine below ~/.cache/gregor.
 platforms: ARCHS = arm64
 platforms: PGO = off
 platforms: dist
-	GREGOR_PLATFORMS=1 $(GO) test ./test/packages -vet=off -count=1 -run TestPlatform -v -timeout 40m $(TESTFLAGS)
+	GREGOR_PLATFORMS=1 $(GO) test ./test/release/packages -vet=off -count=1 -run TestPlatform -v -timeout 40m $(TESTFLAGS)
 
 # Tests that start a broker as a process start the one that was just built.
 test soak upgrade s3 crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
@@ -145,15 +145,15 @@ vuln:
 
 # Upgrades from the released versions, which are built from git, and rollbacks and restores.
 upgrade: build
-	GREGOR_UPGRADE=1 $(GO) test ./test/upgrade -vet=off -count=1 -parallel 8 -timeout 15m $(TESTFLAGS)
+	GREGOR_UPGRADE=1 $(GO) test ./test/release/upgrade -vet=off -count=1 -parallel 8 -timeout 15m $(TESTFLAGS)
 
 # The store and tiered storage against a real server for S3, SeaweedFS.
 s3: build
-	GREGOR_S3=1 $(GO) test ./internal/objstore/s3 ./test/tiered -vet=off -count=1 -run OnS3 -timeout 15m $(TESTFLAGS)
+	GREGOR_S3=1 $(GO) test ./internal/storage/objstore/s3 ./test/features/tiered -vet=off -count=1 -run OnS3 -timeout 15m $(TESTFLAGS)
 
 # kill -9 during production, CRASHES times over.
 crash: build
-	$(GO) test ./test/crash -vet=off -run TestKill -count=1 -v -timeout 10m -crashes $(CRASHES)
+	$(GO) test ./test/failures/crash -vet=off -run TestKill -count=1 -v -timeout 10m -crashes $(CRASHES)
 
 # Faults of clusters of processes under load: kill, pause, cut off, slow, restart. Each cluster goes through a short, fixed list of
 # them, and with GREGOR_SOAK=1 through all. ROUNDS=N asks for N random ones of the cluster with controllers; ZKROUNDS of the one that
@@ -173,7 +173,7 @@ faults-zookeeper-transactions: play = -run OnZooKeeperUnderTransactions $(if $(T
 faults-secure: play = -run WhenSecured $(if $(TLSROUNDS),-secure-rounds $(TLSROUNDS))
 faults-groups: play = -run UnderGroups $(if $(GROUPROUNDS),-group-rounds $(GROUPROUNDS))
 $(FAULTS): build
-	GREGOR_FAULTS=1 GREGOR_BINARY=build/gregor $(GO) test ./test/faults -vet=off -count=1 -v -timeout 60m $(play) $(TESTFLAGS)
+	GREGOR_FAULTS=1 GREGOR_BINARY=build/gregor $(GO) test ./test/failures/faults -vet=off -count=1 -v -timeout 60m $(play) $(TESTFLAGS)
 
 # Simulated clusters, SEEDS of them from SEED on: sim-replicas with faults of controllers and replicas, sim-nodes with whole nodes
 # and an operator's mistakes, sim-groups with whole nodes and groups of all types, sim-tiered with tiered storage, sim-last-copy with
@@ -215,7 +215,7 @@ sim-mutants:
 
 # Breaks the places that matter most for durability and permissions, one at a time, and looks whether a test notices.
 mutants:
-	$(GO) test ./test/mutants -count=1 -run TestMutants -timeout 60m -v -mutants $(TESTFLAGS)
+	$(GO) test ./test/source/mutants -count=1 -run TestMutants -timeout 60m -v -mutants $(TESTFLAGS)
 
 lint: fmt vet staticcheck imports shell
 
@@ -235,7 +235,7 @@ staticcheck:
 	$(GO) -C packaging run $(STATICCHECK) ./...
 
 imports:
-	$(GO) test -count=1 ./test/imports ./test/style
+	$(GO) test -count=1 ./test/source/imports ./test/source/style
 
 shell:
 	@if command -v shellcheck >/dev/null; then echo shellcheck $(SCRIPTS); shellcheck $(SCRIPTS); else echo "shellcheck is not installed: scripts are not checked"; fi
@@ -330,7 +330,7 @@ bench-growth:
 # Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
 # ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.
 interop: build
-	$(GO) run ./test/reference/kafka tool topics --version # downloads the jars once for both
+	$(GO) run ./test/kit/reference/kafka tool topics --version # downloads the jars once for both
 	@$(MAKE) --no-print-directory -j2 $(OUTPUT_SYNC) interop-clients interop-answers
 
 interop-clients: build
@@ -339,15 +339,15 @@ interop-clients: build
 # Tests that compare Apache Kafka only with its own recorded answers run with GREGOR_SOAK=1, and so do most of those on Apache's
 # ZooKeeper.
 interop-answers: build
-	GREGOR_INTEROP=1 $(GO) test ./test/groups -vet=off -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
-	GREGOR_INTEROP=1 $(GO) test ./test/datapath -vet=off -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
-	$(if $(GREGOR_SOAK),GREGOR_INTEROP=1 $(GO) test ./test/admin -vet=off -run Recordings -count=1 -timeout 10m $(TESTFLAGS))
+	GREGOR_INTEROP=1 $(GO) test ./test/protocol/groups -vet=off -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_INTEROP=1 $(GO) test ./test/protocol/datapath -vet=off -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
+	$(if $(GREGOR_SOAK),GREGOR_INTEROP=1 $(GO) test ./test/protocol/admin -vet=off -run Recordings -count=1 -timeout 10m $(TESTFLAGS))
 	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -vet=off -run 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))' -count=1 -timeout 10m $(TESTFLAGS)
 
 # The console in Chromium, and the metrics in Prometheus.
 web: build
-	GREGOR_BROWSER=1 $(GO) test ./test/console -vet=off -count=1 -timeout 10m $(TESTFLAGS)
-	GREGOR_PROMETHEUS=1 $(GO) test ./test/monitoring -run Prometheus -vet=off -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_BROWSER=1 $(GO) test ./test/features/console -vet=off -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_PROMETHEUS=1 $(GO) test ./test/features/monitoring -run Prometheus -vet=off -count=1 -timeout 10m $(TESTFLAGS)
 
 clean:
 	rm -rf build

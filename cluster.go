@@ -11,7 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/internal/fault"
+	"gregor/internal/network/fault"
 )
 
 // Cluster is several nodes in this process, each a broker and a controller, at free ports of the loopback interface. It is

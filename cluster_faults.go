@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/fault"
+	"gregor/internal/network/fault"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

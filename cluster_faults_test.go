@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"gregor"
-	"gregor/internal/health"
-	"gregor/internal/neterr"
+	"gregor/internal/base/health"
+	"gregor/internal/base/neterr"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"

@@ -5,7 +5,7 @@ import (
 	"io"
 	"sync"
 
-	"gregor/internal/fault"
+	"gregor/internal/network/fault"
 )
 
 // sharedLog is the writer that all nodes of a cluster log to.

@@ -7,7 +7,7 @@ import (
 	"net"
 	"sync"
 
-	"gregor/internal/fault"
+	"gregor/internal/network/fault"
 	"gregor/internal/node"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/fault"
+	"gregor/internal/network/fault"
 	"gregor/internal/node"
 )
 

@@ -24,8 +24,8 @@ import (
 	"os"
 	"time"
 
+	"gregor/internal/base/logging"
 	"gregor/internal/config"
-	"gregor/internal/logging"
 	"gregor/internal/node"
 )
 

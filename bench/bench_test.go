@@ -1,5 +1,5 @@
 // Package bench measures a whole broker over its socket: go test ./bench -bench . The parts have benchmarks of their own
-// beside them (go test -bench . ./internal/log, ...).
+// beside them (go test -bench . ./internal/storage/log, ...).
 package bench
 
 import (

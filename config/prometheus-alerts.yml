@@ -92,7 +92,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }} leaves out metrics of topics, groups or partitions. Raise metrics.max.series."
-  # One alert for each kind of problem. go test ./test/monitoring -run Problems -update-problems writes the rest of this file.
+  # One alert for each kind of problem. go test ./test/features/monitoring -run Problems -update-problems writes the rest of this file.
   - name: gregor-problems
     rules:
       - alert: DamagedRecords

@@ -12,7 +12,7 @@ import (
 
 	"gregor/bench/harness"
 	"gregor/bench/load"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // Clients are the cases of the clients that people use. They take more processor time than the servers, so that their own

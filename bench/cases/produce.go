@@ -7,7 +7,7 @@ import (
 
 	"gregor/bench/harness"
 	"gregor/bench/load"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // Produce are the cases that only write.

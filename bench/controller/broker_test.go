@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/controller"
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -12,12 +12,12 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/config"
 	"gregor/internal/controller"
-	"gregor/internal/journal/raft"
+	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
-	"gregor/internal/peer"
+	"gregor/internal/network/peer"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

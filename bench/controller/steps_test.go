@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 

@@ -3,7 +3,7 @@ package growth
 import (
 	"strings"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/log/vfs"
 	"gregor/internal/node"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

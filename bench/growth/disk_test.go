@@ -3,7 +3,7 @@ package growth
 import (
 	"bytes"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // unsynced is a disk that ignores syncs. In a vfs.Mem they copy the whole file or directory, which would look like growth.

@@ -1,7 +1,7 @@
 package growth
 
 import (
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,8 +3,8 @@ package growth
 import (
 	"slices"
 
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -3,8 +3,8 @@ package growth
 import (
 	"time"
 
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

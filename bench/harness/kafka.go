@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // broker is one process that speaks Kafka's protocol, and has Kafka's directories.

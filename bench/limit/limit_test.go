@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/bench/load"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 	"strconv"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // Batch encodes a batch of records of some size each, of bytes that do not compress.

@@ -16,7 +16,7 @@ import (
 	"github.com/pierrec/lz4/v4"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // Events are the records of one batch: JSON of about 200 bytes each, in the frames that the Java client writes. They are not

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // Isolation is the isolation level of a fetch.

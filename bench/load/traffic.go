@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // Traffic is many idempotent producers at a fixed rate, and groups that read everything. A producer keeps to one topic, and sends

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // The Java consumer's defaults.

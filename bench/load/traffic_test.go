@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // The ledger is not settled while a group lacks a batch, and refuses a batch that comes twice.

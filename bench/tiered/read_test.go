@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gregor/bench/load"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kgo"

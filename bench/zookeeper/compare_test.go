@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gregor/test/kit"
-	zk "gregor/test/zookeeper"
+	zk "gregor/test/kit/zookeeper"
 )
 
 var (

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"gregor/internal/broker/protocol"
-	"gregor/internal/log"
-	"gregor/internal/record"
-	"gregor/internal/replica"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"gregor/internal/broker/fetch"
-	"gregor/internal/server"
-	"gregor/internal/wire"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/journal"
-	"gregor/internal/server"
+	"gregor/internal/base/health"
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

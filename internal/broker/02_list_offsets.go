@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"gregor/internal/broker/protocol"
-	"gregor/internal/log"
-	"gregor/internal/replica"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

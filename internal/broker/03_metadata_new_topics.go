@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

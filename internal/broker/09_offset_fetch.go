@@ -5,7 +5,7 @@ import (
 
 	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

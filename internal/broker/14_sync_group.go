@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

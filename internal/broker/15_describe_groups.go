@@ -6,7 +6,7 @@ import (
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/controller"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

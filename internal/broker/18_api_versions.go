@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/health"
+	"gregor/internal/broker/sequencer"
 	"gregor/internal/controller"
-	"gregor/internal/health"
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
-	"gregor/internal/peer"
-	"gregor/internal/registry/sequencer"
-	"gregor/internal/server"
+	"gregor/internal/network/peer"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/broker/protocol"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/internal/registry/usage"
-	"gregor/internal/server"
+	"gregor/internal/metadata/schemausage"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,7 +56,7 @@ func (b *Broker) deletePartitionRecords(d *deleteRecordsState, topic string, in 
 	case err != nil:
 	case protocol.IsInternal(topic), topic == metadata.RemoteLogTopic:
 		err = kerr.InvalidTopicException
-	case usage.Of(b.image(), topic) != nil: // also if the topic of the schemas is not compacted
+	case schemausage.Of(b.image(), topic) != nil: // also if the topic of the schemas is not compacted
 		err = kerr.PolicyViolation
 	case config.IsProtected(b.image().Config(metadata.TopicConfig, topic)):
 		err = kerr.PolicyViolation

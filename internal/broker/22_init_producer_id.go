@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/internal/coordinator/txn"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

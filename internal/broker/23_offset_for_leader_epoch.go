@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"gregor/internal/broker/protocol"
-	"gregor/internal/replica"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -6,7 +6,7 @@ import (
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

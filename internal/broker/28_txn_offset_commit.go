@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"gregor/internal/coordinator/group"
-	"gregor/internal/log"
-	"gregor/internal/replica"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

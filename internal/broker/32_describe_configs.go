@@ -10,8 +10,8 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
-	"gregor/internal/wire"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/replica"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/log"
-	"gregor/internal/server"
-	"gregor/internal/trash"
+	"gregor/internal/metadata/trash"
+	"gregor/internal/network/server"
+	"gregor/internal/storage/log"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"gregor/internal/auth/sasl"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

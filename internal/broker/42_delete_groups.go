@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator/group"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // DeleteGroups: versions 0-3 (KIP-229, KIP-1331 error messages in 3).

@@ -5,7 +5,7 @@ import (
 
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"gregor/internal/controller"
-	"gregor/internal/forward"
-	"gregor/internal/server"
-	"gregor/internal/wire"
+	"gregor/internal/controller/forward"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

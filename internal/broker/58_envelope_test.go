@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/auth/acl"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

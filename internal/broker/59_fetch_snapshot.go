@@ -3,9 +3,9 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/health"
-	"gregor/internal/journal"
-	"gregor/internal/server"
+	"gregor/internal/base/health"
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

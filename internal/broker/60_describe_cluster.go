@@ -3,10 +3,10 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/health"
-	"gregor/internal/server"
-	"gregor/internal/trash"
-	"gregor/internal/wire"
+	"gregor/internal/base/health"
+	"gregor/internal/metadata/trash"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -3,7 +3,7 @@ package broker
 import (
 	"testing"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"gregor/internal/broker/protocol"
-	"gregor/internal/log"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
+	"gregor/internal/storage/log"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

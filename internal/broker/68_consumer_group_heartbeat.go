@@ -7,7 +7,7 @@ import (
 
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // ConsumerGroupHeartbeat: versions 0-1 (KIP-848; regular expressions and KIP-1082 member ids of the client's choice in 1).

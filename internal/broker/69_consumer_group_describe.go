@@ -10,7 +10,7 @@ import (
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // ConsumerGroupDescribe: versions 0-1 (KIP-848; KIP-1099 member types in 1).

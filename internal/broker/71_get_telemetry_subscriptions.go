@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/broker/telemetry"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
-	"gregor/internal/telemetry"
+	"gregor/internal/network/server"
 )
 
 // GetTelemetrySubscriptions: version 0 (KIP-714).

@@ -3,7 +3,7 @@ package broker
 import (
 	"testing"
 
-	"gregor/internal/telemetry"
+	"gregor/internal/broker/telemetry"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

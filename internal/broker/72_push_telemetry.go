@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // PushTelemetry: version 0 (KIP-714).

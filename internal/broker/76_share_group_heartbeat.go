@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/internal/coordinator/group"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // ShareGroupHeartbeat: version 1 (KIP-932).

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // ShareGroupDescribe: version 1 (KIP-932).

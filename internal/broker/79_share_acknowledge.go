@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/broker/protocol"
-	"gregor/internal/server"
-	"gregor/internal/share"
-	"gregor/internal/share/flight"
+	"gregor/internal/coordinator/share"
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/network/server"
 )
 
 // ShareAcknowledge: versions 1-2 (KIP-932; KIP-1222 renewal of locks in 2).

@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // InitializeShareGroupState, ReadShareGroupState, DeleteShareGroupState: version 0. WriteShareGroupState, ReadShareGroupStateSummary:

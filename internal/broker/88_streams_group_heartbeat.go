@@ -12,7 +12,7 @@ import (
 	"gregor/internal/broker/protocol"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // StreamsGroupHeartbeat: versions 0-1 (KIP-1071; KIP-1331 topology descriptions in 1).

@@ -10,7 +10,7 @@ import (
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // StreamsGroupDescribe: versions 0-1 (KIP-1071; KIP-1331 topology descriptions and KIP-1357 the assignor in 1).

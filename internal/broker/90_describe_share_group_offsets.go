@@ -9,9 +9,9 @@ import (
 
 	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/sharestate"
-	"gregor/internal/server"
-	"gregor/internal/share"
+	"gregor/internal/network/server"
 )
 
 type (

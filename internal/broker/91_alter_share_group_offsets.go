@@ -9,7 +9,7 @@ import (
 	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // AlterShareGroupOffsets: version 0 (KIP-932).

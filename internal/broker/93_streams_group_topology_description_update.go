@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/internal/coordinator/group"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // StreamsGroupTopologyDescriptionUpdate: version 0 (KIP-1331).

@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/audit"
-	"gregor/internal/audit/change"
+	"gregor/internal/auth/audit"
+	"gregor/internal/auth/audit/change"
 	"gregor/internal/auth/token"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/audit"
-	"gregor/internal/audit/change"
-	"gregor/internal/server"
+	"gregor/internal/auth/audit"
+	"gregor/internal/auth/audit/change"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -4,13 +4,13 @@ import (
 	"log/slog"
 	"strings"
 
-	"gregor/internal/audit"
-	"gregor/internal/audit/change"
 	"gregor/internal/auth/acl"
+	"gregor/internal/auth/audit"
+	"gregor/internal/auth/audit/change"
+	"gregor/internal/base/logging"
 	"gregor/internal/broker/authorize"
-	"gregor/internal/logging"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

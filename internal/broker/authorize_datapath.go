@@ -2,7 +2,7 @@ package broker
 
 import (
 	"gregor/internal/auth/acl"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

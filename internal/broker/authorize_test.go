@@ -7,7 +7,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -7,10 +7,10 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/base/logging"
 	"gregor/internal/config"
-	"gregor/internal/logging"
 	"gregor/internal/metadata"
-	"gregor/internal/registry/usage"
+	"gregor/internal/metadata/schemausage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,7 +68,7 @@ func (b *Broker) warnOfTooFewBrokers(t kmsg.CreateTopicsResponseTopic) {
 
 // onDemandTopic returns the request for a topic that is created on demand.
 func (b *Broker) onDemandTopic(name string) kmsg.CreateTopicsRequestTopic {
-	if usage.Of(b.image(), name) != nil {
+	if schemausage.Of(b.image(), name) != nil {
 		return b.schemasTopic(name)
 	}
 	v := b.config.Load()

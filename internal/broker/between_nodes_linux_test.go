@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"gregor/internal/peer"
+	"gregor/internal/network/peer"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"

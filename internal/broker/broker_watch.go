@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/neterr"
 	"gregor/internal/metadata"
-	"gregor/internal/neterr"
-	"gregor/internal/peer"
-	"gregor/internal/server"
+	"gregor/internal/network/peer"
+	"gregor/internal/network/server"
 )
 
 // probeDelays are the pauses between attempts to connect to a broker whose connection was lost. A process that is

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/broker/fetch"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
-	"gregor/internal/peer"
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/network/peer"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,8 +3,8 @@ package broker
 import (
 	"slices"
 
-	"gregor/internal/request"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

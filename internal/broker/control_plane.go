@@ -2,8 +2,8 @@ package broker
 
 import (
 	"gregor/internal/metadata"
-	"gregor/internal/peer"
-	"gregor/internal/server"
+	"gregor/internal/network/peer"
+	"gregor/internal/network/server"
 )
 
 // controlPlane answers requests of brokers to the active controller. In a cluster with a quorum of controllers,

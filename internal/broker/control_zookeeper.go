@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"gregor/internal/metadata"
-	"gregor/internal/peer"
-	"gregor/internal/server"
+	"gregor/internal/network/peer"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -5,17 +5,17 @@ import (
 	"log/slog"
 	"time"
 
-	"gregor/internal/audit"
 	"gregor/internal/auth/acl"
+	"gregor/internal/auth/audit"
 	"gregor/internal/auth/login"
+	"gregor/internal/base/health"
 	"gregor/internal/config"
-	"gregor/internal/forward"
-	"gregor/internal/health"
-	"gregor/internal/journal"
-	"gregor/internal/log"
+	"gregor/internal/controller/forward"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
-	"gregor/internal/peer"
-	"gregor/internal/server"
+	"gregor/internal/network/peer"
+	"gregor/internal/network/server"
+	"gregor/internal/storage/log"
 )
 
 // ControllerOptions configures a ControllerListener. All fields but AfterPublished, Private, Loggers, Dial, Logins, Logger and Now are

@@ -16,7 +16,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/config"
 	"gregor/internal/controller"
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"gregor/internal/coordinator"
-	"gregor/internal/log"
-	"gregor/internal/replica"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 )
 
 // CoordinatorLog returns the log of a partition for a coordinator.

@@ -1,5 +1,5 @@
 // Package broker answers Kafka's requests. Each API has a function in a file NN_name.go, where NN is its key, and a row in handlers.go.
-// [gregor/internal/server] accepts the connections and calls the functions; they must not block for long.
+// [gregor/internal/network/server] accepts the connections and calls the functions; they must not block for long.
 //
 // There are three kinds of listeners, each with its own table of APIs:
 //

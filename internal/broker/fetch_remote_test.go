@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"gregor/internal/log"
-	"gregor/internal/replica"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/coordinator/txn"
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/internal/coordinator/group"
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 )
 
 // measureChangelogs tells a streams group how large its changelogs are. It blocks.

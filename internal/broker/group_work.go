@@ -10,14 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/sharestate"
-	"gregor/internal/health"
-	"gregor/internal/logging"
-	"gregor/internal/share"
 )
 
 // stateTimeout is how long a request waits for share coordinators.

@@ -8,7 +8,7 @@ import (
 
 	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // groupCaller returns the client that the group coordinator answers.

@@ -3,9 +3,9 @@ package broker
 import (
 	"context"
 
-	"gregor/internal/audit/change"
+	"gregor/internal/auth/audit/change"
 	"gregor/internal/broker/authorize"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,7 +3,7 @@ package broker
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // maxEntriesInLoop is the size of the largest answer that is finished in the event loop of a coordinator.

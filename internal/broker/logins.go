@@ -8,7 +8,7 @@ import (
 
 	"gregor/internal/auth/login"
 	"gregor/internal/config"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 )
 
 // logins knows how the clients of each listener log in with SASL. It reads the settings when they have changed.

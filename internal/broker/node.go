@@ -6,14 +6,14 @@ import (
 	"net"
 	"time"
 
-	"gregor/internal/audit"
-	"gregor/internal/audit/change"
 	"gregor/internal/auth/acl"
+	"gregor/internal/auth/audit"
+	"gregor/internal/auth/audit/change"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -2,7 +2,7 @@ package broker
 
 import (
 	"gregor/internal/metadata"
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 )
 
 // partitionKey identifies a partition by topic id or name, whichever the client uses.

@@ -1,6 +1,6 @@
 package broker
 
-import "gregor/internal/health"
+import "gregor/internal/base/health"
 
 // ReportProblems reports the coordinators' topics that cannot be created, the groups whose topics or state cannot be prepared, and
 // that the controller gives out no producer ids.

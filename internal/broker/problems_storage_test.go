@@ -4,11 +4,11 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/health"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/health"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
-	"gregor/test/problems"
+	"gregor/test/kit/problems"
 )
 
 // Another broker may create the topic, and then no client asks this one again.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

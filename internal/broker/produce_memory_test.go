@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"testing"
 
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

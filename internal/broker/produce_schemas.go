@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/quota"
-	"gregor/internal/replica"
-	"gregor/internal/server"
-	"gregor/internal/wire"
+	"gregor/internal/network/quota"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,10 +3,10 @@ package broker
 import (
 	"testing"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 // producerIDs assigns producer ids from blocks that the controller allocates to this broker. It requests the next block

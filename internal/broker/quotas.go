@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/coordinator/share"
 	"gregor/internal/metadata"
-	"gregor/internal/quota"
-	"gregor/internal/server"
-	"gregor/internal/share"
+	"gregor/internal/network/quota"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,7 +3,7 @@ package broker
 import (
 	"testing"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -61,20 +61,20 @@ var notRefusedByRule = map[kmsg.Key]string{
 	kmsg.DescribeCluster:           "every client may know the brokers",
 	kmsg.GetTelemetrySubscriptions: "every client may push its metrics",
 	kmsg.PushTelemetry:             "every client may push its metrics",
-	kmsg.RenewDelegationToken:      "the controller checks whose token it is: TestSameTokensAsKafka in test/admin",
-	kmsg.ExpireDelegationToken:     "the controller checks whose token it is: TestSameTokensAsKafka in test/admin",
-	kmsg.CreateDelegationToken:     "the handler checks the owner: TestSameTokensAsKafka in test/admin",
-	kmsg.DescribeDelegationToken:   "the handler filters: TestSameTokensAsKafka in test/admin",
+	kmsg.RenewDelegationToken:      "the controller checks whose token it is: TestSameTokensAsKafka in test/protocol/admin",
+	kmsg.ExpireDelegationToken:     "the controller checks whose token it is: TestSameTokensAsKafka in test/protocol/admin",
+	kmsg.CreateDelegationToken:     "the handler checks the owner: TestSameTokensAsKafka in test/protocol/admin",
+	kmsg.DescribeDelegationToken:   "the handler filters: TestSameTokensAsKafka in test/protocol/admin",
 	kmsg.ListGroups:                "the answer is filtered: TestListsHideWhatIsDenied",
 	kmsg.ListTransactions:          "the answer is filtered: TestListsHideWhatIsDenied",
 	kmsg.Produce:                   "the handler checks: TestHandlersRefuseTopics",
 	kmsg.Fetch:                     "the handler of a broker checks: TestHandlersRefuseTopics",
 	kmsg.Metadata:                  "the handler checks: TestHandlersRefuseTopics",
 	kmsg.DescribeTopicPartitions:   "the handler checks: TestHandlersRefuseTopics",
-	kmsg.ConsumerGroupDescribe:     "the handler checks: TestSamePermissionsAsKafka in test/admin",
-	kmsg.ShareGroupDescribe:        "the handler checks: TestSamePermissionsAsKafka in test/admin",
-	kmsg.StreamsGroupDescribe:      "the handler checks: TestSamePermissionsAsKafka in test/admin",
-	kmsg.DescribeShareGroupOffsets: "the handler checks: TestSamePermissionsAsKafka in test/admin",
+	kmsg.ConsumerGroupDescribe:     "the handler checks: TestSamePermissionsAsKafka in test/protocol/admin",
+	kmsg.ShareGroupDescribe:        "the handler checks: TestSamePermissionsAsKafka in test/protocol/admin",
+	kmsg.StreamsGroupDescribe:      "the handler checks: TestSamePermissionsAsKafka in test/protocol/admin",
+	kmsg.DescribeShareGroupOffsets: "the handler checks: TestSamePermissionsAsKafka in test/protocol/admin",
 }
 
 // guardedName is the name of every topic, group and transactional id in a filled request.

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"gregor/internal/broker/protocol"
-	"gregor/internal/log"
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

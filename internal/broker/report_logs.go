@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"gregor/internal/logreport"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

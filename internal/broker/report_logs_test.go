@@ -3,8 +3,8 @@ package broker
 import (
 	"testing"
 
-	"gregor/internal/logreport"
-	"gregor/internal/peer"
+	"gregor/internal/network/peer"
+	"gregor/internal/protocol/logreport"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

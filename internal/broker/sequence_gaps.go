@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

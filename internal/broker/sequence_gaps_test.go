@@ -8,10 +8,10 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

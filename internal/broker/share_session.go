@@ -8,9 +8,9 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/server"
-	"gregor/internal/share"
-	"gregor/internal/share/flight"
+	"gregor/internal/coordinator/share"
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/network/server"
 )
 
 // shareCall is what ShareFetch and ShareAcknowledge have in common: a step of a session, with acknowledgements.

@@ -3,9 +3,9 @@ package broker
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/record"
-	"gregor/internal/replica"
-	"gregor/internal/server"
+	"gregor/internal/network/server"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/replica"
 )
 
 func countWritten(t *replica.Traffic, batch record.Batch, duplicate bool) {

@@ -2,8 +2,8 @@ package broker
 
 import (
 	"gregor/internal/metadata"
-	"gregor/internal/server"
-	"gregor/internal/trash"
+	"gregor/internal/metadata/trash"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 // Java reads log.dirs=C:\kafka\logs as C:kafkalogs, and so does this package. Such a file is refused. But a server that has already run

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/words"
+	"gregor/internal/base/words"
 )
 
 // DeletionProtectionKey is the topic setting that refuses whatever would remove the topic's records before their time.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 // Kafka leaves a ${...} that no provider replaces as it is, so that this text becomes the password. Here a security setting with

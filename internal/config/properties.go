@@ -7,8 +7,8 @@ import (
 	"os"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/config/jvm"
-	"gregor/internal/properties"
 )
 
 // ReadProperties reads a properties file as Java does (see [properties.Parse]). Blanks at the end of a value are part

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 func TestReadProperties(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 // Values may refer to values stored elsewhere (KIP-297): ${env:NAME}, ${file:PATH:KEY}, ${directory:PATH:FILE}. The

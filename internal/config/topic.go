@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/pattern"
+	"gregor/internal/base/pattern"
 )
 
 // Topic returns the effective configuration of a topic: its overrides, and the broker's values for the rest. The

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 

@@ -3,7 +3,7 @@ package controller
 import (
 	"time"
 
-	"gregor/internal/timing"
+	"gregor/internal/base/timing"
 )
 
 // commitTimer measures the time from an append until it is committed and applied, for one append at a time.

@@ -3,8 +3,8 @@ package controller
 import (
 	"slices"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 )
 
 // A replica is known to be complete while it is in the ISR or an eligible leader replica. When none is, the partition is in recovery:

@@ -3,7 +3,7 @@ package controller
 import (
 	"testing"
 
-	"gregor/internal/logreport"
+	"gregor/internal/protocol/logreport"
 )
 
 // logOfEpochs returns the report of a log with these epochs, the newest first.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

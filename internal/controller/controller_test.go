@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/journal/raft"
+	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 

@@ -1,8 +1,8 @@
 package controller
 
 import (
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 )
 
 // maxProofAgeMs is how long one record shows that this controller is the active one. So the log grows no faster than that of an idle

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/config"
-	"gregor/internal/logreport"
+	"gregor/internal/protocol/logreport"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

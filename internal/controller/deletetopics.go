@@ -2,7 +2,7 @@ package controller
 
 import (
 	"gregor/internal/metadata"
-	"gregor/internal/trash"
+	"gregor/internal/metadata/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

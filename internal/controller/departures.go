@@ -3,15 +3,15 @@ package controller
 import (
 	"slices"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 )
 
 // This file keeps the metadata.Departures of a partition true. Elections rely on two statements:
 //
 //  1. While a replica is not marked as behind, no record was committed without it. It had all committed records when it left the ISR. A
 //     leader that does not know of that still waits for it, and one that does commits nothing new until the mark is in the metadata log
-//     (replica/isr_departures.go). For a leader that makes no such promise the mark is set at once.
+//     (storage/replica/isr_departures.go). For a leader that makes no such promise the mark is set at once.
 //  2. The records that were committed before a replica fell behind are below its end offset. That offset comes from a leader who
 //     already knew that the replica had left, so no commit that relied on the replica came later.
 

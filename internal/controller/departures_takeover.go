@@ -3,8 +3,8 @@ package controller
 import (
 	"slices"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 )
 
 // A controller that keeps no departures answers a leader's unchanged ISR without a record. The leader then commits without a replica

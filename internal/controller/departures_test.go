@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -3,8 +3,8 @@ package controller
 import (
 	"bytes"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

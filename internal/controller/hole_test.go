@@ -3,8 +3,8 @@ package controller
 import (
 	"testing"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 )
 
 func logWithHole(end, holeEnd int64) logreport.Log {

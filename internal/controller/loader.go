@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kerr"

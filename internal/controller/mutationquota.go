@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/quota"
+	"gregor/internal/network/quota"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

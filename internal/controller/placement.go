@@ -4,10 +4,10 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/base/words"
 	"gregor/internal/config"
+	"gregor/internal/controller/placement"
 	"gregor/internal/metadata"
-	"gregor/internal/placement"
-	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

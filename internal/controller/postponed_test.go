@@ -5,9 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/journal"
-	"gregor/internal/logreport"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 )
 

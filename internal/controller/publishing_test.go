@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 

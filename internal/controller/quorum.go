@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

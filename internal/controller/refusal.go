@@ -1,7 +1,7 @@
 package controller
 
 import (
-	"gregor/internal/logreport"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

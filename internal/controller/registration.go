@@ -3,9 +3,9 @@ package controller
 import (
 	"slices"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
-	"gregor/internal/registry/usage"
+	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -36,7 +36,7 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 	}
 	resp.BrokerEpoch = record.BrokerEpoch
 	records = append(records, record)
-	return decision{records: append(records, m.keepSchemasCompacted(e, usage.ServedTopic(req))...), splittable: true, warnings: warnings, reply: resp}
+	return decision{records: append(records, m.keepSchemasCompacted(e, schemausage.ServedTopic(req))...), splittable: true, warnings: warnings, reply: resp}
 }
 
 // brokerStart is what a registration says about the logs of its broker.

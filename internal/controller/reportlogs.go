@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
 	"gregor/internal/config"
-	"gregor/internal/health"
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 )
 

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
-	"gregor/test/problems"
+	"gregor/test/kit/problems"
 )
 
 // savingJournal answers each snapshot with err.

@@ -7,7 +7,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/internal/registry/usage"
+	"gregor/internal/metadata/schemausage"
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,7 +42,7 @@ func (s *scenario) registration(d *datadriven.TestData) kmsg.Request {
 		if err != nil {
 			panic(err)
 		}
-		usage.Announce(req, broker)
+		schemausage.Announce(req, broker)
 		if flagged(d, "protection") {
 			for _, name := range metadata.NodeFeatures(pairs(d.Input)) {
 				req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MaxSupportedVersion: 1})

@@ -6,7 +6,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/internal/registry/usage"
+	"gregor/internal/metadata/schemausage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -18,7 +18,7 @@ const cleanupPolicyKey = "cleanup.policy"
 
 // guardSchemas refuses a change if the topic has the cluster's schemas. rule continues a sentence that begins with the topic.
 func (m *machine) guardSchemas(topic string, code *kerr.Error, rule string) *apiError {
-	use := usage.Of(m.hard.image, topic)
+	use := schemausage.Of(m.hard.image, topic)
 	if use == nil {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (m *machine) checkValidation(broker *config.Values, topic string, old, next
 	if !validatesMore(wanted, metadata.ValidationOf(topic, old)) {
 		return nil
 	}
-	source, err := usage.ValidationSource(m.hard.image)
+	source, err := schemausage.ValidationSource(m.hard.image)
 	if err != nil {
 		return refuse(kerr.InvalidConfig, "Schema validation cannot be turned on: %v.", err)
 	}

@@ -3,7 +3,7 @@ package controller
 import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
-	"gregor/internal/quota"
+	"gregor/internal/network/quota"
 )
 
 // hardState is the state that follows from the records in the log. It is the same on every node that replays the log.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync"
 
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 )
 
 // A journal may let this node lead twice in one epoch, for example before and after a change of the voters. The event loop hears of that

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"gregor/internal/journal"
+	"gregor/internal/controller/journal"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"gregor/internal/config"
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
 )
 
 func trashChange(c metadata.TrashChange) metadata.Record {

@@ -3,10 +3,10 @@ package controller
 import (
 	"slices"
 
+	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/internal/trash"
-	"gregor/internal/words"
+	"gregor/internal/metadata/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

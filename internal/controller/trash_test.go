@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
-	"gregor/internal/trash"
+	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

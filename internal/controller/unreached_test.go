@@ -3,7 +3,7 @@ package controller
 import (
 	"testing"
 
-	"gregor/internal/logreport"
+	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

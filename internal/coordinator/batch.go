@@ -1,6 +1,6 @@
 package coordinator
 
-import "gregor/internal/record"
+import "gregor/internal/protocol/record"
 
 // batch has the records that are decided but not appended yet. It also knows which offsets must be committed for
 // which positions.

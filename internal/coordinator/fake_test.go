@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"sync"
 
-	"gregor/internal/clock"
-	"gregor/internal/record"
+	"gregor/internal/base/clock"
+	"gregor/internal/protocol/record"
 )
 
 // memoryLog is a Log in memory. Its high watermark follows its end, unless it is held.

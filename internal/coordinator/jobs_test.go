@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/test/kit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // loadBytes is how much of the log is read at once.

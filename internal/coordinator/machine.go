@@ -3,8 +3,8 @@ package coordinator
 import (
 	"errors"
 
-	"gregor/internal/clock"
-	"gregor/internal/record"
+	"gregor/internal/base/clock"
+	"gregor/internal/protocol/record"
 )
 
 // Log is the partition that stores the state of a shard. Apart from transaction markers, only the shard writes to it.

@@ -1,6 +1,6 @@
 package coordinator
 
-import "gregor/internal/javahash"
+import "gregor/internal/base/javahash"
 
 // PartitionOf returns which of n partitions stores a group or a transactional id. It works like Kafka's Utils.abs,
 // which maps the smallest integer to 0.

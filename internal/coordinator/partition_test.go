@@ -3,7 +3,7 @@ package coordinator
 import (
 	"testing"
 
-	"gregor/internal/javahash"
+	"gregor/internal/base/javahash"
 )
 
 // Java's hash codes, and Kafka's partitions for them with 50 partitions.

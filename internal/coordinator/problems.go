@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 // ProblemFinder is a [Machine] that can have problems of its own.

@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/test/problems"
+	"gregor/internal/base/health"
+	"gregor/test/kit/problems"
 )
 
 func (b *bench) wantProblems(want ...string) {

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/record"
+	"gregor/internal/base/clock"
+	"gregor/internal/protocol/record"
 )
 
 // Shard runs one machine for one partition in one leader epoch. Only its goroutine uses the fields after the first

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
 

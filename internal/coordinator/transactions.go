@@ -3,7 +3,7 @@ package coordinator
 import (
 	"errors"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // appendTransactional writes the records of a decision as a batch of the producer's transaction. Unlike other records

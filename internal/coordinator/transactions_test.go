@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
 

@@ -1,6 +1,6 @@
 package metadata
 
-import "gregor/internal/logreport"
+import "gregor/internal/protocol/logreport"
 
 // SecurityProtocol is Kafka's number for the protocol of a listener.
 type SecurityProtocol int16

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/tagged"
+	"gregor/internal/base/tagged"
 )
 
 // The metadata has the highest id that the schema registry has given in each context, so that it outlasts a loss in the registry's

@@ -3,10 +3,10 @@ package node
 import (
 	"fmt"
 
-	"gregor/internal/audit"
-	"gregor/internal/audit/topic"
+	"gregor/internal/auth/audit"
 	"gregor/internal/broker"
 	"gregor/internal/config"
+	"gregor/internal/node/audittopic"
 )
 
 // newAudit creates the audit log, if the settings ask for one. It opens nothing.
@@ -28,7 +28,7 @@ func (n *Node) openAuditTopic() {
 	if name == "" {
 		return
 	}
-	n.audit.OpenTopic(topic.New(topic.Options{
+	n.audit.OpenTopic(audittopic.New(audittopic.Options{
 		Name: name, NodeID: n.NodeID(), ReplicationFactor: int16(n.live.Load().Int("offsets.topic.replication.factor")),
 		Image: n.Image, Replicas: n.broker.replicas, Links: n.brokerDialer().Links("audit", n.logs.Part("broker")),
 		Create: n.createOwnTopic,

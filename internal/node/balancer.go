@@ -1,10 +1,10 @@
 package node
 
 import (
-	"gregor/internal/balance/auto"
-	"gregor/internal/balance/auto/policy"
-	"gregor/internal/balance/differ"
-	balancerun "gregor/internal/balance/run"
+	"gregor/internal/admin/balance/auto"
+	"gregor/internal/admin/balance/auto/policy"
+	"gregor/internal/admin/balance/differ"
+	balancerun "gregor/internal/admin/balance/run"
 	"gregor/internal/tiered/setup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

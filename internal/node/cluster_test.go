@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"gregor/internal/base/logging"
 	"gregor/internal/config"
-	"gregor/internal/logging"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"

@@ -7,12 +7,12 @@ import (
 	"gregor/internal/broker"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/sharestate"
-	"gregor/internal/interbroker"
 	"gregor/internal/metadata"
-	"gregor/internal/replica"
-	"gregor/internal/settings"
-	"gregor/internal/share"
+	"gregor/internal/node/interbroker"
+	"gregor/internal/node/settings"
+	"gregor/internal/storage/replica"
 )
 
 // openGroups starts the group coordinator.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/forward"
+	"gregor/internal/controller/forward"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"

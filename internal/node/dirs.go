@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/timing"
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
-	"gregor/internal/membership"
-	"gregor/internal/settings"
-	"gregor/internal/timing"
+	"gregor/internal/node/membership"
+	"gregor/internal/node/settings"
+	"gregor/internal/storage/log"
 )
 
 // storage is the directories of a node.

@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log"
 	"gregor/test/kit"
 )
 

@@ -5,11 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/format"
-	"gregor/internal/journal"
-	"gregor/internal/log/vfs"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
+	"gregor/internal/node/format"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"

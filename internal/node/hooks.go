@@ -4,8 +4,8 @@ import (
 	"context"
 	"net"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/log/vfs"
 )
 
 // Hooks put a layer between a node and its ports and files, to inject faults. Each may be nil. The node calls them

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 func (n *Node) hangTimeout() time.Duration { return n.live.Load().Millis("log.dir.hang.timeout.ms") }

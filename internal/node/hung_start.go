@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/log/vfs"
 )
 
 // leaveOutHungDirs keeps a hung disk from holding up the start of a broker that has others. Its directory then counts as failed until the

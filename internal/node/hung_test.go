@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/logging"
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/log/vfs"
-	"gregor/internal/logging"
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/listeners"
+	"gregor/internal/network/listeners"
 )
 
 // TestStartedTwice starts a broker with the properties of a running one. The error says that port and directory are

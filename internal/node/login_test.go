@@ -7,9 +7,9 @@ import (
 	"time"
 
 	authsasl "gregor/internal/auth/sasl"
-	"gregor/internal/format"
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
+	"gregor/internal/node/format"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"

@@ -16,12 +16,12 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/logging"
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/listeners"
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
-	"gregor/internal/logging"
-	"gregor/internal/membership"
+	"gregor/internal/network/listeners"
+	"gregor/internal/node/membership"
+	"gregor/internal/storage/log"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"

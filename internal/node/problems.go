@@ -1,8 +1,8 @@
 package node
 
 import (
-	"gregor/internal/balance/watch"
-	"gregor/internal/health"
+	"gregor/internal/admin/balance/watch"
+	"gregor/internal/base/health"
 )
 
 // The board asks a part from the step of the start at which the part can answer. So a node that waits at its start already shows

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"log/slog"
 
+	"gregor/internal/base/health"
 	"gregor/internal/broker"
+	"gregor/internal/broker/telemetry"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/health"
 	"gregor/internal/metadata"
-	"gregor/internal/settings"
-	"gregor/internal/telemetry"
+	"gregor/internal/node/settings"
 )
 
 // settingsPublishers returns the publishers that apply changed settings. They come first, so all parts see the settings of an image.

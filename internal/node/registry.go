@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"gregor/internal/broker"
+	"gregor/internal/broker/sequencer"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/internal/registry/sequencer"
 	"gregor/internal/registry/store"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -1,8 +1,8 @@
 package node
 
 import (
-	"gregor/internal/log"
 	"gregor/internal/registry/service"
+	"gregor/internal/storage/log"
 )
 
 // configureRegistry checks the settings of the schema registry. It opens nothing.

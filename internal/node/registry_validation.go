@@ -1,16 +1,16 @@
 package node
 
 import (
-	"gregor/internal/health"
+	"gregor/internal/base/health"
+	"gregor/internal/metadata/schemausage"
 	"gregor/internal/registry/store"
-	"gregor/internal/registry/usage"
 	"gregor/internal/registry/validate"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (n *Node) newValidator() *validate.Validator {
-	if usage.NamesOtherRegistry(n.live.Load()) {
+	if schemausage.NamesOtherRegistry(n.live.Load()) {
 		return validate.New(validate.OtherRegistry{})
 	}
 	return validate.New(n.broker.schemas)
@@ -27,7 +27,7 @@ func (n *Node) reportValidation(report health.Report) {
 	if topic == "" {
 		return
 	}
-	if _, err := usage.ValidationSource(image); err != nil {
+	if _, err := schemausage.ValidationSource(image); err != nil {
 		report(health.Problem{Kind: health.SettingNotApplied, Subject: "schema validation", Detail: "topic " + topic + " has it, but " + err.Error()})
 	}
 }

@@ -6,13 +6,13 @@ import (
 
 	"gregor/internal/broker"
 	"gregor/internal/controller"
+	"gregor/internal/controller/forward"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/coordinator/txn"
-	"gregor/internal/forward"
-	"gregor/internal/logreport"
-	"gregor/internal/replica"
-	"gregor/internal/settings"
+	"gregor/internal/node/settings"
+	"gregor/internal/protocol/logreport"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/log"
+	"gregor/internal/base/health"
+	"gregor/internal/storage/log"
 )
 
 // setAside is the stray or set-aside data of one log or metadata directory.

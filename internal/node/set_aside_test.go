@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/test/kit"
-	"gregor/test/problems"
+	"gregor/test/kit/problems"
 )
 
 func TestHangingDiskDelaysOnlyTheFirstQuestion(t *testing.T) {

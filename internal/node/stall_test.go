@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gregor/internal/health"
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"gregor/internal/membership"
+	"gregor/internal/node/membership"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/health"
 	"gregor/internal/config"
-	"gregor/internal/controlplane"
-	"gregor/internal/health"
-	"gregor/internal/listeners"
-	"gregor/internal/membership"
-	"gregor/internal/monitoring"
-	"gregor/internal/settings"
-	"gregor/internal/standby"
+	"gregor/internal/network/listeners"
+	"gregor/internal/node/controlplane"
+	"gregor/internal/node/membership"
+	"gregor/internal/node/monitoring"
+	"gregor/internal/node/settings"
+	"gregor/internal/node/standby"
 )
 
 // Start starts a node and returns when it serves its listeners. In a quorum it may have to wait until a majority of

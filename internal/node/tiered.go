@@ -10,10 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
-	"gregor/internal/settings"
+	"gregor/internal/node/settings"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/feed"
@@ -23,7 +24,6 @@ import (
 	"gregor/internal/tiered/resume"
 	"gregor/internal/tiered/setup"
 	"gregor/internal/tiered/tasks"
-	"gregor/internal/words"
 )
 
 // ErrTieringOff is the error of a start without tiered storage, of a broker that has replicas with it.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"gregor/internal/metadata"
-	"gregor/internal/settings"
+	"gregor/internal/node/settings"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/backup/source"
 )

@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/health"
-	"gregor/internal/log/vfs"
-	"gregor/internal/logging"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/test/kit"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"gregor/internal/config"
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/replica"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"

@@ -1,6 +1,6 @@
 package node
 
-import "gregor/internal/metrics/collect"
+import "gregor/internal/node/monitoring/collect"
 
 // tieredStats returns the figures of tiered storage; nil without it, and before its start.
 func (n *Node) tieredStats() *collect.TieredStats {

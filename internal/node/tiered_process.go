@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered/owner"
 )
 

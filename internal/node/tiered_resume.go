@@ -2,7 +2,7 @@ package node
 
 import (
 	"gregor/internal/metadata"
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/resume"
 )

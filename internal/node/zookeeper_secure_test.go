@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/logging"
+	"gregor/internal/base/logging"
 	"gregor/internal/zookeeper"
 	zkclient "gregor/internal/zookeeper/client"
 	"gregor/internal/zookeeper/proto"

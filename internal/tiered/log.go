@@ -1,6 +1,6 @@
 package tiered
 
-import "gregor/internal/log"
+import "gregor/internal/storage/log"
 
 // Log is a log as its readers see it: [log.Log].
 type Log interface {

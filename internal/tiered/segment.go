@@ -3,8 +3,8 @@ package tiered
 import (
 	"fmt"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 )
 
 // MetadataTopic records which segments the store has.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/sasl"
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 	"gregor/internal/zookeeper/secure"
 )
 

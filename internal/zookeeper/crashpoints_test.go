@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/internal/zookeeper/proto"
 	"gregor/test/kit"
 )

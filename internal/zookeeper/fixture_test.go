@@ -14,7 +14,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/internal/zookeeper/proto"
 	"gregor/test/kit"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // Hooks replace the ports and the files of a server, so that it can run in a simulation. Each may be nil.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/holder"
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/holder"
-	"gregor/internal/log/vfs"
 	"gregor/internal/zookeeper/secure"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
-	"gregor/internal/health"
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
 	"gregor/internal/zookeeper/storage"
 	"gregor/internal/zookeeper/tree"
 )

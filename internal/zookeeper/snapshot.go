@@ -3,7 +3,7 @@ package zookeeper
 import (
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/internal/zookeeper/storage"
 	"gregor/internal/zookeeper/tree"
 )

@@ -7,7 +7,7 @@ import (
 )
 
 // TestUpgradePage: a cluster in the first data format gets the new features, and its backup restores a deleted topic.
-// test/upgrade takes the same steps with the released versions.
+// test/release/upgrade takes the same steps with the released versions.
 func TestUpgradePage(t *testing.T) {
 	t.Parallel()
 	p := page.Open(t, "docs/upgrade.md")

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/words"
+	"gregor/internal/base/words"
 	"gregor/test/kit"
 )
 

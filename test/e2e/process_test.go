@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // TestStartsFast checks that a broker serves within 50 ms of its start on an empty directory. The best of several starts counts.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"gregor/test/kit"
-	"gregor/test/zookeeper"
+	"gregor/test/kit/zookeeper"
 )
 
 // playPatience is for a machine that does much else.

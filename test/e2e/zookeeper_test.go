@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"gregor/test/kit"
-	"gregor/test/zookeeper"
+	"gregor/test/kit/zookeeper"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"

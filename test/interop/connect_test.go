@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gregor/test/docs/page"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // TestConnectPage runs the manual's examples of Kafka Connect and MirrorMaker 2, with the settings that the page has.

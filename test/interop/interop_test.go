@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 func TestMain(m *testing.M) {

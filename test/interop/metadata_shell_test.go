@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 const metadataShellDialogue = `tree /image

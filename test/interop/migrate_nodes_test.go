@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 const migratedClusterID = "MigratedKafkaCluster0A"

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"gregor/test/docs/page"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 const readFirstOrder = "kafka-console-consumer.sh --topic orders --partition 0 --offset 0 --max-messages 1 --bootstrap-server "

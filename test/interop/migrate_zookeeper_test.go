@@ -23,11 +23,11 @@ import (
 
 	servercli "gregor/internal/cli/server"
 	"gregor/internal/config"
-	"gregor/internal/controlplane"
-	journal "gregor/internal/journal/zk"
+	journal "gregor/internal/controller/journal/zk"
+	"gregor/internal/node/controlplane"
 	"gregor/test/kit"
-	"gregor/test/reference"
-	zk "gregor/test/zookeeper"
+	"gregor/test/kit/reference"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // TestMigrateFromZooKeeper follows docs/migration-zookeeper.md with three brokers of Apache Kafka 3.9 under load, on a

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // TestMixedCluster makes one cluster of our node and of Apache Kafka's: first with our controller, then with theirs. Each

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/test/kit"
 )
 

@@ -3,7 +3,7 @@ package interop
 import (
 	"fmt"
 	"gregor/test/kit"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 	"os/exec"
 	"path/filepath"
 	"strings"

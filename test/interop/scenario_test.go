@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // A scenario is a text file of commands. Each command is run twice on one broker, by our tool and by Apache Kafka's, and

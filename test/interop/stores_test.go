@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"gregor/test/corpus"
 	"gregor/test/kit"
+	"gregor/test/kit/corpus"
 )
 
 // leftToSoak reports whether the gate omits a case that takes seconds: very many iterations, or Bouncy Castle from Maven.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 func firstLine(text string) string {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
-	zk "gregor/test/zookeeper"
+	"gregor/test/kit/reference"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // TestTieredMigrationFromZooKeeper has gregor serve, continue and delete what Apache Kafka 3.9 on ZooKeeper has copied.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // apacheTool runs a tool in a JVM of its own, which those need that print when the JVM ends or that read its standard input.

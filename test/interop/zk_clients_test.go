@@ -15,8 +15,8 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
-	"gregor/test/zookeeper"
+	"gregor/test/kit/reference"
+	"gregor/test/kit/zookeeper"
 )
 
 // kazooVersion is the one that is installed, once, beside the jars of the reference.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // TestClusterOnEnsemble runs three of our brokers on an ensemble of three Apache ZooKeeper servers, which loses one and then

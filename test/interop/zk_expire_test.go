@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"testing"
 
-	zk "gregor/test/zookeeper"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // TestZooKeeperExpires compares what goes by itself: containers that are empty again and nodes whose time to live is over.

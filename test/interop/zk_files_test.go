@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"gregor/test/kit"
-	zk "gregor/test/zookeeper"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // zkLongSessionMs is a session timeout that does not end during a test, so that ephemeral nodes stay.

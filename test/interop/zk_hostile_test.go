@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	zk "gregor/test/zookeeper"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // TestZooKeeperHostile sends what no client sends, and compares what becomes of the connection. A client that was there

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/reference"
-	zk "gregor/test/zookeeper"
+	"gregor/test/kit/reference"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // zkClientVaries are what differs from run to run in what Apache's client and shell print.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/test/kit"
-	"gregor/test/reference"
-	zk "gregor/test/zookeeper"
+	"gregor/test/kit/reference"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // apacheBrokers is three brokers of Apache Kafka 3.9 on a ZooKeeper server.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"gregor/test/kit"
-	zk "gregor/test/zookeeper"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // TestZooKeeperRandom sends both servers the same random operations of three clients, and compares all that they say.

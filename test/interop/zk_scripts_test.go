@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	zk "gregor/test/zookeeper"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // zkScripts are histories that go through what the protocol can say, one subject each. Each has its own part of the tree.

@@ -18,8 +18,8 @@ import (
 	"gregor/internal/zookeeper/proto"
 	"gregor/internal/zookeeper/secure"
 	"gregor/test/kit"
-	"gregor/test/reference"
-	zk "gregor/test/zookeeper"
+	"gregor/test/kit/reference"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // secureZK is a ZooKeeper server with TLS and users, ours or Apache's, and what its clients need.

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"gregor/test/kit"
-	"gregor/test/zookeeper"
+	"gregor/test/kit/zookeeper"
 )
 
 // side is one of two servers that are given the same operations, with all that it says written down.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gregor/test/kit"
-	zk "gregor/test/zookeeper"
+	zk "gregor/test/kit/zookeeper"
 )
 
 // zkVaries are what differs from run to run in the answers to four-letter words, with what is put in its place.

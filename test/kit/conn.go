@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

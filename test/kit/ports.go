@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // Ports lie below those that the system gives to clients, so that no connection takes one while the broker that has it is

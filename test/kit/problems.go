@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 // ExpectProblems compares the problems that look reports, whatever their age. Each is written as its kind, and then its subject if it

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // Root is the directory of the repository.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/test/reference"
+	"gregor/test/kit/reference"
 )
 
 // Options says how a broker runs.

@@ -4,10 +4,10 @@ import (
 	"hash/fnv"
 	"slices"
 
-	"gregor/internal/journal"
-	"gregor/internal/log"
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
 )
 
 // checker knows everything that was promised so far, and compares it with what the nodes do, after every step.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"gregor/internal/config"
-	"gregor/internal/log"
-	"gregor/internal/replica"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 )
 
 // Options says what kind of world a seed makes. RandomOptions draws one.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // disk is a file system that a node can lose power on in the middle of any operation that changes it.

@@ -6,7 +6,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

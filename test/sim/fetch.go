@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/broker/fetch"
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/mutants"
+	"gregor/test/source/mutants"
 )
 
 var mutantWorlds = flag.Int("sim.mutants", 0, "in how many worlds each mutation of the program has to be found; 0: leave them out")
@@ -28,13 +28,13 @@ type mutation struct {
 // leader has just been elected. The entry of a term that ended in the same turn is held back twice, by raft.Engine.fillEmpty and by
 // offsetsOf, so no single mistake shows; TestElectedAndDeposedInOneTurn fails without both.
 var mutations = []mutation{
-	{"acknowledge before the ISR has it", "replica/leader.go",
+	{"acknowledge before the ISR has it", "storage/replica/leader.go",
 		"if ld.inMaximal(id) ||", "if false &&", ""},
-	{"count only the ISR, not who is about to be in it", "replica/leader.go",
+	{"count only the ISR, not who is about to be in it", "storage/replica/leader.go",
 		"|| ld.proposed != nil && slices.Contains(ld.proposed.isr, id)", "", ""},
-	{"an offset's commit acknowledges whatever epoch it was written in", "replica/append.go",
+	{"an offset's commit acknowledges whatever epoch it was written in", "storage/replica/append.go",
 		"ld.epoch != epoch", "false", "-sim.nodes=3; -sim.faults=isolate,pause,elect; -sim.await=0.5; -sim.every=400ms"},
-	{"never tell a follower that its log diverges", "replica/read.go",
+	{"never tell a follower that its log diverges", "storage/replica/read.go",
 		"if found < epoch || end < offset {", "if false {", ""},
 	{"a broker that comes back stays in the ISR", "controller/registration.go",
 		"records = append(records, m.withoutPrevious(e, m.startOf(old, req))...)", "", ""},
@@ -46,26 +46,26 @@ var mutations = []mutation{
 		"case logNotReported, logUnreadable:", "case logUnreadable:", "-sim.power=2; -sim.faults=all down"},
 	{"take a change of an ISR that builds on an old one", "controller/alterpartition.go",
 		"case want.PartitionEpoch < p.PartitionEpoch:", "case false:", "-sim.nodes=3; -sim.faults=one way; -sim.late=0.05"},
-	{"promise before it is durable", "journal/raft/send.go",
+	{"promise before it is durable", "controller/journal/raft/send.go",
 		"if needsSync(m.GetType()) != promising {", "if promising {",
 		"-sim.nodes=3; -sim.power=1; -sim.faults=fuse,reassign,one way; -sim.metafuse; -sim.every=300ms"},
-	{"do not sync the metadata log", "journal/raft/metalog.go",
+	{"do not sync the metadata log", "controller/journal/raft/metalog.go",
 		"if err := seg.log.Sync(); err != nil {", "if err := error(nil); err != nil {", "-sim.power=1; -sim.faults=power,fuse,all down"},
-	{"write the same batch twice", "log/append.go",
+	{"write the same batch twice", "storage/log/append.go",
 		"if err != nil || !b.HasProducerID() {", "if err != nil || true {", ""},
-	{"do not sync a partition's log", "log/segment.go",
+	{"do not sync a partition's log", "storage/log/segment.go",
 		"if err := s.syncRecords(); err != nil || !sealed {", "if err := error(nil); err != nil || !sealed {", "-sim.power=1; -sim.faults=power,fuse,all down"},
 	{"a follower's session does not report new positions", "broker/fetch/session_read.go",
 		"added.options.Replica.Again = !p.newPosition", "added.options.Replica.Again = true", ""},
 
 	// What the simulation found, undone.
-	{"found: leave what a crash left in memory there", "log/flush.go",
+	{"found: leave what a crash left in memory there", "storage/log/flush.go",
 		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false", "-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
-	{"found: do not ask again when the connection breaks", "replica/fetcher.go",
+	{"found: do not ask again when the connection breaks", "storage/replica/fetcher.go",
 		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.every=400ms"},
 	{"found: a later epoch wins against committed records", "controller/completeness.go",
 		" || c.isOverruled(id, l, candidate) {", " || false && c.isOverruled(id, l, candidate) {", "-test.run=TestCommittedRecordsOutliveALaterEpoch"},
-	{"found: leave the replicas of a replaced disk offline", "replica/lost.go",
+	{"found: leave the replicas of a replaced disk offline", "storage/replica/lost.go",
 		"case m.mayRefill(mp):", "case false && m.mayRefill(mp):", "-sim.power=2; -sim.faults=wipe"},
 }
 

@@ -8,11 +8,11 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/controller"
-	"gregor/internal/journal/raft"
-	"gregor/internal/log"
-	"gregor/internal/logreport"
+	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
-	"gregor/internal/replica"
+	"gregor/internal/protocol/logreport"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

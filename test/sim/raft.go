@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/journal"
-	"gregor/internal/journal/raft"
+	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft"
 )
 
 // electionTimeout is that of the voters of the metadata log.

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 )
 
 // RandomOptions draws what a world is like. Few worlds have every kind of fault: some bugs show only where others do not

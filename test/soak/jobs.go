@@ -45,7 +45,7 @@ var suites = []job{
 }
 
 // onlyInSuites are the packages that do nothing without the switches and flags of their targets in the Makefile.
-var onlyInSuites = []string{"test/faults", "test/interop", "test/upgrade", "test/packages", "test/console"}
+var onlyInSuites = []string{"test/failures/faults", "test/interop", "test/release/upgrade", "test/release/packages", "test/features/console"}
 
 var (
 	// differsInSoak finds tests that take a seed, a size or a limit from test/kit, or that draw with rapid.

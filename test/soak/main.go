@@ -46,7 +46,7 @@ func soak(duration time.Duration, only, logs string) error {
 	}
 	jobs = slices.DeleteFunc(jobs, func(j job) bool { return !wanted.MatchString(j.name) })
 	if len(jobs) == 0 {
-		return fmt.Errorf("no job has a name like %s; examples are faults, bench-short, test internal/log and fuzz internal/wire", only)
+		return fmt.Errorf("no job has a name like %s; examples are faults, bench-short, test internal/storage/log and fuzz internal/protocol/wire", only)
 	}
 	if err := os.MkdirAll(logs, 0o755); err != nil {
 		return err

@@ -123,7 +123,7 @@ func TestFindJobs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"test internal/log", "test internal/controller", "fuzz internal/wire", "faults"} {
+	for _, want := range []string{"test internal/storage/log", "test internal/controller", "fuzz internal/protocol/wire", "faults"} {
 		if !slices.ContainsFunc(jobs, func(j job) bool { return j.name == want }) {
 			t.Errorf("there is no job %q", want)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"gregor/bench/harness"
 	"gregor/bench/load"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 const alone = " without readers"

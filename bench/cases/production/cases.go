@@ -9,7 +9,7 @@ import (
 
 	"gregor/bench/harness"
 	"gregor/bench/load"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // Prefix begins the name of each case.

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"slices"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 // ConfigKey names krb5.conf: a system property of Java, and a setting of gregor.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"

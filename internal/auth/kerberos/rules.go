@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"gregor/internal/javaregex"
+	"gregor/internal/base/javaregex"
 )
 
 const rulesKey = "sasl.kerberos.principal.to.local.rules"

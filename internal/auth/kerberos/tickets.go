@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/words"
+	"gregor/internal/base/words"
 
 	"github.com/jcmturner/gokrb5/v8/client"
 	"github.com/jcmturner/gokrb5/v8/credentials"

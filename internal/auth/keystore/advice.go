@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/internal/words"
+	"gregor/internal/base/words"
 )
 
 // An error that has a command ends with it, after "run: ", so that it can be copied. The commands ask for passwords, and never contain one.

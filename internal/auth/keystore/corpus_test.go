@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/corpus"
+	"gregor/test/kit/corpus"
 )
 
 // Each file of the corpus gives the keys, the trusted certificates or the refusal that the table has for it.

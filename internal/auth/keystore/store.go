@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 // MaxBytes is the size of the largest store. All public authorities together take less than half a megabyte.

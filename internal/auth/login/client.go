@@ -17,7 +17,7 @@ import (
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -13,8 +13,8 @@ import (
 	"gregor/internal/auth/kerberos"
 	"gregor/internal/auth/oauth"
 	"gregor/internal/auth/sasl"
+	"gregor/internal/base/health"
 	"gregor/internal/config"
-	"gregor/internal/health"
 )
 
 // Shared is what all servers of a node have in common for logins. Each listener has one checker of tokens, which follows the settings and

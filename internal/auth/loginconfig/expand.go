@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/auth/sasl"
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 const literalAdvice = "if the text is meant literally, set policy.expandProperties=false"

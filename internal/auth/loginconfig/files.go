@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/base/properties"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
-	"gregor/internal/properties"
 )
 
 // ErrNoFile says that there is no login configuration file.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 // Checker checks the tokens of clients. To make one only reads the settings. One that serves a listener is opened, started and closed.

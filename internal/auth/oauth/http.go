@@ -14,7 +14,7 @@ import (
 
 	"gregor/internal/auth/proxy"
 	"gregor/internal/auth/tls"
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 const (

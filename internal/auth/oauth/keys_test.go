@@ -17,7 +17,7 @@ import (
 	"time"
 	"unicode/utf16"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/test/kit"
 )
 

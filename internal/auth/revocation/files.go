@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 // lookEvery is how often the files are looked at, when a certificate is checked.

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 // Client is the settings of connections that this process makes. New connections use the settings and stores as they are now.

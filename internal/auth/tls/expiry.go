@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"gregor/internal/auth/revocation"
-	"gregor/internal/neterr"
+	"gregor/internal/base/neterr"
 )
 
 // maxDetail limits the text that a peer can put into an error through its certificate.

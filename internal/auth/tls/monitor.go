@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 const (

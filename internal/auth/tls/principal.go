@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"gregor/internal/javaregex"
+	"gregor/internal/base/javaregex"
 )
 
 // PrincipalRules are ssl.principal.mapping.rules: how the name in a client's certificate becomes the name of a user.

@@ -19,7 +19,7 @@ import (
 
 	"gregor/internal/auth/tls"
 	"gregor/internal/auth/tls/issue"
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/test/kit"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 // checkEvery is how often a server looks whether its settings or stores have changed. It looks when a client connects.

@@ -3,9 +3,8 @@ package authorize
 import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
-	"gregor/internal/registry/usage"
-	"gregor/internal/server"
-	"gregor/internal/tiered"
+	"gregor/internal/metadata/schemausage"
+	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -61,11 +60,11 @@ func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 	schemasTopic, registryGroup := c.Node.SchemaRegistry()
 	switch kmsg.Key(c.Key) {
 	case kmsg.Produce:
-		return kind == kmsg.ACLResourceTypeTopic && name == tiered.MetadataTopic
+		return kind == kmsg.ACLResourceTypeTopic && name == metadata.RemoteLogTopic
 	case kmsg.Fetch, kmsg.ListOffsets:
-		return kind == kmsg.ACLResourceTypeTopic && (name == tiered.MetadataTopic || name == schemasTopic)
+		return kind == kmsg.ACLResourceTypeTopic && (name == metadata.RemoteLogTopic || name == schemasTopic)
 	case kmsg.CreateTopics: // at a controller, which lacks the settings of the brokers
-		return kind == kmsg.ACLResourceTypeTopic && usage.Of(c.Node.Image(), name) != nil
+		return kind == kmsg.ACLResourceTypeTopic && schemausage.Of(c.Node.Image(), name) != nil
 	case kmsg.DescribeGroups:
 		return kind == kmsg.ACLResourceTypeGroup && name == registryGroup
 	}

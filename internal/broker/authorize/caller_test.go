@@ -5,7 +5,6 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
-	"gregor/internal/tiered"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -31,8 +30,8 @@ func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *te
 	const topic = kmsg.ACLResourceTypeTopic
 	const write = kmsg.ACLOperationWrite
 	isBroker := entry("User:broker", kmsg.ACLPermissionTypeAllow, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName)
-	denied := entry("User:*", kmsg.ACLPermissionTypeDeny, write, topic, tiered.MetadataTopic)
-	guarded := entry("User:other", kmsg.ACLPermissionTypeAllow, write, topic, tiered.MetadataTopic)
+	denied := entry("User:*", kmsg.ACLPermissionTypeDeny, write, topic, metadata.RemoteLogTopic)
+	guarded := entry("User:other", kmsg.ACLPermissionTypeAllow, write, topic, metadata.RemoteLogTopic)
 	serves := &metadata.RegisterBrokerRecord{Features: []metadata.RecordFeature{{Name: "gregor.schema.registry._schemas", MaxSupportedVersion: 1}}}
 	for name, c := range map[string]struct {
 		acls           []metadata.Record
@@ -42,19 +41,19 @@ func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *te
 		topic          string
 		want           bool
 	}{
-		"produce":             {[]metadata.Record{isBroker}, false, kmsg.Produce, write, tiered.MetadataTopic, true},
-		"fetch":               {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, tiered.MetadataTopic, true},
-		"list offsets":        {[]metadata.Record{isBroker}, false, kmsg.ListOffsets, kmsg.ACLOperationDescribe, tiered.MetadataTopic, true},
-		"delete records":      {[]metadata.Record{isBroker}, false, kmsg.DeleteRecords, kmsg.ACLOperationDelete, tiered.MetadataTopic, false},
+		"produce":             {[]metadata.Record{isBroker}, false, kmsg.Produce, write, metadata.RemoteLogTopic, true},
+		"fetch":               {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, metadata.RemoteLogTopic, true},
+		"list offsets":        {[]metadata.Record{isBroker}, false, kmsg.ListOffsets, kmsg.ACLOperationDescribe, metadata.RemoteLogTopic, true},
+		"delete records":      {[]metadata.Record{isBroker}, false, kmsg.DeleteRecords, kmsg.ACLOperationDelete, metadata.RemoteLogTopic, false},
 		"fetch schemas":       {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", true},
 		"produce schemas":     {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "_schemas", false},
 		"schemas of others":   {nil, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", false},
 		"create schemas":      {[]metadata.Record{isBroker, serves}, false, kmsg.CreateTopics, kmsg.ACLOperationCreate, "_schemas", true},
 		"create another":      {[]metadata.Record{isBroker, serves}, false, kmsg.CreateTopics, kmsg.ACLOperationCreate, "orders", false},
 		"another topic":       {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "orders", false},
-		"an ACL denies it":    {[]metadata.Record{isBroker, denied}, false, kmsg.Produce, write, tiered.MetadataTopic, false},
-		"no ClusterAction":    {nil, false, kmsg.Produce, write, tiered.MetadataTopic, false},
-		"the cluster is open": {[]metadata.Record{guarded}, true, kmsg.Produce, write, tiered.MetadataTopic, false},
+		"an ACL denies it":    {[]metadata.Record{isBroker, denied}, false, kmsg.Produce, write, metadata.RemoteLogTopic, false},
+		"no ClusterAction":    {nil, false, kmsg.Produce, write, metadata.RemoteLogTopic, false},
+		"the cluster is open": {[]metadata.Record{guarded}, true, kmsg.Produce, write, metadata.RemoteLogTopic, false},
 	} {
 		delta := metadata.NewDelta(metadata.NewImage("cluster"))
 		for _, r := range c.acls {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"gregor/internal/broker/protocol"
-	"gregor/internal/registry/usage"
+	"gregor/internal/metadata/schemausage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -51,7 +51,7 @@ func OnListedGroups(c *Caller, _ kmsg.Request) (kmsg.Response, func(kmsg.Respons
 		r := resp.(*kmsg.ListGroupsResponse)
 		r.Groups = slices.DeleteFunc(r.Groups, func(g kmsg.ListGroupsResponseGroup) bool {
 			// The schema registry of a broker looks for other registries.
-			isForBroker := g.ProtocolType == usage.GroupProtocol && c.isBroker()
+			isForBroker := g.ProtocolType == schemausage.GroupProtocol && c.isBroker()
 			return !isForBroker && !c.Sees(toDescribe, groups, g.Group)
 		})
 	}

@@ -2,7 +2,7 @@ package authorize
 
 import (
 	"gregor/internal/broker/protocol"
-	"gregor/internal/trash"
+	"gregor/internal/metadata/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -7,7 +7,7 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
-	"gregor/internal/trash"
+	"gregor/internal/metadata/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

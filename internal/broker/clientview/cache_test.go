@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

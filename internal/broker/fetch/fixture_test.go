@@ -8,11 +8,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
-	"gregor/internal/replica"
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

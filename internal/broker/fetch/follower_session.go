@@ -1,6 +1,6 @@
 package fetch
 
-import "gregor/internal/wire"
+import "gregor/internal/protocol/wire"
 
 // followerPartition is the additional state of a partition in a follower's session.
 type followerPartition struct {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

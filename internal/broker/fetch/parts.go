@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"sync"
 
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 )
 
 // partsMemory is the memory that a request needs for each of its partitions. Requests pass it on, because a client without a session

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 )
 
 // endReason says why a long poll has ended.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 )
 

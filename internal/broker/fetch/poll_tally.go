@@ -3,8 +3,8 @@ package fetch
 import (
 	"sync/atomic"
 
-	"gregor/internal/log"
-	"gregor/internal/replica"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 )
 
 // tally counts the bytes of one partition for the min.bytes of one long poll, by Kafka's rules:

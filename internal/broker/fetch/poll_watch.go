@@ -3,7 +3,7 @@ package fetch
 import (
 	"sync/atomic"
 
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 )
 
 // role is the state of a replica whose change ends a long poll.

@@ -4,9 +4,9 @@ import (
 	"errors"
 
 	"gregor/internal/broker/protocol"
-	"gregor/internal/log"
-	"gregor/internal/replica"
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

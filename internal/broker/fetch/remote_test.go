@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 )
 

@@ -3,7 +3,7 @@ package fetch
 import (
 	"strings"
 
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

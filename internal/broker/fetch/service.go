@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/replica"
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/storage/replica"
 )
 
 // Request is a Fetch request on its connection. The service ends it exactly once, with ReplyFetch, Drop or DropConn.

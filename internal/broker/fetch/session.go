@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/replica"
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -3,7 +3,7 @@ package fetch
 import (
 	"container/heap"
 
-	"gregor/internal/replica"
+	"gregor/internal/storage/replica"
 )
 
 // Most partitions of a session are idle. So the partitions report changes to the session, and the cost of a request depends on the

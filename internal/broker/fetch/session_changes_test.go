@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
-	"gregor/internal/replica"
-	"gregor/internal/wire"
+	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/wire"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 )
 
 // minFromBacklog is how many unread partitions a read visits, beyond twice as many as the last response had room for.

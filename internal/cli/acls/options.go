@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"gregor/internal/auth/acl"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

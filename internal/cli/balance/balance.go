@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/balance/plan"
-	"gregor/internal/balance/report"
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/report"
+	"gregor/internal/admin/balance/run"
 	"gregor/internal/cli/tool"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/balance/leave"
-	"gregor/internal/balance/plan"
+	"gregor/internal/admin/balance/leave"
+	"gregor/internal/admin/balance/plan"
 	"gregor/internal/cli/tool"
 )
 

@@ -1,5 +1,5 @@
 // Package balance is `gregor balance` and `gregor decommission`: their options and their output. The packages below
-// internal/balance do the work.
+// internal/admin/balance do the work.
 //
 //	options.go       the options of both
 //	balance.go       gregor balance

@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"gregor/internal/balance/plan"
+	"gregor/internal/admin/balance/plan"
 )
 
 // anyDir lets the broker choose the directory of a new replica, and leaves an old replica where it is.

@@ -3,8 +3,8 @@ package balance
 import (
 	"strconv"
 
-	"gregor/internal/balance/report"
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/report"
+	"gregor/internal/admin/balance/run"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/balance/plan"
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
 	"gregor/internal/cli/screen"
 )
 

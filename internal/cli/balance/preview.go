@@ -7,11 +7,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"gregor/internal/balance/plan"
-	"gregor/internal/balance/report"
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/report"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 // A table with more than maxRows rows is cut to the brokers that change most, with about shortRows rows.

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/balance/report"
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/report"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 const (

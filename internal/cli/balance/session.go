@@ -6,13 +6,13 @@ import (
 	"io"
 	"time"
 
-	"gregor/internal/balance/connect"
-	"gregor/internal/balance/plan"
-	"gregor/internal/balance/report"
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/connect"
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/report"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/request"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"

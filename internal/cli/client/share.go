@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/javaregex"
 	"gregor/internal/cli/tool"
-	"gregor/internal/javaregex"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -6,7 +6,7 @@ import (
 	"net"
 	"sync"
 
-	"gregor/internal/wire"
+	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
+	"gregor/internal/storage/log"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

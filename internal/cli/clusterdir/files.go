@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // The modes of files with secrets, and of others.

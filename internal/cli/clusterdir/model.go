@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/balance/watch"
+	"gregor/internal/admin/balance/watch"
 	"gregor/internal/config"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/config"
-	"gregor/internal/properties"
 )
 
 // Node is the properties file of a node. A change leaves its comments and its other lines as they are, and references to config

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/properties"
 )
 
 // The paths in the files are absolute, so that a node starts from any working directory, also with Apache Kafka. They also tell where the

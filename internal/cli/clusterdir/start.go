@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/words"
 )
 
 // Follow is for commands that are about to use the data of a node. If the node's file is in a folder that was copied or renamed, it

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/zkadmin"
 	"gregor/internal/config"
-	"gregor/internal/controlplane"
-	"gregor/internal/javahash"
-	"gregor/internal/journal/zk"
+	"gregor/internal/controller/journal/zk"
+	"gregor/internal/node/controlplane"
 )
 
 // zooKeeperTimeout is that of Kafka's tool, for the connection and for the session.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/javaregex"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
-	"gregor/internal/javaregex"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

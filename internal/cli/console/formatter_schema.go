@@ -6,7 +6,7 @@ import (
 	"io"
 	"slices"
 
-	"gregor/internal/recordjson"
+	"gregor/internal/coordinator/recordjson"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

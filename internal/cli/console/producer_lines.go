@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"gregor/internal/javaregex"
+	"gregor/internal/base/javaregex"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

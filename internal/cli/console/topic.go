@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/neterr"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/neterr"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"

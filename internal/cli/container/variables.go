@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/config"
-	"gregor/internal/properties"
 )
 
 func (s *Settings) addVariables(env map[string]string) error {

@@ -8,8 +8,8 @@ import (
 	"os"
 	"slices"
 
+	"gregor/internal/admin/doctor"
 	"gregor/internal/cli/tool"
-	"gregor/internal/doctor"
 )
 
 // saveBundle writes a new file that only its owner may read. It leaves no half-written file.

@@ -1,4 +1,4 @@
-// Package doctor is the command gregor doctor. The checks are in internal/doctor.
+// Package doctor is the command gregor doctor. The checks are in internal/admin/doctor.
 //
 //	options.go  the command, its options and exit codes
 //	print.go    reports and errors for a terminal

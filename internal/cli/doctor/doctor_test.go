@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/admin/doctor"
+	"gregor/internal/base/health"
 	"gregor/internal/cli/tooltest"
-	"gregor/internal/doctor"
-	"gregor/internal/health"
 )
 
 // startBroker starts a healthy broker with this web.listener. change, if not nil, gets each response.

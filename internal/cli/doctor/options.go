@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"gregor/internal/admin/doctor"
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/doctor"
-	"gregor/internal/words"
 )
 
 // Exit codes. As in all tools, 1 means that the command itself failed.

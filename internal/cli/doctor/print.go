@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/admin/doctor"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/doctor"
 )
 
 // text ends each line, and escapes its control characters.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/health"
 	"gregor/internal/cli/tooltest"
-	"gregor/internal/health"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

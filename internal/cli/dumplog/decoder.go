@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"gregor/internal/cli/java"
+	"gregor/internal/coordinator/recordjson"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
-	"gregor/internal/recordjson"
+	"gregor/internal/protocol/record"
 	"gregor/internal/tiered/catalog"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/tooltest"
-	"gregor/internal/record"
-	"gregor/internal/recordjson"
+	"gregor/internal/coordinator/recordjson"
+	"gregor/internal/protocol/record"
 )
 
 func runDumpLog(t *testing.T, args ...string) (out, errs string, code int) {

@@ -11,7 +11,7 @@ import (
 	"sort"
 	"strings"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/recordjson"
+	"gregor/internal/coordinator/recordjson"
 )
 
 // printer prints what is found, in order: for every file begin, then

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 func TestRemoteLogMetadataIsPrintedAsByKafka(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/record"
-	"gregor/internal/recordjson"
+	"gregor/internal/coordinator/recordjson"
+	"gregor/internal/protocol/record"
 )
 
 // dumpedBatch is a batch, or a message of format 0 or 1, as it is printed.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/javahash"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )

@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // state is an image, and what the shell shows besides.

@@ -12,7 +12,7 @@ import (
 
 	"gregor/internal/cli/tooltest"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // Apache Kafka 4.4.0 has written testdata/apache. apache-tree.txt is what its shell prints for the segment with `tree /image`.

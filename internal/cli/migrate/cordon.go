@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"gregor/internal/balance/leave"
+	"gregor/internal/admin/balance/leave"
 	"gregor/internal/cli/tool"
 )
 

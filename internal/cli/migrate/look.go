@@ -13,7 +13,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/peer"
+	"gregor/internal/network/peer"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/balance/connect"
-	"gregor/internal/balance/plan"
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/connect"
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/balance/leave"
+	"gregor/internal/admin/balance/leave"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 )

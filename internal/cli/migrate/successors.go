@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/internal/balance/differ"
-	"gregor/internal/balance/leave"
-	"gregor/internal/words"
+	"gregor/internal/admin/balance/differ"
+	"gregor/internal/admin/balance/leave"
+	"gregor/internal/base/words"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

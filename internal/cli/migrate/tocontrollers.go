@@ -7,12 +7,12 @@ import (
 	"os"
 	"slices"
 
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config/jvm"
-	"gregor/internal/log/vfs"
-	"gregor/internal/peer"
-	"gregor/internal/tocontrollers"
-	"gregor/internal/words"
+	"gregor/internal/network/peer"
+	"gregor/internal/node/tocontrollers"
 )
 
 func toControllersCommand() tool.Command {

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"sync"
 
+	"gregor/internal/base/javaregex"
 	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
-	"gregor/internal/javaregex"
 )
 
 // payloads makes the values of records.

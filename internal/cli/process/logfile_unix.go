@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/logging"
+	"gregor/internal/base/logging"
 
 	"golang.org/x/sys/unix"
 )

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/logging"
 	"gregor/internal/cli/tool"
-	"gregor/internal/logging"
 )
 
 // Service is this process while it runs a server. It reports to whoever started it: a command with -daemon, or systemd (sd_notify).

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/logging"
+	"gregor/internal/base/logging"
 )
 
 // listenAsSystemd returns a function that waits for the next report of a service.

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
-	"gregor/internal/recovery"
+	"gregor/internal/node/recovery"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

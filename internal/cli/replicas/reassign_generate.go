@@ -9,7 +9,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
-	"gregor/internal/placement"
+	"gregor/internal/controller/placement"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/balance/connect"
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/connect"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 // compareTimeout keeps a silent broker from holding up the reassignment that takes its replicas away.

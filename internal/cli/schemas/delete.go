@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	registry "gregor/internal/registry/client"
-	"gregor/internal/words"
 )
 
 func buildDelete(f *tool.Flags) tool.Action {

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 // sayCreated says how to start a new cluster.

@@ -5,10 +5,10 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/properties"
 )
 
 // The listeners at which nodes show their certificates. Users log in at [clusterdir.ClientsListener].

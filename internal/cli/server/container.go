@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"os"
 
+	"gregor/internal/base/logging"
 	"gregor/internal/cli/container"
 	"gregor/internal/cli/storage"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/controlplane"
-	"gregor/internal/logging"
 	"gregor/internal/metadata"
+	"gregor/internal/node/controlplane"
 )
 
 // containerStarted has the words of Apache Kafka's log that Testcontainers and scripts wait for.

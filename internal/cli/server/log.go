@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/health"
-	"gregor/internal/logging"
 	"gregor/internal/zookeeper"
 )
 

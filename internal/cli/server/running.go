@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/runclass"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/properties"
 	"gregor/internal/zookeeper"
 )
 

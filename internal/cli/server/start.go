@@ -10,15 +10,15 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
-	"gregor/internal/health"
-	"gregor/internal/logging"
 	"gregor/internal/node"
-	"gregor/internal/words"
 )
 
 // shutdownTimeout is how long a broker that shuts down may take to send its last replies.

@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/health"
 	"gregor/internal/cli/container"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
-	"gregor/internal/health"
 	"gregor/internal/zookeeper"
 )
 

@@ -8,9 +8,9 @@ import (
 	"net"
 	"slices"
 
-	"gregor/internal/metrics"
-	"gregor/internal/metrics/collect"
-	"gregor/internal/web"
+	"gregor/internal/base/metrics"
+	"gregor/internal/network/web"
+	"gregor/internal/node/monitoring/collect"
 	"gregor/internal/zookeeper"
 )
 

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
+	"gregor/internal/storage/log"
 )
 
 func CheckCommand() tool.Command {

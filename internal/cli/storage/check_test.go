@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/cli/tool"
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
 )
 
 func TestCheck(t *testing.T) {

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/words"
 	"gregor/internal/config"
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
-	"gregor/internal/membership"
-	"gregor/internal/words"
+	"gregor/internal/node/membership"
+	"gregor/internal/storage/log"
 )
 
 // metadataLog is the directory of the metadata log.

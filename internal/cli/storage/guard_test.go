@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
-	"gregor/internal/membership"
+	"gregor/internal/node/membership"
+	"gregor/internal/storage/log"
 )
 
 const guardedID = "T3BlcmF0b3JDaGVja3MwMQ"

@@ -6,9 +6,9 @@ import (
 	"os"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
-	"gregor/internal/properties"
 )
 
 // Command is kafka-storage. Its flags follow a subcommand, as Kafka's do (argparse4j, not joptsimple).

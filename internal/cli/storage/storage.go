@@ -11,15 +11,15 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
-	"gregor/internal/format"
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
-	"gregor/internal/membership"
 	"gregor/internal/metadata"
+	"gregor/internal/node/format"
+	"gregor/internal/node/membership"
+	"gregor/internal/storage/log"
 )
 
 func run(_ context.Context, args []string, io tool.IO) int {

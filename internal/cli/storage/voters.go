@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/format"
 	"gregor/internal/metadata"
+	"gregor/internal/node/format"
 )
 
 // initialVoters are the first voters that the metadata log is to name; none if the configuration names them. A node that

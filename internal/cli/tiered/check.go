@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/tiered/check"
-	"gregor/internal/words"
 )
 
 func buildCheck(f *tool.Flags) tool.Action {

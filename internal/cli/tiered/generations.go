@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/tiered/backup"
-	"gregor/internal/words"
 )
 
 func buildGenerations(f *tool.Flags) tool.Action {

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/tiered/restore"
-	"gregor/internal/words"
 )
 
 const shownNames = 10

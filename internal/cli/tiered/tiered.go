@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/balance/connect"
+	"gregor/internal/admin/balance/connect"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"

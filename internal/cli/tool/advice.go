@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"gregor/internal/words"
+	"gregor/internal/base/words"
 )
 
 var fileNames = sync.OnceValue(func() *regexp.Regexp {

@@ -5,7 +5,7 @@ import (
 	"net"
 	"strings"
 
-	"gregor/internal/neterr"
+	"gregor/internal/base/neterr"
 )
 
 // BrokenOff is what a user reads about an error for which IsBrokenOff holds.

@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"gregor/internal/neterr"
+	"gregor/internal/base/neterr"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"

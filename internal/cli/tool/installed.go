@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"strings"
 
-	"gregor/internal/words"
+	"gregor/internal/base/words"
 )
 
 // Advice names commands and files that exist: a checkout has Kafka's scripts in bin/, a package may have them beside the

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/freeport"
 	"gregor/internal/cli/tool"
-	"gregor/internal/freeport"
 )
 
 // Run runs a tool with this standard input, and returns its exit code and what it printed.

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/javahash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
-	"gregor/internal/trash"
-	"gregor/internal/words"
+	"gregor/internal/metadata/trash"
 )
 
 func buildEmpty(f *tool.Flags) tool.Action {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
-	"gregor/internal/trash"
-	"gregor/internal/words"
+	"gregor/internal/metadata/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

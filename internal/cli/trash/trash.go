@@ -8,11 +8,11 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
-	"gregor/internal/trash"
-	"gregor/internal/words"
+	"gregor/internal/metadata/trash"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

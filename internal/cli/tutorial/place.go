@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 const maxPort = 65535

@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/install"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 // samples are copies of the sample files, for a program that was installed without them.

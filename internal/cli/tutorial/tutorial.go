@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )

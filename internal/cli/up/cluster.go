@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 // patience is how long a cluster that starts may take before up says what it waits for, and how long one that ends may take before

@@ -9,12 +9,12 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/secure"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/words"
 )
 
 // controllerPorts is how far the port for the quorum of a node without security is above its port for clients.

@@ -5,10 +5,10 @@ import (
 	"context"
 	"slices"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 // Command is `gregor up`. It calls serve before a broker starts.

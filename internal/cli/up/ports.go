@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/internal/freeport"
-	"gregor/internal/holder"
+	"gregor/internal/base/freeport"
+	"gregor/internal/base/holder"
 )
 
 // chooseFree replaces ports by free ones, if the user has asked for any.

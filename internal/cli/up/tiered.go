@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/log/vfs"
-	"gregor/internal/membership"
+	"gregor/internal/node/membership"
 )
 
 // store is the directory that stands in for a bucket.

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"sync"
 
+	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tiered"
 	"gregor/internal/cli/tool"
-	"gregor/internal/words"
 )
 
 // storeNote is what up remembers in a store.

@@ -13,15 +13,15 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/logging"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/config/jvm"
-	"gregor/internal/logging"
 	"gregor/internal/node"
-	"gregor/internal/words"
 )
 
 // noRebalanceDelay is set because a group on one machine need not wait for members that join later.

@@ -6,7 +6,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/config/jvm"
-	"gregor/internal/journal/zk"
+	"gregor/internal/controller/journal/zk"
 	"gregor/internal/zookeeper/secure"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/cli/tool"
-	"gregor/internal/journal/zk"
+	"gregor/internal/controller/journal/zk"
 )
 
 // SecurityMigrationCommand is zookeeper-security-migration.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 // Program says whose script starts Java. Some variables count only for some scripts.

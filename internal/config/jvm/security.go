@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"gregor/internal/properties"
+	"gregor/internal/base/properties"
 )
 
 // SecurityFile is the system property that names a file of security properties.

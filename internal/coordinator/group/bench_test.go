@@ -7,9 +7,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // stepper runs a machine without a log: step decides, applies the records and collects the replies.

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"slices"
 
-	"gregor/internal/pattern"
+	"gregor/internal/base/pattern"
 )
 
 // This file has what the jobs of regular expressions compute. Nothing here runs in the event loop, or changes its arguments.

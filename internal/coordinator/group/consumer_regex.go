@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"gregor/internal/base/pattern"
 	"gregor/internal/coordinator/records"
-	"gregor/internal/pattern"
 )
 
 // A regular expression becomes a subscription in three steps:

@@ -15,12 +15,12 @@ import (
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/records"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
-// logOfKafka returns the records that Apache Kafka 4.4.0 wrote to __consumer_offsets for TestTakeover of test/groups.
+// logOfKafka returns the records that Apache Kafka 4.4.0 wrote to __consumer_offsets for TestTakeover of test/protocol/groups.
 func logOfKafka(t *testing.T) (log []coordinator.Record) {
-	archive, err := zip.OpenReader("../../../test/groups/testdata/takeover.zip")
+	archive, err := zip.OpenReader("../../../test/protocol/groups/testdata/takeover.zip")
 	if err != nil {
 		t.Fatal(err)
 	}

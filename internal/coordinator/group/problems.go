@@ -1,7 +1,7 @@
 package group
 
 import (
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 // maxOversized limits the problems of a shard, because clients choose the names of groups.

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/health"
-	"gregor/test/problems"
+	"gregor/internal/base/health"
+	"gregor/test/kit/problems"
 )
 
 func (w *world) reportProblems(report health.Report) {

@@ -1,6 +1,6 @@
 package group
 
-import "gregor/internal/javahash"
+import "gregor/internal/base/javahash"
 
 // consumerProtocolType is the protocol type of consumers. Other users of the group protocol, such as Connect, have
 // their own.

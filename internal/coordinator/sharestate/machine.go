@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/records"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"pgregory.net/rapid"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
 )
 

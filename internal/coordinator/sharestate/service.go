@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/health"
 	"gregor/internal/coordinator"
-	"gregor/internal/health"
 )
 
 // Topic is the internal topic that stores the state.

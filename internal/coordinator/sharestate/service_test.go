@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/coordinator"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
 

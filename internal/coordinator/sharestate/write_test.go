@@ -8,10 +8,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/records"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // loggedMachine is a coordinator of one share partition that keeps its records, and checks their size.

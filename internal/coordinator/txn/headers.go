@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"gregor/internal/coordinator"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 )
 
 // What only gregor stores about a transaction is in headers of its record, because a value of version 0 has no tagged fields. Apache Kafka

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/tagged"
+	"gregor/internal/base/tagged"
 )
 
 // inquiryTag is a tagged field of ours in the brokers' versions of AddPartitionsToTxn. It has an Inquiry or its Answer as JSON.

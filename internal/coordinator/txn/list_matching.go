@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/pattern"
+	"gregor/internal/base/pattern"
 )
 
 // An id may have 32,767 characters, and there may be millions. So besides the limits of the pattern itself, matching has a limit: about

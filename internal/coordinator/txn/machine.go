@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
 )
 

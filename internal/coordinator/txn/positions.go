@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/tagged"
+	"gregor/internal/base/tagged"
 )
 
 // Position is a place in a log. Only that tells the transactions of a version 1 producer apart, because they share an epoch.

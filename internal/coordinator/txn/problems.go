@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 // ReportProblems reports the partitions of the coordinator that cannot be loaded or written, and those of other topics that wait

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/test/problems"
+	"gregor/test/kit/problems"
 )
 
 func TestMissingMarkerIsAProblemOfItsPartitionUntilItIsWritten(t *testing.T) {

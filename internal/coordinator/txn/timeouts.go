@@ -3,7 +3,7 @@ package txn
 import (
 	"slices"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 )
 
 // maxPerStep limits how many transactions one decision of a round handles.

@@ -3,7 +3,7 @@ package txn
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/tagged"
+	"gregor/internal/base/tagged"
 )
 
 // Trash keeps the results of transactions for deleted topics that may come back: see metadata/comeback_transactions.go. A transaction

@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/base/tagged"
 	"gregor/internal/coordinator"
-	"gregor/internal/tagged"
 )
 
 // A producer starts its next transaction while the markers of the last one are on their way. CONCURRENT_TRANSACTIONS would make it

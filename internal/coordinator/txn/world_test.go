@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"gregor/internal/auth/acl"
+	"gregor/internal/base/words"
 	"gregor/internal/registry"
-	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"net/netip"
 
-	"gregor/internal/audit"
 	"gregor/internal/auth/acl"
+	"gregor/internal/auth/audit"
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
 	"gregor/internal/config"
-	"gregor/internal/health"
-	"gregor/internal/logging"
 	"gregor/internal/registry"
 )
 

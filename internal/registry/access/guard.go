@@ -10,15 +10,15 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/internal/audit"
 	"gregor/internal/auth/acl"
+	"gregor/internal/auth/audit"
 	"gregor/internal/auth/login"
 	"gregor/internal/auth/sasl"
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
 	"gregor/internal/config"
-	"gregor/internal/health"
-	"gregor/internal/listeners"
-	"gregor/internal/logging"
 	"gregor/internal/metadata"
+	"gregor/internal/network/listeners"
 	"gregor/internal/registry"
 )
 

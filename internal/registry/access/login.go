@@ -10,8 +10,8 @@ import (
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/logging"
 	"gregor/internal/config"
-	"gregor/internal/logging"
 )
 
 // The mechanisms, as the audit log names them.

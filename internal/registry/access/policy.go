@@ -8,7 +8,7 @@ import (
 	"gregor/internal/auth/login"
 	"gregor/internal/auth/sasl"
 	"gregor/internal/config"
-	"gregor/internal/listeners"
+	"gregor/internal/network/listeners"
 )
 
 // policy says who gets in under one state of the broker's settings. It does not change once it is in force.

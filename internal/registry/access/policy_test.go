@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/health"
 	"gregor/internal/config"
-	"gregor/internal/health"
 )
 
 func valuesOf(t *testing.T, settings string) *config.Values {

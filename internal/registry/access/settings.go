@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/listeners"
+	"gregor/internal/network/listeners"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/base/words"
 	"gregor/internal/registry/schema"
-	"gregor/internal/words"
 )
 
 const (

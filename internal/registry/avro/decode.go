@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"gregor/internal/base/words"
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
-	"gregor/internal/words"
 )
 
 // Decode prints Avro's JSON encoding. As with Confluent, there are two exceptions at the top level: bytes have no length before them,

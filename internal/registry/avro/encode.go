@@ -9,9 +9,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"gregor/internal/base/words"
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
-	"gregor/internal/words"
 )
 
 const (

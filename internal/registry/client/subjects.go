@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"gregor/internal/words"
+	"gregor/internal/base/words"
 )
 
 // ErrAlias is wrapped by the refusal of CheckDeletable.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/javaregex"
+	"gregor/internal/base/javaregex"
 	"gregor/internal/registry/schema"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/words"
+	"gregor/internal/base/words"
 )
 
 // recordFile has the messages of the records. A schema that is nothing but one public import stands for the imported file.

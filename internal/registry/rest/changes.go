@@ -1,10 +1,10 @@
 package rest
 
 import (
+	"gregor/internal/base/words"
 	"gregor/internal/registry"
 	"gregor/internal/registry/decide"
 	"gregor/internal/registry/subjects"
-	"gregor/internal/words"
 )
 
 func register(c *call) (any, error) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/web"
+	"gregor/internal/network/web"
 )
 
 const hostsKey = "schema.registry.allowed.hosts"

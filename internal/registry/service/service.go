@@ -8,15 +8,15 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/audit"
 	"gregor/internal/auth/acl"
+	"gregor/internal/auth/audit"
+	"gregor/internal/base/health"
 	"gregor/internal/config"
-	"gregor/internal/health"
-	"gregor/internal/listeners"
 	"gregor/internal/metadata"
+	"gregor/internal/network/listeners"
+	"gregor/internal/network/web"
 	"gregor/internal/registry/access"
 	"gregor/internal/registry/rest"
-	"gregor/internal/web"
 )
 
 const listenerKey = "schema.registry.listener"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"gregor/internal/broker/sequencer"
 	"gregor/internal/metadata"
-	"gregor/internal/registry/sequencer"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/schemausage"
 	"gregor/internal/registry/subjects"
-	"gregor/internal/registry/usage"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,7 +57,7 @@ func (s *Store) keepSavingIDs() {
 // saveIDs may run on several goroutines. If one forgets what another has sent, that is only sent again.
 func (s *Store) saveIDs(state *subjects.State) {
 	image := s.o.Image()
-	if !usage.IsServed(image, s.o.Topic) {
+	if !schemausage.IsServed(image, s.o.Topic) {
 		return
 	}
 	sent := s.saved.Load().byContext

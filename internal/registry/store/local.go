@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"gregor/internal/broker/sequencer"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/log"
-	"gregor/internal/registry/sequencer"
-	"gregor/internal/replica"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

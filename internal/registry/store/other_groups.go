@@ -8,10 +8,10 @@ import (
 
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
-	"gregor/internal/registry/usage"
-	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -52,7 +52,7 @@ func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
 
 func (s *Store) isOtherRegistry(g kmsg.ListGroupsResponseGroup) bool {
 	hasMembers := g.GroupState != "Empty" && g.GroupState != "Dead"
-	return g.ProtocolType == usage.GroupProtocol && hasMembers && !slices.Contains(s.o.UnrelatedGroups, g.Group)
+	return g.ProtocolType == schemausage.GroupProtocol && hasMembers && !slices.Contains(s.o.UnrelatedGroups, g.Group)
 }
 
 // coordinators returns the brokers that coordinate groups.

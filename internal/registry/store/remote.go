@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/registry/sequencer"
-	"gregor/internal/request"
+	"gregor/internal/base/clock"
+	"gregor/internal/broker/sequencer"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

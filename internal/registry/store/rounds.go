@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/health"
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/registry"
 	"gregor/internal/registry/subjects"

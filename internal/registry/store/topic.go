@@ -11,9 +11,9 @@ import (
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
-	"gregor/internal/registry/usage"
-	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -90,7 +90,7 @@ func (s *Store) askController(ctx context.Context, req *kmsg.CreateTopicsRequest
 
 // checkTopic says why a schema would not be safe in the topic, which somebody else may have created.
 func (s *Store) checkTopic() error {
-	if err := usage.CheckOnlyRegistry(s.o.Image(), s.o.Topic); err != nil {
+	if err := schemausage.CheckOnlyRegistry(s.o.Image(), s.o.Topic); err != nil {
 		return err
 	}
 	topic := s.o.Image().Topic(s.o.Topic)

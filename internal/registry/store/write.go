@@ -7,14 +7,14 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/peer"
-	"gregor/internal/record"
+	"gregor/internal/base/clock"
+	"gregor/internal/broker/sequencer"
+	"gregor/internal/metadata/schemausage"
+	"gregor/internal/network/peer"
+	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
-	"gregor/internal/registry/sequencer"
 	"gregor/internal/registry/subjects"
-	"gregor/internal/registry/usage"
-	"gregor/internal/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -66,7 +66,7 @@ func (s *Store) Write(ctx context.Context, decide func(*subjects.State) (subject
 // recordLostIDs tells the other brokers of the ids that only this one still knows. A cluster that only validates never writes: the
 // topic belongs to another registry.
 func (s *Store) recordLostIDs() {
-	for usage.IsServed(s.o.Image(), s.o.Topic) {
+	for schemausage.IsServed(s.o.Image(), s.o.Topic) {
 		state, err := s.Write(s.ctx, func(state *subjects.State) (subjects.Decision, error) {
 			return subjects.Decision{Records: state.Repairs()}, nil
 		})

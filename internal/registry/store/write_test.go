@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/broker/sequencer"
 	"gregor/internal/registry"
-	"gregor/internal/registry/sequencer"
 	"gregor/internal/registry/subjects"
 	"gregor/test/kit"
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/schema"
 	"gregor/internal/registry/subjects"

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 )
 
 const (

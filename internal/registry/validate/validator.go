@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/record"
 	"gregor/internal/registry/subjects"
-	"gregor/internal/registry/usage"
 )
 
 // Store is the registry as this broker has read it.
@@ -26,7 +26,7 @@ func (OtherRegistry) Known() *subjects.State { return nil }
 
 // Current implements Store.
 func (OtherRegistry) Current(context.Context) (*subjects.State, error) {
-	return nil, errors.New("this broker has " + usage.OtherRegistryKey + ", but can validate only against the schemas of its own cluster; remove that setting")
+	return nil, errors.New("this broker has " + schemausage.OtherRegistryKey + ", but can validate only against the schemas of its own cluster; remove that setting")
 }
 
 // Validator is safe for concurrent use. It does not touch its Store before the first Check.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/subjects"
 )

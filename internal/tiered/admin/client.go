@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gregor/internal/request"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

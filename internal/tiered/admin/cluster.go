@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/request"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/owner"
 

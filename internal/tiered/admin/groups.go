@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"gregor/internal/request"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 
 	"github.com/twmb/franz-go/pkg/kerr"

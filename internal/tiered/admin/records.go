@@ -7,8 +7,8 @@ import (
 	"io"
 	"iter"
 
-	"gregor/internal/record"
-	"gregor/internal/request"
+	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
-	"gregor/internal/trash"
 )
 
 // NewToken writes a token, and returns when it is committed.

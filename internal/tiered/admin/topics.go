@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"gregor/internal/metadata"
-	"gregor/internal/request"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

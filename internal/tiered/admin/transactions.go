@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/request"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

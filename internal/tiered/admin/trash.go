@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/trash"
 	"gregor/internal/tiered"
-	"gregor/internal/trash"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"

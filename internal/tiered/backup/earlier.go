@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/inventory"
 )
 

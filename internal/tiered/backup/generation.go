@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/owner"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 )
 
 // thinAfter is the number of new generations after which a broker deletes old ones.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/owner"
 )

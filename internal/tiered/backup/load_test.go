@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 )
 
 // IsOfOlderRelease reports whether a release without generations may have written the latest file of a broker.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 )
 
 // A copy of the schemas is never written over. A broker uploads a new one before a file names it, and deletes it after the last

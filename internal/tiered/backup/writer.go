@@ -9,10 +9,10 @@ import (
 	"log/slog"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/health"
-	"gregor/internal/logging"
-	"gregor/internal/objstore"
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 )

@@ -4,7 +4,7 @@ import (
 	"math"
 	"sort"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

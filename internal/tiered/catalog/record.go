@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata/codec"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

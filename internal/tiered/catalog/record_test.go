@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/javahash"
+	"gregor/internal/base/javahash"
 	"gregor/internal/tiered"
 )
 

@@ -3,7 +3,7 @@ package catalog
 import (
 	"iter"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/test/kit"
 )

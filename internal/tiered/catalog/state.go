@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

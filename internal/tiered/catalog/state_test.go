@@ -11,8 +11,8 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/test/kit"
 )

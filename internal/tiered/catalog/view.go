@@ -4,8 +4,8 @@ import (
 	"iter"
 	"slices"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

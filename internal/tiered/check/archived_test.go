@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"

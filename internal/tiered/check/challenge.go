@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/owner"
 )

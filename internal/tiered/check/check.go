@@ -8,7 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/objstore"
+	"gregor/internal/base/words"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
@@ -16,7 +17,6 @@ import (
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
-	"gregor/internal/words"
 )
 
 // DefaultMinAge is the age below which an orphan is not deleted.

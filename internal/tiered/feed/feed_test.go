@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"

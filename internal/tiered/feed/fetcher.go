@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/record"
+	"gregor/internal/base/clock"
+	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/internal/health"
-	"gregor/internal/record"
+	"gregor/internal/base/health"
+	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/codec"
 	"gregor/internal/tiered/catalog"

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 

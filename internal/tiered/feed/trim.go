@@ -7,8 +7,8 @@ import (
 	"io"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/record"
+	"gregor/internal/base/clock"
+	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"

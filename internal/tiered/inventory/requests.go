@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/objstore"
+	"gregor/internal/base/clock"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 )

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 )
 

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 )
 
 func FuzzManifest(f *testing.F) {

@@ -19,10 +19,10 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/test/kit"
 )
@@ -58,7 +58,7 @@ type source struct {
 
 // golden returns the segment that the fixtures were made of.
 func golden(t testing.TB) source {
-	const dir = "../../log/testdata/kafka-4.3.0/golden-0/"
+	const dir = "../../storage/log/testdata/kafka-4.3.0/golden-0/"
 	file := func(end string) []byte { return readFile(t, dir+"000000000000000000"+end) }
 	return source{
 		segment: tiered.Segment{

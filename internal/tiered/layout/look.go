@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 )
 

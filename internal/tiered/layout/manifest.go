@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

@@ -7,8 +7,8 @@ import (
 	"io"
 	"slices"
 
-	"gregor/internal/log"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 )
 

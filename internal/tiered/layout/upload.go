@@ -8,8 +8,8 @@ import (
 	"io"
 	"math"
 
-	"gregor/internal/log"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

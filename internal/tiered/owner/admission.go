@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 )
 

@@ -6,8 +6,8 @@ import (
 	"io"
 	"math/rand/v2"
 
-	"gregor/internal/clock"
-	"gregor/internal/objstore"
+	"gregor/internal/base/clock"
+	"gregor/internal/storage/objstore"
 )
 
 // A process must write the claim before it deletes anything, which a full store refuses. So the writers keep an object whose only

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 )
 

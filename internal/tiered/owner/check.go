@@ -9,10 +9,10 @@ import (
 	"io"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/health"
-	"gregor/internal/logging"
-	"gregor/internal/objstore"
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+	"gregor/internal/storage/objstore"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/catalog"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/health"
-	"gregor/internal/objstore"
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/storage/objstore"
 	"gregor/test/kit"
 )
 

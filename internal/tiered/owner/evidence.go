@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/logreport"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/protocol/logreport"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/log/vfs"
-	"gregor/internal/objstore"
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/objstore"
 )
 
 // The copy of a stopped cluster has the token, and no writer answers it. Only its files are not those of the original: cp, tar and rsync

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/health"
-	"gregor/internal/objstore"
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/storage/objstore"
 )
 
 // DefaultLease is the lease if the options have none.

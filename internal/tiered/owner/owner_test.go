@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner/ownertest"
 	"gregor/test/kit"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // A snapshot of a volume has the same files as the original. With the same address too, nothing tells it from a restart. But a broker

@@ -3,7 +3,7 @@ package owner
 import (
 	"errors"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 )
 
 // refusal says why the prefix is somebody else's. The zero value is no refusal.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 )
 
 func TestOnlyBrokersWithOneStoreHaveOneWitness(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )

@@ -5,7 +5,7 @@ import (
 	"sort"
 	"time"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )

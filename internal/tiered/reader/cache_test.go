@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/layout"
 	"gregor/test/kit"
 )

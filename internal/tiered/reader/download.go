@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 )
 
 // The bytes that one request downloads, unless a batch or a chunk is larger. Stores charge by the request.

@@ -11,9 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/log"
-	"gregor/internal/objstore"
+	"gregor/internal/base/health"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"

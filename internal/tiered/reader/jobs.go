@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 )
 
 const (

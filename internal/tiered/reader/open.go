@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/logging"
+	"gregor/internal/base/logging"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 )

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/logging"
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 )

@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )

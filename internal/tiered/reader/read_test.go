@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/objstore"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/layout"
 	"gregor/test/kit"
 )

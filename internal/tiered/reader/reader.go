@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/logging"
-	"gregor/internal/quota"
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+	"gregor/internal/network/quota"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"

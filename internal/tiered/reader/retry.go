@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/objstore"
+	"gregor/internal/base/clock"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/layout"
 )
 

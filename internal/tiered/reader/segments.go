@@ -4,8 +4,8 @@ import (
 	"container/list"
 	"time"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 )

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )

@@ -1,6 +1,6 @@
 package reader
 
-import "gregor/internal/timing"
+import "gregor/internal/base/timing"
 
 // TopicStats counts the remote reads of a topic since the start.
 type TopicStats struct {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 )

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/clock"
+	"gregor/internal/base/clock"
+	"gregor/internal/base/words"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
-	"gregor/internal/words"
 )
 
 // ClaimOptions say how a cluster takes its prefix over without a restore.

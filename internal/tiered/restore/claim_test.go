@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
 	"gregor/internal/tiered/owner/ownertest"

@@ -9,12 +9,12 @@ import (
 	"sort"
 	"time"
 
-	"gregor/internal/log"
+	"gregor/internal/base/words"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/resume"
-	"gregor/internal/words"
 )
 
 // goBack makes r.backup that of Options.At, and returns the topics that existed then.

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/internal/registry/subjects"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"

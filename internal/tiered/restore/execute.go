@@ -9,14 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/metadata"
-	"gregor/internal/request"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
-	"gregor/internal/words"
 )
 
 // changesAtOnce is the number of topics, groups or partitions that are changed at the same time.

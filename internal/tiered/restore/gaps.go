@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"strings"
 
+	"gregor/internal/base/words"
 	"gregor/internal/tiered/backup"
-	"gregor/internal/words"
 )
 
 // checkGaps demands the user's word for a restore from a store that lacks segments, as an unfinished copy of a bucket does. They cannot

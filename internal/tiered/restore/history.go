@@ -7,7 +7,7 @@ import (
 	"iter"
 	"slices"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/internal/tiered/backup"
 )
 

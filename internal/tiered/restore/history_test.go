@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 )

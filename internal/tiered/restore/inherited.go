@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/base/words"
 	"gregor/internal/tiered/backup"
-	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

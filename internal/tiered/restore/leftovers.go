@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"gregor/internal/base/words"
 	"gregor/internal/metadata"
-	"gregor/internal/words"
 )
 
 // A cluster that does not own its prefix deletes nothing there, so an operator may do anything to the topics of a drill: let them expire,

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/tiered/backup"
-	"gregor/internal/words"
 )
 
 // settledAfter is how long a cluster must have gone on after a loss for the history since to count as the one that is meant.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/internal/log"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/inventory"

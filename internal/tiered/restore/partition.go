@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/resume"
-	"gregor/internal/words"
 )
 
 // partitionSource is what is known about an old partition.

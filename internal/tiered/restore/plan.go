@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
 	"gregor/internal/registry/subjects"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"

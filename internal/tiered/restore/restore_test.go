@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/internal/registry/subjects"
 	"gregor/internal/tiered/backup"
 )

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/registry/subjects"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/layout"
-	"gregor/internal/words"
 )
 
 const (

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
-	"gregor/internal/words"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

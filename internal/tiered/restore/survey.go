@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
-	"gregor/internal/words"
 )
 
 const (

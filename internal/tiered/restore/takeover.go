@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/objstore"
+	"gregor/internal/base/clock"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/inventory"

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )

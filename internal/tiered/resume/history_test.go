@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"

@@ -5,9 +5,9 @@ import (
 	"log/slog"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/log"
+	"gregor/internal/base/health"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/health"
-	"gregor/internal/log"
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/tiered/inventory"
 )
 
-// settleStart finds the start of a log whose files cannot tell: see log/remote_doubt.go.
+// settleStart finds the start of a log whose files cannot tell: see storage/log/remote_doubt.go.
 func (a *attempt) settleStart(ctx context.Context) error {
 	view, err := a.currentView(ctx)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/properties"
 	"gregor/internal/config"
-	"gregor/internal/properties"
 	"gregor/internal/tiered/layout"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 )
 
 // The settings of Aiven's plugin that say where the objects are.

@@ -6,9 +6,9 @@ import (
 	"gregor/internal/auth/proxy"
 	"gregor/internal/auth/tls"
 	"gregor/internal/config"
-	"gregor/internal/objstore"
-	"gregor/internal/objstore/credentials"
-	"gregor/internal/objstore/s3"
+	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/credentials"
+	"gregor/internal/storage/objstore/s3"
 )
 
 // openS3 returns a bucket. Its proxy and its trust come from Java's properties, as the plugin's do, and not from the listeners'.

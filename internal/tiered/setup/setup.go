@@ -6,9 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/log/vfs"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/layout"
 )
 

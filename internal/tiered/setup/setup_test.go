@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/log/vfs"
 )
 
 // parse reads the properties of a broker from lines of key=value, with spaces between them.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered/layout"
 )
 

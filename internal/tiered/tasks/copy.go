@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/log"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/log"
-	"gregor/internal/objstore"
+	"gregor/internal/base/health"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/log"
+	"gregor/internal/base/health"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"

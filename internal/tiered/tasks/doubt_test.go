@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"

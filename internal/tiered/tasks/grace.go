@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"

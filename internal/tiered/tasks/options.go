@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/log"
+	"gregor/internal/base/health"
 	"gregor/internal/metadata"
-	"gregor/internal/quota"
+	"gregor/internal/network/quota"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"

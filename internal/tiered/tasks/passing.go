@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/owner"
 )

@@ -1,7 +1,7 @@
 package tasks
 
 import (
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

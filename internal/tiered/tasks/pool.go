@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // pool runs the steps of jobs, a limited number at a time. There is one job for each key at most. A job with more to do goes to the

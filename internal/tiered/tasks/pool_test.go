@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/test/kit"
 )
 

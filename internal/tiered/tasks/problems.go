@@ -6,11 +6,11 @@ import (
 	"maps"
 	"time"
 
-	"gregor/internal/health"
-	"gregor/internal/logging"
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+	"gregor/internal/base/words"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/owner"
-	"gregor/internal/words"
 )
 
 // finding is something wrong with a partition. The zero value is none.

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/clock"
-	"gregor/internal/quota"
+	"gregor/internal/base/clock"
+	"gregor/internal/network/quota"
 )
 
 // quotaRecheck is how soon a waiting copy notices that the quota was raised.

@@ -3,8 +3,8 @@ package tasks
 import (
 	"testing"
 
-	"gregor/internal/log"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
 

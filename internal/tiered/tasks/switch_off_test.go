@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/health"
+	"gregor/internal/base/health"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/test/kit"

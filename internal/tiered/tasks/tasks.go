@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/log"
-	"gregor/internal/log/vfs"
-	"gregor/internal/logging"
+	"gregor/internal/base/logging"
+	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )

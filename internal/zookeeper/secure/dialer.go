@@ -10,7 +10,7 @@ import (
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/tls"
-	"gregor/internal/neterr"
+	"gregor/internal/base/neterr"
 )
 
 // Dialer connects a client to ZooKeeper servers. The zero value connects without TLS and without a login.

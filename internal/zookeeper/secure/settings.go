@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/properties"
 	"gregor/internal/config"
-	"gregor/internal/properties"
 )
 
 // SSL has TLS settings by the names that they have in zoo.cfg, such as ssl.keyStore.location.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/test/kit"
 )
 

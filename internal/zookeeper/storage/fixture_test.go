@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/internal/zookeeper/proto"
 )
 

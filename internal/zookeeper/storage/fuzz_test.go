@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"testing"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/internal/zookeeper/proto"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 const (

@@ -3,7 +3,7 @@ package storage
 import (
 	"errors"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // Data that Load reads may only be in the page cache: the previous process may have been killed before it synced the

@@ -7,7 +7,7 @@ import (
 	"io"
 	"path/filepath"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/internal/zookeeper/proto"
 )
 

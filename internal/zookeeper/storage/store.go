@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // Options are the settings of a Store.

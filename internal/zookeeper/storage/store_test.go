@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 	"gregor/internal/zookeeper/proto"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // spareBytes is the size of the largest buffer that is reused for the next batch.

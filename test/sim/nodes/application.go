@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

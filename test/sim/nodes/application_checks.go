@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

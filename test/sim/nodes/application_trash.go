@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/run"
 	"gregor/internal/metadata"
-	"gregor/internal/trash"
+	"gregor/internal/metadata/trash"
 )
 
 // passThroughTrash deletes the topic of the application at any step of a transaction, and restores it before or after the end of that.

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // processDisk is the disk of a machine as one process sees it. Nothing gets through after the process has ended, because the

@@ -5,7 +5,7 @@ import (
 	"path"
 	"slices"
 
-	"gregor/internal/log/vfs"
+	"gregor/internal/base/vfs"
 )
 
 // Names in a log directory.

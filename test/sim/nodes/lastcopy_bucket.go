@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/run"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"

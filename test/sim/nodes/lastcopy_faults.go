@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 )
 
 // The subjects of the faults that are not those of one machine.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/recovery"
+	"gregor/internal/node/recovery"
 )
 
 // loseLogs takes the logs of all replicas of a partition. It must continue after what the store has.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"gregor/internal/balance/leave"
-	"gregor/internal/balance/plan"
+	"gregor/internal/admin/balance/leave"
+	"gregor/internal/admin/balance/plan"
 )
 
 // maxBrokers limits the cost of a world.

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/balance/run"
+	"gregor/internal/admin/balance/run"
 	"gregor/internal/metadata"
-	"gregor/internal/trash"
+	"gregor/internal/metadata/trash"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/format"
 	"gregor/internal/metadata"
+	"gregor/internal/node/format"
 )
 
 // layout is the shape of a cluster.

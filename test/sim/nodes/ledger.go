@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/log/vfs"
-	"gregor/internal/record"
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
 )
 
 // topic is a topic whose creation was acknowledged.

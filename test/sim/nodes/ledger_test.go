@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/log/vfs"
-	"gregor/internal/record"
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/properties"
+	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/log/vfs"
-	"gregor/internal/properties"
 )
 
 const (

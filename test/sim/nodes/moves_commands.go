@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/balance/leave"
-	"gregor/internal/balance/plan"
-	"gregor/internal/balance/run"
-	"gregor/internal/peer"
+	"gregor/internal/admin/balance/leave"
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/network/peer"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/balance/leave"
-	"gregor/internal/balance/plan"
+	"gregor/internal/admin/balance/leave"
+	"gregor/internal/admin/balance/plan"
 )
 
 // balanceByHand adds brokers, and runs gregor balance.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/test/mutants"
+	"gregor/test/source/mutants"
 )
 
 var mutantWorlds = flag.Int("nodes.mutants", 0, "in how many worlds each mutation of the program has to be found; 0: leave them out")

@@ -3,7 +3,7 @@ package nodes
 import (
 	"slices"
 
-	"gregor/test/mutants"
+	"gregor/test/source/mutants"
 )
 
 // mutation takes the guards against one mistake of an operator out of the program. Most mistakes have several guards, and a
@@ -22,7 +22,7 @@ func change(file, old, new string) []mutants.Change {
 // withoutCases takes rows out of the table that decides a start. They are named by their functions.
 func withoutCases(functions ...string) (changes []mutants.Change) {
 	for _, f := range functions {
-		changes = append(changes, change("membership/decide.go", ", "+f+"},", ", func(*situation) *Finding { return nil }},")...)
+		changes = append(changes, change("node/membership/decide.go", ", "+f+"},", ", func(*situation) *Finding { return nil }},")...)
 	}
 	return changes
 }
@@ -30,12 +30,12 @@ func withoutCases(functions ...string) (changes []mutants.Change) {
 var (
 	electLostReplica = change("controller/completeness.go", "anyLost = true", "if anyLost = true; c.isLive(id) { return id }")
 
-	eraseLogOfFormerVoter = change("journal/raft/observer_takeover.go",
+	eraseLogOfFormerVoter = change("controller/journal/raft/observer_takeover.go",
 		"e.takeover = &takeover{proven: e.log.provenEnd(e.o.Seen)}", "_, _ = e.log.truncate(e.log.snapshot.end), e.markObserver()")
 
 	forgetWhatWasSeen = slices.Concat(
-		change("controlplane/quorum.go", "q.o.Member.Seen(),", "journal.Mark{},"),
-		change("membership/decide_metadata.go", "func (s *situation) whyOlder() string {", `func (s *situation) whyOlder() string { if true { return "" }`))
+		change("node/controlplane/quorum.go", "q.o.Member.Seen(),", "journal.Mark{},"),
+		change("node/membership/decide_metadata.go", "func (s *situation) whyOlder() string {", `func (s *situation) whyOlder() string { if true { return "" }`))
 
 	beginEmptyMetadataLog = slices.Concat(forgetWhatWasSeen,
 		withoutCases("metadataLogElsewhere", "twoMetadataLogs", "onlyVoterWithoutLog", "onlyVoterWithOlderLog"))
@@ -44,13 +44,13 @@ var (
 var mutations = []mutation{
 	{"a broker that waits applies the default retention", "early-start", "", slices.Concat(
 		withoutCases("metadataNotCurrent", "calledByExistingCluster", "noVoterHasTheLog"), // a broker that does not wait has a past at once
-		change("log/config.go", "p.provisional = true", "p.provisional = false"))},
+		change("storage/log/config.go", "p.provisional = true", "p.provisional = false"))},
 
 	{"an empty replica is elected", "replaced-disk,removed-partition", "combined,controller-and-brokers", electLostReplica},
 	{"an empty replica is elected on ZooKeeper", "replaced-disk,removed-partition", "zookeeper-and-brokers", electLostReplica},
 
 	{"a voter with a new disk never learns that the log names its old one", "replaced-disk", "combined,controllers-and-brokers",
-		change("journal/raft/join.go", "if s.Lead == 0 && e.join.ticks%electionTicks == 0 {", "if false {")},
+		change("controller/journal/raft/join.go", "if s.Lead == 0 && e.join.ticks%electionTicks == 0 {", "if false {")},
 
 	{"bootstrap servers for voters erase the metadata log", "voters-to-bootstrap", "", slices.Concat(
 		withoutCases("staticVotersRemoved"), eraseLogOfFormerVoter)},
@@ -61,51 +61,51 @@ var mutations = []mutation{
 	{"the logs of a missing disk begin again at offset 0", "unmounted-disk,dropped-log-dir", "single,controller-and-broker", slices.Concat(
 		electLostReplica, change("controller/completeness.go", "if !slices.ContainsFunc(c.replicas, c.mayHaveAll) {", "if false {"))},
 	{"a removed partition directory is not noticed", "removed-partition", "combined,controller-and-brokers", slices.Concat(
-		change("log/dirs_missing.go", "if hadRecords && places[key] == 0 {", "if false && hadRecords {"),
-		change("log/dirs_last_run.go", " && !dir.changed.Load()", ""))},
+		change("storage/log/dirs_missing.go", "if hadRecords && places[key] == 0 {", "if false && hadRecords {"),
+		change("storage/log/dirs_last_run.go", " && !dir.changed.Load()", ""))},
 
 	{"a clone takes the place of its broker", "cloned-broker", "controller-and-broker,controller-and-brokers", slices.Concat(
 		withoutCases("cloneOfRunningBroker"),
 		change("controller/registration.go", "from.IDInUse ||", "false && from.IDInUse ||"))},
 
 	{"one foreign voter stops the healthy ones", "foreign-voter", "",
-		change("membership/decide_quorum.go", "|| len(foreign) < enough {", "|| enough < 0 {")},
+		change("node/membership/decide_quorum.go", "|| len(foreign) < enough {", "|| enough < 0 {")},
 	{"a voter elects itself with a list of its own", "wrong-voter-list", "", withoutCases("votersReplaced", "votersNotConfirmed")},
 
 	{"the first voter of a grown quorum thinks that it is alone", "grown-quorum", "", slices.Concat(
-		change("membership/decide_plan.go", "s.Settings.Alone && s.onlyVoter(),", "s.Settings.Alone,"),
-		change("membership/member.go", "(j == nil ||", "(true ||"))},
+		change("node/membership/decide_plan.go", "s.Settings.Alone && s.onlyVoter(),", "s.Settings.Alone,"),
+		change("node/membership/member.go", "(j == nil ||", "(true ||"))},
 	{"the first voter of a grown quorum founds a second cluster", "grown-quorum", "", slices.Concat(
 		withoutCases("calledByExistingCluster", "stillListening"),
-		change("membership/founding.go", "c.running && m.mayGiveUp(f)", "false && c.running && m.mayGiveUp(f)"))},
+		change("node/membership/founding.go", "c.running && m.mayGiveUp(f)", "false && c.running && m.mayGiveUp(f)"))},
 	{"a controller does not tell its new address", "moved-controller", "combined,controllers-and-brokers",
-		change("journal/raft/links.go", "s.wg.Go(func() { s.keepEndpoints(s.ctx) })", "")},
+		change("controller/journal/raft/links.go", "s.wg.Go(func() { s.keepEndpoints(s.ctx) })", "")},
 
 	{"formatted voters overwrite the survivor", "lost-voters", "", slices.Concat(forgetWhatWasSeen,
-		change("journal/raft/guard.go", "return e.log.contradicts(b, e.committedEnd()) ||", "return false &&"))},
+		change("controller/journal/raft/guard.go", "return e.log.contradicts(b, e.committedEnd()) ||", "return false &&"))},
 	{"brokers accept restored controllers", "restored-metadata", "controller-and-broker,controller-and-brokers", forgetWhatWasSeen},
 	{"brokers accept a restored ZooKeeper", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", withoutCases("olderZooKeeperDiffers")},
 	{"producer ids repeat after a restore", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", slices.Concat(
-		change("replica/report_log.go", "if next <= image.NextProducerID() {", "if true {"),
-		change("replica/report_log.go", "return l != nil && l.LatestEpoch() > mp.LeaderEpoch", "return false"))},
+		change("storage/replica/report_log.go", "if next <= image.NextProducerID() {", "if true {"),
+		change("storage/replica/report_log.go", "return l != nil && l.LatestEpoch() > mp.LeaderEpoch", "return false"))},
 	{"a broker founds a cluster under a wrong chroot", "wrong-chroot", "", slices.Concat(withoutCases("zooKeeperHasNoCluster"), forgetWhatWasSeen)},
 
 	{"sessions follow the wall clock", "clock-step", "",
-		change("clock/clock.go", "return originMs + c.now().Sub(c.origin).Milliseconds()", "return c.WallMs()")},
+		change("base/clock/clock.go", "return originMs + c.now().Sub(c.origin).Milliseconds()", "return c.WallMs()")},
 	{"a log that could not be created stays in the way", "few-descriptors", "", slices.Concat(
-		change("log/dirs.go", "err = d.clearLeftover(place, key, id)", "err = nil"),
-		change("log/dirs_remove.go", "if d.fs.RemoveAll(path) == nil {", "if _ = d.fs.RemoveAll(path); true {"))},
+		change("storage/log/dirs.go", "err = d.clearLeftover(place, key, id)", "err = nil"),
+		change("storage/log/dirs_remove.go", "if d.fs.RemoveAll(path) == nil {", "if _ = d.fs.RemoveAll(path); true {"))},
 
 	{"a reassignment ends before its new replicas are in sync", "balance,decommission", "",
 		change("controller/partitionchange.go", "!containsAll(isr, needed) {", "!containsAll(replicas, needed) {")},
 	{"a run leaves its marks", "balance,decommission", "",
-		change("balance/run/end.go", "r.marker.release(ctx, edits...)", "r.marker.release(ctx, edits[:0]...)")},
+		change("admin/balance/run/end.go", "r.marker.release(ctx, edits...)", "r.marker.release(ctx, edits[:0]...)")},
 	{"the automatic mode acts with two brokers down", "automatic-balancing", "", slices.Concat(
-		change("balance/auto/policy/decide.go", "len(down) > 1 {", "len(down) > 2 {"),
-		change("balance/auto/policy/outcome.go", "len(down) > 1 {", "len(down) > 2 {"),
-		change("balance/auto/act.go", "if down > 1 {", "if down > 2 {"))},
+		change("admin/balance/auto/policy/decide.go", "len(down) > 1 {", "len(down) > 2 {"),
+		change("admin/balance/auto/policy/outcome.go", "len(down) > 1 {", "len(down) > 2 {"),
+		change("admin/balance/auto/act.go", "if down > 1 {", "if down > 2 {"))},
 	{"the automatic mode takes a restart for a death", "automatic-balancing", "",
-		change("balance/auto/policy/decide.go", "nowMs-b.sinceMs >= s.DeadBrokerMs", "nowMs-b.sinceMs >= 0")},
+		change("admin/balance/auto/policy/decide.go", "nowMs-b.sinceMs >= s.DeadBrokerMs", "nowMs-b.sinceMs >= 0")},
 	{"the automatic mode forgets that a broker was emptied by hand", "automatic-balancing", "",
-		change("balance/auto/policy/policy.go", "want = Emptied", "want = Ordinary")},
+		change("admin/balance/auto/policy/policy.go", "want = Emptied", "want = Ordinary")},
 }

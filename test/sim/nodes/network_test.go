@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/neterr"
+	"gregor/internal/base/neterr"
 	"gregor/test/kit"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/log/vfs"
-	"gregor/internal/logging"
+	"gregor/internal/base/logging"
+	"gregor/internal/base/vfs"
 	"gregor/internal/node"
 	"gregor/internal/zookeeper"
 )

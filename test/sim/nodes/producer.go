@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gregor/test/kit"
-	"gregor/test/mutants"
+	"gregor/test/source/mutants"
 )
 
 // buildFlags make a program that can simulate worlds. See mutexes_test.go.

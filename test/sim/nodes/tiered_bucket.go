@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	objects "gregor/internal/tiered/layout"
 )

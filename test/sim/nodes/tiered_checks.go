@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/record"
+	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	objects "gregor/internal/tiered/layout"
 )

@@ -6,7 +6,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/internal/objstore"
+	"gregor/internal/storage/objstore"
 )
 
 // The store counts as a replica: whatever happens to the disks, a record that was copied stays owed.

@@ -3,7 +3,7 @@ package nodes
 import (
 	"slices"
 
-	"gregor/test/mutants"
+	"gregor/test/source/mutants"
 )
 
 // tieredMutation is a fault of tiered storage, the troubles in which it shows, and the check that must find it.
@@ -16,7 +16,7 @@ type tieredMutation struct {
 
 var tieredMutations = []tieredMutation{
 	{"local retention does not wait for the copy", "store-down", []string{"deleted without a copy"},
-		change("log/remote_retention.go", "return max(floor(list, max(stored, l.start.Load())), 0)", "return len(list) - 1")},
+		change("storage/log/remote_retention.go", "return max(floor(list, max(stored, l.start.Load())), 0)", "return len(list) - 1")},
 	{"a copy is committed although its upload has failed", "store-faults", []string{"deleted without a copy", "does not serve", "records stay on a disk"},
 		slices.Concat(ignoreLook, change("tiered/tasks/copy.go", "s.Custom, err = t.upload(ctx, s, source)", "s.Custom, _ = t.upload(ctx, s, source)"))},
 	{"remote bytes are not checked", "store-faults", []string{"wrong bytes are served", "a wrong record is served", "a search by time"},
@@ -25,9 +25,9 @@ var tieredMutations = []tieredMutation{
 		[]string{"a wrong record is served", "deleted without a copy", "records stay on a disk", "does not serve its records"},
 		change("tiered/catalog/lineage.go", "if ours == theirs {", "if true || ours == theirs {")},
 	{"an unclean leader ignores the store", "lost-partition,unclean-election", []string{"a wrong record is served", "but record"},
-		change("replica/tier_resume.go", "if mayLack && !restoring {", "if false && mayLack {")},
+		change("storage/replica/tier_resume.go", "if mayLack && !restoring {", "if false && mayLack {")},
 	{"a deletion counts as finished although the store has failed", "store-faults", []string{"objects stay in the store"},
 		change("tiered/tasks/delete.go", "err = t.o.Bucket.Delete(ctx, part...)", "_ = t.o.Bucket.Delete(ctx, part...)")},
 	{"a log starts at its first segment after a restart", "power-failure", []string{"the log start is too high", "deleted without a copy"},
-		change("log/remote_start.go", "l.applyRemoteNote(note, list[0].base)", "l.start.Store(list[0].base)")},
+		change("storage/log/remote_start.go", "l.applyRemoteNote(note, list[0].base)", "l.start.Store(list[0].base)")},
 }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/log/vfs"
-	"gregor/internal/recovery"
+	"gregor/internal/base/vfs"
+	"gregor/internal/node/recovery"
 )
 
 // runRecover runs gregor recover --config FILE --execute on a stopped node, with the exports of other stopped nodes. Sometimes the

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"path"
 
-	"gregor/internal/log"
+	"gregor/internal/storage/log"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

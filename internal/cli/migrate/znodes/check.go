@@ -9,13 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/log/vfs"
 	"gregor/internal/metadata"
-	"gregor/internal/standby"
+	"gregor/internal/node/standby"
 	"gregor/internal/tiered/setup"
-	"gregor/internal/words"
 )
 
 // check reports on the znodes, and on the settings and directories of one broker.

@@ -9,8 +9,8 @@ import (
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/controlplane"
-	"gregor/internal/journal/zk"
+	"gregor/internal/controller/journal/zk"
+	"gregor/internal/node/controlplane"
 )
 
 // Command is `gregor migrate zookeeper`.

@@ -15,10 +15,10 @@ import (
 
 	gozk "github.com/go-zookeeper/zk"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/journal/zk"
-	"gregor/internal/log/vfs"
+	"gregor/internal/controller/journal/zk"
 	"gregor/internal/node"
 	"gregor/internal/zookeeper"
 	"gregor/test/kit"

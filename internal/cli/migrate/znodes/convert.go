@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/controlplane"
-	"gregor/internal/journal/zk"
+	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
+	"gregor/internal/node/controlplane"
 )
 
 // conversion is a cluster of Apache Kafka as gregor's metadata.

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"gregor/internal/journal/zk"
+	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/cli/tool"
-	"gregor/internal/journal/zk"
+	"gregor/internal/controller/journal/zk"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/config"
-	"gregor/internal/journal/zk"
+	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
 )
 

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/base/javahash"
 	"gregor/internal/coordinator/group/assign"
 	"gregor/internal/coordinator/records"
-	"gregor/internal/javahash"
 )
 
 // Limits for the memory and the time that one small request can claim.

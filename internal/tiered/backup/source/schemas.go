@@ -7,8 +7,8 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/internal/record"
-	"gregor/internal/replica"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/replica"
 	"gregor/internal/tiered/backup"
 )
 

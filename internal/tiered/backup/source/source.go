@@ -10,8 +10,8 @@ import (
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
-	"gregor/internal/registry/usage"
-	"gregor/internal/replica"
+	"gregor/internal/metadata/schemausage"
+	"gregor/internal/storage/replica"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
@@ -52,7 +52,7 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 	s.TopicDefaults = b.topicDefaults()
 	s.GroupSettings = maps.Collect(image.ConfigsOf(metadata.GroupConfig))
 	s.SchemaIDs = usedSchemaIDs(image)
-	s.NoRegistry = len(s.SchemaIDs) == 0 && image.Topic(s.SchemasTopic) == nil && !usage.IsServed(image, s.SchemasTopic)
+	s.NoRegistry = len(s.SchemaIDs) == 0 && image.Topic(s.SchemasTopic) == nil && !schemausage.IsServed(image, s.SchemasTopic)
 	tieredTopics := map[string]backup.ID{}
 	for topic := range image.Topics() {
 		if isInternal(topic.Name) || len(topic.Partitions) == 0 {

@@ -14,7 +14,7 @@ import org.apache.kafka.server.log.remote.storage.RemoteLogSegmentId;
 import org.apache.kafka.server.log.remote.storage.RemoteLogSegmentMetadata;
 
 public class Fixtures {
-    static final Path LOG = Path.of("../../../../log/testdata/kafka-4.3.0/golden-0");
+    static final Path LOG = Path.of("../../../../storage/log/testdata/kafka-4.3.0/golden-0");
 
     public static void main(String[] args) throws Exception {
         var partition = new TopicIdPartition(new Uuid(1, 2), 3, "golden-topic");

@@ -1,0 +1,82 @@
+package auto
+
+import (
+	"slices"
+	"time"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/clock"
+	"gregor/internal/metadata"
+)
+
+// abandonedIntervals is for how many intervals the marks of a run must stay the same before it counts as abandoned. By default that is
+// longer than a run waits for a broker. A run that is alive after all defends its claim, as it does against any other run.
+const abandonedIntervals = 10
+
+// watchMarks makes sure that the throttles of an interrupted command do not stay for ever while the mode is off. mu is held.
+func (b *Balancer) watchMarks(image *metadata.Image) {
+	b.marked = nil
+	if b.ctx.Err() != nil || leftovers(image) == nil {
+		return
+	}
+	b.marked = image
+	if !b.watching {
+		b.watching = true
+		b.working.Go(b.awaitAbandoned)
+	}
+}
+
+// markedImage returns the newest image. If it returns nil, there is nothing to watch, and the goroutine must end.
+func (b *Balancer) markedImage() *metadata.Image {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.watching = b.marked != nil
+	return b.marked
+}
+
+func (b *Balancer) awaitAbandoned() {
+	var previous, cleanedUp []string
+	for b.ctx.Err() == nil {
+		image := b.markedImage()
+		if image == nil {
+			return
+		}
+		found := leftovers(image)
+		isDue := slices.Equal(found, previous) && !slices.Equal(found, cleanedUp)
+		if isDue && b.isLowestBroker(image) && b.cleanUpAbandoned() {
+			cleanedUp = found
+		}
+		previous = found
+		clock.Sleep(b.ctx, abandonedIntervals*time.Duration(policySettings(b.o.Live.Load()).IntervalMs)*time.Millisecond)
+	}
+}
+
+func (b *Balancer) isLowestBroker(image *metadata.Image) bool {
+	for broker := range image.Brokers() {
+		if isUp(broker) {
+			return broker.ID == b.o.NodeID
+		}
+	}
+	return false
+}
+
+// cleanUpAbandoned removes the throttles and marks of a run whose moves have ended, and reports whether it has. Moves that still run keep the
+// rate that the operator has chosen.
+func (b *Balancer) cleanUpAbandoned() bool {
+	client, disconnect := b.o.Connect()
+	defer disconnect()
+	moves, err := run.Running(b.ctx, client)
+	if slices.ContainsFunc(moves, func(m run.Move) bool { return m.Ours }) {
+		return false
+	}
+	if err == nil {
+		_, err = run.Execute(b.ctx, client, plan.Goal{}, runOptions(b.o.Live.Load()))
+	}
+	if err != nil {
+		b.o.Logger.Info("the throttles of an unfinished balancing stay for now; gregor balance --cancel removes them", "reason", err.Error())
+		return false
+	}
+	b.o.Logger.Info("removed the throttles of an interrupted balancing, because its moves have ended")
+	return true
+}

@@ -1,0 +1,149 @@
+package auto
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/internal/admin/balance/auto/policy"
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// askTimeout is how long a broker may take to answer a survey.
+const askTimeout = 10 * time.Second
+
+// takeSurvey asks each running broker for the space on its disks.
+func (w *worker) takeSurvey(image *metadata.Image) {
+	w.leftovers = leftovers(image)
+	if !slices.Equal(w.leftovers, w.cleanedUp) {
+		w.cleanedUp = nil
+	}
+	s := policy.Survey{Leftovers: w.leftovers != nil && w.cleanedUp == nil}
+	for b := range image.Brokers() {
+		if !isUp(b) {
+			continue
+		}
+		err := w.surveyBroker(b, &s)
+		if err != nil {
+			s.Obstacle = fmt.Sprintf("broker %d cannot take part: %v", b.ID, err)
+			s.FullDirs = w.survey.FullDirs
+			s.Urgent = w.survey.Urgent
+			break
+		}
+	}
+	w.survey = s
+	w.surveyed = time.Now()
+}
+
+// leftovers returns the marks of runs with the brokers that are up, or nil without marks. A mark that a run has kept for a broker that is
+// down needs no further run until this changes.
+func leftovers(image *metadata.Image) (found []string) {
+	for name := range image.Config(metadata.BrokerConfig, "") {
+		if run.IsMark(name) {
+			found = append(found, name)
+		}
+	}
+	if found == nil {
+		return nil
+	}
+	slices.Sort(found)
+	for b := range image.Brokers() {
+		if isUp(b) {
+			found = append(found, strconv.Itoa(int(b.ID)))
+		}
+	}
+	return found
+}
+
+// errOtherProgram keeps the mode out of a migration or an upgrade, in which empty brokers and stopped ones are part of the plan.
+var errOtherProgram = errors.New("it runs Apache Kafka or an older gregor; automatic balancing begins when the migration or upgrade is complete")
+
+// surveyBroker adds the directories of a broker that are nearly full to a survey.
+func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {
+	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
+	defer cancel()
+	epoch, isKnown := w.checked[b.ID]
+	if !isKnown || epoch != b.Epoch {
+		_, err := w.isEnabledAt(ctx, b.ID)
+		if err != nil {
+			return err
+		}
+		w.checked[b.ID] = b.Epoch
+	}
+	req := kmsg.NewPtrDescribeLogDirsRequest()
+	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // nil would ask for all partitions
+	resp, err := req.RequestWith(ctx, w.client(b.ID))
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return fmt.Errorf("asking for its log directories: %w", err)
+	}
+	for _, dir := range resp.Dirs {
+		if dir.ErrorCode == 0 && (plan.Dir{Total: dir.TotalBytes, Free: dir.UsableBytes}).NearlyFull() {
+			s.FullDirs = append(s.FullDirs, fmt.Sprintf("%s of broker %d", dir.Dir, b.ID))
+			s.Urgent = s.Urgent || dir.UsableBytes < dir.TotalBytes/10 // as for the doctor and the alert
+		}
+	}
+	return nil
+}
+
+// isEnabledAt asks a broker whether it has the mode on.
+func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)), ConfigNames: []string{EnableKey},
+	}}
+	resp, err := req.RequestWith(ctx, w.client(id))
+	if err == nil && len(resp.Resources) > 0 {
+		err = kerr.ErrorForCode(resp.Resources[0].ErrorCode)
+	}
+	if err != nil {
+		return false, fmt.Errorf("asking for its settings: %w", err)
+	}
+	for _, r := range resp.Resources {
+		for _, setting := range r.Configs {
+			switch {
+			case setting.Name != EnableKey || setting.Value == nil: // a broker hides the value of a setting that it does not know
+			case setting.Source == kmsg.ConfigSourceDefaultConfig:
+				return w.o.Live.Load().BalancingOfController(EnableKey) == true, nil
+			default:
+				return strings.EqualFold(strings.TrimSpace(*setting.Value), "true"), nil
+			}
+		}
+	}
+	return false, errOtherProgram
+}
+
+var errTurnedOffThere = errors.New("it does not have " + EnableKey + "=true; set that for the whole cluster with kafka-configs --entity-default")
+
+// checkResponsible reports it as a problem if another broker is responsible, and does not have the mode on. Otherwise a setting in
+// the files of only some brokers would have no effect, and nobody would say so.
+func (w *worker) checkResponsible(id int32) {
+	if id < 0 {
+		w.setBlocked(nil)
+		return
+	}
+	w.surveyed = time.Now()
+	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
+	defer cancel()
+	enabled, err := w.isEnabledAt(ctx, id)
+	if err == nil && !enabled {
+		err = errTurnedOffThere
+	}
+	// One that does not answer is about to be fenced, or finds itself that it cannot reach the others.
+	if !errors.Is(err, errTurnedOffThere) && !errors.Is(err, errOtherProgram) {
+		w.setBlocked(nil)
+		return
+	}
+	w.setBlocked(map[string]string{"brokers": fmt.Sprintf("broker %d is responsible, but cannot act: %v", id, err)})
+}

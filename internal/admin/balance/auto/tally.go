@@ -1,0 +1,134 @@
+package auto
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"gregor/internal/admin/balance/auto/policy"
+	"gregor/internal/metadata"
+)
+
+// tally counts replicas and reassignments. It follows the changes, so only its start reads all partitions.
+type tally struct {
+	replicas map[int32]int // by broker, when the running reassignments are complete; no entry is 0
+	moving   int           // partitions
+
+	// Since the last observation:
+	lost       map[int32]bool
+	reassigned bool
+	changed    bool
+}
+
+func newTally(image *metadata.Image) *tally {
+	t := &tally{replicas: map[int32]int{}, lost: map[int32]bool{}}
+	for topic := range image.Topics() {
+		for _, p := range topic.Partitions {
+			t.add(p, 1)
+		}
+	}
+	return t
+}
+
+func staysOn(p *metadata.Partition, broker int32) bool {
+	return p.IsReplica(broker) && !slices.Contains(p.Removing, broker)
+}
+
+func (t *tally) add(p *metadata.Partition, count int) {
+	t.changed = true
+	if p.IsReassigning() {
+		t.moving += count
+	}
+	for _, id := range p.Replicas {
+		if !staysOn(p, id) {
+			continue
+		}
+		t.replicas[id] += count
+		if t.replicas[id] == 0 {
+			delete(t.replicas, id)
+		}
+	}
+}
+
+func (t *tally) apply(delta *metadata.Delta) {
+	for topic := range delta.Topics() {
+		switch {
+		case topic.New != nil:
+			for _, index := range topic.Changed() {
+				t.replace(topic.OldPartition(index), topic.New.Partitions[index])
+			}
+		case topic.Old != nil:
+			for _, p := range topic.Old.Partitions {
+				t.add(p, -1)
+			}
+		}
+	}
+}
+
+// replace takes the change of a partition. old is nil for a new one.
+func (t *tally) replace(old, now *metadata.Partition) {
+	if old == nil {
+		t.add(now, 1)
+		return
+	}
+	if slices.Equal(old.Replicas, now.Replicas) && slices.Equal(old.Removing, now.Removing) && slices.Equal(old.Adding, now.Adding) {
+		return
+	}
+	t.reassigned = true
+	t.add(old, -1)
+	t.add(now, 1)
+	for _, id := range old.Replicas {
+		if staysOn(old, id) && !staysOn(now, id) {
+			t.lost[id] = true
+		}
+	}
+}
+
+// observe returns the cluster, with what has happened since the last call.
+func (t *tally) observe(image *metadata.Image) policy.Observation {
+	o := policy.Observation{Moving: t.moving > 0, Reassigned: t.reassigned}
+	replaced := storedReplacements(image)
+	for b := range image.Brokers() {
+		settings := image.Config(metadata.BrokerConfig, strconv.Itoa(int(b.ID)))
+		o.Brokers = append(o.Brokers, policy.Broker{
+			ID:       b.ID,
+			Epoch:    b.Epoch,
+			Down:     !isUp(b),
+			Cordoned: settings["cordoned.log.dirs"] == "*" || allDirsCordoned(b), // the directories follow only with a heartbeat
+			Replicas: t.replicas[b.ID],
+			Lost:     t.lost[b.ID],
+			State:    policy.State(settings[stateKey]),
+			Replaced: replaced[b.ID],
+		})
+	}
+	for id, count := range t.replicas {
+		if image.Broker(id) == nil {
+			o.Brokers = append(o.Brokers, policy.Broker{ID: id, Epoch: -1, Down: true, Replicas: count, Lost: t.lost[id], Replaced: replaced[id]})
+		}
+	}
+	slices.SortFunc(o.Brokers, func(a, b policy.Broker) int { return cmp.Compare(a.ID, b.ID) })
+	clear(t.lost)
+	t.reassigned = false
+	t.changed = false
+	return o
+}
+
+func isUp(b *metadata.Broker) bool { return b != nil && !b.Fenced && !b.ShuttingDown }
+
+func allDirsCordoned(b *metadata.Broker) bool {
+	isOpen := func(dir metadata.UUID) bool { return !slices.Contains(b.CordonedDirs, dir) }
+	return len(b.Dirs) > 0 && !slices.ContainsFunc(b.Dirs, isOpen)
+}
+
+// changesBrokers reports whether a delta changes a broker, or the settings of one.
+func changesBrokers(delta *metadata.Delta) bool {
+	for range delta.Brokers() {
+		return true
+	}
+	for resource := range delta.Configs() {
+		if resource.Kind == metadata.BrokerConfig {
+			return true
+		}
+	}
+	return false
+}

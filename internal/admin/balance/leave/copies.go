@@ -1,0 +1,80 @@
+package leave
+
+import (
+	"context"
+	"slices"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/words"
+)
+
+// checkCopies refuses if a replica that leaves cannot be copied, because its partition has no leader. The disk of a broker that is down
+// may then have the only complete copy, and only the operator may give that up.
+func checkCopies(ctx context.Context, client run.Client, c *plan.Cluster, nodes []int32) error {
+	type name struct {
+		topic  string
+		number int32
+	}
+	var leaderless []name
+	replicas := map[name][]int32{}
+	moving := false
+	for _, t := range c.Topics {
+		for number, p := range t.Partitions {
+			if p.Leader != plan.Unknown {
+				continue
+			}
+			n := name{t.Name, int32(number)}
+			leaderless = append(leaderless, n)
+			moving = moving || p.Moving
+			for _, r := range p.Replicas {
+				replicas[n] = append(replicas[n], r.Broker)
+			}
+		}
+	}
+	if moving { // the cluster lacks the replicas that a running move takes away
+		moves, err := run.Running(ctx, client)
+		if err != nil {
+			return err
+		}
+		for _, m := range moves {
+			n := name{m.Topic, m.Partition}
+			replicas[n] = append(replicas[n], m.From...)
+		}
+	}
+	leaves := func(id int32) bool { return slices.Contains(nodes, id) }
+	leaderless = slices.DeleteFunc(leaderless, func(n name) bool { return !slices.ContainsFunc(replicas[n], leaves) })
+	if len(leaderless) == 0 {
+		return nil
+	}
+	first := leaderless[0]
+	broker := replicas[first][slices.IndexFunc(replicas[first], leaves)]
+	return refuse("%s cannot be copied for lack of a leader, such as %s-%d. Broker %d may have the only complete copy, so start it with its disks if you can. "+
+		"If they are lost for good, gregor recover --bootstrap-server HOST:PORT shows what can be saved.",
+		words.Count(len(leaderless), "partition"), first.topic, first.number, broker)
+}
+
+// checkReassignments refuses if somebody else's reassignment adds a replica to a node that leaves and is down. That reassignment cannot
+// end, and a run neither changes it nor ends before it.
+func checkReassignments(ctx context.Context, client run.Client, c *plan.Cluster, nodes []int32) error {
+	isLost := func(id int32) bool {
+		b, _ := brokerOf(c, id)
+		return b.Down && slices.Contains(nodes, id)
+	}
+	if !slices.ContainsFunc(nodes, isLost) {
+		return nil
+	}
+	moves, err := run.Running(ctx, client)
+	if err != nil {
+		return err
+	}
+	for _, m := range moves {
+		for _, id := range m.To {
+			if !m.Ours && !slices.Contains(m.From, id) && isLost(id) {
+				return refuse("Somebody else's reassignment of %s-%d cannot end, because it adds a replica to broker %d, which is down. "+
+					"Cancel it first: kafka-reassign-partitions has --list and --cancel.", m.Topic, m.Partition, id)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,259 @@
+package leave
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strconv"
+
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/config"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	cordonKey   = "cordoned.log.dirs"
+	allDirs     = "*"
+	cordonLevel = 30 // of metadata.version: 4.3-IV0 (KIP-1066)
+
+	// markPrefix begins the name of a dynamic setting which says that this package has cordoned a directory, and not the operator. It
+	// is set and deleted in one request with the cordon. The directory is in the name, because brokers hide the values of settings
+	// that they do not know. gregor's brokers know this prefix too, see ForgetCordon.
+	markPrefix = "decommission.cordon."
+)
+
+// ErrNoCordon says that the cluster is too old for a cordon.
+var ErrNoCordon = errors.New(cordonKey + " needs metadata.version 4.3 or later")
+
+type change = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+// settings are those of one broker, by name.
+type settings map[string]kmsg.DescribeConfigsResponseResourceConfig
+
+func readSettings(ctx context.Context, broker kmsg.Requestor, id int32) (settings, error) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.IncludeSynonyms = true
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}}
+	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, broker, req)
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Resources) != 1 {
+		return nil, errIncomplete
+	}
+	s := settings{}
+	for _, c := range resp.Resources[0].Configs {
+		s[c.Name] = c
+	}
+	return s, answer("DescribeConfigs", resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+}
+
+func (s settings) value(name string) string {
+	if v := s[name].Value; v != nil {
+		return *v
+	}
+	return ""
+}
+
+func (s settings) logDirs() []string {
+	return config.SplitDirs(cmp.Or(s.value("log.dirs"), s.value("log.dir")))
+}
+
+// dirsIn returns the directories in a value of cordoned.log.dirs.
+func (s settings) dirsIn(value string) []string {
+	dirs := config.SplitDirs(value)
+	if slices.Contains(dirs, allDirs) {
+		return s.logDirs()
+	}
+	return dirs
+}
+
+// cordoned prefers the stored setting to the one in force. Apache Kafka does not apply one with a directory that has left log.dirs.
+func (s settings) cordoned() []string {
+	stored, ok := s.cordonFrom(kmsg.ConfigSourceDynamicBrokerConfig)
+	if !ok {
+		stored = s.value(cordonKey)
+	}
+	return s.dirsIn(stored)
+}
+
+// cordonedInFile returns what the broker's properties file cordons.
+func (s settings) cordonedInFile() []string {
+	value, _ := s.cordonFrom(kmsg.ConfigSourceStaticBrokerConfig)
+	return s.dirsIn(value)
+}
+
+func (s settings) cordonFrom(source kmsg.ConfigSource) (value string, ok bool) {
+	for _, synonym := range s[cordonKey].ConfigSynonyms {
+		if synonym.Source == source && synonym.Value != nil {
+			return *synonym.Value, true
+		}
+	}
+	return "", false
+}
+
+func (s settings) isMarked(dir string) bool {
+	_, ok := s[markOf(dir)]
+	return ok
+}
+
+func markOf(dir string) string {
+	return fmt.Sprintf("%s%08x", markPrefix, crc32.ChecksumIEEE([]byte(dir)))
+}
+
+// cordoning returns the changes that cordon dirs; none if they are cordoned.
+func (s settings) cordoning(dirs []string) (changes []change) {
+	next := s.cordoned()
+	onlyOurs := len(s.marked(next)) == len(next)
+	for _, dir := range dirs {
+		if !slices.Contains(next, dir) {
+			next = append(next, dir)
+			changes = append(changes, change{Name: markOf(dir), Op: kmsg.IncrementalAlterConfigOpSet, Value: new("true")})
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	if onlyOurs && slices.Equal(s.inLogDirs(next), s.logDirs()) {
+		// A broker deletes only this value for one that has stopped, so a cordon of the operator must not be hidden in it.
+		return append(changes, setCordon(allDirs))
+	}
+	return append(changes, s.cordonOf(next))
+}
+
+// uncordoning returns the changes that uncordon dirs; none if they are neither cordoned nor marked.
+func (s settings) uncordoning(dirs []string) (changes []change) {
+	for _, dir := range dirs {
+		if s.isMarked(dir) {
+			changes = append(changes, change{Name: markOf(dir), Op: kmsg.IncrementalAlterConfigOpDelete})
+		}
+	}
+	next := slices.DeleteFunc(s.cordoned(), func(dir string) bool { return slices.Contains(dirs, dir) })
+	if len(next) == len(s.cordoned()) {
+		return changes
+	}
+	return append(changes, s.cordonOf(next))
+}
+
+// forgetting returns the changes that remove the cordon and the mark of a directory that has left log.dirs; none if it has neither.
+func (s settings) forgetting(dir string) []change {
+	entries := entriesFor(s.cordoned(), dir)
+	if len(entries) == 0 {
+		return s.uncordoning([]string{dir})
+	}
+	// Apache Kafka shows no mark while it does not apply the settings.
+	unmark := change{Name: markOf(entries[0]), Op: kmsg.IncrementalAlterConfigOpDelete}
+	return []change{unmark, s.cordonOf(s.cordoned())}
+}
+
+// cordonOf returns the change after which exactly dirs are cordoned. It leaves out those that are no longer in log.dirs, because a
+// broker refuses them.
+func (s settings) cordonOf(dirs []string) change {
+	dirs = s.inLogDirs(dirs)
+	if slices.Equal(dirs, s.inLogDirs(s.cordonedInFile())) {
+		return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}
+	}
+	return setCordon(config.JoinDirs(dirs...))
+}
+
+func setCordon(value string) change {
+	return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value}
+}
+
+// inLogDirs returns those of dirs that are in log.dirs, in its order.
+func (s settings) inLogDirs(dirs []string) []string {
+	return slices.DeleteFunc(s.logDirs(), func(dir string) bool { return !slices.Contains(dirs, dir) })
+}
+
+// marked returns those of dirs that this package has cordoned.
+func (s settings) marked(dirs []string) []string {
+	return slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool { return !s.isMarked(dir) })
+}
+
+// alter changes the dynamic settings of a broker.
+func alter(ctx context.Context, broker kmsg.Requestor, id int32, changes []change) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker,
+		ResourceName: strconv.Itoa(int(id)),
+		Configs:      changes,
+	}}
+	resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, broker, req)
+	if err != nil {
+		return err
+	}
+	if len(resp.Resources) != 1 {
+		return errIncomplete
+	}
+	return answer("AlterConfigs", resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+}
+
+// cordon cordons one entry of a broker's log.dirs, or all of them for "". It reports whether that has changed anything.
+func cordon(ctx context.Context, broker kmsg.Requestor, id int32, entry string) (changed bool, err error) {
+	s, err := readSettings(ctx, broker, id)
+	if err != nil {
+		return false, err
+	}
+	dirs := s.logDirs()
+	if entry != "" {
+		dirs = []string{entry}
+	}
+	changes := s.cordoning(dirs)
+	return len(changes) > 0, alter(ctx, broker, id, changes)
+}
+
+// CanCordon reports whether a cluster with these levels of its features has cordons.
+func CanCordon(features map[string]int16) bool { return features["metadata.version"] >= cordonLevel }
+
+// Cordon keeps new replicas away from a running broker. broker is the way to that broker itself. Unlike Execute it sets no marks, so
+// ForgetCordon can delete all of it later.
+func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
+	return alter(ctx, broker, id, []change{setCordon(allDirs)})
+}
+
+// ForgetCordon deletes the cordon of a broker that has stopped, so that a later broker with its id is not cordoned. A controller
+// accepts that. A broker of gregor does if Execute has set the whole cordon, and then also deletes the marks.
+func ForgetCordon(ctx context.Context, to kmsg.Requestor, id int32) error {
+	return alter(ctx, to, id, []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}})
+}
+
+// forgetCordon is ForgetCordon through the first running broker that answers.
+func (m *members) forgetCordon(ctx context.Context, client run.Client, id int32) error {
+	var errs []error
+	for _, other := range m.ids(func(n member) bool { return n.serves }) {
+		err := ForgetCordon(ctx, client(other), id)
+		if err == nil || IsFinal(err) {
+			return err
+		}
+		errs = append(errs, err)
+	}
+	return cmp.Or(errors.Join(errs...), errIncomplete)
+}
+
+// Uncordon lets a running broker take replicas again if all its directories are cordoned by a dynamic setting, whoever has set that.
+// Single directories that the operator has cordoned stay so.
+func Uncordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
+	s, err := readSettings(ctx, broker, id)
+	if err != nil || s.value(cordonKey) != allDirs || s[cordonKey].Source != kmsg.ConfigSourceDynamicBrokerConfig {
+		return err
+	}
+	changes := s.uncordoning(s.marked(s.logDirs()))
+	if len(changes) == 0 {
+		changes = []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}}
+	}
+	return alter(ctx, broker, id, changes)
+}
+
+// UncordonCommand returns the command that uncordons a running broker.
+func UncordonCommand(id int32) string { return uncordonCommand("--bootstrap-server", id) }
+
+func uncordonCommand(bootstrap string, id int32) string {
+	return fmt.Sprintf("kafka-configs %s HOST:PORT --alter --entity-type brokers --entity-name %d --delete-config %s", bootstrap, id, cordonKey)
+}

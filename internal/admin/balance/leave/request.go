@@ -1,0 +1,91 @@
+package leave
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/clock"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	requestTimeout = 10 * time.Second
+	// previewPatience is how long Prepare and Cancel try a request again. That is enough for the election of a controller.
+	previewPatience = 15 * time.Second
+)
+
+var errIncomplete = errors.New("the answer is incomplete")
+
+// ask sends a request, and gives up on a broker that does not answer.
+func ask[Response kmsg.Response](ctx context.Context, to kmsg.Requestor, req kmsg.Request) (Response, error) {
+	return request.Send[Response](ctx, to, requestTimeout, req)
+}
+
+// answer returns the error of a response. operation is the permission on the cluster that the request needs.
+func answer(operation string, code int16, message *string) error {
+	if code == kerr.ClusterAuthorizationFailed.Code {
+		return &run.Denied{Operation: operation}
+	}
+	return request.ErrorOf(code, message)
+}
+
+// IsFinal reports whether an error is a decision, which another attempt would not change.
+func IsFinal(err error) bool {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		return !code.Retriable
+	}
+	return errors.Is(err, ErrNoCordon) || isRefused(err)
+}
+
+// isRefused reports whether the cluster or the user's permissions do not allow a task.
+func isRefused(err error) bool {
+	_, refused := errors.AsType[*plan.Refusal](err)
+	_, denied := errors.AsType[*run.Denied](err)
+	return refused || denied
+}
+
+// timing says how often something is tried, and for how long.
+type timing struct {
+	interval time.Duration
+	patience time.Duration
+}
+
+var previewTiming = timing{interval: 250 * time.Millisecond, patience: previewPatience}
+
+func timingOf(o run.Options) timing {
+	return timing{interval: cmp.Or(o.Interval, run.DefaultInterval), patience: cmp.Or(o.Patience, run.DefaultPatience)}
+}
+
+// pause waits for one interval.
+func (t timing) pause(ctx context.Context) error {
+	clock.Sleep(ctx, t.interval)
+	return ctx.Err()
+}
+
+// retry calls attempt until it succeeds, its error is final, or the patience has ended. what completes "cannot".
+func (t timing) retry(ctx context.Context, what string, attempt func() error) error {
+	began := time.Now()
+	for {
+		err := attempt()
+		switch {
+		case err == nil || isRefused(err):
+			return err
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case IsFinal(err) || time.Since(began) > t.patience:
+			return fmt.Errorf("cannot %s: %w", what, err)
+		}
+		err = t.pause(ctx)
+		if err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package leave
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/words"
+	"gregor/internal/metadata/trash"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// CheckTrash returns a *plan.Refusal if some nodes have the last complete copy of a partition in the trash. No reassignment can move
+// that. It asks one broker after the other until one knows the trash.
+func CheckTrash(ctx context.Context, nodes []int32, brokers ...kmsg.Requestor) error {
+	for _, broker := range brokers {
+		err := checkTrashAt(ctx, broker, nodes, nil)
+		if !errors.Is(err, trash.ErrUnsupported) {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkKeepers(topics []trash.Topic, nodes []int32) error {
+	stays := func(id int32) bool { return !slices.Contains(nodes, id) }
+	allLeave := func(keepers []int32) bool { return len(keepers) > 0 && !slices.ContainsFunc(keepers, stays) }
+	var names []string
+	var expiresMs int64
+	for _, t := range topics {
+		if slices.ContainsFunc(t.Keepers, allLeave) {
+			names = append(names, t.Name)
+			expiresMs = max(expiresMs, t.ExpiresMs)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	command := func(verb string) string {
+		return words.Command("gregor", "trash", verb, names[0], "--bootstrap-server", "HOST:PORT", "--execute")
+	}
+	return refuse("The last copy of records of the deleted %s is in the trash of %s, from where it cannot be moved. Wait until %s, "+
+		"bring the topic back with `%s`, or give it up with `%s`.", words.SomeNamed("topic", slices.Compact(names), 5), named("broker", nodes),
+		time.UnixMilli(expiresMs).UTC().Format(time.RFC3339), command("restore"), command("empty"))
+}
+
+// checkTrash is CheckTrash with retries. In a mixed cluster the usual broker may not know the trash, so it also asks the nodes that run.
+// dir is nil if whole nodes leave.
+func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32, dir *directory) error {
+	return t.retry(ctx, "list the trash", func() error {
+		if dir != nil {
+			if err := checkTrashAt(ctx, client(dir.broker), nodes, dir); !errors.Is(err, trash.ErrUnsupported) {
+				return err
+			}
+			return nil
+		}
+		cluster, err := ask[*kmsg.MetadataResponse](ctx, client(run.AnyBroker), &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
+		if err != nil {
+			return err
+		}
+		brokers := []kmsg.Requestor{client(run.AnyBroker)}
+		for _, b := range cluster.Brokers {
+			if slices.Contains(nodes, b.NodeID) {
+				brokers = append(brokers, client(b.NodeID))
+			}
+		}
+		return CheckTrash(ctx, nodes, brokers...)
+	})
+}
+
+// checkTrashAt asks one broker. Unless dir is nil, only the copies in that directory of the broker count.
+func checkTrashAt(ctx context.Context, broker kmsg.Requestor, nodes []int32, dir *directory) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	topics, err := trash.List(ctx, broker)
+	if err != nil {
+		return err
+	}
+	if dir == nil {
+		return checkKeepers(topics, nodes)
+	}
+	logs, err := trash.LogsIn(ctx, broker, dir.path)
+	if err != nil {
+		return err
+	}
+	for _, t := range topics {
+		for partition := range t.Keepers {
+			if !logs[trash.Log{Topic: t.ID, Partition: int32(partition)}] {
+				t.Keepers[partition] = nil
+			}
+		}
+	}
+	return checkKeepers(topics, nodes)
+}
+
+// prepareTrash notes that a task would take the last copy of a deleted topic away. Only its last step waits for that: the live replicas
+// may be in danger, and without the cordon new topics could come and go for ever. A failed directory has no copy that counts.
+func (p *Preview) prepareTrash(ctx context.Context, client run.Client, t Task) error {
+	if t.LogDir != "" && (p.dir == nil || p.dir.offline) {
+		return nil
+	}
+	err := previewTiming.checkTrash(ctx, client, t.Nodes, p.dir)
+	if isRefused(err) {
+		p.Notes = append(p.Notes, stopsAfterMoves+err.Error())
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,188 @@
+package leave
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/admin/balance/run"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// observerDelay is how long a voter that was removed may take to fetch the metadata log as an observer.
+const observerDelay = 10 * time.Second
+
+// unregisterStopped unregisters the nodes that have stopped, and concludes. It reports false if the nodes have replicas again.
+func (d *decommission) unregisterStopped(ctx context.Context, p *Preview) (done bool, err error) {
+	m, running, empty, err := d.awaitStop(ctx)
+	if err != nil || !empty {
+		return false, err
+	}
+	for _, id := range d.task.Nodes {
+		if !slices.Contains(running, id) && !slices.Contains(d.outcome.Removed, id) {
+			err = d.unregister(ctx, m, id, p)
+			if err != nil {
+				return false, err
+			}
+		}
+	}
+	if len(running) < len(d.task.Nodes) {
+		empty, err = d.staysEmpty(ctx)
+		if err != nil || !empty {
+			return false, err
+		}
+	}
+	for _, id := range running {
+		d.conclude("Node %d has no replicas and does not vote. It may be stopped now. Then run the same command again, to unregister it.", id)
+	}
+	d.outcome.MayStop = running
+	d.outcome.Removed = slices.DeleteFunc(d.outcome.Removed, func(id int32) bool { return slices.Contains(running, id) })
+	return true, nil
+}
+
+// awaitStop is findRunning, which it repeats until no node runs if the task asks for that. It ends early if the nodes have replicas
+// again, as they can without a cordon.
+func (d *decommission) awaitStop(ctx context.Context) (m *members, running []int32, empty bool, err error) {
+	announced := false
+	for {
+		m, running, err = d.findRunning(ctx)
+		if err != nil {
+			return nil, nil, false, err
+		}
+		left, err := d.replicasLeft(ctx)
+		if err != nil {
+			return nil, nil, false, err
+		}
+		if left > 0 && announced && len(running) > 0 {
+			d.say("Do not stop %s now: there are new replicas to move.", named("node", running))
+		}
+		if left > 0 || len(running) == 0 || !d.task.AwaitStop {
+			return m, running, left == 0, nil
+		}
+		if !announced {
+			d.say("No replica and no vote is left. You may stop %s now; waiting for that.", named("node", running))
+			announced = true
+		}
+		err = d.timing.pause(ctx)
+		if err != nil {
+			return nil, nil, false, err
+		}
+	}
+}
+
+// findRunning returns the nodes of the task whose process runs, and the members from which it has seen that.
+//
+// The registration does not tell. A broker is fenced while it starts, and Apache Kafka leaves one that was killed unfenced until its
+// session ends. So a node runs if it answers as a broker, or if it fetches the metadata log again. It has stopped if it is not
+// unfenced and has not fetched for a while. One that stays in doubt counts as running.
+//
+// A node that is only cut off from the cluster counts as stopped. That loses nothing, because it has no replica and no vote.
+func (d *decommission) findRunning(ctx context.Context) (m *members, running []int32, err error) {
+	began := time.Now()
+	var first *members
+	for {
+		m, err = awaitMembers(ctx, d.client, d.timing)
+		if err != nil {
+			return nil, nil, err
+		}
+		if first == nil {
+			first = m
+		}
+		var doubtful []int32
+		running = nil
+		for _, id := range d.task.Nodes {
+			n := m.nodes[id]
+			switch {
+			case n.serves && d.answers(ctx, id), m.fetches(id) && n.lastFetchMs > first.nodes[id].lastFetchMs:
+				running = append(running, id)
+			case n.serves, m.fetches(id), !n.registered && !n.observes && time.Since(d.votedUntil[id]) < observerDelay:
+				doubtful = append(doubtful, id)
+			}
+		}
+		if len(doubtful) == 0 || time.Since(began) > d.timing.patience {
+			return m, slices.Sorted(slices.Values(append(running, doubtful...))), nil
+		}
+		err = d.timing.pause(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+}
+
+func (d *decommission) answers(ctx context.Context, id int32) bool {
+	_, err := ask[*kmsg.DescribeClusterResponse](ctx, d.client(id), kmsg.NewPtrDescribeClusterRequest())
+	return err == nil
+}
+
+// unregister removes a node that has stopped. p is from before the first step.
+//
+// Of its dynamic settings only the cordon of a decommission is deleted. The node may be alive after all, or be started again, and
+// must not come back without its key stores, its logins or its retention.
+func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *Preview) error {
+	to := d.client(run.AnyBroker)
+	wasBroker := slices.Contains(p.goal.Empty, id)
+	cordonStays := false
+	if CanCordon(m.features) && (wasBroker || m.nodes[id].registered) {
+		err := d.timing.retry(ctx, fmt.Sprintf("remove the cordon of broker %d", id), func() error { return m.forgetCordon(ctx, d.client, id) })
+		cordonStays = IsFinal(err)
+		if err != nil && !cordonStays {
+			return err
+		}
+	}
+	removed := false
+	if m.offers(kmsg.UnregisterBroker) && (m.nodes[id].registered || !m.listsFenced()) {
+		err := d.timing.retry(ctx, fmt.Sprintf("unregister broker %d", id), func() (err error) {
+			removed, err = Unregister(ctx, to, id)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if m.offers(kmsg.UnregisterController) {
+		err := d.timing.retry(ctx, fmt.Sprintf("unregister controller %d", id), func() error {
+			was, err := unregisterController(ctx, to, id)
+			removed = removed || was
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	before, wasMember := p.members.nodes[id]
+	switch {
+	case removed || wasBroker || before.votes:
+		d.conclude("Node %d has been removed from the cluster. Keep it from starting: it would join again as a new node.", id)
+	case wasMember || d.task.IfPresent:
+		d.conclude("Node %d is not part of the cluster, so there is nothing to do.", id)
+	default:
+		return m.unknown(id)
+	}
+	if cordonStays {
+		d.conclude("Its cordon stays, if it has one. If a later broker %d starts cordoned, run: %s", id, UncordonCommand(id))
+	}
+	d.outcome.Removed = append(d.outcome.Removed, id)
+	return nil
+}
+
+// Unregister removes the registration of a broker, and reports whether there was one. The caller has seen that it has no replicas.
+func Unregister(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err error) {
+	resp, err := ask[*kmsg.UnregisterBrokerResponse](ctx, to, &kmsg.UnregisterBrokerRequest{BrokerID: id})
+	if err != nil || resp.ErrorCode == kerr.BrokerIDNotRegistered.Code {
+		return false, err
+	}
+	return resp.ErrorCode == 0, answer("Alter", resp.ErrorCode, resp.ErrorMessage)
+}
+
+// unregisterController removes the registration of a controller (KIP-1312), which would limit upgrades of features. An older
+// metadata.version cannot.
+func unregisterController(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err error) {
+	resp, err := ask[*kmsg.UnregisterControllerResponse](ctx, to, &kmsg.UnregisterControllerRequest{ControllerID: id})
+	if err != nil || resp.ErrorCode == kerr.ControllerIDNotRegistered.Code || resp.ErrorCode == kerr.UnsupportedVersion.Code {
+		return false, err
+	}
+	return resp.ErrorCode == 0, answer("Alter", resp.ErrorCode, resp.ErrorMessage)
+}

@@ -1,0 +1,194 @@
+package plan
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"gregor/internal/base/words"
+)
+
+func refuse(format string, args ...any) error { return &Refusal{Reason: fmt.Sprintf(format, args...)} }
+
+// checkGoal refuses a goal that names what does not exist. A broker in Empty may be unknown: then it is empty already.
+func (m *model) checkGoal() error {
+	factor := m.goal.ReplicationFactor
+	if factor < 0 || factor > math.MaxInt16 {
+		return refuse("The replication factor must be between 1 and %d, not %d.", math.MaxInt16, factor)
+	}
+	if factor > len(m.brokers) {
+		return refuse("A replication factor of %d needs as many brokers, and the cluster has %d. Add brokers, or choose a lower factor.",
+			factor, len(m.brokers))
+	}
+	if len(m.goal.Topics) > 0 {
+		exists := make(map[string]bool, len(m.cluster.Topics))
+		for _, t := range m.cluster.Topics {
+			exists[t.Name] = true
+		}
+		for _, name := range m.goal.Topics {
+			if !exists[name] {
+				return refuse("The topic %q does not exist, or you may not describe it.", name)
+			}
+		}
+	}
+	for _, name := range m.goal.EmptyDirs {
+		err := m.checkDir(name)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *model) checkDir(name DirName) error {
+	i := slices.IndexFunc(m.cluster.Brokers, func(b Broker) bool { return b.ID == name.Broker })
+	if i < 0 {
+		return refuse("The cluster has no broker %d.", name.Broker)
+	}
+	var paths []string
+	for _, dir := range m.cluster.Brokers[i].Dirs {
+		paths = append(paths, dir.Path)
+	}
+	if len(paths) == 0 {
+		return refuse("Broker %d has not described its log directories, so it is not known what is in %q. Try again when it runs.",
+			name.Broker, name.Path)
+	}
+	if !slices.Contains(paths, name.Path) {
+		return refuse("Broker %d has no log directory %q. It has %s.", name.Broker, name.Path, someOf(paths))
+	}
+	return nil
+}
+
+// checkFrozen refuses a goal that demands a change of a partition without a leader.
+func (m *model) checkFrozen(p int32) error {
+	given := m.given(p)
+	if !m.topics[m.partitions[p].topic].selected || given.Moving || !m.mustChange(given) {
+		return nil
+	}
+	var brokers []int32
+	for _, r := range given.Replicas {
+		brokers = append(brokers, r.Broker)
+	}
+	return refuse("The partition %s has no leader, so there is nothing to copy it from. Start the broker that had it in sync; "+
+		"its replicas are on %s. If that broker is lost for good, use `gregor recover`.", m.nameOf(p), brokersNamed(brokers))
+}
+
+// checkFactor refuses a replication factor that would stop the writes with acks=all.
+func (m *model) checkFactor(p int32) error {
+	t := &m.cluster.Topics[m.partitions[p].topic]
+	factor := int(m.partitions[p].factor)
+	if factor >= len(m.given(p).Replicas) || factor >= t.MinISR {
+		return nil
+	}
+	return refuse("The topic %s has min.insync.replicas=%d, which a replication factor of %d cannot meet. "+
+		"Lower min.insync.replicas of the topic first, or choose a factor of at least %d.", t.Name, t.MinISR, factor, t.MinISR)
+}
+
+// refuseWithoutPlace explains why no broker can take a replica.
+func (m *model) refuseWithoutPlace(r int32) error {
+	p := m.replicas[r].partition
+	if err := m.refuseBarred(p, m.open...); err != nil {
+		return err
+	}
+	usable := 0
+	var down, cordoned, full []int32
+	for _, b := range m.brokers {
+		switch {
+		case m.hasReplica(p, b):
+			usable++
+		case b.leaving:
+		case b.down:
+			down = append(down, b.id)
+		case b.open && m.canCopyWithin(p, b) && !m.wasDroppedOutOfSync(p, b):
+			full = append(full, b.id)
+		case slices.ContainsFunc(b.disks, func(d *disk) bool { return d.cordoned && !d.leaving }):
+			cordoned = append(cordoned, b.id)
+		}
+	}
+	if len(full) > 0 {
+		return m.refuseWithoutSpace(p, full)
+	}
+	reason := fmt.Sprintf("The partition %s needs %s for its replication factor of %d, and only %d could hold it.",
+		m.nameOf(p), words.Count(int(m.partitions[p].factor), "broker"), m.partitions[p].factor, usable)
+	if len(down) > 0 {
+		reason += fmt.Sprintf(" Down: %s.", brokersNamed(down))
+	}
+	if len(cordoned) > 0 {
+		reason += fmt.Sprintf(" Cordoned: %s.", brokersNamed(cordoned))
+	}
+	if m.goal.ReplicationFactor > 0 {
+		return refuse("%s Add a broker, or choose a lower factor.", reason)
+	}
+	if m.partitions[p].factor == 1 {
+		return refuse("%s Add a broker first.", reason)
+	}
+	return refuse("%s Add a broker first, or lower the factor with `gregor balance --replication-factor %d --topic %s`.",
+		reason, max(usable, 1), words.Command(m.cluster.Topics[m.partitions[p].topic].Name))
+}
+
+func (m *model) refuseWithoutSpace(p int32, full []int32) error {
+	return refuse("There is not enough free disk space for the partition %s (%s): with the other replicas that must move, it would "+
+		"make the disks of %s more than %.0f %% full. Add a broker or a disk, or delete data.",
+		m.nameOf(p), words.Size(m.partitions[p].bytes), brokersNamed(full), 100*demandedFull)
+}
+
+// racksOf returns the numbers of named racks that a partition is in before the plan, and of any racks that it is in now.
+func (m *model) racksOf(p int32) (before, now int) {
+	racks := make([]int32, 0, 8)
+	for _, r := range m.given(p).Replicas {
+		b := m.byID[r.Broker]
+		if m.rackName(b) != "" && !slices.Contains(racks, b.rack) {
+			racks = append(racks, b.rack)
+		}
+	}
+	before = len(racks)
+	racks = racks[:0]
+	for _, r := range m.replicasOf(p) {
+		if r.broker != none && !slices.Contains(racks, m.brokers[r.broker].rack) {
+			racks = append(racks, m.brokers[r.broker].rack)
+		}
+	}
+	return before, len(racks)
+}
+
+// hasLostRacks reports whether a partition is in fewer racks than before, and than its replication factor explains.
+func (m *model) hasLostRacks(p int32) bool {
+	if len(m.racks) < 2 {
+		return false
+	}
+	before, now := m.racksOf(p)
+	return now < min(before, int(m.partitions[p].factor))
+}
+
+// checkRacks refuses to leave a partition in fewer racks because a replica has had to move.
+func (m *model) checkRacks(p int32, moved int32) error {
+	if !m.hasLostRacks(p) {
+		return nil
+	}
+	var full []int32
+	for _, b := range m.open {
+		if m.othersInRack(moved, b.rack) > 0 {
+			continue
+		}
+		if err := m.refuseBarred(p, b); err != nil {
+			return err
+		}
+		if !m.hasReplica(p, b) && m.canCopyWithin(p, b) && !m.wasDroppedOutOfSync(p, b) {
+			full = append(full, b.id)
+		}
+	}
+	if len(full) > 0 {
+		return m.refuseWithoutSpace(p, full)
+	}
+	lost := ""
+	for _, r := range m.given(p).Replicas {
+		b := m.byID[r.Broker]
+		if m.rackName(b) != "" && m.othersInRack(moved, b.rack) == 0 && m.diskOf(moved).broker.rack != b.rack {
+			lost = m.rackName(b)
+		}
+	}
+	before, now := m.racksOf(p)
+	return refuse("The partition %s is in %d racks and would be left in %d, because no broker in the rack %q can take it. "+
+		"Add a broker to that rack or to a new one first, or lower the replication factor of the topic to %d.",
+		m.nameOf(p), before, now, lost, now)
+}

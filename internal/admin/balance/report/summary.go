@@ -1,0 +1,158 @@
+package report
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/words"
+)
+
+// Summary says in sentences what a plan does, and how long that takes at a throttle (0: none). It is empty without moves.
+func Summary(p *plan.Plan, throttle int64) []string {
+	if len(p.Moves) == 0 {
+		return nil
+	}
+	newLeaders := 0
+	removed := 0
+	for _, m := range p.Moves {
+		if m.From[0].Broker != m.To[0].Broker {
+			newLeaders++
+		}
+		removed += max(0, len(m.From)-len(m.To))
+	}
+	parts := []string{"copies nothing"}
+	if p.Copies > 0 {
+		parts[0] = fmt.Sprintf("copies %s (%s)", words.Count(p.Copies, "replica"), words.Size(p.Bytes))
+	}
+	if removed > 0 {
+		parts = append(parts, "deletes "+words.Count(removed, "replica"))
+	}
+	if newLeaders > 0 {
+		parts = append(parts, "changes the preferred leader of "+words.Count(newLeaders, "partition"))
+	}
+	sentences := []string{"The plan " + enumerate(parts) + "."}
+	switch {
+	case p.Bytes > 0 && throttle > 0:
+		sentences = append(sentences, fmt.Sprintf("With a throttle of %s for each broker, copying takes about %s.", Rate(throttle), Time(copyTime(p, throttle))))
+	case p.Bytes > 0:
+		sentences = append(sentences, "Without a throttle, copying may slow down the clients.")
+	}
+	return sentences
+}
+
+// copyTime is how long the busiest broker needs. A new replica is read from the leader, which is taken to be the preferred one.
+func copyTime(p *plan.Plan, throttle int64) time.Duration {
+	sent := map[int32]int64{}
+	received := map[int32]int64{}
+	betweenDirs := map[int32]int64{}
+	var most int64
+	for _, m := range p.Moves {
+		for _, to := range m.To {
+			switch {
+			case !hasBroker(m.From, to.Broker):
+				sent[m.From[0].Broker] += m.Bytes
+				received[to.Broker] += m.Bytes
+			case changesDir(to, m.From):
+				betweenDirs[to.Broker] += m.Bytes
+			}
+			most = max(most, sent[m.From[0].Broker], received[to.Broker], betweenDirs[to.Broker])
+		}
+	}
+	const longestSeconds = math.MaxInt64 / int64(time.Second)
+	return time.Duration(min(most/throttle+1, longestSeconds)) * time.Second
+}
+
+// Pending counts what a run does beside its plan.
+type Pending struct {
+	Moving    int // partitions that are being moved already
+	Elections int // other partitions whose preferred leader is in sync, but does not lead
+}
+
+// PendingIn looks at the topics of a goal.
+func PendingIn(c *plan.Cluster, g plan.Goal) Pending {
+	var pending Pending
+	for _, t := range c.Topics {
+		chosen := len(g.Topics) == 0 || slices.Contains(g.Topics, t.Name)
+		for _, p := range t.Partitions {
+			switch {
+			case p.Moving:
+				pending.Moving++
+			case len(p.Replicas) > 0 && t.Differences.Between(p.Leader, p.Replicas[0].Broker) != nil:
+			case g.Even && chosen && len(p.Replicas) > 0 && p.Replicas[0].InSync && p.Leader != p.Replicas[0].Broker:
+				pending.Elections++
+			}
+		}
+	}
+	return pending
+}
+
+// Sentences is empty if nothing is pending.
+func (p Pending) Sentences() []string {
+	var sentences []string
+	if p.Moving > 0 {
+		sentences = append(sentences, fmt.Sprintf("The figures count the running moves of %s as done.", words.Count(p.Moving, "partition")))
+	}
+	if p.Elections > 0 {
+		sentences = append(sentences, fmt.Sprintf("An election gives %s back to the preferred leader.", words.Count(p.Elections, "partition")))
+	}
+	return sentences
+}
+
+// NothingToMove is the sentence for an empty plan. It says that the goal is reached only if the planner has nothing to remark.
+func NothingToMove(p *plan.Plan, g plan.Goal) string {
+	switch {
+	case len(p.Notes) > 0:
+	case g.ReplicationFactor > 0:
+		return fmt.Sprintf("Nothing to move: each partition of %s has %s.", enumerate(g.Topics), words.Count(g.ReplicationFactor, "replica"))
+	case g.Even && len(g.Topics) == 0:
+		return "Nothing to move: the cluster is balanced."
+	}
+	return "Nothing to move."
+}
+
+// Done says what a run has done; "" if it has done nothing.
+func Done(r run.Result) string {
+	var parts []string
+	if r.Moves > 0 {
+		parts = append(parts, "changed "+words.Count(r.Moves, "partition"))
+	}
+	if r.Copies > 0 {
+		parts = append(parts, fmt.Sprintf("copied %s (%s)", words.Count(r.Copies, "replica"), words.Size(r.Bytes)))
+	}
+	if r.Elections > 0 {
+		parts = append(parts, "elected "+words.Count(r.Elections, "preferred leader"))
+	}
+	if r.Cancelled > 0 {
+		parts = append(parts, "cancelled "+words.Count(r.Cancelled, "move"))
+	}
+	if parts == nil {
+		return ""
+	}
+	text := enumerate(parts)
+	return strings.ToUpper(text[:1]) + text[1:] + "."
+}
+
+// Percent is how far a run is. It is 100 only when all moves are done.
+func Percent(p run.Progress) int {
+	switch {
+	case p.MovesDone >= p.Moves:
+		return 100
+	case p.Bytes > 0:
+		return min(99, int(100*float64(p.BytesDone)/float64(p.Bytes)))
+	}
+	return 100 * p.MovesDone / p.Moves
+}
+
+// enumerate writes "a, b and c".
+func enumerate(parts []string) string {
+	last := len(parts) - 1
+	if last < 1 {
+		return strings.Join(parts, "")
+	}
+	return strings.Join(parts[:last], ", ") + " and " + parts[last]
+}

@@ -1,0 +1,78 @@
+package run
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Client returns the way to a broker. The requestor chooses the version of a request, and ends it when its context ends.
+// Several goroutines use a Client and its requestors at once.
+type Client func(broker int32) kmsg.Requestor
+
+// AnyBroker asks a Client for any broker that answers. That broker forwards to the controller what belongs there. The Client should
+// stay with one broker while it answers, because brokers learn of a change at different times.
+const AnyBroker int32 = -1
+
+const (
+	// anyBrokerTimeout leaves a Client the time to give up on a silent broker, and to ask another.
+	anyBrokerTimeout = 2 * time.Minute
+	oneBrokerTimeout = 20 * time.Second
+	// controllerTimeoutMs is how long a broker may wait for the controller.
+	controllerTimeoutMs = 15_000
+	// brokersAtOnce is the number of brokers that are asked at the same time.
+	brokersAtOnce = 32
+	// batchSize is the number of topics or partitions in one request. The controller makes at most 10,000 records for one.
+	batchSize = 1000
+)
+
+// send sends a request to a broker, and returns its response.
+func send[Response kmsg.Response](ctx context.Context, client Client, broker int32, req kmsg.Request) (Response, error) {
+	timeout := oneBrokerTimeout
+	if broker == AnyBroker {
+		timeout = anyBrokerTimeout
+	}
+	return request.Send[Response](ctx, client(broker), timeout, req)
+}
+
+// answer turns an error code into an error. needs is the permission that the request needs.
+func answer(code int16, message *string, needs Denied) error {
+	if code == kerr.ClusterAuthorizationFailed.Code || code == kerr.TopicAuthorizationFailed.Code {
+		return &needs
+	}
+	return request.Answer(code, message)
+}
+
+// askEach calls ask for several brokers at once, and then use with each result, one at a time.
+func askEach[T any](brokers []int32, ask func(broker int32) (T, error), use func(broker int32, result T, err error)) {
+	var (
+		asking sync.WaitGroup
+		using  sync.Mutex
+	)
+	slots := make(chan struct{}, brokersAtOnce)
+	for _, broker := range brokers {
+		slots <- struct{}{}
+		asking.Go(func() {
+			result, err := ask(broker)
+			using.Lock()
+			use(broker, result, err)
+			using.Unlock()
+			<-slots
+		})
+	}
+	asking.Wait()
+}
+
+// sleep waits, and returns the error of ctx if that ends first.
+func sleep(ctx context.Context, d time.Duration) error {
+	if !clock.Sleep(ctx, d) {
+		return ctx.Err()
+	}
+	return nil
+}

@@ -1,0 +1,216 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/admin/balance/differ"
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/base/words"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// comparison says which of some brokers would not keep some topics as well as others.
+type comparison struct {
+	topics      map[string]differ.Topic
+	brokers     map[int32]differ.Broker // those that have answered
+	failures    map[int32]error         // of the others
+	differences map[string]*plan.Differences
+}
+
+// Compare returns the differences between running brokers for those of the topics that have any. Beside an error it returns those
+// between the brokers that have answered.
+func Compare(ctx context.Context, client Client, topics []string, brokers []int32) (map[string]*plan.Differences, error) {
+	c, err := client.compare(ctx, topics, brokers)
+	if err != nil {
+		return nil, err
+	}
+	return c.differences, c.failure()
+}
+
+func (c Client) compare(ctx context.Context, names []string, brokers []int32) (*comparison, error) {
+	topics := map[string]differ.Topic{}
+	err := c.describeTopics(ctx, names, differ.TopicKeys(), func(r kmsg.DescribeConfigsResponseResource) {
+		topics[r.ResourceName] = differ.ReadTopic(r.Configs)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return c.compareBrokers(ctx, topics, brokers), nil
+}
+
+// compareBrokers asks each broker itself: only it knows its file, and which of its dynamic settings are in force.
+func (c Client) compareBrokers(ctx context.Context, topics map[string]differ.Topic, brokers []int32) *comparison {
+	result := &comparison{topics: topics, brokers: map[int32]differ.Broker{}, failures: map[int32]error{}}
+	ask := func(broker int32) (differ.Broker, error) { return c.describeBroker(ctx, broker, topics) }
+	askEach(brokers, ask, func(broker int32, b differ.Broker, err error) {
+		if err != nil {
+			result.failures[broker] = err
+			return
+		}
+		result.brokers[broker] = b
+	})
+	result.differences = differ.Compare(result.brokers, topics)
+	return result
+}
+
+// describeBroker learns as much about a broker as its program and the user's permissions allow.
+func (c Client) describeBroker(ctx context.Context, broker int32, topics map[string]differ.Topic) (differ.Broker, error) {
+	resp, err := send[*kmsg.DescribeLogDirsResponse](ctx, c, broker, differ.Ask())
+	if err != nil {
+		return differ.Broker{}, err
+	}
+	if b, ok := differ.Told(&resp.UnknownTags); ok {
+		return b, nil
+	}
+	withStore := slices.ContainsFunc(slices.Collect(maps.Values(topics)), differ.Topic.IsTiered)
+	answers, err := c.describeAt(ctx, broker, differ.AskBroker(broker, withStore))
+	if isDenied(err) {
+		answers, err = c.describeAt(ctx, broker, differ.AskDefaults(topics)...)
+		return differ.ReadDefaults(answers), err
+	}
+	if err != nil {
+		return differ.Broker{}, err
+	}
+	return differ.ReadBroker(answers[0]), nil
+}
+
+// describeAt returns an error unless a broker answers all questions.
+func (c Client) describeAt(ctx context.Context, broker int32, questions ...kmsg.DescribeConfigsRequestResource) ([]kmsg.DescribeConfigsResponseResource, error) {
+	resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, broker, &kmsg.DescribeConfigsRequest{Resources: questions})
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Resources) != len(questions) {
+		return nil, fmt.Errorf("its answer has %d resources instead of %d", len(resp.Resources), len(questions))
+	}
+	for _, r := range resp.Resources {
+		if err := answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toDescribeConfigs}); err != nil {
+			return nil, err
+		}
+	}
+	return resp.Resources, nil
+}
+
+// failure returns an error unless all brokers have answered.
+func (c *comparison) failure() error {
+	if len(c.failures) == 0 {
+		return nil
+	}
+	first := sortedKeys(c.failures)[0]
+	return fmt.Errorf("cannot read for how long broker %d keeps records: %w", first, c.failures[first])
+}
+
+// harm says why one of some brokers would not keep a topic as well as another broker; "" if nothing of the kind is known.
+func (c *comparison) harm(topic string, from int32, targets ...int32) string {
+	for _, to := range targets {
+		if harm := c.differences[topic].Between(from, to); harm != nil {
+			return fmt.Sprintf("broker %d would not keep its records as they are kept now. %s", to, harm.Explain(from, to))
+		}
+	}
+	return ""
+}
+
+// objection is harm, except that a broker whose settings are not known counts too.
+func (c *comparison) objection(topic string, from int32, targets ...int32) string {
+	if len(targets) == 0 {
+		return ""
+	}
+	for _, id := range append([]int32{from}, targets...) {
+		if _, known := c.brokers[id]; !known {
+			return fmt.Sprintf("broker %d does not tell its settings", id)
+		}
+	}
+	return c.harm(topic, from, targets...)
+}
+
+// source returns the broker whose settings a move must preserve: the leader, or if that is a new replica by now, an old one that runs.
+func (m *move) source(f *facts) int32 {
+	leader := f.partitions[m.partition].leader
+	i := slices.IndexFunc(m.from, func(id int32) bool { return f.up[id] })
+	if i < 0 || slices.Contains(m.from, leader) {
+		return leader
+	}
+	return m.from[i]
+}
+
+// gainers returns the brokers to which a move gives a replica, or the place of the preferred leader.
+func (m *move) gainers() []int32 {
+	if m.to[0] == m.from[0] {
+		return m.adding()
+	}
+	return append(m.adding(), m.to[0])
+}
+
+// compareFor compares the brokers of some moves. The plan has done that, but a broker may have got other settings since.
+func (c Client) compareFor(ctx context.Context, moves []*move, f *facts) (*comparison, error) {
+	asked := f.logsOfInterest(moves)
+	brokers := map[int32]bool{}
+	for _, m := range moves {
+		for _, id := range append(m.adding(), m.to[0], m.source(f)) {
+			isSilent := asked[id] != nil && f.disks[id] == nil // nobody waits for it twice
+			if f.up[id] && !isSilent {
+				brokers[id] = true
+			}
+		}
+	}
+	return c.compare(ctx, topicsOf(moves), sortedKeys(brokers))
+}
+
+// takeBackHarmful takes back the running moves to a broker whose settings have changed for the worse.
+func (r *runner) takeBackHarmful(ctx context.Context, f *facts) error {
+	var harmful []*move
+	for _, m := range r.running {
+		harm := f.settings.harm(m.topic, m.source(f), m.gainers()...)
+		if harm == "" || !m.unclearSince.IsZero() {
+			continue
+		}
+		r.sayOnce("The move of %s is given up, because %s", m.partition, harm)
+		r.planner.disturbed = true
+		harmful = append(harmful, m)
+	}
+	return r.takeBack(ctx, harmful)
+}
+
+// mayElect reports whether the preferred leader of a complete move may lead. It notes a change of settings that was seen too late.
+func (r *runner) mayElect(m *move, f *facts) bool {
+	if f.settings == nil {
+		return false // the run is ending
+	}
+	if harm := f.settings.harm(m.topic, m.source(f), m.adding()...); harm != "" {
+		r.note("Act now: the move of %s is complete, but settings have changed meanwhile, and %s", m.partition, harm)
+	}
+	return f.settings.objection(m.topic, m.source(f), m.to[0]) == ""
+}
+
+// uncomparedWarnings is about the brokers of a plan that do not tell all that matters for their moves.
+func uncomparedWarnings(c *plan.Cluster, p *plan.Plan) (warnings []string) {
+	const (
+		ofSettings = "Only the defaults of topics can be compared for %s. The store, the cleaner and the expiry of offsets and transactions " +
+			"need the permission DescribeConfigs on the cluster."
+		ofStore = "The store of %s cannot be compared, because Apache Kafka hides the values of rsm.config.*. " +
+			"Make sure that all brokers have the same bucket and prefix."
+	)
+	brokers := map[string]map[int32]bool{ofSettings: {}, ofStore: {}}
+	for _, m := range p.Moves {
+		topic := findTopic(c, m.Topic)
+		needsStore := topic != nil && topic.Tiered && !containsAll(brokersOf(m.From), brokersOf(m.To))
+		for _, place := range slices.Concat(m.From, m.To) {
+			switch b := findBroker(c, place.Broker); {
+			case b != nil && b.HidesSettings:
+				brokers[ofSettings][b.ID] = true
+			case b != nil && b.HidesStore && needsStore:
+				brokers[ofStore][b.ID] = true
+			}
+		}
+	}
+	for _, text := range []string{ofSettings, ofStore} {
+		if len(brokers[text]) > 0 {
+			warnings = append(warnings, fmt.Sprintf(text, words.SomeNamed("broker", sortedKeys(brokers[text]), 5)))
+		}
+	}
+	return warnings
+}

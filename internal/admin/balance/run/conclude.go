@@ -1,0 +1,149 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/request"
+)
+
+// makeFirstPlan plans, and checks that the user may do all that.
+func (r *runner) makeFirstPlan(ctx context.Context) error {
+	s, err := r.client.patientSurvey(ctx)
+	if err != nil {
+		return err
+	}
+	next, err := r.plan(s)
+	if err != nil {
+		return err
+	}
+	if r.o.Planned != nil {
+		r.o.Planned(r.result.Cluster, next)
+	}
+	if !r.hasWork() {
+		r.noteWhatStays()
+		return nil
+	}
+	r.sayWarnings(next)
+	return request.Retry(ctx, lookPatience, func() error { return Check(ctx, r.client, next, r.o) })
+}
+
+func (r *runner) sayWarnings(next *plan.Plan) {
+	for _, sentence := range Warnings(r.result.Cluster, next) {
+		r.sayOnce("%s", sentence)
+	}
+}
+
+// plan fills the queue.
+func (r *runner) plan(s *survey) (*plan.Plan, error) {
+	r.result.Cluster = s.cluster()
+	r.up = brokersUp(s.metadata)
+	clear(r.downSince)
+	next, err := r.planner.plan(r.result.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	queue, isNew, err := r.planner.queue(next, now, r.o.Patience)
+	if err != nil {
+		return nil, err
+	}
+	r.queue = queue
+	if len(queue) > 0 {
+		if !isNew {
+			r.planner.notBefore = now.Add(5 * r.o.Interval)
+		}
+		return next, nil
+	}
+	r.awaited, err = r.planner.awaited(movesUnderWay(s.reassignments, s.disks))
+	return next, err
+}
+
+func (r *runner) hasWork() bool {
+	ready, _ := electionsDue(r.result.Cluster, r.planner.goal, r.planner.moved)
+	return len(r.queue)+len(r.awaited)+len(ready) > 0
+}
+
+// conclude is the step of a run that has no move left. It looks at the whole cluster, and finds more to do or the end.
+func (r *runner) conclude(ctx context.Context) (done bool, err error) {
+	if r.stop != nil || r.unfinished != nil {
+		return true, nil
+	}
+	if time.Now().Before(r.planner.notBefore) {
+		r.waiting = "the cluster to allow the remaining moves"
+		return false, nil
+	}
+	err = r.marker.write(ctx)
+	if err != nil {
+		return false, err
+	}
+	s, err := r.client.survey(ctx)
+	if err != nil {
+		return false, err
+	}
+	plans := r.planner.plans
+	next, err := r.plan(s)
+	if err != nil {
+		return false, err
+	}
+	if r.planner.plans > plans {
+		r.say("The cluster has changed, so there is a new plan. Partitions to move: %d.", len(r.queue))
+		if r.o.Planned != nil {
+			r.o.Planned(r.result.Cluster, next)
+		}
+		r.sayWarnings(next)
+		return false, Check(ctx, r.client, next, r.o)
+	}
+	if len(r.queue)+len(r.awaited) > 0 {
+		return false, nil
+	}
+
+	ready, _ := electionsDue(r.result.Cluster, r.planner.goal, r.planner.moved)
+	if len(ready) == 0 || r.planner.electionRounds == maxElectionRounds || !r.isAllowed() {
+		r.noteWhatStays()
+		return true, nil
+	}
+	elected, err := r.client.elect(ctx, ready)
+	r.result.Elections += elected
+	if err != nil {
+		return false, err
+	}
+	r.planner.electionRounds++
+	if elected < len(ready) {
+		r.planner.notBefore = time.Now().Add(r.o.Interval)
+	}
+	return false, nil
+}
+
+func (r *runner) noteWhatStays() {
+	r.result.Withheld = r.planner.withheld
+	for _, sentence := range r.planner.notes {
+		r.note("%s", sentence)
+	}
+	ready, waiting := electionsDue(r.result.Cluster, r.planner.goal, r.planner.moved)
+	lacking := append(waiting, ready...)
+	if len(lacking) > 0 {
+		r.note("The preferred leader of %s cannot lead yet. Run the command again when it is in sync.", someOf(lacking))
+	}
+}
+
+// someOf names the first of some partitions, and counts the others.
+func someOf(partitions []partition) string {
+	switch len(partitions) {
+	case 1:
+		return partitions[0].String()
+	case 2:
+		return fmt.Sprintf("%s and %s", partitions[0], partitions[1])
+	}
+	return fmt.Sprintf("%s and %d more partitions", partitions[0], len(partitions)-1)
+}
+
+func partitionsOf(moves []*move) []partition {
+	partitions := make([]partition, len(moves))
+	for i, m := range moves {
+		partitions[i] = m.partition
+	}
+	return partitions
+}

@@ -1,0 +1,298 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// leaveTimeout bounds each of the two things that a run still does after its context has ended.
+const leaveTimeout = 2 * time.Second
+
+// Cancel stops the moves that Execute has started, in any process, and removes their throttles. A run that is alive ends with
+// ErrCancelled. Moves that are complete stay, and so do those of other tools. say may be nil.
+func Cancel(ctx context.Context, client Client, say func(string)) (Result, error) {
+	r := newRunner(client, plan.Goal{}, Options{Say: say}, cancelling)
+	err := r.cancel(ctx)
+	return r.result, err
+}
+
+func (r *runner) cancel(ctx context.Context) error {
+	found, err := r.marker.read(ctx)
+	if err != nil || found.isEmpty() {
+		return err
+	}
+	err = Check(ctx, r.client, &plan.Plan{}, Defaults())
+	if err != nil {
+		return err
+	}
+	err = r.claim(ctx, found)
+	if err != nil {
+		return err
+	}
+	if len(found.claims) > 0 {
+		// That run may be alive, and start moves until it notices. Its marks stay meanwhile, and end adopts them again.
+		err = request.Retry(ctx, r.o.Patience, func() error { return r.takeBackAll(ctx) })
+		if err == nil {
+			err = sleep(ctx, r.o.Interval)
+		}
+		clear(r.marked)
+	}
+	return r.end(ctx, err)
+}
+
+// end leaves the cluster in order after work has returned cause, and returns the error of the run.
+func (r *runner) end(ctx context.Context, cause error) error {
+	r.queue = nil
+	r.awaited = nil
+	if ctx.Err() != nil {
+		r.leave(ctx)
+		return ctx.Err()
+	}
+	if errors.Is(cause, ErrBusy) {
+		r.release(ctx)
+		return cause
+	}
+	patience := r.o.Patience
+	if request.IsPassing(cause) {
+		patience = 0 // it has been used up
+	}
+	err := request.Retry(ctx, patience, func() error {
+		err := r.takeBackAll(ctx)
+		if err != nil {
+			return err
+		}
+		return r.cleanUp(ctx)
+	})
+	if err == nil {
+		return cause
+	}
+	r.release(ctx)
+	if errors.Is(err, ErrBusy) {
+		return cause
+	}
+	const advice = "moves or throttles may be left; the same command goes on with them, and --cancel removes them"
+	return errors.Join(cause, fmt.Errorf("%s: %w", advice, err))
+}
+
+// leave ends a run whose moves go on. It removes what they do not need, if that is quick, and the claim, so that the next run need
+// not wait.
+func (r *runner) leave(ctx context.Context) {
+	r.queue = nil
+	r.awaited = nil
+	brief, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	defer cancel()
+	f, err := r.settleAll(brief)
+	if err == nil && len(r.running) == 0 && r.cleanUp(brief) == nil {
+		return
+	}
+	if err == nil {
+		_ = r.unthrottleEnded(brief, f) // their marks stay, so the next run does it otherwise
+	}
+	r.release(ctx)
+}
+
+// release gives up the claim, also if ctx has ended. If that fails, the next run takes this one for crashed.
+func (r *runner) release(ctx context.Context) {
+	brief, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	defer cancel()
+	_ = r.marker.release(brief)
+}
+
+// settleAll retires all marked moves that are over. It fails with ErrBusy if they belong to another run by now.
+func (r *runner) settleAll(ctx context.Context) (*facts, error) {
+	found, err := r.marker.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if found.belongToOther(r.marker.claim) {
+		return nil, ErrBusy
+	}
+	r.adopt(found)
+	f, err := r.observeRunning(ctx, len(r.running) > 0)
+	if err != nil {
+		return nil, err
+	}
+	r.up = f.up
+	_, _ = r.settle(f, time.Now()) // the run is ending anyway
+	return f, nil
+}
+
+// takeBackAll takes back all moves that are under way.
+func (r *runner) takeBackAll(ctx context.Context) error {
+	f, err := r.settleAll(ctx)
+	if err != nil {
+		return err
+	}
+	err = r.takeBack(ctx, slices.Clone(r.running))
+	if err != nil {
+		return err
+	}
+	return r.unthrottleEnded(ctx, f)
+}
+
+// takeBack cancels moves and retires them. It looks again first, because a cancellation names only the partition: it would also hit
+// the reassignment of somebody who has replaced ours. A move that cannot be taken back without harm goes on by itself.
+func (r *runner) takeBack(ctx context.Context, moves []*move) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	f, err := r.client.observe(ctx, moves)
+	if err != nil {
+		return err
+	}
+	var changes []change
+	stopped := map[*move]bool{}
+	for _, m := range moves {
+		stopped[m], err = r.stopBetweenDirs(ctx, m, f)
+		if err != nil {
+			return err
+		}
+		running, reassigning := f.reassignments[m.partition]
+		switch {
+		case !reassigning || !sameBrokers(running.to, m.to):
+		case m.canBeTakenBack(f):
+			changes = append(changes, change{partition: m.partition})
+		default:
+			r.abandon(m, "its old replicas are not all in sync")
+		}
+	}
+	refused, err := r.client.reassign(ctx, changes, true)
+	if err != nil {
+		for _, m := range moves {
+			m.confirmed = false // if the request has arrived, the next look must not blame somebody else
+		}
+		return err
+	}
+	var failure error
+	var oldOrders []change
+	for _, m := range moves {
+		err, asked := refused[m.partition]
+		switch {
+		case !asked:
+		case err == nil:
+			stopped[m] = true
+			r.planner.moved[m.partition] = m.from
+			oldOrders = append(oldOrders, change{m.partition, m.from})
+		case errors.Is(err, kerr.InvalidReplicaAssignment):
+			r.abandon(m, "only its new replicas have all records")
+		case !errors.Is(err, kerr.NoReassignmentInProgress) && !errors.Is(err, kerr.UnknownTopicOrPartition):
+			failure = fmt.Errorf("cannot take back the move of %s: %w", m.partition, err)
+			m.confirmed = false
+			continue
+		}
+		if stopped[m] {
+			r.result.Cancelled++
+		}
+		r.retire(m)
+	}
+	// A cancellation puts the replicas that were to leave last, which changes the preferred leader. If the old order cannot be
+	// restored, the next plan evens that out.
+	_, _ = r.client.reassign(ctx, oldOrders, false)
+	return failure
+}
+
+// stopBetweenDirs ends the copies of a move to other directories, and reports whether there were any. A broker drops the copy when it
+// is asked for the directory that the replica is in.
+func (r *runner) stopBetweenDirs(ctx context.Context, m *move, f *facts) (stopped bool, err error) {
+	for _, broker := range m.betweenDirs {
+		if !f.hasFuture(broker, m.partition) {
+			continue
+		}
+		d := f.disks[broker]
+		present := d.dirs[d.logs[m.partition].dir].Path
+		err := r.client.chooseDir(ctx, m.partition, plan.Place{Broker: broker, Dir: present})
+		switch {
+		case err == nil:
+			stopped = true
+		case request.IsPassing(err) || isDenied(err):
+			return false, err
+		default:
+			r.abandon(m, fmt.Sprintf("its directory %s on broker %d is cordoned", present, broker))
+		}
+	}
+	return stopped, nil
+}
+
+func (r *runner) abandon(m *move, reason string) {
+	r.planner.abandoned[m.partition] = reason
+	r.note("The move of %s cannot be taken back, because %s. It goes on by itself, without a throttle.", m.partition, reason)
+}
+
+// cleanUp removes the rates, the marks and the claim of a run that has no move left.
+func (r *runner) cleanUp(ctx context.Context) error {
+	if r.marker.off {
+		return nil
+	}
+	err := r.marker.write(ctx)
+	if err != nil {
+		return err
+	}
+	f, err := r.settleAll(ctx)
+	if err != nil {
+		return err
+	}
+	if len(r.running) > 0 {
+		return request.Passing(errors.New("another run has started a move"))
+	}
+	err = r.unthrottleEnded(ctx, f)
+	if err != nil {
+		return err
+	}
+	err = r.unthrottleAgain(ctx)
+	if err != nil {
+		return err
+	}
+	found, err := r.marker.read(ctx)
+	if err != nil {
+		return err
+	}
+	down, err := r.limiter.restoreRates(ctx, found.rates, r.up)
+	if err != nil {
+		return err
+	}
+	edits, err := r.forgetUnregistered(ctx, found.rates, down)
+	if err != nil {
+		return err
+	}
+	for _, name := range sortedKeys(r.marked) {
+		edits = append(edits, remove(name))
+	}
+	err = r.marker.release(ctx, edits...)
+	if err == nil {
+		r.marker.awaitRelease(ctx, sortedKeys(r.up))
+	}
+	return err
+}
+
+// forgetUnregistered returns the edits that remove the rate marks of brokers that have left the cluster. Those of brokers that are
+// only down stay for the next run.
+func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down []int32) ([]edit, error) {
+	if len(down) == 0 {
+		return nil, nil
+	}
+	cluster, err := r.client.describeCluster(ctx, AnyBroker)
+	if err != nil {
+		return nil, err
+	}
+	var edits []edit
+	for _, mark := range marked {
+		registered := slices.ContainsFunc(cluster.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == mark.broker })
+		switch {
+		case !slices.Contains(down, mark.broker):
+		case registered || cluster.Version < 2:
+			r.note("Broker %d is down, so its throttled rates cannot be set back. When it is up, the next run or --cancel does that.", mark.broker)
+		default:
+			edits = append(edits, remove(mark.name()))
+		}
+	}
+	return edits, nil
+}

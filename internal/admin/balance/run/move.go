@@ -1,0 +1,245 @@
+package run
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/admin/balance/plan"
+)
+
+// move is the change of one partition, from its plan to its end.
+type move struct {
+	partition
+	topicID  [16]byte // zero if it is not known
+	from, to []int32
+	// betweenDirs are the brokers whose replica goes to another of their directories.
+	betweenDirs []int32
+	// places are the directories that brokers are asked to use: for betweenDirs, and for new replicas. An adopted move has none.
+	places []plan.Place
+	// leaderEntries and followerEntries are the brokers whose entries in the throttle lists belong to this move.
+	leaderEntries, followerEntries []int32
+
+	marked       bool // the cluster has its mark, or may have it
+	adopted      bool // it comes from a mark of another run
+	confirmed    bool // the cluster has certainly begun it
+	inSyncBefore int  // the size of the ISR when it began
+
+	amount
+	hinderedSince time.Time // zero unless it has an obstacle
+	unclearSince  time.Time // zero unless the answers about it disagree
+
+	tiered    bool
+	stuck     bool // it runs, but holds no place
+	likeStuck int  // how much it has in common with the moves that have got stuck
+}
+
+// newMove prepares a move of a plan for a cluster.
+func newMove(planned plan.Move, c *plan.Cluster) *move {
+	m := &move{
+		partition: partition{planned.Topic, planned.Partition},
+		from:      brokersOf(planned.From),
+		to:        brokersOf(planned.To),
+	}
+	if topic := findTopic(c, planned.Topic); topic != nil {
+		m.topicID = topic.ID
+		m.tiered = topic.Tiered
+	}
+	for _, place := range planned.To {
+		broker := findBroker(c, place.Broker)
+		if place.Dir == "" || broker == nil || len(broker.Dirs) < 2 || slices.Contains(planned.From, place) {
+			continue
+		}
+		m.places = append(m.places, place)
+		if slices.Contains(m.from, place.Broker) {
+			m.betweenDirs = append(m.betweenDirs, place.Broker)
+		}
+	}
+	m.total = planned.Bytes * int64(len(m.receivers()))
+	return m
+}
+
+func brokersOf(places []plan.Place) []int32 {
+	brokers := make([]int32, len(places))
+	for i, place := range places {
+		brokers[i] = place.Broker
+	}
+	return brokers
+}
+
+func topicsOf(moves []*move) []string {
+	topics := map[string]bool{}
+	for _, m := range moves {
+		topics[m.topic] = true
+	}
+	return sortedKeys(topics)
+}
+
+// adding returns the brokers that get a replica.
+func (m *move) adding() []int32 {
+	var brokers []int32
+	for _, id := range m.to {
+		if !slices.Contains(m.from, id) {
+			brokers = append(brokers, id)
+		}
+	}
+	return brokers
+}
+
+// receivers returns the brokers that write a copy. Without any, the move is complete as soon as the controller has accepted it.
+func (m *move) receivers() []int32 { return append(m.adding(), m.betweenDirs...) }
+
+// key is the same for the same move of different plans.
+func (m *move) key() string { return fmt.Sprint(m.partition, m.to, m.places) }
+
+func (m *move) public(ours bool) Move {
+	return Move{Topic: m.topic, Partition: m.number, From: m.from, To: m.to, Bytes: m.total, Copied: m.total - m.remaining(), Ours: ours}
+}
+
+// outcome is what has become of a move.
+type outcome int
+
+const (
+	underWay   outcome = iota
+	unclear            // the controller has no such reassignment, and the broker may not know yet how it has ended
+	complete           // the replicas are where they should be
+	notBegun           // the request has not reached the cluster
+	undone             // somebody has cancelled it, or asked for the old replicas
+	superseded         // the topic is gone, or the partition has gone another way
+)
+
+// outcome decides what has become of a move that was requested.
+func (m *move) outcome(f *facts) outcome {
+	state, exists := f.partitions[m.partition]
+	r, reassigning := f.reassignments[m.partition]
+	switch {
+	case !exists && reassigning && !f.current:
+		return unclear
+	case !exists || !m.isOfTopic(state):
+		return superseded
+	case reassigning && sameBrokers(r.to, m.to):
+		return underWay
+	case reassigning && m.confirmed && sameBrokers(r.to, m.from):
+		return undone
+	case reassigning:
+		return superseded
+	}
+	// While a move that only adds replicas runs, the metadata already has the final list. The ISR shows the end.
+	arrived := slices.Equal(state.replicas, m.to) && (f.current || containsAll(state.isr, m.adding()))
+	switch {
+	case arrived:
+		return m.outcomeOfDirs(f)
+	case !f.current:
+		return unclear
+	case !sameBrokers(state.replicas, m.from):
+		return superseded
+	case !m.confirmed:
+		return notBegun
+	case sameBrokers(m.from, m.to):
+		return superseded
+	}
+	return undone
+}
+
+func (m *move) isOfTopic(state partitionState) bool {
+	return m.topicID == [16]byte{} || m.topicID == state.topicID
+}
+
+// outcomeOfDirs needs no care for stale answers: each broker speaks of its own logs.
+func (m *move) outcomeOfDirs(f *facts) outcome {
+	result := complete
+	for _, broker := range m.betweenDirs {
+		d := f.disks[broker]
+		if d == nil {
+			if m.confirmed || !m.adopted {
+				return underWay
+			}
+			continue
+		}
+		if _, copying := d.futures[m.partition]; copying {
+			return underWay
+		}
+		log, stored := d.logs[m.partition]
+		if m.adopted || stored && slices.Contains(m.places, plan.Place{Broker: broker, Dir: d.dirs[log.dir].Path}) {
+			continue
+		}
+		result = superseded
+	}
+	return result
+}
+
+// objection says why a move of an older plan must not begin now; "" if it may.
+//
+// A move that begins cannot shrink the ISR. The controller removes the old replicas only when all new ones are in sync, and at
+// least as many are added as removed. If the number of replicas is lowered, all that stay must be in sync already.
+func (m *move) objection(f *facts) string {
+	state, exists := f.partitions[m.partition]
+	r, reassigning := f.reassignments[m.partition]
+	switch {
+	case !exists || !m.isOfTopic(state):
+		return "its topic was deleted"
+	case reassigning && slices.Equal(r.to, m.to):
+		return "" // an earlier request has arrived late, and asking again changes nothing
+	case reassigning || !slices.Equal(state.replicas, m.from):
+		return "somebody else has reassigned it"
+	case state.leader < 0 && len(m.receivers()) > 0:
+		return "it has no leader"
+	case len(m.to) < len(m.from) && !containsAll(state.isr, without(m.to, m.adding())):
+		return "a replica that it would keep is not in sync"
+	}
+	for _, broker := range m.receivers() {
+		reason := m.objectionOf(broker, f)
+		if reason != "" {
+			return reason
+		}
+	}
+	return ""
+}
+
+// objectionOf says why a broker cannot take a copy.
+func (m *move) objectionOf(broker int32, f *facts) string {
+	d := f.disks[broker]
+	if d == nil {
+		return f.silence(broker)
+	}
+	chosen := slices.IndexFunc(m.places, func(p plan.Place) bool { return p.Broker == broker })
+	bytes := f.size(f.partitions[m.partition].leader, m.partition)
+	for _, dir := range d.dirs {
+		allowed := chosen < 0 || m.places[chosen].Dir == dir.Path
+		if allowed && !dir.Offline && !dir.Cordoned && (dir.Free == plan.Unknown || dir.Free >= bytes) {
+			return ""
+		}
+	}
+	return fmt.Sprintf("its log directory on broker %d is cordoned, offline or full", broker)
+}
+
+// obstacle says what a move under way waits for, other than copying; "" if nothing.
+func (m *move) obstacle(f *facts) string {
+	state := f.partitions[m.partition]
+	for _, broker := range m.receivers() {
+		if f.disks[broker] == nil {
+			return f.silence(broker)
+		}
+	}
+	if state.leader < 0 {
+		return "it has no leader"
+	}
+	if f.disks[state.leader] == nil && len(m.adding()) > 0 {
+		return f.silence(state.leader)
+	}
+	// Some versions complete a reassignment only when the replicas that stay are in sync too.
+	_, reassigning := f.reassignments[m.partition]
+	behind := without(m.to, state.isr)
+	if reassigning && len(behind) > 0 && containsAll(state.isr, m.adding()) {
+		return fmt.Sprintf("its replica on broker %d is not in sync", behind[0])
+	}
+	return ""
+}
+
+// canBeTakenBack reports whether a reassignment can be cancelled without harm. That removes its new replicas, also from the ISR.
+// If an old replica has dropped out meanwhile, a new one may have taken its place there, and acks=all may depend on it.
+func (m *move) canBeTakenBack(f *facts) bool {
+	isr := f.partitions[m.partition].isr
+	rest := without(isr, m.adding())
+	return len(rest) > 0 && len(rest) >= min(len(isr), m.inSyncBefore)
+}

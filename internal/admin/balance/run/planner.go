@@ -1,0 +1,143 @@
+package run
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/admin/balance/plan"
+)
+
+const (
+	// maxEvenPlans is how often a run plans for evenness. A cluster that changes all the time is never quite even.
+	maxEvenPlans = 5
+	// maxPlans is how often it plans at all.
+	maxPlans = 25
+	// maxElectionRounds is how often it asks for preferred leaders at the end.
+	maxElectionRounds = 4
+)
+
+// planner decides what a run plans for, and remembers what that depends on. It asks nobody.
+type planner struct {
+	goal     plan.Goal
+	cluster  *plan.Cluster // of the last plan
+	plans    int           // that had new moves
+	notes    []string      // of the last plan for the whole goal
+	withheld string        // likewise
+
+	moved     map[partition][]int32 // the replicas that the run has left each partition with
+	pinned    map[partition]bool    // others have reassigned them during the run
+	failed    map[string]failure    // by the key of the move
+	abandoned map[partition]string  // moves that could neither end nor be taken back, and why
+	// disturbed says that a move of the last plan was not carried out.
+	disturbed bool
+	// notBefore is the earliest time for the next plan.
+	notBefore      time.Time
+	electionRounds int
+}
+
+// failure says why a move could not be made, and since when.
+type failure struct {
+	since  time.Time
+	reason string
+}
+
+func newPlanner(goal plan.Goal) *planner {
+	return &planner{
+		goal:      goal,
+		moved:     map[partition][]int32{},
+		pinned:    map[partition]bool{},
+		failed:    map[string]failure{},
+		abandoned: map[partition]string{},
+	}
+}
+
+// fail notes that a move of the plan was given up.
+func (p *planner) fail(m *move, since time.Time, reason string) {
+	p.disturbed = true
+	if earlier, again := p.failed[m.key()]; again {
+		since = earlier.since
+	}
+	p.failed[m.key()] = failure{since, reason}
+}
+
+// plan makes the next plan. If the last one was carried out and nothing else has happened, it does not ask for evenness again: the
+// sizes have changed under load, and the run would copy more than it has announced.
+func (p *planner) plan(c *plan.Cluster) (*plan.Plan, error) {
+	goal := p.goal
+	whole := true
+	if p.cluster != nil {
+		reassigned, changed := differences(p.cluster, c, p.moved)
+		for _, name := range reassigned {
+			p.pinned[name] = true
+		}
+		goal = forExistingTopics(goal, c)
+		whole = changed || p.disturbed
+	}
+	if whole && p.plans >= maxEvenPlans && asksForMoves(plan.Goal{Even: goal.Even, Relieve: goal.Relieve, Fill: goal.Fill}) {
+		p.notes = []string{"The cluster has changed again and again during the run, so it may not be even. Run the command again when the cluster is stable."}
+		whole = false
+	}
+	if !whole {
+		goal = demandedPart(goal)
+	}
+	p.cluster = c
+	p.disturbed = false
+	if !asksForMoves(goal) {
+		loads := plan.Loads(c)
+		return &plan.Plan{Before: loads, After: loads}, nil
+	}
+	next, err := plan.Make(withPinned(c, p.pinned, goal), goal)
+	if err == nil && whole {
+		p.notes = next.Notes
+		p.withheld = next.Withheld
+	}
+	return next, err
+}
+
+// queue returns the moves of a plan, without those that have failed for longer than patience. It fails if only such are left.
+// isNew says that one of them has not been tried before.
+func (p *planner) queue(next *plan.Plan, now time.Time, patience time.Duration) (moves []*move, isNew bool, err error) {
+	for _, planned := range next.Moves {
+		m := newMove(planned, p.cluster)
+		if len(m.to) != len(m.from) && len(m.to) != p.goal.ReplicationFactor {
+			return nil, false, fmt.Errorf("the plan would change the number of replicas of %s from %d to %d", m.partition, len(m.from), len(m.to))
+		}
+		var earlier failure
+		if len(p.failed) > 0 {
+			earlier = p.failed[m.key()]
+		}
+		if earlier.reason != "" && now.Sub(earlier.since) >= patience {
+			err = fmt.Errorf("%w: %s cannot be moved, because %s", ErrStalled, m.partition, earlier.reason)
+			continue
+		}
+		isNew = isNew || earlier.reason == ""
+		moves = append(moves, m)
+	}
+	if len(moves) == 0 {
+		return nil, false, err
+	}
+	if isNew {
+		p.plans++
+	}
+	if p.plans > maxPlans {
+		return nil, false, fmt.Errorf("%w: after %d plans there are still replicas to move, such as those of %s", ErrStalled, maxPlans, moves[0].partition)
+	}
+	p.disturbed = err != nil
+	return moves, isNew, nil
+}
+
+// awaited returns the moves under way without whose end the goal is not reached.
+func (p *planner) awaited(underWay []*move) ([]*move, error) {
+	var moves []*move
+	for _, m := range underWay {
+		if !dependsOn(p.goal, m.topic, slices.Concat(m.from, m.to, m.betweenDirs)) {
+			continue
+		}
+		if reason := p.abandoned[m.partition]; reason != "" {
+			return nil, fmt.Errorf("%w: the move of %s cannot end, because %s", ErrStalled, m.partition, reason)
+		}
+		moves = append(moves, m)
+	}
+	return moves, nil
+}

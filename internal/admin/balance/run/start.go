@@ -1,0 +1,244 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/admin/balance/plan"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// marksAhead is how many moves get their marks together. Every broker reads its configuration again when the marks change.
+const marksAhead = 100
+
+// start begins the next moves. The order is what makes a crash harmless: the marks, then the throttle, then the moves.
+func (r *runner) start(ctx context.Context) error {
+	next, rest := pick(r.queue, r.running, r.o.Parallel, r.up)
+	if len(next) == 0 || !r.isAllowed() {
+		return nil
+	}
+	err := r.mark(ctx, next, rest)
+	if err != nil {
+		return err
+	}
+	err = r.limiter.limitRates(ctx, next, r.up)
+	if err != nil {
+		return err
+	}
+	f, err := r.client.observe(ctx, next)
+	if err != nil {
+		return err
+	}
+	f.settings, err = r.client.compareFor(ctx, next, f)
+	if err != nil {
+		return err
+	}
+	r.queue = rest
+	next = r.admit(next, f)
+
+	// From here on a request may have its effect although it fails, so the next look must ask about these moves.
+	r.running = append(r.running, next...)
+	err = r.limiter.addEntries(ctx, next)
+	if err != nil {
+		return err
+	}
+	next, err = r.chooseDirs(ctx, next)
+	if err != nil {
+		return err
+	}
+	return r.reassign(ctx, next)
+}
+
+// isAllowed asks the caller whether the run may act. If not, the run only sees its running moves to their end.
+func (r *runner) isAllowed() bool {
+	if r.o.Allow == nil {
+		return true
+	}
+	now := &plan.Cluster{Brokers: slices.Clone(r.planner.cluster.Brokers), Topics: r.planner.cluster.Topics}
+	for i := range now.Brokers {
+		now.Brokers[i].Down = !r.up[now.Brokers[i].ID]
+	}
+	r.stop = r.o.Allow(now)
+	if r.stop != nil {
+		r.queue = nil
+		r.awaited = nil
+	}
+	return r.stop == nil
+}
+
+// mark writes the marks of the next moves that copy, and of some that follow. It removes those of the moves that are over.
+func (r *runner) mark(ctx context.Context, next, later []*move) error {
+	needsMark := func(m *move) bool { return !m.marked && len(m.receivers()) > 0 }
+	if r.marker.off || !slices.ContainsFunc(next, needsMark) {
+		return nil
+	}
+	var fresh []*move
+	for _, m := range slices.Concat(next, later[:min(len(later), marksAhead)]) {
+		if needsMark(m) {
+			fresh = append(fresh, m)
+		}
+	}
+	lists, err := r.client.topicSettings(ctx, topicsOf(fresh), leaderList, followerList)
+	if err != nil {
+		return err
+	}
+	earlier := make([]*move, 0, len(r.marked))
+	for _, m := range r.marked {
+		earlier = append(earlier, m)
+	}
+	added := map[string]*move{}
+	for _, m := range fresh {
+		m.chooseEntries(lists[m.topic], earlier)
+		added[m.markName()] = m
+	}
+	obsolete := r.obsoleteMarks(slices.Concat(next, later, r.running, r.ended))
+	obsolete = slices.DeleteFunc(obsolete, func(name string) bool { return added[name] != nil })
+
+	var edits []edit
+	for _, name := range sortedKeys(added) {
+		edits = append(edits, setMark(name))
+		r.marked[name] = added[name]
+	}
+	for _, name := range obsolete {
+		edits = append(edits, remove(name))
+	}
+	err = r.marker.write(ctx, edits...)
+	if err != nil {
+		return err
+	}
+	for _, m := range fresh {
+		m.marked = true
+	}
+	for _, name := range obsolete {
+		delete(r.marked, name)
+	}
+	return nil
+}
+
+// obsoleteMarks returns the names of the marks that belong to none of these moves.
+func (r *runner) obsoleteMarks(needed []*move) []string {
+	isNeeded := map[*move]bool{}
+	for _, m := range needed {
+		if m.marked {
+			isNeeded[m] = true
+		}
+	}
+	return slices.DeleteFunc(sortedKeys(r.marked), func(name string) bool { return isNeeded[r.marked[name]] })
+}
+
+// admit returns the moves that still fit the cluster. The others are left to the next plan.
+func (r *runner) admit(moves []*move, f *facts) []*move {
+	var admitted []*move
+	for _, m := range moves {
+		if f.settings.harm(m.topic, m.source(f), m.gainers()...) != "" {
+			r.planner.disturbed = true // the next plan names the setting, or has the move again if that was corrected
+			continue
+		}
+		reason := cmp.Or(m.objection(f), f.settings.objection(m.topic, m.source(f), m.gainers()...))
+		if slices.ContainsFunc(r.running, func(other *move) bool { return other.partition == m.partition }) {
+			reason = "an earlier run is still moving it"
+		}
+		if reason != "" {
+			r.planner.fail(m, time.Now(), reason)
+			continue
+		}
+		m.inSyncBefore = len(f.partitions[m.partition].isr)
+		if len(m.receivers()) > 0 {
+			m.total, _ = m.measure(f)
+		}
+		admitted = append(admitted, m)
+	}
+	return admitted
+}
+
+// chooseDirs tells the brokers which directories to use, and returns the moves for which they have agreed. It comes before the
+// reassignment, so that a new replica is not created in one directory and then copied to another.
+func (r *runner) chooseDirs(ctx context.Context, moves []*move) ([]*move, error) {
+	var agreed []*move
+	for _, m := range moves {
+		var err error
+		for _, place := range m.places {
+			err = r.client.chooseDir(ctx, m.partition, place)
+			if err != nil {
+				err = fmt.Errorf("broker %d does not take it into %s: %w", place.Broker, place.Dir, err)
+				break
+			}
+		}
+		switch {
+		case isDenied(err) || ctx.Err() != nil:
+			return nil, errors.Join(err, ctx.Err())
+		case err != nil:
+			r.giveUp(m, time.Now(), err.Error())
+		default:
+			agreed = append(agreed, m)
+		}
+	}
+	return agreed, nil
+}
+
+// reassign asks the controller for the new replicas. Only a move that is meant to change their number may do so. That protects a
+// partition whose number somebody has changed since the last look.
+func (r *runner) reassign(ctx context.Context, moves []*move) error {
+	for _, anyFactor := range []bool{false, true} {
+		var group []*move
+		var changes []change
+		for _, m := range moves {
+			if anyFactor != (len(m.from) != len(m.to)) {
+				continue
+			}
+			group = append(group, m)
+			if !slices.Equal(m.from, m.to) {
+				changes = append(changes, change{m.partition, m.to})
+			}
+		}
+		refused, err := r.client.reassign(ctx, changes, anyFactor)
+		if err != nil {
+			return err
+		}
+		var failure error
+		for _, m := range group {
+			err := refused[m.partition]
+			switch {
+			case err == nil:
+				m.confirmed = true
+			case errors.Is(err, kerr.PolicyViolation): // it is about this topic, so the other moves go on
+				r.unfinished = &plan.Refusal{Reason: fmt.Sprintf("The controller refuses to move %s: %v", m.partition, err)}
+				r.retire(m)
+			case isOutdated(err):
+				r.giveUp(m, time.Now(), "the controller refuses: "+err.Error())
+			default:
+				failure = fmt.Errorf("cannot reassign %s: %w", m.partition, err)
+			}
+		}
+		if failure != nil {
+			return failure
+		}
+	}
+	return nil
+}
+
+// isOutdated reports whether the controller has refused a move because the cluster is no longer as the plan has found it.
+func isOutdated(err error) bool {
+	return errors.Is(err, kerr.UnknownTopicOrPartition) ||
+		errors.Is(err, kerr.InvalidReplicaAssignment) ||
+		errors.Is(err, kerr.InvalidReplicationFactor)
+}
+
+// giveUp leaves a running move to the next plan.
+func (r *runner) giveUp(m *move, since time.Time, reason string) {
+	r.planner.fail(m, since, reason)
+	r.retire(m)
+}
+
+// retire takes a move out of the running ones.
+func (r *runner) retire(m *move) {
+	r.running = slices.DeleteFunc(r.running, func(other *move) bool { return other == m })
+	if len(m.leaderEntries)+len(m.followerEntries) > 0 {
+		r.ended = append(r.ended, m)
+	}
+}

@@ -1,0 +1,136 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/base/health"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// movesPerPlace limits the running moves, with those that are stuck, to a multiple of Options.Parallel. All of them copy at once when
+// their obstacle goes.
+const movesPerPlace = 4
+
+// giveWay frees the places of the moves that have come no nearer to their end for a while. They go on, and keep what they have copied.
+func (r *runner) giveWay(now time.Time) {
+	// While the throttle is used up a move may only be waiting for its turn, and more moves would gain nothing.
+	limit := r.limiter.lowest()
+	copied, _ := r.pace.rates()
+	isThrottled := r.pace.isLimitedBy(limit) || limit > 0 && copied >= limit/2
+	var stuck []*move
+	for _, m := range r.running {
+		m.advanced = cmp.Or(m.advanced, now)
+		switch {
+		case now.Sub(m.advanced) < r.o.StallPatience/8:
+			m.stuck = false
+		case !m.stuck && (!isThrottled || !m.hinderedSince.IsZero()):
+			m.stuck = true
+			stuck = append(stuck, m)
+		}
+	}
+	if len(stuck) > 0 && len(r.queue) > 0 {
+		r.say("Other moves go ahead of %s, for which there is no progress.", someOf(partitionsOf(stuck)))
+		postponeAlike(r.queue, stuck)
+	}
+}
+
+// postponeAlike sorts a queue so that the moves come first which have least in common with those that are stuck. Otherwise a thousand
+// moves that wait for the same store would each have to get stuck before another has its turn.
+func postponeAlike(queue, stuck []*move) {
+	topics := map[string]bool{}
+	senders := map[int32]bool{}
+	receivers := map[int32]bool{}
+	allTiered := true
+	for _, m := range stuck {
+		topics[m.topic] = true
+		senders[m.from[0]] = true
+		for _, id := range m.receivers() {
+			receivers[id] = true
+		}
+		allTiered = allTiered && m.tiered
+	}
+	for _, m := range queue {
+		sharesReceiver := slices.ContainsFunc(m.receivers(), func(id int32) bool { return receivers[id] })
+		for weight, shares := range []bool{senders[m.from[0]], sharesReceiver, topics[m.topic], allTiered && m.tiered} {
+			if shares {
+				m.likeStuck += 1 << weight
+			}
+		}
+	}
+	slices.SortStableFunc(queue, func(a, b *move) int { return cmp.Compare(a.likeStuck, b.likeStuck) })
+}
+
+// giveUpStalled takes back moves that are hopeless, so that the rest of the plan has its turn. The run then ends with cause. It ends at
+// once if no move is left, or if none has been completed since the last time.
+func (r *runner) giveUpStalled(ctx context.Context, hopeless []*move, cause error) error {
+	if len(r.queue) == 0 || r.result.Moves == r.movesAtStall {
+		return cause
+	}
+	err := r.takeBack(ctx, hopeless)
+	if err != nil {
+		return err
+	}
+	r.say("The run goes on without %s, which made no progress.", someOf(partitionsOf(hopeless)))
+	r.unfinished = cause
+	r.movesAtStall = r.result.Moves
+	postponeAlike(r.queue, hopeless)
+	return nil
+}
+
+// stallCause says in sentences why moves are stuck although no throttle holds them back.
+func (r *runner) stallCause(ctx context.Context, stuck []*move, f *facts) string {
+	cause := cmp.Or(r.client.reportedCause(ctx, stuck, f), "The logs of the brokers that get the copies may say why.")
+	tiered := slices.DeleteFunc(slices.Clone(stuck), func(m *move) bool { return !f.settings.topics[m.topic].IsTiered() })
+	if len(tiered) == 0 {
+		return cause
+	}
+	return fmt.Sprintf("New replicas of %s need the remote store of tiered storage, so check that their brokers reach it. %s",
+		someOf(partitionsOf(tiered)), cause)
+}
+
+// reportedCause asks the brokers of some moves for their problems, and returns the one that says most about them; "" if none does.
+func (c Client) reportedCause(ctx context.Context, moves []*move, f *facts) string {
+	subjects := map[string]bool{}
+	for _, m := range moves {
+		subjects[m.partition.String()] = true
+		subjects[fmt.Sprint("from broker ", f.partitions[m.partition].leader)] = true
+	}
+	problems := map[int32][]health.Tally{}
+	ask := func(broker int32) (*health.Answer, error) {
+		req := kmsg.NewPtrDescribeClusterRequest()
+		health.Ask(&req.UnknownTags)
+		resp, err := send[*kmsg.DescribeClusterResponse](ctx, c, broker, req)
+		if err != nil {
+			return nil, err
+		}
+		return health.AnswerIn(&resp.UnknownTags)
+	}
+	askEach(sortedKeys(f.logsOfInterest(moves)), ask, func(broker int32, a *health.Answer, _ error) {
+		if a != nil {
+			problems[broker] = a.Problems
+		}
+	})
+	ofReplica := []health.Kind{health.ReplicationFailed, health.ReplicaOffline, health.LogMoveFailed, health.DamagedRecords, health.ControllerRefuses}
+	ofBroker := []health.Kind{health.DiskFull, health.LogDirHung, health.LogDirOffline, health.RemoteReadFailed, health.RemoteMetadataUnavailable}
+	general := ""
+	for _, broker := range sortedKeys(problems) {
+		for _, t := range problems[broker] {
+			for _, e := range t.Examples {
+				sentence := fmt.Sprintf("Broker %d reports %s: %s.", broker, t.Kind, strings.TrimSpace(e.Subject+" "+e.Detail))
+				if subjects[e.Subject] && slices.Contains(ofReplica, t.Kind) {
+					return sentence
+				}
+				if slices.Contains(ofBroker, t.Kind) {
+					general = cmp.Or(general, sentence)
+				}
+			}
+		}
+	}
+	return general
+}

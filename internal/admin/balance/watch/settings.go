@@ -1,0 +1,87 @@
+package watch
+
+import (
+	"fmt"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/words"
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+)
+
+// differences returns the settings in which a broker differs from the others that run. Of two sides the smaller one differs, and both
+// do if they are equal. Brokers of Apache Kafka and of older releases announce no settings, and do not count.
+func differences(image *metadata.Image, self int32) (found []health.Problem) {
+	var own profile
+	var all []profile
+	for b := range image.Brokers() {
+		if !b.HonoursProtection() || b.Fenced && b.ID != self {
+			continue
+		}
+		p := profileOf(image, b)
+		all = append(all, p)
+		if b.ID == self {
+			own = p
+		}
+	}
+	if own.traits == nil {
+		return nil
+	}
+	for name, mine := range own.traits {
+		side, others := largestOtherSide(all, func(p profile) (string, bool) {
+			theirs, applies := p.traits[name]
+			if theirs.value == mine.value {
+				return "", applies
+			}
+			return "=" + theirs.value, applies
+		})
+		if side != "" {
+			detail := fmt.Sprintf("it has %s, but there is %s on %s", mine.shown, others[0].traits[name].shown, named(others))
+			found = append(found, health.Problem{Kind: health.SettingsDiffer, Subject: name, Detail: detail})
+		}
+	}
+	side, others := largestOtherSide(all, func(p profile) (string, bool) { return storeDifference(own, p), true })
+	if side != "" {
+		found = append(found, health.Problem{Kind: health.SettingsDiffer, Subject: config.StoreURLKey, Detail: side + " " + named(others)})
+	}
+	return found
+}
+
+// storeDifference returns the beginning of a sentence that ends with the other broker, or "".
+func storeDifference(own, other profile) string {
+	if lack := own.store.Lacks(other.store); lack != "" {
+		return "it has " + lack + ", unlike"
+	}
+	if lack := other.store.Lacks(own.store); lack != "" {
+		return "unlike here, there is " + lack + " on"
+	}
+	return ""
+}
+
+// largestOtherSide returns the largest side with its brokers, unless the own side, which is "", is larger than all others.
+func largestOtherSide(all []profile, sideOf func(profile) (side string, counts bool)) (string, []profile) {
+	sides := map[string][]profile{}
+	largest := ""
+	for _, p := range all {
+		side, counts := sideOf(p)
+		if !counts {
+			continue
+		}
+		sides[side] = append(sides[side], p)
+		if side != "" && (largest == "" || len(sides[side]) > len(sides[largest])) {
+			largest = side
+		}
+	}
+	if len(sides[largest]) < len(sides[""]) {
+		return "", nil
+	}
+	return largest, sides[largest]
+}
+
+func named(profiles []profile) string {
+	var ids []int32
+	for _, p := range profiles {
+		ids = append(ids, p.broker)
+	}
+	return words.SomeNamed("broker", ids, 5)
+}

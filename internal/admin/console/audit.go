@@ -1,0 +1,69 @@
+package console
+
+import (
+	"errors"
+	"net"
+	"net/http"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/admin/console/pages"
+	"gregor/internal/auth/audit"
+	"gregor/internal/registry/client"
+)
+
+// The brokers see only the console's address, so the console records that of the browser itself.
+
+// visitor says who has sent a request. user is "" before a login, and in a console without one.
+func visitor(r *http.Request, user string) audit.Client {
+	client := audit.Client{ClientID: "gregor-console"}
+	if user != "" {
+		client.Principal = "User:" + user
+	}
+	host, port, _ := net.SplitHostPort(r.RemoteAddr) // the HTTP server has made it
+	client.Address = host
+	client.Port, _ = strconv.Atoi(port)
+	return client
+}
+
+func (c *Console) auditLogin(r *http.Request, user string, err error) {
+	if c.o.Audit == nil {
+		return
+	}
+	e := audit.Event{Result: audit.Success, Client: visitor(r, user), Mechanism: "console"}
+	if err != nil {
+		e.Result, e.Principal, e.Claimed, e.Reason = audit.Failed, "", user, err.Error()
+	}
+	c.o.Audit.Login(e)
+}
+
+// auditAction records a form, without its fields, which may have passwords. The events of the brokers have the values and the exact
+// result.
+func (c *Console) auditAction(r *http.Request, user string, err error) {
+	if c.o.Audit == nil || errors.Is(err, errBusy) {
+		return
+	}
+	e := audit.Event{
+		Result: audit.Success, Client: visitor(r, user), Request: r.PostForm.Get("action"),
+		Resources: []audit.Resource{{Type: "page", Name: audit.Clip(r.URL.RequestURI())}},
+	}
+	if err != nil {
+		e.Result = audit.Failed
+	}
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		e.Result, e.Reason = audit.ResultOf(code.Code), code.Message
+	}
+	if denied, ok := errors.AsType[*run.Denied](err); ok {
+		e.Result = audit.Denied
+		e.Reason = denied.Error()
+	}
+	if status := client.Status(err); status == http.StatusUnauthorized || status == http.StatusForbidden || errors.Is(err, pages.ErrSharedLogin) {
+		e.Result = audit.Denied
+	}
+	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() || errors.Is(err, client.ErrUnavailable) {
+		e.Result = audit.Unknown
+	}
+	c.o.Audit.Console(e)
+}

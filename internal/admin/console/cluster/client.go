@@ -1,0 +1,141 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl"
+
+	"gregor/internal/admin/balance/connect"
+	"gregor/internal/admin/balance/run"
+)
+
+// brokerPatience is how long one of many brokers may hold up a page.
+const brokerPatience = 3 * time.Second
+
+// Dialer connects to a broker, with TLS if the listener has it.
+type Dialer = func(ctx context.Context, addr string) (net.Conn, error)
+
+// Client is the connections of one user. It may be used by many goroutines.
+type Client struct {
+	kafka    *kgo.Client
+	options  []kgo.Opt
+	forMoves run.Client
+
+	stateMu sync.Mutex // held while the state is read, so that all who wait share one reading
+	state   *State
+	stale   bool
+
+	trendMu sync.Mutex
+	trends  map[string]trend
+}
+
+// New returns a client of the broker at addr. It connects with the first request. login may be nil.
+func New(addr string, dial Dialer, login sasl.Mechanism) (*Client, error) {
+	options := []kgo.Opt{
+		kgo.SeedBrokers(addr), kgo.ClientID("gregor-console"), kgo.DisableClientMetrics(),
+		kgo.RequestRetries(1), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }),
+		kgo.MetadataMaxAge(30 * time.Second),
+		kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, brokerPatience)
+			defer cancel()
+			return dial(ctx, addr)
+		}),
+	}
+	if login != nil {
+		options = append(options, kgo.SASL(login))
+	}
+	kafka, err := kgo.NewClient(options...)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{kafka: kafka, options: options, forMoves: connect.Through(kafka), trends: map[string]trend{}}, nil
+}
+
+// Probe returns another client of the same user, for one address. The caller must close it.
+func (c *Client) Probe(addr string, options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(slices.Concat(c.options, options, []kgo.Opt{kgo.SeedBrokers(addr)})...)
+}
+
+// Close ends the connections.
+func (c *Client) Close() { c.kafka.Close() }
+
+// Request sends a request to the console's own broker, once. That broker forwards a change to the controller, and answers when it
+// knows of the change itself, so the next page shows it.
+func (c *Client) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return c.kafka.SeedBrokers()[0].Request(ctx, req)
+}
+
+// At is one broker, for requests that may be repeated.
+func (c *Client) At(id int32) kmsg.Requestor { return requestor{c.kafka.Broker(int(id)), id} }
+
+type requestor struct {
+	broker *kgo.Broker
+	id     int32
+}
+
+func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	resp, err := r.broker.RetriableRequest(ctx, req)
+	if err != nil {
+		return nil, fmt.Errorf("broker %d does not answer: %w", r.id, err)
+	}
+	return resp, nil
+}
+
+// AskAll sends a request to each of some brokers, and returns the responses of those that answer in time.
+func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, request func(id int32) kmsg.Request) (map[int32]R, error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerPatience)
+	defer cancel()
+	responses, errs := make([]kmsg.Response, len(ids)), make([]error, len(ids))
+	var wg sync.WaitGroup
+	for i, id := range ids {
+		wg.Go(func() { responses[i], errs[i] = c.At(id).Request(ctx, request(id)) })
+	}
+	wg.Wait()
+	answered := map[int32]R{}
+	for i, id := range ids {
+		if errs[i] == nil {
+			answered[id] = responses[i].(R)
+		}
+	}
+	return answered, errors.Join(errs...)
+}
+
+// Produce writes a record, and sets its partition and offset. With a negative partition the key decides, as in Java.
+func (c *Client) Produce(ctx context.Context, r *kgo.Record) error {
+	options := []kgo.Opt{kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordRetries(10), kgo.MetadataMinAge(200 * time.Millisecond)}
+	if r.Partition >= 0 {
+		options = append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	}
+	// A producer of its own: one that is kept would not know of new partitions, or of a new topic with an old name.
+	producer, err := kgo.NewClient(append(options, c.options...)...)
+	if err != nil {
+		return err
+	}
+	defer producer.Close()
+	return producer.ProduceSync(ctx, r).FirstErr()
+}
+
+// Refusal is the error of a response, in the broker's words if it has any. It is nil for code 0.
+func Refusal(code int16, message *string) error {
+	if code == 0 || message == nil || *message == "" {
+		return kerr.ErrorForCode(code)
+	}
+	return refusal{kerr.TypedErrorForCode(code), *message}
+}
+
+type refusal struct {
+	code    *kerr.Error
+	message string
+}
+
+func (r refusal) Error() string { return r.message + " (" + r.code.Message + ")" }
+func (r refusal) Unwrap() error { return r.code }

@@ -1,0 +1,27 @@
+package codec
+
+import (
+	"fmt"
+
+	"gregor/internal/protocol/record"
+	"gregor/internal/tiered/catalog"
+)
+
+const remoteMetadataTopic = "__remote_log_metadata"
+
+// internal decodes both parts at once, because the key has the type of the value.
+func (d *Decoder) internal(r record.Record) (key, value Part) {
+	if d.topic == remoteMetadataTopic {
+		decoded, err := catalog.Decode(r.Value)
+		if err != nil {
+			return Part{}, Part{Err: err}
+		}
+		return Part{}, Part{Text: []byte(decoded.String()), Used: "remote log metadata"}
+	}
+	decoded, err := d.types.Decode(r.Key, r.Value)
+	if err != nil {
+		return Part{Err: err}, Part{Err: err}
+	}
+	name := d.types[decoded.Type]
+	return Part{Text: []byte(decoded.Key), Used: name}, Part{Text: []byte(decoded.Value), Used: fmt.Sprint("version ", decoded.Version)}
+}

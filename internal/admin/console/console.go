@@ -1,0 +1,105 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+
+	"gregor/internal/admin/console/background"
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/pages"
+	"gregor/internal/admin/console/view"
+	"gregor/internal/auth/audit"
+	"gregor/internal/auth/tls"
+	"gregor/internal/registry/serde"
+)
+
+// Options says how the console reaches the cluster.
+type Options struct {
+	Addr string         // a listener of this broker
+	Dial cluster.Dialer // must not show a certificate or log in
+	// Mechanisms are tried in order for a login; see PasswordMechanisms. Without any, the console is open to all who reach it.
+	Mechanisms []string
+	// InsecureHost, if not nil, opens a console without login to other machines. It reports whether a request has an allowed host name.
+	InsecureHost func(*http.Request) bool
+	Trust        func() (*tls.Client, error) // for the doctor at HTTP listeners; it must not show a certificate
+	Registry     *Registry                   // nil: none
+	HTTPS        bool
+	Node         pages.Node
+	Audit        *audit.Log // nil: off
+	Logger       *slog.Logger
+}
+
+// Console serves the pages.
+type Console struct {
+	o           Options
+	mux         *http.ServeMux
+	origins     http.CrossOriginProtection
+	routes      []pages.Route
+	sessions    sessions
+	runs        *background.Runner
+	doctor      *background.Doctor
+	schemaCache *serde.Cache
+	open        *session // the one session of a console without login
+
+	admitted, streams   slots
+	work, scans, logins slots
+
+	ctx     context.Context // ends with Close
+	cancel  context.CancelFunc
+	serving sync.RWMutex // each request holds it for reading
+}
+
+// New returns a console. It makes no connection before the first request.
+func New(o Options) (*Console, error) {
+	c := &Console{
+		o: o, mux: http.NewServeMux(), routes: pages.Routes(), schemaCache: serde.NewCache(schemaCacheBytes),
+		admitted: make(slots, maxRequests), streams: make(slots, maxStreams),
+		work: make(slots, maxWork), scans: make(slots, maxScans), logins: make(slots, maxLogins),
+	}
+	schemas, err := o.Registry.forUser("", "", c.schemaCache)
+	if err != nil {
+		return nil, fmt.Errorf("web.console.schema.registry.url: %w", err)
+	}
+	if len(o.Mechanisms) == 0 {
+		kafka, err := cluster.New(o.Addr, o.Dial, nil)
+		if err != nil {
+			return nil, err
+		}
+		c.open = &session{kafka: kafka, schemas: schemas}
+	} else {
+		c.mux.HandleFunc("GET /login", func(w http.ResponseWriter, _ *http.Request) { c.write(w, http.StatusOK, loginPage("", "")) })
+		c.mux.HandleFunc("POST /login", c.login)
+		c.mux.HandleFunc("POST /logout", c.logout)
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.runs = background.New(c.ctx, o.Logger)
+	c.doctor = background.NewDoctor(c.ctx, o.Addr, o.Trust)
+	c.mux.HandleFunc("GET /static/{file}", view.ServeStatic)
+	for _, route := range c.routes {
+		serve := func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, route) }
+		pattern := route.Path
+		if pattern == "/" {
+			pattern = "/{$}"
+		}
+		c.mux.HandleFunc("GET "+pattern, serve)
+		c.mux.HandleFunc("POST "+pattern, serve)
+	}
+	return c, nil
+}
+
+// Close ends all requests, sessions and the run, and waits for them.
+func (c *Console) Close() {
+	c.cancel()
+	c.serving.Lock()
+	defer c.serving.Unlock()
+	c.runs.Stop()
+	c.doctor.Wait()
+	c.sessions.close()
+	c.o.Registry.close()
+	if c.open != nil {
+		c.open.kafka.Close()
+	}
+}

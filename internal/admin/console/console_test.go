@@ -1,0 +1,141 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/pages"
+	"gregor/test/kit"
+)
+
+func noBroker(context.Context, string) (net.Conn, error) { return nil, errors.New("no broker") }
+
+func newConsole(t *testing.T, mechanisms ...string) *Console {
+	c, err := New(Options{Addr: "broker.invalid:1", Dial: noBroker, Mechanisms: mechanisms, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return c
+}
+
+func ask(c *Console, method, address, body string, headers ...string) *httptest.ResponseRecorder {
+	w, r := httptest.NewRecorder(), httptest.NewRequest(method, address, strings.NewReader(body))
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	for pair := range slices.Chunk(headers, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
+	c.ServeHTTP(w, r)
+	return w
+}
+
+func TestGuards(t *testing.T) {
+	c := newConsole(t)
+	expect := func(want int, w *httptest.ResponseRecorder) {
+		t.Helper()
+		if w.Code != want || !strings.Contains(w.Header().Get("Content-Security-Policy"), "frame-ancestors 'none'") {
+			t.Errorf("got %d with %v, want %d", w.Code, w.Header(), want)
+		}
+	}
+	const home = "http://localhost:1/"
+	expect(200, ask(c, "GET", "http://[::1]:1/static/console.css", ""))
+	expect(502, ask(c, "GET", home, ""))
+	expect(403, ask(c, "GET", "http://localhost.invalid:1/", ""))
+	expect(403, ask(c, "POST", home, "", "Origin", "http://localhost:2"))
+	expect(403, ask(c, "GET", home, "", "Sec-Fetch-Site", "same-site", "Sec-Fetch-Dest", "iframe"))
+	expect(414, ask(c, "GET", home+"?"+strings.Repeat("a", maxQueryBytes+1), ""))
+	expect(400, ask(c, "POST", home+"topics", "action=create-topic&name="+strings.Repeat("a", maxFormBytes)))
+	for c.streams.try() {
+	}
+	expect(429, ask(c, "GET", home, "", "Accept", "text/event-stream"))
+	for c.admitted.try() {
+	}
+	expect(429, ask(c, "GET", home, ""))
+	c.Close()
+	expect(503, ask(c, "GET", home, ""))
+}
+
+func TestRunIsWatchedAndCancelledDuringASearch(t *testing.T) {
+	c := newConsole(t)
+	for _, route := range c.routes {
+		if route.Path != "/balance" && route.Path != "/decommission" {
+			continue
+		}
+		page := &pages.Request{}
+		if !route.IsCostly(page, "") || !route.IsCostly(page, route.Path[1:]) {
+			t.Errorf("%s makes a plan outside the slot of searches", route.Path)
+		}
+		if route.IsCostly(&pages.Request{Live: true}, "") || route.IsCostly(page, "cancel-run") {
+			t.Errorf("an update of %s, or its cancellation, waits for the slot of searches", route.Path)
+		}
+	}
+}
+
+func TestEveryPageNeedsALogin(t *testing.T) {
+	c := newConsole(t, "PLAIN")
+	for _, route := range c.routes {
+		for _, method := range []string{"GET", "POST"} {
+			if w := ask(c, method, route.Path, "", "Cookie", c.cookie("").Name+"=guess"); w.Header().Get("Location") != "/login" {
+				t.Errorf("%s %s: status %d without a login", method, route.Path, w.Code)
+			}
+		}
+	}
+}
+
+func TestSlotsRest(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		s, began := make(slots, 1), time.Now()
+		for range 2 {
+			s.run(t.Context(), workRest, func() { <-time.After(100 * time.Millisecond) })
+		}
+		if took := time.Since(began); took != 300*time.Millisecond {
+			t.Errorf("work, rest and work took %v", took)
+		}
+	})
+}
+
+func TestSessionsAreBounded(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		var all sessions
+		defer all.close()
+		login := func(user string) string {
+			<-time.After(time.Second)
+			kafka, err := cluster.New("broker.invalid:1", noBroker, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			token, ok := all.add(user, kafka, nil)
+			if !ok {
+				kafka.Close()
+			}
+			return token
+		}
+		idle, active, oldest := login("idle"), login("active"), login("greedy")
+		for range maxUserSessions {
+			login("greedy")
+		}
+		if all.use(oldest) != nil || all.use(idle) == nil {
+			t.Error("a user with too many sessions must lose the oldest of their own")
+		}
+		for i := range maxSessions {
+			if got, want := login(fmt.Sprint(i)) != "", i < maxSessions-maxUserSessions-2; got != want {
+				t.Fatalf("login %d: got %v, want %v", i, got, want)
+			}
+		}
+		for age := 20 * time.Minute; age <= sessionLife; age += 20 * time.Minute {
+			<-time.After(20 * time.Minute)
+			if (all.use(active) != nil) != (age < sessionLife) || age > sessionIdle && all.use(idle) != nil {
+				t.Fatalf("the wrong sessions are alive after %v", age)
+			}
+		}
+	})
+}

@@ -1,0 +1,129 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/view"
+)
+
+// loginRest slows down the guessing of passwords.
+const loginRest = 500 * time.Millisecond
+
+// PasswordMechanisms returns those of a listener's SASL mechanisms that the console can use, the strongest first.
+func PasswordMechanisms(enabled []string) []string {
+	return slices.DeleteFunc([]string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}, func(m string) bool { return !slices.Contains(enabled, m) })
+}
+
+func mechanism(name, user, password string) sasl.Mechanism {
+	switch name {
+	case "SCRAM-SHA-512":
+		return scram.Auth{User: user, Pass: password}.AsSha512Mechanism()
+	case "SCRAM-SHA-256":
+		return scram.Auth{User: user, Pass: password}.AsSha256Mechanism()
+	}
+	return plain.Auth{User: user, Pass: password}.AsMechanism()
+}
+
+func loginPage(user, problem string) *view.Page {
+	form := view.Act("login", "Log in", "Use the name and password of a Kafka user.", view.Input("user", "User", user, ""), view.Password())
+	form.Title = ""
+	return &view.Page{Title: "Log in", Problem: problem, Sections: []view.Section{form}}
+}
+
+// connect returns a client that the broker has let in.
+func (c *Console) connect(ctx context.Context, user, password string) (*cluster.Client, error) {
+	if user == "" || password == "" {
+		return nil, kerr.SaslAuthenticationFailed
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	for _, name := range c.o.Mechanisms {
+		kafka, err := cluster.New(c.o.Addr, c.o.Dial, mechanism(name, user, password))
+		if err != nil {
+			return nil, err
+		}
+		if _, err = kafka.Request(ctx, kmsg.NewPtrDescribeClusterRequest()); err == nil {
+			return kafka, nil
+		}
+		kafka.Close()
+		if !errors.Is(err, kerr.SaslAuthenticationFailed) && !errors.Is(err, kerr.UnsupportedSaslMechanism) {
+			return nil, err
+		}
+	}
+	return nil, kerr.SaslAuthenticationFailed
+}
+
+func (c *Console) login(w http.ResponseWriter, r *http.Request) {
+	user := r.PostForm.Get("user")
+	var kafka *cluster.Client
+	var err error
+	if !c.logins.run(r.Context(), loginRest, func() { kafka, err = c.connect(r.Context(), user, r.PostForm.Get("password")) }) {
+		busy(w)
+		return
+	}
+	c.auditLogin(r, user, err)
+	if err != nil {
+		c.o.Logger.Warn("console login failed", "user", view.Line(user, 100), "from", r.RemoteAddr, "error", view.Line(err.Error(), 500))
+		if errors.Is(err, kerr.SaslAuthenticationFailed) {
+			c.write(w, http.StatusForbidden, loginPage(user, "The name or the password is wrong."))
+		} else {
+			c.write(w, http.StatusBadGateway, loginPage(user, "The console cannot reach its broker. The broker's log says why."))
+		}
+		return
+	}
+	c.sessions.end(c.token(r))
+	schemas, _ := c.o.Registry.forUser(user, r.PostForm.Get("password"), c.schemaCache) // New has checked the options
+	token, ok := c.sessions.add(user, kafka, schemas)
+	if !ok {
+		kafka.Close()
+		c.write(w, http.StatusTooManyRequests, loginPage(user, "Too many users are logged in. Try later, or at another broker."))
+		return
+	}
+	http.SetCookie(w, c.cookie(token))
+	http.Redirect(w, r, "/", http.StatusSeeOther)
+}
+
+func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
+	c.sessions.end(c.token(r))
+	expired := c.cookie("")
+	expired.MaxAge = -1
+	http.SetCookie(w, expired)
+	http.Redirect(w, r, "/login", http.StatusSeeOther)
+}
+
+// cookie has another name for each broker, because the ports of one host share their cookies.
+func (c *Console) cookie(token string) *http.Cookie {
+	name := fmt.Sprintf("gregor-%08x", crc32.ChecksumIEEE([]byte(c.o.Addr)))
+	if c.o.HTTPS {
+		name = "__Host-" + name
+	}
+	return &http.Cookie{Name: name, Value: token, Path: "/", HttpOnly: true, Secure: c.o.HTTPS, SameSite: http.SameSiteStrictMode}
+}
+
+func (c *Console) token(r *http.Request) string {
+	if cookie, err := r.Cookie(c.cookie("").Name); err == nil {
+		return cookie.Value
+	}
+	return ""
+}
+
+// sessionOf returns nil if the user must log in.
+func (c *Console) sessionOf(r *http.Request) *session {
+	if c.open != nil {
+		return c.open
+	}
+	return c.sessions.use(c.token(r))
+}

@@ -1,0 +1,131 @@
+package pages
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/report"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/admin/console/view"
+)
+
+// maxPlannedPartitions bounds the memory and the time that a plan takes from the broker.
+const maxPlannedPartitions = 100_000
+
+// mayPlan refuses a cluster that is too large for the console. command is the tool that does the same.
+func (r *Request) mayPlan(command string) error {
+	if r.state.Partitions > maxPlannedPartitions {
+		return invalid("the console plans for up to %s partitions; use %s for this cluster", view.Digits(maxPlannedPartitions), command)
+	}
+	return nil
+}
+
+// paceFields are the inputs that runOptions reads.
+func (r *Request) paceFields() []view.Field {
+	return []view.Field{
+		r.asked("throttle", "Throttle for each broker", report.Rate(run.DefaultThrottle)),
+		r.asked("parallel", "Partitions at a time", strconv.Itoa(run.DefaultParallel)),
+	}
+}
+
+// queried is a value of the query, without spaces around it. The settings of a plan are there also for its action, so a run has
+// those of its preview, and the audit log has them with the page.
+func (r *Request) queried(name string) string { return strings.TrimSpace(r.Query.Get(name)) }
+
+func (r *Request) runOptions() (run.Options, error) {
+	options := run.Defaults()
+	if r.queried("throttle") != "" {
+		throttle, err := report.ParseThrottle(r.queried("throttle"))
+		if err != nil {
+			return options, invalid("%v", err)
+		}
+		options.Throttle = throttle
+		options.RaiseThrottle = false
+	}
+	parallel, err := optionalNumber[int32]("the number of partitions at a time", r.queried("parallel"))
+	if err != nil {
+		return options, err
+	}
+	if parallel == 0 {
+		return options, invalid("at least 1 partition must move at a time")
+	}
+	if parallel > 0 {
+		options.Parallel = int(parallel)
+	}
+	return options, nil
+}
+
+// showPlan adds what a plan costs, the cluster before and after, and the moves.
+func showPlan(r *Request, page *view.Page, c *plan.Cluster, p *plan.Plan, goal plan.Goal, throttle int64) {
+	sentences := report.Summary(p, throttle)
+	pending := report.PendingIn(c, goal)
+	if len(p.Moves) == 0 && pending.Moving == 0 {
+		sentences = append(sentences, report.NothingToMove(p, goal))
+	}
+	sentences = append(sentences, pending.Sentences()...)
+	var rows []report.Row
+	for i := range c.Brokers {
+		rows = append(rows, report.Rows(c, p, i)...)
+	}
+	page.Add(view.Section{
+		Title:      "Plan",
+		Note:       strings.Join(sentences, " "),
+		Problem:    strings.Join(run.Warnings(c, p), " "),
+		ProblemURL: view.With(r.Query, "moves", "warned"),
+		List:       p.Notes,
+		Table:      view.Paged(r.Query, "brokers", "Broker, State, Rack, Replicas, Leaders, Size, Disk in use", rows, planRow),
+	})
+	if r.Query.Get("moves") == "warned" {
+		warned := only(p.Moves, func(m plan.Move) bool { return run.Warnings(c, &plan.Plan{Moves: []plan.Move{m}}) != nil })
+		page.Add(view.Section{Title: "Moves that stop writes with acks=all", Table: moveTable(r, "such moves", warned)})
+	}
+}
+
+func showMoves(r *Request, page *view.Page, p *plan.Plan) {
+	if len(p.Moves) == 0 {
+		return
+	}
+	page.Add(view.Section{Title: "Moves", Table: moveTable(r, "moves", p.Moves)})
+}
+
+func moveTable(r *Request, name string, moves []plan.Move) *view.Table {
+	return view.Paged(r.Query, name, "Topic, Partition, From, To, Size", moves, func(m plan.Move) view.Row {
+		return view.Row{
+			topicLink(m.Topic), view.Text(m.Partition), view.Text(report.Places(m.From, m.To)), view.Text(report.Places(m.To, m.From)),
+			view.Bytes(m.Bytes),
+		}
+	})
+}
+
+func planRow(row report.Row) view.Row {
+	name := view.Text(fmt.Sprint("Broker ", row.Broker)).As("nowrap")
+	if row.Dir != "" {
+		name = name.As(view.Muted).And(view.Text(row.Dir).As(view.Code))
+	}
+	state := view.Text("")
+	switch row.State {
+	case "":
+		if row.Dir == "" {
+			state = view.Text("up").As(view.Good)
+		}
+	case "cordoned":
+		state = view.Text(row.State).As(view.Warn).To("/partitions", "broker", fmt.Sprint(row.Broker), "dir", row.Dir)
+	default:
+		state = view.Text(row.State).As(view.Bad).To("/partitions", "broker", fmt.Sprint(row.Broker), "state", "offline-replica")
+	}
+	figure := func(text string) view.Cell { return view.Text(strings.ReplaceAll(text, "->", "→")).As("nowrap") }
+	return view.Row{name, state, view.Text(row.Rack), figure(row.Replicas), figure(row.Leaders), figure(row.Size).SortedAs(leadingBytes(row.Size)), figure(row.Full)}
+}
+
+// leadingBytes reads the size at the start of a text such as "1.5 GiB -> 900 MiB"; -1 if there is none.
+func leadingBytes(text string) float64 {
+	var n float64
+	var unit rune
+	if _, err := fmt.Sscanf(text, "%f %c", &n, &unit); err != nil {
+		return -1
+	}
+	return math.Ldexp(n, 10*strings.IndexRune("BKMGTPE", unit))
+}

@@ -1,0 +1,164 @@
+package pages
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/internal/admin/console/codec"
+	"gregor/internal/admin/console/view"
+	"gregor/internal/registry/client"
+	"gregor/internal/registry/serde"
+)
+
+func produceForm(ctx context.Context, r *Request, p *view.Page) error {
+	if _, err := topicPage(ctx, r, p); err != nil {
+		return err
+	}
+	formats := slices.Concat([]string{"text", "JSON", "schema"}, codec.Numbers(), []string{"hex", "base64"})
+	key, value := latestSchemaOf(ctx, r, "key"), latestSchemaOf(ctx, r, "value")
+	note := ""
+	if r.Schemas != nil {
+		note = `With the format "schema" you type JSON, and the registry's schema encodes it. Avro writes a value of a union as {"string": "a"}.`
+	}
+	p.Add(view.Act("produce", "Produce record", note, slices.Concat(
+		formatFields(r, "Key", key, append(slices.Clone(formats), "empty")), []view.Field{view.Area("key", "Key", "null")},
+		formatFields(r, "Value", value, append(formats, "null")), []view.Field{
+			view.Area("value", "Value", ""), view.Area("headers", "Headers, one on each line", "name=value, or only a name for null"),
+			view.Input("partition", "Partition", "", "chosen by the key"),
+		})...))
+	for _, v := range []client.Version{key, value} {
+		if v.Text != "" {
+			p.Add(view.Section{Title: fmt.Sprintf("%s, version %d", v.Subject, v.Version), Code: view.Block(readable(v.Text), shownSchemaBytes/2)})
+		}
+	}
+	return nil
+}
+
+// latestSchemaOf returns the schema of the topic's keys or values. It has no text if there is none, or the registry does not tell soon.
+func latestSchemaOf(ctx context.Context, r *Request, part string) client.Version {
+	if r.Schemas == nil {
+		return client.Version{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	v, _ := r.Schemas.Version(ctx, r.name()+"-"+part, client.Latest, false)
+	return v
+}
+
+// formatFields say how the key or the value is encoded. A schema is chosen if the topic has one.
+func formatFields(r *Request, label string, latest client.Version, formats []string) []view.Field {
+	part := strings.ToLower(label)
+	format := view.Choice(part+"-format", label+" is", "", formats...)
+	if r.Schemas == nil {
+		return []view.Field{format}
+	}
+	if latest.Text != "" {
+		format.Value = "schema"
+	}
+	return []view.Field{
+		format, view.Input(part+"-subject", "Its subject", "", r.name()+"-"+part), view.Input(part+"-version", "Its version", "", "latest"),
+		view.Input(part+"-message", "Its Protobuf message", "", "the first"),
+	}
+}
+
+// encodeWithSchema registers nothing.
+func encodeWithSchema(ctx context.Context, r *Request, part string, document []byte) ([]byte, error) {
+	if r.Schemas == nil {
+		return nil, invalid("%v", codec.ErrNoRegistry)
+	}
+	subject := cmp.Or(r.field(part+"-subject"), r.name()+"-"+part)
+	version, err := client.ParseVersion(cmp.Or(r.field(part+"-version"), "latest"))
+	if err != nil {
+		return nil, invalid("%v", err)
+	}
+	v, err := r.Schemas.Version(ctx, subject, version, false)
+	if err != nil {
+		return nil, err
+	}
+	encoder, err := r.Schemas.Serde.Encoder(ctx, v, serde.EncoderOptions{Message: r.field(part + "-message")})
+	if err != nil {
+		return nil, invalid("the console cannot write with version %d of %s: %v", v.Version, subject, err)
+	}
+	data, _, err := encoder.Encode(document)
+	if err != nil {
+		return nil, invalid("the %s does not fit version %d of %s: %v", part, v.Version, subject, err)
+	}
+	return data, nil
+}
+
+// typedBytes reads the key or the value from the form.
+func typedBytes(ctx context.Context, r *Request, part string) (data []byte, err error) {
+	typed, format := strings.ReplaceAll(r.Form.Get(part), "\r\n", "\n"), r.field(part+"-format")
+	if typed == "" && (format == "null" || part == "key" && format != "empty") {
+		return nil, nil
+	}
+	data = []byte(typed)
+	switch format {
+	case "schema":
+		return encodeWithSchema(ctx, r, part, data)
+	case "short", "integer", "long", "float", "double":
+		data, err = codec.EncodeNumber(format, strings.TrimSpace(typed))
+	case "hex":
+		data, err = hex.DecodeString(strings.Join(strings.Fields(typed), ""))
+	case "base64":
+		data, err = base64.StdEncoding.DecodeString(strings.TrimSpace(typed))
+	case "JSON":
+		err = json.Unmarshal(data, new(json.RawMessage))
+	case "null", "empty":
+		if typed != "" {
+			err = errors.New("clear it, or choose another format")
+		}
+	}
+	if err != nil {
+		return nil, invalid("the %s is not %s: %v", part, format, err)
+	}
+	return data, nil
+}
+
+func produce(ctx context.Context, r *Request) error {
+	t, err := r.topic(ctx, r.name())
+	if err != nil {
+		return err
+	}
+	rec := &kgo.Record{Topic: t.Name, Partition: -1}
+	if chosen := r.field("partition"); chosen != "" {
+		p, err := partitionOf(t, chosen)
+		if err != nil {
+			return err
+		}
+		rec.Partition = p.Partition
+	}
+	if rec.Key, err = typedBytes(ctx, r, "key"); err != nil {
+		return err
+	}
+	if rec.Value, err = typedBytes(ctx, r, "value"); err != nil {
+		return err
+	}
+	for _, line := range lines(r.field("headers")) {
+		key, value, _ := bytes.Cut([]byte(line), []byte("="))
+		rec.Headers = append(rec.Headers, kgo.RecordHeader{Key: string(key), Value: value})
+	}
+	if err := r.Kafka.Produce(ctx, rec); err != nil {
+		return err
+	}
+	shown := url.Values{"name": {t.Name}}
+	for decoder, format := range map[string]string{keyAs: r.field("key-format"), valueAs: r.field("value-format")} {
+		if slices.Contains(codec.Numbers(), format) {
+			shown.Set(decoder, format)
+		}
+	}
+	r.next = recordURL(shown, rec.Partition, rec.Offset)
+	return nil
+}

@@ -1,0 +1,196 @@
+package pages
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/admin/console/background"
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/view"
+	"gregor/internal/protocol/record"
+)
+
+// changeTimeoutMs is how long the cluster has for a change.
+const changeTimeoutMs = 8000
+
+// Node is the few facts about the console's broker that Kafka's protocol does not tell. A page shows one only after the broker has
+// answered a request of the user about the same subject.
+type Node struct {
+	ID             int32
+	SuperUsers     []string
+	AllowUnguarded bool // allow.everyone.if.no.acl.found
+	// ZooKeeperContact returns how long the broker has been connected, or if negative, disconnected. It is nil without ZooKeeper.
+	ZooKeeperContact func() time.Duration
+}
+
+// Request is a user's request for a page or an action. A stream uses one for all its updates.
+type Request struct {
+	Kafka        *cluster.Client
+	Schemas      *Schemas // nil without a registry
+	User         string   // "" in a console without login
+	Previews     *Previews
+	Runs         *background.Runner
+	Doctor       *background.Doctor
+	Checkups     *background.Checkups
+	Node         Node
+	Query, Form  url.Values
+	Live         bool   // it is for an update, not for a whole page
+	Download     []byte // set by a page that wants a file to be sent in its place
+	DownloadName string // a constant
+	Answer       string // set by an action that only checks; its form is shown again with this message
+
+	path  string
+	state *cluster.State
+	next  string // the page after an action, from view.URL
+	tail  tail
+	drawn []string // the topics in the last picture
+}
+
+// name is that of the topic, group, broker or user that the page is about.
+func (r *Request) name() string { return r.Query.Get("name") }
+
+func (r *Request) field(name string) string { return strings.TrimSpace(r.Form.Get(name)) }
+
+// asked is an input with the value that the query has for it.
+func (r *Request) asked(name, label, hint string) view.Field {
+	return view.Input(name, label, r.Query.Get(name), hint)
+}
+
+func (r *Request) tab(text, path string) view.Link {
+	return view.Link{Text: text, URL: view.URL(path, "name", r.name()), Current: path == r.path}
+}
+
+func (r *Request) refresh(ctx context.Context) (err error) {
+	r.Kafka.Forget()
+	r.state, err = r.Kafka.State(ctx, false)
+	return err
+}
+
+func (r *Request) confirmed(name string) error {
+	if want := view.Confirmation(name); r.field("confirm") != want && (name == "" || r.field("confirm") != name) {
+		return invalid("nothing is changed: type %s to confirm", want)
+	}
+	return nil
+}
+
+// only returns a new list of the items that keep accepts.
+func only[T any](items []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
+}
+
+func first[T any](items []T, n int) []T { return items[:min(n, len(items))] }
+
+// number reads a number that is not negative and fits its type.
+func number[N int16 | int32 | int64](what, text string) (N, error) {
+	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+	if err != nil || n < 0 {
+		return 0, invalid("%s must be a whole number from 0 up, not %q", what, text)
+	}
+	if int64(N(n)) != n {
+		return 0, invalid("%s is too large: %d", what, n)
+	}
+	return N(n), nil
+}
+
+// optionalNumber is -1 for an empty text.
+func optionalNumber[N int16 | int32 | int64](what, text string) (N, error) {
+	if text == "" {
+		return -1, nil
+	}
+	return number[N](what, text)
+}
+
+// timestampMs reads a time, or how long ago it was.
+func timestampMs(text string) (int64, error) {
+	text = strings.TrimSpace(text)
+	if ago, err := time.ParseDuration(text); err == nil {
+		return max(0, time.Now().Add(-ago.Abs()).UnixMilli()), nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return max(0, t.UnixMilli()), nil
+		}
+	}
+	return 0, invalid("%q is not a time; write 2026-01-31 14:00 for UTC, or 15m for a quarter of an hour ago", text)
+}
+
+func lines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
+}
+
+// mistake is an error in what the user has sent.
+type mistake struct {
+	error
+	status int
+}
+
+func invalid(format string, args ...any) error {
+	return mistake{fmt.Errorf(format, args...), http.StatusBadRequest}
+}
+
+func missing(kind, name string) error {
+	return mistake{fmt.Errorf("there is no %s %q, or you may not see it", kind, name), http.StatusNotFound}
+}
+
+// Explain returns the HTTP status and the words for an error of a page or an action.
+func Explain(err error) (int, string) {
+	if m, ok := errors.AsType[mistake](err); ok {
+		return m.status, err.Error()
+	}
+	if denied, ok := errors.AsType[*run.Denied](err); ok {
+		return http.StatusForbidden, denied.Error()
+	}
+	if status, text := explainRegistry(err); status != 0 {
+		return status, text
+	}
+	if isRefusedRun(err) {
+		return http.StatusConflict, err.Error()
+	}
+	if record.IsBadBatch(err) || errors.Is(err, record.ErrTooLarge) {
+		return http.StatusBadGateway, err.Error()
+	}
+	refusal, ok := errors.AsType[*kerr.Error](err)
+	switch {
+	case !ok:
+		return http.StatusBadGateway, "The request to the cluster failed: " + err.Error() + ". See whether the brokers are up, and try again."
+	case strings.HasSuffix(refusal.Message, "_AUTHORIZATION_FAILED"):
+		return http.StatusForbidden, "You may not do this (" + refusal.Message + "). Ask an administrator for an ACL."
+	case refusal == kerr.SaslAuthenticationFailed:
+		return http.StatusForbidden, "The brokers no longer accept your password. Log out, and log in again."
+	}
+	return http.StatusBadRequest, err.Error()
+}
+
+// isRefusedRun reports whether the state of the cluster does not allow a run. The error says what to do.
+func isRefusedRun(err error) bool {
+	_, refused := errors.AsType[*plan.Refusal](err)
+	return refused || errors.Is(err, background.ErrBusy) || errors.Is(err, run.ErrBusy) || errors.Is(err, run.ErrStalled)
+}
+
+// problem is the words for an error that spoils only one section.
+func problem(err error) string {
+	if err == nil {
+		return ""
+	}
+	_, text := Explain(err)
+	return text
+}
+
+// incomplete is the words for an error that leaves gaps in a list.
+func incomplete(what string, err error) string {
+	if err == nil {
+		return ""
+	}
+	return "Some " + what + " are missing. " + problem(err)
+}

@@ -1,0 +1,154 @@
+package pages
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/report"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/admin/console/background"
+	"gregor/internal/admin/console/view"
+)
+
+const cancelAction = "cancel-run"
+
+// showRun adds the console's run and all running moves, and reports whether the page goes on with a plan. An update has none, because
+// a plan is too much work for every second. command is the tool that does what the page does.
+func showRun(ctx context.Context, r *Request, page *view.Page, command string) (plans bool, err error) {
+	err = r.mayPlan(command) // the running moves also cost a list of all logs
+	if err != nil {
+		return false, err
+	}
+	// The brokers answer this only to a user who may describe the cluster. Others do not learn of the run.
+	moves, err := run.Running(ctx, r.Kafka.ForMoves())
+	if err != nil {
+		return false, err
+	}
+	status, known := r.Runs.Status()
+	section := view.Section{Note: "This console has no run."}
+	if known {
+		section = runSection(r, status)
+	}
+	section.Live = "run"
+	if len(moves) > 0 {
+		section.Table = view.Paged(r.Query, "running moves", "Topic, Partition, From, To, Size, Copied, Started by", moves, runningRow)
+	}
+	page.Add(section)
+	if status.Running || slices.ContainsFunc(moves, func(m run.Move) bool { return m.Ours }) {
+		page.Add(view.Act(cancelAction, "Cancel", "Stops the moves that gregor has started, here or elsewhere, and removes their throttles. Complete moves stay."))
+	}
+	return !r.Live && !status.Running, nil
+}
+
+func runSection(r *Request, status background.Status) view.Section {
+	p := status.Progress
+	section := view.Section{Title: status.Title}
+	add := func(name string, value view.Cell) { section.Facts = append(section.Facts, view.NewFact(name, value)) }
+	add("State", runState(status))
+	if p.Moves > 0 {
+		add("Progress", view.Bar(int64(report.Percent(p)), 100))
+		add("Moves", view.Text(fmt.Sprintf("%d of %d", p.MovesDone, p.Moves)))
+		add("Copied", view.Text(view.Size(p.BytesDone)+" of "+view.Size(p.Bytes)))
+	}
+	if status.Running && p.Left >= 0 {
+		add("Time left", view.Text(report.Time(p.Left)))
+	}
+	if status.Running && p.Rate > 0 {
+		add("Rate", view.Text(report.Rate(p.Rate)))
+	}
+	section.Note = "Started at " + status.Began.UTC().Format("2006-01-02 15:04:05 UTC") + "."
+	if !status.Running {
+		section.Links = []view.Link{{Text: "Plan again", URL: r.path + view.With(r.Query)}}
+	}
+	// The sentences name topics, which another user may not be allowed to see.
+	if status.User != r.User {
+		section.Note += " Only " + status.User + ", who has started it, sees its messages."
+		return section
+	}
+	section.List = status.Messages
+	section.Problem = problem(status.Err)
+	if status.Running && p.Waiting != "" {
+		section.Problem = "It waits for " + p.Waiting + "."
+		section.ProblemURL = "/reassignments"
+	}
+	return section
+}
+
+func runState(status background.Status) view.Cell {
+	switch {
+	case status.Running:
+		return view.Text("running").As(view.Good)
+	case status.Cancelled:
+		return view.Text("cancelled").As(view.Warn)
+	case status.Err != nil:
+		return view.Text("failed").As(view.Bad)
+	}
+	return view.Text("done").As(view.Good)
+}
+
+func runningRow(m run.Move) view.Row {
+	starter := "somebody else"
+	if m.Ours {
+		starter = "gregor"
+	}
+	return view.Row{
+		topicLink(m.Topic), view.Text(m.Partition), view.Text(view.IDs(m.From)), view.Text(view.IDs(m.To)),
+		view.Bytes(m.Bytes), view.Bar(m.Copied, m.Bytes), view.Text(starter),
+	}
+}
+
+// startRun runs a job in the background, as the user of the request. A user who lacks a permission for the plan is refused here,
+// so that the audit log says so, and the result of the last run stays.
+func startRun(ctx context.Context, r *Request, job background.Job, p *plan.Plan, options run.Options,
+	execute func(context.Context, run.Client, run.Options) ([]string, error),
+) error {
+	err := run.Check(ctx, r.Kafka.ForMoves(), p, options)
+	if err != nil {
+		return err
+	}
+	client, hangUp, err := r.Kafka.ForRun()
+	if err != nil {
+		return err
+	}
+	job.User = r.User
+	job.Execute = func(ctx context.Context, o run.Options) ([]string, error) {
+		defer hangUp()
+		return execute(ctx, client, o)
+	}
+	err = r.Runs.Start(job, options)
+	if err != nil {
+		hangUp()
+	}
+	return err
+}
+
+// conclusions are the sentences about a result.
+func conclusions(result run.Result) []string {
+	done := report.Done(result)
+	if done == "" {
+		return result.Notes
+	}
+	return append([]string{done}, result.Notes...)
+}
+
+// cancelRun stops the moves of gregor, and the console's run if it has one.
+func cancelRun(ctx context.Context, r *Request) error {
+	return cancelAs(ctx, r.Kafka.ForMoves(), r.Runs)
+}
+
+// cancelAs is cancelRun for the user of a client.
+func cancelAs(ctx context.Context, client run.Client, runs *background.Runner) error {
+	status, _ := runs.Status()
+	if !status.Running {
+		return cancelMoves(ctx, client)
+	}
+	// The brokers do not see that a run is stopped, so they are asked first whether this user may change the cluster.
+	err := run.Check(ctx, client, &plan.Plan{}, run.Defaults())
+	if err != nil {
+		return err
+	}
+	runs.Stop()
+	return status.Cancel(ctx, client)
+}

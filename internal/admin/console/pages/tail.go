@@ -1,0 +1,93 @@
+package pages
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+	"strings"
+
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/view"
+	"gregor/internal/protocol/record"
+)
+
+const (
+	tailedPartitions = 50   // read in one step
+	searchedRecords  = 1000 // of each partition in one step
+)
+
+// tail has the newest records of a topic that match.
+type tail struct {
+	topicID [16]byte
+	read    map[int32]int64 // the next offset of each partition
+	turn    int             // the partition that the next step begins with, so that each gets its turn
+	newest  []tailed
+	failure string // as in search
+}
+
+type tailed struct {
+	timestamp, offset int64
+	row               view.Row
+}
+
+// step reads what has arrived since the step before. It skips records rather than fall behind.
+func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Partition, wanted *search) view.Section {
+	if id := partitions[0].Topic.ID; t.read == nil || id != t.topicID {
+		*t = tail{topicID: id, read: map[int32]int64{}}
+	}
+	section := view.Section{Live: "records", Note: "The newest records, as they arrive.", Table: recordTable()}
+	back := int64(shownRecords)
+	if !wanted.empty() {
+		back = searchedRecords
+		section.Note = fmt.Sprintf("Matches among the last %d records of each partition, as they arrive. To search all, choose From: oldest.", back)
+	}
+	var due []*cluster.Partition
+	for i := 0; i < len(partitions) && len(due) < tailedPartitions; i++ {
+		if p := partitions[(t.turn+i)%len(partitions)]; p.End < 0 {
+			warnOfSilence(&section, p)
+		} else if p.End > t.read[p.Partition] {
+			due = append(due, p)
+		}
+	}
+	starts, scan := r.Kafka.Offsets(ctx, r.state, due, cluster.Earliest), r.Kafka.NewScan()
+	for _, p := range due {
+		if scan.Spent() {
+			break
+		}
+		next, err := scan.Read(ctx, p, max(t.read[p.Partition], starts.Of(p), p.End-back), p.End, func(_ record.Batch, rec record.Record) bool {
+			if row := wanted.find(scan, p, rec); row != nil {
+				t.add(rec, row)
+			}
+			return true
+		})
+		t.read[p.Partition], t.turn = next, int(p.Partition)+1
+		section.Problem = cmp.Or(problem(err), section.Problem)
+	}
+	t.failure = cmp.Or(t.failure, wanted.failure)
+	section.Problem = strings.TrimSpace(section.Problem + " " + t.failure)
+	if wanted.decoder.GaveUp() {
+		t.read = nil // the next step begins again, and may find the registry back
+	}
+	for _, n := range t.newest {
+		section.Table.Rows = append(section.Table.Rows, n.row)
+	}
+	if r.Live && len(due) < tailedPartitions {
+		// What arrives from now on goes on top, whatever time its producer has given it.
+		for i := range t.newest {
+			t.newest[i].timestamp = math.MinInt64
+		}
+	}
+	return section
+}
+
+func (t *tail) add(r record.Record, row view.Row) {
+	i := sort.Search(len(t.newest), func(i int) bool {
+		return cmp.Or(cmp.Compare(t.newest[i].timestamp, r.Timestamp), cmp.Compare(t.newest[i].offset, r.Offset)) < 0
+	})
+	if i < shownRecords {
+		t.newest = first(slices.Insert(t.newest, i, tailed{r.Timestamp, r.Offset, row}), shownRecords)
+	}
+}

@@ -1,0 +1,142 @@
+package pages
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/view"
+)
+
+// topic finds a topic, also one that is newer than the state.
+func (r *Request) topic(ctx context.Context, name string) (*cluster.Topic, error) {
+	if r.state.Topic(name) == nil && !r.Live {
+		if err := r.refresh(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if t := r.state.Topic(name); t != nil {
+		return t, nil
+	}
+	return nil, missing("topic", name)
+}
+
+func partitionOf(t *cluster.Topic, text string) (*cluster.Partition, error) {
+	index, err := number[int32]("the partition", text)
+	if err == nil && t.Partition(index) == nil {
+		err = invalid("topic %s has the partitions 0 to %d, not %d", t.Name, len(t.Partitions)-1, index)
+	}
+	return t.Partition(index), err
+}
+
+// partitionsOf returns one partition, or all for an empty text.
+func partitionsOf(t *cluster.Topic, text string) ([]*cluster.Partition, error) {
+	if text == "" {
+		return t.Partitions, nil
+	}
+	p, err := partitionOf(t, text)
+	return []*cluster.Partition{p}, err
+}
+
+// topicPage begins a page about a topic.
+func topicPage(ctx context.Context, r *Request, p *view.Page) (*cluster.Topic, error) {
+	t, err := r.topic(ctx, r.name())
+	if err == nil {
+		p.Title = t.Name
+		p.Tabs = []view.Link{
+			r.tab("Partitions", "/topic"), r.tab("Records", "/topic/records"), r.tab("Produce", "/topic/produce"), r.tab("Settings", "/topic/settings"),
+			r.tab("Delete records", "/topic/delete-records"),
+		}
+		if r.Schemas != nil {
+			p.Tabs = slices.Insert(p.Tabs, 3, r.tab("Subjects", "/topic/schemas"))
+		}
+	}
+	return t, err
+}
+
+func topic(ctx context.Context, r *Request, p *view.Page) error {
+	t, err := topicPage(ctx, r, p)
+	if err != nil {
+		return err
+	}
+	columns := "Partition, Leader, Replicas, In sync, First offset, End offset, Records/s"
+	lags := r.Kafka.CopyLags(ctx, r.state, t)
+	if len(lags) > 0 {
+		columns += ", First local offset, Copy lag"
+	}
+	starts := r.Kafka.Offsets(ctx, r.state, t.Partitions, cluster.Earliest)
+	localStarts := r.Kafka.Offsets(ctx, r.state, slices.Collect(maps.Keys(lags)), cluster.EarliestLocal)
+	table := view.Paged(r.Query, "partitions", columns, t.Partitions,
+		func(p *cluster.Partition) view.Row {
+			row := append(replicaCells(p), offsetCell(starts.Of(p)), offsetCell(p.End), rateCell(p.Rate, p.Active))
+			if len(lags) > 0 {
+				row = append(row, offsetCell(localStarts.Of(p)), view.Count(lags.Of(p)))
+			}
+			return row
+		})
+	facts := topicFacts(ctx, r, t)
+	if len(lags) > 0 {
+		var total int64
+		for _, lag := range lags {
+			total += lag
+		}
+		facts = append(facts, view.NewFact("Copy lag in offsets", view.Count(total)))
+	}
+	p.Add(view.Section{Live: "summary", Facts: facts}, view.Section{Live: "partitions", Table: table},
+		view.Act("add-partitions", "Add partitions", "Keys will go to other partitions than before. Partitions cannot be removed.",
+			view.Input("partitions", "Partitions in all", "", "")).Confirmed(t.Name),
+		view.Act("delete-topic", "Delete topic", "All its records are lost, unless the brokers keep it in the trash.").Confirmed(t.Name))
+	return nil
+}
+
+// topicFacts leaves errors to the lists that its figures lead to.
+func topicFacts(ctx context.Context, r *Request, t *cluster.Topic) []view.Fact {
+	sizes, _ := r.Kafka.Sizes(ctx, r.state)
+	readings, _ := r.Kafka.Readings(ctx, r.state)
+	return []view.Fact{
+		view.NewFact("Partitions", view.Count(len(t.Partitions))),
+		view.NewFact("Size on disk", view.Bytes(sizes.Of(t.Partitions...)).To("/partitions", "topic", t.Name)),
+		view.NewFact("Records per second", rateCell(t.Rate, t.Active)),
+		view.NewFact("Read by", readersCell(readings, t.Name)),
+		view.NewFact("Replication", health(t.Offline, t.UnderReplicated, "topic", t.Name)),
+	}
+}
+
+// offsetCell has no commas, because people copy offsets.
+func offsetCell(offset int64) view.Cell {
+	if offset < 0 {
+		return view.Count(offset)
+	}
+	return view.Label(fmt.Sprint(offset)).SortedAs(float64(offset))
+}
+
+func addPartitions(ctx context.Context, r *Request) error {
+	count, err := number[int32]("the number of partitions", r.field("partitions"))
+	if err = cmp.Or(err, r.confirmed(r.name())); err != nil {
+		return err
+	}
+	req := kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: r.name(), Count: count}}, TimeoutMillis: changeTimeoutMs}
+	resp, err := req.RequestWith(ctx, r.Kafka)
+	if err != nil {
+		return err
+	}
+	return cluster.Refusal(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}
+
+func deleteTopic(ctx context.Context, r *Request) error {
+	if err := r.confirmed(r.name()); err != nil {
+		return err
+	}
+	req := kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new(r.name())}}, TimeoutMillis: changeTimeoutMs}
+	resp, err := req.RequestWith(ctx, r.Kafka)
+	if err != nil {
+		return err
+	}
+	r.next = view.URL("/topics")
+	return cluster.Refusal(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}

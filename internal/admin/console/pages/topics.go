@@ -1,0 +1,133 @@
+package pages
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/view"
+)
+
+func topicName(t *cluster.Topic) string { return t.Name }
+
+func topicLink(name string) view.Cell { return view.Text(name).To("/topic", "name", name) }
+
+// health leads to the partitions that it counts. scope is pairs for the query of their page.
+func health(offline, underReplicated int, scope ...string) view.Cell {
+	warning := func(n int, state string) view.Cell {
+		return view.Text(view.Count(n).Text+" "+state).FoundBy(state).To("/partitions", append([]string{"state", state}, scope...)...)
+	}
+	cell := view.Label("in sync").As(view.Good)
+	switch {
+	case offline > 0 && underReplicated > 0:
+		cell = warning(offline, "offline").As(view.Bad).And(health(0, underReplicated, scope...))
+	case offline > 0:
+		cell = warning(offline, "offline").As(view.Bad)
+	case underReplicated > 0:
+		cell = warning(underReplicated, "under-replicated").As(view.Warn)
+	}
+	return cell.SortedAs(float64(offline)*math.MaxInt32 + float64(underReplicated))
+}
+
+// rateCell does not show 0 for what gets a record now and then.
+func rateCell(perSecond float64, active bool) view.Cell {
+	if active {
+		perSecond = max(perSecond, 1/cluster.ActiveWindow.Seconds())
+	}
+	return view.Label(view.Rate(perSecond)).SortedAs(perSecond)
+}
+
+// someLinks leads to the first of some topics or groups, and with allURL to the list of all.
+func someLinks(names []string, path, allURL string) view.Cell {
+	const shown = 2
+	cell := view.Label("").FoundBy(strings.Join(names, " ")).SortedAs(float64(len(names)))
+	if len(names) == 0 {
+		return cell.And(view.Count(-1))
+	}
+	for _, name := range first(names, shown) {
+		cell = cell.And(view.Label(view.Line(name, 30)).To(path, "name", name).As(view.Tag))
+	}
+	if len(names) > shown {
+		cell = cell.And(view.Cell{Text: more(len(names) - shown), URL: allURL, Look: view.Tag})
+	}
+	return cell
+}
+
+func readersCell(readings cluster.Readings, topic string) view.Cell {
+	var names []string
+	for _, g := range readings.ByTopic[topic] {
+		names = append(names, g.Name)
+	}
+	return someLinks(names, "/group", view.URL("/groups", "topic", topic))
+}
+
+// topicList shows all that the user may know, and says what is missing.
+func topicList(ctx context.Context, r *Request, listed []*cluster.Topic) view.Section {
+	sizes, sizesErr := r.Kafka.Sizes(ctx, r.state)
+	readings, readingsErr := r.Kafka.Readings(ctx, r.state)
+	section := view.Section{Live: "topics", Problem: cmp.Or(incomplete("sizes", sizesErr), incomplete("groups", readingsErr))}
+	if !r.state.May(kmsg.ACLOperationDescribe) {
+		section.Note = "Sizes need the permission Describe on the cluster. You see only the groups that you may describe."
+	}
+	listed = slices.SortedStableFunc(slices.Values(listed), func(a, b *cluster.Topic) int { return view.CompareTexts(a.Name, b.Name) })
+	section.Table = view.Paged(r.Query, "topics", "Topic, Partitions, Replicas, Size on disk, Records/s, Read by, Replication", listed,
+		func(t *cluster.Topic) view.Row {
+			return view.Row{
+				topicLink(t.Name), view.Count(len(t.Partitions)), view.Count(len(t.Partitions[0].Replicas)), view.Bytes(sizes.Of(t.Partitions...)),
+				rateCell(t.Rate, t.Active), readersCell(readings, t.Name), health(t.Offline, t.UnderReplicated, "topic", t.Name),
+			}
+		})
+	return section
+}
+
+func topics(ctx context.Context, r *Request, p *view.Page) error {
+	p.Add(topicList(ctx, r, r.state.Topics),
+		view.Act("create-topic", "Create topic", "",
+			view.Input("name", "Name", "", ""),
+			view.Input("partitions", "Partitions", "", "the broker's default"),
+			view.Input("replicas", "Replication factor", "", "the broker's default"),
+			view.Area("settings", "Settings, one on each line", "retention.ms=86400000")))
+	return nil
+}
+
+func createTopic(ctx context.Context, r *Request) (err error) {
+	t := kmsg.CreateTopicsRequestTopic{Topic: r.field("name")}
+	if t.NumPartitions, err = optionalNumber[int32]("the number of partitions", r.field("partitions")); err != nil {
+		return err
+	}
+	if t.ReplicationFactor, err = optionalNumber[int16]("the replication factor", r.field("replicas")); err != nil {
+		return err
+	}
+	settings, err := typedSettings(r)
+	if err != nil {
+		return err
+	}
+	for key, value := range settings {
+		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+	}
+	req := kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: changeTimeoutMs}
+	resp, err := req.RequestWith(ctx, r.Kafka)
+	if err != nil {
+		return err
+	}
+	r.next = view.URL("/topic", "name", t.Topic)
+	return cluster.Refusal(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}
+
+// typedSettings reads the field that has a setting on each line.
+func typedSettings(r *Request) (map[string]string, error) {
+	settings := map[string]string{}
+	for _, line := range lines(r.field("settings")) {
+		key, value, ok := strings.Cut(line, "=")
+		if !ok {
+			return nil, invalid("the setting %q has no value; write NAME=VALUE", line)
+		}
+		settings[strings.TrimSpace(key)] = strings.TrimSpace(value)
+	}
+	return settings, nil
+}

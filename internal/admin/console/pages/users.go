@@ -1,0 +1,154 @@
+package pages
+
+import (
+	"cmp"
+	"context"
+	"crypto/pbkdf2"
+	"crypto/rand"
+	"crypto/sha256"
+	"crypto/sha512"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/view"
+)
+
+const scramIterations = 8192
+
+type scramUser = kmsg.DescribeUserSCRAMCredentialsResponseResult
+
+// The mechanisms, as the protocol numbers them.
+const (
+	scram256 int8 = 1
+	scram512 int8 = 2
+)
+
+func scramName(mechanism int8) string {
+	if mechanism == scram256 {
+		return "SCRAM-SHA-256"
+	}
+	return "SCRAM-SHA-512"
+}
+
+func scramUsers(ctx context.Context, r *Request) ([]scramUser, error) {
+	resp, err := new(kmsg.DescribeUserSCRAMCredentialsRequest).RequestWith(ctx, r.Kafka)
+	if err != nil {
+		return nil, err
+	}
+	slices.SortFunc(resp.Results, func(a, b scramUser) int { return cmp.Compare(a.User, b.User) })
+	return resp.Results, cluster.Refusal(resp.ErrorCode, resp.ErrorMessage)
+}
+
+func (r *Request) user(ctx context.Context) (scramUser, error) {
+	all, err := scramUsers(ctx, r)
+	if i := slices.IndexFunc(all, func(u scramUser) bool { return u.User == r.name() }); i >= 0 {
+		return all[i], err
+	}
+	return scramUser{}, cmp.Or(err, missing("user", r.name()))
+}
+
+func userTable(r *Request, all []scramUser) *view.Table {
+	return view.Paged(r.Query, "users", "User, Mechanisms, Access", all, func(u scramUser) view.Row {
+		var mechanisms []string
+		for _, c := range u.CredentialInfos {
+			mechanisms = append(mechanisms, scramName(c.Mechanism))
+		}
+		return view.Row{
+			view.Text(u.User).To("/user", "name", u.User), view.Text(strings.Join(mechanisms, ", ")),
+			view.Label("What may this user do?").To("/access", "principal", "User:"+u.User),
+		}
+	})
+}
+
+func users(ctx context.Context, r *Request, p *view.Page) error {
+	all, err := scramUsers(ctx, r)
+	if err != nil {
+		return err
+	}
+	p.Add(view.Section{
+		Note:  "Users with a SCRAM password. Kafka has no list of those who log in in other ways.",
+		Table: userTable(r, all),
+	}, view.Act("create-user", "Create user", "", view.Input("name", "Name", "", ""), view.Password(),
+		view.Choice("mechanism", "Mechanism", "", scramName(scram512), scramName(scram256))))
+	return nil
+}
+
+func user(ctx context.Context, r *Request, p *view.Page) error {
+	u, err := r.user(ctx)
+	if err != nil {
+		return err
+	}
+	p.Title = u.User
+	p.Add(view.Section{Table: userTable(r, []scramUser{u})},
+		view.Act("set-password", "Set password", "Clients with the old password can no longer connect.", view.Password()).Confirmed(u.User),
+		view.Act("delete-user", "Delete user", "The user's ACLs, quotas and open connections stay.").Confirmed(u.User))
+	return nil
+}
+
+func createUser(ctx context.Context, r *Request) error {
+	all, err := scramUsers(ctx, r)
+	if err != nil {
+		return err
+	}
+	name, mechanism := r.field("name"), scram512
+	if slices.ContainsFunc(all, func(u scramUser) bool { return u.User == name }) {
+		return invalid("the user %q exists; open it to set its password", name)
+	}
+	if r.field("mechanism") == scramName(scram256) {
+		mechanism = scram256
+	}
+	return storePassword(ctx, r, name, mechanism, scramIterations)
+}
+
+// setPassword changes all mechanisms of the user, so that the old password is gone. Kafka takes one change of a user in a request.
+func setPassword(ctx context.Context, r *Request) error {
+	u, err := r.user(ctx)
+	if err = cmp.Or(err, r.confirmed(u.User)); err != nil {
+		return err
+	}
+	for _, c := range u.CredentialInfos {
+		err = cmp.Or(err, storePassword(ctx, r, u.User, c.Mechanism, c.Iterations))
+	}
+	return err
+}
+
+func storePassword(ctx context.Context, r *Request, name string, mechanism int8, iterations int32) error {
+	password, salt, newHash := r.Form.Get("password"), []byte(rand.Text()), sha512.New
+	if password == "" {
+		return invalid("the password is empty; type one")
+	}
+	if mechanism == scram256 {
+		newHash = sha256.New
+	}
+	salted, err := pbkdf2.Key(newHash, password, salt, int(iterations), newHash().Size())
+	if err != nil {
+		return err
+	}
+	return alterUser(ctx, r, kmsg.AlterUserSCRAMCredentialsRequest{Upsertions: []kmsg.AlterUserSCRAMCredentialsRequestUpsertion{
+		{Name: name, Mechanism: mechanism, Iterations: iterations, Salt: salt, SaltedPassword: salted},
+	}})
+}
+
+func deleteUser(ctx context.Context, r *Request) error {
+	u, err := r.user(ctx)
+	if err = cmp.Or(err, r.confirmed(u.User)); err != nil {
+		return err
+	}
+	for _, c := range u.CredentialInfos {
+		deletions := []kmsg.AlterUserSCRAMCredentialsRequestDeletion{{Name: u.User, Mechanism: c.Mechanism}}
+		err = cmp.Or(err, alterUser(ctx, r, kmsg.AlterUserSCRAMCredentialsRequest{Deletions: deletions}))
+	}
+	r.next = view.URL("/users")
+	return err
+}
+
+func alterUser(ctx context.Context, r *Request, req kmsg.AlterUserSCRAMCredentialsRequest) error {
+	resp, err := req.RequestWith(ctx, r.Kafka)
+	if err != nil {
+		return err
+	}
+	return cluster.Refusal(resp.Results[0].ErrorCode, resp.Results[0].ErrorMessage)
+}

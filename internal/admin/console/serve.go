@@ -1,0 +1,98 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"gregor/internal/admin/console/pages"
+	"gregor/internal/admin/console/view"
+)
+
+const workRest = 20 * time.Millisecond
+
+var errBusy = errors.New("the console is busy")
+
+func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Route) {
+	live := r.Method == http.MethodGet && r.Header.Get("Accept") == "text/event-stream"
+	s := c.sessionOf(r)
+	if s == nil {
+		if live {
+			_ = send(w, update{Login: true})
+		} else {
+			http.Redirect(w, r, "/login", http.StatusSeeOther)
+		}
+		return
+	}
+	req := &pages.Request{
+		Kafka: s.kafka, User: s.user, Previews: &s.previews, Runs: c.runs, Node: c.o.Node,
+		Doctor: c.doctor, Checkups: &s.checkups, Schemas: s.schemas,
+		Query: r.URL.Query(), Form: r.PostForm, Live: live,
+	}
+	if live {
+		c.stream(w, r, route, req)
+		return
+	}
+	var refused error
+	if r.Method == http.MethodPost {
+		var next string
+		refused = c.within(r, route.IsCostly(req, req.Form.Get("action")), func(ctx context.Context) (err error) {
+			next, err = route.Act(ctx, req)
+			return err
+		})
+		c.auditAction(r, s.user, refused)
+		if refused == nil && req.Answer == "" {
+			c.o.Logger.Info("console action", "action", req.Form.Get("action"), "page", r.URL.Path+view.With(req.Query), "user", view.Line(s.user, 100), "from", r.RemoteAddr)
+			http.Redirect(w, r, next, http.StatusSeeOther)
+			return
+		}
+	}
+	page := pages.Frame(c.routes, route, req.Query.Get("done"))
+	page.User = s.user
+	if c.o.InsecureHost != nil {
+		page.Banner = "This console has no login (web.console=insecure). Everybody who reaches it can do all that you can do here."
+	}
+	err := c.within(r, route.IsCostly(req, ""), func(ctx context.Context) error { return route.Fill(ctx, req, page) })
+	if r.Method == http.MethodPost {
+		page.Refill(r.PostForm)
+		page.Done, err = req.Answer, cmp.Or(refused, err)
+	}
+	switch {
+	case errors.Is(err, errBusy):
+		busy(w)
+	case err != nil:
+		var status int
+		status, page.Problem = pages.Explain(err)
+		c.write(w, status, page)
+	case req.Download != nil:
+		w.Header().Set("Content-Type", "application/octet-stream")
+		w.Header().Set("Content-Disposition", `attachment; filename="`+req.DownloadName+`"`)
+		_, _ = w.Write(req.Download)
+	default:
+		c.write(w, http.StatusOK, page)
+	}
+}
+
+// within runs f within the limits. f goes on if the browser leaves: a cancelled request would close a connection to a broker that
+// other pages of the session are using.
+func (c *Console) within(r *http.Request, costly bool, f func(context.Context) error) error {
+	limit := c.work
+	if costly {
+		limit = c.scans
+	}
+	err := errBusy
+	limit.run(r.Context(), workRest, func() {
+		ctx, cancel := context.WithTimeout(c.ctx, patience)
+		defer cancel()
+		err = f(ctx)
+	})
+	return err
+}
+
+func (c *Console) write(w http.ResponseWriter, status int, page *view.Page) {
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.WriteHeader(status)
+	_, _ = w.Write([]byte(page.HTML()))
+}

@@ -1,0 +1,97 @@
+package console
+
+import (
+	"crypto/rand"
+	"sync"
+	"time"
+
+	"gregor/internal/admin/console/background"
+	"gregor/internal/admin/console/cluster"
+	"gregor/internal/admin/console/pages"
+)
+
+const (
+	maxSessions     = 64
+	maxUserSessions = 8
+	sessionIdle     = 30 * time.Minute
+	sessionLife     = 12 * time.Hour
+)
+
+// session is one login. Its client keeps the password, to open more connections.
+type session struct {
+	user     string
+	kafka    *cluster.Client
+	schemas  *pages.Schemas // nil without a registry
+	previews pages.Previews
+	checkups background.Checkups
+	began    time.Time
+	expiry   *time.Timer
+}
+
+type sessions struct {
+	mu      sync.Mutex
+	byToken map[string]*session
+	closing sync.WaitGroup
+}
+
+// add returns the token of a new session, or false if there are too many. A user with many loses the oldest, so that nobody
+// takes all of them.
+func (all *sessions) add(user string, kafka *cluster.Client, schemas *pages.Schemas) (string, bool) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	oldest, own := "", 0
+	for token, s := range all.byToken {
+		if s.user == user {
+			own++
+			if oldest == "" || s.began.Before(all.byToken[oldest].began) {
+				oldest = token
+			}
+		}
+	}
+	if own >= maxUserSessions {
+		all.endLocked(oldest)
+	}
+	if len(all.byToken) >= maxSessions {
+		return "", false
+	}
+	if all.byToken == nil {
+		all.byToken = map[string]*session{}
+	}
+	token := rand.Text()
+	all.byToken[token] = &session{user: user, kafka: kafka, schemas: schemas, began: time.Now(), expiry: time.AfterFunc(sessionIdle, func() { all.end(token) })}
+	return token, true
+}
+
+// use returns a session and keeps it alive, or returns nil.
+func (all *sessions) use(token string) *session {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	s := all.byToken[token]
+	if s != nil {
+		s.expiry.Reset(min(sessionIdle, sessionLife-time.Since(s.began)))
+	}
+	return s
+}
+
+func (all *sessions) end(token string) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.endLocked(token)
+}
+
+func (all *sessions) endLocked(token string) {
+	if s := all.byToken[token]; s != nil {
+		delete(all.byToken, token)
+		s.expiry.Stop()
+		all.closing.Go(s.kafka.Close)
+	}
+}
+
+func (all *sessions) close() {
+	all.mu.Lock()
+	for token := range all.byToken {
+		all.endLocked(token)
+	}
+	all.mu.Unlock()
+	all.closing.Wait()
+}

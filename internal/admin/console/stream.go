@@ -1,0 +1,76 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"time"
+
+	"gregor/internal/admin/console/pages"
+	"gregor/internal/admin/console/view"
+)
+
+const updateInterval = time.Second
+
+// update is one event. As JSON it is one line, whatever it contains.
+type update struct {
+	Sections map[string]string `json:"sections,omitempty"` // the HTML of those that have changed, by id
+	Problem  string            `json:"problem,omitempty"`
+	Login    bool              `json:"login,omitempty"` // the session has ended
+}
+
+// stream makes a page again and again, and sends what has changed.
+func (c *Console) stream(w http.ResponseWriter, r *http.Request, route pages.Route, req *pages.Request) {
+	if !c.streams.try() {
+		busy(w)
+		return
+	}
+	defer c.streams.free()
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
+	sent := map[string]string{}
+	for c.sessionOf(r) != nil {
+		u := update{Sections: map[string]string{}}
+		err := c.within(r, route.IsCostly(req, ""), func(ctx context.Context) error {
+			var page view.Page
+			err := route.Fill(ctx, req, &page)
+			for _, s := range page.Sections {
+				if s.Live == "" {
+					continue
+				}
+				if html := s.HTML(); html != sent[s.Live] {
+					sent[s.Live], u.Sections[s.Live] = html, html
+				}
+			}
+			return err
+		})
+		if err != nil {
+			u.Problem = view.Line(err.Error(), 100)
+		}
+		if send(w, u) != nil {
+			return
+		}
+		select {
+		case <-r.Context().Done():
+			return
+		case <-time.After(updateInterval):
+		}
+	}
+	_ = send(w, update{Login: true})
+}
+
+func send(w http.ResponseWriter, u update) error {
+	data, err := json.Marshal(u)
+	if err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("X-Accel-Buffering", "no") // for nginx as a proxy
+	control := http.NewResponseController(w)
+	_ = control.SetWriteDeadline(time.Now().Add(patience))
+	defer control.SetWriteDeadline(time.Time{}) // HTTP/2 ends a stream at its deadline, also between two writes
+	if _, err := fmt.Fprintf(w, "data: %s\n\n", data); err != nil {
+		return err
+	}
+	return control.Flush()
+}

@@ -1,0 +1,140 @@
+package view
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"gregor/internal/base/words"
+)
+
+// Line is foreign text, cut after about maxBytes. Characters that are invisible or turn the text around are written as escapes.
+func Line(s string, maxBytes int) string { return visible(s, maxBytes, "") }
+
+func visible(s string, maxBytes int, keep string) string {
+	var b strings.Builder
+	for _, r := range s {
+		switch {
+		case b.Len() >= maxBytes:
+			return b.String() + "…"
+		case unicode.IsGraphic(r) || strings.ContainsRune(keep, r):
+			b.WriteRune(r)
+		default:
+			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
+		}
+	}
+	return b.String()
+}
+
+// IsText reports whether bytes are UTF-8 without control characters.
+func IsText(b []byte) bool {
+	return utf8.Valid(b) && !bytes.ContainsFunc(b, func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) })
+}
+
+// Data is a cell with the start of a key or value.
+func Data(b []byte, maxBytes int) Cell {
+	switch {
+	case b == nil:
+		return Text("null").As("badge")
+	case len(b) == 0:
+		return Text("empty").As("badge")
+	case IsText(b):
+		text := Line(string(b[:min(len(b), maxBytes+2*utf8.UTFMax)]), maxBytes)
+		return Cell{Text: text, Look: Code, words: text}
+	}
+	return Cell{Text: Line(fmt.Sprintf("binary: % x", b[:min(len(b), maxBytes)]), maxBytes), Look: Code + " " + Muted}
+}
+
+// Dump is a key or value for reading, and what kind it is.
+func Dump(b []byte) (kind, text string) {
+	const maxBytes = 10 << 10
+	size := ", " + Size(int64(len(b)))
+	switch {
+	case b == nil:
+		return "null", ""
+	case !IsText(b):
+		return "binary" + size, visible(hex.Dump(b[:min(len(b), maxBytes)]), maxBytes, "\n")
+	}
+	if indented, ok := Indent(b); ok {
+		return "JSON" + size, Block(indented, maxBytes)
+	}
+	return "text" + size, Block(string(b), maxBytes)
+}
+
+// Block is Line for a text of many lines.
+func Block(s string, maxBytes int) string { return visible(s, maxBytes, "\n\t") }
+
+// Indent returns JSON with a line for each value. Anything else, and JSON that would become too large, is returned as it is.
+func Indent(b []byte) (text string, ok bool) {
+	const maxBytes = 4 << 20
+	var indented bytes.Buffer
+	if indentedBytes(b) > maxBytes || json.Indent(&indented, b, "", "  ") != nil {
+		return string(b), false
+	}
+	return indented.String(), true
+}
+
+// indentedBytes is about the size of JSON after indenting, which can grow with the square of its length.
+func indentedBytes(b []byte) int64 {
+	size, depth, inString := int64(len(b)), int64(0), false
+	for i := 0; i < len(b); i++ {
+		switch c := b[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			inString = !inString
+		case inString:
+		case c == '[' || c == '{':
+			depth++
+			size += 4 * depth
+		case c == ']' || c == '}':
+			depth = max(0, depth-1)
+		case c == ',':
+			size += 2 * depth
+		}
+	}
+	return size
+}
+
+// Digits is a number that is not negative, with commas.
+func Digits(n int64) string {
+	if n < 1000 {
+		return strconv.FormatInt(n, 10)
+	}
+	return fmt.Sprintf("%s,%03d", Digits(n/1000), n%1000)
+}
+
+// Size is a number of bytes.
+func Size(n int64) string {
+	if n < 0 {
+		return "unknown"
+	}
+	return words.Size(n)
+}
+
+// Time is a cell with a timestamp, in UTC.
+func Time(ms int64) Cell {
+	if ms < 0 {
+		return Count(-1)
+	}
+	return Label(time.UnixMilli(ms).UTC().Format("2006-01-02 15:04:05.000")).As("nowrap").SortedAs(float64(ms))
+}
+
+// IDs is a list of brokers or partitions.
+func IDs(ids []int32) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ", ")
+}
+
+// Rate is a number of records per second.
+func Rate(perSecond float64) string {
+	if perSecond > 0 && perSecond < 0.5 {
+		return "<1"
+	}
+	return Digits(int64(perSecond + 0.5))
+}

@@ -1,0 +1,81 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gregor/internal/admin/balance/plan"
+	"gregor/internal/admin/balance/run"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// balance is what gregor balance would do, and what is being moved.
+type balance struct {
+	plan    *plan.Plan
+	running [2][]run.Move // at the beginning and the end of the interval
+}
+
+// lookTimeouts is how many times --timeout-ms a look at the cluster may take. It tries again where the other checks give up.
+const lookTimeouts = 2
+
+// balance looks at the cluster as gregor balance does, so the doctor never advises a command that would do nothing. It has connections of
+// its own, because it runs beside the other checks.
+func (c *collector) balance(ctx context.Context, visits []*visit) error {
+	if len(c.facts.Topics) == 0 {
+		return nil
+	}
+	if len(visits) == 0 || len(visits) < len(c.facts.Brokers) {
+		return errors.New("not all brokers answer")
+	}
+	connections := map[int32]*connection{run.AnyBroker: c.connect(visits[0].broker.Address)}
+	for _, v := range visits {
+		connections[v.broker.ID] = c.connect(v.broker.Address)
+	}
+	for _, conn := range connections {
+		defer conn.close()
+	}
+	client := func(id int32) kmsg.Requestor {
+		if conn := connections[id]; conn != nil {
+			return conn
+		}
+		return &connection{failed: errors.New("a broker has started meanwhile")}
+	}
+
+	looking, cancel := context.WithTimeout(ctx, lookTimeouts*c.Timeout)
+	defer cancel()
+	cluster, err := run.Look(looking, client)
+	if err != nil {
+		return err
+	}
+	b := &balance{}
+	if slices.ContainsFunc(cluster.Topics, isMoving) {
+		if b.running, err = c.sampleMoves(ctx, client); err != nil {
+			return err
+		}
+	}
+	if b.plan, err = plan.Make(cluster, plan.Goal{Even: true}); err != nil {
+		return err
+	}
+	c.facts.balance = b
+	return nil
+}
+
+func isMoving(t plan.Topic) bool {
+	return slices.ContainsFunc(t.Partitions, func(p plan.Partition) bool { return p.Moving })
+}
+
+func (c *collector) sampleMoves(ctx context.Context, client run.Client) (samples [2][]run.Move, err error) {
+	if samples[0], err = run.Running(ctx, client); err != nil {
+		return samples, err
+	}
+	select {
+	case <-ctx.Done():
+		return samples, ctx.Err()
+	case <-time.After(c.Interval):
+	}
+	samples[1], err = run.Running(ctx, client)
+	return samples, err
+}

@@ -1,0 +1,61 @@
+package doctor
+
+import (
+	"context"
+	cryptotls "crypto/tls"
+	"slices"
+	"time"
+
+	"gregor/internal/auth/tls"
+	"gregor/internal/base/health"
+)
+
+// certificates looks at the certificates as a client sees them: those that the brokers show, and those of --command-config. That needs
+// no permission, and works with Apache Kafka too. It leaves out what a broker has reported itself.
+func (c *collector) certificates(ctx context.Context, visits []*visit) {
+	if !c.CheckCertificates {
+		return
+	}
+	own, err := c.TLS()
+	if c.missed("", err, checkProblems) {
+		return
+	}
+	inParallel(visits, func(v *visit) {
+		if v.conn.failed != nil {
+			return
+		}
+		shown, err := v.shownCertificates(ctx, own)
+		if !v.failed(err, checkProblems) {
+			v.broker.Problems = append(v.broker.Problems, expiring(shown, "shown at "+v.broker.Address, v.broker.Problems)...)
+		}
+	})
+	c.facts.OwnProblems = expiring(own.Certificates(), "used by this client", nil)
+}
+
+func (v *visit) shownCertificates(ctx context.Context, own *tls.Client) ([]tls.Certificate, error) {
+	conn, err := v.connectTLS(ctx, own, v.broker.Address)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	secured := conn.(interface {
+		ConnectionState() cryptotls.ConnectionState
+	})
+	return tls.ChainOf(secured.ConnectionState().PeerCertificates), nil
+}
+
+// expiring returns the problems of the certificates that are not among the known ones.
+func expiring(certificates []tls.Certificate, use string, known []health.Tally) []health.Tally {
+	now := time.Now()
+	var problems []health.Problem
+	for _, c := range certificates {
+		p, found := c.Problem(use, now)
+		names := func(t health.Tally) bool {
+			return slices.ContainsFunc(t.Examples, func(e health.Example) bool { return e.Subject == p.Subject })
+		}
+		if found && !slices.ContainsFunc(known, names) {
+			problems = append(problems, p)
+		}
+	}
+	return slices.DeleteFunc(health.Summarize(health.Kinds(), problems, now), func(t health.Tally) bool { return t.Count == 0 })
+}

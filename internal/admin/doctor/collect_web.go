@@ -1,0 +1,168 @@
+package doctor
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/internal/auth/tls"
+	"gregor/internal/base/words"
+)
+
+const (
+	maxPageBytes    = 64 << 20
+	maxRefusalBytes = 500
+)
+
+// webAddress takes only the scheme and the port of web.listener. Its host is where the broker binds, which means nothing on
+// this machine.
+func webAddress(b *broker) (string, error) {
+	setting := b.settings["web.listener"]
+	if setting == "" {
+		return "", errors.New("no HTTP listener. Set web.listener")
+	}
+	u, err := url.Parse(setting)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" {
+		return "", errors.New("web.listener is not http://host:port or https://host:port")
+	}
+	return (&url.URL{Scheme: u.Scheme, Host: net.JoinHostPort(b.Host, u.Port())}).String(), nil
+}
+
+// web reads what Kafka's protocol lacks from the broker's HTTP listener.
+func (v *visit) web(ctx context.Context) {
+	b := v.broker
+	base, err := webAddress(b)
+	if v.failed(err, checkHealth, checkClocks, checkFiles, inBundle) {
+		return
+	}
+	// A transport without a client follows no redirects, and this one uses no proxy.
+	s := &site{base: base, timeout: v.Timeout, transport: &http.Transport{DialTLSContext: v.dialTLS}}
+	defer s.transport.CloseIdleConnections()
+	b.refusals, b.pages = map[string]string{}, map[string][]byte{}
+	for _, path := range []string{"/health", "/ready"} {
+		body, code, err := s.get(ctx, path)
+		if code == http.StatusServiceUnavailable {
+			b.refusals[path] = strings.TrimSpace(string(body[:min(len(body), maxRefusalBytes)]))
+		} else {
+			v.failed(err, checkHealth)
+		}
+	}
+	asked := time.Now()
+	if body, _, err := s.get(ctx, "/metrics"); !v.failed(err, checkClocks, checkFiles, inBundle) {
+		v.readMetrics(body, asked, time.Now())
+		b.pages["metrics.txt"] = body
+	}
+	if !v.ForBundle {
+		return
+	}
+	// Not /debug/pprof/cmdline: a command line may have passwords.
+	for name, path := range map[string]string{"log.txt": "/debug/logs", "goroutines.txt": "/debug/pprof/goroutine?debug=1", "heap.pprof": "/debug/pprof/heap"} {
+		body, code, err := s.get(ctx, path)
+		if code == http.StatusNotFound {
+			err = errors.New("no logs and profiles. Set web.debug.enable=true")
+		}
+		if !v.failed(err, inBundle) {
+			b.pages[name] = body
+		}
+	}
+}
+
+func (v *visit) readMetrics(page []byte, asked, answered time.Time) {
+	if seconds, err := metric(page, "gregor_time_seconds"); !v.failed(err, checkClocks) {
+		now := time.UnixMilli(int64(seconds * 1000))
+		v.broker.clock = &clock{atLeast: now.Sub(answered), atMost: now.Sub(asked)}
+	}
+	open, noOpen := metric(page, "process_open_fds")
+	limit, noLimit := metric(page, "process_max_fds")
+	if !v.failed(noOpen, checkFiles) && !v.failed(noLimit, checkFiles) {
+		v.broker.files = &fileUse{open, limit}
+	}
+}
+
+// metric finds a positive metric without labels in Prometheus text.
+func metric(page []byte, name string) (float64, error) {
+	prefix := []byte(name + " ")
+	for line := range bytes.Lines(page) {
+		if rest, ok := bytes.CutPrefix(line, prefix); ok {
+			text, _, _ := strings.Cut(strings.TrimSpace(string(rest)), " ")
+			if n, err := strconv.ParseFloat(text, 64); err == nil && n > 0 && !math.IsInf(n, 0) {
+				return n, nil
+			}
+		}
+	}
+	return 0, fmt.Errorf("/metrics has no %s", name)
+}
+
+// dialTLS connects with the ssl.* settings of --command-config.
+func (v *visit) dialTLS(ctx context.Context, _, address string) (net.Conn, error) {
+	config, err := v.TLS()
+	if err != nil {
+		return nil, err
+	}
+	return v.connectTLS(ctx, config, address)
+}
+
+func (v *visit) connectTLS(ctx context.Context, config *tls.Client, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, v.Timeout) // a dial outlives its request
+	defer cancel()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	secured, err := config.Connect(ctx, conn, v.broker.Host)
+	if err != nil {
+		_ = conn.Close()
+	}
+	return secured, err
+}
+
+// site is the HTTP listener of one broker.
+type site struct {
+	base      string
+	timeout   time.Duration
+	transport *http.Transport
+	failed    error // of all further requests
+}
+
+// get returns an error for every status but 200, together with the body.
+func (s *site) get(ctx context.Context, path string) (body []byte, code int, err error) {
+	if s.failed != nil {
+		return nil, 0, s.failed
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.base+path, nil)
+	if err != nil {
+		return nil, 0, err
+	}
+	resp, err := s.transport.RoundTrip(req)
+	if err == nil {
+		defer resp.Body.Close()
+		body, err = io.ReadAll(io.LimitReader(resp.Body, maxPageBytes+1))
+	}
+	switch {
+	case err != nil:
+		if ctx.Err() != nil {
+			err = errSilent
+		}
+		for errors.Unwrap(err) != nil {
+			err = errors.Unwrap(err)
+		}
+		s.failed = fmt.Errorf("%s: %v. Check web.listener, and for https the ssl.* settings of --command-config", s.base, err)
+		return nil, 0, s.failed
+	case len(body) > maxPageBytes:
+		return nil, 0, fmt.Errorf("%s is larger than %s", path, words.Size(maxPageBytes))
+	case resp.StatusCode != http.StatusOK:
+		err = fmt.Errorf("%s answered with status %d", path, resp.StatusCode)
+	}
+	return body, resp.StatusCode, err
+}

@@ -1,0 +1,145 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/admin/balance/differ"
+	"gregor/internal/config"
+)
+
+func judgeSettings(f *facts) findings {
+	return slices.Concat(openListeners(f), brokerContradictions(f), tooManyReplicas(f), cleanupDifferences(f), brokerDifferences(f), topicContradictions(f))
+}
+
+// above reports whether both settings are limits, and the first is larger. A negative value means no limit.
+func (s settings) above(first, second string) bool {
+	a, _ := s.number(first)
+	b, known := s.number(second)
+	return known && b >= 0 && a > b
+}
+
+func (f *facts) brokersWith(match func(settings) bool) (names []string) {
+	for _, b := range f.Brokers {
+		if b.settings != nil && match(b.settings) {
+			names = append(names, b.String())
+		}
+	}
+	return names
+}
+
+func (f *facts) topicsWith(match func(settings) bool) affected {
+	var names []string
+	for _, t := range f.Topics {
+		if t.settings != nil && match(t.settings) {
+			names = append(names, t.Name)
+		}
+	}
+	return affectedTopics(names)
+}
+
+func brokerContradictions(f *facts) (found findings) {
+	const fewCopies = "records cannot get that many copies"
+	for _, rule := range []struct{ low, high, cost string }{
+		{"min.insync.replicas", "default.replication.factor", "new topics have too few replicas"},
+		{"min.insync.replicas", "offsets.topic.replication.factor", fewCopies},
+		{"transaction.state.log.min.isr", "transaction.state.log.replication.factor", fewCopies},
+		{"share.coordinator.state.topic.min.isr", "share.coordinator.state.topic.replication.factor", fewCopies},
+		{"message.max.bytes", "socket.request.max.bytes", "the largest records do not fit into a request"},
+		{"broker.heartbeat.interval.ms", "broker.session.timeout.ms", "a broker is fenced between its heartbeats"},
+		{"group.min.session.timeout.ms", "group.max.session.timeout.ms", "nobody can join a classic group"},
+	} {
+		found.addFor(f.brokersWith(func(s settings) bool { return s.above(rule.low, rule.high) }), StatusWarning,
+			fmt.Sprintf("%s is above %s: %s.", rule.low, rule.high, rule.cost), fmt.Sprintf("Lower %s, or raise %s.", rule.low, rule.high))
+	}
+	return found
+}
+
+func tooManyReplicas(f *facts) (found findings) {
+	for _, rule := range []struct{ setting, topic, user string }{
+		{"default.replication.factor", "", "new topics"},
+		{"offsets.topic.replication.factor", "__consumer_offsets", "groups"},
+		{"transaction.state.log.replication.factor", "__transaction_state", "transactions"},
+		{"share.coordinator.state.topic.replication.factor", "__share_group_state", "share groups"},
+	} {
+		if slices.ContainsFunc(f.Topics, func(t *topic) bool { return t.Name == rule.topic }) {
+			continue // the setting counts only when the topic is created
+		}
+		affected := f.brokersWith(func(s settings) bool {
+			n, _ := s.number(rule.setting)
+			return n > int64(len(f.Brokers))
+		})
+		found.addFor(affected, StatusWarning, fmt.Sprintf("%s is above the number of brokers, %d: %s will fail.", rule.setting, len(f.Brokers), rule.user),
+			fmt.Sprintf("Start more brokers, or lower %s.", rule.setting))
+	}
+	return found
+}
+
+// cleanupDifferences compares what topics inherit, so log.retention.hours does not count where log.retention.ms hides it.
+func cleanupDifferences(f *facts) (found findings) {
+	values := map[string][]string{}
+	affected := map[string][]string{}
+	for _, b := range f.Brokers {
+		if b.settings == nil {
+			continue
+		}
+		for key, value := range differ.Normalized(config.InheritedCleanup(b.settings)) {
+			values[key] = append(values[key], value)
+			affected[key] = append(affected[key], fmt.Sprintf("%s (%s)", b, differ.Origin(key, b.settings)))
+		}
+	}
+	for _, key := range differ.TopicKeys() {
+		if len(slices.Compact(values[key])) > 1 {
+			found.addFor(affected[key], StatusWarning, differ.BrokerKey(key)+" differs between brokers.", "Give it the same value on all brokers.")
+		}
+	}
+	return found
+}
+
+// brokerDifferences looks at the settings with which a result would depend on the broker that leads or is asked.
+func brokerDifferences(f *facts) (found findings) {
+	for _, name := range append([]string{
+		"allow.everyone.if.no.acl.found", "authorizer.class.name", "auto.create.topics.enable", "default.replication.factor",
+		"log.message.timestamp.type", "message.max.bytes", "min.insync.replicas", "num.partitions",
+		"offsets.topic.num.partitions", config.TieringKey, "transaction.max.timeout.ms", "unclean.leader.election.enable",
+	}, config.BrokerOnlyCleanupKeys()...) {
+		values := map[string]bool{}
+		var affected []string
+		for _, b := range f.Brokers {
+			if b.settings != nil {
+				values[b.settings[name]] = true
+				affected = append(affected, fmt.Sprintf("%s (%q)", b, b.settings[name]))
+			}
+		}
+		if len(values) > 1 {
+			found.addFor(affected, StatusWarning, name+" differs between brokers.", "Give it the same value on all brokers.")
+		}
+	}
+	var noRack []string
+	for _, b := range f.Brokers {
+		if b.Rack == nil {
+			noRack = append(noRack, b.String())
+		}
+	}
+	if len(noRack) < len(f.Brokers) {
+		found.addFor(noRack, StatusWarning, "Some brokers have no rack: replicas may not be spread over racks.", "Set broker.rack on all brokers, or on none.")
+	}
+	return found
+}
+
+func topicContradictions(f *facts) (found findings) {
+	found.addAbout(f.topicsWith(func(s settings) bool {
+		need, _ := s.number("min.insync.replicas")
+		return need > 1 && s["unclean.leader.election.enable"] == "true"
+	}), StatusWarning, "min.insync.replicas asks for durability, but unclean.leader.election.enable allows the loss of acknowledged records.",
+		"Set unclean.leader.election.enable=false with kafka-configs.sh.")
+	found.addAbout(f.topicsWith(func(s settings) bool { return s.above("max.message.bytes", "segment.bytes") }),
+		StatusNote, "max.message.bytes is above segment.bytes: a batch that is larger than a segment is refused.",
+		"Raise segment.bytes, or lower max.message.bytes.")
+	found.addAbout(f.topicsWith(func(s settings) bool {
+		return strings.Contains(s["cleanup.policy"], "delete") && s.above("segment.bytes", "retention.bytes")
+	}), StatusNote, "segment.bytes is above retention.bytes: only whole segments are deleted, so partitions outgrow the limit.",
+		"Lower segment.bytes to a fraction of retention.bytes.")
+	return found
+}

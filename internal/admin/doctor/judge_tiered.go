@@ -1,0 +1,94 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/base/words"
+)
+
+// spareSegments is how many segments a log may have beyond what it should: the active one, and one that is being copied or deleted.
+const spareSegments = 2
+
+// copyLag is what the leaders of a tiered topic have not copied. That includes the active segments, which cannot be copied yet.
+type copyLag struct {
+	Topic   string `json:"topic"`
+	Offsets int64  `json:"offsets"`
+	Bytes   int64  `json:"estimatedBytes"`
+}
+
+func (l copyLag) String() string {
+	return fmt.Sprintf("copy lag of %s: %s, about %s", named("topic", l.Topic), words.Count(l.Offsets, "offset"), words.Size(l.Bytes))
+}
+
+// copyLags returns the lag of each tiered topic, the largest first.
+func copyLags(f *facts) []copyLag {
+	byTopic := map[string]copyLag{}
+	for _, b := range f.Brokers {
+		for _, l := range b.Tiered {
+			lag := byTopic[l.Topic]
+			lag.Topic = l.Topic
+			lag.Offsets += max(l.End-l.NotCopied, 0)
+			lag.Bytes += b.notCopiedBytes(l)
+			byTopic[l.Topic] = lag
+		}
+	}
+	return slices.SortedFunc(maps.Values(byTopic), func(a, b copyLag) int {
+		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Topic, b.Topic))
+	})
+}
+
+// notCopiedBytes takes all local records to be of one size. Kafka's protocol does not tell more.
+func (b *broker) notCopiedBytes(l tieredLog) int64 {
+	if l.End <= l.NotCopied || l.End <= l.LocalStart {
+		return 0
+	}
+	share := min(float64(l.End-l.NotCopied)/float64(l.End-l.LocalStart), 1)
+	return int64(share * float64(b.Samples[0].tieredBytes[l.TopicPartition]))
+}
+
+// judgeTiered gives only notes, because a moment does not tell whether a backlog lasts. Brokers know that, and report it as a problem.
+func judgeTiered(f *facts) (found findings) {
+	var behind, kept affected
+	for _, b := range f.Brokers {
+		for _, l := range b.Tiered {
+			if f.topic(l.Topic).copiesAreBehind(b.notCopiedBytes(l)) {
+				behind.addPartition(l.TopicPartition, fmt.Sprintf(" (about %s)", words.Size(b.notCopiedBytes(l))))
+			}
+		}
+		sizes := b.Samples[1].tieredBytes
+		for _, p := range slices.SortedFunc(maps.Keys(sizes), comparePartitions) {
+			if sizes[p] >= b.Samples[0].tieredBytes[p] && f.topic(p.Topic).exceedsLocalRetention(b.Samples[0].tieredBytes[p]) {
+				kept.addPartition(p, fmt.Sprintf(" on %s (%s)", b, words.Size(sizes[p])))
+			}
+		}
+	}
+	found.addAbout(behind, StatusNote, "More than two segments of a partition wait for their copy to the remote store.",
+		"If this lasts, check that the brokers reach the store, and that remote.log.manager.copy.max.bytes.per.second is high enough.")
+	found.addAbout(kept, StatusNote, "Replicas keep more on their disks than local.retention.bytes allows.",
+		"A segment is deleted when it is copied, at the next check of retention. If this lasts longer than log.retention.check.interval.ms, look at the copy lag.")
+	return found
+}
+
+func comparePartitions(a, b TopicPartition) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}
+
+func (t *topic) copies() bool { return t.settings["remote.log.copy.disable"] != "true" }
+
+func (t *topic) copiesAreBehind(bytes int64) bool {
+	segment, known := t.settings.number("segment.bytes")
+	// A topic can ask for its copies to be late (KIP-1241).
+	lagMs, _ := t.settings.number("remote.copy.lag.ms")
+	lagBytes, hasLagBytes := t.settings.number("remote.copy.lag.bytes")
+	delayed := lagMs != 0 && (!hasLagBytes || lagBytes != 0)
+	return known && t.copies() && !delayed && bytes > spareSegments*segment
+}
+
+func (t *topic) exceedsLocalRetention(bytes int64) bool {
+	segment, knowsSegment := t.settings.number("segment.bytes")
+	limit, knowsLimit := t.settings.number("local.retention.bytes")
+	return knowsSegment && knowsLimit && limit >= 0 && t.copies() && bytes-spareSegments*segment > limit
+}

@@ -1,0 +1,136 @@
+package change
+
+import (
+	"cmp"
+
+	"gregor/internal/auth/acl"
+	"gregor/internal/auth/audit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// binding describes an ACL, or a filter, in which null stands for anything.
+func (res *resource) binding(f kmsg.DeleteACLsRequestFilter) {
+	res.Name = audit.Clip(orEmpty(f.ResourceName))
+	res.value("resource_type", f.ResourceType.String())
+	res.value("pattern", f.ResourcePatternType.String())
+	res.optional("principal", f.Principal)
+	res.optional("host", f.Host)
+	res.value("operation", acl.OperationName(f.Operation))
+	res.value("permission", f.PermissionType.String())
+}
+
+// NewACLs is the Kind of CreateAcls.
+var NewACLs = kind(func(r *Record, req *kmsg.CreateACLsRequest) {
+	for i, c := range req.Creations {
+		r.ask(position("acl", i), func(res *resource) {
+			res.binding(kmsg.DeleteACLsRequestFilter{
+				ResourceType: c.ResourceType, ResourceName: &c.ResourceName, ResourcePatternType: c.ResourcePatternType,
+				Principal: &c.Principal, Host: &c.Host, Operation: c.Operation, PermissionType: c.PermissionType,
+			})
+		})
+	}
+}, func(r *Record, resp *kmsg.CreateACLsResponse) {
+	for i, result := range resp.Results {
+		r.answer(position("acl", i), result.ErrorCode, nil)
+	}
+})
+
+// DeletedACLs is the Kind of DeleteAcls. The request has filters, and the response has the ACLs that they have removed.
+var DeletedACLs = kind(func(r *Record, req *kmsg.DeleteACLsRequest) {
+	for i, f := range req.Filters {
+		r.ask(position("acl_filter", i), func(res *resource) { res.binding(f) })
+	}
+}, func(r *Record, resp *kmsg.DeleteACLsResponse) {
+	for _, result := range resp.Results { // first, because filters that remove nothing succeed too, and would take their room
+		for _, m := range result.MatchingACLs {
+			r.report(named("acl", ""), m.ErrorCode, func(res *resource) {
+				res.binding(kmsg.DeleteACLsRequestFilter{
+					ResourceType: m.ResourceType, ResourceName: &m.ResourceName, ResourcePatternType: m.ResourcePatternType,
+					Principal: &m.Principal, Host: &m.Host, Operation: m.Operation, PermissionType: m.PermissionType,
+				})
+			})
+		}
+	}
+	for i, result := range resp.Results {
+		r.answer(position("acl_filter", i), result.ErrorCode, nil)
+	}
+})
+
+var scramMechanisms = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
+
+// ScramUsers is the Kind of AlterUserScramCredentials.
+var ScramUsers = kind(func(r *Record, req *kmsg.AlterUserSCRAMCredentialsRequest) {
+	for _, d := range req.Deletions {
+		r.ask(named("user", d.Name), func(res *resource) { res.setting(nameOf(d.Mechanism, scramMechanisms), "delete", nil) })
+	}
+	for _, u := range req.Upsertions {
+		r.ask(named("user", u.Name), func(res *resource) {
+			res.setting(nameOf(u.Mechanism, scramMechanisms), "set", new(hidden))
+			res.number("iterations", int64(u.Iterations))
+		})
+	}
+}, func(r *Record, resp *kmsg.AlterUserSCRAMCredentialsResponse) {
+	for _, result := range resp.Results {
+		r.answer(named("user", result.User), result.ErrorCode, nil)
+	}
+})
+
+// token is the key of the one token of a request. Its name is its id; its HMAC is its password.
+var token = named("token", "")
+
+// NewToken is the Kind of CreateDelegationToken.
+var NewToken = kind(func(r *Record, req *kmsg.CreateDelegationTokenRequest) {
+	r.ask(token, func(res *resource) {
+		if owner := orEmpty(req.OwnerPrincipalName); owner != "" {
+			res.value("owner", cmp.Or(orEmpty(req.OwnerPrincipalType), "User")+":"+owner)
+		}
+		if len(req.Renewers) > 0 {
+			res.value("renewers", list(req.Renewers, ";", func(p kmsg.CreateDelegationTokenRequestRenewer) string {
+				return p.PrincipalType + ":" + p.PrincipalName
+			}))
+		}
+	})
+}, func(r *Record, resp *kmsg.CreateDelegationTokenResponse) {
+	r.answerToken(resp.ErrorCode, resp.ExpiryTimestamp, func(res *resource) {
+		res.Name = audit.Clip(resp.TokenID)
+		res.value("owner", resp.PrincipalType+":"+resp.PrincipalName)
+		res.number("max_ms", resp.MaxTimestamp)
+	})
+})
+
+// RenewedToken is the Kind of RenewDelegationToken.
+var RenewedToken = kind(func(r *Record, req *kmsg.RenewDelegationTokenRequest) {
+	r.askToken(req.HMAC)
+}, func(r *Record, resp *kmsg.RenewDelegationTokenResponse) {
+	r.answerToken(resp.ErrorCode, resp.ExpiryTimestamp, nil)
+})
+
+// ExpiredToken is the Kind of ExpireDelegationToken.
+var ExpiredToken = kind(func(r *Record, req *kmsg.ExpireDelegationTokenRequest) {
+	r.askToken(req.HMAC)
+}, func(r *Record, resp *kmsg.ExpireDelegationTokenResponse) {
+	r.answerToken(resp.ErrorCode, resp.ExpiryTimestamp, nil)
+})
+
+func (r *Record) askToken(hmac []byte) {
+	r.ask(token, func(res *resource) {
+		res.Name = r.context.TokenID(hmac)
+		if t := r.context.Image.DelegationToken(res.Name); t != nil {
+			res.value("owner", t.Owner)
+		}
+	})
+}
+
+// answerToken calls describe only after a success. It may be nil.
+func (r *Record) answerToken(code int16, expiresMs int64, describe func(*resource)) {
+	r.answer(token, code, func(res *resource) {
+		if code != 0 {
+			return
+		}
+		res.number("expires_ms", expiresMs)
+		if describe != nil {
+			describe(res)
+		}
+	})
+}

@@ -1,0 +1,290 @@
+package audit
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+)
+
+// The shares of one user or address in a minute, for each kind of event.
+const (
+	denialsPerMinute = 100  // different ones; repetitions are only counted
+	eventsPerMinute  = 1000 // of up to eventBytes; a larger event counts as several
+	eventBytes       = 1 << 10
+)
+
+// Log is the audit log of a node. It is nil if it is off: callers check that before they make an event. Any goroutine may record
+// events; one goroutine calls the methods that open, flush and close, which do nothing for nil.
+type Log struct {
+	settings    Settings
+	log         *slog.Logger
+	file, topic *output // nil: not configured
+	outputs     []*output
+	denials     *logging.Limiter
+	rates       *logging.Limiter
+
+	mu       sync.Mutex // so that the queues have the events in the order of their numbers
+	node     int32
+	sequence uint64
+	opened   bool
+}
+
+// New returns the Log that the settings ask for, or nil. It opens nothing yet.
+func New(s Settings, log *slog.Logger) *Log {
+	if s.File == "" && s.Topic == "" {
+		return nil
+	}
+	l := &Log{settings: s, log: log}
+	if s.File != "" {
+		l.file = newOutput("file", log)
+		l.outputs = append(l.outputs, l.file)
+	}
+	if s.Topic != "" {
+		l.topic = newOutput("topic", log)
+		l.outputs = append(l.outputs, l.topic)
+	}
+	l.denials = logging.NewLimiter(denialsPerMinute, l.leftOut)
+	l.rates = logging.NewLimiter(eventsPerMinute, l.leftOut)
+	return l
+}
+
+// Topic returns the name of the topic that this node writes, or "".
+func (l *Log) Topic() string {
+	if l == nil {
+		return ""
+	}
+	return l.settings.Topic
+}
+
+// ReportProblems reports the destinations that fail. It is for [health.Board.Watch], and does nothing for nil.
+func (l *Log) ReportProblems(report health.Report) {
+	if l == nil {
+		return
+	}
+	for _, o := range l.outputs {
+		o.faults.ReportTo(report)
+	}
+}
+
+// Open opens the file and records the start of a node. Events for the topic wait until OpenTopic. A second call does nothing.
+func (l *Log) Open(node int32) error {
+	if l == nil || l.opened {
+		return nil
+	}
+	if l.file != nil {
+		f, err := openFile(l.settings, l.log)
+		if err != nil {
+			return fmt.Errorf("audit.log.file cannot be written: %w", err)
+		}
+		f.faults = &l.file.faults
+		l.file.start(node, f)
+	}
+	l.mu.Lock()
+	l.node, l.opened = node, true
+	l.mu.Unlock()
+	l.note(Start)
+	return nil
+}
+
+// OpenTopic begins to write to the topic. The Log closes the destination.
+func (l *Log) OpenTopic(to Destination) { l.topic.start(l.node, to) }
+
+// Login records a login that has succeeded or failed.
+func (l *Log) Login(e Event) {
+	e.Type = Login
+	h := holder{failedLogins, logging.SourceOf("", e.Address)}
+	if e.Result == Success {
+		// The thousands of clients of one application log in within a minute when a broker starts, so each address has a share.
+		h = holder{logins, logging.Source{Principal: e.Principal, Address: h.source.Address}}
+	}
+	l.limited(e, h, laneNames[h.lane])
+}
+
+// MayDeny reports whether a denial is to be recorded with [Log.Denial], and for how many it stands: see [logging.Limiter.Allow].
+func (l *Log) MayDeny(source logging.Source, class, text string) (times int, ok bool) {
+	return l.denials.Allow(source, class, text)
+}
+
+// Denial records a denial that MayDeny has allowed.
+func (l *Log) Denial(e Event) {
+	e.Type, e.Result = Denial, Denied
+	l.add(entry{&e, holder{refusals, sourceOf(&e)}, e.clip()})
+}
+
+// Console records what a person has done in the console.
+func (l *Log) Console(e Event) {
+	e.Type = Console
+	if e.Result.Changed() {
+		l.limited(e, holder{changes, sourceOf(&e)}, "forms of the console")
+	} else {
+		l.limited(e, holder{refusals, sourceOf(&e)}, "refused forms of the console")
+	}
+}
+
+// Change records a request that changes something, in as many events as its resources need. It keeps e.Resources.
+//
+// Only the queue limits changes that were made. frequent says that ordinary applications may send this request all the time; then it
+// has a limited rate, like the changes that were refused. The receipt is nil for both, so that they wait for no disk.
+func (l *Log) Change(e Event, frequent bool) *Receipt {
+	receipt := newReceipt(l.outputs[0])
+	e.Type = Change
+	parts := split(e.Resources)
+	omitted := e.Omitted
+	for i, part := range parts {
+		e.Resources, e.Omitted = part, nil
+		if i == 0 {
+			e.Omitted = omitted
+		}
+		if len(parts) > 1 {
+			e.Part, e.Parts = i+1, len(parts)
+		}
+		e.Result = commonResult(part)
+		l.change(e, slices.ContainsFunc(part, func(r Resource) bool { return r.Result.Changed() }), frequent, receipt)
+	}
+	if len(receipt.events) == 0 {
+		return nil
+	}
+	return receipt
+}
+
+func (l *Log) change(e Event, made, frequent bool, receipt *Receipt) {
+	source := sourceOf(&e)
+	switch {
+	case !made:
+		l.limited(e, holder{refusals, source}, "refused "+e.Request)
+	case frequent:
+		l.limited(e, holder{changes, source}, e.Request)
+	default:
+		l.add(entry{&e, holder{changes, source}, e.clip()})
+		receipt.include(&e)
+	}
+}
+
+// split divides resources among events. If one is not enough, those that were changed come first, so that refused ones, which anybody
+// can name, do not use up their room in the queue.
+func split(resources []Resource) (parts [][]Resource) {
+	total := 0
+	for i := range resources {
+		total += resources[i].Size()
+	}
+	if total <= MaxResourceBytes {
+		return [][]Resource{resources}
+	}
+	for _, changed := range []bool{true, false} {
+		room := 0
+		for i := range resources {
+			r := &resources[i]
+			if r.Result.Changed() != changed {
+				continue
+			}
+			if r.Size() > room {
+				parts, room = append(parts, nil), MaxResourceBytes
+			}
+			parts[len(parts)-1] = append(parts[len(parts)-1], *r)
+			room -= r.Size()
+		}
+	}
+	return parts
+}
+
+func commonResult(resources []Resource) (result Result) {
+	for i := range resources {
+		if i > 0 && resources[i].Result != result {
+			return Mixed
+		}
+		result = resources[i].Result
+	}
+	return result
+}
+
+func sourceOf(e *Event) logging.Source { return logging.SourceOf(e.Principal, e.Address) }
+
+// limited adds an event if its source has not caused too many of the class in this minute.
+func (l *Log) limited(e Event, h holder, class string) {
+	size := e.clip()
+	if l.rates.Spend(h.source, class, 1+size/eventBytes) {
+		l.add(entry{&e, h, size})
+	}
+}
+
+func (l *Log) note(t Type) {
+	e := &Event{Type: t}
+	l.add(entry{e, holder{lane: notes}, e.clip()})
+}
+
+func (l *Log) add(e entry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.sequence++
+	e.event.Time, e.event.Node, e.event.Sequence = Time{time.Now()}, l.node, l.sequence
+	for _, o := range l.outputs {
+		o.queue.add(e)
+	}
+}
+
+func (l *Log) leftOut(left logging.LeftOut) {
+	for _, o := range l.outputs {
+		o.queue.count(dropKey{left.Source, left.Class, tooMany}, left.Excess)
+		o.queue.count(dropKey{left.Source, left.Class, repeated}, left.Repeats)
+	}
+}
+
+// Stopping records that the node begins to stop, and waits a short time for the topic, which needs the parts of the broker.
+func (l *Log) Stopping(ctx context.Context) {
+	if l == nil || !l.opened {
+		return
+	}
+	l.denials.Reset()
+	l.rates.Reset()
+	l.note(Stop)
+	if l.topic != nil {
+		l.topic.flush(ctx)
+	}
+}
+
+// CloseTopic writes what is left for the topic, and closes it.
+func (l *Log) CloseTopic(ctx context.Context) {
+	if l != nil && l.topic != nil {
+		l.topic.close(ctx)
+	}
+}
+
+// Close writes what is left, and closes the destinations. It waits a short time for them even if the node has no time left.
+func (l *Log) Close() {
+	if l == nil {
+		return
+	}
+	l.denials.Close()
+	l.rates.Close()
+	for _, o := range l.outputs {
+		o.close(context.Background())
+		o.logUnwritten()
+	}
+}
+
+// Stats are the counters of one destination.
+type Stats struct {
+	Destination string // "file" or "topic"
+	Written     int64
+	Waiting     int64
+	Limited     int64 // dropped because their source caused too many
+	Lost        int64 // dropped because the queue or the destination had no room
+}
+
+// Stats returns the counters of each destination.
+func (l *Log) Stats() (all []Stats) {
+	for _, o := range l.outputs {
+		o.queue.mu.Lock()
+		s := Stats{Destination: o.name, Waiting: int64(len(o.queue.entries)), Lost: o.queue.dropped}
+		o.queue.mu.Unlock()
+		s.Written, s.Limited = o.written.Load(), l.denials.Excess()+l.rates.Excess()
+		all = append(all, s)
+	}
+	return all
+}

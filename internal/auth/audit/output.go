@@ -1,0 +1,170 @@
+package audit
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/health"
+)
+
+// Destination stores lines. One goroutine calls Write.
+type Destination interface {
+	// Write stores the first n lines, at least one unless it returns an error. The others are passed again later. The lines have no
+	// line ends. durable asks that they outlast a power failure.
+	Write(ctx context.Context, lines [][]byte, durable bool) (n int, err error)
+	// Close may be called during a Write.
+	Close() error
+}
+
+// ErrTooLarge is the error of a [Destination] that will never accept the first line.
+var ErrTooLarge = errors.New("the event is too large for the destination")
+
+const (
+	batchBytes = 64 << 10
+
+	// After an error the pause before the next attempt doubles from firstPause to lastPause.
+	firstPause = 20 * time.Millisecond
+	lastPause  = time.Second
+	// quietFailure is how long a destination may fail before the log says so: a topic has no leader for a moment in each election.
+	quietFailure = 5 * time.Second
+	warnEvery    = time.Minute
+	// stopPatience is the longest that a stop waits for a destination, each time.
+	stopPatience = 3 * time.Second
+)
+
+// output is a queue with the goroutine that writes it to its destination.
+type output struct {
+	name    string // "file" or "topic"
+	queue   *queue
+	log     *slog.Logger
+	written atomic.Int64
+	faults  health.Board
+
+	// Set by start.
+	node        int32
+	destination Destination
+	cancel      context.CancelFunc
+	ended       chan struct{}
+
+	closed bool
+}
+
+func newOutput(name string, log *slog.Logger) *output {
+	return &output{name: name, queue: newQueue(), log: log}
+}
+
+func (o *output) start(node int32, to Destination) {
+	ctx, cancel := context.WithCancel(context.Background())
+	o.node, o.destination, o.cancel, o.ended = node, to, cancel, make(chan struct{})
+	go func() {
+		defer close(o.ended)
+		for ctx.Err() == nil {
+			o.drain(ctx)
+			select {
+			case <-o.queue.wake:
+			case <-ctx.Done():
+			}
+		}
+	}()
+}
+
+// drain writes until the queue is empty or ctx ends.
+func (o *output) drain(ctx context.Context) {
+	pause, warned, warnAt := firstPause, false, time.Now().Add(quietFailure)
+	for ctx.Err() == nil {
+		batch := o.queue.first(o.node, batchBytes)
+		if len(batch) == 0 {
+			return
+		}
+		if pause == firstPause { // a write that never returns is a problem too
+			o.faults.Set(health.AuditLogFailing, o.name, "the destination does not answer")
+		}
+		err := o.write(ctx, batch)
+		o.faults.Track(health.AuditLogFailing, o.name, err)
+		if err == nil {
+			if warned {
+				o.log.Info("writing the audit log works again", "destination", o.name)
+			}
+			pause, warned, warnAt = firstPause, false, time.Now().Add(quietFailure)
+			continue
+		}
+		if now := time.Now(); now.After(warnAt) && ctx.Err() == nil {
+			o.log.Warn("cannot write the audit log: events wait in memory, and are dropped when the queue is full", "destination", o.name, "error", err.Error())
+			warned, warnAt = true, now.Add(warnEvery)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+		pause = min(2*pause, lastPause)
+	}
+}
+
+func (o *output) write(ctx context.Context, batch []entry) error {
+	lines := make([][]byte, len(batch))
+	for i, e := range batch {
+		lines[i] = e.event.line()
+	}
+	durable := slices.ContainsFunc(batch, func(e entry) bool { return e.holder.lane == changes })
+	n, err := o.destination.Write(ctx, lines, durable)
+	if errors.Is(err, ErrTooLarge) {
+		o.queue.reject(batch[0])
+		return nil
+	}
+	o.written.Add(int64(n))
+	o.queue.remove(n)
+	return err
+}
+
+// flush waits a short time until the events so far are written. It leaves most of the time of ctx to the rest of the stop, which has to
+// hand over partitions and answer clients.
+func (o *output) flush(ctx context.Context) {
+	if o.destination == nil || o.closed {
+		return
+	}
+	patience := stopPatience
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = min(patience, time.Until(deadline)/5)
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	o.queue.await(o.node, ctx.Done())
+}
+
+// close writes what is left, and ends the goroutine. The queue still takes events.
+func (o *output) close(ctx context.Context) {
+	if o.destination == nil || o.closed {
+		return
+	}
+	o.flush(ctx)
+	o.closed = true
+	o.cancel()
+	if err := o.destination.Close(); err != nil {
+		o.log.Warn("cannot close the audit log: its last events may be lost", "destination", o.name, "error", err.Error())
+	}
+	select {
+	case <-o.ended:
+	case <-time.After(stopPatience): // nothing can interrupt a write to a standard output that nobody reads
+	}
+}
+
+// logUnwritten counts in the node's log the events that are left after close. Changes are too valuable to be only counted.
+func (o *output) logUnwritten() {
+	left := 0
+	for _, e := range o.queue.first(o.node, math.MaxInt) {
+		if e.holder.lane == changes || e.event.Type == Dropped {
+			o.log.Warn("audit event was not written", "destination", o.name, "event", string(e.event.line()))
+		}
+		if e.holder.lane != notes {
+			left++
+		}
+	}
+	if left > 0 {
+		o.log.Warn("the node stops before the audit log has all events", "destination", o.name, "events", left)
+	}
+}

@@ -1,0 +1,123 @@
+// Package metrics writes the text formats of Prometheus and OpenMetrics.
+//
+// There is no registry. The parts of a node keep atomic counters, and each scrape reads them into a new [Page]. page.go has the formats,
+// process.go what every process has, and package collect what a node has.
+package metrics
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"gregor/internal/base/timing"
+)
+
+// Page is the answer to one scrape.
+type Page struct {
+	OpenMetrics bool
+	families    []*Family
+}
+
+// Family has all series of one name.
+type Family struct {
+	name   string
+	chunks [][]byte // a large family is not copied as it grows
+}
+
+// Labels are the encoded labels of a series, without braces.
+type Labels string
+
+// With adds a label. The value may be any text.
+func (l Labels) With(name, value string) Labels {
+	if !utf8.ValidString(value) {
+		value = strconv.Quote(value) // keeps different values different
+	}
+	if strings.ContainsAny(value, "\\\"\n\x00") {
+		value = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\x00", `\\x00`).Replace(value)
+	}
+	if l != "" {
+		return l + "," + Labels(name) + `="` + Labels(value) + `"`
+	}
+	return Labels(name + `="` + value + `"`)
+}
+
+// Label returns one label.
+func Label(name, value string) Labels { return Labels("").With(name, value) }
+
+// Gauge adds a family. Each name may be added once.
+func (p *Page) Gauge(name, help string) *Family { return p.add(name, "gauge", help) }
+
+// Counter adds a family whose name ends with _total.
+func (p *Page) Counter(name, help string) *Family { return p.add(name, "counter", help) }
+
+// Histogram adds a family for [Family.Times].
+func (p *Page) Histogram(name, help string) *Family { return p.add(name, "histogram", help) }
+
+func (p *Page) add(name, kind, help string) *Family {
+	f := &Family{name: name}
+	if p.OpenMetrics && kind == "counter" {
+		name = strings.TrimSuffix(name, "_total")
+	}
+	f.chunks = [][]byte{fmt.Appendf(nil, "# HELP %s %s\n# TYPE %[1]s %[3]s\n", name, help, kind)}
+	p.families = append(p.families, f)
+	return f
+}
+
+// Int adds a series.
+func (f *Family) Int(l Labels, v int64) {
+	var digits [24]byte
+	f.line("", l, strconv.AppendInt(digits[:0], v, 10))
+}
+
+// Float adds a series.
+func (f *Family) Float(l Labels, v float64) { f.line("", l, strconv.AppendFloat(nil, v, 'g', -1, 64)) }
+
+// Times adds a histogram in seconds, with every second bucket.
+func (f *Family) Times(l Labels, c timing.Counts) {
+	for i := 0; i < timing.Buckets; i += 2 {
+		bound := "+Inf"
+		if i < timing.Buckets-1 {
+			bound = strconv.FormatFloat(timing.Bound(i).Seconds(), 'g', 8, 64)
+		}
+		f.line("_bucket", l.With("le", bound), fmt.Append(nil, c.UpTo[i]))
+	}
+	f.line("_sum", l, fmt.Append(nil, c.Sum.Seconds()))
+	f.line("_count", l, fmt.Append(nil, c.Total()))
+}
+
+func (f *Family) line(suffix string, l Labels, value []byte) {
+	const maxChunk = 64 << 10
+	b := f.chunks[len(f.chunks)-1]
+	if need := len(f.name) + len(suffix) + len(l) + len(value) + 4; cap(b)-len(b) < need {
+		b = make([]byte, 0, max(need, min(4*cap(b), maxChunk)))
+		f.chunks = append(f.chunks, nil)
+	}
+	b = append(append(b, f.name...), suffix...)
+	if l != "" {
+		b = append(append(append(b, '{'), l...), '}')
+	}
+	f.chunks[len(f.chunks)-1] = append(append(append(b, ' '), value...), '\n')
+}
+
+// ContentType returns the media type of the page.
+func (p *Page) ContentType() string {
+	if p.OpenMetrics {
+		return "application/openmetrics-text; version=1.0.0; charset=utf-8"
+	}
+	return "text/plain; version=0.0.4; charset=utf-8"
+}
+
+// WriteTo writes the page.
+func (p *Page) WriteTo(w io.Writer) (int64, error) {
+	var all net.Buffers
+	for _, f := range p.families {
+		all = append(all, f.chunks...)
+	}
+	if p.OpenMetrics {
+		all = append(all, []byte("# EOF\n"))
+	}
+	return all.WriteTo(w)
+}

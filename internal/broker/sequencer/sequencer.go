@@ -1,0 +1,116 @@
+package sequencer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/broker/protocol"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Timeout limits the wait for a turn or for a commit.
+const Timeout = 15 * time.Second
+
+// Partition is this broker's replica of the topic: a [replica.Partition].
+type Partition interface {
+	Topic() string
+	AppendAt(batch []byte, leaderEpoch int32, offset int64) (replica.Appended, error)
+	AwaitCommit(lastOffset int64, leaderEpoch int32, done func(error)) (cancel func() bool)
+}
+
+// Sequencer serves AppendSchemas. It has no goroutine.
+type Sequencer struct {
+	topic string
+	find  func(topicID metadata.UUID) (Partition, error)
+	turns *turns
+}
+
+// New returns a Sequencer that appends only to the topic of this name. find returns partition 0 of a topic.
+func New(topic string, find func(topicID metadata.UUID) (Partition, error)) *Sequencer {
+	return &Sequencer{topic: topic, find: find, turns: newTurns()}
+}
+
+// Serve answers a request. It blocks for up to Timeout.
+func (s *Sequencer) Serve(ctx context.Context, req *Request) *Response {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	if req.Step == AwaitTurn {
+		return answer(s.turns.await(ctx, req.BrokerID), false)
+	}
+	defer s.turns.end(s.turns.of(req.BrokerID))
+	if req.Step == Pass {
+		return new(Response)
+	}
+	return s.append(ctx, req)
+}
+
+func (s *Sequencer) append(ctx context.Context, req *Request) *Response {
+	partition, err := s.check(req)
+	if err != nil {
+		return answer(err, false)
+	}
+	appended, err := partition.AppendAt(req.Batch, req.LeaderEpoch, req.Offset)
+	if err != nil {
+		// The error may be that of the flush. After a disk has failed, nobody knows how far the append got.
+		return answer(err, appended.Batches > 0 || errors.Is(err, log.ErrDirOffline) || errors.Is(err, replica.ErrLeftBehind))
+	}
+	committed := make(chan error, 1)
+	stopWaiting := partition.AwaitCommit(appended.LastOffset, appended.LeaderEpoch, func(err error) { committed <- err })
+	if stopWaiting != nil {
+		defer stopWaiting()
+	}
+	select {
+	case err := <-committed:
+		return answer(err, true)
+	case <-ctx.Done():
+		return answer(ctx.Err(), true)
+	}
+}
+
+// check returns the partition of a valid Append.
+func (s *Sequencer) check(req *Request) (Partition, error) {
+	batch, rest, err := record.Next(req.Batch)
+	if req.Step != Append || req.LeaderEpoch < 0 || err != nil || len(rest) > 0 || batch.HasProducerID() {
+		return nil, kerr.InvalidRequest
+	}
+	partition, err := s.find(req.TopicID)
+	if err != nil {
+		return nil, err
+	}
+	if partition.Topic() != s.topic {
+		return nil, fmt.Errorf("the leader of %s has schema.registry.topic=%s; give all brokers the same value (%w)", partition.Topic(), s.topic, kerr.InvalidTopicException)
+	}
+	return partition, nil
+}
+
+// Stopping is the answer of a broker that serves no more requests.
+func Stopping() *Response { return answer(kerr.NotLeaderForPartition, false) }
+
+func answer(err error, mayBeStored bool) *Response {
+	if err == nil {
+		return new(Response)
+	}
+	return &Response{Outcome: Outcome{ErrorCode: codeOf(err).Code, MayBeStored: mayBeStored}, ErrorMessage: err.Error()}
+}
+
+// codeOf gives a retriable code to all that may pass.
+func codeOf(err error) *kerr.Error {
+	switch {
+	case errors.Is(err, log.ErrUnexpectedOffset):
+		return kerr.OffsetNotAvailable
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		return kerr.RequestTimedOut
+	}
+	code, _ := protocol.KafkaError(err)
+	if code == kerr.FencedLeaderEpoch {
+		return kerr.NotLeaderForPartition
+	}
+	return code
+}

@@ -1,0 +1,186 @@
+package telemetry
+
+import (
+	"container/list"
+	"errors"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/record"
+)
+
+// maxKeptBytes limits the memory of all clients together. Beyond it those that have been silent longest are forgotten.
+const maxKeptBytes = 64 << 20
+
+// Receiver has the clients of one broker. Its zero value has no subscriptions. All methods can be called from any goroutine.
+type Receiver struct {
+	// Clock is where all callers take the times that they pass: its monotonic clock.
+	Clock clock.Clock
+
+	mu            sync.Mutex
+	subscriptions []Subscription
+	version       int // of subscriptions
+	instances     map[metadata.UUID]*list.Element
+	byAge         list.List // of *instance, the longest silent first
+	bytes         int
+}
+
+// Push is the latest push of a client.
+type Push struct {
+	Client
+	TimeMs  int64
+	Metrics []byte // OpenTelemetry's MetricsData, not compressed; sums are cumulative
+}
+
+type instance struct {
+	Push
+	order
+	orderFrom   int   // the version of the subscriptions, plus one; 0: it has no order yet
+	askedMs     int64 // its last accepted GetTelemetrySubscriptions
+	heardMs     int64
+	mayPush     bool // the first push after asking comes at a random time
+	mustAsk     bool // it was told to ask again
+	terminating bool
+}
+
+func (in *instance) size() int {
+	return 1024 + len(in.ID) + len(in.Software) + len(in.Version) + len(in.Principal) + cap(in.Metrics)
+}
+
+func (in *instance) isGone(nowMs int64) bool {
+	return nowMs-in.heardMs > max(60_000, 3*int64(in.intervalMs))
+}
+
+// Subscribe replaces the subscriptions. A client learns of it with its next request.
+func (r *Receiver) Subscribe(all []Subscription) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.subscriptions = all
+	r.version++
+}
+
+// HasSubscriptions reports whether there is any subscription, also one without metrics.
+func (r *Receiver) HasSubscriptions() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.subscriptions) > 0
+}
+
+// lockInstance takes the lock, and returns a client with its current order. Patterns are matched without the lock, and only once for
+// each client and change of the subscriptions.
+func (r *Receiver) lockInstance(c Client, nowMs int64) *instance {
+	r.mu.Lock()
+	in := r.instance(c, nowMs)
+	for in.orderFrom != r.version+1 {
+		client, subscriptions, version := in.Client, r.subscriptions, r.version
+		r.mu.Unlock()
+		o := orderFor(&client, subscriptions)
+		r.mu.Lock()
+		in = r.instance(c, nowMs) // it may have been forgotten meanwhile
+		in.orderFrom = version + 1
+		if o.id != in.id {
+			in.order = o
+			in.mayPush = true
+			in.mustAsk = true
+		}
+	}
+	return in
+}
+
+// instance returns a client. One that this broker does not know may have asked another.
+func (r *Receiver) instance(c Client, nowMs int64) *instance {
+	for e := r.byAge.Front(); e != nil && (r.bytes > maxKeptBytes || e.Value.(*instance).isGone(nowMs)); e = r.byAge.Front() {
+		old := r.byAge.Remove(e).(*instance)
+		r.bytes -= old.size()
+		delete(r.instances, old.Instance)
+	}
+	if r.instances == nil {
+		r.instances = map[metadata.UUID]*list.Element{}
+	}
+	if r.instances[c.Instance] == nil {
+		in := &instance{Push: Push{Client: c}}
+		r.instances[c.Instance] = r.byAge.PushBack(in)
+		r.bytes += in.size()
+	}
+	e := r.instances[c.Instance]
+	r.byAge.MoveToBack(e)
+	in := e.Value.(*instance)
+	in.heardMs = nowMs
+	return in
+}
+
+// Subscriptions answers GetTelemetrySubscriptions.
+func (r *Receiver) Subscriptions(c Client, maxBytes int32, nowMs int64) *kmsg.GetTelemetrySubscriptionsResponse {
+	in := r.lockInstance(c, nowMs)
+	defer r.mu.Unlock()
+	if !in.mustAsk && nowMs-max(in.askedMs, in.TimeMs) < int64(in.intervalMs) {
+		return &kmsg.GetTelemetrySubscriptionsResponse{ErrorCode: kerr.ThrottlingQuotaExceeded.Code}
+	}
+	in.askedMs, in.mayPush, in.mustAsk = nowMs, true, false
+	// Kafka asks for deltas. Only the latest push is kept here, so its sums must be cumulative.
+	return &kmsg.GetTelemetrySubscriptionsResponse{
+		ClientInstanceID: c.Instance, SubscriptionID: in.id, PushIntervalMillis: in.intervalMs, TelemetryMaxBytes: maxBytes, RequestedMetrics: in.metrics,
+		AcceptedCompressionTypes: []int8{int8(record.Zstd), int8(record.LZ4), int8(record.Gzip), int8(record.Snappy)},
+	}
+}
+
+// Receive handles PushTelemetry.
+func (r *Receiver) Receive(c Client, req *kmsg.PushTelemetryRequest, maxBytes int32, nowMs int64) *kerr.Error {
+	if c.Instance.IsReserved() {
+		return kerr.InvalidRequest
+	}
+	metrics, err := decompress(req, int(maxBytes))
+	in := r.lockInstance(c, nowMs)
+	defer r.mu.Unlock()
+	switch {
+	case in.terminating:
+		return kerr.InvalidRequest
+	case !in.mayPush && !req.Terminating && nowMs-in.TimeMs < int64(in.intervalMs):
+		return kerr.ThrottlingQuotaExceeded
+	case req.SubscriptionID != in.id:
+		err = kerr.UnknownSubscriptionID
+	}
+	in.TimeMs, in.mayPush, in.terminating = nowMs, false, req.Terminating && err == nil
+	in.mustAsk = err == kerr.UnknownSubscriptionID || err == kerr.UnsupportedCompressionType
+	if err == nil && len(in.metrics) > 0 {
+		r.bytes += cap(metrics) - cap(in.Metrics)
+		in.Metrics = metrics
+	}
+	return err
+}
+
+func decompress(req *kmsg.PushTelemetryRequest, maxBytes int) ([]byte, *kerr.Error) {
+	codec := record.Codec(req.CompressionType)
+	switch {
+	case !codec.Valid():
+		return nil, kerr.UnsupportedCompressionType
+	case len(req.Metrics) > maxBytes:
+		return nil, kerr.TelemetryTooLarge
+	case len(req.Metrics) == 0:
+		return nil, nil
+	}
+	switch metrics, err := record.Decompress(codec, req.Metrics, maxBytes); {
+	case errors.Is(err, record.ErrTooLarge):
+		return nil, kerr.TelemetryTooLarge
+	case err != nil:
+		return nil, kerr.InvalidRecord
+	default:
+		return metrics, nil
+	}
+}
+
+// Latest returns the latest push of each client that is still there. The caller must not change the metrics.
+func (r *Receiver) Latest(nowMs int64) (all []Push) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for e := r.byAge.Front(); e != nil; e = e.Next() {
+		if in := e.Value.(*instance); len(in.Metrics) > 0 && !in.isGone(nowMs) {
+			all = append(all, in.Push)
+		}
+	}
+	return all
+}

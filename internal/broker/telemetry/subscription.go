@@ -1,0 +1,94 @@
+// Package telemetry receives the metrics that clients push (KIP-714), and keeps the latest of each client.
+//
+// subscription.go decides what a client is asked for. receiver.go answers its requests, and values.go reads what it has pushed.
+// The caller passes the time.
+package telemetry
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"sync"
+
+	"gregor/internal/base/pattern"
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+)
+
+// Subscription says which clients push which metrics, and how often.
+type Subscription struct {
+	metrics    []string // prefixes of names; "*": all
+	intervalMs int32
+	match      map[string]func() *pattern.Program // by label
+}
+
+// ParseSubscription reads the configuration of a resource of type client-metrics. Its patterns are compiled when a client first needs
+// them, so that they do not delay the metadata. The controller has checked them against the limits, or they are older than those.
+func ParseSubscription(props map[string]string) (Subscription, error) {
+	v, err := config.ClientMetrics(props)
+	if err != nil {
+		return Subscription{}, err
+	}
+	s := Subscription{v.List("metrics"), v.Int32("interval.ms"), map[string]func() *pattern.Program{}}
+	for _, pair := range v.List("match") {
+		label, text, _ := strings.Cut(pair, "=")
+		parsed, err := pattern.ParseStored(strings.TrimSpace(text))
+		if err != nil {
+			return Subscription{}, fmt.Errorf("the pattern for %s is invalid: %w", label, err)
+		}
+		s.match[strings.TrimSpace(label)] = sync.OnceValue(parsed.Compile)
+	}
+	return s, nil
+}
+
+// Client says who a client is.
+type Client struct {
+	Instance                             metadata.UUID
+	ID, Software, Version, Address, Port string
+	Principal                            string
+}
+
+// maxMatchSteps limits the time for one label, whose length the client chooses. It is enough for 300 characters and any pattern
+// within the limits. A label that takes longer does not match.
+const maxMatchSteps = 300 * 4 * pattern.MaxCost
+
+func (s *Subscription) matches(c *Client) bool {
+	labels := map[string]string{
+		"client_instance_id": c.Instance.String(), "client_id": c.ID, "client_software_name": c.Software,
+		"client_software_version": c.Version, "client_source_address": c.Address, "client_source_port": c.Port,
+	}
+	for label, program := range s.match {
+		matches, _ := program().Matcher().MatchesWithin(labels[label], maxMatchSteps)
+		if !matches {
+			return false
+		}
+	}
+	return true
+}
+
+// defaultIntervalMs is how often a client without a subscription asks for one.
+const defaultIntervalMs = 300_000
+
+// order is what all subscriptions together want of one client. Its id is the same at every broker.
+type order struct {
+	id         int32
+	metrics    []string
+	intervalMs int32
+}
+
+func orderFor(c *Client, all []Subscription) order {
+	o := order{intervalMs: defaultIntervalMs}
+	for _, s := range all {
+		if s.matches(c) {
+			o.metrics, o.intervalMs = append(o.metrics, s.metrics...), min(o.intervalMs, s.intervalMs)
+		}
+	}
+	slices.Sort(o.metrics)
+	o.metrics = slices.Compact(o.metrics)
+	if slices.Contains(o.metrics, "*") {
+		o.metrics = []string{"*"}
+	}
+	o.id = int32(crc32.ChecksumIEEE(fmt.Appendf(nil, "%q %d %s", o.metrics, o.intervalMs, c.Instance)))
+	return o
+}

@@ -1,0 +1,193 @@
+package forward
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"gregor/internal/controller"
+	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// DefaultTimeout is how long a request waits for a controller to answer it (Kafka's request.timeout.ms).
+	DefaultTimeout = 30 * time.Second
+
+	retryAfter    = 20 * time.Millisecond  // pause before a refused request is sent again
+	leaderCheck   = 20 * time.Millisecond  // how often to check for a new leader while requests wait
+	appliedWithin = 4 * time.Second        // how long an answer waits for the metadata log; one slow disk delays that by 3 s
+	dialTimeout   = 3 * time.Second        // so that a dead address does not delay the connection to the next leader
+	redialAfter   = 100 * time.Millisecond // pause after a failed connection attempt
+)
+
+// Controller handles requests. done is called exactly once. A controller that is not active answers NOT_CONTROLLER.
+type Controller interface {
+	Do(ctx context.Context, from controller.Caller, req kmsg.Request, done func(kmsg.Response))
+}
+
+// Options are the settings of a Forwarder. Leader and Endpoint are required.
+type Options struct {
+	NodeID int32
+	Local  Controller // nil: this node is never the controller
+	// Leader returns the id of the active controller, or -1. It is called often.
+	Leader func() int32
+	// Endpoint returns the address (host:port) of a node's controller listener.
+	Endpoint func(id int32) (addr string, ok bool)
+	// Applied returns up to which offset this node has applied the metadata log. After a change, the client gets its
+	// answer when this broker has the change, or a little later. nil: the client gets its answer at once.
+	Applied func() int64
+	// AfterPublished does the same for the answers of Local, see [controller.Controller.AfterPublished]. It may be nil.
+	AfterPublished func(limit time.Duration, then func())
+	// ProcessEnded is called when nothing listens at the address of the active controller any more: its process has
+	// ended or has not started yet. It is for a metadata log whose members do not talk to each other. After a
+	// connection to the controller breaks, this is checked at once, even if no request waits. ProcessEnded must not
+	// block, and may be called again for the same node. nil: no check.
+	ProcessEnded func(id int32)
+	Dial         peer.Dialer
+	Timeout      time.Duration // 0: DefaultTimeout
+	Logger       *slog.Logger
+}
+
+// Forwarder sends requests to the active controller.
+type Forwarder struct {
+	o      Options
+	ctx    context.Context
+	cancel context.CancelFunc
+	wake   chan struct{} // has room for one signal
+	wg     sync.WaitGroup
+
+	mu       sync.Mutex
+	closed   bool
+	calls    map[*call]struct{} // all unanswered calls
+	waiting  []*call            // calls that are not sent to any controller
+	link     *peer.Conn         // connection to the node linked, or nil
+	linked   int32
+	dialing  int32              // node to which a connection is being opened; -1: none
+	giveUp   context.CancelFunc // cancels opening the connection
+	redialAt time.Time
+	missed   bool   // the connection to linked broke: check whether its process is running
+	logged   string // the last logged error, "" after a success
+}
+
+// call is a request without an answer.
+type call struct {
+	ctx      context.Context
+	from     controller.Caller
+	req      kmsg.Request
+	done     func(kmsg.Response)
+	deadline time.Time
+	earliest time.Time // earliest time of the next attempt
+}
+
+// New returns a Forwarder. The caller must call Close.
+func New(o Options) *Forwarder {
+	if o.Timeout <= 0 {
+		o.Timeout = DefaultTimeout
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	f := &Forwarder{o: o, wake: make(chan struct{}, 1), calls: make(map[*call]struct{}), linked: -1, dialing: -1}
+	f.ctx, f.cancel = context.WithCancel(context.Background())
+	f.wg.Go(f.run)
+	return f
+}
+
+// Do sends a request to the active controller. done is called exactly once, in any goroutine, and must not block. If
+// no controller answers within the request's own timeout or Options.Timeout, the answer is REQUEST_TIMED_OUT. After
+// Close it is NOT_CONTROLLER. The caller must not change req until done was called.
+func (f *Forwarder) Do(ctx context.Context, from controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
+	now := time.Now()
+	c := &call{ctx: ctx, from: from, req: req, done: done, deadline: now.Add(timeoutOf(req, f.o.Timeout))}
+	f.mu.Lock()
+	if f.closed {
+		f.mu.Unlock()
+		done(controller.Refusal(req, kerr.NotController))
+		return
+	}
+	f.calls[c] = struct{}{}
+	local := f.isLocal(f.o.Leader())
+	if !local {
+		f.waiting = append(f.waiting, c)
+	}
+	f.mu.Unlock()
+	if local {
+		f.ask(c)
+	}
+	f.signal() // a local call has a deadline too
+}
+
+// Close answers all waiting requests with NOT_CONTROLLER and waits for the goroutines.
+func (f *Forwarder) Close() {
+	f.mu.Lock()
+	f.closed = true
+	f.mu.Unlock()
+	f.cancel()
+	f.wg.Wait()
+	f.drop()
+	f.mu.Lock()
+	var rest []*call
+	for c := range f.calls {
+		rest = append(rest, c)
+	}
+	f.mu.Unlock()
+	for _, c := range rest {
+		f.finish(c, controller.Refusal(c.req, kerr.NotController))
+	}
+}
+
+// timeoutOf returns how long a request may take: the limit, or the request's own timeout if that is shorter.
+func timeoutOf(req kmsg.Request, limit time.Duration) time.Duration {
+	if t, ok := req.(kmsg.TimeoutRequest); ok && t.Timeout() > 0 {
+		return min(limit, time.Duration(t.Timeout())*time.Millisecond)
+	}
+	return limit
+}
+
+func (f *Forwarder) isLocal(leader int32) bool { return leader == f.o.NodeID && f.o.Local != nil }
+
+// ask sends a call to the controller of this node.
+func (f *Forwarder) ask(c *call) {
+	local := Direct{Local: f.o.Local, AfterPublished: f.o.AfterPublished}
+	local.doUntil(c.ctx, c.deadline, c.from, c.req, func(resp kmsg.Response) {
+		if controller.IsNotController(resp) {
+			f.retry(c)
+			return
+		}
+		f.finish(c, resp)
+	})
+}
+
+// finish answers a call, unless it was already answered.
+func (f *Forwarder) finish(c *call, resp kmsg.Response) {
+	f.mu.Lock()
+	_, there := f.calls[c]
+	delete(f.calls, c)
+	f.mu.Unlock()
+	if there {
+		c.done(resp)
+	}
+}
+
+// retry lets a call wait for its next attempt.
+func (f *Forwarder) retry(c *call) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if _, there := f.calls[c]; !there {
+		return
+	}
+	c.earliest = time.Now().Add(retryAfter)
+	f.waiting = append(f.waiting, c)
+	f.signal()
+}
+
+func (f *Forwarder) signal() {
+	select {
+	case f.wake <- struct{}{}:
+	default:
+	}
+}

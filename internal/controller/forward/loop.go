@@ -1,0 +1,277 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"gregor/internal/base/neterr"
+	"gregor/internal/controller"
+	"gregor/internal/network/peer"
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// run is the goroutine that sends waiting calls to the leader. While calls are pending it checks whether the leader
+// has changed: a call that waits for a former controller is sent to the new one.
+func (f *Forwarder) run() {
+	look := time.NewTicker(leaderCheck)
+	defer look.Stop()
+	ticking := true
+	for {
+		select {
+		case <-f.ctx.Done():
+			return
+		case <-f.wake:
+		case <-look.C:
+		}
+		busy := f.step()
+		if busy != ticking {
+			ticking = busy
+			if busy {
+				look.Reset(leaderCheck)
+			} else {
+				look.Stop()
+			}
+		}
+	}
+}
+
+// step does everything that is possible now, and reports whether any call is still pending.
+func (f *Forwarder) step() bool {
+	now, leader := time.Now(), f.o.Leader()
+	f.mu.Lock()
+	var late, ready []*call
+	for c := range f.calls {
+		if now.After(c.deadline) || c.ctx.Err() != nil {
+			late = append(late, c)
+			delete(f.calls, c)
+		}
+	}
+	f.waiting = slices.DeleteFunc(f.waiting, func(c *call) bool { _, there := f.calls[c]; return !there })
+	var old *peer.Conn
+	if f.link != nil && f.linked != leader && leader >= 0 {
+		old, f.link = f.link, nil
+	}
+	local := f.isLocal(leader)
+	if f.link != nil || leader != f.linked {
+		f.missed = false
+	}
+	if local || f.link != nil {
+		f.waiting = slices.DeleteFunc(f.waiting, func(c *call) bool {
+			if now.Before(c.earliest) {
+				return false
+			}
+			ready = append(ready, c)
+			return true
+		})
+	} else if leader >= 0 && (f.missed || len(f.waiting) > 0) && f.dialing < 0 && !now.Before(f.redialAt) {
+		ctx, cancel := context.WithTimeout(f.ctx, dialTimeout)
+		f.dialing, f.giveUp = leader, cancel
+		f.wg.Go(func() { f.dial(ctx, leader) })
+	} else if leader >= 0 && f.dialing >= 0 && f.dialing != leader {
+		f.giveUp() // the host may be dropping all packets
+	}
+	link, busy := f.link, f.missed || len(f.calls) > 0
+	f.mu.Unlock()
+
+	if old != nil {
+		f.o.Logger.Debug("another node is the active controller", "leader", leader)
+		old.Abort() // retry handles its calls
+	}
+	for _, c := range late {
+		c.done(controller.Refusal(c.req, kerr.RequestTimedOut))
+	}
+	for _, c := range ready {
+		if local {
+			f.ask(c)
+		} else {
+			f.send(link, c)
+		}
+	}
+	return busy
+}
+
+// dial connects to a leader.
+func (f *Forwarder) dial(ctx context.Context, leader int32) {
+	addr, ok := f.o.Endpoint(leader)
+	var conn *peer.Conn
+	err := errors.New("the address of its controller listener is unknown")
+	if ok {
+		conn, err = peer.Dial(ctx, peer.Options{Addr: addr, ClientID: clientID, Dial: f.o.Dial, Logger: f.o.Logger})
+	}
+	if err == nil && conn.IsStarting() {
+		conn.Close()
+		err = errors.New("it has been restarted, and is not ready yet")
+	}
+	f.mu.Lock()
+	gaveUp := errors.Is(ctx.Err(), context.Canceled)
+	f.giveUp()
+	f.dialing, f.giveUp = -1, nil
+	if err == nil && f.closed {
+		f.mu.Unlock()
+		conn.Close()
+		return
+	}
+	if err != nil {
+		if !gaveUp {
+			f.redialAt = time.Now().Add(redialAfter)
+		}
+		if f.ctx.Err() == nil && !gaveUp && f.logged != err.Error() {
+			f.logged = err.Error()
+			f.o.Logger.Warn("cannot connect to the active controller, retrying; changes of the metadata wait until then", "controller", leader, "address", addr, "error", err.Error(), "retry_in", redialAfter.String())
+		}
+	} else {
+		f.link, f.linked, f.logged = conn, leader, ""
+		f.wg.Go(func() { f.watch(conn) })
+	}
+	f.mu.Unlock()
+	if f.o.ProcessEnded != nil && neterr.IsRefused(err) {
+		f.o.ProcessEnded(leader)
+	}
+	f.signal()
+}
+
+// watch removes a connection when it has ended.
+func (f *Forwarder) watch(conn *peer.Conn) {
+	select {
+	case <-conn.Done():
+	case <-f.ctx.Done():
+		return
+	}
+	conn.Close()
+	f.mu.Lock()
+	if f.link == conn {
+		f.link = nil
+		f.missed = f.o.ProcessEnded != nil
+	}
+	f.mu.Unlock()
+	f.signal()
+}
+
+// drop closes the connection.
+func (f *Forwarder) drop() {
+	f.mu.Lock()
+	link := f.link
+	f.link = nil
+	f.mu.Unlock()
+	if link != nil {
+		link.Close()
+	}
+}
+
+// stopUsing makes sure that no further call uses a connection.
+func (f *Forwarder) stopUsing(conn *peer.Conn) {
+	f.mu.Lock()
+	if f.link == conn {
+		f.link = nil
+		f.missed = f.o.ProcessEnded != nil
+	}
+	f.mu.Unlock()
+	conn.Abort()
+}
+
+// send sends a call to a remote controller.
+func (f *Forwarder) send(conn *peer.Conn, c *call) {
+	if c.from.Broker || own(c.req) {
+		conn.Send(c.req, func(resp kmsg.Response, err error) { f.answered(conn, c, resp, err) })
+		return
+	}
+	envelope := wrap(c.from, c.req)
+	if envelope == nil {
+		f.answered(conn, c, nil, wire.TooLong(c.req))
+		return
+	}
+	conn.Send(envelope, func(resp kmsg.Response, err error) {
+		offset := int64(-1)
+		if err == nil {
+			e := resp.(*kmsg.EnvelopeResponse)
+			offset = wire.MetadataOffset(&e.UnknownTags)
+			resp, err = unwrap(c.req, e)
+		}
+		if err != nil || f.o.Applied == nil || f.o.Applied() >= offset || !f.later(func() {
+			f.awaitApplied(c, offset)
+			f.answered(conn, c, resp, nil)
+		}) {
+			f.answered(conn, c, resp, err)
+		}
+	})
+}
+
+// later runs do in a goroutine that Close waits for. It returns false after Close.
+func (f *Forwarder) later(do func()) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.closed {
+		f.wg.Go(do)
+	}
+	return !f.closed
+}
+
+// awaitApplied waits until this node has applied the metadata log up to an offset, or a timeout.
+func (f *Forwarder) awaitApplied(c *call, offset int64) {
+	ctx, cancel := context.WithTimeout(c.ctx, min(appliedWithin, time.Until(c.deadline)/2))
+	defer cancel()
+	look := time.NewTicker(time.Millisecond)
+	defer look.Stop()
+	for f.o.Applied() < offset {
+		select {
+		case <-look.C:
+		case <-ctx.Done():
+			return
+		case <-f.ctx.Done():
+			return
+		}
+	}
+}
+
+// answered handles the response or error of a call.
+func (f *Forwarder) answered(conn *peer.Conn, c *call, resp kmsg.Response, err error) {
+	switch refusal := (*kerr.Error)(nil); {
+	case errors.Is(err, peer.ErrUnsupported):
+		f.finish(c, controller.Refusal(c.req, kerr.UnsupportedVersion))
+	case errors.Is(err, wire.ErrTooLong): // a retry would fail in the same way
+		f.o.Logger.Warn("cannot send a request to the controller", "error", err.Error())
+		f.finish(c, controller.RefusalText(c.req, kerr.InvalidRequest, err.Error()))
+	case errors.As(err, &refusal) && refusal != kerr.NotController:
+		f.finish(c, controller.Refusal(c.req, refusal))
+	case errors.Is(err, peer.ErrBusy):
+		f.retry(c)
+	case err != nil && refusal == nil: // the connection has ended, or is closed now
+		f.stopUsing(conn)
+		f.retry(c)
+	case err != nil || controller.IsNotController(resp):
+		if conn != nil && f.leaderIsElsewhere(conn) {
+			f.stopUsing(conn)
+		}
+		f.retry(c)
+	default:
+		f.finish(c, resp)
+	}
+}
+
+// leaderIsElsewhere reports whether the leader has another address than a connection. Another controller may have taken its old one.
+func (f *Forwarder) leaderIsElsewhere(conn *peer.Conn) bool {
+	leader := f.o.Leader()
+	if leader < 0 {
+		return false
+	}
+	addr, ok := f.o.Endpoint(leader)
+	return ok && addr != conn.Addr()
+}
+
+// Obstacle says why there is no connection to the active controller. It returns "" if there is one, or if the cause is not known.
+func (f *Forwarder) Obstacle() string {
+	if f.o.Leader() < 0 {
+		return "no active controller is known"
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.link != nil {
+		return ""
+	}
+	return f.logged
+}

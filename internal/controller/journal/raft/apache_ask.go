@@ -1,0 +1,148 @@
+package raft
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"gregor/internal/base/health"
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// The requests of this node to voters that run Apache Kafka.
+
+// askForVote sends a Vote.
+func (e *Engine) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
+	epoch, kind := int32(m.GetTerm()), pb.MsgVoteResp
+	v := kmsg.VoteRequestTopicPartition{
+		CandidateEpoch: epoch, CandidateID: e.o.NodeID, CandidateDirectoryID: e.o.DirectoryID, VoterDirectoryID: e.directoryOf(p.id),
+		LastOffset: at.End, LastOffsetEpoch: int32(m.GetLogTerm()),
+	}
+	if m.GetType() == pb.MsgPreVote { // Raft names the next epoch, Kafka the current one
+		v.PreVote, v.CandidateEpoch, kind = true, epoch-1, pb.MsgPreVoteResp
+	}
+	req := &kmsg.VoteRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
+	req.Topics = []kmsg.VoteRequestTopic{{Topic: topic, Partitions: []kmsg.VoteRequestTopicPartition{v}}}
+	e.call(p, req, func(a answer) error {
+		switch {
+		case a.err == nil && a.granted, v.PreVote && errors.Is(a.err, peer.ErrUnsupported) && e.join == nil && e.quick.left == 0:
+			// A voter that knows no pre-vote cannot object. The election then waits for its timeout, as in Kafka 3.
+			return e.handleUnnumbered(e.message(kind, p.id, epoch))
+		case a.err == nil || a.err == kerr.FencedLeaderEpoch:
+			no := e.message(kind, p.id, a.epoch)
+			no.Reject = new(true)
+			return e.handle(no)
+		}
+		return nil
+	})
+}
+
+// announce tells a voter that this node leads.
+func (e *Engine) announce(p *apacheVoter) {
+	b := kmsg.BeginQuorumEpochRequestTopicPartition{VoterDirectoryID: e.directoryOf(p.id), LeaderID: e.o.NodeID, LeaderEpoch: e.quorum.LeaderEpoch}
+	req := &kmsg.BeginQuorumEpochRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
+	req.Topics = []kmsg.BeginQuorumEpochRequestTopic{{Topic: topic, Partitions: []kmsg.BeginQuorumEpochRequestTopicPartition{b}}}
+	for _, at := range e.ownEndpoints(e.voters) {
+		req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.BeginQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
+	}
+	p.busy = true
+	e.call(p, req, func(a answer) error {
+		p.busy, p.paused = false, true
+		if a.err == nil && a.epoch == b.LeaderEpoch {
+			return e.handle(e.message(pb.MsgHeartbeatResp, p.id, a.epoch)) // it runs, and may be busy with a snapshot
+		}
+		e.learnEpoch(a.epoch)
+		return nil
+	})
+}
+
+// endEpoch asks a successor to start an election, and the other voters not to refuse it.
+func (e *Engine) endEpoch(successor *apacheVoter, epoch int32) {
+	end := kmsg.EndQuorumEpochRequestTopicPartition{LeaderID: e.o.NodeID, LeaderEpoch: epoch, PreferredSuccessors: []int32{successor.id}}
+	end.PreferredCandidates = []kmsg.EndQuorumEpochRequestTopicPartitionPreferredCandidate{{CandidateID: successor.id, CandidateDirectoryID: e.directoryOf(successor.id)}}
+	for _, p := range e.apache {
+		req := &kmsg.EndQuorumEpochRequest{ClusterID: new(e.o.ClusterID)}
+		req.Topics = []kmsg.EndQuorumEpochRequestTopic{{Topic: topic, Partitions: []kmsg.EndQuorumEpochRequestTopicPartition{end}}}
+		for _, at := range e.ownEndpoints(e.voters) {
+			req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.EndQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
+		}
+		e.call(p, req, func(answer) error { return nil })
+	}
+}
+
+// pull fetches from a voter that leads, or may lead. The offset acknowledges the log before it, so that must be synced.
+func (e *Engine) pull(p *apacheVoter) {
+	epoch := int32(e.node.BasicStatus().GetTerm())
+	if p.fromEpoch != epoch {
+		p.fromEpoch, p.from = epoch, e.log.endOffset()
+	}
+	var from journal.FetchPosition
+	from.Offset, from.LastEpoch, _ = e.endOf(max(e.log.indexUpTo(p.from), e.applied))
+	req := fetchRequest(&e.o, epoch, from, e.o.ElectionTimeout/4) // an answer is also the leader's heartbeat
+	req.Topics[0].Partitions[0].HighWatermark = e.offsetAfter(e.applied)
+	p.busy = true
+	e.call(p, req, func(a answer) error {
+		p.busy, p.paused = false, a.epoch <= epoch
+		if a.err != nil || a.epoch != epoch || epoch == 0 {
+			e.learnEpoch(a.epoch)
+			return nil
+		}
+		return e.pulled(p, epoch, from, a.read)
+	})
+}
+
+// pulled handles a leader's answer to a fetch.
+func (e *Engine) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition, read journal.LogRead) error {
+	if d := read.Diverging; d != nil && d.Offset < e.committedEnd() && uint64(epoch) == e.node.BasicStatus().GetTerm() {
+		return e.refuse(e.message(pb.MsgHeartbeat, p.id, epoch), fmt.Sprintf("it lacks the committed records from offset %d on", d.Offset))
+	}
+	if read.Diverging != nil || read.Snapshot != nil {
+		if err := e.handleUnnumbered(e.message(pb.MsgHeartbeat, p.id, epoch)); err != nil {
+			return err
+		}
+	}
+	if d := read.Diverging; d != nil {
+		p.from = min(d.Offset, e.log.endOfEpoch(d.Epoch).Offset) // Raft removes the rest when other batches come
+		return nil
+	}
+	if s := read.Snapshot; s != nil {
+		m := e.message(pb.MsgSnap, p.id, epoch)
+		m.Snapshot = &pb.Snapshot{
+			Data:     binary.BigEndian.AppendUint64(nil, uint64(s.End)),
+			Metadata: &pb.SnapshotMetadata{Index: new(uint64(s.End)), Term: new(uint64(s.Epoch)), ConfState: e.storage.confState()},
+		}
+		if _, ok := snapshotOf(m.Snapshot); !ok {
+			return nil
+		}
+		if cs := m.Snapshot.Metadata.ConfState; len(cs.Voters) == 0 {
+			cs.Voters = []uint64{raftID(p.id)} // Raft needs one; the file has them all
+		}
+		return e.handleUnnumbered(m)
+	}
+	batches, err := following(read.Records, from.Offset, from.LastEpoch)
+	if err != nil || len(batches) > 0 && batches[len(batches)-1].LeaderEpoch() > epoch {
+		e.failures.Note(health.QuorumDegraded, fmt.Sprintf("leader %d", p.id), "it runs Apache Kafka, and sends invalid metadata records")
+		if p.logged != errAnswer {
+			p.logged = errAnswer
+			e.o.Logger.Error("the leader, which runs Apache Kafka, sends invalid metadata records", "leader", p.id, "offset", from.Offset, "error", err)
+		}
+		return nil
+	}
+	m := e.message(pb.MsgApp, p.id, epoch)
+	m.LogTerm = new(uint64(from.LastEpoch))
+	for _, b := range batches {
+		_, voters, _ := votersOf(b, voterSet{}) // following has checked it
+		entry, err := raftEntry(0, b, voters)
+		if err != nil {
+			return err
+		}
+		m.Entries, p.from = append(m.Entries, entry), b.NextOffset()
+	}
+	p.paused = false
+	return e.handleAt(m, Offsets{End: from.Offset, Commit: read.HighWatermark, Report: &Report{HighWatermark: read.HighWatermark}})
+}

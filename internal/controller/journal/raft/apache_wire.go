@@ -1,0 +1,172 @@
+package raft
+
+import (
+	"errors"
+
+	"gregor/internal/controller/journal"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// question is what the four requests of Apache Kafka's voters have in common.
+type question struct {
+	from, epoch                int32
+	fromDirectory, toDirectory journal.DirectoryID // zero if the request does not have it
+}
+
+// questionOf checks that a request is about the metadata log, and meant for this node.
+func questionOf(o *Options, req kmsg.Request) (question, *kerr.Error) {
+	q, to := question{from: -1}, int32(-1)
+	var cluster *string
+	switch r := req.(type) {
+	case *kmsg.VoteRequest:
+		cluster, to = r.ClusterID, r.VoterID
+		if len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
+			p := r.Topics[0].Partitions[0]
+			q = question{p.CandidateID, p.CandidateEpoch, p.CandidateDirectoryID, p.VoterDirectoryID}
+			if p.LastOffset < 0 || p.LastOffsetEpoch < 0 || p.LastOffsetEpoch > q.epoch || p.LastOffsetEpoch == q.epoch && !p.PreVote {
+				return q, kerr.InvalidRequest
+			}
+		}
+	case *kmsg.BeginQuorumEpochRequest:
+		cluster, to = r.ClusterID, r.VoterID
+		if len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
+			p := r.Topics[0].Partitions[0]
+			q = question{from: p.LeaderID, epoch: p.LeaderEpoch, toDirectory: p.VoterDirectoryID}
+		}
+	case *kmsg.EndQuorumEpochRequest:
+		cluster = r.ClusterID
+		if len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
+			p := r.Topics[0].Partitions[0]
+			q = question{from: p.LeaderID, epoch: p.LeaderEpoch}
+		}
+	case *kmsg.FetchRequest:
+		cluster = r.ClusterID
+		if len(r.Topics) == 1 && r.Topics[0].TopicID == topicID && len(r.Topics[0].Partitions) == 1 {
+			p := r.Topics[0].Partitions[0]
+			q = question{from: max(r.ReplicaID, r.ReplicaState.ID), epoch: p.CurrentLeaderEpoch, fromDirectory: p.ReplicaDirectoryID}
+			if p.FetchOffset < 0 || p.LastFetchedEpoch < 0 {
+				return q, kerr.InvalidRequest
+			}
+		}
+	}
+	switch {
+	case cluster != nil && *cluster != o.ClusterID:
+		return q, kerr.InconsistentClusterID
+	case q.from < 0 || q.from == o.NodeID || q.epoch < 0 || q.epoch >= maxEpoch:
+		return q, kerr.InvalidRequest
+	case to >= 0 && to != o.NodeID || q.toDirectory != (journal.DirectoryID{}) && q.toDirectory != o.DirectoryID:
+		return q, kerr.InvalidVoterKey
+	}
+	return q, nil
+}
+
+// refusal refuses a whole request. Apache Kafka repeats it after BrokerNotAvailable, and logs other errors.
+func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
+	resp := req.ResponseKind()
+	switch r := resp.(type) {
+	case *kmsg.VoteResponse:
+		r.ErrorCode = err.Code
+	case *kmsg.BeginQuorumEpochResponse:
+		r.ErrorCode = err.Code
+	case *kmsg.EndQuorumEpochResponse:
+		r.ErrorCode = err.Code
+	case *kmsg.FetchResponse:
+		r.ErrorCode = err.Code
+	}
+	return resp
+}
+
+// answer is what the four responses have in common.
+type answer struct {
+	err           error
+	epoch, leader int32           // -1 if the response does not have it
+	granted       bool            // Vote
+	read          journal.LogRead // Fetch
+}
+
+// isMistake reports whether the other voter has refused the request for a reason that elections do not explain.
+func (a answer) isMistake() bool {
+	switch a.err {
+	case kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.NotLeaderForPartition, kerr.BrokerNotAvailable:
+		return false
+	}
+	_, refused := errors.AsType[*kerr.Error](a.err)
+	return refused
+}
+
+// answerOf reads a response.
+func answerOf(resp kmsg.Response, err error) answer {
+	none := answer{err: err, epoch: -1, leader: -1}
+	if err != nil {
+		return none
+	}
+	a, whole := none, int16(0)
+	switch r := resp.(type) {
+	case *kmsg.VoteResponse:
+		whole = r.ErrorCode
+		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
+			p := r.Topics[0].Partitions[0]
+			a = answer{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.LeaderEpoch, leader: p.LeaderID, granted: p.VoteGranted}
+		}
+	case *kmsg.BeginQuorumEpochResponse:
+		whole = r.ErrorCode
+		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
+			p := r.Topics[0].Partitions[0]
+			a = answer{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.LeaderEpoch, leader: p.LeaderID}
+		}
+	case *kmsg.FetchResponse:
+		whole = r.ErrorCode
+		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
+			p := r.Topics[0].Partitions[0]
+			a = answer{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.CurrentLeader.LeaderEpoch, leader: p.CurrentLeader.LeaderID}
+			a.read = journal.LogRead{Records: p.RecordBatches, HighWatermark: p.HighWatermark}
+			if d := p.DivergingEpoch; d.EndOffset >= 0 {
+				a.read.Diverging = &journal.EpochEnd{Epoch: d.Epoch, Offset: d.EndOffset}
+			} else if s := p.SnapshotID; s.EndOffset >= 0 {
+				a.read.Snapshot = &journal.SnapshotID{End: s.EndOffset, Epoch: s.Epoch}
+			}
+		}
+	}
+	if whole != 0 || a.epoch < 0 || a.epoch > maxEpoch {
+		none.err = answerError(whole)
+		return none
+	}
+	return a
+}
+
+// to writes the answer as the response to a request.
+func (a answer) to(req kmsg.Request) kmsg.Response {
+	var code int16
+	if err, ok := errors.AsType[*kerr.Error](a.err); ok {
+		code = err.Code
+	}
+	resp := req.ResponseKind()
+	switch r := resp.(type) {
+	case *kmsg.VoteResponse:
+		p := kmsg.VoteResponseTopicPartition{ErrorCode: code, LeaderID: a.leader, LeaderEpoch: a.epoch, VoteGranted: a.granted}
+		r.Topics = []kmsg.VoteResponseTopic{{Topic: topic, Partitions: []kmsg.VoteResponseTopicPartition{p}}}
+	case *kmsg.BeginQuorumEpochResponse:
+		p := kmsg.BeginQuorumEpochResponseTopicPartition{ErrorCode: code, LeaderID: a.leader, LeaderEpoch: a.epoch}
+		r.Topics = []kmsg.BeginQuorumEpochResponseTopic{{Topic: topic, Partitions: []kmsg.BeginQuorumEpochResponseTopicPartition{p}}}
+	case *kmsg.EndQuorumEpochResponse:
+		p := kmsg.EndQuorumEpochResponseTopicPartition{ErrorCode: code, LeaderID: a.leader, LeaderEpoch: a.epoch}
+		r.Topics = []kmsg.EndQuorumEpochResponseTopic{{Topic: topic, Partitions: []kmsg.EndQuorumEpochResponseTopicPartition{p}}}
+	case *kmsg.FetchResponse:
+		p := kmsg.NewFetchResponseTopicPartition()
+		p.ErrorCode, p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = code, a.leader, a.epoch
+		p.HighWatermark, p.LogStartOffset, p.RecordBatches = a.read.HighWatermark, a.read.StartOffset, a.read.Records
+		if p.RecordBatches == nil {
+			p.RecordBatches = []byte{} // Kafka's reader fails on null
+		}
+		if d := a.read.Diverging; d != nil {
+			p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset = d.Epoch, d.Offset
+		}
+		if s := a.read.Snapshot; s != nil {
+			p.SnapshotID.Epoch, p.SnapshotID.EndOffset = s.Epoch, s.End
+		}
+		r.Topics = []kmsg.FetchResponseTopic{{Topic: topic, TopicID: topicID, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
+	}
+	return resp
+}

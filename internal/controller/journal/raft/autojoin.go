@@ -1,0 +1,190 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// notJoined is the subject of the problem that AutoJoin does not succeed.
+	notJoined = "this controller cannot add itself to the voters"
+	// joinCheck is how often AutoJoin looks whether this node has caught up, or has become a voter.
+	joinCheck = 50 * time.Millisecond
+	// longestJoinPause is the time between two attempts that keep failing.
+	longestJoinPause = 2 * time.Second
+)
+
+// AutoJoin makes this controller a voter (controller.quorum.auto.join.enable, KIP-853). If the quorum has a voter with this node id
+// and another directory id, it has that one removed first. It sends the requests that an operator would, so the leader checks them in
+// the same way. It returns when the controller votes, or when ctx ends.
+//
+// A process joins only once. Apache Kafka keeps trying, and so undoes remove-controller unless the controller was stopped first.
+func (m *Member) AutoJoin(ctx context.Context) {
+	defer m.o.Problems.Clear(health.QuorumDegraded, notJoined)
+	var problem repeatedProblem
+	var due time.Time // of the next attempt
+	for pause := joinCheck; ctx.Err() == nil; clock.Sleep(ctx, joinCheck) {
+		e, o := m.now()
+		if e != nil && e.await(ctx, e.isConfirmedVoter) == nil {
+			return
+		}
+		if o == nil || time.Now().Before(due) {
+			continue
+		}
+		err := o.askToJoin(ctx)
+		m.o.Problems.Track(health.QuorumDegraded, notJoined, err)
+		if err == nil {
+			continue
+		}
+		if problem.isDue() && ctx.Err() == nil {
+			o.o.Logger.Warn("this controller cannot add itself to the voters yet; it follows as an observer, and tries again", "error", err.Error())
+		}
+		pause = min(2*pause, longestJoinPause)
+		due = time.Now().Add(pause)
+	}
+}
+
+// isConfirmedVoter reports whether this node is a voter by the current metadata. Its own log may be from before its removal. The caller
+// must hold mu.
+func (e *Engine) isConfirmedVoter() bool {
+	return isCurrent(e.status) && e.known.offset <= e.status.Committed && e.known.has(e.o.NodeID, e.o.DirectoryID)
+}
+
+// isCurrent reports whether a node has a leader, and all that this leader has said to be committed.
+func isCurrent(s journal.Status) bool {
+	return s.Leader >= 0 && s.LeaderCommitted >= 0 && s.Committed >= s.LeaderCommitted
+}
+
+// errStaticQuorum is why nobody joins a quorum with kraft.version 0. Raising that cannot be undone, so it is left to the operator.
+var errStaticQuorum = errors.New("the voters are fixed in controller.quorum.voters; run kafka-features upgrade --feature kraft.version=1")
+
+// askToJoin sends the requests that make this observer a voter. It does nothing before the observer has caught up, because the voters
+// in its log may be outdated until then.
+func (e *Observer) askToJoin(ctx context.Context) error {
+	e.mu.Lock()
+	status, set := e.status, voterSet{voters: e.known}
+	e.mu.Unlock()
+	addr, hasAddress := e.Address(status.Leader)
+	if !isCurrent(status) || !hasAddress || e.lacksSeenRecords.Load() || set.has(e.o.NodeID, e.o.DirectoryID) {
+		return nil
+	}
+	if status.KRaftVersion == 0 {
+		return errStaticQuorum
+	}
+	o := &e.o.Options
+	leader, err := o.dial(ctx, addr)
+	if err != nil {
+		return err
+	}
+	defer leader.Close()
+	if old := set.find(o.NodeID); old != nil {
+		if err := e.checkVoterIsGone(ctx, leader, *old); err != nil {
+			return err
+		}
+		if err := e.removeOldVoter(ctx, leader, *old); err != nil {
+			return err
+		}
+	}
+	resp, err := leader.Do(ctx, o.addVoterRequest(journal.Voter{ID: o.NodeID, DirectoryID: o.DirectoryID, Endpoints: o.Self.Endpoints}))
+	if err != nil {
+		return err
+	}
+	answer := resp.(*kmsg.AddRaftVoterResponse)
+	if answer.ErrorCode != 0 {
+		return refusedChange("add this controller", answer.ErrorCode, answer.ErrorMessage)
+	}
+	o.Logger.Info("this controller has added itself to the voters", "directory_id", directoryText(o.DirectoryID))
+	return nil
+}
+
+// checkVoterIsGone returns an error if the voter with this node id and another directory still runs. Then this process is no
+// replacement, but a second node with a copy of the voter's properties.
+func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old journal.Voter) error {
+	addr := old.Addr(e.o.Listener)
+	runs := fmt.Errorf("voter %d with directory id %s still runs at %s; stop that process if this one replaces it, or give this one its own node.id",
+		old.ID, directoryText(old.DirectoryID), addr)
+	who, err := e.o.identify(ctx, addr)
+	switch {
+	case err != nil || who.apache:
+	case who.Process == e.o.Self.Identity().Process:
+		return nil
+	case e.o.isVoter(who, old):
+		return runs
+	}
+	// The voter may be out of reach only for this node, so the leader is asked when it has last heard from the voter.
+	asked := kmsg.DescribeQuorumRequestTopic{Topic: topic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}
+	resp, err := leader.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{asked}})
+	if err != nil {
+		return err
+	}
+	answer := resp.(*kmsg.DescribeQuorumResponse)
+	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return refusedChange("describe the quorum", answer.ErrorCode, answer.ErrorMessage)
+	}
+	quorum := answer.Topics[0].Partitions[0]
+	if quorum.ErrorCode != 0 {
+		return refusedChange("describe the quorum", quorum.ErrorCode, quorum.ErrorMessage)
+	}
+	heardMs := map[int32]int64{}
+	for _, v := range quorum.CurrentVoters {
+		heardMs[v.ReplicaID] = v.LastFetchTimestamp
+	}
+	if heardMs[quorum.LeaderID]-heardMs[old.ID] < e.o.FetchLimit.Milliseconds() {
+		return runs
+	}
+	return nil
+}
+
+// removeOldVoter returns nil when the quorum no longer has a voter.
+func (e *Observer) removeOldVoter(ctx context.Context, leader *peer.Conn, old journal.Voter) error {
+	resp, err := leader.Do(ctx, &kmsg.RemoveRaftVoterRequest{ClusterID: new(e.o.ClusterID), VoterID: old.ID, VoterDirectoryID: old.DirectoryID})
+	if err != nil {
+		return err
+	}
+	answer := resp.(*kmsg.RemoveRaftVoterResponse)
+	switch answer.ErrorCode {
+	case 0:
+		e.o.Logger.Info("removed the voter that had this node id and another directory", "old_directory_id", directoryText(old.DirectoryID))
+	case kerr.VoterNotFound.Code: // an earlier attempt has removed it
+	default:
+		return refusedChange("remove the voter with this node's old directory", answer.ErrorCode, answer.ErrorMessage)
+	}
+	return nil
+}
+
+// addVoterRequest asks a leader to add a voter. The answer comes when the change is committed, so the request needs a connection of
+// its own.
+func (o *Options) addVoterRequest(v journal.Voter) *kmsg.AddRaftVoterRequest {
+	req := kmsg.NewPtrAddRaftVoterRequest()
+	req.ClusterID, req.TimeoutMillis = new(o.ClusterID), int32(o.changeTimeout().Milliseconds())
+	req.VoterID, req.VoterDirectoryID = v.ID, v.DirectoryID
+	for _, at := range v.Endpoints {
+		req.Listeners = append(req.Listeners, kmsg.AddRaftVoterRequestListener{Name: at.Name, Host: at.Host, Port: at.Port})
+	}
+	return req
+}
+
+// changeTimeout limits one attempt to add a voter.
+func (o *Options) changeTimeout() time.Duration { return 3 * o.connectTimeout() }
+
+// refusedChange explains an error in a leader's answer.
+func refusedChange(what string, code int16, message *string) error {
+	why := fmt.Sprint(kerr.ErrorForCode(code))
+	switch {
+	case code == kerr.ClusterAuthorizationFailed.Code:
+		why = "this node lacks the permission Alter on the cluster; add its principal to super.users of the controllers"
+	case message != nil && *message != "":
+		why = *message
+	}
+	return fmt.Errorf("the active controller refuses to %s: %s", what, why)
+}

@@ -1,0 +1,136 @@
+package raft
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/peer"
+)
+
+// A change of the voters counts as soon as it is in the leader's log, and the new voters must commit it. If they cannot, the
+// quorum commits nothing any more, not even the change that would undo it. So the leader first looks at the nodes.
+
+// checkChange returns an error for a change that would stop the quorum, or give a running voter's place to another process.
+// proposeChange refuses what is wrong for other reasons.
+func (e *Engine) checkChange(ctx context.Context, change journal.VoterChange) error {
+	if e.o.Self.Identity == nil || e.Status().Leader != e.o.NodeID {
+		return nil
+	}
+	e.mu.Lock()
+	set := e.known
+	e.mu.Unlock()
+	switch {
+	case change.Add != nil:
+		_, err := e.reach(ctx, *change.Add)
+		if err != nil {
+			return err
+		}
+		return e.checkMajority(ctx, set.voters, 1)
+	case change.Remove != nil && len(set.voters) > 1 && set.has(change.Remove.ID, change.Remove.DirectoryID):
+		return e.checkMajority(ctx, set.others(change.Remove.ID), 0)
+	case change.Update != nil && change.Update.ID != e.o.NodeID && set.version > 0 && set.has(change.Update.ID, change.Update.DirectoryID):
+		return e.checkMove(ctx, *set.find(change.Update.ID), *change.Update)
+	}
+	return nil
+}
+
+// checkMajority returns an error unless a majority of the voters after a change answers. added is the number of new voters, which
+// have answered already.
+func (e *Engine) checkMajority(ctx context.Context, voters []journal.Voter, added int) error {
+	answers := make([]bool, len(voters))
+	var asking sync.WaitGroup
+	for i, v := range voters {
+		if v.ID == e.o.NodeID {
+			answers[i] = true
+			continue
+		}
+		asking.Go(func() {
+			addr, _ := e.Address(v.ID)
+			who, err := e.o.identify(ctx, addr)
+			answers[i] = err == nil && e.o.isVoter(who, v)
+		})
+	}
+	asking.Wait()
+	var silent []int32
+	for i, v := range voters {
+		if !answers[i] {
+			silent = append(silent, v.ID)
+		}
+	}
+	if total := len(voters) + added; total-len(silent) <= total/2 {
+		return fmt.Errorf("%w: after this change the quorum would have no majority, because the voters %v do not answer; start them, or remove them first",
+			journal.ErrInvalidVoter, silent)
+	}
+	return nil
+}
+
+// checkMove returns an error unless a voter is at its new address, and no other process answers as that voter at the old one.
+func (e *Engine) checkMove(ctx context.Context, before, after journal.Voter) error {
+	old := before.Addr(e.o.Listener)
+	if old == after.Addr(e.o.Listener) {
+		return nil
+	}
+	mover, err := e.reach(ctx, after)
+	if err != nil || mover.apache {
+		return err
+	}
+	if conn := e.links.conn(before.ID); conn != nil && conn.Addr() != old {
+		return nil // the link has looked for it at the old address, which may take a timeout
+	}
+	who, err := e.o.identify(ctx, old)
+	if err == nil && !who.apache && e.o.isVoter(who, before) && who.Process != mover.Process {
+		return fmt.Errorf("%w: controller %d runs at %s, so the process at %s has a copy of its directory; stop that process",
+			journal.ErrInvalidVoter, before.ID, old, after.Addr(e.o.Listener))
+	}
+	return nil
+}
+
+// reach returns an error unless a voter answers at the endpoint that this node would use.
+func (e *Engine) reach(ctx context.Context, v journal.Voter) (identity, error) {
+	const advice = "correct the controller listener in advertised.listeners of that controller"
+	addr := v.Addr(e.o.Listener)
+	who, err := e.o.identify(ctx, addr)
+	if err != nil {
+		return who, fmt.Errorf("%w: the active controller cannot connect to controller %d at %s (%v); %s", journal.ErrInvalidVoter, v.ID, addr, err, advice)
+	}
+	if !e.o.isVoter(who, v) {
+		return who, fmt.Errorf("%w: the process at %s is not controller %d with directory id %s, but node %d of cluster %s with directory id %s; %s",
+			journal.ErrInvalidVoter, addr, v.ID, directoryText(v.DirectoryID), who.NodeID, who.ClusterID, directoryText(who.DirectoryID), advice)
+	}
+	return who, nil
+}
+
+// identity is what a process says of itself.
+type identity struct {
+	peer.Identity
+	apache bool // it is a controller of Apache Kafka, which does not tell more
+}
+
+// identify asks who is at an address.
+func (o *Options) identify(ctx context.Context, addr string) (identity, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*o.connectTimeout())
+	defer cancel()
+	conn, err := peer.Dial(ctx, o.peerOptions(addr))
+	if err != nil {
+		return identity{}, err
+	}
+	defer conn.Close()
+	if conn.IsApacheController() {
+		return identity{apache: true}, nil
+	}
+	resp, err := conn.Do(ctx, &peer.HelloRequest{From: o.Self.Identity()})
+	if err != nil {
+		return identity{}, err
+	}
+	return identity{Identity: resp.(*peer.HelloResponse).Identity}, nil
+}
+
+// isVoter reports whether a process may be a voter of this cluster. A process of an earlier release does not tell its directory id
+// in the run in which it has formatted the directory.
+func (o *Options) isVoter(who identity, v journal.Voter) bool {
+	none := journal.DirectoryID{}
+	sameDirectory := who.DirectoryID == v.DirectoryID || who.DirectoryID == none || v.DirectoryID == none
+	return who.apache || who.ClusterID == o.ClusterID && who.NodeID == v.ID && sameDirectory
+}

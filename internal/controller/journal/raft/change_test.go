@@ -1,0 +1,104 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"net"
+	"testing"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+	"gregor/test/kit"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+)
+
+var addedVoter = journal.Voter{ID: 2, DirectoryID: journal.DirectoryID{2}, Endpoints: []journal.Endpoint{{Name: "C", Host: "c2", Port: 1}}}
+
+func reachNobody(context.Context, string) (net.Conn, error) { return nil, errors.New("no network") }
+
+// leadingAlone returns the only voter of a quorum, which reaches no other node.
+func leadingAlone(t *testing.T, stepped bool) (*Engine, *keeper) {
+	t.Helper()
+	e, err := Open(Options{
+		FS: vfs.NewMem(nil), Dir: "/data", NodeID: 1, DirectoryID: [16]byte{1}, Stepped: stepped,
+		Voters: []journal.Voter{{ID: 1, Endpoints: []journal.Endpoint{{Name: "C", Host: "c1", Port: 1}}}},
+		Dial:   reachNobody,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { e.Close() })
+	k := new(keeper)
+	if err := e.Start(k); err != nil {
+		t.Fatal(err)
+	}
+	e.Campaign()
+	kit.Until(t, "the voter leads", func() (leads bool) {
+		if stepped {
+			e.Step()
+		}
+		k.change(func() { leads = k.epoch > 0 })
+		return leads
+	})
+	e.ObserverFetched(addedVoter.ID, addedVoter.DirectoryID, e.Status().Committed, e.o.Now().UnixMilli())
+	return e, k
+}
+
+// A controller of Apache Kafka that adds itself fetches nothing until it has the answer. It gets that although the log has grown since
+// its last fetch, and although the change cannot be committed without it.
+func TestVoterThatAddsItselfIsAnsweredBeforeTheCommit(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		e, k := leadingAlone(t, false)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := errors.Join(e.Append(k.epoch, k.next, 1, [][]byte{{1}}), e.WaitCommitted(ctx, k.next)); err != nil {
+			t.Fatal(err)
+		}
+		err := e.ChangeVoters(ctx, journal.VoterChange{Add: &addedVoter, AckWhenWritten: true})
+		if err != nil || len(e.Voters()) != 2 {
+			t.Fatalf("got %v and the voters %v, want two voters", err, e.Voters())
+		}
+	})
+}
+
+// A node that is not a voter by its own log accepts only messages that name its directory.
+func TestFirstMessageToANewVoterNamesItsDirectory(t *testing.T) {
+	e, _ := leadingAlone(t, true)
+	if err := e.ChangeVoters(t.Context(), journal.VoterChange{Add: &addedVoter}); err != nil {
+		t.Fatal(err)
+	}
+	e.Step()
+	sent := e.Outgoing()
+	if len(sent) == 0 || sent[0].ToDirectory != addedVoter.DirectoryID {
+		t.Fatalf("the first of %d messages does not name the directory of the new voter", len(sent))
+	}
+}
+
+// A voter with a new disk asks for pre-votes, and learns that it is only an observer. A late answer must not make it a voter again.
+func TestOnlyARequestMakesAnObserverAVoter(t *testing.T) {
+	m, err := OpenMember(ObserverOptions{
+		Options:   Options{FS: vfs.NewMem(nil), Dir: "/data", NodeID: addedVoter.ID, DirectoryID: addedVoter.DirectoryID, Dial: reachNobody},
+		Bootstrap: []string{"c1:1"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	if err := m.Start(new(keeper)); err != nil {
+		t.Fatal(err)
+	}
+	for _, kind := range []pb.MessageType{pb.MsgPreVoteResp, pb.MsgHeartbeat} {
+		data, err := proto.Marshal(&pb.Message{Type: &kind})
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.Handle(&MessageRequest{From: 1, To: addedVoter.ID, ToDirectory: addedVoter.DirectoryID, Messages: [][]byte{data}})
+		_, observer := m.now()
+		if got, want := observer != nil, kind == pb.MsgPreVoteResp; got != want {
+			t.Fatalf("after %s the node is an observer: got %v, want %v", kind, got, want)
+		}
+	}
+}

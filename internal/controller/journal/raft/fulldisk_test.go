@@ -1,0 +1,40 @@
+package raft
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/test/kit"
+)
+
+func TestFileIsDurableWhicheverOperationFindsTheDiskFull(t *testing.T) {
+	for failing, failure := range map[vfs.Op]error{
+		vfs.OpCreate: vfs.ErrNoSpace, vfs.OpRename: vfs.ErrNoSpace, vfs.OpSyncDir: vfs.ErrNoSpace,
+		vfs.OpWrite: &vfs.ShortWrite{N: 2, Err: vfs.ErrNoSpace}, vfs.OpSync: &vfs.LostSync{Err: vfs.ErrNoSpace},
+	} {
+		kit.Bubble(t, func(t *testing.T) {
+			mem, freeAt := vfs.NewMem(time.Now), time.Now().Add(time.Minute)
+			disk := NewRetryingDisk(&vfs.Fault{FS: mem, Hook: func(op vfs.Op, _ string) error {
+				if op == failing && time.Now().Before(freeAt) {
+					return failure
+				}
+				return nil
+			}}, slog.New(slog.DiscardHandler))
+			disk.Start()
+			if err := vfs.ReplaceFile(disk, "/state", []byte("voted"), true); err != nil {
+				t.Fatalf("%s: %v", failing, err)
+			}
+			if got, err := readFile(mem.Crash(nil), "/state"); string(got) != "voted" {
+				t.Errorf("%s: got %q and %v after a power failure, want the content", failing, got, err)
+			}
+			freeAt = time.Now().Add(time.Hour)
+			time.AfterFunc(time.Minute, disk.Stop)
+			if err := vfs.ReplaceFile(disk, "/state", []byte("again"), true); !errors.Is(err, vfs.ErrNoSpace) {
+				t.Errorf("%s: got %v after Stop, want the error of the full disk", failing, err)
+			}
+		})
+	}
+}

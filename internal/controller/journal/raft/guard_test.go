@@ -1,0 +1,637 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+	"gregor/test/kit"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+)
+
+// scene is a quorum whose voters an operator stops, restores and formats. It runs on the test's goroutine.
+type scene struct {
+	t      *testing.T
+	nowMs  int64
+	voters []*sceneVoter
+	// older strips from the messages what an older version does not send: "" nothing, "reports", or "offsets" with the reports.
+	older string
+	drop  func(r *MessageRequest, m *pb.Message) bool // nil: nothing is lost
+}
+
+type sceneVoter struct {
+	s    *scene
+	o    Options
+	disk *vfs.Mem
+	full bool    // the disk has no room for a copy of the log
+	e    *Engine // nil: stopped
+	said *kit.Buffer
+	*keeper
+}
+
+// versions are the values of scene.older.
+var versions = []string{"", "reports", "offsets"}
+
+func newScene(t *testing.T, older string) (s *scene, a, b, c *sceneVoter) {
+	s = &scene{t: t, nowMs: 1_700_000_000_000, older: older}
+	set := []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}
+	for _, v := range set {
+		s.voters = append(s.voters, &sceneVoter{s: s, disk: vfs.NewMem(nil), o: Options{
+			Dir: "/data", NodeID: v.ID, ClusterID: "c", Voters: set, Stepped: true, Now: func() time.Time { return time.UnixMilli(s.nowMs) },
+		}})
+	}
+	t.Cleanup(func() { s.stop(s.voters...) })
+	return s, s.voters[0], s.voters[1], s.voters[2]
+}
+
+func (v *sceneVoter) open() (*Engine, error) {
+	v.said = new(kit.Buffer)
+	v.o.Logger = loggerOf(v.said)
+	v.o.Problems = new(health.Board)
+	v.o.FS = &vfs.Fault{FS: v.disk, Hook: func(op vfs.Op, name string) error {
+		if v.full && op == vfs.OpWrite && strings.Contains(name, "-delete") {
+			return syscall.ENOSPC
+		}
+		return nil
+	}}
+	return Open(v.o)
+}
+
+func (s *scene) start(voters ...*sceneVoter) {
+	s.t.Helper()
+	for _, v := range voters {
+		e, err := v.open()
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		v.e, v.keeper = e, new(keeper)
+		if err := e.Start(v.keeper); err != nil {
+			s.t.Fatal(err)
+		}
+		e.Campaign()
+		for _, other := range s.voters {
+			if other != v && other.e != nil {
+				other.e.peerUp(v.o.NodeID)
+			}
+		}
+	}
+}
+
+// stop ends voters, which remember what they have seen.
+func (s *scene) stop(voters ...*sceneVoter) {
+	for _, v := range voters {
+		if v.e != nil {
+			v.o.Seen = v.e.guard.seen
+			v.e.Close()
+			v.e = nil
+		}
+	}
+}
+
+// backup returns a function that puts the present disks of stopped voters back.
+func (s *scene) backup(voters ...*sceneVoter) (restore func()) {
+	var copies []sceneVoter
+	for _, v := range voters {
+		copies = append(copies, sceneVoter{o: v.o, disk: v.disk.Crash(rand.New(rand.NewPCG(1, 1)))})
+	}
+	return func() {
+		s.stop(voters...)
+		for i, v := range voters {
+			v.disk, v.o.Seen = copies[i].disk, copies[i].o.Seen
+		}
+	}
+}
+
+func (s *scene) format(voters ...*sceneVoter) {
+	s.stop(voters...)
+	for _, v := range voters {
+		v.disk, v.o.Seen = vfs.NewMem(nil), journal.Mark{}
+	}
+}
+
+// settle delivers messages and snapshots until there are none.
+func (s *scene) settle() {
+	s.t.Helper()
+	for busy, rounds := true, 0; busy; rounds++ {
+		if rounds > 1000 {
+			s.t.Fatal("the voters exchange messages without end")
+		}
+		busy = false
+		for _, v := range s.voters {
+			if v.e == nil {
+				continue
+			}
+			if leader, id, pos, ok := v.e.WantedPart(); ok && s.voters[leader].e != nil {
+				data, size, err := s.voters[leader].e.ReadSnapshot(id, pos, partBytes)
+				v.e.TakePart(id, pos, data, size, err)
+			}
+			for v.e.Step() {
+				busy = true
+			}
+			if v.failed != nil {
+				s.t.Fatalf("node %d has failed: %v", v.o.NodeID, v.failed)
+			}
+			for _, r := range v.e.Outgoing() {
+				s.deliver(r)
+			}
+		}
+	}
+}
+
+func (s *scene) deliver(sent *MessageRequest) {
+	var r MessageRequest
+	var m pb.Message
+	if err := errors.Join(r.ReadFrom(sent.AppendTo(nil)), proto.Unmarshal(sent.Messages[0], &m)); err != nil {
+		s.t.Fatal(err)
+	}
+	switch s.older {
+	case "reports":
+		r.Offsets[0].Report = nil
+	case "offsets":
+		r.Offsets = nil
+	}
+	if to := s.voters[r.To]; to.e != nil && (s.drop == nil || !s.drop(&r, &m)) {
+		if resp := to.e.Handle(&r); resp.VotersOffset >= 0 {
+			s.voters[r.From].e.leftOutBy(r.To, resp.VotersOffset)
+		}
+	}
+}
+
+func (s *scene) run(ticks int) {
+	s.t.Helper()
+	for range ticks {
+		s.nowMs += 100
+		for _, v := range s.voters {
+			if v.e != nil {
+				v.e.Tick()
+				s.settle()
+			}
+		}
+	}
+}
+
+func (s *scene) until(what string, holds func() bool) {
+	s.t.Helper()
+	for ticks := 0; !holds(); ticks++ {
+		if ticks > 100*electionTicks {
+			for _, v := range s.voters {
+				s.t.Logf("node %d has %v, and said:\n%s", v.o.NodeID, v.state, v.said)
+			}
+			s.t.Fatalf("waited in vain until %s", what)
+		}
+		s.run(1)
+	}
+}
+
+func (s *scene) leader() *sceneVoter {
+	for _, v := range s.voters {
+		if v.e != nil && v.epoch > 0 {
+			return v
+		}
+	}
+	return nil
+}
+
+// propose lets the leader append a value, and returns the leader.
+func (s *scene) propose(value string) *sceneVoter {
+	s.t.Helper()
+	s.until("there is a leader", func() bool { return s.leader() != nil })
+	l := s.leader()
+	if err := l.e.Append(l.epoch, l.next, s.nowMs, [][]byte{[]byte(value)}); err != nil {
+		s.t.Fatal(err)
+	}
+	l.next++
+	s.run(2)
+	return l
+}
+
+func (s *scene) write(values ...string) {
+	s.t.Helper()
+	for _, value := range values {
+		if l := s.propose(value); !slices.Contains(l.state, value) {
+			s.t.Fatalf("%q is not committed", value)
+		}
+	}
+}
+
+func (s *scene) save(voters ...*sceneVoter) {
+	s.t.Helper()
+	for _, v := range voters {
+		if err := v.e.Save(s.t.Context(), snapshotOfState(v.last, v.state)); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+}
+
+func (s *scene) awaitState(v *sceneVoter, want ...string) {
+	s.t.Helper()
+	s.until(fmt.Sprintf("node %d has %v", v.o.NodeID, want), func() bool { return slices.Equal(v.state, want) })
+}
+
+func (v *sceneVoter) segment() string {
+	content, _ := readFile(v.disk, "/data/"+TopicDir+"/"+segmentName(0, ".log"))
+	return string(content)
+}
+
+func (v *sceneVoter) expectCopies(want int) {
+	v.s.t.Helper()
+	entries, _ := v.disk.ReadDir("/data")
+	if len(entries) != 1+want {
+		v.s.t.Errorf("node %d has the directories %v, want the log and %d copies", v.o.NodeID, entries, want)
+	}
+}
+
+func (v *sceneVoter) expectSaid(parts ...string) {
+	v.s.t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(v.said.String(), part) {
+			v.s.t.Errorf("node %d does not say %q, but:\n%s", v.o.NodeID, part, v.said)
+		}
+	}
+}
+
+// A voter keeps its log, names no leader and says what to do if the two others were formatted again or restored. It does not
+// disturb them, and goes on when their newest directories are back.
+func TestVoterKeepsItsHistory(t *testing.T) {
+	type mistake struct {
+		restored, snapshot, unseen bool
+		restarts, records          int
+	}
+	for name, m := range map[string]mistake{
+		"formatted":                                {restarts: 4, records: 1},
+		"formatted, and nothing is remembered":     {restarts: 4, records: 1, unseen: true},
+		"formatted, with the same offsets":         {records: 1},
+		"restored":                                 {restored: true, restarts: 3},
+		"restored, with the same epoch and more":   {restored: true, records: 6},
+		"restored, with a snapshot beyond the log": {restored: true, records: 6, snapshot: true},
+	} {
+		for _, older := range versions {
+			if older != "" && (m.snapshot || m.restarts == 0) {
+				continue // only the reports tell batches of one epoch apart that are not sent
+			}
+			t.Run(name+"/without "+older, func(t *testing.T) {
+				s, a, b, c := newScene(t, older)
+				s.start(a, b, c)
+				s.write("first")
+				s.stop(a, b, c)
+				restoreOld := s.backup(b, c)
+				s.start(a, b, c)
+				s.write("second", "third")
+				s.stop(a, b, c)
+				restoreNewest, before := s.backup(b, c), a.segment()
+				if m.unseen {
+					a.o.Seen = journal.Mark{}
+				}
+
+				if m.restored {
+					restoreOld()
+				} else {
+					s.format(b, c)
+				}
+				for range m.restarts {
+					s.start(b, c)
+					s.until("there is a leader", func() bool { return s.leader() != nil })
+					s.stop(b, c)
+				}
+				s.start(b, c)
+				s.until("there is a leader", func() bool { return s.leader() != nil })
+				for i := range m.records {
+					s.write(fmt.Sprint("other ", i))
+				}
+				if m.snapshot {
+					s.save(b, c)
+				}
+				s.start(a)
+				s.run(5 * electionTicks)
+				epoch := b.e.Status().Epoch
+				s.run(10 * electionTicks)
+				s.write("undisturbed")
+				if got := b.e.Status().Epoch; got != epoch {
+					t.Errorf("the others went from epoch %d to %d, want no election", epoch, got)
+				}
+				if st := a.e.Status(); st.Leader != -1 || st.LeaderCommitted != -1 || len(a.state) > 0 {
+					t.Errorf("the survivor has the status %+v and the records %v, want no leader and none", st, a.state)
+				}
+				if !strings.HasPrefix(a.segment(), before) {
+					t.Fatal("the survivor's log was changed")
+				}
+				a.expectSaid("the leader has an older or another metadata log", "gregor recover --config FILE")
+				a.expectCopies(0)
+				kit.ExpectProblems(t, a.o.Problems.ReportTo, "metadata_log_differs", "no_metadata_leader")
+
+				restoreNewest()
+				s.start(b, c)
+				s.write("fourth")
+				s.awaitState(a, "first", "second", "third", "fourth")
+				s.run(refusalTicks + 1)
+				kit.ExpectProblems(t, a.o.Problems.ReportTo)
+			})
+		}
+	}
+}
+
+// One voter with another history and a later epoch does not keep the others from electing a leader, and does not change their logs.
+func TestWrongVoterHarmsOnlyItself(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	s.start(a, b, c)
+	s.write("ours")
+	s.stop(a, b, c)
+	s.format(a)
+	all := a.o.Voters
+	a.o.Voters = nil
+	for range 5 {
+		s.start(a)
+		s.write("alone")
+		s.stop(a)
+	}
+	a.o.Voters = all
+	s.start(a, b, c)
+	s.run(10 * electionTicks)
+	s.write("more")
+	s.awaitState(b, "ours", "more")
+	s.awaitState(c, "ours", "more")
+	a.expectSaid("the leader has an older or another metadata log")
+}
+
+// A node that was formatted as a quorum of its own cannot turn the voters into observers.
+func TestVoterIsNotRemovedByAnotherHistory(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	removed := false
+	b.o.Removed = func() { removed = true }
+	s.start(a, b, c)
+	s.write("one", "two", "three")
+	s.format(a)
+	a.o.DirectoryID = [16]byte{9}
+	if err := Format(a.disk, "/data", []journal.Voter{{ID: 0, DirectoryID: a.o.DirectoryID}}, nil, 1); err != nil {
+		t.Fatal(err)
+	}
+	s.start(a)
+	s.until("it leads itself", func() bool { return a.epoch > 0 })
+	s.stop(b)
+	s.start(b)
+	s.run(5 * electionTicks)
+	if removed {
+		t.Error("a voter has taken itself for removed")
+	}
+	s.run(5 * electionTicks)
+	if epoch := a.e.Status().Epoch; epoch != 1 {
+		t.Errorf("the wrong node is at epoch %d, want 1: the two sides must not depose each other", epoch)
+	}
+	a.expectSaid("another node leads a quorum that counts this node as a voter")
+}
+
+// Records that a true leader replaces are set aside only if the voter does not remember what was committed. Without room for the
+// copy it waits.
+func TestVoterSetsUncertainRecordsAside(t *testing.T) {
+	for _, c := range []struct {
+		seen, snapshot bool
+		copies         int
+	}{{true, false, 0}, {true, true, 0}, {false, false, 1}, {false, true, 1}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			s, _, _, _ := newScene(t, "")
+			s.start(s.voters...)
+			s.write("first")
+			s.drop = func(*MessageRequest, *pb.Message) bool { return true }
+			old := s.propose("lost")
+			s.stop(old)
+			s.drop = nil
+			s.write("second", "third")
+			if c.snapshot {
+				s.save(s.leader())
+			}
+			if !c.seen {
+				old.o.Seen = journal.Mark{}
+			}
+			before := old.segment()
+			old.full = true
+			s.start(old)
+			if c.copies > 0 {
+				s.run(5 * electionTicks)
+				old.expectSaid("cannot set a copy of the metadata log aside")
+				old.expectCopies(0)
+				if old.segment() != before {
+					t.Fatal("the log was changed without a copy")
+				}
+				old.full = false
+			}
+			s.awaitState(old, "first", "second", "third")
+			old.expectCopies(c.copies)
+		})
+	}
+}
+
+// A voter that is sent the snapshot of a recovered log sets its own log aside.
+func TestVoterSetsItsLogAsideForARecoveredOne(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	s.start(a, b, c)
+	s.write("old")
+	s.stop(a)
+	s.format(b, c)
+	for _, v := range []*sceneVoter{b, c} {
+		writeRecovered(t, v.disk, "/data", voterSet{}, "recovered")
+	}
+	s.start(a, b, c)
+	s.awaitState(a, "recovered")
+	a.expectCopies(1)
+}
+
+// writeRecovered writes a log as gregor recover leaves it.
+func writeRecovered(t *testing.T, disk vfs.FS, dir string, voters voterSet, values ...string) {
+	t.Helper()
+	dir += "/" + TopicDir
+	c := checkpoint{end: 1 << 20, epoch: 2 * RecoveryEpochGap, index: 1 << 20}
+	err := errors.Join(disk.MkdirAll(dir), writeCheckpoint(disk, dir, c, voters, snapshotOfState(journal.Batch{}, values), 1),
+		quorumState{LeaderID: -1, VotedID: -1, LeaderEpoch: c.epoch}.write(disk, dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// If two of three voters have lost their logs, all three soon say that no leader can be elected, and what to do.
+func TestMostVotersAreJoining(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	s.start(a, b, c)
+	s.write("first")
+	s.stop(a)
+	s.format(b, c)
+	b.o.Joining, c.o.Joining = true, true
+	s.start(a, b, c)
+	s.run(5 * electionTicks)
+	for _, v := range s.voters {
+		v.expectSaid("no leader can be elected", `joining="[1 2]" with_log=[0]`, "gregor recover --config FILE")
+	}
+	kit.ExpectProblems(t, a.o.Problems.ReportTo, "no_metadata_leader")
+	kit.ExpectProblems(t, b.o.Problems.ReportTo, "no_metadata_leader", "quorum_degraded this controller")
+	s.stop(b)
+	kit.ExpectProblems(t, b.o.Problems.ReportTo)
+}
+
+// Empty voters that have heard of a log elect none of themselves, also if the voter with the log stops again.
+func TestEmptyVotersWaitForTheLog(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	s.start(a, b, c)
+	s.write("first")
+	s.stop(a)
+	s.format(b, c)
+	s.drop = func(r *MessageRequest, _ *pb.Message) bool { return r.From != 0 }
+	s.start(a, b, c)
+	s.run(1)
+	s.stop(a)
+	s.drop = nil
+	s.run(11 * electionTicks)
+	if l := s.leader(); l != nil {
+		t.Fatalf("the empty node %d leads", l.o.NodeID)
+	}
+	b.expectSaid("waiting for a leader of the metadata log", "with_log=[0]")
+	s.start(a)
+	s.awaitState(b, "first")
+}
+
+// A quorum grows from one voter to three. The new ones elect the old one, and none of themselves before they have all its records,
+// also after a restart.
+func TestNewVotersElectOnlyTheOldOne(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	all := a.o.Voters
+	a.o.Voters = nil
+	s.start(a)
+	s.write("first")
+	s.save(a)
+	s.write("second")
+	s.stop(a)
+	a.o.Voters = all
+	for _, v := range []*sceneVoter{b, c} {
+		v.o.NeverVoted, v.o.Joining = true, true
+	}
+	expectNoLeader := func() {
+		t.Helper()
+		s.run(10 * electionTicks)
+		if l := s.leader(); l != nil {
+			t.Fatalf("node %d leads with %v", l.o.NodeID, l.state)
+		}
+	}
+	s.start(b, c)
+	expectNoLeader()
+
+	s.drop = func(r *MessageRequest, m *pb.Message) bool { return m.GetType() == pb.MsgApp && b.loads > 0 }
+	s.start(a)
+	s.awaitState(b, "first")
+	s.stop(a, b, c)
+	s.drop, b.o.NeverVoted, b.o.Joining = nil, false, false
+	s.start(b, c)
+	expectNoLeader()
+
+	s.start(a)
+	s.write("third")
+	s.stop(a)
+	s.write("fourth")
+	s.awaitState(c, "first", "second", "third", "fourth")
+}
+
+// A voter whose log is older than what its node has seen does not help a voter that lacks committed records to lead.
+func TestRestoredVoterDoesNotVote(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	s.start(a, b, c)
+	s.write("first")
+	s.stop(a, b, c)
+	restore := s.backup(b)
+	s.start(a, b)
+	s.write("second")
+	s.stop(a, b)
+	seen := b.o.Seen
+	restore()
+	b.o.Seen = seen
+	s.start(b, c)
+	s.run(20 * electionTicks)
+	if l := s.leader(); l != nil || !b.e.Joining() {
+		t.Fatalf("there is a leader (%v), or the restored voter does not join", l != nil)
+	}
+	s.start(a)
+	s.awaitState(b, "first", "second")
+	s.until("it votes again", func() bool { return !b.e.Joining() })
+}
+
+// Two voters that were restored with all their memory let the third one lead if they hear that it has committed more.
+func TestRestoredVotersDeferToTheFullerOne(t *testing.T) {
+	s, a, b, c := newScene(t, "")
+	s.start(a, b, c)
+	s.write("first")
+	s.stop(a, b, c)
+	restore := s.backup(b, c)
+	s.start(a, b, c)
+	s.write("second")
+	s.stop(a)
+	restore()
+	s.drop = func(r *MessageRequest, _ *pb.Message) bool { return r.From != 0 }
+	s.start(a, b, c)
+	s.run(1)
+	s.drop = func(r *MessageRequest, _ *pb.Message) bool { return r.To == 0 } // the two are faster
+	s.run(2 * electionTicks)
+	s.drop = nil
+	s.awaitState(b, "first", "second")
+}
+
+// The only voter does not start with a log that lacks what its node has seen, whether it is shorter or another one.
+func TestOnlyVoterRefusesAnOlderLog(t *testing.T) {
+	s, a, _, _ := newScene(t, "")
+	a.o.Voters = nil
+	s.start(a)
+	s.write("first")
+	s.save(a)
+	s.stop(a)
+	seen := a.o.Seen
+	for name, mark := range map[string]journal.Mark{
+		"shorter":     {Offset: seen.Offset + 1, Epoch: seen.Epoch, TimestampMs: seen.TimestampMs},
+		"another one": {Offset: seen.Offset, Epoch: seen.Epoch, TimestampMs: seen.TimestampMs + 1},
+	} {
+		a.o.Seen = mark
+		if _, err := a.open(); !errors.Is(err, ErrOlderLog) || !strings.Contains(err.Error(), "gregor recover --config FILE") {
+			t.Errorf("%s: got %v, want %v with the command", name, err, ErrOlderLog)
+		}
+	}
+	a.o.Seen = seen
+	s.start(a)
+	s.awaitState(a, "first")
+}
+
+// A follower reports the leader's own high watermark or none, never one that is limited to what the follower has.
+func TestLeaderCommitted(t *testing.T) {
+	for _, older := range versions {
+		t.Run("without "+older, func(t *testing.T) {
+			s, _, _, c := newScene(t, older)
+			s.start(s.voters...)
+			if got := c.e.Status().LeaderCommitted; got != -1 {
+				t.Errorf("it is %d without a leader, want -1", got)
+			}
+			s.write("first")
+			s.stop(c)
+			s.write("second", "third")
+			want := s.leader().e.Status().Committed
+			s.drop = func(r *MessageRequest, m *pb.Message) bool { return r.To == 2 && m.GetType() == pb.MsgApp }
+			s.start(c)
+			s.run(idleHeartbeats - 1)
+			if got := c.e.Status().LeaderCommitted; got != want && (got != -1 || older == "") {
+				t.Errorf("it is %d on a follower that lags, want %d", got, want)
+			}
+			s.drop = nil
+			s.run(electionTicks)
+			s.stop(c)
+			s.start(c)
+			s.run(electionTicks)
+			for _, v := range s.voters {
+				if got := v.e.Status(); got.LeaderCommitted != want || got.Leader != s.leader().o.NodeID {
+					t.Errorf("node %d has the status %+v, want the leader and %d", v.o.NodeID, got, want)
+				}
+			}
+		})
+	}
+}

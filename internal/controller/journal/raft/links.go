@@ -1,0 +1,435 @@
+package raft
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/neterr"
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// links are the connections of this node to the other voters. Messages may be lost; Raft sends them again.
+type links struct {
+	e      *Engine
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+
+	mu     sync.Mutex
+	to     map[int32]*link
+	closed bool
+
+	own        atomic.Pointer[[]journal.Endpoint] // what the log should have for this voter; nil until keepEndpoints has chosen them
+	ownIsFinal bool                               // only keepEndpoints uses it, see chooseEndpoints
+
+	stop context.CancelFunc // stops the running fetch
+	over chan struct{}      // closed when it has ended
+}
+
+// link is the connection to one voter. It is opened at once and stays open: when it breaks, the others know that the leader's
+// process has ended.
+type link struct {
+	s      *links
+	id     int32
+	cancel context.CancelFunc
+	wake   chan struct{} // has room for one signal
+
+	mu        sync.Mutex
+	at        voterAddresses
+	turn      int        // of the addresses that are tried when the first one fails
+	conn      *peer.Conn // the last one, which may be closed
+	confirmed bool       // the process at its other end is the voter
+	queue     []*MessageRequest
+	size      int
+	text      string // last error that was logged
+}
+
+const (
+	maxLinkBytes = 32 << 20 // limit of the queue for one voter
+	minRedial    = 20 * time.Millisecond
+	maxRedial    = 500 * time.Millisecond
+	// partBytes is the size of a request for a part of a snapshot.
+	partBytes = 1 << 20
+)
+
+func newLinks(e *Engine) *links {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &links{e: e, ctx: ctx, cancel: cancel, to: map[int32]*link{}}
+}
+
+// start begins the work that needs connections of its own.
+func (s *links) start() {
+	if s.e.o.Self.Identity != nil {
+		s.wg.Go(func() { s.keepEndpoints(s.ctx) })
+		s.wg.Go(func() { s.takeBack(s.ctx) })
+	}
+}
+
+// maxUnlisted limits the links to nodes that are not in the log.
+const maxUnlisted = 16
+
+// addUnlisted notes the address that the sender of a message gives. The sender may be a voter by a change that this node does
+// not have yet, or a voter that has moved.
+func (e *Engine) addUnlisted(from journal.Voter) {
+	at, _ := from.Endpoint(e.o.Listener)
+	if e.links == nil || at.Host == "" {
+		return
+	}
+	if e.voters.find(from.ID) != nil {
+		if l := e.links.link(from.ID); l != nil {
+			l.announce(at.Addr())
+		}
+		return
+	}
+	from.Endpoints = []journal.Endpoint{at}
+	i := slices.IndexFunc(e.unlisted, func(v journal.Voter) bool { return v.ID == from.ID })
+	switch {
+	case i >= 0 && e.unlisted[i].Endpoints[0] == at:
+		return
+	case i >= 0:
+		e.unlisted[i] = from
+	case len(e.unlisted) < maxUnlisted:
+		e.unlisted = append(e.unlisted, from)
+	}
+	e.connect()
+}
+
+// connect keeps a link to each other voter of the newest change and to the unlisted nodes, and closes all others.
+func (e *Engine) connect() {
+	s := e.links
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return
+	}
+	others := voterSet{voters: e.voters.others(e.o.NodeID)}
+	for _, g := range e.unlisted {
+		if others.find(g.ID) == nil {
+			others.voters = append(others.voters, g)
+		}
+	}
+	for id, l := range s.to {
+		if v := others.find(id); v == nil || len(v.Endpoints) == 0 {
+			l.cancel()
+			delete(s.to, id)
+		}
+	}
+	for _, v := range others.voters {
+		if len(v.Endpoints) == 0 {
+			continue
+		}
+		at := e.whereaboutsOf(v)
+		if l := s.to[v.ID]; l != nil {
+			l.move(at)
+			continue
+		}
+		ctx, cancel := context.WithCancel(s.ctx)
+		l := &link{s: s, id: v.ID, at: at, cancel: cancel, wake: make(chan struct{}, 1)}
+		s.to[v.ID] = l
+		s.wg.Go(func() { l.run(ctx) })
+	}
+}
+
+// link returns the link to a voter; nil if there is none.
+func (s *links) link(id int32) *link {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.to[id]
+}
+
+// send queues a message. It returns false if the queue is full or there is no link.
+func (s *links) send(r *MessageRequest) bool {
+	l := s.link(r.To)
+	if l == nil {
+		return false
+	}
+	size := len(r.Messages[0])
+	l.mu.Lock()
+	room := l.size == 0 || l.size+size <= maxLinkBytes
+	if room {
+		l.queue = append(l.queue, r)
+		l.size += size
+	}
+	l.mu.Unlock()
+	wakeUp(l.wake)
+	return room
+}
+
+// call sends one of Kafka's requests to a voter.
+func (s *links) call(c call) {
+	conn := s.conn(c.to)
+	if conn == nil {
+		c.done(nil, peer.ErrClosed)
+		return
+	}
+	if v, ok := c.req.(*kmsg.VoteRequest); ok && v.Topics[0].Partitions[0].PreVote {
+		if version, _ := conn.Version(v); version < 2 { // before Kafka 4.0 it would count as a vote
+			c.done(nil, peer.ErrUnsupported)
+			return
+		}
+	}
+	conn.Send(c.req, c.done)
+}
+
+// conn returns the open connection to a voter; nil if there is none.
+func (s *links) conn(id int32) *peer.Conn {
+	l := s.link(id)
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.conn == nil || l.conn.Err() != nil {
+		return nil
+	}
+	return l.conn
+}
+
+func (l *link) take() []*MessageRequest {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	queue := l.queue
+	l.queue, l.size = nil, 0
+	return queue
+}
+
+func (s *links) close() {
+	s.mu.Lock()
+	s.closed = true
+	s.mu.Unlock()
+	s.cancel()
+	s.wg.Wait()
+}
+
+func (l *link) run(ctx context.Context) {
+	e := l.s.e
+	redial := minRedial
+	gone := false // PeerGone was called
+	for ctx.Err() == nil {
+		conn, err := l.find(ctx)
+		if err != nil {
+			if neterr.IsRefused(err) && !gone {
+				gone = true
+				e.PeerGone(l.id)
+			}
+			e.o.Logger.Debug("cannot connect to a voter", "voter", l.id, "error", err)
+			if lost := l.take(); len(lost) > 0 {
+				e.unreachable(l.id)
+			}
+			select {
+			case <-time.After(redial):
+			case <-ctx.Done():
+			}
+			redial = min(2*redial, maxRedial)
+			continue
+		}
+		redial, gone = minRedial, false
+		l.mu.Lock()
+		l.conn, l.confirmed = conn.Conn, !conn.doubtful
+		l.mu.Unlock()
+		e.setProgram(l.id, conn.IsApacheController())
+		e.peerUp(l.id)
+		l.serve(ctx, conn)
+		conn.Close()
+		e.problems.Clear(health.QuorumDegraded, l.rejection())
+		e.unreachable(l.id)
+	}
+}
+
+func (o *Options) dial(ctx context.Context, addr string) (*peer.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.connectTimeout())
+	defer cancel()
+	return peer.Dial(ctx, o.peerOptions(addr))
+}
+
+// connectTimeout is how long a node that runs may need to accept a connection, or to say who it is.
+func (o *Options) connectTimeout() time.Duration { return max(o.ElectionTimeout, time.Second) }
+
+func (o *Options) peerOptions(addr string) peer.Options {
+	return peer.Options{
+		Addr: addr, ClientID: o.ClientID, Dial: o.Dial, Logger: o.Logger,
+		// If a node accepts requests but does not answer for so long, Raft does not hear from it either. A new connection may
+		// work.
+		Timeout: max(5*o.ElectionTimeout, 5*time.Second),
+	}
+}
+
+// serve sends what is queued until the connection ends.
+func (l *link) serve(ctx context.Context, conn voterConn) {
+	var lookAgain <-chan time.Time
+	if conn.doubtful {
+		lookAgain = time.After(maxRedial)
+	}
+	for {
+		select {
+		case <-l.wake:
+		case <-lookAgain:
+			return
+		case <-conn.Done():
+			return
+		case <-ctx.Done():
+			return
+		}
+		l.mu.Lock()
+		moved := l.at.stored != conn.stored && l.at.stored != conn.Addr()
+		l.mu.Unlock()
+		if moved {
+			return
+		}
+		for _, r := range joined(l.take()) {
+			if !conn.IsApacheController() { // it may have been queued before that was known
+				conn.Send(r, l.answered)
+			}
+		}
+	}
+}
+
+// joined combines requests to the same voter, up to what a receiver accepts at once.
+func joined(queue []*MessageRequest) (requests []*MessageRequest) {
+	const maxBytes = 1 << 20
+	size := 0
+	for _, r := range queue {
+		n := len(r.Messages[0])
+		if last := len(requests) - 1; last >= 0 && size+n <= maxBytes && len(requests[last].Messages) < maxMessages && requests[last].ToDirectory == r.ToDirectory {
+			requests[last].Messages = append(requests[last].Messages, r.Messages[0])
+			requests[last].Offsets = append(requests[last].Offsets, r.Offsets...)
+			size += n
+			continue
+		}
+		requests = append(requests, r)
+		size = n
+	}
+	return requests
+}
+
+func (l *link) answered(resp kmsg.Response, err error) {
+	if err != nil {
+		return // the connection has ended; run handles that
+	}
+	r := resp.(*MessageResponse)
+	if r.VotersOffset >= 0 {
+		l.s.e.leftOutBy(l.id, r.VotersOffset)
+	}
+	l.mu.Lock()
+	repeated := r.Text == l.text
+	l.text = r.Text
+	l.mu.Unlock()
+	if r.ErrorCode == 0 || r.ErrorCode == kerr.BrokerNotAvailable.Code {
+		if !repeated {
+			l.s.e.problems.Clear(health.QuorumDegraded, l.rejection())
+		}
+		return
+	}
+	l.s.e.problems.Set(health.QuorumDegraded, l.rejection(), r.Text)
+	switch {
+	case repeated:
+	case strings.HasSuffix(r.Text, doesNotVote): // usual just before a node is added to the voters
+		l.s.e.o.Logger.Info("a node follows as an observer, and does not vote yet", "node", l.id)
+	default:
+		l.s.e.o.Logger.Error("a voter rejects the messages of this node", "voter", l.id, "error", kerr.ErrorForCode(r.ErrorCode), "reason", r.Text)
+	}
+}
+
+// rejection is the subject of the problem that the voter rejects messages.
+func (l *link) rejection() string { return fmt.Sprintf("voter %d rejects messages", l.id) }
+
+// fetch fetches a snapshot from the leader on a connection of its own.
+func (s *links) fetch(f *fetching) {
+	s.mu.Lock()
+	l, closed := s.to[f.leader], s.closed
+	s.mu.Unlock()
+	if closed {
+		return
+	}
+	ctx, cancel := context.WithCancel(s.ctx)
+	over := make(chan struct{})
+	s.stop, s.over = cancel, over
+	s.wg.Go(func() {
+		defer close(over)
+		defer cancel()
+		err := fmt.Errorf("voter %d has no known address", f.leader)
+		if l != nil {
+			err = l.fetch(ctx, f)
+		}
+		s.e.enqueue(func() error { return s.e.endFetch(f, err) })
+	})
+}
+
+// stopFetch ends the fetch that runs and waits for it.
+func (s *links) stopFetch() {
+	if s.stop != nil {
+		s.stop()
+		<-s.over
+	}
+}
+
+func (l *link) fetch(ctx context.Context, f *fetching) error {
+	addr, _ := l.address() // a node that does not lead refuses the request
+	conn, err := l.s.e.o.dial(ctx, addr)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	for {
+		data, size, err := fetchPart(ctx, conn, l.s.e.o.NodeID, f.offer.GetTerm(), f.c.id(), f.pos)
+		if err != nil {
+			return err
+		}
+		if done, err := f.take(data, size); done || err != nil {
+			return err
+		}
+	}
+}
+
+// fetchPart asks for a part of a snapshot.
+func fetchPart(ctx context.Context, conn *peer.Conn, node int32, epoch uint64, id journal.SnapshotID, position int64) (data []byte, size int64, err error) {
+	resp, err := conn.Do(ctx, partRequest(node, int32(epoch), id, position))
+	if err != nil {
+		return nil, 0, err
+	}
+	return partOf(resp.(*kmsg.FetchSnapshotResponse), position)
+}
+
+// partRequest asks for a part of a snapshot (KIP-630).
+func partRequest(node, epoch int32, id journal.SnapshotID, position int64) *kmsg.FetchSnapshotRequest {
+	req := kmsg.NewPtrFetchSnapshotRequest()
+	req.ReplicaID, req.MaxBytes = node, partBytes
+	p := kmsg.NewFetchSnapshotRequestTopicPartition()
+	p.CurrentLeaderEpoch, p.Position = epoch, position
+	p.SnapshotID.EndOffset, p.SnapshotID.Epoch = id.End, id.Epoch
+	t := kmsg.NewFetchSnapshotRequestTopic()
+	t.Topic, t.Partitions = topic, append(t.Partitions, p)
+	req.Topics = append(req.Topics, t)
+	return req
+}
+
+// partOf returns the part of the snapshot in an answer, and the size of the file.
+func partOf(resp *kmsg.FetchSnapshotResponse, position int64) (data []byte, size int64, err error) {
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return nil, 0, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return nil, 0, fmt.Errorf("%w: FetchSnapshot answered for %d topics", errBadMessage, len(resp.Topics))
+	}
+	part := resp.Topics[0].Partitions[0]
+	if err := kerr.ErrorForCode(part.ErrorCode); err != nil {
+		return nil, 0, err
+	}
+	if part.Position != position {
+		return nil, 0, fmt.Errorf("%w: FetchSnapshot of position %d answered with %d", errBadMessage, position, part.Position)
+	}
+	return part.Bytes, part.Size, nil
+}

@@ -1,0 +1,437 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"time"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/record"
+
+	etcd "go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// run is the goroutine that owns the Raft state machine and the files.
+func (e *Engine) run() {
+	e.watch = &stallWatch{period: e.o.ElectionTimeout, report: e.noteStall}
+	e.probe.last = time.Now()
+	var ticker *time.Ticker // nil while this node is the only voter
+	var ticks <-chan time.Time
+	for ok := e.begin(); ok; ok = e.turn() {
+		if alone := e.isOnlyVoter(); !alone && ticker == nil {
+			ticker = time.NewTicker(e.o.ElectionTimeout / electionTicks)
+			defer ticker.Stop()
+			ticks = ticker.C
+		}
+		select {
+		case <-e.wake:
+		case <-ticks:
+			e.Tick()
+			e.enqueue(e.probeDisk)
+		}
+	}
+}
+
+// isOnlyVoter reports whether this node is the only voter. Then it waits for nobody.
+func (e *Engine) isOnlyVoter() bool {
+	return len(e.voters.voters) == 1 && e.voters.find(e.o.NodeID) != nil && e.join == nil
+}
+
+// Step runs one turn if there is work, and reports whether there was. It is for an engine that is Stepped.
+func (e *Engine) Step() bool {
+	select {
+	case <-e.wake:
+		if !e.ended {
+			e.turn()
+		}
+		return true
+	default:
+		return false
+	}
+}
+
+// begin runs before the first turn. Like turn it reports whether there is another one.
+func (e *Engine) begin() bool {
+	if err := e.load(); err != nil {
+		return e.end(err)
+	}
+	e.connect()
+	if err := e.askEpochs(); err != nil {
+		return e.end(err)
+	}
+	return true
+}
+
+// turn runs all queued functions, and then the work of Raft that follows from them.
+func (e *Engine) turn() (ok bool) {
+	e.mu.Lock()
+	queue, closed := e.queue, e.closed
+	e.queue, e.inboxBytes = nil, 0
+	e.mu.Unlock()
+	if closed {
+		return e.end(nil)
+	}
+	if err := e.watch.run(func() error { return e.work(queue) }); err != nil {
+		return e.end(err)
+	}
+	return true
+}
+
+func (e *Engine) work(queue []func() error) (err error) {
+	defer func() {
+		// The library panics when it cannot read the log, and when a message breaks its rules. That ends the journal, not the
+		// process.
+		switch r := recover().(type) {
+		case nil:
+		case raftPanic:
+			err = r.error
+			if e.storage.failed != nil {
+				err = e.storage.failed
+			}
+		default:
+			if e.storage.failed == nil {
+				panic(r)
+			}
+			err = e.storage.failed
+		}
+	}()
+	for _, f := range queue {
+		if err := f(); err != nil {
+			return err
+		}
+	}
+	if err := e.drain(); err != nil {
+		return err
+	}
+	e.showLeader()
+	return e.attendApache()
+}
+
+// drain runs step until Raft has no more work.
+func (e *Engine) drain() error {
+	for e.node.HasReady() {
+		if err := e.step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *Engine) end(err error) bool {
+	if err != nil {
+		e.mu.Lock()
+		e.failed, e.leads = fmt.Errorf("%w: %w", journal.ErrClosed, err), false
+		e.mu.Unlock()
+		e.handler.Fail(err)
+	}
+	e.ended = true
+	e.dropFetch()
+	if e.links != nil {
+		e.links.cancel()
+	}
+	e.probe.wait()
+	e.log.close()
+	close(e.done)
+	e.notify()
+	return false
+}
+
+// load passes the newest snapshot to the handler.
+func (e *Engine) load() error {
+	c := e.log.snapshot
+	if c.end == 0 {
+		return nil
+	}
+	header, err := readCheckpointHeader(e.o.FS, filepath.Join(e.dir, c.name()))
+	if err != nil {
+		return err
+	}
+	return e.handler.Load(journal.Snapshot{
+		LastOffset: c.end - 1, Epoch: c.epoch, TimestampMs: header.lastContainedMs,
+		Values: readCheckpoint(e.o.FS, filepath.Join(e.dir, c.name())),
+	})
+}
+
+// step does one round of Raft's work: first it syncs, then it sends messages that depend on that, then it passes on committed
+// entries.
+func (e *Engine) step() error {
+	rd := e.node.Ready()
+	led := e.leader
+	if rd.SoftState != nil {
+		e.leader, e.isLeader = nodeID(rd.Lead), rd.RaftState == etcd.StateLeader
+	}
+	batches, err := e.batches(rd)
+	if err != nil {
+		return err
+	}
+	if err := e.saveLeadership(); err != nil {
+		return err
+	}
+	e.appended = (appended{})
+	if len(batches) > 0 {
+		e.unsaved = unsaved{rd.Entries[0].GetIndex(), batches}
+	}
+	// These messages do not depend on the sync. They are sent first, so that followers write at the same time as the leader.
+	if err := e.send(rd.Messages, false); err != nil {
+		return err
+	}
+	e.unsaved = unsaved{}
+	if err := e.saveHardState(rd); err != nil {
+		return err
+	}
+	if err := e.install(rd.Snapshot); err != nil {
+		return err
+	}
+	if err := e.store(batches); err != nil {
+		return err
+	}
+	if err := e.send(rd.Messages, true); err != nil {
+		return err
+	}
+	if e.handlerLeads && (!e.isLeader || e.quorum.LeaderEpoch != e.status.Epoch) || !e.isLeader && e.leader != led {
+		e.resign()
+	}
+	if err := e.handOver(rd.CommittedEntries); err != nil {
+		return err
+	}
+	e.node.Advance(rd)
+	e.setStatus()
+	e.takeLead()
+	if led == e.o.NodeID && !e.isLeader && e.isOnlyVoter() {
+		e.enqueue(e.campaignAlone)
+	}
+	return e.afterJoining()
+}
+
+// saveHardState writes quorum-state if term or vote have changed. The commit index is not stored: after a restart the leader of
+// a new term sends it. In a quorum of one, the node that gets the vote leads.
+func (e *Engine) saveHardState(rd etcd.Ready) error {
+	if etcd.IsEmptyHardState(rd.HardState) {
+		return nil
+	}
+	if rd.HardState.GetTerm() > maxEpoch {
+		return fmt.Errorf("%w: epoch %d is over %d", journal.ErrCorrupt, rd.HardState.GetTerm(), maxEpoch)
+	}
+	next := e.quorum
+	next.LeaderEpoch, next.VotedID = int32(rd.HardState.GetTerm()), nodeID(rd.HardState.GetVote())
+	next.LeaderID = e.leader
+	if len(e.voters.voters) == 1 {
+		next.LeaderID = next.VotedID
+	}
+	if next.LeaderEpoch == e.quorum.LeaderEpoch && next.VotedID == e.quorum.VotedID {
+		return nil
+	}
+	return e.saveQuorum(next)
+}
+
+// saveLeadership notes that this node has won its election. Apache Kafka would otherwise continue the election if it is started on
+// this directory, and could lead the same epoch a second time.
+func (e *Engine) saveLeadership() error {
+	next := e.quorum
+	if !e.isLeader || next.LeaderID == e.o.NodeID || uint64(next.LeaderEpoch) != e.node.BasicStatus().GetTerm() {
+		return nil
+	}
+	next.LeaderID = e.o.NodeID
+	return e.saveQuorum(next)
+}
+
+func (e *Engine) saveQuorum(next quorumState) error {
+	next.CurrentVoters = nil
+	for _, id := range e.voters.ids() {
+		next.CurrentVoters = append(next.CurrentVoters, voter{id})
+	}
+	e.quorum = next
+	return next.write(e.o.FS, e.dir)
+}
+
+// batches returns the batches of new entries. It creates the batch for the empty entry that begins this node's term.
+func (e *Engine) batches(rd etcd.Ready) ([]record.Batch, error) {
+	entries := rd.Entries
+	if len(entries) == 0 {
+		return nil, nil
+	}
+	var offset int64
+	if c, ok := snapshotOf(rd.Snapshot); ok {
+		offset = c.end // the snapshot comes before the entries
+	} else {
+		offset = e.endBefore(entries[0].GetIndex())
+	}
+	batches := make([]record.Batch, len(entries))
+	for i, entry := range entries {
+		b, err := batchOf(entry)
+		if err == nil && len(b) == 0 {
+			if e.term == nil || e.term.LeaderEpoch() != int32(entry.GetTerm()) {
+				e.term = leaderChangeBatch(offset, int32(entry.GetTerm()), e.o.Now().UnixMilli(), e.o.NodeID, e.voters.ids())
+			}
+			b = e.term
+		}
+		if err == nil && b.BaseOffset() != offset {
+			err = fmt.Errorf("offset %d, the log ends at %d: the logs of the voters do not begin with the same records", b.BaseOffset(), offset)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: Raft entry %d: %w", journal.ErrCorrupt, entry.GetIndex(), err)
+		}
+		batches[i] = b
+		offset = b.NextOffset()
+	}
+	return batches, nil
+}
+
+// store appends new batches to the log, with one write and one sync, and applies changes of the voters in them.
+func (e *Engine) store(batches []record.Batch) error {
+	if len(batches) == 0 {
+		return nil
+	}
+	if err := e.log.append(batches); err != nil {
+		return err
+	}
+	e.followVoters()
+	return nil
+}
+
+// followVoters gives Raft the voters of the newest change in the log. If the log has none, Raft keeps the old ones: this node
+// is not one of them, and the library needs at least one.
+func (e *Engine) followVoters() {
+	e.voters = e.log.voters()
+	if len(e.voters.voters) > 0 {
+		e.configure(e.voters)
+	}
+	e.connect()
+}
+
+func (e *Engine) configure(next voterSet) {
+	for _, step := range e.config.changesTo(next) {
+		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{step}})
+	}
+	e.config = next
+}
+
+// endBefore returns the offset where the batch with a Raft index begins.
+func (e *Engine) endBefore(index uint64) int64 {
+	if index > e.log.lastIndex() {
+		return e.log.endOffset()
+	}
+	return e.log.at(index).offset
+}
+
+func (e *Engine) handOver(entries []*pb.Entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	batches := make([]journal.Batch, len(entries))
+	for i, entry := range entries {
+		at := e.log.at(entry.GetIndex())
+		b := journal.Batch{Offset: at.offset, LastOffset: at.next() - 1, Epoch: at.epoch, SizeBytes: int(at.size)}
+		stored, err := batchOf(entry)
+		if err == nil && len(stored) == 0 {
+			stored, err = e.log.read(at)
+		}
+		if err != nil {
+			return err
+		}
+		b.TimestampMs = stored.MaxTimestamp()
+		if !stored.IsControl() {
+			for r, err := range stored.Records() {
+				if err != nil {
+					return fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, at.seg.log.Name(), at.pos, err)
+				}
+				b.Values = append(b.Values, r.Value)
+			}
+			if b.LastOffset >= e.guard.seen.Offset {
+				e.guard.seen = b.Mark()
+			}
+		}
+		batches[i] = b
+	}
+	e.applied = entries[len(entries)-1].GetIndex()
+	e.log.release(e.applied)
+	return e.handler.Commit(batches)
+}
+
+// takeLead tells the handler that it leads, when the first batch of its own epoch is committed and no other batch is open: then
+// the whole log is committed. During a transfer of leadership the handler may not write.
+func (e *Engine) takeLead() {
+	if !e.isLeader || e.handlerLeads || e.applied != e.log.lastIndex() || e.log.lastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
+		return
+	}
+	e.tail = e.log.endOffset()
+	if e.recordVersion() {
+		return
+	}
+	e.handlerLeads = true
+	e.mu.Lock()
+	e.leads, e.next = true, e.tail
+	e.leadChanges++
+	epoch, next := e.status.Epoch, e.next
+	e.mu.Unlock()
+	e.handler.Lead(epoch, next)
+}
+
+// resign tells the handler that it may not write.
+func (e *Engine) resign() {
+	e.handlerLeads = false
+	e.mu.Lock()
+	e.leads = false
+	e.leadChanges++
+	e.mu.Unlock()
+	e.setStatus()
+	leader := e.shownLeader()
+	if e.isLeader {
+		leader = -1 // it transfers leadership, or changes the voters
+	}
+	e.guard.named = leader
+	e.handler.Follow(e.quorum.LeaderEpoch, leader)
+}
+
+func (e *Engine) setStatus() {
+	committed := e.log.snapshot.end
+	if e.applied >= e.log.first {
+		committed = e.log.at(e.applied).next()
+	}
+	s := journal.Status{
+		Leader: e.shownLeader(), Epoch: e.quorum.LeaderEpoch, Voters: e.voters.ids(),
+		StartOffset: e.log.startOffset(), EndOffset: e.log.endOffset(), Committed: committed, Snapshot: e.log.snapshot.end,
+		KRaftVersion: e.voters.version, Vote: e.quorum.VotedID, LeaderCommitted: e.leaderCommitted(), Votes: e.votes(committed),
+	}
+	e.mu.Lock()
+	old := e.status
+	e.status, e.known = s, e.voters
+	e.mu.Unlock()
+	if old.Leader != s.Leader || old.Epoch != s.Epoch || old.Committed != s.Committed || old.LeaderCommitted != s.LeaderCommitted {
+		e.notify()
+	}
+}
+
+// votes returns Status.Votes.
+func (e *Engine) votes(committed int64) bool {
+	self := e.voters.find(e.o.NodeID)
+	if self == nil || e.join != nil || e.awaitsLog() {
+		return false
+	}
+	return e.voters.version == 0 || self.DirectoryID == e.o.DirectoryID && e.voters.offset < committed
+}
+
+// raftLogger logs the library's messages. Its Info messages become Debug.
+type raftLogger struct{ log *slog.Logger }
+
+func (l raftLogger) Debug(v ...any)                   { l.log.Debug(fmt.Sprint(v...)) }
+func (l raftLogger) Debugf(format string, v ...any)   { l.log.Debug(fmt.Sprintf(format, v...)) }
+func (l raftLogger) Info(v ...any)                    { l.log.Debug(fmt.Sprint(v...)) }
+func (l raftLogger) Infof(format string, v ...any)    { l.log.Debug(fmt.Sprintf(format, v...)) }
+func (l raftLogger) Warning(v ...any)                 { l.log.Warn(fmt.Sprint(v...)) }
+func (l raftLogger) Warningf(format string, v ...any) { l.log.Warn(fmt.Sprintf(format, v...)) }
+func (l raftLogger) Error(v ...any)                   { l.log.Error(fmt.Sprint(v...)) }
+func (l raftLogger) Errorf(format string, v ...any)   { l.log.Error(fmt.Sprintf(format, v...)) }
+
+// raftPanic is a panic of the library.
+type raftPanic struct{ error }
+
+func (l raftLogger) Fatal(v ...any)                 { l.Panic(v...) }
+func (l raftLogger) Fatalf(format string, v ...any) { l.Panicf(format, v...) }
+func (l raftLogger) Panic(v ...any)                 { panic(raftPanic{errors.New("raft: " + fmt.Sprint(v...))}) }
+func (l raftLogger) Panicf(format string, v ...any) {
+	panic(raftPanic{fmt.Errorf("raft: "+format, v...)})
+}

@@ -1,0 +1,338 @@
+package raft
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/peer"
+	"gregor/internal/protocol/record"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// errAnswer: the answer is not valid for a fetch of the metadata log.
+var errAnswer = errors.New("not an answer to a fetch of the metadata log")
+
+// request returns the next fetch, for everything after the end of the log (KIP-595). The leader uses the epoch of the last
+// record to detect a different log.
+func (e *Observer) request() *kmsg.FetchRequest {
+	if len(e.check.probes) > 0 {
+		return e.probeRequest()
+	}
+	wait := e.o.FetchWait
+	if !e.check.passed {
+		wait = 0 // the answer names the leader, which a starting node needs
+	}
+	from := journal.FetchPosition{Offset: e.log.endOffset(), LastEpoch: e.log.lastEpoch()}
+	if e.takeover != nil {
+		from, wait = e.takeover.from, 0 // the node waits for the comparison, also if there are no records to send
+	}
+	return fetchRequest(&e.o.Options, e.epoch, from, wait)
+}
+
+// fetchRequest is a fetch from the leader of an epoch.
+func fetchRequest(o *Options, epoch int32, from journal.FetchPosition, wait time.Duration) *kmsg.FetchRequest {
+	req := kmsg.NewPtrFetchRequest()
+	req.ClusterID = new(o.ClusterID)
+	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = o.NodeID, o.NodeID, -1
+	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(wait.Milliseconds()), 0, journal.MaxBatchBytes
+	req.SessionID, req.SessionEpoch = 0, -1
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.FetchOffset, p.LastFetchedEpoch, p.CurrentLeaderEpoch = from.Offset, from.LastEpoch, epoch
+	p.LogStartOffset, p.PartitionMaxBytes, p.ReplicaDirectoryID = -1, journal.MaxBatchBytes, o.DirectoryID
+	t := kmsg.NewFetchRequestTopic()
+	t.Topic, t.TopicID = topic, topicID
+	t.Partitions = append(t.Partitions, p)
+	req.Topics = append(req.Topics, t)
+	return req
+}
+
+// handleFetch handles the answer to a fetch. An error stops the observer. A mistake of one controller only closes its
+// connection.
+func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err error) error {
+	if f != nil {
+		defer f.Release()
+	}
+	if conn != e.route.conn {
+		return nil
+	}
+	if err != nil {
+		e.logOnce("lost the connection to a controller", to, err)
+		e.noteSlow(to, err)
+		e.lost(to)
+		return nil
+	}
+	switch {
+	case f.ErrorCode == kerr.InconsistentClusterID.Code:
+		e.logOnce("a controller belongs to another cluster than "+e.o.ClusterID+": correct its address in controller.quorum.voters or controller.quorum.bootstrap.servers", to, kerr.InconsistentClusterID)
+		e.lost(to)
+		return nil
+	case f.ErrorCode != 0, len(f.Topics) != 1 || len(f.Topics[0].Partitions) != 1:
+		e.logOnce("a controller does not serve the metadata log", to, answerError(f.ErrorCode))
+		e.lost(to)
+		return nil
+	}
+	p := &f.Topics[0].Partitions[0]
+	for _, b := range f.Brokers {
+		e.learn(b.NodeID, strings.Clone(b.Host), int(b.Port)) // the buffer of the answer is reused
+	}
+	e.check.answered = true
+	switch p.ErrorCode {
+	case 0:
+	case kerr.NotLeaderForPartition.Code, kerr.FencedLeaderEpoch.Code, kerr.UnknownLeaderEpoch.Code:
+		if p.CurrentLeader.LeaderID == to.id && to.id >= 0 && p.ErrorCode == kerr.FencedLeaderEpoch.Code && p.CurrentLeader.LeaderEpoch > e.epoch {
+			e.follow(p.CurrentLeader.LeaderEpoch, to.id) // it leads in a later epoch
+			e.ask()
+			return nil
+		}
+		if p.ErrorCode == kerr.UnknownLeaderEpoch.Code && e.olderEpoch(to, p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch) {
+			return nil
+		}
+		e.redirect(p.CurrentLeader.LeaderEpoch, p.CurrentLeader.LeaderID)
+		return nil
+	case kerr.OffsetOutOfRange.Code:
+		return e.otherLog(to, fmt.Sprintf("it ends before offset %d", e.log.endOffset()))
+	default:
+		e.logOnce("a controller does not serve the metadata log", to, answerError(p.ErrorCode))
+		e.lost(to)
+		return nil
+	}
+	e.leads(to, p)
+	switch {
+	case len(e.check.probes) > 0:
+		return e.handleProbe(conn, to, p)
+	case p.DivergingEpoch.EndOffset >= 0:
+		return e.otherLog(to, fmt.Sprintf("it lacks the records of this node from offset %d on", p.DivergingEpoch.EndOffset))
+	case e.takeover != nil:
+		return e.compare(conn, to, p)
+	case p.SnapshotID.EndOffset >= 0:
+		return e.startSnapshot(conn, to, checkpoint{end: p.SnapshotID.EndOffset, epoch: p.SnapshotID.Epoch}, p.HighWatermark)
+	}
+	batches, err := following(bytes.Clone(p.RecordBatches), e.log.endOffset(), e.log.lastEpoch()) // the buffer is reused
+	if err != nil {
+		e.logOnce("a controller sent an invalid answer", to, err)
+		e.lost(to)
+		return nil
+	}
+	if conn.IsApacheController() && e.o.added != nil && !e.lacksSeenRecords.Load() && e.isAdded(batches) {
+		defer e.o.added()
+	}
+	batches = slices.DeleteFunc(batches, func(b record.Batch) bool { return b.NextOffset() > p.HighWatermark })
+	if len(batches) > 0 {
+		if err := e.log.append(batches); err != nil {
+			return err
+		}
+	}
+	if err := e.pass(p.HighWatermark); err != nil {
+		return err
+	}
+	if err := e.handOver(); err != nil {
+		return err
+	}
+	if err := e.returnToVoters(p.HighWatermark); err != nil {
+		return err
+	}
+	if len(batches) == 0 && len(p.RecordBatches) > 0 {
+		e.askLater(conn, minLook) // the records are not yet committed
+		return nil
+	}
+	e.ask()
+	return nil
+}
+
+// askLater sends the next fetch after a pause, unless the connection is lost meanwhile.
+func (e *Observer) askLater(conn *peer.Conn, pause time.Duration) {
+	e.later(pause, func() {
+		if conn == e.route.conn {
+			e.ask()
+		}
+	})
+}
+
+// leads stores that a controller answers as the leader.
+func (e *Observer) leads(to target, p *kmsg.FetchResponseTopicPartition) {
+	leader, epoch := p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch
+	if leader < 0 {
+		leader, epoch = to.id, e.epoch
+	}
+	if leader >= 0 {
+		host, port := hostPort(to.addr)
+		e.learn(leader, host, port)
+		e.route.to.id = leader
+	}
+	e.route.slow = ""
+	if e.check.passed {
+		e.reachedLeader()
+	}
+	if leader >= 0 {
+		e.follow(max(epoch, e.epoch), leader)
+	}
+}
+
+// isAdded reports whether this node is a voter after the next batches, committed or not. A leader that runs Apache Kafka does not
+// tell it in any other way.
+func (e *Observer) isAdded(next []record.Batch) bool {
+	set := e.log.voters()
+	for _, b := range next {
+		set, _, _ = votersOf(b, set) // following has checked them
+	}
+	v := set.find(e.o.NodeID)
+	return v != nil && v.DirectoryID == e.o.DirectoryID
+}
+
+// following returns the batches of an answer that follow a log with this end and last epoch.
+func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
+	var batches []record.Batch
+	for rest := records; len(rest) > 0; {
+		b, next, err := record.Next(rest)
+		if errors.Is(err, record.ErrTruncated) && len(batches) > 0 {
+			break // the size limit cut the last one
+		}
+		if err == nil {
+			err = b.CheckCRC()
+		}
+		if err == nil && (b.LastOffsetDelta() < 0 || b.NextOffset() < b.BaseOffset() || len(b) > 2*journal.MaxBatchBytes) {
+			err = errBadBatch
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%w: after offset %d: %w", errAnswer, end, err)
+		}
+		rest = next
+		if b.NextOffset() <= end {
+			continue // Kafka returns the whole batch that contains the offset
+		}
+		if b.BaseOffset() != end || b.LeaderEpoch() < epoch || b.LeaderEpoch() > maxEpoch {
+			return nil, fmt.Errorf("%w: batch at offset %d of epoch %d after offset %d of epoch %d", errAnswer, b.BaseOffset(), b.LeaderEpoch(), end, epoch)
+		}
+		if _, _, err := votersOf(b, voterSet{}); err != nil {
+			return nil, fmt.Errorf("%w: at offset %d: %w", errAnswer, end, err)
+		}
+		batches = append(batches, b)
+		end, epoch = b.NextOffset(), b.LeaderEpoch()
+	}
+	return batches, nil
+}
+
+// startSnapshot starts to fetch a snapshot of the leader, whose log begins after the end of this one (KIP-630).
+func (e *Observer) startSnapshot(conn *peer.Conn, to target, c checkpoint, highWatermark int64) error {
+	if c.end <= e.log.endOffset() && c.epoch > e.log.lastEpoch() {
+		return e.otherLog(to, differsAt(idOfEnd(c.end, c.epoch)))
+	}
+	if c.end <= e.log.endOffset() || c.epoch < e.log.lastEpoch() || c.epoch > maxEpoch {
+		e.logOnce("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.name(), e.log.endOffset()))
+		e.lost(to)
+		return nil
+	}
+	if e.log.isRecovered(c) && !e.setAside(conn, asideForRecovery) {
+		return nil
+	}
+	if err := e.pass(highWatermark); err != nil {
+		return err
+	}
+	e.dropSnapshot()
+	f := &fetching{leader: to.id, c: c, path: filepath.Join(e.dir, fetchName(c))}
+	var err error
+	if f.file, err = e.o.FS.Create(f.path); err != nil {
+		return err
+	}
+	e.fetch = f
+	e.o.Logger.Info("fetching a metadata snapshot from the leader", "leader", f.leader, "snapshot", c.name())
+	e.ask()
+	return nil
+}
+
+// handlePart handles a part of a snapshot.
+func (e *Observer) handlePart(conn *peer.Conn, to target, kresp kmsg.Response, err error) error {
+	f := e.fetch
+	if conn != e.route.conn || f == nil {
+		return nil
+	}
+	var data []byte
+	var size int64
+	if err == nil {
+		data, size, err = partOf(kresp.(*kmsg.FetchSnapshotResponse), f.pos)
+	}
+	if err != nil {
+		e.logOnce("cannot fetch a metadata snapshot", to, err)
+		e.lost(to) // if the leader has a newer snapshot, its next answer names that
+		return nil
+	}
+	done, err := f.take(data, size)
+	switch {
+	case errors.Is(err, errBadMessage):
+		e.logOnce("cannot fetch a metadata snapshot", to, err)
+		e.lost(to)
+	case err != nil:
+		return err
+	case !done:
+		e.ask()
+	default:
+		return e.takeSnapshot(to)
+	}
+	return nil
+}
+
+// takeSnapshot replaces the log with a complete snapshot.
+func (e *Observer) takeSnapshot(to target) error {
+	f := e.fetch
+	e.fetch = nil
+	if err := f.file.Close(); err != nil {
+		return err
+	}
+	header, err := readCheckpointHeader(e.o.FS, f.path)
+	f.c.index = header.raftIndex
+	if f.c.index == 0 {
+		f.c.index = uint64(f.c.end)
+	}
+	if err == nil {
+		err = checkCheckpoint(e.o.FS, f.path)
+	}
+	if errors.Is(err, journal.ErrCorrupt) {
+		e.logOnce("a controller sent a damaged snapshot", to, err)
+		if err := e.o.FS.Remove(f.path); err != nil {
+			return err
+		}
+		e.lost(to)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := e.log.replace(f.path, f.c); err != nil {
+		return err
+	}
+	e.applied = e.log.first - 1
+	e.setStatus()
+	e.o.Logger.Info("loaded a metadata snapshot from the leader", "snapshot", f.c.name())
+	if err := e.load(); err != nil {
+		return err
+	}
+	if err := e.log.clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli()); err != nil {
+		return err
+	}
+	e.ask()
+	return nil
+}
+
+// dropSnapshot discards an incomplete snapshot.
+func (e *Observer) dropSnapshot() {
+	if f := e.fetch; f != nil {
+		e.fetch = nil
+		_ = f.file.Close()
+		_ = e.o.FS.Remove(f.path)
+	}
+}
+
+func answerError(code int16) error {
+	if err := kerr.ErrorForCode(code); err != nil {
+		return err
+	}
+	return errAnswer
+}

@@ -1,0 +1,281 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// route finds the leader for an observer: it asks all known controllers until one leads or names the leader.
+type route struct {
+	conn    *peer.Conn // nil: no connection yet
+	to      target
+	last    int32           // the previous leader, which is asked first
+	next    int             // in the list of candidates
+	tried   int             // attempts since the last leader
+	slow    string          // address that did not answer in time; "" for none
+	slowAt  time.Time       // when that was
+	avoided int             // attempts since then
+	logged  map[string]bool // failures that were logged since the last leader
+}
+
+// target is a controller that is asked.
+type target struct {
+	id   int32 // -1: not known
+	addr string
+}
+
+const (
+	observerDialTimeout = 2 * time.Second
+	minLook             = 20 * time.Millisecond // between two attempts
+	maxLook             = 500 * time.Millisecond
+	maxAvoidance        = 2 * time.Second // of a slow controller
+	maxLogged           = 100
+)
+
+// connect connects to the leader, or to the next candidate.
+func (e *Observer) connect() {
+	e.startReminding()
+	to, ok := e.nextTarget()
+	if !ok {
+		e.logOnce("no controller is known; set controller.quorum.bootstrap.servers or controller.quorum.voters", target{}, nil)
+		e.later(maxLook, e.connect)
+		return
+	}
+	e.route.to = to
+	e.wg.Go(func() {
+		ctx, cancel := context.WithTimeout(e.ctx, observerDialTimeout)
+		defer cancel()
+		conn, err := peer.Dial(ctx, e.peerOptions(to.addr))
+		it := task{do: func() error { return e.connected(to, conn, err) }}
+		if err == nil {
+			it.drop = conn.Close
+		}
+		if !e.addTask(it) && err == nil {
+			conn.Close()
+		}
+	})
+}
+
+// countAttempt soon gives a slow controller another chance: it may work again, and may be the leader that the others name. The time
+// counts too, because after a long outage the attempts are far apart.
+func (r *route) countAttempt(candidates int) {
+	r.avoided++
+	if r.avoided > 4*candidates || time.Since(r.slowAt) >= maxAvoidance {
+		r.slow = ""
+	}
+}
+
+func (e *Observer) nextTarget() (target, bool) {
+	e.route.countAttempt(len(e.candidates()))
+	if e.leader >= 0 {
+		if addr, ok := e.Address(e.leader); ok {
+			return target{e.leader, addr}, true
+		}
+	}
+	if last := e.route.last; last >= 0 {
+		e.route.last = -1
+		if addr, ok := e.Address(last); ok && addr != e.route.slow {
+			return target{last, addr}, true
+		}
+	}
+	list := e.candidates()
+	if len(list) == 0 {
+		return target{}, false
+	}
+	to := list[e.route.next%len(list)]
+	e.route.next++
+	if to.addr == e.route.slow && len(list) > 1 {
+		// It would cost a timeout each time, while another one may already lead.
+		to = list[e.route.next%len(list)]
+		e.route.next++
+	}
+	return to, true
+}
+
+// candidates returns all known controllers, each address once.
+func (e *Observer) candidates() []target {
+	var list []target
+	add := func(id int32, addr string) {
+		if addr != "" && id != e.o.NodeID && !slices.ContainsFunc(list, func(t target) bool { return t.addr == addr }) {
+			list = append(list, target{id, addr})
+		}
+	}
+	for _, v := range e.Voters() {
+		add(v.ID, v.Addr(e.o.Listener))
+	}
+	for _, v := range e.o.Voters {
+		add(v.ID, v.Addr(e.o.Listener))
+	}
+	for _, addr := range e.o.Bootstrap {
+		add(-1, addr)
+	}
+	return list
+}
+
+// learn stores the address of a controller.
+func (e *Observer) learn(id int32, host string, port int) {
+	if id < 0 || host == "" || port <= 0 || port > 1<<16-1 {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if _, ok := e.learned[id]; ok || len(e.learned) < maxObservers {
+		e.learned[id] = journal.Endpoint{Host: host, Port: uint16(port)}
+	}
+}
+
+func (e *Observer) connected(to target, conn *peer.Conn, err error) error {
+	if err != nil {
+		e.logOnce("cannot connect to a controller", to, err)
+		e.noteSlow(to, err)
+		e.forget(to)
+		e.lost(to)
+		return nil
+	}
+	e.route.conn = conn
+	e.beginCheck()
+	e.ask()
+	return nil
+}
+
+// noteSlow stores the address of a controller that does not answer: the process hangs, or packets are lost.
+func (e *Observer) noteSlow(to target, err error) {
+	if errors.Is(err, peer.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) {
+		e.route.slow, e.route.avoided = to.addr, 0
+		e.route.slowAt = time.Now()
+	}
+}
+
+// lost closes a connection, and looks for the leader.
+func (e *Observer) lost(to target) {
+	e.dropSnapshot()
+	e.endCheck()
+	if e.route.conn != nil {
+		e.route.conn.Abort()
+		e.route.conn = nil
+	}
+	delay := time.Duration(0)
+	if to.id >= 0 && to.id == e.leader {
+		if e.route.tried == 0 {
+			e.route.last = e.leader // it had answered before the connection broke
+		}
+		e.follow(e.epoch, -1)
+	}
+	e.route.tried++
+	if e.route.tried > 1 {
+		// All controllers are asked in turn, at first quickly, then less often.
+		rounds := e.route.tried / max(len(e.candidates()), 1)
+		delay = min(minLook<<min(rounds, 10), maxLook)
+	}
+	e.later(delay, e.connect)
+}
+
+// later runs f on the goroutine after a time.
+func (e *Observer) later(d time.Duration, f func()) {
+	if d == 0 {
+		e.enqueue(func() error { f(); return nil })
+		return
+	}
+	e.wg.Go(func() {
+		t := time.NewTimer(d)
+		defer t.Stop()
+		select {
+		case <-t.C:
+			e.enqueue(func() error { f(); return nil })
+		case <-e.ctx.Done():
+		}
+	})
+}
+
+// redirect connects to the leader that a controller has named.
+func (e *Observer) redirect(epoch, leader int32) {
+	e.dropSnapshot()
+	e.endCheck()
+	from := e.route.to
+	if e.route.conn != nil {
+		e.route.conn.Abort()
+		e.route.conn = nil
+	}
+	if addr, ok := e.Address(leader); ok && addr == e.route.slow {
+		leader = -1 // the controller does not know yet that this leader hangs
+	}
+	if epoch >= e.epoch && leader >= 0 && leader != from.id {
+		e.follow(epoch, leader)
+		e.route.tried++
+		if e.route.tried > 8 { // two controllers name each other
+			e.later(minLook, e.connect)
+			return
+		}
+		e.connect()
+		return
+	}
+	if epoch > e.epoch || from.id >= 0 && from.id == e.leader {
+		e.follow(max(epoch, e.epoch), -1)
+	}
+	e.lost(from)
+}
+
+// logOnce logs a failure to reach a leader, once. It is the cause of a problem until a leader answers.
+func (e *Observer) logOnce(what string, to target, err error) {
+	text, detail := what+to.addr, what
+	if err != nil {
+		text += err.Error()
+		detail = fmt.Sprintf("%s (%s): %v", what, to.addr, err)
+	}
+	e.problems.Set(health.NoMetadataLeader, "", detail)
+	if e.ctx.Err() != nil || e.route.logged[text] || len(e.route.logged) >= maxLogged {
+		return
+	}
+	if e.route.logged == nil {
+		e.route.logged = make(map[string]bool)
+	}
+	e.route.logged[text] = true
+	if err != nil {
+		e.o.Logger.Warn(what, "controller", to.id, "address", to.addr, "error", err.Error())
+	} else {
+		e.o.Logger.Warn(what)
+	}
+}
+
+// ask sends the next fetch, of the log or of a snapshot.
+func (e *Observer) ask() {
+	conn, to := e.route.conn, e.route.to
+	if conn == nil {
+		return // the connection was lost meanwhile
+	}
+	if e.fetch != nil {
+		req := partRequest(e.o.NodeID, e.epoch, e.fetch.c.id(), e.fetch.pos)
+		clusterID := e.o.ClusterID
+		req.ClusterID = &clusterID
+		req.Topics[0].Partitions[0].ReplicaDirectoryID = e.o.DirectoryID
+		conn.Send(req, func(resp kmsg.Response, err error) {
+			e.enqueue(func() error { return e.handlePart(conn, to, resp, err) })
+		})
+		return
+	}
+	conn.SendFetch(e.request(), func(f *peer.Fetched, err error) {
+		if !e.enqueue(func() error { return e.handleFetch(conn, to, f, err) }) && f != nil {
+			f.Release()
+		}
+	})
+}
+
+func hostPort(addr string) (host string, port int) {
+	host, text, err := net.SplitHostPort(addr)
+	if err != nil {
+		return "", 0
+	}
+	port, _ = strconv.Atoi(text)
+	return host, port
+}

@@ -1,0 +1,97 @@
+package raft
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/base/health"
+)
+
+// notVoting is the subject of the problem that this controller does not vote.
+const notVoting = "this controller"
+
+func (e *Engine) reportProblems(report health.Report) {
+	e.problems.ReportTo(report)
+	e.failures.Report(report)
+}
+
+// tickProblems updates the problems that follow from the state of the engine.
+func (e *Engine) tickProblems() {
+	if e.o.Problems == nil {
+		return
+	}
+	e.noteProblem(health.MetadataLogDiffers, "", e.otherHistory())
+	noLeader := ""
+	if e.leader < 0 {
+		noLeader = fmt.Sprintf("a majority of the voters %v must run and have their logs; known to have a log: %v; known to have lost it: %v",
+			e.voters.ids(), e.votersWithLog(), e.joiningVoters())
+	}
+	e.noteProblem(health.NoMetadataLeader, "", noLeader)
+	if e.guard.aside.left > 0 {
+		e.failures.Note(health.QuorumDegraded, "cannot set the metadata log aside", "this voter follows no leader until there is room for a copy in "+e.o.Dir)
+	}
+	joining := ""
+	if e.join != nil {
+		joining = "it has lost metadata records, and does not vote until it has caught up with a leader"
+	}
+	e.noteProblem(health.QuorumDegraded, notVoting, joining)
+	if !e.wasRemoved && e.voters.find(e.o.NodeID) != nil {
+		e.o.Problems.Clear(health.QuorumDegraded, leftOut)
+	}
+}
+
+// leftOut is the subject of the problem that the other voters do not count this one. It outlasts the engine, because the node goes
+// on as an observer. So it is on the node's board, and the next engine ends it.
+const leftOut = "this controller is left out"
+
+// noteProblem sets a problem, or ends it if detail is "".
+func (e *Engine) noteProblem(kind health.Kind, subject, detail string) {
+	if detail == "" {
+		e.problems.Clear(kind, subject)
+		return
+	}
+	e.problems.Set(kind, subject, detail)
+}
+
+// otherHistory says which node is known to have another metadata log than this one, or returns "".
+func (e *Engine) otherHistory() string {
+	g := &e.guard
+	if len(g.refused) > 0 {
+		id := slices.Min(slices.Collect(maps.Keys(g.refused)))
+		return fmt.Sprintf("leader %d has an older or another log, so this voter takes no part: %s", id, g.refused[id].why)
+	}
+	if g.outsiderUntil > g.ticks {
+		return "another node leads a quorum that counts this node as a voter, but this node is the only voter of its own log"
+	}
+	if !e.isLeader {
+		return ""
+	}
+	for _, v := range e.voters.voters {
+		if r := g.reports[v.ID]; r.lacking && !e.replicatesTo(v.ID) {
+			return fmt.Sprintf("voter %d has committed records that this leader lacks, and takes no part", v.ID)
+		}
+	}
+	return ""
+}
+
+// noteCheck updates the problems that follow from the check of the leader.
+func (e *Observer) noteCheck() {
+	c := &e.check
+	switch {
+	case c.differs != "":
+		e.problems.Set(health.MetadataLogDiffers, "", "the leader's log is older or different: "+c.differs)
+	case c.behind >= behindAnswers:
+		e.problems.Set(health.MetadataLogDiffers, "", "the leader lacks records that this node has")
+	default:
+		e.problems.Clear(health.MetadataLogDiffers, "")
+	}
+}
+
+// reachedLeader notes that a leader which has passed the check answers.
+func (e *Observer) reachedLeader() {
+	e.route.tried = 0
+	e.route.logged = nil
+	e.problems.Clear(health.NoMetadataLeader, "")
+	e.problems.Clear(health.MetadataLogDiffers, "")
+}

@@ -1,0 +1,160 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/record"
+)
+
+// Stored is what the files of a metadata log say besides its records.
+type Stored struct {
+	End         int64           // the highest offset that a file names, also behind damage
+	Epoch       int32           // the highest epoch that a file names
+	Voters      []journal.Voter // of the log; without any there, the ids in quorum-state
+	IsCommitted bool            // the whole log is committed, because its node has written it as an observer
+	IsJoining   bool            // its voter may have forgotten what it has acknowledged
+	Damage      []string        // what could not be read, or keeps a node from opening the log
+}
+
+// ReadStored reads the directory of a metadata log that no process uses, and changes nothing. It passes the newest snapshot that
+// load accepts, and then every valid batch to commit: also those before the snapshot, and those in segments after damage.
+func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, commit func(journal.Batch)) (Stored, error) {
+	files, err := fsys.ReadDir(dir)
+	if err != nil {
+		return Stored{}, err
+	}
+	r := storedReader{fs: fsys, dir: dir, commit: commit}
+	for _, c := range slices.Backward(checkpointsIn(files)) {
+		r.reach(c.end, c.epoch)
+		err := r.readSnapshot(c, load)
+		if err == nil {
+			break
+		}
+		r.Damage = append(r.Damage, err.Error())
+	}
+	var bases []int64
+	for _, f := range files {
+		if base, ok := parseSegmentName(f.Name()); ok {
+			bases = append(bases, base)
+		}
+	}
+	for i, base := range bases {
+		r.reach(base, 0)
+		last := i == len(bases)-1
+		err := r.readSegment(base, last)
+		if err != nil && (last || bases[i+1] > r.snapshotEnd) {
+			r.Damage = append(r.Damage, err.Error())
+		}
+	}
+	state, _, err := readQuorumState(fsys, dir)
+	if err != nil {
+		r.Damage = append(r.Damage, err.Error())
+	}
+	r.reach(0, state.LeaderEpoch)
+	r.Voters, r.IsCommitted = r.voters.voters, state.Observer
+	r.IsJoining = state.Joining != nil
+	if len(r.Voters) == 0 {
+		for _, v := range state.CurrentVoters {
+			r.Voters = append(r.Voters, journal.Voter{ID: v.VoterID})
+		}
+	}
+	return r.Stored, nil
+}
+
+type storedReader struct {
+	Stored
+	fs          vfs.FS
+	dir         string
+	commit      func(journal.Batch)
+	snapshotEnd int64
+	voters      voterSet
+}
+
+func (r *storedReader) reach(end int64, epoch int32) {
+	r.End, r.Epoch = max(r.End, end), max(r.Epoch, epoch)
+}
+
+func (r *storedReader) readSnapshot(c checkpoint, load func(journal.Snapshot) error) error {
+	path := filepath.Join(r.dir, c.name())
+	header, err := readCheckpointHeader(r.fs, path)
+	if err != nil {
+		return err
+	}
+	if c.end > 0 { // the records of the first snapshot are not part of the state, see FirstRecords
+		s := journal.Snapshot{LastOffset: c.end - 1, Epoch: c.epoch, TimestampMs: header.lastContainedMs, Values: readCheckpoint(r.fs, path)}
+		if err := load(s); err != nil {
+			return err
+		}
+	}
+	r.snapshotEnd, r.voters = c.end, header.voters
+	return nil
+}
+
+// readSegment reads a segment up to its first invalid batch. A torn write at the end of the last segment is no error.
+func (r *storedReader) readSegment(base int64, last bool) error {
+	f, err := r.fs.Open(filepath.Join(r.dir, segmentName(base, ".log")))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	s := record.NewScanner(f, scanBytes)
+	defer s.Close()
+	for pos, end := int64(0), base; pos < size; {
+		b, n, err := validBatch(s, pos, size)
+		if errors.Is(err, errBadBatch) && last && isTorn(&segment{log: f, size: size}, pos, end) {
+			return nil
+		}
+		if err == nil {
+			b, err = s.Batch(pos, size)
+		}
+		if err == nil && (b.BaseOffset() != end || b.LeaderEpoch() > maxEpoch) {
+			err = fmt.Errorf("%w: it says offset %d and epoch %d", errBadBatch, b.BaseOffset(), b.LeaderEpoch())
+		}
+		if err == nil {
+			err = r.pass(b)
+		}
+		if err != nil {
+			return fmt.Errorf("%s at position %d, offset %d: %w", f.Name(), pos, end, err)
+		}
+		pos, end = pos+n, b.NextOffset()
+	}
+	return nil
+}
+
+// isTorn reports whether the invalid bytes at a position of the last segment are a torn write; see cutTail.
+func isTorn(seg *segment, pos, offset int64) bool {
+	next, damaged, err := findBatch(seg, pos+1, offset)
+	if err == nil && damaged {
+		damaged, err = isDamage(seg, pos, next, offset)
+	}
+	return err == nil && !damaged
+}
+
+func (r *storedReader) pass(raw record.Batch) (err error) {
+	b := journal.Batch{Offset: raw.BaseOffset(), LastOffset: raw.LastOffset(), Epoch: raw.LeaderEpoch(), TimestampMs: raw.MaxTimestamp(), SizeBytes: len(raw)}
+	if b.Offset >= r.snapshotEnd {
+		if r.voters, _, err = votersOf(raw, r.voters); err != nil {
+			return err
+		}
+	}
+	if !raw.IsControl() {
+		for rec, err := range raw.RecordsWithin(journal.MaxBatchBytes) {
+			if err != nil {
+				return err
+			}
+			b.Values = append(b.Values, slices.Clone(rec.Value))
+		}
+	}
+	r.reach(raw.NextOffset(), b.Epoch)
+	r.commit(b)
+	return nil
+}

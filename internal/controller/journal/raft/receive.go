@@ -1,0 +1,257 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/record"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	etcd "go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+)
+
+// Receive accepts messages of another voter. An error says why they are not for this node, and wraps the code for the sender.
+// Stale messages are dropped without an error. Receive does not wait, and may be called on any goroutine.
+func (e *Engine) Receive(r *MessageRequest) error {
+	if err := e.check(r); err != nil {
+		return err
+	}
+	otherDisk := e.fromOtherDisk(r)
+	var messages []*pb.Message
+	var offsets []Offsets
+	size := 0
+	for i, data := range r.Messages {
+		m, err := e.decode(r.From, data)
+		if err != nil {
+			return fmt.Errorf("%w: message %d of node %d: %w", kerr.InvalidRequest, i, r.From, err)
+		}
+		if otherDisk && etcd.IsResponseMsg(m.GetType()) {
+			continue // a response counts only if the voter itself sent it
+		}
+		messages = append(messages, m)
+		if len(r.Offsets) == len(r.Messages) {
+			offsets = append(offsets, r.Offsets[i])
+		}
+		size += len(data)
+	}
+	e.mu.Lock()
+	full := e.inboxBytes > 0 && e.inboxBytes+size > maxInboxBytes || !e.stall.since.IsZero() && len(e.queue) > maxStalledQueue
+	e.stall.hear(r.From, messages)
+	if !full {
+		e.inboxBytes += size
+		e.directory[r.From] = r.FromDirectory
+	}
+	e.mu.Unlock()
+	if full {
+		return nil
+	}
+	from := journal.Voter{ID: r.From, Endpoints: []journal.Endpoint{{Host: r.FromHost, Port: r.FromPort}}}
+	e.enqueue(func() (err error) {
+		e.addUnlisted(from)
+		for i := 0; i < len(messages) && err == nil; i++ {
+			if offsets == nil {
+				err = e.handleUnnumbered(messages[i])
+			} else {
+				err = e.handleAt(messages[i], offsets[i])
+			}
+		}
+		return err
+	})
+	return nil
+}
+
+// Handle is Receive with the answer as a response.
+func (e *Engine) Handle(r *MessageRequest) *MessageResponse {
+	resp := &MessageResponse{Version: r.Version, VotersOffset: e.leftOut(r.From, r.FromDirectory)}
+	if err := e.Receive(r); err != nil {
+		resp.fail(err)
+	}
+	return resp
+}
+
+func (r *MessageResponse) fail(err error) {
+	r.ErrorCode, r.Text = kerr.UnknownServerError.Code, err.Error()
+	if code := (*kerr.Error)(nil); errors.As(err, &code) {
+		r.ErrorCode = code.Code
+	}
+}
+
+// check refuses messages from or for another cluster, node or disk.
+func (e *Engine) check(r *MessageRequest) error {
+	if err := checkAddressee(&e.o, r); err != nil {
+		return err
+	}
+	e.mu.Lock()
+	votes := e.known.find(r.To) != nil || e.known.mayStillVote(r.To, e.status.Committed)
+	e.mu.Unlock()
+	if !votes && r.ToDirectory == (journal.DirectoryID{}) {
+		// The sender knows a voter of this id from its configuration. The disk of that voter is gone: this log does not name
+		// it.
+		return fmt.Errorf("%w: the log of node %d does not say that it votes, and node %d does not know it by its directory id",
+			kerr.InconsistentVoterSet, r.To, r.From)
+	}
+	return nil
+}
+
+// checkAddressee refuses messages that are not for this node.
+func checkAddressee(o *Options, r *MessageRequest) error {
+	switch {
+	case r.ClusterID != o.ClusterID:
+		return fmt.Errorf("%w: node %d says that its cluster is %q, that of node %d is %q: one of controller.quorum.voters leads to the wrong process, or one directory was formatted for another cluster",
+			kerr.InconsistentClusterID, r.From, r.ClusterID, o.NodeID, o.ClusterID)
+	case r.To != o.NodeID:
+		return fmt.Errorf("%w: a message for node %d came to node %d: controller.quorum.voters of node %d has the wrong address",
+			kerr.InconsistentVoterSet, r.To, o.NodeID, r.From)
+	case r.ToDirectory != (journal.DirectoryID{}) && r.ToDirectory != o.DirectoryID:
+		return fmt.Errorf("%w: node %d looks for the voter %d with directory id %s, this one has %s: its disk was replaced, so unless it has controller.quorum.auto.join.enable=true, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)",
+			kerr.InconsistentVoterSet, r.From, r.To, directoryText(r.ToDirectory), directoryText(o.DirectoryID))
+	case r.From == o.NodeID || r.From < 0:
+		return fmt.Errorf("%w: a message for node %d says that it comes from node %d", kerr.InconsistentVoterSet, r.To, r.From)
+	}
+	return nil
+}
+
+// fromOtherDisk reports whether this log has another directory id for the sender: the sender, or the voter in this log, is no
+// longer a voter. Its requests are handled, because this log may be stale.
+func (e *Engine) fromOtherDisk(r *MessageRequest) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	v := e.known.find(r.From)
+	return v != nil && v.DirectoryID != (journal.DirectoryID{}) && r.FromDirectory != v.DirectoryID
+}
+
+// leftOut returns the offset of the committed change of the voters that does not contain a node with its disk; -1 if there is
+// none.
+func (e *Engine) leftOut(id int32, dir journal.DirectoryID) int64 {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	v := e.known.find(id)
+	if e.known.version == 0 || e.known.offset >= e.status.Committed || v != nil && v.DirectoryID == dir {
+		return -1
+	}
+	return e.known.offset
+}
+
+var errBadMessage = errors.New("not a message of a voter")
+
+// decode decodes a message, and checks what the Raft library expects.
+func (e *Engine) decode(from int32, data []byte) (*pb.Message, error) {
+	m := &pb.Message{}
+	if err := proto.Unmarshal(data, m); err != nil {
+		return nil, fmt.Errorf("%w: %v", errBadMessage, err)
+	}
+	if m.GetFrom() != raftID(from) || m.GetTo() != raftID(e.o.NodeID) {
+		return nil, fmt.Errorf("%w: from %d to %d", errBadMessage, nodeID(m.GetFrom()), nodeID(m.GetTo()))
+	}
+	if m.GetTerm() == 0 || m.GetTerm() > maxEpoch {
+		return nil, fmt.Errorf("%w: epoch %d", errBadMessage, m.GetTerm())
+	}
+	if m.GetIndex() > 1<<62 || m.GetCommit() > 1<<62 || m.GetRejectHint() > 1<<62 || m.GetLogTerm() > maxEpoch {
+		return nil, fmt.Errorf("%w: index %d, commit %d, hint %d of epoch %d", errBadMessage, m.GetIndex(), m.GetCommit(), m.GetRejectHint(), m.GetLogTerm())
+	}
+	switch m.GetType() {
+	case pb.MsgApp:
+		return m, checkEntries(m)
+	case pb.MsgSnap:
+		if c, ok := snapshotOf(m.GetSnapshot()); !ok {
+			return nil, fmt.Errorf("%w: snapshot %s, index %d", errBadMessage, c.name(), c.index)
+		}
+	case pb.MsgAppResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgTimeoutNow, pb.MsgPreVote, pb.MsgPreVoteResp:
+	default:
+		return nil, fmt.Errorf("%w: type %s", errBadMessage, m.GetType())
+	}
+	if len(m.GetEntries()) > 0 || len(m.GetResponses()) > 0 {
+		return nil, fmt.Errorf("%w: %s with entries", errBadMessage, m.GetType())
+	}
+	return m, nil
+}
+
+// checkEntries refuses entries that are not consecutive batches.
+func checkEntries(m *pb.Message) error {
+	index, term, offset := m.GetIndex(), m.GetLogTerm(), int64(-1)
+	for _, entry := range m.GetEntries() {
+		index++
+		if entry.GetIndex() != index || entry.GetTerm() < term || entry.GetTerm() > m.GetTerm() {
+			return fmt.Errorf("%w: entry %d of epoch %d after entry %d of epoch %d", errBadMessage, entry.GetIndex(), entry.GetTerm(), index-1, term)
+		}
+		term = entry.GetTerm()
+		b, err := batchOf(entry)
+		if err == nil {
+			err = checkBatch(b, term, offset)
+		}
+		var voters bool
+		if err == nil {
+			_, voters, err = votersOf(b, voterSet{})
+		}
+		if err == nil && voters != (entry.GetType() == pb.EntryConfChangeV2) {
+			err = fmt.Errorf("its type is %s", entry.GetType())
+		}
+		if err != nil {
+			return fmt.Errorf("%w: entry %d: %w", errBadMessage, index, err)
+		}
+		offset = b.NextOffset()
+	}
+	return nil
+}
+
+// checkBatch checks a batch that will be written unchanged. offset is where it must begin, unless it is negative.
+func checkBatch(b record.Batch, term uint64, offset int64) error {
+	first, rest, err := record.Next(b)
+	switch {
+	case err != nil:
+		return err
+	case len(rest) > 0 || len(first) > journal.MaxBatchBytes+record.HeaderSize:
+		return fmt.Errorf("%d bytes, the batch has %d", len(b), len(first))
+	case b.LeaderEpoch() != int32(term) || b.BaseOffset() < 0 || b.LastOffsetDelta() < 0 || b.NextOffset() < b.BaseOffset():
+		return fmt.Errorf("batch at offset %d, %d records, epoch %d", b.BaseOffset(), b.NumRecords(), b.LeaderEpoch())
+	case offset >= 0 && b.BaseOffset() != offset:
+		return fmt.Errorf("batch at offset %d, the one before ends at %d", b.BaseOffset(), offset)
+	}
+	return b.CheckCRC()
+}
+
+// handle passes a message to Raft, unless this node must not act on it.
+func (e *Engine) handle(m *pb.Message) error {
+	now := e.node.BasicStatus()
+	if e.join != nil {
+		if ok, err := e.mayHandle(m); !ok || err != nil {
+			return err
+		}
+	}
+	switch m.GetType() {
+	case pb.MsgHeartbeat:
+		if m.GetTerm() >= now.GetTerm() && m.GetCommit() > e.log.lastIndex() {
+			// The leader knows that this node had acknowledged this index. The library would panic.
+			return e.joinAgain(m)
+		}
+	case pb.MsgAppResp:
+		if !m.GetReject() && m.GetTerm() == now.GetTerm() && m.GetIndex() > e.log.lastIndex() {
+			return nil // a follower cannot have more than this leader
+		}
+	case pb.MsgSnap:
+		return e.offer(m)
+	case pb.MsgTimeoutNow:
+		if e.voters.find(e.o.NodeID) == nil {
+			return nil
+		}
+	}
+	if t := m.GetType(); t == pb.MsgApp || t == pb.MsgHeartbeat {
+		e.silent = 0
+	}
+	e.heard(m)
+	e.yield(m)
+	if err := e.node.Step(m); err != nil {
+		e.o.Logger.Debug("dropped a message of another voter", "type", m.GetType(), "from", nodeID(m.GetFrom()), "error", err)
+		return nil
+	}
+	if now.RaftState == etcd.StateLeader && m.GetType() == pb.MsgAppResp && m.GetTerm() > now.GetTerm() {
+		e.leadAgain()
+	}
+	return nil
+}
+
+func directoryText(id journal.DirectoryID) string { return metadata.UUID(id).String() }

@@ -1,0 +1,252 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/record"
+)
+
+// openLog opens the log in a directory, or creates an empty one. It removes incomplete files of a crash, and reads the log from
+// the newest snapshot on to number its batches. base is the set of voters until the log names others.
+func openLog(fsys vfs.FS, dir string, segmentBytes int64, base voterSet, logger *slog.Logger) (*metaLog, error) {
+	if err := fsys.MkdirAll(dir); err != nil {
+		return nil, err
+	}
+	if err := fsys.SyncDir(filepath.Dir(dir)); err != nil {
+		return nil, err
+	}
+	// The directory may be in memory only: the previous process may have been killed before it synced. The log must not be
+	// removed because of a snapshot that a power failure can remove again.
+	if err := fsys.SyncDir(dir); err != nil {
+		return nil, err
+	}
+	files, err := fsys.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	l := &metaLog{fs: fsys, dir: dir, segmentBytes: segmentBytes, first: 1, base: base}
+	var bases []int64
+	for _, f := range files {
+		name := f.Name()
+		if base, ok := parseSegmentName(name); ok {
+			bases = append(bases, base)
+		}
+		if strings.HasSuffix(name, ".checkpoint.part") || strings.HasSuffix(name, ".checkpoint.deleted") || strings.HasSuffix(name, ".tmp") {
+			if err := fsys.Remove(filepath.Join(dir, name)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	slices.Sort(bases)
+	if found := checkpointsIn(files); len(found) > 0 {
+		if err := l.adopt(found[len(found)-1]); err != nil {
+			return nil, err
+		}
+	}
+	if err := l.openSegments(bases, logger); err != nil {
+		l.close()
+		return nil, err
+	}
+	return l, nil
+}
+
+// adopt makes a snapshot on disk the start of the table.
+func (l *metaLog) adopt(c checkpoint) error {
+	header, err := readCheckpointHeader(l.fs, filepath.Join(l.dir, c.name()))
+	if err != nil {
+		return err
+	}
+	if len(header.voters.voters) > 0 {
+		l.base = header.voters
+		l.base.offset = c.end - 1
+	}
+	c.index = header.raftIndex
+	if c.index == 0 {
+		c.index = uint64(c.end) // written by Apache Kafka; see docs/decisions/0002-raft-index-and-offset.md
+	}
+	if c.index > 1<<62 || c.epoch > maxEpoch {
+		return fmt.Errorf("%w: %s: epoch %d, Raft index %d", journal.ErrCorrupt, filepath.Join(l.dir, c.name()), c.epoch, c.index)
+	}
+	l.snapshot, l.first = c, c.index+1
+	return nil
+}
+
+// openSegments reads the segments after the newest snapshot.
+func (l *metaLog) openSegments(bases []int64, logger *slog.Logger) error {
+	for len(bases) > 1 && bases[1] <= l.snapshot.end {
+		l.old = append(l.old, bases[0])
+		bases = bases[1:]
+	}
+	if len(bases) > 0 && bases[0] > l.snapshot.end {
+		return fmt.Errorf("%w: %s: the records from offset %d to %d are missing before it", journal.ErrCorrupt,
+			filepath.Join(l.dir, segmentName(bases[0], ".log")), l.snapshot.end, bases[0])
+	}
+	end := int64(-1)
+	for i, base := range bases {
+		if end >= 0 && base != end {
+			return fmt.Errorf("%w: %s: the segment before it ends at offset %d", journal.ErrCorrupt,
+				filepath.Join(l.dir, segmentName(base, ".log")), end)
+		}
+		seg, err := openSegment(l.fs, l.dir, base)
+		if err != nil {
+			return err
+		}
+		l.segments = append(l.segments, seg)
+		if end, err = l.scan(seg, i == len(bases)-1, logger); errors.Is(err, errOtherHistory) {
+			name, copyErr := copyAside(l.fs, l.dir)
+			if copyErr != nil {
+				return fmt.Errorf("%s does not match the snapshot %s, and cannot be set aside: %w; if the disk is full, make room for a copy of %s",
+					seg.log.Name(), l.snapshot.name(), copyErr, l.dir)
+			}
+			reportAside(l.fs, logger, name, fmt.Sprintf("%v: %s", err, l.snapshot.name()))
+			l.old = append(l.old, bases[i+1:]...)
+			return l.restart()
+		} else if err != nil {
+			return err
+		}
+	}
+	if end < l.snapshot.end {
+		return l.restart()
+	}
+	if err := l.syncLastWrite(); err != nil {
+		return err
+	}
+	return l.writeEpochs()
+}
+
+// syncLastWrite syncs the log before this voter acknowledges or extends it. If a process was killed between a write and its
+// sync, or if the sync failed, the last batches are in the page cache only. They belong to the last write, see append, which is
+// written again. For older segments, and for a truncated file, at most the size is not on disk.
+func (l *metaLog) syncLastWrite() error {
+	last := l.active()
+	for _, s := range l.segments {
+		if s == last {
+			break
+		}
+		if err := s.log.Sync(); err != nil {
+			return err
+		}
+	}
+	return vfs.Rewrite(last.log, l.lastWrite(), last.size)
+}
+
+// lastWrite returns a position in the last segment at or before the start of the last write.
+func (l *metaLog) lastWrite() int64 {
+	batch := int64(journal.MaxBatchBytes + record.HeaderSize)
+	if n := len(l.entries); n > 0 {
+		batch = int64(l.entries[n-1].size)
+	}
+	return max(0, l.active().size-writeBytes-batch)
+}
+
+// restart starts an empty log at the end of the newest snapshot: there was no log, or all of it is before the snapshot, or it
+// belongs to another history. It removes the segments from the last to the first, so that a crash leaves no gap.
+func (l *metaLog) restart() error {
+	for _, s := range l.segments {
+		s.close()
+		l.old = append(l.old, s.base)
+	}
+	slices.Sort(l.old)
+	for _, base := range slices.Backward(l.old) {
+		if err := removeSegment(l.fs, l.dir, base); err != nil {
+			return err
+		}
+		if err := l.fs.SyncDir(l.dir); err != nil {
+			return err
+		}
+	}
+	l.entries, l.changes = nil, nil
+	l.segments, l.old, l.epochs = nil, nil, nil
+	seg, err := openSegment(l.fs, l.dir, l.snapshot.end)
+	if err != nil {
+		return err
+	}
+	l.segments = []*segment{seg}
+	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "partition.metadata"), []byte("version: 0\ntopic_id: "+metadata.MetadataTopicID.String()), true)
+}
+
+// scan reads a segment, adds the batches after the newest snapshot to the table, and returns where the segment ends.
+func (l *metaLog) scan(seg *segment, last bool, logger *slog.Logger) (end int64, err error) {
+	end = seg.base
+	s := record.NewScanner(seg.log, scanBytes)
+	defer s.Close()
+	for pos := int64(0); pos < seg.size; {
+		b, size, err := validBatch(s, pos, seg.size)
+		if err == nil && b.IsControl() {
+			b, err = s.Batch(pos, seg.size)
+		}
+		switch {
+		case err != nil:
+		case b.BaseOffset() != end:
+			err = fmt.Errorf("%w: it says offset %d", errBadBatch, b.BaseOffset())
+		case len(l.entries) > 0 && b.LeaderEpoch() < l.lastEpoch() || b.LeaderEpoch() > maxEpoch:
+			err = fmt.Errorf("%w: it says leader epoch %d after %d", errBadBatch, b.LeaderEpoch(), l.lastEpoch())
+		}
+		if err != nil {
+			if !errors.Is(err, errBadBatch) {
+				return 0, fmt.Errorf("%s at position %d: %w", seg.log.Name(), pos, err)
+			}
+			return end, cutTail(seg, pos, end, last, err, logger)
+		}
+		if l.otherHistory(b) {
+			return 0, fmt.Errorf("%w: at position %d offset %d of epoch %d", errOtherHistory, pos, b.BaseOffset(), b.LeaderEpoch())
+		}
+		end = b.NextOffset()
+		if b.BaseOffset() >= l.snapshot.end {
+			err = l.enter(b, int(size), seg, pos, false)
+		} else {
+			err = seg.index.Add(b, int(size), pos)
+		}
+		if err != nil {
+			return 0, err
+		}
+		pos += size
+	}
+	return end, nil
+}
+
+// errOtherHistory: the newest snapshot does not belong to this log. It came from a leader, to replace a log that was never
+// committed, and power failed before that log was removed.
+var errOtherHistory = errors.New("the log does not match the snapshot")
+
+// otherHistory compares the batches at the end of the newest snapshot: one must end there, in the snapshot's epoch, and no
+// older epoch may follow.
+func (l *metaLog) otherHistory(b record.Batch) bool {
+	c := l.snapshot
+	switch {
+	case c.end == 0 || b.NextOffset() < c.end:
+		return false
+	case b.NextOffset() == c.end:
+		return b.LeaderEpoch() != c.epoch
+	case b.BaseOffset() < c.end:
+		return true
+	}
+	return len(l.entries) == 0 && b.LeaderEpoch() < c.epoch
+}
+
+// errBadBatch: there is no valid batch at a position, after a torn write or damage.
+var errBadBatch = errors.New("no valid batch")
+
+// scanBytes is how much of a file is read at once.
+const scanBytes = 64 << 10
+
+// validBatch returns the header of the batch at a position of a file whose batches end at limit, and the batch's size. Error:
+// errBadBatch if no valid batch is there.
+func validBatch(s *record.Scanner, pos, limit int64) (record.Batch, int64, error) {
+	b, size, err := s.Check(pos, limit)
+	if err == nil && (b.LastOffsetDelta() < 0 || b.NextOffset() < b.BaseOffset()) {
+		err = fmt.Errorf("%w: it says offsets %d to %d", record.ErrCorrupt, b.BaseOffset(), b.LastOffset())
+	}
+	if record.IsBadBatch(err) || errors.Is(err, record.ErrOldMagic) {
+		err = fmt.Errorf("%w: %w", errBadBatch, err)
+	}
+	return b, size, err
+}

@@ -1,0 +1,54 @@
+package raft
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"runtime"
+	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/record"
+)
+
+// TestRecoveryMemory opens a large log, whose last batch is torn, within a few megabytes of memory.
+func TestRecoveryMemory(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), TopicDir)
+	open := func() *metaLog {
+		l, err := openLog(vfs.OS{}, dir, 1<<30, voterSet{}, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return l
+	}
+	l := open()
+	const batches = 10
+	for i := range int64(batches) {
+		b, err := journal.Encode(1, i, 1, [][]byte{make([]byte, journal.MaxBatchBytes-1000)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := l.append([]record.Batch{b}); err != nil {
+			t.Fatal(err)
+		}
+		l.release(l.lastIndex())
+	}
+	size := l.active().size
+	l.close()
+	if err := os.Truncate(filepath.Join(dir, segmentName(0, ".log")), size-100); err != nil {
+		t.Fatal(err)
+	}
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	l = open()
+	runtime.ReadMemStats(&after)
+	defer l.close()
+	if end := l.endOffset(); end != batches-1 {
+		t.Errorf("the log ends at offset %d, not %d", end, batches-1)
+	}
+	if n := after.TotalAlloc - before.TotalAlloc; n > 4<<20 {
+		t.Errorf("%d bytes allocated to recover a log of %d", n, size)
+	}
+}

@@ -1,0 +1,91 @@
+package raft
+
+import (
+	"testing"
+	"time"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/record"
+	"gregor/test/kit"
+)
+
+// appendRemoval adds a stopped voter's own removal to its log, as a leader that runs Apache Kafka would have sent it.
+func (p *voterProcess) appendRemoval(t *testing.T) {
+	t.Helper()
+	o := p.o
+	o.setDefaults()
+	l, err := openVoterLog(&o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.close()
+	rest := voterSet{version: 1, voters: l.voters().others(o.NodeID)}
+	if err := l.append([]record.Batch{votersBatch(l.endOffset(), l.lastEpoch(), 1, rest, false)}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (p *voterProcess) votes() bool {
+	e, _ := p.e.(*Member).now()
+	return e != nil
+}
+
+// A voter whose removal is only in its own log stays a voter, however long it hears of no leader.
+func TestUncommittedRemovalDropsNoVoter(t *testing.T) {
+	t.Parallel()
+	nodes := knownByLog(t, 3, 3)
+	for _, p := range nodes {
+		p.startMember(t)
+	}
+	at, _ := write(t, nodes, "a")
+	removed := nodes[2]
+	removed.has(t, at)
+	for _, p := range nodes {
+		p.kill()
+	}
+	removed.appendRemoval(t)
+
+	o := removed.o
+	o.Stepped = true
+	m, err := OpenMember(ObserverOptions{Options: o})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer m.Close()
+	e, _ := m.now()
+	if e == nil {
+		t.Fatal("the voter starts as an observer")
+	}
+	if err := m.Start(new(keeper)); err != nil {
+		t.Fatal(err)
+	}
+	e.leftOutBy(0, 0) // a voter whose set is older than the removal
+	for range 10 * electionTicks {
+		e.Tick()
+		e.Step()
+	}
+	if e.wasRemoved {
+		t.Error("the voter counts itself as removed")
+	}
+}
+
+// A voter that has its removal in its log learns from the others that it is committed, and follows as an observer.
+func TestCommittedRemovalEndsTheVote(t *testing.T) {
+	t.Parallel()
+	nodes := knownByLog(t, 3, 3)
+	for _, p := range nodes {
+		p.startMember(t)
+	}
+	at, _ := write(t, nodes, "a")
+	removed := nodes[2]
+	removed.has(t, at)
+	removed.kill()
+	removed.appendRemoval(t)
+	write(t, nodes[:2], "b") // the others know of the stop
+	change(t, nodes[:2], journal.VoterChange{Remove: &journal.VoterKey{ID: 2, DirectoryID: removed.o.DirectoryID}})
+
+	removed.s = listen(t, "127.0.0.1:0")
+	removed.o.ElectionTimeout = 100 * time.Millisecond
+	removed.startMember(t)
+	kit.Until(t, "the removed voter is an observer", func() bool { return !removed.votes() })
+}

@@ -1,0 +1,65 @@
+package raft
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+	"gregor/internal/storage/log"
+)
+
+// Seed gives a voter of a static quorum a log that has only a snapshot, completely or not at all. All voters must get the same. Their
+// first leader has a higher epoch than the given one. dir is metadata.log.dir, which no node may use. Another log there is set aside.
+func Seed(fsys vfs.FS, dir string, s journal.Snapshot, epoch int32, voters []int32) error {
+	c := checkpoint{end: s.LastOffset + 1, epoch: s.Epoch, index: uint64(s.LastOffset + 1)}
+	voters = slices.Sorted(slices.Values(voters))
+	held, err := Inspect(fsys, dir, journal.Mark{})
+	if err != nil {
+		return err
+	}
+	isStaticVoter := !held.Observer && len(held.Voters) == 0 && slices.Equal(held.LastVoters, voters)
+	if isStaticVoter && !held.Damaged && held.EndOffset == c.end && held.LastEpoch == c.epoch {
+		return fsys.SyncDir(dir) // an earlier call may have ended before this
+	}
+	if err := SetAside(fsys, dir, "the metadata from ZooKeeper has replaced it"); err != nil {
+		return err
+	}
+	logDir := filepath.Join(dir, TopicDir)
+	part := asideName(logDir) + "-delete"
+	if err := fsys.MkdirAll(part); err != nil {
+		return err
+	}
+	if err := writeCheckpoint(fsys, part, c, voterSet{}, s, s.TimestampMs); err != nil {
+		return err
+	}
+	state := quorumState{LeaderID: -1, LeaderEpoch: max(epoch, c.epoch), VotedID: -1}
+	for _, id := range voters {
+		state.CurrentVoters = append(state.CurrentVoters, voter{VoterID: id})
+	}
+	if err := state.write(fsys, part); err != nil {
+		return err
+	}
+	if err := fsys.Rename(part, logDir); err != nil {
+		return err
+	}
+	return fsys.SyncDir(dir)
+}
+
+// SetAside moves the log in dir, if there is one, to a name that no node opens. dir is metadata.log.dir, which no node may use.
+func SetAside(fsys vfs.FS, dir, reason string) error {
+	removeIncompleteCopies(fsys, dir)
+	logDir := filepath.Join(dir, TopicDir)
+	if _, err := fsys.Stat(logDir); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err := log.WriteSetAsideReason(fsys, logDir, reason); err != nil {
+		return err
+	}
+	if err := fsys.Rename(logDir, asideName(logDir)+"-stray"); err != nil {
+		return err
+	}
+	return fsys.SyncDir(dir)
+}

@@ -1,0 +1,104 @@
+package raft
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log"
+)
+
+// segment is one file of the log with its two indexes, which are rebuilt when the segment is opened.
+type segment struct {
+	base  int64 // offset of the first record
+	log   vfs.File
+	size  int64
+	index *log.IndexWriter
+}
+
+func segmentName(base int64, suffix string) string { return fmt.Sprintf("%020d%s", base, suffix) }
+
+// parseSegmentName returns the base offset in the name of a log file.
+func parseSegmentName(name string) (base int64, ok bool) {
+	digits, ok := strings.CutSuffix(name, ".log")
+	if !ok || len(digits) != 20 {
+		return 0, false
+	}
+	base, err := strconv.ParseInt(digits, 10, 64)
+	return base, err == nil
+}
+
+// openSegment opens a segment and empties its indexes.
+func openSegment(fsys vfs.FS, dir string, base int64) (*segment, error) {
+	s := &segment{base: base}
+	if err := s.open(fsys, dir); err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *segment) open(fsys vfs.FS, dir string) (err error) {
+	if s.log, err = fsys.OpenWrite(filepath.Join(dir, segmentName(s.base, ".log"))); err != nil {
+		return err
+	}
+	if s.size, err = s.log.Size(); err != nil {
+		return err
+	}
+	s.index, err = log.CreateIndexes(fsys, dir, s.base)
+	return err
+}
+
+// write appends encoded batches without a sync.
+func (s *segment) write(b []byte) error {
+	if _, err := s.log.WriteAt(b, s.size); err != nil {
+		return err
+	}
+	s.size += int64(len(b))
+	return nil
+}
+
+// cut truncates the segment at a position, and empties the indexes.
+func (s *segment) cut(pos int64) error {
+	if err := s.log.Truncate(pos); err != nil {
+		return err
+	}
+	s.size = pos
+	if err := s.index.Reset(); err != nil {
+		return err
+	}
+	return s.log.Sync()
+}
+
+// cutTail truncates the segment at a position that the indexes do not reach.
+func (s *segment) cutTail(pos int64) error {
+	if err := s.log.Truncate(pos); err != nil {
+		return err
+	}
+	s.size = pos
+	return s.log.Sync()
+}
+
+func (s *segment) close() {
+	if s.log != nil {
+		s.log.Close()
+	}
+	if s.index != nil {
+		s.index.Close()
+	}
+}
+
+func removeSegment(fsys vfs.FS, dir string, base int64) error {
+	for _, suffix := range []string{".log", ".index", ".timeindex"} {
+		path := filepath.Join(dir, segmentName(base, suffix))
+		if _, err := fsys.Stat(path); err != nil {
+			continue
+		}
+		if err := fsys.Remove(path); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,143 @@
+package raft
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/peer"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// migration lets voters change their program at each start. One that stands for Apache Kafka is an engine that uses only Kafka's
+// requests, and has a snapshot without a Raft index. test/interop has the real one.
+type migration struct {
+	events []event
+	seen   map[string]int // what has happened
+}
+
+type event struct {
+	at int
+	do func()
+}
+
+func (m *migration) run(now int) {
+	for i := 0; m != nil && i < len(m.events); i++ {
+		if e := m.events[i]; e.at <= now {
+			m.events = slices.Delete(m.events, i, i+1)
+			i--
+			e.do()
+		}
+	}
+}
+
+func (n *simNode) chooseProgram() {
+	if n.w.migration == nil {
+		return
+	}
+	dir := filepath.Join(n.o.Dir, TopicDir)
+	if found, _ := listCheckpoints(n.disk, dir); n.apache && len(found) > 0 {
+		c := found[len(found)-1]
+		path := filepath.Join(dir, c.name())
+		h, err := readCheckpointHeader(n.disk, path)
+		if err == nil {
+			err = writeCheckpoint(n.disk, dir, c, h.voters, journal.Snapshot{Values: readCheckpoint(n.disk, path)}, 0)
+		}
+		if err != nil {
+			n.w.fatal("%v", err)
+		}
+		n.w.migration.seen["other indexes"]++
+	}
+	n.apache = n.w.rnd.IntN(5) < 2
+	n.w.note("node %d stands for Apache Kafka: %v", n.id, n.apache)
+}
+
+// meet is what the connections tell after a start.
+func (n *simNode) meet() {
+	for _, other := range n.w.nodes {
+		if n.w.migration != nil && other != n && other.e != nil {
+			n.e.setProgram(other.id, n.apache || other.apache)
+			other.e.setProgram(n.id, n.apache || other.apache)
+		}
+	}
+}
+
+// carry does something after the delay of the network, or never.
+func (w *world) carry(from, to int32, do func()) {
+	if !w.cut[[2]int32{from, to}] && w.rnd.Float64() >= w.loss/3 {
+		w.migration.events = append(w.migration.events, event{w.now + 1 + w.rnd.IntN(w.delay) + w.rnd.IntN(100)/99*w.rnd.IntN(200), do})
+	}
+}
+
+func (n *simNode) postCalls() {
+	w, calls := n.w, n.e.calls
+	n.e.calls = nil
+	for _, c := range calls {
+		ended, to := false, w.node(c.to)
+		end := func(resp kmsg.Response, err error) {
+			if !ended {
+				ended = true
+				n.run(func() { c.done(resp, err) })
+			}
+		}
+		w.migration.events = append(w.migration.events, event{w.now + 70 + w.rnd.IntN(100), func() { end(nil, peer.ErrTimeout) }})
+		reply := func(resp kmsg.Response) {
+			a := answerOf(resp, nil)
+			for what, is := range map[string]bool{
+				kmsg.NameForKey(resp.Key()): true, "granted": a.granted, "records": len(a.read.Records) > 0, "diverging": a.read.Diverging != nil, "snapshot": a.read.Snapshot != nil,
+			} {
+				if is {
+					w.migration.seen[what]++
+				}
+			}
+			w.carry(c.to, n.id, func() { end(resp, nil) })
+		}
+		w.carry(n.id, c.to, func() {
+			to.run(func() { e := to.e; e.enqueue(func() error { return e.answerApache(c.req, reply) }) })
+		})
+	}
+}
+
+// TestSimulation and TestSimulationOfVoters, while voters change between gregor and Apache Kafka.
+func TestSimulationOfMigration(t *testing.T) {
+	seen, list := map[string]int{}, seeds(80)
+	if !kit.Race {
+		list = append(list, 154, 245, 765, 1465) // rare histories of voters with new disks
+	}
+	played := 0 // -run may choose among the worlds
+	for _, seed := range list {
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			played++
+			w := newWorld(t, seed, 3+2*int(seed%2))
+			defer w.close()
+			w.migration, w.changes = &migration{seen: seen}, seed%5 == 0
+			for range 4 {
+				for _, n := range w.nodes {
+					n.stop(false)
+					n.start()
+				}
+				for range 500 {
+					w.unit()
+					w.work()
+					if w.rnd.IntN(30) == 0 {
+						w.fault()
+					}
+					if leader := w.leader(); w.changes && leader != nil && w.rnd.IntN(60) == 0 {
+						w.operate(leader)
+					}
+				}
+				w.heal()
+			}
+		})
+	}
+	t.Log(seen)
+	for _, what := range []string{"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "granted", "records", "diverging", "snapshot", "other indexes"} {
+		if seen[what] == 0 && played >= 20 {
+			t.Errorf("no world had %q", what)
+		}
+	}
+}

@@ -1,0 +1,260 @@
+package raft
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+
+	etcd "go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+)
+
+// A voter that needs entries which the leader no longer has gets the leader's snapshot. Raft's message only names the snapshot.
+// The voter fetches the file like an observer (FetchSnapshot, KIP-630), under a temporary name, and then passes the message to
+// Raft as if it had just come. The leader repeats the offer, so a failed fetch needs no report.
+
+// fetching is a running fetch of a snapshot. It is a state machine: it returns the next request, and takes the answers.
+type fetching struct {
+	leader int32
+	c      checkpoint
+	offer  *pb.Message
+	path   string
+	file   vfs.File
+	pos    int64
+}
+
+// fetchName is the temporary name of a leader's snapshot. openLog removes such files.
+func fetchName(c checkpoint) string { return c.name() + ".fetch.tmp" }
+
+// offer handles a leader's offer of a snapshot.
+func (e *Engine) offer(m *pb.Message) error {
+	if err := e.drain(); err != nil { // Raft must know everything that is synced
+		return err
+	}
+	c, _ := snapshotOf(m.GetSnapshot()) // decode has checked it
+	now := e.node.BasicStatus()
+	_, have := e.numberSnapshot(c)
+	switch {
+	case m.GetTerm() < now.GetTerm() || have:
+		return e.stepOffer(m) // Raft needs no snapshot to answer
+	case e.fetched != nil && e.fetched.id() == c.id():
+		return e.stepOffer(m)
+	case m.GetTerm() > now.GetTerm() || now.Lead != m.GetFrom():
+		// The offer still comes from a leader. A heartbeat tells Raft so.
+		hello := &pb.Message{Type: new(pb.MsgHeartbeat), From: m.From, To: m.To, Term: m.Term, Commit: new(uint64(0))}
+		if err := e.node.Step(hello); err != nil {
+			return nil
+		}
+	}
+	if e.fetch != nil && e.fetch.leader == nodeID(m.GetFrom()) && e.fetch.c.end <= c.end {
+		if e.fetch.c.id() == c.id() {
+			e.fetch.offer = m
+		}
+		return nil // one at a time: an older snapshot helps too
+	}
+	e.dropFetch()
+	f := &fetching{leader: nodeID(m.GetFrom()), c: c, offer: m, path: filepath.Join(e.dir, fetchName(c))}
+	var err error
+	if f.file, err = e.o.FS.Create(f.path); err != nil {
+		return err
+	}
+	e.fetch = f
+	e.o.Logger.Info("fetching a metadata snapshot from the leader", "leader", f.leader, "snapshot", c.name())
+	if e.links != nil {
+		e.links.fetch(f)
+	}
+	return nil
+}
+
+// stepOffer passes an offer to Raft. Raft accepts a snapshot only if it lists this node. A new voter may get one from before
+// the change that adds it, so this node is added as a learner.
+func (e *Engine) stepOffer(m *pb.Message) error {
+	if err := e.drain(); err != nil {
+		return err
+	}
+	c, _ := snapshotOf(m.GetSnapshot())
+	index, have := e.numberSnapshot(c)
+	if !have && m.GetTerm() >= e.node.BasicStatus().GetTerm() && !e.admitsSnapshot(c) {
+		return nil // the leader repeats the offer
+	}
+	m.Snapshot.Metadata.Index = &index
+	cs := m.GetSnapshot().GetMetadata().GetConfState()
+	if e.config.find(e.o.NodeID) == nil {
+		cs = pb.EnsureConfState(&pb.ConfState{Voters: cs.GetVoters()})
+		me := raftID(e.o.NodeID)
+		listed := false
+		for _, id := range cs.Voters {
+			listed = listed || id == me
+		}
+		if !listed {
+			cs.Learners = []uint64{me}
+		}
+		m.Snapshot.Metadata.ConfState = cs
+	}
+	if err := e.node.Step(m); err != nil {
+		e.o.Logger.Debug("ignored the offer of a snapshot", "error", err)
+	}
+	return e.drain() // the next message needs the new indexes
+}
+
+// WantedPart returns the next part to fetch: the snapshot, the position, and the leader to ask. ok is false if there is none.
+// It is for an engine that is Stepped.
+func (e *Engine) WantedPart() (leader int32, id journal.SnapshotID, position int64, ok bool) {
+	if e.fetch == nil {
+		return -1, id, 0, false
+	}
+	return e.fetch.leader, e.fetch.c.id(), e.fetch.pos, true
+}
+
+// TakePart handles the answer for a part that WantedPart returned. It is for an engine that is Stepped.
+func (e *Engine) TakePart(id journal.SnapshotID, position int64, data []byte, sizeBytes int64, err error) {
+	f := e.fetch
+	if f == nil || f.c.id() != id || f.pos != position {
+		return
+	}
+	done := false
+	if err == nil {
+		done, err = f.take(data, sizeBytes)
+	}
+	if done || err != nil {
+		e.enqueue(func() error { return e.endFetch(f, err) })
+	}
+}
+
+// take writes a part to the file.
+func (f *fetching) take(data []byte, sizeBytes int64) (done bool, err error) {
+	if len(data) == 0 || f.pos+int64(len(data)) > sizeBytes {
+		return false, fmt.Errorf("%w: %d bytes at position %d of %d", errBadMessage, len(data), f.pos, sizeBytes)
+	}
+	if _, err := f.file.WriteAt(data, f.pos); err != nil {
+		return false, err
+	}
+	f.pos += int64(len(data))
+	if f.pos < sizeBytes {
+		return false, nil
+	}
+	return true, f.file.Sync()
+}
+
+// endFetch uses a complete file, or discards the file after an error: the leader's next offer starts again.
+func (e *Engine) endFetch(f *fetching, err error) error {
+	if e.fetch != f {
+		return nil
+	}
+	e.fetch = nil
+	closeErr := f.file.Close()
+	if err == nil {
+		err = closeErr
+	}
+	if err == nil {
+		err = checkCheckpoint(e.o.FS, f.path)
+	}
+	if err != nil {
+		e.failures.Note(health.QuorumDegraded, "cannot fetch a snapshot", err.Error())
+		e.o.Logger.Warn("cannot fetch a metadata snapshot", "leader", f.leader, "snapshot", f.c.name(), "error", err)
+		return e.o.FS.Remove(f.path)
+	}
+	if old := e.fetched; old != nil && old.id() != f.c.id() {
+		if err := e.o.FS.Remove(filepath.Join(e.dir, fetchName(*old))); err != nil {
+			return err
+		}
+	}
+	e.fetched = &f.c
+	if f.offer.GetTerm() != e.node.BasicStatus().GetTerm() {
+		return nil // the next leader repeats the offer
+	}
+	return e.stepOffer(f.offer)
+}
+
+// checkCheckpoint reads a whole file, and checks it.
+func checkCheckpoint(fsys vfs.FS, path string) error {
+	if _, err := readCheckpointHeader(fsys, path); err != nil {
+		return err
+	}
+	_, err := walkCheckpoint(fsys, path, func([]byte) bool { return true })
+	return err
+}
+
+// dropFetch cancels the running fetch.
+func (e *Engine) dropFetch() {
+	f := e.fetch
+	if f == nil {
+		return
+	}
+	e.fetch = nil
+	if e.links != nil {
+		e.links.stopFetch()
+	}
+	_ = f.file.Close()
+	_ = e.o.FS.Remove(f.path)
+}
+
+// install replaces the log with a snapshot when Raft says so, and passes it to the handler.
+func (e *Engine) install(s *pb.Snapshot) error {
+	if etcd.IsEmptySnap(s) {
+		return nil
+	}
+	c, ok := snapshotOf(s)
+	if !ok || e.fetched == nil || e.fetched.id() != c.id() {
+		return fmt.Errorf("raft asks for snapshot %s, index %d, which this node does not have", c.name(), c.index)
+	}
+	e.fetched = nil
+	if err := e.log.replace(filepath.Join(e.dir, fetchName(c)), c); err != nil {
+		return err
+	}
+	e.config = voterSet{}
+	for _, id := range s.GetMetadata().GetConfState().GetVoters() {
+		e.config.voters = append(e.config.voters, journal.Voter{ID: nodeID(id)})
+	}
+	if e.config.find(e.o.NodeID) == nil {
+		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{{Type: new(pb.ConfChangeRemoveNode), NodeId: new(raftID(e.o.NodeID))}}})
+	}
+	e.followVoters()
+	e.applied, e.guard.uncertain = c.index, 0
+	e.o.Logger.Info("loaded a metadata snapshot from the leader", "snapshot", c.name(), "index", c.index)
+	if e.handlerLeads {
+		e.resign()
+	}
+	return e.load()
+}
+
+// replace makes another node's snapshot the start of the log, which is then empty.
+func (l *metaLog) replace(path string, c checkpoint) error {
+	// After the rename, openLog uses the snapshot, see otherHistory.
+	if err := l.fs.Rename(path, filepath.Join(l.dir, c.name())); err != nil {
+		return err
+	}
+	if err := l.fs.SyncDir(l.dir); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.adopt(c); err != nil {
+		return err
+	}
+	l.snapshot, l.first = c, c.index+1 // the file has the index of another node
+	return l.restart()
+}
+
+// offerAgain makes Raft repeat the offer of a snapshot to voters that have not confirmed it: the offer may be lost, or the
+// fetch may have failed. A running fetch continues.
+func (e *Engine) offerAgain() {
+	e.offered++
+	if e.offered < electionTicks || !e.isLeader {
+		return
+	}
+	e.offered = 0
+	var waiting []uint64
+	e.node.WithProgress(func(id uint64, _ etcd.ProgressType, p tracker.Progress) {
+		if p.State == tracker.StateSnapshot {
+			waiting = append(waiting, id)
+		}
+	})
+	for _, id := range waiting {
+		e.node.ReportSnapshot(id, etcd.SnapshotFailure)
+	}
+}

@@ -1,0 +1,127 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/controller/journal"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// takeBack adds the voters that a recovery has left out, each when it runs and has caught up as an observer. A voter leaves the
+// list as soon as a committed set has it. So it does not return if an operator removes it later.
+func (s *links) takeBack(ctx context.Context) {
+	e := s.e
+	const byHand = "add it with kafka-metadata-quorum --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"
+	left, err := ReadFormerVoters(e.o.FS, e.dir)
+	if err != nil {
+		e.problems.Set(health.QuorumDegraded, formerVotersFile, err.Error())
+		e.o.Logger.Warn("cannot read the list of former voters; they are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
+	}
+	problems := map[int32]*repeatedProblem{}
+	for len(left) > 0 && clock.Sleep(ctx, updatePause) {
+		e.mu.Lock()
+		status, set := e.status, e.known
+		e.mu.Unlock()
+		if status.Leader < 0 || set.offset >= status.Committed {
+			continue
+		}
+		rest := slices.DeleteFunc(slices.Clone(left), func(v journal.Voter) bool { return set.find(v.ID) != nil })
+		if len(rest) < len(left) {
+			for _, v := range left {
+				if set.find(v.ID) != nil {
+					e.problems.Clear(health.QuorumDegraded, missingVoter(v))
+				}
+			}
+			if err := WriteFormerVoters(e.o.FS, e.dir, rest); err != nil {
+				e.problems.Set(health.QuorumDegraded, formerVotersFile, err.Error())
+				e.o.Logger.Warn("cannot write the list of former voters; the rest of them are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
+				return
+			}
+			left = rest
+		}
+		for _, v := range left {
+			err := s.addFormerVoter(ctx, status.Leader, v)
+			if errors.Is(err, errGivesWay) {
+				e.enqueue(func() error { return err })
+				return
+			}
+			if errors.Is(err, errTwoLeaders) {
+				e.failures.Note(health.MetadataLogDiffers, errTwoLeaders.Error(), err.Error())
+			}
+			e.problems.Track(health.QuorumDegraded, missingVoter(v), err)
+			if err == nil {
+				e.o.Logger.Info("a former voter has caught up and votes again", "voter", v.ID)
+				break
+			}
+			if problems[v.ID] == nil {
+				problems[v.ID] = new(repeatedProblem)
+			}
+			if problems[v.ID].isDue() && ctx.Err() == nil {
+				e.o.Logger.Warn("a former voter has not come back since the recovery", "voter", v.ID, "error", err.Error(),
+					"action", "start it; if it has moved or runs Apache Kafka, "+byHand+"; if it is gone for good, delete "+formerVotersFile+" in "+e.dir+" and restart this node")
+			}
+		}
+	}
+}
+
+// missingVoter is the subject of the problem that a voter has not come back.
+func missingVoter(v journal.Voter) string {
+	return fmt.Sprintf("former voter %d is missing since the recovery", v.ID)
+}
+
+// addFormerVoter looks for a former voter, and asks the leader to add it.
+func (s *links) addFormerVoter(ctx context.Context, leader int32, v journal.Voter) error {
+	e := s.e
+	v, err := e.findFormerVoter(ctx, v)
+	if err != nil {
+		return err
+	}
+	if leader == e.o.NodeID {
+		ctx, cancel := context.WithTimeout(ctx, e.o.changeTimeout())
+		defer cancel()
+		return e.ChangeVoters(ctx, journal.VoterChange{Add: &v})
+	}
+	resp, err := s.request(ctx, leader, e.o.addVoterRequest(v))
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(resp.(*kmsg.AddRaftVoterResponse).ErrorCode)
+}
+
+// findFormerVoter returns a former voter with its present directory id. It is at its old address, at the one that
+// controller.quorum.voters has now, or at one of controller.quorum.bootstrap.servers.
+func (e *Engine) findFormerVoter(ctx context.Context, former journal.Voter) (journal.Voter, error) {
+	places := []journal.Voter{former}
+	if now := configured(&e.o).find(former.ID); now != nil && now.Addr(e.o.Listener) != former.Addr(e.o.Listener) {
+		places = append(places, *now)
+	}
+	named := len(places)
+	for _, addr := range e.o.Self.bootstrap {
+		if addr != former.Addr(e.o.Listener) {
+			host, port := hostPort(addr)
+			places = append(places, journal.Voter{ID: former.ID, Endpoints: []journal.Endpoint{{Name: e.o.Listener, Host: host, Port: uint16(port)}}})
+		}
+	}
+	var problem error // at the last address that is meant for this voter
+	for i, v := range places {
+		who, err := e.o.identify(ctx, v.Addr(e.o.Listener))
+		if err == nil && who.Controller && e.o.isVoter(who, v) && who.DirectoryID != (journal.DirectoryID{}) {
+			v.DirectoryID = who.DirectoryID
+			return v, e.checkRival(who)
+		}
+		if err == nil {
+			err = fmt.Errorf("the process at %s does not say that it is controller %d of this cluster", v.Addr(e.o.Listener), v.ID)
+		}
+		if i < named {
+			problem = err
+		}
+	}
+	return former, problem
+}

@@ -1,0 +1,69 @@
+package raft
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+)
+
+// formerVotersFile is in the directory of the metadata log, so that it is set aside with the log. Apache Kafka ignores it.
+const formerVotersFile = "gregor-former-voters.json"
+
+// formerVoters is the content of that file.
+type formerVoters struct {
+	Version int           `json:"version"`
+	Voters  []formerVoter `json:"voters"`
+}
+
+type formerVoter struct {
+	ID        int32              `json:"id"`
+	Endpoints []journal.Endpoint `json:"endpoints"`
+}
+
+// WriteFormerVoters stores the voters that a recovery has left out, so that this node adds them to the quorum again when they
+// follow the recovered log, see takeBack. logDir is the directory of the log itself, which is or will be __cluster_metadata-0.
+// Directory ids are not stored, because a voter may come back with a new disk. An empty list removes the file.
+func WriteFormerVoters(fsys vfs.FS, logDir string, voters []journal.Voter) error {
+	path := filepath.Join(logDir, formerVotersFile)
+	if len(voters) == 0 {
+		if err := fsys.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return fsys.SyncDir(logDir)
+	}
+	file := formerVoters{Version: 1}
+	for _, v := range voters {
+		file.Voters = append(file.Voters, formerVoter{ID: v.ID, Endpoints: v.Endpoints})
+	}
+	text, err := json.Marshal(file)
+	if err != nil {
+		return err
+	}
+	return vfs.ReplaceFile(fsys, path, text, true)
+}
+
+// ReadFormerVoters returns the voters that are still to be added again; none if there is no such file.
+func ReadFormerVoters(fsys vfs.FS, logDir string) ([]journal.Voter, error) {
+	path := filepath.Join(logDir, formerVotersFile)
+	text, err := readFile(fsys, path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var file formerVoters
+	if err := json.Unmarshal(text, &file); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	var voters []journal.Voter
+	for _, v := range file.Voters {
+		voters = append(voters, journal.Voter{ID: v.ID, Endpoints: v.Endpoints})
+	}
+	return voters, nil
+}

@@ -1,0 +1,84 @@
+package raft
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/record"
+)
+
+// sectorBytes is the smallest unit that a disk writes completely or not at all. Pages consist of sectors.
+const sectorBytes = 512
+
+// cutTail handles bytes that are not a valid batch: it removes a torn write, and returns an error for damage.
+//
+// Each append is one write and one sync. If power fails before the sync ends, any of the write's pages may be missing, and no
+// record of the write was acknowledged. A missing page reads as zeros, or the file ends before it. So a torn write is at the end of
+// the last segment, and one of these is true:
+//
+//   - No valid batch follows. Damage to the very last batch also counts as a torn write, as in internal/storage/log.
+//   - A valid batch follows, but a whole sector before it reads as zeros, and no valid batch begins writeBytes or more after this
+//     position: all batches of one write begin within that distance.
+//
+// Everything else, such as a flipped bit before a valid batch, is damage to synced records. Truncating the log there would lose
+// acknowledged records silently.
+func cutTail(seg *segment, pos, offset int64, last bool, cause error, logger *slog.Logger) error {
+	name := seg.log.Name()
+	next, found, err := findBatch(seg, pos+1, offset)
+	damaged := !last || found
+	if err == nil && last && found {
+		damaged, err = isDamage(seg, pos, next, offset)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if damaged {
+		after := "segments follow"
+		if found {
+			after = fmt.Sprintf("a valid one follows at position %d", next)
+		}
+		return fmt.Errorf("%w: %s at position %d, offset %d: %v, and %s; restore the file from a copy, or move the directory out of its log directory if this is one of several voters",
+			journal.ErrCorrupt, name, pos, offset, cause, after)
+	}
+	logger.Warn("removed a torn write from the end of the metadata log", "file", name, "position", pos, "offset", offset, "bytes", seg.size-pos, "cause", cause)
+	return seg.cutTail(pos)
+}
+
+// isDamage distinguishes damage from a torn write if a valid batch follows at next; see cutTail.
+func isDamage(seg *segment, pos, next, offset int64) (bool, error) {
+	lost, err := lostSector(seg, pos, next, offset)
+	if err != nil || !lost {
+		return true, err
+	}
+	_, farther, err := findBatch(seg, pos+writeBytes, offset)
+	return farther, err
+}
+
+// lostSector reports whether a sector between two positions reads as zeros. A batch with the given offset should begin at the first
+// position. If that is just before the end of a sector, zeros there may be the beginning of the offset.
+func lostSector(seg *segment, pos, next, offset int64) (bool, error) {
+	var zeros, sector [sectorBytes]byte
+	begin := binary.BigEndian.AppendUint64(nil, uint64(offset))
+	for at := pos; at < next; {
+		b := sector[:min(sectorBytes-at%sectorBytes, seg.size-at)]
+		if _, err := seg.log.ReadAt(b, at); err != nil && err != io.EOF {
+			return false, err
+		}
+		if bytes.Equal(b, zeros[:len(b)]) && (at > pos || !bytes.HasPrefix(begin, b)) {
+			return true, nil
+		}
+		at += int64(len(b))
+	}
+	return false, nil
+}
+
+// findBatch searches from a position on for a valid batch that could follow an offset.
+func findBatch(seg *segment, pos, offset int64) (int64, bool, error) {
+	s := record.NewScanner(seg.log, scanBytes)
+	defer s.Close()
+	return s.Find(pos, seg.size, func(b record.Batch) bool { return b.BaseOffset() > offset && b.BaseOffset()-offset <= seg.size })
+}

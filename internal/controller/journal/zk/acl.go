@@ -1,0 +1,229 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/health"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// A cluster is open or protected as a whole, and the ACL of ownPath says which. New znodes follow that ACL, not the setting of the
+// broker that creates them. Otherwise, during a rolling restart, a controller with zookeeper.set.acl would write a log that the others
+// cannot read, and a controller without it would write the users' keys into open znodes of a protected cluster.
+//
+// Only the registration of a broker follows its own setting. So ZooKeeper itself tells the others which brokers have the setting,
+// and under which names it knows them.
+
+var (
+	// openACL allows everybody to read and change a znode.
+	openACL = gozk.WorldACL(gozk.PermAll)
+	// creatorACL allows everything to the client that sends it. ZooKeeper fills in its user and the name of its certificate.
+	creatorACL = gozk.AuthACL(gozk.PermAll)
+)
+
+// secretPaths begin the paths that only brokers may read: those with passwords. Apache Kafka has the first three too
+// (ZkData.SensitiveRootPaths).
+var secretPaths = []string{usersPath, brokerConfigsPath, "/delegation_token/tokens", changePrefix, ownPath}
+
+// openPath is for consumers of old clients, which write there themselves.
+const openPath = "/consumers"
+
+// strangersMay returns what everybody may do with a znode of a protected cluster.
+func strangersMay(p string) int32 {
+	if slices.ContainsFunc(secretPaths, func(secret string) bool { return strings.HasPrefix(p, secret) }) {
+		return 0
+	}
+	return gozk.PermRead
+}
+
+// aclFor returns the ACL of a znode. owners is nil in an open cluster.
+func aclFor(p string, owners []gozk.ACL) []gozk.ACL {
+	if owners == nil || p == openPath {
+		return openACL
+	}
+	if strangersMay(p) == 0 {
+		return owners
+	}
+	return slices.Concat(owners, gozk.WorldACL(gozk.PermRead))
+}
+
+// acl returns the ACL of a new znode. The caller must hold c.creating for reading until ZooKeeper has answered.
+func (c *Client) acl(p string) []gozk.ACL {
+	if path.Dir(p) == brokerIDsPath {
+		return aclFor(p, c.o.configuredOwners())
+	}
+	return aclFor(p, c.owners)
+}
+
+// configuredOwners returns the owners that zookeeper.set.acl asks for.
+func (o *Options) configuredOwners() []gozk.ACL {
+	if o.OwnZnodes {
+		return creatorACL
+	}
+	return nil
+}
+
+func (c *Client) currentOwners() []gozk.ACL {
+	c.creating.RLock()
+	defer c.creating.RUnlock()
+	return c.owners
+}
+
+// setOwners changes the ACL of new znodes. When it returns, no request with the former one is on its way.
+func (c *Client) setOwners(owners []gozk.ACL) {
+	if slices.Equal(owners, c.currentOwners()) {
+		return
+	}
+	c.creating.Lock()
+	defer c.creating.Unlock()
+	c.owners = owners
+}
+
+func isEverybody(a gozk.ACL) bool {
+	return a.Scheme == "world" || a.Scheme == "ip" && strings.HasSuffix(a.ID, "/0")
+}
+
+// everybodyMay returns the permissions that an ACL gives to everybody.
+func everybodyMay(acl []gozk.ACL) (perms int32) {
+	for _, a := range acl {
+		if isEverybody(a) {
+			perms |= a.Perms
+		}
+	}
+	return perms
+}
+
+// isOpen reports whether everybody may change a znode or its children.
+func isOpen(acl []gozk.ACL) bool { return everybodyMay(acl)&^gozk.PermRead != 0 }
+
+// ownersOf returns the entries of an ACL that name somebody, or nil if everybody may change the znode.
+func ownersOf(acl []gozk.ACL) []gozk.ACL {
+	owners := slices.DeleteFunc(slices.Clone(acl), isEverybody)
+	if len(owners) == 0 || isOpen(acl) {
+		return nil
+	}
+	return owners
+}
+
+// sameACL reports whether two ACLs have the same entries, in any order.
+func sameACL(a, b []gozk.ACL) bool { return containsAll(a, b) && containsAll(b, a) }
+
+func containsAll(all, some []gozk.ACL) bool {
+	return !slices.ContainsFunc(some, func(a gozk.ACL) bool { return !slices.Contains(all, a) })
+}
+
+// idsText returns the ids of an ACL as zookeeper-shell takes them.
+func idsText(acl []gozk.ACL) string {
+	var ids []string
+	for _, a := range acl {
+		id := a.ID
+		if a.Scheme == "digest" {
+			id, _, _ = strings.Cut(id, ":") // the rest is the hash of a password
+		}
+		ids = append(ids, a.Scheme+":"+id)
+	}
+	return strings.Join(ids, " and ")
+}
+
+// access is the result of getACL.
+type access struct {
+	acl  []gozk.ACL
+	stat *gozk.Stat
+}
+
+func (s *session) getACL(ctx context.Context, p string) (access, error) {
+	return ask(ctx, s, func() (a access, err error) {
+		a.acl, a.stat, err = s.conn.GetACL(s.c.path(p))
+		return a, err
+	})
+}
+
+func (s *session) setACL(ctx context.Context, p string, acl []gozk.ACL) (*gozk.Stat, error) {
+	return ask(ctx, s, func() (*gozk.Stat, error) { return s.conn.SetACL(s.c.path(p), acl, -1) })
+}
+
+// readOwners finds out which ACL new znodes get. A client that ZooKeeper cannot know creates open ones.
+func (s *session) readOwners(ctx context.Context) error {
+	if !s.c.o.Identified && !s.c.o.OwnZnodes {
+		return nil
+	}
+	owners, err := s.findOwners(ctx)
+	if err == nil {
+		s.c.setOwners(owners)
+	}
+	return err
+}
+
+// findOwners returns the owners that the cluster has now, or nil if the cluster is open.
+func (s *session) findOwners(ctx context.Context) ([]gozk.ACL, error) {
+	o := &s.c.o
+	found, err := s.getACL(ctx, ownPath)
+	if errors.Is(err, gozk.ErrNoNode) && !o.OwnZnodes {
+		// A new cluster whose first users were protected by kafka-configs must not copy their keys into an open log.
+		found, err = s.getACL(ctx, usersPath)
+	}
+	switch {
+	case err == nil:
+		return s.withKnownSchemes(ctx, ownersOf(found.acl))
+	case errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrNoAuth): // the request that needs the znode reports it
+		return o.configuredOwners(), nil
+	}
+	return nil, fmt.Errorf("cannot read the ACL of %s: %w", s.c.path(ownPath), err)
+}
+
+// withKnownSchemes leaves out the owners that ZooKeeper no longer takes in an ACL: brokers may have had a login and a certificate,
+// and the server now supports only one of them. ZooKeeper checks an ACL first, and each multi fails in any case.
+func (s *session) withKnownSchemes(ctx context.Context, owners []gozk.ACL) (known []gozk.ACL, err error) {
+	if len(owners) < 2 {
+		return owners, nil
+	}
+	for _, owner := range owners {
+		create := &gozk.CreateRequest{Path: s.c.path(ownPath), Acl: []gozk.ACL{owner}}
+		_, err := ask(ctx, s, func() ([]gozk.MultiResponse, error) { return s.conn.Multi(create, create) })
+		if !answered(err) {
+			return nil, err
+		}
+		if !errors.Is(err, gozk.ErrInvalidACL) {
+			known = append(known, owner)
+		}
+	}
+	if known == nil {
+		return owners, nil // nil would open the new znodes
+	}
+	return known, nil
+}
+
+// Protected reports whether only certain clients of ZooKeeper may change the metadata log.
+func (c *Client) Protected(ctx context.Context) (protected bool, err error) {
+	err = c.inSession(ctx, func(s *session) error {
+		found, err := s.getACL(ctx, ownPath)
+		protected = ownersOf(found.acl) != nil
+		return err
+	})
+	return protected, err
+}
+
+// checkEnforcement finds out whether ZooKeeper knows this client, and obeys ACLs. It asks to create a znode that nobody may write,
+// and to write it. The multi fails in any case, so nothing is created: ZooKeeper checks the ACL before the version.
+func (s *session) checkEnforcement(ctx context.Context) error {
+	p := ownPath + "/check-" + s.c.id
+	_, err := ask(ctx, s, func() ([]gozk.MultiResponse, error) {
+		return s.conn.Multi(&gozk.CreateRequest{Path: s.c.path(p), Acl: gozk.AuthACL(gozk.PermRead)}, s.set(p, nil, 1))
+	})
+	switch {
+	case errors.Is(err, gozk.ErrNoAuth):
+		return nil
+	case errors.Is(err, gozk.ErrBadVersion):
+		s.c.o.Problems.Set(health.DoubtfulSetting, protectTask, "ZooKeeper does not apply ACLs to this broker: it has skipACL=yes, or the broker is a super user there")
+		s.c.log.Warn("ZooKeeper does not apply ACLs to this broker; if it has skipACL=yes, zookeeper.set.acl=true protects nothing until that is removed; " +
+			"if this broker is a super user of ZooKeeper, nothing is wrong")
+		return nil
+	}
+	return fmt.Errorf("zookeeper.set.acl=true: %w", err)
+}

@@ -1,0 +1,285 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/controller/journal"
+	"gregor/internal/metadata"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// kafka-configs --zookeeper writes the znode of a user or a broker, and announces that with a znode below changesPath. The active
+// controller writes the change to the metadata log, and then deletes the announcement. So a change waits in ZooKeeper while no broker runs.
+const (
+	changesPath  = configsPath + "/changes"
+	changePrefix = changesPath + "/config_change_"
+)
+
+// errChangesWaiting ends a part of the mirror's work, because the changes of tools come first.
+var errChangesWaiting = errors.New("there are new changes below " + changesPath)
+
+// ConfigStore is how the mirror of the active controller changes the metadata.
+type ConfigStore struct {
+	// Write appends what records returns for the newest metadata, and waits until the mirror has it.
+	Write func(ctx context.Context, records func(*metadata.Image) []metadata.Record) error
+	// AwaitBroker waits until the broker of this node has what was written, or until the limit has passed.
+	AwaitBroker func(ctx context.Context, limit time.Duration) error
+	// CheckBroker checks all dynamic settings of one broker, or the default of all.
+	CheckBroker func(values map[string]string, perBroker bool) error
+}
+
+// AwaitConfigChanges waits briefly until the changes that were made before the start are applied, if this node leads.
+func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
+	if m.e.leading() != nil {
+		awaitBriefly(ctx, m.changesApplied)
+	}
+}
+
+// takeChanges applies the announcements, if there may be new ones.
+func (m *Mirror) takeChanges(f *fence) error {
+	// The baselines come first, because the copy becomes outdated while a locked znode keeps the rest from working.
+	if m.store.Write != nil && (m.changes == nil || m.nextPoll == nil) {
+		m.ordering.Lock()
+		err := m.ensureBaselines(f)
+		m.ordering.Unlock()
+		if err != nil {
+			return err
+		}
+	}
+	root, err := f.s.ownRoot(m.ctx, configsPath)
+	if err != nil {
+		return err
+	}
+	if root != m.root {
+		m.root = root
+		m.changes = nil
+		m.rewrite()
+	}
+	switch {
+	case m.store.Write == nil:
+		return nil
+	case m.changes == nil || len(m.changes) > 0:
+		return m.applyChanges(f)
+	}
+	// No watch tells of a changed ACL, and ZooKeeper silently drops the watch on a znode that is unreadable when it changes. So only a
+	// listing proves that the next copy erases no announced change.
+	names, err := f.s.list(m.ctx, changesPath)
+	if err != nil || !slices.Equal(announcementPaths(names), m.listed) {
+		m.changes = nil
+		return m.applyChanges(f)
+	}
+	if m.nextPoll != nil {
+		return nil
+	}
+	m.sweepStamps(f)
+	return m.checkConfigs(f)
+}
+
+// checkConfigs comes between listing the announcements and reading them, so that those of strangers are gone by then.
+func (m *Mirror) checkConfigs(f *fence) error {
+	closingZxid, err := f.s.keepConfigsClosed(m.ctx)
+	if err != nil {
+		return err
+	}
+	if closingZxid != m.closingZxid {
+		m.closingZxid = closingZxid
+		m.rewrite() // strangers may have written into the copy
+	}
+	m.nextPoll = time.After(retryAfter)
+	m.entities.erased.expire(m.entities.appliedUntil)
+	return m.noticeDamage(f)
+}
+
+// announcementPaths returns the announcements among the children of changesPath, in their order.
+func announcementPaths(names []string) []string {
+	paths := slices.DeleteFunc(childPaths(changesPath, names), func(p string) bool { return !strings.HasPrefix(p, changePrefix) })
+	slices.Sort(paths)
+	return paths
+}
+
+// applyChanges applies and confirms all announcements, in their order, and sets a watch for the next. After a failure it sets
+// a new watch, because ZooKeeper may have dropped the old one. The unused watches end with the next announcement.
+func (m *Mirror) applyChanges(f *fence) error {
+	names, watch, err := f.s.childrenW(m.ctx, changesPath)
+	if errors.Is(err, gozk.ErrNoNode) {
+		if err = f.s.ensure(m.ctx, changesPath, nil); err == nil {
+			names, watch, err = f.s.childrenW(m.ctx, changesPath)
+		}
+	}
+	if err := m.checkConfigs(f); err != nil { // also if the listing has failed: a stranger may have locked changesPath
+		return err
+	}
+	if err != nil {
+		return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
+	}
+	m.listed = announcementPaths(names)
+	open, err := m.confirmEmptied(f, m.listed, emptyChange)
+	if err != nil {
+		return err
+	}
+	waiting, err := m.listChanges(f, open)
+	if err != nil {
+		return err
+	}
+	for p := range m.entities.newAndUnreadable {
+		delete(m.entities.newAndUnreadable, p)
+		delete(m.configsCopy.leftOut, p)
+		m.configsCopy.written = nil
+	}
+	maps.DeleteFunc(m.entities.stuck, func(r request, _ bool) bool { return !slices.Contains(open, r) })
+	var stuck error
+	for _, r := range open {
+		p := r.path
+		// An announcement that stayed would be applied again and again, and undo what was changed since.
+		err := f.s.checkDeletable(m.ctx, p)
+		if errors.Is(err, gozk.ErrNoAuth) { // the parent is locked, so all announcements wait, and keep their order
+			return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
+		}
+		if err == nil {
+			err = m.applyChange(r, &waiting)
+		}
+		if err == nil {
+			err = m.emptyRequest(r, emptyChange)
+		}
+		if isStuck(err) {
+			if err := m.passOver(r); err != nil {
+				return err
+			}
+			stuck = fmt.Errorf("the change in %s cannot be applied; delete that znode, and repeat the command: %w", f.s.c.path(p), err)
+			m.log.Warn("cannot apply a change of kafka-configs --zookeeper; delete its znode, and let the tool log in at ZooKeeper as the brokers do", "znode", f.s.c.path(p), "error", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	left, err := m.confirmEmptied(f, pathsOf(open), emptyChange)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(left, func(r request) bool { return !slices.Contains(open, r) }) {
+		m.signal() // somebody has written into an announcement, which fires no watch
+		return errChangesWaiting
+	}
+	m.e.c.noteResult(changesPath, stuck)
+	m.changes, m.changesUnder = watch, f
+	m.noteChangesApplied()
+	return nil
+}
+
+// passOver lets the work go on without a stuck announcement. Later changes and the copy then overwrite its values, so these never count.
+func (m *Mirror) passOver(r request) error {
+	if m.entities.stuck[r] {
+		return nil
+	}
+	if err := m.warnUnlessDeposed(r.under.stampAnnouncement(m.ctx, r.path)); err != nil {
+		return err
+	}
+	m.entities.stuck[r] = true
+	m.doubtConfigs()
+	return nil
+}
+
+// emptyChange is an announcement that changes nothing, also for the controllers of older releases and for Apache Kafka's brokers.
+const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
+
+// checkDeletable returns the error that deleting a znode would have, if it exists. The multi fails in any case.
+func (s *session) checkDeletable(ctx context.Context, p string) error {
+	err := s.multi(ctx, ops{s.delete(p, anyVersion), s.delete(p, anyVersion)})
+	if errors.Is(err, gozk.ErrNoNode) {
+		return nil
+	}
+	return err
+}
+
+func (m *Mirror) logRefusal(change configChange, reason error) {
+	m.log.Error("a change of kafka-configs --zookeeper is not applied", "entity", change.Entity, "error", reason)
+}
+
+func (m *Mirror) applyChange(r request, waiting *waitingChanges) (err error) {
+	m.ordering.Lock()
+	defer m.ordering.Unlock()
+	if m.rereadMarkers {
+		if waiting.distrusted, err = r.under.s.readDistrusted(m.ctx); err != nil {
+			return err
+		}
+		m.rereadMarkers = false
+	}
+	change, err := m.readChange(r, *waiting)
+	if change == nil {
+		return err
+	}
+	if err := m.root.verify(m.ctx, r.under.s); err != nil {
+		return err
+	}
+	if err := r.under.writeBaseline(m.ctx, change.path(), change.baseline.beforeLog); err != nil {
+		return err
+	}
+	var refusal error
+	changed := false
+	err = m.write(r.under, func(image *metadata.Image) (records []metadata.Record) {
+		records, refusal = change.records(image, m.store)
+		changed = len(records) > 0
+		return records
+	})
+	if err != nil {
+		return err
+	}
+	m.logOutcome(change, changed, refusal)
+	return r.under.writeBaseline(m.ctx, change.path(), change.baseline.afterLog)
+}
+
+func (m *Mirror) logOutcome(change *announcedChange, changed bool, refusal error) {
+	if refusal == nil && change.fromZnode && len(change.supportedKeys()) < len(change.keys()) {
+		refusal = errors.New("only SCRAM credentials and settings of brokers can be changed in ZooKeeper; use kafka-configs --bootstrap-server")
+	}
+	if changed {
+		m.log.Info("applied a change of kafka-configs --zookeeper", "entity", change.Entity)
+	}
+	if !changed && refusal == nil && change.fromZnode && isEntity(change.path()) {
+		m.log.Warn("a change of kafka-configs --zookeeper has no effect: nothing is new, or the controller has overwritten its znode; check the settings", "entity", change.Entity)
+	}
+	if refusal != nil {
+		m.logRefusal(change.configChange, refusal)
+	}
+}
+
+// activeAgain is how often the mirror asks a controller that is not active yet, although its node leads.
+const activeAgain = 20 * time.Millisecond
+
+func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record) error {
+	for m.e.leading() == f {
+		if err := m.store.Write(m.ctx, records); !errors.Is(err, journal.ErrNotLeader) {
+			return err
+		}
+		if !clock.Sleep(m.ctx, activeAgain) {
+			return ErrClosed
+		}
+	}
+	return errLost
+}
+
+// newestImage is for decisions, because the mirror's image may be outdated right after an election.
+func (m *Mirror) newestImage(f *fence) (*metadata.Image, error) {
+	err := m.write(f, func(*metadata.Image) []metadata.Record { return nil })
+	return m.currentImage(), err
+}
+
+// settingsOf returns what the copy of an image has in a znode below configsPath.
+func settingsOf(image *metadata.Image, p string) map[string]string {
+	switch parent, name := path.Split(p); parent {
+	case topicConfigsPath + "/":
+		return image.Config(metadata.TopicConfig, name)
+	case brokerConfigsPath + "/":
+		return image.Config(metadata.BrokerConfig, strings.TrimSuffix(name, DefaultEntity))
+	}
+	values, _ := parseConfig(clientZnodes{}.load(image)[p]) // it was just encoded
+	return values
+}

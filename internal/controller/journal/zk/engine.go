@@ -1,0 +1,293 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/record"
+)
+
+// EngineOptions describe this member of the log.
+type EngineOptions struct {
+	NodeID int32
+	// Endpoint is the address (host:port) where this node answers requests for the active controller: its
+	// inter-broker listener.
+	Endpoint string
+	// Directory is the id of a log directory that this process has locked, or "". A leader with this node's id and
+	// directory must be an earlier process that is dead. Without Directory, this is known only after the broker has
+	// registered.
+	Directory string
+	// Passive says that the node only reads the log until Activate. A broker that may yet refuse to start must not become the
+	// controller: it would stall the others, or depose the process of which it is a clone.
+	Passive bool
+	Logger  *slog.Logger
+	Now     func() time.Time
+}
+
+// Engine is a journal.Journal in ZooKeeper. One goroutine talks to ZooKeeper and calls the handler. All methods queue
+// their requests for it.
+type Engine struct {
+	c      *Client
+	o      EngineOptions
+	log    *slog.Logger
+	writer string // this process, as in head.Writer
+	wake   chan struct{}
+	done   chan struct{} // closed when the goroutine has ended; nil before Start
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	watchedHead atomic.Int64 // the zxid of the head when the last watch was set
+
+	mu        sync.Mutex // guards the following fields
+	tasks     []func(ctx context.Context)
+	appends   []proposal
+	status    journal.Status
+	endpoint  string // address of status.Leader
+	changed   chan struct{}
+	fence     *fence // set while this node leads; checked by each of its writes
+	next      int64  // offset of the next append
+	resigning bool   // Resign was called; appends are refused
+	closed    bool
+	failed    error
+	onLead    []func()
+	endedID   int32 // node whose process has ended; -1: none
+	campaigns bool  // Campaign was called
+
+	// Only the goroutine uses the following fields.
+	handler        journal.Handler
+	head           head
+	headVersion    int32
+	position       position
+	reportedEpoch  int32
+	reportedLeader int32
+	controller     owner
+	passive        bool      // see EngineOptions
+	yieldUntil     time.Time // set by Resign: other nodes are elected first
+}
+
+// proposal is a batch passed to Append.
+type proposal struct {
+	bytes record.Batch
+	batch journal.Batch
+}
+
+var _ journal.Journal = (*Engine)(nil)
+
+// Open creates the journal of a node. The caller must close the engine first and then c.
+func Open(c *Client, o EngineOptions) (*Engine, error) {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	if o.NodeID < 0 {
+		return nil, fmt.Errorf("zk: invalid node id %d", o.NodeID)
+	}
+	e := &Engine{
+		c: c, o: o, log: o.Logger, writer: c.id, wake: make(chan struct{}, 1), endedID: -1, reportedLeader: -1, reportedEpoch: -1,
+		changed: make(chan struct{}), status: journal.Status{Leader: -1, Epoch: 0, LeaderCommitted: -1}, passive: o.Passive, controller: owner{id: -1},
+	}
+	e.ctx, e.cancel = context.WithCancel(context.Background())
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return nil, ErrClosed
+	}
+	c.engines = append(c.engines, e)
+	return e, nil
+}
+
+// Start implements journal.Journal.
+func (e *Engine) Start(h journal.Handler) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.closed || e.done != nil {
+		return journal.ErrClosed
+	}
+	e.handler, e.done = h, make(chan struct{})
+	go e.run()
+	return nil
+}
+
+// Append implements journal.Journal.
+func (e *Engine) Append(epoch int32, offset, timestampMs int64, values [][]byte) error {
+	batch, err := journal.Encode(epoch, offset, timestampMs, values)
+	if err != nil {
+		return err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	switch {
+	case e.failed != nil:
+		return e.failed
+	case e.closed:
+		return journal.ErrClosed
+	case e.fence == nil || e.fence.epoch != epoch || e.resigning:
+		return fmt.Errorf("%w: at epoch %d", journal.ErrNotLeader, epoch)
+	case offset != e.next:
+		return fmt.Errorf("%w: offset %d, but the log ends at %d", journal.ErrUnexpectedOffset, offset, e.next)
+	}
+	e.next = batch.NextOffset()
+	e.status.EndOffset = e.next
+	e.appends = append(e.appends, proposal{batch, journal.Batch{
+		Offset: offset, LastOffset: batch.LastOffset(), Epoch: epoch, TimestampMs: timestampMs, SizeBytes: len(batch), Values: values,
+	}})
+	e.signal()
+	return nil
+}
+
+// Campaign implements journal.Journal. If there is no leader, all members campaign anyway.
+func (e *Engine) Campaign() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.campaigns = true
+	e.signal()
+}
+
+// Activate lets a passive node take part in elections. directory replaces EngineOptions.Directory. Start must have been called.
+func (e *Engine) Activate(directory string) {
+	e.enqueue(func(context.Context) {
+		e.o.Directory, e.passive = directory, false
+		e.Campaign()
+	})
+}
+
+// PeerEnded reports that the process of a node has ended. If that node is the leader, this node takes over at once
+// instead of waiting for the end of its session. A wrong report does no harm, because the old leader can no longer
+// write.
+func (e *Engine) PeerEnded(id int32) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if id == e.o.NodeID || e.status.Leader != id {
+		return
+	}
+	e.endedID = id
+	e.signal()
+}
+
+// Status implements journal.Journal.
+func (e *Engine) Status() journal.Status {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.status
+}
+
+// Endpoint returns the address where a node answers requests for the active controller. Only that of the leader is
+// known.
+func (e *Engine) Endpoint(id int32) (addr string, ok bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if id < 0 || id != e.status.Leader || e.endpoint == "" {
+		return "", false
+	}
+	return e.endpoint, true
+}
+
+// Close implements journal.Journal. If this node leads, others can take over only when the Client is closed.
+func (e *Engine) Close() error {
+	e.mu.Lock()
+	already := e.closed
+	e.closed, e.fence = true, nil
+	done := e.done
+	e.notify()
+	e.mu.Unlock()
+	e.cancel()
+	if done != nil {
+		<-done
+	}
+	if !already {
+		e.c.forget(e)
+	}
+	return nil
+}
+
+// expired is called when a session ends, before the next one starts. A leader in that session cannot append any more.
+func (e *Engine) expired(s *session) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.fence != nil && e.fence.s == s {
+		e.fence = nil
+	}
+}
+
+// enqueue adds a task for the goroutine. The task's ctx ends with the engine.
+func (e *Engine) enqueue(f func(ctx context.Context)) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.closed || e.failed != nil || e.done == nil {
+		return false
+	}
+	e.tasks = append(e.tasks, f)
+	e.signal()
+	return true
+}
+
+// perform runs f in the goroutine and waits for it.
+func (e *Engine) perform(ctx context.Context, f func(ctx context.Context) error) error {
+	ran := make(chan error, 1)
+	if !e.enqueue(func(ctx context.Context) { ran <- f(ctx) }) {
+		return journal.ErrClosed
+	}
+	select {
+	case err := <-ran:
+		return err
+	case <-e.done:
+		return journal.ErrClosed
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (e *Engine) signal() { wakeUp(e.wake) }
+
+// notify wakes all callers that wait for a change of the status. The caller must hold e.mu.
+func (e *Engine) notify() {
+	close(e.changed)
+	e.changed = make(chan struct{})
+}
+
+// await waits until holds returns true. holds is called with e.mu locked.
+func (e *Engine) await(ctx context.Context, holds func() bool) error {
+	for {
+		e.mu.Lock()
+		if holds() {
+			e.mu.Unlock()
+			return nil
+		}
+		if e.failed != nil || e.closed {
+			err := errors.Join(journal.ErrClosed, e.failed)
+			e.mu.Unlock()
+			return err
+		}
+		changed := e.changed
+		e.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// signalLead returns a channel that gets a signal whenever this node becomes the leader.
+func (e *Engine) signalLead() chan struct{} {
+	led := make(chan struct{}, 1)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.onLead = append(e.onLead, func() { wakeUp(led) })
+	return led
+}
+
+// leading returns the fence for this node's writes, or nil if it does not lead.
+func (e *Engine) leading() *fence {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.fence
+}

@@ -1,0 +1,310 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/record"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// position is how much of the log a node has.
+type position struct {
+	entry  int64 // last znode that was delivered; 0: none
+	end    int64 // next offset
+	epoch  int32 // of the last batch
+	begins []place
+}
+
+// place is a znode of the log that starts with a batch, and the offset of that batch.
+type place struct{ entry, offset int64 }
+
+func corrupt(err error) error { return fmt.Errorf("%w: %w", journal.ErrCorrupt, err) }
+
+// watchHead sets a watch on the head, and catches up with it.
+func (e *Engine) watchHead(s *session) (<-chan gozk.Event, error) {
+	n, err := s.getW(e.ctx, headPath)
+	if err != nil {
+		return nil, e.explain(headPath, err)
+	}
+	e.watchedHead.Store(n.stat.Mzxid)
+	return n.watch, e.catchUp(s, n)
+}
+
+// pollHead signals when a follower must read the head, in case its watch is gone. ZooKeeper drops a watch without an event if the client
+// may not read the znode at the time of a change. So after an ACL that was wrong for a moment, a broker would never get metadata again.
+func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{}) {
+	for clock.Sleep(ctx, retryAfter) {
+		n, err := s.get(ctx, headPath)
+		if e.leading() != nil {
+			e.c.noteAccess(err) // if all brokers are locked out, the controller must fence none when that ends
+			continue
+		}
+		if errors.Is(err, gozk.ErrNoAuth) || err == nil && n.stat.Mzxid > e.watchedHead.Load() {
+			wakeUp(missed)
+		}
+	}
+}
+
+// catchUp delivers everything up to the head that this node does not have yet.
+func (e *Engine) catchUp(s *session, n znode) error {
+	for {
+		h, err := parseHead(n.data)
+		if err != nil {
+			return corrupt(err)
+		}
+		if h.Last < e.position.entry || h.EndOffset < e.position.end || h.Epoch < e.head.Epoch {
+			return corrupt(fmt.Errorf("znode %s is older than before: it has offset %d, znode %d, epoch %d, but this node has offset %d, znode %d, epoch %d. This is another ZooKeeper, or it was restored from a backup",
+				headPath, h.EndOffset, h.Last, h.Epoch, e.position.end, e.position.entry, e.head.Epoch))
+		}
+		missed, err := e.deliver(s, h)
+		if err != nil {
+			return err
+		}
+		if !missed {
+			e.setHead(h, n.stat.Version)
+			return nil
+		}
+		// The start of the log was deleted while this node read it. The new head says where the log starts now.
+		if n, err = s.get(e.ctx, headPath); err != nil {
+			return e.explain(headPath, err)
+		}
+	}
+}
+
+// setHead records a head that was delivered completely.
+func (e *Engine) setHead(h head, version int32) {
+	e.head, e.headVersion = h, version
+	for len(e.position.begins) > 1 && e.position.begins[1].entry <= h.First {
+		e.position.begins = e.position.begins[1:]
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.status.Committed, e.status.LeaderCommitted = h.EndOffset, h.EndOffset
+	if e.fence == nil {
+		e.status.EndOffset = h.EndOffset
+	}
+	if h.Snapshot != nil {
+		e.status.Snapshot = h.Snapshot.LastOffset + 1
+		e.status.StartOffset = max(e.status.StartOffset, h.Snapshot.LastOffset+1)
+	}
+	e.notify()
+}
+
+// deliver reads the snapshot, if this node needs it, and the znodes up to the last one of the head. missed is true if
+// something was missing. That is normal if the head has changed since.
+func (e *Engine) deliver(s *session, h head) (missed bool, err error) {
+	if e.position.entry < h.First-1 {
+		if h.Snapshot == nil {
+			return false, corrupt(fmt.Errorf("znode %s: the log starts with znode %d, but there is no snapshot", headPath, h.First))
+		}
+		if h.Snapshot.LastOffset >= e.position.end {
+			if missed, err := e.load(s, h); missed || err != nil {
+				return missed, err
+			}
+		}
+		e.position.entry, e.position.begins = h.First-1, nil
+	}
+	var partial []byte
+	for first := e.position.entry + 1; first <= h.Last; first += window {
+		last := min(first+window-1, h.Last)
+		data, err := e.readEntries(s, first, last)
+		if errors.Is(err, gozk.ErrNoNode) {
+			return e.hasMoved(s, first, err)
+		}
+		if err != nil {
+			return false, err
+		}
+		var batches []journal.Batch
+		for i, d := range data {
+			if len(partial) == 0 && len(d) > 0 {
+				e.begins(first+int64(i), d)
+			}
+			if partial, batches, err = e.decode(append(partial, d...), first+int64(i), batches); err != nil {
+				return false, err
+			}
+		}
+		if err := e.commit(batches); err != nil {
+			return false, err
+		}
+		if len(partial) == 0 {
+			e.position.entry = last
+		}
+	}
+	if len(partial) > 0 || e.position.end != h.EndOffset {
+		return false, corrupt(fmt.Errorf("according to znode %s the log ends at offset %d with znode %d, but it ends at offset %d with %d bytes left over", headPath, h.EndOffset, h.Last, e.position.end, len(partial)))
+	}
+	return false, nil
+}
+
+// window is how many znodes are read at the same time.
+const window = 64
+
+// begins records that a znode starts with a batch.
+func (e *Engine) begins(entry int64, data []byte) {
+	if len(data) < record.HeaderSize {
+		return // decode returns the error
+	}
+	p := place{entry, record.Batch(data).BaseOffset()}
+	if n := len(e.position.begins); n == 0 || e.position.begins[n-1].entry < entry {
+		e.position.begins = append(e.position.begins, p)
+	}
+}
+
+// hasMoved is called if a znode of the log is missing. It finds out whether it was deleted after a snapshot, or lost.
+func (e *Engine) hasMoved(s *session, first int64, gone error) (missed bool, err error) {
+	n, err := s.get(e.ctx, headPath)
+	if err != nil {
+		return false, e.explain(headPath, err)
+	}
+	now, err := parseHead(n.data)
+	if err != nil {
+		return false, corrupt(err)
+	}
+	if now.First > first {
+		return true, nil
+	}
+	return false, corrupt(fmt.Errorf("%w; it was deleted by somebody else", gone))
+}
+
+// readEntries reads several znodes of the log at the same time.
+func (e *Engine) readEntries(s *session, first, last int64) ([][]byte, error) {
+	data := make([][]byte, last-first+1)
+	err := parallel(len(data), window, func(i int) error {
+		n, err := s.get(e.ctx, entryPath(first+int64(i)))
+		data[i] = n.data
+		if err != nil && !ended(err) {
+			err = fmt.Errorf("znode %s: %w", e.c.path(entryPath(first+int64(i))), err)
+		}
+		return err
+	})
+	return data, err
+}
+
+// parallel calls f for 0 to n-1 in several goroutines and returns one of their errors. The client limits the number
+// of requests in flight.
+func parallel(n, goroutines int, f func(i int) error) error {
+	var mu sync.Mutex
+	var first error
+	next := 0
+	take := func() (i int, ok bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		i, ok = next, next < n && first == nil
+		next++
+		return i, ok
+	}
+	work := func() {
+		for i, ok := take(); ok; i, ok = take() {
+			if err := f(i); err != nil {
+				mu.Lock()
+				if first == nil || errors.Is(first, context.Canceled) {
+					first = err
+				}
+				mu.Unlock()
+			}
+		}
+	}
+	if n == 1 {
+		work()
+		return first
+	}
+	var wg sync.WaitGroup
+	for range min(n, goroutines) {
+		wg.Go(work)
+	}
+	wg.Wait()
+	return first
+}
+
+// decode decodes the whole batches at the start of data. The data ends at the end of a znode. It returns the
+// remaining bytes.
+func (e *Engine) decode(data []byte, entry int64, batches []journal.Batch) (rest []byte, _ []journal.Batch, err error) {
+	first := true
+	for len(data) > 0 {
+		if len(data) < record.HeaderSize {
+			return data, batches, nil
+		}
+		size, err := batchSize(data)
+		if err != nil {
+			return nil, nil, e.badEntry(entry, err)
+		}
+		if len(data) < size {
+			return data, batches, nil
+		}
+		b, err := e.decodeBatch(record.Batch(data[:size:size]), entry)
+		if err != nil {
+			return nil, nil, err
+		}
+		data = data[size:]
+		if b == nil {
+			continue // included in the snapshot
+		}
+		if first {
+			b.SizeBytes, first = b.SizeBytes+znodeCostBytes, false
+		}
+		batches = append(batches, *b)
+	}
+	return nil, batches, nil
+}
+
+// batchSize returns the size of the batch at the start of data, according to its header. data must have the whole
+// header.
+func batchSize(data []byte) (int, error) {
+	size, err := record.SizeOf(data)
+	switch magic := data[magicAt]; {
+	case err != nil:
+		return 0, err
+	case magic != record.Magic:
+		return 0, fmt.Errorf("batch has unsupported format %d", magic)
+	case size < record.HeaderSize || size > journal.MaxBatchBytes:
+		return 0, fmt.Errorf("batch has an invalid size of %d bytes", size)
+	}
+	return int(size), nil
+}
+
+// decodeBatch checks a batch and advances the position. It returns nil if the snapshot includes the batch.
+func (e *Engine) decodeBatch(raw record.Batch, entry int64) (*journal.Batch, error) {
+	if err := raw.CheckCRC(); err != nil {
+		return nil, e.badEntry(entry, err)
+	}
+	if raw.NextOffset() <= e.position.end {
+		return nil, nil
+	}
+	if raw.BaseOffset() != e.position.end || raw.LeaderEpoch() < e.position.epoch {
+		return nil, e.badEntry(entry, fmt.Errorf("batch at offset %d of epoch %d follows offset %d of epoch %d",
+			raw.BaseOffset(), raw.LeaderEpoch(), e.position.end, e.position.epoch))
+	}
+	b := &journal.Batch{Offset: raw.BaseOffset(), LastOffset: raw.LastOffset(), Epoch: raw.LeaderEpoch(), TimestampMs: raw.BaseTimestamp(), SizeBytes: len(raw)}
+	for r, err := range raw.RecordsWithin(journal.MaxBatchBytes) {
+		if err != nil {
+			return nil, e.badEntry(entry, err)
+		}
+		b.Values = append(b.Values, r.Value)
+	}
+	e.position.end, e.position.epoch = raw.NextOffset(), raw.LeaderEpoch()
+	return b, nil
+}
+
+func (e *Engine) badEntry(entry int64, err error) error {
+	return corrupt(fmt.Errorf("znode %s: %w", e.c.path(entryPath(entry)), err))
+}
+
+// commit passes batches to the handler.
+func (e *Engine) commit(batches []journal.Batch) error {
+	if len(batches) == 0 {
+		return nil
+	}
+	if err := e.handler.Commit(batches); err != nil {
+		return fmt.Errorf("%w: %w", errHandler, err)
+	}
+	return nil
+}
+
+// magicAt is the position of the format version in a batch.
+const magicAt = 16

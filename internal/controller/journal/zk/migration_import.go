@@ -1,0 +1,61 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/metadata"
+)
+
+// Import makes records the first snapshot of the metadata log, and so ends the migration. frozen is the result of
+// Freeze. Nothing counts until one multi creates the head. That fails if the freeze has ended, or one of the standbys.
+// /controller stays until one of our brokers replaces it: a broker of Apache Kafka takes part in elections even after
+// it has closed its logs.
+func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys map[int32]Standby, records []metadata.Versioned) error {
+	epoch, err := frozen.controllerEpoch()
+	if err != nil {
+		return err
+	}
+	s, end := frozen.s, int64(len(records))
+	f := &fence{s: s, epoch: epoch, epochVersion: frozen.epoch.stat.Version}
+	// The parts of an earlier attempt have another name. They are deleted after the next snapshot.
+	ref := &snapshotRef{Name: fmt.Sprintf("%019d-%010d-%s", end, epoch, randomID()), LastOffset: end - 1, Epoch: epoch, TimestampMs: m.c.o.Now().UnixMilli()}
+	err = f.writeChunks(ctx, ref, journal.Snapshot{Values: func(yield func([]byte, error) bool) {
+		for _, r := range records {
+			if !yield(r.Append(nil), nil) {
+				return
+			}
+		}
+	}})
+	if errors.Is(err, errLost) || errors.Is(err, errSessionOver) {
+		return ErrOvertaken
+	} else if err != nil {
+		return fmt.Errorf("znode %s: %w", m.c.path(snapshotPath(ref.Name)), err)
+	}
+	// A reader loads the snapshot only if the log does not start with its first znode.
+	h := head{Epoch: epoch, Leader: -1, First: 2, Last: 1, EndOffset: end, Snapshot: ref}
+	_, err = m.change(ctx, func(st MigrationState) (ops, error) {
+		if st.Phase == PhaseDone {
+			return nil, nil
+		}
+		if !st.Frozen() || st.Step != frozen.Step {
+			return nil, ErrOvertaken
+		}
+		o := ops{
+			f.check(), s.set(ownPath, aboutJSON(PhaseDone), frozen.own.stat.Version),
+			s.create(logPath, nil, 0), s.create(processesPath, nil, 0), s.create(headPath, h.encode(), 0),
+		}
+		for _, b := range standbys {
+			if stat, err := s.exists(ctx, b.path()); err != nil {
+				return nil, err
+			} else if stat == nil {
+				return nil, fmt.Errorf("gregor's broker %d has stopped; start it again", b.ID)
+			}
+			o = append(o, s.check(b.path(), -1))
+		}
+		return o, nil
+	})
+	return err
+}

@@ -1,0 +1,109 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"gregor/internal/controller/journal"
+)
+
+// Move is the state of `gregor migrate to-controllers`. While the head has one, the log is closed: no broker reads it or is elected.
+type Move struct {
+	// Voters is the controller.quorum.voters with which the quorum began.
+	Voters string `json:"voters"`
+	// Seeded are the voters that have got a copy of this log. A voter is listed before it can start.
+	Seeded []int32 `json:"seeded,omitempty"`
+
+	// Returning says that a rollback has begun.
+	Returning bool `json:"returning,omitempty"`
+	// Returned are the voters that can no longer start, and whose logs are no newer than this one.
+	Returned []int32 `json:"returned,omitempty"`
+	// Quorum are the voters according to the newest log that has replaced this one; empty if none has.
+	Quorum []int32 `json:"quorum,omitempty"`
+}
+
+// Err says why the log cannot be used.
+func (m *Move) Err() error {
+	if m.Returning {
+		return errors.New("this cluster is on its way back from controllers to ZooKeeper; " +
+			"run gregor migrate to-controllers --rollback --execute --config FILE for each broker, until it says that ZooKeeper is open")
+	}
+	return fmt.Errorf("this cluster has moved from ZooKeeper to the controllers %s; tools need --bootstrap-server now, "+
+		"and a broker moves with gregor migrate to-controllers --execute --config FILE", m.Voters)
+}
+
+// refuseMoved returns an error if the log is closed. A head that cannot be read or parsed is reported by those who need it.
+func (s *session) refuseMoved(ctx context.Context) error {
+	n, err := s.get(ctx, headPath)
+	if err != nil && !answered(err) {
+		return err
+	}
+	if h, _ := decodeHead(n.data); h.Move != nil {
+		return h.Move.Err()
+	}
+	return nil
+}
+
+// MoveStep is one change of the head by a move.
+type MoveStep struct {
+	Move     *Move             // nil opens the log
+	Snapshot *journal.Snapshot // replaces the whole log; nil keeps it
+	Epoch    int32             // the next leader gets a higher one
+}
+
+// WriteMove takes a step, completely or not at all, and updates st. The error is ErrChanged if the head is no longer that of st.
+// Every election and every append changes the head, so none can come between a Read and the step that closes the log.
+func (r *Rebuilder) WriteMove(ctx context.Context, st *Stored, step MoveStep) error {
+	s, err := r.c.live(ctx)
+	if err != nil {
+		return err
+	}
+	h := st.head
+	if step.Snapshot != nil {
+		f, err := r.prepareReplace(ctx, s, 0)
+		if err != nil {
+			return err
+		}
+		if h, err = f.writeWholeLog(ctx, h, *step.Snapshot); err != nil {
+			return err
+		}
+	}
+	h.Move = step.Move
+	h.Epoch = max(h.Epoch, st.head.Epoch, step.Epoch)
+	results, err := s.try(ctx, ops{s.set(headPath, h.encode(), st.headVersion)})
+	if errors.Is(lostIfRefused(err), errLost) {
+		return ErrChanged
+	}
+	if err != nil {
+		return fmt.Errorf("znode %s: %w", r.c.path(headPath), err)
+	}
+	st.head, st.headVersion, st.headZxid = h, results[0].Stat.Version, results[0].Stat.Mzxid
+	st.Move, st.End, st.Epoch = h.Move, h.EndOffset, max(st.Epoch, h.Epoch)
+	return nil
+}
+
+// WaitingOrders returns the znodes with changes of users and settings, deletions of topics and reassignments that no controller has finished.
+func (r *Rebuilder) WaitingOrders(ctx context.Context) (paths []string, err error) {
+	s, err := r.c.live(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, parent := range []string{changesPath, deleteTopicsPath} {
+		names, err := s.list(ctx, parent)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
+			if p := parent + "/" + name; parent != changesPath || strings.HasPrefix(p, changePrefix) {
+				paths = append(paths, r.c.path(p))
+			}
+		}
+	}
+	stat, err := s.exists(ctx, reassignPath)
+	if stat != nil {
+		paths = append(paths, r.c.path(reassignPath))
+	}
+	return paths, err
+}

@@ -1,0 +1,115 @@
+package zk
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/neterr"
+)
+
+// A server that has lost its data, or was restored from a backup, refuses the session of a client that has seen a later transaction.
+// It just closes the connection, as a server does that is starting or has no quorum. The word srvr tells them apart: it names the
+// server's last transaction. A new session would tell that too, but it is a transaction itself. Enough of them would bring the
+// server past what the brokers have seen, and so end the refusal that protects them.
+
+const (
+	// examineEvery is how often the servers are asked while they refuse the session.
+	examineEvery = 2 * time.Second
+	maxSrvrBytes = 4 << 10
+)
+
+// refusesSession reports whether a connection was accepted, and closed before the first answer.
+func refusesSession(err error) bool {
+	return errors.Is(err, io.EOF) || neterr.IsReset(err)
+}
+
+// examine says why ZooKeeper is older than what the session has seen. It returns "" if that is not known, or if one server is not.
+func (c *Client) examine(s *session) (outdated string) {
+	seen := s.lastZxid.Load()
+	if seen == 0 || !s.dialer.wasRefused() {
+		return ""
+	}
+	for _, addr := range c.hosts {
+		last, err := c.lastTransaction(addr)
+		if err != nil {
+			continue
+		}
+		if last >= seen {
+			return ""
+		}
+		outdated = fmt.Sprintf("the last transaction of %s is %#x, but this broker has seen %#x", addr, last, seen)
+	}
+	return outdated
+}
+
+// lastTransaction asks a server with srvr, which ZooKeeper allows by default.
+func (c *Client) lastTransaction(addr string) (zxid int64, err error) {
+	ctx, cancel := context.WithTimeout(c.ctx, minDial)
+	defer cancel()
+	conn, err := c.o.DialWithoutLogin(ctx, addr)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stop()
+	if _, err := io.WriteString(conn, "srvr"); err != nil {
+		return 0, err
+	}
+	text, _ := io.ReadAll(io.LimitReader(conn, maxSrvrBytes)) // the server may close the connection in any way
+	for line := range strings.Lines(string(text)) {
+		if number, found := strings.CutPrefix(line, "Zxid: 0x"); found && strings.HasSuffix(line, "\n") {
+			return strconv.ParseInt(strings.TrimSpace(number), 16, 64)
+		}
+	}
+	return 0, errors.New("the server does not report its last transaction")
+}
+
+// reportOutage reports a session that has no connection.
+func (c *Client) reportOutage(report health.Report) {
+	c.mu.Lock()
+	s := c.current
+	if s == nil || s.connected || c.closed {
+		c.mu.Unlock()
+		return
+	}
+	since, outdated := s.since, s.outdated
+	c.mu.Unlock()
+	if outdated != "" {
+		report(health.Problem{Kind: health.ZooKeeperOutdated, Subject: c.o.Connect, Detail: outdated, Since: since})
+		return
+	}
+	report(health.Problem{Kind: health.ZooKeeperUnreachable, Subject: c.o.Connect, Detail: s.whyAway(), Since: since})
+}
+
+// whyAway explains the last attempt to connect.
+func (s *session) whyAway() string {
+	err := s.dialer.failed()
+	switch {
+	case err == nil:
+		return "there is no answer"
+	case refusesSession(err) && s.lastZxid.Load() > 0:
+		return "the server closes the connection: it is starting, has no quorum, or refuses the session because its data is older than what this broker has seen"
+	}
+	return err.Error()
+}
+
+// noteResult keeps the problem of a task that is repeated until it succeeds. The end of a session or of the leadership is not a problem.
+func (c *Client) noteResult(task string, err error) {
+	if isDeposed(err) {
+		err = nil
+	}
+	c.o.Problems.Track(health.ZooKeeperRequestsFail, task, err)
+}
+
+// outdatedAction is the advice if ZooKeeper is older than what this broker has seen.
+func (c *Client) outdatedAction() string {
+	const action = "start ZooKeeper with its newest dataDir and dataLogDir; if those are lost for good, stop the brokers and run gregor recover --config FILE"
+	return strings.TrimSuffix(action+"; "+c.o.BeginAnew, "; ")
+}

@@ -1,0 +1,320 @@
+package zk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/base/health"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+const (
+	// protectAgain is how often a broker looks at a cluster that is not protected yet, besides when brokers come and go.
+	protectAgain = 30 * time.Second
+	// warnAgain is how often it repeats the same warning.
+	warnAgain = 10 * time.Minute
+	// absentBrokerWait is how long a broker without replicas is expected back. One that was taken out of service stays in the metadata.
+	absentBrokerWait = 5 * time.Minute
+	// startWait limits how long the start of a broker waits for work in ZooKeeper that continues in the background.
+	startWait = time.Second
+)
+
+// protector runs on each broker with zookeeper.set.acl=true. While its node leads, it protects the znodes as soon as that locks no
+// broker out. Until then it says why they are open.
+type protector struct {
+	m       *Mirror
+	release func() // lets the start of the broker continue
+
+	brokers  <-chan gozk.Event // fires when a broker comes or goes; nil: not set
+	walked   *fence            // under which all znodes were checked
+	idle     time.Time         // since when nothing is in the way, while another node leads
+	warning  string
+	warnedAt time.Time
+
+	replaced    *fence // under which all ACLs were replaced, except those of stillLocked
+	stillLocked subtrees
+
+	absent      []int32 // the brokers that do not run
+	absentSince time.Time
+}
+
+// ProtectZnodes starts to protect the znodes that exist, if the client has OwnZnodes. The broker must be registered, and the
+// mirror must have an image. It returns when an open cluster is protected, or after startWait.
+func (m *Mirror) ProtectZnodes(ctx context.Context) {
+	if !m.e.c.o.OwnZnodes {
+		return
+	}
+	released := make(chan struct{})
+	p := &protector{m: m, release: sync.OnceFunc(func() { close(released) })}
+	led := m.e.signalLead()
+	m.helpers.Go(func() { p.run(led) })
+	awaitBriefly(ctx, released)
+}
+
+func awaitBriefly(ctx context.Context, done <-chan struct{}) {
+	limit, cancel := context.WithTimeout(ctx, startWait)
+	defer cancel()
+	select {
+	case <-done:
+	case <-limit.Done():
+	}
+}
+
+func (p *protector) run(led <-chan struct{}) {
+	for {
+		s, err := p.m.e.c.live(p.m.ctx)
+		if err != nil {
+			return
+		}
+		done, err := p.attempt(s)
+		if err != nil && !ended(err) {
+			p.warn("cannot protect the znodes with ACLs, retrying", err.Error())
+		}
+		if done {
+			p.m.e.c.o.Problems.Clear(health.ZooKeeperUnprotected, protectTask)
+		}
+		p.release()
+		var again <-chan time.Time
+		var foundOpen <-chan struct{}
+		if done || p.ordersAreClosed(s) { // orders that stay open would start a walk every few seconds
+			foundOpen = p.m.foundOpen
+		}
+		if !done {
+			again = time.After(protectAgain)
+		}
+		select {
+		case <-foundOpen:
+		case <-led:
+		case <-again:
+		case <-p.brokers:
+			p.brokers = nil
+		case <-s.over:
+			p.brokers = nil
+		case <-p.m.ctx.Done():
+			return
+		}
+	}
+}
+
+func (p *protector) ordersAreClosed(s *session) bool {
+	st, err := s.readProtection(p.m.ctx)
+	return err == nil && !st.ordersOpen
+}
+
+// protectTask is the subject of the problem that the znodes are not protected as they should be.
+const protectTask = "zookeeper.set.acl"
+
+const stillOpen = "the znodes are still open despite zookeeper.set.acl=true: everybody who reaches ZooKeeper can read the users' keys and change the metadata"
+
+// attempt does what is possible now, and reports whether nothing is left to do.
+func (p *protector) attempt(s *session) (done bool, err error) {
+	ctx, f := p.m.ctx, p.m.e.leading()
+	if p.brokers == nil {
+		if _, p.brokers, err = s.childrenW(ctx, brokerIDsPath); err != nil {
+			return false, fmt.Errorf("znode %s: %w", s.c.path(brokerIDsPath), err)
+		}
+	}
+	st, err := s.readProtection(ctx)
+	if err != nil || f == nil && !st.logOpen {
+		return err == nil, err
+	}
+	running, err := s.readBrokers(ctx)
+	if err != nil {
+		return false, err
+	}
+	if st.logOpen {
+		if why := p.obstacle(running); why != "" {
+			p.idle = time.Time{}
+			p.warn(stillOpen, why)
+			return false, nil
+		}
+	}
+	if f == nil {
+		p.awaitController()
+		return false, nil
+	}
+	if p.walked == f && !st.unfinished {
+		return true, nil
+	}
+	if p.walked == f && !st.logOpen {
+		if err := p.closeOrdersAgain(f, st); err != nil {
+			return false, err
+		}
+		st = protection{} // the owner may have opened other znodes too
+	}
+	if !st.unfinished {
+		p.warnAboutOtherOwners(f.s.c.currentOwners(), running[p.m.e.o.NodeID])
+	}
+	return p.protect(f, st)
+}
+
+// warnAboutOtherOwners names who else owns a protected cluster. The operator may want that, or a stranger has made the cluster look
+// protected. Brokers that share a user may have certificates with different names, and that of the first is in the ACL too.
+func (p *protector) warnAboutOtherOwners(owners, own []gozk.ACL) {
+	hasUser := slices.ContainsFunc(own, func(a gozk.ACL) bool { return a.Scheme == "sasl" })
+	others := slices.DeleteFunc(slices.Clone(owners), func(a gozk.ACL) bool {
+		return slices.Contains(own, a) || a.Scheme == "x509" && hasUser && len(own) > 1
+	})
+	const subject = "owners of the znodes"
+	if len(others) == 0 || own == nil {
+		p.m.e.c.o.Problems.Clear(health.DoubtfulSetting, subject)
+		return
+	}
+	why := "the ACL of " + p.m.e.c.path(ownPath) + " names " + idsText(others)
+	p.m.e.c.o.Problems.Set(health.DoubtfulSetting, subject, "others than the brokers have permissions: "+why)
+	p.log("others than the brokers have permissions on the metadata in ZooKeeper; if that is not intended, run zookeeper-security-migration --zookeeper.acl secure", why)
+}
+
+// obstacle says why protecting an open cluster could lock a broker out, or returns "". A broker that does not run may be in the
+// middle of its restart, and come back with another certificate.
+func (p *protector) obstacle(running runningBrokers) string {
+	image, now := p.m.currentImage(), p.m.e.o.Now()
+	if absent := running.absent(image, false); !slices.Equal(absent, p.absent) {
+		p.absent, p.absentSince = absent, now
+	}
+	own := running[p.m.e.o.NodeID]
+	if own == nil {
+		return "this broker is not registered in ZooKeeper"
+	}
+	if why := running.obstacle(own); why != "" {
+		return why
+	}
+	onlyWithReplicas := now.Sub(p.absentSince) > absentBrokerWait
+	if absent := running.absent(image, onlyWithReplicas); len(absent) > 0 {
+		return brokersText(absent, "does", "do") + " not run, and might be locked out; start all brokers, or run zookeeper-security-migration --zookeeper.acl secure"
+	}
+	return ""
+}
+
+// awaitController warns if the controller does not protect the znodes although it could.
+func (p *protector) awaitController() {
+	now := p.m.e.o.Now()
+	if p.idle.IsZero() {
+		p.idle = now
+	}
+	if now.Sub(p.idle) >= protectAgain {
+		p.warn(stillOpen, "the controller has not protected them; see its log, and upgrade it if it runs an older release")
+	}
+}
+
+// warn says why the znodes are not protected.
+func (p *protector) warn(message, why string) {
+	p.m.e.c.o.Problems.Set(health.ZooKeeperUnprotected, protectTask, why)
+	p.log(message, why)
+}
+
+func (p *protector) log(message, why string) {
+	now := p.m.e.o.Now()
+	if why == p.warning && now.Sub(p.warnedAt) < warnAgain {
+		return
+	}
+	p.warning, p.warnedAt = why, now
+	p.m.log.Warn(message, "reason", why)
+}
+
+// protect protects an open cluster. In a protected one it looks for open znodes, which older releases and people create.
+func (p *protector) protect(f *fence, st protection) (done bool, err error) {
+	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true}
+	defer p.report(c)
+	p.walked = nil
+	if st.ordersOpen || !st.unfinished {
+		p.replaced = nil
+	}
+	if p.replaced == f { // the identities that an operator has added since then stay
+		c.replaceIn = p.stillLocked
+	}
+	if st.unfinished && p.replaced != f {
+		err = c.begin(st)
+	} else if err = f.s.readOwners(c.ctx); err == nil {
+		c.owners = f.s.c.currentOwners()
+	}
+	if err != nil || c.owners == nil { // the tool has just opened the cluster
+		return false, err
+	}
+	if err := c.closeOrders(st); err != nil {
+		return false, err
+	}
+	if err := c.protectParent(); err != nil {
+		return false, err
+	}
+	if !st.unfinished {
+		p.release()
+	}
+	if err := c.walkAll(); err != nil {
+		return false, err
+	}
+	if err := c.lockedError(); err != nil {
+		if st.unfinished {
+			p.replaced = f
+			p.stillLocked = c.lockedTrees()
+		}
+		return false, err
+	}
+	if st.unfinished {
+		if err := c.finish(); err != nil {
+			return false, err
+		}
+		p.m.log.Info("the znodes are protected now; they were open before, so check the users and their permissions, and renew passwords and tokens",
+			"owners", idsText(c.owners), "changed", c.Changed)
+	} else if c.Changed > 0 {
+		p.m.log.Info("protected znodes that were open", "owners", idsText(c.owners), "changed", c.Changed)
+	}
+	p.walked = f
+	return true, nil
+}
+
+// closeOrdersAgain protects adminPath, which an owner has opened. This controller has seen ownPath closed, so the owners stay the same.
+func (p *protector) closeOrdersAgain(f *fence, st protection) error {
+	if err := f.s.readOwners(p.m.ctx); err != nil {
+		return err
+	}
+	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true, replace: true}
+	if c.owners == nil {
+		return errLost // the tool has just opened the cluster, and deposed the controller
+	}
+	defer p.report(c)
+	if err := c.markOrdersOpen(st); err != nil {
+		return err
+	}
+	if err := c.closeOrders(st); err != nil {
+		return err
+	}
+	if err := cmp.Or(c.finish(), c.lockedError()); err != nil {
+		return err
+	}
+	p.m.log.Info("protected znodes that were open", "owners", idsText(c.owners), "changed", c.Changed)
+	return nil
+}
+
+var errLocked = errors.New("the ACLs of some znodes do not let the brokers change them")
+
+func (c *aclChange) lockedError() error { return lockedError(c.Locked) }
+
+func lockedError(fullPaths []string) error {
+	if len(fullPaths) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %s; as a super user of ZooKeeper, give them to the brokers with setAcl -R, or delete what is not the cluster's; "+
+		"for a znode that is missing or cannot be deleted, check the ACL of its parent", errLocked, Examples(fullPaths))
+}
+
+func (p *protector) report(c *aclChange) {
+	c.warnOfDrops(p.m.log)
+	if len(c.Deleted) > 0 {
+		p.m.log.Warn("deleted znodes that somebody had closed to the brokers; the controller writes those again that it needs", "znodes", Examples(c.Deleted))
+	}
+	if c.Changed > 0 || len(c.Deleted) > 0 {
+		p.m.rewrite() // strangers may have written into the copy, which Apache Kafka's kafka-configs builds on
+	}
+	if len(c.Neighbors) > 0 {
+		p.m.e.c.o.Problems.Set(health.DoubtfulSetting, "root of ZooKeeper", "it was left open for other applications, so everybody can delete /controller")
+		p.m.log.Warn("the root of ZooKeeper stays open, because other applications use it: everybody can delete /controller and so disturb elections; "+
+			"take the permission to delete from world:anyone with setAcl on /", "others", Examples(c.Neighbors))
+	}
+}

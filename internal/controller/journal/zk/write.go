@@ -1,0 +1,120 @@
+package zk
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"gregor/internal/controller/journal"
+
+	gozk "github.com/go-zookeeper/zk"
+)
+
+// write writes appended batches, as many as fit into one multi: a group of batches, or a single large one. It returns
+// when the result is known. The error is errLost if this node no longer leads.
+//
+// Only one group is written at a time. Batches that are appended meanwhile form the next group. So a slow ZooKeeper
+// leads to larger groups and not to longer waiting.
+func (e *Engine) write(f *fence) error {
+	group, data := e.nextGroup(f)
+	if len(group) == 0 {
+		return nil
+	}
+	h := e.head
+	first := h.Last + 1
+	h.Last += int64((len(data) + maxZnodeBytes - 1) / maxZnodeBytes)
+	h.EndOffset = group[len(group)-1].batch.LastOffset + 1
+	// All znodes except the last one are written before the head refers to them. If this leader stops here, the next
+	// one deletes them.
+	if err := parallel(int(h.Last-first), window, func(i int) error {
+		return e.writePart(f, first+int64(i), data[i*maxZnodeBytes:(i+1)*maxZnodeBytes])
+	}); err != nil {
+		return err
+	}
+	rest := data[(h.Last-first)*maxZnodeBytes:]
+	version, err := e.moveHead(f, h, ops{f.s.create(entryPath(h.Last), rest, 0)})
+	if err != nil {
+		return err
+	}
+	batches := make([]journal.Batch, len(group))
+	for i, p := range group {
+		batches[i] = p.batch
+	}
+	batches[0].SizeBytes += znodeCostBytes * int(h.Last-first+1)
+	e.position.begins = append(e.position.begins, place{first, batches[0].Offset})
+	e.position.entry, e.position.end, e.position.epoch = h.Last, h.EndOffset, f.epoch
+	e.setHead(h, version)
+	return e.commit(batches)
+}
+
+// nextGroup returns batches that fit into one znode, or a single larger batch.
+func (e *Engine) nextGroup(f *fence) (group []proposal, data []byte) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.fence != f {
+		return nil, nil
+	}
+	size, n := 0, 0
+	for n < len(e.appends) && (n == 0 || size+len(e.appends[n].bytes) <= maxZnodeBytes) {
+		size += len(e.appends[n].bytes)
+		n++
+	}
+	group = append(group, e.appends[:n]...)
+	clear(e.appends[:n])
+	e.appends = e.appends[n:]
+	data = make([]byte, 0, size)
+	for _, p := range group {
+		data = append(data, p.bytes...)
+	}
+	return group, data
+}
+
+// writePart creates a znode of the log to which the head does not refer yet.
+func (e *Engine) writePart(f *fence, entry int64, data []byte) error {
+	err := f.write(e.ctx, f.s.create(entryPath(entry), data, 0))
+	if errors.Is(err, gozk.ErrNodeExists) {
+		n, getErr := f.s.get(e.ctx, entryPath(entry))
+		if getErr == nil && bytes.Equal(n.data, data) {
+			return nil // the answer was lost
+		}
+		return fmt.Errorf("%w: znode %s", errLost, e.c.path(entryPath(entry)))
+	}
+	return lostIfRefused(err)
+}
+
+// moveHead writes the head together with other operations, all or none, and returns the new version. After a broken
+// connection it retries with the same version. If the head has then already changed to the wanted value, the first
+// attempt had succeeded.
+func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
+	o = append(append(ops{f.check()}, o...), f.s.set(headPath, h.encode(), e.headVersion))
+	unknown := false
+	err = f.s.retry(e.ctx, func() error {
+		results, err := f.s.try(e.ctx, o)
+		if err == nil {
+			version = results[len(results)-1].Stat.Version
+		} else if !answered(err) && !ended(err) {
+			unknown = true
+		}
+		return err
+	})
+	if err == nil || !unknown || !answered(err) {
+		return version, lostIfRefused(err)
+	}
+	n, getErr := f.s.get(e.ctx, headPath)
+	if getErr != nil {
+		return 0, e.explain(headPath, getErr)
+	}
+	if bytes.Equal(n.data, h.encode()) {
+		e.log.Info("a write to ZooKeeper had succeeded although its answer was lost", "offset", h.EndOffset)
+		return n.stat.Version, nil
+	}
+	return 0, lostIfRefused(err)
+}
+
+// lostIfRefused translates an error that ZooKeeper returned for a leader's write.
+func lostIfRefused(err error) error {
+	if isConflict(err) {
+		return fmt.Errorf("%w (%w)", errLost, err)
+	}
+	return err
+}

@@ -1,0 +1,152 @@
+package share
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
+)
+
+// deadLetterSetting marks a topic that share groups may write to. Without it, whoever may configure a group could write to any topic.
+const deadLetterSetting = "errors.deadletterqueue.group.enable"
+
+// These errors do not pass by themselves. All others do: they come from a broker, a disk or a connection that is down.
+var (
+	// errNoQueue means that the settings do not allow the dead-letter queue.
+	errNoQueue = errors.New("the dead-letter queue cannot be used")
+	// errRefused means that the queue's leader or the controller has answered, and would give the same answer again.
+	errRefused = errors.New("the dead-letter queue is refused")
+	// errLetterTooLarge means that a letter does not fit even without the copy of its record.
+	errLetterTooLarge = errors.New("the dead-letter topic does not accept a record of this size; raise its max.message.bytes")
+)
+
+// queue is the partition that gets the letters of a share partition, with its settings at one time.
+type queue struct {
+	topic     *metadata.Topic
+	partition int32
+	maxBytes  int // of a batch
+	copies    bool
+	compacted bool
+	aheadMs   int64 // is added to the timestamps of letters
+}
+
+// queue returns where the letters go. It creates the topic if it may.
+func (p *partition) queue() (*queue, error) {
+	s := p.settings()
+	name := s.DeadLetterTopic
+	if err := p.checkQueueName(s); err != nil {
+		return nil, err
+	}
+	topic := p.m.o.Image().Topic(name)
+	if topic == nil {
+		return nil, p.createQueue(s)
+	}
+	v, err := p.m.o.TopicConfig(name)
+	if err != nil {
+		return nil, fmt.Errorf("%w: the settings of the topic %s are invalid: %w", errNoQueue, name, err)
+	}
+	if !v.Bool(deadLetterSetting) {
+		return nil, fmt.Errorf("%w: set %s=true for the topic %s", errNoQueue, deadLetterSetting, name)
+	}
+	q := &queue{
+		topic:     topic,
+		partition: p.key.Partition % int32(len(topic.Partitions)),
+		maxBytes:  v.Int("max.message.bytes"),
+		copies:    s.DeadLetterCopy,
+		compacted: slices.Contains(v.List("cleanup.policy"), "compact"),
+		aheadMs:   timestampAheadMs(v),
+	}
+	if s.DeadLetterMaxBytes > 0 {
+		q.maxBytes = min(q.maxBytes, s.DeadLetterMaxBytes)
+	}
+	if topic.Partitions[q.partition].Leader == metadata.NoLeader {
+		return nil, kerr.LeaderNotAvailable
+	}
+	return q, nil
+}
+
+func (p *partition) checkQueueName(s *Settings) error {
+	name := s.DeadLetterTopic
+	switch {
+	case name == "":
+		return fmt.Errorf("%w: the group no longer has errors.deadletterqueue.topic.name", errNoQueue)
+	case strings.HasPrefix(name, "__"):
+		return fmt.Errorf("%w: its name %q must not begin with __", errNoQueue, name)
+	case !strings.HasPrefix(name, s.DeadLetterPrefix):
+		return fmt.Errorf("%w: its name %q must begin with errors.deadletterqueue.topic.name.prefix=%s", errNoQueue, name, s.DeadLetterPrefix)
+	case name == p.replica.Topic():
+		// The group would get each letter as a new record, reject it too, and so fill the topic without end.
+		return fmt.Errorf("%w: the records are in %s already; give the group a dead-letter topic that it does not read", errNoQueue, name)
+	}
+	return nil
+}
+
+// createQueue always returns an error: after a success the next try finds the topic in the metadata.
+func (p *partition) createQueue(s *Settings) error {
+	name := s.DeadLetterTopic
+	if !s.DeadLetterCreate {
+		return fmt.Errorf("%w: create the topic %s with %s=true", errNoQueue, name, deadLetterSetting)
+	}
+	err := p.m.o.Create(p.ctx, name, map[string]string{deadLetterSetting: "true", "message.timestamp.type": "CreateTime"})
+	switch {
+	case err == nil:
+		return replica.ErrUnknownPartition
+	case isFinalAnswer(err):
+		return fmt.Errorf("%w: create the topic with %s=true, because the broker cannot: %w", errRefused, deadLetterSetting, err)
+	}
+	return err
+}
+
+// timestampAheadMs keeps a letter from being too old when it arrives, in a topic that takes only recent timestamps.
+func timestampAheadMs(v *config.Values) int64 {
+	const travelMs = 1000
+	missingMs := travelMs - v.Int64("message.timestamp.before.max.ms")
+	return max(0, min(missingMs, v.Int64("message.timestamp.after.max.ms")))
+}
+
+// isFinalAnswer reports whether a node has answered with an error that the protocol does not let a client retry. A failed login
+// between brokers is none: like a broken connection, it says nothing about the queue.
+func isFinalAnswer(err error) bool {
+	answer, ok := errors.AsType[*kerr.Error](err)
+	if !ok {
+		return false
+	}
+	switch answer {
+	case kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState, kerr.BrokerNotAvailable:
+		return false
+	case kerr.CorruptMessage:
+		return true
+	}
+	return !answer.Retriable
+}
+
+// lacksACL reports whether the broker may not write to the queue, or may not create it.
+func lacksACL(err error) bool {
+	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
+}
+
+// isTooLarge reports whether a leader, here or on another broker, has refused a batch for its size.
+func isTooLarge(err error) bool {
+	return errors.Is(err, log.ErrTooLarge) || errors.Is(err, log.ErrTooLargeForSegment) ||
+		errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+}
+
+// markRefusal wraps the error of a write in errRefused if it does not pass by itself.
+func markRefusal(err error) error {
+	switch {
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return fmt.Errorf("%w: allow the brokers to write to the topic: %w", errRefused, err)
+	case errors.Is(err, log.ErrInvalidTimestamp), errors.Is(err, kerr.InvalidTimestamp):
+		return fmt.Errorf("%w: set message.timestamp.type=LogAppendTime for the topic: %w", errRefused, err)
+	case errors.Is(err, log.ErrInvalidRecord), isFinalAnswer(err):
+		return fmt.Errorf("%w: %w", errRefused, err)
+	}
+	return err
+}

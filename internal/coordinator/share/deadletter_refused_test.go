@@ -1,0 +1,346 @@
+package share
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
+	"gregor/test/kit"
+)
+
+// withQueue runs a test in which the consumer holds 0-3, and the queue has a leader. It gets the log of the broker.
+func withQueue(t *testing.T, leader int32, test func(f *fixture, a *consumer, logged *kit.Buffer)) {
+	withBroker(t, func(f *fixture) {
+		logged := new(kit.Buffer)
+		f.manager.o.Logger = slog.New(slog.NewTextHandler(logged, nil))
+		f.useQueue()
+		f.createQueue(queueTopic, leader)
+		f.produce(t0, 4)
+		a := f.join("a")
+		a.wantFetch("0-3#1")
+		synctest.Wait()
+		test(f, a, logged)
+	})
+}
+
+// answerLetters makes the other broker answer each batch of letters with an error, or with nil.
+func (f *fixture) answerLetters(answer func(record.Batch) *kerr.Error) {
+	f.send = func(req kmsg.Request) (kmsg.Response, error) {
+		produce, ok := req.(*kmsg.ProduceRequest)
+		if !ok {
+			return f.coordinator.answer(req)
+		}
+		var p kmsg.ProduceResponseTopicPartition
+		if err := answer(produce.Topics[0].Partitions[0].Records); err != nil {
+			p.ErrorCode = err.Code
+		}
+		return &kmsg.ProduceResponse{Topics: []kmsg.ProduceResponseTopic{{Partitions: []kmsg.ProduceResponseTopicPartition{p}}}}, nil
+	}
+}
+
+func (f *fixture) refuseLetters(err *kerr.Error) {
+	f.answerLetters(func(record.Batch) *kerr.Error { return err })
+}
+
+func (f *fixture) deleteQueue() {
+	f.publish(&metadata.RemoveTopicRecord{TopicID: topicID(queueTopic)})
+}
+
+// acknowledgeEach gives each record from offset 0 on its own type.
+func (c *consumer) acknowledgeEach(types ...int8) {
+	c.f.t.Helper()
+	receipt := c.Acknowledge(t0, []flight.Ack{{First: 0, Last: int64(len(types) - 1), Types: types}})
+	c.f.wantError("the acknowledgement", receipt.Wait(c.f.t.Context()), nil)
+}
+
+func (f *fixture) wantLogged(logged *kit.Buffer, parts ...string) {
+	f.t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(logged.String(), part) {
+			f.t.Errorf("the log lacks %q:\n%s", part, logged.String())
+		}
+	}
+}
+
+// TestImpossibleLettersAreGivenUp checks that no lasting refusal stops the partition, and that the log has the offsets and the reason.
+func TestImpossibleLettersAreGivenUp(t *testing.T) {
+	cases := map[string]func(f *fixture){
+		"create the topic dlq.g":     (*fixture).deleteQueue,
+		"raise its max.message.byte": func(f *fixture) { f.configureTopic(queueTopic, "max.message.bytes", "100") },
+		"does not accept a record":   func(f *fixture) { f.refuseLetters(kerr.MessageTooLarge) },
+		"type=LogAppendTime":         func(f *fixture) { f.refuseLetters(kerr.InvalidTimestamp) },
+		"INVALID_RECORD":             func(f *fixture) { f.refuseLetters(kerr.InvalidRecord) },
+		"CORRUPT_MESSAGE":            func(f *fixture) { f.refuseLetters(kerr.CorruptMessage) },
+		"are invalid":                func(f *fixture) { f.configureTopic(queueTopic, "max.message.bytes", "many") },
+		"the records are in t already": func(f *fixture) {
+			f.configureTopic("t", deadLetterSetting, "true")
+			f.set(func(s *Settings) { s.DeadLetterTopic, s.DeadLetterPrefix = "t", "" })
+		},
+		"the broker cannot: INVALID_REPLICATION_FACTOR": func(f *fixture) {
+			f.deleteQueue()
+			f.set(func(s *Settings) { s.DeadLetterCreate = true })
+			f.manager.o.Create = func(context.Context, string, map[string]string) error { return kerr.InvalidReplicationFactor }
+		},
+	}
+	for reason, prepare := range cases {
+		t.Run(reason, func(t *testing.T) {
+			withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
+				prepare(f)
+				a.acknowledgeEach(flight.Reject, flight.Accept, flight.Reject, flight.Reject)
+				time.Sleep(time.Second)
+				f.wantStored("start 4")
+				f.wantLogged(logged, "offsets=0,2-3", reason)
+			})
+		})
+	}
+}
+
+// TestLettersWaitForAnACL checks that an operator has time to add an ACL, and has it again if the ACL is lost later.
+func TestLettersWaitForAnACL(t *testing.T) {
+	withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
+		var refusal atomic.Pointer[kerr.Error]
+		f.answerLetters(func(record.Batch) *kerr.Error { return refusal.Load() })
+		for offset := range int64(2) {
+			refusal.Store(kerr.TopicAuthorizationFailed)
+			a.wantAnswer(flight.Reject, offset, offset, nil)
+			time.Sleep(18 * time.Second)
+			f.wantStored(fmt.Sprintf("start %d, %d-%d#1 archiving", offset, offset, offset))
+			refusal.Store(nil)
+			time.Sleep(time.Second)
+			f.wantStored(fmt.Sprint("start ", offset+1))
+			a.wantAnswer(flight.Renew, offset+1, 3, nil)
+		}
+		wantEqual(f, "the warnings", strings.Count(logged.String(), "waiting for an ACL"), 2)
+		wantEqual(f, "whether a record was given up", strings.Contains(logged.String(), "level=ERROR"), false)
+	})
+}
+
+// TestPartitionWaitsOnceForAnACL checks that the wait has an end, and that later letters do not stop the partition again.
+func TestPartitionWaitsOnceForAnACL(t *testing.T) {
+	for reason, deny := range map[string]func(f *fixture){
+		"allow the brokers to write": func(f *fixture) { f.refuseLetters(kerr.TopicAuthorizationFailed) },
+		"create the topic with": func(f *fixture) {
+			f.deleteQueue()
+			f.set(func(s *Settings) { s.DeadLetterCreate = true })
+			f.manager.o.Create = func(context.Context, string, map[string]string) error { return kerr.ClusterAuthorizationFailed }
+		},
+	} {
+		withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
+			deny(f)
+			a.wantAnswer(flight.Reject, 0, 0, nil)
+			time.Sleep(19 * time.Second)
+			a.wantAnswer(flight.Reject, 1, 1, nil)
+			f.wantStored("start 0, 0-1#1 archiving")
+			time.Sleep(2 * time.Second)
+			f.wantStored("start 2")
+			a.wantAnswer(flight.Reject, 2, 3, nil)
+			f.wantStored("start 4")
+			f.wantLogged(logged, "offsets=0 ", "offsets=1 ", "offsets=2-3 ", reason)
+			wantEqual(f, "the warnings", strings.Count(logged.String(), "waiting for an ACL"), 1)
+		})
+	}
+}
+
+// TestLettersWaitForAnOutage checks that no record is given up while the queue is down, and that an operator can end the wait.
+func TestLettersWaitForAnOutage(t *testing.T) {
+	ends := map[*kerr.Error]func(f *fixture){
+		kerr.NotEnoughReplicas:     (*fixture).deleteQueue,
+		kerr.KafkaStorageError:     func(f *fixture) { f.set(func(s *Settings) { s.DeadLetterTopic = "" }) },
+		kerr.NotLeaderForPartition: func(f *fixture) { f.configureTopic(queueTopic, deadLetterSetting, "false") },
+		kerr.UnknownTopicID:        func(f *fixture) { f.elect(queueTopic, here) },
+	}
+	for outage, end := range ends {
+		withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
+			f.refuseLetters(outage)
+			a.wantAnswer(flight.Reject, 0, 3, nil)
+			time.Sleep(5 * time.Minute)
+			f.wantStored("start 0, 0-3#1 archiving")
+			f.wantLogged(logged, "trying again", outage.Message)
+			end(f)
+			time.Sleep(11 * time.Second)
+			f.wantStored("start 4")
+		})
+	}
+}
+
+// TestCompactionCannotRemoveLetters checks that a letter without a key gets one of its own in a compacted topic, and is no tombstone.
+func TestCompactionCannotRemoveLetters(t *testing.T) {
+	withQueue(t, here, func(f *fixture, a *consumer, _ *kit.Buffer) {
+		f.configureTopic(queueTopic, "cleanup.policy", "compact")
+		a.wantAnswer(flight.Reject, 0, 0, nil)
+		f.set(func(s *Settings) { s.DeadLetterCopy = false })
+		a.wantAnswer(flight.Reject, 1, 2, nil)
+		key := keyOf(t0).String()
+		wantEqual(f, "the letters", f.letters(queueTopic), letterLine("key=0", 0, rejected)+letterLine(key+":1=", 1, rejected)+letterLine(key+":2=", 2, rejected))
+		batches, err := f.replica(TopicPartition{topicID(queueTopic), 0}).CoordinatorLog().Read(0, 1<<20)
+		f.must(err)
+		records, _ := recordsIn(f.t, batches)
+		wantEqual(f, "whether the letter is a tombstone", records[2].Value == nil, false)
+		f.wantStored("start 3")
+	})
+}
+
+// TestLettersShrinkUntilTheyFit checks that a leader which takes less than max.message.bytes gets smaller batches, and letters without
+// their copy.
+func TestLettersShrinkUntilTheyFit(t *testing.T) {
+	withQueue(t, here, func(f *fixture, a *consumer, _ *kit.Buffer) {
+		f.configureTopic(queueTopic, "internal.segment.bytes", "600")
+		f.appendValues(record.None, strings.Repeat("v", 600))
+		f.produce(t0, 1)
+		a.Fetch(f.t.Context(), a.request)
+		a.wantAnswer(flight.Reject, 0, 5, nil)
+		f.wantStored("start 6")
+		want, got := "", ""
+		for offset, copied := range []string{"key=0", "key=1", "key=2", "key=3", "=", "key=5"} {
+			want += letterLine(copied, int64(offset), rejected)
+		}
+		queue := f.replica(TopicPartition{topicID(queueTopic), 0})
+		for offset := int64(0); offset < queue.Log().EndOffset(); offset = int64(strings.Count(got, "\n")) {
+			batch, err := queue.CoordinatorLog().Read(offset, 1)
+			f.must(err)
+			got += f.showLetters(batch)
+		}
+		wantEqual(f, "the letters", got, want)
+	})
+}
+
+// TestLettersFitARequest checks that a batch stays below what another broker reads from a connection.
+func TestLettersFitARequest(t *testing.T) {
+	withQueue(t, elsewhere, func(f *fixture, a *consumer, _ *kit.Buffer) {
+		f.set(func(s *Settings) { s.DeadLetterMaxBytes = 400 })
+		f.answerLetters(func(b record.Batch) *kerr.Error {
+			if len(b) > 400 {
+				return kerr.NetworkException
+			}
+			return nil
+		})
+		a.wantAnswer(flight.Reject, 0, 3, nil)
+		f.wantStored("start 4")
+	})
+}
+
+// TestLetterIsNotTooOld checks that a topic which takes no timestamp from the past gets a letter that takes time to arrive.
+func TestLetterIsNotTooOld(t *testing.T) {
+	withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
+		f.configureTopic(queueTopic, "message.timestamp.before.max.ms", "0")
+		f.answerLetters(func(b record.Batch) *kerr.Error {
+			time.Sleep(20 * time.Millisecond)
+			if b.BaseTimestamp() < time.Now().UnixMilli() {
+				return kerr.InvalidTimestamp
+			}
+			return nil
+		})
+		a.wantAnswer(flight.Reject, 0, 3, nil)
+		time.Sleep(time.Second)
+		f.wantStored("start 4")
+		wantEqual(f, "the log", logged.String(), "")
+	})
+}
+
+// TestLettersOfMissingRecords checks which offsets get a letter if the log has no record at them.
+func TestLettersOfMissingRecords(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.useQueue()
+		f.createQueue(queueTopic, here)
+		compacted := record.NewBuilder(record.BuilderOptions{})
+		compacted.AppendRecord(record.Record{Offset: 1, Key: []byte("key"), Value: []byte("1")})
+		compacted.ReachTo(3)
+		_, err := f.replica(t0).Append(compacted.Build(), replica.AcksLeader, replica.NoEpoch, log.Coordinator)
+		f.must(err)
+		f.produceInTransaction(7, 0)
+		f.endTransaction(7, true)
+		p, err := f.manager.partition(group, t0)
+		f.must(err)
+		var got []string
+		dead := []flight.Dead{{Range: flight.Range{First: 0, Last: 2}}, {Range: flight.Range{First: 3, Last: 6}, Rejected: true}}
+		f.must(newDeadReader(p, dead, func(l letter) error {
+			got = append(got, fmt.Sprintf("%d=%s", l.offset, l.value))
+			return nil
+		}).readAll())
+		wantEqual(f, "the letters; 5 is a marker, and 6 is beyond the log", strings.Join(got, " "), "1=1 3= 4=4 6=")
+	})
+}
+
+func (f *fixture) appendValues(codec record.Codec, values ...string) {
+	f.t.Helper()
+	builder := record.NewBuilder(record.BuilderOptions{Codec: codec})
+	for _, value := range values {
+		builder.Append(time.Now().UnixMilli(), nil, []byte(value))
+	}
+	_, err := f.replica(t0).Append(builder.Build(), replica.AcksLeader, replica.NoEpoch, log.Client)
+	f.must(err)
+}
+
+// withLargeBatch runs a test in which the consumer holds a compressed batch. It counts the letters that the queue takes.
+func withLargeBatch(t *testing.T, records int, test func(f *fixture, a *consumer, letters *atomic.Int64)) {
+	withBroker(t, func(f *fixture) {
+		f.useQueue()
+		f.createQueue(queueTopic, elsewhere)
+		var letters atomic.Int64
+		f.answerLetters(func(b record.Batch) *kerr.Error {
+			if len(b) > letterBatchBytes {
+				f.t.Errorf("a batch of letters has %d bytes", len(b))
+			}
+			letters.Add(int64(b.NumRecords()))
+			time.Sleep(time.Millisecond)
+			return nil
+		})
+		f.configureTopic(queueTopic, "max.message.bytes", "100000000")
+		values := make([]string, records)
+		for i := range values {
+			values[i] = strings.Repeat("v", 100)
+		}
+		f.appendValues(record.Zstd, values...)
+		a := f.join("a")
+		a.Fetch(f.t.Context(), a.request)
+		f.diskReads.Store(0)
+		test(f, a, &letters)
+	})
+}
+
+// TestLettersOfALargeBatch checks that the batch is read once for all ranges in it, and that their letters share batches.
+func TestLettersOfALargeBatch(t *testing.T) {
+	records := kit.Size(8000, 100_000)
+	withLargeBatch(t, records, func(f *fixture, a *consumer, letters *atomic.Int64) {
+		types := make([]int8, records)
+		for i := range types {
+			types[i] = []int8{flight.Reject, flight.Accept}[i%2]
+		}
+		a.acknowledgeEach(types...)
+		time.Sleep(100 * time.Millisecond) // for 100 batches of letters
+		wantEqual(f, "the letters", letters.Load(), int64(records/2))
+		f.wantStored(fmt.Sprint("start ", records))
+		if reads := f.diskReads.Load(); reads > 10 {
+			f.t.Errorf("the disk was read %d times, want at most 10", reads)
+		}
+	})
+}
+
+// TestSingleRejectionsShareAReading checks that a large batch is not decoded again for each acknowledgement.
+func TestSingleRejectionsShareAReading(t *testing.T) {
+	const records, rejections = 8000, 200
+	withLargeBatch(t, records, func(f *fixture, a *consumer, letters *atomic.Int64) {
+		for i := range int64(rejections) {
+			a.wantAnswer(flight.Reject, records-1-i, records-1-i, nil)
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		wantEqual(f, "the letters", letters.Load(), rejections)
+		if reads := f.diskReads.Load(); reads > rejections/4 {
+			f.t.Errorf("the disk was read %d times, want at most %d", reads, rejections/4)
+		}
+	})
+}

@@ -1,0 +1,152 @@
+package share
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"time"
+
+	"gregor/internal/protocol/record"
+)
+
+const (
+	// letterBatchBytes limits a batch of several letters, and with it the memory of a delivery.
+	letterBatchBytes = 1 << 20
+	// laterInBatchBytes is how much longer a record can be if it is not the first of its batch: its offset and its length grow.
+	laterInBatchBytes = 5
+)
+
+// letter is what the queue is told about a dead record.
+type letter struct {
+	offset     int64
+	deliveries int16
+	rejected   bool   // otherwise it was delivered too often
+	key, value []byte // the copy of the record, or nil
+}
+
+func (l letter) hasCopy() bool { return l.key != nil || l.value != nil }
+
+func (l letter) withoutCopy() letter {
+	l.key = nil
+	l.value = nil
+	return l
+}
+
+// letterWriter collects letters, and writes them in batches that the queue takes.
+type letterWriter struct {
+	d       *delivery
+	q       *queue
+	pending []letter
+	bytes   int // an upper limit for the size of their batch
+	builder *record.Builder
+}
+
+func newLetterWriter(d *delivery, q *queue) *letterWriter {
+	return &letterWriter{d: d, q: q, bytes: record.HeaderSize, builder: record.NewBuilder(record.BuilderOptions{})}
+}
+
+// add takes the next letter. It leaves out a copy that does not fit, because the headers say where the record is.
+func (w *letterWriter) add(l letter) error {
+	if !w.q.copies || len(l.key)+len(l.value) > w.q.maxBytes {
+		l = l.withoutCopy()
+	}
+	alone := w.encode(l)
+	if alone > w.q.maxBytes {
+		l = l.withoutCopy()
+		alone = w.encode(l)
+	}
+	size := alone - record.HeaderSize + laterInBatchBytes
+	if w.bytes+size > min(w.q.maxBytes, letterBatchBytes) {
+		if err := w.flush(); err != nil {
+			return err
+		}
+	}
+	if alone > w.q.maxBytes { // nothing is pending, so the records finish in order
+		w.d.giveUpTooLarge(l.offset)
+		return nil
+	}
+	l.key = bytes.Clone(l.key)
+	l.value = bytes.Clone(l.value)
+	w.pending = append(w.pending, l)
+	w.bytes += size
+	return nil
+}
+
+func (w *letterWriter) flush() error {
+	if len(w.pending) == 0 {
+		return nil
+	}
+	err := w.write(w.pending)
+	w.pending = nil
+	w.bytes = record.HeaderSize
+	return err
+}
+
+// write has the leader commit letters. It may find a batch too large that is within max.message.bytes: the topic's compression can
+// make it longer, a segment may be shorter, or the leader has another default. Then it gets smaller ones.
+func (w *letterWriter) write(letters []letter) error {
+	p := w.d.p
+	if err := p.ctx.Err(); err != nil {
+		return err
+	}
+	w.encode(letters...)
+	err := p.m.produce(p.ctx, w.q.topic, w.q.partition, w.builder.Build())
+	switch {
+	case err == nil:
+		p.deniedSince = time.Time{}
+		w.d.finish(letters[len(letters)-1].offset)
+		return nil
+	case !isTooLarge(err):
+		return markRefusal(err)
+	case len(letters) > 1:
+		half := len(letters) / 2
+		if err := w.write(letters[:half]); err != nil {
+			return err
+		}
+		return w.write(letters[half:])
+	case letters[0].hasCopy():
+		return w.write([]letter{letters[0].withoutCopy()})
+	}
+	w.d.giveUpTooLarge(letters[0].offset)
+	return nil
+}
+
+// encode puts letters into the builder in place of what it had, and returns the size of the batch.
+func (w *letterWriter) encode(letters ...letter) int {
+	w.builder.Reset(record.BuilderOptions{})
+	timestamp := time.Now().UnixMilli() + w.q.aheadMs
+	for _, l := range letters {
+		if w.q.compacted && l.key == nil {
+			l = w.withOwnKey(l)
+		}
+		w.builder.Append(timestamp, l.key, l.value, w.headers(l)...)
+	}
+	return w.builder.Len()
+}
+
+// withOwnKey makes a letter fit for a compacted topic, which takes no record without a key. The key names the group and the record,
+// so compaction removes only a repetition of this letter. The value is never null, because that would be a tombstone.
+func (w *letterWriter) withOwnKey(l letter) letter {
+	l.key = fmt.Appendf(nil, "%s:%d", w.d.p.key.String(), l.offset)
+	if l.value == nil {
+		l.value = []byte{}
+	}
+	return l
+}
+
+// headers returns Kafka's headers of a dead letter.
+func (w *letterWriter) headers(l letter) []record.Header {
+	p := w.d.p
+	why := "Offset delivery count exceeded the threshold."
+	if l.rejected {
+		why = "Offset rejected by client."
+	}
+	return []record.Header{
+		{Key: "__dlq.errors.topic", Value: []byte(p.replica.Topic())},
+		{Key: "__dlq.errors.partition", Value: strconv.AppendInt(nil, int64(p.key.Partition), 10)},
+		{Key: "__dlq.errors.offset", Value: strconv.AppendInt(nil, l.offset, 10)},
+		{Key: "__dlq.errors.group", Value: []byte(p.key.Group)},
+		{Key: "__dlq.errors.delivery.count", Value: strconv.AppendInt(nil, int64(l.deliveries), 10)},
+		{Key: "__dlq.errors.message", Value: []byte(why)},
+	}
+}

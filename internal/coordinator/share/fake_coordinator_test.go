@@ -1,0 +1,145 @@
+package share
+
+import (
+	"fmt"
+	"log/slog"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/sharestate"
+)
+
+// fakeCoordinator is the real state machine of a share coordinator without a log. A test can delay or refuse its operations.
+type fakeCoordinator struct {
+	t *testing.T
+
+	mu      sync.Mutex
+	machine *sharestate.Machine
+	epoch   int32 // of the last initialization
+	writes  int   // that have arrived
+	hook    func(sharestate.Event) *kerr.Error
+}
+
+func coordinatorConfig() sharestate.Config {
+	return sharestate.Config{
+		UpdatesPerSnapshot: 10, WriteTimeoutMs: 5000, PruneInterval: time.Hour, MaxBatchBytes: 1 << 20,
+		Exists: func([16]byte, int32) bool { return true },
+	}
+}
+
+func newFakeCoordinator(t *testing.T, logger *slog.Logger) *fakeCoordinator {
+	return &fakeCoordinator{t: t, machine: sharestate.NewMachine(coordinatorConfig, logger)}
+}
+
+func keyOf(tp TopicPartition) sharestate.Key {
+	return sharestate.Key{Group: group, TopicID: tp.TopicID, Partition: tp.Partition}
+}
+
+func (c *fakeCoordinator) answer(req kmsg.Request) (kmsg.Response, error) {
+	return sharestate.Answer(req, func(e sharestate.Event) sharestate.Result {
+		c.mu.Lock()
+		hook := c.hook
+		if e.Op == sharestate.Write {
+			c.writes++
+		}
+		c.mu.Unlock()
+		if hook != nil {
+			if err := hook(e); err != nil {
+				return sharestate.Result{Err: err, Text: err.Message}
+			}
+		}
+		return c.decide(e)
+	}), nil
+}
+
+func (c *fakeCoordinator) decide(e sharestate.Event) sharestate.Result {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var out coordinator.Effects[sharestate.Result]
+	c.machine.Decide(1, e, clock.Time{}, &out)
+	for _, r := range out.Records {
+		c.machine.Apply(0, r)
+	}
+	return out.Replies[0].Body
+}
+
+// do is an operation of somebody else: the group coordinator, or another leader.
+func (c *fakeCoordinator) do(op sharestate.Op, tp TopicPartition, s sharestate.State) sharestate.State {
+	c.t.Helper()
+	if op == sharestate.Write { // a leader reads first
+		c.decide(sharestate.Event{Op: sharestate.Read, Key: keyOf(tp), State: s})
+	}
+	r := c.decide(sharestate.Event{Op: op, Key: keyOf(tp), State: s})
+	if r.Err != nil {
+		c.t.Fatalf("cannot %s: %s", op, r.Text)
+	}
+	return r.State
+}
+
+// initialize gives the group a partition, or resets its offset.
+func (c *fakeCoordinator) initialize(tp TopicPartition, startOffset int64) {
+	c.t.Helper()
+	c.epoch++
+	c.do(sharestate.Initialize, tp, sharestate.State{StateEpoch: c.epoch, StartOffset: startOffset})
+}
+
+// intercept sets a function that is asked before each operation of a kind. It may block.
+func (c *fakeCoordinator) intercept(op sharestate.Op, hook func() *kerr.Error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hook = func(e sharestate.Event) *kerr.Error {
+		if e.Op != op {
+			return nil
+		}
+		return hook()
+	}
+}
+
+// refuse answers all operations of a kind with an error; nil ends that.
+func (c *fakeCoordinator) refuse(op sharestate.Op, err *kerr.Error) {
+	c.intercept(op, func() *kerr.Error { return err })
+}
+
+// hold delays the operations of a kind. Each value that is sent lets one through, and closing the channel all.
+func (c *fakeCoordinator) hold(op sharestate.Op) chan<- struct{} {
+	gate := make(chan struct{})
+	c.intercept(op, func() *kerr.Error {
+		select {
+		case <-gate:
+			return nil
+		case <-c.t.Context().Done():
+			return kerr.NotCoordinator
+		}
+	})
+	return gate
+}
+
+func (c *fakeCoordinator) countWrites() int {
+	synctest.Wait()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.writes
+}
+
+// wantStored compares the state of t0, once all goroutines wait, with a text such as "start 2, 3-4#1 accepted". After # comes the
+// number of deliveries.
+func (f *fixture) wantStored(want string) {
+	f.t.Helper()
+	synctest.Wait()
+	wantEqual(f, "the stored state", showState(f.coordinator.do(sharestate.Summarize, t0, sharestate.State{})), want)
+}
+
+func showState(s sharestate.State) string {
+	text := fmt.Sprint("start ", s.StartOffset)
+	for _, b := range s.Batches {
+		text += fmt.Sprintf(", %d-%d#%d %s", b.First, b.Last, b.Deliveries, []string{"available", "acquired", "accepted", "archiving", "archived"}[b.State])
+	}
+	return text
+}

@@ -1,0 +1,182 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/storage/replica"
+)
+
+// Fetch is what a consumer asks for.
+type Fetch struct {
+	MinBytes, MaxBytes    int
+	MaxRecords, BatchSize int64
+	Exact                 bool // no more than MaxRecords (KIP-1206)
+	// Check returns an error for a partition that the consumer may not read.
+	Check func(TopicPartition) error
+	// Access is comparable, and changes with the consumer's permissions. Then the partitions without changes are checked too.
+	Access any
+}
+
+// Fetched is what a consumer gets from one partition.
+type Fetched struct {
+	TopicPartition
+	Err     error
+	Records []byte // whole batches; only the records in Ranges are the consumer's
+	Ranges  []flight.Range
+}
+
+// waker wakes a long poll.
+type waker chan struct{}
+
+// Wake implements [replica.Waiter].
+func (w waker) Wake(*replica.Partition) {
+	select {
+	case w <- struct{}{}:
+	default:
+	}
+}
+
+// poll is one fetch.
+type poll struct {
+	Fetch
+	s         *Session
+	sources   int // of the session, also the quiet ones
+	visits    []visit
+	wake      waker
+	activated []*source // not yet in visits; guarded by Session.mu
+}
+
+// visit is a source that a fetch looks at.
+type visit struct {
+	src       *source
+	p         *partition // that wakes the fetch, or nil
+	delivered bool
+}
+
+// Fetch acquires records. It waits for some until ctx ends. It returns only the partitions with records or an error.
+func (s *Session) Fetch(ctx context.Context, f Fetch) []Fetched {
+	q := s.beginPoll(f)
+	defer q.end()
+	for s.ctx.Err() == nil {
+		last := ctx.Err() != nil
+		ready, out := q.ready()
+		if last || q.hasMinBytes(ready) {
+			out = q.acquire(ready, out)
+		}
+		// A partition that always fails must not make the consumer spin while others work.
+		if last || len(out) == q.sources || slices.ContainsFunc(out, Fetched.isUrgent) {
+			if s.ctx.Err() == nil {
+				return out
+			}
+			s.Close() // again, for what was acquired meanwhile
+		}
+		select {
+		case <-q.wake:
+		case <-ctx.Done():
+		case <-s.ctx.Done():
+		}
+	}
+	return nil
+}
+
+func (f Fetched) isUrgent() bool { return f.Err == nil || errors.Is(f.Err, replica.ErrNotLeader) }
+
+func (s *Session) beginPoll(f Fetch) *poll {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.access != f.Access {
+		s.access = f.Access
+		for _, src := range s.sources {
+			src.activate()
+		}
+	}
+	if len(s.active) > 1 { // each fetch starts with the next partition, so that none starves
+		s.active = append(s.active[1:], s.active[0])
+	}
+	q := &poll{Fetch: f, s: s, sources: len(s.sources), wake: make(waker, 1)}
+	q.add(s.active)
+	s.polls = append(s.polls, q)
+	return q
+}
+
+func (q *poll) add(sources []*source) {
+	q.visits = slices.Grow(q.visits, len(sources))
+	for _, src := range sources {
+		q.visits = append(q.visits, visit{src: src})
+	}
+}
+
+func (q *poll) end() {
+	q.s.mu.Lock()
+	q.s.polls = slices.DeleteFunc(q.s.polls, func(other *poll) bool { return other == q })
+	q.s.mu.Unlock()
+	for _, v := range q.visits {
+		v.p.unwatch(q.wake)
+	}
+	q.skipQuietSources()
+}
+
+// ready returns the partitions that can serve this session, and those that have failed.
+func (q *poll) ready() (ready []*visit, failed []Fetched) {
+	q.s.mu.Lock()
+	q.add(q.activated)
+	q.activated = nil
+	q.s.mu.Unlock()
+	for i := range q.visits {
+		v := &q.visits[i]
+		if err := q.watch(v); err != nil {
+			failed = append(failed, Fetched{TopicPartition: v.src.TopicPartition, Err: err})
+		} else if v.p.mayServe(v.src) {
+			ready = append(ready, v)
+		}
+	}
+	return ready, failed
+}
+
+// watch finds the partition of a source, which from now on wakes this poll.
+func (q *poll) watch(v *visit) error {
+	if v.p == nil {
+		if err := q.Check(v.src.TopicPartition); err != nil {
+			return err
+		}
+	} else if err := context.Cause(v.p.ctx); err != nil && err != errStale && err != context.Canceled {
+		return err
+	}
+	p, err := q.s.m.partition(q.s.group, v.src.TopicPartition)
+	if err == nil && p != v.p {
+		v.p.unwatch(q.wake)
+		p.watch(q.wake)
+		v.p = p
+	}
+	return err
+}
+
+func (q *poll) hasMinBytes(ready []*visit) bool {
+	missing := int64(q.MinBytes)
+	for i := 0; i < len(ready) && missing > 1; i++ {
+		missing -= ready[i].p.available()
+	}
+	return missing <= 1
+}
+
+func (q *poll) acquire(ready []*visit, out []Fetched) []Fetched {
+	g := flight.Grant{Owner: q.s.member, NowMs: q.s.m.clock.MonotonicMs(), Wanted: q.MaxRecords, Exact: q.Exact, RangeSize: q.BatchSize}
+	for left := q.MaxBytes; len(ready) > 0 && g.Wanted > 0 && left > 0; ready = ready[1:] {
+		p := ready[0].p
+		g.Ranges = nil
+		f := Fetched{TopicPartition: TopicPartition{p.key.TopicID, p.key.Partition}}
+		f.Records, f.Err = p.read(&g, left, left == q.MaxBytes)
+		if f.Err == nil {
+			f.Ranges = g.Ranges
+		}
+		left -= len(f.Records)
+		if f.Err != nil || f.Ranges != nil {
+			out = append(out, f)
+			ready[0].delivered = true
+		}
+	}
+	return out
+}

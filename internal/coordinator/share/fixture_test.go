@@ -1,0 +1,288 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
+	"gregor/test/kit"
+)
+
+const (
+	here, elsewhere int32 = 1, 2 // brokers
+	group                 = "g"
+	lockTime              = 30 * time.Second
+)
+
+// t0 and t1 are the partitions of the topic t. Most tests use only t0.
+var t0, t1 = TopicPartition{topicID("t"), 0}, TopicPartition{topicID("t"), 1}
+
+func topicID(name string) (id metadata.UUID) {
+	copy(id[:], name+"................")
+	return id
+}
+
+// fixture is one broker with real logs in memory. It leads t0 and t1, and the group has been given both. The share coordinator is on
+// the other broker.
+type fixture struct {
+	t           *testing.T
+	manager     *Manager
+	replicas    *replica.Manager
+	coordinator *fakeCoordinator
+	local       *sharestate.Service // has no partition unless a test elects it
+	image       atomic.Pointer[metadata.Image]
+	settings    atomic.Pointer[Settings]
+	unreadable  atomic.Bool // reads of the disk fail
+	diskReads   atomic.Int64
+	tier        fakeTier
+
+	// send answers the requests to the other broker. It may block.
+	send func(kmsg.Request) (kmsg.Response, error)
+}
+
+// withBroker runs a test in a bubble of synctest, which also fails it if a goroutine is left after Close.
+func withBroker(t *testing.T, test func(f *fixture)) {
+	kit.Bubble(t, func(t *testing.T) { test(newFixture(t)) })
+}
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t}
+	logger := slog.New(slog.DiscardHandler)
+	f.settings.Store(&Settings{Earliest: true, Rules: flight.Rules{LockMs: lockTime.Milliseconds(), MaxLocks: 100, MaxDeliveries: 5, Renew: true}})
+	f.openReplicas()
+	f.createTopic("t", here, here)
+	f.createTopic(sharestate.Topic, elsewhere)
+
+	f.coordinator = newFakeCoordinator(t, logger)
+	f.send = f.coordinator.answer
+	f.coordinator.initialize(t0, sharestate.Unknown)
+	f.coordinator.initialize(t1, sharestate.Unknown)
+	f.local = sharestate.NewService(coordinatorConfig, logger)
+	t.Cleanup(f.local.Close)
+
+	f.manager = NewManager(Options{
+		NodeID: here, MaxSessions: 8, Image: f.image.Load, Replicas: f.replicas, Coordinator: f.local, Logger: logger,
+		Settings: func(string) *Settings { return f.settings.Load() },
+		Send: func(broker int32, req kmsg.Request, done func(kmsg.Response, error)) {
+			if broker != elsewhere {
+				t.Errorf("a request goes to broker %d, want %d", broker, elsewhere)
+			}
+			go func() { done(f.send(req)) }()
+		},
+		Create: func(_ context.Context, topic string, configs map[string]string) error {
+			f.createTopic(topic, here)
+			for name, value := range configs {
+				f.configureTopic(topic, name, value)
+			}
+			return nil
+		},
+		TopicConfig: func(topic string) (*config.Values, error) {
+			defaults, _, err := config.ParseBroker(map[string]string{"node.id": "1"})
+			if err != nil {
+				t.Errorf("the broker's settings: %v", err)
+				return nil, err
+			}
+			return config.Topic(defaults, f.image.Load().Config(metadata.TopicConfig, topic))
+		},
+	})
+	t.Cleanup(f.manager.Close)
+	return f
+}
+
+func (f *fixture) openReplicas() {
+	cluster := topicID("cluster").String()
+	disk := &vfs.Fault{FS: vfs.NewMem(nil), Hook: func(op vfs.Op, _ string) error {
+		if op == vfs.OpRead {
+			f.diskReads.Add(1)
+		}
+		if op == vfs.OpRead && f.unreadable.Load() {
+			return vfs.ErrFault
+		}
+		return nil
+	}}
+	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/data"}, ClusterID: cluster, NodeID: here, FS: disk})
+	f.must(err)
+	f.t.Cleanup(func() { dirs.Close() })
+	f.image.Store(metadata.NewImage(cluster))
+	f.replicas = replica.NewManager(replica.Options{NodeID: here, Dirs: dirs, Tier: &f.tier, TopicConfig: func(_ string, overrides map[string]string) (replica.TopicConfig, error) {
+		c := log.DefaultConfig()
+		c.CleanupCompact = overrides["cleanup.policy"] == "compact"
+		c.Tiering.Enabled = overrides["remote.storage.enable"] == "true"
+		if bytes, err := strconv.Atoi(overrides["internal.segment.bytes"]); err == nil {
+			c.SegmentBytes = bytes
+		}
+		return replica.TopicConfig{Log: c, MinInSyncReplicas: 1}, nil
+	}})
+	f.t.Cleanup(f.replicas.Close)
+}
+
+func (f *fixture) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *fixture) wantError(what string, got, want error) {
+	f.t.Helper()
+	if !errors.Is(got, want) {
+		f.t.Fatalf("%s: got the error %v, want %v", what, got, want)
+	}
+}
+
+func wantEqual[T comparable](f *fixture, what string, got, want T) {
+	f.t.Helper()
+	if got != want {
+		f.t.Fatalf("%s:\n got %v\nwant %v", what, got, want)
+	}
+}
+
+// set changes the settings of the group.
+func (f *fixture) set(change func(*Settings)) {
+	s := *f.settings.Load()
+	change(&s)
+	f.settings.Store(&s)
+}
+
+func (f *fixture) publish(records ...metadata.Record) {
+	old := f.image.Load()
+	delta := metadata.NewDelta(old)
+	for _, r := range records {
+		if err := delta.Apply(r); err != nil {
+			f.t.Errorf("applying %+v: %v", r, err)
+		}
+	}
+	image := delta.Image(old.Offset()+int64(len(records)), 1)
+	f.replicas.Publish(delta, image)
+	f.image.Store(image)
+}
+
+// createTopic makes a partition for each leader. Both brokers have a replica, and only the leader is in sync.
+func (f *fixture) createTopic(name string, leaders ...int32) {
+	records := []metadata.Record{&metadata.TopicRecord{Name: name, TopicID: topicID(name)}}
+	for i, leader := range leaders {
+		records = append(records, &metadata.PartitionRecord{
+			TopicID: topicID(name), PartitionID: int32(i), Replicas: []int32{here, elsewhere}, ISR: []int32{leader}, Leader: leader,
+		})
+	}
+	f.publish(records...)
+}
+
+func (f *fixture) configureTopic(topic, name, value string) {
+	f.publish(&metadata.ConfigRecord{ResourceType: int8(metadata.TopicConfig), ResourceName: topic, Name: name, Value: &value})
+}
+
+// elect gives the first partition of a topic another leader, which alone is in sync.
+func (f *fixture) elect(topic string, leader int32) { f.electWithISR(topic, leader, leader) }
+
+func (f *fixture) electWithISR(topic string, leader int32, isr ...int32) {
+	r := metadata.NewPartitionChangeRecord()
+	r.TopicID, r.PartitionID, r.Leader, r.ISR = topicID(topic), 0, leader, isr
+	f.publish(r)
+}
+
+// setISR changes the ISR of the first partition of a topic. The other broker never fetches, so nothing is committed while it is in it.
+func (f *fixture) setISR(topic string, isr ...int32) {
+	r := metadata.NewPartitionChangeRecord()
+	r.TopicID, r.PartitionID, r.ISR = topicID(topic), 0, isr
+	f.publish(r)
+}
+
+// failOver lets the other broker lead t0 for one epoch. This one then has nothing but the stored state.
+func (f *fixture) failOver() {
+	f.elect("t", elsewhere)
+	f.elect("t", here)
+}
+
+func (f *fixture) replica(tp TopicPartition) *replica.Partition {
+	f.t.Helper()
+	p, err := f.replicas.PartitionByID(tp.TopicID, tp.Partition)
+	f.must(err)
+	return p
+}
+
+// produce appends a batch for each count. The value of a record is its offset. It returns the size of the last batch.
+func (f *fixture) produce(tp TopicPartition, counts ...int) (bytes int) {
+	f.t.Helper()
+	for _, n := range counts {
+		bytes = f.appendBatch(tp, n, record.BuilderOptions{})
+	}
+	return bytes
+}
+
+func (f *fixture) appendBatch(tp TopicPartition, records int, o record.BuilderOptions) (bytes int) {
+	f.t.Helper()
+	p, builder := f.replica(tp), record.NewBuilder(o)
+	for i := range int64(records) {
+		builder.Append(time.Now().UnixMilli(), []byte("key"), strconv.AppendInt(nil, p.Log().EndOffset()+i, 10))
+	}
+	batch := builder.Build()
+	_, err := p.Append(batch, replica.AcksLeader, replica.NoEpoch, log.Client)
+	f.must(err)
+	return len(batch)
+}
+
+// produceInTransaction appends one record to t0.
+func (f *fixture) produceInTransaction(producer int64, sequence int32) {
+	f.t.Helper()
+	f.appendBatch(t0, 1, record.BuilderOptions{Transactional: true, Producer: &record.Producer{ID: producer, BaseSequence: sequence}})
+}
+
+func (f *fixture) endTransaction(producer int64, commit bool) {
+	f.t.Helper()
+	_, err := f.replica(t0).AppendMarker(log.Marker{ProducerID: producer, Commit: commit}, replica.NoEpoch)
+	f.must(err)
+}
+
+// deleteBefore moves the log start of t0.
+func (f *fixture) deleteBefore(offset int64) {
+	f.t.Helper()
+	_, err := f.replica(t0).Log().DeleteRecordsBefore(offset)
+	f.must(err)
+}
+
+// pending is a call that runs in the background.
+type pending[T any] struct {
+	f      *fixture
+	result chan T
+}
+
+func start[T any](f *fixture, call func() T) pending[T] {
+	p := pending[T]{f, make(chan T, 1)}
+	go func() { p.result <- call() }()
+	return p
+}
+
+// wantWaiting fails the test if the call returns before any more time passes.
+func (p pending[T]) wantWaiting(when string) {
+	p.f.t.Helper()
+	synctest.Wait()
+	if len(p.result) > 0 {
+		p.f.t.Fatalf("%s: got the answer %v, want none yet", when, <-p.result)
+	}
+}
+
+// now returns the result, and fails the test if time would have to pass for it.
+func (p pending[T]) now(when string) T {
+	p.f.t.Helper()
+	synctest.Wait()
+	if len(p.result) == 0 {
+		p.f.t.Fatalf("%s: got no answer, want one at once", when)
+	}
+	return <-p.result
+}

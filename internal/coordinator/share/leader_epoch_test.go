@@ -1,0 +1,128 @@
+package share
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/replica"
+)
+
+// electAtOnce lets the brokers lead t0 in turn, in one step of the metadata. The replica sees only the last of them.
+func (f *fixture) electAtOnce(leaders ...int32) {
+	var records []metadata.Record
+	for _, leader := range leaders {
+		r := metadata.NewPartitionChangeRecord()
+		r.TopicID = t0.TopicID
+		r.PartitionID = t0.Partition
+		r.Leader = leader
+		records = append(records, r)
+	}
+	f.publish(records...)
+}
+
+// TestLocksOutlastANewLeaderEpoch checks that locks keep their holder and their end, and records their count, while nobody else has led.
+func TestLocksOutlastANewLeaderEpoch(t *testing.T) {
+	for name, change := range map[string]func(*fixture){
+		"one epoch":              func(f *fixture) { f.electAtOnce(here) },
+		"three epochs at once":   func(f *fixture) { f.electAtOnce(here, here, here) },
+		"a leader that was idle": func(f *fixture) { f.electAtOnce(elsewhere, here) },
+		"no leader in between": func(f *fixture) {
+			f.electAtOnce(metadata.NoLeader)
+			f.join("c").wantFetchError(replica.ErrNotLeader)
+			synctest.Wait()
+			f.electAtOnce(here)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRecordsHeld(t, func(f *fixture, a *consumer) {
+				time.Sleep(lockTime / 2)
+				change(f)
+				poll := f.join("b").poll()
+				poll.wantWaiting("in the new epoch")
+				a.wantAnswer(flight.Accept, 0, 1, nil)
+				f.wantStored("start 2")
+				stored := f.coordinator.do(sharestate.Summarize, t0, sharestate.State{})
+				wantEqual(f, "the stored leader epoch", stored.LeaderEpoch, f.replica(t0).Leadership().Epoch)
+				time.Sleep(lockTime / 2)
+				wantEqual(f, "the fetch", poll.now("when the locks expire"), "2-3#2")
+			})
+		})
+	}
+}
+
+// TestNewLeaderEpochDuringAWrite checks that the acknowledgements in the write and behind it are confirmed.
+func TestNewLeaderEpochDuringAWrite(t *testing.T) {
+	withRecordsHeld(t, func(f *fixture, a *consumer) {
+		writes := f.coordinator.hold(sharestate.Write)
+		first := a.acknowledge(flight.Accept, 0, 0)
+		first.wantWaiting("during its write")
+		second := a.acknowledge(flight.Release, 1, 1)
+		f.electAtOnce(here)
+		third := a.acknowledge(flight.Accept, 2, 2)
+		close(writes)
+		for _, answer := range []pending[error]{first, second, third} {
+			f.wantError("the acknowledgement", answer.now("after the write"), nil)
+		}
+		f.join("b").wantFetch("1-1#2")
+	})
+}
+
+// TestNewLeaderEpochDuringALongPoll checks that the fetch goes on waiting, and gets only the new records.
+func TestNewLeaderEpochDuringALongPoll(t *testing.T) {
+	withRecordsHeld(t, func(f *fixture, _ *consumer) {
+		poll := f.join("b").poll()
+		poll.wantWaiting("while all records are held")
+		f.electAtOnce(here)
+		poll.wantWaiting("in the new epoch")
+		f.produce(t0, 1)
+		wantEqual(f, "the fetch", poll.now("with a new record"), "4-4#1")
+	})
+}
+
+// TestNewLeaderEpochDuringTheLoad checks that the waiting fetch gets records and no error.
+func TestNewLeaderEpochDuringTheLoad(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.produce(t0, 2)
+		reads := f.coordinator.hold(sharestate.Read)
+		poll := f.join("a").poll()
+		poll.wantWaiting("during the load")
+		f.electAtOnce(here)
+		close(reads)
+		wantEqual(f, "the fetch", poll.now("after the load"), "0-1#1")
+	})
+}
+
+// TestUnseenLeaderWins checks that the window is dropped if another broker has used the state in an epoch that the replica never saw.
+func TestUnseenLeaderWins(t *testing.T) {
+	accepted := sharestate.State{StateEpoch: 1, LeaderEpoch: 1, Batches: []sharestate.Batch{
+		{First: 2, Last: 3, State: sharestate.Acknowledged, Deliveries: 1},
+	}}
+	t.Run("before the new epoch", func(t *testing.T) {
+		withRecordsHeld(t, func(f *fixture, a *consumer) {
+			synctest.Wait() // otherwise the round after the fetch may find the new epoch before the acknowledgement does
+			f.coordinator.do(sharestate.Write, t0, accepted)
+			f.electAtOnce(elsewhere, here)
+			a.wantAnswer(flight.Accept, 2, 3, replica.ErrNotLeader)
+			f.join("b").wantFetch("0-1#1")
+		})
+	})
+	t.Run("between the two reads", func(t *testing.T) {
+		withRecordsHeld(t, func(f *fixture, a *consumer) {
+			reads := f.coordinator.hold(sharestate.Read)
+			f.electAtOnce(elsewhere, here)
+			poll := a.poll()
+			reads <- struct{}{}
+			poll.wantWaiting("during the second read")
+			f.coordinator.do(sharestate.Write, t0, accepted)
+			close(reads)
+			wantEqual(f, "the fetch", poll.now("after the second read"), "0-1#1")
+			a.wantAnswer(flight.Accept, 2, 3, kerr.InvalidRecordState)
+		})
+	})
+}

@@ -1,0 +1,136 @@
+package share
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+	"gregor/internal/config"
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/replica"
+)
+
+// Settings are the settings of one share group.
+type Settings struct {
+	flight.Rules
+	ReadCommitted bool          // share.isolation.level
+	Earliest      bool          // share.auto.offset.reset=earliest
+	Back          time.Duration // share.auto.offset.reset=by_duration; without both: latest
+
+	DeadLetterTopic  string // errors.deadletterqueue.topic.name
+	DeadLetterCopy   bool   // errors.deadletterqueue.copy.record.enable
+	DeadLetterPrefix string // errors.deadletterqueue.topic.name.prefix
+	DeadLetterCreate bool   // errors.deadletterqueue.auto.create.topics.enable
+
+	// DeadLetterMaxBytes is the largest batch that fits into a request to another broker; 0: any.
+	DeadLetterMaxBytes int
+}
+
+// Options are the arguments of NewManager. All are required.
+type Options struct {
+	NodeID      int32
+	MaxSessions int // group.share.max.share.sessions
+	Settings    func(group string) *Settings
+	Image       func() *metadata.Image
+	Replicas    *replica.Manager
+	Coordinator *sharestate.Service
+	// Send sends a request to another broker. done must not block.
+	Send SendFunc
+	// Create creates a topic with the broker's defaults and these settings. A topic that exists is no error.
+	Create func(ctx context.Context, topic string, configs map[string]string) error
+	// TopicConfig returns the settings of a topic.
+	TopicConfig func(topic string) (*config.Values, error)
+	Logger      *slog.Logger
+}
+
+// Manager has the share partitions and share sessions of a broker.
+type Manager struct {
+	o       Options
+	clock   clock.Clock // for the locks of records
+	ctx     context.Context
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	logLimit    *logging.Limiter
+	blocked     health.Recent
+	lostLetters health.Recent
+
+	mu         sync.Mutex
+	sessions   map[[2]string]*Session                   // by group and member
+	partitions map[string]map[TopicPartition]*partition // by group
+}
+
+// TopicPartition names a partition.
+type TopicPartition struct {
+	TopicID   [16]byte
+	Partition int32
+}
+
+// NewManager returns a manager without sessions. The caller must call Close.
+func NewManager(o Options) *Manager {
+	m := &Manager{o: o, clock: clock.New(nil, nil), sessions: map[[2]string]*Session{}, partitions: map[string]map[TopicPartition]*partition{}}
+	m.logLimit = logging.NewLogLimiter(o.Logger)
+	m.lostLetters.Lasts = lossLasts
+	m.ctx, m.stop = context.WithCancel(context.Background())
+	return m
+}
+
+// Close drops all share partitions, and waits for their goroutines.
+func (m *Manager) Close() {
+	m.mu.Lock()
+	m.stop()
+	m.mu.Unlock()
+	m.running.Wait()
+	m.logLimit.Close()
+}
+
+// LockMs returns how long the consumers of a group have for their records.
+func (m *Manager) LockMs(group string) int32 { return int32(m.o.Settings(group).LockMs) }
+
+// partition returns a share partition that this broker leads. It starts to load one that is not in memory.
+func (m *Manager) partition(group string, tp TopicPartition) (*partition, error) {
+	r, err := m.o.Replicas.PartitionByID(tp.TopicID, tp.Partition)
+	if err != nil {
+		return nil, err
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	leadership := r.Leadership()
+	old := m.partitions[group][tp]
+	if old != nil && (old.replica != r || old.term != leadership.Term) {
+		old.drop(errStale)
+	}
+	switch {
+	case !leadership.Leads || m.ctx.Err() != nil:
+		return nil, replica.ErrNotLeader
+	case old != nil && old.ctx.Err() == nil:
+		return old, nil
+	case m.partitions[group] == nil:
+		m.partitions[group] = map[TopicPartition]*partition{}
+	}
+	p := newPartition(m, sharestate.Key{Group: group, TopicID: tp.TopicID, Partition: tp.Partition}, r, leadership)
+	m.partitions[group][tp] = p
+	m.running.Go(func() {
+		p.end(p.run())
+		m.forget(group, tp, p)
+	})
+	return p, nil
+}
+
+// forget removes a partition that has ended, unless another has replaced it.
+func (m *Manager) forget(group string, tp TopicPartition, p *partition) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.partitions[group][tp] == p {
+		delete(m.partitions[group], tp)
+	}
+	if len(m.partitions[group]) == 0 {
+		delete(m.partitions, group)
+	}
+}

@@ -1,0 +1,110 @@
+package share
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/replica"
+)
+
+// loadedGroups returns the number of groups that have a partition in memory.
+func (f *fixture) loadedGroups() int {
+	synctest.Wait()
+	f.manager.mu.Lock()
+	defer f.manager.mu.Unlock()
+	return len(f.manager.partitions)
+}
+
+// TestLossOfLeadership checks that consumers learn of it at once, also if they have another partition here, and that nothing more is stored.
+func TestLossOfLeadership(t *testing.T) {
+	withRecordsHeld(t, func(f *fixture, a *consumer) {
+		poll := f.join("b", t1).poll()
+		poll.wantWaiting("while all records are held")
+		f.elect("t", elsewhere)
+		wantEqual(f, "the waiting fetch", poll.now("after the election"), replica.ErrNotLeader.Error())
+		a.wantAnswer(flight.Accept, 0, 3, replica.ErrNotLeader)
+		a.wantFetchError(replica.ErrNotLeader)
+		time.Sleep(lockTime)
+		f.wantStored("start 0")
+	})
+}
+
+// TestReturnOfLeadership checks that the state in memory is not used after another broker has led, and that old locks count for nothing.
+func TestReturnOfLeadership(t *testing.T) {
+	withRecordsHeld(t, func(f *fixture, a *consumer) {
+		f.elect("t", elsewhere)
+		f.coordinator.do(sharestate.Write, t0, sharestate.State{StateEpoch: 1, LeaderEpoch: 1, StartOffset: 2})
+		f.elect("t", here)
+		reads := f.coordinator.hold(sharestate.Read)
+		a.wantAnswer(flight.Accept, 2, 3, kerr.InvalidRecordState)
+		close(reads)
+		synctest.Wait()
+		a.wantAnswer(flight.Accept, 2, 3, kerr.InvalidRecordState)
+		a.wantFetch("2-3#1")
+		wantEqual(f, "the stored leader epoch", f.coordinator.do(sharestate.Summarize, t0, sharestate.State{}).LeaderEpoch, 2)
+	})
+}
+
+// TestDeletedTopic checks that a waiting fetch ends with an error, and that the partition leaves the memory.
+func TestDeletedTopic(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		poll := f.join("a").poll()
+		poll.wantWaiting("with an empty log")
+		f.publish(&metadata.RemoveTopicRecord{TopicID: t0.TopicID})
+		if got := poll.now("after the deletion"); !strings.Contains(got, replica.ErrUnknownTopicID.Error()) {
+			f.t.Errorf("the fetch got %q, want the error %v", got, replica.ErrUnknownTopicID)
+		}
+		time.Sleep(2 * idleTime)
+		wantEqual(f, "the groups in memory", f.loadedGroups(), 0)
+	})
+}
+
+// TestIdlePartitionIsDropped checks that a partition stays in memory while it has locks or a waiting fetch, and no longer.
+func TestIdlePartitionIsDropped(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.set(func(s *Settings) { s.LockMs = (10 * idleTime).Milliseconds() })
+		a := f.join("a")
+		poll := a.poll()
+		poll.wantWaiting("with an empty log")
+		f.coordinator.refuse(sharestate.Read, kerr.InvalidRequest) // another load would fail
+		time.Sleep(3 * idleTime)
+		f.produce(t0, 2)
+		wantEqual(f, "the fetch", poll.now("with records"), "0-1#1")
+		time.Sleep(3 * idleTime)
+		a.wantAnswer(flight.Release, 0, 1, nil)
+		time.Sleep(2 * idleTime)
+		wantEqual(f, "the groups in memory", f.loadedGroups(), 0)
+		f.coordinator.refuse(sharestate.Read, nil)
+		a.wantFetch("0-1#2")
+	})
+}
+
+// TestCloseEndsAllWaits checks that Close needs no answer of the coordinator, that all waits end, and that nothing starts afterwards.
+func TestCloseEndsAllWaits(t *testing.T) {
+	withRecordsHeld(t, func(f *fixture, a *consumer) {
+		f.coordinator.hold(sharestate.Write)
+		answer := a.acknowledge(flight.Accept, 0, 3)
+		loading := f.join("b", t1).poll()
+		loading.wantWaiting("during the load")
+		closed := start(f, func() int {
+			f.manager.Close()
+			f.manager.mu.Lock()
+			defer f.manager.mu.Unlock()
+			return len(f.manager.partitions)
+		})
+		wantEqual(f, "the groups whose goroutines had not ended", closed.now("Close"), 0)
+		f.wantError("the acknowledgement", answer.now("after Close"), replica.ErrNotLeader)
+		if got := loading.now("after Close"); !strings.Contains(got, replica.ErrNotLeader.Error()) {
+			f.t.Errorf("the fetch got %q, want the error %v", got, replica.ErrNotLeader)
+		}
+		a.wantFetchError(replica.ErrNotLeader)
+		wantEqual(f, "the groups in memory", f.loadedGroups(), 0)
+	})
+}

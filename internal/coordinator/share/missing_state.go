@@ -1,0 +1,109 @@
+package share
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/sharestate"
+)
+
+// summariesPerRequest limits how long a request for summaries delays the acknowledgements behind it on its connection.
+const summariesPerRequest = 500
+
+// MissingState returns those of a group's partitions for which the share coordinator has no state. It asks again where it has got no
+// answer, until ctx ends. It blocks.
+func (m *Manager) MissingState(ctx context.Context, group string, partitions []TopicPartition) map[TopicPartition]bool {
+	missing := map[TopicPartition]bool{}
+	unanswered := slices.Clone(partitions)
+	for {
+		summaries := m.summaries(ctx, group, unanswered)
+		image := m.o.Image()
+		unanswered = slices.DeleteFunc(unanswered, func(tp TopicPartition) bool {
+			summary, answered := summaries[tp]
+			if answered && !summary.ProvesState() {
+				missing[tp] = true
+			}
+			return answered || !Exists(image, tp.TopicID, tp.Partition)
+		})
+		if len(unanswered) == 0 {
+			return missing
+		}
+		clock.Sleep(ctx, time.Second)
+		if ctx.Err() != nil {
+			return missing
+		}
+	}
+}
+
+// summaries asks once for each partition, and leaves out those that fail. Each broker gets one request at a time.
+func (m *Manager) summaries(ctx context.Context, group string, partitions []TopicPartition) map[TopicPartition]sharestate.Result {
+	topic := m.o.Image().Topic(sharestate.Topic)
+	if topic == nil {
+		return nil
+	}
+	byBroker := map[int32][]TopicPartition{}
+	for _, tp := range partitions {
+		key := sharestate.Key{Group: group, TopicID: tp.TopicID, Partition: tp.Partition}
+		broker := topic.Partitions[coordinator.PartitionOf(key.String(), int32(len(topic.Partitions)))].Leader
+		byBroker[broker] = append(byBroker[broker], tp)
+	}
+	summaries := make(map[TopicPartition]sharestate.Result, len(partitions))
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	for broker, all := range byBroker {
+		asking.Go(func() {
+			for some := range slices.Chunk(all, summariesPerRequest) {
+				resp := m.askForSummaries(ctx, broker, summaryRequest(group, some, 0))
+				if resp == nil {
+					return
+				}
+				mu.Lock()
+				copySummaries(summaries, resp)
+				mu.Unlock()
+			}
+		})
+	}
+	asking.Wait()
+	return summaries
+}
+
+// askForSummaries returns nil if the broker does not answer.
+func (m *Manager) askForSummaries(ctx context.Context, broker int32, req kmsg.Request) *kmsg.ReadShareGroupStateSummaryResponse {
+	var resp kmsg.Response
+	if broker == m.o.NodeID {
+		resp = m.Coordinate(req)
+	} else {
+		resp, _ = m.send(ctx, broker, req)
+	}
+	summaries, _ := resp.(*kmsg.ReadShareGroupStateSummaryResponse)
+	return summaries
+}
+
+func summaryRequest(group string, partitions []TopicPartition, leaderEpoch int32) kmsg.Request {
+	req := &kmsg.ReadShareGroupStateSummaryRequest{GroupID: group}
+	for i, tp := range partitions {
+		if i == 0 || partitions[i-1].TopicID != tp.TopicID {
+			req.Topics = append(req.Topics, kmsg.ReadShareGroupStateSummaryRequestTopic{TopicID: tp.TopicID})
+		}
+		t := &req.Topics[len(req.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.ReadShareGroupStateSummaryRequestTopicPartition{Partition: tp.Partition, LeaderEpoch: leaderEpoch})
+	}
+	return req
+}
+
+func copySummaries(summaries map[TopicPartition]sharestate.Result, resp *kmsg.ReadShareGroupStateSummaryResponse) {
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 {
+				state := sharestate.State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset}
+				summaries[TopicPartition{t.TopicID, p.Partition}] = sharestate.Result{State: state}
+			}
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package share
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"gregor/internal/base/logging"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/metadata"
+)
+
+// A notice tells the leader of share partitions that their stored state was reset or deleted.
+//
+// Kafka's protocol has no request for that. So a notice is a ReadShareGroupStateSummary with noticeEpoch as the leader epoch. Apache
+// Kafka and earlier versions of gregor ignore that field, and answer with a summary or NOT_COORDINATOR.
+//
+// A notice makes the leader compare its state with the coordinator's, and no more: one that is late or repeated must not drop the locks
+// of the new state. If it is lost, the coordinator still refuses the writes of the old state, and the leader finds out with its next
+// write, with the next new session, or after idleTime.
+const noticeEpoch = -2
+
+// noticeTimeout is how long a change of the state waits for leaders that do not answer.
+const noticeTimeout = 2 * time.Second
+
+// StateChanged tells the leaders of partitions that a group's state may have been reset or deleted. It blocks. A leader that has
+// answered delivers no more records from the old state.
+func (m *Manager) StateChanged(ctx context.Context, group string, partitions []TopicPartition) {
+	image := m.o.Image()
+	byLeader := map[int32][]TopicPartition{}
+	for _, tp := range partitions {
+		m.distrust(group, tp) // also if the image names another leader: the replica may be ahead of it
+		if !Exists(image, tp.TopicID, tp.Partition) {
+			continue
+		}
+		leader := image.TopicByID(tp.TopicID).Partitions[tp.Partition].Leader
+		if leader != m.o.NodeID && leader != metadata.NoLeader {
+			byLeader[leader] = append(byLeader[leader], tp)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, noticeTimeout)
+	defer cancel()
+	var sending sync.WaitGroup
+	for leader, led := range byLeader {
+		sending.Go(func() {
+			_, err := m.send(ctx, leader, summaryRequest(group, led, noticeEpoch))
+			if err != nil && m.logLimit.Spend(logging.Source{}, "lost notice", 1) {
+				m.o.Logger.Warn("cannot tell a leader that the offsets of a share group have changed; it finds out within a minute",
+					"group", group, "broker", leader, "error", err.Error())
+			}
+		})
+	}
+	sending.Wait()
+}
+
+func isNotice(e sharestate.Event) bool {
+	return e.Op == sharestate.Summarize && e.LeaderEpoch == noticeEpoch
+}
+
+// distrust stops the deliveries of a partition in memory until it has compared its state with the coordinator's.
+func (m *Manager) distrust(group string, tp TopicPartition) {
+	m.mu.Lock()
+	p := m.partitions[group][tp]
+	m.mu.Unlock()
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.servesAfter = p.requestComparison()
+}

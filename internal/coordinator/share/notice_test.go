@@ -1,0 +1,174 @@
+package share
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/storage/replica"
+)
+
+// createAgain deletes the state of t0, and gives it to a new group of the same name.
+func (c *fakeCoordinator) createAgain(stateEpoch int32, startOffset int64) {
+	c.do(sharestate.Delete, t0, sharestate.State{})
+	c.do(sharestate.Initialize, t0, sharestate.State{StateEpoch: stateEpoch, StartOffset: startOffset})
+}
+
+// replacements are the ways in which the state of withOldState is replaced, and what the new state delivers.
+var replacements = map[string]struct {
+	replace       func(*fakeCoordinator)
+	stored, fetch string
+}{
+	"reset backwards":                   {func(c *fakeCoordinator) { c.initialize(t0, 0) }, "start 0", "0-5#1"},
+	"reset forwards":                    {func(c *fakeCoordinator) { c.initialize(t0, 5) }, "start 5", "5-5#1"},
+	"reset to the same start":           {func(c *fakeCoordinator) { c.initialize(t0, 1) }, "start 1", "1-5#1"},
+	"new group in the same epoch":       {func(c *fakeCoordinator) { c.createAgain(1, sharestate.Unknown) }, "start -1", "0-5#1"},
+	"new group in a lower epoch":        {func(c *fakeCoordinator) { c.createAgain(0, 0) }, "start 0", "0-5#1"},
+	"new group at same epoch and start": {func(c *fakeCoordinator) { c.createAgain(1, 1) }, "start 1", "1-5#1"},
+}
+
+// withOldState runs a test in which the consumer a has accepted the offsets 0 and 2, and holds 1 and 3. Nobody has got 4 and 5.
+func withOldState(t *testing.T, test func(f *fixture, a *consumer)) {
+	withRecordsHeld(t, func(f *fixture, a *consumer) {
+		a.wantAnswer(flight.Accept, 0, 0, nil)
+		a.wantAnswer(flight.Accept, 2, 2, nil)
+		f.produce(t0, 2)
+		test(f, a)
+	})
+}
+
+// TestSessionThatStaysGetsTheNewState checks that the first fetch after a notice has nothing of the old state.
+func TestSessionThatStaysGetsTheNewState(t *testing.T) {
+	for from, tell := range map[string]func(*fixture){
+		"this broker":    func(f *fixture) { f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0}) },
+		"another broker": func(f *fixture) { f.manager.Coordinate(summaryRequest(group, []TopicPartition{t1, t0}, noticeEpoch)) },
+	} {
+		for name, c := range replacements {
+			t.Run(name+" from "+from, func(t *testing.T) {
+				withOldState(t, func(f *fixture, a *consumer) {
+					c.replace(f.coordinator)
+					summaries := f.coordinator.hold(sharestate.Summarize)
+					tell(f)
+					poll := a.poll()
+					poll.wantWaiting("during the comparison")
+					close(summaries)
+					wantEqual(f, "the fetch", poll.now("after the comparison"), c.fetch)
+				})
+			})
+		}
+	}
+}
+
+// TestNoticeDuringAFetch checks that a partition which a fetch has already found ready delivers nothing of the old state.
+func TestNoticeDuringAFetch(t *testing.T) {
+	withOldState(t, func(f *fixture, a *consumer) {
+		a.Update([]TopicPartition{t1}, nil)
+		a.active[0], a.active[1] = a.active[1], a.active[0] // the next fetch looks at t0 first
+		f.coordinator.initialize(t0, 5)
+		a.request.Check = func(tp TopicPartition) error {
+			if tp == t1 {
+				f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0})
+			}
+			return nil
+		}
+		summaries := f.coordinator.hold(sharestate.Summarize)
+		poll := a.poll()
+		poll.wantWaiting("during the comparison")
+		close(summaries)
+		wantEqual(f, "the fetch", poll.now("after the comparison"), "5-5#1")
+	})
+}
+
+// TestOldStateIsNotStoredWithoutANotice checks that a late acknowledgement is neither confirmed nor stored.
+func TestOldStateIsNotStoredWithoutANotice(t *testing.T) {
+	for name, c := range replacements {
+		t.Run(name, func(t *testing.T) {
+			withOldState(t, func(f *fixture, a *consumer) {
+				c.replace(f.coordinator)
+				a.wantAnswer(flight.Accept, 1, 1, replica.ErrNotLeader)
+				f.wantStored(c.stored)
+				a.wantFetch(c.fetch)
+			})
+		})
+	}
+}
+
+// TestWaitingFetchFindsAResetWithoutANotice checks that a partition which stores nothing compares its state once in idleTime.
+func TestWaitingFetchFindsAResetWithoutANotice(t *testing.T) {
+	withRecordsHeld(t, func(f *fixture, a *consumer) {
+		a.wantAnswer(flight.Accept, 0, 3, nil)
+		requests := make(chan kmsg.Request, 100)
+		f.send = func(req kmsg.Request) (kmsg.Response, error) {
+			requests <- req
+			return f.coordinator.answer(req)
+		}
+		poll := a.poll()
+		time.Sleep(5 * idleTime)
+		poll.wantWaiting("at the end of the log")
+		wantEqual(f, "the requests to the coordinator", len(requests), 5)
+		f.coordinator.initialize(t0, 2)
+		time.Sleep(idleTime)
+		wantEqual(f, "the fetch", poll.now("after the next comparison"), "2-3#1")
+	})
+}
+
+// TestNoticeOfADeletion checks that a waiting fetch gets an error.
+func TestNoticeOfADeletion(t *testing.T) {
+	withRecordsHeld(t, func(f *fixture, a *consumer) {
+		poll := start(f, func() []Fetched { return a.fetch(time.Hour) })
+		poll.wantWaiting("while all records are held")
+		f.coordinator.do(sharestate.Delete, t0, sharestate.State{})
+		f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0})
+		f.wantError("the fetch", poll.now("after the notice")[0].Err, kerr.UnknownTopicOrPartition)
+	})
+}
+
+// TestLateNoticeKeepsTheLocks checks that a notice alone drops nothing.
+func TestLateNoticeKeepsTheLocks(t *testing.T) {
+	withOldState(t, func(f *fixture, a *consumer) {
+		f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0})
+		f.join("b").wantFetch("4-5#1")
+		a.wantAnswer(flight.Accept, 1, 1, nil)
+	})
+}
+
+// TestResetByApacheKafka checks that a leader which is also the share coordinator needs no notice.
+func TestResetByApacheKafka(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.coordinateHere()
+		f.state(sharestate.Initialize, sharestate.State{})
+		f.produce(t0, 4)
+		a := f.join("a")
+		a.wantFetch("0-3#1")
+		reset := sharestate.Event{Op: sharestate.Initialize, Key: keyOf(t0), State: sharestate.State{StateEpoch: 1, StartOffset: 2}}
+		f.manager.Coordinate(reset.Request())
+		a.wantFetch("2-3#1")
+	})
+}
+
+// TestNoticesGoToTheLeaders checks that another broker gets one request for its partitions, and is not awaited for long.
+func TestNoticesGoToTheLeaders(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.createTopic("u", elsewhere, here, elsewhere)
+		requests := make(chan kmsg.Request, 10)
+		f.send = func(req kmsg.Request) (kmsg.Response, error) {
+			requests <- req
+			<-f.t.Context().Done()
+			return nil, errors.New("no answer")
+		}
+		began := time.Now()
+		u := topicID("u")
+		f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0, {u, 0}, {u, 1}, {u, 2}, {u, 3}})
+		wantEqual(f, "the wait", time.Since(began), noticeTimeout)
+		synctest.Wait()
+		wantEqual(f, "the requests", len(requests), 1)
+		want := summaryRequest(group, []TopicPartition{{u, 0}, {u, 2}}, noticeEpoch)
+		wantEqual(f, "the request", string((<-requests).AppendTo(nil)), string(want.AppendTo(nil)))
+	})
+}

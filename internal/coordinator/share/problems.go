@@ -1,0 +1,31 @@
+package share
+
+import (
+	"fmt"
+	"time"
+
+	"gregor/internal/base/health"
+)
+
+// lossLasts is how long records without a dead letter are a problem, unless a later letter is written. Such records may be rare, and
+// nothing else shows whether the queue works again.
+const lossLasts = time.Hour
+
+// ReportProblems reports the share groups that wait for their dead-letter queue or their state, or have lost dead letters.
+func (m *Manager) ReportProblems(report health.Report) {
+	m.blocked.Report(report)
+	m.lostLetters.Report(report)
+}
+
+// subject names the share partition in a problem.
+func (p *partition) subject() string {
+	return fmt.Sprintf("%s on %s-%d", p.key.Group, p.replica.Topic(), p.key.Partition)
+}
+
+// noteBlocked notes that the partition cannot go on, and will try again.
+func (p *partition) noteBlocked(detail string) {
+	p.m.blocked.Note(health.GroupBlocked, p.subject(), detail)
+}
+
+// clearBlocked ends what noteBlocked has noted.
+func (p *partition) clearBlocked() { p.m.blocked.Clear(health.GroupBlocked, p.subject()) }

@@ -1,0 +1,45 @@
+package share
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/protocol/record"
+	"gregor/test/kit"
+	"gregor/test/kit/problems"
+)
+
+func TestLostDeadLettersAreAProblemUntilALetterIsWritten(t *testing.T) {
+	withQueue(t, elsewhere, func(f *fixture, a *consumer, _ *kit.Buffer) {
+		var refusal atomic.Pointer[kerr.Error]
+		f.answerLetters(func(record.Batch) *kerr.Error { return refusal.Load() })
+		refusal.Store(kerr.InvalidRecord)
+		a.wantAnswer(flight.Reject, 0, 0, nil)
+		time.Sleep(5 * time.Second)
+		problems.Want(f.t, f.manager.ReportProblems, "dead_letters_lost g on t-0: INVALID_RECORD")
+		refusal.Store(nil)
+		a.wantAnswer(flight.Reject, 1, 1, nil)
+		time.Sleep(time.Second)
+		problems.Want(f.t, f.manager.ReportProblems)
+	})
+}
+
+func TestGroupIsBlockedWhileItsDeadLetterQueueIsDown(t *testing.T) {
+	withQueue(t, elsewhere, func(f *fixture, a *consumer, _ *kit.Buffer) {
+		var refusal atomic.Pointer[kerr.Error]
+		f.answerLetters(func(record.Batch) *kerr.Error { return refusal.Load() })
+		refusal.Store(kerr.NotEnoughReplicas)
+		a.wantAnswer(flight.Reject, 0, 3, nil)
+		time.Sleep(20 * time.Second)
+		problems.Want(f.t, f.manager.ReportProblems)
+		time.Sleep(30 * time.Second)
+		problems.Want(f.t, f.manager.ReportProblems, "group_blocked g on t-0: NOT_ENOUGH_REPLICAS")
+		refusal.Store(nil)
+		time.Sleep(10 * time.Second)
+		problems.Want(f.t, f.manager.ReportProblems)
+	})
+}

@@ -1,0 +1,176 @@
+package share
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
+)
+
+// extent is a range of bytes in a slice of the log.
+type extent struct{ at, size int64 }
+
+// headerChunk is how much is read at once to find the headers of batches.
+const headerChunk = 4 << 10
+
+// remoteTimeout limits one attempt of a goroutine that waits for the remote tier. A poll never does that.
+const remoteTimeout = 30 * time.Second
+
+func (p *partition) readOptions(offset int64, maxBytes int, atLeastOne bool) replica.ReadOptions {
+	return replica.ReadOptions{
+		Offset: offset, MaxBytes: maxBytes, AtLeastOne: atLeastOne,
+		LeaderEpoch: replica.NoEpoch, LastFetchedEpoch: replica.NoEpoch, Committed: p.settings().ReadCommitted,
+	}
+}
+
+// available estimates how many bytes could be acquired.
+func (p *partition) available() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	offset, ok := p.window.Next()
+	if !ok {
+		return 0
+	}
+	o := p.readOptions(offset, 0, false)
+	bytes, _ := replica.OnDisk(p.replica, func() (int64, error) { return p.replica.Available(&o), nil }) // a hung disk has none
+	return bytes
+}
+
+// read acquires records, and returns the batches that contain them. If it fails after it has acquired some, their locks expire.
+func (p *partition) read(g *flight.Grant, maxBytes int, atLeastOne bool) ([]byte, error) {
+	slice, extents, err := p.acquire(g, maxBytes, atLeastOne)
+	if slice.Len() == 0 {
+		return nil, err
+	}
+	defer slice.Close()
+	var batches []byte
+	for _, e := range extents {
+		n := len(batches)
+		batches = append(batches, make([]byte, e.size)...)
+		if got, err := slice.ReadAt(batches[n:], e.at); int64(got) < e.size {
+			return nil, fmt.Errorf("%w: %w", replica.ErrStorage, err)
+		}
+	}
+	p.replica.Traffic().BytesOut.Add(int64(len(batches)))
+	return batches, nil
+}
+
+// acquire reads the log from the first available record on, until it has acquired something or makes no progress.
+func (p *partition) acquire(g *flight.Grant, maxBytes int, atLeastOne bool) (log.Slice, []extent, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	defer func() {
+		if p.window.Changed() || g.Ranges != nil && g.NowMs+p.window.LockMs < p.alarmMs {
+			p.work.Wake(nil)
+		}
+	}()
+	p.refresh()
+	p.window.Skip(0, p.replica.StartOffset()-1)
+	for previous := int64(-1); ; {
+		offset, ok := p.window.Next()
+		if !ok || offset == previous || p.ctx.Err() != nil || p.ended < p.servesAfter {
+			return log.Slice{}, nil, nil
+		}
+		o := p.readOptions(offset, maxBytes, atLeastOne)
+		o.LeaderEpoch = p.leaderEpoch
+		if offset < p.replica.LocalStartOffset() {
+			o.MaxBytes = min(maxBytes, max(2*p.remoteBytesUsed, minRemoteBytes))
+		}
+		res, err := p.replica.ReadUnlessHung(o)     // sessions with other partitions need mu
+		if errors.Is(err, replica.ErrFencedEpoch) { // the replica wakes the poll when it has its new role
+			err = nil
+		}
+		if errors.Is(err, log.ErrOffsetOutOfRange) { // the start has just moved, or the group was reset to an offset that is yet to come
+			err = nil
+		}
+		if res.Pending != nil {
+			p.wakeAfter(res.Pending)
+		}
+		if err != nil || res.Slice.Len() == 0 {
+			return log.Slice{}, nil, err
+		}
+		extents, err := p.scan(g, &res, offset)
+		if res.Remote {
+			p.remoteBytesUsed = bytesUsed(res.Slice, extents)
+		}
+		if extents != nil && !errors.Is(err, replica.ErrStorage) { // on a hung disk the records could not be read either
+			return res.Slice, extents, nil
+		}
+		res.Slice.Close()
+		if err != nil {
+			return log.Slice{}, nil, fmt.Errorf("%w: %w", replica.ErrStorage, err)
+		}
+		previous = offset
+	}
+}
+
+// minRemoteBytes is the least that is asked of the remote tier.
+//
+// A consumer asks for 50 MB, and acquires a few hundred records. A local read is only a range of a file, but a remote one is checked,
+// copied and counted for the quota. So a partition asks for no more than twice of what it has used the last time.
+const minRemoteBytes = 64 << 10
+
+// bytesUsed returns how far a scan has come.
+func bytesUsed(slice log.Slice, acquired []extent) int {
+	if len(acquired) == 0 {
+		return slice.Len()
+	}
+	last := acquired[len(acquired)-1]
+	return int(last.at + last.size)
+}
+
+// wakeAfter has the polls woken when remote records have arrived. All polls want the first available record, so only the newest read
+// counts. mu is held.
+func (p *partition) wakeAfter(pending log.Pending) {
+	p.forgetPending()
+	p.stopPending = pending.Notify(func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.wakePolls()
+	})
+}
+
+// forgetPending undoes wakeAfter. mu is held.
+func (p *partition) forgetPending() {
+	if p.stopPending != nil {
+		p.stopPending()
+		p.stopPending = nil
+	}
+}
+
+// scan offers the batches of a read to the window. It looks at their headers only.
+func (p *partition) scan(g *flight.Grant, res *replica.ReadResult, offset int64) (extents []extent, err error) {
+	scanner := record.NewScanner(p.replica.RecordsUnlessHung(res), headerChunk)
+	defer scanner.Close()
+	for at, end, more := int64(0), int64(res.Slice.Len()), true; at < end && more; {
+		b, size, err := scanner.Header(at, end)
+		if err != nil {
+			return extents, err
+		}
+		acquired := false
+		if b.NumRecords() == 0 || isAborted(b, res.Aborted) {
+			p.window.Skip(offset, b.LastOffset())
+		} else {
+			p.window.Skip(offset, b.BaseOffset()-1)
+			acquired, more = p.window.Acquire(g, b.BaseOffset(), b.LastOffset())
+		}
+		if n := len(extents) - 1; acquired && n >= 0 && extents[n].at+extents[n].size == at {
+			extents[n].size += size
+		} else if acquired {
+			extents = append(extents, extent{at, size})
+		}
+		at, offset = at+size, b.NextOffset()
+	}
+	return extents, nil
+}
+
+func isAborted(b record.Batch, aborted []log.AbortedTxn) bool {
+	return b.IsTransactional() && slices.ContainsFunc(aborted, func(t log.AbortedTxn) bool {
+		return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.BaseOffset() && b.BaseOffset() < t.LastOffset
+	})
+}

@@ -1,0 +1,152 @@
+package share
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/replica"
+)
+
+// stateLog is a replica as the log of a share coordinator, which never calls the methods for transactions.
+type stateLog struct{ replica.CoordinatorLog }
+
+func (stateLog) AppendTransactional(int32, []byte, uint64) (int64, error) {
+	return 0, errors.ErrUnsupported
+}
+
+func (stateLog) AppendMarker(int32, coordinator.Marker) (int64, error) {
+	return 0, errors.ErrUnsupported
+}
+
+// coordinateHere makes this broker the share coordinator, with a real log. It has no state yet.
+func (f *fixture) coordinateHere() {
+	f.elect(sharestate.Topic, here)
+	p := f.replica(TopicPartition{topicID(sharestate.Topic), 0})
+	_, epoch := p.Leader()
+	f.local.Elected(0, epoch, stateLog{p.CoordinatorLog()}, func(int64) {})
+	synctest.Wait()
+}
+
+func (f *fixture) state(op sharestate.Op, s sharestate.State) sharestate.Result {
+	ctx, stop := context.WithTimeout(f.t.Context(), time.Minute)
+	defer stop()
+	return f.manager.State(ctx, sharestate.Event{Op: op, Key: keyOf(t0), State: s})
+}
+
+// TestAcknowledgementWaitsForTheCommit checks with a real coordinator that an append is not enough while a replica lacks it.
+func TestAcknowledgementWaitsForTheCommit(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.coordinateHere()
+		wantEqual(f, "the error of the initialization", f.state(sharestate.Initialize, sharestate.State{}).Err, nil)
+		f.produce(t0, 4)
+		a := f.join("a")
+		a.wantFetch("0-3#1")
+		f.setISR(sharestate.Topic, here, elsewhere)
+		answer := a.acknowledge(flight.Accept, 0, 2)
+		time.Sleep(time.Second)
+		answer.wantWaiting("before the commit")
+		f.setISR(sharestate.Topic, here)
+		f.wantError("the acknowledgement", answer.now("after the commit"), nil)
+		wantEqual(f, "the stored state", showState(f.state(sharestate.Summarize, sharestate.State{}).State), "start 3")
+	})
+}
+
+// TestCoordinateAnswersEachPartition checks that each partition in a request of another broker gets its own result.
+func TestCoordinateAnswersEachPartition(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		req := &kmsg.ReadShareGroupStateRequest{GroupID: group, Topics: []kmsg.ReadShareGroupStateRequestTopic{{
+			TopicID: t0.TopicID, Partitions: []kmsg.ReadShareGroupStateRequestTopicPartition{{Partition: 1}, {Partition: 0}},
+		}}}
+		read := func() []kmsg.ReadShareGroupStateResponseTopicPartition {
+			return f.manager.Coordinate(req).(*kmsg.ReadShareGroupStateResponse).Topics[0].Partitions
+		}
+		wantEqual(f, "the error code of a broker that does not coordinate", read()[0].ErrorCode, kerr.NotCoordinator.Code)
+		f.coordinateHere()
+		f.state(sharestate.Initialize, sharestate.State{StartOffset: 7})
+		got := read()
+		wantEqual(f, "the error code of the partition without a state", got[0].ErrorCode, kerr.InvalidRequest.Code)
+		wantEqual(f, "the start of the other", got[1].StartOffset, 7)
+	})
+}
+
+// TestStateRepeatsLostRequests checks that a request is sent again after an error of the connection, and after no answer.
+func TestStateRepeatsLostRequests(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		var requests atomic.Int32
+		f.send = func(req kmsg.Request) (kmsg.Response, error) {
+			switch requests.Add(1) {
+			case 1:
+				return nil, errors.New("connection refused")
+			case 2:
+				<-f.t.Context().Done()
+			}
+			return f.coordinator.answer(req)
+		}
+		wantEqual(f, "the error", f.state(sharestate.Read, sharestate.State{}).Err, nil)
+		wantEqual(f, "the requests", requests.Load(), 3)
+	})
+}
+
+// TestStateWithoutACoordinator checks that a missing state topic is created, and that the attempts end with the context.
+func TestStateWithoutACoordinator(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.electWithISR(sharestate.Topic, metadata.NoLeader, elsewhere)
+		wantEqual(f, "the error without a leader", f.state(sharestate.Read, sharestate.State{}).Err, kerr.CoordinatorNotAvailable)
+		f.publish(&metadata.RemoveTopicRecord{TopicID: topicID(sharestate.Topic)})
+		f.state(sharestate.Read, sharestate.State{})
+		wantEqual(f, "whether the state topic exists", f.image.Load().Topic(sharestate.Topic) != nil, true)
+	})
+}
+
+// TestStateOfAnUnknownPartition checks that the coordinator's error is final if this broker does not know the partition either.
+func TestStateOfAnUnknownPartition(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.coordinator.refuse(sharestate.Read, kerr.UnknownTopicOrPartition)
+		for _, tp := range []TopicPartition{{t0.TopicID, 2}, {t0.TopicID, -1}, {topicID("u"), 0}} {
+			answer := start(f, func() *kerr.Error {
+				return f.manager.State(f.t.Context(), sharestate.Event{Op: sharestate.Read, Key: keyOf(tp)}).Err
+			})
+			wantEqual(f, "the error", answer.now("for an unknown partition"), kerr.UnknownTopicOrPartition)
+		}
+	})
+}
+
+// TestEndOffset checks that the high watermark comes from the leader, here or on another broker.
+func TestEndOffset(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.produce(t0, 3)
+		f.setISR("t", here, elsewhere)
+		f.produce(t0, 1)
+		offset, err := f.manager.EndOffset(f.t.Context(), "t", 0)
+		f.wantError("asking this broker", err, nil)
+		wantEqual(f, "the offset here", offset, 3)
+		_, err = f.manager.EndOffset(f.t.Context(), "u", 0)
+		f.wantError("asking for an unknown topic", err, replica.ErrUnknownPartition)
+
+		f.elect("t", elsewhere)
+		answer := kmsg.ListOffsetsResponseTopicPartition{Offset: 9}
+		f.send = func(req kmsg.Request) (kmsg.Response, error) {
+			if asked := req.(*kmsg.ListOffsetsRequest).Topics[0]; asked.Topic != "t" || asked.Partitions[0].Timestamp != replica.LatestTimestamp {
+				f.t.Errorf("got a request for %+v, want the latest offset of t", asked)
+			}
+			return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Partitions: []kmsg.ListOffsetsResponseTopicPartition{answer}}}}, nil
+		}
+		offset, err = f.manager.EndOffset(f.t.Context(), "t", 0)
+		f.wantError("asking the other broker", err, nil)
+		wantEqual(f, "the offset there", offset, 9)
+		answer.ErrorCode = kerr.NotLeaderForPartition.Code
+		_, err = f.manager.EndOffset(f.t.Context(), "t", 0)
+		f.wantError("asking a broker that refuses", err, kerr.NotLeaderForPartition)
+	})
+}

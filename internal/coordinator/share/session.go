@@ -1,0 +1,183 @@
+package share
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/storage/replica"
+)
+
+// The epochs that open and close a session. Each request in between has the next number.
+const (
+	OpenEpoch  = 0
+	CloseEpoch = -1
+)
+
+// Session has the partitions that one consumer fetches from this broker. It ends with the connection that opened it, and then the
+// consumer's records are released. So they are delivered again at once when the consumer dies.
+type Session struct {
+	m             *Manager
+	group, member string
+	ctx           context.Context // ends with the session
+	end           context.CancelFunc
+	epoch         int32 // of the next request; guarded by Manager.mu
+
+	mu      sync.Mutex
+	sources map[TopicPartition]*source
+	active  []*source // those that are not quiet, in the order of the last fetch
+	polls   []*poll
+	access  any // of the last fetch
+}
+
+// Session checks the epoch of a request and returns its session. conn ends with the request's connection.
+func (m *Manager) Session(conn context.Context, group, member string, epoch int32) (*Session, *kerr.Error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	key := [2]string{group, member}
+	s := m.sessions[key]
+	switch {
+	case epoch == OpenEpoch:
+		if s != nil {
+			s.end()
+		} else if len(m.sessions) >= m.o.MaxSessions {
+			return nil, kerr.ShareSessionLimitReached
+		}
+		s = &Session{m: m, group: group, member: member, sources: map[TopicPartition]*source{}}
+		s.ctx, s.end = context.WithCancel(conn)
+		context.AfterFunc(s.ctx, s.Close)
+		m.sessions[key] = s
+	case s == nil:
+		return nil, kerr.ShareSessionNotFound
+	case epoch != s.epoch && epoch != CloseEpoch:
+		return nil, kerr.InvalidShareSessionEpoch
+	}
+	s.epoch = s.epoch%math.MaxInt32 + 1
+	return s, nil
+}
+
+// Close ends the session, and releases the consumer's records unless it has opened another one.
+func (s *Session) Close() {
+	s.end()
+	s.stopWatching()
+	key := [2]string{s.group, s.member}
+	var all []*partition
+	s.m.mu.Lock()
+	if now := s.m.sessions[key]; now == s || now == nil {
+		delete(s.m.sessions, key)
+		all = slices.Collect(maps.Values(s.m.partitions[s.group]))
+	}
+	s.m.mu.Unlock()
+	for _, p := range all {
+		p.change(func(w *flight.Window) bool { return w.ReleaseAll(s.member) })
+	}
+}
+
+func (s *Session) stopWatching() {
+	s.mu.Lock()
+	all := slices.Collect(maps.Values(s.sources))
+	s.mu.Unlock()
+	for _, src := range all {
+		src.forget()
+	}
+}
+
+// maxSources limits the memory of a session. No broker leads as many partitions.
+const maxSources = 100_000
+
+// Update adds and removes partitions.
+func (s *Session) Update(add, forget []TopicPartition) {
+	s.add(add)
+	for _, src := range s.remove(forget) {
+		src.forget()
+	}
+}
+
+func (s *Session) add(partitions []TopicPartition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, tp := range partitions {
+		if s.sources[tp] == nil && len(s.sources) < maxSources {
+			s.sources[tp] = &source{TopicPartition: tp, s: s}
+			s.active = append(s.active, s.sources[tp])
+		}
+	}
+}
+
+func (s *Session) remove(partitions []TopicPartition) (removed []*source) {
+	if len(partitions) == 0 {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, tp := range partitions {
+		if src := s.sources[tp]; src != nil {
+			delete(s.sources, tp)
+			src.quiet = false // so that a late wake does not bring it back
+			removed = append(removed, src)
+		}
+	}
+	s.active = slices.DeleteFunc(s.active, func(src *source) bool { return !s.has(src) })
+	return removed
+}
+
+// has reports whether a source has not been removed. mu is held.
+func (s *Session) has(src *source) bool { return s.sources[src.TopicPartition] == src }
+
+// Receipt stands for acknowledgements that are applied, but perhaps not stored yet.
+type Receipt struct {
+	Err   error      // why they are refused
+	p     *partition // nil if nothing was applied
+	round int64
+}
+
+// Acknowledge applies valid acknowledgements.
+func (s *Session) Acknowledge(tp TopicPartition, acks []flight.Ack) Receipt {
+	p, err := s.m.partition(s.group, tp)
+	if err != nil {
+		return Receipt{Err: err}
+	}
+	r := Receipt{Err: flight.Refusal{
+		Err:  kerr.InvalidRecordState,
+		Text: "The records were acquired from an earlier leader, or before the group's offsets were changed.",
+	}}
+	p.change(func(w *flight.Window) bool {
+		r.Err = w.Acknowledge(s.member, acks, s.m.clock.MonotonicMs())
+		if r.Err != nil {
+			return false
+		}
+		r.p = p
+		r.round = p.begun + 1
+		return true
+	})
+	return r
+}
+
+// Wait waits until the acknowledgements are stored. If ctx ends first, they may still be stored later.
+func (r Receipt) Wait(ctx context.Context) error {
+	for r.p != nil {
+		isDropped := r.p.ctx.Err() != nil // read first: a round may end just before the partition is dropped
+		r.p.mu.Lock()
+		isStored := r.p.ended >= r.round
+		next := r.p.roundEnd
+		r.p.mu.Unlock()
+		if isStored {
+			break
+		}
+		if isDropped {
+			return replica.ErrNotLeader
+		}
+		select {
+		case <-next:
+		case <-r.p.ctx.Done():
+		case <-ctx.Done():
+			return kerr.RequestTimedOut
+		}
+	}
+	return r.Err
+}

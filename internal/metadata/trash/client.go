@@ -1,0 +1,132 @@
+package trash
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/base/tagged"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ErrUnsupported says that a node has no trash.
+var ErrUnsupported = errors.New("the broker or the active controller has no trash: it runs Apache Kafka or an older release")
+
+const (
+	timeout      = 30 * time.Second
+	purgesAtOnce = 1000
+)
+
+// List returns the topics of the trash: by name, and the latest deletion of a name first. It needs Describe on the cluster.
+func List(ctx context.Context, to kmsg.Requestor) ([]Topic, error) {
+	list, err := ListWithRestored(ctx, to)
+	return slices.DeleteFunc(list, func(t Topic) bool { return t.Restored }), err
+}
+
+// ListWithRestored is List with the restored topics that still wait for transactions.
+func ListWithRestored(ctx context.Context, to kmsg.Requestor) ([]Topic, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.UnknownTags.Set(trashTag, nil)
+	resp, err := req.RequestWith(ctx, to)
+	if err == nil {
+		err = request.ErrorOf(resp.ErrorCode, resp.ErrorMessage)
+	}
+	if err != nil {
+		return nil, err
+	}
+	text, found := tagged.Value(&resp.UnknownTags, trashTag)
+	if !found {
+		return nil, ErrUnsupported
+	}
+	var list []Topic
+	if err := json.Unmarshal(text, &list); err != nil {
+		return nil, fmt.Errorf("the broker's list of the trash cannot be read: %w", err)
+	}
+	return list, nil
+}
+
+// Request is the argument of Restore.
+type Request struct {
+	ID       metadata.UUID
+	Name     string            // that the topic gets
+	Settings map[string]string // replace some of those that it had
+	// AcceptLoss restores a topic with incomplete or undecided partitions. The former get a leader only by an unclean election.
+	AcceptLoss bool
+	// EndWait goes with AcceptLoss for a topic that is restored already. Its leaders abort the transactions that have no result.
+	EndWait      bool
+	ValidateOnly bool
+}
+
+// Restore brings a topic back. Its partitions get their leaders a moment later. It needs Alter on the cluster, and may be repeated.
+func Restore(ctx context.Context, to kmsg.Requestor, r Request) error {
+	topic := kmsg.CreateTopicsRequestTopic{Topic: r.Name, NumPartitions: 0, ReplicationFactor: -1}
+	topic.UnknownTags.Set(trashTag, r.ID[:])
+	if r.AcceptLoss {
+		topic.UnknownTags.Set(acceptLossTag, nil)
+	}
+	if r.EndWait {
+		topic.UnknownTags.Set(endWaitTag, nil)
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(r.Settings[name])})
+	}
+	req := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, ValidateOnly: r.ValidateOnly, TimeoutMillis: int32(timeout.Milliseconds())}
+	req.Version = req.MaxVersion()
+	resp, err := req.RequestWith(ctx, to)
+	switch {
+	case err != nil && r.ValidateOnly:
+		return err
+	case err != nil:
+		return unanswered(err)
+	case len(resp.Topics) != 1:
+		return fmt.Errorf("the answer has %d topics instead of one", len(resp.Topics))
+	case resp.Topics[0].ErrorCode == kerr.RequestTimedOut.Code && !r.ValidateOnly:
+		return unanswered(kerr.RequestTimedOut)
+	case resp.Topics[0].ErrorCode == kerr.InvalidPartitions.Code:
+		return ErrUnsupported
+	}
+	return request.ErrorOf(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+}
+
+// unanswered is the error of a change that the cluster may have received.
+func unanswered(err error) error {
+	return fmt.Errorf("the controller has not answered, but may still make the change; list the trash to see whether it has: %w", err)
+}
+
+// Empty removes topics from the trash for good. It needs Alter on the cluster, and may be repeated.
+func Empty(ctx context.Context, to kmsg.Requestor, ids ...metadata.UUID) error {
+	for some := range slices.Chunk(ids, purgesAtOnce) {
+		req := &kmsg.DeleteTopicsRequest{TimeoutMillis: int32(timeout.Milliseconds())}
+		req.Version = req.MaxVersion()
+		for _, id := range some {
+			// With the id alone, a controller without a trash would delete the topic if somebody has restored it meanwhile.
+			topic := kmsg.DeleteTopicsRequestTopic{Topic: new(""), TopicID: id}
+			topic.UnknownTags.Set(trashTag, nil)
+			req.Topics = append(req.Topics, topic)
+		}
+		resp, err := req.RequestWith(ctx, to)
+		if err != nil {
+			return unanswered(err)
+		}
+		for _, t := range resp.Topics {
+			switch t.ErrorCode {
+			case kerr.InvalidRequest.Code:
+				return ErrUnsupported
+			case kerr.RequestTimedOut.Code:
+				return unanswered(kerr.RequestTimedOut)
+			}
+			if err := request.ErrorOf(t.ErrorCode, t.ErrorMessage); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

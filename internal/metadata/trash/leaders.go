@@ -1,0 +1,48 @@
+package trash
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/base/words"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// AwaitLeaders follows Restore. It waits until all partitions have a leader, except for t.Waiting. With r.AcceptLoss it asks for the
+// unclean elections of t.Incomplete. A client that may not describe the topic does not wait.
+func AwaitLeaders(ctx context.Context, to kmsg.Requestor, t Topic, r Request, patience time.Duration) error {
+	return request.Retry(ctx, patience, func() error {
+		if r.AcceptLoss && len(t.Incomplete) > 0 {
+			elect := kmsg.NewPtrElectLeadersRequest()
+			elect.ElectionType = 1 // unclean
+			elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: r.Name, Partitions: t.Incomplete}}
+			if _, err := request.Send[*kmsg.ElectLeadersResponse](ctx, to, timeout, elect); err != nil {
+				return err
+			}
+		}
+		resp, err := request.Send[*kmsg.MetadataResponse](ctx, to, timeout, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &r.Name}}})
+		if err != nil {
+			return err
+		}
+		var leaderless []int32
+		for _, topic := range resp.Topics {
+			if topic.ErrorCode != 0 && topic.ErrorCode != kerr.TopicAuthorizationFailed.Code {
+				return request.Answer(topic.ErrorCode, nil)
+			}
+			for _, p := range topic.Partitions {
+				if p.Leader < 0 && !slices.Contains(t.Waiting, p.Partition) {
+					leaderless = append(leaderless, p.Partition)
+				}
+			}
+		}
+		if len(leaderless) > 0 {
+			return request.Passing(fmt.Errorf("there is no leader for %s", words.SomeNamed("partition", leaderless, 10)))
+		}
+		return nil
+	})
+}

@@ -1,0 +1,76 @@
+package fault
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// AnyAPI as the key of a rule stands for all APIs but those that set up a connection.
+const AnyAPI = -1
+
+// Rule selects requests of clients or their responses, and says what happens to them.
+type Rule struct {
+	Key      int16
+	Node     int32  // 0: all
+	ClientID string // empty: all
+	Response bool
+	Count    int // 0: no limit
+	Delay    time.Duration
+	Drop     bool
+
+	hits    atomic.Int64
+	removed chan struct{}
+}
+
+// Hits returns how often the rule was applied.
+func (r *Rule) Hits() int { return int(r.hits.Load()) }
+
+// Add puts a rule into effect. The caller must not change it afterwards.
+func (n *Network) Add(r *Rule) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r.removed = make(chan struct{})
+	n.rules = append(n.rules, r)
+}
+
+// Remove ends a rule, and its delays that have begun. The second call does nothing.
+func (n *Network) Remove(r *Rule) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if i := slices.Index(n.rules, r); i >= 0 {
+		n.rules = slices.Delete(n.rules, i, i+1)
+		close(r.removed)
+	}
+}
+
+// hit returns the oldest rule for a request or its response, and counts it; nil if there is none.
+func (m *Machine) hit(h wire.RequestHeader, response bool) *Rule {
+	m.network.mu.Lock()
+	defer m.network.mu.Unlock()
+	for _, r := range m.network.rules {
+		if r.Response == response && r.selects(m.id, h) && (r.Count == 0 || r.Hits() < r.Count) {
+			r.hits.Add(1)
+			return r
+		}
+	}
+	return nil
+}
+
+func (r *Rule) selects(node int32, h wire.RequestHeader) bool {
+	if r.Node != 0 && r.Node != node || r.ClientID != "" && r.ClientID != h.ClientID {
+		return false
+	}
+	if r.Key != AnyAPI {
+		return r.Key == h.Key
+	}
+	switch kmsg.Key(h.Key) {
+	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate: // clients take a failure here for a wrong configuration
+		return false
+	}
+	return h.Key >= 0 && h.Key <= kmsg.MaxKey
+}

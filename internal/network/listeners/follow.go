@@ -1,0 +1,132 @@
+package listeners
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/config"
+)
+
+// Listeners can be opened and closed while the broker runs. listeners and listener.security.protocol.map are changed
+// like any other setting: internal/broker refuses invalid values, and this file applies the valid ones. A listener
+// that stays keeps its address.
+
+// listenerDrain is how long a closing listener may still send replies.
+const listenerDrain = 5 * time.Second
+
+// BrokerServer is a Server that can stop serving one listener.
+type BrokerServer interface {
+	Server
+	StopListener(ctx context.Context, name string)
+}
+
+// Follow opens and closes the broker's listeners whenever the configuration changes, until StopFollowing. report tells the
+// controller the new addresses.
+func (s *Set) Follow(broker BrokerServer, report func(context.Context) error) {
+	ctx, stop := context.WithCancel(context.Background())
+	s.stopFollowing = stop
+	changed := make(chan struct{}, 1)
+	changed <- struct{}{} // applies changes from before this start
+	cancel := s.o.Live.Subscribe(func(_, _ *config.Values) {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	})
+	s.following.Go(func() {
+		defer cancel()
+		for {
+			select {
+			case <-changed:
+				s.updateListeners(ctx, broker, report)
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+}
+
+// StopFollowing returns when no listener is opened or closed any more.
+func (s *Set) StopFollowing() {
+	if s.stopFollowing != nil {
+		s.stopFollowing()
+	}
+	s.following.Wait()
+}
+
+// updateListeners opens and closes listeners so that they match the configuration, and tells the controller.
+func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report func(context.Context) error) {
+	values := s.o.Live.Load()
+	want, err := values.Listeners()
+	if err != nil {
+		s.o.Logger.Error("listeners not changed: the new configuration is invalid", "error", err.Error())
+		s.lastChange.Store(&[]health.Problem{{Kind: health.SettingNotApplied, Subject: "listeners", Detail: err.Error()}})
+		return
+	}
+	open := s.Broker()
+	named := func(name string) func(config.Listener) bool {
+		return func(l config.Listener) bool { return l.Name == name }
+	}
+	var stay []*Bound
+	var closed []string
+	for _, b := range open {
+		if slices.ContainsFunc(want.Broker, named(b.Name)) || b.Name == s.Configured.InterBroker {
+			stay = append(stay, b)
+			continue
+		}
+		closed = append(closed, b.String())
+		s.Security.Certificates.Remove(subjectOf(b.Name))
+		closing, cancel := context.WithTimeout(ctx, listenerDrain)
+		broker.StopListener(closing, b.Name)
+		cancel()
+	}
+	var opened []string
+	var undone []health.Problem
+	for _, l := range want.Broker {
+		if slices.ContainsFunc(open, func(b *Bound) bool { return b.Name == l.Name }) {
+			continue
+		}
+		more, err := s.listen(ctx, []config.Listener{l})
+		if err != nil {
+			s.o.Logger.Error("cannot open a listener; correct the cause and set listeners again", "listener", l.String(), "error", err.Error())
+			s.Security.Certificates.Remove(subjectOf(l.Name))
+			undone = append(undone, health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(l.Name), Detail: err.Error() + "; correct that, and set listeners again"})
+			continue
+		}
+		stay = append(stay, more...)
+		opened = append(opened, l.String())
+	}
+	s.lastChange.Store(&undone)
+	if len(closed)+len(opened) == 0 {
+		return
+	}
+	s.mu.Lock()
+	s.broker = stay
+	s.brokerAddrs = advertised(slices.DeleteFunc(slices.Clone(want.Advertised), func(l config.Listener) bool {
+		return !slices.ContainsFunc(stay, func(b *Bound) bool { return b.Name == l.Name })
+	}), stay)
+	s.mu.Unlock()
+	for _, b := range stay {
+		if !slices.Contains(open, b) {
+			s.serve(broker, b)
+		}
+	}
+	s.o.Logger.Info("listeners changed", "opened", fmt.Sprint(opened), "closed", fmt.Sprint(closed), "advertised", fmt.Sprint(s.Advertised()))
+	unreported := health.Problem{Kind: health.ListenerUnavailable, Subject: "changed listeners", Detail: "the controller does not know them yet", Since: time.Now()}
+	s.lastChange.Store(new(append(slices.Clone(undone), unreported)))
+	defer s.lastChange.Store(&undone)
+	for ctx.Err() == nil {
+		err := report(ctx)
+		if err == nil {
+			return
+		}
+		s.o.Logger.Warn("could not report the changed listeners to the controller, so clients cannot find them yet; retrying", "error", err.Error())
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package listeners
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/auth/login"
+	"gregor/internal/config"
+	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// UsesSASL reports whether the clients of a listener log in with SASL.
+func UsesSASL(l config.Listener) bool { return strings.HasPrefix(l.Protocol, "SASL_") }
+
+// prepareLogins reads how clients log in at this node, and how this node logs in at others, so that a mistake is found before a port is
+// open.
+func (s *Set) prepareLogins() error {
+	v := s.o.Live.Load()
+	var brokers config.Listener
+	for _, l := range slices.Concat(s.Configured.Broker, s.Configured.Controller) {
+		if l.Name == s.Configured.InterBroker {
+			brokers = l
+		}
+		if err := checkLogin(v, l); err != nil {
+			return err
+		}
+	}
+	shared, err := login.NewShared(s.o.Live, s.o.Logger)
+	if err != nil {
+		return err
+	}
+	s.Logins = shared
+	controllers := v.ControllerListener()
+	for _, l := range []config.Listener{brokers, controllers} {
+		if v.IsAlone() || !UsesSASL(l) {
+			continue
+		}
+		client, err := nodeLogin(v, l)
+		if err == nil {
+			err = client.CheckTokenFile()
+		}
+		if err != nil {
+			return fmt.Errorf("connections to listener %s of other nodes: %w", l.Name, err)
+		}
+	}
+	s.DialBrokers, s.DialControllers = s.loggedIn(s.DialBrokers, brokers), s.loggedIn(s.DialControllers, controllers)
+	return nil
+}
+
+// checkLogin reads how clients log in at a listener.
+func checkLogin(v *config.Values, l config.Listener) error {
+	if !UsesSASL(l) {
+		return nil
+	}
+	_, err := login.NewListener(v, l.Name, nil)
+	return err
+}
+
+// LoginAt is how clients log in at a listener before the metadata is there; nil if they need not.
+func LoginAt(v *config.Values, l config.Listener) *login.Listener {
+	if !UsesSASL(l) {
+		return nil
+	}
+	rules, _ := login.NewListener(v, l.Name, nil) // prepareLogins has looked for errors, after which nobody gets in
+	return rules
+}
+
+// nodeLogin is how this node logs in at a listener of other nodes. They have the same listener as this node, so its login configuration has
+// this node's user.
+func nodeLogin(v *config.Values, l config.Listener) (*login.Client, error) {
+	mechanism := v.String("sasl.mechanism.inter.broker.protocol")
+	if login.IsController(v, l.Name) {
+		mechanism = v.String("sasl.mechanism.controller.protocol")
+	}
+	return login.NewClient(v, l.Name, mechanism)
+}
+
+// loggedIn has connections to a listener of other nodes log in, if it uses SASL. The settings are read for each connection, because a
+// password may be changed while the node runs.
+func (s *Set) loggedIn(dial peer.Dialer, l config.Listener) peer.Dialer {
+	if !UsesSASL(l) {
+		return dial
+	}
+	if dial == nil {
+		dial = peer.DialTCP
+	}
+	var last atomic.Pointer[login.Client]
+	current := func() (*login.Client, error) {
+		client, err := nodeLogin(s.o.Live.Load(), l)
+		if err == nil {
+			client.Keep(last.Load())
+			last.Store(client)
+		}
+		return client, err
+	}
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		client, err := current()
+		if err != nil {
+			return nil, err
+		}
+		conn, err := dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		host, _, _ := net.SplitHostPort(addr)
+		lifetime, err := client.Login(ctx, conn, host)
+		if err != nil {
+			_ = conn.Close()
+			return nil, err
+		}
+		again := func(ctx context.Context, ask func(kmsg.Request) (kmsg.Response, error)) (time.Duration, error) {
+			client, err := current()
+			if err != nil {
+				return 0, err
+			}
+			return client.Exchange(ctx, host, ask)
+		}
+		return peer.Session{Conn: conn, Lifetime: lifetime, Login: again}, nil
+	}
+}

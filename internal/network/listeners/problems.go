@@ -1,0 +1,20 @@
+package listeners
+
+import "gregor/internal/base/health"
+
+// subjectOf names a listener in a problem.
+func subjectOf(listener string) string { return "listener " + listener }
+
+// ReportProblems reports what is wrong with the listeners, their certificates and their logins. It is for [health.Board.Watch].
+func (s *Set) ReportProblems(report health.Report) {
+	s.Security.Certificates.ReportProblems(report)
+	s.Logins.ReportProblems(report)
+	for _, name := range s.o.Live.BlockedListeners() {
+		report(health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(name), Detail: "one of its security settings cannot be resolved"})
+	}
+	if undone := s.lastChange.Load(); undone != nil {
+		for _, p := range *undone {
+			report(p)
+		}
+	}
+}

@@ -1,0 +1,200 @@
+package listeners
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+
+	"gregor/internal/auth/tls"
+	"gregor/internal/config"
+	"gregor/internal/network/peer"
+)
+
+// Security has the TLS settings of this node's listeners, and of its connections to other nodes.
+type Security struct {
+	Certificates *tls.Monitor // has all listeners; other clients of the node add themselves
+
+	live func() *config.Values
+	log  *slog.Logger
+
+	mu           sync.Mutex
+	servers      map[string]*tls.Server     // by listener
+	betweenNodes map[string]bool            // those of them at which nodes connect to each other
+	others       map[string]config.Listener // those of them that are not for the broker: of controllers, and of the web
+	endWatch     context.CancelFunc
+	watching     sync.WaitGroup
+}
+
+// TLSSettings are the ssl.* settings of one listener. Those that begin with listener.name.NAME. go before the general ones. Clients
+// that log in with SASL are asked for certificates only if the listener's own setting says so, as in Kafka.
+func TLSSettings(values func() *config.Values, l config.Listener) tls.Settings {
+	prefix := "listener.name." + strings.ToLower(l.Name) + "."
+	return func(key string) (string, bool) {
+		v := values()
+		if text, ok := v.Text(prefix + key); ok {
+			return text, true
+		}
+		if v.Source(key) == config.SourceDefault || key == "ssl.client.auth" && UsesSASL(l) {
+			return "", false
+		}
+		return v.Text(key)
+	}
+}
+
+// UsesTLS reports whether the connections of a listener are encrypted.
+func UsesTLS(l config.Listener) bool { return l.Protocol == "SSL" || l.Protocol == "SASL_SSL" }
+
+func newSecurity(live *config.Live, log *slog.Logger) *Security {
+	s := &Security{live: live.Load, log: log, servers: map[string]*tls.Server{}, betweenNodes: map[string]bool{}, others: map[string]config.Listener{}}
+	s.Certificates = tls.NewMonitor(log)
+	live.Subscribe(func(_, _ *config.Values) { s.reload() })
+	return s
+}
+
+// Prepare reads the TLS settings of a listener, so that a mistake is found before the port is open.
+func (s *Security) Prepare(l config.Listener) error {
+	if !UsesTLS(l) {
+		return nil
+	}
+	if server := s.nodeServer(l); server != nil {
+		// Kafka refuses to start then. But the other nodes may have other stores, which fit.
+		if err := server.CheckOwnClient(); err != nil {
+			s.log.Warn("nodes with these TLS settings cannot connect to each other; correct the key store or the trust store",
+				"listener", l.Name, "error", err.Error())
+		}
+		return nil
+	}
+	server, err := tls.NewServer(TLSSettings(s.live, l), s.log.With("listener", l.Name))
+	if err != nil {
+		return fmt.Errorf("listener %s: %w", l, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.add(l, server)
+	return nil
+}
+
+// add notes the server of a listener. The caller holds mu.
+func (s *Security) add(l config.Listener, server *tls.Server) {
+	s.servers[l.Name] = server
+	s.Certificates.Add(subjectOf(l.Name), server)
+	ls, err := s.live().Listeners()
+	if err == nil && !slices.ContainsFunc(ls.Broker, func(b config.Listener) bool { return b.Name == l.Name }) {
+		s.others[l.Name] = l
+	}
+}
+
+// listener adds TLS to an open port, if its protocol asks for it.
+func (s *Security) listener(l config.Listener, port net.Listener) net.Listener {
+	if !UsesTLS(l) {
+		return port
+	}
+	secured := tls.NewListener(port, s.Server(l))
+	secured.UserFromLogin = UsesSASL(l)
+	return secured
+}
+
+// Server returns the TLS side of a listener that has been prepared.
+func (s *Security) Server(l config.Listener) *tls.Server {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.servers[l.Name]
+}
+
+// Check tells whether the listeners could go on, and new ones be opened, with altered settings.
+func (s *Security) Check(values *config.Values) error {
+	ls, err := values.Listeners()
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range ls.Broker {
+		if err := values.Blocked(l); err != nil {
+			if s.live().Blocked(l) == nil {
+				return err
+			}
+			continue // it lets nobody in already, and other settings must still be changeable
+		}
+		if err := checkLogin(values, l); err != nil {
+			return err
+		}
+		if !UsesTLS(l) {
+			continue
+		}
+		settings := TLSSettings(func() *config.Values { return values }, l)
+		if server := s.servers[l.Name]; server != nil {
+			err = server.Check(settings)
+		} else {
+			_, err = tls.NewServer(settings, s.log)
+		}
+		if err != nil {
+			return fmt.Errorf("listener %s: %w", l.Name, err)
+		}
+	}
+	for _, l := range s.others {
+		if err := s.servers[l.Name].Check(TLSSettings(func() *config.Values { return values }, l)); err != nil {
+			return fmt.Errorf("listener %s: %w", l.Name, err)
+		}
+	}
+	return nil
+}
+
+// reload has altered settings take effect at once.
+func (s *Security) reload() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, server := range s.servers {
+		server.Reload()
+	}
+}
+
+func (s *Security) client(l config.Listener) (*tls.Client, error) {
+	if server := s.nodeServer(l); server != nil {
+		return server.Client(), nil
+	}
+	if s.Server(l) != nil { // it has logged the warnings of these settings
+		return tls.NewClient(TLSSettings(s.live, l))
+	}
+	client, err := tls.NewLoggingClient(TLSSettings(s.live, l), s.log.With("listener", l.Name))
+	if err == nil {
+		s.Certificates.Add("connections to "+subjectOf(l.Name), client)
+	}
+	return client, err
+}
+
+// Dialer makes connections to a listener of other nodes, which has the same name and settings as the one here.
+func (s *Security) Dialer(dial peer.Dialer, l config.Listener) (peer.Dialer, error) {
+	if !UsesTLS(l) {
+		return dial, nil
+	}
+	client, err := s.client(l)
+	if err != nil {
+		return nil, fmt.Errorf("connections to listener %s: %w", l.Name, err)
+	}
+	if dial == nil {
+		dial = peer.DialTCP
+	}
+	return WithTLS(dial, client), nil
+}
+
+// WithTLS adds the handshake of a client to each connection.
+func WithTLS(dial peer.Dialer, client *tls.Client) peer.Dialer {
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		host, _, _ := net.SplitHostPort(addr)
+		secured, err := client.Connect(ctx, conn, host)
+		if err != nil {
+			_ = conn.Close()
+			return nil, err
+		}
+		return secured, nil
+	}
+}

@@ -1,0 +1,207 @@
+package listeners
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"gregor/internal/auth/login"
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/network/peer"
+)
+
+// Options are the arguments of New. Only Dial may be nil.
+type Options struct {
+	Live *config.Live
+	Disk vfs.FS      // has the node's directories
+	Dial peer.Dialer // connects without TLS and login; nil: TCP
+	// Listen opens a TCP port.
+	Listen func(ctx context.Context, addr string) (net.Listener, error)
+	// Intercept wraps the listener of a name above TLS.
+	Intercept func(name string, l net.Listener) net.Listener
+	Fail      func(error) // called if a listener cannot accept connections any more
+	Logger    *slog.Logger
+}
+
+// Server serves the connections of listeners.
+type Server interface {
+	Serve(name string, l net.Listener) error
+}
+
+// Set is the listeners of a node, and the ways to connect to the same listeners of other nodes.
+type Set struct {
+	Configured      *config.Listeners // at the start
+	Security        *Security
+	Logins          *login.Shared // the node starts and closes it
+	DialBrokers     peer.Dialer   // to the listener between brokers
+	DialControllers peer.Dialer   // to the active controller and the voters
+
+	o               Options
+	controller      []*Bound
+	controllerAddrs []config.Listener // their advertised addresses
+	serving         sync.WaitGroup
+	following       sync.WaitGroup
+	stopFollowing   context.CancelFunc
+	lastChange      atomic.Pointer[[]health.Problem] // what the last change of the listeners has left undone
+
+	mu          sync.Mutex        // guards the fields below, which change with the setting listeners
+	broker      []*Bound          // for clients and other brokers
+	brokerAddrs []config.Listener // their advertised addresses
+}
+
+// New reads the listeners, their logins, and the keys for connections to other nodes. It opens no port.
+func New(o Options) (*Set, error) {
+	v := o.Live.Load()
+	configured, err := v.Listeners()
+	if err != nil {
+		return nil, err
+	}
+	s := &Set{o: o, Configured: configured, Security: newSecurity(o.Live, o.Logger)}
+	if err := s.Security.prepareNodes(v.ControllerListener()); err != nil {
+		return nil, err
+	}
+	if s.DialControllers, err = s.Security.Dialer(o.Dial, v.ControllerListener()); err != nil {
+		return nil, err
+	}
+	for _, l := range configured.Broker {
+		if l.Name != configured.InterBroker {
+			continue
+		}
+		if err := s.Security.prepareNodes(l); err != nil {
+			return nil, err
+		}
+		if s.DialBrokers, err = s.Security.Dialer(o.Dial, l); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.prepareLogins(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Check tells whether the listeners could go on, and new ones be opened, with altered settings.
+func (s *Set) Check(values *config.Values) error {
+	if err := s.Security.Check(values); err != nil {
+		return err
+	}
+	return s.Logins.Check(values)
+}
+
+// Open opens all listeners, or none. Connections wait until a server accepts them.
+func (s *Set) Open(ctx context.Context) error {
+	v := s.o.Live.Load()
+	opened, err := s.listen(ctx, s.Configured.Broker)
+	if err != nil {
+		return err
+	}
+	if v.Roles().Controller {
+		if s.controller, err = s.listen(ctx, s.Configured.Controller); err != nil {
+			closeAll(opened)
+			return err
+		}
+		for _, b := range s.controller {
+			b.Login = LoginAt(v, b.Listener)
+			s.Logins.Attach(b.Name, b.Login)
+		}
+	}
+	s.Security.watch()
+	s.controllerAddrs = advertised(s.Configured.AdvertisedController, s.controller)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.broker = opened
+	s.brokerAddrs = advertised(s.Configured.Advertised, opened)
+	return nil
+}
+
+// Broker returns the open listeners for clients and other brokers.
+func (s *Set) Broker() []*Bound {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.broker)
+}
+
+// Controller returns the open controller listeners.
+func (s *Set) Controller() []*Bound { return s.controller }
+
+// Listening returns the addresses of all open listeners.
+func (s *Set) Listening() []config.Listener { return listening(append(s.Broker(), s.controller...)) }
+
+// Advertised returns the advertised addresses of the broker.
+func (s *Set) Advertised() []config.Listener {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.brokerAddrs
+}
+
+// AdvertisedController returns the advertised addresses of the controller.
+func (s *Set) AdvertisedController() []config.Listener { return s.controllerAddrs }
+
+// Addr returns the advertised address (host:port) of a listener of the broker; of the first one if name is empty.
+func (s *Set) Addr(name string) string {
+	for _, a := range s.Advertised() {
+		if name == "" || a.Name == name {
+			return a.Addr()
+		}
+	}
+	return ""
+}
+
+// ServeBroker accepts connections on all listeners of the broker, and takes the early ones over.
+func (s *Set) ServeBroker(srv Server, early Early) {
+	for _, b := range s.Broker() {
+		s.serveAt(srv, b, s.withEarly(b, early[b.Name]))
+	}
+}
+
+// ServeController accepts connections on all controller listeners.
+func (s *Set) ServeController(srv Server) {
+	for _, b := range s.controller {
+		s.serve(srv, b)
+	}
+}
+
+func (s *Set) serve(srv Server, b *Bound) { s.serveAt(srv, b, b.Socket) }
+
+func (s *Set) serveAt(srv Server, b *Bound, socket net.Listener) {
+	s.serving.Go(func() {
+		if err := srv.Serve(b.Name, socket); err != nil && !errors.Is(err, net.ErrClosed) {
+			s.o.Fail(fmt.Errorf("listener %s: %w", b.Listener, err))
+		}
+	})
+}
+
+// CloseBroker closes the listeners of the broker.
+func (s *Set) CloseBroker() {
+	s.mu.Lock()
+	open := s.broker
+	s.broker = nil
+	s.mu.Unlock()
+	closeAll(open)
+}
+
+// CloseController closes the controller listeners.
+func (s *Set) CloseController() { closeAll(s.controller) }
+
+// Wait returns when no server accepts connections any more. From then on changed stores are not looked for.
+func (s *Set) Wait() {
+	s.serving.Wait()
+	s.Security.stopWatching()
+}
+
+var securityProtocols = map[string]metadata.SecurityProtocol{
+	"PLAINTEXT": metadata.Plaintext, "SSL": metadata.SSL, "SASL_PLAINTEXT": metadata.SASLPlaintext, "SASL_SSL": metadata.SASLSSL,
+}
+
+// SecurityProtocol returns the protocol of a listener as the metadata has it.
+func SecurityProtocol(l config.Listener) metadata.SecurityProtocol {
+	return securityProtocols[l.Protocol]
+}

@@ -1,0 +1,315 @@
+package peer
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+var (
+	// ErrClosed is the error of pending requests when this side closed the connection.
+	ErrClosed = errors.New("connection to the peer is closed")
+	// ErrPeerClosed is the error of pending requests when the peer closed the connection.
+	ErrPeerClosed = errors.New("the peer closed the connection")
+	// ErrTimeout is the error of pending requests when no response came within Options.Timeout.
+	ErrTimeout = errors.New("timed out while waiting for the peer")
+	// ErrProtocol is the error of pending requests when the peer sent invalid data.
+	ErrProtocol = errors.New("the peer sent data that is not valid in Kafka's protocol")
+	// ErrUnsupported means that the peer does not support any version of a request that this program supports. The
+	// connection can still be used.
+	ErrUnsupported = errors.New("the peer does not support this request")
+	// ErrBusy means that more than maxQueuedBytes are waiting to be sent. The connection can still be used.
+	ErrBusy = errors.New("too many requests are waiting to be sent to the peer")
+)
+
+const (
+	// DefaultTimeout is how long requests may wait while the peer sends no response (Kafka's request.timeout.ms).
+	DefaultTimeout = 30 * time.Second
+	// DefaultMaxResponseBytes is the maximum size of a response (Kafka's socket.request.max.bytes).
+	DefaultMaxResponseBytes = 100 << 20
+
+	maxQueuedBytes = 64 << 20 // encoded requests that are not written to the socket yet
+)
+
+// Dialer opens a connection to an address (host:port).
+type Dialer func(ctx context.Context, addr string) (net.Conn, error)
+
+// Options are the settings of a connection.
+type Options struct {
+	Addr     string // "host:port"
+	ClientID string
+	Dial     Dialer // nil: TCP
+	// MaxResponseBytes is the maximum size of a response; 0: DefaultMaxResponseBytes. Memory is allocated only as the
+	// response arrives.
+	MaxResponseBytes int
+	// Timeout closes the connection if requests are pending and no response comes for this long; 0: DefaultTimeout.
+	// It must be longer than any time that a request asks the peer to wait.
+	Timeout time.Duration
+	Logger  *slog.Logger
+}
+
+// Conn is a connection to another node. Its methods can be called from any goroutine.
+type Conn struct {
+	o        Options
+	net      net.Conn
+	session  Session
+	format   *kmsg.RequestFormatter
+	pool     wire.Pool
+	versions map[int16]versionRange // versions that the peer supports; set before Dial returns
+	gregor   bool                   // the peer has sent GregorTag
+	tiering  bool                   // the peer has sent TieringTag
+	offers   []int16                // the private requests that the peer has offered
+
+	direct *direct // nil if only the writer may write; used only by the goroutine that has set writing
+
+	wake chan struct{} // for the writer; has room for one signal
+	done chan struct{} // closed when all requests have their result
+	wg   sync.WaitGroup
+
+	mu      sync.Mutex
+	err     error // why the connection ended; after that no request is accepted
+	nextID  int32
+	out     [][]byte // encoded requests that the writer has not taken yet
+	outSize int      // bytes of out and of the requests that the writer is writing
+	writing bool     // a goroutine is writing to the socket: the writer or a caller of Send
+	pending []pending
+	renewAt time.Time     // from when requests wait for a new login; zero: never
+	held    []heldRequest // wait for a login
+}
+
+// pending is a request without a response.
+type pending struct {
+	id     int32
+	resp   kmsg.Response // empty, with the version of the request
+	pooled bool          // the response refers to the frame's buffer, and done gets the frame
+	done   func(kmsg.Response, *wire.Frame, error)
+}
+
+// Dial connects and asks for the versions that the peer supports. ctx limits both. The caller must call Close.
+func Dial(ctx context.Context, o Options) (*Conn, error) {
+	if o.Dial == nil {
+		o.Dial = DialTCP
+	}
+	if o.MaxResponseBytes <= 0 {
+		o.MaxResponseBytes = DefaultMaxResponseBytes
+	}
+	if o.Timeout <= 0 {
+		o.Timeout = DefaultTimeout
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	nc, err := o.Dial(ctx, o.Addr)
+	if err != nil {
+		return nil, fmt.Errorf("cannot connect to %s: %w", o.Addr, err)
+	}
+	session, expires := nc.(Session)
+	if expires {
+		nc = session.Conn
+	}
+	c := &Conn{
+		session: session, renewAt: renewalTime(session.Lifetime),
+		o: o, net: nc, format: kmsg.NewRequestFormatter(kmsg.FormatterClientID(o.ClientID)),
+		direct: newDirect(nc), wake: make(chan struct{}, 1), done: make(chan struct{}),
+	}
+	c.wg.Go(c.write)
+	c.wg.Go(c.read)
+	if err := c.negotiate(ctx); err != nil {
+		c.Close()
+		return nil, fmt.Errorf("cannot connect to %s: %w", o.Addr, err)
+	}
+	return c, nil
+}
+
+// Addr returns the address that was passed to Dial.
+func (c *Conn) Addr() string { return c.o.Addr }
+
+// Done returns a channel that is closed when the connection has ended and all requests have their result.
+func (c *Conn) Done() <-chan struct{} { return c.done }
+
+// Err returns why the connection ended, or nil while it is open.
+func (c *Conn) Err() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.err
+}
+
+// Close closes the connection, fails the pending requests, and waits until all of them have their result. A done
+// function must not call it: see Abort.
+func (c *Conn) Close() {
+	c.fail(ErrClosed)
+	c.wg.Wait()
+}
+
+// Abort closes the connection without waiting. A done function may call it.
+func (c *Conn) Abort() { c.fail(ErrClosed) }
+
+// Do sends a request and waits for its response. The request is sent in the highest version that both sides support.
+// If ctx ends first, a later response is dropped.
+func (c *Conn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return c.await(ctx, func(done func(kmsg.Response, error)) { c.Send(req, done) })
+}
+
+// doAs is Do in the current version of the request.
+func (c *Conn) doAs(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return c.await(ctx, func(done func(kmsg.Response, error)) {
+		c.sendAs(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })
+	})
+}
+
+func (c *Conn) await(ctx context.Context, send func(done func(kmsg.Response, error))) (kmsg.Response, error) {
+	type result struct {
+		resp kmsg.Response
+		err  error
+	}
+	ch := make(chan result, 1)
+	send(func(resp kmsg.Response, err error) { ch <- result{resp, err} })
+	select {
+	case r := <-ch:
+		return r.resp, r.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// Send queues a request and returns. It does not keep req. done is called exactly once with the response or an error.
+// It must not block, because later responses wait for it. The connection's reader calls it in the order of the
+// requests; Send itself calls it if the request cannot be sent. After a [wire.ErrTooLong] the connection can still be
+// used.
+func (c *Conn) Send(req kmsg.Request, done func(kmsg.Response, error)) {
+	c.send(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })
+}
+
+// Fetched is a response to Fetch. Its record batches are in a buffer that is reused after Release.
+type Fetched struct {
+	*kmsg.FetchResponse
+	frame *wire.Frame
+}
+
+// Release returns the buffer. The second call does nothing.
+func (f *Fetched) Release() { f.frame.Release() }
+
+// SendFetch sends a Fetch. Unlike Send it does not copy the records of the response.
+func (c *Conn) SendFetch(req *kmsg.FetchRequest, done func(*Fetched, error)) {
+	c.send(req, true, func(resp kmsg.Response, frame *wire.Frame, err error) {
+		if err != nil {
+			done(nil, err)
+			return
+		}
+		done(&Fetched{resp.(*kmsg.FetchResponse), frame}, nil)
+	})
+}
+
+func (c *Conn) send(req kmsg.Request, pooled bool, done func(kmsg.Response, *wire.Frame, error)) {
+	v, err := c.version(req)
+	if err != nil {
+		done(nil, nil, err)
+		return
+	}
+	req.SetVersion(v)
+	c.sendAs(req, pooled, done)
+}
+
+// sendAs sends a request in its current version.
+func (c *Conn) sendAs(req kmsg.Request, pooled bool, done func(kmsg.Response, *wire.Frame, error)) {
+	resp := req.ResponseKind()
+	resp.SetVersion(req.GetVersion())
+	b, err := wire.AppendRequest(c.pool.Get(1 << 10)[:0], c.format, req, 0)
+	if err != nil {
+		done(nil, nil, err)
+		return
+	}
+	err = c.queue(b, pending{resp: resp, pooled: pooled, done: done})
+	if err != nil {
+		c.pool.Put(b)
+		done(nil, nil, err)
+	}
+}
+
+// queue sends an encoded request. If no other goroutine is writing and the socket accepts all bytes at once, the
+// caller writes it. Otherwise the writer does, which costs a thread switch.
+func (c *Conn) queue(b []byte, p pending) error {
+	c.mu.Lock()
+	switch {
+	case c.err != nil:
+		defer c.mu.Unlock()
+		return c.err
+	case c.outSize > 0 && c.outSize+len(b) > maxQueuedBytes:
+		defer c.mu.Unlock()
+		return fmt.Errorf("%w: %s, %d bytes are waiting", ErrBusy, c.o.Addr, c.outSize)
+	}
+	c.outSize += len(b)
+	if c.hold(b, p) {
+		c.mu.Unlock()
+		return nil
+	}
+	c.expect(b, p)
+	if c.direct == nil || c.writing || len(c.out) > 0 {
+		c.out = append(c.out, b)
+		c.mu.Unlock()
+		c.wakeWriter()
+		return nil
+	}
+	c.writing = true
+	c.mu.Unlock()
+	n := c.direct.try(b)
+	c.mu.Lock()
+	c.writing = false
+	c.outSize -= n
+	if n < len(b) && c.err == nil {
+		c.out = slices.Insert(c.out, 0, b[n:])
+	}
+	more := len(c.out) > 0
+	c.mu.Unlock()
+	if n == len(b) {
+		c.pool.Put(b)
+	}
+	if more {
+		c.wakeWriter()
+	}
+	return nil
+}
+
+// expect gives a request its correlation id, and waits for its response from now on. The caller holds mu.
+func (c *Conn) expect(b []byte, p pending) {
+	p.id = c.nextID
+	c.nextID++
+	binary.BigEndian.PutUint32(b[8:], uint32(p.id)) // after length, key and version
+	c.pending = append(c.pending, p)
+	if len(c.pending) == 1 {
+		_ = c.net.SetReadDeadline(time.Now().Add(c.o.Timeout))
+	}
+}
+
+func (c *Conn) wakeWriter() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+// fail ends the connection. The reader then fails the pending requests.
+func (c *Conn) fail(err error) {
+	c.mu.Lock()
+	first := c.err == nil
+	if first {
+		c.err = err
+		c.out = nil
+	}
+	c.mu.Unlock()
+	if !first {
+		return
+	}
+	_ = c.net.Close()
+	c.wakeWriter()
+}

@@ -1,0 +1,35 @@
+package peer
+
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/tagged"
+)
+
+// offersTag is the tagged field of an ApiVersions response that lists the keys of private requests which the node serves.
+const offersTag = 26490
+
+// needsOffer marks a private request that not every peer knows. A peer closes the connection when it gets an unknown request, so
+// this one fails with ErrUnsupported unless the peer has offered it.
+type needsOffer interface{ NeedsOffer() }
+
+// Offer says in the answer to a request with SoftwareName that this node serves these private requests.
+func Offer(resp *kmsg.ApiVersionsResponse, keys ...int16) {
+	var value []byte
+	for _, key := range keys {
+		value = binary.BigEndian.AppendUint16(value, uint16(key))
+	}
+	resp.UnknownTags.Set(offersTag, value)
+}
+
+// offered returns the keys that were passed to Offer.
+func offered(resp *kmsg.ApiVersionsResponse) []int16 {
+	var keys []int16
+	value, _ := tagged.Value(&resp.UnknownTags, offersTag)
+	for ; len(value) >= 2; value = value[2:] {
+		keys = append(keys, int16(binary.BigEndian.Uint16(value)))
+	}
+	return keys
+}

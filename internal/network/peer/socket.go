@@ -1,0 +1,89 @@
+package peer
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"gregor/internal/protocol/wire"
+)
+
+// By default TCP resends lost data after 200 ms, then after twice that time, and so on. If a network was down for ten
+// seconds, TCP may notice up to ten seconds later that it works again. That is too long for nodes that wait for each
+// other. So their connections end soon when the other machine is silent, and new ones are tried repeatedly.
+
+const (
+	// lostAfter is how long the other machine may leave data unacknowledged, or send nothing, before the connection
+	// ends. The kernel acknowledges data, so a busy or paused process does not look lost until its receive buffer
+	// has been full for this long. Data resent within this time is at most 1.6 seconds late.
+	lostAfter = 4 * time.Second
+	// probeAfter is how long a connection is silent before a keep-alive probe is sent.
+	probeAfter = time.Second
+	// redialAfter is how long an attempt to connect may take before another one is started in parallel: its first
+	// packet may be lost.
+	redialAfter = time.Second
+)
+
+// NoticeLoss makes a connection between nodes end soon after the other machine has gone. Both sides must call it,
+// because a side that only waits for a response sends nothing that could remain unacknowledged. It does nothing if c
+// is not a TCP connection.
+func NoticeLoss(c net.Conn) {
+	tc := wire.TCP(c)
+	if tc == nil {
+		return
+	}
+	probes := int(lostAfter/probeAfter) - 1
+	_ = tc.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: probeAfter, Interval: probeAfter, Count: probes})
+	limitUnacknowledged(tc, lostAfter)
+}
+
+// DialTCP is the Dialer for connections between nodes. It starts a new attempt each second until one succeeds or all
+// have failed.
+func DialTCP(ctx context.Context, addr string) (net.Conn, error) {
+	return dialAgain(ctx, addr, func(ctx context.Context, addr string) (net.Conn, error) {
+		var d net.Dialer
+		return d.DialContext(ctx, "tcp", addr)
+	})
+}
+
+func dialAgain(ctx context.Context, addr string, dial Dialer) (net.Conn, error) {
+	var wg sync.WaitGroup
+	all, cancel := context.WithCancel(ctx)
+	defer func() {
+		cancel()
+		wg.Wait()
+	}()
+	type attempt struct {
+		c   net.Conn
+		err error
+	}
+	attempts := make(chan attempt)
+	begin := func() {
+		c, err := dial(all, addr)
+		select {
+		case attempts <- attempt{c, err}:
+		case <-all.Done():
+			if c != nil {
+				_ = c.Close()
+			}
+		}
+	}
+	again := time.NewTicker(redialAfter)
+	defer again.Stop()
+	wg.Go(begin)
+	for {
+		select {
+		case a := <-attempts:
+			if a.err == nil {
+				NoticeLoss(a.c)
+			}
+			return a.c, a.err
+		case <-again.C:
+			wg.Go(begin)
+		case <-ctx.Done():
+			return nil, fmt.Errorf("no answer: %w", ctx.Err())
+		}
+	}
+}

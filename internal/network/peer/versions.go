@@ -1,0 +1,126 @@
+package peer
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/tagged"
+)
+
+// FirstPrivateKey is the lowest API key of private requests between the nodes of this program. They are not listed in
+// ApiVersions, so they are sent in their own version.
+const FirstPrivateKey = 26000
+
+// SoftwareName is the client software name in ApiVersions requests between nodes (KIP-511).
+const SoftwareName = "gregor-node"
+
+// GregorTag is an empty tagged field by which an ApiVersions response tells another node that it comes from gregor.
+const GregorTag = 26482
+
+// TieringTag is an empty tagged field beside GregorTag. It says that the version has tiered storage, whether or not that is turned on.
+const TieringTag = 26491
+
+// HasGregorTag reports whether the answer to a request with SoftwareName has GregorTag.
+func HasGregorTag(resp *kmsg.ApiVersionsResponse) bool {
+	return tagged.Has(&resp.UnknownTags, GregorTag)
+}
+
+// LacksTiering reports whether the peer, which must be a broker, runs a version of gregor without tiered storage. A gregor that is too
+// old for GregorTag does not offer CreateDelegationToken, which every broker of Apache Kafka with tiered storage does.
+func (c *Conn) LacksTiering() bool {
+	if c.gregor {
+		return !c.tiering
+	}
+	_, isApache := c.versions[int16(kmsg.CreateDelegationToken)]
+	return !isApache
+}
+
+// IsApacheController reports whether the peer is a controller of Apache Kafka. A gregor that is too old for GregorTag does not
+// offer Vote.
+func (c *Conn) IsApacheController() bool {
+	_, votes := c.versions[int16(kmsg.Vote)]
+	return votes && !c.gregor
+}
+
+// IsStarting reports whether the peer offers nothing but ApiVersions, as a node does until its controller is open. What it will
+// support is not known yet, and needs a new connection.
+func (c *Conn) IsStarting() bool { return len(c.versions) == 1 }
+
+type versionRange struct{ min, max int16 }
+
+// negotiate asks which versions the peer supports. A peer that does not support our version of ApiVersions answers in
+// version 0 (KIP-511), and gets a second request in that version.
+func (c *Conn) negotiate(ctx context.Context) error {
+	resp, err := c.askVersions(ctx, 3)
+	if err == nil && resp.ErrorCode == kerr.UnsupportedVersion.Code {
+		resp, err = c.askVersions(ctx, 0)
+	}
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return fmt.Errorf("ApiVersions: %w", err)
+	}
+	c.gregor = HasGregorTag(resp)
+	c.tiering = tagged.Has(&resp.UnknownTags, TieringTag)
+	c.offers = offered(resp)
+	c.versions = make(map[int16]versionRange, len(resp.ApiKeys))
+	for _, k := range resp.ApiKeys {
+		c.versions[k.ApiKey] = versionRange{k.MinVersion, k.MaxVersion}
+	}
+	return nil
+}
+
+func (c *Conn) askVersions(ctx context.Context, version int16) (*kmsg.ApiVersionsResponse, error) {
+	req := versionsRequest{kmsg.NewPtrApiVersionsRequest()}
+	req.ClientSoftwareName, req.ClientSoftwareVersion = SoftwareName, "4.4.0"
+	req.SetVersion(version)
+	resp, err := c.doAs(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return resp.(versionsResponse).ApiVersionsResponse, nil
+}
+
+// versionsRequest is an ApiVersions request whose response may be an error in version 0.
+type versionsRequest struct{ *kmsg.ApiVersionsRequest }
+
+func (r versionsRequest) ResponseKind() kmsg.Response {
+	return versionsResponse{r.ApiVersionsRequest.ResponseKind().(*kmsg.ApiVersionsResponse)}
+}
+
+type versionsResponse struct{ *kmsg.ApiVersionsResponse }
+
+// look detects such an error: the error code is the first field in all versions.
+func (r versionsResponse) look(body []byte) {
+	if len(body) >= 2 && int16(binary.BigEndian.Uint16(body)) == kerr.UnsupportedVersion.Code {
+		r.SetVersion(0)
+	}
+}
+
+// Version returns the version in which a request is sent. It returns false if the peer does not support the request.
+func (c *Conn) Version(req kmsg.Request) (int16, bool) {
+	v, err := c.version(req)
+	return v, err == nil
+}
+
+// version returns the highest version that both sides support.
+func (c *Conn) version(req kmsg.Request) (int16, error) {
+	if req.Key() >= FirstPrivateKey {
+		if _, needs := req.(needsOffer); needs && !slices.Contains(c.offers, req.Key()) {
+			return 0, fmt.Errorf("%w: key %d at %s", ErrUnsupported, req.Key(), c.o.Addr)
+		}
+		return req.GetVersion(), nil
+	}
+	r, ok := c.versions[req.Key()]
+	v := min(req.MaxVersion(), r.max)
+	if !ok || v < r.min {
+		return 0, fmt.Errorf("%w: %s at %s", ErrUnsupported, kmsg.NameForKey(req.Key()), c.o.Addr)
+	}
+	return v, nil
+}

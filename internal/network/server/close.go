@@ -1,0 +1,83 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"io"
+	"syscall"
+	"time"
+
+	"gregor/internal/base/neterr"
+)
+
+// Close stops accepting connections and reading requests. It answers the requests that were already read until ctx
+// ends, then closes every connection and waits for all goroutines.
+func (s *Server) Close(ctx context.Context) error {
+	if !s.isReady() { // the server will never become ready, so waiting requests cannot be answered
+		ended, cancel := context.WithCancel(ctx)
+		cancel()
+		ctx = ended
+	}
+	s.mu.Lock()
+	s.closing = true
+	for l := range s.listeners {
+		_ = l.Close()
+	}
+	s.signalRoom()
+	conns := make([]*Conn, 0, len(s.conns))
+	for c := range s.conns {
+		conns = append(conns, c)
+	}
+	s.mu.Unlock()
+
+	s.end(ctx, conns)
+	s.unsubscribe()
+	s.mu.Lock()
+	s.cancel() // after this, Start and Do refuse new tasks
+	s.mu.Unlock()
+	s.wg.Wait()
+	s.poller.close()
+	s.logLimit.Close()
+	return nil
+}
+
+// closeIdleLoop closes connections that were idle for connections.max.idle.ms. A connection that waits for a response is not
+// idle, nor one whose response is being written: progressConn limits that time.
+func (s *Server) closeIdleLoop() {
+	for {
+		idle := s.limits.Load().idle
+		t := time.NewTimer(min(max(idle/4, 10*time.Millisecond), 10*time.Second))
+		select {
+		case <-t.C:
+		case <-s.ctx.Done():
+			t.Stop()
+			return
+		}
+		s.mu.Lock()
+		s.quotas.removeExpired(time.Now())
+		s.mu.Unlock()
+		before := int64(time.Since(s.began) - idle)
+		s.mu.Lock()
+		var expired []*Conn
+		for c := range s.conns {
+			// In this order: a writer updates active before it gives up the right to write.
+			if c.replies.allSent() && c.active.Load() < before {
+				expired = append(expired, c)
+			}
+		}
+		s.mu.Unlock()
+		for _, c := range expired {
+			c.close("idle")
+		}
+	}
+}
+
+func isReset(err error) bool {
+	return neterr.IsReset(err) || errors.Is(err, io.ErrClosedPipe)
+}
+
+// isTemporary reports whether Accept may succeed if it is called again.
+func isTemporary(err error) bool {
+	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) || errors.Is(err, syscall.ENOBUFS) ||
+		errors.Is(err, syscall.ENOMEM) || errors.Is(err, syscall.ECONNABORTED) || errors.Is(err, syscall.EINTR)
+}

@@ -1,0 +1,451 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Conn is the connection of one client.
+type Conn struct {
+	// State belongs to the handlers: see [Options.NewState].
+	State any
+
+	server    *Server
+	number    uint64
+	budget    connBudget
+	net       net.Conn
+	received  []byte // see wire.EarlyConn
+	host      string // client address in Kafka's form: "/127.0.0.1"
+	listener  string
+	principal string         // set by the reader, before requests that depend on it
+	quota     *listenerQuota // the listener's quota that counts this connection
+	shed      bool           // selected by Server.selectExcess; guarded by Server.mu
+	ctx       context.Context
+	cancel    context.CancelFunc
+	replies   replyQueue
+	out       *progressConn // used only by the goroutine that has the right to write
+
+	// Used only by the reader.
+	frames   *wire.FrameReader
+	frame    wire.Frame // the one that is being read
+	socket   *rawReader // below frames; nil: the reader cannot be suspended
+	pace     pace
+	clientID string // of the last request
+	timed    bool   // a read deadline is set
+
+	// Used only by the reader, see postpone.go.
+	more         bool // the next request is in memory
+	postponedKey int16
+	postponed    Task
+
+	login      *loginState // nil: the listener requires no login; used only by the reader
+	loginBytes int         // what it has been charged before its login, see budget_login.go; used only by the reader
+	refused    bool        // a login has failed; used only by the reader
+
+	ofNode     atomic.Bool            // the peer is another node
+	mutedUntil atomic.Int64           // time since Server.began until which nothing is read; 0: the client is not muted
+	mutedAs    atomic.Pointer[string] // the principal at that time
+	writes     int                    // only for the goroutine that has the right to write
+
+	draining  atomic.Bool  // the server shuts down, and the reader must stop
+	active    atomic.Int64 // the last request or reply, in nanoseconds since the server began
+	closeOnce sync.Once
+	reason    string
+
+	tokenID atomic.Pointer[string] // the delegation token of the last login; nil: none
+
+	software atomic.Value // string: name and version of the client's library (KIP-511)
+}
+
+// ClientHost returns the client's address as Kafka writes it: a slash and the host.
+func (c *Conn) ClientHost() string { return c.host }
+
+// Number is higher for a connection that was accepted later.
+func (c *Conn) Number() uint64 { return c.number }
+
+// Listener returns the name of the listener that accepted the connection.
+func (c *Conn) Listener() string { return c.listener }
+
+// Principal returns the authenticated user.
+func (c *Conn) Principal() string { return c.principal }
+
+// Context ends when the connection closes.
+func (c *Conn) Context() context.Context { return c.ctx }
+
+// NetConn returns the network connection. The caller must not read, write or close it.
+func (c *Conn) NetConn() net.Conn { return c.net }
+
+// LocalAddr returns the server's address of the connection.
+func (c *Conn) LocalAddr() net.Addr { return c.net.LocalAddr() }
+
+// close closes the connection. Only the reason of the first call is kept.
+func (c *Conn) close(reason string) {
+	c.closeOnce.Do(func() {
+		c.reason = reason
+		c.cancel()
+		c.replies.close()
+		suspended := c.server.poller.remove(c)
+		_ = c.net.Close()
+		if suspended {
+			c.resume()
+		}
+	})
+}
+
+// drain stops the reader, waits until the pending responses are sent, and closes the connection.
+func (c *Conn) drain() {
+	c.draining.Store(true)
+	_ = c.net.SetReadDeadline(time.Unix(1, 0))
+	c.replies.drain()
+	c.close("shutting down")
+}
+
+// errConnClosing ends the reader of a connection that is already closing.
+var errConnClosing = errors.New("connection is closing")
+
+// start is the beginning of the reader.
+func (c *Conn) start() {
+	if c.login != nil {
+		c.login.timeout = time.AfterFunc(handshakeTimeout, func() { c.Refuse(errSlowLogin) })
+	}
+	if err := c.authenticate(); err != nil {
+		c.end(c.unlessDraining(err))
+		return
+	}
+	source := frameSource(c.net)
+	c.socket = socketOf(source)
+	if len(c.received) > 0 {
+		source = io.MultiReader(bytes.NewReader(c.received), source)
+	}
+	c.frames = wire.NewFrameReader(source, &c.server.pool, &c.budget)
+	c.read()
+}
+
+// read runs the reader until it is suspended or has ended.
+func (c *Conn) read() {
+	err := c.serveRequests()
+	for err == errNoRequest {
+		if c.suspend() {
+			return
+		}
+		err = c.serveRequests()
+	}
+	c.frames.Close()
+	c.end(err)
+}
+
+// end is the end of the reader. It returns when the connection is closed and no other goroutine writes to it.
+func (c *Conn) end(err error) {
+	c.flush()
+	if err != nil {
+		c.closeAfter(err)
+	}
+	c.replies.waitUntilClosed()
+	c.endLoginCharge()
+	if c.login != nil {
+		c.login.timeout.Stop()
+	}
+	c.server.forget(c)
+	c.server.wg.Done()
+}
+
+// serveRequests reads frames, calls their handlers in order, and writes the finished responses before it waits for more frames.
+// It returns at the first error, or nil when the server shuts down.
+func (c *Conn) serveRequests() error {
+	frames := c.frames
+	for {
+		if c.loginBytes > 0 && !c.mustLogIn() {
+			c.endLoginCharge()
+		}
+		if !frames.Whole() {
+			if full := c.flush(); full && !c.replies.waitForRoom() {
+				return errConnClosing
+			}
+			if c.draining.Load() {
+				return nil
+			}
+			if err := c.awaitRequest(); err != nil {
+				return c.unlessDraining(err)
+			}
+			c.pace.noteArrival(c.touch())
+		}
+		if c.mutedUntil.Load() > 0 && !c.waitMuted() {
+			return errConnClosing
+		}
+		l := c.server.limits.Load()
+		frames.Far = l.queuedMaxBytes <= 0 && !c.mustLogIn()
+		if !frames.Whole() {
+			// A frame must be complete in reasonable time. Otherwise a client could hold memory for ever with half a
+			// frame.
+			c.setReadTimeout(l.idle)
+		}
+		if c.draining.Load() {
+			return nil
+		}
+		if err := c.nextFrame(frames, &c.frame, l.requestMaxBytes); err != nil {
+			return c.unlessDraining(err)
+		}
+		c.more = frames.Whole()
+		if err := c.dispatch(&c.frame); err != nil {
+			return err
+		}
+		c.frame = wire.Frame{} // the request has it now
+	}
+}
+
+// setReadTimeout makes reads fail after the given time. Only the reader calls it, and it sets or clears the deadline before
+// each wait for the client.
+func (c *Conn) setReadTimeout(patience time.Duration) { c.setDeadline(time.Now().Add(patience)) }
+
+func (c *Conn) clearDeadline() {
+	if c.timed {
+		c.setDeadline(time.Time{})
+	}
+}
+
+func (c *Conn) setDeadline(t time.Time) {
+	c.timed = !t.IsZero()
+	c.pace.renewAt = 0
+	_ = c.net.SetReadDeadline(t)
+	if c.draining.Load() {
+		_ = c.net.SetReadDeadline(time.Unix(1, 0)) // drain may have set its deadline just before, and ours has replaced it
+	}
+}
+
+func (c *Conn) unlessDraining(err error) error {
+	if c.draining.Load() && errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil
+	}
+	return err
+}
+
+// flush writes the finished responses before the reader waits. full reports that the reader must not read on, because
+// too many responses are pending.
+func (c *Conn) flush() (full bool) {
+	c.RunPostponed()
+	write, full := c.replies.uncork()
+	if write {
+		c.write()
+	}
+	return full
+}
+
+// closeAfter closes the connection after an error of the reader. It logs the error, unless the client just disconnected.
+func (c *Conn) closeAfter(err error) {
+	switch {
+	case isDisconnect(err), errors.Is(err, errConnClosing):
+		c.close("peer closed")
+	case errors.Is(err, errLoginFailed), errors.Is(err, errExpired): // a failed login is in the log already
+		c.close(err.Error())
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		c.Refuse(errors.New("timed out reading a request (after connections.max.idle.ms, or earlier if queued.max.request.bytes is set)"))
+	default:
+		c.Refuse(err)
+	}
+}
+
+// isDisconnect reports whether an error says only that the connection has ended.
+func isDisconnect(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || isReset(err)
+}
+
+// Refuse closes the connection of a client whose request cannot be answered, and logs why.
+func (c *Conn) Refuse(err error) {
+	message := "closing connection: " + describeInvalid(err)
+	args := []any{"error", err.Error()}
+	subject := certificateSubject(err)
+	if subject != "" {
+		args = append(args, "subject", subject)
+	}
+	c.warn("closed connections", message+subject, message, args...)
+	c.close(err.Error())
+}
+
+// dispatch decodes one request and calls its handler. An error closes the connection, as in Kafka: the client could not
+// read a response in a version that it did not ask for.
+func (c *Conn) dispatch(frame *wire.Frame) error {
+	if c.login != nil && c.login.raw {
+		return c.loginMessage(frame)
+	}
+	h, body, err := wire.ReadNextHeader(frame.Bytes, c.clientID)
+	if err != nil {
+		frame.Release()
+		return err
+	}
+	c.clientID = h.ClientID
+	if h.Key != c.postponedKey {
+		c.RunPostponed()
+	}
+	work := c.startWork()
+	api := c.server.apis.Find(h.Key)
+	served := api != nil && api.Serves(h.Version)
+	if !served && (h.Key != wire.ApiVersionsKey || api == nil) {
+		size := len(frame.Bytes)
+		frame.Release()
+		return &unsupportedError{h.Key, h.Version, size}
+	}
+	if c.login != nil {
+		if err := c.login.admit(h.Key); err != nil {
+			frame.Release()
+			return err
+		}
+	}
+	if !served || !api.Pooled {
+		c.flush() // the handler may take long, and finished responses must not wait for it
+		if frame.Borrowed() {
+			// The handler may keep the bytes, so a buffer of the pool would never return, and most are far too large.
+			frame.Bytes = bytes.Clone(frame.Bytes)
+		}
+		body = frame.Bytes[len(frame.Bytes)-len(body):]
+	}
+	began, stats := c.server.count(api, len(frame.Bytes)), c.server.stats.of(h.Key)
+	var req kmsg.Request
+	if served {
+		if req, err = c.decode(api, h, body, frame); err != nil {
+			frame.Release()
+			return err
+		}
+	}
+	var r *Request
+	if p, ok := req.(SelfDecoder); ok {
+		r = p.Carrier()
+	} else {
+		r = new(Request)
+	}
+	c.server.reached(&stats.Decoded, began)
+	r.Body, r.pooled, r.began = req, served && api.Pooled, began
+	r.Key, r.Version, r.CorrelationID, r.ClientID, r.Conn, r.frame, r.work = h.Key, h.Version, h.CorrelationID, h.ClientID, c, *frame, work
+	if !served {
+		r.slot = c.replies.add(false)
+		r.refuseVersion(api)
+		return nil
+	}
+	r.slot = c.replies.add(api.Parks)
+	if !c.server.isReady() && (api.BeforeReady == nil || !api.BeforeReady(req)) {
+		c.flush()
+		select {
+		case <-c.server.ready:
+		case <-c.ctx.Done():
+			return errConnClosing
+		}
+	}
+	err = c.serve(api, r)
+	work.end()
+	c.server.reached(&stats.Handled, began)
+	if err != nil {
+		return err
+	}
+	if c.refused {
+		return errLoginFailed
+	}
+	return nil
+}
+
+// serve calls the handler. If the handler panics because of a bug, only this client loses its connection.
+func (c *Conn) serve(api *API, r *Request) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = c.panicked(int16(api.Key), p, "version", r.Version)
+		}
+	}()
+	if c.server.authorize == nil || c.server.authorize(r) {
+		if api.Internode {
+			c.ofNode.Store(true)
+		}
+		api.Serve(c.ctx, r)
+	}
+	return nil
+}
+
+func (c *Conn) panicked(key int16, p any, more ...any) error {
+	c.server.log.Error("panic in a request handler: closing its connection", append(append([]any{"request", kmsg.NameForKey(key)}, more...),
+		"address", c.net.RemoteAddr().String(), "panic", fmt.Sprint(p), "stack", string(debug.Stack()))...)
+	return fmt.Errorf("panic in the handler of %s: %v", kmsg.NameForKey(key), p)
+}
+
+// decode checks the shape of a request before kmsg allocates memory for it, and charges the memory that the decoded
+// request takes.
+func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.Frame) (kmsg.Request, error) {
+	req := api.request()
+	req.SetVersion(h.Version)
+	if req.IsFlexible() {
+		var err error
+		if body, err = wire.SkipTags(body); err != nil {
+			return nil, err
+		}
+	}
+	if p, ok := req.(SelfDecoder); ok {
+		return p, p.Decode(body, frame)
+	}
+	if api.Private {
+		if err := req.ReadFrom(body); err != nil {
+			return nil, fmt.Errorf("%w: key %d version %d: %w", wire.ErrShape, h.Key, h.Version, err)
+		}
+		return req, nil
+	}
+	size, err := c.server.shapes.Check(h.Key, h.Version, body)
+	if err != nil {
+		return nil, err
+	}
+	if c.mustLogIn() { // its bytes are charged already, but unknown tagged fields grow thirtyfold
+		if err := c.chargeLogin(max(size-len(body), 0)); err != nil {
+			return nil, err
+		}
+	}
+	frame.Charge(size)
+	if api.Pooled {
+		err = req.(kmsg.UnsafeReadFrom).UnsafeReadFrom(body)
+	} else {
+		err = req.ReadFrom(body)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s version %d: %w", wire.ErrShape, kmsg.NameForKey(h.Key), h.Version, err)
+	}
+	return req, nil
+}
+
+// touch notes that the connection is active, and returns the time since the server began.
+func (c *Conn) touch() time.Duration {
+	now := time.Since(c.server.began)
+	c.active.Store(int64(now))
+	return now
+}
+
+// SetSoftware stores the name and version of the client's library (KIP-511).
+func (c *Conn) SetSoftware(name, version string) {
+	c.software.Store(name + " " + version)
+	if l := c.server.log; l.Enabled(c.ctx, slog.LevelDebug) {
+		l.Debug("client software", "address", c.net.RemoteAddr().String(), "software", c.Software())
+	}
+}
+
+// Software returns the name and version of the client's library, "" if the client did not send them (KIP-511).
+func (c *Conn) Software() string {
+	s, _ := c.software.Load().(string)
+	return s
+}
+
+// clientHost returns an address in the form of Java's InetAddress: a slash and the host.
+func clientHost(a net.Addr) string {
+	host, _, err := net.SplitHostPort(a.String())
+	if err != nil {
+		host = a.String()
+	}
+	host, _, _ = strings.Cut(host, "%")
+	return "/" + host
+}

@@ -1,0 +1,215 @@
+package server
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/auth/sasl"
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Login is how the clients of a listener log in with SASL.
+type Login interface {
+	// Mechanisms are those that clients may use.
+	Mechanisms() []string
+	// Begin begins a login with one of them.
+	Begin(mechanism string) sasl.Server
+	// Session is how long a client may stay without logging in again; 0: for ever.
+	Session(mechanism string) time.Duration
+	// MaxRequestBytes is the size of the largest request before a client is logged in.
+	MaxRequestBytes() int
+}
+
+var (
+	// ErrNoLogin is a SaslHandshake or SaslAuthenticate that this connection has no use for.
+	ErrNoLogin = errors.New("no login is expected on this connection now")
+	// ErrMechanism is a SASL mechanism that the listener does not have.
+	ErrMechanism = errors.New("SASL mechanism not enabled")
+
+	errNotLoggedIn = errors.New("the client must log in before it sends this request")
+	errExpired     = errors.New("the client did not log in again in time (connections.max.reauth.ms)")
+	errSlowLogin   = fmt.Errorf("the client did not log in within %v", handshakeTimeout)
+	errLoginFailed = errors.New("login failed")
+)
+
+// minReauthInterval is the shortest time between two logins of one connection, as in Kafka.
+const minReauthInterval = time.Second
+
+// loginState is the progress of a connection's SASL login. It belongs to the reader.
+type loginState struct {
+	rules     Login
+	mechanism string
+	exchange  sasl.Server // nil: no login is going on
+	raw       bool        // the client sends its messages without requests around them: SaslHandshake version 0
+	began     time.Time   // the login that is going on, or the last one
+	done      bool        // a login has succeeded
+	token     bool        // with a delegation token
+	timeout   *time.Timer // closes the connection unless the first login ends in time
+	expires   time.Time   // of the session; zero: never
+}
+
+// admit checks whether a request may be served now. Until a login is complete, only its own requests are allowed (KIP-43, KIP-368).
+func (l *loginState) admit(key int16) error {
+	switch {
+	case l.exchange != nil:
+		if kmsg.Key(key) != kmsg.SASLAuthenticate {
+			return errNotLoggedIn
+		}
+	case !l.done:
+		if kmsg.Key(key) != kmsg.SASLHandshake && key != wire.ApiVersionsKey {
+			return errNotLoggedIn
+		}
+	case !l.expires.IsZero() && time.Now().After(l.expires) && kmsg.Key(key) != kmsg.SASLHandshake:
+		return errExpired
+	}
+	return nil
+}
+
+// BeginLogin begins a first login or a re-authentication, and returns the enabled mechanisms. With raw the client sends its messages as
+// they are, in place of requests. Only for the handler of SaslHandshake, before it returns.
+func (c *Conn) BeginLogin(mechanism string, raw bool) (mechanisms []string, err error) {
+	l := c.login
+	now := time.Now()
+	if l == nil || l.exchange != nil || l.done && now.Sub(l.began) < minReauthInterval {
+		return nil, ErrNoLogin
+	}
+	if rules := c.server.login(c.listener); rules != nil { // a password may have been changed since the last login
+		l.rules = rules
+	}
+	mechanisms = l.rules.Mechanisms()
+	if !slices.Contains(mechanisms, mechanism) {
+		c.loginFailed(LoginResult{Mechanism: mechanism, Again: l.done, Err: ErrMechanism})
+		return mechanisms, ErrMechanism
+	}
+	if !l.done {
+		l.mechanism = mechanism
+	} else if mechanism != l.mechanism {
+		err = fmt.Errorf("%w: the connection has logged in with %s, and must use the same mechanism again", ErrMechanism, l.mechanism)
+		c.loginFailed(LoginResult{Mechanism: mechanism, Again: true, Err: err})
+		return mechanisms, err
+	}
+	l.exchange, l.raw, l.began = l.rules.Begin(mechanism), raw, now
+	return mechanisms, nil
+}
+
+// ContinueLogin takes a message of the client and returns the answer. When the client is logged in, session is how long it may stay; 0: for
+// ever. Only for the handler of SaslAuthenticate, before it returns. After an error it must call [Request.ReplyRefused].
+func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Duration, err error) {
+	l := c.login
+	if l == nil || l.exchange == nil {
+		return nil, 0, ErrNoLogin
+	}
+	answer, user, err := l.exchange.Next(message)
+	if err == nil && user != "" && l.done && "User:"+user != c.principal {
+		err = fmt.Errorf("%w: the connection belongs to %s, and cannot change to User:%s", sasl.ErrRefused, c.principal, user)
+	}
+	problem := l.exchange.Terms().Problem
+	if err != nil && problem == nil {
+		problem = err
+	}
+	if problem != nil && (err == nil || l.exchange.Terms().Problem == nil) { // once for each login
+		c.loginFailed(LoginResult{Mechanism: l.mechanism, Claimed: l.exchange.Claimed(), Again: l.done, Err: problem})
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	if user == "" {
+		return answer, 0, nil
+	}
+	if !l.done { // later the principal stays the same, and others may read it
+		c.principal = "User:" + user
+		l.timeout.Stop()
+	}
+	terms := l.exchange.Terms()
+	c.loginSucceeded(LoginResult{Mechanism: l.mechanism, Claimed: l.exchange.Claimed(), Again: l.done}, terms.Token)
+	l.done, l.exchange, l.raw, l.token, l.expires = true, nil, false, terms.Token, time.Time{}
+	session = l.rules.Session(l.mechanism)
+	if terms.ExpiresMs > 0 { // a client may stay no longer than its credential is valid
+		left := max(time.Until(time.UnixMilli(terms.ExpiresMs)), time.Millisecond)
+		if session == 0 || left < session {
+			session = left
+		}
+	}
+	if session > 0 {
+		l.expires = time.Now().Add(session)
+	}
+	return answer, session, nil
+}
+
+// MayGetTokens reports whether the client may ask for delegation tokens: it must be authenticated, and not with a token.
+func (c *Conn) MayGetTokens() bool {
+	if c.login != nil {
+		return !c.login.token
+	}
+	return c.principal != Anonymous
+}
+
+// Mechanism is the SASL mechanism of the connection; "" if it has none.
+func (c *Conn) Mechanism() string {
+	if c.login == nil {
+		return ""
+	}
+	return c.login.mechanism
+}
+
+// ReplyRefused answers a client that could not log in, after connection.failed.authentication.delay.ms, and closes the connection. It
+// waits, so that passwords cannot be tried quickly. Only on the goroutine that called the handler.
+func (r *Request) ReplyRefused(resp kmsg.Response) {
+	r.Conn.server.stats.FailedLogins.Add(1)
+	c := r.Conn
+	c.delayAfterFailedLogin()
+	r.Reply(resp)
+}
+
+// delayAfterFailedLogin makes the client wait. The connection ends when its handler returns.
+func (c *Conn) delayAfterFailedLogin() {
+	t := time.NewTimer(c.server.limits.Load().failedLoginDelay)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-c.ctx.Done():
+	}
+	c.refused = true
+}
+
+// loginMessage handles a message that came without a request around it. It is answered in the same way.
+func (c *Conn) loginMessage(frame *wire.Frame) error {
+	r := &Request{Conn: c, frame: *frame, slot: c.replies.add(false)}
+	answer, _, err := c.ContinueLogin(slices.Clone(r.frame.Bytes))
+	if err != nil {
+		c.delayAfterFailedLogin()
+		r.Drop()
+		return errLoginFailed
+	}
+	buf := binary.BigEndian.AppendUint32(c.server.pool.Get(1 << 10)[:0], uint32(len(answer)))
+	buf = append(buf, answer...)
+	r.finish(outgoing{buf: buf, head: buf})
+	return nil
+}
+
+// nextFrame reads a request. Before the client has logged in it must be small.
+func (c *Conn) nextFrame(frames *wire.FrameReader, frame *wire.Frame, limit int) error {
+	if c.login == nil || c.login.done {
+		return frames.Next(frame, limit)
+	}
+	err := frames.Next(frame, min(limit, c.login.rules.MaxRequestBytes()))
+	var size *wire.FrameSizeError
+	if errors.As(err, &size) {
+		return &loginSizeError{size}
+	}
+	return err
+}
+
+// loginSizeError is a request that is too large for a client that has not logged in.
+type loginSizeError struct{ *wire.FrameSizeError }
+
+func (e *loginSizeError) Error() string {
+	return fmt.Sprintf("%v: %d bytes, but a client that has not logged in may send %d (sasl.server.max.receive.size)", wire.ErrFrameSize, e.Size, e.Limit)
+}
+
+func (e *loginSizeError) Unwrap() error { return e.FrameSizeError }

@@ -1,0 +1,319 @@
+package server
+
+import (
+	"sync"
+
+	"gregor/internal/protocol/wire"
+)
+
+// Limits for the pending responses of one connection. The reader stops reading from a client that does not read its
+// responses.
+const (
+	maxPending      = 1024    // requests whose response is not sent yet
+	maxPendingBytes = 4 << 20 // memory of finished responses: ranges of files do not count, records of the remote tier do
+)
+
+// outgoing is an encoded response: bytes, and for Fetch the ranges of files between them.
+type outgoing struct {
+	buf   []byte // pooled buffer that holds head and the bytes in parts
+	head  []byte // empty: nothing to send
+	parts []wire.Part
+}
+
+// slot holds the response of one request. Guarded by replyQueue.mu.
+type slot struct {
+	out     outgoing
+	done    bool
+	parks   bool   // the request may wait for other clients, so a shutdown does not wait for it
+	onClose func() // called once if the connection closes before the response is finished
+	onDrain func() // called once if the server shuts down before the response is finished
+}
+
+// slotID is the number of a request on its connection.
+type slotID uint64
+
+// replyQueue sends the responses of a connection in the order of the requests. The reader adds a slot for each request.
+// Any goroutine finishes a slot, in any order. The goroutine that has the right to write takes finished responses from
+// the front. Only one goroutine has this right at a time: the reader, before it waits for more requests; or, if a
+// response is finished while the reader waits, a worker that writes until nothing is ready.
+type replyQueue struct {
+	pool        *wire.Pool
+	mu          sync.Mutex
+	slots       []slot // ring buffer whose length is a power of two
+	first, next slotID // slots in [first, next) are pending
+	bytes       int
+	taken       int // bytes of the responses that are being written
+	closed      bool
+	// corked: the reader is processing requests, and will write the finished responses before it waits. writing: a
+	// goroutine has the right to write. draining: drain was called.
+	corked, writing, draining bool
+
+	room sync.Cond // signalled when the reader may continue, or when the queue closes
+	idle sync.Cond // signalled when the condition of drain or waitUntilClosed may have changed
+}
+
+func (q *replyQueue) init(pool *wire.Pool) {
+	q.pool = pool
+	q.room.L = &q.mu
+	q.idle.L = &q.mu
+}
+
+func (q *replyQueue) at(id slotID) *slot { return &q.slots[id&slotID(len(q.slots)-1)] }
+
+// add appends a slot for a request. The reader must call uncork before it waits.
+func (q *replyQueue) add(parks bool) slotID {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	id := q.next
+	if q.closed {
+		return id
+	}
+	q.corked = true
+	if int(q.next-q.first) == len(q.slots) {
+		q.grow()
+	}
+	q.next++
+	*q.at(id) = slot{parks: parks}
+	return id
+}
+
+func (q *replyQueue) grow() {
+	old := q.slots
+	q.slots = make([]slot, max(1, 2*len(old)))
+	for id := q.first; id < q.next; id++ {
+		*q.at(id) = old[id&slotID(len(old)-1)]
+	}
+}
+
+// shrink releases a ring that has grown, unless it is in use.
+func (q *replyQueue) shrink() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.first == q.next && len(q.slots) > 2 {
+		q.slots = nil
+	}
+}
+
+// finish stores the response of a request. kept is false if the connection is already closed: then the caller must free
+// the response. write is true if the caller now has the right to write, and must call Conn.write.
+func (q *replyQueue) finish(id slotID, out outgoing) (kept, write bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.closed {
+		return false, false
+	}
+	if id < q.first || q.at(id).done {
+		panic("server: a request was answered twice")
+	}
+	s := q.at(id)
+	s.done, s.out = true, out
+	s.onClose, s.onDrain = nil, nil
+	q.bytes += out.memory()
+	if q.draining {
+		q.idle.Broadcast()
+	}
+	if id == q.first && !q.corked && !q.writing {
+		q.writing, write = true, true
+	}
+	return true, write
+}
+
+// uncork tells the queue that the reader is about to wait. write is true if the reader must write first, as for finish.
+// full is true if the reader must not read more requests.
+func (q *replyQueue) uncork() (write, full bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.corked = false
+	if q.draining {
+		q.idle.Broadcast()
+	}
+	if !q.closed && !q.writing && q.frontDone() {
+		q.writing, write = true, true
+	}
+	return write, q.full()
+}
+
+func (q *replyQueue) frontDone() bool { return q.first < q.next && q.at(q.first).done }
+
+// take moves finished responses to dst, until dst is full or their heads exceed limit bytes. It counts the responses of
+// the previous call as written. ok is false if nothing is ready or the connection is closed: then the caller has lost
+// the right to write.
+func (q *replyQueue) take(dst []outgoing, limit int) (_ []outgoing, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.bytes -= q.taken
+	q.taken = 0
+	if q.closed || !q.frontDone() {
+		q.writing = false
+		q.room.Signal()
+		q.idle.Broadcast()
+		return dst, false
+	}
+	for len(dst) < cap(dst) && q.frontDone() && q.taken <= limit {
+		s := q.at(q.first)
+		q.first++
+		out := s.out
+		*s = slot{}
+		q.taken += out.memory()
+		if out.head == nil {
+			continue
+		}
+		if n := len(dst); n > 0 && len(out.parts) == 0 && dst[n-1].join(out.head) {
+			out.free(q.pool)
+			continue
+		}
+		dst = append(dst, out)
+		if len(out.parts) > 0 {
+			break // a response with ranges of files must be the last one of a write
+		}
+	}
+	if q.first == q.next && len(q.slots) > 64 {
+		q.slots = nil // release the large ring after a burst of requests
+	}
+	q.room.Signal()
+	return dst, true
+}
+
+// onEnd registers functions for a slot that is not finished: close is called once if the connection closes, drain once
+// if the server shuts down. If that has already happened, onEnd calls the function at once. Either may be nil.
+func (q *replyQueue) onEnd(id slotID, close, drain func()) {
+	q.mu.Lock()
+	var now func()
+	switch {
+	case q.closed:
+		now = close
+	case id < q.first || q.at(id).done:
+	case q.draining && drain != nil:
+		q.at(id).onClose, now = close, drain
+	default:
+		q.at(id).onClose, q.at(id).onDrain = close, drain
+	}
+	q.mu.Unlock()
+	if now != nil {
+		now()
+	}
+}
+
+// ahead returns how many responses are pending before a slot that is not finished.
+func (q *replyQueue) ahead(id slotID) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return int(id - min(id, q.first))
+}
+
+func (q *replyQueue) full() bool {
+	return int(q.next-q.first) >= maxPending || q.bytes > maxPendingBytes
+}
+
+// waitForRoom blocks the reader while too many responses are pending. It returns false if the connection closes.
+func (q *replyQueue) waitForRoom() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for !q.closed && q.full() {
+		q.room.Wait()
+	}
+	return !q.closed
+}
+
+// drain asks the waiting requests to finish. It returns when all responses are sent, except those of parked requests,
+// or when the connection is closed. The caller has told the reader to stop.
+func (q *replyQueue) drain() {
+	q.mu.Lock()
+	q.draining = true
+	var callbacks []func()
+	for id := q.first; id < q.next; id++ {
+		if s := q.at(id); !s.done && s.onDrain != nil {
+			callbacks = append(callbacks, s.onDrain)
+			s.onDrain = nil
+		}
+	}
+	q.mu.Unlock()
+	for _, f := range callbacks {
+		f()
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for !q.closed && q.busy() {
+		q.idle.Wait()
+	}
+}
+
+// busy reports whether a response may still be sent soon. Responses behind a parked request may not.
+func (q *replyQueue) busy() bool {
+	if q.corked || q.writing || q.frontDone() {
+		return true
+	}
+	for id := q.first; id < q.next; id++ {
+		if s := q.at(id); !s.done && !s.parks {
+			return true
+		}
+	}
+	return false
+}
+
+// waitUntilClosed returns when the queue is closed and no goroutine writes.
+func (q *replyQueue) waitUntilClosed() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for !q.closed || q.writing {
+		q.idle.Wait()
+	}
+}
+
+// allSent reports whether no request waits for its response, and no response is being written.
+func (q *replyQueue) allSent() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.first == q.next && !q.writing
+}
+
+// close wakes all waiting goroutines, calls onClose of unfinished requests, and frees finished responses. Unfinished
+// requests keep their frames until their handlers finish.
+func (q *replyQueue) close() {
+	q.mu.Lock()
+	var callbacks []func()
+	for id := q.first; id < q.next; id++ {
+		if s := q.at(id); s.done {
+			s.out.free(nil)
+		} else if s.onClose != nil {
+			callbacks = append(callbacks, s.onClose)
+		}
+	}
+	q.closed, q.slots, q.first = true, nil, q.next
+	q.room.Broadcast()
+	q.idle.Broadcast()
+	q.mu.Unlock()
+	for _, f := range callbacks {
+		f()
+	}
+}
+
+// memory returns how many bytes the response holds until it is written.
+func (o *outgoing) memory() int {
+	size := len(o.buf)
+	for i := range o.parts {
+		if records := o.parts[i].Range; records.InMemory() {
+			size += records.Len()
+		}
+	}
+	return size
+}
+
+// join appends the bytes of another response to o. It returns false if o has ranges of files or not enough capacity.
+func (o *outgoing) join(head []byte) bool {
+	if len(o.parts) > 0 || len(head) > cap(o.head)-len(o.head) {
+		return false
+	}
+	o.head = append(o.head, head...)
+	return true
+}
+
+func (o *outgoing) free(pool *wire.Pool) {
+	if o.buf != nil && pool != nil {
+		pool.Put(o.buf)
+	}
+	for i := range o.parts {
+		o.parts[i].Range.Close()
+	}
+	*o = outgoing{}
+}

@@ -1,0 +1,212 @@
+package server
+
+import (
+	"time"
+
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Request is one request on a connection. Its handler must end it exactly once, with one of the Reply functions, Drop
+// or DropConn, at once or later, from any goroutine.
+//
+// If the API is pooled (Produce, Fetch), Body is valid only until the handler returns or ends the request: its strings
+// and byte slices lie in a buffer that is reused. Handlers of other APIs may keep the contents of Body.
+type Request struct {
+	Key, Version  int16
+	CorrelationID int32
+	ClientID      string
+	Conn          *Conn
+	Body          kmsg.Request
+
+	frame  wire.Frame
+	pooled bool
+	began  time.Duration // see Server.count
+	slot   slotID        // its position in the order of responses
+	work   *workTimer    // nil: its time is not measured
+	// Amend completes the response before Reply sends it; nil: nothing is missing.
+	Amend func(kmsg.Response)
+	// Observe is called once when the request ends, also if its client is gone: with the complete response, or with nil if there is
+	// none. It must not block, and may be nil. If it returns a function, Reply sends the response after that has run on a worker.
+	Observe func(kmsg.Response) (wait func())
+	// MayBlock says that the goroutine that ends the request may block until the client has read the response.
+	MayBlock bool
+}
+
+// Reply sends the response after those of earlier requests. It sets the version of resp to that of the request. The
+// caller must not change resp afterwards. An error message that is too long for the protocol is cut. If another
+// string is too long, Reply closes the connection.
+func (r *Request) Reply(resp kmsg.Response) {
+	if r.Amend != nil {
+		r.Amend(resp)
+	}
+	wait := r.observe(resp)
+	r.throttle(resp)
+	resp.SetVersion(r.Version)
+	if wait == nil {
+		r.replyAs(resp)
+		return
+	}
+	isStarted := r.Conn.server.Start(func() {
+		wait()
+		r.replyAs(resp)
+	})
+	if !isStarted { // the server is closed
+		r.Drop()
+	}
+}
+
+func (r *Request) observe(resp kmsg.Response) (wait func()) {
+	observe := r.Observe
+	if observe == nil {
+		return nil
+	}
+	r.Observe = nil
+	return observe(resp)
+}
+
+// replyAs sends the response in the version that resp already has.
+func (r *Request) replyAs(resp kmsg.Response) {
+	r.Conn.server.stats.codes.count(resp, r.errorCounts())
+	buf := r.Conn.server.pool.Get(wire.UsualSize(resp))[:0]
+	buf = wire.AppendResponse(buf, r.CorrelationID, resp)
+	if buf == nil {
+		err := wire.TooLong(resp)
+		r.Conn.server.log.Warn("closing a connection because a response cannot be sent", "address", r.Conn.ClientHost(), "error", err.Error())
+		r.DropConn(err.Error())
+		return
+	}
+	r.finish(outgoing{buf: buf, head: buf})
+}
+
+// ReplyProduce does the same as Reply, but allocates less than kmsg's encoder.
+func (r *Request) ReplyProduce(resp *kmsg.ProduceResponse) {
+	r.errorCounts().addProduce(resp)
+	resp.Version = r.Version
+	resp.ThrottleMillis = r.throttled(resp.ThrottleMillis)
+	buf := wire.AppendProduceResponse(r.Conn.server.pool.Get(1 << 10)[:0], r.CorrelationID, resp)
+	r.finish(outgoing{buf: buf, head: buf})
+}
+
+// inlineRecords is the size up to which the records of a Fetch response are copied into memory instead of sent with
+// sendfile.
+const inlineRecords = 8 << 10
+
+// ReplyFetch sends a response whose records are ranges of files.
+func (r *Request) ReplyFetch(resp *wire.FetchResponse) {
+	r.errorCounts().addFetch(resp)
+	pool := &r.Conn.server.pool
+	resp.ThrottleMs = r.throttled(resp.ThrottleMs)
+	all, head, parts := resp.Append(pool.Get(1 << 10)[:0], r.CorrelationID)
+	out := outgoing{buf: all, head: head, parts: parts}
+	if len(parts) > 0 {
+		small, err := wire.Inline(head, parts, inlineRecords, pool.Get)
+		if err != nil {
+			out.free(pool)
+			r.DropConn("records cannot be read: " + err.Error())
+			return
+		}
+		if small != nil {
+			out.free(pool)
+			out = outgoing{buf: small, head: small}
+		}
+	}
+	r.finish(out)
+}
+
+// OnEnd registers functions for a request that is not answered yet: closed is called once if the connection closes,
+// draining once if the server shuts down. If that has already happened, OnEnd calls the function at once. The functions
+// must not block, and either may be nil. The handler must still end the request.
+func (r *Request) OnEnd(closed, draining func()) { r.Conn.replies.onEnd(r.slot, closed, draining) }
+
+// OnClose calls f once if the connection closes before the request is answered, or at once if it is already closed. f
+// must not block. The handler must still end the request.
+func (r *Request) OnClose(f func()) { r.Conn.replies.onEnd(r.slot, f, nil) }
+
+// Ahead returns how many earlier requests of the connection have responses that are not being written yet.
+func (r *Request) Ahead() int { return r.Conn.replies.ahead(r.slot) }
+
+// Drop ends a request that gets no response (Produce with acks=0).
+func (r *Request) Drop() { r.finish(outgoing{}) }
+
+// DropConn ends a request by closing its connection, where Kafka does the same instead of answering.
+func (r *Request) DropConn(reason string) {
+	r.Conn.close(reason)
+	r.finish(outgoing{})
+}
+
+// Park returns the body of a request that is going to wait for other clients, and releases its memory from the budget:
+// a request that waits for minutes must not keep other clients from sending.
+func (r *Request) Park() kmsg.Request {
+	body := r.Body
+	r.Body = nil
+	r.Release()
+	return body
+}
+
+// HoldConn runs wait, during which the connection's next requests are not read. It is for a handler whose work must come before theirs,
+// and that rarely waits, and not for long. Earlier requests are finished and answered meanwhile, and the time counts for no quota. Only
+// the handler itself may call it, while nothing else can end the request.
+func (r *Request) HoldConn(wait func()) {
+	r.Conn.flush()
+	began := time.Now()
+	wait()
+	if r.work != nil {
+		r.work.began = r.work.began.Add(time.Since(began))
+	}
+}
+
+// Size returns the length of the request in bytes, without its length prefix. It is 0 after Release.
+func (r *Request) Size() int { return len(r.frame.Bytes) }
+
+// Release releases the request's memory. A handler may call it before it ends the request, if it no longer needs Body.
+func (r *Request) Release() {
+	if r.pooled {
+		r.frame.Release()
+	} else {
+		r.frame.Abandon()
+	}
+}
+
+// ReadInner decodes a request that is contained in this one, within the same limits.
+func (r *Request) ReadInner(api *API, h wire.RequestHeader, body []byte) (kmsg.Request, error) {
+	return r.Conn.decode(api, h, body, &r.frame)
+}
+
+// refuseVersion answers an ApiVersions request of an unknown version. The response has version 0 and contains the
+// supported versions of ApiVersions, so that the client can retry (KIP-511).
+func (r *Request) refuseVersion(api *API) {
+	resp := kmsg.NewPtrApiVersionsResponse()
+	resp.ErrorCode = kerr.UnsupportedVersion.Code
+	k := kmsg.NewApiVersionsResponseApiKey()
+	k.ApiKey, k.MinVersion, k.MaxVersion = int16(api.Key), api.Min, api.Max
+	resp.ApiKeys = append(resp.ApiKeys, k)
+	resp.SetVersion(0)
+	r.replyAs(resp)
+}
+
+// finish passes the response to the connection's queue and releases the request's memory. If this call gets the right
+// to write, it writes the response: here if this goroutine may block, otherwise on a worker.
+func (r *Request) finish(out outgoing) {
+	r.observe(nil)
+	s := r.Conn.server
+	if r.began != 0 {
+		s.reached(&s.stats.of(r.Key).Answered, r.began)
+		if !r.pooled {
+			s.stats.Responses.Add(1)
+			s.stats.Sent.Add(int64(len(out.head)))
+		}
+	}
+	r.Release()
+	kept, write := r.Conn.replies.finish(r.slot, out)
+	switch {
+	case !kept:
+		out.free(&r.Conn.server.pool)
+	case write && r.MayBlock:
+		r.Conn.write()
+	case write && !r.Conn.server.Do(r.Conn):
+		r.Conn.write() // the server is closed, and so are its connections: write only returns the right to write
+	}
+}

@@ -1,0 +1,258 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+	"gregor/internal/config"
+	"gregor/internal/protocol/wire"
+)
+
+// Options configures a Server. Config and APIs are required.
+type Options struct {
+	Config *config.Live
+	// APIs is the table of served APIs.
+	APIs *Table
+	// Ready is closed when the server may answer clients. Until then it answers only what [API.BeforeReady] allows, and the others
+	// wait. nil: ready at once.
+	Ready <-chan struct{}
+	// MaxConnections returns a limit that applies in addition to max.connections. nil: no additional limit.
+	MaxConnections func() int
+	// NewState creates the value of [Conn.State] for each connection. nil: no value.
+	NewState func() any
+	// Login returns how the clients of a listener log in, or nil if they need not. nil: no listener asks for it.
+	Login func(listener string) Login
+	// OnLogin is called on the reader of a connection when a login has succeeded or failed. It must not block, and may be nil.
+	OnLogin func(*Conn, LoginResult)
+	// Authorize runs before the handler, and removes the parts of a request that are denied. If all are denied, it ends the request and
+	// returns false. nil:
+	// everybody may do everything.
+	Authorize func(*Request) bool
+	// Quota limits the time that the server works for a client. nil: there is no limit.
+	Quota  TimeQuota
+	Logger *slog.Logger // nil: nothing is logged
+}
+
+// Server owns listeners and their connections.
+type Server struct {
+	apis           *Table
+	ready          <-chan struct{}
+	maxConnections func() int
+	newState       func() any
+	login          func(listener string) Login
+	onLogin        func(*Conn, LoginResult)
+	authorize      func(*Request) bool
+	quota          TimeQuota
+	began          time.Time // the clock of Conn.mutedUntil
+	log            *slog.Logger
+	problems       health.Board
+	refusals       health.Recent // of connections, because of a limit
+
+	pool        wire.Pool
+	copies      copyBuffers
+	shapes      *wire.Shapes
+	limits      atomic.Pointer[limits]
+	lastNumber  atomic.Uint64 // of a connection
+	budget      *budget
+	loginBudget loginBudget
+	poller      poller
+
+	unsubscribe func()
+	logLimit    *logging.Limiter
+	stats       Stats
+
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup // readers, closeIdleLoop, and tasks of [Server.Start]
+
+	mu              sync.Mutex
+	closing         bool
+	idleLoopStarted bool                    // closeIdleLoop was started
+	listeners       map[net.Listener]string // names of the open listeners
+	conns           map[*Conn]struct{}
+	quotas          *connQuotas
+	room            chan struct{} // closed to wake the callers of awaitRoom; nil if there are none
+	ipQuotaVersion  int           // number of calls of SetIPQuotas
+	shedding        int           // connections that selectExcess has selected and that have not ended yet
+	workers         workers
+}
+
+// limits are the current connection settings. A change of the configuration replaces them.
+type limits struct {
+	requestMaxBytes int           // socket.request.max.bytes
+	queuedMaxBytes  int64         // queued.max.request.bytes, -1: no limit
+	idle            time.Duration // connections.max.idle.ms
+	frameGrace      time.Duration // see Conn.limitFrameTime
+	sendBuffer      int           // socket.send.buffer.bytes, -1: the system's default
+	receiveBuffer   int           // socket.receive.buffer.bytes, -1: the system's default
+
+	failedLoginDelay time.Duration // connection.failed.authentication.delay.ms
+}
+
+// forever stands for a timeout that is switched off.
+const forever = 100 * 365 * 24 * time.Hour
+
+// New returns a server without listeners.
+func New(o Options) *Server {
+	s := &Server{
+		apis: o.APIs, ready: o.Ready, maxConnections: o.MaxConnections, newState: o.NewState, login: o.Login, authorize: o.Authorize, quota: o.Quota, began: time.Now(), log: o.Logger, shapes: wire.NewShapes(),
+		listeners: make(map[net.Listener]string), conns: make(map[*Conn]struct{}), quotas: newConnQuotas(),
+		workers: workers{next: make(chan Task, maxIdleWorkers)},
+	}
+	if s.log == nil {
+		s.log = slog.New(slog.DiscardHandler)
+	}
+	s.logLimit, s.onLogin = logging.NewLogLimiter(s.log), o.OnLogin
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.budget = newBudget(-1)
+	s.configure(o.Config.Load())
+	s.unsubscribe = o.Config.Subscribe(func(_, v *config.Values) { s.configure(v) })
+	return s
+}
+
+func (s *Server) configure(v *config.Values) {
+	l := &limits{
+		requestMaxBytes: v.Int("socket.request.max.bytes"),
+		queuedMaxBytes:  v.Int64("queued.max.request.bytes"),
+		idle:            v.Millis("connections.max.idle.ms"),
+		frameGrace:      frameGrace,
+		sendBuffer:      v.Int("socket.send.buffer.bytes"),
+		receiveBuffer:   receiveBuffer(v),
+
+		failedLoginDelay: v.Millis("connection.failed.authentication.delay.ms"),
+	}
+	if l.idle <= 0 {
+		l.idle = forever
+	}
+	s.limits.Store(l)
+	s.budget.resize(l.queuedMaxBytes)
+	s.limitConnections(newConnLimits(v, s.maxConnections))
+}
+
+// receiveBuffer returns socket.receive.buffer.bytes if it is configured, otherwise -1. Kafka's default of 100 KB is too
+// small for a large batch: the reader wakes up several times for each batch, which costs a tenth of the CPU time.
+// Without a setting the system adapts the size.
+func receiveBuffer(v *config.Values) int {
+	const key = "socket.receive.buffer.bytes"
+	if v.Source(key) == config.SourceDefault {
+		return -1
+	}
+	return v.Int(key)
+}
+
+// Serve accepts connections until the listener fails or is closed, or the server is closed. name is the listener's name
+// in `listeners`.
+func (s *Server) Serve(name string, l net.Listener) error {
+	s.mu.Lock()
+	if s.closing {
+		s.mu.Unlock()
+		_ = l.Close()
+		return nil
+	}
+	s.listeners[l] = name
+	s.quotas.open(name)
+	s.mu.Unlock()
+	defer s.forgetListener(l)
+	subject := "listener " + name
+	defer s.problems.Clear(health.ListenerUnavailable, subject)
+	var backoff time.Duration
+	for {
+		nc, err := l.Accept()
+		if err != nil {
+			if s.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
+				return nil
+			}
+			// The process has too many open files, or the connection was closed before it was accepted. The listener
+			// still works.
+			if !isTemporary(err) {
+				return err
+			}
+			backoff = min(max(2*backoff, 5*time.Millisecond), time.Second)
+			s.problems.Set(health.ListenerUnavailable, subject, err.Error())
+			s.log.Warn("cannot accept a connection", "listener", name, "error", err.Error(), "retry_in", backoff.String())
+			select {
+			case <-time.After(backoff):
+			case <-s.ctx.Done():
+			}
+			continue
+		}
+		if backoff > 0 {
+			s.problems.Clear(health.ListenerUnavailable, subject)
+		}
+		backoff = 0
+		s.accept(name, nc)
+	}
+}
+
+// ReportProblems reports the listeners that take no connections. It is for [health.Board.Watch].
+func (s *Server) ReportProblems(report health.Report) {
+	s.problems.ReportTo(report)
+	s.refusals.Report(report)
+}
+
+func (s *Server) accept(name string, nc net.Conn) {
+	var received []byte
+	if early, ok := nc.(*wire.EarlyConn); ok {
+		nc = early.Conn
+		received = early.Received
+	}
+	l := s.limits.Load()
+	if tc := wire.TCP(nc); tc != nil {
+		_ = tc.SetNoDelay(true)
+		_ = tc.SetKeepAlive(true)
+		if l.sendBuffer > 0 {
+			_ = tc.SetWriteBuffer(l.sendBuffer)
+		}
+		if l.receiveBuffer > 0 {
+			_ = tc.SetReadBuffer(l.receiveBuffer)
+		}
+	}
+	c := &Conn{server: s, net: nc, received: received, host: clientHost(nc.RemoteAddr()), listener: name, principal: Anonymous}
+	c.budget.conn = c
+	c.number = s.lastNumber.Add(1)
+	if s.newState != nil {
+		c.State = s.newState()
+	}
+	if s.login != nil {
+		if rules := s.login(name); rules != nil {
+			c.login = &loginState{rules: rules}
+		}
+	}
+	c.ctx, c.cancel = context.WithCancel(s.ctx)
+	c.replies.init(&s.pool)
+	c.out = newProgressConn(nc, &s.copies, func() time.Duration { return s.limits.Load().idle })
+	c.touch()
+	if !s.admit(c) {
+		return
+	}
+	go c.start()
+}
+
+// IsClosing reports whether Close was called.
+func (s *Server) IsClosing() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.closing
+}
+
+// Context ends when the server is closed.
+func (s *Server) Context() context.Context { return s.ctx }
+
+func (s *Server) isReady() bool {
+	if s.ready == nil {
+		return true
+	}
+	select {
+	case <-s.ready:
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,213 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"syscall"
+	"time"
+
+	"gregor/internal/protocol/wire"
+)
+
+// Limits for one write: the number of responses, where joined ones count as one, and the bytes of their heads.
+const (
+	maxReplies    = 16
+	maxReplyBytes = 256 << 10
+)
+
+// write writes finished responses in the order of the requests, all that are ready with one system call, until none is
+// ready. The caller has the right to write, and may block until the client reads.
+func (c *Conn) write() {
+	var some [maxReplies]outgoing
+	for {
+		batch, ok := c.replies.take(some[:0], maxReplyBytes)
+		if !ok {
+			return
+		}
+		var began time.Duration
+		c.writes++
+		if c.writes%sampleEvery == 1 {
+			began = time.Since(c.server.began)
+		}
+		err := c.out.replies(batch)
+		c.server.reached(&c.server.stats.Send, began)
+		for i := range batch {
+			batch[i].free(&c.server.pool)
+		}
+		if err != nil {
+			c.sendFailed(err)
+			continue
+		}
+		c.touch()
+	}
+}
+
+// Run implements [Task].
+func (c *Conn) Run() { c.write() }
+
+func (c *Conn) sendFailed(err error) {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		c.server.log.Warn("closing connection: the client does not read its responses", "address", c.net.RemoteAddr().String(),
+			"listener", c.listener, "timeout", c.server.limits.Load().idle.String())
+		c.close("client does not read")
+		return
+	}
+	if !isReset(err) && !errors.Is(err, net.ErrClosed) {
+		c.server.log.Warn("closing connection: cannot write a response", "address", c.net.RemoteAddr().String(), "listener", c.listener, "error", err.Error())
+	}
+	c.close("write failed")
+}
+
+// progressConn fails with a timeout if the client reads nothing for that long. A slow client that reads a little each
+// time is served for as long as it needs. Where possible, a deadline is set only if the socket does not take all bytes
+// at once.
+type progressConn struct {
+	net.Conn
+	timeout func() time.Duration
+	raw     syscall.RawConn // nil if the connection has no file descriptor
+	timed   bool            // a deadline is set
+	copies  *copyBuffers
+	vectors net.Buffers
+	rawWriter
+
+	attempt func(fd uintptr) bool // the write function of progressRaw, stored once to avoid an allocation per call
+	current func(fd uintptr) bool // the function that attempt calls
+}
+
+func newProgressConn(c net.Conn, copies *copyBuffers, timeout func() time.Duration) *progressConn {
+	w := &progressConn{Conn: c, copies: copies, timeout: timeout}
+	if sc, ok := c.(syscall.Conn); ok {
+		if raw, err := sc.SyscallConn(); err == nil {
+			w.raw = progressRaw{raw, w}
+			w.attempt = func(fd uintptr) bool {
+				done := w.current(fd)
+				if !done {
+					_ = w.renew()
+				}
+				return done
+			}
+		}
+	}
+	return w
+}
+
+func (w *progressConn) renew() error {
+	w.timed = true
+	return w.SetWriteDeadline(time.Now().Add(w.timeout()))
+}
+
+// replies writes the heads of all responses, and then the ranges of files of the last one. The others have none.
+func (w *progressConn) replies(batch []outgoing) error {
+	if len(batch) == 0 {
+		return nil
+	}
+	if w.raw == nil {
+		return w.copyReplies(batch)
+	}
+	last := &batch[len(batch)-1]
+	if len(last.parts) > 0 {
+		if err := w.heads(batch[:len(batch)-1]); err != nil {
+			return err
+		}
+		if handled, err := w.writeWithMore(last.head); err != nil {
+			return err
+		} else if handled {
+			batch = nil
+		} else {
+			batch = batch[len(batch)-1:]
+		}
+	}
+	if err := w.heads(batch); err != nil {
+		return err
+	}
+	for i := range last.parts {
+		if err := writePart(w, &last.parts[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// heads writes the heads of all responses, with writev where the system supports it.
+func (w *progressConn) heads(batch []outgoing) error {
+	switch len(batch) {
+	case 0:
+		return nil
+	case 1:
+		_, err := w.Write(batch[0].head)
+		return err
+	}
+	v := w.vectors[:0]
+	for i := range batch {
+		v = append(v, batch[i].head)
+	}
+	w.vectors = v
+	defer clear(v)
+	for len(v) > 0 {
+		if err := w.renew(); err != nil {
+			return err
+		}
+		n, err := v.WriteTo(w.Conn)
+		if err != nil && (n == 0 || !errors.Is(err, os.ErrDeadlineExceeded)) {
+			return err
+		}
+	}
+	return nil
+}
+
+// writePart writes a range of a file and the bytes after it.
+func writePart(w io.Writer, p *wire.Part) error {
+	n, err := p.Range.WriteTo(w)
+	if err == nil && n != int64(p.Range.Len()) {
+		err = fmt.Errorf("range of a file gave %d of %d bytes: %w", n, p.Range.Len(), io.ErrUnexpectedEOF)
+	}
+	if err == nil {
+		_, err = w.Write(p.After)
+	}
+	return err
+}
+
+func (w *progressConn) Write(b []byte) (int, error) {
+	if w.raw != nil && canWriteRaw {
+		return w.writeRaw(w.raw, b)
+	}
+	for done := 0; ; {
+		if err := w.renew(); err != nil {
+			return done, err
+		}
+		n, err := w.Conn.Write(b[done:])
+		done += n
+		if done == len(b) || n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return done, err
+		}
+	}
+}
+
+// SyscallConn allows sendfile to the connection. The deadline is renewed each time the socket takes more bytes.
+func (w *progressConn) SyscallConn() (syscall.RawConn, error) {
+	if w.raw == nil {
+		return nil, errors.ErrUnsupported
+	}
+	return w.raw, nil
+}
+
+type progressRaw struct {
+	syscall.RawConn
+	w *progressConn
+}
+
+// Write calls f, which must not block, until it returns true. Each wait for the socket may take as long as the timeout.
+func (r progressRaw) Write(f func(fd uintptr) (done bool)) error {
+	if r.w.timed { // by an earlier wait, so the deadline may have passed
+		if err := r.w.SetWriteDeadline(time.Time{}); err != nil {
+			return err
+		}
+		r.w.timed = false
+	}
+	r.w.current = f
+	defer func() { r.w.current = nil }()
+	return r.RawConn.Write(r.w.attempt)
+}

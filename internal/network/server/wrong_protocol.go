@@ -1,0 +1,54 @@
+package server
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// unsupportedError reports a request whose key or version is not in the table.
+type unsupportedError struct {
+	key, version int16
+	size         int // length of the request in bytes
+}
+
+func (e *unsupportedError) Error() string {
+	return fmt.Sprintf("unsupported request: key %d (%s) version %d", e.key, kmsg.NameForKey(e.key), e.version)
+}
+
+// httpMethods are the first four bytes of HTTP requests, including HTTP/2.
+var httpMethods = []string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC", "CONN", "PRI "}
+
+// describeInvalid describes what is wrong with bytes that are not a valid request. Most often the client speaks another
+// protocol.
+func describeInvalid(err error) string {
+	var handshake *handshakeError
+	if errors.As(err, &handshake) {
+		return handshake.explain()
+	}
+	var size *wire.FrameSizeError
+	if errors.As(err, &size) {
+		first := binary.BigEndian.AppendUint32(nil, uint32(size.Size))
+		switch {
+		case first[0] == 0x16 && first[1] == 3: // record header of a TLS handshake
+			return "the client speaks TLS, but this listener does not; set security.protocol=PLAINTEXT in the client"
+		case slices.Contains(httpMethods, string(first)):
+			return "the client speaks HTTP, but this port serves Kafka's protocol"
+		}
+	}
+	if errors.Is(err, errNotLoggedIn) {
+		return "the client does not log in, but this listener requires it; set security.protocol=SASL_PLAINTEXT or SASL_SSL in the client"
+	}
+	var request *unsupportedError
+	if errors.As(err, &request) && request.key == 0 && request.version == 0 && (request.size == 44 || request.size == 45) {
+		// The first request of a ZooKeeper session has protocol version 0, where Kafka has the API key and version, and
+		// a password of 16 bytes.
+		return "the client speaks ZooKeeper's protocol, but this port serves Kafka's"
+	}
+	return "invalid request"
+}

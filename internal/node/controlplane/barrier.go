@@ -1,0 +1,38 @@
+package controlplane
+
+import (
+	"context"
+	"fmt"
+
+	"gregor/internal/controller/forward"
+	"gregor/internal/metadata"
+	"gregor/internal/node/membership"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// WriteBarrier takes a block of producer ids, and leaves it unused. Every controller lets a broker do so, and answers only when it has
+// committed the record. The next producer id never decreases, so an image that has passed the block has all earlier records.
+func (q *quorum) WriteBarrier(ctx context.Context, brokerEpoch int64) (membership.Barrier, error) {
+	req := &kmsg.AllocateProducerIDsRequest{BrokerID: q.o.Member.ID().NodeID, BrokerEpoch: brokerEpoch}
+	resp, err := forward.Ask[*kmsg.AllocateProducerIDsResponse](ctx, q.forwarder, req)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot ask the controller with AllocateProducerIds where the metadata log ends: %w", err)
+	}
+	return func(image *metadata.Image) bool {
+		return image.NextProducerID() >= resp.ProducerIDStart+int64(resp.ProducerIDLen)
+	}, nil
+}
+
+// WriteBarrier leaves the controller out, which must go on answering heartbeats while ZooKeeper is silent.
+func (z *zooKeeper) WriteBarrier(ctx context.Context, _ int64) (membership.Barrier, error) {
+	end, err := z.client.CommittedEnd(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return func(image *metadata.Image) bool { return image.Offset() >= end-1 }, nil
+}

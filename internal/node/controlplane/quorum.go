@@ -1,0 +1,242 @@
+package controlplane
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"gregor/internal/broker"
+	"gregor/internal/config"
+	"gregor/internal/controller"
+	"gregor/internal/controller/forward"
+	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// quorum is a metadata log on the node's own disk, which a Raft quorum of controllers replicates.
+type quorum struct {
+	parts
+	disk   *raft.RetryingDisk
+	server *broker.ControllerListener // nil without controller listeners
+	broker *broker.Broker             // nil if the node is not a broker
+}
+
+func (q *quorum) alone() bool { return q.o.Member.Alone() }
+
+func (q *quorum) Join(ctx context.Context) error { return q.o.Member.JoinQuorum(ctx) }
+
+func (q *quorum) Open(ctx context.Context) error {
+	q.disk = raft.NewRetryingDisk(q.o.Disk, q.o.Logs.Part("journal"))
+	open := q.openObserver
+	if q.o.Live.Load().Roles().Controller {
+		open = q.openMember
+	}
+	if err := open(ctx); err != nil {
+		return err
+	}
+	q.watchStall(q.Stall)
+	if q.alone() {
+		if err := q.controller.WaitActive(ctx); err != nil {
+			return err
+		}
+	}
+	if q.server != nil {
+		if err := q.controller.AddControllerPublisher(ctx, broker.QuotaPublisher{Server: q.server}); err != nil {
+			return err
+		}
+	}
+	if err := q.addPublishers(ctx, q.o.Publishers()...); err != nil {
+		return err
+	}
+	q.o.Member.RegisterController(q.forwarder)
+	return nil
+}
+
+// LogsOpened has nothing to do: a broker's directory already has a copy of the metadata log.
+func (q *quorum) LogsOpened(context.Context, *log.Dirs) error { return nil }
+
+// openMember opens the log of a controller, which may be a voter.
+func (q *quorum) openMember(ctx context.Context) error {
+	member, err := raft.OpenMember(q.raftOptions())
+	if err != nil {
+		return err
+	}
+	if err := q.openController(ctx, watchedMember{member, q.o.Member, q.disk}, q.bootstrap); err != nil {
+		return err
+	}
+	q.openForwarder(forward.Options{Endpoint: member.Address, Local: q.controller})
+	q.serveControllers(member)
+	return nil
+}
+
+// openObserver opens the copy of the log that a broker without the role controller has.
+func (q *quorum) openObserver(ctx context.Context) error {
+	observer, err := raft.OpenObserver(q.raftOptions())
+	if err != nil {
+		return err
+	}
+	if err := q.openController(ctx, watchedObserver{observer, q.o.Member, q.disk}, q.bootstrap); err != nil {
+		return err
+	}
+	q.openForwarder(forward.Options{Endpoint: observer.Address})
+	return nil
+}
+
+func (q *quorum) raftOptions() raft.ObserverOptions {
+	v := q.o.Live.Load()
+	o := raft.ObserverOptions{
+		Options: raft.Options{
+			FS:              q.disk,
+			Dir:             v.MetadataDir(),
+			NodeID:          q.o.Member.ID().NodeID,
+			SegmentBytes:    v.Int64("metadata.log.segment.bytes"),
+			RetentionBytes:  v.Int64("metadata.max.retention.bytes"),
+			RetentionMs:     v.Int64("metadata.max.retention.ms"),
+			Logger:          q.o.Logs.Part("journal"),
+			Problems:        q.o.Problems,
+			ClusterID:       q.o.Member.ID().ClusterID,
+			DirectoryID:     q.o.Member.DirectoryID(),
+			Dial:            q.o.Listeners.DialControllers,
+			ClientID:        fmt.Sprintf("raft-client-%d", q.o.Member.ID().NodeID),
+			ElectionTimeout: v.Millis("controller.quorum.election.timeout.ms"),
+			Listener:        v.ControllerListener().Name,
+			Self:            q.self(),
+			Joining:         q.o.Member.Plan().Joining,
+			NeverVoted:      q.o.Member.Plan().NeverVoted,
+			Seen:            q.o.Member.Seen(),
+		},
+		FetchLimit: v.Millis("controller.quorum.fetch.timeout.ms"),
+		Patience:   patienceWithLeader(v),
+	}
+	if !q.alone() {
+		o.Bootstrap = q.o.Member.Quorum().Bootstrap
+	}
+	for _, voter := range q.o.Member.Quorum().Voters {
+		o.Voters = append(o.Voters, journal.Voter{ID: voter.ID, Endpoints: []journal.Endpoint{{Name: o.Listener, Host: voter.Host, Port: uint16(voter.Port)}}})
+	}
+	return o
+}
+
+// self is what the journal needs to know of this node.
+func (q *quorum) self() raft.Self {
+	self := raft.Self{Identity: q.o.Member.Hello, Witnesses: q.o.Member.Witnesses, BeginAnew: q.o.Member.BeginAnew()}
+	for _, l := range q.o.Listeners.AdvertisedController() {
+		self.Endpoints = append(self.Endpoints, journal.Endpoint{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
+	}
+	if ls, err := q.o.Live.Load().Listeners(); err == nil { // it was checked at the start
+		self.Given = ls.ControllerIsGiven
+	}
+	return self
+}
+
+// bootstrap returns the first records of an empty metadata log: those that the storage tool left in the directory, or the usual ones.
+func (q *quorum) bootstrap() ([]metadata.Versioned, error) {
+	dir := q.o.Live.Load().MetadataDir()
+	values, err := raft.FirstRecords(q.o.Disk, dir)
+	if err != nil || len(values) == 0 {
+		return controller.BootstrapRecords(), err
+	}
+	records, err := controller.BootstrapFrom(values)
+	if err != nil {
+		return nil, fmt.Errorf("%s was formatted for another program: %w", dir, err)
+	}
+	return records, nil
+}
+
+// serveControllers replaces the greeter with the controller's own server on the controller listeners.
+func (q *quorum) serveControllers(member *raft.Member) {
+	if len(q.o.Listeners.Controller()) == 0 {
+		return
+	}
+	q.server = broker.NewController(broker.ControllerOptions{
+		NodeID:     q.o.Member.ID().NodeID,
+		ClusterID:  q.o.Member.ID().ClusterID,
+		Config:     q.o.Live,
+		Image:      q.controller.Committed,
+		Controller: q.controller,
+		Quorum:     member,
+		Logins:     q.o.Listeners.Logins,
+		Private: []broker.PrivateAPI{helloAPI(q.o.Member.Answer), {
+			New: func() kmsg.Request { return &raft.MessageRequest{} },
+			Serve: func(_ context.Context, req kmsg.Request, reply func(kmsg.Response)) {
+				messages := req.(*raft.MessageRequest)
+				q.o.Member.CalledByVoter(messages)
+				reply(member.Handle(messages))
+			},
+		}},
+		AskNodes:   q.askNodes,
+		Loggers:    q.o.Logs,
+		Dial:       q.o.Dial,
+		Authorizer: q.authorizer,
+		Denials:    q.o.Logs.Denials(),
+		Audit:      q.o.Audit,
+		Logger:     q.o.Logs.Part("broker"),
+
+		AfterPublished: q.controller.AfterPublished,
+	})
+	q.o.Problems.Watch(q.server.Server().ReportProblems)
+	q.o.Problems.Watch(q.server.ReportProblems)
+	q.probeBrokersWith(q.server)
+	q.o.Member.StopGreeting()
+	q.o.Listeners.ServeController(q.server)
+}
+
+func (q *quorum) NewBroker(o broker.Options) *broker.Broker {
+	o.Private = append(o.Private, helloAPI(q.o.Member.Answer))
+	o.AskNodes = q.askNodes
+	q.broker = broker.New(o)
+	return q.broker
+}
+
+// AdmitBroker has nothing to do: the registration itself finds another process with the same id.
+func (q *quorum) AdmitBroker(context.Context) error { return nil }
+
+func (q *quorum) BrokerReady(context.Context) {
+	q.o.Listeners.ServeBroker(q.broker, q.o.Member.LeaveBrokerListeners())
+}
+
+// BrokerStopping has nothing to do: the controller has listeners of its own, and the broker may need it until it has stopped.
+func (q *quorum) BrokerStopping(context.Context) {}
+
+func (q *quorum) StopServing(ctx context.Context) error {
+	if q.controller != nil && !q.alone() {
+		q.resign(ctx)
+	}
+	q.closeForwarder()
+	if q.server == nil {
+		return nil
+	}
+	return q.server.Close(ctx)
+}
+
+func (q *quorum) CloseJournal() error { return q.closeController() }
+
+// Leave has nothing to do: the other nodes have seen the connections end.
+func (q *quorum) Leave() {}
+
+// Disconnected is false, because heartbeats and metadata take the same way.
+func (q *quorum) Disconnected() bool { return false }
+
+func (q *quorum) Probes() (p Probes) {
+	if q.server != nil {
+		p.ControllerServer = q.server.Server()
+	}
+	if !q.alone() {
+		p.SilentVoter = q.silentVoter
+	}
+	return p
+}
+
+// patienceWithLeader returns how long a node that does not vote waits for a silent controller. A broker must find the next one within its
+// session, so a short session shortens the default.
+func patienceWithLeader(v *config.Values) time.Duration {
+	const key = "controller.quorum.fetch.timeout.ms"
+	if v.Source(key) != config.SourceDefault {
+		return v.Millis(key)
+	}
+	return min(v.Millis(key), max(v.Millis("broker.session.timeout.ms")/2, 500*time.Millisecond))
+}

@@ -1,0 +1,50 @@
+package controlplane
+
+import (
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/node/membership"
+)
+
+// publishPatience is how long the broker may take for one change of the metadata. Its replicas wait much less for a hung data disk.
+const publishPatience = 15 * time.Second
+
+// Stall implements Plane.
+func (p *parts) Stall() *membership.Stall {
+	if since := p.controller.PublishingSince(); !since.IsZero() && time.Since(since) > publishPatience {
+		return &membership.Stall{Since: since, Cause: "the broker has not finished applying a change of the metadata; one of its disks may hang"}
+	}
+	return nil
+}
+
+// Stall implements Plane.
+func (q *quorum) Stall() *membership.Stall {
+	status, dir := q.journal.Status(), q.o.Live.Load().MetadataDir()
+	onlyVoter := len(status.Voters) == 1 && status.Voters[0] == q.o.Member.ID().NodeID
+	if since, err := q.disk.Full(); err != nil {
+		return &membership.Stall{Since: since, Cause: "the disk of the metadata log is full: " + err.Error(), Readable: true, Everywhere: onlyVoter}
+	}
+	if status.Stall != nil {
+		return &membership.Stall{Since: status.Stall.Since, Cause: "the disk of the metadata log in " + dir + " does not answer", Everywhere: onlyVoter}
+	}
+	return q.parts.Stall()
+}
+
+// watchStall shows a stall as a problem.
+func (p *parts) watchStall(stall func() *membership.Stall) {
+	p.o.Problems.Watch(func(report health.Report) {
+		if s := stall(); s != nil {
+			report(health.Problem{Kind: health.MetadataStalled, Detail: s.Cause, Since: s.Since})
+		}
+	})
+}
+
+// activeController returns the node to which requests go, or -1.
+func (p *parts) activeController() int32 {
+	status := p.journal.Status()
+	if status.Stall != nil {
+		return status.Stall.Leader
+	}
+	return status.Leader
+}

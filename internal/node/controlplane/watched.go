@@ -1,0 +1,50 @@
+package controlplane
+
+import (
+	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/zk"
+	"gregor/internal/node/membership"
+)
+
+// The Member compares the batches of the log with what the directories have seen, so it must get them before the controller does.
+// Each engine has a type of its own for that, because the controller also uses methods that only some of them have.
+
+type watchedMember struct {
+	*raft.Member
+	by   *membership.Member
+	disk *raft.RetryingDisk
+}
+
+func (w watchedMember) Start(h journal.Handler) error {
+	w.disk.Start()
+	return w.Member.Start(w.by.Watch(w.Member, h))
+}
+
+func (w watchedMember) Close() error {
+	w.disk.Stop()
+	return w.Member.Close()
+}
+
+type watchedObserver struct {
+	*raft.Observer
+	by   *membership.Member
+	disk *raft.RetryingDisk
+}
+
+func (w watchedObserver) Start(h journal.Handler) error {
+	w.disk.Start()
+	return w.Observer.Start(w.by.Watch(w.Observer, h))
+}
+
+func (w watchedObserver) Close() error {
+	w.disk.Stop()
+	return w.Observer.Close()
+}
+
+type watchedEngine struct {
+	*zk.Engine
+	by *membership.Member
+}
+
+func (w watchedEngine) Start(h journal.Handler) error { return w.Engine.Start(w.by.Watch(w.Engine, h)) }

@@ -1,0 +1,48 @@
+package controlplane
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"gregor/internal/config"
+	"gregor/internal/controller/journal/zk"
+	"gregor/internal/metadata"
+)
+
+// AddScramUsers stores users in the ZooKeeper of a broker with these settings, as kafka-configs --zookeeper does. The cluster need not
+// exist. The present or the next controller applies them; AddScramUsers does not wait for that.
+func AddScramUsers(ctx context.Context, v *config.Values, users []*metadata.UserScramCredentialRecord) error {
+	o, err := ZooKeeperOptions(v, nil)
+	if err != nil {
+		return err
+	}
+	t, err := zk.OpenTool(ctx, o)
+	if err != nil {
+		return err
+	}
+	defer t.Close()
+	for _, user := range users {
+		if err := t.SetScramCredential(ctx, user); err != nil {
+			return fmt.Errorf("cannot store the user %s in ZooKeeper: %w", user.Name, err)
+		}
+	}
+	return nil
+}
+
+// CheckBrokerConfig checks all dynamic settings of a broker, or the default of all brokers, after a change by
+// kafka-configs --zookeeper. The tool and the controller both call it, so the controller refuses nothing that the tool has accepted.
+func CheckBrokerConfig(values map[string]string, perBroker bool) error {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		switch {
+		case len(key) > math.MaxInt16 || len(values[key]) > math.MaxInt16:
+			return fmt.Errorf("%.100s is longer than %d bytes", key, math.MaxInt16)
+		case strings.Contains(values[key], "encryptedPassword:"):
+			return fmt.Errorf("%s is encrypted with password.encoder.secret, which is not supported; put it into the broker's properties file", key)
+		}
+	}
+	return config.ValidateBrokerUpdate(nil, values, perBroker)
+}

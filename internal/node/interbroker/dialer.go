@@ -1,0 +1,48 @@
+package interbroker
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"strconv"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/network/peer"
+)
+
+// Dialer opens connections to the listener between brokers.
+type Dialer struct {
+	NodeID   int32  // of this broker
+	Listener string // inter.broker.listener.name
+	Image    func() *metadata.Image
+	Dial     peer.Dialer // with the TLS and the login of that listener
+}
+
+// Addr returns the address where a broker listens for other brokers.
+func (d Dialer) Addr(id int32) (string, error) {
+	b := d.Image().Broker(id)
+	if b == nil {
+		return "", fmt.Errorf("broker %d is not registered", id)
+	}
+	e, ok := b.Endpoint(d.Listener)
+	if !ok {
+		return "", fmt.Errorf("broker %d has no listener %s; inter.broker.listener.name must be the same for all brokers", id, d.Listener)
+	}
+	return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))), nil
+}
+
+// Connect opens a connection to a broker. purpose is part of the client id. timeout limits each request; 0 is the default.
+func (d Dialer) Connect(ctx context.Context, id int32, purpose string, timeout time.Duration, logger *slog.Logger) (*peer.Conn, error) {
+	addr, err := d.Addr(id)
+	if err != nil {
+		return nil, err
+	}
+	return peer.Dial(ctx, peer.Options{Addr: addr, Dial: d.Dial, ClientID: fmt.Sprintf("broker-%d-%s", d.NodeID, purpose), Timeout: timeout, Logger: logger})
+}
+
+// Links returns connections to all brokers for one purpose.
+func (d Dialer) Links(purpose string, logger *slog.Logger) *Links {
+	return newLinks(func(ctx context.Context, id int32) (*peer.Conn, error) { return d.Connect(ctx, id, purpose, 0, logger) })
+}

@@ -1,0 +1,148 @@
+package interbroker
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Links are the connections to other brokers. A connection is opened by the first request, and again after it was
+// closed.
+type Links struct {
+	connect func(ctx context.Context, broker int32) (*peer.Conn, error)
+	ctx     context.Context
+	end     context.CancelFunc
+	dialing sync.WaitGroup
+
+	mu     sync.Mutex
+	byID   map[int32]*link
+	closed bool
+}
+
+// link is an open connection, or the requests that wait while it is opened.
+type link struct {
+	conn    *peer.Conn
+	waiting []func(*peer.Conn, error)
+}
+
+func newLinks(connect func(ctx context.Context, broker int32) (*peer.Conn, error)) *Links {
+	ctx, end := context.WithCancel(context.Background())
+	return &Links{connect: connect, ctx: ctx, end: end, byID: make(map[int32]*link)}
+}
+
+// Send sends a request to a broker. done is called once and must not block. If there is no connection and none can be
+// opened any more, Send calls done itself.
+func (l *Links) Send(broker int32, req kmsg.Request, done func(kmsg.Response, error)) {
+	l.mu.Lock()
+	if l.closed {
+		l.mu.Unlock()
+		done(nil, peer.ErrClosed)
+		return
+	}
+	k := l.byID[broker]
+	if k != nil && k.conn != nil && k.conn.Err() == nil {
+		conn := k.conn
+		l.mu.Unlock()
+		conn.Send(req, done)
+		return
+	}
+	ask := func(conn *peer.Conn, err error) {
+		if err != nil {
+			done(nil, err)
+			return
+		}
+		conn.Send(req, done)
+	}
+	if k != nil && k.conn == nil {
+		k.waiting = append(k.waiting, ask)
+		l.mu.Unlock()
+		return
+	}
+	old := k
+	k = &link{waiting: []func(*peer.Conn, error){ask}}
+	l.byID[broker] = k
+	l.dialing.Go(func() { l.dial(broker, k) })
+	l.mu.Unlock()
+	if old != nil {
+		old.conn.Abort()
+	}
+}
+
+// To returns a requestor that sends to one broker, and waits for its answers.
+func (l *Links) To(broker int32) kmsg.Requestor { return requestor{l, broker} }
+
+type requestor struct {
+	links  *Links
+	broker int32
+}
+
+func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	type result struct {
+		resp kmsg.Response
+		err  error
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	done := make(chan result, 1)
+	r.links.Send(r.broker, req, func(resp kmsg.Response, err error) { done <- result{resp, err} })
+	select {
+	case got := <-done:
+		return got.resp, got.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+func (l *Links) dial(broker int32, k *link) {
+	ctx, cancel := context.WithTimeout(l.ctx, peer.DefaultTimeout)
+	conn, err := l.connect(ctx, broker)
+	cancel()
+	l.mu.Lock()
+	if err == nil && l.closed {
+		err = peer.ErrClosed
+	}
+	if err != nil {
+		delete(l.byID, broker)
+	} else {
+		k.conn = conn
+	}
+	waiting := k.waiting
+	k.waiting = nil
+	l.mu.Unlock()
+	if err != nil && conn != nil {
+		conn.Close()
+	}
+	for _, ask := range waiting {
+		ask(conn, err)
+	}
+}
+
+// Close closes all connections. Requests that wait get an error.
+func (l *Links) Close() {
+	l.mu.Lock()
+	l.closed = true
+	l.mu.Unlock()
+	l.end()
+	l.dialing.Wait()
+	for _, k := range l.byID {
+		if k.conn != nil {
+			k.conn.Close()
+		}
+	}
+}
+
+// askOver sends a request whose answer has type R.
+func askOver[R kmsg.Response](l *Links, broker int32, req kmsg.Request, done func(R, error)) {
+	l.Send(broker, req, func(resp kmsg.Response, err error) {
+		r, ok := resp.(R)
+		if err == nil && !ok {
+			err = fmt.Errorf("broker %d answered %T", broker, resp)
+		}
+		done(r, err)
+	})
+}

@@ -1,0 +1,138 @@
+package interbroker
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/coordinator/txn"
+	"gregor/internal/metadata"
+	"gregor/internal/network/peer"
+	"gregor/internal/node/settings"
+	"gregor/internal/protocol/logreport"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Transactions connects the transaction coordinator of this broker with other brokers. It sends markers to partition
+// leaders, and asks other coordinators about transactions whose records arrive here.
+type Transactions struct {
+	*txn.Service
+	nodeID int32
+	live   *config.Live
+	links  *Links
+	lanes  *lanes
+	broker func() LocalBroker
+	image  atomic.Pointer[metadata.Image]
+	trash  *trashEnds
+	logger *slog.Logger
+
+	// calls counts the verifications, and the calls from this broker to itself. Each has its own goroutine, because the callers are event
+	// loops, which must not block.
+	calls  sync.WaitGroup
+	mu     sync.Mutex
+	closed bool
+}
+
+// LocalBroker serves the requests that this broker sends to itself.
+type LocalBroker interface {
+	NextProducerID(ctx context.Context, done func(int64, error))
+	WriteTxnMarkers(req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse))
+	AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnRequest, done func(*kmsg.AddPartitionsToTxnResponse))
+}
+
+// TransactionsOptions are the arguments of NewTransactions.
+type TransactionsOptions struct {
+	NodeID    int32
+	Live      *config.Live
+	Image     *metadata.Image
+	Links     *Links                                           // closed by Close
+	Broker    func() LocalBroker                               // first called when the coordinator leads a partition, or records arrive
+	TellTrash func(news logreport.TrashNews, done func(error)) // to the active controller; it must not block
+	WallClock func() time.Time
+	Logger    *slog.Logger
+}
+
+// NewTransactions starts the transaction coordinator.
+func NewTransactions(o TransactionsOptions) *Transactions {
+	t := &Transactions{nodeID: o.NodeID, live: o.Live, links: o.Links, lanes: newLanes(o.Links), broker: o.Broker, logger: o.Logger}
+	t.image.Store(o.Image)
+	t.trash = newTrashEnds(o.NodeID, o.Image, func(news logreport.TrashNews, done func(error)) {
+		t.goCall(func() { o.TellTrash(news, done) })
+	})
+	t.Service = txn.NewService(txn.Options{
+		Config:     settings.TransactionCoordinator(o.Live, t.image.Load),
+		ProducerID: func(done func(int64, error)) { o.Broker().NextProducerID(context.Background(), done) },
+		Cluster:    t,
+		Trash:      t.trash,
+		Stint:      t.presentStint,
+		WallClock:  o.WallClock,
+		Logger:     o.Logger,
+	})
+	return t
+}
+
+// Publish stores the new image before the coordinator learns which partitions it leads in it.
+func (t *Transactions) Publish(delta *metadata.Delta, image *metadata.Image) {
+	t.trash.publish(delta, image) // first: a topic that Leader lacks must be found in the trash
+	t.image.Store(image)
+	n := 0
+	if topic := image.Topic(txn.Topic); topic != nil {
+		n = len(topic.Partitions)
+	}
+	t.SetPartitions(int32(n))
+}
+
+// MarkersPublisher returns a publisher that sends the markers that wait for a partition leader whenever the metadata changes.
+func (t *Transactions) MarkersPublisher() metadata.Publisher { return markersPublisher{t} }
+
+type markersPublisher struct{ *Transactions }
+
+func (p markersPublisher) Publish(*metadata.Delta, *metadata.Image) { p.LeadersChanged() }
+
+// Close stops the coordinator and closes the connections.
+func (t *Transactions) Close() {
+	t.mu.Lock()
+	t.closed = true
+	t.mu.Unlock()
+	t.Service.Close()
+	t.links.Close()
+	t.lanes.close()
+	t.calls.Wait()
+}
+
+// goCall runs f in a new goroutine. It returns false if the node is closing.
+func (t *Transactions) goCall(f func()) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.closed {
+		return false
+	}
+	t.calls.Go(f)
+	return true
+}
+
+// Leader implements txn.Cluster.
+func (t *Transactions) Leader(p txn.TopicPartition) (broker int32, exists bool) {
+	topic := t.image.Load().Topic(p.Topic)
+	if topic == nil || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions) {
+		return metadata.NoLeader, false
+	}
+	return topic.Partitions[p.Partition].Leader, true
+}
+
+// WriteMarkers implements txn.Cluster.
+func (t *Transactions) WriteMarkers(id int32, req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse, error)) {
+	if id != t.nodeID {
+		askOver(t.links, id, req, done)
+		return
+	}
+	if !t.goCall(func() {
+		t.broker().WriteTxnMarkers(req, func(resp *kmsg.WriteTxnMarkersResponse) { done(resp, nil) })
+	}) {
+		done(nil, peer.ErrClosed)
+	}
+}

@@ -1,0 +1,192 @@
+package interbroker
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/coordinator/txn"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
+)
+
+// listPatience is how long after a deletion a producer waits for the brokers to list their transactions.
+const listPatience = 5 * time.Second
+
+// trashEnds implements txn.Trash. It sends one request at a time, and counts an end as stored when this broker's metadata has it.
+type trashEnds struct {
+	nodeID int32
+	tell   func(logreport.TrashNews, func(error)) // it calls back on another goroutine
+
+	mu         sync.Mutex // only Transactions.mu is taken under it
+	image      *metadata.Image
+	writtenAs  map[metadata.UUID][]string // of the topics that have partitions which are coming back
+	byName     map[string][]deletedTopic  // the reverse of writtenAs
+	unsent     []logreport.TxnEnd
+	unanswered map[logreport.TxnEnd]bool // those of unsent and of the request
+}
+
+type deletedTopic struct {
+	id   metadata.UUID
+	seen time.Time
+}
+
+func newTrashEnds(nodeID int32, image *metadata.Image, tell func(logreport.TrashNews, func(error))) *trashEnds {
+	return &trashEnds{
+		nodeID: nodeID, image: image, tell: tell,
+		writtenAs: map[metadata.UUID][]string{}, byName: map[string][]deletedTopic{}, unanswered: map[logreport.TxnEnd]bool{},
+	}
+}
+
+func (t *trashEnds) publish(delta *metadata.Delta, image *metadata.Image) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.image = image
+	for td := range delta.Topics() {
+		if cmp.Or(td.New, td.Old).Comeback != nil {
+			t.index(td.ID())
+		}
+	}
+	for old, now := range delta.Trash() {
+		t.index(cmp.Or(old, now).ID)
+	}
+}
+
+// index brings the entries of a topic up to date.
+func (t *trashEnds) index(id metadata.UUID) {
+	var names []string
+	for i := int32(0); t.image.KeptPartition(id, i) != nil; i++ {
+		if p := t.image.KeptPartition(id, i); p.IsComingBack() && !slices.Contains(names, p.Comeback.WrittenAs) {
+			names = append(names, p.Comeback.WrittenAs)
+		}
+	}
+	if slices.Equal(names, t.writtenAs[id]) {
+		return
+	}
+	for _, name := range t.writtenAs[id] {
+		t.byName[name] = slices.DeleteFunc(t.byName[name], func(other deletedTopic) bool { return other.id == id })
+		if len(t.byName[name]) == 0 {
+			delete(t.byName, name)
+		}
+	}
+	delete(t.writtenAs, id)
+	for _, name := range names {
+		t.writtenAs[id] = names
+		t.byName[name] = append(t.byName[name], deletedTopic{id, time.Now()})
+	}
+}
+
+// deleted returns the partitions that were written under a name, and have had no leader since their deletion.
+func (t *trashEnds) deleted(name txn.TopicPartition) iter.Seq2[deletedTopic, *metadata.Partition] {
+	return func(yield func(deletedTopic, *metadata.Partition) bool) {
+		for _, topic := range t.byName[name.Topic] {
+			p := t.image.KeptPartition(topic.id, name.Partition)
+			if p != nil && p.IsComingBack() && p.Comeback.WrittenAs == name.Topic && !yield(topic, p) {
+				return
+			}
+		}
+	}
+}
+
+// StoreEnd implements txn.Trash.
+func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name txn.TopicPartition) (present [16]byte, wait bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.image.Partition(name.Topic, name.Partition) != nil {
+		present = t.image.Topic(name.Topic).ID
+	}
+	for topic, p := range t.deleted(name) {
+		if !p.Comeback.NeedsEnd(m.Producer.ID) {
+			continue
+		}
+		if own := t.image.Partition(txn.Topic, shard); own == nil || own.Leader != t.nodeID {
+			return present, true // the next coordinator may have completed this transaction, and the open one is a later one
+		}
+		end := logreport.TxnEnd{
+			TopicID: topic.id, Partition: name.Partition, LeaderEpoch: p.Comeback.LeaderEpoch,
+			ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch, TransactionVersion: int8(m.TransactionVersion),
+		}
+		if m.Commit {
+			end.Outcome = logreport.Committed
+		}
+		t.store(end)
+		wait = true
+	}
+	return present, wait
+}
+
+// DelaysWrites implements txn.Trash. Before version 2, a leader that has missed the deletion would add the producer's next records to the
+// transaction whose end is stored. So they wait a moment for its list, and otherwise until that end is in doubt.
+func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []txn.TopicPartition) (wait bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, name := range partitions {
+		for topic, p := range t.deleted(name) {
+			end, stored := p.Comeback.TxnEnd(producer.ID)
+			if !stored || end.InDoubt || end.TransactionVersion >= 2 || end.ProducerEpoch != producer.Epoch || !t.mayStillBeWritten(p) {
+				continue
+			}
+			doubt := logreport.TxnEnd{TopicID: topic.id, Partition: name.Partition, LeaderEpoch: p.Comeback.LeaderEpoch, ProducerID: producer.ID, Outcome: logreport.InDoubt}
+			if time.Since(topic.seen) >= listPatience {
+				t.store(doubt)
+			}
+			wait = true
+		}
+	}
+	return wait
+}
+
+// mayStillBeWritten reports whether a process that had all records at the deletion may run without knowing of it.
+func (t *trashEnds) mayStillBeWritten(p *metadata.Partition) bool {
+	return slices.ContainsFunc(p.Comeback.Unlisted, func(id int32) bool {
+		d, _ := p.Departure(id)
+		b := t.image.Broker(id)
+		restarted := b != nil && !d.Incarnation.IsZero() && b.Incarnation != d.Incarnation
+		return p.ComesBackWith(id) && !restarted
+	})
+}
+
+// HoldsUpRestore implements txn.Trash.
+func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []txn.TopicPartition) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, name := range partitions {
+		for topic, p := range t.deleted(name) {
+			restored := t.image.TopicByID(topic.id)
+			if restored != nil && restored.Name != name.Topic && p.Comeback.NeedsEnd(producerID) && p.Comeback.Lists(producerID) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// store tells the controller of an end. An older controller ignores it, and then the wait ends when the metadata shows an older node.
+// The caller must hold mu.
+func (t *trashEnds) store(end logreport.TxnEnd) {
+	if !t.unanswered[end] {
+		t.unanswered[end] = true
+		t.unsent = append(t.unsent, end)
+		if len(t.unanswered) == 1 {
+			t.send()
+		}
+	}
+}
+
+// send does not repeat a request that fails, because its transactions ask again. The caller must hold mu.
+func (t *trashEnds) send() {
+	ends := t.unsent
+	t.unsent = nil
+	t.tell(logreport.TrashNews{TxnEnds: ends}, func(error) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		for _, end := range ends {
+			delete(t.unanswered, end)
+		}
+		if len(t.unsent) > 0 {
+			t.send()
+		}
+	})
+}

@@ -1,0 +1,153 @@
+package interbroker
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/coordinator"
+	"gregor/internal/coordinator/txn"
+	"gregor/internal/network/peer"
+	"gregor/internal/storage/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// verifyVersion is the version of AddPartitionsToTxn used between brokers.
+const verifyVersion = 5
+
+// Verify implements replica.Options.Verify.
+func (t *Transactions) Verify(v replica.Verification, done func([]error)) {
+	if !t.goCall(func() { done(t.verify(v)) }) {
+		done(verifyFailed(v, peer.ErrClosed))
+	}
+}
+
+// verify asks the coordinator of a transaction whether the partitions belong to it, or adds them.
+//
+// Nothing can be added while the previous transaction is being ended, and the client would retry only after a long pause. So the
+// coordinator is asked in a way that lets it answer when the markers are written. If it cannot do that, as Apache Kafka's cannot, the
+// question is repeated after pauses.
+func (t *Transactions) verify(v replica.Verification) []error {
+	values := t.live.Load()
+	patience := values.Millis("add.partitions.to.txn.retry.backoff.max.ms")
+	if !v.Add || patience == 0 {
+		return t.ask(v, 0)
+	}
+	pause := values.Millis("add.partitions.to.txn.retry.backoff.ms")
+	began := time.Now()
+	errs := t.ask(v, firstTryLanes)
+	// A slow answer has waited already, or the brokers are so busy that one more question costs more than a pause.
+	if stillEnding(errs) && time.Since(began) < pause/4 {
+		errs = t.ask(v, maxLanes)
+	}
+	for stillEnding(errs) && time.Since(began)+pause < patience {
+		time.Sleep(pause)
+		errs = t.ask(v, 0)
+	}
+	return errs
+}
+
+func stillEnding(errs []error) bool {
+	return !slices.ContainsFunc(errs, func(err error) bool { return err != kerr.ConcurrentTransactions })
+}
+
+// ask asks once. The coordinator may wait for markers if one of so many lanes is free, or if it is on this broker and lanes is not 0.
+// It must not wait on the connection that all producers and the markers share.
+func (t *Transactions) ask(v replica.Verification, lanes int) []error {
+	broker, known := t.coordinatorOf(v.TransactionalID)
+	if !known {
+		return verifyFailed(v, kerr.CoordinatorNotAvailable)
+	}
+	links, mayWait := t.links, false
+	if broker == t.nodeID {
+		mayWait = lanes > 0
+	} else if own, release := t.lanes.take(broker, lanes); own != nil {
+		defer release()
+		links, mayWait = own, true
+	}
+	req := verifyRequest(v)
+	if mayWait {
+		txn.AllowWaiting(req)
+	}
+	resp, err := t.addPartitions(links, broker, req)
+	if err != nil {
+		return verifyFailed(v, err)
+	}
+	return verifyErrors(v, resp)
+}
+
+func (t *Transactions) coordinatorOf(transactionalID string) (broker int32, known bool) {
+	image := t.image.Load()
+	topic := image.Topic(txn.Topic)
+	if topic == nil || len(topic.Partitions) == 0 {
+		return 0, false
+	}
+	broker = topic.Partitions[coordinator.PartitionOf(transactionalID, int32(len(topic.Partitions)))].Leader
+	b := image.Broker(broker)
+	return broker, b != nil && !b.Fenced
+}
+
+// addPartitions sends a request to this broker, or over links to another one, and waits for the response. Close ends the wait.
+func (t *Transactions) addPartitions(links *Links, broker int32, req *kmsg.AddPartitionsToTxnRequest) (resp *kmsg.AddPartitionsToTxnResponse, err error) {
+	answered := make(chan struct{})
+	done := func(r *kmsg.AddPartitionsToTxnResponse, failure error) {
+		resp, err = r, failure
+		close(answered)
+	}
+	if broker == t.nodeID {
+		t.broker().AddPartitionsToTxn(verifyVersion, req, func(r *kmsg.AddPartitionsToTxnResponse) { done(r, nil) })
+	} else {
+		askOver(links, broker, req, done)
+	}
+	<-answered
+	return resp, err
+}
+
+func verifyRequest(v replica.Verification) *kmsg.AddPartitionsToTxnRequest {
+	one := kmsg.NewAddPartitionsToTxnRequestTransaction()
+	one.TransactionalID, one.ProducerID, one.ProducerEpoch, one.VerifyOnly = v.TransactionalID, v.ProducerID, v.ProducerEpoch, !v.Add
+	at := map[string]int{}
+	for _, p := range v.Partitions {
+		i, ok := at[p.Topic]
+		if !ok {
+			i = len(one.Topics)
+			at[p.Topic] = i
+			one.Topics = append(one.Topics, kmsg.AddPartitionsToTxnRequestTransactionTopic{Topic: p.Topic})
+		}
+		one.Topics[i].Partitions = append(one.Topics[i].Partitions, p.Partition)
+	}
+	req := kmsg.NewPtrAddPartitionsToTxnRequest()
+	req.Transactions = append(req.Transactions, one)
+	return req
+}
+
+// verifyErrors returns the coordinator's answer for each partition.
+func verifyErrors(v replica.Verification, resp *kmsg.AddPartitionsToTxnResponse) []error {
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return verifyFailed(v, err)
+	}
+	if len(resp.Transactions) != 1 {
+		return verifyFailed(v, fmt.Errorf("the coordinator answered for %d transactions", len(resp.Transactions)))
+	}
+	codes := make(map[replica.TopicPartition]int16, len(v.Partitions))
+	for _, topic := range resp.Transactions[0].Topics {
+		for _, p := range topic.Partitions {
+			codes[replica.TopicPartition{Topic: topic.Topic, Partition: p.Partition}] = p.ErrorCode
+		}
+	}
+	errs := make([]error, len(v.Partitions))
+	for i, p := range v.Partitions {
+		code, ok := codes[p]
+		errs[i] = kerr.ErrorForCode(code)
+		if !ok {
+			errs[i] = fmt.Errorf("the coordinator's answer lacks %s-%d", p.Topic, p.Partition)
+		}
+	}
+	return errs
+}
+
+func verifyFailed(v replica.Verification, err error) []error {
+	return slices.Repeat([]error{err}, len(v.Partitions))
+}

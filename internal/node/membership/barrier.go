@@ -1,0 +1,61 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/metadata"
+)
+
+// barrierPause is how long a broker waits after a committed barrier. Each is a synced write, and may use up a block of producer ids.
+const barrierPause = 250 * time.Millisecond
+
+// Barrier reports whether an image has all records that were committed before the barrier was written.
+type Barrier func(*metadata.Image) bool
+
+// WriteBarrier makes a write that a replaced leader could not commit, and that changes no topic.
+type WriteBarrier func(ctx context.Context, brokerEpoch int64) (Barrier, error)
+
+// barriers lets all callers that wait at the same time share one barrier.
+type barriers struct {
+	write WriteBarrier
+	calls atomic.Int64
+
+	turn   chan struct{} // guards the following fields; unlike with a mutex, a caller can give up
+	last   Barrier
+	served int64 // the number of calls before the write of last began
+	due    time.Time
+}
+
+func newBarriers(write WriteBarrier) *barriers {
+	return &barriers{write: write, turn: make(chan struct{}, 1)}
+}
+
+// next returns a barrier whose write began after the call.
+func (b *barriers) next(ctx context.Context, brokerEpoch int64) (Barrier, error) {
+	call := b.calls.Add(1)
+	select {
+	case b.turn <- struct{}{}:
+		defer func() { <-b.turn }()
+	case <-ctx.Done():
+		return nil, fmt.Errorf("the controller or ZooKeeper has not said where the metadata log ends: %w", ctx.Err())
+	}
+	if b.served >= call {
+		return b.last, nil
+	}
+	if !clock.Sleep(ctx, time.Until(b.due)) {
+		return nil, fmt.Errorf("this broker has not asked yet where the metadata log ends: %w", ctx.Err())
+	}
+	calls := b.calls.Load()
+	barrier, err := b.write(ctx, brokerEpoch)
+	if err != nil {
+		return nil, err
+	}
+	b.last = barrier
+	b.served = calls
+	b.due = time.Now().Add(barrierPause)
+	return barrier, nil
+}

@@ -1,0 +1,66 @@
+package membership
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/network/peer"
+)
+
+// greeted notes what a client of the greeter has said of itself, if it may act as a node. A caller can make the start wait or refuse.
+//
+// The node has no ACLs yet, so it decides as the new cluster would that it may be about to begin. With
+// allow.everyone.if.no.acl.found every client could do everything there.
+func (m *Member) greeted(principal string, c Caller) {
+	if m.mayKnowProblems(principal) || m.o.Live.Load().Bool("allow.everyone.if.no.acl.found") {
+		m.peers.called(c)
+	}
+}
+
+// witnesses are the nodes of this cluster that have sent or answered a Hello within callerLasts.
+type witnesses struct {
+	mu     sync.Mutex
+	byNode map[int32]testimony
+}
+
+type testimony struct {
+	seen journal.Mark
+	at   time.Time
+}
+
+// noteWitness keeps what another node has seen of the metadata.
+func (m *Member) noteWitness(who peer.Identity) {
+	self := m.who.Load()
+	if who.ClusterID == "" || who.ClusterID != self.ClusterID || who.NodeID == noNodeID || who.NodeID == self.NodeID {
+		return
+	}
+	w := &m.witnesses
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.forgetSilent()
+	delete(w.byNode, who.NodeID)
+	if len(w.byNode) < maxCallers {
+		w.byNode[who.NodeID] = testimony{journal.Mark{Offset: who.SeenOffset, Epoch: who.SeenEpoch, TimestampMs: who.SeenTimestampMs}, time.Now()}
+	}
+}
+
+// forgetSilent needs mu.
+func (w *witnesses) forgetSilent() {
+	maps.DeleteFunc(w.byNode, func(_ int32, t testimony) bool { return time.Since(t.at) > callerLasts })
+}
+
+// Witnesses returns the nodes of this cluster that this one has heard in the last seconds, by id.
+func (m *Member) Witnesses() (list []raft.Witness) {
+	w := &m.witnesses
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.forgetSilent()
+	for _, id := range slices.Sorted(maps.Keys(w.byNode)) {
+		list = append(list, raft.Witness{NodeID: id, Seen: w.byNode[id].seen})
+	}
+	return list
+}

@@ -1,0 +1,132 @@
+package membership
+
+import (
+	"context"
+	"maps"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+)
+
+// copyPauseFactor keeps a large copy of the metadata from taking more than a twentieth of the disks' time.
+const copyPauseFactor = 20
+
+// copyTimePerPartition is far more than a working disk needs.
+const copyTimePerPartition = 50 * time.Microsecond
+
+// copier keeps the MetadataCopyFile of a broker on ZooKeeper up to date, in the background.
+type copier struct {
+	k       *keeper
+	changed chan struct{} // has room for one signal
+	failing bool
+	writers dirWriters
+}
+
+// KeepMetadataCopy returns the publisher that a broker on ZooKeeper must add after LogsOpened.
+func (m *Member) KeepMetadataCopy() metadata.Publisher {
+	c := &copier{k: m.keeper, changed: make(chan struct{}, 1), writers: dirWriters{}}
+	m.keeper.copier = c
+	m.background.Go(c.run)
+	return c
+}
+
+// Publish implements metadata.Publisher. New leaders and ISRs alone are not worth a copy.
+func (c *copier) Publish(delta *metadata.Delta, _ *metadata.Image) {
+	if changesDefinitions(delta) {
+		signal(c.changed)
+	}
+}
+
+func changesDefinitions(delta *metadata.Delta) bool {
+	for range delta.Configs() {
+		return true
+	}
+	for range delta.ACLs() {
+		return true
+	}
+	for _, b := range delta.Brokers() { // a recovery gives protected topics the defaults of these files
+		if b.New != nil && (b.Old == nil || !maps.Equal(b.Old.Features, b.New.Features)) {
+			return true
+		}
+	}
+	for t := range delta.Topics() {
+		reassigned := func(id int32) bool {
+			old := t.OldPartition(id)
+			return old == nil || !slices.Equal(old.Replicas, t.New.Partitions[id].Replicas)
+		}
+		if t.Created() || t.Deleted() || slices.ContainsFunc(t.Changed(), reassigned) {
+			return true
+		}
+	}
+	return delta.TrashChanged() || delta.ClientsChanged() || delta.TokensChanged() || len(delta.Features()) > 0
+}
+
+func (c *copier) run() {
+	ctx := c.k.m.ctx
+	for wait := rememberAfter; ; {
+		select {
+		case <-c.changed:
+		case <-ctx.Done():
+			return
+		}
+		if !clock.Sleep(ctx, wait) {
+			return
+		}
+		began := time.Now()
+		c.write()
+		wait = max(rememberAfter, copyPauseFactor*time.Since(began))
+		if c.failing {
+			wait = helloRepeat // the time that a hung disk has taken must not delay the copies on the others
+			signal(c.changed)
+		}
+	}
+}
+
+func (c *copier) write() {
+	o, image := c.k.m.o, c.k.image()
+	if image.Offset() < 0 {
+		return
+	}
+	warned := c.failing
+	c.failing = false
+	ctx, cancel := context.WithTimeout(context.Background(), dirPatience+time.Duration(image.NumPartitions())*copyTimePerPartition)
+	defer cancel()
+	dirs := c.k.onlineLogDirs()
+	errs := c.writers.writeAll(ctx, dirs, func(d log.Dir) error { return c.writeIn(d.Path, image) })
+	for i, d := range dirs {
+		err := errs[i]
+		o.Problems.Track(health.NodeStateNotStored, filepath.Join(d.Path, MetadataCopyFile), err)
+		if err != nil && !warned {
+			o.Logger.Warn("cannot store a copy of the metadata, from which it could be recovered if ZooKeeper lost it", "dir", d.Path, "error", err.Error())
+		}
+		c.failing = c.failing || err != nil
+	}
+}
+
+// writeIn replaces the copy in a directory. One from before a recovery is set aside: if this broker was not among its sources, that
+// copy may be the only one with later topics, settings and ACLs.
+func (c *copier) writeIn(dir string, image *metadata.Image) error {
+	o := c.k.m.o
+	aside, err := raft.SetAsideBeforeRecovery(o.Disk, filepath.Join(dir, MetadataCopyFile), image.Epoch())
+	if err != nil {
+		return err
+	}
+	if aside != "" {
+		o.Logger.Warn("set a copy of the metadata log aside", "copy", aside, "cause", "ZooKeeper has metadata that gregor recover has made",
+			"action", "if the cluster has all its topics, remove the copy with "+log.RemoveSetAsideCommand+"; otherwise stop the brokers, and give it to "+recoverCommand+" with --from")
+	}
+	return WriteMetadataCopy(o.Disk, dir, image, o.Now().UnixMilli())
+}
+
+// close writes the last copy, which also has the last leader epochs. The goroutine must have ended.
+func (c *copier) close() {
+	if c != nil {
+		c.write()
+	}
+}

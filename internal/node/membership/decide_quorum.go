@@ -1,0 +1,315 @@
+package membership
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+
+	"gregor/internal/config"
+	"gregor/internal/controller/journal"
+	"gregor/internal/network/peer"
+)
+
+// voters returns the voters, with this node if it is one: those that the metadata log names, or else controller.quorum.voters.
+func (s *situation) voters() (voters []Peer) {
+	if s.isDynamicVoter() {
+		for _, v := range s.own.MetadataLog.Voters {
+			voters = append(voters, Peer{ID: v.ID, Addr: addressOf(v, s.Settings.ControllerListener)})
+		}
+		return voters
+	}
+	for _, v := range s.Settings.Quorum.Voters {
+		voters = append(voters, Peer{ID: v.ID, Addr: v.Addr()})
+	}
+	return voters
+}
+
+// addressOf returns where a voter has a listener, or "".
+func addressOf(v journal.Voter, listener string) string {
+	if len(v.Endpoints) == 0 {
+		return ""
+	}
+	e := v.Endpoints[max(0, slices.IndexFunc(v.Endpoints, func(e journal.Endpoint) bool { return e.Name == listener }))]
+	return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+}
+
+// isDynamicVoter reports whether the metadata log names this node as a voter.
+func (s *situation) isDynamicVoter() bool {
+	return s.Settings.Roles.Controller && slices.ContainsFunc(s.own.MetadataLog.Voters, func(v journal.Voter) bool {
+		return v.ID == s.nodeID && (v.DirectoryID == s.own.id() || v.DirectoryID == ID{} || s.own.Meta == nil)
+	})
+}
+
+// isStaticVoter reports whether the settings make this node a voter. They count only while the metadata log names none.
+func (s *situation) isStaticVoter() bool {
+	named := s.Settings.Alone || len(s.Settings.Quorum.Voters) > 0
+	return s.Settings.Roles.Controller && s.Settings.ZooKeeper == nil && named && len(s.own.MetadataLog.Voters) == 0
+}
+
+// bootstrapsFromItself reports whether controller.quorum.bootstrap.servers has only this node's own address, as in the
+// server.properties that comes with Apache Kafka.
+func (s *situation) bootstrapsFromItself() bool {
+	q := s.Settings.Quorum
+	if !s.Settings.Roles.Controller || s.Settings.Alone || len(q.Voters) > 0 || len(q.Bootstrap) != 1 {
+		return false
+	}
+	who, ok := s.heard(q.Bootstrap[0])
+	return ok && who.Process == s.Process
+}
+
+// onlyVoter reports whether this node would lead the metadata log without the vote of another.
+func (s *situation) onlyVoter() bool {
+	if voters := s.own.MetadataLog.Voters; len(voters) > 0 {
+		return len(voters) == 1 && s.isDynamicVoter()
+	}
+	return s.Settings.Alone || s.bootstrapsFromItself() && (s.own.Meta == nil && !s.own.MetadataLog.Used || s.lostLogOfOnlyVoter())
+}
+
+// lostLogOfOnlyVoter reports whether the metadata log is gone, and the memory says that no other node has voted.
+func (s *situation) lostLogOfOnlyVoter() bool {
+	return !s.own.hasMetadata() && s.past != nil && s.memory.Voter && len(s.memory.Voters) == 1
+}
+
+// foundsAlone reports whether this node is about to begin a new metadata log by itself.
+func (s *situation) foundsAlone() bool {
+	return s.Joined == "" && s.onlyVoter() && !s.own.hasMetadata()
+}
+
+// emptyVoter reports whether this node is one of several voters, and has never used its metadata log.
+func (s *situation) emptyVoter() bool {
+	return (s.isStaticVoter() || s.isDynamicVoter()) && !s.onlyVoter() && !s.own.MetadataLog.Used
+}
+
+// controllers returns the other controllers that this node knows of.
+func (s *situation) controllers() []Peer {
+	peers := slices.DeleteFunc(s.voters(), func(p Peer) bool { return p.ID == s.nodeID })
+	if s.Settings.Alone || len(peers) > 0 && s.Settings.Roles.Controller {
+		return peers
+	}
+	for _, addr := range s.Settings.Quorum.Bootstrap {
+		who, ok := s.heard(addr)
+		listed := slices.ContainsFunc(peers, func(p Peer) bool { return p.Addr == addr })
+		if !listed && !(ok && who.Process == s.Process) {
+			peers = append(peers, Peer{ID: noNodeID, Addr: addr})
+		}
+	}
+	return peers
+}
+
+// mismatch says why the process that answers at a controller's address is not that controller, or returns "".
+func (s *situation) mismatch(p Peer) string {
+	who, ok := s.heard(p.Addr)
+	switch {
+	case !ok:
+		return ""
+	case s.isOtherCluster(who.ClusterID):
+		return "belongs to cluster " + who.ClusterID
+	case !who.Controller:
+		return "does not have the role controller"
+	case p.ID != noNodeID && who.NodeID != noNodeID && who.NodeID != p.ID: // Apache Kafka does not tell its id
+		return fmt.Sprintf("node %d answers there", who.NodeID)
+	}
+	return ""
+}
+
+func (s *situation) isOtherCluster(id string) bool {
+	return id != "" && s.clusterID != "" && id != s.clusterID
+}
+
+// matchingControllers returns the answers of the controllers that match the settings.
+func (s *situation) matchingControllers() (fellows []peer.Identity) {
+	for _, p := range s.controllers() {
+		if who, ok := s.heard(p.Addr); ok && s.mismatch(p) == "" {
+			fellows = append(fellows, who)
+		}
+	}
+	return fellows
+}
+
+// agreedClusterID returns this node's cluster id, or that which it may take from others; "" if there is none yet.
+//
+// One wrong controller must not lead a new node into its cluster. So an id counts if most controllers have it. If too few answer for
+// that, it counts when all have been tried, those that answer agree, and they do not have another list of voters than this node.
+func (s *situation) agreedClusterID() string {
+	if s.clusterID != "" {
+		return s.clusterID
+	}
+	if s.ZooKeeper != nil {
+		return s.ZooKeeper.ID
+	}
+	controllers := s.controllers()
+	count := map[string]int{}
+	candidate := ""
+	for _, who := range s.matchingControllers() {
+		if who.ClusterID == "" {
+			continue
+		}
+		count[who.ClusterID]++
+		if count[who.ClusterID] >= majorityOf(len(controllers)) {
+			return who.ClusterID
+		}
+		if own := s.configuredVoters(); len(own) == 0 || len(who.Voters) == 0 || slices.Equal(own, who.Voters) {
+			candidate = who.ClusterID
+		}
+	}
+	if len(count) == 1 && s.allTried(controllers) {
+		return candidate
+	}
+	return ""
+}
+
+func majorityOf(n int) int { return n/2 + 1 }
+
+// ownVoterAddress returns where the others call this voter, if a second process could answer there.
+func (s *situation) ownVoterAddress() (own Peer, ok bool) {
+	if s.Joined != "" || !s.Settings.Roles.Controller {
+		return own, false
+	}
+	voters := s.voters()
+	if i := slices.IndexFunc(voters, func(p Peer) bool { return p.ID == s.nodeID }); i >= 0 {
+		return voters[i], s.ownAddressMustMatch() || s.Settings.Callable && s.own.hasMetadata()
+	}
+	if q := s.Settings.Quorum; len(q.Bootstrap) == 1 && !s.Settings.Alone && (s.own.Meta == nil || s.lostLogOfOnlyVoter()) {
+		return Peer{ID: noNodeID, Addr: q.Bootstrap[0]}, true // see bootstrapsFromItself
+	}
+	return own, false
+}
+
+// ownAddressMustMatch is false for a single node, which works with any address, and for a dynamic voter, which may have moved.
+func (s *situation) ownAddressMustMatch() bool { return s.isStaticVoter() && !s.Settings.Alone }
+
+func ownAddressNotAsked(s *situation) *Finding {
+	own, ok := s.ownVoterAddress()
+	if !ok || s.allTried([]Peer{own}) {
+		return nil
+	}
+	return because("waiting for an answer at %s, to see whether another process has this node's place", own.Addr)
+}
+
+// Two processes with one id would both vote, and a copy of the only voter would be a second leader.
+func otherProcessAtOwnAddress(s *situation) *Finding {
+	own, ok := s.ownVoterAddress()
+	who, answers := s.heard(own.Addr)
+	if !ok || !answers || own.ID == noNodeID || who.Process == s.Process {
+		return nil
+	}
+	isTwin := who.NodeID == s.nodeID && who.ClusterID == s.clusterID
+	switch {
+	case isTwin || s.ownAddressMustMatch() && (who.NodeID == s.nodeID || who.NodeID == noNodeID):
+		return because("node.id=%d belongs to another process, which answers at %s (the address of this node among the voters)", s.nodeID, own.Addr).
+			advise("stop that process, or give this one a node.id, listeners and directories of its own").as(ErrNodeInUse)
+	case s.ownAddressMustMatch():
+		return because("controller.quorum.voters has %s, but node %d answers there", own, who.NodeID).advise("correct the ids or the addresses").as(ErrIdentity)
+	}
+	return nil
+}
+
+func ownAddressUnreachable(s *situation) *Finding {
+	own, ok := s.ownVoterAddress()
+	if !ok || !s.ownAddressMustMatch() || s.Answers[own.Addr].Err == nil {
+		return nil
+	}
+	return because("cannot connect to this node at its address in controller.quorum.voters, %s: %v", own, rootOf(s.Answers[own.Addr].Err)).
+		advise("correct the address, unless only other machines can use it")
+}
+
+// foreignControllers returns those that are not what the settings say.
+func (s *situation) foreignControllers() []Peer {
+	return slices.DeleteFunc(s.controllers(), func(p Peer) bool { return s.mismatch(p) == "" })
+}
+
+// One wrong node must not stop the others. Only if so many are foreign that no quorum can remain is this node the wrong one. A
+// leader of its own cluster proves the opposite.
+//
+// The addresses of dynamic voters come from the metadata log, and may be old. Only a leader can correct them, and its election may need
+// this node. So they count only where the settings name them too, and another cluster answers.
+func mostControllersForeign(s *situation) *Finding {
+	foreign := slices.DeleteFunc(s.foreignControllers(), func(p Peer) bool {
+		return !s.isOtherCluster(s.Answers[p.Addr].ClusterID) || !s.Settings.namesController(p.Addr)
+	})
+	enough := len(s.controllers())
+	switch {
+	case s.isStaticVoter():
+		foreign, enough = s.foreignControllers(), majorityOf(len(s.voters()))
+	case s.isDynamicVoter():
+		enough = majorityOf(len(s.voters()))
+	}
+	if s.HadLeader || s.onlyVoter() || len(foreign) == 0 || len(foreign) < enough {
+		return nil
+	}
+	found := because("the controllers are not those that the settings name: %s", s.statusOf(foreign))
+	if s.clusterID != "" {
+		found = because("%s says cluster %s, but the controllers are not those of that cluster: %s", s.clusterIDFrom, s.clusterID, s.statusOf(foreign))
+	}
+	return found.as(ErrIdentity).advise("correct controller.quorum.voters, controller.quorum.bootstrap.servers or log.dirs; "+
+		"if the controllers were started with empty disks, mount their old ones, or run %s on one of them", recoverCommand).orJoinEmpty(s)
+}
+
+// namesController reports whether one of the controller.quorum settings has an address.
+func (s Settings) namesController(addr string) bool {
+	return slices.Contains(s.Quorum.Bootstrap, addr) || slices.ContainsFunc(s.Quorum.Voters, func(v config.Voter) bool { return v.Addr() == addr })
+}
+
+func someControllersForeign(s *situation) *Finding {
+	foreign := s.foreignControllers()
+	if len(foreign) == 0 {
+		return nil
+	}
+	return because("ignoring a controller that is not the one that the settings name: %s", s.statusOf(foreign)).
+		advise("correct the settings or the directories of that node, or its address in the controller.quorum settings of this one")
+}
+
+// A node with an empty disk cannot tell a first start from a lost disk. But the nodes of its old cluster keep calling it. If it would
+// make up a cluster id, each caller counts, because that one has another. If the operator has given it one, only the callers count that
+// have run in that cluster.
+func calledByExistingCluster(s *situation) *Finding {
+	if !s.foundsAlone() {
+		return nil
+	}
+	callers := slices.Clone(s.Callers)
+	for _, who := range s.matchingControllers() {
+		if who.HasPast {
+			callers = append(callers, Caller{NodeID: who.NodeID, ClusterID: who.ClusterID, HasPast: true})
+		}
+	}
+	i := slices.IndexFunc(callers, func(c Caller) bool { return s.clusterID == "" || c.ClusterID == s.clusterID && (c.Voter || c.HasPast) })
+	if i < 0 {
+		return nil
+	}
+	return because("%s has no metadata log, so this node would begin a new cluster, but node %d knows it as a controller of an existing one", s.own.Path, callers[i].NodeID).
+		advise("mount the disk with the metadata log; if it is lost and other voters run, name them in controller.quorum.bootstrap.servers in place of this node, "+
+			"and start it with a directory that is not formatted; if it was the only voter, run %s", recoverCommand).orBeginAnew(s)
+}
+
+func calledByOtherCluster(s *situation) *Finding {
+	i := slices.IndexFunc(s.Callers, func(c Caller) bool { return s.isOtherCluster(c.ClusterID) })
+	if i < 0 {
+		return nil
+	}
+	c := s.Callers[i]
+	return because("node %d of cluster %q calls this node as one of its controllers, but %s says cluster %s", c.NodeID, c.ClusterID, s.clusterIDFrom, s.clusterID).
+		advise("if this node belongs to that cluster, stop it and mount its old disk; otherwise correct the controller.quorum settings of the other node")
+}
+
+func stillListening(s *situation) *Finding {
+	if !s.foundsAlone() || !s.Settings.Callable || s.Listened && s.allTried(s.controllers()) {
+		return nil
+	}
+	return because("listening for nodes of an existing cluster before this node begins a new one")
+}
+
+// A broker, or a controller that does not vote yet, takes the cluster id from the controllers. If it has one only from its settings,
+// they must confirm it before it is written to a directory.
+func clusterIDUnknown(s *situation) *Finding {
+	if s.Joined != "" || s.Settings.ZooKeeper != nil || s.onlyVoter() || s.emptyVoter() && s.isStaticVoter() {
+		return nil
+	}
+	onDisk := slices.ContainsFunc(s.Disks.claims(), func(c claim) bool { return c.clusterID != "" })
+	id := s.agreedClusterID()
+	if onDisk || id != "" && slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.ClusterID == id }) {
+		return nil
+	}
+	return because("waiting for a controller that knows the cluster id; asked %s", s.statusOf(s.controllers())).
+		advise("start the controllers; for a new quorum without controller.quorum.voters, first run kafka-storage format --cluster-id $(kafka-storage random-uuid) --standalone --config FILE on one controller")
+}

@@ -1,0 +1,60 @@
+package membership
+
+import (
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/controller/journal/raft"
+)
+
+// This file has the cases of a node on which gregor recover has run.
+
+// formerVoters returns the voters that a recovery has left out, while this node is about to lead without any of them.
+func (s *situation) formerVoters() (peers []Peer) {
+	if s.Joined != "" || !s.onlyVoter() {
+		return nil
+	}
+	for _, v := range s.own.MetadataLog.FormerVoters {
+		peers = append(peers, Peer{ID: v.ID, Addr: addressOf(v, s.Settings.ControllerListener)})
+	}
+	return peers
+}
+
+// quorum returns the ids of the voters that this node's metadata log follows.
+func (s *situation) quorum() (ids []int32) {
+	for _, v := range s.own.MetadataLog.Voters {
+		ids = append(ids, v.ID)
+	}
+	if s.isStaticVoter() {
+		return s.configuredVoters()
+	}
+	return ids
+}
+
+func formerVotersNotAsked(s *situation) *Finding {
+	if s.allTried(s.formerVoters()) {
+		return nil
+	}
+	return because("waiting for the former voters to say whether one of them has been recovered too; asked %s", s.statusOf(s.formerVoters()))
+}
+
+// A recovery runs on a stopped node, so it cannot see one on another stopped node. Each makes its node the only voter, and Raft has
+// no way to choose between them. Both nodes answer Hello before they ask, so at least one of them sees the other.
+//
+// Voters with logs from before the recovery are no danger: they follow the recovered log when they hear of it. An only voter never
+// does, whatever its log is, and neither does the leader of a quorum without this node.
+func formerVoterHasOwnQuorum(s *situation) *Finding {
+	for _, p := range s.formerVoters() {
+		who, ok := s.heard(p.Addr)
+		if !ok || who.ClusterID != s.clusterID || !slices.Contains(who.Quorum, who.NodeID) || slices.Contains(who.Quorum, s.nodeID) {
+			continue
+		}
+		isFromBefore := int64(who.SeenEpoch)+raft.RecoveryEpochGap <= int64(s.own.MetadataLog.LastEpoch)
+		if isFromBefore && len(who.Quorum) > 1 && !who.Leads {
+			continue
+		}
+		return because("a recovery has made this node the only voter, but %s has a quorum of its own, with the voters %v, so the cluster would have two leaders", p, who.Quorum).
+			advise("%s", raft.TwoLeadersAdvice(filepath.Join(s.own.Path, raft.TopicDir)))
+	}
+	return nil
+}

@@ -1,0 +1,252 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gregor/internal/network/peer"
+)
+
+// This file has the cases of a voter whose list of voters has changed, and of one whose metadata log is empty.
+
+// configuredVoters returns the sorted ids in controller.quorum.voters.
+func (s Settings) configuredVoters() (ids []int32) {
+	for _, v := range s.Quorum.Voters {
+		ids = append(ids, v.ID)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+func (s *situation) configuredVoters() []int32 {
+	if s.Settings.Alone {
+		return []int32{s.nodeID}
+	}
+	return s.Settings.configuredVoters()
+}
+
+// oldVoters returns the sorted ids of the static voters that wrote this node's log, or nil if they are unknown.
+//
+// quorum-state has the list of the last election in which the node took part, also if that list was a mistake and elected nobody.
+// The memory has the last list that worked, so it counts unless the log has records of a later leader.
+func (s *situation) oldVoters() (ids []int32) {
+	held := s.own.MetadataLog
+	switch {
+	case !s.own.hasMetadata() || len(held.Voters) > 0:
+		return nil
+	case len(s.memory.Voters) == 0 && held.Observer:
+		return nil
+	case len(s.memory.Voters) == 0 || held.LastEpoch > s.memory.VotersEpoch && !held.Observer:
+		return held.LastVoters
+	}
+	for _, v := range s.memory.Voters {
+		ids = append(ids, v.ID)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// votersChanged reports whether controller.quorum.voters has other ids than those that wrote the log.
+func (s *situation) votersChanged() bool {
+	old := s.oldVoters()
+	return s.isStaticVoter() && old != nil && !slices.Equal(old, s.configuredVoters())
+}
+
+// needsConfirmation reports whether the old and the new list could elect two leaders at once.
+//
+// They cannot if each majority of one has a node in common with each majority of the other, as when one voter is added or removed.
+// A list of only this node is never safe: the other of two voters may have been given a list of only itself.
+func (s *situation) needsConfirmation() bool {
+	if s.Joined != "" || !s.votersChanged() {
+		return false
+	}
+	old, now := s.oldVoters(), s.configuredVoters()
+	all := len(old) + len(now) - len(common(old, now))
+	return len(now) == 1 || majorityOf(len(old))+majorityOf(len(now)) <= all
+}
+
+func common(a, b []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(a), func(id int32) bool { return !slices.Contains(b, id) })
+}
+
+// oldVotersSetting returns the value that controller.quorum.voters had, as far as the addresses are known.
+func (s *situation) oldVotersSetting() string {
+	var list []string
+	for _, id := range s.oldVoters() {
+		addr := "HOST:PORT"
+		if i := slices.IndexFunc(s.memory.Voters, func(v KnownVoter) bool { return v.ID == id && v.Address != "" }); i >= 0 {
+			addr = s.memory.Voters[i].Address
+		}
+		list = append(list, fmt.Sprintf("%d@%s", id, addr))
+	}
+	return "controller.quorum.voters=" + strings.Join(list, ",")
+}
+
+// Without the list the node would stop voting, and a quorum in which most have done so has no leader.
+func staticVotersRemoved(s *situation) *Finding {
+	if !s.Settings.Roles.Controller || s.isStaticVoter() || s.own.MetadataLog.Observer || !slices.Contains(s.oldVoters(), s.nodeID) {
+		return nil
+	}
+	return because("this node is a voter of a static quorum, whose metadata log does not name the voters, but controller.quorum.voters is not set").
+		advise("set %s again; to do without it, run kafka-features upgrade --feature kraft.version=1 while the cluster runs", s.oldVotersSetting())
+}
+
+func votersReplaced(s *situation) *Finding {
+	if s.onlyVoter() && s.isStaticVoter() && s.own.hasMetadata() && s.own.MetadataLog.Observer {
+		return because("the settings make this node the only voter, but its metadata log is a copy of that of other controllers").
+			advise("restore process.roles and the controller.quorum settings; if those controllers are lost for good, run %s", recoverCommand)
+	}
+	old := s.oldVoters()
+	if !s.needsConfirmation() || len(common(old, s.configuredVoters())) >= majorityOf(len(old)) {
+		return nil
+	}
+	return because("the voters were %v, but the settings say %v, so the cluster could split in two", old, s.configuredVoters()).
+		advise("set %s again, and change the voters with add-controller and remove-controller of kafka-metadata-quorum; if the other voters are lost for good, run %s",
+			s.oldVotersSetting(), recoverCommand)
+}
+
+// When most of the old voters run with the new list, the rest cannot elect a leader with the old one.
+func votersNotConfirmed(s *situation) *Finding {
+	if !s.needsConfirmation() {
+		return nil
+	}
+	old, now := s.oldVoters(), s.configuredVoters()
+	confirmed := []int32{s.nodeID}
+	for _, who := range s.matchingControllers() {
+		if who.HasLog && slices.Equal(who.Voters, now) {
+			confirmed = append(confirmed, who.NodeID)
+		}
+	}
+	if len(common(old, confirmed)) >= majorityOf(len(old)) {
+		return nil
+	}
+	return because("waiting until most of the old voters %v run with the new voters %v; only %v do", old, now, common(old, confirmed)).
+		advise("restart them with the same controller.quorum.voters, or set %s again", s.oldVotersSetting())
+}
+
+// newcomers returns the voters that a change of the list has added, if the old voters are too few to elect a leader without them. Such
+// a voter has an empty log and has forgotten nothing, because it never voted. It learns that from the others, and passes it on.
+func (s *situation) newcomers() []int32 {
+	now := s.configuredVoters()
+	if s.votersChanged() {
+		old := s.oldVoters()
+		if len(common(old, now)) >= majorityOf(len(now)) {
+			return nil
+		}
+		return slices.DeleteFunc(now, func(id int32) bool { return slices.Contains(old, id) })
+	}
+	if !s.emptyVoter() || !s.mustJoin() {
+		return nil
+	}
+	newcomers, told := now, false
+	for _, who := range s.matchingControllers() {
+		if who.HasLog && slices.Equal(who.Voters, now) {
+			newcomers, told = common(newcomers, who.Newcomers), true
+		}
+	}
+	if !told || len(newcomers) == 0 {
+		return nil
+	}
+	return newcomers
+}
+
+// mustJoin reports whether a voter with an empty log may have been a voter before.
+//
+// A new voter must not be confused with an old one whose disk was wiped. The old one has voted and acknowledged changes. If it took
+// part again as if it were new, a majority could forget those changes. So if the quorum has a log, the voter is joining: it votes again
+// only after a leader has brought it up to date.
+func (s *situation) mustJoin() bool {
+	if s.isDynamicVoter() { // Apache Kafka's controllers always seem to have a log, and the first voters may be of both kinds
+		return s.past != nil || slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasPast })
+	}
+	id := s.agreedClusterID()
+	return id != "" && !s.quorumIsNew() && slices.ContainsFunc(s.matchingControllers(), func(who peer.Identity) bool { return who.HasLog && who.ClusterID == id })
+}
+
+// quorumIsNew reports whether all other voters say that they have seen no metadata, and nothing else shows that there was some. Then
+// nothing was committed that this voter could have forgotten. A power failure during the first election leaves a voter that has
+// stored only an epoch. If the others joined because of that, no leader could ever be elected.
+func (s *situation) quorumIsNew() bool {
+	return len(s.matchingControllers()) == len(s.controllers()) && !s.anybodyHasPast()
+}
+
+// anybodyHasPast reports whether this node, or one that it has heard of, may have seen metadata.
+func (s *situation) anybodyHasPast() bool {
+	mayHavePast := func(who peer.Identity) bool { return who.HasPast || len(who.Voters) == 0 } // older versions tell neither
+	return s.past != nil || slices.ContainsFunc(s.matchingControllers(), mayHavePast) || slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
+}
+
+// A voter that has begun to join cannot take that back. If the first election is still open, it would never vote in it.
+func firstElectionIsOpen(s *situation) *Finding {
+	if s.Joined != "" || !s.emptyVoter() || !s.isStaticVoter() || !s.mustJoin() || s.anybodyHasPast() {
+		return nil
+	}
+	return because("waiting for the other voters to agree on a cluster: the first election has begun, and a silent voter may have won it; asked %s",
+		s.statusOf(s.controllers())).advise("start all voters")
+}
+
+// wouldFoundTogether reports whether this is an empty static voter that has found no quorum to join.
+func (s *situation) wouldFoundTogether() bool {
+	return s.Joined == "" && s.emptyVoter() && s.isStaticVoter() && !s.mustJoin()
+}
+
+// Empty voters would begin an empty log, in which all topics are unknown.
+func noVoterHasTheLog(s *situation) *Finding {
+	if !s.wouldFoundTogether() {
+		return nil
+	}
+	witness := ""
+	for _, c := range s.Callers {
+		if c.HasPast && !s.isOtherCluster(c.ClusterID) {
+			witness = fmt.Sprintf("node %d", c.NodeID)
+		}
+	}
+	for _, who := range s.matchingControllers() {
+		if who.HasPast && !who.HasLog {
+			witness = fmt.Sprintf("node %d", who.NodeID)
+		}
+	}
+	if s.past != nil {
+		witness = s.past.Path
+	}
+	if witness == "" {
+		return nil
+	}
+	return because("waiting for a voter that has the metadata log: %s has none, but %s has been part of a cluster; asked %s", s.own.Path, witness, s.statusOf(s.controllers())).
+		advise("start the other voters, or mount the disks with their metadata logs; if all of those are lost for good, run %s on one voter", recoverCommand).orBeginAnew(s)
+}
+
+// A new quorum needs the answers of all voters, because a silent one may have a log. Only the voter with the lowest id creates the
+// cluster id. A formatted directory is the operator's word that the quorum is new, and then a majority is enough.
+func votersNotAgreed(s *situation) *Finding {
+	if !s.wouldFoundTogether() {
+		return nil
+	}
+	others, fellows := s.controllers(), s.matchingControllers()
+	id := s.agreedClusterID()
+	inOtherCluster := func(who peer.Identity) bool { return who.ClusterID != "" && who.ClusterID != id }
+	running := 1 + len(fellows)
+	for _, p := range others {
+		if errors.Is(s.Answers[p.Addr].Err, errApacheWithoutMetadata) { // it tells nothing more until this node has voted
+			running++
+		}
+	}
+	switch {
+	case slices.ContainsFunc(fellows, inOtherCluster):
+	case s.own.Meta != nil && id != "" && s.allTried(others) && running >= majorityOf(len(others)+1):
+		return nil
+	case len(fellows) == len(others) && (id != "" || s.nodeID == s.configuredVoters()[0]):
+		return nil
+	}
+	return because("waiting for the other voters to agree on a cluster, whose id the voter with the lowest id creates; asked %s", s.statusOf(others)).
+		advise("start them; do not format this node if the cluster has run before: if its other voters are lost for good, run %s on a node that has data", recoverCommand)
+}
+
+func firstVotersNotAsked(s *situation) *Finding {
+	if s.Joined != "" || !s.emptyVoter() || s.allTried(s.controllers()) {
+		return nil
+	}
+	return because("waiting for the other voters to say whether their quorum has run before; asked %s", s.statusOf(s.controllers()))
+}

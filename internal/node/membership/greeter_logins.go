@@ -1,0 +1,63 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+
+	"gregor/internal/auth/audit"
+	"gregor/internal/base/logging"
+)
+
+// greeterLogins reports the logins at a greeter. A node may wait for its cluster for hours, and nobody must be able to try passwords
+// unseen in that time.
+type greeterLogins struct {
+	audit *audit.Log // nil: off
+	log   *slog.Logger
+	limit *logging.Limiter
+}
+
+func newGreeterLogins(a *audit.Log, log *slog.Logger) *greeterLogins {
+	return &greeterLogins{audit: a, log: log, limit: logging.NewLogLimiter(log)}
+}
+
+// report takes the result of a login of c. user is who it is after a success, and who it claims to be after an error.
+func (l *greeterLogins) report(c net.Conn, listener, mechanism, user string, err error) {
+	e := audit.Event{Result: audit.Success, Client: audit.Client{Principal: user, Listener: listener}, Mechanism: audit.Clip(mechanism)}
+	if addr, ok := c.RemoteAddr().(*net.TCPAddr); ok {
+		e.Address, e.Port = addr.IP.String(), addr.Port
+	}
+	if err != nil {
+		e.Result, e.Principal, e.Claimed, e.Reason = audit.Failed, "", user, err.Error()
+		if times, ok := l.limit.Allow(logging.SourceOf("", e.Address), "failed logins", e.Address+" "+mechanism+" "+user); ok {
+			l.log.Warn("login failed", "address", c.RemoteAddr().String(), "listener", listener, "occurrences", times,
+				"user", audit.Clip(user), "mechanism", e.Mechanism, "error", e.Reason)
+		}
+	}
+	if l.audit != nil {
+		l.audit.Login(e)
+	}
+}
+
+// handshake does the TLS handshake of a connection that has one, to report a certificate that was accepted or refused. It returns the
+// principal of a certificate that was accepted, or "". After an error the caller must close the connection.
+func (l *greeterLogins) handshake(c net.Conn, listener string) (principal string, err error) {
+	secured, ok := c.(interface {
+		Authenticate(context.Context) (principal string, err error)
+	})
+	if !ok {
+		return "", nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), greeterTimeout)
+	defer cancel()
+	principal, err = secured.Authenticate(ctx)
+	var refused interface{ Subject() string }
+	switch {
+	case err == nil && principal != "":
+		l.report(c, listener, "SSL", principal, nil)
+	case errors.As(err, &refused) && refused.Subject() != "":
+		l.report(c, listener, "SSL", refused.Subject(), err)
+	}
+	return principal, err
+}

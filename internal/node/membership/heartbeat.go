@@ -1,0 +1,107 @@
+package membership
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"gregor/internal/controller/forward"
+	"gregor/internal/protocol/logreport"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// heartbeat sends a heartbeat, and notes what the answer says about this broker. It touches no disk.
+func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.BrokerHeartbeatResponse, error) {
+	if g.sharesEpoch() {
+		return nil, fmt.Errorf("the metadata has another process with this broker's epoch: %w", kerr.StaleBrokerEpoch)
+	}
+	wantFence := !shutdown && (g.whyFence() != nil || g.disksNeedFence() != nil)
+	if wantFence {
+		// A delayed request must not fence the broker after the cause has passed.
+		short, cancel := context.WithTimeout(ctx, g.live.Load().Millis("broker.heartbeat.interval.ms"))
+		defer cancel()
+		ctx = short
+	}
+	began := time.Now()
+	asked := g.questions.asked.Load()
+	g.contact.beginHeartbeat()
+	resp, err := g.repeatUntilAnswered(ctx, shutdown, wantFence)
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	g.contact.endHeartbeat(err)
+	if err != nil {
+		return resp, err
+	}
+	g.noteLag(began)
+	g.noteFencing(resp.IsFenced && !shutdown)
+	if !resp.IsFenced {
+		g.contact.confirm(began)
+		g.questions.answer(asked, logreport.MetadataEndOf(&resp.UnknownTags))
+	}
+	if wantFence || !resp.IsFenced {
+		g.setFenced(resp.IsFenced, time.Time{})
+	}
+	return resp, nil
+}
+
+// repeatUntilAnswered sends a heartbeat three times a session, and returns the first answer. Answers come in the order of the requests,
+// so one may wait behind a slow request of a client, such as AddRaftVoter. The session must not end for that.
+func (g *Registration) repeatUntilAnswered(ctx context.Context, shutdown, wantFence bool) (*kmsg.BrokerHeartbeatResponse, error) {
+	type answer struct {
+		req  *kmsg.BrokerHeartbeatRequest
+		resp *kmsg.BrokerHeartbeatResponse
+		err  error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	first, v := make(chan answer, 1), g.live.Load()
+	pause := max(v.Millis("broker.session.timeout.ms")/3, v.Millis("broker.heartbeat.interval.ms"), fencedRetry)
+	for {
+		req := g.heartbeatRequest(shutdown, wantFence)
+		forward.Send(ctx, g.to, req, func(resp *kmsg.BrokerHeartbeatResponse, err error) {
+			select {
+			case first <- answer{req, resp, err}:
+			default:
+			}
+		})
+		select {
+		case a := <-first:
+			if a.err == nil && a.resp.ErrorCode == 0 {
+				g.hung.answered(a.req, a.resp)
+			}
+			return a.resp, a.err
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(pause):
+		}
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func (g *Registration) heartbeatRequest(shutdown, wantFence bool) *kmsg.BrokerHeartbeatRequest {
+	req := kmsg.NewPtrBrokerHeartbeatRequest()
+	req.SetVersion(1)
+	req.BrokerID, req.BrokerEpoch, req.WantShutdown, req.WantFence = g.id, g.epoch.Load(), shutdown, wantFence
+	req.CurrentMetadataOffset = g.image().Offset()
+	req.OfflineLogDirs = g.dirs()
+	if g.questions.areOpen() {
+		logreport.AskForMetadataEnd(&req.UnknownTags)
+	}
+	if g.unreached != nil {
+		logreport.SetUnreachedLeaders(&req.UnknownTags, g.unreached())
+	}
+	if b := g.image().Broker(g.id); b != nil {
+		// Controllers before 4.3 do not know version 2. It is needed only if there are cordoned directories.
+		if cordoned := g.cordoned(); len(cordoned) > 0 || len(b.CordonedDirs) > 0 {
+			req.SetVersion(2)
+			req.CordonedLogDirs = append([][16]byte{}, cordoned...)
+		}
+	}
+	g.hung.tell(req)
+	return req
+}

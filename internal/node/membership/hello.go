@@ -1,0 +1,93 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	helloTimeout  = 2 * time.Second        // for one answer
+	helloRetry    = 20 * time.Millisecond  // first pause between two requests to a node
+	helloSlow     = 500 * time.Millisecond // longest pause
+	helloPatience = 2 * time.Second        // before the first warning about missing nodes
+	helloRepeat   = 30 * time.Second       // between warnings
+)
+
+// asker asks other nodes for their identity.
+type asker struct {
+	dial peer.Dialer
+	self func() peer.Identity
+}
+
+// hello sends one request to one node.
+func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	c, err := peer.Dial(ctx, peer.Options{Addr: addr, ClientID: fmt.Sprintf("node-%d", a.self().NodeID), Dial: a.dial, MaxResponseBytes: 64 << 10})
+	if err != nil {
+		return peer.Identity{}, err
+	}
+	defer c.Close()
+	if c.IsApacheController() {
+		return apacheIdentity(ctx, c)
+	}
+	resp, err := c.Do(ctx, &peer.HelloRequest{From: a.self()})
+	if err != nil {
+		return peer.Identity{}, fmt.Errorf("%s: %w", addr, err)
+	}
+	h, ok := resp.(*peer.HelloResponse)
+	if !ok {
+		return peer.Identity{}, fmt.Errorf("%s: %w: %T", addr, peer.ErrProtocol, resp)
+	}
+	return h.Identity, nil
+}
+
+// AskCandidate asks a node for its identity, at the address at which it would serve as the active controller.
+func (m *Member) AskCandidate(ctx context.Context, addr string) (peer.Identity, error) {
+	return asker{dial: m.o.Listeners.DialControllers, self: m.Hello}.hello(ctx, addr)
+}
+
+// errApacheWithoutMetadata is the answer of a controller of Apache Kafka that has not had a leader since its start.
+var errApacheWithoutMetadata = errors.New("a controller of Apache Kafka that has no metadata yet")
+
+// apacheIdentity is what a controller of Apache Kafka tells, which does not know Hello. Its node id and its clock are missing.
+func apacheIdentity(ctx context.Context, c *peer.Conn) (peer.Identity, error) {
+	const controllers = 2 // KIP-919
+	resp, err := c.Do(ctx, &kmsg.DescribeClusterRequest{EndpointType: controllers})
+	if err != nil {
+		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), err)
+	}
+	r := resp.(*kmsg.DescribeClusterResponse)
+	if r.ErrorCode == kerr.UnsupportedVersion.Code {
+		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), errApacheWithoutMetadata)
+	}
+	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), err)
+	}
+	return peer.Identity{ClusterID: r.ClusterID, NodeID: noNodeID, Controller: true, HasLog: true}, nil
+}
+
+// maxClockSkew is the difference between two clocks that causes a warning. It is far below what breaks the cluster,
+// but wrong timestamps already affect records, retention and the comparison of logs.
+const maxClockSkew = time.Minute
+
+// clockSkew returns how far the clock of another node was ahead of ours when it answered, or 0 if that is within
+// maxClockSkew. asked and answered are our times before and after the request.
+func clockSkew(who peer.Identity, asked, answered time.Time) time.Duration {
+	theirs := time.UnixMilli(who.ClockMs)
+	switch {
+	case who.ClockMs == 0: // Apache Kafka does not tell it
+	case theirs.After(answered.Add(maxClockSkew)):
+		return theirs.Sub(answered)
+	case theirs.Before(asked.Add(-maxClockSkew)):
+		return theirs.Sub(asked)
+	}
+	return 0
+}

@@ -1,0 +1,70 @@
+package membership
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"gregor/internal/base/holder"
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/storage/log"
+)
+
+var (
+	// ErrIdentity is returned if a directory belongs to another cluster or node than configured.
+	ErrIdentity = errors.New("directory of another node or cluster")
+	// ErrNodeInUse is returned if another process has the same node id.
+	ErrNodeInUse = errors.New("node id in use")
+)
+
+// Identity is the identity of this node, as in meta.properties.
+type Identity struct {
+	ClusterID string // "" while unknown
+	NodeID    int32  // noNodeID while unknown, which happens only with ZooKeeper
+
+	facts Facts // from which the ids were found
+}
+
+// noNodeID is the id of a node that will get its id from ZooKeeper.
+const noNodeID = -1
+
+// defaultNodeID is used if neither the configuration nor a directory has a node id.
+const defaultNodeID = 1
+
+// Identify surveys the directories, and returns the identity that they and the configuration give this node. It refuses what can be
+// refused without asking another node. It writes nothing.
+func Identify(disk vfs.FS, v *config.Values) (Identity, error) {
+	settings, err := SettingsOf(v)
+	if err != nil {
+		return Identity{}, err
+	}
+	facts := Facts{Settings: settings, Disks: SurveyDisks(disk, v)}
+	d := Decide(facts)
+	return Identity{ClusterID: d.Plan.ClusterID, NodeID: d.Plan.NodeID, facts: facts}, d.Err()
+}
+
+// ApplyTo sets the node id that was found on disk or created.
+func (id Identity) ApplyTo(v *config.Values) (*config.Values, error) {
+	set := map[string]string{}
+	if _, ok := v.NodeID(); !ok && id.NodeID != noNodeID {
+		set["node.id"] = fmt.Sprint(id.NodeID)
+	}
+	return v.Set(set)
+}
+
+// ExplainDir adds to an error why the directory cannot be used, which process holds it if there is one, and which
+// setting to change.
+func ExplainDir(err error, setting string) error {
+	var locked *vfs.LockedError
+	var path *fs.PathError
+	switch {
+	case errors.As(err, &locked):
+	case errors.As(err, &path):
+		return fmt.Errorf("%w; this user must be able to create the directory and write to it; fix the permissions, or use another directory in %s", err, setting)
+	default:
+		return err
+	}
+	return fmt.Errorf("%w: %s is held by %s; stop it, or use another directory in %s", log.ErrLocked, filepath.Dir(locked.Path), holder.OfLock(locked.PID), setting)
+}

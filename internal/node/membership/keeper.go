@@ -1,0 +1,313 @@
+package membership
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+)
+
+const (
+	// rememberAfter is how long the keeper collects changes before it writes them.
+	rememberAfter = time.Second
+	// urgentPause is the least time between two writes.
+	urgentPause = 50 * time.Millisecond
+	// maxKnownDirectories limits how many directories are remembered that the node no longer has.
+	maxKnownDirectories = 256
+	// maxUnanswered limits Memory.Unanswered.
+	maxUnanswered = 32
+)
+
+// keeper writes the Memory of a running node to its directories. No change of the metadata waits for it. If a write fails, the node
+// goes on: an older memory is still true, and a node must start on a full disk.
+type keeper struct {
+	m *Member
+
+	// These are set during the start, before the goroutine runs.
+	metadataDir log.Dir          // the path is "" on ZooKeeper
+	logDirs     func() []log.Dir // nil until the logs are open, and on a node that is not a broker
+	image       func() *metadata.Image
+	copier      *copier // nil unless the metadata is in ZooKeeper
+	started     bool
+
+	urgent  chan struct{} // write without rememberAfter; has room for one signal
+	writing chan struct{} // holds a value during a write; no mutex, because that waits for the disk
+	written Memory        // guarded by writing
+	failing map[string]bool
+	writers dirWriters
+
+	mu     sync.Mutex
+	memory Memory
+}
+
+func newKeeper(m *Member) *keeper {
+	k := &keeper{m: m, memory: m.facts.Disks.memory().clone(), urgent: make(chan struct{}, 1), writing: make(chan struct{}, 1), failing: map[string]bool{}}
+	k.writers = dirWriters{}
+	k.memory.ClusterID, k.memory.NodeID, k.memory.ZooKeeper = m.id.ClusterID, m.id.NodeID, m.facts.Settings.ZooKeeper != nil
+	k.memory.ProcessID, k.memory.Stopped, k.memory.OlderCopyAccepted = os.Getpid(), false, false
+	return k
+}
+
+func (k *keeper) useMetadataDir(path string, id ID) { k.metadataDir = log.Dir{Path: path, ID: id} }
+
+// keepOldVoters stores the voters that wrote the metadata log, before Raft replaces them in quorum-state by a list that may never
+// elect a leader. All else stays as it was, because the start may yet be refused.
+func (k *keeper) keepOldVoters(own *Directory, ids []int32) {
+	voters := k.votersOf(ids)
+	k.change(func(m *Memory) { m.Voters, m.VotersEpoch = voters, own.MetadataLog.LastEpoch })
+	kept := Memory{ClusterID: k.m.id.ClusterID, NodeID: k.m.id.NodeID, DirectoryID: k.metadataDir.ID}
+	if own.Memory != nil {
+		kept = *own.Memory
+	}
+	if slices.Equal(kept.Voters, voters) && kept.VotersEpoch >= own.MetadataLog.LastEpoch {
+		return
+	}
+	kept.Voters, kept.VotersEpoch = voters, own.MetadataLog.LastEpoch
+	k.report(own.Path, WriteMemory(k.m.o.Disk, own.Path, &kept))
+}
+
+// accept takes over what the start has found out from the current metadata.
+func (k *keeper) accept(s *situation, plan Plan) {
+	k.change(func(m *Memory) {
+		if plan.ForgetHistory {
+			m.Seen, m.Registration, m.NextIncarnation = journal.Mark{}, KnownRegistration{}, ID{}
+			for i := range m.Directories {
+				m.Directories[i].KnownRegistration = KnownRegistration{}
+			}
+		}
+		// The last registration may be one whose answer never arrived. The next incarnation is about to be replaced.
+		if b := s.registration(); b != nil && !plan.ForgetHistory {
+			m.Registration = KnownRegistration{b.Epoch, ID(b.Incarnation)}
+			for _, id := range b.Dirs {
+				if known := m.directory(ID(id)); known != nil {
+					known.KnownRegistration = m.Registration
+				}
+			}
+		}
+	})
+}
+
+// start begins to write in the background.
+func (k *keeper) start() {
+	k.started = true
+	ctx := k.m.ctx
+	k.m.background.Go(func() {
+		var retry <-chan time.Time
+		for {
+			select {
+			case <-retry:
+			case <-k.m.history.changed:
+			case <-ctx.Done():
+				return
+			}
+			select {
+			case <-time.After(rememberAfter):
+			case <-k.urgent:
+			case <-ctx.Done():
+				return
+			}
+			retry = nil
+			if failed := k.write(); len(failed) > 0 {
+				retry = time.After(dirPatience)
+			}
+			clock.Sleep(ctx, urgentPause)
+		}
+	})
+}
+
+// registering returns when the directories know the incarnation with which the broker is about to register. One that cannot
+// store it must not look like an older copy at the next start. The lock file would not show this run if each has the same process
+// id, as in a container.
+func (k *keeper) registering(incarnation ID) {
+	k.change(func(m *Memory) {
+		if last := m.NextIncarnation; !last.IsZero() && last != m.Registration.Incarnation {
+			m.Unanswered = append(m.Unanswered[max(0, len(m.Unanswered)+1-maxUnanswered):], last)
+		}
+		m.NextIncarnation = incarnation
+	})
+	for _, dir := range k.writeUntil(context.Background()) {
+		_ = disownMemory(k.m.o.Disk, dir) // write has warned of this directory
+	}
+}
+
+// registered notes a registration that the controller has accepted.
+func (k *keeper) registered(r KnownRegistration) {
+	online := k.logDirs()
+	k.change(func(m *Memory) {
+		m.Registration, m.Unanswered = r, nil
+		for _, d := range online {
+			if known := m.directory(d.ID); known != nil && d.Err == nil {
+				known.KnownRegistration = r
+			}
+		}
+	})
+	k.writeSoon()
+}
+
+// RememberTopics returns a publisher that has the memory written at once when a topic is created. Otherwise a node that is killed in
+// that second could not tell metadata from before the topic from metadata in which it was deleted.
+func (m *Member) RememberTopics() metadata.Publisher { return m.keeper }
+
+// Publish implements metadata.Publisher.
+func (k *keeper) Publish(delta *metadata.Delta, _ *metadata.Image) {
+	for t := range delta.Topics() {
+		if t.Created() {
+			k.writeSoon()
+			return
+		}
+	}
+}
+
+func (k *keeper) writeSoon() {
+	signal(k.urgent)
+	signal(k.m.history.changed)
+}
+
+// close writes for the last time. After a start that did not get as far as the logs it takes this process out of the lock files, so
+// that the next start does not take it for another program that has used the directories. See unusedSince.
+func (k *keeper) close() {
+	if k.started {
+		k.change(func(m *Memory) { m.Stopped = k.logDirs != nil })
+		k.write()
+		k.copier.close()
+		return
+	}
+	for _, d := range k.m.facts.Disks {
+		if d.ForLogs && d.LockedBy > 0 {
+			_ = vfs.RestoreOwner(k.m.o.Disk, log.LockPath(d.Path), d.LockedBy) // the next start may then only warn where it would refuse
+		}
+	}
+}
+
+func (k *keeper) change(f func(*Memory)) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	f(&k.memory)
+}
+
+// onlineLogDirs returns the log directories that can be written to.
+func (k *keeper) onlineLogDirs() []log.Dir {
+	if k.logDirs == nil {
+		return nil
+	}
+	return slices.DeleteFunc(k.logDirs(), func(d log.Dir) bool { return d.Err != nil })
+}
+
+func (k *keeper) dirs() []log.Dir {
+	dirs := k.onlineLogDirs()
+	isMetadataDir := func(d log.Dir) bool { return filepath.Clean(d.Path) == filepath.Clean(k.metadataDir.Path) }
+	if k.metadataDir.Path != "" && !slices.ContainsFunc(dirs, isMetadataDir) {
+		dirs = append(dirs, k.metadataDir)
+	}
+	return dirs
+}
+
+// write stores the memory in each directory, if it has changed. It returns the directories in which that has failed.
+func (k *keeper) write() (failed []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), dirPatience)
+	defer cancel()
+	return k.writeUntil(ctx)
+}
+
+// writeUntil is write, and waits for slow directories until ctx ends.
+func (k *keeper) writeUntil(ctx context.Context) (failed []string) {
+	k.writing <- struct{}{}
+	defer func() { <-k.writing }()
+	dirs := k.dirs()
+	next := k.refresh(dirs)
+	if reflect.DeepEqual(next, k.written) && len(k.failing) == 0 {
+		return nil
+	}
+	next.Sequence++
+	k.change(func(m *Memory) { m.Sequence = next.Sequence })
+	k.written = next
+	errs := k.writers.writeAll(ctx, dirs, func(d log.Dir) error {
+		own := next
+		own.DirectoryID = d.ID
+		return WriteMemory(k.m.o.Disk, d.Path, &own)
+	})
+	for i, d := range dirs {
+		k.report(d.Path, errs[i])
+		if errs[i] != nil {
+			failed = append(failed, d.Path)
+		}
+	}
+	return failed
+}
+
+// report warns of the first of a series of failed writes.
+func (k *keeper) report(dir string, err error) {
+	k.m.o.Problems.Track(health.NodeStateNotStored, filepath.Join(dir, MemoryFile), err)
+	if err == nil {
+		delete(k.failing, dir)
+		return
+	}
+	if !k.failing[dir] {
+		k.m.o.Logger.Warn("cannot store what this node has seen of its cluster, so a later start may not notice older metadata", "dir", dir, "error", err.Error())
+	}
+	k.failing[dir] = true
+}
+
+// refresh brings the memory up to date, and returns a copy.
+func (k *keeper) refresh(dirs []log.Dir) Memory {
+	status, latest, image := (*k.m.journal.Load()).Status(), k.m.history.latest(), k.image()
+	voters := k.votersOf(status.Voters)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	m := &k.memory
+	if !latest.IsZero() {
+		m.Seen = latest
+	}
+	m.NextProducerID = max(m.NextProducerID, image.NextProducerID())
+	if !m.ZooKeeper && status.LeaderCommitted >= 0 && len(voters) > 0 {
+		m.Voters, m.VotersEpoch = voters, status.Epoch
+		m.Voter = k.m.facts.Settings.Roles.Controller && slices.Contains(status.Voters, m.NodeID)
+	}
+	for _, d := range dirs {
+		if m.directory(d.ID) == nil {
+			m.Directories = append(m.Directories, KnownDirectory{ID: d.ID})
+		}
+		m.directory(d.ID).Path = d.Path
+	}
+	for i := range m.Directories {
+		m.Directories[i].MetadataLog = m.Directories[i].ID == k.metadataDir.ID
+	}
+	if i := slices.IndexFunc(m.Directories, func(known KnownDirectory) bool {
+		return !slices.ContainsFunc(dirs, func(d log.Dir) bool { return d.ID == known.ID })
+	}); i >= 0 && len(m.Directories) > len(dirs)+maxKnownDirectories {
+		m.Directories = slices.Delete(m.Directories, i, i+1)
+	}
+	return m.clone()
+}
+
+// votersOf returns voters with the addresses that the metadata log has for them, or else the memory or the settings.
+func (k *keeper) votersOf(ids []int32) (voters []KnownVoter) {
+	addresses := map[int32]string{}
+	for _, v := range k.m.facts.Settings.Quorum.Voters {
+		addresses[v.ID] = v.Addr()
+	}
+	for _, v := range k.m.facts.Disks.memory().Voters {
+		addresses[v.ID] = v.Address
+	}
+	if j := k.m.journal.Load(); j != nil {
+		if q, ok := (*j).(interface{ Voters() []journal.Voter }); ok {
+			for _, v := range q.Voters() {
+				addresses[v.ID] = addressOf(v, k.m.facts.Settings.ControllerListener)
+			}
+		}
+	}
+	for _, id := range slices.Sorted(slices.Values(ids)) {
+		voters = append(voters, KnownVoter{ID: id, Address: addresses[id]})
+	}
+	return voters
+}

@@ -1,0 +1,109 @@
+package membership
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/controller/journal"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+)
+
+// idleJournal has no leader.
+type idleJournal struct{ journal.Journal }
+
+func (idleJournal) Status() journal.Status { return journal.Status{LeaderCommitted: -1} }
+
+func surveyOf(t *testing.T, disk vfs.FS) Disks {
+	t.Helper()
+	return SurveyDisks(disk, values(t, map[string]string{"log.dirs": "/a"}))
+}
+
+// startKeeper returns the keeper of a broker that has opened /a. Each has the same process id, as in a container.
+func startKeeper(t *testing.T, disk vfs.FS) *keeper {
+	t.Helper()
+	m := &Member{
+		o: Options{Disk: disk, Logger: slog.New(slog.DiscardHandler)}, id: Identity{ClusterID: "ours", NodeID: 1},
+		facts: Facts{Disks: surveyOf(t, disk)}, history: newHistory(),
+	}
+	m.journal.Store(new(journal.Journal(idleJournal{})))
+	lock, err := disk.Lock(log.LockPath("/a"))
+	must(t, err)
+	must(t, lock.Close())
+	k := newKeeper(m)
+	k.logDirs = func() []log.Dir { return []log.Dir{{Path: "/a", ID: idA}} }
+	k.image = func() *metadata.Image { return imageOf(0) }
+	return k
+}
+
+// killedBroker returns the disk of a broker that was killed in lastRun.
+func killedBroker(t *testing.T) *vfs.Mem {
+	t.Helper()
+	disk := vfs.NewMem(time.Now)
+	must(t, log.FormatAs(disk, "/a", "ours", 1, idA))
+	k := startKeeper(t, disk)
+	k.registering(lastRun.Incarnation)
+	k.registered(lastRun)
+	k.write()
+	if !isOlderThan(t, disk, ID{95}) {
+		t.Fatal("got no older copy for a registration that the directory has never seen")
+	}
+	return disk
+}
+
+func isOlderThan(t *testing.T, disk vfs.FS, incarnation ID) bool {
+	t.Helper()
+	image := clusterWith([]func(*cluster){func(c *cluster) { c.registration = KnownRegistration{95, incarnation} }}).image()
+	return len(surveyOf(t, disk).OlderCopies(1, image)) > 0
+}
+
+func TestRegistrationOnAFullDiskMakesNoOlderCopy(t *testing.T) {
+	disk := killedBroker(t)
+	k := startKeeper(t, disk)
+	disk.SetLimit(1)
+	k.registering(ID{94})
+	k.registering(ID{95})
+	if memory := surveyOf(t, disk).memory(); memory.Registration != lastRun || memory.NextIncarnation != lastRun.Incarnation {
+		t.Fatalf("got the memory %+v, want that of the last run", memory)
+	}
+	if isOlderThan(t, disk, ID{95}) {
+		t.Error("the directory counts as older than its own registration")
+	}
+}
+
+// A slow controller may commit a registration after the broker has been restarted, and has stored its next incarnation.
+func TestLateRegistrationMakesNoOlderCopy(t *testing.T) {
+	disk := killedBroker(t)
+	for _, incarnation := range []ID{{95}, {96}, {97}} {
+		startKeeper(t, disk).registering(incarnation)
+	}
+	if isOlderThan(t, disk, ID{95}) {
+		t.Error("the directory counts as older than its own registration")
+	}
+	if !isOlderThan(t, disk, ID{98}) {
+		t.Error("got no older copy for a registration that the directory has never seen")
+	}
+}
+
+func TestRevokedTokenIsWorthACopy(t *testing.T) {
+	delta := metadata.NewDelta(imageOf(5, aToken))
+	must(t, delta.Apply(&metadata.RemoveDelegationTokenRecord{TokenID: aToken.TokenID}))
+	if delta.IsEmpty() || !changesDefinitions(delta) {
+		t.Error("got no new copy of the metadata")
+	}
+}
+
+func TestChangedFileOfABrokerIsWorthACopy(t *testing.T) {
+	with := func(feature string) metadata.Record {
+		return &metadata.RegisterBrokerRecord{BrokerID: 7, Features: []metadata.RecordFeature{{Name: feature}}}
+	}
+	for feature, want := range map[string]bool{"same": false, "other": true} {
+		delta := metadata.NewDelta(imageOf(5, with("same")))
+		must(t, delta.Apply(with(feature)))
+		if got := changesDefinitions(delta); got != want {
+			t.Errorf("a copy after the %s registration: got %t", feature, got)
+		}
+	}
+}

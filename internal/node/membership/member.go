@@ -1,0 +1,189 @@
+package membership
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/auth/audit"
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/controller/journal"
+	"gregor/internal/metadata"
+	"gregor/internal/network/listeners"
+	"gregor/internal/network/peer"
+)
+
+// Options are the arguments of New. Only Dial and Problems may be nil.
+type Options struct {
+	Live      *config.Live
+	Disk      vfs.FS
+	Listeners *listeners.Set
+	Dial      peer.Dialer      // connects without TLS and login; nil: TCP
+	Now       func() time.Time // the wall clock
+	Fail      func(error)      // called if the node cannot stay in the cluster
+	Audit     *audit.Log       // gets the logins before the controller's server runs; nil: off
+	Problems  *health.Board
+	Logger    *slog.Logger
+	// NoOlderCluster says that no cluster has had this node's address before, so a first start need not listen for one.
+	NoOlderCluster bool
+}
+
+// Member is this process as a member of its cluster. A node calls Greet, then JoinQuorum or JoinZooKeeper, locks its directories, and
+// calls DirsLocked, Watch and AwaitMetadata. A broker then opens its logs, and calls LogsOpened. The caller must Close it.
+type Member struct {
+	o    Options
+	id   Identity
+	role string // see health.Node
+
+	// Only the goroutine of the start changes these.
+	facts  Facts
+	plan   Plan
+	warned map[Finding]bool
+
+	who     atomic.Pointer[peer.Identity]   // what this node reports to others, see Hello
+	journal atomic.Pointer[journal.Journal] // nil until the metadata log is open
+	greeter *greeter
+	peers   *peers
+	history *history
+	keeper  *keeper
+	waits   *waiting
+	relay   relay
+
+	witnesses witnesses
+	founding  atomic.Pointer[founding] // nil unless this process has begun a cluster by itself
+
+	news          chan struct{} // another node has answered or called; has room for one signal
+	imported      metadata.UUID // the incarnation that a migration has registered for this process, or zero
+	heartbeatSoon chan struct{} // see HeartbeatNow
+
+	ctx        context.Context // of the background goroutines
+	cancel     context.CancelFunc
+	background sync.WaitGroup
+}
+
+// New returns a Member with the identity that [Identify] has found. It asks no other node yet.
+func New(id Identity, o Options) *Member {
+	m := &Member{o: o, id: id, facts: id.facts, warned: map[Finding]bool{}, news: make(chan struct{}, 1), heartbeatSoon: make(chan struct{}, 1)}
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.facts.Process = metadata.NewUUID()
+	m.facts.Listened = o.NoOlderCluster
+	m.role = health.Controller
+	if m.facts.Settings.Roles.Broker {
+		m.role = health.Broker
+	}
+	m.waits = &waiting{problems: o.Problems, greet: m.greetDoctor}
+	m.peers = newPeers(m)
+	m.witnesses.byNode = map[int32]testimony{}
+	m.history = newHistory()
+	m.who.Store(&peer.Identity{
+		ClusterID: id.ClusterID, NodeID: id.NodeID, Process: m.facts.Process, Controller: m.facts.Settings.Roles.Controller, Voters: m.facts.Settings.configuredVoters(),
+	})
+	m.reportDisks()
+	return m
+}
+
+// ID returns the identity of this node. It is complete after JoinQuorum or JoinZooKeeper.
+func (m *Member) ID() Identity { return m.id }
+
+// Plan returns what the start has decided so far.
+func (m *Member) Plan() Plan { return m.plan }
+
+// Seen returns the batch of the metadata log that the directories had seen before this start.
+func (m *Member) Seen() journal.Mark { return m.facts.Disks.memory().Seen }
+
+// SeenNextProducerID returns the next producer id that the directories had seen before this start.
+func (m *Member) SeenNextProducerID() int64 { return m.facts.Disks.memory().NextProducerID }
+
+// Quorum returns the configured controllers.
+func (m *Member) Quorum() config.Quorum { return m.facts.Settings.Quorum }
+
+// Alone reports whether this node is the only voter, and its settings name no other. A quorum may grow while it runs.
+func (m *Member) Alone() bool {
+	j := m.journal.Load()
+	return m.plan.Alone && (j == nil || len((*j).Status().Voters) <= 1)
+}
+
+// DirectoryID returns the id of the metadata directory, or zero if it has none yet.
+func (m *Member) DirectoryID() [16]byte { return m.who.Load().DirectoryID }
+
+// Hello returns the identity that this node reports to others.
+func (m *Member) Hello() peer.Identity {
+	who := *m.who.Load()
+	who.ClockMs = m.o.Now().UnixMilli()
+	if latest := m.history.latest(); !latest.IsZero() {
+		who.HasPast, who.Newcomers = true, nil
+		who.SeenOffset, who.SeenEpoch, who.SeenTimestampMs = latest.Offset, latest.Epoch, latest.TimestampMs
+	}
+	if j := m.journal.Load(); j != nil {
+		s := (*j).Status()
+		who.HasLog, who.Quorum = who.HasLog || s.EndOffset > 0 || s.Epoch > 0, s.Voters
+		who.Leads = s.Leader == who.NodeID
+	}
+	return who
+}
+
+// updateIdentity changes the identity that this node reports to others.
+func (m *Member) updateIdentity(change func(*peer.Identity)) {
+	next := *m.who.Load()
+	change(&next)
+	m.who.Store(&next)
+}
+
+// reportDisks makes Hello report what the survey has found.
+func (m *Member) reportDisks() {
+	s := newSituation(m.facts)
+	m.updateIdentity(func(who *peer.Identity) {
+		who.ClusterID, who.DirectoryID, who.HasLog, who.HasPast = s.clusterID, s.own.id(), s.own.MetadataLog.Used, s.past != nil
+		who.SeenOffset, who.SeenEpoch, who.SeenTimestampMs = s.memory.Seen.Offset, s.memory.Seen.Epoch, s.memory.Seen.TimestampMs
+		who.Newcomers, who.Quorum = s.newcomers(), s.quorum()
+	})
+}
+
+// Greet answers Hello on the controller listeners until StopGreeting. The listeners must be open.
+func (m *Member) Greet() {
+	m.facts.Settings.BrokerAddr = m.o.Listeners.Addr(m.facts.Settings.BrokerListener)
+	m.greeter = greet(m.o.Listeners.Controller(), m.Hello, m.greeted, newGreeterLogins(m.o.Audit, m.o.Logger), m.diagnosis())
+}
+
+// StopGreeting leaves the controller listeners to the controller's own server.
+func (m *Member) StopGreeting() {
+	if m.greeter != nil {
+		m.greeter.stop()
+	}
+}
+
+// Imported tells the incarnation that a migration has registered for this process, or zero if it has not. Apache Kafka may have
+// changed the directories since the survey. An import begins a new history, so what they remember of an earlier one does not count.
+func (m *Member) Imported(incarnation metadata.UUID) {
+	m.imported = incarnation
+	m.facts.Disks = SurveyDisks(m.o.Disk, m.o.Live.Load())
+	if incarnation.IsZero() {
+		return
+	}
+	for i := range m.facts.Disks {
+		m.facts.Disks[i].Memory, m.facts.Disks[i].CleanStopEpoch = nil, 0
+	}
+}
+
+// Watch tells the Member the metadata log, and returns what the log must be started with in place of h.
+func (m *Member) Watch(j journal.Journal, h journal.Handler) journal.Handler {
+	m.journal.Store(&j)
+	return m.history.watch(h, m.Seen())
+}
+
+// StopAsking ends the requests that this node sends in the background, except for heartbeats. It leaves the broker's listeners.
+func (m *Member) StopAsking() {
+	m.cancel()
+	m.LeaveBrokerListeners().Close()
+}
+
+// Close stops answering and asking other nodes.
+func (m *Member) Close() {
+	m.StopAsking()
+	m.StopGreeting()
+	m.background.Wait()
+}

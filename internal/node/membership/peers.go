@@ -1,0 +1,154 @@
+package membership
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/network/peer"
+)
+
+// maxCallers is how many callers are noted. One is enough to refuse a start.
+const maxCallers = 64
+
+// peers sends Hello to other nodes, and keeps their last answers.
+//
+// During the start it asks each address again and again. Afterwards it asks a controller until that has told its cluster, and
+// whenever this node has no leader: a controller that has lost its disk learns in this way that its cluster exists.
+type peers struct {
+	m        *Member
+	answered chan struct{} // has room for one signal
+
+	mu      sync.Mutex
+	asking  map[Peer]context.CancelFunc
+	answers map[string]Answer
+	callers []Caller
+	started bool
+}
+
+func newPeers(m *Member) *peers {
+	return &peers{m: m, answered: make(chan struct{}, 1), asking: map[Peer]context.CancelFunc{}, answers: map[string]Answer{}}
+}
+
+// known returns the answers so far, and who has called.
+func (p *peers) known() (map[string]Answer, []Caller) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.answers), slices.Clone(p.callers)
+}
+
+// called notes who has called the greeter. A node whose directories were emptied since is no longer a witness of its old cluster.
+func (p *peers) called(c Caller) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if c.New {
+		p.callers = slices.DeleteFunc(p.callers, func(old Caller) bool { return old.NodeID == c.NodeID && old.HasPast })
+		return
+	}
+	if len(p.callers) < maxCallers && !slices.Contains(p.callers, c) {
+		p.callers = append(p.callers, c)
+		signal(p.m.news)
+	}
+}
+
+// ask makes list the peers that are asked. The last answers of the others stay known.
+func (p *peers) ask(list []Peer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for other, cancel := range p.asking {
+		if !slices.Contains(list, other) {
+			cancel()
+			delete(p.asking, other)
+		}
+	}
+	for _, other := range list {
+		if p.asking[other] == nil {
+			ctx, cancel := context.WithCancel(p.m.ctx)
+			p.asking[other] = cancel
+			p.m.background.Go(func() { p.keepAsking(ctx, other) })
+		}
+	}
+}
+
+// keepOnly says that the start is over, and which controllers are asked from now on.
+func (p *peers) keepOnly(controllers []Peer) {
+	p.ask(controllers)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.started = true
+}
+
+func (p *peers) hasStarted() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.started
+}
+
+func (p *peers) keepAsking(ctx context.Context, other Peer) {
+	a := asker{dial: p.m.o.Listeners.DialControllers, self: p.m.helloWhileStarting}
+	if other.Broker {
+		a.dial = p.m.o.Listeners.DialBrokers
+	}
+	defer p.m.o.Problems.Clear(health.ClockSkew, other.String())
+	skewed := false
+	for wait := helloRetry; ; wait = min(2*wait, helloSlow) {
+		asked := p.m.o.Now()
+		who, err := a.hello(ctx, other.Addr)
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil {
+			p.m.noteWitness(who)
+			skewed = p.compareClocks(other, who, asked, skewed)
+		}
+		started := p.store(other.Addr, Answer{who, err})
+		switch {
+		case !started || who.ClusterID == "":
+		case skewed || !p.isExpected(other, who): // the problem must end when its cause has
+			p.m.awaitRecheck(ctx)
+		default:
+			p.m.history.awaitNoLeader(ctx)
+		}
+		if !clock.Sleep(ctx, wait) {
+			return
+		}
+	}
+}
+
+func (p *peers) store(addr string, a Answer) (started bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.answers[addr] = a
+	signal(p.m.news)
+	signal(p.answered)
+	return p.started
+}
+
+// isExpected reports whether the controller that has answered is the one that the settings name.
+func (p *peers) isExpected(other Peer, who peer.Identity) bool {
+	sameID := other.ID == noNodeID || who.NodeID == noNodeID || who.NodeID == other.ID
+	return sameID && who.Controller && who.ClusterID == p.m.who.Load().ClusterID
+}
+
+// compareClocks reports whether the clock of another node differs from ours. It warns of that, unless it differed before.
+func (p *peers) compareClocks(other Peer, who peer.Identity, asked time.Time, differed bool) bool {
+	skew := clockSkew(who, asked, p.m.o.Now())
+	if skew == 0 {
+		p.m.o.Problems.Clear(health.ClockSkew, other.String())
+		return false
+	}
+	how := skew.Round(time.Second).String() + " ahead of"
+	if skew < 0 {
+		how = (-skew).Round(time.Second).String() + " behind"
+	}
+	p.m.o.Problems.Set(health.ClockSkew, other.String(), "its clock is "+how+" the clock of this node")
+	if !differed {
+		p.m.o.Logger.Warn("clocks differ: the clock of another node is "+how+" the clock of this machine; "+
+			"records get wrong timestamps, and are kept too long or deleted too early; synchronize both with NTP", "node", other.String())
+	}
+	return true
+}

@@ -1,0 +1,190 @@
+package membership
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/metadata"
+	"gregor/internal/network/peer"
+)
+
+// gregor doctor talks to brokers. But a node that is only a controller has no listener for clients, and a node that waits is in no
+// list of brokers. So a node that waits sends its problems with its Hello, the controllers keep them for a moment, and a broker that the
+// doctor asks collects all that from the controllers.
+
+const (
+	// callerLasts is how long the problems of a node that waits are kept. It calls at least every helloSlow.
+	callerLasts = 5 * time.Second
+	// relayLasts is how long the answers of the controllers are used again, so that clients cannot have a broker ask all the time.
+	relayLasts = time.Second
+)
+
+// relay has the problems of other nodes.
+type relay struct {
+	mu      sync.Mutex
+	callers map[[16]byte]callerProblems // by process
+	waiters []func([]health.Node)       // of the round of questions that is under way
+	answers []health.Node               // of the last round
+	asked   time.Time                   // when that ended
+}
+
+type callerProblems struct {
+	node health.Node
+	at   time.Time
+}
+
+// self returns this node with its problems.
+func (m *Member) self() health.Node {
+	who := m.who.Load()
+	return health.Node{ID: who.NodeID, Role: m.role, Problems: m.o.Problems.Found()}
+}
+
+// helloWhileStarting is Hello for the controllers, with the problems of a node that has not started yet.
+func (m *Member) helloWhileStarting() peer.Identity {
+	who := m.Hello()
+	if m.peers.hasStarted() {
+		// A node that has a leader is no orphan of the controller that it calls: that address is only wrong or stale.
+		s := (*m.journal.Load()).Status()
+		who.LostLeader = s.LeaderCommitted >= 0 && s.Leader < 0
+		return who
+	}
+	if self := m.self(); len(self.Problems) > 0 {
+		who.Problems = health.EncodeNodes([]health.Node{self}, peer.MaxHelloProblems)
+	}
+	return who
+}
+
+// Answer answers the Hello of a node that may act as a member of the cluster. It may block for a second if that node wants the problems,
+// which holds up nothing else: the question has a connection of its own.
+func (m *Member) Answer(from peer.Identity) peer.Identity {
+	who := m.Hello()
+	if from.ClusterID == "" || who.ClusterID == "" || from.ClusterID == who.ClusterID {
+		m.relay.noteCaller(from, who)
+	}
+	m.noteWitness(from)
+	m.noteLateCaller(from)
+	if from.WantsProblems {
+		who.Problems = health.EncodeNodes(m.ownAndCallers(), peer.MaxHelloProblems)
+	}
+	return who
+}
+
+func (r *relay) noteCaller(from, self peer.Identity) {
+	nodes, _ := health.DecodeNodes(from.Problems) // without valid problems the node has none
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.callers, from.Process)
+	r.forgetSilentCallers()
+	if len(nodes) != 1 || from.Process == self.Process || len(r.callers) >= maxCallers {
+		return
+	}
+	if r.callers == nil {
+		r.callers = map[[16]byte]callerProblems{}
+	}
+	r.callers[from.Process] = callerProblems{nodes[0], time.Now()}
+}
+
+// forgetSilentCallers needs mu.
+func (r *relay) forgetSilentCallers() {
+	maps.DeleteFunc(r.callers, func(_ [16]byte, c callerProblems) bool { return time.Since(c.at) > callerLasts })
+}
+
+// ownAndCallers returns this node, and then those that have told it their problems.
+func (m *Member) ownAndCallers() []health.Node {
+	nodes := []health.Node{m.self()}
+	m.relay.mu.Lock()
+	defer m.relay.mu.Unlock()
+	m.relay.forgetSilentCallers()
+	for _, c := range m.relay.callers {
+		c.node.SecondHand = true
+		nodes = append(nodes, c.node)
+	}
+	return nodes
+}
+
+// AskNodes calls done with the problems of this node, of the controllers, and of the nodes that wait for those. A node may be listed
+// several times. It does not block, and done is called within helloTimeout. The metadata log must be open.
+func (m *Member) AskNodes(image *metadata.Image, done func([]health.Node)) {
+	r := &m.relay
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.waiters = append(r.waiters, done)
+	if len(r.waiters) > 1 {
+		return
+	}
+	answers, fresh := r.answers, time.Since(r.asked) < relayLasts
+	m.background.Go(func() {
+		if !fresh {
+			answers = append(m.ownAndCallers(), m.askControllers(image)...)
+		}
+		r.mu.Lock()
+		waiters := r.waiters
+		r.waiters = nil
+		if !fresh {
+			r.answers = answers
+			r.asked = time.Now()
+		}
+		r.mu.Unlock()
+		for _, done := range waiters {
+			done(answers)
+		}
+	})
+}
+
+// askControllers asks the voters, and the controllers that are registered without voting. One of those may be long gone, because no
+// registration of a controller is ever removed, so its silence is not reported.
+func (m *Member) askControllers(image *metadata.Image) []health.Node {
+	if m.facts.Settings.ZooKeeper != nil {
+		return nil
+	}
+	voters := (*m.journal.Load()).Status().Voters
+	addresses := map[int32]string{}
+	for c := range image.Controllers() {
+		for _, e := range c.Endpoints {
+			if e.Name == m.facts.Settings.ControllerListener {
+				addresses[c.ID] = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+			}
+		}
+	}
+	for _, v := range m.keeper.votersOf(voters) {
+		addresses[v.ID] = cmp.Or(v.Address, addresses[v.ID])
+	}
+	delete(addresses, m.who.Load().NodeID)
+	ids := slices.Sorted(maps.Keys(addresses))
+	answers := make([][]health.Node, len(ids))
+	var asking sync.WaitGroup
+	for i, id := range ids {
+		asking.Go(func() {
+			nodes, err := m.askController(addresses[id])
+			if err != nil && slices.Contains(voters, id) {
+				nodes = []health.Node{{ID: id, Role: health.Controller, Unknown: err.Error()}}
+			}
+			answers[i] = nodes
+		})
+	}
+	asking.Wait()
+	return slices.Concat(answers...)
+}
+
+func (m *Member) askController(addr string) ([]health.Node, error) {
+	self := m.Hello()
+	self.WantsProblems = true
+	a := asker{dial: m.o.Listeners.DialControllers, self: func() peer.Identity { return self }}
+	who, err := a.hello(m.ctx, addr)
+	switch {
+	case err != nil:
+		return nil, err
+	case who.ClusterID != "" && who.ClusterID != self.ClusterID:
+		return nil, errors.New("a node of another cluster answers at " + addr)
+	case len(who.Problems) == 0:
+		return nil, errors.New("it does not report its problems, because it is Apache Kafka or an older gregor")
+	}
+	return health.DecodeNodes(who.Problems)
+}

@@ -1,0 +1,416 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/config"
+	"gregor/internal/controller/forward"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Registration keeps this broker in the cluster: it registers the broker and sends a heartbeat every
+// broker.heartbeat.interval.ms. Both use Kafka's own requests to the controller (KIP-631).
+type Registration struct {
+	to      forward.Controller
+	id      int32
+	live    *config.Live
+	log     *slog.Logger
+	request func() *kmsg.BrokerRegistrationRequest // a new request, with a new incarnation id
+	image   func() *metadata.Image
+	dirs    func() (offline [][16]byte)
+
+	cordoned  func() (dirs [][16]byte) // see cordoned.log.dirs
+	unreached func() (leaders []int32) // may be nil
+	hung      hungDisks
+	questions endQuestions
+	barriers  *barriers
+
+	onAttempt     func(incarnation ID)            // called before the controller learns of an incarnation
+	onEpoch       func(KnownRegistration)         // called with each broker epoch that the controller assigns
+	inUse         func(ctx context.Context) error // returns an error if another process has this broker's id
+	fail          func(error)                     // called if the broker cannot stay in the cluster
+	lostZooKeeper func() bool                     // true: no longer receives metadata, must be fenced
+
+	last    atomic.Pointer[kmsg.BrokerRegistrationRequest] // the last request that the controller accepted
+	epoch   atomic.Int64                                   // -1 before the first registration
+	awaited atomic.Int64                                   // metadata offset that the controller waits for before another broker may stop
+	soon    chan struct{}                                  // send the next heartbeat immediately; has room for one signal
+	cancel  context.CancelFunc
+	done    sync.WaitGroup
+
+	// epochConfirmedAt is the offset of the metadata when the controller gave this process the same epoch twice. Until the metadata moves
+	// on, another registration would change nothing.
+	epochConfirmedAt atomic.Int64
+
+	obstacle func() string // see RegistrationOptions
+	standing *Standing     // the same
+	contact  contact
+	waits    *waiting
+	problems *health.Board
+
+	warnedOfOlder time.Time // used by the one goroutine that sends heartbeats
+	lag           lag       // the same
+}
+
+const (
+	registerRetry = 100 * time.Millisecond // pause after an error that may pass
+	fencedRetry   = 10 * time.Millisecond  // pause between heartbeats while the broker waits to be unfenced
+	shutdownRetry = 20 * time.Millisecond  // pause between heartbeats during a controlled shutdown
+	// lostAfter is how long a controlled shutdown waits for a controller that does not answer. Without a controller
+	// nobody can move the leaderships, and stopping a whole cluster should not take long.
+	lostAfter = time.Second
+)
+
+// Register registers this broker with the controller. The broker is fenced at first, and leads no partition until it
+// is unfenced. It retries errors that may pass, until ctx ends.
+func (g *Registration) Register(ctx context.Context) error {
+	began, warned := time.Now(), time.Time{}
+	patience := g.live.Load().Millis("initial.broker.registration.timeout.ms")
+	req := g.request()
+	if last := g.last.Load(); last != nil {
+		// A process keeps its incarnation, as in Kafka. The directories know that one, so a hung disk need not be waited for.
+		req.IncarnationID = last.IncarnationID
+	} else {
+		g.onAttempt(req.IncarnationID)
+	}
+	g.waits.begin(forRegistration, "the active controller has not answered the registration of this broker")
+	defer g.waits.end()
+	for {
+		resp, err := forward.Ask[*kmsg.BrokerRegistrationResponse](ctx, g.to, req)
+		if err == nil {
+			err = kerr.ErrorForCode(resp.ErrorCode)
+		}
+		switch {
+		case err == nil:
+			if previous := g.epoch.Swap(resp.BrokerEpoch); previous == resp.BrokerEpoch && g.last.Load() != nil {
+				g.epochConfirmedAt.Store(g.image().Offset())
+			}
+			g.onEpoch(KnownRegistration{resp.BrokerEpoch, req.IncarnationID})
+			g.last.Store(req)
+			return nil
+		case ctx.Err() != nil:
+			return fmt.Errorf("timed out while registering with the controller: %w", ctx.Err())
+		case errors.Is(err, kerr.InconsistentClusterID):
+			return fmt.Errorf("%w: the controllers do not belong to cluster %s, to which this node's directories belong; correct controller.quorum.voters or "+
+				"controller.quorum.bootstrap.servers, or use other directories in log.dirs", ErrIdentity, req.ClusterID)
+		case errors.Is(err, kerr.DuplicateBrokerRegistration):
+			// The controller heard from a broker with this id within broker.session.timeout.ms: another process, or
+			// the previous process of this broker with another disk.
+			if err := g.inUse(ctx); err != nil {
+				return err
+			}
+			if waited := time.Since(began); waited > patience {
+				return fmt.Errorf("%w: the controller has received heartbeats of another process with node.id=%d for %v; stop that process, or give this one its own node.id",
+					ErrNodeInUse, g.id, waited.Round(time.Second))
+			}
+		case errors.Is(err, kerr.ClusterAuthorizationFailed):
+			// A controller of an earlier release also says this until it has loaded the ACLs.
+			err = fmt.Errorf("broker %d lacks the permission ClusterAction; add its principal to super.users on all nodes: %w", g.id, err)
+			if time.Since(began) > patience {
+				return err
+			}
+		case !kerr.IsRetriable(err) && resp != nil:
+			return fmt.Errorf("the controller refused to register broker %d: %w", g.id, err)
+		}
+		g.waits.begin(forRegistration, "this broker is not registered with the controller yet: "+err.Error())
+		if time.Since(warned) > helloRepeat && time.Since(began) > helloPatience {
+			g.log.Warn("this broker is not registered with the controller yet, so it serves no clients; retrying", "error", err.Error())
+			warned = time.Now()
+		}
+		if !clock.Sleep(ctx, registerRetry) {
+			return fmt.Errorf("timed out while registering with the controller: %w", ctx.Err())
+		}
+	}
+}
+
+// Epoch returns the broker epoch, or -1 before the first registration.
+func (g *Registration) Epoch() int64 { return g.epoch.Load() }
+
+// Incarnation returns the id that this process has drawn for its registration. Register must have succeeded.
+func (g *Registration) Incarnation() metadata.UUID { return g.last.Load().IncarnationID }
+
+// Update tells the controller what has changed about this broker. It registers the same incarnation
+// again, so the broker keeps its epoch.
+func (g *Registration) Update(ctx context.Context) error {
+	req, last := g.request(), g.last.Load()
+	if last == nil {
+		return nil // the first registration will have the new values
+	}
+	req.IncarnationID, req.PreviousBrokerEpoch = last.IncarnationID, last.PreviousBrokerEpoch
+	resp, err := forward.Ask[*kmsg.BrokerRegistrationResponse](ctx, g.to, req)
+	if err != nil {
+		return err
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return err
+	}
+	g.epoch.Store(resp.BrokerEpoch)
+	return nil
+}
+
+// CaughtUp waits until this broker has read its own registration from the metadata log, and so all earlier changes.
+func (g *Registration) CaughtUp(ctx context.Context) error {
+	g.waits.begin(forMetadata, "this broker has not read its own registration from the metadata log yet")
+	defer g.waits.end()
+	for g.image().Offset() < g.epoch.Load() {
+		if !clock.Sleep(ctx, time.Millisecond) {
+			return fmt.Errorf("timed out while broker %d caught up with the metadata log: it is registered at offset %d and has read up to %d: %w", g.id, g.epoch.Load(), g.image().Offset(), ctx.Err())
+		}
+	}
+	return nil
+}
+
+// unfence sends heartbeats until the controller has unfenced this broker.
+func (g *Registration) unfence(ctx context.Context) error {
+	for {
+		if err := g.whyFence(); err != nil {
+			return err
+		}
+		if g.contact.serves() && g.disksNeedFence() != nil {
+			return nil // the usual heartbeats go on until the disks answer
+		}
+		resp, err := g.heartbeat(ctx, false)
+		switch {
+		case err == nil && !resp.IsFenced:
+			return nil
+		case ctx.Err() != nil:
+			return fmt.Errorf("broker %d is still fenced: %w", g.id, ctx.Err())
+		case isUnknown(err):
+			if err := g.registerAgain(ctx, err); err != nil {
+				return err
+			}
+			if err := g.CaughtUp(ctx); err != nil {
+				return err
+			}
+		case err != nil && !kerr.IsRetriable(err):
+			return fmt.Errorf("heartbeat to the controller: %w", err)
+		}
+		if !clock.Sleep(ctx, fencedRetry) {
+			return fmt.Errorf("broker %d is still fenced: %w", g.id, ctx.Err())
+		}
+	}
+}
+
+// registerAgain follows a heartbeat that the controller has refused for its epoch. It returns an error if this broker has to stop.
+//
+// A controller that was restored from an old copy refuses the epoch too, and registering with it would make its metadata this broker's.
+// So the broker first waits until the metadata that it follows shows that its registration has ended. If that takes long, it returns
+// for another heartbeat, which the right controller accepts when it is back.
+func (g *Registration) registerAgain(ctx context.Context, refusal error) error {
+	for began := time.Now(); !g.hasEnded(); {
+		if time.Since(began) > helloPatience {
+			g.warnOfOlderController(refusal)
+			return nil
+		}
+		if !clock.Sleep(ctx, shutdownRetry) {
+			return ctx.Err()
+		}
+	}
+	g.log.Warn("the controller does not know this broker; registering again", "epoch", g.epoch.Load(), "error", refusal.Error())
+	// Another process may have registered with this id. Both would lead the same partitions, so if it answers, this one has to stop.
+	if err := g.inUse(ctx); err != nil {
+		return err
+	}
+	return g.Register(ctx)
+}
+
+// hasEnded reports whether the metadata has gone past this process's registration, and no longer has it.
+func (g *Registration) hasEnded() bool {
+	image, epoch := g.image(), g.epoch.Load()
+	b := image.Broker(g.id)
+	return image.Offset() >= epoch && (b == nil || b.Epoch != epoch || g.sharesEpoch())
+}
+
+// sharesEpoch reports whether the metadata gives this broker's epoch to another process. An epoch is only an offset, so that can happen
+// when the log of a surviving voter replaces the one that formatted voters have begun. The controller cannot notice, because a
+// heartbeat has no incarnation. It would keep this process in the ISRs, or in the shutdown, of the other one.
+func (g *Registration) sharesEpoch() bool {
+	image := g.image()
+	b, last := image.Broker(g.id), g.last.Load()
+	if b == nil || last == nil || g.epochConfirmedAt.Load() == image.Offset() {
+		return false
+	}
+	return b.Epoch == g.epoch.Load() && b.Incarnation != last.IncarnationID
+}
+
+func (g *Registration) warnOfOlderController(refusal error) {
+	if time.Since(g.warnedOfOlder) < helloRepeat {
+		return
+	}
+	g.warnedOfOlder = time.Now()
+	g.log.Warn("the controller does not know this broker, but the committed metadata does; the controller may have older metadata, so the broker does not register with it",
+		"epoch", g.epoch.Load(), "error", refusal.Error(), "action", "put the newest data of the controllers back; if it is lost for good, run "+recoverCommand+" on one voter")
+}
+
+// errNoZooKeeper is why a broker does not ask to be unfenced.
+var errNoZooKeeper = errors.New("this broker has no connection to ZooKeeper")
+
+// isUnknown reports whether the controller does not know this broker's epoch: the broker was unregistered, or another
+// process has registered with its id.
+func isUnknown(err error) bool {
+	return errors.Is(err, kerr.StaleBrokerEpoch) || errors.Is(err, kerr.BrokerIDNotRegistered)
+}
+
+// Start waits until the broker is unfenced, and then sends heartbeats in the background until Close. First it calls report, which tells
+// the controller what it must know before this broker may lead. It does so again if the registration has ended meanwhile.
+func (g *Registration) Start(ctx context.Context, report func(context.Context) error) error {
+	defer g.waits.end()
+	for {
+		g.waits.begin(forUnfencing, "the active controller has not taken the report of this broker's logs yet")
+		err := report(ctx)
+		if err == nil {
+			break
+		}
+		if !isUnknown(err) {
+			return err
+		}
+		if err := g.registerAgain(ctx, err); err != nil {
+			return err
+		}
+		if err := g.CaughtUp(ctx); err != nil {
+			return err
+		}
+	}
+	g.waits.begin(forUnfencing, "the active controller has not unfenced this broker yet")
+	if err := g.unfence(ctx); err != nil {
+		return err
+	}
+	g.contact.setServing()
+	g.heartbeats()
+	return nil
+}
+
+// heartbeats sends heartbeats in the background until Close. If the controller does not know this broker, it
+// registers again.
+func (g *Registration) heartbeats() {
+	ctx, cancel := context.WithCancel(context.Background())
+	g.cancel = cancel
+	if g.standing != nil {
+		g.done.Go(func() { g.watchFencing(ctx) })
+	}
+	g.done.Go(func() {
+		for warned := false; g.waitForNext(ctx); {
+			fenced := false
+			resp, err := g.heartbeat(ctx, false)
+			switch {
+			case err == nil:
+				fenced = resp.IsFenced
+				cause := g.whyFence()
+				onRequest := fenced && cause != nil
+				if onRequest && !warned {
+					g.warnOfFencing(cause)
+				}
+				warned = onRequest
+				fenced = fenced && !onRequest // keep the usual interval until the cause has passed
+			case ctx.Err() != nil:
+				return
+			case isUnknown(err):
+				fenced = true
+				if err := g.registerAgain(ctx, err); err != nil && ctx.Err() == nil {
+					g.fail(err)
+					return
+				}
+			case errors.Is(err, context.DeadlineExceeded): // the controller does not learn that this broker must be fenced
+			default:
+				g.log.Warn("heartbeat to the controller failed; this broker is fenced if this lasts longer than broker.session.timeout.ms", "error", err.Error())
+			}
+			if fenced { // after a pause or a new registration: ask to be unfenced at once
+				if err := g.CaughtUp(ctx); err == nil {
+					err = g.unfence(ctx)
+					if err != nil && ctx.Err() == nil {
+						g.log.Warn("this broker is still fenced and leads no partition", "error", err.Error())
+					}
+				}
+			}
+		}
+	})
+}
+
+// waitForNext waits until the next heartbeat is due. It returns false if ctx ended first.
+func (g *Registration) waitForNext(ctx context.Context) bool {
+	due, cancel := context.WithTimeout(ctx, g.live.Load().Millis("broker.heartbeat.interval.ms"))
+	defer cancel()
+	select {
+	case <-due.Done():
+	case <-g.soon:
+	}
+	for due.Err() == nil && g.image().Offset() < g.awaited.Load() { // the publishers are still working
+		clock.Sleep(due, time.Millisecond)
+	}
+	return ctx.Err() == nil
+}
+
+// signal leaves a signal in a channel that has room for one.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Publish implements metadata.Publisher. A broker that shuts down waits until each other broker has reported, by a
+// heartbeat, that it knows the new leaders. So this broker sends that heartbeat at once.
+func (g *Registration) Publish(delta *metadata.Delta, image *metadata.Image) {
+	for id, change := range delta.Brokers() {
+		if id == g.id || change.New == nil || !change.New.ShuttingDown || change.Old != nil && change.Old.ShuttingDown {
+			continue
+		}
+		g.awaited.Store(image.Offset())
+		signal(g.soon)
+		return
+	}
+}
+
+// Close stops the heartbeats and asks the controller to move this broker's leaderships to other brokers. It stops
+// waiting when ctx ends or no controller answers.
+func (g *Registration) Close(ctx context.Context) (handedOver bool) {
+	if g.cancel == nil {
+		return false
+	}
+	if !g.stopHeartbeats() {
+		return false
+	}
+	for {
+		asking, cancel := context.WithTimeout(ctx, lostAfter)
+		resp, err := g.heartbeat(asking, true)
+		cancel()
+		if err != nil || resp.ShouldShutdown {
+			if err != nil {
+				g.log.Warn("stopping without a controlled shutdown: the controller does not answer; partitions led by this broker are unavailable until it has been fenced", "error", err.Error())
+			}
+			return err == nil
+		}
+		if !clock.Sleep(ctx, shutdownRetry) {
+			g.log.Warn("stopping before all leaderships were moved; those partitions are unavailable until the controller has elected other leaders")
+			return false
+		}
+	}
+}
+
+// stopHeartbeats returns false if the goroutine does not end. It then waits for a hung disk in order to register again, so the broker
+// has no registration, and nothing to hand over.
+func (g *Registration) stopHeartbeats() bool {
+	g.cancel()
+	ended := make(chan struct{})
+	go func() {
+		g.done.Wait()
+		close(ended)
+	}()
+	select {
+	case <-ended:
+		return true
+	case <-time.After(dirPatience):
+		return false
+	}
+}

@@ -1,0 +1,135 @@
+package membership
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/config"
+	"gregor/internal/controller"
+	"gregor/internal/metadata"
+	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// forgetfulController knows no broker epoch but the one that it gives out.
+type forgetfulController struct{ registrations atomic.Int32 }
+
+const forgetfulEpoch = 99
+
+func (c *forgetfulController) Do(_ context.Context, _ controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
+	switch req := req.(type) {
+	case *kmsg.BrokerRegistrationRequest:
+		c.registrations.Add(1)
+		done(&kmsg.BrokerRegistrationResponse{BrokerEpoch: forgetfulEpoch})
+	case *kmsg.BrokerHeartbeatRequest:
+		resp := &kmsg.BrokerHeartbeatResponse{ShouldShutdown: req.WantShutdown}
+		if req.BrokerEpoch != forgetfulEpoch {
+			resp.ErrorCode = kerr.StaleBrokerEpoch.Code
+		}
+		done(resp)
+	}
+}
+
+func registrationWith(t *testing.T, to *forgetfulController, image func() *metadata.Image, out *kit.Buffer) *Registration {
+	none := func() [][16]byte { return nil }
+	g := &Registration{
+		to: to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.NewTextHandler(out, nil)), image: image, dirs: none, cordoned: none,
+		request: kmsg.NewPtrBrokerRegistrationRequest, onAttempt: func(ID) {}, onEpoch: func(KnownRegistration) {},
+		inUse: func(context.Context) error { return nil }, fail: func(err error) { t.Error(err) }, lostZooKeeper: func() bool { return false },
+	}
+	g.obstacle = func() string { return "" }
+	return g
+}
+
+// The controller accepts the heartbeats of a broker that has the epoch of another process, so the broker must notice by itself.
+func TestBrokerWithTheEpochOfAnotherProcessRegistersAgain(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		other := &metadata.RegisterBrokerRecord{BrokerID: 1, BrokerEpoch: forgetfulEpoch, IncarnationID: metadata.UUID{7}}
+		var image atomic.Pointer[metadata.Image]
+		image.Store(imageOf(101, other))
+		to := &forgetfulController{}
+		g := registrationWith(t, to, image.Load, &kit.Buffer{})
+		if err := g.Register(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		g.heartbeats()
+		defer g.Close(t.Context())
+		clock.Sleep(t.Context(), time.Minute)
+		if n := to.registrations.Load(); n != 2 {
+			t.Errorf("got %d registrations, want 2", n)
+		}
+		image.Store(imageOf(102, other))
+		clock.Sleep(t.Context(), time.Minute)
+		if n := to.registrations.Load(); n != 3 {
+			t.Errorf("got %d registrations after the metadata has moved on, want 3", n)
+		}
+	})
+}
+
+// A broker registers again only when the metadata that it follows has dropped its registration. A controller that merely does not know
+// it may be an old copy.
+func TestBrokerDoesNotRegisterWithAnOlderController(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		var image atomic.Pointer[metadata.Image]
+		image.Store(clusterWith(nil).image())
+		to, out := &forgetfulController{}, &kit.Buffer{}
+		g := registrationWith(t, to, image.Load, out)
+		g.epoch.Store(lastRun.BrokerEpoch)
+		g.heartbeats()
+		defer g.Close(t.Context())
+		clock.Sleep(t.Context(), time.Minute)
+		if n := to.registrations.Load(); n != 0 {
+			t.Fatalf("the broker has registered %d times, although its metadata has its registration", n)
+		}
+		kit.AwaitText(t, out.String, "may have older metadata", recoverAdvice)
+		kit.ExpectProblems(t, g.reportContact, "controller_unreachable")
+		image.Store(imageOf(101))
+		clock.Sleep(t.Context(), time.Minute+time.Millisecond) // ends between two heartbeats
+		kit.ExpectProblems(t, g.reportContact)
+		if n := to.registrations.Load(); n != 1 || g.Epoch() != forgetfulEpoch {
+			t.Errorf("got %d registrations and epoch %d after the broker was unregistered, want 1 and %d", n, g.Epoch(), forgetfulEpoch)
+		}
+	})
+}
+
+// fencingController says what it is told to.
+type fencingController struct{ fenced atomic.Bool }
+
+func (c *fencingController) Do(_ context.Context, _ controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
+	done(&kmsg.BrokerHeartbeatResponse{IsFenced: c.fenced.Load(), ShouldShutdown: req.(*kmsg.BrokerHeartbeatRequest).WantShutdown})
+}
+
+// A broker that is fenced at its start waits. Only one that has served counts as fenced.
+func TestFencedBrokerIsAProblem(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		to, board, image := &fencingController{}, &health.Board{}, clusterWith(nil).image()
+		none := func() [][16]byte { return nil }
+		g := &Registration{
+			to: to, id: 1, live: config.NewLive(values(t, nil)), log: slog.New(slog.DiscardHandler), dirs: none, cordoned: none,
+			image: func() *metadata.Image { return image }, lostZooKeeper: func() bool { return false },
+			problems: board, waits: &waiting{problems: board, over: true},
+		}
+		defer g.Close(t.Context())
+		started := make(chan error, 1)
+		to.fenced.Store(true)
+		go func() { started <- g.Start(t.Context(), func(context.Context) error { return nil }) }()
+		for _, step := range []struct {
+			fenced bool
+			want   []string
+		}{{true, []string{"node_waiting unfencing"}}, {false, nil}, {true, []string{"broker_fenced"}}, {false, nil}} {
+			to.fenced.Store(step.fenced)
+			clock.Sleep(t.Context(), 5*time.Second)
+			kit.ExpectProblems(t, board.ReportTo, step.want...)
+		}
+		if err := <-started; err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -1,0 +1,106 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"gregor/internal/auth/revocation"
+	"gregor/internal/base/clock"
+	"gregor/internal/base/health"
+	"gregor/internal/config"
+	"gregor/internal/network/listeners"
+	"gregor/internal/network/peer"
+)
+
+// CheckAdvertised connects to the advertised addresses of this broker, as a client would.
+//
+// If nobody answers, or a server that does not know the request, it only warns: with NAT or containers the address
+// may work only from outside. If another broker answers, the configuration is certainly wrong, because clients would
+// send it the requests for this broker. Then the node stops.
+func (m *Member) CheckAdvertised() {
+	ctx := m.ctx
+	for _, l := range m.o.Listeners.Advertised() {
+		if listeners.UsesSASL(l) { // its clients have users of their own, and this node may have none there
+			continue
+		}
+		dial, err := m.o.Listeners.Security.Dialer(m.o.Dial, l)
+		if err != nil {
+			m.o.Logger.Warn("cannot check the advertised address of a listener", "listener", l.String(), "error", err.Error())
+			continue
+		}
+		d := asker{dial: dial, self: m.Hello}
+		m.background.Go(func() {
+			addr := l.Addr()
+			asking, cancel := context.WithTimeout(ctx, helloTimeout)
+			who, err := d.hello(asking, addr)
+			cancel()
+			if ctx.Err() != nil {
+				return
+			}
+			// On a busy machine the first attempt may have timed out. Try once more.
+			if err != nil && clock.Sleep(ctx, time.Second) {
+				who, err = d.hello(ctx, addr)
+			}
+			if ctx.Err() != nil {
+				return
+			}
+			m.judgeAnswer(l, who, err)
+			for m.noteAnswer(l, err) && clock.Sleep(ctx, recheckAdvertised) {
+				_, err = d.hello(ctx, addr)
+			}
+		})
+	}
+}
+
+// recheckAdvertised is how often an advertised address is tried again that has failed.
+const recheckAdvertised = time.Minute
+
+// noteAnswer keeps the problem of an advertised address, and reports whether there is one. It is none if something takes the
+// connection and refuses this node: a listener for clients need not trust its certificate, or allow it the requests between nodes.
+// Asking there again would only fill the log and the audit log with denials.
+func (m *Member) noteAnswer(l config.Listener, err error) bool {
+	var op *net.OpError
+	var revoked, unreachable error
+	switch {
+	case failsRevocation(err):
+		revoked = fmt.Errorf("the certificate of this broker does not pass its own check: %w", rootOf(err))
+	case errors.As(err, &op) && op.Op == "dial":
+		unreachable = fmt.Errorf("this broker cannot connect to itself there, which is expected only if the address works from other machines alone: %w", rootOf(err))
+	}
+	subject := "advertised address " + l.String()
+	m.o.Problems.Track(health.RevocationCheckFailing, subject, revoked)
+	m.o.Problems.Track(health.DoubtfulSetting, subject, unreachable)
+	return revoked != nil || unreachable != nil
+}
+
+func failsRevocation(err error) bool {
+	return errors.As(err, new(*revocation.RevokedError)) || errors.As(err, new(*revocation.UnknownError))
+}
+
+// judgeAnswer warns or stops the node, depending on which process answers at an advertised address.
+func (m *Member) judgeAnswer(l config.Listener, who peer.Identity, err error) {
+	setting := "advertised.listeners"
+	if !m.o.Live.Load().Has(setting) {
+		setting = "listeners (no advertised.listeners is set)"
+	}
+	self := m.Hello()
+	switch {
+	case failsRevocation(err):
+		m.o.Logger.Warn("the certificate of this broker does not pass its own check for revocation; nodes and tools with these settings refuse it",
+			"address", l.String(), "error", rootOf(err).Error())
+	case err != nil:
+		m.o.Logger.Warn("cannot connect to this broker at its advertised address; correct the setting, unless only other machines can use the address",
+			"setting", setting, "address", l.String(), "error", rootOf(err).Error())
+	case who.Process == self.Process:
+	case who.ClusterID != self.ClusterID:
+		m.o.Fail(fmt.Errorf("%w: %s sends the clients of this node to %s, where node %d of another cluster (%s) answers; correct the host or the port", ErrIdentity, setting, l, who.NodeID, who.ClusterID))
+	case who.NodeID == self.NodeID:
+		m.o.Fail(fmt.Errorf("%w: node.id=%d belongs to another process, which answers at %s, the address that %s gives to clients; stop that process, or give this one a node.id and listeners of its own",
+			ErrNodeInUse, self.NodeID, l, setting))
+	default:
+		m.o.Fail(fmt.Errorf("%w: %s sends the clients of this node to %s, where node %d of this cluster answers; correct the host or the port", ErrIdentity, setting, l, who.NodeID))
+	}
+}

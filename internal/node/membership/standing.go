@@ -1,0 +1,197 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A broker learns from the metadata what it leads, and that it is fenced. This file is about a broker whose metadata stands still. Its
+// heartbeats would keep it in the cluster, so it would get leaderships that it never takes. So it asks to be fenced. And once it is
+// fenced, it must find that out in another way, and send its clients away.
+
+// readablePatience is how long a broker with a full disk stays in service for partitions that no other broker could take over.
+const readablePatience = time.Minute
+
+// Stall says why the metadata of a node stands still.
+type Stall struct {
+	Since      time.Time
+	Cause      string
+	Readable   bool // the disk answers, so consumers can be served
+	Everywhere bool // the node is the only voter, so there is no newer metadata
+}
+
+// Standing has the parts with which a broker finds out whether it is in service. All fields are required.
+type Standing struct {
+	// Stall returns nil while the node can store and apply changes of the metadata.
+	Stall func() *Stall
+	// HasLeader reports whether the node follows a leader of the metadata log.
+	HasLeader func() bool
+	// AskBroker sends a request to another broker.
+	AskBroker func(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error)
+	// SetFenced is told when the broker is fenced although its metadata may not say so, and when that ends. It must not block.
+	SetFenced func(bool)
+}
+
+// lag is for how long a controller has been answering heartbeats while the metadata of this broker stood still. Without answers the
+// time does not count: then the controllers are stalled too, and all brokers would be fenced at the moment when they return.
+type lag struct {
+	since   time.Time // zero: there is no lag
+	offset  int64     // of the metadata at that time
+	tooLong bool
+}
+
+// stall returns why this broker misses changes of the metadata, or nil.
+func (g *Registration) stall() *Stall {
+	if g.standing == nil {
+		return nil
+	}
+	stall := g.standing.Stall()
+	switch {
+	case stall == nil && !g.standing.HasLeader():
+		return &Stall{Cause: "this broker reaches the active controller, but does not get the metadata log from it"}
+	case stall == nil || stall.Everywhere:
+		return nil
+	}
+	return stall
+}
+
+// reportsStall reports whether the node shows a stall as a problem. What follows from the stall is then no problem of its own.
+func (g *Registration) reportsStall() bool { return g.standing != nil && g.standing.Stall() != nil }
+
+// noteLag is called with each accepted heartbeat. Like whyFence, it is only for the goroutine that sends heartbeats.
+func (g *Registration) noteLag(began time.Time) {
+	stall, image := g.stall(), g.image()
+	patience := g.live.Load().Millis("broker.session.timeout.ms") / 2
+	switch {
+	case stall == nil:
+		g.lag = lag{}
+	case g.lag.tooLong:
+	case g.lag.since.IsZero() || image.Offset() != g.lag.offset || time.Since(began) > patience:
+		g.lag = lag{since: time.Now(), offset: image.Offset()}
+	default:
+		if stall.Readable && leadsAlone(image, g.id) {
+			patience = max(patience, readablePatience)
+		}
+		g.lag.tooLong = time.Since(g.lag.since) >= patience
+		if g.lag.tooLong {
+			signal(g.soon)
+		}
+	}
+}
+
+// leadsAlone reports whether a broker is the only in-sync replica of a partition.
+func leadsAlone(image *metadata.Image, id int32) bool {
+	for t := range image.Topics() {
+		if slices.ContainsFunc(t.Partitions, func(p *metadata.Partition) bool { return p.Leader == id && len(p.ISR) == 1 }) {
+			return true
+		}
+	}
+	return false
+}
+
+// whyFence returns why this broker asks to be fenced for its metadata, or nil.
+func (g *Registration) whyFence() error {
+	if g.lostZooKeeper() {
+		return errNoZooKeeper
+	}
+	if stall := g.stall(); stall != nil && g.lag.tooLong && g.contact.serves() {
+		return errors.New(stall.Cause)
+	}
+	return nil
+}
+
+func (g *Registration) warnOfFencing(cause error) {
+	if errors.Is(cause, errNoZooKeeper) {
+		g.log.Warn("this broker is fenced, because it lost its connection to ZooKeeper while the controller has one, or may not read the metadata there; it leads no partition until that is over")
+		return
+	}
+	g.log.Warn("this broker is fenced, because its metadata stands still; it leads no partition until the cause has passed", "cause", cause.Error())
+}
+
+// watchFencing asks the other brokers in turn whether this one is fenced, while no controller answers. Silence alone proves nothing:
+// if the controllers are down, nobody is fenced, and all brokers must go on serving.
+func (g *Registration) watchFencing(ctx context.Context) {
+	session := g.live.Load().Millis("broker.session.timeout.ms")
+	period := max(session/4, time.Second)
+	for turn := 0; clock.Sleep(ctx, period); turn++ {
+		since := g.contact.unansweredSince()
+		if since.IsZero() || time.Since(since) < session/2 {
+			continue
+		}
+		asking, cancel := context.WithTimeout(ctx, period)
+		fenced, known := g.askOtherBroker(asking, turn)
+		cancel()
+		if known && g.setFenced(fenced, since) && fenced {
+			g.log.Warn("another broker reports that this broker is fenced; it sends its clients to the other brokers until a controller accepts its heartbeats again")
+		}
+	}
+}
+
+// askOtherBroker asks one broker whether this one is fenced. The answer counts only if that broker has newer metadata.
+func (g *Registration) askOtherBroker(ctx context.Context, turn int) (fenced, known bool) {
+	others := slices.DeleteFunc(slices.Collect(g.image().Brokers()), func(b *metadata.Broker) bool { return b.ID == g.id })
+	if len(others) == 0 {
+		return false, false
+	}
+	req := kmsg.NewPtrDescribeClusterRequest()
+	wire.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
+	answer, err := g.standing.AskBroker(ctx, others[turn%len(others)].ID, req)
+	if err != nil {
+		return false, false
+	}
+	resp, image := answer.(*kmsg.DescribeClusterResponse), g.image()
+	listed := slices.ContainsFunc(resp.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == g.id })
+	return !listed, resp.ErrorCode == 0 && resp.ClusterID == image.ClusterID() && wire.MetadataOffset(&resp.UnknownTags) > image.Offset()
+}
+
+// setFenced passes on what was found out while heartbeats were unanswered since a time, or with the zero time by a heartbeat. So the
+// word of another broker never replaces a later one of the controller. It reports whether the state has changed.
+func (g *Registration) setFenced(fenced bool, unansweredSince time.Time) bool {
+	c := &g.contact
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if g.standing == nil || c.fenced == fenced || !c.asking.Equal(unansweredSince) {
+		return false
+	}
+	c.fenced = fenced
+	g.standing.SetFenced(fenced)
+	return true
+}
+
+func (c *contact) unansweredSince() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.asking
+}
+
+// confirm notes that a heartbeat that began at a time has found the broker in service.
+func (c *contact) confirm(began time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.confirmed = began
+}
+
+// InService returns an error unless the active controller has said within the last session that this broker is not fenced.
+func (g *Registration) InService() error {
+	v := g.live.Load()
+	limit := max(v.Millis("broker.session.timeout.ms"), 2*v.Millis("broker.heartbeat.interval.ms"))
+	c := &g.contact
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.fenced {
+		return errors.New("the controller has fenced this broker")
+	}
+	if age := time.Since(c.confirmed); age > limit {
+		return fmt.Errorf("no active controller has confirmed for %v that this broker is in service", age.Round(time.Second))
+	}
+	return nil
+}

@@ -1,0 +1,185 @@
+package membership
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/storage/log"
+)
+
+// Disks is what the directories of a node hold: those of log.dirs in their order, and then metadata.log.dir if it is another one.
+type Disks []Directory
+
+// Directory is what one directory holds. One that does not exist is empty.
+type Directory struct {
+	Path        string
+	ForLogs     bool  // it is one of log.dirs, and the node is a broker
+	ForMetadata bool  // the settings put the metadata log here
+	Err         error // why it cannot be read; the fields below are then empty
+
+	Meta      *log.MetaProperties // nil if there is none
+	Memory    *Memory             // nil if there is none, or if it is damaged
+	MemoryErr error
+
+	Topics      []string // of its partitions, sorted; without those that are deleted or set aside
+	MetadataLog raft.Summary
+
+	CleanStop      bool  // it has the marker of a clean shutdown
+	CleanStopEpoch int64 // the broker epoch in that marker; 0 or less if there is none
+	LockedBy       int   // the process that its lock file names; 0 if none
+}
+
+// SurveyDisks reads the directories of a node. It takes no lock, and creates and changes nothing.
+func SurveyDisks(fsys vfs.FS, v *config.Values) Disks {
+	var disks Disks
+	for i, path := range v.Directories() {
+		d := Directory{
+			Path:        path,
+			ForLogs:     v.Roles().Broker && i < len(v.LogDirs()),
+			ForMetadata: !v.OnZooKeeper() && filepath.Clean(path) == filepath.Clean(v.MetadataDir()),
+		}
+		disks = append(disks, d.with(fsys, (*Directory).readFiles))
+	}
+	if v.OnZooKeeper() {
+		return disks
+	}
+	seen := disks.memory().Seen
+	for i, d := range disks {
+		disks[i] = d.with(fsys, func(d *Directory, fsys vfs.FS) error { return d.readMetadataLog(fsys, seen) })
+	}
+	return disks
+}
+
+// changed returns a log directory whose meta.properties is not the one of the survey, or "". The node may have formatted the metadata
+// directory since, and metadataID is the id that this has now.
+func (disks Disks) changed(fsys vfs.FS, metadataID [16]byte) string {
+	for _, d := range disks {
+		if !d.ForLogs || d.Err != nil {
+			continue
+		}
+		now, err := log.ReadMetaProperties(fsys, d.Path)
+		switch {
+		case err != nil: // the directory goes offline when the logs are opened
+		case d.ForMetadata:
+			if now == nil || now.DirectoryID != metadataID {
+				return d.Path
+			}
+		case (now == nil) != (d.Meta == nil), now != nil && *now != *d.Meta:
+			return d.Path
+		}
+	}
+	return ""
+}
+
+// with returns the directory after one more step of the survey. After an error nothing of what was read counts.
+func (d Directory) with(fsys vfs.FS, read func(*Directory, vfs.FS) error) Directory {
+	if d.Err != nil {
+		return d
+	}
+	if err := read(&d, fsys); err != nil {
+		return Directory{Path: d.Path, ForLogs: d.ForLogs, ForMetadata: d.ForMetadata, Err: err}
+	}
+	return d
+}
+
+func (d *Directory) readFiles(fsys vfs.FS) (err error) {
+	if d.Meta, err = log.ReadMetaProperties(fsys, d.Path); err != nil {
+		return err
+	}
+	entries, err := fsys.ReadDir(d.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	d.Memory, d.MemoryErr = ReadMemory(fsys, d.Path)
+	d.Topics = topicsIn(fsys, d.Path, entries)
+	d.LockedBy = vfs.ReadOwner(fsys, log.LockPath(d.Path)).PID
+	d.CleanStopEpoch, d.CleanStop, err = log.ReadCleanShutdown(fsys, d.Path)
+	return err
+}
+
+func (d *Directory) readMetadataLog(fsys vfs.FS, seen journal.Mark) (err error) {
+	d.MetadataLog, err = raft.Inspect(fsys, d.Path, seen)
+	return err
+}
+
+// topicsIn returns the topics that have a partition in a directory. Somebody else's directory may be named like a partition, so at
+// least one of them must have a segment or a topic id, or be empty as after a power failure.
+func topicsIn(fsys vfs.FS, dir string, entries []fs.DirEntry) (topics []string) {
+	isPartition := false
+	for _, e := range entries {
+		topic, _, ok := log.ParsePartitionDirName(e.Name())
+		if !ok || e.Type().IsRegular() || e.Name() == raft.TopicDir {
+			continue
+		}
+		topics = append(topics, topic)
+		if !isPartition {
+			files, err := fsys.ReadDir(filepath.Join(dir, e.Name()))
+			isPartition = err != nil || len(files) == 0 || slices.ContainsFunc(files, func(f fs.DirEntry) bool {
+				return strings.HasSuffix(f.Name(), ".log") || f.Name() == "partition.metadata"
+			})
+		}
+	}
+	if !isPartition {
+		return nil
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
+}
+
+// first returns the first directory of which something holds, or nil.
+func (disks Disks) first(holds func(d *Directory) bool) *Directory {
+	for i := range disks {
+		if holds(&disks[i]) {
+			return &disks[i]
+		}
+	}
+	return nil
+}
+
+// memory returns the newest memory of the directories, or an empty one. The caller must not change it.
+func (disks Disks) memory() *Memory {
+	newest := &Memory{Sequence: -1}
+	for _, d := range disks {
+		if d.Memory != nil && d.Memory.Sequence > newest.Sequence {
+			newest = d.Memory
+		}
+	}
+	return newest
+}
+
+// withPast returns a directory which shows that its node has been part of a cluster, or nil.
+func (disks Disks) withPast() *Directory {
+	if d := disks.first(func(d *Directory) bool { return len(d.Topics) > 0 }); d != nil {
+		return d
+	}
+	return disks.first(func(d *Directory) bool { return d.hasMetadata() || d.Memory != nil && d.Memory.hasPast() })
+}
+
+// hasMetadata reports whether the directory has a metadata log with records.
+func (d *Directory) hasMetadata() bool { return d.MetadataLog.EndOffset > 0 || d.MetadataLog.Damaged }
+
+// id returns the id that the directory has, or had before its meta.properties was deleted.
+func (d *Directory) id() ID {
+	switch {
+	case d.Meta != nil && d.Meta.DirectoryID != ID{}:
+		return d.Meta.DirectoryID
+	case d.Memory != nil:
+		return d.Memory.DirectoryID
+	}
+	return ID{}
+}
+
+// isEmpty reports whether no node has used the directory.
+func (d *Directory) isEmpty() bool {
+	return d.Err == nil && d.Meta == nil && d.Memory == nil && len(d.Topics) == 0 && !d.hasMetadata()
+}

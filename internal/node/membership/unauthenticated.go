@@ -1,0 +1,86 @@
+package membership
+
+import (
+	"cmp"
+
+	"gregor/internal/auth/login"
+	"gregor/internal/auth/sasl"
+	"gregor/internal/protocol/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// unauthenticatedConn is a connection to the greeter. Its client may have to log in before it gets an answer.
+type unauthenticatedConn struct {
+	rules     *login.Listener // nil: no login
+	mechanism string
+	exchange  sasl.Server
+	user      string // "": not logged in
+	refused   bool
+	certified string // the principal of its certificate, or ""
+	isDoctor  bool
+	report    func(mechanism, user string, err error) // see greeterLogins.report
+}
+
+func (c *unauthenticatedConn) mayAsk() bool { return c.rules == nil || c.user != "" }
+
+// principal returns who the client is. It must have logged in, if its listener asks for that.
+func (c *unauthenticatedConn) principal() string {
+	if c.user != "" {
+		return "User:" + c.user
+	}
+	return cmp.Or(c.certified, "User:ANONYMOUS")
+}
+
+// logIn answers SaslHandshake and SaslAuthenticate. It returns nil for other requests, and for all that follow a login that failed.
+func (c *unauthenticatedConn) logIn(h wire.RequestHeader, body []byte) kmsg.Response {
+	if c.rules == nil || c.refused {
+		return nil
+	}
+	switch key := kmsg.Key(h.Key); {
+	case key == kmsg.SASLHandshake && h.Version == 1:
+		req := kmsg.NewPtrSASLHandshakeRequest()
+		req.Version = h.Version
+		if req.ReadFrom(body) != nil {
+			return nil
+		}
+		resp := req.ResponseKind().(*kmsg.SASLHandshakeResponse)
+		resp.SupportedMechanisms = c.rules.Mechanisms()
+		if !c.rules.Has(req.Mechanism) {
+			c.report(req.Mechanism, "", kerr.UnsupportedSaslMechanism)
+			c.refused, resp.ErrorCode = true, kerr.UnsupportedSaslMechanism.Code
+			return resp
+		}
+		c.mechanism, c.exchange = req.Mechanism, c.rules.Begin(req.Mechanism)
+		return resp
+	case key == kmsg.SASLAuthenticate && h.Version >= 0 && h.Version <= 2 && c.exchange != nil:
+		req := kmsg.NewPtrSASLAuthenticateRequest()
+		req.Version = h.Version
+		if req.IsFlexible() {
+			var err error
+			if body, err = wire.SkipTags(body); err != nil {
+				return nil
+			}
+		}
+		if req.ReadFrom(body) != nil {
+			return nil
+		}
+		resp := req.ResponseKind().(*kmsg.SASLAuthenticateResponse)
+		reported := c.exchange.Terms().Problem != nil // a token is found invalid one message before the refusal
+		answer, user, err := c.exchange.Next(req.SASLAuthBytes)
+		if problem := cmp.Or(c.exchange.Terms().Problem, err); problem != nil && !reported {
+			c.report(c.mechanism, c.exchange.Claimed(), problem)
+		}
+		if err != nil {
+			c.refused, resp.ErrorCode, resp.ErrorMessage = true, kerr.SaslAuthenticationFailed.Code, new(sasl.Explain(err, c.mechanism))
+			return resp
+		}
+		if user != "" {
+			c.report(c.mechanism, "User:"+user, nil)
+		}
+		resp.SASLAuthBytes, c.user = answer, user
+		return resp
+	}
+	return nil
+}

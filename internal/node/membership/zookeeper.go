@@ -1,0 +1,65 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"gregor/internal/controller/journal/zk"
+	"gregor/internal/metadata"
+	"gregor/internal/network/listeners"
+)
+
+// JoinZooKeeper connects to ZooKeeper, and waits for it if necessary. It creates nothing there unless the decision allows it. It gets
+// the cluster id from there, and the node id if neither the configuration nor a directory has one. The caller must close the client,
+// also if there is an error beside it.
+func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, error) {
+	o.BeginAnew = m.BeginAnew()
+	o.Check = func(found zk.Cluster) error {
+		m.facts.ZooKeeper = &found
+		return m.decide(ctx, func() {})
+	}
+	m.waits.begin(forZooKeeper, "waiting for ZooKeeper at "+o.Connect)
+	zoo, err := zk.Connect(ctx, o)
+	m.waits.end()
+	if err != nil {
+		return nil, err
+	}
+	found, err := zoo.ClusterID(ctx, func() string { return cmp.Or(m.plan.ClusterID, metadata.NewUUID().String()) })
+	if err != nil {
+		return zoo, fmt.Errorf("cannot get the cluster id from ZooKeeper: %w", err)
+	}
+	if err := o.Check(zk.Cluster{ID: found, HasLog: true}); err != nil { // another broker may have been faster
+		return zoo, err
+	}
+	v := m.o.Live.Load()
+	if m.id.NodeID == noNodeID {
+		if m.id.NodeID, err = zoo.GenerateBrokerID(ctx, v.ZooKeeper().ReservedMaxID); err != nil {
+			return zoo, fmt.Errorf("cannot get a broker id from ZooKeeper: %w", err)
+		}
+		m.o.Logger.Info("ZooKeeper generated an id for this broker; it is stored in the log directories", "broker_id", m.id.NodeID)
+	}
+	if v, err = m.id.ApplyTo(v); err != nil {
+		return zoo, err
+	}
+	m.o.Live.SetStatic(v)
+	m.joined(found)
+	return zoo, nil
+}
+
+// RegisterInZooKeeper creates the znode of this broker in /brokers/ids. It fails if another process has the same id.
+// directory is the id of a log directory that this process has locked.
+func (m *Member) RegisterInZooKeeper(ctx context.Context, zoo *zk.Client, directory string) error {
+	info := zk.BrokerInfo{ID: m.id.NodeID, Rack: m.o.Live.Load().String("broker.rack"), Directory: directory, Dial: m.o.Dial}
+	for _, a := range m.o.Listeners.Advertised() {
+		info.Endpoints = append(info.Endpoints, metadata.Endpoint{Name: a.Name, Host: a.Host, Port: uint16(a.Port), SecurityProtocol: listeners.SecurityProtocol(a)})
+	}
+	m.waits.begin(forZooKeeper, "waiting until ZooKeeper answers, and has ended the session of an earlier process with this broker.id")
+	defer m.waits.end()
+	err := zoo.Register(ctx, info)
+	if errors.Is(err, zk.ErrInUse) {
+		return fmt.Errorf("%w: %w", ErrNodeInUse, err)
+	}
+	return err
+}

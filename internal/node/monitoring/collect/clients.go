@@ -1,0 +1,23 @@
+package collect
+
+import (
+	"gregor/internal/base/metrics"
+)
+
+// clients has what clients have pushed. Their names are values of labels, so that no client can add to the series of the broker.
+func (s *scrape) clients() {
+	f := s.Gauge("gregor_client_metric", "The latest value that a client has pushed.")
+	for _, push := range s.Broker.Telemetry.Latest(s.Broker.Telemetry.Clock.MonotonicMs()) {
+		client := metrics.Label("client_id", push.ID).With("client_instance_id", push.Instance.String()).With("principal", push.Principal)
+		seen := map[metrics.Labels]bool{}
+		for v := range push.Values() {
+			if !s.admit(weight(len(client) + len(v.Name) + len(v.Attributes))) {
+				continue
+			}
+			if l := client.With("name", v.Name).With("attributes", v.Attributes); !seen[l] {
+				seen[l] = true
+				f.Float(l, v.Number)
+			}
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package collect
+
+import (
+	"slices"
+
+	"gregor/internal/base/metrics"
+	"gregor/internal/metadata"
+)
+
+// Publish counts changes of partitions: elections at the active controller, and changes of the ISR at the leader.
+func (c *Collector) Publish(delta *metadata.Delta, _ *metadata.Image) {
+	for t := range delta.Topics() {
+		if t.Old == nil || t.New == nil {
+			continue
+		}
+		for _, index := range t.Changed() {
+			old, p := t.OldPartition(index), t.New.Partitions[index]
+			if old == nil {
+				continue
+			}
+			if p.Leader != old.Leader && p.Leader != metadata.NoLeader && c.Controller.Active() {
+				c.elections.Add(1)
+				if !old.InISR(p.Leader) && !slices.Contains(old.ELR, p.Leader) && !slices.Contains(old.Adding, p.Leader) && !old.ComesBackWith(p.Leader) {
+					c.unclean.Add(1)
+				}
+			}
+			if p.Leader == c.NodeID && len(p.ISR) < len(old.ISR) {
+				c.shrinks.Add(1)
+			} else if p.Leader == c.NodeID && len(p.ISR) > len(old.ISR) {
+				c.expands.Add(1)
+			}
+		}
+	}
+}
+
+// cluster has figures only at the active controller, so that their sum over all nodes is right.
+func (s *scrape) cluster() {
+	var alive, fenced int64
+	active, image := s.Controller.Active(), s.image
+	if !active {
+		image = metadata.NewImage("")
+	}
+	sizes := s.Gauge("kafka_topic_partitions", "Partitions of a topic.")
+	for t := range image.Topics() {
+		if s.admit(1) {
+			sizes.Int(metrics.Label("topic", t.Name), int64(len(t.Partitions)))
+		}
+	}
+	for b := range image.Brokers() {
+		alive, fenced = alive+one(!b.Fenced), fenced+one(b.Fenced)
+	}
+	if active {
+		s.Gauge("kafka_brokers", "Brokers that clients are told about.").Int("", alive)
+	}
+	const prefix = "kafka_controller_kafkacontroller_"
+	s.Gauge(prefix+"activecontrollercount", "1 at the active controller.").Int("", one(active))
+	s.Gauge(prefix+"globaltopiccount", "Topics.").Int("", int64(image.NumTopics()))
+	s.Gauge(prefix+"globalpartitioncount", "Partitions.").Int("", int64(image.NumPartitions()))
+	s.Gauge(prefix+"offlinepartitionscount", "Partitions without a leader.").Int("", int64(image.NumLeaderless()))
+	s.Gauge(prefix+"preferredreplicaimbalancecount", "Partitions that their first replica does not lead.").Int("", int64(image.NumNotPreferred()))
+	s.Gauge(prefix+"activebrokercount", "Brokers that are not fenced.").Int("", alive)
+	s.Gauge(prefix+"fencedbrokercount", "Fenced brokers.").Int("", fenced)
+	s.Counter("gregor_leader_elections_total", "Changes of partition leaders.").Int("", s.elections.Load())
+	s.Counter("kafka_controller_controllerstats_uncleanleaderelections_total", "Elections that may have lost records.").Int("", s.unclean.Load())
+}
+
+func one(yes bool) int64 {
+	if yes {
+		return 1
+	}
+	return 0
+}
+
+func (s *scrape) quorum() {
+	st := s.Controller.Status()
+	state, appended, fetched := "follower", 0.0, s.recent.rate("metadata", float64(st.EndOffset))
+	if !slices.Contains(st.Voters, s.NodeID) || s.ControllerServer == nil {
+		state, st.Vote = "observer", -1
+	} else if st.Leader < 0 {
+		state = "unattached"
+	}
+	if st.Leader == s.NodeID {
+		state, appended, fetched = "leader", fetched, 0
+	}
+	const prefix = "kafka_server_raftmetrics_"
+	commits := s.recent.times("commits", s.Controller.CommitTimes())
+	s.Gauge(prefix+"current_state", "The role of this node for the metadata log.").Int(metrics.Label("current_state", state), 1)
+	s.Gauge(prefix+"current_leader", "The leader of the metadata log, or -1.").Int("", int64(st.Leader))
+	s.Gauge(prefix+"current_epoch", "Its epoch.").Int("", int64(st.Epoch))
+	s.Gauge(prefix+"current_vote", "Whom this node has voted for, or -1.").Int("", int64(st.Vote))
+	s.Gauge(prefix+"high_watermark", "The committed end of the metadata log.").Int("", st.Committed)
+	s.Gauge(prefix+"log_end_offset", "The end of the metadata log.").Int("", st.EndOffset)
+	s.Gauge(prefix+"append_records_rate", "Recent records a second, as leader.").Float("", appended)
+	s.Gauge(prefix+"fetch_records_rate", "Recent records a second, from the leader.").Float("", fetched)
+	s.Gauge(prefix+"commit_latency_avg", "Recent milliseconds until a change is committed.").Float("", commits.Sum.Seconds()*1e3/float64(max(commits.Total(), 1)))
+	if s.ControllerServer == nil {
+		return
+	}
+	const channel = "kafka_server_raftchannelmetrics_"
+	stats, requests := s.ControllerServer.Stats(), int64(0)
+	for i := range stats.APIs {
+		requests += stats.APIs[i].Requests.Load()
+	}
+	s.Counter(channel+"request_total", "Requests to the controller listener.").Int("", requests)
+	s.Counter(channel+"response_total", "Responses of the controller listener.").Int("", stats.Responses.Load())
+	s.Counter(channel+"incoming_byte_total", "Bytes to the controller listener.").Int("", stats.Received.Load())
+	s.Counter(channel+"outgoing_byte_total", "Bytes from the controller listener.").Int("", stats.Sent.Load())
+}

@@ -1,0 +1,19 @@
+package collect
+
+import (
+	"gregor/internal/base/health"
+	"gregor/internal/base/metrics"
+)
+
+// Problems writes what is wrong with a node. It needs no other part, so it also works while the node waits at its start.
+func Problems(page *metrics.Page, board *health.Board) {
+	counts := page.Gauge("gregor_problems", "Problems of this kind that the node has now. gregor doctor says what to do.")
+	ages := page.Gauge("gregor_problem_age_seconds", "How long a problem has lasted; 0 if that is not known. At most 20 of each kind are listed.")
+	for _, t := range board.Summary() {
+		kind := metrics.Label("kind", string(t.Kind))
+		counts.Int(kind.With("severity", string(t.Severity)), int64(t.Count))
+		for _, e := range t.Examples {
+			ages.Int(kind.With("subject", e.Subject), e.AgeSeconds)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package collect
+
+import (
+	"maps"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/metrics"
+	"gregor/internal/base/timing"
+	"gregor/internal/network/server"
+)
+
+func (s *scrape) servers() (all []*server.Server) {
+	if s.Broker != nil {
+		all = append(all, s.Broker.Server)
+	}
+	if s.ControllerServer != nil {
+		all = append(all, s.ControllerServer)
+	}
+	return all
+}
+
+// sum adds up a counter of all listeners.
+func (s *scrape) sum(of func(*server.Stats) *atomic.Int64) (n int64) {
+	for _, srv := range s.servers() {
+		n += of(srv.Stats()).Load()
+	}
+	return n
+}
+
+func (s *scrape) times(of func(*server.Stats) *timing.Histogram) timing.Counts {
+	var all []*timing.Histogram
+	for _, srv := range s.servers() {
+		all = append(all, of(srv.Stats()))
+	}
+	return timing.Read(all...)
+}
+
+func (s *scrape) requests() {
+	type stats = *server.Stats
+	count := s.Counter("kafka_network_requestmetrics_requests_total", "Requests.")
+	total := s.Gauge("kafka_network_requestmetrics_totaltimems", "Recent time until a request is answered.")
+	failed := s.Counter("kafka_network_requestmetrics_errors_total", "Error codes in responses: of a whole request, and of each topic, partition or group in it.")
+	stages := s.Histogram("gregor_request_seconds", "Time until a request has reached a stage. Produce and Fetch are sampled.")
+	for key := range len(server.Stats{}.APIs) {
+		n, name := s.sum(func(x stats) *atomic.Int64 { return &x.APIs[key].Requests }), kmsg.NameForKey(int16(key))
+		if n == 0 {
+			continue
+		}
+		l := metrics.Label("request", strings.Replace(name, "Unknown", "Internal", 1))
+		answered := s.times(func(x stats) *timing.Histogram { return &x.APIs[key].Answered })
+		count.Int(l, n)
+		s.errorCodes(failed, l, key)
+		stages.Times(l.With("stage", "decoded"), s.times(func(x stats) *timing.Histogram { return &x.APIs[key].Decoded }))
+		stages.Times(l.With("stage", "handled"), s.times(func(x stats) *timing.Histogram { return &x.APIs[key].Handled }))
+		stages.Times(l.With("stage", "answered"), answered)
+		addQuantiles(total, l, s.recent.times(name, answered))
+	}
+	s.Histogram("gregor_response_send_seconds", "Time to write responses to a socket, sampled.").Times("", s.times(func(x stats) *timing.Histogram { return &x.Send }))
+	s.Counter("gregor_throttled_responses_total", "Responses that told a client to wait.").Int("", s.sum(func(x stats) *atomic.Int64 { return &x.Throttled }))
+	s.Counter("gregor_throttled_seconds_total", "Time that clients were told to wait.").Float("", float64(s.sum(func(x stats) *atomic.Int64 { return &x.ThrottledMs }))/1e3)
+	s.Counter("gregor_failed_logins_total", "Refused SASL logins.").Int("", s.sum(func(x stats) *atomic.Int64 { return &x.FailedLogins }))
+	s.connections()
+
+	const help = "The share of its processors that this process has left unused recently, from 0 to 1. There are no thread pools."
+	idle := max(0, 1-s.recent.rate("cpu", metrics.CPUSeconds())/float64(runtime.GOMAXPROCS(0)))
+	s.Gauge("kafka_network_socketserver_networkprocessoravgidle_percent", help).Float("", idle)
+	s.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", help).Float("", idle)
+}
+
+// errorCodes adds the errors of one API on all listeners.
+func (s *scrape) errorCodes(f *metrics.Family, request metrics.Labels, key int) {
+	counts := map[string]int64{}
+	for _, srv := range s.servers() {
+		for code, n := range srv.Stats().APIs[key].Errors.All() {
+			counts[errorName(code)] += n
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(counts)) {
+		f.Int(request.With("error", name), counts[name])
+	}
+}
+
+// errorName returns Kafka's name of an error code.
+func errorName(code int16) string {
+	if code == kerr.NotLeaderForPartition.Code {
+		return "NOT_LEADER_OR_FOLLOWER" // kerr has its former name
+	}
+	return kerr.TypedErrorForCode(code).Message
+}
+
+func (s *scrape) connections() {
+	open, waiting := s.Gauge("kafka_server_socket_server_metrics_connection_count", "Open connections."), map[string]int{}
+	for _, srv := range s.servers() {
+		byListener, muted := srv.Connections()
+		for name, n := range byListener {
+			open.Int(metrics.Label("listener", name), int64(n))
+		}
+		for principal, n := range muted {
+			waiting[principal] += n
+		}
+	}
+	throttled := s.Gauge("gregor_throttled_connections", "Connections that wait because of a quota.")
+	for principal, n := range waiting {
+		if s.admit(1) {
+			throttled.Int(metrics.Label("principal", principal), int64(n))
+		}
+	}
+}

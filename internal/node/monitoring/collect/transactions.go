@@ -1,0 +1,58 @@
+package collect
+
+import (
+	"context"
+	"time"
+
+	"gregor/internal/base/metrics"
+)
+
+// transactions has the transactions that this broker coordinates.
+func (s *scrape) transactions(ctx context.Context) {
+	ended := s.Counter("gregor_transactions_total", "Transactions that have ended: committed, aborted by their producer, timed out, or fenced by the next producer.")
+	addSorted(ended, "outcome", s.Broker.Transactions.Ended())
+
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	figures := ask(ctx, s.Broker.Transactions.Figures)
+	if figures == nil {
+		return
+	}
+	s.Gauge("gregor_open_transactions", "Transactions that have begun and are not decided.").Int("", int64(figures.Open))
+	s.Gauge("gregor_oldest_open_transaction_seconds", "How long the oldest of them has been open.").Float("", figures.OldestOpen.Seconds())
+	s.Gauge("gregor_ending_transactions", "Transactions that are decided, but whose markers are not all written.").Int("", int64(figures.Ending))
+}
+
+// lateTransactionMargin is how much longer than transaction.max.timeout.ms a transaction must be open to count as late, as in Kafka.
+const lateTransactionMargin = 5 * time.Minute
+
+// stableOffset is the last stable offset of a partition with an open transaction, and the first scrape that has seen it there.
+type stableOffset struct {
+	partition metrics.Labels
+	offset    int64
+}
+
+// openSince tells for how long an open transaction has held back the last stable offset of a partition. It compares scrapes, because
+// the timestamps in records are whatever their producer claims.
+type openSince struct {
+	last, next map[stableOffset]time.Time
+}
+
+// see notes a last stable offset, and returns for how long it has not moved.
+func (o *openSince) see(at stableOffset, now time.Time) time.Duration {
+	since, known := o.last[at]
+	if !known {
+		since = now
+	}
+	if o.next == nil {
+		o.next = map[stableOffset]time.Time{}
+	}
+	o.next[at] = since
+	return now.Sub(since)
+}
+
+// endScrape forgets what this scrape has not seen.
+func (o *openSince) endScrape() {
+	o.last = o.next
+	o.next = nil
+}

@@ -1,0 +1,149 @@
+package monitoring
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+
+	"gregor/internal/auth/audit"
+	"gregor/internal/base/health"
+	"gregor/internal/base/logging"
+	"gregor/internal/config"
+	"gregor/internal/controller"
+	"gregor/internal/network/listeners"
+	"gregor/internal/network/web"
+	"gregor/internal/node/controlplane"
+	"gregor/internal/node/interbroker"
+	"gregor/internal/node/monitoring/collect"
+)
+
+// Options are what the listener needs before the other parts start.
+type Options struct {
+	Live      *config.Live
+	Listeners *listeners.Set
+	Health    func() error // why the node has failed, or nil
+	Problems  *health.Board
+	Audit     *audit.Log // nil: off
+	Logs      *logging.Logs
+	Logger    *slog.Logger
+}
+
+// Parts are the parts of a running node.
+type Parts struct {
+	NodeID     int32
+	Controller *controller.Controller
+	Probes     controlplane.Probes
+	Broker     *collect.Broker // nil if the node is not a broker; Start sets its Send
+	Brokers    interbroker.Dialer
+	SetAside   func() (directories int, bytes int64) // counts what is kept on the disks but not served
+	// RegistrySocketURL has the numeric address at which this broker's schema registry listens; "" if it has none.
+	RegistrySocketURL string
+	// InService returns an error unless the active controller has lately confirmed the broker; nil if the node is not a broker.
+	InService func() error
+	// MetadataDisk is as in collect.Parts.
+	MetadataDisk func() (collect.Disk, bool)
+}
+
+// Listener is the HTTP listener of a node. Without web.listener and web.console.listener it only answers Ready.
+type Listener struct {
+	o   Options
+	web *web.Server // nil without web.listener
+	url string
+
+	consoleWeb *web.Server // nil without web.console.listener
+	consoleURL string
+
+	running   atomic.Bool // the fields below can be used for requests
+	parts     Parts
+	collector *collect.Collector
+	links     *interbroker.Links // for the metrics of other brokers
+	caughtUp  atomic.Bool        // see Ready
+}
+
+// New returns a Listener that is not open yet.
+func New(o Options) *Listener { return &Listener{o: o} }
+
+func (h *Listener) isBroker() bool { return h.parts.Broker != nil }
+
+// Open opens the ports before the other parts start, so that /health answers during a long recovery. The caller must call Close, also
+// after an error. A second call does nothing.
+func (h *Listener) Open(ctx context.Context) (err error) {
+	if len(h.servers()) > 0 {
+		return nil
+	}
+	v := h.o.Live.Load()
+	hasConsole := v.String("web.console") != "off"
+	if hasConsole && v.String(consoleAddressKey(v)) == "" {
+		return errors.New("web.console needs web.listener or web.console.listener, such as http://localhost:8092")
+	}
+	if v.String(listenerKey) != "" {
+		o := web.Options{Metrics: h.scrape, Health: h.o.Health, Ready: h.Ready}
+		if v.Bool("web.debug.enable") {
+			o.Logs = h.o.Logs.Keep()
+		}
+		if h.web, h.url, err = h.openPort(ctx, listenerKey, o); err != nil {
+			return err
+		}
+	}
+	if hasConsole && v.Roles().Broker && v.String(consoleKey) != "" {
+		h.consoleWeb, h.consoleURL, err = h.openPort(ctx, consoleKey, web.Options{})
+	}
+	return err
+}
+
+// servers returns the ports that are open.
+func (h *Listener) servers() []*web.Server {
+	return slices.DeleteFunc([]*web.Server{h.web, h.consoleWeb}, func(s *web.Server) bool { return s == nil })
+}
+
+// Start adds what needs a running node.
+func (h *Listener) Start(ctx context.Context, parts Parts) error {
+	h.parts = parts
+	if len(h.servers()) == 0 {
+		h.running.Store(true)
+		return nil
+	}
+	v := h.o.Live.Load()
+	if err := h.openMetrics(ctx); err != nil {
+		return err
+	}
+	if h.isBroker() && v.String("web.console") != "off" {
+		console, err := h.newConsole(v)
+		if err != nil {
+			return err
+		}
+		cmp.Or(h.consoleWeb, h.web).SetConsole(console)
+	}
+	h.running.Store(true)
+	if h.web != nil {
+		h.o.Logger.Info("serving HTTP", "url", h.url, "console", v.String("web.console"))
+	}
+	if h.consoleWeb != nil {
+		h.o.Logger.Info("serving the console", "url", h.consoleURL, "console", v.String("web.console"))
+	}
+	return nil
+}
+
+// URL returns the address of web.listener, or "".
+func (h *Listener) URL() string { return h.url }
+
+// Drain makes the node not ready, and returns when no request uses its parts any more.
+func (h *Listener) Drain() {
+	h.running.Store(false)
+	for _, server := range h.servers() {
+		server.Drain()
+	}
+	if h.links != nil {
+		h.links.Close()
+	}
+}
+
+// Close closes the ports.
+func (h *Listener) Close() {
+	for _, server := range h.servers() {
+		server.Close()
+	}
+}

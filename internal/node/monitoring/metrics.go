@@ -1,0 +1,39 @@
+package monitoring
+
+import (
+	"context"
+	"time"
+
+	"gregor/internal/base/metrics"
+	"gregor/internal/node/monitoring/collect"
+)
+
+// openMetrics tells the collector where the parts of this node are.
+func (h *Listener) openMetrics(ctx context.Context) error {
+	if h.isBroker() {
+		h.links = h.parts.Brokers.Links("metrics", h.o.Logs.Part("broker"))
+		h.parts.Broker.Send = h.links.Send
+	}
+	h.collector = collect.New(collect.Parts{
+		NodeID:           h.parts.NodeID,
+		Controller:       h.parts.Controller,
+		ControllerServer: h.parts.Probes.ControllerServer,
+		Broker:           h.parts.Broker,
+		SetAside:         h.parts.SetAside,
+		MetadataDisk:     h.parts.MetadataDisk,
+		Audit:            h.o.Audit,
+		MaxSeries:        func() int { return h.o.Live.Load().Int("metrics.max.series") },
+		MaxTransactionTime: func() time.Duration {
+			return time.Duration(h.o.Live.Load().Int32("transaction.max.timeout.ms")) * time.Millisecond
+		},
+	})
+	return h.parts.Controller.AddPublisher(ctx, h.collector)
+}
+
+func (h *Listener) scrape(ctx context.Context, page *metrics.Page) {
+	collect.Problems(page, h.o.Problems) // first, because it renews what Parts.SetAside returns
+	collect.Certificates(page, h.o.Listeners.Security.Certificates.Certificates())
+	if h.running.Load() {
+		h.collector.Collect(ctx, page)
+	}
+}

@@ -1,0 +1,37 @@
+package monitoring
+
+import (
+	"context"
+	"net"
+
+	"gregor/internal/config"
+	"gregor/internal/network/web"
+)
+
+// The settings with the addresses of the HTTP ports.
+const (
+	listenerKey = "web.listener"
+	consoleKey  = "web.console.listener"
+)
+
+// openPort opens the address in one of those settings, and serves it with these options. It also returns the address that it has got.
+func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (server *web.Server, address string, err error) {
+	port, err := h.o.Listeners.PrepareHTTP(key, config.WebListener)
+	if err != nil {
+		return nil, "", err
+	}
+	socket, err := port.Open(ctx, func(ctx context.Context, addr string) (net.Listener, error) {
+		return new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	})
+	if err != nil {
+		return nil, "", err
+	}
+	if port.TLS != nil {
+		o.TLS = port.TLS.HTTPS()
+		o.Blocked = port.Blocked
+	}
+	o.Hosts = port.Hosts(h.o.Live.Load().List("web.allowed.hosts"))
+	o.Logger = h.o.Logger
+	o.Problems = h.o.Problems
+	return web.Serve(socket, o), port.URL(), nil
+}

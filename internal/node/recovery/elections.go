@@ -1,0 +1,379 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/tagged"
+	"gregor/internal/base/words"
+	"gregor/internal/network/peer"
+	"gregor/internal/storage/log"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Ask sends a request to the broker at an address.
+type Ask func(ctx context.Context, addr string, req kmsg.Request) (kmsg.Response, error)
+
+// AskOver returns an Ask that opens a connection for each request.
+func AskOver(dial peer.Dialer) Ask {
+	return func(ctx context.Context, addr string, req kmsg.Request) (kmsg.Response, error) {
+		c, err := peer.Dial(ctx, peer.Options{Addr: addr, ClientID: clientID, Dial: dial})
+		if err != nil {
+			return nil, err
+		}
+		defer c.Close()
+		return c.Do(ctx, req)
+	}
+}
+
+// ElectionOptions say which partitions get a leader, and how the cluster is reached.
+type ElectionOptions struct {
+	Bootstrap []string // addresses of brokers; the first that answers counts
+	Ask       Ask
+	Topic     string // "": all
+	Partition *int32 // nil: all
+}
+
+// logState is what is known of a replica's log.
+type logState int
+
+const (
+	brokerDown    logState = iota
+	logUnreadable          // its directory is offline
+	logLost                // its disk or its directory is gone
+	logUnknown             // its broker runs, but is of a version that does not tell
+	logPresent
+)
+
+type replica struct {
+	broker int32
+	state  logState
+	epoch  int32 // of its last record; -1 if it has none
+	end    int64
+	store  storeCopy // as its broker knows it
+
+	uncommitted int64 // so many offsets before end are above its high watermark
+	cleanSince  int32 // all elections after this leader epoch were clean
+}
+
+func (r replica) String() string {
+	switch {
+	case r.state == brokerDown:
+		return fmt.Sprintf("broker %d is down", r.broker)
+	case r.state == logUnreadable:
+		return fmt.Sprintf("broker %d cannot read its log", r.broker)
+	case r.state == logLost:
+		return fmt.Sprintf("broker %d has lost its log", r.broker)
+	case r.state == logUnknown:
+		return fmt.Sprintf("broker %d does not tell where its log ends", r.broker)
+	case r.end == 0:
+		return fmt.Sprintf("broker %d has an empty log", r.broker)
+	}
+	return fmt.Sprintf("broker %d has the records before offset %d (leader epoch %d)", r.broker, r.end, r.epoch)
+}
+
+// leaderless is a partition without a leader.
+type leaderless struct {
+	topic    string
+	id       int32
+	replicas []replica
+}
+
+func (p *leaderless) String() string { return fmt.Sprintf("%s-%d", p.topic, p.id) }
+
+// winner returns the replica that the controller elects in an unclean election, or nil; see electLive there.
+func (p *leaderless) winner() *replica {
+	var best *replica
+	for i, r := range p.replicas {
+		if r.state == logPresent && (best == nil || r.hasMoreThan(*best)) {
+			best = &p.replicas[i]
+		}
+	}
+	if best != nil && best.end > 0 {
+		return best
+	}
+	return cmp.Or(p.first(logUnknown), best, p.first(logLost))
+}
+
+func (r replica) hasMoreThan(other replica) bool {
+	if r.epoch != other.epoch && r.epoch >= 0 && other.epoch >= 0 {
+		return r.epoch > other.epoch
+	}
+	return r.end > other.end
+}
+
+func (p *leaderless) first(state logState) *replica {
+	if i := slices.IndexFunc(p.replicas, func(r replica) bool { return r.state == state }); i >= 0 {
+		return &p.replicas[i]
+	}
+	return nil
+}
+
+// PrepareElections plans an unclean election for each partition that has no leader. Like Prepare it changes nothing, and always
+// returns a plan. Error: ErrNotNeeded if all have one.
+func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
+	plan := &Plan{}
+	via, cluster, err := o.metadata(ctx)
+	if err != nil {
+		return plan, err
+	}
+	partitions, err := o.leaderless(cluster)
+	if err != nil {
+		return plan, err
+	}
+	for _, b := range cluster.Brokers {
+		if err := o.askForLogs(ctx, b, partitions); err != nil {
+			return plan, fmt.Errorf("broker %d counts as running, but does not tell what its logs have: %w. Nothing is decided without it; try again when it answers, or when it is fenced", b.NodeID, err)
+		}
+	}
+	var electable []*leaderless
+	for _, p := range partitions {
+		if describeElection(plan, p) {
+			electable = append(electable, p)
+		}
+	}
+	if len(electable) == 0 {
+		return plan, errors.New("none of these partitions has a replica that can lead")
+	}
+	add(&plan.Next, "Reset the consumer groups that had read beyond the new end of a partition: "+
+		"gregor consumer-groups --bootstrap-server HOST:PORT --group GROUP --topic TOPIC:PARTITION --reset-offsets --to-offset OFFSET --execute")
+	add(&plan.Next, "A replica that comes back follows the new leader, and sets aside the committed records that the leader lacks.")
+	o.adviseOnCatalog(plan, electable)
+	warnOfCutTransactions(plan, electable)
+	warnOfUnknownResults(ctx, plan, askedBroker{o.Ask, via}, electable)
+	plan.execute = func(ctx context.Context, w io.Writer) error {
+		if err := o.elect(ctx, via, electable, w); err != nil {
+			return err
+		}
+		return o.awaitContinuations(ctx, cluster.Brokers, electable, w)
+	}
+	return plan, nil
+}
+
+func (o ElectionOptions) metadata(ctx context.Context) (via string, cluster *kmsg.MetadataResponse, err error) {
+	err = errors.New("no address of a broker is given")
+	for _, addr := range o.Bootstrap {
+		var resp kmsg.Response
+		if resp, err = o.Ask(ctx, addr, kmsg.NewPtrMetadataRequest()); err == nil {
+			return addr, resp.(*kmsg.MetadataResponse), nil
+		}
+	}
+	return "", nil, err
+}
+
+func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions []*leaderless, err error) {
+	matched := 0
+	for _, t := range cluster.Topics {
+		for _, p := range t.Partitions {
+			if t.Topic == nil || o.Topic != "" && o.Topic != *t.Topic || o.Partition != nil && *o.Partition != p.Partition {
+				continue
+			}
+			matched++
+			if p.Leader >= 0 {
+				continue
+			}
+			l := &leaderless{topic: *t.Topic, id: p.Partition}
+			for _, id := range p.Replicas {
+				l.replicas = append(l.replicas, replica{broker: id})
+			}
+			partitions = append(partitions, l)
+		}
+	}
+	switch {
+	case matched == 0 && o.Partition != nil:
+		return nil, fmt.Errorf("there is no partition %s-%d, or this user may not describe it", o.Topic, *o.Partition)
+	case matched == 0 && o.Topic != "":
+		return nil, fmt.Errorf("there is no topic %s, or this user may not describe it", o.Topic)
+	case len(partitions) == 0:
+		return nil, fmt.Errorf("%w: no partition is without a leader (%d checked)", ErrNotNeeded, matched)
+	}
+	slices.SortFunc(partitions, func(a, b *leaderless) int { return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.id, b.id)) })
+	return partitions, nil
+}
+
+// The timestamps with which ListOffsets asks for the ends of a log, and for the last record in the remote store.
+const (
+	latest       = -1
+	earliest     = -2
+	latestTiered = -5
+)
+
+// askForLogs asks a running broker where its replicas of the partitions end, and their copies in the remote store.
+func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless) error {
+	err := o.listOffsets(ctx, b, partitions, latest, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+		switch answer.ErrorCode {
+		case 0:
+			r.state, r.epoch, r.end = logPresent, answer.LeaderEpoch, answer.Offset
+			if value, _ := tagged.Value(&answer.UnknownTags, log.HighWatermarkTag); len(value) == 8 {
+				r.uncommitted = r.end - int64(binary.BigEndian.Uint64(value))
+			}
+			if value, _ := tagged.Value(&answer.UnknownTags, log.CleanSinceTag); len(value) == 4 {
+				r.cleanSince = int32(binary.BigEndian.Uint32(value))
+			}
+		case kerr.LogDirNotFound.Code:
+			r.state = logLost
+		case kerr.KafkaStorageError.Code:
+			r.state = logUnreadable
+		default:
+			r.state = logUnknown
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return o.askForCopies(ctx, b, partitions)
+}
+
+// listOffsets asks a broker about those of the partitions of which it has replicas, and calls take with each answer.
+func (o ElectionOptions) listOffsets(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless, timestamp int64,
+	take func(*leaderless, *replica, kmsg.ListOffsetsResponseTopicPartition),
+) error {
+	const debuggingReplica = -2 // such a client may ask a replica that does not lead
+	type key struct {
+		topic string
+		id    int32
+	}
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID = debuggingReplica
+	asked := map[key]*leaderless{}
+	for _, p := range partitions {
+		if p.replicaOn(b.NodeID) == nil {
+			continue
+		}
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
+			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.topic})
+		}
+		t := &req.Topics[len(req.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p.id, CurrentLeaderEpoch: -1, Timestamp: timestamp, MaxNumOffsets: 1})
+		asked[key{p.topic, p.id}] = p
+	}
+	if len(asked) == 0 {
+		return nil
+	}
+	resp, err := o.Ask(ctx, addrOf(b.Host, uint16(b.Port)), req)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
+		for _, answer := range t.Partitions {
+			if p := asked[key{t.Topic, answer.Partition}]; p != nil {
+				take(p, p.replicaOn(b.NodeID), answer)
+			}
+		}
+	}
+	return nil
+}
+
+func (p *leaderless) replicaOn(broker int32) *replica {
+	if i := slices.IndexFunc(p.replicas, func(r replica) bool { return r.broker == broker }); i >= 0 {
+		return &p.replicas[i]
+	}
+	return nil
+}
+
+// describeElection adds a partition to a plan, and reports whether it can get a leader.
+func describeElection(plan *Plan, p *leaderless) bool {
+	var states []string
+	var absent []int32
+	for _, r := range p.replicas {
+		states = append(states, r.String())
+		if r.state < logUnknown {
+			absent = append(absent, r.broker)
+		}
+	}
+	if s := p.store(); s.state != noStore {
+		states = append(states, s.String())
+	}
+	found := fmt.Sprintf("%s has no leader: %s.", p, strings.Join(states, "; "))
+	w := p.winner()
+	if w == nil {
+		add(&plan.Found, "%s No replica can lead. Start one of its brokers. If a machine or a disk is gone for good, start a broker with the same node.id and an empty directory in its place, and run this again.", found)
+		return false
+	}
+	add(&plan.Found, "%s", found)
+	instead := "If a broker can be started or a disk mounted, do that instead."
+	if len(absent) > 0 && !w.isBehindStore() {
+		describeDivergence(plan, p, w)
+	}
+	if describeContinuation(plan, p, w, instead) {
+		return true
+	}
+	switch {
+	case w.state == logLost:
+		add(&plan.Steps, "Give %s up: broker %d leads it with an empty log.", p, w.broker)
+		add(&plan.Losses, "%s: ALL RECORDS. It begins again at offset 0. %s", p, instead)
+	case w.state == logUnknown:
+		add(&plan.Steps, "Let broker %d lead %s.", w.broker, p)
+		add(&plan.Losses, "%s: the records that broker %d lacks. Their number is not known.", p, w.broker)
+	case len(absent) == 0:
+		add(&plan.Steps, "Let broker %d lead %s. No other replica has more.", w.broker, p)
+	case w.end == 0:
+		add(&plan.Steps, "Let broker %d lead %s with its empty log.", w.broker, p)
+		add(&plan.Losses, "%s: ALL RECORDS that were on %s. %s", p, words.Named("broker", absent), instead)
+	default:
+		add(&plan.Steps, "Let broker %d lead %s.", w.broker, p)
+		add(&plan.Losses, "%s: the records from offset %d on, if there were any on %s. %s", p, w.end, words.Named("broker", absent), instead)
+	}
+	return true
+}
+
+// describeDivergence adds the loss of the records that absent replicas may have in the place of the winner's. Even its committed records
+// are the same on all replicas only if no unclean election came after them.
+func describeDivergence(plan *Plan, p *leaderless, w *replica) {
+	if w.end > 0 && max(w.epoch, 0) < w.cleanSince {
+		add(&plan.Losses, "%s: any records that were written after the last one of broker %d, even below offset %d. "+
+			"An election since then may have been unclean, and have used those offsets again.", p, w.broker, w.end)
+	}
+	if w.uncommitted > 0 {
+		add(&plan.Losses, "%s: any other records that a later leader had at the offsets %d to %d. Broker %d keeps its own there, "+
+			"but does not know whether they were committed.", p, w.end-w.uncommitted, w.end-1, w.broker)
+	}
+}
+
+func (o ElectionOptions) elect(ctx context.Context, via string, partitions []*leaderless, w io.Writer) error {
+	const unclean = 1
+	req := kmsg.NewPtrElectLeadersRequest()
+	req.ElectionType, req.TimeoutMillis = unclean, 20_000
+	for _, p := range partitions {
+		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
+			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: p.topic})
+		}
+		t := &req.Topics[len(req.Topics)-1]
+		t.Partitions = append(t.Partitions, p.id)
+	}
+	raw, err := o.Ask(ctx, via, req)
+	if err != nil {
+		return fmt.Errorf("the elections may or may not have been done: %w", err)
+	}
+	resp := raw.(*kmsg.ElectLeadersResponse)
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return fmt.Errorf("the cluster has refused the elections: %w", err)
+	}
+	remaining := len(partitions)
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			switch err := kerr.ErrorForCode(p.ErrorCode); {
+			case err == nil:
+				remaining--
+				fmt.Fprintf(w, "%s-%d has a leader now.\n", t.Topic, p.Partition)
+			case errors.Is(err, kerr.ElectionNotNeeded):
+				remaining--
+				fmt.Fprintf(w, "%s-%d has got a leader meanwhile, without this election.\n", t.Topic, p.Partition)
+			default:
+				fmt.Fprintf(w, "%s-%d was not elected: %v\n", t.Topic, p.Partition, err)
+			}
+		}
+	}
+	if remaining > 0 {
+		return fmt.Errorf("no leader was elected for %s", words.Count(remaining, "partition"))
+	}
+	return nil
+}

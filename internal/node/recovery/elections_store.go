@@ -1,0 +1,165 @@
+package recovery
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/tagged"
+	"gregor/internal/base/words"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// The remote store counts as a replica. The elected broker compares its log with it, so this file only says what to expect.
+
+// storeState is what the brokers know of a partition's remote segments.
+type storeState int
+
+const (
+	noStore      storeState = iota // or the brokers are of a version that does not use it
+	storeUnknown                   // __remote_log_metadata is not available
+	storeKnown
+)
+
+// storeCopy is the newest record in the store.
+type storeCopy struct {
+	state storeState
+	epoch int32
+	end   int64
+}
+
+const (
+	// storePatience is how long the command waits for the elected brokers to serve.
+	storePatience = 20 * time.Second
+	storePoll     = 200 * time.Millisecond
+
+	shownPartitions = 10
+)
+
+// askForCopies asks a running broker what the store has of its replicas.
+func (o ElectionOptions) askForCopies(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless) error {
+	return o.listOffsets(ctx, b, partitions, latestTiered, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+		switch answer.ErrorCode {
+		case 0:
+			r.store = storeCopy{storeKnown, answer.LeaderEpoch, answer.Offset + 1}
+		case kerr.OffsetNotAvailable.Code:
+			r.store.state = storeUnknown
+		}
+	})
+}
+
+// store returns what the winner of the election knows of the store.
+func (p *leaderless) store() storeCopy {
+	if w := p.winner(); w != nil {
+		return w.store
+	}
+	return storeCopy{}
+}
+
+func (s storeCopy) String() string {
+	switch {
+	case s.state == storeUnknown:
+		return "what the remote store has is not known, because " + metadata.RemoteLogTopic + " is not available"
+	case s.end == 0:
+		return metadata.RemoteLogTopic + " lists no remote segment of it"
+	}
+	return fmt.Sprintf("the remote store has the records before offset %d (leader epoch %d)", s.end, s.epoch)
+}
+
+func (r *replica) isBehindStore() bool {
+	return r.store.end > 0 && (r.end == 0 || replica{epoch: r.store.epoch, end: r.store.end}.hasMoreThan(*r))
+}
+
+// describeContinuation adds the step and the loss of a partition whose store may have more than its winner, and reports whether it has.
+func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string) bool {
+	s := w.store
+	switch {
+	case s.state == storeUnknown:
+		add(&plan.Steps, "Let broker %d lead %s. If the remote store has newer records, it continues after them, when %s has its leaders.",
+			w.broker, p, metadata.RemoteLogTopic)
+		add(&plan.Losses, "%s: the records that neither broker %d nor the remote store has. That may be all from offset %d on. %s",
+			p, w.broker, w.end, instead)
+	case w.isBehindStore():
+		add(&plan.Steps, "Let broker %d lead %s, and continue after the remote store's last segment, at offset %d.", w.broker, p, s.end)
+		add(&plan.Losses, "%s: the records from offset %d on, which were not copied to the remote store. %s", p, s.end, instead)
+	default:
+		return false
+	}
+	return true
+}
+
+// warnOfCutTransactions cannot name them, because only the elected broker reads the last segment.
+func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
+	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.store().state == storeUnknown || p.winner().isBehindStore() }) {
+		add(&plan.Losses, "The end of each transaction that is open where the remote records end. A committed one stays committed, so consumers "+
+			"may get only a part of it. This command and the log of the leader name them after the election.")
+	}
+}
+
+// adviseOnCatalog adds the next step after a loss in __remote_log_metadata, which also proves who owns the store.
+func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
+	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.topic == metadata.RemoteLogTopic }) {
+		add(&plan.Next, "%s may have lost records. If the brokers report remote_cluster_behind, they copy nothing until you claim the store again. Begin with %s",
+			metadata.RemoteLogTopic, words.Command("gregor", "tiered", "claim", "--bootstrap-server", o.Bootstrap[0], "--own-topics"))
+	}
+}
+
+// awaitContinuations says where the partitions with a store go on, or that they still wait for it. It fails if one of them has less
+// than the plan has promised.
+func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.MetadataResponseBroker, elected []*leaderless, w io.Writer) error {
+	var short []string
+	waiting := slices.DeleteFunc(slices.Clone(elected), func(p *leaderless) bool { return p.store().state == noStore })
+	ctx, cancel := context.WithTimeout(ctx, storePatience)
+	defer cancel()
+	for len(waiting) > 0 && clock.Sleep(ctx, storePoll) {
+		for _, b := range brokers {
+			serves := map[*leaderless]bool{}
+			// Only a leader that serves tells its start. A broker that does not answer is asked again.
+			_ = o.listOffsets(ctx, b, waiting, earliest, func(p *leaderless, _ *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+				serves[p] = answer.ErrorCode == 0
+				if serves[p] && !reportContinuation(w, p, answer) {
+					short = append(short, p.String())
+				}
+			})
+			waiting = slices.DeleteFunc(waiting, func(p *leaderless) bool { return serves[p] })
+		}
+	}
+	for _, p := range waiting {
+		fmt.Fprintf(w, "%s still waits for the remote store or for %s, and goes on by itself when they answer. For the cause, run %s\n",
+			p, metadata.RemoteLogTopic, words.Command("gregor", "doctor", "--bootstrap-server", o.Bootstrap[0]))
+	}
+	if len(short) > 0 {
+		return fmt.Errorf("the leaders serve, but may lack records that the remote store has of %s. Their logs have the cause. "+
+			"gregor tiered restore --read-only --at can read those records in another cluster", words.SomeNamed("partition", short, shownPartitions))
+	}
+	return nil
+}
+
+// reportContinuation prints what a leader has answered to the question for its start, and reports whether that is as planned.
+func reportContinuation(w io.Writer, p *leaderless, answer kmsg.ListOffsetsResponseTopicPartition) (isAsPlanned bool) {
+	var c log.Continuation
+	text, _ := tagged.Value(&answer.UnknownTags, log.ContinuationTag)
+	isKnown := json.Unmarshal(text, &c) == nil
+	switch {
+	case !isKnown:
+		fmt.Fprintf(w, "%s is served from offset %d on.\n", p, answer.Offset)
+		return true
+	case !c.Compared:
+		fmt.Fprintf(w, "%s was NOT compared with the remote store, because remote.log.recovery.timeout.ms has passed or tiered storage was switched off. "+
+			"It goes on at offset %d.\n", p, c.End)
+		return p.store().state == storeKnown && !p.winner().isBehindStore()
+	}
+	fmt.Fprintf(w, "%s was compared with the remote store, is served from offset %d on, and goes on at offset %d.\n", p, answer.Offset, c.End)
+	for _, cut := range c.Cut {
+		fmt.Fprintf(w, "%s: %s.\n", p, cut)
+	}
+	return !p.winner().isBehindStore() || c.End >= p.store().end
+}

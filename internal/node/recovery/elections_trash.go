@@ -1,0 +1,37 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"gregor/internal/metadata/trash"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// askedBroker is a kmsg.Requestor for one broker.
+type askedBroker struct {
+	ask  Ask
+	addr string
+}
+
+// Request implements kmsg.Requestor.
+func (b askedBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return b.ask(ctx, b.addr, req)
+}
+
+// warnOfUnknownResults names the partitions that come back from the trash and wait for transactions. An election ends that wait too.
+func warnOfUnknownResults(ctx context.Context, plan *Plan, broker kmsg.Requestor, partitions []*leaderless) {
+	topics, err := trash.ListWithRestored(ctx, broker)
+	if err != nil && !errors.Is(err, trash.ErrUnsupported) {
+		add(&plan.Losses, "If a partition comes back from the trash: its transactions whose result is unknown. The trash cannot be listed: %v", err)
+	}
+	for _, t := range topics {
+		for _, p := range partitions {
+			if t.Restored && t.Name == p.topic && slices.Contains(t.Undecided, p.id) {
+				add(&plan.Losses, "%s: its open transactions whose result is unknown. They may be aborted, and then only read_uncommitted shows the records of one that was committed.", p)
+			}
+		}
+	}
+}

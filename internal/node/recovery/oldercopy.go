@@ -1,0 +1,88 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/node/membership"
+	"gregor/internal/node/recovery/rebuild"
+	"gregor/internal/storage/log"
+)
+
+// prepareOlderCopy plans to accept directories that were replaced by an older copy of themselves, and reports whether there are any.
+// current is the metadata in ZooKeeper, or the node's own log, which the start that was refused has brought up to date.
+func (r *recovery) prepareOlderCopy(current *rebuild.Copy) bool {
+	if current == nil || len(r.From) > 0 || !r.Config.Roles().Broker || !current.Covers(r.own) {
+		return false
+	}
+	var dirs, only, tiered []string
+	for _, older := range membership.SurveyDisks(r.FS, r.Config).OlderCopies(r.nodeID, current.Image) {
+		i := slices.IndexFunc(r.own, func(d *rebuild.Directory) bool { return d.Path == filepath.Clean(older.Path) })
+		if i < 0 || older.Memory != nil && older.Memory.OlderCopyAccepted {
+			continue
+		}
+		dirs = append(dirs, older.Path)
+		add(&r.plan.Found, "%s is an older copy: broker %d has run with a later one.", older.Path, r.nodeID)
+		losses, logs := r.onlyReplicas(r.own[i], current)
+		only = append(only, losses...)
+		tiered = append(tiered, logs...)
+	}
+	if len(only) == 0 { // the broker starts without the operator's decision
+		return false
+	}
+	add(&r.plan.Steps, "Let the next start of broker %d serve this copy. Replicas that other brokers have too are filled from there.", r.nodeID)
+	add(&r.plan.Losses, "The records that the later copy has of the following partitions, which have no other replica. New records get their offsets, "+
+		"so consumers that have read further skip records or are reset. If the later copy still exists, put it back instead.")
+	r.plan.Losses = append(r.plan.Losses, only...)
+	add(&r.plan.Next, "Start this node: %s", r.startCommand())
+	r.plan.execute = func(context.Context, io.Writer) error {
+		return r.locked("", func() error {
+			for _, dir := range tiered {
+				// A log that was being moved or deleted has another name, and is not served.
+				if err := log.MarkOlderCopy(r.FS, dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+					return err
+				}
+			}
+			return membership.AcceptOlderCopy(r.FS, dirs)
+		})
+	}
+	return true
+}
+
+// onlyReplicas says for each partition that has no replica outside a directory what is left of it. It also returns the paths of the
+// tiered logs among them.
+func (r *recovery) onlyReplicas(d *rebuild.Directory, current *rebuild.Copy) (losses, tiered []string) {
+	for t := range current.Image.Topics() {
+		hasTopic := slices.ContainsFunc(d.Replicas, func(l rebuild.Replica) bool { return l.Topic == t.Name })
+		isTiered := config.IsTiered(current.Image.Config(metadata.TopicConfig, t.Name))
+		for i, p := range t.Partitions {
+			dir := p.Dir(r.nodeID)
+			mayBeHere := dir == d.ID || dir.IsReserved() && hasTopic
+			if len(p.Replicas) != 1 || p.Replicas[0] != r.nodeID || !mayBeHere {
+				continue
+			}
+			loss := "all records; this copy does not have the partition"
+			for _, l := range d.Replicas {
+				if l.TopicID != t.ID || int(l.Partition) != i {
+					continue
+				}
+				loss = fmt.Sprintf("the records from offset %d on, if there were any", l.EndOffset)
+				if isTiered && !l.Stray {
+					tiered = append(tiered, filepath.Join(d.Path, log.PartitionDirName(l.Topic, l.Partition)))
+				}
+			}
+			if isTiered {
+				loss += "; it gets those back that the remote store has"
+			}
+			add(&losses, "%s-%d: %s.", t.Name, i, loss)
+		}
+	}
+	return losses, tiered
+}

@@ -1,0 +1,245 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"gregor/internal/base/neterr"
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/network/listeners"
+	"gregor/internal/network/peer"
+	"gregor/internal/node/recovery/rebuild"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	askTimeout = 5 * time.Second
+	clientID   = "gregor-recover"
+)
+
+// errUnreachable wraps the errors of connections that were not opened at all.
+var errUnreachable = errors.New("cannot connect")
+
+// question is a node to ask, and its answer.
+type question struct {
+	id   int32 // noNodeID if it is not known
+	addr string
+	dial peer.Dialer
+
+	who    peer.Identity
+	leader int32 // of the quorum, as far as the node tells; noNodeID otherwise
+	err    error
+}
+
+func (q *question) String() string {
+	if q.id == noNodeID {
+		return "the controller at " + q.addr
+	}
+	return fmt.Sprintf("node %d at %s", q.id, q.addr)
+}
+
+// checkPeers refuses the recovery if a controller runs that has a metadata log, or a broker that has seen more than the best copy.
+//
+// Such a controller may lead, or have a longer log than the sources, or be elected with the votes of others that come back. Which of
+// these holds cannot be known while it runs. Once it is stopped, its directory is one more source.
+func (r *recovery) checkPeers(ctx context.Context, controllers []*question, best *metadata.Image) error {
+	set, err := r.listeners()
+	if err != nil {
+		return err
+	}
+	for _, q := range controllers {
+		q.dial = set.DialControllers
+	}
+	brokers := r.registeredBrokers(best, set)
+	brokers = slices.DeleteFunc(brokers, func(q *question) bool {
+		return slices.ContainsFunc(r.Directories, func(d *rebuild.Directory) bool { return d.NodeID == q.id })
+	})
+	if err := askAll(ctx, slices.Concat(brokers, controllers)); err != nil {
+		return err
+	}
+	for _, q := range controllers {
+		if q.err == nil && q.who.ClusterID == r.clusterID && q.leader != noNodeID {
+			return fmt.Errorf("%w: %s answers, and node %d leads the quorum. If that quorum has the cluster's topics, nothing has to be recovered: start this node, with an empty metadata directory if its own is damaged. "+
+				"If the quorum was formatted again or restored from a backup, stop all controllers first", ErrRunning, q, q.leader)
+		}
+	}
+	for _, q := range controllers {
+		if err := r.judgeController(q); err != nil {
+			return err
+		}
+	}
+	for _, q := range brokers {
+		if q.err != nil || q.who.ClusterID != r.clusterID {
+			continue
+		}
+		if q.who.SeenOffset > best.Offset() || q.who.SeenEpoch > best.Epoch() {
+			return fmt.Errorf("%w: %s has seen the metadata up to offset %d, but the best copy ends at offset %d. Stop that broker, and add its directories with --from. %s",
+				ErrRunning, q, q.who.SeenOffset, best.Offset(), exportAdvice)
+		}
+		add(&r.notes, "Broker %d runs at %s. Restart it after the recovery.", q.id, q.addr)
+	}
+	return nil
+}
+
+// checkBrokers refuses a recovery of ZooKeeper while a broker runs that is not registered there. Either it uses another ZooKeeper or
+// another path, which has the true metadata, or it still serves by the metadata that was lost.
+func (r *recovery) checkBrokers(ctx context.Context, best *metadata.Image) error {
+	set, err := r.listeners()
+	if err != nil {
+		return err
+	}
+	brokers := r.registeredBrokers(best, set)
+	if err := askAll(ctx, brokers); err != nil {
+		return err
+	}
+	for _, q := range brokers {
+		if q.err == nil && q.who.ClusterID == r.clusterID {
+			return fmt.Errorf("%w: %s runs in this cluster, but is not registered in this ZooKeeper. If it has another zookeeper.connect, the metadata is there, and nothing has to be recovered. "+
+				"Otherwise stop all brokers, and add their directories with --from", ErrRunning, q)
+		}
+	}
+	return nil
+}
+
+// listeners returns how this node calls others. It opens none.
+func (r *recovery) listeners() (*listeners.Set, error) {
+	return listeners.New(listeners.Options{Live: config.NewLive(r.Config), Disk: r.FS, Dial: r.dialMarked, Logger: slog.New(slog.DiscardHandler)})
+}
+
+func askAll(ctx context.Context, questions []*question) error {
+	var wg sync.WaitGroup
+	for _, q := range questions {
+		wg.Go(func() { q.err = q.ask(ctx) })
+	}
+	wg.Wait()
+	return ctx.Err()
+}
+
+func (r *recovery) judgeController(q *question) error {
+	switch {
+	case isSilence(q.err):
+		if q.id != r.nodeID {
+			add(&r.notes, "No answer from %s: %v.", q, rootOf(q.err))
+		}
+	case q.err != nil:
+		return fmt.Errorf("%w: something listens where %s should be, but cannot be asked whether it leads: %v. Stop it, or correct the TLS and SASL settings of the controller listener", ErrRunning, q, q.err)
+	case q.who.ClusterID != "" && q.who.ClusterID != r.clusterID:
+		add(&r.notes, "An answer from %s, which belongs to the other cluster %s. It cannot take part until its directories are moved to another place.", q, q.who.ClusterID)
+	case q.who.HasLog:
+		return fmt.Errorf("%w: %s answers, and has a metadata log that may be longer. If most voters have their logs, start them, and nothing has to be recovered. "+
+			"Otherwise stop that node, and add its directories with --from", ErrRunning, q)
+	default:
+		add(&r.notes, "An answer from %s, which has no metadata log.", q)
+	}
+	return nil
+}
+
+// isSilence reports whether an error shows no node at an address. A proxy in front of a stopped node accepts and closes. What
+// accepts and then says nothing may be a leader that is paused or overloaded.
+func isSilence(err error) bool {
+	for _, silence := range []error{errUnreachable, peer.ErrPeerClosed, io.EOF} {
+		if errors.Is(err, silence) {
+			return true
+		}
+	}
+	return neterr.IsReset(err)
+}
+
+// rootOf returns the innermost error, usually that of the operating system.
+func rootOf(err error) error {
+	inner := errors.Unwrap(err)
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		inner = joined.Unwrap()[len(joined.Unwrap())-1]
+	}
+	if inner == nil {
+		return err
+	}
+	return rootOf(inner)
+}
+
+func (r *recovery) dialMarked(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := r.Dial(ctx, addr)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
+	}
+	return conn, nil
+}
+
+// registeredBrokers returns the other brokers that have a listener which this node can call.
+func (r *recovery) registeredBrokers(image *metadata.Image, set *listeners.Set) (brokers []*question) {
+	for b := range image.Brokers() {
+		var q *question
+		for _, e := range b.Endpoints {
+			switch {
+			case e.Name == set.Configured.InterBroker:
+				q = &question{id: b.ID, addr: addrOf(e.Host, e.Port), dial: set.DialBrokers}
+			case e.SecurityProtocol == metadata.Plaintext && q == nil:
+				q = &question{id: b.ID, addr: addrOf(e.Host, e.Port), dial: r.Dial}
+			}
+		}
+		if q != nil && b.ID != r.nodeID {
+			brokers = append(brokers, q)
+		}
+	}
+	return brokers
+}
+
+func addrOf(host string, port uint16) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
+
+func (q *question) ask(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	q.leader = noNodeID
+	c, err := peer.Dial(ctx, peer.Options{Addr: q.addr, ClientID: clientID, Dial: q.dial, MaxResponseBytes: 4 << 20})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	if c.IsApacheController() { // it does not know Hello
+		const controllers = 2
+		resp, err := c.Do(ctx, &kmsg.DescribeClusterRequest{EndpointType: controllers})
+		if err != nil {
+			return err
+		}
+		cluster := resp.(*kmsg.DescribeClusterResponse)
+		q.who, q.leader = peer.Identity{ClusterID: cluster.ClusterID, HasLog: true}, cluster.ControllerID
+		return kerr.ErrorForCode(cluster.ErrorCode)
+	}
+	resp, err := c.Do(ctx, &peer.HelloRequest{From: peer.Identity{NodeID: noNodeID}})
+	if err != nil {
+		return err
+	}
+	q.who = resp.(*peer.HelloResponse).Identity
+	if q.who.Controller && q.who.HasLog {
+		q.leader = leaderAt(ctx, c)
+	}
+	return nil
+}
+
+// leaderAt returns the id of a controller if it leads the quorum, and noNodeID otherwise.
+func leaderAt(ctx context.Context, c *peer.Conn) int32 {
+	topic := kmsg.DescribeQuorumRequestTopic{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}
+	resp, err := c.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{topic}})
+	if err != nil {
+		return noNodeID
+	}
+	for _, t := range resp.(*kmsg.DescribeQuorumResponse).Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 {
+				return p.LeaderID
+			}
+		}
+	}
+	return noNodeID
+}

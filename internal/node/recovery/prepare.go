@@ -1,0 +1,240 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/words"
+	"gregor/internal/config"
+	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/metadata"
+	"gregor/internal/network/peer"
+	"gregor/internal/node/membership"
+	"gregor/internal/node/recovery/rebuild"
+	"gregor/internal/node/settings"
+	"gregor/internal/storage/log"
+)
+
+// Options say on which node a recovery runs, and from what.
+type Options struct {
+	Config       *config.Values
+	ConfigFile   string // for the commands in the output; "": FILE
+	HasOverrides bool   // Config has settings that are not in that file
+	// From are log directories of other nodes, metadata logs, snapshot files of brokers on ZooKeeper, and results of Export.
+	From           []string
+	Prefer         string // see rebuild.Settings
+	WithStrays     bool
+	StopRetention  bool
+	StopCompaction bool
+
+	FS   vfs.FS           // nil: that of the operating system
+	Dial peer.Dialer      // without TLS and login; nil: TCP
+	Now  func() time.Time // nil: time.Now
+}
+
+func (o *Options) setDefaults() (err error) {
+	o.ConfigFile = cmp.Or(o.ConfigFile, "FILE")
+	if o.FS == nil {
+		o.FS = vfs.OS{}
+	}
+	if o.Dial == nil {
+		o.Dial = peer.DialTCP
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	o.Config, err = settings.SingleNode(o.Config)
+	return err
+}
+
+// startCommand returns the command that starts the node with the settings that the recovery has used. Their values may be secret.
+func (o *Options) startCommand() string {
+	command := "gregor server-start " + o.ConfigFile
+	if o.HasOverrides {
+		command += ", with the same --override options as here"
+	}
+	return command
+}
+
+// recovery is the state of one call of Prepare.
+type recovery struct {
+	Options
+	*sources
+	plan      *Plan
+	clusterID string
+	foreign   []*rebuild.Directory // own directories of a cluster that this node began when its disk was empty
+	unchanged string               // see fingerprint
+}
+
+// Prepare plans the recovery of a stopped node, and changes nothing. It always returns a plan. With an error, that has only what was
+// found so far. Errors: ErrNotNeeded, ErrRunning, and others that say why the sources cannot be used.
+func Prepare(ctx context.Context, o Options) (*Plan, error) {
+	r := &recovery{Options: o, plan: &Plan{}}
+	err := r.prepare(ctx)
+	if r.sources != nil {
+		r.plan.Found = append(r.plan.Found, r.notes...)
+	}
+	if err != nil {
+		return &Plan{Found: r.plan.Found}, printableError{err}
+	}
+	return r.plan, nil
+}
+
+func (r *recovery) prepare(ctx context.Context) (err error) {
+	if err := r.setDefaults(); err != nil {
+		return err
+	}
+	r.unchanged = r.fingerprint()
+	if r.sources, err = readOwn(r.FS, r.Config); err != nil {
+		return err
+	}
+	for _, path := range r.From {
+		if err := r.readPath(path); err != nil {
+			return err
+		}
+	}
+	if r.Config.OnZooKeeper() {
+		return r.prepareZooKeeper(ctx)
+	}
+	if r.prepareOlderCopy(r.replaced()) {
+		return nil
+	}
+	if !r.Config.Roles().Controller {
+		return fmt.Errorf("%w on this node: it is only a broker, and its directories are not known to be an older copy. To rebuild the metadata, "+
+			"run `gregor recover --config %s --export OUT` here, and `gregor recover --config FILE --from OUT` on one controller. "+
+			"For partitions without a leader, run `gregor recover --bootstrap-server HOST:PORT`", ErrNotNeeded, words.Command(r.ConfigFile))
+	}
+	return r.prepareQuorum(ctx)
+}
+
+// rebuild decides what the metadata becomes.
+func (r *recovery) rebuild(first []metadata.Versioned) (*rebuild.Result, error) {
+	result, err := rebuild.Metadata(r.Evidence, rebuild.Settings{
+		ClusterID: r.clusterID, NodeID: r.nodeID, NowMs: r.Now().UnixMilli(), First: first, Internal: r.internal,
+		Authorizer: r.authorizer, AllowEveryone: r.allowEveryone, Prefer: r.Prefer, WithStrays: r.WithStrays,
+		StopRetention: r.StopRetention, StopCompaction: r.StopCompaction,
+	})
+	if err != nil {
+		return nil, err
+	}
+	r.plan.Found, r.plan.Steps, r.plan.Losses = result.Found, result.Changes, result.Losses
+	// A controller has no partitions, so finding none says nothing before a broker's directory has been looked at.
+	hasSeenBroker := r.Config.Roles().Broker || len(r.Directories)+len(r.Empty) > len(r.own)
+	if result.Chosen == nil && result.Image.NumTopics() == 0 && !hasSeenBroker {
+		return nil, errNoSource
+	}
+	return result, nil
+}
+
+var errNoSource = errors.New("no metadata and no partition was found. Mount this node's disks, or name the directories of other nodes with --from. " + exportAdvice)
+
+const exportAdvice = "On another machine, `gregor recover --config FILE --export OUT` writes a file for --from"
+
+// notNeeded is the refusal if the sources know no more than the metadata that would be replaced. A recovery would make brokers
+// accept that metadata, also those that rightly wait for a newer one.
+func notNeeded(where string, result *rebuild.Result) error {
+	unseen := ""
+	if len(result.Unseen) > 0 {
+		unseen = " This command has not seen " + words.Named("broker", result.Unseen) + "."
+	}
+	return fmt.Errorf("%w: %s has all that these sources know.%s If a broker refuses this metadata, stop it and add its directories with --from. %s",
+		ErrNotNeeded, where, unseen, exportAdvice)
+}
+
+func (r *recovery) snapshotOf(image *metadata.Image) journal.Snapshot {
+	return rebuild.SnapshotOf(journal.Mark{Offset: image.Offset(), Epoch: image.Epoch(), TimestampMs: r.Now().UnixMilli()}, rebuild.Records(image))
+}
+
+// asidePath returns a new path in a log directory for a metadata log that is set aside.
+func asidePath(dir string) string {
+	id := metadata.NewUUID()
+	return filepath.Join(dir, fmt.Sprintf("%s.%x-stray", raft.TopicDir, id[:]))
+}
+
+const asideReason = "gregor recover has replaced this metadata"
+
+// addLastSteps adds what the operator does when the nodes run again.
+func (r *recovery) addLastSteps() {
+	add(&r.plan.Next, "A partition waits until all its brokers have started. If one never will, or a disk is gone for good, run: gregor recover --bootstrap-server HOST:PORT")
+	add(&r.plan.Next, "Check topics, settings, ACLs, users and quotas, and restore what is listed as lost.")
+	add(&r.plan.Next, "When all is well, remove on each node what was set aside: %s", log.RemoveSetAsideCommand)
+}
+
+// locked calls change while this process holds the locks of the node's directories. It refuses if a node has used them since
+// they were read. Directories that do not exist stay so, except for create.
+func (r *recovery) locked(create string, change func() error) error {
+	if create != "" {
+		if err := makeDir(r.FS, create); err != nil {
+			return err
+		}
+	}
+	var locks []io.Closer
+	defer func() {
+		for _, lock := range locks {
+			_ = lock.Close() // nothing that counts was written to it
+		}
+	}()
+	for _, dir := range r.Config.Directories() {
+		if _, err := r.FS.Stat(log.LockPath(dir)); err != nil && filepath.Clean(dir) != filepath.Clean(create) {
+			continue
+		}
+		lock, err := r.FS.Lock(log.LockPath(dir))
+		if err != nil {
+			return explainLock(dir, err)
+		}
+		locks = append(locks, lock)
+	}
+	if r.fingerprint() != r.unchanged {
+		return fmt.Errorf("%w: this node's directories have changed since they were read; stop it, and run the command again", ErrRunning)
+	}
+	return change()
+}
+
+// fingerprint returns a text that changes when a node has run with these directories.
+func (r *recovery) fingerprint() string {
+	var b strings.Builder
+	for _, dir := range r.Config.Directories() {
+		if m, _ := membership.ReadMemory(r.FS, dir); m != nil {
+			fmt.Fprintln(&b, dir, m.Sequence)
+		}
+		files, _ := r.FS.ReadDir(filepath.Join(dir, raft.TopicDir)) // readOwn reports errors
+		for _, f := range files {
+			if info, err := f.Info(); err == nil {
+				fmt.Fprintln(&b, dir, f.Name(), info.Size())
+			}
+		}
+	}
+	return b.String()
+}
+
+// makeDir creates a directory and its parents, durably.
+func makeDir(fsys vfs.FS, dir string) error {
+	if _, err := fsys.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeDir(fsys, filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := fsys.MkdirAll(dir); err != nil {
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(dir))
+}
+
+// replaced returns the copy that a recovery would replace, or nil.
+func (s *sources) replaced() *rebuild.Copy {
+	if i := slices.IndexFunc(s.Copies, func(c *rebuild.Copy) bool { return c.Kind == rebuild.Replaced }); i >= 0 {
+		return s.Copies[i]
+	}
+	return nil
+}

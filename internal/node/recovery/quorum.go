@@ -1,0 +1,266 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/words"
+	"gregor/internal/controller"
+	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/metadata"
+	"gregor/internal/node/membership"
+	"gregor/internal/node/recovery/rebuild"
+	"gregor/internal/storage/log"
+)
+
+// prepareQuorum plans a new metadata log on this controller, which is then the only voter.
+func (r *recovery) prepareQuorum(ctx context.Context) error {
+	dir := filepath.Clean(r.Config.MetadataDir())
+	logDir := filepath.Join(dir, raft.TopicDir)
+	if err := r.chooseCluster(); err != nil {
+		return err
+	}
+	first, err := r.firstRecords(dir)
+	if err != nil {
+		return err
+	}
+	result, err := r.rebuild(first)
+	if err != nil {
+		return err
+	}
+	self, isFormatted := r.ownVoter(dir)
+	former := r.formerVoters(result.Chosen)
+	best := metadata.NewImage(r.clusterID)
+	if result.Chosen != nil {
+		best = result.Chosen.Image
+	}
+	if err := r.checkPeers(ctx, r.controllers(former), best); err != nil {
+		return err
+	}
+	if !result.Differs && isFormatted && len(r.foreign) == 0 && r.isOnlyVoter(self, former) {
+		return notNeeded("this node is the only voter, and "+logDir, result)
+	}
+	rebuilt := raft.Rebuilt{Snapshot: r.snapshotOf(result.Image), Voter: self, Former: former, Reason: asideReason}
+	r.describeQuorum(dir, rebuilt, isFormatted, result)
+	r.plan.execute = func(context.Context, io.Writer) error {
+		return r.locked(dir, func() error { return r.writeQuorum(dir, rebuilt, isFormatted) })
+	}
+	return nil
+}
+
+// firstRecords returns the records that kafka-storage format has left for a new cluster, or the usual ones.
+func (r *recovery) firstRecords(dir string) ([]metadata.Versioned, error) {
+	values, err := raft.FirstRecords(r.FS, dir)
+	if err != nil || len(values) == 0 {
+		return controller.BootstrapRecords(), nil // damage is reported with the log
+	}
+	return controller.BootstrapFrom(values)
+}
+
+// ownVoter returns this node as a voter. isFormatted says that the metadata directory has its meta.properties and keeps it.
+func (r *recovery) ownVoter(dir string) (self journal.Voter, isFormatted bool) {
+	self = journal.Voter{ID: r.nodeID, DirectoryID: metadata.NewUUID()}
+	for _, d := range r.own {
+		if d.Path == dir && !d.ID.IsZero() && !slices.Contains(r.foreign, d) {
+			self.DirectoryID = d.ID
+			meta, _ := log.ReadMetaProperties(r.FS, dir) // it was read before
+			isFormatted = meta != nil && meta.DirectoryID == d.ID && meta.ClusterID == r.clusterID
+		}
+	}
+	if i := slices.IndexFunc(r.configuredVoters(), func(v journal.Voter) bool { return v.ID == r.nodeID }); i >= 0 {
+		self.Endpoints = r.configuredVoters()[i].Endpoints
+	}
+	if ls, err := r.Config.Listeners(); err == nil { // the settings were checked when they were parsed
+		for _, l := range ls.AdvertisedController {
+			if !slices.ContainsFunc(self.Endpoints, func(e journal.Endpoint) bool { return e.Name == l.Name }) {
+				self.Endpoints = append(self.Endpoints, journal.Endpoint{Name: l.Name, Host: cmp.Or(l.Host, "localhost"), Port: uint16(l.Port)})
+			}
+		}
+	}
+	return self, isFormatted
+}
+
+func (r *recovery) configuredVoters() (voters []journal.Voter) {
+	q, _ := r.Config.Quorum() // the settings were checked when they were parsed
+	for _, v := range q.Voters {
+		voters = append(voters, journal.Voter{ID: v.ID, Endpoints: []journal.Endpoint{{Name: r.Config.ControllerListener().Name, Host: v.Host, Port: uint16(v.Port)}}})
+	}
+	return voters
+}
+
+// formerVoters returns the other voters that the quorum had last. The log knows them best; directories remember them for a log that
+// does not name them. The addresses in the settings go first, because the operator can correct those.
+func (r *recovery) formerVoters(chosen *rebuild.Copy) []journal.Voter {
+	var known []journal.Voter
+	if chosen != nil && namesVoters(chosen) {
+		known = slices.Concat(chosen.FormerVoters, chosen.Voters)
+	} else if len(r.Directories) > 0 {
+		known = slices.MaxFunc(r.Directories, func(a, b *rebuild.Directory) int {
+			return cmp.Or(cmp.Compare(a.Seen.Epoch, b.Seen.Epoch), cmp.Compare(a.Seen.Offset, b.Seen.Offset))
+		}).Voters
+	}
+	byID := map[int32]journal.Voter{}
+	for _, v := range slices.Concat(known, r.configuredVoters()) {
+		endpoints := slices.Clone(v.Endpoints)
+		for i := range endpoints {
+			endpoints[i].Name = cmp.Or(endpoints[i].Name, r.Config.ControllerListener().Name)
+		}
+		if v.ID != r.nodeID && len(endpoints) > 0 {
+			byID[v.ID] = journal.Voter{ID: v.ID, Endpoints: endpoints}
+		}
+	}
+	return slices.SortedFunc(maps.Values(byID), func(a, b journal.Voter) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+// namesVoters reports whether the voters are in the log itself (kraft.version 1).
+func namesVoters(c *rebuild.Copy) bool {
+	return slices.ContainsFunc(c.Voters, func(v journal.Voter) bool { return len(v.Endpoints) > 0 || v.DirectoryID != journal.DirectoryID{} })
+}
+
+// isOnlyVoter reports whether this node can lead with its own log and no other vote.
+func (r *recovery) isOnlyVoter(self journal.Voter, former []journal.Voter) bool {
+	own := r.replaced()
+	isOther := func(v journal.Voter) bool {
+		return v.ID != self.ID || v.DirectoryID != self.DirectoryID && v.DirectoryID != journal.DirectoryID{}
+	}
+	if own == nil || slices.ContainsFunc(own.Voters, isOther) {
+		return false
+	}
+	return namesVoters(own) || len(former) == 0 && len(own.Voters) > 0
+}
+
+// controllers returns the addresses at which a controller of this cluster may run.
+func (r *recovery) controllers(former []journal.Voter) (all []*question) {
+	ask := func(id int32, addr string) {
+		if !slices.ContainsFunc(all, func(q *question) bool { return q.addr == addr }) {
+			all = append(all, &question{id: id, addr: addr})
+		}
+	}
+	voters := slices.Concat(r.configuredVoters(), former)
+	for _, c := range r.Copies {
+		if c.Kind != rebuild.SetAsideLog {
+			voters = append(voters, c.Voters...)
+		}
+	}
+	for _, v := range voters {
+		for _, e := range v.Endpoints {
+			if e.Name == r.Config.ControllerListener().Name {
+				ask(v.ID, addrOf(e.Host, e.Port))
+			}
+		}
+	}
+	q, _ := r.Config.Quorum()
+	for _, addr := range q.Bootstrap {
+		ask(noNodeID, addr)
+	}
+	return all
+}
+
+func (r *recovery) describeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted bool, result *rebuild.Result) {
+	p, logDir := r.plan, filepath.Join(dir, raft.TopicDir)
+	for _, d := range r.foreign {
+		add(&p.Steps, "Take %s out of cluster %s. Its metadata log, if it has one, is set aside there.", d.Path, d.ClusterID)
+	}
+	if r.replaced() != nil {
+		add(&p.Steps, "Set a copy of the old metadata log aside in %s.", dir)
+	}
+	add(&p.Steps, "Write the new metadata to %s, with node %d as the only voter.", logDir, r.nodeID)
+	if !isFormatted {
+		add(&p.Steps, "Write %s for node %d of cluster %s.", log.MetaPropertiesPath(dir), r.nodeID, r.clusterID)
+	}
+	for _, d := range r.own {
+		if d.Path != dir && !slices.Contains(r.foreign, d) && exists(r.FS, filepath.Join(d.Path, raft.TopicDir)) {
+			add(&p.Next, "Set metadata.log.dir=%s in %s, because %s has a metadata log too.", dir, r.ConfigFile, d.Path)
+		}
+	}
+	for _, c := range r.Copies {
+		if c.Kind == rebuild.OtherLog && !c.IsCommitted && len(c.Voters) == 1 && c.Voters[0].ID != r.nodeID && r.isLogOf(c, c.Voters[0].ID) {
+			add(&p.Losses, "WARNING: node %d is the only voter of %s, so it would lead beside this node. Move that directory out of its log directories before it starts again.", c.Voters[0].ID, c.Path)
+		}
+	}
+	add(&p.Next, "Start this node first: %s", r.startCommand())
+	add(&p.Next, "Start or restart the other nodes, with their files and directories as they are. Do not run this recovery on any of them.")
+	var ids, unseen []int32
+	for _, v := range rebuilt.Former {
+		ids = append(ids, v.ID)
+		if !slices.Contains(r.Empty, v.ID) && !slices.ContainsFunc(r.Directories, func(d *rebuild.Directory) bool { return d.NodeID == v.ID }) {
+			unseen = append(unseen, v.ID)
+		}
+	}
+	if len(ids) > 0 {
+		add(&p.Steps, "Let this node add %s to the quorum again, each when it runs and has caught up.", words.Named("voter", ids))
+		add(&p.Next, "Check that the voters are back: gregor metadata-quorum --bootstrap-server HOST:PORT describe --status")
+	}
+	if len(unseen) > 0 {
+		add(&p.Losses, "Not seen: %s. Changes of the metadata that only they have are lost. If their disks exist, start them instead of recovering, or add their directories with --from. "+
+			"If one of them runs where this machine cannot reach it, stop it, or the cluster may have two leaders.", words.Named("voter", unseen))
+	}
+	if result.Chosen != nil && !namesVoters(result.Chosen) && len(ids) > 0 {
+		add(&p.Steps, "From now on the voters are stored in the metadata log (kraft.version 1). controller.quorum.voters may stay in the files.")
+	}
+	r.addLastSteps()
+}
+
+// isLogOf reports whether a copy was found in a directory of a node.
+func (r *recovery) isLogOf(c *rebuild.Copy, nodeID int32) bool {
+	return slices.ContainsFunc(r.Directories, func(d *rebuild.Directory) bool { return d.ID == c.Directory && d.NodeID == nodeID })
+}
+
+// writeQuorum writes meta.properties last. Before that a new directory lacks the id that its log names as the voter, so the node
+// cannot lead, and the next recovery takes that log as a source.
+func (r *recovery) writeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted bool) error {
+	if err := r.leaveOtherCluster(); err != nil {
+		return err
+	}
+	if err := raft.Rebuild(r.FS, dir, rebuilt); err != nil {
+		return err
+	}
+	if isFormatted {
+		return nil
+	}
+	return log.FormatAs(r.FS, dir, r.clusterID, r.nodeID, rebuilt.Voter.DirectoryID)
+}
+
+// leaveOtherCluster makes the directories of a cluster without topics empty ones. Its metadata may still have users and ACLs, so it
+// is set aside, with a meta.properties that keeps it from being taken for this cluster's.
+func (r *recovery) leaveOtherCluster() error {
+	for _, d := range r.foreign {
+		if logDir := filepath.Join(d.Path, raft.TopicDir); exists(r.FS, logDir) {
+			if err := log.FormatAs(r.FS, logDir, d.ClusterID, d.NodeID, d.ID); err != nil {
+				return err
+			}
+			if err := log.WriteSetAsideReason(r.FS, logDir, asideReason); err != nil {
+				return err
+			}
+			if err := r.FS.Rename(logDir, asidePath(d.Path)); err != nil {
+				return err
+			}
+		}
+		// The marker has a broker epoch of the other cluster. meta.properties goes last: until then all is known to be that cluster's.
+		for _, name := range []string{membership.MetadataCopyFile, ".kafka_cleanshutdown", membership.MemoryFile, "meta.properties"} {
+			if err := r.FS.SyncDir(d.Path); err != nil {
+				return err
+			}
+			if err := r.FS.Remove(filepath.Join(d.Path, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+		if err := r.FS.SyncDir(d.Path); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func exists(fsys vfs.FS, path string) bool {
+	_, err := fsys.Stat(path)
+	return err == nil
+}

@@ -1,0 +1,350 @@
+package rebuild
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gregor/internal/base/words"
+	"gregor/internal/metadata"
+)
+
+// topic is a topic of the result.
+type topic struct {
+	name       string
+	id         metadata.UUID
+	partitions []*metadata.Partition
+	config     map[string]string
+	logs       []located
+
+	settingsLost bool // config has only what keeps the records
+
+	// Only a protected topic has these.
+	inherited []string          // the cleanup settings that the topic lacks in the copy
+	pins      map[string]string // the inherited values that are now in config
+}
+
+// located is a replica with its directory.
+type located struct {
+	Replica
+	dir *Directory
+}
+
+// maxPartitions is more than a topic has. A directory with a higher number is no partition.
+const maxPartitions = 1_000_000
+
+// MaxMissingPartitions limits the partitions that are added without a log, only because a directory has a higher number.
+const MaxMissingPartitions = 100_000
+
+func topicOf(image *metadata.Image, known *metadata.Topic) *topic {
+	t := &topic{name: known.Name, id: known.ID, partitions: slices.Clone(known.Partitions), config: map[string]string{}}
+	maps.Copy(t.config, image.Config(metadata.TopicConfig, known.Name))
+	t.pinInherited(image)
+	return t
+}
+
+// mergeTopics adds to the topics of the base what the directories show.
+func (b *builder) mergeTopics() error {
+	for t := range b.base.Topics() {
+		b.topics[t.Name] = topicOf(b.base, t)
+	}
+	logs := b.usableLogs()
+	if err := b.checkGaps(logs); err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(logs)) {
+		id := b.newestID(name, logs[name])
+		if t := b.topics[name]; t == nil || t.id != id {
+			if other := b.nameOf(id); other != "" {
+				return fmt.Errorf("the directories of topic %s in %s have the id %s, which is that of topic %s; give them their old name back, or move them out of the log directory",
+					name, logs[name][id][0].dir.Path, id, other)
+			}
+			b.addTopic(name, id, logs[name][id])
+		}
+		t := b.topics[name]
+		t.logs = append(logs[name][id], logs[name][metadata.ZeroUUID]...)
+		b.placeReplicas(t)
+		for _, other := range sortedIDs(logs[name]) {
+			if other != id && !other.IsZero() {
+				b.lose("Topic %s has existed twice. The one with id %s is served. The brokers set the other aside: id %s, %s.", name, id, other, whereAre(logs[name][other]))
+			}
+		}
+	}
+	b.awaitMissedMarkers()
+	b.keepRemoteParts()
+	b.stopCleanups()
+	return nil
+}
+
+// checkGaps refuses directories whose numbers are far above the others. Such a one is rather a copy with a date in its name.
+func (b *builder) checkGaps(logs map[string]map[metadata.UUID][]located) error {
+	missing := 0
+	for _, name := range slices.Sorted(maps.Keys(logs)) {
+		all := slices.Concat(slices.Collect(maps.Values(logs[name]))...)
+		last := slices.MaxFunc(all, func(x, y located) int { return cmp.Compare(x.Partition, y.Partition) })
+		known := len(all)
+		if t := b.topics[name]; t != nil {
+			known = max(known, len(t.partitions))
+		}
+		missing += max(0, int(last.Partition)+1-known)
+		if missing > MaxMissingPartitions {
+			return fmt.Errorf("with %s-%d in %s, more than %d partitions would be added that no directory has. If that is not a partition, move it out of the log directory; "+
+				"otherwise add the other brokers with --from", name, last.Partition, last.dir.Path, MaxMissingPartitions)
+		}
+	}
+	return nil
+}
+
+func sortedIDs(logs map[metadata.UUID][]located) []metadata.UUID {
+	return slices.SortedFunc(maps.Keys(logs), func(a, b metadata.UUID) int { return slices.Compare(a[:], b[:]) })
+}
+
+func (b *builder) nameOf(id metadata.UUID) string {
+	for _, t := range b.topics {
+		if t.id == id {
+			return t.name
+		}
+	}
+	return ""
+}
+
+// usableLogs returns the logs that may be served, by the name and the id of their topics. It says why it leaves the others out.
+func (b *builder) usableLogs() map[string]map[metadata.UUID][]located {
+	deleted, cameBack := b.deletedTopics(), b.restoredFromTrash()
+	usable := map[string]map[metadata.UUID][]located{}
+	var ofDeleted, strays []located
+	for _, d := range b.Directories {
+		for _, r := range d.Replicas {
+			known := b.base.TopicByID(r.TopicID)
+			if known != nil && r.Stray {
+				r.Topic = known.Name // the name of a stray directory may be shortened
+			}
+			if known != nil && known.Comeback != nil {
+				r.Topic = known.Name // the broker has missed the restore
+			}
+			r.Topic = cmp.Or(cameBack[r.TopicID], r.Topic)
+			l := located{r, d}
+			switch {
+			case r.Partition < 0 || r.Partition >= maxPartitions || metadata.ValidateTopicName(r.Topic) != nil:
+			case b.base.Trashed(r.TopicID) != nil && cameBack[r.TopicID] == "": // it stays there
+			case known == nil && deleted[r.TopicID] && cameBack[r.TopicID] == "":
+				ofDeleted = append(ofDeleted, l)
+			case r.Stray && !b.WithStrays && !isPlaced(known, l):
+				strays = append(strays, l)
+			default:
+				if usable[r.Topic] == nil {
+					usable[r.Topic] = map[metadata.UUID][]located{}
+				}
+				usable[r.Topic][r.TopicID] = append(usable[r.Topic][r.TopicID], l)
+			}
+		}
+	}
+	for name, logs := range usable {
+		if nameless := logs[metadata.ZeroUUID]; len(logs) == 1 && nameless != nil && b.topics[name] == nil {
+			delete(usable, name)
+			strays = append(strays, nameless...)
+		}
+	}
+	for _, logs := range byTopic(ofDeleted) {
+		b.Found = append(b.Found, fmt.Sprintf("Topic %s (id %s) was deleted, and does not come back. Left of it: %s.", logs[0].Topic, logs[0].TopicID, whereAre(logs)))
+	}
+	for _, logs := range byTopic(strays) {
+		if logs[0].TopicID.IsZero() {
+			b.lose("Topic %s is not served, because no directory has its id in partition.metadata: %s. The records stay on disk.", logs[0].Topic, whereAre(logs))
+		} else {
+			b.lose("Stray logs of topic %s (id %s) stay set aside: %s. Brokers do that with logs of deleted topics and moved partitions. To serve them, add --with-stray-logs.",
+				logs[0].Topic, logs[0].TopicID, whereAre(logs))
+		}
+	}
+	return usable
+}
+
+// isPlaced reports whether a topic has a replica where a log is.
+func isPlaced(t *metadata.Topic, l located) bool {
+	return t != nil && int(l.Partition) < len(t.Partitions) && t.Partitions[l.Partition].IsReplica(l.dir.NodeID)
+}
+
+func byTopic(logs []located) (groups [][]located) {
+	order := func(a, b located) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), slices.Compare(a.TopicID[:], b.TopicID[:]))
+	}
+	slices.SortStableFunc(logs, order)
+	for i, l := range logs {
+		if i == 0 || order(logs[i-1], l) != 0 {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], l)
+	}
+	return groups
+}
+
+func whereAre(logs []located) string {
+	var bytes int64
+	brokers := map[int32]bool{}
+	for _, l := range logs {
+		bytes += l.SizeBytes
+		brokers[l.dir.NodeID] = true
+	}
+	return fmt.Sprintf("%s with %s on %s", words.Count(len(logs), "log"), Bytes(bytes), words.Named("broker", slices.Sorted(maps.Keys(brokers))))
+}
+
+// deletedTopics returns the topics that a log deletes, and those that an earlier state of the chosen history has had.
+func (b *builder) deletedTopics() map[metadata.UUID]bool {
+	deleted := map[metadata.UUID]bool{}
+	for _, c := range b.ranked {
+		for _, id := range c.Deleted {
+			deleted[id] = true
+		}
+		if b.Chosen.includes(c) {
+			for t := range c.Image.Topics() {
+				deleted[t.ID] = b.base.TopicByID(t.ID) == nil
+			}
+		}
+	}
+	return deleted
+}
+
+// newestID returns the id of the topic that has had a name last: the one that a broker has served at the latest time. Directories
+// that remember nothing count with the time when the log was created.
+func (b *builder) newestID(name string, logs map[metadata.UUID][]located) metadata.UUID {
+	var newest metadata.UUID
+	newestMs := int64(-1 << 63)
+	if known := b.topics[name]; known != nil {
+		newest = known.id
+	}
+	inBase := newest
+	for _, id := range sortedIDs(logs) {
+		for _, l := range logs[id] {
+			// The base has gone on from what this directory has seen. So another topic of the name in the base is the later one.
+			isSuperseded := !inBase.IsZero() && id != inBase && (b.Chosen.relationTo(l.dir) == confirmed || l.Stray)
+			servedMs := l.CreatedMs
+			if !l.Stray && !l.dir.Seen.IsZero() {
+				servedMs = l.dir.Seen.TimestampMs
+			}
+			if !id.IsZero() && !isSuperseded && (servedMs > newestMs || servedMs == newestMs && id == inBase) {
+				newest, newestMs = id, servedMs
+			}
+		}
+	}
+	return newest
+}
+
+// addTopic adds a topic that the base lacks: as another copy has it, or else without partitions.
+func (b *builder) addTopic(name string, id metadata.UUID, logs []located) {
+	b.Differs = true
+	if old := b.topics[name]; old != nil {
+		b.change("Remove topic %s with id %s, because the directories have a later topic of that name.", name, old.id)
+	}
+	for _, c := range b.ranked {
+		if t := c.Image.TopicByID(id); t != nil && t.Name == name {
+			b.topics[name], b.lent[c] = topicOf(c.Image, t), true
+			b.change("Add topic %s (id %s) with its settings and replicas from %s.", name, id, c.Path)
+			return
+		}
+	}
+	if t := b.base.Trashed(id); t != nil {
+		b.addFromTrash(name, t)
+		return
+	}
+	t := &topic{name: name, id: id, logs: logs}
+	b.topics[name] = t
+	count := int32(0)
+	for _, l := range logs {
+		count = max(count, l.Partition+1)
+	}
+	if internal, ok := b.Internal[name]; ok {
+		count, t.config = internalPartitions(internal, count, logs), maps.Clone(internal.Config)
+		b.change("Add the internal topic %s (id %s) with %s and its usual settings: %s. If it had another number of partitions, set %s in the properties file before you add --execute.",
+			name, id, words.Count(count, "partition"), whereAre(logs), internal.Setting)
+	} else {
+		t.config = map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
+		t.settingsLost = true
+		b.change("Add topic %s (id %s) with %s: %s.", name, id, words.Count(count, "partition"), whereAre(logs))
+		b.lose("The settings of topic %s are lost. It gets cleanup.policy=delete, retention.ms=-1 and retention.bytes=-1, so it deletes and compacts nothing until you set them again.", name)
+	}
+	t.partitions = make([]*metadata.Partition, count)
+}
+
+// internalPartitions returns the number of partitions of an internal topic, of which found are known. It decides where a group or
+// a transaction is stored, so it must be the old one. The setting is right unless it was changed later, or only the brokers have
+// it. Then the directories show far fewer partitions, and no gaps.
+func internalPartitions(t InternalTopic, found int32, logs []located) int32 {
+	const near = 10 // so many partitions in a row are hardly all on brokers that were not given
+	present := map[int32]bool{}
+	for _, l := range logs {
+		present[l.Partition] = true
+	}
+	if t.Partitions-found <= near || t.IsSet && len(present) < int(found) {
+		return max(found, t.Partitions)
+	}
+	return found
+}
+
+// placeReplicas makes each log of a topic a replica, and adds the partitions that the metadata lacks.
+func (b *builder) placeReplicas(t *topic) {
+	isNew := len(t.partitions) == 0 || t.partitions[0] == nil
+	before := len(t.partitions)
+	// The fullest log comes first: it is the preferred leader of a new partition, and counts if a broker has two.
+	slices.SortStableFunc(t.logs, func(x, y located) int {
+		return cmp.Or(cmp.Compare(x.Partition, y.Partition), cmp.Compare(y.LatestEpoch, x.LatestEpoch), cmp.Compare(y.EndOffset, x.EndOffset),
+			cmp.Compare((x.dir.NodeID+x.Partition)%7, (y.dir.NodeID+y.Partition)%7)) // the last spreads the leaders
+	})
+	placed := map[[2]int32]bool{}
+	for _, l := range t.logs {
+		for int(l.Partition) >= len(t.partitions) {
+			t.partitions = append(t.partitions, nil)
+		}
+		if key := [2]int32{l.Partition, l.dir.NodeID}; !placed[key] {
+			placed[key] = true
+			b.place(t, l, isNew || int(l.Partition) >= before)
+		}
+	}
+	if !isNew && len(t.partitions) > before {
+		b.Differs = true
+		b.change("Raise the partitions of topic %s from %d to %d, as its directories show.", t.name, before, len(t.partitions))
+	}
+	for i, p := range t.partitions {
+		if p == nil {
+			t.partitions[i] = b.withoutLog(t)
+		}
+	}
+}
+
+// place makes a log a replica of its partition.
+func (b *builder) place(t *topic, l located, isNew bool) {
+	p := metadata.Partition{Leader: metadata.NoLeader}
+	if old := t.partitions[l.Partition]; old != nil {
+		p = *old
+	}
+	if !isNew && b.base.TopicByID(t.id) != nil && b.Chosen.relationTo(l.dir) == confirmed && !l.Stray {
+		return // the metadata knows all that this directory knows
+	}
+	dirs := make([]metadata.UUID, len(p.Replicas))
+	for i, id := range p.Replicas {
+		dirs[i] = p.Dir(id)
+	}
+	switch i := slices.Index(p.Replicas, l.dir.NodeID); {
+	case i < 0 && !isNew && l.EndOffset == 0:
+		return
+	case i < 0:
+		p.Replicas, dirs = append(slices.Clone(p.Replicas), l.dir.NodeID), append(dirs, l.dir.ID)
+		if !isNew {
+			b.Differs = true
+			b.change("Add broker %d to the replicas of %s-%d, because %s has its records up to offset %d.", l.dir.NodeID, t.name, l.Partition, l.dir.Path, l.EndOffset)
+		}
+	case l.EndOffset > 0: // an empty log may stand in for one on a disk that is missing
+		dirs[i] = l.dir.ID
+	}
+	p.Dirs = dirs
+	t.partitions[l.Partition] = &p
+}
+
+// withoutLog returns a partition that no metadata knows and no directory has. Brokers that were not given may have it. If none is
+// known, its replica counts as lost, so that it does not begin again at offset 0 before the operator gives it up.
+func (b *builder) withoutLog(t *topic) *metadata.Partition {
+	if len(b.Unseen) > 0 {
+		return &metadata.Partition{Leader: metadata.NoLeader, Replicas: b.Unseen, Dirs: make([]metadata.UUID, len(b.Unseen))}
+	}
+	return &metadata.Partition{Leader: metadata.NoLeader, Replicas: []int32{t.logs[0].dir.NodeID}, Dirs: []metadata.UUID{t.id}} // the id of no directory
+}

@@ -1,0 +1,361 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gregor/internal/base/holder"
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/metadata"
+	"gregor/internal/node/membership"
+	"gregor/internal/node/recovery/rebuild"
+	"gregor/internal/storage/log"
+)
+
+// sources reads directories and files, and has what they say. It changes nothing.
+type sources struct {
+	rebuild.Evidence
+	fs     vfs.FS
+	nodeID int32                // of this node; noNodeID if nothing tells
+	own    []*rebuild.Directory // this node's, without those that no node has used
+	read   map[string]bool      // paths
+	notes  []string
+
+	// From the settings of this node and of exports.
+	internal                  map[string]rebuild.InternalTopic
+	authorizer, allowEveryone bool
+}
+
+const noNodeID = -1
+
+func explainLock(dir string, err error) error {
+	var locked *vfs.LockedError
+	if errors.As(err, &locked) {
+		return fmt.Errorf("%w: %s is held by %s; stop it first", ErrRunning, dir, holder.OfLock(locked.PID))
+	}
+	return err
+}
+
+// readOwn reads the directories of a node that does not run.
+func readOwn(fsys vfs.FS, v *config.Values) (*sources, error) {
+	s := &sources{fs: fsys, nodeID: noNodeID, read: map[string]bool{}, internal: map[string]rebuild.InternalTopic{}}
+	s.authorizer = v.HasAuthorizer()
+	s.allowEveryone = s.authorizer && v.Bool("allow.everyone.if.no.acl.found")
+	for name, t := range v.InternalTopics() {
+		isSet := v.Source(t.PartitionsKey) != config.SourceDefault
+		s.internal[name] = rebuild.InternalTopic{Partitions: v.Int32(t.PartitionsKey), Setting: t.PartitionsKey, IsSet: isSet, Config: t.Config}
+	}
+	if err := s.addRemoteLogTopic(v); err != nil {
+		return nil, err
+	}
+	if id, ok := v.NodeID(); ok {
+		s.nodeID = id
+	}
+	for _, dir := range v.Directories() {
+		kind := rebuild.OtherLog
+		if !v.OnZooKeeper() && filepath.Clean(dir) == filepath.Clean(v.MetadataDir()) {
+			kind = rebuild.Replaced
+		}
+		d, err := s.readLogDir(dir, kind)
+		switch {
+		case errors.Is(err, ErrRunning):
+			return nil, err
+		case err != nil:
+			return nil, fmt.Errorf("%w. If that disk is broken for good, take %s out of the properties file", err, dir)
+		case d == nil:
+			add(&s.notes, "%s: empty or missing. If its disk is just unmounted, mount it instead of recovering.", dir)
+			continue
+		case s.nodeID == noNodeID:
+			s.nodeID = d.NodeID
+		case d.NodeID != noNodeID && d.NodeID != s.nodeID:
+			return nil, fmt.Errorf("%s belongs to node %d, but this is node %d; correct the properties file, or mount the right disk. Directories of other nodes are given with --from", dir, d.NodeID, s.nodeID)
+		}
+		s.own = append(s.own, d)
+	}
+	if s.nodeID == noNodeID && v.IsAlone() {
+		s.nodeID = 1 // as in a start
+		if q, _ := v.Quorum(); len(q.Voters) == 1 {
+			s.nodeID = q.Voters[0].ID
+		}
+	}
+	if s.nodeID == noNodeID && (!v.OnZooKeeper() || len(s.own) > 0) {
+		return nil, errors.New("the id of this node is not known; set node.id (broker.id with ZooKeeper) to the id that it had")
+	}
+	for _, d := range s.own {
+		d.NodeID = s.nodeID
+	}
+	return s, nil
+}
+
+// readPath reads one argument of --from.
+func (s *sources) readPath(path string) error {
+	path = filepath.Clean(path)
+	info, err := s.fs.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("--from %s: no such file or directory", path)
+	case err != nil:
+		return fmt.Errorf("--from: %w", err)
+	case s.read[path]:
+		return nil
+	case info.Mode().IsRegular():
+		return s.readFile(path)
+	case !info.IsDir():
+		return fmt.Errorf("--from %s: this is a pipe or a device; copy its content to a file", path)
+	}
+	entries, err := s.fs.ReadDir(path)
+	if err != nil {
+		return fmt.Errorf("--from: %w", err)
+	}
+	if isMetadataLog(path, entries) {
+		if err := vfs.CheckUnlocked(s.fs, log.LockPath(filepath.Dir(path))); err != nil {
+			return explainLock(filepath.Dir(path), err)
+		}
+		return s.readMetadataLog(path, rebuild.OtherLog, s.around(path))
+	}
+	d, err := s.readLogDir(path, rebuild.OtherLog)
+	switch {
+	case err != nil:
+		return err
+	case d == nil:
+		add(&s.notes, "%s: has no files of a node. --from takes a directory of log.dirs, which has meta.properties, and not one above or below it.", path)
+	case d.NodeID == noNodeID && len(d.Replicas) > 0:
+		return fmt.Errorf("--from %s: no meta.properties tells which broker its partitions belong to; run `gregor recover --config FILE --export OUT` with that broker's properties, and give OUT", path)
+	case d.NodeID == noNodeID:
+		s.Directories = s.Directories[:len(s.Directories)-1]
+	}
+	return nil
+}
+
+func isMetadataLog(path string, entries []fs.DirEntry) bool {
+	return strings.HasPrefix(filepath.Base(path), raft.TopicDir) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "quorum-state" })
+}
+
+// around returns what is known of the log directory that a path is in; nothing if it is in none.
+func (s *sources) around(path string) *rebuild.Directory {
+	d, err := s.identify(filepath.Dir(path))
+	if err != nil {
+		return &rebuild.Directory{}
+	}
+	return d
+}
+
+// readLogDir reads a log directory. It returns nil if no node has used it.
+func (s *sources) readLogDir(path string, logKind rebuild.Kind) (*rebuild.Directory, error) {
+	path = filepath.Clean(path)
+	s.read[path] = true
+	entries, err := s.fs.ReadDir(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := vfs.CheckUnlocked(s.fs, log.LockPath(path)); err != nil {
+		return nil, explainLock(path, err)
+	}
+	d, err := s.identify(path)
+	if err != nil {
+		return nil, err
+	}
+	copies := len(s.Copies)
+	for _, e := range entries {
+		name := filepath.Join(path, e.Name())
+		topic, partition, isPartition := log.ParsePartitionDirName(e.Name())
+		switch {
+		case e.Name() == raft.TopicDir:
+			err = s.readMetadataLog(name, logKind, d)
+		case e.Name() == membership.MetadataCopyFile:
+			s.readSnapshot(name, d)
+		case isPartition && !e.Type().IsRegular():
+			err = s.readReplica(d, name, rebuild.Replica{Topic: topic, Partition: partition})
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if err := s.readSetAside(d); err != nil {
+		return nil, err
+	}
+	if d.ClusterID == "" && d.NodeID == noNodeID && len(d.Replicas) == 0 && len(s.Copies) == copies {
+		return nil, nil
+	}
+	s.Directories = append(s.Directories, d)
+	return d, nil
+}
+
+// identify reads meta.properties and the memory of a directory.
+func (s *sources) identify(path string) (*rebuild.Directory, error) {
+	d := &rebuild.Directory{Path: path, NodeID: noNodeID}
+	meta, err := log.ReadMetaProperties(s.fs, path)
+	if err != nil {
+		return nil, err
+	}
+	m, err := membership.ReadMemory(s.fs, path)
+	if errors.Is(err, membership.ErrDamagedMemory) {
+		add(&s.notes, "Ignored: %v.", err)
+	} else if err != nil {
+		return nil, err
+	}
+	if m != nil {
+		remember(d, m)
+	}
+	if meta == nil {
+		return d, nil
+	}
+	if m != nil && (meta.ClusterID != "" && meta.ClusterID != m.ClusterID || meta.NodeID != noNodeID && meta.NodeID != m.NodeID) {
+		return nil, fmt.Errorf("%s says node %d of cluster %s, but the directory was last used by node %d of cluster %s; delete that file, and the old ids count again",
+			log.MetaPropertiesPath(path), meta.NodeID, meta.ClusterID, m.NodeID, m.ClusterID)
+	}
+	d.ClusterID, d.NodeID, d.ZooKeeper = cmp.Or(meta.ClusterID, d.ClusterID), max(meta.NodeID, d.NodeID), meta.Version == 0
+	d.ID = cmp.Or(meta.DirectoryID, d.ID)
+	if d.ID.IsZero() { // the epochs of Apache Kafka on ZooKeeper are no offsets
+		return d, nil
+	}
+	epoch, _, err := log.ReadCleanShutdown(s.fs, path)
+	d.BrokerEpoch = max(d.BrokerEpoch, epoch)
+	return d, err
+}
+
+func remember(d *rebuild.Directory, m *membership.Memory) {
+	d.ClusterID, d.NodeID, d.ID, d.ZooKeeper = m.ClusterID, m.NodeID, metadata.UUID(m.DirectoryID), m.ZooKeeper
+	d.Seen, d.NextProducerID, d.BrokerEpoch = m.Seen, m.NextProducerID, m.Registration.BrokerEpoch
+	for _, known := range m.Directories {
+		if known.BrokerEpoch == m.Registration.BrokerEpoch { // the others were gone before the last start
+			d.Siblings = append(d.Siblings, rebuild.Sibling{ID: metadata.UUID(known.ID), Path: known.Path})
+		}
+	}
+	for _, v := range m.Voters {
+		host, portText, _ := net.SplitHostPort(v.Address)
+		if port, err := strconv.ParseUint(portText, 10, 16); err == nil {
+			d.Voters = append(d.Voters, journal.Voter{ID: v.ID, Endpoints: []journal.Endpoint{{Host: host, Port: uint16(port)}}})
+		}
+	}
+}
+
+// addRemoteLogTopic adds __remote_log_metadata to the internal topics. The number of its partitions decides where brokers look for the
+// remote segments of a topic.
+func (s *sources) addRemoteLogTopic(v *config.Values) error {
+	const key = "rlmm.config.remote.log.metadata.topic.num.partitions"
+	plugins, err := v.Plugins()
+	if err != nil {
+		return err
+	}
+	s.internal[metadata.RemoteLogTopic] = rebuild.InternalTopic{
+		Partitions: plugins.Int32(key),
+		Setting:    key,
+		IsSet:      plugins.Source(key) != config.SourceDefault,
+		Config: map[string]string{
+			"cleanup.policy":                 "delete",
+			"retention.ms":                   "-1",
+			"retention.bytes":                "-1",
+			"unclean.leader.election.enable": "false",
+		},
+	}
+	return nil
+}
+
+func (s *sources) readReplica(d *rebuild.Directory, path string, r rebuild.Replica) error {
+	in, err := log.Inspect(s.fs, path)
+	if err != nil {
+		return fmt.Errorf("cannot read a partition: %w", err)
+	}
+	r.TopicID, r.CreatedMs, r.LatestEpoch = in.TopicID, in.CreatedMs, in.LatestEpoch
+	r.EndOffset, r.NextProducerID, r.SizeBytes = in.EndOffset, in.NextProducerID, in.SizeBytes
+	r.HasOpenTxn = in.HasOpenTxn()
+	r.Tiered = in.Tiered
+	r.StartsEarlier = in.StartsEarlier
+	if !r.TopicID.IsZero() || r.SizeBytes > 0 {
+		d.Replicas = append(d.Replicas, r)
+	}
+	return nil
+}
+
+// readSetAside reads the stray logs of a directory, and the metadata logs that were set aside there.
+func (s *sources) readSetAside(d *rebuild.Directory) error {
+	list, err := log.ListSetAside(s.fs, d.Path)
+	for _, a := range list {
+		path := filepath.Join(d.Path, a.Name)
+		switch {
+		case a.MetadataLog:
+			err = s.readMetadataLog(path, rebuild.SetAsideLog, d)
+		case a.ComesBack:
+			err = s.readReplica(d, path, rebuild.Replica{Topic: a.Topic, Partition: a.Partition, Stray: true, Trashed: a.WentIntoTrash()})
+		}
+		if err != nil {
+			break
+		}
+	}
+	return err
+}
+
+// readMetadataLog reads a metadata log in the directory d. One that was set aside may say that it is of another cluster.
+func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Directory) error {
+	if s.read[path] {
+		return nil
+	}
+	s.read[path] = true
+	clusterID := d.ClusterID
+	if meta, _ := log.ReadMetaProperties(s.fs, path); meta != nil {
+		clusterID = meta.ClusterID
+	}
+	c, err := loadMetadataLog(s.fs, path, kind, clusterID)
+	if err != nil {
+		return err
+	}
+	c.Directory = d.ID
+	if d.Seen.IsZero() && c.IsCommitted && kind != rebuild.SetAsideLog { // an older version keeps no memory, but has acted on this log
+		d.Seen = c.LastData()
+	}
+	s.Copies = append(s.Copies, c)
+	return nil
+}
+
+func loadMetadataLog(fsys vfs.FS, path string, kind rebuild.Kind, clusterID string) (*rebuild.Copy, error) {
+	loader := rebuild.NewLoader(path, kind, clusterID)
+	stored, err := raft.ReadStored(fsys, path, loader.Load, loader.Commit)
+	if err != nil {
+		return nil, err
+	}
+	if loader.Err != nil {
+		return nil, errNotUnderstood(path, loader.Err)
+	}
+	c := loader.Copy(stored.End, stored.Epoch, stored.Damage)
+	c.Voters, c.IsCommitted = stored.Voters, stored.IsCommitted
+	if c.FormerVoters, err = raft.ReadFormerVoters(fsys, path); err != nil {
+		c.Damage = append(c.Damage, err.Error())
+	}
+	return c, nil
+}
+
+// errNotUnderstood refuses a copy with intact records that this version cannot apply. Going on would drop them and all later ones.
+func errNotUnderstood(path string, cause error) error {
+	return fmt.Errorf("%s has records that this version cannot apply: %w. Use the version that wrote them; or, to go on without this copy, move it to another place", path, cause)
+}
+
+// readSnapshot reads a broker's copy of the metadata in ZooKeeper.
+func (s *sources) readSnapshot(path string, d *rebuild.Directory) {
+	s.read[path] = true
+	loader := rebuild.NewLoader(path, rebuild.SnapshotFile, d.ClusterID)
+	snapshot, err := raft.ReadSnapshotFile(s.fs, path)
+	if err == nil {
+		err = loader.Load(snapshot)
+	}
+	var damage []string
+	if err != nil {
+		damage = append(damage, err.Error())
+	}
+	c := loader.Copy(snapshot.LastOffset+1, snapshot.Epoch, damage)
+	c.Directory = d.ID
+	s.Copies = append(s.Copies, c)
+}

@@ -1,0 +1,149 @@
+package settings
+
+import (
+	"log/slog"
+	"maps"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/config"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica"
+)
+
+// Dynamic applies settings that were changed at run time.
+type Dynamic struct {
+	node int32
+	live *config.Live
+	log  *slog.Logger
+
+	applied      map[string]string // cleanupSettings of the last image whose settings were valid
+	cleanupStale atomic.Bool       // the metadata has other cleanupSettings than those in force
+	invalid      health.Board      // has a problem while the last image is not applied
+
+	mu           sync.Mutex        // guards the fields below, and keeps updates in order
+	cluster, own map[string]string // of the last image whose settings were valid
+	reported     map[string]bool   // the unresolved references that are in the log
+	retry        *time.Timer       // nil until a reference is unresolved
+	closed       bool
+}
+
+// NewDynamic returns a Dynamic that changes live.
+func NewDynamic(node int32, live *config.Live, log *slog.Logger) *Dynamic {
+	return &Dynamic{node: node, live: live, log: log}
+}
+
+// Publish implements metadata.Publisher.
+func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
+	if !changesBrokerConfig(delta, p.node) {
+		return
+	}
+	cluster, own := image.Config(metadata.BrokerConfig, ""), image.Config(metadata.BrokerConfig, strconv.Itoa(int(p.node)))
+	wanted := cleanupSettings(cluster, own)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.live.Update(cluster, own); err != nil {
+		p.log.Error("cannot apply the changed configuration; the previous one stays in force", "error", err.Error())
+		p.cleanupStale.Store(!maps.Equal(wanted, p.applied))
+		if p.cleanupStale.Load() {
+			p.log.Error("retention and compaction are suspended, because their changed defaults are not in force; correct the invalid setting with kafka-configs")
+		}
+		p.invalid.Set(health.SettingNotApplied, "broker", err.Error())
+		return
+	}
+	p.invalid.Clear(health.SettingNotApplied, "broker")
+	p.applied = wanted
+	p.cluster, p.own = cluster, own
+	p.cleanupStale.Store(p.cleanupUnresolved())
+	p.watchReferences()
+	p.log.Info("configuration changed", "cluster_overrides", len(cluster), "broker_overrides", len(own))
+}
+
+// ReportProblems reports the stored settings that are not in force. It is for [health.Board.Watch].
+func (p *Dynamic) ReportProblems(report health.Report) {
+	p.invalid.ReportTo(report)
+	if class := p.live.Load().String("replica.selector.class"); !isKnownSelector(class) {
+		report(health.Problem{Kind: health.DoubtfulSetting, Subject: "replica.selector.class", Detail: class + " is unknown, so consumers read from leaders only"})
+	}
+	for _, u := range p.live.Load().Unresolved() {
+		report(health.Problem{Kind: health.SettingNotApplied, Subject: u.Key, Detail: "cannot be resolved: " + u.Cause.Error()})
+	}
+	if p.cleanupStale.Load() {
+		const detail = "suspended, because one of their settings could not be applied; they resume with the next valid change of the broker's settings"
+		report(health.Problem{Kind: health.SettingNotApplied, Subject: "retention and compaction", Detail: detail})
+	}
+}
+
+func hasCoordinator(broker *config.Values, topic string) bool {
+	_, found := broker.InternalTopics()[topic]
+	return found
+}
+
+// TopicConfig returns the settings of a topic with the broker's defaults that are in force.
+func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replica.TopicConfig, error) {
+	c, err := Topic(p.live.Load(), overrides)
+	if err == nil && topic == metadata.RemoteLogTopic {
+		keepForGood(c.Log)
+	}
+	// A coordinator loads its partition from the disk, and must not depend on the store. Kafka, too, ignores the setting here.
+	if err == nil && c.Log.Tiering.Enabled && hasCoordinator(p.live.Load(), topic) {
+		c.Log.Tiering = log.Tiering{}
+	}
+	if err == nil && p.cleanupStale.Load() {
+		c.Log = c.Log.Provisional()
+	}
+	return c, err
+}
+
+// cleanupSettings returns the settings that decide which records are deleted or compacted. Later layers override earlier ones.
+func cleanupSettings(layers ...map[string]string) map[string]string {
+	found := map[string]string{}
+	for _, layer := range layers {
+		for name, value := range layer {
+			if decidesCleanup(name) {
+				found[name] = value
+			}
+		}
+	}
+	return found
+}
+
+func decidesCleanup(name string) bool {
+	for _, prefix := range [...]string{"log.retention.", "log.local.retention.", "log.cleaner.", "log.cleanup.policy"} {
+		if strings.HasPrefix(name, prefix) {
+			return true
+		}
+	}
+	return false
+}
+
+// changesBrokerConfig reports whether a delta changes the settings of all brokers, or those of one node.
+func changesBrokerConfig(delta *metadata.Delta, node int32) bool {
+	return delta.ConfigChanged(metadata.BrokerConfig, "") || delta.ConfigChanged(metadata.BrokerConfig, strconv.Itoa(int(node)))
+}
+
+// ReplicaPublisher passes an image to the replicas, and after it the broker's defaults that the image has changed.
+//
+// The order matters. One image may set retention.ms=-1 for a topic and lower log.retention.ms for the cluster. If the logs got the
+// new default as soon as Dynamic has applied it, that topic would have the short retention for a moment. In this order
+// the overrides and the defaults of a log always come from the same image.
+type ReplicaPublisher struct {
+	NodeID   int32
+	Replicas interface { // a [replica.Manager]
+		metadata.Publisher
+		Reconfigure()
+	}
+}
+
+// Publish implements metadata.Publisher.
+func (p ReplicaPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
+	p.Replicas.Publish(delta, image)
+	if changesBrokerConfig(delta, p.NodeID) {
+		p.Replicas.Reconfigure()
+	}
+}

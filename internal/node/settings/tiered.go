@@ -1,0 +1,96 @@
+package settings
+
+import (
+	"math"
+	"time"
+
+	"gregor/internal/config"
+	"gregor/internal/network/quota"
+	"gregor/internal/tiered/feed"
+	"gregor/internal/tiered/reader"
+	"gregor/internal/tiered/tasks"
+)
+
+// RemoteLogTopic returns the shape of a new __remote_log_metadata. Unless the plugin's settings say otherwise, it has no more
+// replicas than __consumer_offsets, so that a small cluster needs no further setting.
+func RemoteLogTopic(broker, plugins *config.Values) feed.Options {
+	const replicasKey = "rlmm.config.remote.log.metadata.topic.replication.factor"
+	replicas := plugins.Int(replicasKey)
+	if plugins.Source(replicasKey) == config.SourceDefault {
+		replicas = min(replicas, broker.Int("offsets.topic.replication.factor"))
+	}
+	return feed.Options{
+		Partitions:        plugins.Int32("rlmm.config.remote.log.metadata.topic.num.partitions"),
+		ReplicationFactor: int16(replicas),
+		MinISR:            min(replicas, plugins.Int("rlmm.config.remote.log.metadata.topic.min.isr")),
+	}
+}
+
+// TieredTasks returns the settings of the copier and the expirer.
+func TieredTasks(live *config.Live, plugins *config.Values) tasks.Options {
+	v := live.Load()
+	var uploadLimit int64
+	if key := "rsm.config.upload.rate.limit.bytes.per.second"; plugins.Has(key) {
+		uploadLimit = plugins.Int64(key)
+	}
+	return tasks.Options{
+		Interval: v.Millis("remote.log.manager.task.interval.ms"),
+		Backoff: tasks.Backoff{
+			First:  v.Millis("remote.log.manager.task.retry.backoff.ms"),
+			Max:    v.Millis("remote.log.manager.task.retry.backoff.max.ms"),
+			Jitter: v.Float("remote.log.manager.task.retry.jitter"),
+		},
+		MaxCustomBytes: v.Int("remote.log.metadata.custom.metadata.max.bytes"),
+		Copiers:        func() int { return live.Load().Int("remote.log.manager.copier.thread.pool.size") },
+		Expirers:       func() int { return live.Load().Int("remote.log.manager.expiration.thread.pool.size") },
+		Followers:      func() int { return live.Load().Int("remote.log.manager.follower.thread.pool.size") },
+		CopyBytesPerSecond: func() int64 {
+			return zeroIfUnlimited(live.Load().Int64("remote.log.manager.copy.max.bytes.per.second"))
+		},
+		CopyWindow: quota.Window{
+			Samples: v.Int("remote.log.manager.copy.quota.window.num"),
+			Width:   time.Duration(v.Int("remote.log.manager.copy.quota.window.size.seconds")) * time.Second,
+		},
+		UploadBytesPerSecond: uploadLimit,
+	}
+}
+
+// BackupInterval returns how often a broker saves topic settings and committed offsets in the store.
+func BackupInterval(v *config.Values) time.Duration {
+	const key = "remote.log.backup.interval.ms"
+	if v.Has(key) {
+		return v.Millis(key)
+	}
+	return max(v.Millis("remote.log.manager.task.interval.ms"), time.Second)
+}
+
+// RemoteReads returns the settings of the reader of remote records.
+func RemoteReads(live *config.Live) reader.Options {
+	v := live.Load()
+	return reader.Options{
+		CacheBytes:      v.Int64("remote.log.cache.bytes"),
+		IndexCacheBytes: indexCacheBytes(v),
+		Threads:         func() int { return live.Load().Int("remote.log.reader.threads") },
+		MaxBytesPerSecond: func() int64 {
+			return zeroIfUnlimited(live.Load().Int64("remote.log.manager.fetch.max.bytes.per.second"))
+		},
+		QuotaWindow: quota.Window{
+			Samples: v.Int("remote.log.manager.fetch.quota.window.num"),
+			Width:   time.Duration(v.Int("remote.log.manager.fetch.quota.window.size.seconds")) * time.Second,
+		},
+	}
+}
+
+// indexCacheBytes returns the limit of the indexes of remote segments. Kafka's setting is about files, and its default is too much
+// for memory, so it can only lower the reader's own limit.
+func indexCacheBytes(v *config.Values) int64 {
+	return min(reader.DefaultIndexCacheBytes, v.Int64("remote.log.index.file.cache.total.size.bytes"))
+}
+
+// zeroIfUnlimited turns Kafka's value for a rate without a limit into that of the parts.
+func zeroIfUnlimited(rate int64) int64 {
+	if rate == math.MaxInt64 {
+		return 0
+	}
+	return rate
+}

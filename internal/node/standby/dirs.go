@@ -1,0 +1,118 @@
+package standby
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/node/membership"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+)
+
+// usedByApache reports whether Apache Kafka may have been the last to use a directory. On ZooKeeper it usually writes no
+// directory id, and it never writes into the lock file.
+func usedByApache(disk vfs.FS, dirs []string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool {
+		m, err := log.ReadMetaProperties(disk, dir)
+		if err != nil || m == nil {
+			return false
+		}
+		lock, err := disk.Stat(filepath.Join(dir, ".lock"))
+		return m.DirectoryID == [16]byte{} || err != nil || lock.Size() == 0
+	})
+}
+
+// releasedByApache returns an error while a directory is locked. clean says that all have the marker of a clean shutdown,
+// which Apache Kafka writes before it unlocks them.
+func releasedByApache(disk vfs.FS, dirs []string) (clean bool, err error) {
+	clean = true
+	for _, dir := range dirs {
+		path := filepath.Join(dir, ".lock")
+		if _, err := disk.Stat(path); !errors.Is(err, fs.ErrNotExist) { // Apache Kafka deletes it when it unlocks
+			lock, err := disk.Lock(path)
+			if err != nil {
+				return false, err
+			}
+			if err := errors.Join(lock.Close(), emptyFile(disk, path)); err != nil && !errors.Is(err, fs.ErrNotExist) { // see usedByApache
+				return false, err
+			}
+		}
+		_, err := disk.Stat(filepath.Join(dir, ".kafka_cleanshutdown"))
+		clean = clean && err == nil
+	}
+	return clean, nil
+}
+
+// emptyFile cuts an existing file to nothing.
+func emptyFile(disk vfs.FS, path string) error {
+	f, err := disk.Reopen(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(0), f.Close())
+}
+
+// CheckDirs returns why this user cannot start a broker on the log directories of a broker of Apache Kafka on
+// ZooKeeper. That broker may be running. It changes nothing.
+func CheckDirs(disk vfs.FS, v *config.Values, clusterID string) (problems []error) {
+	if id, err := membership.Identify(disk, v); err != nil {
+		return []error{err}
+	} else if id.ClusterID != "" && id.ClusterID != clusterID {
+		return []error{fmt.Errorf("%w: log.dirs belongs to cluster %s, but ZooKeeper holds cluster %s; correct log.dirs or zookeeper.connect", membership.ErrIdentity, id.ClusterID, clusterID)}
+	}
+	for _, dir := range v.LogDirs() {
+		meta, err := disk.Reopen(log.MetaPropertiesPath(dir))
+		if err != nil {
+			problems = append(problems, fmt.Errorf("%w; run gregor on the machine of Apache Kafka's broker, as its user and with its log.dirs", err))
+			continue
+		}
+		_ = meta.Close()
+		entries, err := disk.ReadDir(dir)
+		if err != nil {
+			problems = append(problems, err)
+		}
+		for _, e := range entries {
+			name := e.Name()
+			if e.Type().IsRegular() || !strings.Contains(name, "-") || strings.HasSuffix(name, "-delete") || strings.HasSuffix(name, "-stray") {
+				continue
+			}
+			if err := checkRecordFormat(disk, filepath.Join(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				problems = append(problems, err)
+			}
+		}
+	}
+	return problems
+}
+
+// checkRecordFormat looks at the first batch of each segment of a partition. Formats only rise within a log.
+func checkRecordFormat(disk vfs.FS, dir string) error {
+	entries, err := disk.ReadDir(dir)
+	for _, e := range entries {
+		if filepath.Ext(e.Name()) != ".log" {
+			continue
+		}
+		f, err := disk.Open(filepath.Join(dir, e.Name()))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // retention
+		} else if err != nil {
+			return err
+		}
+		var start [17]byte // up to the magic byte; zeros in a preallocated segment
+		_, err = f.ReadAt(start[:], 0)
+		_ = f.Close()
+		if err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+		if magic := start[len(start)-1]; err == nil && magic < record.Magic && start != [len(start)]byte{} {
+			return fmt.Errorf("%s has records of format %d, which gregor cannot serve; wait for retention, delete them with kafka-delete-records, or copy the topic to a new one", f.Name(), magic)
+		}
+	}
+	return err
+}

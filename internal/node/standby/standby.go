@@ -1,0 +1,147 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/controller/journal/zk"
+	"gregor/internal/metadata"
+	"gregor/internal/network/listeners"
+	"gregor/internal/node/membership"
+)
+
+// How often a standby looks at ZooKeeper. During the freeze the time adds to the pause of the clients.
+const (
+	standbyInterval       = 200 * time.Millisecond
+	frozenStandbyInterval = 25 * time.Millisecond
+)
+
+// Options are the arguments of Wait.
+type Options struct {
+	Config    *config.Values
+	Disk      vfs.FS
+	ID        membership.Identity
+	Listeners *listeners.Set // not open yet
+	ZooKeeper zk.Options
+	Logger    *slog.Logger
+}
+
+// Standby is a broker that takes part in a migration.
+type Standby struct {
+	// Incarnation is the one that the migration has registered for this process, or zero if it had ended before.
+	Incarnation metadata.UUID
+
+	o         Options
+	migration *zk.Migration
+	listening bool
+}
+
+// Needed reports whether the directories of a broker may be those of Apache Kafka on ZooKeeper.
+func Needed(disk vfs.FS, v *config.Values) bool {
+	return v.OnZooKeeper() && usedByApache(disk, v.LogDirs())
+}
+
+// Wait waits for the migration, and opens the listeners. The caller must call Close when its start has succeeded or failed.
+func Wait(ctx context.Context, o Options) (*Standby, error) {
+	m, err := zk.OpenMigration(ctx, o.ZooKeeper)
+	if err != nil {
+		return nil, err
+	}
+	s := &Standby{o: o, migration: m}
+	err = s.standBy(ctx, o.Config, m)
+	if err == nil && !s.listening {
+		err = o.Listeners.Open(ctx)
+	}
+	if err != nil {
+		o.Listeners.CloseBroker()
+		m.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Close ends the ZooKeeper session of the standby.
+func (s *Standby) Close() { s.migration.Close() }
+
+// standBy waits until the metadata is imported. Until then it changes nothing that Apache Kafka reads.
+func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration) error {
+	st, err := m.State(ctx)
+	switch {
+	case err != nil:
+		return err
+	case st.Phase == zk.PhaseDone, st.ClusterID != s.o.ID.ClusterID:
+		return nil // the usual start refuses another cluster
+	case st.Phase == zk.PhaseNone:
+		return fmt.Errorf("%w: to take it over, run gregor migrate zookeeper first", zk.ErrForeign)
+	}
+	if err := errors.Join(CheckDirs(s.o.Disk, v, st.ClusterID)...); err != nil {
+		return err
+	}
+	s.o.Logger.Info("standing by: this broker starts when all brokers of Apache Kafka have stopped; follow gregor migrate zookeeper", "broker_id", s.o.ID.NodeID)
+	self := zk.Standby{ID: s.o.ID.NodeID, Incarnation: metadata.NewUUID()}
+	for said := ""; ; {
+		st, err := m.Announce(ctx, self)
+		switch {
+		case err != nil:
+			return err
+		case st.Phase == zk.PhaseNone:
+			return errors.New("the migration was rolled back; the cluster stays with Apache Kafka")
+		case st.Phase == zk.PhaseDone:
+			s.Incarnation = self.Incarnation
+			return nil
+		case self.Released != 0 && self.Released != st.Step: // Apache Kafka's broker may be started again
+			s.o.Listeners.CloseBroker()
+			s.listening, self.Released, self.Endpoints = false, 0, nil
+			continue
+		case !s.listening && st.Phase == zk.PhaseFrozen:
+			if err := s.takePlace(ctx, v, m, st.Step, &self); err == nil {
+				continue
+			} else if err.Error() != said {
+				said = err.Error()
+				s.o.Logger.Info("waiting for Apache Kafka to stop", "reason", said)
+			}
+		}
+		interval := standbyInterval
+		if st.Phase == zk.PhaseFrozen {
+			interval = frozenStandbyInterval
+		}
+		if !clock.Sleep(ctx, interval) {
+			return ctx.Err()
+		}
+	}
+}
+
+// takePlace takes the next step during a freeze, or returns why it must wait. The listeners must be open before the
+// import, because a controller fences a broker whose address refuses connections. But they must stay closed while a broker
+// of Apache Kafka runs: each try of its controlled shutdown would wait 30 seconds for an answer.
+func (s *Standby) takePlace(ctx context.Context, v *config.Values, m *zk.Migration, freeze int64, self *zk.Standby) (err error) {
+	if self.Released == 0 {
+		if self.Clean, err = releasedByApache(s.o.Disk, v.LogDirs()); err == nil {
+			self.Released = freeze
+		}
+		return err
+	}
+	all, err := m.Standbys(ctx)
+	if err != nil {
+		return err
+	}
+	for _, b := range all {
+		if b.Released != freeze {
+			return errors.New("other brokers still run")
+		}
+	}
+	if err := s.o.Listeners.Open(ctx); err != nil {
+		return err
+	}
+	s.listening = true
+	for _, a := range s.o.Listeners.Advertised() {
+		self.Endpoints = append(self.Endpoints, metadata.RecordEndpoint{Name: a.Name, Host: a.Host, Port: uint16(a.Port), SecurityProtocol: int16(listeners.SecurityProtocol(a))})
+	}
+	return nil
+}

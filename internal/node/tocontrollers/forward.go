@@ -1,0 +1,230 @@
+package tocontrollers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/properties"
+	"gregor/internal/base/words"
+	"gregor/internal/config"
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/zk"
+	"gregor/internal/node/membership"
+	"gregor/internal/node/recovery/rebuild"
+	"gregor/internal/storage/log"
+)
+
+// planForward plans the move. Its order makes it safe:
+//
+//  1. The new properties files are written. They have no effect, because the directories still belong to ZooKeeper.
+//  2. The log in ZooKeeper is closed. From now on every machine reads the same metadata and the same voters there.
+//  3. A voter gets that metadata, and ZooKeeper notes it.
+//  4. The directories are switched. Only now the node can start.
+func (s *survey) planForward(ctx context.Context) error {
+	move := s.stored.Move
+	if move != nil && move.Returning {
+		return move.Err()
+	}
+	quorum, err := s.quorum()
+	if err != nil {
+		return err
+	}
+	s.describeQuorum(quorum)
+	for _, n := range s.nodes {
+		if err := s.checkNode(n, quorum); err != nil {
+			return err
+		}
+		if err := s.planNewFile(n, quorum); err != nil {
+			return err
+		}
+	}
+	if move == nil {
+		if err := checkDynamicListeners(s.metadata.Image); err != nil {
+			return err
+		}
+		if err := s.needAllStopped(ctx, s.metadata.Image); err != nil {
+			return err
+		}
+		s.describeSilentVoters(quorum)
+		if err := s.checkNoOrders(ctx, "start a broker until they are gone, or delete them with zookeeper-shell"); err != nil {
+			return err
+		}
+		move = &zk.Move{Voters: quorum.String()}
+		s.plan.step(s.write(zk.MoveStep{Move: move}), "Close the metadata in ZooKeeper, so that no broker starts on it. Nothing there is deleted.")
+	}
+	for _, n := range s.plan.changed {
+		_, votes := quorum.find(n.id)
+		// A voter is seeded once. If its log is gone after that, it may have voted, and must join as every voter with an empty disk does.
+		if votes && !slices.Contains(move.Seeded, n.id) {
+			s.plan.step(func(ctx context.Context) error { return s.seed(ctx, n, quorum) },
+				"Copy the metadata to %s.", filepath.Join(n.settings.MetadataDir(), raft.TopicDir))
+		}
+		s.plan.step(func(context.Context) error { return s.leaveZooKeeper(n, votes) }, "Mark the directories of broker %d as those of a node with controllers.", n.id)
+	}
+	s.describeStart()
+	return nil
+}
+
+// quorum returns the voters. The first machine chooses them for all.
+func (s *survey) quorum() (voters, error) {
+	move := s.stored.Move
+	if move != nil && s.o.Voters == "" {
+		return config.ParseVoters(strings.Split(move.Voters, ","))
+	}
+	chosen, err := chooseVoters(s.o.Voters, s.metadata.Image, s.nodes[0].settings.ControllerListener().Name)
+	if err == nil && move != nil && chosen.String() != move.Voters {
+		err = fmt.Errorf("the move has begun with the voters %s; leave out --voters, or go back with --rollback first", move.Voters)
+	}
+	return chosen, err
+}
+
+// checkNode looks at the directories of a broker, and notes whether they must be changed.
+func (s *survey) checkNode(n *node, quorum voters) error {
+	move := s.stored.Move
+	_, votes := quorum.find(n.id)
+	if !n.isWholly(onZooKeeper) && (move == nil || votes && !slices.Contains(move.Seeded, n.id)) {
+		return fmt.Errorf("broker %d already uses controllers, but %s does not know of that. If the cluster has returned to ZooKeeper before, run the command with --rollback first", n.id, s.where)
+	}
+	if n.isWholly(onControllers) {
+		s.plan.found("Broker %d has moved already.", n.id)
+		return nil
+	}
+	if err := s.willChange(n); err != nil {
+		return err
+	}
+	if !n.isWholly(onZooKeeper) {
+		return nil // an earlier run has checked it
+	}
+	if slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return d.ID.IsZero() }) {
+		return fmt.Errorf("the directories of broker %d are still those of Apache Kafka; run gregor on them first", n.id)
+	}
+	if err := s.checkNotOlder(n); err != nil {
+		return err
+	}
+	if err := s.checkMetadataDir(n); err != nil {
+		return err
+	}
+	if move != nil {
+		s.describeMissingDirectory(n)
+		return nil // the broker can no longer start on ZooKeeper, as the next errors ask; its start with controllers finds the same
+	}
+	if dir := n.missingDirectory(); dir != "" {
+		return fmt.Errorf("broker %d had %s at its last start, but log.dirs in %s lacks it; add it, or start the broker once without it", n.id, dir, n.file)
+	}
+	if older := membership.SurveyDisks(s.o.FS, n.settings).OlderCopies(n.id, s.metadata.Image); len(older) > 0 {
+		return fmt.Errorf("%s is an older copy: broker %d has run with a later one; put that back, or start the broker once with this one", older[0].Path, n.id)
+	}
+	return nil
+}
+
+// checkMetadataDir refuses a metadata.log.dir of another node. On ZooKeeper that setting has no effect, so nothing has checked it yet.
+func (s *survey) checkMetadataDir(n *node) error {
+	dir := n.settings.MetadataDir()
+	meta, err := log.ReadMetaProperties(s.o.FS, dir)
+	if err != nil {
+		return err
+	}
+	isShared := slices.ContainsFunc(s.nodes, func(other *node) bool { return other != n && other.settings.MetadataDir() == dir })
+	if isShared || meta != nil && (meta.ClusterID != s.stored.ClusterID || meta.NodeID != n.id) {
+		return fmt.Errorf("%s: metadata.log.dir=%s is a directory of another node; name an empty one, or remove the setting", n.file, dir)
+	}
+	if err := checkWritable(dir); err != nil {
+		return fmt.Errorf("%s: the metadata log cannot be written to %s: %w; create that directory for the broker's user, or change metadata.log.dir", n.file, dir, err)
+	}
+	return nil
+}
+
+// planNewFile never replaces a file. Once the node has moved, the file is the operator's.
+func (s *survey) planNewFile(n *node, quorum voters) error {
+	text, err := n.newText(quorum)
+	if err == nil && !n.isWholly(onControllers) {
+		err = s.checkNewSettings(n, text)
+	}
+	if err != nil {
+		return fmt.Errorf("%s cannot be used with controllers: %w", n.file, err)
+	}
+	existing, err := properties.ReadRegularFile(n.newFile, maxFileBytes)
+	if err == nil && string(existing) != text && !n.isWholly(onControllers) {
+		return fmt.Errorf("%s exists, and is not what this move would write; delete or rename it", n.newFile)
+	}
+	written, _ := properties.Parse(existing) // a start reports a mistake in it
+	if named := written["controller.quorum.voters"]; named != "" && named != quorum.String() {
+		s.plan.found("%s names other voters. If it is from an earlier move, rename it, and run this command again.", n.newFile)
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := checkWritable(filepath.Dir(n.newFile)); err != nil {
+		return fmt.Errorf("cannot create %s: %w; name a directory that this user can write to with --output-dir", n.newFile, err)
+	}
+	role := "a broker"
+	if _, votes := quorum.find(n.id); votes {
+		role = "a broker and a controller"
+	}
+	s.plan.step(func(context.Context) error { return n.writeNewFile(s.o.FS, text) }, "Write %s, in which node %d is %s.", n.newFile, n.id, role)
+	return nil
+}
+
+func (s *survey) seed(ctx context.Context, n *node, quorum voters) error {
+	dir := n.settings.MetadataDir()
+	isSeparate := !slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return filepath.Clean(d.Path) == filepath.Clean(dir) })
+	meta, err := log.ReadMetaProperties(s.o.FS, dir)
+	if err == nil && meta == nil && isSeparate {
+		err = log.Format(s.o.FS, dir, s.stored.ClusterID, n.id)
+	}
+	if err != nil {
+		return err
+	}
+	if err := raft.Seed(s.o.FS, dir, snapshotOf(s.metadata), s.stored.Epoch, quorum.ids()); err != nil {
+		return err
+	}
+	move := *s.stored.Move
+	move.Seeded = append(slices.Clone(move.Seeded), n.id)
+	return s.zooKeeper.WriteMove(ctx, &s.stored, zk.MoveStep{Move: &move})
+}
+
+// leaveZooKeeper switches the directories. A broker that does not vote fetches the metadata log at its start.
+func (s *survey) leaveZooKeeper(n *node, votes bool) error {
+	if !votes && n.isWholly(onZooKeeper) {
+		if err := raft.SetAside(s.o.FS, n.settings.MetadataDir(), "it is from before the move from ZooKeeper"); err != nil {
+			return err
+		}
+	}
+	for _, d := range n.dirs { // nothing would update this copy any more, and it has the credentials of the users
+		if err := s.o.FS.Remove(filepath.Join(d.Path, membership.MetadataCopyFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return n.switchTo(s.o.FS, onControllers)
+}
+
+func (s *survey) describeQuorum(quorum voters) {
+	model := s.nodes[0].settings.ControllerListener()
+	s.plan.found("The voters are %s. These ports get the security settings of listener %s (%s); give them its firewall rules too.", quorum, model.Name, model.Protocol)
+	if len(quorum) < usualVoters && len(slices.Collect(s.metadata.Image.Brokers())) > 1 {
+		s.plan.found("With fewer than three voters, no partition gets a new leader while a voter is down.")
+	}
+}
+
+// describeSilentVoters names the voters that may be gone for good. That shows only while the other brokers run.
+func (s *survey) describeSilentVoters(quorum voters) {
+	silent := slices.DeleteFunc(quorum.ids(), func(id int32) bool { return slices.Contains(s.plan.Running, fmt.Sprint(id)) })
+	if len(silent) > 0 && len(s.plan.Running) > 0 {
+		s.plan.found("The cluster needs most voters, and has no answer from %s. If a broker is gone for good, choose others with --voters.", words.Named("broker", silent))
+	}
+}
+
+func (s *survey) describeStart() {
+	if others := s.otherBrokers(s.metadata.Image); len(others) > 0 {
+		s.plan.next("Run this command for %s too, if you have not yet.", words.Named("broker", others))
+	}
+	for _, n := range s.nodes {
+		s.plan.next("Start node %d: gregor server-start %s", n.id, n.newFile)
+	}
+	s.plan.next("When all brokers have moved, stop ZooKeeper. Keep its data and the old properties files for as long as you may want --rollback.")
+}

@@ -1,0 +1,169 @@
+package tocontrollers
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/properties"
+	"gregor/internal/base/vfs"
+	"gregor/internal/config"
+	"gregor/internal/config/jvm"
+	"gregor/internal/node/membership"
+	"gregor/internal/node/recovery"
+	"gregor/internal/node/recovery/rebuild"
+	"gregor/internal/storage/log"
+)
+
+// maxFileBytes is far more than a properties file has.
+const maxFileBytes = 16 << 20
+
+// node is a broker of this machine.
+type node struct {
+	file, newFile string
+	text          []byte            // of file
+	overrides     map[string]string // from the command line
+	written       map[string]string // the file and the overrides, with the placeholders of config.providers
+	settings      *config.Values    // on ZooKeeper
+
+	id   int32
+	dirs []*rebuild.Directory // of log.dirs
+}
+
+func readNode(file string, o Options) (n *node, err error) {
+	name := strings.TrimSuffix(filepath.Base(file), ".properties") + "-controllers.properties"
+	n = &node{file: file, newFile: filepath.Join(cmp.Or(o.OutputDir, filepath.Dir(file)), name), overrides: map[string]string{}}
+	if n.text, err = properties.ReadRegularFile(file, maxFileBytes); err != nil {
+		return nil, err
+	}
+	if n.written, err = config.ReadProperties(file); err != nil {
+		return nil, err
+	}
+	if err := config.Override(n.overrides, o.Overrides); err != nil {
+		return nil, err
+	}
+	maps.Copy(n.written, n.overrides)
+	if n.settings, err = parseSettings(n.written, o.Java); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	if !n.settings.OnZooKeeper() {
+		return nil, fmt.Errorf("%s has no zookeeper.connect; give the file with which the broker runs on ZooKeeper, also for --rollback", file)
+	}
+	return n, nil
+}
+
+// parseSettings reads properties as a start does.
+func parseSettings(written map[string]string, java jvm.Options) (*config.Values, error) {
+	props := maps.Clone(written)
+	config.AddJava(props, java)
+	v, _, err := config.ParseBroker(props)
+	return v, err
+}
+
+// readDirectories refuses unless all directories of log.dirs are those of one broker.
+func (n *node) readDirectories(fsys vfs.FS) error {
+	id, hasID := n.settings.NodeID()
+	n.dirs = nil
+	for _, path := range n.settings.LogDirs() {
+		d, err := recovery.Identify(fsys, path)
+		if err != nil {
+			return err
+		}
+		if d.ClusterID == "" {
+			return fmt.Errorf("no broker has used %s; mount its disk, or run the command on the broker's machine and in its working directory. If the directory is new, leave it out of log.dirs for now", path)
+		}
+		if !hasID {
+			id, hasID = d.NodeID, true
+		}
+		if d.NodeID != id {
+			return fmt.Errorf("%s belongs to broker %d, and not to broker %d; correct the file, or mount the right disk", path, d.NodeID, id)
+		}
+		if err := checkOwner(fsys, path); err != nil {
+			return err
+		}
+		n.dirs = append(n.dirs, d)
+	}
+	n.id = id
+	return nil
+}
+
+// checkOwner refuses another user than the broker's, such as root, because the broker could not write to the new files.
+func checkOwner(fsys vfs.FS, dir string) error {
+	path := log.LockPath(dir)
+	if info, err := fsys.Stat(path); err == nil {
+		if uid, isOther := otherOwner(info); isOther {
+			return fmt.Errorf("%s belongs to user %d; run the command as the user that runs the broker, for example with sudo -u '#%[2]d'", path, uid)
+		}
+	}
+	return nil
+}
+
+// missingDirectory returns a log directory that the broker had at its last start, and that log.dirs lacks; "" if there is none.
+func (n *node) missingDirectory() string {
+	for _, d := range n.dirs {
+		for _, sibling := range d.Siblings {
+			if d.BrokerEpoch > 0 && !slices.ContainsFunc(n.dirs, func(other *rebuild.Directory) bool { return other.ID == sibling.ID }) {
+				return sibling.Path
+			}
+		}
+	}
+	return ""
+}
+
+// side is where the metadata of a directory's node is. Its value is the version in meta.properties.
+type side int
+
+const (
+	onZooKeeper side = iota
+	onControllers
+)
+
+// isWholly reports whether all directories are on one side. Only then the node can start there.
+func (n *node) isWholly(s side) bool {
+	return !slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return d.ZooKeeper != (s == onZooKeeper) })
+}
+
+// switchTo puts all directories on one side, durably. It writes meta.properties last, because that file decides.
+func (n *node) switchTo(fsys vfs.FS, s side) error {
+	for _, d := range n.dirs {
+		memory, err := membership.ReadMemory(fsys, d.Path)
+		if memory != nil && memory.ZooKeeper != (s == onZooKeeper) {
+			memory.ZooKeeper = s == onZooKeeper
+			if s == onControllers { // they would be those of an earlier quorum
+				memory.Voter, memory.Voters, memory.VotersEpoch = false, nil, 0
+			}
+			err = membership.WriteMemory(fsys, d.Path, memory)
+		}
+		if err != nil && !errors.Is(err, membership.ErrDamagedMemory) { // a node starts without a damaged memory
+			return err
+		}
+		meta := log.MetaProperties{Version: int(s), ClusterID: d.ClusterID, NodeID: n.id, DirectoryID: d.ID}
+		if err := log.WriteMetaProperties(fsys, d.Path, meta); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeNewFile creates the file completely or not at all. Only this user may read it, because it may have passwords.
+func (n *node) writeNewFile(fsys vfs.FS, text string) error {
+	tmp := n.newFile + vfs.TmpSuffix
+	_ = os.Remove(tmp) // of an interrupted run; if it stays, the next line fails
+	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(text)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := fsys.Rename(tmp, n.newFile); err != nil {
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(n.newFile))
+}

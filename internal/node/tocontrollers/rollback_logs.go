@@ -1,0 +1,126 @@
+package tocontrollers
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/zk"
+	"gregor/internal/node/membership"
+	"gregor/internal/node/recovery"
+	"gregor/internal/node/recovery/rebuild"
+)
+
+// nodeLog is the metadata log of a node that returns to ZooKeeper.
+type nodeLog struct {
+	node   *node
+	dir    string        // its metadata.log.dir; "" if it has no log
+	copy   *rebuild.Copy // nil if it has no log, or one that lacks something
+	stored raft.Stored
+}
+
+// readLogs returns the logs of the nodes that have not returned completely.
+func (s *survey) readLogs() (logs []nodeLog, err error) {
+	for _, n := range s.nodes {
+		l, err := s.readLog(n)
+		if err != nil {
+			return nil, err
+		}
+		if l.dir == "" && n.isWholly(onZooKeeper) {
+			s.plan.found("The directories of broker %d are those of a broker on ZooKeeper.", n.id)
+			continue
+		}
+		known := s.metadata
+		switch {
+		case l.copy != nil:
+			known = l.copy
+		case l.dir == "":
+			s.plan.found("Node %d has no metadata log in %s. If that disk is not mounted, mount it, and run this command again.", n.id, n.settings.MetadataDir())
+		default:
+			s.plan.found("The metadata log of node %d is damaged, or older than what the node has seen. It does not count.", n.id)
+		}
+		s.describeMissingDirectory(n)
+		if err := n.checkOldSettings(known.Image); err != nil {
+			return nil, err
+		}
+		if err := s.willChange(n); err != nil {
+			return nil, err
+		}
+		logs = append(logs, l)
+	}
+	return logs, nil
+}
+
+func (s *survey) readLog(n *node) (nodeLog, error) {
+	for _, dir := range s.metadataDirs(n) {
+		path := filepath.Join(dir, raft.TopicDir)
+		loader := rebuild.NewLoader(path, rebuild.OtherLog, s.stored.ClusterID)
+		stored, err := raft.ReadStored(s.o.FS, path, loader.Load, loader.Commit)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+			continue
+		case err != nil:
+			return nodeLog{}, err
+		case loader.Err != nil:
+			return nodeLog{}, fmt.Errorf("%s has records that this version cannot apply (%w); use the version that the nodes run", path, loader.Err)
+		}
+		l := nodeLog{node: n, dir: dir, stored: stored}
+		if c := loader.Copy(stored.End, stored.Epoch, stored.Damage); !c.IsEmpty() && len(c.Damage) == 0 && c.Covers(n.dirs) {
+			l.copy = c
+		}
+		return l, nil
+	}
+	return nodeLog{node: n}, nil
+}
+
+// metadataDirs returns the node's directories in which its log may be: where it ran last, and where the move has put it.
+func (s *survey) metadataDirs(n *node) (dirs []string) {
+	if memory, _ := membership.ReadMemory(s.o.FS, n.dirs[0].Path); memory != nil { // readDirectories has reported errors
+		for _, known := range memory.Directories {
+			if known.MetadataLog {
+				dirs = append(dirs, known.Path)
+			}
+		}
+	}
+	return slices.DeleteFunc(append(dirs, n.settings.MetadataDir()), func(dir string) bool {
+		d, err := recovery.Identify(s.o.FS, dir)
+		return err != nil || d.ClusterID != s.stored.ClusterID || d.NodeID != n.id
+	})
+}
+
+// handOver returns the step that gives ZooKeeper what this log has beyond the newest one so far.
+func (l nodeLog) handOver(move zk.Move, newest *rebuild.Copy) zk.MoveStep {
+	step := zk.MoveStep{Move: &move, Epoch: l.stored.Epoch}
+	// An observer is no voter, and a joining voter may have lost changes that it has acknowledged.
+	counts := !l.stored.IsCommitted && !l.stored.IsJoining
+	if counts && !slices.Contains(move.Returned, l.node.id) {
+		move.Returned = append(slices.Clone(move.Returned), l.node.id)
+	}
+	own, other := l.copy.Image, newest.Image
+	if cmp.Or(cmp.Compare(own.Epoch(), other.Epoch()), cmp.Compare(own.Offset(), other.Offset())) > 0 {
+		step.Snapshot = new(snapshotOf(l.copy))
+		move.Quorum = l.voters(quorumOf(move))
+	}
+	return step
+}
+
+// voters returns those under which the log was written last, or known if nothing tells. The log of a static quorum does not name them.
+// Its quorum-state does, but that of an observer is empty or outdated.
+func (l nodeLog) voters(known []int32) (ids []int32) {
+	named := l.stored.Voters
+	isStatic := len(named) == 0 || len(named[0].Endpoints) == 0
+	if isStatic && l.stored.IsCommitted {
+		named = l.node.dirs[0].Voters
+	}
+	for _, v := range named {
+		ids = append(ids, v.ID)
+	}
+	if len(ids) == 0 {
+		return known
+	}
+	return ids
+}

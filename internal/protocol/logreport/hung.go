@@ -1,0 +1,52 @@
+package logreport
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/tagged"
+)
+
+// hungTag is the tagged field of BrokerHeartbeat with the ids of the log directories whose disks hang. A controller that acts on it
+// repeats it in the response. Others ignore it.
+const hungTag = 26495
+
+// fullTag is the tagged field of BrokerHeartbeat with the ids of the log directories whose disks stay full.
+const fullTag = 26496
+
+// exhaustedTag has those of the full directories that have used up their reserve too.
+const exhaustedTag = 26497
+
+// SetHungDirs adds directories to the tags of a heartbeat or of its response.
+func SetHungDirs(tags *kmsg.Tags, dirs [][16]byte) { setDirs(tags, hungTag, dirs) }
+
+// HungDirs returns the directories that were passed to [SetHungDirs].
+func HungDirs(tags *kmsg.Tags) [][16]byte { return dirsOf(tags, hungTag) }
+
+// SetFullDirs adds directories to the tags of a heartbeat.
+func SetFullDirs(tags *kmsg.Tags, full, exhausted [][16]byte) {
+	setDirs(tags, fullTag, full)
+	setDirs(tags, exhaustedTag, exhausted)
+}
+
+// FullDirs returns the directories that were passed to [SetFullDirs].
+func FullDirs(tags *kmsg.Tags) (full, exhausted [][16]byte) {
+	return dirsOf(tags, fullTag), dirsOf(tags, exhaustedTag)
+}
+
+func setDirs(tags *kmsg.Tags, tag uint32, dirs [][16]byte) {
+	var value []byte
+	for _, dir := range dirs {
+		value = append(value, dir[:]...)
+	}
+	if len(value) > 0 {
+		tags.Set(tag, value)
+	}
+}
+
+func dirsOf(tags *kmsg.Tags, wanted uint32) (dirs [][16]byte) {
+	value, _ := tagged.Value(tags, wanted)
+	for ; len(value) >= 16; value = value[16:] {
+		dirs = append(dirs, [16]byte(value))
+	}
+	return dirs
+}

@@ -1,0 +1,44 @@
+package logreport
+
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/tagged"
+)
+
+// Progress is what a leader adds to a change of its ISR.
+type Progress struct {
+	// EndOffset is above all records that have been committed so far.
+	EndOffset int64
+	// LastEpoch is the leader epoch of the record before EndOffset; -1 if there is none, or it is unknown.
+	LastEpoch int32
+	// Commits says that the leader will commit records with the new ISR, because that is enough for its min.insync.replicas.
+	Commits bool
+}
+
+const (
+	progressTag   = 26490 // of a partition in AlterPartition
+	progressBytes = 8 + 4 + 1
+)
+
+// AddTo puts the progress into a tagged field, which Apache Kafka and older releases ignore.
+func (p Progress) AddTo(change *kmsg.AlterPartitionRequestTopicPartition) {
+	b := make([]byte, progressBytes)
+	binary.BigEndian.PutUint64(b, uint64(p.EndOffset))
+	binary.BigEndian.PutUint32(b[8:], uint32(p.LastEpoch))
+	if p.Commits {
+		b[12] = 1
+	}
+	change.UnknownTags.Set(progressTag, b)
+}
+
+// ProgressOf returns what [Progress.AddTo] has added, or nil.
+func ProgressOf(change *kmsg.AlterPartitionRequestTopicPartition) *Progress {
+	value, _ := tagged.Value(&change.UnknownTags, progressTag)
+	if len(value) < progressBytes {
+		return nil
+	}
+	return &Progress{int64(binary.BigEndian.Uint64(value)), int32(binary.BigEndian.Uint32(value[8:])), value[12] != 0}
+}

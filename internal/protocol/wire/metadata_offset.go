@@ -1,0 +1,27 @@
+package wire
+
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/tagged"
+)
+
+// metadataOffsetTag is a private tagged field: how far a node has applied the metadata log. With it a broker or a tool can wait
+// until a change has arrived. Apache Kafka ignores unknown tags.
+const metadataOffsetTag = 26484
+
+// SetMetadataOffset puts an offset into the tagged fields of a message.
+func SetMetadataOffset(tags *kmsg.Tags, offset int64) {
+	tags.Set(metadataOffsetTag, binary.BigEndian.AppendUint64(nil, uint64(offset)))
+}
+
+// MetadataOffset returns the value of SetMetadataOffset, or -1.
+func MetadataOffset(tags *kmsg.Tags) int64 {
+	value, _ := tagged.Value(tags, metadataOffsetTag)
+	if len(value) != 8 {
+		return -1
+	}
+	return int64(binary.BigEndian.Uint64(value))
+}

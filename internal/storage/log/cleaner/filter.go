@@ -1,0 +1,158 @@
+package cleaner
+
+import (
+	"fmt"
+
+	"gregor/internal/protocol/record"
+)
+
+// Producer is a producer that may still write. Its last batch is kept.
+type Producer struct {
+	Epoch      int16
+	LastOffset int64 // of its last batch of data; -1 if there is none, then its last marker is kept
+}
+
+// Filter returns what compaction keeps of each batch. The batches must come in order, from the log's beginning on.
+type Filter struct {
+	Map          *OffsetMap
+	Transactions *Transactions
+	Producers    map[int64]Producer // by id
+
+	NowMs             int64
+	DeleteRetentionMs int64 // delete.retention.ms: how long tombstones and markers are kept
+	Level             int   // of compression; 0: the codec's default
+
+	Stats Stats
+
+	builder *record.Builder
+	keep    []bool // for each record of the current batch
+}
+
+// Stats counts the records of a cleaning.
+type Stats struct {
+	ReadRecords, KeptRecords int64
+	InvalidRecords           int64 // without a key
+}
+
+// Batch returns what is kept of a batch: the batch itself, a new one with the same offsets, which is valid until the next call,
+// or nil. For a damaged batch it returns the error of Batch.Records.
+func (f *Filter) Batch(b record.Batch) (record.Batch, error) {
+	discard, emptyMarker := false, false
+	if b.IsControl() {
+		ended, err := f.Transactions.Ended(b)
+		if err != nil {
+			return nil, err
+		}
+		// If all records of a transaction are gone, its marker first gets a delete horizon, like a tombstone: a reader that has
+		// seen the records must still see the result of the transaction.
+		emptyMarker = ended
+		discard = ended && b.HasDeleteHorizon() && b.BaseTimestamp() <= f.NowMs
+	} else {
+		discard = f.Transactions.RolledBack(b)
+	}
+	keepEmpty := b.HasProducerID() && f.lastOfProducer(b)
+	if discard {
+		f.Stats.ReadRecords += int64(max(b.NumRecords(), 0))
+		if keepEmpty {
+			return b.Emptied(), nil
+		}
+		return nil, nil
+	}
+	return f.rest(b, emptyMarker, keepEmpty)
+}
+
+// lastOfProducer reports whether a batch has a producer's last sequence number, or its epoch.
+func (f *Filter) lastOfProducer(b record.Batch) bool {
+	p, known := f.Producers[b.ProducerID()]
+	switch {
+	case !known:
+		return false
+	case p.LastOffset >= 0:
+		return b.LastOffset() == p.LastOffset
+	}
+	return b.IsControl() && b.ProducerEpoch() == p.Epoch
+}
+
+// rest filters the records of a batch.
+func (f *Filter) rest(b record.Batch, emptyMarker, keepEmpty bool) (record.Batch, error) {
+	kept, tombstones, last := 0, false, b.BaseOffset()-1
+	f.keep = f.keep[:0]
+	for r, err := range b.Records() {
+		if err != nil {
+			return nil, err
+		}
+		if r.Offset <= last || r.Offset > b.LastOffset() {
+			return nil, fmt.Errorf("%w: batch at offset %d: a record at %d after one at %d", record.ErrCorrupt, b.BaseOffset(), r.Offset, last)
+		}
+		last = r.Offset
+		keep := b.IsControl() || f.keeps(b, &r)
+		if keep {
+			kept++
+			tombstones = tombstones || r.Value == nil
+		}
+		f.keep = append(f.keep, keep)
+	}
+	read := len(f.keep)
+	f.Stats.ReadRecords += int64(read)
+	f.Stats.KeptRecords += int64(kept)
+	newHorizon := (tombstones || emptyMarker) && !b.HasDeleteHorizon()
+	switch {
+	case kept == 0 && keepEmpty && read == 0:
+		return b, nil
+	case kept == 0 && keepEmpty:
+		return b.Emptied(), nil
+	case kept == 0:
+		return nil, nil
+	case kept == read && !newHorizon:
+		return b, nil
+	}
+	return f.rebuild(b, newHorizon)
+}
+
+// keeps reports whether compaction keeps a record.
+func (f *Filter) keeps(b record.Batch, r *record.Record) bool {
+	if r.Offset > f.Map.LastOffset() {
+		return true
+	}
+	if r.Key == nil {
+		f.Stats.InvalidRecords++
+		return false
+	}
+	if f.Map.Superseded(r.Key, r.Offset) {
+		return false
+	}
+	return r.Value != nil || !b.HasDeleteHorizon() || f.NowMs < b.BaseTimestamp()
+}
+
+// rebuild returns a batch with the kept records. Everything else stays the same, also the last offset, which determines the
+// last sequence number.
+func (f *Filter) rebuild(b record.Batch, newHorizon bool) (record.Batch, error) {
+	o := record.BuilderOptions{BaseOffset: b.BaseOffset(), LeaderEpoch: b.LeaderEpoch(), Codec: b.Codec(), Level: f.Level,
+		Transactional: b.IsTransactional(), Control: b.IsControl(), LogAppendTime: b.HasLogAppendTime(), LogAppendTimeMs: b.MaxTimestamp()}
+	if b.HasProducerID() {
+		o.Producer = &record.Producer{ID: b.ProducerID(), Epoch: b.ProducerEpoch(), BaseSequence: b.BaseSequence()}
+	}
+	switch {
+	case newHorizon:
+		o.DeleteHorizon, o.DeleteHorizonMs = true, f.NowMs+f.DeleteRetentionMs
+	case b.HasDeleteHorizon():
+		o.DeleteHorizon, o.DeleteHorizonMs = true, b.BaseTimestamp()
+	}
+	if f.builder == nil {
+		f.builder = record.NewBuilder(o)
+	} else {
+		f.builder.Reset(o)
+	}
+	i := 0
+	for r, err := range b.Records() {
+		if err != nil {
+			return nil, err
+		}
+		if f.keep[i] {
+			f.builder.AppendRecord(r)
+		}
+		i++
+	}
+	f.builder.ReachTo(b.LastOffset())
+	return f.builder.BuildShared(), nil
+}

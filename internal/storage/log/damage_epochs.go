@@ -1,0 +1,164 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"gregor/internal/protocol/record"
+)
+
+// leader-epoch-checkpoint repeats the leader epochs of the batches, without a checksum. If it is missing or damaged, it is
+// rebuilt from the batches. If it can be read, it is compared with the end of the log when the log is opened. The first time
+// that somebody asks for an epoch before the last one, it is also compared with the batches around the start of each epoch.
+
+// openEpochs reads the leader epochs of a log. lost says that the file is missing or damaged.
+func (l *Log) openEpochs() (lost bool, err error) {
+	l.epochs, err = loadEpochs(l.fs, l.dir)
+	if errors.Is(err, ErrCorrupt) {
+		l.slog.Warn("leader-epoch-checkpoint is damaged; rebuilding it from the records", "error", err)
+		l.epochs, err = newEpochs(l.fs, l.dir), nil
+		return true, nil
+	}
+	return err == nil && len(l.epochs.entries()) == 0, err
+}
+
+// lastWritten is the last batch that was read while the log was opened. The epoch is -1 if there is none, or if the batch has
+// none.
+type lastWritten struct {
+	offset int64
+	epoch  int32
+}
+
+// recoverEpochs rebuilds the leader epochs from the records if they are lost or do not match the last batch.
+func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error {
+	fits := last.epoch < 0 || l.epochs.forOffset(last.offset) == last.epoch
+	// The epochs of remote segments are compared with these, so with tiered storage they must be complete at once.
+	mayWait := last.epoch < 0 && list[len(list)-1].size.Load() > 0 && !l.remote.possible.Load()
+	if fits && (!lost || l.next == list[0].base || mayWait) {
+		return nil
+	}
+	if !fits {
+		l.slog.Warn("leader epochs do not match the records; rebuilding them", "dir", l.dir, "offset", last.offset, "epoch", l.epochs.forOffset(last.offset), "record_epoch", last.epoch)
+	}
+	found, err := l.epochsOf(list, l.next)
+	if err != nil {
+		return l.locate(list, math.MaxInt64, err)
+	}
+	l.epochs.publish(found) // the next flush writes them
+	return nil
+}
+
+// epochsOf reads the leader epochs from the batches below an offset, without those that end before the log start. The
+// epochs of the remote part stay as they are.
+func (l *Log) epochsOf(list []*segment, end int64) (found []epochEntry, err error) {
+	if l.remote.possible.Load() {
+		found = before(l.epochs.entries(), list[0].base)
+	}
+	for _, s := range list {
+		err := walkBatches(s, s.size.Load(), s.base, end, func(b record.Batch, _ *record.Scanner, _, _ int64) error {
+			found = withEpoch(found, b.LeaderEpoch(), b.BaseOffset())
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return epochsFrom(found, l.start.Load()), nil
+}
+
+// startAfter returns the log start for a checkpointed one. Each move of the start is stored in the leader epochs before the
+// checkpoint. So a checkpoint that is higher than the first epoch's start is damaged, and would delete records. Or it has
+// overtaken saveFollowedStart; then the leader tells the start again.
+func (l *Log) startAfter(checkpointed, base int64) int64 {
+	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].start && checkpointed > base {
+		start := max(known[0].start, base)
+		l.slog.Warn("log start offset in the checkpoint is too high; keeping the records below it", "dir", l.dir, "checkpoint", checkpointed, "start", start)
+		return start
+	}
+	return max(checkpointed, base)
+}
+
+// compareEpochs compares the start of each epoch with the batches around it, once, and rebuilds the epochs if they do not
+// match. It ignores damaged batches, which the scrub finds.
+func (l *Log) compareEpochs() error {
+	seen := l.revision()
+	list, known, end := *l.segments.Load(), l.epochs.entries(), l.end.Load()
+	fit := true
+	for i, e := range known {
+		before, at, err := epochsAround(list, e.start, end)
+		if record.IsBadBatch(err) || err != nil && l.rewrittenSince(seen) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		deleted := i == 0 && e.start <= l.start.Load() // the batches before it
+		fit = fit && (before < e.epoch || deleted) && (at < 0 || at >= e.epoch)
+	}
+	if fit {
+		l.epochs.compared.Store(true)
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil || l.revision() != seen { // after a truncation the next call compares again
+		return err
+	}
+	found, err := l.epochsOf(*l.segments.Load(), l.next)
+	if record.IsBadBatch(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if latest := l.epochs.entries(); len(latest) > 0 && latest[len(latest)-1].start >= l.next { // a new epoch without records
+		found = withEpoch(found, latest[len(latest)-1].epoch, latest[len(latest)-1].start)
+	}
+	l.slog.Warn("leader epochs do not match the records; rebuilding them", "dir", l.dir, "epochs", fmt.Sprint(known), "records", fmt.Sprint(found))
+	if err := l.epochs.store(found); err != nil {
+		return l.writeFailed(err)
+	}
+	l.epochs.compared.Store(true)
+	return nil
+}
+
+// epochsAround returns the epoch of the last batch that begins before an offset, and of the first one that begins at or after
+// it; -1 if there is none.
+func epochsAround(list []*segment, offset, end int64) (before, at int32, err error) {
+	before, at = -1, -1
+	for i := max(floor(list, offset-1), 0); i < len(list) && at < 0; i++ {
+		s := list[i]
+		size := s.size.Load()
+		s.mu.Lock()
+		err := s.load()
+		pos := s.idx.lookup(offset - 1 - s.base)
+		var f *segmentFile
+		if err == nil {
+			f, err = s.acquireLocked()
+		}
+		s.mu.Unlock()
+		if err != nil {
+			return before, at, err
+		}
+		w := record.NewScanner(f, lookChunk)
+		for pos < size && at < 0 {
+			b, bytes, herr := w.Header(pos, size)
+			if err = herr; err != nil || b.BaseOffset() >= end {
+				break
+			}
+			if b.BaseOffset() >= offset {
+				at = b.LeaderEpoch()
+				break
+			}
+			before = b.LeaderEpoch()
+			pos += bytes
+		}
+		w.Close()
+		f.release()
+		if err != nil {
+			return before, at, err
+		}
+	}
+	return before, at, nil
+}

@@ -1,0 +1,296 @@
+package log
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
+)
+
+// A transaction index repeats, without a checksum, what the markers in the segment say. If it is wrong, consumers of committed
+// records get aborted ones. So only a verified index is used: one that this process has written, or that has a saved checksum
+// (file_txn_checksums.go), or that was compared with the batches of its segment. Logs without transactions skip that.
+
+var errUnverified = errors.New("the transaction index is not verified")
+
+// verifiedAborted is aborted, but returns errUnverified if the index must be compared with the batches first.
+func (s *segment) verifiedAborted(dst []AbortedTxn, from, to int64, transactional bool) (_ []AbortedTxn, done bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err = s.loadTxns()
+	if errors.Is(err, ErrCorrupt) || err == nil && !s.txn.verified && (transactional || len(s.txn.list) > 0) {
+		err = errUnverified
+	}
+	if err != nil {
+		return nil, false, err
+	}
+	dst, done = s.txn.overlapping(dst, from, to)
+	return dst, done, nil
+}
+
+// verifyTxnsIfWorthwhile notes how many bytes a reader has searched because the index of a segment is not verified. When that adds up
+// to a quarter of what the verification reads, it is started in the background.
+func (l *Log) verifyTxnsIfWorthwhile(s *segment, searchedBytes int64) {
+	if s.searchedBytes.Add(searchedBytes) < s.size.Load()/4 || l.o.inTurn == nil || s.verifyQueued.Swap(true) {
+		return
+	}
+	l.o.inTurn(func(ctx context.Context) {
+		list := *l.segments.Load()
+		if i := floor(list, s.base); i >= 0 && list[i] == s {
+			if err := l.verifyTxns(ctx, list, i); err != nil {
+				l.slog.Debug("cannot verify a transaction index", "segment", s.base, "error", l.writeFailed(err))
+			}
+		}
+		s.searchedBytes.Store(0)
+		s.verifyQueued.Store(false)
+	})
+}
+
+// verifyTxns compares the index of the i-th segment with the batches, and rebuilds it if they differ. While a part of the
+// segment is damaged, that is the error: the file may be lost or stale, and a missing entry would make aborted records visible.
+func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
+	s := list[i]
+	s.verifying.Lock() // one goroutine does it, the others wait
+	defer s.verifying.Unlock()
+	s.mu.Lock()
+	verified := s.loadTxns() == nil && s.txn.verified
+	s.mu.Unlock()
+	if verified {
+		return nil
+	}
+	l.mu.Lock()
+	truncations, snapshots := l.truncations, slices.Clone(l.snapshots)
+	l.mu.Unlock()
+	end := l.end.Load() // later appends update the index in memory
+	if i+1 < len(list) {
+		end = min(end, list[i+1].base)
+	}
+	txns, err := l.txnsOf(ctx, list[:i+1], end, snapshots)
+	if errors.Is(err, errRemoteProducersLost) {
+		if s.acceptTxnsWith(txns) {
+			return nil
+		}
+		err = nil
+	}
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.truncations != truncations {
+		return errGone // the caller tries again
+	}
+	if err := l.replaceTxns(s, txns, end); err != nil {
+		return err
+	}
+	l.saveTxnChecksums(s)
+	return nil
+}
+
+// acceptTxnsWith lets the index count as verified if it can be read, and has the markers of some aborted transactions.
+func (s *segment) acceptTxnsWith(txns []AbortedTxn) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.loadTxns() != nil {
+		return false
+	}
+	for _, txn := range txns {
+		i, found := slices.BinarySearchFunc(s.txn.list, txn.LastOffset, compareMarker)
+		if !found || s.txn.list[i].ProducerID != txn.ProducerID || s.txn.list[i].FirstOffset > txn.FirstOffset {
+			return false
+		}
+	}
+	s.txn.verified = true
+	return true
+}
+
+func compareMarker(txn AbortedTxn, offset int64) int { return cmp.Compare(txn.LastOffset, offset) }
+
+// txnsOf finds the aborted transactions whose markers lie in the last of some segments, below an offset. With errRemoteProducersLost
+// it returns what the local batches say.
+func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots []int64) (txns []AbortedTxn, err error) {
+	s := list[len(list)-1]
+	ps, from, err := l.producersAtOrBefore(s.base, list[0].base, snapshots)
+	if err != nil && !errors.Is(err, errRemoteProducersLost) {
+		return nil, err
+	}
+	for _, before := range list[max(floor(list, from), 0):] {
+		replay := replayer(ps, before, func(txn completedTxn, lso int64) error {
+			if before == s && txn.lastOffset < end {
+				txns = append(txns, txn.indexEntry(lso))
+			}
+			return nil
+		})
+		err := l.walkChecked(before, from, func(b record.Batch, w *record.Scanner, pos, limit int64) error {
+			return cmp.Or(ctx.Err(), replay(b, w, pos, limit))
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return txns, err
+}
+
+// walkChecked is walkBatches up to the end of a segment, but also checks the offsets, which no checksum covers. A damaged one must
+// not hide a marker. It notes the damage that it meets, and returns it. mu is not held.
+func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
+	size := s.size.Load()
+	top, err := l.topOf(s)
+	if err != nil {
+		return err
+	}
+	f, err := s.acquire()
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	w := record.NewScanner(f, scanChunk)
+	defer w.Close()
+	s.mu.Lock()
+	lo, _, next, _ := s.trust.window(s.base, from, size)
+	s.mu.Unlock()
+	for pos := max(s.positionNear(from), lo); pos < size; {
+		if d := s.trust.around(pos); d != nil {
+			return d
+		}
+		b, bytes, err := w.Check(pos, size)
+		if err == nil && (b.BaseOffset() < next || b.LastOffset() >= top) {
+			err = fmt.Errorf("%w: position %d: offset %d, expected from %d to below %d", ErrCorrupt, pos, b.BaseOffset(), next, top)
+		}
+		if record.IsBadBatch(err) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return l.damageFrom(s, lo, corrupt(s.path(logSuffix), "%v", err))
+		}
+		if err != nil {
+			return err
+		}
+		next = b.NextOffset()
+		if next > from {
+			if err := do(b, w, pos, size); err != nil {
+				return err
+			}
+		}
+		pos += bytes
+	}
+	return nil
+}
+
+// damageFrom checks a segment in which a walk has met a bad batch, so that it is repaired. It returns the first damage at or after a
+// position. Without any, the walk began at a wrong index entry, or the log has changed, and it returns cause.
+func (l *Log) damageFrom(s *segment, position int64, cause error) error {
+	if err := l.scrubSegment(s, nil); err != nil {
+		return err
+	}
+	for _, d := range l.Damages() {
+		if d.segment == s.base && d.End > position {
+			return &d
+		}
+	}
+	return cause
+}
+
+// errRemoteProducersLost: only a snapshot knows the transactions that began in the remote part. An index that is rebuilt without it
+// would lack their aborts, and consumers would get their records.
+var errRemoteProducersLost = errors.New("no producer snapshot has the state after the remote records")
+
+// producersAtOrBefore returns the state in the last intact snapshot at or below an offset, and the offset of that state. Without
+// such a snapshot it is the empty state at first. If the log has a remote part, that state comes with errRemoteProducersLost.
+func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producers, int64, error) {
+	ps := new(producers)
+	for _, at := range slices.Backward(snapshots) {
+		if at > offset || at > first && l.mayBePlaceholder(at) {
+			continue
+		}
+		entries, err := l.readSnapshot(at)
+		if err == nil {
+			ps.restore(entries, at, math.MinInt64)
+			return ps, at, nil
+		}
+		if !errors.Is(err, ErrCorrupt) && !isNotExist(err) {
+			return nil, 0, err
+		}
+	}
+	ps.reset(first)
+	if l.HasRemotePart() {
+		return ps, first, errRemoteProducersLost
+	}
+	return ps, first, nil
+}
+
+// replaceTxns replaces the entries below an offset if they differ from the transactions that were found. mu is held.
+func (l *Log) replaceTxns(s *segment, txns []AbortedTxn, end int64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.gone {
+		return errGone
+	}
+	path := s.path(txnIndexSuffix)
+	x := &s.txn
+	err := x.load(l.fs, path, s.base)
+	if err != nil && !errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	n, _ := slices.BinarySearchFunc(x.list, end, compareMarker)
+	// Entries from end on were appended while the batches were read, and are kept. One beyond the end of the segment is damage.
+	segmentEnd := l.next
+	list := *l.segments.Load()
+	if i := floor(list, s.base); i+1 < len(list) {
+		segmentEnd = list[i+1].base
+	}
+	appended := slices.DeleteFunc(slices.Clone(x.list[n:]), func(txn AbortedTxn) bool {
+		return txn.LastOffset < end || txn.LastOffset >= segmentEnd
+	})
+	txns = append(txns, appended...)
+	if err == nil && slices.Equal(x.list, txns) {
+		x.verified = true
+		return nil
+	}
+	l.slog.Warn("rebuilding a transaction index that does not match its segment", "file", path, "entries", len(x.list), "transactions", len(txns), "error", err)
+	x.list, x.loaded, x.verified = txns, true, true
+	return x.replace(l.fs, path)
+}
+
+// replace writes the whole file. If the disk is full, it is written later, as in add.
+func (x *txnIndex) replace(fsys vfs.FS, path string) error {
+	x.behind = 0
+	if len(x.list) == 0 {
+		return removeFile(fsys, path)
+	}
+	err := vfs.ReplaceFile(fsys, path, encodeTxnIndex(x.list), true)
+	if retriable(err) != nil {
+		x.behind, x.dirty = len(x.list), true
+		return nil
+	}
+	return err
+}
+
+// replayInto applies the batches of a segment between two offsets to the producers.
+func (l *Log) replayInto(ps *producers, s *segment, limit, from, end int64, aborted func(completedTxn, int64) error) error {
+	return walkBatches(s, limit, from, end, replayer(ps, s, aborted))
+}
+
+// replayer returns a function for walkBatches that applies the batches of a segment to the producers.
+func replayer(ps *producers, s *segment, aborted func(completedTxn, int64) error) func(record.Batch, *record.Scanner, int64, int64) error {
+	return func(b record.Batch, w *record.Scanner, pos, limit int64) (err error) {
+		if !b.HasProducerID() {
+			return nil
+		}
+		if b.IsTransactional() {
+			s.trust.transactional.Store(true)
+		}
+		if b.IsControl() {
+			if b, err = w.Batch(pos, limit); err != nil {
+				return corruptBatch(s, err)
+			}
+		}
+		if err := ps.replay(b, aborted); err != nil {
+			return corruptBatch(s, err)
+		}
+		return nil
+	}
+}

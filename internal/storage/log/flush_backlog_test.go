@@ -1,0 +1,37 @@
+package log
+
+import (
+	"testing"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/test/kit"
+)
+
+// A flush that has fallen far behind the rolls does not sync one file after the other, because a stop waits for that flush.
+func TestBacklogOfSegmentsIsSyncedTogether(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		const segments, syncTime = 500, 10 * time.Millisecond
+		f := newFixture(t)
+		f.opts.Config.SegmentBytes = len(batch("a"))
+		f.opts.FS = &vfs.Fault{FS: f.fs, Hook: func(op vfs.Op, _ string) error {
+			if op == vfs.OpSync {
+				time.Sleep(syncTime)
+			}
+			return nil
+		}}
+		l := f.open()
+		for range segments {
+			if _, err := l.AppendLeader(batch("a"), 0, Client); err != nil {
+				t.Fatal(err)
+			}
+		}
+		began := time.Now()
+		if err := l.Flush(segments); err != nil {
+			t.Fatal(err)
+		}
+		if syncs := int(time.Since(began) / syncTime); syncs == 0 || syncs > segments/2 {
+			t.Errorf("the flush took as long as %d syncs, want 1 to %d", syncs, segments/2)
+		}
+	})
+}

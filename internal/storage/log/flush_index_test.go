@@ -1,0 +1,43 @@
+package log
+
+import (
+	"strings"
+	"testing"
+
+	"gregor/internal/base/vfs"
+)
+
+// Readers and retention do not wait for the fsync of an index, and the flush does not bring back files that were deleted meanwhile.
+func TestSegmentIsUsedWhileItsIndexIsSynced(t *testing.T) {
+	f := newFixture(t)
+	f.opts.Config.SegmentBytes, f.opts.Config.RetentionBytes = len(batch("a")), 1
+	var l *Log
+	var first *segment
+	deleted := 0
+	f.opts.FS = &vfs.Fault{FS: f.fs, Hook: func(op vfs.Op, name string) (err error) {
+		if first == nil || op != vfs.OpSync || !strings.HasSuffix(name, indexSuffix) || deleted > 0 {
+			return nil
+		}
+		if !first.mu.TryLock() {
+			t.Error("the segment is locked")
+			return nil
+		}
+		first.mu.Unlock()
+		deleted, err = l.DeleteOldSegments()
+		return err
+	}}
+	l = f.open()
+	for _, value := range []string{"a", "b"} {
+		if _, err := l.AppendLeader(batch(value), 0, Client); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l.SetHighWatermark(2)
+	first = (*l.segments.Load())[0]
+	if err := l.Flush(1); err != nil || deleted != 1 {
+		t.Fatalf("%v, %d segments were deleted", err, deleted)
+	}
+	if exists(f.fs, first.path(timeIndexSuffix)) {
+		t.Error("the deleted segment has a time index")
+	}
+}

@@ -1,0 +1,28 @@
+package log
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"gregor/internal/base/vfs"
+)
+
+// Large segments are removed from a partition's directory, but not through a symbolic link to it.
+func TestRemoveLargeSegmentsFollowsNoLink(t *testing.T) {
+	dir := t.TempDir()
+	link := filepath.Join(t.TempDir(), "t-0")
+	path := segmentPath(dir, 0, logSuffix)
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, 2*vfs.RemovalBytes), os.Symlink(dir, link)); err != nil {
+		t.Fatal(err)
+	}
+	removeLargeSegments(vfs.OS{}, link)
+	if !exists(vfs.OS{}, path) {
+		t.Fatal("the segment was removed through the link")
+	}
+	removeLargeSegments(vfs.OS{}, dir)
+	if exists(vfs.OS{}, path) {
+		t.Error("the segment is still in its directory")
+	}
+}

@@ -1,0 +1,55 @@
+package log
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"gregor/internal/base/vfs"
+	"gregor/test/kit"
+)
+
+// Retention is slow to rename a segment that was never synced. Whenever the flush returns, its records survive a power failure.
+func TestFlushDoesNotPassASegmentThatRetentionIsRemoving(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.opts.Config.RetentionBytes = 0
+		mem := f.fs.(*vfs.Mem)
+		disk := f.faulty()
+		l := f.rolled(2)
+		l.SetHighWatermark(2)
+		gate := make(chan struct{})
+		disk.Hook = func(op vfs.Op, name string) error {
+			if op == vfs.OpRename && strings.Contains(name, logSuffix) {
+				<-gate
+			}
+			return nil
+		}
+		go func() {
+			if n, err := l.DeleteOldSegments(); n != 1 {
+				t.Errorf("retention has deleted %d segments with the error %v, want 1", n, err)
+			}
+		}()
+		synctest.Wait()
+		var crashed []*vfs.Mem
+		go func() {
+			if err := l.Flush(4); err != nil {
+				t.Error(err)
+			}
+			for seed := range uint64(20) {
+				crashed = append(crashed, mem.Crash(rand.New(rand.NewPCG(seed, 0))))
+			}
+		}()
+		synctest.Wait()
+		close(gate)
+		synctest.Wait()
+		if len(crashed) == 0 {
+			t.Fatal("the flush still waits after the retention")
+		}
+		for _, after := range crashed {
+			f.opts.FS = after
+			f.expect(f.open(), 2, "2:2", "3:3")
+		}
+	})
+}

@@ -1,0 +1,458 @@
+package log
+
+import (
+	"fmt"
+	"log/slog"
+	"math"
+	"path/filepath"
+	"slices"
+	"sort"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
+)
+
+// Log is the log of one partition. See Open.
+//
+// Readers use atomics, which are set in this order: bytes in the file, size of the segment, end offset. A new segment is in the
+// list before the end offset moves into it.
+//
+// Lock order: structure, then mu, then remote.noting or a segment's mu, then flush.mu. Retention and truncation hold mu.
+type Log struct {
+	o    Options
+	fs   vfs.FS
+	dir  string // changes when the log is deleted
+	slog *slog.Logger
+	now  func() time.Time
+	id   [16]byte
+
+	config        atomic.Pointer[Config]
+	segments      atomic.Pointer[[]*segment] // ascending, never empty, never changed in place
+	start         atomic.Int64
+	end           atomic.Int64
+	highWatermark atomic.Int64
+	unconfirmed   atomic.Int64                 // the records below it may be committed, whatever the high watermark says; see truncate_keep.go
+	unstable      atomic.Int64                 // first unstable offset, MaxInt64 if none
+	unreplicated  atomic.Pointer[unstableTxns] // nil unless the marker of an ended transaction may be above the high watermark
+	failed        atomic.Pointer[error]
+	onStartMoved  atomic.Pointer[func()] // see OnStartMoved
+
+	structure sync.Mutex // held to remove or replace segments; mu is also held for the change itself
+
+	mu        sync.Mutex
+	next      int64 // offset after the last written record; end follows, with flush.messages=1 only after the fsync
+	epochs    *epochs
+	producers producers
+	snapshots []int64 // offsets of the snapshot files, ascending
+	closed    bool
+	cut       bool // the start has removed a torn write or records after a gap, or has found a hole
+	recovered bool // by this start, and syncRecovered must sync it
+
+	checkpointed [checkpointKinds]int64 // offsets in the checkpoints; guarded by logDir.checkpoints
+
+	unsyncedSnapshots []int64 // taken since the last flush, and still .tmp
+	truncations       int     // number of truncations, for running flushes
+	txnChecksums      int     // number of entries in their file; -1 if it must be written anew
+
+	oldestSnapshots []int64 // the first two when the log was opened; see mayBePlaceholder
+
+	totals     atomic.Pointer[sealedTotals]
+	hole       atomic.Pointer[Hole] // see recover_removed.go
+	gap        atomic.Pointer[gap]  // at the end of the log, after a truncation
+	flush      flusher
+	compaction cleanState
+	retention  retentionState
+	damage     damageState
+	remote     remotePart
+	refill     refill
+	successors successorsFileState
+
+	recompressor record.Recompressor
+}
+
+// Open opens a log, or creates it if the directory is missing or empty, and recovers it after a crash. Errors: ErrCorrupt if
+// flushed records, or records before intact ones, are damaged; ErrInconsistent if the directory belongs to another topic; those
+// of the file system.
+func Open(o Options) (*Log, error) {
+	if o.Config == nil {
+		o.Config = DefaultConfig().Provisional()
+	}
+	if o.Clock == nil {
+		o.Clock = time.Now
+	}
+	if o.FS == nil {
+		o.FS = vfs.OS{}
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.ProducerExpirationMs == 0 {
+		o.ProducerExpirationMs = 24 * 3600 * 1000
+	}
+	l := &Log{o: o, fs: o.FS, dir: o.Dir, now: o.Clock,
+		slog: o.Logger.With("topic", o.Topic, "partition", o.Partition)}
+	l.flush.init()
+	l.checkpointed = [checkpointKinds]int64{-1, -1, -1, -1}
+	l.config.Store(o.Config)
+	l.unstable.Store(math.MaxInt64)
+	l.compaction.upTo.Store(-1)
+	l.remote.copied.Store(-1)
+	err := l.load()
+	if err == nil {
+		l.doubtLoadedStart()
+		err = l.trySaveSuspicion()
+	}
+	if err == nil {
+		err = l.refreshRemoteNote()
+	}
+	if err != nil {
+		if list := l.segments.Load(); list != nil {
+			for _, s := range *list {
+				s.retire()
+			}
+		}
+		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
+	}
+	if o.newIDs != nil && l.flush.neverFlushed.Load() && l.id != [16]byte{} {
+		l.flush.idNotedAt = o.newIDs.note(l.dir, l.id)
+	}
+	l.SetConfig(o.Config)
+	return l, nil
+}
+
+// Topic is the topic's name.
+func (l *Log) Topic() string { return l.o.Topic }
+
+// RemoteTopic is the name of the topic in the remote tier.
+func (l *Log) RemoteTopic() string {
+	if name := l.Config().RemoteName; name != "" {
+		return name
+	}
+	return l.o.Topic
+}
+
+// Partition is the partition's number.
+func (l *Log) Partition() int32 { return l.o.Partition }
+
+// TopicID is the topic's id; zero if unknown.
+func (l *Log) TopicID() [16]byte { return l.id }
+
+// AssignTopicID stores the topic's id in a log without one: the log is older than topic ids, or its partition.metadata was
+// lost. It must not be called while others read the id.
+func (l *Log) AssignTopicID(id [16]byte) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, partitionMetadataFile), encodePartitionMetadata(id), true)
+	if err != nil {
+		return l.writeFailed(err)
+	}
+	l.id = id
+	if l.o.gotIdentity != nil {
+		l.o.gotIdentity()
+	}
+	return nil
+}
+
+// Dir is the partition's directory.
+func (l *Log) Dir() string { return l.o.Dir }
+
+// Config is the current configuration.
+func (l *Log) Config() *Config { return l.config.Load() }
+
+// SetConfig replaces the configuration. The caller must not change c afterwards. If it switches tiered storage off, with
+// remote.log.delete.on.disable, the log starts at its local start when SetConfig returns.
+func (l *Log) SetConfig(c *Config) {
+	if c.FlushMs != math.MaxInt64 && l.o.flushMs != nil {
+		l.o.flushMs.Store(true)
+	}
+	if !c.provisional && !c.Tiering.Enabled {
+		l.remote.doubted.Store(false)
+	}
+	switched := l.config.Swap(c).Tiering.Enabled != c.Tiering.Enabled
+	if switched || l.changesRemotePart(c) {
+		l.tieringChanged(switched)
+	}
+}
+
+// MakeProvisional stops retention and compaction until the next SetConfig. It never waits for the disk.
+func (l *Log) MakeProvisional() {
+	for {
+		c := l.config.Load()
+		if l.config.CompareAndSwap(c, c.Provisional()) {
+			return
+		}
+	}
+}
+
+// ConfigNeedsDisk reports whether SetConfig may wait for the disk.
+func (l *Log) ConfigNeedsDisk(c *Config) bool {
+	return l.Config().Tiering.Enabled != c.Tiering.Enabled || l.changesRemotePart(c)
+}
+
+func (l *Log) changesRemotePart(c *Config) bool {
+	return c.Tiering.Enabled != l.remote.confirmed.Load() || !c.Tiering.Enabled && l.remote.possible.Load()
+}
+
+// StartOffset is the first offset that may be read, locally or from the remote tier.
+func (l *Log) StartOffset() int64 { return l.start.Load() }
+
+// EndOffset is the offset after the last record. With flush.messages=1 it counts only what is on disk.
+func (l *Log) EndOffset() int64 { return l.end.Load() }
+
+// HighWatermark is the offset below which every record is replicated.
+func (l *Log) HighWatermark() int64 { return l.highWatermark.Load() }
+
+// LastStableOffset is the offset below which every transaction is decided and replicated.
+func (l *Log) LastStableOffset() int64 {
+	// The order matters: a transaction that starts between the two loads starts above the high watermark.
+	hw := l.highWatermark.Load()
+	if txns := l.unreplicated.Load(); txns != nil {
+		return min(hw, txns.firstAt(hw))
+	}
+	return min(hw, l.unstable.Load())
+}
+
+// SetHighWatermark raises the high watermark, at most to the end of the log. Only a truncation lowers it.
+func (l *Log) SetHighWatermark(offset int64) (moved bool) {
+	offset = min(offset, l.end.Load())
+	for {
+		old := l.highWatermark.Load()
+		if offset <= old {
+			return false
+		}
+		if l.highWatermark.CompareAndSwap(old, offset) {
+			break
+		}
+	}
+	// The holder of mu may wait for a hung disk, and the callers serve other disks too. Readers do not need this tidying up.
+	if l.unreplicated.Load() != nil && l.mu.TryLock() {
+		l.producers.replicated(l.highWatermark.Load())
+		l.publishTxns()
+		l.mu.Unlock()
+	}
+	return true
+}
+
+// publishTxns updates the first unstable offset for readers. mu is held.
+func (l *Log) publishTxns() {
+	// A transaction may have begun with records that were deleted since.
+	l.unstable.Store(max(l.producers.firstUnstable(), l.start.Load()))
+	l.unreplicated.Store(l.producers.unstableTxns(l.start.Load()))
+}
+
+// Size is the bytes of all segments.
+func (l *Log) Size() int64 {
+	list := l.segments.Load()
+	active := len(*list) - 1
+	return l.sealedBytes(list, 0, active) + (*list)[active].size.Load()
+}
+
+// Segments is the number of segments.
+func (l *Log) Segments() int { return len(*l.segments.Load()) }
+
+// RecoveryPoint is the offset below which everything is on disk.
+func (l *Log) RecoveryPoint() int64 { return l.flush.point.Load() }
+
+// offsets returns the offsets that a start needs from the checkpoints.
+func (l *Log) offsets() (offsets [checkpointKinds]int64) {
+	offsets[recoveryPointCheckpoint], offsets[highWatermarkCheckpoint] = l.RecoveryPoint(), l.HighWatermark()
+	offsets[logStartCheckpoint], offsets[cleanerCheckpoint] = l.StartOffset(), l.compaction.upTo.Load()
+	return offsets
+}
+
+// Producers lists the producers the log knows of, by id.
+func (l *Log) Producers() []ProducerState {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.producers.list()
+}
+
+// ExpireProducers forgets the producers idle for longer than producer.id.expiration.ms, unless the configuration is
+// provisional.
+func (l *Log) ExpireProducers() {
+	if l.config.Load().provisional {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.producers.expire(l.now().UnixMilli() - l.o.ProducerExpirationMs)
+}
+
+// LatestEpoch is the epoch of the last records; -1 if unknown.
+func (l *Log) LatestEpoch() int32 { return l.epochs.latest() }
+
+// EpochForOffset is the leader epoch that an offset was written in; -1 if unknown.
+func (l *Log) EpochForOffset(offset int64) int32 { return l.epochs.forOffset(offset) }
+
+// EndOffsetForEpoch returns the largest epoch that is not above the given one, and where it ends; -1, -1 if unknown (KIP-101).
+func (l *Log) EndOffsetForEpoch(epoch int32) (foundEpoch int32, endOffset int64) {
+	if epoch < l.epochs.latest() && !l.epochs.compared.Load() {
+		if err := l.compareEpochs(); err != nil {
+			l.slog.Warn("cannot compare the leader epochs with the records", "error", err)
+		}
+	}
+	return l.epochs.endOffset(epoch, l.EndOffset())
+}
+
+// AssignEpoch stores where a leader epoch starts, before its first record is appended.
+func (l *Log) AssignEpoch(epoch int32, startOffset int64) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	l.epochs.assign(epoch, startOffset)
+	return nil
+}
+
+// Err returns why the log is offline: ErrDirOffline with the cause; nil if it is not.
+func (l *Log) Err() error {
+	if err := l.failed.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// usable returns an error if the log may not be changed. mu is held.
+func (l *Log) usable() error {
+	if err := l.Err(); err != nil {
+		return err
+	}
+	if l.closed {
+		return fmt.Errorf("%w: %s", ErrClosed, l.dir)
+	}
+	return nil
+}
+
+// Fail takes the log offline, because its directory failed, or because of an error of its own. In the second case Dirs.Reopen
+// can open it again.
+func (l *Log) Fail(cause error) {
+	err := fmt.Errorf("%w: %s: %w", ErrDirOffline, filepath.Dir(l.o.Dir), cause)
+	if !isDiskFailure(cause) || mayConcernOneLog(cause) {
+		err = fmt.Errorf("%w: %s: %w", errOutOfService, l.o.Dir, cause)
+	}
+	if l.failed.CompareAndSwap(nil, &err) {
+		l.flush.fail(err)
+		if l.o.Failed != nil {
+			l.o.Failed(l, cause)
+		}
+	}
+}
+
+// writeFailed handles an error of writing. After a temporary error the log stays in use; a full disk is reported. A broken disk
+// takes the log offline. Other errors are returned unchanged.
+func (l *Log) writeFailed(err error) error {
+	if err == nil {
+		return nil
+	}
+	if again := retriable(err); again != nil {
+		if isNoSpace(err) && l.o.Full != nil {
+			l.o.Full(l, err)
+		}
+		return again
+	}
+	if isDiskFailure(err) {
+		if !mayConcernOneLog(err) {
+			l.slog.Error("write failed; the log directory goes offline", "dir", l.dir, "error", err)
+		}
+		l.Fail(err)
+		return l.Err()
+	}
+	return err
+}
+
+// active returns the segment for appends.
+func (l *Log) active() *segment {
+	list := *l.segments.Load()
+	return list[len(list)-1]
+}
+
+// setSegments replaces the list of segments.
+func (l *Log) setSegments(list []*segment) {
+	list = slices.Clip(list)
+	l.segments.Store(&list)
+	l.totals.Store(nil) // they would keep removed segments in memory
+}
+
+// addSegment adds a segment without a copy of the list. No reader sees the spare capacity, because setSegments leaves none when
+// it shortens the list. mu is held.
+func (l *Log) addSegment(s *segment) {
+	list := append(*l.segments.Load(), s)
+	l.segments.Store(&list)
+}
+
+// floor returns the index of the segment that holds an offset; -1 if the offset is before the first segment.
+func floor(list []*segment, offset int64) int {
+	return sort.Search(len(list), func(i int) bool { return list[i].base > offset }) - 1
+}
+
+// later runs a removal after file.delete.delay.ms.
+func (l *Log) later(remove func()) {
+	if l.o.Later == nil {
+		remove()
+		return
+	}
+	l.o.Later(time.Duration(l.config.Load().FileDeleteDelayMs)*time.Millisecond, remove)
+}
+
+// SaveIndexes writes new index entries to the files, so that Kafka's tools see them while the log is in use.
+func (l *Log) SaveIndexes() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.usable() != nil {
+		return nil
+	}
+	return l.writeFailed(l.active().saveIndexes())
+}
+
+// Sweep releases memory and descriptors of segments that were not used since the last sweep. It flushes the active segment
+// before it closes the file: the system reports write errors only to those who have the file open.
+func (l *Log) Sweep() error {
+	f, idle := l.sweepSealed()
+	if !idle {
+		return nil
+	}
+	if err := l.Flush(l.EndOffset()); err != nil {
+		return err
+	}
+	f.close(false)
+	return nil
+}
+
+// idleFile is the open file of an active segment that was not used since the last sweep.
+type idleFile struct {
+	l       *Log
+	s       *segment
+	written int64
+}
+
+// sweepSealed sweeps all segments except the active one, and returns that one if it is idle.
+func (l *Log) sweepSealed() (idleFile, bool) {
+	list := *l.segments.Load()
+	for _, s := range list[:len(list)-1] {
+		s.sweep()
+	}
+	active := list[len(list)-1]
+	if !active.idle() {
+		return idleFile{}, false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return idleFile{l, active, active.written}, true
+}
+
+// close closes the file, unless it has records that are not on disk. synced says that all records were synced that it had when
+// it was found idle.
+func (f idleFile) close(synced bool) {
+	f.l.mu.Lock()
+	defer f.l.mu.Unlock()
+	if synced && f.s.written == f.written || f.l.flush.point.Load() >= f.l.next {
+		f.s.rest()
+	}
+}

@@ -1,0 +1,197 @@
+package log
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"sort"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
+)
+
+// A producer snapshot is written when a segment is rolled, at the base offset of the new segment. It is named
+// OFFSET.snapshot.tmp until the records below that offset are synced; the flush that syncs them renames it. A start removes
+// files that are still .tmp. So a snapshot that survives a power failure proves that the log below it was on disk. Recovery
+// uses this to distinguish gaps of a compacted log from lost records, see Log.lostBefore.
+
+// takeSnapshot writes the producers' state at an offset, unless there is a snapshot at or after it. The next flush syncs it. mu
+// is held.
+func (l *Log) takeSnapshot(offset int64) error {
+	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && len(l.producers.byID) == 0 {
+		return nil
+	}
+	// After lateSync.begin the records are on disk, so the file may have its name at once. Its checksum shows if a crash tears it.
+	final := syncsLater(l.fs)
+	path := segmentPath(l.dir, offset, snapshotSuffix)
+	if !final {
+		path += vfs.TmpSuffix
+	}
+	if err := vfs.WriteFile(l.fs, path, encodeSnapshot(l.producers.snapshot()), false); err != nil {
+		removeFile(l.fs, path)
+		return err
+	}
+	l.snapshots = append(l.snapshots, offset)
+	if !final {
+		l.unsyncedSnapshots = append(l.unsyncedSnapshots, offset)
+	}
+	return nil
+}
+
+// takeSnapshotAgain is takeSnapshot during recovery. An existing file with the same content stays, see lostBefore.
+func (l *Log) takeSnapshotAgain(offset int64) error {
+	old, err := readFile(l.fs, segmentPath(l.dir, offset, snapshotSuffix))
+	if err == nil && bytes.Equal(old, encodeSnapshot(l.producers.snapshot())) {
+		l.snapshots = append(l.snapshots, offset)
+		return nil
+	}
+	return l.takeSnapshot(offset)
+}
+
+// keepSnapshots syncs snapshots and renames them. The records below them are synced. A truncation may remove the snapshots at
+// the same time.
+func (l *Log) keepSnapshots(offsets []int64) error {
+	if len(offsets) == 0 {
+		return nil
+	}
+	if err := l.fs.SyncDir(l.dir); err != nil {
+		return err
+	}
+	return syncEach(offsets, func(offset int64) error {
+		path := segmentPath(l.dir, offset, snapshotSuffix)
+		err := syncFileIfThere(l.fs, path+vfs.TmpSuffix)
+		if err == nil {
+			err = l.fs.Rename(path+vfs.TmpSuffix, path)
+		}
+		if err != nil && !isNotExist(err) {
+			return err
+		}
+		l.flush.dirty.Store(true)
+		return nil
+	})
+}
+
+// snapshotsAt returns a copy of the list of snapshots, and whether the one at an offset waits for a flush. mu is held.
+func (l *Log) snapshotsAt(offset int64) (all []int64, unsynced bool) {
+	return slices.Clone(l.snapshots), slices.Contains(l.unsyncedSnapshots, offset)
+}
+
+// addSnapshot adds a snapshot that is on disk to the list. mu is held.
+func (l *Log) addSnapshot(offset int64) {
+	if i, found := slices.BinarySearch(l.snapshots, offset); !found {
+		l.snapshots = slices.Insert(l.snapshots, i, offset)
+	}
+}
+
+// readSnapshot reads the snapshot at an offset, renamed or not. Error: ErrCorrupt.
+func (l *Log) readSnapshot(offset int64) ([]snapshotEntry, error) {
+	path := segmentPath(l.dir, offset, snapshotSuffix)
+	b, err := readFile(l.fs, path+vfs.TmpSuffix)
+	if isNotExist(err) {
+		b, err = readFile(l.fs, path)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return decodeSnapshot(path, b)
+}
+
+// mayBePlaceholder reports whether the snapshot at an offset may lack open transactions although it is intact. If Apache Kafka finds
+// no snapshot after a clean stop, it writes empty ones at the bases of the last two segments. Those are then the oldest of the log.
+func (l *Log) mayBePlaceholder(offset int64) bool {
+	if !slices.Contains(l.oldestSnapshots, offset) {
+		return false
+	}
+	entries, _ := l.readSnapshot(offset) // one that cannot be read proves nothing either
+	return len(entries) == 0
+}
+
+// mayHideTransactions reports whether the producers must not be restored from the snapshot at an offset. From a placeholder a recovery
+// would not know the transactions that later markers abort, and would rewrite the indexes without them.
+//
+// A log without producers has empty snapshots too, and should not read its older segments for nothing. So this looks for a sign of
+// transactions first, in the batches that the caller is about to read anyway.
+func (l *Log) mayHideTransactions(offset int64) bool {
+	list := *l.segments.Load()
+	i := floor(list, offset)
+	if i <= 0 || list[i].base != offset || !l.mayBePlaceholder(offset) {
+		return false
+	}
+	known := func(s *segment) bool { return s.trust.transactional.Load() || s.savedTxns.segmentBytes > 0 }
+	return slices.ContainsFunc(list, known) || slices.ContainsFunc(list[i:], (*segment).hasTransactionalBatch)
+}
+
+// hasTransactionalBatch reads the headers up to the first bad one. It returns true if the file cannot be read.
+func (s *segment) hasTransactionalBatch() bool {
+	f, err := s.acquire()
+	if err != nil {
+		return true
+	}
+	defer f.release()
+	size := s.size.Load()
+	reached, err := eachHeader(f, lookChunk, 0, size, func(b record.Batch) bool { return !b.IsTransactional() })
+	return reached < size && !record.IsBadBatch(err)
+}
+
+// removeSnapshots deletes the snapshots that which selects. mu is held.
+func (l *Log) removeSnapshots(which func(offset int64) bool) error {
+	return l.removeSnapshotFiles(l.forgetSnapshots(which))
+}
+
+// forgetSnapshots removes the snapshots that which selects from the list, and returns them. The caller deletes the files. mu is
+// held.
+func (l *Log) forgetSnapshots(which func(offset int64) bool) (removed []int64) {
+	l.snapshots = slices.DeleteFunc(slices.Clone(l.snapshots), func(offset int64) bool {
+		is := which(offset)
+		if is {
+			removed = append(removed, offset)
+		}
+		return is
+	})
+	l.unsyncedSnapshots = slices.DeleteFunc(slices.Clone(l.unsyncedSnapshots), which)
+	return removed
+}
+
+// removeSnapshotFiles deletes snapshots under both names, .tmp first, because a flush may be about to rename it.
+func (l *Log) removeSnapshotFiles(offsets []int64) error {
+	for _, offset := range offsets {
+		path := segmentPath(l.dir, offset, snapshotSuffix)
+		for _, name := range [...]string{path + vfs.TmpSuffix, path} {
+			if err := removeFile(l.fs, name); err != nil {
+				return err
+			}
+		}
+		l.flush.dirty.Store(true)
+	}
+	return nil
+}
+
+// restoreSnapshot loads the last snapshot at or below an offset, and deletes damaged ones. It returns the offset of the state:
+// the log start if there is no snapshot.
+func (l *Log) restoreSnapshot(end int64) (int64, error) {
+	expired := l.now().UnixMilli() - l.o.ProducerExpirationMs
+	for {
+		i := sort.Search(len(l.snapshots), func(i int) bool { return l.snapshots[i] > end }) - 1
+		for i >= 0 && l.mayHideTransactions(l.snapshots[i]) {
+			i--
+		}
+		if i < 0 {
+			from := max(l.start.Load(), (*l.segments.Load())[0].base)
+			l.producers.reset(min(from, end))
+			return min(from, end), nil
+		}
+		offset := l.snapshots[i]
+		entries, err := l.readSnapshot(offset)
+		if err == nil {
+			l.producers.restore(entries, offset, expired)
+			return offset, nil
+		}
+		if !errors.Is(err, ErrCorrupt) {
+			return 0, err
+		}
+		l.slog.Warn("ignoring a damaged producer snapshot", "error", err)
+		if err := l.removeSnapshots(func(o int64) bool { return o == offset }); err != nil {
+			return 0, err
+		}
+	}
+}

@@ -1,0 +1,389 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"gregor/internal/protocol/record"
+)
+
+// Read returns batches as a range of one segment file: whole batches, from the one that holds offset, below the exclusive
+// offset limit (the high watermark, the last stable offset, or the end), at most maxBytes. With atLeastOne the first batch is
+// returned even if it is larger. The first batch may start below offset. The slice is empty if there are no records below
+// limit; otherwise the caller must close it.
+//
+// Errors: ErrOffsetOutOfRange if offset is below the log start or above the end; ErrNotLocal if it is below the local start;
+// ErrDirOffline, ErrClosed, ErrCorrupt.
+func (l *Log) Read(offset, limit int64, maxBytes int, atLeastOne bool) (Slice, error) {
+	slice, _, err := l.read(offset, limit, maxBytes, atLeastOne, false)
+	return slice, err
+}
+
+// ReadCommitted is Read for a consumer of committed records, with the last stable offset as limit. It also lists the aborted
+// transactions in the range, whose records the consumer must skip. Both come from the same segments, even if these are
+// compacted meanwhile.
+func (l *Log) ReadCommitted(offset, limit int64, maxBytes int, atLeastOne bool) (Slice, []AbortedTxn, error) {
+	return l.read(offset, limit, maxBytes, atLeastOne, true)
+}
+
+func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool) (Slice, []AbortedTxn, error) {
+	looks := 0
+	for {
+		seen := l.revision()
+		published := l.segments.Load()
+		list := *published
+		tail := list[len(list)-1].size.Load()
+		end, start := l.end.Load(), l.start.Load()
+		if offset < start || offset > end {
+			return Slice{}, nil, fmt.Errorf("%w: %d, %s has %d to %d", ErrOffsetOutOfRange, offset, l.dir, start, end)
+		}
+		if offset >= min(limit, end) {
+			return Slice{}, nil, nil
+		}
+		if offset < list[0].base && l.remote.possible.Load() {
+			return Slice{}, nil, ErrNotLocal
+		}
+		var slice Slice
+		err := list[max(floor(list, offset), 0)].mayOpen()
+		if err == nil {
+			slice, err = l.readSegments(list, offset, limit, maxBytes, atLeastOne)
+		}
+		if errors.Is(err, errReadAgain) {
+			looks++
+			if looks < maxReadAgain {
+				continue
+			}
+			err = corrupt(l.dir, "offset %d: the records or their index change while they are read", offset)
+		}
+		var txns []AbortedTxn
+		if err == nil && committed && slice.n > 0 {
+			if txns, err = l.abortedForRead(list, max(offset, slice.start), min(limit, slice.bound)); err != nil {
+				slice.Close()
+			}
+			if e, ok := errors.AsType[*undecidedError](err); ok && e.from > max(offset, slice.start) {
+				limit = e.from
+				continue
+			}
+		}
+		switch {
+		case err == nil && slice.n == 0 && !slice.full &&
+			(published != l.segments.Load() || tail != list[len(list)-1].size.Load()):
+			// The records were appended after the list was loaded.
+		case err == nil:
+			return slice, txns, nil
+		case errors.Is(err, errGone):
+			// Retention or compaction removed the segment after the list was loaded, or the log is closed.
+			if err := l.gone(); err != nil {
+				return Slice{}, nil, err
+			}
+		case l.rewrittenSince(seen):
+			// The failure may come from a truncation or a repair during the read.
+		default:
+			return Slice{}, nil, l.writeFailed(err)
+		}
+	}
+}
+
+// maxReadAgain limits how often a read starts again because it found new damage or wrong indexes.
+const maxReadAgain = 100
+
+// gone returns an error if a segment is gone because the log is closed. Otherwise the list of segments has changed.
+func (l *Log) gone() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.usable()
+}
+
+func (l *Log) readSegments(list []*segment, offset, limit int64, maxBytes int, atLeastOne bool) (Slice, error) {
+	i := floor(list, offset)
+	if i < 0 {
+		return Slice{}, errGone
+	}
+	// Compaction may remove the offset from its segment; then the next segment has the following records.
+	for ; i < len(list) && list[i].base < limit; i++ {
+		below := i < len(list)-1 && list[i+1].base <= limit
+		slice, err := l.readSegment(list[i], offset, limit, below, maxBytes, atLeastOne)
+		if err != nil || slice.n > 0 || slice.full {
+			if i+1 < len(list) {
+				slice.bound = min(slice.bound, list[i+1].base)
+			}
+			slice.old = below
+			return slice, err
+		}
+	}
+	return Slice{}, nil
+}
+
+// readSegment reads from one segment. below says that all of it lies below limit.
+func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes int, atLeastOne bool) (Slice, error) {
+	seen := l.revision()
+	s.mu.Lock()
+	err := s.load()
+	if err != nil && !record.IsBadBatch(err) { // without indexes the search begins at the start
+		s.mu.Unlock()
+		return Slice{}, err
+	}
+	// An append updates the size before the end offset. So records below the size may lie above the limit, even if the limit is
+	// the log's end.
+	size := s.size.Load()
+	lo, hi, first := int64(0), size, s.base
+	if len(s.trust.damaged) > 0 {
+		var bad *Damage
+		lo, hi, first, bad = s.trust.window(s.base, offset, size)
+		if bad != nil {
+			s.mu.Unlock()
+			return Slice{}, bad
+		}
+	}
+	var from int64
+	var entry offsetEntry
+	var indexed bool
+	known, isKnown := s.recent.at(offset-s.base, hi)
+	isKnown = isKnown && int64(known.position) >= lo
+	if isKnown {
+		from = int64(known.position)
+	} else if s.loaded {
+		entry, indexed = s.idx.entry(offset - s.base)
+		from = int64(entry.position)
+	}
+	if from < lo {
+		from, indexed = lo, false
+	}
+	f, err := s.acquireLocked()
+	if err != nil {
+		s.mu.Unlock()
+		return Slice{}, err
+	}
+	cuts := f.cuts.Load()
+	s.mu.Unlock()
+
+	w := record.NewScanner(f, lookChunk)
+	r := rangeSearch{s: s, w: w, size: hi, offset: offset, limit: limit, below: below, maxBytes: int64(maxBytes), atLeastOne: atLeastOne}
+	r.entry, r.indexed = entry, indexed
+	r.lastHeader = from
+	r.check = readCheck{l: l, s: s, f: f, headers: w, size: hi, from: from, next: -1}
+	if from == lo {
+		r.check.next = first
+	}
+	var slice Slice
+	if isKnown {
+		slice, err = r.rest(from, int64(known.size), s.base+int64(known.first), s.base+int64(known.last)+1)
+	} else {
+		slice, err = r.find(from)
+	}
+	if err == nil {
+		err = r.check.finish(max(r.reach, slice.position+int64(slice.n)))
+	}
+	r.check.close()
+	w.Close()
+	if record.IsBadBatch(err) {
+		err = l.findDamage(s, f, seen, hi, lo, first)
+	}
+	if err != nil || slice.n == 0 {
+		f.release()
+		return Slice{full: slice.full}, err
+	}
+	slice.file, slice.cuts = f, cuts
+	return slice, nil
+}
+
+// rangeSearch finds the range of a segment file for a read.
+type rangeSearch struct {
+	s             *segment
+	w             *record.Scanner
+	size          int64 // of the segment
+	offset, limit int64
+	below         bool // all of the segment lies below limit
+	maxBytes      int64
+	atLeastOne    bool
+	entry         offsetEntry // of the first batch of the search, if indexed
+	indexed       bool
+	reach         int64 // the search has read up to this position
+	lastHeader    int64 // position of the last header that it has read
+	check         readCheck
+}
+
+// find searches for the first batch from a position on, and then for the last.
+func (r *rangeSearch) find(start int64) (Slice, error) {
+	var b record.Batch
+	var bytes int64
+	for ; ; start += bytes {
+		if start >= r.size {
+			return Slice{}, nil
+		}
+		var err error
+		if b, bytes, err = r.header(start); err != nil {
+			return Slice{}, err
+		}
+		if r.indexed {
+			if b.LastOffset() != r.s.base+int64(r.entry.offset) {
+				return Slice{}, errBadIndex
+			}
+			r.indexed = false
+		}
+		if b.LastOffset() >= r.offset {
+			break
+		}
+	}
+	return r.rest(start, bytes, b.BaseOffset(), b.NextOffset())
+}
+
+// rest searches for the last batch. The arguments describe the first one: position, size, base offset and next offset.
+func (r *rangeSearch) rest(start, bytes, base, next int64) (Slice, error) {
+	if next > r.limit {
+		return Slice{}, nil
+	}
+	slice := Slice{position: start, start: base, bound: r.limit}
+	if bytes > r.maxBytes {
+		if !r.atLeastOne {
+			return Slice{full: true}, nil
+		}
+		slice.n, slice.bound = int(bytes), next
+		return slice, nil
+	}
+	end, err := r.end(start, start+bytes)
+	slice.n = int(end - start)
+	if end < r.size {
+		slice.bound = r.bound(end)
+	}
+	return slice, err
+}
+
+// bound returns an offset above all records before a position.
+func (r *rangeSearch) bound(position int64) int64 {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	if r.s.loaded {
+		if offset, ok := r.s.idx.ceiling(position); ok {
+			return min(r.limit, r.s.base+int64(offset))
+		}
+	}
+	return r.limit
+}
+
+// end returns where a range ends that starts at start and includes at least the bytes before end.
+func (r *rangeSearch) end(start, end int64) (int64, error) {
+	stop := min(start+r.maxBytes, r.size)
+	if stop == r.size && r.below {
+		return r.size, nil
+	}
+	// The index has a batch that starts at or before the end of the range.
+	r.s.mu.Lock()
+	if last, ok := r.s.recent.before(stop, r.limit-r.s.base); ok && last.end() >= end {
+		end = last.end()
+		if r.s.base+int64(last.last)+1 == r.limit { // the next batch is above the limit
+			stop = end
+		}
+	} else if r.s.loaded {
+		near := r.s.idx.floor(stop)
+		if !r.below {
+			near = min(near, r.s.idx.lookup(r.limit-r.s.base))
+		}
+		end = max(end, near)
+	}
+	r.s.mu.Unlock()
+	for stop-end >= record.HeaderSize { // else no batch fits
+		b, bytes, err := r.header(end)
+		if err != nil {
+			return 0, err
+		}
+		if end+bytes > stop || b.NextOffset() > r.limit {
+			break
+		}
+		end += bytes
+	}
+	return end, nil
+}
+
+// header reads the header of the batch at a position. Positions must ascend.
+func (r *rangeSearch) header(pos int64) (record.Batch, int64, error) {
+	if err := r.readAheadTo(pos); err != nil {
+		return nil, 0, err
+	}
+	b, bytes, err := r.w.Header(pos, r.size)
+	r.reach = max(r.reach, pos+max(bytes, 1))
+	if err != nil && (record.IsBadBatch(err) || errors.Is(err, io.ErrUnexpectedEOF)) {
+		err = corrupt(r.s.path(logSuffix), "%v", err)
+	}
+	return b, bytes, err
+}
+
+const (
+	readAheadBytes   = 128 << 10 // Linux reads at least this far ahead by default
+	maxApproachBytes = 8 << 20   // longer jumps are too rare in a file to do harm
+)
+
+// readAheadTo keeps the reads of the file in order when the search jumps to a position. In a file that is not cached, a jump beyond
+// the kernel's read-ahead is one more access to the disk. It also makes the kernel cache the range in single pages instead of large
+// folios, which takes three times the processor time. So batches that need a check get it first. Of trusted batches, one byte in
+// each window of the read-ahead is enough.
+func (r *rangeSearch) readAheadTo(pos int64) error {
+	last := r.lastHeader
+	r.lastHeader = pos
+	if pos-last <= readAheadBytes {
+		return nil
+	}
+	err := r.check.upTo(pos)
+	if err != nil || r.check.reached == pos || pos-last > maxApproachBytes {
+		return err
+	}
+	var one [1]byte
+	for at := last + readAheadBytes; at < pos; at += readAheadBytes {
+		if _, err := r.check.f.ReadAt(one[:], at); err != nil {
+			break // whoever needs these bytes meets the error again
+		}
+	}
+	return nil
+}
+
+// BytesFrom estimates the bytes between two offsets without reading a file, over any number of segments. It is at
+// least 1 if there are records.
+func (l *Log) BytesFrom(offset, limit int64) int64 {
+	limit = min(limit, l.end.Load())
+	if offset >= limit {
+		return 0
+	}
+	published := l.segments.Load()
+	list := *published
+	within := func(i int) int64 {
+		next := l.end.Load()
+		if i+1 < len(list) {
+			next = list[i+1].base
+		}
+		return list[i].bytesBetween(offset, limit, next)
+	}
+	first, last := max(floor(list, offset), 0), floor(list, limit-1)
+	var n int64
+	if first <= last {
+		n = within(first)
+	}
+	if first < last {
+		n += l.sealedBytes(published, first+1, last) + within(last)
+	}
+	return max(n, 1)
+}
+
+// bytesBetween estimates the bytes from an offset to a limit in one segment that ends at next.
+func (s *segment) bytesBetween(offset, limit, next int64) int64 {
+	size := s.size.Load()
+	from, to := int64(0), size
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	position := func(offset int64) int64 {
+		if exact, ok := s.recent.positionOf(offset - s.base); ok {
+			return exact
+		}
+		if s.loaded {
+			return s.idx.lookup(offset - s.base)
+		}
+		return size * (offset - s.base) / max(next-s.base, 1)
+	}
+	if offset > s.base {
+		from = position(offset)
+	}
+	if limit < next {
+		to = position(limit)
+	}
+	return max(to-from, 0)
+}

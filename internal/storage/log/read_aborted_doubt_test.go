@@ -1,0 +1,78 @@
+package log
+
+import (
+	"path/filepath"
+	"testing"
+
+	"gregor/internal/base/vfs"
+)
+
+func TestNoAbortedRecordIsServedBesideDamage(t *testing.T) {
+	for _, lost := range [][]string{{txnIndexSuffix}, {txnIndexSuffix, txnChecksumFile, snapshotSuffix}} {
+		x := newTxnLog(t)
+		x.write(2, 1)
+		x.end(2, true)
+		decidedBytes := x.l.Size()
+		undecided := x.write(1, 1)
+		x.append(x.l, batch("damaged"))
+		damagedEnd := x.l.Size()
+		x.end(1, false)
+		later := x.write(1, 1)
+		x.end(1, false)
+		x.restart(true, lost...)
+		x.restart(true)
+		flip(t, x.fs, x.l.active().path(logSuffix), damagedEnd-2, 0)
+
+		_, _, err := x.l.ReadCommitted(undecided, x.l.EndOffset(), 1, true)
+		expectError(t, err, ErrDamaged)
+		if len(x.l.Damages()) != 1 {
+			t.Errorf("the damage is %v, want one range for the repair", x.l.Damages())
+		}
+		_, err = x.l.LocalAborted(0, later) // as the cleaner asks
+		expectError(t, err, ErrDamaged)
+		slice, _, err := x.l.ReadCommitted(0, x.l.EndOffset(), 1<<20, true)
+		x.check(err)
+		if int64(slice.Len()) != decidedBytes {
+			t.Errorf("a consumer gets %d bytes, want the %d of the committed transaction", slice.Len(), decidedBytes)
+		}
+		slice.Close()
+		x.expectAborted(later, 1000)
+	}
+}
+
+func TestRecoveryDoesNotBelieveEmptySnapshotsOfApacheKafka(t *testing.T) {
+	x := newTxnLog(t)
+	x.write(1, 1)
+	x.check(x.l.Roll())
+	x.write(2, 1)
+	x.check(x.l.Roll())
+	x.end(1, false)
+	x.restart(true)
+	for _, offset := range x.l.snapshots {
+		x.check(vfs.WriteFile(x.fs, segmentPath(x.opts.Dir, offset, snapshotSuffix), encodeSnapshot(nil), false))
+	}
+	x.restart(false, txnChecksumFile)
+	if got := x.l.LastStableOffset(); got != 1 {
+		t.Errorf("the last stable offset is %d, although a transaction is open at 1", got)
+	}
+	x.end(2, false)
+	x.l.SetHighWatermark(x.l.EndOffset())
+	x.expectCommitted()
+}
+
+// Apache Kafka truncates a segment and fills it again, and leaves the checksums as they are. Then the index is lost.
+func TestChecksumOfAnotherSegmentOfTheSameSizeHidesNoAbort(t *testing.T) {
+	x := newTxnLog(t)
+	x.write(1, 1)
+	x.end(1, true)
+	x.restart(true)
+	path := filepath.Join(x.opts.Dir, txnChecksumFile)
+	stale, err := readFile(x.fs, path)
+	x.check(err)
+	x.check(x.l.TruncateTo(1))
+	x.end(1, false)
+	x.restart(true)
+	x.check(vfs.WriteFile(x.fs, path, stale, false))
+	x.restart(true, txnIndexSuffix)
+	x.expectCommitted()
+}

@@ -1,0 +1,463 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
+)
+
+// recover prepares a loaded log for use. After a clean shutdown it checks only the end of the last segment. After a crash it
+// reads every segment from the recovery point on: it checks the checksums, rebuilds the indexes, and updates the producers and
+// leader epochs.
+//
+// A damaged batch at the end of the log, at or after the recovery point, is a torn write: it was never known to be on disk, and
+// is removed. A crash does not damage a batch below the recovery point. Nor does it damage one before intact batches, unless
+// the machine lost power or a sync failed. Such a log is not opened (ErrCorrupt), and its records stay as they are.
+//
+// lostEpochs says that the leader epochs must be rebuilt.
+func (l *Log) recover(list []*segment, lostEpochs bool) error {
+	if n := len(list); n > 0 {
+		l.segments.Store(&list)
+	}
+	if len(list) == 0 && l.o.hadRecords {
+		return errNoLog
+	}
+	if len(list) == 0 {
+		return l.startEmpty(l.o.LogStartOffset)
+	}
+	if !l.remote.possible.Load() { // else loadRemotePart has set the start
+		l.start.Store(l.startAfter(l.o.LogStartOffset, list[0].base))
+	}
+
+	clean := l.o.CleanShutdown
+	last := lastWritten{epoch: -1}
+	if clean {
+		next, found, err := l.findEnd(list[len(list)-1])
+		if record.IsBadBatch(err) {
+			l.slog.Warn("log damaged at its end although it was closed; recovering it", "dir", l.dir, "error", err)
+			clean = false
+		} else if err != nil {
+			return err
+		}
+		l.next, last = next, found
+	}
+	var err error
+	if clean {
+		err = l.loadClean(list)
+	} else {
+		list, err = l.recoverSegments(list)
+	}
+	if err != nil {
+		return err
+	}
+	if err := l.recoverEpochs(list, lostEpochs, last); err != nil {
+		return err
+	}
+	if l.next < l.start.Load() {
+		// The segments were removed by hand.
+		l.slog.Warn("log ends before its start offset; emptying it", "dir", l.dir, "end", l.next, "log_start", l.start.Load())
+		if err := l.dropBelowStart(list); err != nil {
+			return err
+		}
+		return l.startEmpty(l.start.Load())
+	}
+	return l.enterService(list, clean)
+}
+
+// dropBelowStart removes the segments of a log that ends before its start offset. A crash can leave such a log, a clean stop
+// cannot: then the checkpoint was written for other files, and says nothing about these records.
+func (l *Log) dropBelowStart(list []*segment) error {
+	if !l.o.CleanShutdown || l.Size() == 0 {
+		return l.dropSegments(list)
+	}
+	return l.setAsideAtStart(list, fmt.Sprintf("the log ended before its start offset %d", l.start.Load()))
+}
+
+// setAsideAtStart moves whole segments out of a log that is being opened.
+func (l *Log) setAsideAtStart(list []*segment, reason string) error {
+	aside := l.newAsideDir()
+	if err := aside.create(asideNote{Reason: reason}, list); err != nil {
+		aside.discard()
+		return err
+	}
+	l.slog.Warn("log set aside; it is kept but not served", "dir", aside.path, "reason", reason, "remove_with", RemoveSetAsideCommand)
+	return aside.take(list)
+}
+
+// startEmpty starts a log without records.
+func (l *Log) startEmpty(offset int64) error {
+	s, err := createSegment(l.fs, l.o.files, l.dir, offset, l.config.Load(), l.now())
+	if err != nil {
+		return err
+	}
+	s.jitterMs = jitter(l.config.Load())
+	l.segments.Store(&[]*segment{s})
+	l.producers.reset(offset)
+	if err := l.removeSnapshots(func(int64) bool { return true }); err != nil {
+		return err
+	}
+	if err := l.epochs.store(nil); err != nil {
+		return err
+	}
+	l.next = offset
+	l.start.Store(offset)
+	l.highWatermark.Store(offset)
+	l.end.Store(offset)
+	l.flush.reset(offset)
+	l.flush.lastMs.Store(l.now().UnixMilli())
+	s.closeFile() // until there is something to write
+	if offset == 0 && l.flush.neverFlushed.Load() {
+		return nil
+	}
+	return l.syncNames()
+}
+
+// findEnd reads a segment from the last index entry to the end. Error: one that record.IsBadBatch reports.
+func (l *Log) findEnd(s *segment) (next int64, last lastWritten, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last.epoch = -1
+	if err := s.load(); err != nil {
+		return 0, last, err
+	}
+	pos, size := int64(0), s.size.Load()
+	next = s.base
+	if size == 0 {
+		return next, last, nil
+	}
+	f, err := s.acquireLocked()
+	if err != nil {
+		return 0, last, err
+	}
+	defer f.release()
+	w := record.NewScanner(f, scanChunk)
+	defer w.Close()
+	if n := len(s.idx.entries); n > 0 {
+		pos = int64(s.idx.entries[n-1].position)
+	}
+	indexed := pos
+	for pos < size {
+		b, bytes, err := w.Header(pos, size)
+		if err != nil {
+			return 0, last, err
+		}
+		if b.BaseOffset() < next || !s.fits(b.LastOffset()) {
+			return 0, last, corrupt(s.path(logSuffix), "position %d: offset %d after offset %d", pos, b.BaseOffset(), next-1)
+		}
+		next, last = b.NextOffset(), lastWritten{b.BaseOffset(), b.LeaderEpoch()}
+		s.producers = s.producers || b.HasProducerID()
+		if pos == 0 {
+			s.firstTs = b.MaxTimestamp()
+		}
+		pos += bytes
+	}
+	s.sinceIndex = int(size - indexed)
+	if s.firstTs < 0 && size > 0 {
+		if b, _, err := w.Header(0, size); err == nil {
+			s.firstTs = b.MaxTimestamp()
+		}
+	}
+	return next, last, nil
+}
+
+// loadClean loads the producers from the snapshot of the shutdown, or from an earlier one and the records after it.
+func (l *Log) loadClean(list []*segment) error {
+	if !l.needsLastSnapshot() {
+		l.producers.reset(l.next)
+		return nil
+	}
+	if n := len(l.snapshots); l.next > l.LocalStartOffset() && (n == 0 || l.snapshots[n-1] < l.next) {
+		l.slog.Warn("producer snapshot of the last shutdown is missing; rebuilding it from the records", "dir", l.dir, "end", l.next)
+	}
+	return l.restoreProducers(l.next, max(l.o.HighWatermark, l.start.Load()))
+}
+
+// recoverSegments reads the segments from the recovery point on.
+//
+// The process may be killed, or lose power, at any moment. So after every step the next start must reach the same result.
+// Segments after lost records are removed before the file is truncated, and the producer snapshots, which prove that a gap is
+// legitimate, stay until the new ones replace them.
+func (l *Log) recoverSegments(list []*segment) ([]*segment, error) {
+	first := max(floor(list, l.o.RecoveryPoint), 0)
+	// The producers' state at the start of the first segment, from a snapshot there or before.
+	base := list[first].base
+	if err := l.restoreProducers(base, max(l.o.HighWatermark, l.start.Load())); err != nil {
+		return nil, err
+	}
+	old := l.forgetSnapshots(func(offset int64) bool { return offset > base })
+	l.next = base
+	epoch := int32(-1)
+	for i := first; i < len(list); i++ {
+		r := recovery{l: l, s: list[i], next: l.next, later: list[i+1:], epoch: epoch}
+		if err := r.run(); err != nil {
+			top := int64(math.MaxInt64)
+			if i+1 < len(list) {
+				top = list[i+1].base
+			}
+			return nil, l.locate(list[first:i+1], top, err)
+		}
+		l.next, epoch = r.next, r.epoch
+		list = list[:i+1+len(r.later)]
+	}
+	l.segments.Store(&list)
+	old = slices.DeleteFunc(old, func(offset int64) bool { return slices.Contains(l.snapshots, offset) })
+	if err := l.removeSnapshotFiles(old); err != nil {
+		return nil, err
+	}
+	if n := len(old); n > 0 && old[n-1] > l.next { // it must not reappear after a crash, and make later records look synced
+		return list, l.fs.SyncDir(l.dir)
+	}
+	return list, nil
+}
+
+// lostBefore reports whether records before a segment were lost, though no torn write shows it. After a power failure the end
+// of the previous segment may not be on disk. Then the segments after it are removed, so that the log has no hole. next is the
+// offset after the previous segment.
+//
+// A replica that copied a compacted log also has gaps, and they must stay. The snapshot at the segment's base offset shows the
+// difference: it was renamed after the records below it were on disk.
+func (l *Log) lostBefore(s *segment, next int64) (bool, error) {
+	if l.o.SameBoot || s.base <= max(next, l.o.RecoveryPoint, l.start.Load()) {
+		return false, nil
+	}
+	_, err := l.readSnapshot(s.base)
+	if isNotExist(err) || errors.Is(err, ErrCorrupt) {
+		return true, nil
+	}
+	return false, err
+}
+
+// dropBehind removes the segments after lost records.
+func (r *recovery) dropBehind() error {
+	l := r.l
+	l.slog.Warn("removing segments after a gap: a power failure lost unflushed records before them",
+		"dir", l.dir, "segments", len(r.later), "end_offset", r.next)
+	l.noteCut()
+	later := slices.Clone(r.later)
+	r.later = nil
+	slices.Reverse(later) // the last first: a crash must not leave a hole
+	var err error
+	if l.wasSettingAside() {
+		err = l.setAsideAtStart(later, "a power failure interrupted the truncation that was setting these records aside")
+	} else {
+		err = l.dropSegments(later)
+	}
+	if err != nil {
+		return err
+	}
+	return l.fs.SyncDir(l.dir)
+}
+
+// recovery reads one segment after a crash.
+type recovery struct {
+	l     *Log
+	s     *segment
+	next  int64 // the offset that the next batch has at least
+	later []*segment
+	cut   int64 // bytes removed from the end
+	epoch int32 // of the last batch; epochs never decrease
+	txns  []AbortedTxn
+}
+
+func (r *recovery) run() error {
+	l, s := r.l, r.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f, err := s.acquireLocked()
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	r.next = max(r.next, s.base)
+	if r.next > s.base {
+		return corrupt(s.path(logSuffix), "the segment starts at offset %d, the one before reaches to %d", s.base, r.next-1)
+	}
+	s.idx, s.tidx, s.maxTs, s.sinceIndex, s.firstTs = offsetIndex{}, timeIndex{}, timeEntry{timestampMs: -1}, 0, -1
+	w := record.NewScanner(f, scanChunk)
+	defer w.Close()
+	pos, size := int64(0), s.size.Load()
+	flushed := int64(0) // the position of the recovery point
+	for pos < size {
+		// In the segment with the recovery point, the flushed batches are checked too: they are read for the producers anyway,
+		// and damage among them must be found.
+		b, bytes, err := w.Check(pos, size)
+		if err == nil && b.IsControl() {
+			b, err = w.Batch(pos, size) // the producers want the marker
+		}
+		if err != nil {
+			if !record.IsBadBatch(err) {
+				return err
+			}
+			if err := r.tornTail(f, pos, size, err); err != nil {
+				return err
+			}
+			break
+		}
+		if err := r.follows(b, pos); err != nil {
+			if !r.lostHead(b, pos) {
+				return err
+			}
+			if err := r.tornTail(f, pos, size, err); err != nil {
+				return err
+			}
+			break
+		}
+		if err := r.apply(b); err != nil {
+			return err
+		}
+		s.producers = s.producers || b.HasProducerID()
+		r.epoch = max(r.epoch, b.LeaderEpoch())
+		l.epochs.found(b.LeaderEpoch(), b.BaseOffset())
+		s.noteLocked(b, int(bytes), pos, l.config.Load().IndexIntervalBytes)
+		if pos == 0 {
+			s.firstTs = b.MaxTimestamp()
+		}
+		r.next = b.NextOffset()
+		pos += bytes
+		if r.next <= l.o.RecoveryPoint {
+			flushed = pos
+		}
+	}
+	lost := r.cut > 0
+	if !lost && len(r.later) > 0 {
+		if lost, err = l.lostBefore(r.later[0], r.next); err != nil {
+			return err
+		}
+	}
+	if lost && len(r.later) > 0 {
+		if err := r.dropBehind(); err != nil {
+			return err
+		}
+	}
+	if r.cut > 0 {
+		if err := f.Truncate(pos); err != nil {
+			return err
+		}
+		s.tooLong = true
+	}
+	if l.o.PagesLost && pos > flushed {
+		if err := vfs.Rewrite(f, flushed, pos); err != nil {
+			return err
+		}
+	}
+	if pos == 0 {
+		if err := r.syncEmptied(f); err != nil {
+			return err
+		}
+	}
+	return r.save(pos)
+}
+
+// follows compares the offset and the leader epoch of an intact batch, which the checksum does not cover, with the previous
+// batch. No crash leaves a wrong value there, so it is damage and not a torn write.
+func (r *recovery) follows(b record.Batch, pos int64) error {
+	e := b.LeaderEpoch()
+	switch {
+	case b.BaseOffset() < r.next || b.LastOffsetDelta() < 0 || !r.s.fits(b.LastOffset()):
+		return corrupt(r.s.path(logSuffix), "position %d: offsets %d to %d after offset %d", pos, b.BaseOffset(), b.LastOffset(), r.next-1)
+	case e >= 0 && e < r.epoch:
+		return corrupt(r.s.path(logSuffix), "position %d, offset %d: leader epoch %d after epoch %d", pos, b.BaseOffset(), e, r.epoch)
+	}
+	return nil
+}
+
+func (r *recovery) apply(b record.Batch) error {
+	return r.l.producers.replay(b, func(txn completedTxn, lso int64) error {
+		r.txns = append(r.txns, txn.indexEntry(lso))
+		return nil
+	})
+}
+
+// save writes the indexes of the segment, and a producer snapshot at its end. s.mu is held.
+func (r *recovery) save(size int64) error {
+	l, s := r.l, r.s
+	s.written = size
+	s.size.Store(size)
+	s.trust.from.Store(0) // all of it was checked
+	s.loaded, s.dirtyIndex = true, size > 0 || r.cut > 0
+	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
+	err := s.writeIndexes(false)
+	if err != nil && !isNoSpace(err) { // a full disk has no room for them; they stay in memory, and are written later
+		return err
+	}
+	path := s.path(txnIndexSuffix)
+	s.txn = txnIndex{list: r.txns, loaded: true, verified: true, dirty: len(r.txns) > 0}
+	if len(r.txns) == 0 {
+		if err := removeFile(l.fs, path); err != nil {
+			return err
+		}
+	} else {
+		var b []byte
+		for _, t := range r.txns {
+			b = t.AppendTo(b)
+		}
+		if err := vfs.WriteFile(l.fs, path, b, false); err != nil {
+			return err
+		}
+	}
+	if len(r.later) == 0 {
+		return nil
+	}
+	if err := l.takeSnapshotAgain(r.later[0].base); err != nil && !isNoSpace(err) {
+		return err
+	}
+	return nil
+}
+
+// enterService makes the last segment the active one, and publishes the offsets.
+func (l *Log) enterService(list []*segment, clean bool) error {
+	point := min(l.o.RecoveryPoint, l.next)
+	if clean {
+		point = l.next
+	}
+	active := list[len(list)-1]
+	for i, s := range list {
+		s.flushed = i < len(list)-1 && list[i+1].base <= point
+	}
+	active.mu.Lock()
+	err := active.load()
+	active.closeFile() // until somebody writes or reads
+	active.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	active.jitterMs = jitter(l.config.Load())
+
+	l.epochs.forgetFromEnd(l.next)
+	start := min(l.start.Load(), l.next)
+	l.start.Store(start)
+	l.epochs.truncateFromStart(start)
+	if err := l.dropStraySnapshots(list); err != nil {
+		return err
+	}
+	l.segments.Store(&list)
+	l.highWatermark.Store(min(max(l.o.HighWatermark, l.LocalStartOffset()), l.next))
+	if !clean || l.o.unconfirmed {
+		l.unconfirmed.Store(l.next)
+	}
+	l.end.Store(l.next)
+	l.flush.reset(point) // may be below the log start: deleted records need not be on disk, nor their deletion
+	empty := len(list) == 1 && active.written == 0 && !active.dirtyIndex
+	l.flush.dirty.Store(!clean && !empty || point < l.next)
+	l.recovered = !clean && !empty && l.needsSync()
+	l.flush.lastMs.Store(l.now().UnixMilli())
+	l.saveTxnChecksums(list[:len(list)-1]...)
+	l.producers.end = l.next
+	l.producers.replicated(l.highWatermark.Load())
+	l.publishTxns()
+	return nil
+}
+
+// dropStraySnapshots removes snapshots without a segment, except the last.
+func (l *Log) dropStraySnapshots(list []*segment) error {
+	return l.removeSnapshots(func(offset int64) bool {
+		i := sort.Search(len(list), func(i int) bool { return list[i].base >= offset })
+		belongs := i < len(list) && list[i].base == offset
+		return !belongs && offset != l.next
+	})
+}

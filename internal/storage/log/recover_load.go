@@ -1,0 +1,307 @@
+package log
+
+import (
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/base/vfs"
+)
+
+// load reads the directory, and recovers the log after a crash.
+func (l *Log) load() error {
+	names, err := l.fs.ReadDir(l.dir)
+	switch {
+	case isNotExist(err) && l.o.mustExist:
+		return errNoLog
+	case isNotExist(err):
+		return l.create()
+	case err != nil:
+		return err
+	}
+	l.flush.neverFlushed.Store(l.o.RecoveryPoint == 0)
+	if err := l.syncInterruptedTruncation(names); err != nil {
+		return err
+	}
+	if l.o.CleanShutdown && hasFile(names, settingAsideFile) {
+		l.unmarkSettingAside()
+	}
+	if slices.ContainsFunc(names, isUnfinished) {
+		if err := l.finishSwap(names); err != nil {
+			return err
+		}
+		if names, err = l.fs.ReadDir(l.dir); err != nil {
+			return err
+		}
+	}
+	if err := l.takeNote(names); err != nil {
+		return err
+	}
+	if err := l.loadSuspects(names); err != nil {
+		return err
+	}
+	if err := l.loadTopicID(); err != nil {
+		return err
+	}
+	lost, err := l.openEpochs()
+	if err != nil {
+		return err
+	}
+	list, err := l.listSegments(names)
+	if err != nil {
+		return err
+	}
+	list, err = l.setAsideReplaced(list)
+	if err != nil {
+		return err
+	}
+	list, emptied := l.withoutEmptied(list)
+	l.loadTxnChecksums(list, names)
+	if err := l.loadRemotePart(list, names); err != nil {
+		return err
+	}
+	if err := l.findHole(list, names, emptied); err != nil {
+		return err
+	}
+	return l.recover(list, lost || l.remote.epochsIncomplete)
+}
+
+// takeNote removes the note of a log that has come back, or that a crash kept from being set aside. In the second case the
+// checkpoints may have forgotten its start.
+func (l *Log) takeNote(names []fs.DirEntry) error {
+	if !hasFile(names, setAsideFile) {
+		return nil
+	}
+	note, err := readAsideNote(l.fs, l.dir)
+	if err != nil {
+		return err
+	}
+	if l.o.RecoveryPoint == 0 {
+		l.o.LogStartOffset = max(l.o.LogStartOffset, note.LogStartOffset)
+	}
+	return removeFile(l.fs, filepath.Join(l.dir, setAsideFile))
+}
+
+// create creates a new log. It syncs nothing: the first flush does that before it reports anything as being on disk. Until then
+// a power failure may leave no log, or an empty one.
+func (l *Log) create() error {
+	if err := makeDir(l.fs, filepath.Dir(l.dir)); err != nil {
+		return err
+	}
+	if err := l.fs.MkdirAll(l.dir); err != nil {
+		return err
+	}
+	l.flush.neverFlushed.Store(true)
+	l.id = l.o.TopicID
+	if l.id != [16]byte{} {
+		if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, partitionMetadataFile), encodePartitionMetadata(l.id), false); err != nil {
+			return err
+		}
+	}
+	l.epochs = newEpochs(l.fs, l.dir)
+	l.epochs.compared.Store(true)
+	return l.startEmpty(l.o.LogStartOffset)
+}
+
+// loadTopicID compares partition.metadata with the topic id in the options, and writes the file if it is missing.
+func (l *Log) loadTopicID() error {
+	path := filepath.Join(l.dir, partitionMetadataFile)
+	b, err := readFile(l.fs, path)
+	var zero [16]byte
+	id, derr := decodePartitionMetadata(path, b)
+	if err == nil && derr != nil && l.o.RecoveryPoint == 0 {
+		// The log was never flushed, so neither was this file.
+		l.slog.Warn("partition.metadata was lost in a power failure; writing it again", "dir", l.dir, "error", derr)
+		if err := removeFile(l.fs, path); err != nil {
+			return err
+		}
+		err = fs.ErrNotExist
+	}
+	switch {
+	case isNotExist(err):
+		l.id = l.o.TopicID
+		if l.id == zero {
+			return nil
+		}
+		return vfs.ReplaceFile(l.fs, path, encodePartitionMetadata(l.id), true)
+	case err != nil:
+		return err
+	case derr != nil:
+		return fmt.Errorf("%w; write the topic id that kafka-topics --describe shows (version: 0, topic_id: ID), or remove the file: then the log belongs to the topic of this name", derr)
+	}
+	l.id = id
+	if l.o.TopicID != zero && l.o.TopicID != l.id {
+		return fmt.Errorf("%w: %s holds topic id %s, but topic %s has %s", ErrInconsistent, l.dir, formatID(l.id), l.o.Topic, formatID(l.o.TopicID))
+	}
+	return nil
+}
+
+// isUnfinished reports whether a file is one for finishSwap.
+func isUnfinished(e fs.DirEntry) bool {
+	switch filepath.Ext(e.Name()) {
+	case deletedSuffix, vfs.TmpSuffix, cleanedSuffix, swapSuffix:
+		return true
+	}
+	return false
+}
+
+// finishSwap finishes a deletion of files, or a replacement of segments by the cleaner, that a crash interrupted. It removes
+// files that the cleaner was still writing (.cleaned), and replaces segments with finished ones (.swap). cleanSwap describes
+// the possible states.
+func (l *Log) finishSwap(names []fs.DirEntry) error {
+	minCleaned := int64(-1)
+	var leftovers, cleaned, swaps, undone []string
+	for _, e := range names {
+		name := e.Name()
+		switch {
+		case e.IsDir():
+		case strings.HasSuffix(name, ".checkpoint"+deletedSuffix): // a snapshot of the metadata log; its journal removes it
+		case strings.HasSuffix(name, deletedSuffix):
+			leftovers = append(leftovers, name)
+		case strings.HasSuffix(name, vfs.TmpSuffix):
+			if err := removeFile(l.fs, filepath.Join(l.dir, name)); err != nil {
+				return err
+			}
+		case strings.HasSuffix(name, cleanedSuffix):
+			if base, _, ok := parseSegmentName(name); ok && (minCleaned < 0 || base < minCleaned) {
+				minCleaned = base
+			}
+			cleaned = append(cleaned, name)
+		case strings.HasSuffix(name, swapSuffix):
+			swaps = append(swaps, name)
+		}
+	}
+	if err := l.removeLeftovers(leftovers); err != nil {
+		return err
+	}
+	// Segments are removed if not all of their files became .swap, or, when Apache Kafka has split a segment, not all parts.
+	// The .cleaned files are removed last: without them the others would be used.
+	kept := swaps[:0]
+	for _, name := range swaps {
+		if base, _, ok := parseSegmentName(name); ok && minCleaned >= 0 && base >= minCleaned {
+			undone = append(undone, name)
+			continue
+		}
+		kept = append(kept, name)
+	}
+	for _, list := range [][]string{undone, cleaned} {
+		if len(list) == 0 {
+			continue
+		}
+		for _, name := range list {
+			if err := removeFile(l.fs, filepath.Join(l.dir, name)); err != nil {
+				return err
+			}
+		}
+		if err := l.fs.SyncDir(l.dir); err != nil {
+			return err
+		}
+	}
+	if len(kept) == 0 {
+		return nil
+	}
+	return l.swapIn(kept, names)
+}
+
+// swapIn replaces segments with the finished ones of the cleaner, in the same order as cleanSwap, so that it can be interrupted
+// too.
+func (l *Log) swapIn(swaps []string, names []fs.DirEntry) error {
+	from, to := int64(-1), int64(-1)
+	var logs, indexes []string
+	for _, name := range swaps {
+		base, suffix, ok := parseSegmentName(strings.TrimSuffix(name, swapSuffix))
+		switch {
+		case !ok || !isSegmentSuffix(suffix):
+			continue
+		case suffix != logSuffix:
+			indexes = append(indexes, name)
+			continue
+		}
+		logs = append(logs, name)
+		next, _, err := lastBatchOf(l.fs, filepath.Join(l.dir, name))
+		if err != nil {
+			return err
+		}
+		if from < 0 || base < from {
+			from = base
+		}
+		to = max(to, next, base+1)
+	}
+	for _, e := range names {
+		if base, suffix, ok := parseSegmentName(e.Name()); ok && isSegmentSuffix(suffix) && base >= from && base < to {
+			if err := removeFile(l.fs, filepath.Join(l.dir, e.Name())); err != nil {
+				return err
+			}
+		}
+	}
+	for _, list := range [][]string{logs, indexes} {
+		if err := l.fs.SyncDir(l.dir); err != nil {
+			return err
+		}
+		for _, name := range list {
+			path := filepath.Join(l.dir, name)
+			if err := l.fs.Rename(path, strings.TrimSuffix(path, swapSuffix)); err != nil {
+				return err
+			}
+		}
+	}
+	l.slog.Info("finished an interrupted compaction", "dir", l.dir, "from", from, "to", to)
+	return l.fs.SyncDir(l.dir)
+}
+
+func isSegmentSuffix(suffix string) bool {
+	switch suffix {
+	case logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix:
+		return true
+	}
+	return false
+}
+
+// listSegments lists the segments and snapshots, and removes indexes without a segment.
+func (l *Log) listSegments(names []fs.DirEntry) ([]*segment, error) {
+	var list []*segment
+	bases := map[int64]bool{}
+	for _, e := range names {
+		base, suffix, ok := parseSegmentName(e.Name())
+		if !ok || e.IsDir() {
+			continue
+		}
+		switch suffix {
+		case logSuffix:
+			info, err := e.Info()
+			if isNotExist(err) {
+				continue
+			}
+			if err != nil {
+				return nil, err
+			}
+			s := newSegment(l.fs, l.o.files, l.dir, base, l.o.Config)
+			s.written = info.Size()
+			s.size.Store(info.Size())
+			s.trust.from.Store(info.Size())
+			s.createdMs = info.ModTime().UnixMilli()
+			list = append(list, s)
+			bases[base] = true
+		case snapshotSuffix:
+			l.snapshots = append(l.snapshots, base)
+		}
+	}
+	for _, e := range names {
+		base, suffix, ok := parseSegmentName(e.Name())
+		if ok && suffix != logSuffix && isSegmentSuffix(suffix) && !bases[base] {
+			if err := removeFile(l.fs, filepath.Join(l.dir, e.Name())); err != nil {
+				return nil, err
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b *segment) int { return int(min(max(a.base-b.base, -1), 1)) })
+	slices.Sort(l.snapshots)
+	l.oldestSnapshots = slices.Clone(l.snapshots[:min(2, len(l.snapshots))])
+	return list, nil
+}
+
+func hasFile(entries []fs.DirEntry, name string) bool {
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name })
+}

@@ -1,0 +1,75 @@
+package log
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
+)
+
+// copyTo copies the files of the log over those of a directory, and removes none.
+func (x *txnLog) copyTo(dir string) {
+	x.clock.ms += 1000
+	x.check(x.fs.MkdirAll(dir))
+	names, err := x.fs.ReadDir(x.opts.Dir)
+	x.check(err)
+	for _, e := range names {
+		b, err := readFile(x.fs, filepath.Join(x.opts.Dir, e.Name()))
+		x.check(err)
+		x.check(vfs.WriteFile(x.fs, filepath.Join(dir, e.Name()), b, true))
+	}
+}
+
+// At the first copy a segment is half full, so only the merged segment has the records after it.
+func TestLogCopiedBeforeAndAfterACompactionIsWhole(t *testing.T) {
+	for _, stop := range []string{"clean", "clean, with a list", "killed"} {
+		t.Run(stop, func(t *testing.T) {
+			x := newTxnLog(t)
+			x.opts.Config.CleanupCompact, x.opts.Config.CleanupDelete = true, false
+			for i := range 12 {
+				x.append(x.l, keyedBatch(0, 0, 0, false, record.None, keyed{key: fmt.Sprint(i % 8), value: "v"}))
+				if i%3 == 2 {
+					sealAndCommit(t, x.l)
+				}
+				if i == 6 {
+					x.copyTo("/copy/t-0")
+				}
+			}
+			x.check(new(keyedLog).compactNow(x.l, smallMap))
+			want, err := values(x.l, 0)
+			x.check(err)
+			x.restart(true)
+			x.copyTo("/copy/t-0")
+
+			x.opts.Dir = "/copy/t-0"
+			switch stop {
+			case "clean, with a list":
+				x.opts.atStop = segmentList{bases: []int64{0, 12}}
+			case "killed":
+				x.opts.CleanShutdown, x.opts.RecoveryPoint = false, 0
+			}
+			l := x.open()
+			x.expect(l, 0, want...)
+			x.expect(l, 7, want[3:]...)
+			x.check(scrubAll(l))
+			if l.Segments() != 2 || len(l.Damages()) > 0 {
+				t.Errorf("the copy has %d segments and the damage %v, want 2 and none", l.Segments(), l.Damages())
+			}
+		})
+	}
+}
+
+func TestFlippedOffsetReplacesNoSegment(t *testing.T) {
+	x := newTxnLog(t)
+	for range 4 {
+		x.append(x.l, batch("v"))
+		x.check(x.l.Roll())
+	}
+	flip(t, x.fs, segmentPath(x.opts.Dir, 0, logSuffix), 7, 1)
+	x.restart(true)
+	x.expect(x.l, 1, "1:v", "2:v", "3:v")
+	_, err := values(x.l, 0)
+	expectError(t, err, ErrDamaged)
+}

@@ -1,0 +1,46 @@
+package log
+
+import (
+	"errors"
+	"math/rand/v2"
+	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/test/kit"
+)
+
+// Records that are deleted before they are flushed never reach the disk. So the log start says nothing about the recovery point.
+func TestDeletedUnflushedThenKillThenPower(t *testing.T) {
+	for seed := range kit.Seeds(kit.Size(40, 200)) {
+		f := newFixture(t)
+		l := f.open()
+		reopen := func(sameBoot bool) {
+			f.opts.CleanShutdown, f.opts.SameBoot, f.opts.RecoveryPoint, f.opts.LogStartOffset = false, sameBoot, l.RecoveryPoint(), l.StartOffset()
+			l = f.open()
+		}
+		f.append(l, batch("flushed"))
+		err := l.Flush(1)
+		f.append(l, batch("not flushed"))
+		if seed%2 == 0 {
+			err = errors.Join(err, l.Roll())
+		}
+		l.SetHighWatermark(2)
+		_, errStart := l.DeleteRecordsBefore(2)
+		_, errDelete := l.DeleteOldSegments()
+		reopen(true)
+		if seed%4 < 2 {
+			f.append(l, batch("kept"))
+			err = errors.Join(err, l.Flush(3))
+		}
+		if err := errors.Join(err, errStart, errDelete); err != nil {
+			t.Fatal(err)
+		}
+		want := l.EndOffset()
+		f.fs = f.fs.(*vfs.Mem).Crash(rand.New(rand.NewPCG(seed, 1)))
+		f.opts.FS = f.fs
+		reopen(false)
+		if l.EndOffset() != want {
+			t.Fatalf("seed %d: the log ends at %d, want %d", seed, l.EndOffset(), want)
+		}
+	}
+}

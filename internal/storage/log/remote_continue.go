@@ -1,0 +1,175 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"gregor/internal/base/vfs"
+)
+
+// ContinueAfter empties the log, and continues after records that only the remote tier has. The log then starts at state.Start,
+// and its local start, high watermark and end are state.End. Local records are dropped; a caller that may have committed records
+// of another lineage calls TruncateAndKeep first. Producers may be nil if Start is End. Error: ErrCorrupt if the state is not
+// valid; then the log is unchanged.
+func (l *Log) ContinueAfter(state RemoteState) error {
+	epochs, producers, err := state.decode(l.o.Dir)
+	if err != nil {
+		return err
+	}
+	l.structure.Lock()
+	defer l.structure.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	return l.replaceAll(state, epochs, producers, l.dropSegments)
+}
+
+// RemoteState returns the state at the base of the first segment, with which another log continues where the local records of
+// this one begin. If the log starts inside that segment, Start is its base too.
+func (l *Log) RemoteState() (RemoteState, error) {
+	l.structure.Lock() // the first segment and its snapshot stay
+	defer l.structure.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return RemoteState{}, err
+	}
+	base := (*l.segments.Load())[0].base
+	ps, _, err := l.producersAtOrBefore(base, base, l.snapshots)
+	if err != nil && !errors.Is(err, errRemoteProducersLost) {
+		return RemoteState{}, l.writeFailed(err)
+	}
+	return RemoteState{
+		Start:     min(l.start.Load(), base),
+		End:       base,
+		Epochs:    epochStarts(before(l.epochs.entries(), base)),
+		Producers: encodeSnapshot(ps.snapshot()),
+	}, nil
+}
+
+// decode checks the state, and returns its leader epochs from Start to End, and its producers.
+func (state RemoteState) decode(dir string) ([]epochEntry, []snapshotEntry, error) {
+	name := fmt.Sprintf("the remote state for %s at offset %d", dir, state.End)
+	if state.Start < 0 || state.Start > state.End {
+		return nil, nil, corrupt(name, "the log cannot start at %d", state.Start)
+	}
+	var epochs []epochEntry
+	for i, e := range state.Epochs {
+		if e.Epoch < 0 || e.Start < 0 || i > 0 && (e.Epoch <= epochs[i-1].epoch || e.Start < epochs[i-1].start) {
+			return nil, nil, corrupt(name, "the leader epochs %v do not ascend", state.Epochs)
+		}
+		epochs = append(epochs, epochEntry{epoch: e.Epoch, start: e.Start})
+	}
+	if state.Start == state.End && state.Producers == nil {
+		return nil, nil, nil
+	}
+	producers, err := decodeSnapshot(name, state.Producers)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, p := range producers {
+		if p.lastOffset >= state.End || p.txnFirstOffset >= state.End {
+			return nil, nil, corrupt(name, "the producer snapshot is of a later offset: %v", p)
+		}
+	}
+	return before(epochsFrom(epochs, state.Start), state.End), producers, nil
+}
+
+// replaceAll gives all segments to drop, and continues with an empty one at state.End. mu is held.
+//
+// A crash at any step leaves a valid log, whose start is not above both the old and the new one:
+//
+//  1. The recovery point becomes 0, so that a directory without segments does not count as a lost log.
+//  2. The segments go, the last one first. What is left is a shorter log. Without segments it is an empty log at the old start,
+//     and the next start discards the files of step 3.
+//  3. The leader epochs, the producer snapshot and the note with the new start are written and synced.
+//  4. The new segment is created. Only now does the log end at state.End, and all that belongs to it is on disk.
+func (l *Log) replaceAll(state RemoteState, epochs []epochEntry, producers []snapshotEntry, drop func([]*segment) error) error {
+	if err := l.lowerPoint(0); err != nil {
+		return l.truncationNotBegun(err)
+	}
+	l.lowerEnd(min(l.start.Load(), state.Start))
+	err := l.removeAll(drop)
+	if err == nil {
+		err = l.storeRemoteState(state, epochs)
+	}
+	if err != nil {
+		return l.truncateFailed(err)
+	}
+	cfg := l.config.Load()
+	s, err := createSegment(l.fs, l.o.files, l.dir, state.End, cfg, l.now())
+	if err != nil {
+		return l.truncateFailed(err)
+	}
+	s.jitterMs = jitter(cfg)
+	l.start.Store(state.Start)
+	l.setSegments([]*segment{s})
+	l.producers.restore(producers, state.End, math.MinInt64)
+	l.publishTxns()
+	l.next = state.End
+	l.truncations++
+	l.end.Store(state.End)
+	l.highWatermark.Store(state.End)
+	err = l.syncNames()
+	l.flush.reset(state.End)
+	return l.truncateFailed(err)
+}
+
+// removeAll removes the snapshots and the segments, in the order of truncateSegments. mu is held.
+func (l *Log) removeAll(drop func([]*segment) error) error {
+	list := *l.segments.Load()
+	first := list[0].base
+	if err := l.removeSnapshots(func(offset int64) bool { return offset > first }); err != nil {
+		return err
+	}
+	if err := l.fs.SyncDir(l.dir); err != nil {
+		return err
+	}
+	// A power failure may undo any of the renames before a sync. The next start removes the segments after a gap, but it could not
+	// tell that the first one is missing.
+	later := slices.Clone(list[1:])
+	slices.Reverse(later)
+	for _, group := range [][]*segment{later, list[:1]} {
+		if err := drop(group); err != nil {
+			return err
+		}
+		if err := l.fs.SyncDir(l.dir); err != nil {
+			return err
+		}
+	}
+	return l.removeSnapshots(func(int64) bool { return true })
+}
+
+// storeRemoteState writes what a log needs before its first segment. mu is held.
+func (l *Log) storeRemoteState(state RemoteState, epochs []epochEntry) error {
+	if err := l.epochs.store(epochs); err != nil {
+		return err
+	}
+	if state.Producers != nil {
+		err := vfs.ReplaceFile(l.fs, segmentPath(l.dir, state.End, snapshotSuffix), state.Producers, true)
+		if err != nil {
+			return err
+		}
+		l.addSnapshot(state.End)
+	}
+	l.remote.overruled.Store(0)
+	if state.End > min(state.Start, l.start.Load()) { // a truncation to the start, or below it, proves nothing about that
+		l.remote.doubted.Store(false)
+	}
+	if state.Start < state.End {
+		l.remote.possible.Store(true)
+		l.remote.confirmed.Store(true)
+	}
+	if l.remote.possible.Load() {
+		l.remote.noting.Lock()
+		defer l.remote.noting.Unlock()
+		if err := l.writeRemoteNote(state.Start, state.End); err != nil {
+			return err
+		}
+	}
+	return l.syncNames()
+}

@@ -1,0 +1,363 @@
+package log
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+
+	"gregor/internal/protocol/record"
+)
+
+// SealedSegments lists the sealed segments that have offsets at or above from, ascending. It reads the index of each, so a caller
+// that needs only the first ones sets a limit with FirstSealedSegments. After an error it returns the segments before the one
+// that failed.
+func (l *Log) SealedSegments(from int64) ([]SealedSegment, error) {
+	return l.FirstSealedSegments(from, math.MaxInt)
+}
+
+// FirstSealedSegments is SealedSegments for at most limit segments.
+func (l *Log) FirstSealedSegments(from int64, limit int) ([]SealedSegment, error) {
+	for {
+		sealed, err := l.describeSealed(*l.segments.Load(), from, limit)
+		if !errors.Is(err, errGone) {
+			return sealed, l.writeFailed(err)
+		}
+		if err := l.gone(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (l *Log) describeSealed(list []*segment, from int64, limit int) ([]SealedSegment, error) {
+	var sealed []SealedSegment
+	for i := max(floor(list, from), 0); i+1 < len(list) && len(sealed) < limit; i++ {
+		one, err := l.describe(list[i], list[i+1].base)
+		if err != nil {
+			return sealed, err
+		}
+		sealed = append(sealed, one)
+	}
+	return sealed, nil
+}
+
+func (l *Log) describe(s *segment, end int64) (SealedSegment, error) {
+	timestampMs, err := l.ageTimestamp(s)
+	if isNotExist(err) {
+		// A file that retention has just renamed is no failure of the disk.
+		if _, gone := l.topOf(s); gone != nil {
+			err = gone
+		}
+	}
+	if errors.Is(err, ErrCorrupt) {
+		err = l.damageBehind(s, err)
+	}
+	return SealedSegment{Base: s.base, End: end, Size: s.size.Load(), MaxTimestamp: timestampMs}, err
+}
+
+// damageBehind is called when a sealed segment does not fit its indexes, or these cannot be built. It returns the damage of the
+// records, which is now noted for the repair. Without damage it rebuilds the indexes, and returns cause.
+func (l *Log) damageBehind(s *segment, cause error) error {
+	if errors.Is(cause, ErrDamaged) {
+		return cause
+	}
+	f, err := s.acquire()
+	if err != nil {
+		return err
+	}
+	defer f.release()
+	seen := l.revision()
+	if err := l.findDamage(s, f, seen, s.size.Load(), 0, s.base); !errors.Is(err, errReadAgain) {
+		return err
+	}
+	if damaged := s.trust.published.Load(); damaged != nil {
+		return (*damaged)[0]
+	}
+	return cause
+}
+
+// SizeFrom returns the bytes of the segments that have offsets at or above from, and how many of them are sealed, with their
+// bytes. It reads no file.
+func (l *Log) SizeFrom(from int64) (bytes int64, sealed int, sealedBytes int64) {
+	list := *l.segments.Load()
+	for _, s := range list[max(floor(list, from), 0) : len(list)-1] {
+		sealed++
+		sealedBytes += s.size.Load()
+	}
+	return sealedBytes + list[len(list)-1].size.Load(), sealed, sealedBytes
+}
+
+// OpenSegment opens the sealed segment with a base offset for copying. Errors: ErrOffsetOutOfRange if there is no such segment, or
+// if it is not below the high watermark; ErrCorrupt; ErrDirOffline; ErrClosed.
+func (l *Log) OpenSegment(base int64) (*SegmentCopy, error) {
+	seen := l.revision()
+	c, err := l.openSegment(base)
+	if errors.Is(err, errGone) || err != nil && l.rewrittenSince(seen) {
+		return nil, l.segmentGone(base)
+	}
+	return c, l.writeFailed(err)
+}
+
+// segmentGone returns the error for a segment that is not, or no longer, in the log.
+func (l *Log) segmentGone(base int64) error {
+	if err := l.gone(); err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: %s has no sealed and committed segment at %d", ErrOffsetOutOfRange, l.o.Dir, base)
+}
+
+func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
+	if !l.epochs.compared.Load() {
+		if err := l.compareEpochs(); err != nil {
+			return nil, err
+		}
+	}
+	if err := l.noteBeforeCopy(); err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	list := *l.segments.Load()
+	epochs := l.epochs.entries()
+	snapshots := slices.Clone(l.snapshots)
+	seen := l.revision()
+	l.mu.Unlock()
+
+	i := floor(list, base)
+	if i < 0 || i+1 == len(list) || list[i].base != base || list[i+1].base > l.HighWatermark() {
+		return nil, errGone
+	}
+	s := list[i]
+	sealed, err := l.describe(s, list[i+1].base)
+	if err != nil {
+		return nil, err
+	}
+	// If a power failure took records that the remote tier has, the log would give their offsets to other records. With Apache Kafka's
+	// controller it may do so in the same leader epoch, and those would count as copied.
+	if err := l.Flush(sealed.End); err != nil {
+		return nil, err
+	}
+	c := &SegmentCopy{SealedSegment: sealed}
+	for _, e := range epochs {
+		if e.start >= sealed.End {
+			c.LaterEpochs = append(c.LaterEpochs, e.epoch)
+		}
+	}
+	epochs = before(epochs, sealed.End)
+	c.Epochs = epochStarts(epochsFrom(epochs, base))
+	c.Indexes.Epochs = encodeEpochCheckpoint(epochs)
+	c.Indexes.Producers, err = l.snapshotAfter(list[:i+1], sealed.End, snapshots)
+	if err != nil && !errors.Is(err, errRemoteProducersLost) { // waiting would not bring them back
+		return nil, err
+	}
+	// The copy is never compared with the records again, so it is done here even if the segment has no transaction index.
+	if err := l.verifyTxns(context.Background(), list, i); err != nil {
+		return nil, err
+	}
+	c.Committed = l.committedAfter(sealed.End, c.Indexes.Producers)
+	records := &checkedRecords{l: l, s: s, sealed: sealed, epochs: epochs, seen: seen, next: base, maxTimestampMs: -1}
+	if err := records.open(&c.Indexes); err != nil {
+		return nil, err
+	}
+	c.Records = records
+	return c, nil
+}
+
+// noteBeforeCopy writes the note before the remote tier gets a first segment. On a full disk an operator may remove segments that were
+// copied, and the log start must stay then.
+func (l *Log) noteBeforeCopy() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.usable(); err != nil {
+		return err
+	}
+	return l.trySaveRemoteNote()
+}
+
+// snapshotAfter returns the producer snapshot at end, which is the end of the last of some segments. The file may be missing after
+// a crash or a compaction, or damaged. Then the state comes from an earlier snapshot and the batches after that. With
+// errRemoteProducersLost it returns what the local batches say.
+func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]byte, error) {
+	ps, from, err := l.producersAtOrBefore(end, list[0].base, snapshots)
+	if err != nil && !errors.Is(err, errRemoteProducersLost) {
+		return nil, err
+	}
+	if from < end {
+		for _, s := range list[max(floor(list, from), 0):] {
+			err := l.walkChecked(s, from, replayer(ps, s, func(completedTxn, int64) error { return nil }))
+			if err != nil {
+				return nil, err
+			}
+		}
+	}
+	return encodeSnapshot(ps.snapshot()), err
+}
+
+// checkAheadBytes is how many bytes checkedRecords checks at a time, rounded up to whole batches.
+const checkAheadBytes = 256 << 10
+
+// checkedRecords reads a sealed segment, and checks its batches and their index entries before it yields them. The local copy is
+// deleted once the remote one exists, so damage must be found now, while another replica may still be intact.
+type checkedRecords struct {
+	l      *Log
+	s      *segment
+	sealed SealedSegment
+	epochs []epochEntry
+	seen   revision // of the log when the segment was opened
+
+	file     Slice // all of the segment
+	position int64 // the bytes below it were yielded
+	checked  int64 // the batches below it are intact
+	err      error // of the first failed read
+
+	// What is known after the checked batches.
+	next           int64
+	maxTimestampMs int64
+	offsets        []offsetEntry // the entries that are still to be compared
+	times          []timeEntry
+}
+
+// open opens the file, and encodes the indexes that the segment has in memory.
+func (r *checkedRecords) open(indexes *SegmentIndexes) error {
+	s := r.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.load(); err != nil {
+		return err
+	}
+	if len(s.trust.damaged) > 0 {
+		return s.trust.damaged[0]
+	}
+	if err := s.txn.load(s.fs, s.path(txnIndexSuffix), s.base); err != nil {
+		return err
+	}
+	f, err := s.acquireLocked()
+	if err != nil {
+		return err
+	}
+	r.file = Slice{file: f, cuts: f.cuts.Load(), n: int(r.sealed.Size)}
+	r.offsets = slices.Clone(s.idx.entries)
+	r.times = slices.Clone(s.tidx.entries)
+	indexes.Offsets = s.idx.encode([]byte{}, 0)
+	indexes.Times = s.tidx.encode([]byte{}, 0)
+	for _, txn := range s.txn.list {
+		indexes.Transactions = txn.AppendTo(indexes.Transactions)
+	}
+	return nil
+}
+
+func (r *checkedRecords) Read(p []byte) (int, error) {
+	if r.err != nil {
+		return 0, r.err
+	}
+	if r.position == r.sealed.Size {
+		return 0, io.EOF
+	}
+	n, err := r.read(p)
+	// After a truncation the bytes may belong to other records, so a mismatch is not damage.
+	if _, gone := r.l.topOf(r.s); gone != nil || r.l.rewrittenSince(r.seen) {
+		err = errGone
+	}
+	switch {
+	case errors.Is(err, errGone):
+		r.err = r.l.segmentGone(r.s.base)
+	case err != nil:
+		r.err = r.l.writeFailed(err)
+	default:
+		r.position += int64(n)
+		return n, nil
+	}
+	return 0, r.err
+}
+
+func (r *checkedRecords) read(p []byte) (int, error) {
+	if r.position == r.checked {
+		if err := r.checkAhead(); err != nil {
+			return 0, err
+		}
+	}
+	p = p[:min(int64(len(p)), r.checked-r.position)]
+	n, err := r.file.ReadAt(p, r.position)
+	if n == len(p) {
+		return n, nil
+	}
+	if err == nil || errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	return 0, err
+}
+
+// checkAhead checks the next batches. It notes damage, so that it is repaired, and rebuilds wrong indexes for the next try.
+func (r *checkedRecords) checkAhead() error {
+	size := r.sealed.Size
+	n := r.l.inspect(r.s, r.file.file, size, r.sealed.End, r.next)
+	defer n.w.Close()
+	var wrong error
+	reached, offset, bad, err := n.run(r.checked, min(r.checked+checkAheadBytes, size), func(bytes int) error {
+		b, _, err := n.w.Header(n.before, size)
+		if err != nil {
+			return err
+		}
+		wrong = r.compare(b, n.before, n.before+int64(bytes))
+		return wrong
+	})
+	switch {
+	case errors.Is(wrong, errBadIndex):
+		return r.l.damageBehind(r.s, fmt.Errorf("%s: %w; it was rebuilt", r.s.path(logSuffix), wrong))
+	case wrong != nil:
+		return r.damaged(n.before, n.beforeEnd, wrong)
+	case bad != nil:
+		return r.damaged(reached, offset, bad)
+	case err != nil:
+		return err
+	}
+	r.checked = reached
+	r.next = n.next
+	return nil
+}
+
+// compare compares an intact batch between two positions with the leader epochs and the indexes that are copied with it.
+func (r *checkedRecords) compare(b record.Batch, position, end int64) error {
+	if known := epochAt(r.epochs, b.BaseOffset()); known >= 0 && b.LeaderEpoch() >= 0 && b.LeaderEpoch() != known {
+		return fmt.Errorf("%w: leader epoch %d at offset %d, which was written in %d", ErrCorrupt, b.LeaderEpoch(), b.BaseOffset(), known)
+	}
+	last := int32(b.LastOffset() - r.s.base)
+	if len(r.offsets) > 0 && int64(r.offsets[0].position) < end {
+		if r.offsets[0] != (offsetEntry{offset: last, position: int32(position)}) {
+			return errBadIndex
+		}
+		r.offsets = r.offsets[1:]
+	}
+	r.maxTimestampMs = max(r.maxTimestampMs, b.MaxTimestamp())
+	for len(r.times) > 0 && r.times[0].offset <= last {
+		if r.times[0].timestampMs != r.maxTimestampMs {
+			return errBadIndex
+		}
+		r.times = r.times[1:]
+	}
+	if end == r.sealed.Size && r.maxTimestampMs > r.sealed.MaxTimestamp {
+		return errBadIndex
+	}
+	return nil
+}
+
+// damaged notes the damage that begins at a position, and returns it.
+func (r *checkedRecords) damaged(position, offset int64, cause error) error {
+	err := r.l.damagedAt(r.s, r.file.file, r.seen, r.sealed.Size, r.sealed.End, position, offset, cause)
+	if !errors.Is(err, errReadAgain) {
+		return err
+	}
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	if d := r.s.trust.at(position); d != nil {
+		return d
+	}
+	return errGone
+}
+
+func (r *checkedRecords) Close() error {
+	r.file.Close()
+	r.err = fmt.Errorf("%w: the copy of segment %d of %s", ErrClosed, r.s.base, r.l.o.Dir)
+	return nil
+}

@@ -1,0 +1,195 @@
+package log
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"testing"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
+)
+
+const tieredDir = "/a/t-0"
+
+// tieredNode is a broker with tiered storage and one log, whose background work a test does itself.
+type tieredNode struct {
+	t     *testing.T
+	clock *testClock
+	disk  *vfs.Mem
+	hook  func(op vfs.Op, name string) error // nil: no fault
+	plain bool                               // the broker has no tiered storage
+	d     *Dirs
+	l     *Log
+}
+
+// tieredConfig keeps no local record that is copied.
+func tieredConfig(change ...func(*Config)) *Config {
+	cfg := DefaultConfig()
+	cfg.IndexIntervalBytes = 1
+	cfg.SegmentIndexBytes = 1200
+	cfg.Tiering = Tiering{Enabled: true, LocalRetentionMs: -1, LocalRetentionBytes: 1}
+	for _, do := range change {
+		do(cfg)
+	}
+	return cfg
+}
+
+func switchedOff(cfg *Config)  { cfg.Tiering = Tiering{DeleteOnDisable: true} }
+func settingsLost(cfg *Config) { cfg.Tiering = Tiering{} }
+
+func newTieredNode(t *testing.T) *tieredNode {
+	clock := &testClock{testEpochMs}
+	n := &tieredNode{t: t, clock: clock, disk: vfs.NewMem(clock.now)}
+	n.start()
+	l, err := n.d.Create("t", [16]byte{1}, 0, n.d.dirs[0].id, tieredConfig())
+	n.must(err)
+	n.l = l
+	return n
+}
+
+func (n *tieredNode) must(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// start opens the directories. The log has a provisional configuration then.
+func (n *tieredNode) start() {
+	n.t.Helper()
+	fsys := &vfs.Fault{FS: n.disk, Hook: func(op vfs.Op, name string) error {
+		if n.hook == nil {
+			return nil
+		}
+		return n.hook(op, name)
+	}}
+	d, err := OpenDirs(DirsOptions{Paths: []string{"/a", "/b"}, ClusterID: "c", NodeID: 1, FS: fsys, Clock: n.clock.now,
+		Logger: slog.New(slog.DiscardHandler), Config: tieredConfig(settingsLost), Stepped: true, Tiered: !n.plain})
+	n.must(err)
+	n.must(d.Broken("t", 0))
+	d.SetBrokerEpoch(7)
+	n.d = d
+	n.l = d.Get("t", 0)
+}
+
+func (n *tieredNode) stop() {
+	n.t.Helper()
+	n.must(n.d.Close())
+}
+
+// losePower continues with what a disk has kept.
+func (n *tieredNode) losePower(disk *vfs.Mem) {
+	n.disk = disk
+	n.hook = nil
+}
+
+func (n *tieredNode) remove(paths ...string) {
+	n.t.Helper()
+	for _, path := range paths {
+		n.must(removeFile(n.disk, path))
+	}
+}
+
+// becomeKafkas removes the files that Apache Kafka does not write.
+func (n *tieredNode) becomeKafkas() {
+	n.remove(tieredDir+"/"+remoteNoteFile, "/a/"+segmentListFile, "/a/"+runFileName, LockPath("/a"))
+}
+
+// fill writes five sealed segments of two offsets, each in the leader epoch of its number, and the offset 10. Producer 7 begins a
+// transaction at 1 that stays open. Producer 8 has one from 3 that is aborted at 7.
+func (n *tieredNode) fill() *tieredNode {
+	n.t.Helper()
+	for offset := range 11 {
+		epoch := int32(offset / 2)
+		var err error
+		switch offset {
+		case 1:
+			_, err = n.l.AppendLeader(txnBatch(7, 0, 0, "1"), epoch, Client)
+		case 3:
+			_, err = n.l.AppendLeader(txnBatch(8, 0, 0, "3"), epoch, Client)
+		case 7:
+			_, err = n.l.AppendMarker(Marker{ProducerID: 8}, epoch)
+		default:
+			_, err = n.l.AppendLeader(batchAt(testEpochMs+int64(offset), fmt.Sprint(offset)), epoch, Client)
+		}
+		n.must(err)
+		if offset%2 == 1 {
+			n.must(n.l.Roll())
+		}
+	}
+	n.l.SetHighWatermark(11)
+	return n
+}
+
+const filledEpochs = "[{0 0} {1 2} {2 4} {3 6} {4 8} {5 10}]"
+
+// moveToRemote deletes the local segments of a filled log below an offset.
+func (n *tieredNode) moveToRemote(end int64) *tieredNode {
+	n.t.Helper()
+	n.l.SetCopied(end, int32(end-1)/2)
+	n.retain()
+	n.wantStarts(n.l.StartOffset(), end)
+	return n
+}
+
+// seenNow is a look at all copies.
+func (n *tieredNode) seenNow() SeenCopies {
+	end := n.l.Copied()
+	return SeenCopies{End: end, LastEpoch: n.l.epochs.forOffset(end - 1), Until: time.Now().Add(time.Hour)}
+}
+
+func (n *tieredNode) retain() {
+	n.t.Helper()
+	_, err := n.l.DeleteSeen(n.seenNow())
+	n.must(err)
+}
+
+func (n *tieredNode) wantStarts(start, local int64) {
+	n.t.Helper()
+	if n.l.StartOffset() != start || n.l.LocalStartOffset() != local {
+		n.t.Fatalf("the log starts at %d, locally at %d; want %d and %d", n.l.StartOffset(), n.l.LocalStartOffset(), start, local)
+	}
+}
+
+func (n *tieredNode) wantEpochs(want string) {
+	n.t.Helper()
+	if got := fmt.Sprint(n.l.Epochs()); got != want {
+		n.t.Fatalf("the epochs are %s, want %s", got, want)
+	}
+}
+
+// wantOpenTransaction checks that the log knows the transaction that fill leaves open.
+func (n *tieredNode) wantOpenTransaction() {
+	n.t.Helper()
+	if got := n.l.LastStableOffset(); got != 1 {
+		n.t.Fatalf("the last stable offset is %d, want 1; the producers are %v", got, n.l.Producers())
+	}
+}
+
+// wantNoGap checks that every offset from the local start on can be read.
+func (n *tieredNode) wantNoGap() {
+	n.t.Helper()
+	got, err := values(n.l, n.l.LocalStartOffset())
+	n.must(err)
+	if int64(len(got)) != n.l.EndOffset()-n.l.LocalStartOffset() {
+		n.t.Fatalf("from %d to %d the log has %q", n.l.LocalStartOffset(), n.l.EndOffset(), got)
+	}
+}
+
+func (n *tieredNode) has(kind health.Kind) (found bool) {
+	n.d.ReportProblems(func(p health.Problem) { found = found || p.Kind == kind })
+	return found
+}
+
+// copyOf reads a whole segment.
+func copyOf(l *Log, base int64) (*SegmentCopy, []byte, error) {
+	c, err := l.OpenSegment(base)
+	if err != nil {
+		return nil, nil, err
+	}
+	records, err := io.ReadAll(c.Records)
+	return c, records, errors.Join(err, c.Records.Close())
+}

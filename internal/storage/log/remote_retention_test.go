@@ -1,0 +1,267 @@
+package log
+
+import (
+	"errors"
+	"syscall"
+	"testing"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
+)
+
+func TestLocalRetentionDeletesOnlyWhatIsCopied(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetConfig(tieredConfig(func(cfg *Config) { cfg.RetentionBytes = 1 }))
+	n.retain()
+	n.wantStarts(0, 0)
+
+	n.l.SetCopied(6, 1)  // another lineage
+	n.l.SetCopied(12, 5) // not committed here
+	n.retain()
+	n.wantStarts(0, 0)
+
+	n.l.SetCopied(5, 2) // the leader's segments end elsewhere
+	n.retain()
+	n.wantStarts(0, 4)
+	n.wantEpochs(filledEpochs)
+	if _, err := n.l.Read(3, 11, 1000, true); !errors.Is(err, ErrNotLocal) {
+		t.Errorf("reading below the local start: got %v, want ErrNotLocal", err)
+	}
+	if txns, err := n.l.LocalAborted(0, 4); len(txns) != 1 || txns[0].FirstOffset != 3 {
+		t.Errorf("the aborted transactions of the remote part are %v, %v", txns, err)
+	}
+
+	_, err := n.l.DeleteRecordsBefore(7)
+	n.must(err)
+	n.retain()
+	n.wantStarts(7, 7)
+	if _, err := n.l.Read(3, 11, 1000, true); !errors.Is(err, ErrOffsetOutOfRange) || n.l.Segments() != 3 {
+		t.Errorf("below the log start: got %v and %d segments, want ErrOffsetOutOfRange and 3", err, n.l.Segments())
+	}
+}
+
+func TestLocalRetentionRollsAnOverdueSegmentOnceTheOthersAreCopied(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetConfig(tieredConfig(func(cfg *Config) {
+		cfg.CleanupDelete = false
+		cfg.Tiering.LocalRetentionBytes = -1
+		cfg.Tiering.LocalRetentionMs = 1000
+	}))
+	n.l.SetCopied(8, 3)
+	n.retain()
+	n.wantStarts(0, 0)
+
+	n.clock.ms += 2000
+	n.retain()
+	if n.l.Segments() != 2 {
+		t.Fatalf("%d segments, want 2", n.l.Segments())
+	}
+	n.moveToRemote(10)
+	sealed, err := n.l.SealedSegments(0)
+	if len(sealed) != 1 || sealed[0].Base != 10 || sealed[0].End != 11 {
+		t.Fatalf("the sealed segments are %v, %v", sealed, err)
+	}
+	n.moveToRemote(11)
+	n.stop()
+	n.start()
+	n.wantStarts(0, 11)
+	n.wantEpochs(filledEpochs)
+	n.wantOpenTransaction()
+}
+
+func TestWithoutCopyingTheTotalRetentionGoesFromTheStartOfTheLog(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	cfg := tieredConfig(func(cfg *Config) { cfg.Tiering.CopyDisabled = true })
+	n.l.SetConfig(cfg)
+	n.l.SetCopied(6, 2)
+	n.retain()
+	n.wantStarts(0, 4)
+
+	n.clock.ms += cfg.RetentionMs + 9
+	n.retain()
+	n.wantStarts(0, 4) // the remote records may be younger
+
+	_, err := n.l.DeleteRecordsBefore(4)
+	n.must(err)
+	n.retain()
+	n.wantStarts(8, 8)
+	n.losePower(n.disk.Crash(nil))
+	n.start()
+	n.wantStarts(8, 8)
+}
+
+func TestCopiedIsForgottenWhenTieringIsSwitchedOffAndOn(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetCopied(8, 3)
+	n.l.SetConfig(tieredConfig(switchedOff))
+	n.l.SetCopied(8, 3) // a task that has not heard of it
+	n.l.SetConfig(tieredConfig())
+	n.retain()
+	n.wantStarts(0, 0)
+}
+
+func TestFutureLogHasNoLocalRetention(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetConfig(tieredConfig().ForFuture())
+	n.l.SetCopied(8, 3)
+	n.retain()
+	n.wantStarts(0, 0)
+}
+
+func TestLocalRetentionFreesAFullDisk(t *testing.T) {
+	n := newTieredNode(t).fill().settle()
+	n.hook = func(op vfs.Op, _ string) error {
+		if op == vfs.OpCreate || op == vfs.OpWrite {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	n.moveToRemote(8)
+	n.hook = nil
+	n.stop()
+	n.start()
+	n.wantStarts(0, 8)
+	n.wantEpochs(filledEpochs)
+}
+
+// Only the snapshot at the local start knows of a transaction that began in the remote part.
+func TestAbortOfRemoteRecordsOutlastsLostSnapshots(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	n.stop()
+	for offset := int64(4); offset <= 11; offset++ {
+		n.remove(segmentPath(tieredDir, offset, snapshotSuffix))
+	}
+	n.start()
+	n.l.SetConfig(tieredConfig())
+	for _, localStart := range []int64{4, 6} {
+		n.moveToRemote(localStart)
+		aborted, err := n.l.LocalAborted(3, 4)
+		if len(aborted) != 1 || aborted[0].FirstOffset != 3 {
+			t.Fatalf("with the local start %d the aborted transactions are %v, %v; want the one from offset 3", localStart, aborted, err)
+		}
+	}
+}
+
+func TestLostTransactionIndexIsRebuiltWithoutSnapshots(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(2)
+	n.must(n.settle().l.removeSnapshots(func(int64) bool { return true }))
+	n.stop()
+	n.remove(segmentPath(tieredDir, 6, txnIndexSuffix))
+	n.start()
+	aborted, err := n.l.LocalAborted(3, 4)
+	if len(aborted) != 1 || aborted[0].FirstOffset != 3 {
+		t.Fatalf("the aborted transactions are %v, %v; want the one from offset 3", aborted, err)
+	}
+}
+
+// A change of the broker's log.cleanup.policy gives a topic both, although its own settings cannot.
+func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	_, err := n.l.AppendMarker(Marker{ProducerID: 7}, 5)
+	n.must(err)
+	n.l.SetHighWatermark(12)
+	n.l.SetConfig(tieredConfig(func(cfg *Config) { cfg.CleanupCompact = true }))
+	pool := cleanerPool{d: n.d}
+	if _, due := pool.measure(n.l, CleanerConfig{}, n.clock.now()); due {
+		t.Error("compaction may remove the tombstones of remote records")
+	}
+	if !n.has(health.TieringMismatch) {
+		t.Error("no problem says why the log grows")
+	}
+}
+
+// Local retention syncs files between its decision and the deletion, and holds no lock that keeps the settings.
+func TestLocalRetentionFollowsAChangeWhileItRuns(t *testing.T) {
+	for name, change := range map[string]func(*Log){
+		"of the settings": func(l *Log) {
+			l.SetConfig(tieredConfig(func(cfg *Config) { cfg.Tiering.LocalRetentionBytes = -1 }))
+		},
+		"of the copies": func(l *Log) { l.SetCopied(0, -1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill().settle()
+			n.l.SetCopied(4, 1)
+			n.hook = func(_ vfs.Op, name string) error {
+				if name == segmentPath(tieredDir, 4, snapshotSuffix) {
+					change(n.l)
+				}
+				return nil
+			}
+			n.retain()
+			n.wantStarts(0, 0)
+		})
+	}
+}
+
+func TestLocalRetentionNeedsAFreshLookAtItsOwnRecords(t *testing.T) {
+	n := newTieredNode(t).fill()
+	n.l.SetCopied(8, 3)
+	later := time.Now().Add(time.Hour)
+	for _, seen := range []SeenCopies{{}, {End: 8, LastEpoch: 3, Until: time.Now().Add(-time.Second)}, {End: 8, LastEpoch: 2, Until: later}} {
+		_, err := n.l.DeleteSeen(seen)
+		n.must(err)
+		n.wantStarts(0, 0)
+	}
+	if got := n.l.DueEnd(); got != 8 {
+		t.Errorf("the segments below %d are due, want 8", got)
+	}
+	_, err := n.l.DeleteSeen(SeenCopies{End: 5, LastEpoch: 2, Until: later})
+	n.must(err)
+	n.wantStarts(0, 4)
+}
+
+func TestTimestampInTheFutureDoesNotStopLocalRetention(t *testing.T) {
+	n := newTieredNode(t)
+	n.l.SetConfig(tieredConfig(func(cfg *Config) {
+		cfg.Tiering = Tiering{Enabled: true, LocalRetentionMs: 1000, LocalRetentionBytes: -1}
+	}))
+	_, err := n.l.AppendLeader(batchAt(testEpochMs+3_000_000, "early"), 0, Client)
+	n.must(err)
+	n.must(n.l.Roll())
+	n.l.SetHighWatermark(1)
+	n.l.SetCopied(1, 0)
+	n.retain()
+	n.wantStarts(0, 0)
+	n.clock.ms += 1001
+	n.retain()
+	n.wantStarts(0, 1)
+}
+
+func TestIdleSegmentIsRolledByTheClockAlsoAfterARestart(t *testing.T) {
+	for _, c := range []struct {
+		aheadMs int64
+		restart bool
+	}{{0, false}, {-3_000_000, false}, {3_000_000, false}, {0, true}, {3_000_000, true}} {
+		n := newTieredNode(t)
+		n.clock.ms += 5000 // the time of an empty segment does not count
+		_, err := n.l.AppendLeader(batchAt(n.clock.ms+c.aheadMs, "only"), 0, Client)
+		n.must(err)
+		if c.restart {
+			n.stop()
+			n.start()
+		}
+		n.l.SetConfig(tieredConfig(func(cfg *Config) { cfg.SegmentMs = 1000 }))
+		for i, want := range []int{1, 2, 2, 2} {
+			n.clock.ms += 600
+			n.must(n.l.RollIfOld())
+			if got := n.l.Segments(); got != want {
+				t.Errorf("%+v: after %d ms the log has %d segments, want %d", c, 600*(i+1), got, want)
+			}
+		}
+	}
+}
+
+func TestUncopiedSegmentsDoNotExpireRightAfterTheTrash(t *testing.T) {
+	n := newTieredNode(t).fill()
+	cfg := tieredConfig(func(cfg *Config) { cfg.RetentionMs = 1000 })
+	nowMs := n.clock.ms + 5000
+	if got := n.l.ExpiredEnd(cfg, 0, nowMs); got != 10 {
+		t.Errorf("the records below %d have expired, want 10", got)
+	}
+	cfg.RestoredMs = nowMs
+	cfg.TrashedMs = 5000
+	if got := n.l.ExpiredEnd(cfg, 0, nowMs); got != 0 {
+		t.Errorf("after a restore the records below %d have expired, want none", got)
+	}
+}

@@ -1,0 +1,390 @@
+package log
+
+import (
+	"errors"
+	"testing"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
+)
+
+func TestRestartKeepsTheRemotePartWhateverFileIsLost(t *testing.T) {
+	const checkpoint = "/a/" + logStartCheckpointFile
+	const epochs = tieredDir + "/" + epochCheckpointFile
+	const note = tieredDir + "/" + remoteNoteFile
+	write := func(path, text string) func(*tieredNode) {
+		return func(n *tieredNode) { n.must(vfs.WriteFile(n.disk, path, []byte(text), true)) }
+	}
+	for name, mishap := range map[string]func(*tieredNode){
+		"none":                         func(*tieredNode) {},
+		"checkpoint":                   func(n *tieredNode) { n.remove(checkpoint) },
+		"epochs":                       func(n *tieredNode) { n.remove(epochs) },
+		"checkpoint and epochs":        func(n *tieredNode) { n.remove(checkpoint, epochs) },
+		"checkpoint too high":          write(checkpoint, "0\n1\nt 0 9\n"),
+		"epochs start too high":        write(epochs, "0\n3\n3 7\n4 8\n5 10\n"),
+		"epochs unreadable":            write(epochs, "x"),
+		"note unreadable":              write(note, "x"),
+		"note with a flipped bit":      func(n *tieredNode) { flip(n.t, n.disk, note, 11, 2) },
+		"broker without tiering":       func(n *tieredNode) { n.plain = true },
+		"Kafka's":                      func(n *tieredNode) { n.becomeKafkas() },
+		"Kafka's, no checkpoint":       func(n *tieredNode) { n.becomeKafkas(); n.remove(checkpoint) },
+		"Kafka's, broker without tier": func(n *tieredNode) { n.becomeKafkas(); n.plain = true },
+	} {
+		for _, end := range []string{"stop", "power failure"} {
+			t.Run(name+" after a "+end, func(t *testing.T) {
+				n := newTieredNode(t).fill().moveToRemote(8)
+				n.must(n.l.SetStartOffset(1))
+				if end == "stop" {
+					n.stop()
+				} else {
+					n.losePower(n.settle().disk.Crash(nil))
+				}
+				mishap(n)
+				// The second start has only what a provisional log has written.
+				for range 2 {
+					n.start()
+					n.retain()
+					n.wantStarts(1, 8)
+					n.stop()
+				}
+				n.start()
+				defer n.stop()
+				n.l.SetConfig(tieredConfig())
+				n.l.EndOffsetForEpoch(0) // compares the epochs with the records
+				n.wantStarts(1, 8)
+				n.wantEpochs("[{0 1} {1 2} {2 4} {3 6} {4 8} {5 10}]")
+				n.wantOpenTransaction()
+				if h, found := n.l.Hole(); found {
+					t.Errorf("the remote part counts as removed segments: %v", h)
+				}
+				if got := n.has(health.TieringMismatch); got != n.plain {
+					t.Errorf("a mismatch is reported: %v", got)
+				}
+			})
+		}
+	}
+}
+
+func TestKafkasDirectoryWithoutCheckpointAndEpochsStartsAtZero(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(8)
+	n.stop()
+	n.becomeKafkas()
+	n.remove("/a/"+logStartCheckpointFile, tieredDir+"/"+epochCheckpointFile)
+	n.start()
+	n.l.SetConfig(tieredConfig())
+	n.wantStarts(0, 8)
+}
+
+func TestStartThatKafkaHasRaisedCountsAboveAnOldNote(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	putBack := n.keepNote()
+	n.must(n.moveToRemote(8).l.SetStartOffset(6))
+	n.stop()
+	n.becomeKafkas()
+	putBack()
+	n.start()
+	n.wantStarts(6, 8)
+	n.wantEpochs("[{3 6} {4 8} {5 10}]")
+}
+
+func TestCheckpointHasTheStartOfEveryTieredLogForKafka(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(8)
+	n.must(n.l.SetStartOffset(8))
+	n.stop()
+	got, err := readFile(n.disk, "/a/"+logStartCheckpointFile)
+	if string(got) != "0\n1\nt 0 8\n" {
+		t.Fatalf("the checkpoint is %q, %v", got, err)
+	}
+}
+
+func TestLogWithoutTieringGetsNoRemotePartFromACrash(t *testing.T) {
+	small := func(cfg *Config) { cfg.RetentionBytes = 200 }
+	for name, c := range map[string]struct {
+		start int64   // in the checkpoint
+		then  *Config // after the crash
+	}{
+		"an old start in the checkpoint": {1, tieredConfig(settingsLost)},
+		"tiering is switched on":         {0, tieredConfig()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t)
+			n.l.SetConfig(tieredConfig(settingsLost, small))
+			n.must(n.fill().l.SetStartOffset(c.start))
+			n.settle().retain()
+			n.wantStarts(8, 8)
+			n.must(n.disk.SyncDir(tieredDir))
+			n.losePower(n.disk.Crash(nil))
+			n.start()
+			n.l.SetConfig(c.then)
+			n.wantStarts(8, 8)
+			if exists(n.disk, tieredDir+"/"+remoteNoteFile) {
+				t.Error("the log has a note")
+			}
+		})
+	}
+}
+
+func TestLostSettingsKeepEverythingUntilTheyDecide(t *testing.T) {
+	for _, kafkas := range []bool{false, true} {
+		n := newTieredNode(t).fill().moveToRemote(4)
+		n.stop()
+		if kafkas {
+			n.becomeKafkas()
+		}
+		n.start()
+		n.l.SetConfig(tieredConfig(settingsLost, func(cfg *Config) { cfg.RetentionBytes = 1 }))
+		n.retain()
+		n.wantStarts(0, 4)
+		if !n.has(health.TieringMismatch) {
+			t.Error("no problem says why retention waits")
+		}
+		n.l.SetConfig(tieredConfig(switchedOff).Provisional())
+		n.wantStarts(0, 4)
+		n.l.SetConfig(tieredConfig(switchedOff))
+		n.wantStarts(4, 4)
+		if n.has(health.TieringMismatch) || exists(n.disk, tieredDir+"/"+remoteNoteFile) {
+			t.Error("the problem or the note outlasts the remote part")
+		}
+	}
+}
+
+func TestSegmentsRemovedByHandDoNotRaiseTheStart(t *testing.T) {
+	for name, learn := range map[string]func(*tieredNode){
+		"follower": func(n *tieredNode) { n.l.SetCopied(2, 0) },
+		"leader": func(n *tieredNode) {
+			_, _, err := copyOf(n.l, 0)
+			n.must(err)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill()
+			learn(n)
+			n.stop()
+			n.remove(segmentPath(tieredDir, 0, logSuffix), segmentPath(tieredDir, 2, logSuffix))
+			for range 2 {
+				n.start()
+				n.l.SetConfig(tieredConfig())
+				n.wantStarts(0, 4)
+				if h, _ := n.l.Hole(); h != (Hole{0, 4}) {
+					t.Fatalf("the hole is %v", h)
+				}
+				n.stop()
+			}
+		})
+	}
+}
+
+func TestTruncationToTheLocalStartKeepsTheRemotePart(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(6)
+	n.l.SetCopied(10, 4)
+	n.must(n.l.TruncateAndKeep(6, "test"))
+	if n.l.Copied() != 6 {
+		t.Errorf("copied up to %d, want 6", n.l.Copied())
+	}
+	aside, err := ListSetAside(n.disk, "/a")
+	if len(aside) != 1 || aside[0].StartOffset != 6 || aside[0].EndOffset != 11 {
+		t.Errorf("set aside: %+v, %v", aside, err)
+	}
+	n.losePower(n.disk.Crash(nil))
+	n.start()
+	n.wantStarts(0, 6)
+	n.wantEpochs("[{0 0} {1 2} {2 4}]")
+	n.wantOpenTransaction()
+}
+
+func TestStrayLogComesBackWithItsRemotePart(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(8)
+	n.must(n.d.MarkStray("t", 0))
+	n.stop()
+	n.start()
+	n.must(n.d.Restore(Name{"t", 0}, [16]byte{1}))
+	n.l = n.d.Get("t", 0)
+	n.wantStarts(0, 8)
+	n.wantEpochs(filledEpochs)
+}
+
+func TestMoveBetweenDirectoriesKeepsTheRemotePart(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(10)
+	future, err := n.d.CreateFuture("t", 0, n.d.dirs[1].id)
+	n.must(err)
+	slice, err := n.l.Read(10, 11, 1000, true)
+	n.must(err)
+	last, err := slice.Bytes()
+	n.must(err)
+	slice.Close()
+
+	n.must(future.TruncateFullyAndStartAt(10))
+	_, err = future.AppendFollower(last)
+	n.must(err)
+	if _, err := n.d.Promote("t", 0); !errors.Is(err, ErrUnexpectedOffset) {
+		t.Fatalf("a copy without the remote part: got %v, want ErrUnexpectedOffset", err)
+	}
+
+	state, err := n.l.RemoteState()
+	n.must(err)
+	n.must(future.ContinueAfter(state))
+	_, err = future.AppendFollower(last)
+	n.must(err)
+	n.l, err = n.d.Promote("t", 0)
+	n.must(err)
+	n.wantStarts(0, 10)
+	n.wantEpochs(filledEpochs)
+	n.wantOpenTransaction()
+}
+
+func TestContinueAfterRefusesAWrongState(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(8)
+	for name, spoil := range map[string]func(*RemoteState){
+		"start above the end":  func(s *RemoteState) { s.Start = 9 },
+		"epochs that descend":  func(s *RemoteState) { s.Epochs[1].Epoch = 9 },
+		"no snapshot":          func(s *RemoteState) { s.Producers = nil },
+		"damaged snapshot":     func(s *RemoteState) { s.Producers[20] ^= 1 },
+		"snapshot from later":  func(s *RemoteState) { s.End = 1 },
+		"start below offset 0": func(s *RemoteState) { s.Start = -1 },
+	} {
+		state, err := n.l.RemoteState()
+		n.must(err)
+		spoil(&state)
+		if err := n.l.ContinueAfter(state); !errors.Is(err, ErrCorrupt) || n.l.EndOffset() != 11 {
+			t.Errorf("%s: got %v and the end %d, want ErrCorrupt and 11", name, err, n.l.EndOffset())
+		}
+	}
+}
+
+func TestCrashAfterTheStartHasRisenLeavesNoGapBeforeTheEpochs(t *testing.T) {
+	for name, c := range map[string]struct {
+		raise        func(*tieredNode)
+		start, local int64
+	}{
+		"switched off and on": {func(n *tieredNode) {
+			n.l.SetConfig(tieredConfig(switchedOff))
+			n.l.SetConfig(tieredConfig())
+		}, 4, 4},
+		"retention while it was off": {func(n *tieredNode) {
+			n.l.SetConfig(tieredConfig(switchedOff, func(cfg *Config) { cfg.RetentionBytes = 200 }))
+			n.retain()
+		}, 8, 8},
+		"by Apache Kafka": {func(n *tieredNode) {
+			n.must(n.l.SetStartOffset(3))
+			n.remove(tieredDir + "/" + remoteNoteFile)
+		}, 3, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill().moveToRemote(4).settle()
+			c.raise(n)
+			n.must(n.disk.SyncDir(tieredDir))
+			n.losePower(n.disk.Crash(nil))
+			n.start()
+			n.l.SetConfig(tieredConfig())
+			n.wantStarts(c.start, c.local)
+		})
+	}
+}
+
+// A version without tiered storage lets the log begin with its first segment, and leaves the note alone.
+func TestStartOfAnOlderVersionGivesUpNoRemoteRecords(t *testing.T) {
+	for name, checkpoint := range map[string]string{"without a line": "0\n0\n", "with a line": "0\n1\nt 0 8\n"} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill().moveToRemote(8)
+			n.stop()
+			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte(checkpoint), true))
+			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), true))
+			n.start()
+			n.wantStarts(0, 8)
+			n.wantEpochs(filledEpochs)
+		})
+	}
+}
+
+// As a follower, that version takes the first local offset of its leader for the start, and deletes the segments below it.
+func TestStartThatAnOlderVersionHasTakenFromItsLeaderGivesUpNoRemoteRecords(t *testing.T) {
+	for name, c := range map[string]struct{ before, after int64 }{
+		"the segments are still there": {4, 4},
+		"the segments are deleted":     {4, 8},
+		"all records were local":       {0, 8},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill()
+			if c.before > 0 {
+				n.moveToRemote(c.before)
+			}
+			n.l.SetCopied(8, 3)
+			n.stop()
+			n.remove("/a/" + segmentListFile)
+			for base := c.before; base < c.after; base += 2 {
+				n.remove(segmentPath(tieredDir, base, logSuffix))
+			}
+			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte("0\n1\nt 0 8\n"), true))
+			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), true))
+			for range 2 {
+				n.start()
+				n.l.SetConfig(tieredConfig())
+				n.wantStarts(0, c.after)
+				n.wantEpochs(filledEpochs)
+				n.stop()
+			}
+		})
+	}
+}
+
+func TestRecordsThatWereDeletedOnAFullDiskStayDeleted(t *testing.T) {
+	for name, end := range map[string]func(*tieredNode){
+		"stop": func(n *tieredNode) { n.stop() },
+		"retention check and power failure": func(n *tieredNode) {
+			n.retain()
+			n.losePower(n.settle().disk.Crash(nil))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newTieredNode(t).fill().moveToRemote(4).settle()
+			n.disk.SetLimit(1)
+			_, err := n.l.DeleteRecordsBefore(10)
+			n.must(err)
+			n.retain()
+			n.disk.SetLimit(1 << 40)
+			end(n)
+			n.start()
+			n.wantStarts(10, 10)
+		})
+	}
+}
+
+// keepNote returns a function that puts the present note back, as if another program had made the changes in between.
+func (n *tieredNode) keepNote() (putBack func()) {
+	path := tieredDir + "/" + remoteNoteFile
+	note, err := readFile(n.disk, path)
+	n.must(err)
+	return func() { n.must(vfs.WriteFile(n.disk, path, note, true)) }
+}
+
+func TestRemotePartThatKafkaHasDeletedStaysDeleted(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	putBack := n.keepNote()
+	n.must(n.l.SetStartOffset(9))
+	n.retain()
+	n.stop()
+	n.becomeKafkas()
+	putBack()
+	for range 2 {
+		n.start()
+		if got := n.l.StartOffset(); got != 9 {
+			t.Fatalf("the log starts at %d, want 9", got)
+		}
+		n.settle().disk.Kill()
+	}
+}
+
+// A missing epoch would let a follower pass that has other records in the one before.
+func TestEpochThatTheNoteLacksIsReadFromTheRecords(t *testing.T) {
+	n := newTieredNode(t).fill().moveToRemote(4)
+	putBack := n.keepNote()
+	for _, epoch := range []int32{6, 7} {
+		_, err := n.l.AppendLeader(batchAt(testEpochMs, "x"), epoch, Client)
+		n.must(err)
+	}
+	n.must(n.l.SetStartOffset(12))
+	n.stop()
+	putBack()
+	n.start()
+	n.wantEpochs("[{0 0} {1 2} {2 4} {3 6} {4 8} {5 10} {6 11} {7 12}]")
+}

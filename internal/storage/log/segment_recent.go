@@ -1,0 +1,73 @@
+package log
+
+import (
+	"math"
+
+	"gregor/internal/protocol/record"
+)
+
+// recent holds the positions of the last appended batches of a segment, so that consumers and followers at the log's end need
+// not search the file. It is nil in a segment without appends since it was opened.
+type recent struct {
+	places [recentBatches]place
+	next   int // where the next one goes
+}
+
+// recentBatches limits the memory when ten thousand partitions are written in turn.
+const recentBatches = 32
+
+// place is the position of a batch, relative to its segment. size is 0 if there is none.
+type place struct {
+	first, last int32 // offsets
+	position    int32
+	size        int32
+}
+
+func (p place) end() int64 { return int64(p.position) + int64(p.size) }
+
+// add adds a batch. base is the base offset of the segment.
+func (r *recent) add(b record.Batch, size int, position, base int64) {
+	r.places[r.next%recentBatches] = place{
+		first: int32(b.BaseOffset() - base), last: int32(b.LastOffset() - base), position: int32(position), size: int32(size),
+	}
+	r.next++
+}
+
+// at returns the batch that holds a relative offset, if it ends at or before a position.
+func (r *recent) at(offset, limit int64) (place, bool) {
+	if r == nil {
+		return place{}, false
+	}
+	for i := r.next - 1; i >= 0 && i >= r.next-recentBatches; i-- { // usually one of the last
+		p := r.places[i%recentBatches]
+		if offset > int64(p.last) {
+			break
+		}
+		if offset >= int64(p.first) {
+			return p, p.end() <= limit
+		}
+	}
+	return place{}, false
+}
+
+// before returns the last batch that ends at or before a position and has only offsets below a relative one.
+func (r *recent) before(stop, limit int64) (place, bool) {
+	if r == nil {
+		return place{}, false
+	}
+	for i := r.next - 1; i >= 0 && i >= r.next-recentBatches; i-- {
+		if p := r.places[i%recentBatches]; p.end() <= stop && int64(p.last) < limit {
+			return p, true
+		}
+	}
+	return place{}, false
+}
+
+// positionOf returns where the batches below a relative offset end.
+func (r *recent) positionOf(offset int64) (int64, bool) {
+	if p, ok := r.before(math.MaxInt64, offset); ok {
+		return p.end(), true
+	}
+	p, ok := r.at(offset, math.MaxInt64)
+	return int64(p.position), ok
+}

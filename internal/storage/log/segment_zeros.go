@@ -1,0 +1,55 @@
+package log
+
+import "gregor/internal/base/vfs"
+
+// With flush.messages=1 small appends overwrite zeros that are already in the file, so an fsync writes only the records. When a
+// file grows, the fsync also writes its size and block map: that takes 1.5 times as long, and three times as long on a file
+// system with a journal.
+//
+// The zeros are like those of Kafka's preallocate=true. They are removed when the segment is rolled and when the log is closed.
+// After a crash recovery removes them, ours and Kafka's, because no batch begins with zeros.
+const (
+	maxZeroBytes    = 256 << 10 // written at once
+	zeroBlock       = 4 << 10
+	maxZeroedAppend = 32 << 10 // for a larger append the file's metadata matters little
+)
+
+var zeros [maxZeroBytes + zeroBlock]byte
+
+// zeroAhead writes zeros after the place of the next append, unless there are enough. It writes as many as the segment has
+// bytes, so that a segment with a few records stays small. The log's mutex is held.
+func (s *segment) zeroAhead(f vfs.File, bytes int, cfg *Config) error {
+	end := s.written + int64(bytes)
+	if cfg.FlushMessages != 1 || end <= s.zeroedTo || bytes > maxZeroedAppend {
+		return nil
+	}
+	to := end + min(end, maxZeroBytes)
+	to = min((to+zeroBlock-1)/zeroBlock*zeroBlock, int64(cfg.SegmentBytes))
+	if to <= end {
+		return nil
+	}
+	if _, err := f.WriteAt(zeros[:to-end], end); err != nil {
+		s.zeroedTo = 0
+		if terr := f.Truncate(s.written); terr == nil && isNoSpace(err) {
+			return nil // there may be room for the records
+		}
+		return err
+	}
+	s.zeroedTo = to
+	return nil
+}
+
+// trim removes the zeros after the records. The log's mutex is held.
+func (s *segment) trim() (trimmed bool, err error) {
+	if s.zeroedTo <= s.written && !s.tooLong {
+		return false, nil
+	}
+	f, err := s.acquire()
+	if err != nil {
+		return false, err
+	}
+	defer f.release()
+	err = f.Truncate(s.written)
+	s.zeroedTo, s.tooLong = 0, err != nil
+	return true, err
+}

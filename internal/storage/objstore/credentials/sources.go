@@ -1,0 +1,140 @@
+package credentials
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"gregor/internal/base/properties"
+)
+
+// maxTextBytes limits a file with keys or a token, and the answer of a service.
+const maxTextBytes = 1 << 20
+
+// errNotSetUp means that nothing points to a source, so that the next one may be tried.
+var errNotSetUp = errors.New("not set up")
+
+func notSetUp(format string, args ...any) error {
+	return &notSetUpError{reason: fmt.Sprintf(format, args...)}
+}
+
+type notSetUpError struct{ reason string }
+
+func (e *notSetUpError) Error() string { return e.reason }
+func (e *notSetUpError) Unwrap() error { return errNotSetUp }
+
+type sources struct {
+	Options
+	Surroundings
+	// found is the source that Default has led to. It is kept, so that a file which is missing for a moment does not make a running
+	// broker take the role of its instance.
+	found Source
+}
+
+func (s *sources) env(name string) string {
+	if s.Getenv == nil {
+		return ""
+	}
+	return strings.TrimSpace(s.Getenv(name))
+}
+
+func (s *sources) property(key string) string {
+	if s.Property == nil {
+		return ""
+	}
+	value, _ := s.Property(key)
+	return strings.TrimSpace(value)
+}
+
+// fetch asks for the keys. A source that is set up and fails ends the search: the next one would be another identity than the operator
+// has chosen.
+func (s *sources) fetch(ctx context.Context) (Keys, error) {
+	if s.AccessKey != "" {
+		return Keys{Access: s.AccessKey, Secret: s.SecretKey, Token: s.SessionToken, Origin: "the settings"}, nil
+	}
+	if s.File != "" {
+		return s.fromFile()
+	}
+	order := []Source{SystemProperties, Environment, WebIdentity, Profile, Container, Instance}
+	if only := cmp.Or(s.Source, s.found); only != Default {
+		order = []Source{only}
+	}
+	var reasons []string
+	for _, source := range order {
+		keys, err := s.from(ctx, source)
+		if err == nil {
+			s.found = source
+		}
+		if !errors.Is(err, errNotSetUp) {
+			return keys, err
+		}
+		// Few use system properties, so they are only named if they were asked for.
+		if source != SystemProperties || len(order) == 1 {
+			reasons = append(reasons, err.Error())
+		}
+	}
+	return Keys{}, unusable("the settings have no access key; %s", strings.Join(reasons, "; "))
+}
+
+func (s *sources) from(ctx context.Context, source Source) (Keys, error) {
+	switch source {
+	case SystemProperties:
+		return named(s.property, "Java's system properties", "aws.accessKeyId", "aws.secretAccessKey", "aws.sessionToken")
+	case Environment:
+		return named(s.env, "the environment", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
+	case WebIdentity:
+		return s.fromWebIdentity(ctx)
+	case Profile:
+		return s.fromProfile(ctx)
+	case Container:
+		return s.fromContainer(ctx)
+	case Instance:
+		return s.fromInstance(ctx)
+	case Anonymous:
+		return Keys{Origin: "nowhere (the requests are anonymous)"}, nil
+	}
+	return Keys{}, unusable("the source %d is not known", source)
+}
+
+// named reads keys that have three names.
+func named(value func(name string) string, origin, access, secret, token string) (Keys, error) {
+	keys := Keys{Access: value(access), Secret: value(secret), Token: value(token), Origin: origin}
+	switch {
+	case keys.Access == "" && keys.Secret == "":
+		return Keys{}, notSetUp("%s is not set in %s", access, origin)
+	case keys.Access == "" || keys.Secret == "":
+		return Keys{}, unusable("only one of %s and %s is set in %s", access, secret, origin)
+	}
+	return keys, nil
+}
+
+func (s *sources) fromFile() (Keys, error) {
+	text, err := properties.ReadRegularFile(s.File, maxTextBytes)
+	if err != nil {
+		return Keys{}, unusable("%w", err)
+	}
+	values, err := properties.Parse(text)
+	if err != nil {
+		// The error of the parser may quote a secret.
+		return Keys{}, unusable("%s is not a valid properties file", s.File)
+	}
+	value := func(key string) string {
+		return strings.TrimSpace(cmp.Or(values["rsm.config.storage."+key], values[key]))
+	}
+	keys, err := named(value, "the file "+s.File, "aws.access.key.id", "aws.secret.access.key", "aws.session.token")
+	if errors.Is(err, errNotSetUp) {
+		return Keys{}, unusable("%v", err)
+	}
+	return keys, err
+}
+
+// readToken reads a file that holds one token, which its issuer replaces from time to time.
+func readToken(path string) (string, error) {
+	text, err := properties.ReadRegularFile(path, maxTextBytes)
+	if err != nil {
+		return "", unusable("reading the token: %w", err)
+	}
+	return strings.TrimSpace(string(text)), nil
+}

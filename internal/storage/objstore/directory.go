@@ -1,0 +1,159 @@
+package objstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"gregor/internal/base/vfs"
+)
+
+const (
+	// lockName is a file in the root. Swap locks it, and its presence shows that the root is still the same directory.
+	lockName = ".gregor-lock"
+	// uploadInfix is in the name of a file that is still being written: <name of the object><uploadInfix><random text>.
+	uploadInfix = ".gregor-upload-"
+
+	// maxDirectoryCalls limits the calls that are in the file system at once. Each one that hangs there holds a thread.
+	maxDirectoryCalls = 1024
+	// copyBytes is how much is read or written at a time.
+	copyBytes = 256 << 10
+)
+
+// directory has a file for each object, whose path below the root is the key. Several processes may share it, also over NFS.
+type directory struct {
+	fs       vfs.FS
+	root     string
+	calls    chan struct{} // has an entry for each call that is in the file system
+	buffers  sync.Pool     // of *[copyBytes]byte
+	seenLock atomic.Bool   // the root has had the lock file
+}
+
+// OpenDirectory returns the store in a directory, without touching it. The store never creates its root: one that is missing is most
+// likely on a file system that is not mounted, and objects that were written there would be hidden by the next mount.
+func OpenDirectory(fsys vfs.FS, root string) (Store, error) {
+	if root == "" {
+		return nil, errors.New("the store has no directory")
+	}
+	return &directory{fs: fsys, root: filepath.Clean(root), calls: make(chan struct{}, maxDirectoryCalls)}, nil
+}
+
+func (d *directory) String() string { return "the directory " + d.root }
+
+func (d *directory) Close() error { return nil }
+
+// pathOf returns the file of a key. Each file has one key only, and none is outside the root.
+func (d *directory) pathOf(key string) (string, error) {
+	if err := CheckKey(key); err != nil {
+		return "", err
+	}
+	namesDriveOrStream := runtime.GOOS == "windows" && strings.Contains(key, ":")
+	if !fs.ValidPath(key) || strings.Contains(key, `\`) || namesDriveOrStream || isOwnFile(key) {
+		return "", fmt.Errorf("%w: the key %q is not a valid file name below %s", ErrRefused, key, d.root)
+	}
+	return filepath.Join(d.root, filepath.FromSlash(key)), nil
+}
+
+func isOwnFile(key string) bool { return key == lockName || strings.Contains(key, uploadInfix) }
+
+// checkRoot fails if the root is missing, or has been replaced by the empty directory that lies under a mount. Without it, every object
+// would seem to be lost, and every deletion would seem to succeed.
+func (d *directory) checkRoot() error {
+	seen := d.seenLock.Load()
+	_, err := d.fs.Stat(filepath.Join(d.root, lockName))
+	if err == nil {
+		d.seenLock.Store(true)
+		return nil
+	}
+	if !isMissing(err) {
+		return err
+	}
+	info, err := d.fs.Stat(d.root)
+	switch {
+	case isMissing(err):
+		return fmt.Errorf("%w: the directory does not exist; mount its file system, or create it if the store is new", ErrRefused)
+	case err != nil:
+		return err
+	case !info.IsDir():
+		return fmt.Errorf("%w: it is a file, not a directory", ErrRefused)
+	case seen:
+		return fmt.Errorf("%w: its file %s has gone, so its file system is probably no longer mounted; "+
+			"mount it, or create that file if the directory was emptied on purpose", ErrRefused, lockName)
+	}
+	return nil
+}
+
+// isMissing tells whether an error says that a path does not exist, which includes that a file is where it has a directory.
+func isMissing(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// start runs work on a goroutine of its own, and returns the channel for its result. A call to a network file system can hang for ever
+// and cannot be interrupted, so a caller whose context ends leaves it behind.
+func (d *directory) start(ctx context.Context, work func() error) <-chan error {
+	result := make(chan error, 1)
+	if ctx.Err() != nil {
+		result <- context.Cause(ctx)
+		return result
+	}
+	select {
+	case d.calls <- struct{}{}:
+	case <-ctx.Done():
+		result <- context.Cause(ctx)
+		return result
+	}
+	go func() {
+		defer func() { <-d.calls }()
+		result <- work()
+	}()
+	return result
+}
+
+// await returns the result of start, unless ctx ends first.
+func await(ctx context.Context, result <-chan error) error {
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// call runs work after the check of the root, and waits for it. What work has written may be read only if call returns nil.
+func (d *directory) call(ctx context.Context, work func() error) error {
+	return await(ctx, d.start(ctx, func() error {
+		if err := d.checkRoot(); err != nil {
+			return err
+		}
+		return work()
+	}))
+}
+
+// copy is io.Copy with a large buffer that is used again.
+func (d *directory) copy(sink io.Writer, source io.Reader) (int64, error) {
+	buffer, ok := d.buffers.Get().(*[copyBytes]byte)
+	if !ok {
+		buffer = new([copyBytes]byte)
+	}
+	defer d.buffers.Put(buffer)
+	return io.CopyBuffer(sink, source, buffer[:])
+}
+
+// explain adds to an error what was being done, and marks the errors that only an operator can end.
+func (d *directory) explain(action, key string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) || vfs.IsBadName(err) {
+		err = fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	return fmt.Errorf("%s %q in %s: %w", action, key, d, err)
+}

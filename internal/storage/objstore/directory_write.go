@@ -1,0 +1,253 @@
+package objstore
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/base/vfs"
+)
+
+const (
+	// lockRetry is how often Swap tries to take the lock, and lockTimeout for how long.
+	lockRetry   = 5 * time.Millisecond
+	lockTimeout = 30 * time.Second
+	// createTries is how often a file is created in a directory that others remove when it is empty.
+	createTries = 10
+)
+
+func (d *directory) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	path, err := d.pathOf(key)
+	if err != nil {
+		return err
+	}
+	// The body is read here and not by the goroutine that writes, which may outlast this call.
+	source, sink := io.Pipe()
+	stop := context.AfterFunc(ctx, func() { source.CloseWithError(context.Cause(ctx)) })
+	defer stop()
+	result := d.start(ctx, func() error {
+		defer source.Close()
+		if err := d.prepareRoot(); err != nil {
+			return err
+		}
+		return d.write(ctx, path, source)
+	})
+	_, err = d.copy(sink, Sized(body, size))
+	sink.CloseWithError(err)
+	return d.explain("writing", key, await(ctx, result))
+}
+
+// prepareRoot checks the root before a write, and gives it the lock file.
+func (d *directory) prepareRoot() error {
+	if err := d.checkRoot(); err != nil {
+		return err
+	}
+	if d.seenLock.Load() {
+		return nil
+	}
+	file, err := d.fs.OpenWrite(filepath.Join(d.root, lockName))
+	if err != nil {
+		return err
+	}
+	if err := file.Close(); err != nil {
+		return err
+	}
+	if err := d.fs.SyncDir(d.root); err != nil {
+		return err
+	}
+	vfs.SyncAbove(d.fs, d.root)
+	d.seenLock.Store(true)
+	return nil
+}
+
+// write stores a file under another name, and renames it when it is complete and on disk.
+func (d *directory) write(ctx context.Context, path string, content io.Reader) error {
+	upload := path + uploadInfix + rand.Text()[:16]
+	file, err := d.create(upload)
+	if err != nil {
+		return err
+	}
+	_, err = d.copy(io.NewOffsetWriter(file, 0), content)
+	if err == nil {
+		err = file.Sync()
+	}
+	closeErr := file.Close()
+	switch {
+	case ctx.Err() != nil:
+		err = context.Cause(ctx)
+	case err == nil && closeErr != nil:
+		err = closeErr
+	case err == nil:
+		err = d.fs.Rename(upload, path)
+	}
+	if err != nil {
+		_ = d.fs.Remove(upload)
+		d.removeEmpty(filepath.Dir(path))
+		return err
+	}
+	// All directories up to the root are synced, and not only those that this call has created: whoever created them may not have done so yet.
+	for dir := filepath.Dir(path); ; dir = filepath.Dir(dir) {
+		// A directory is only missing if the object has been deleted already.
+		err := d.fs.SyncDir(dir)
+		if err != nil && !isMissing(err) {
+			return err
+		}
+		if dir == d.root {
+			return d.checkRoot()
+		}
+	}
+}
+
+// create creates a file and its directories. A deletion, also by Aiven's plugin, may remove them again while they are empty.
+func (d *directory) create(path string) (vfs.File, error) {
+	for try := 1; ; try++ {
+		var file vfs.File
+		err := d.fs.MkdirAll(filepath.Dir(path))
+		if err == nil {
+			file, err = d.fs.Create(path)
+		}
+		// MkdirAll says that a directory exists if one caller creates it and another removes it while MkdirAll looks.
+		raced := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist)
+		if !raced || try == createTries {
+			return file, err
+		}
+	}
+}
+
+// removeEmpty removes a directory and those above it as far as they are empty, but never the root.
+func (d *directory) removeEmpty(dir string) {
+	for ; dir != d.root; dir = filepath.Dir(dir) {
+		// Remove would also take a symbolic link to a directory that has files, so the type is read from the parent.
+		if !d.isEmptyDirectory(dir) || d.fs.Remove(dir) != nil {
+			return
+		}
+	}
+}
+
+func (d *directory) isEmptyDirectory(dir string) bool {
+	entries, err := d.fs.ReadDir(dir)
+	if err != nil || len(entries) > 0 {
+		return false
+	}
+	siblings, err := d.fs.ReadDir(filepath.Dir(dir))
+	if err != nil {
+		return false
+	}
+	for _, sibling := range siblings {
+		if sibling.Name() == filepath.Base(dir) {
+			return sibling.IsDir()
+		}
+	}
+	return false
+}
+
+func (d *directory) Delete(ctx context.Context, keys ...string) error {
+	var paths []string
+	for _, key := range keys {
+		path, err := d.pathOf(key)
+		if err != nil {
+			return err
+		}
+		paths = append(paths, path)
+	}
+	if len(paths) == 0 {
+		return nil
+	}
+	return d.explain("deleting", keys[0], d.call(ctx, func() error { return d.remove(ctx, paths) }))
+}
+
+// remove deletes files for good: one that came back after a power failure would never be deleted again.
+func (d *directory) remove(ctx context.Context, paths []string) error {
+	dirs := map[string]bool{}
+	for _, path := range paths {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		info, err := d.fs.Stat(path)
+		if err == nil && !info.IsDir() {
+			err = d.fs.Remove(path)
+		}
+		if err != nil && !isMissing(err) {
+			return err
+		}
+		dirs[filepath.Dir(path)] = true
+	}
+	for dir := range dirs {
+		err := d.fs.SyncDir(dir)
+		if err != nil && !isMissing(err) {
+			return err
+		}
+		d.removeEmpty(dir)
+	}
+	return d.checkRoot()
+}
+
+func (d *directory) Swap(ctx context.Context, key string, content []byte, version string) error {
+	path, err := d.pathOf(key)
+	if err != nil {
+		return err
+	}
+	content = bytes.Clone(content)
+	err = await(ctx, d.start(ctx, func() error {
+		if err := d.prepareRoot(); err != nil {
+			return err
+		}
+		lock, err := d.lock(ctx)
+		if err != nil {
+			return err
+		}
+		defer lock.Close()
+		current := ""
+		old, err := d.readSmall(path)
+		if err == nil {
+			current = versionOf(old)
+		} else if !errors.Is(err, ErrNotFound) {
+			return err
+		}
+		if current != version {
+			return ErrChanged
+		}
+		return d.write(ctx, path, bytes.NewReader(content))
+	}))
+	return d.explain("writing", key, err)
+}
+
+// lock waits for the lock that makes a Swap atomic among all processes.
+func (d *directory) lock(ctx context.Context) (vfs.Lock, error) {
+	deadline := time.Now().Add(lockTimeout)
+	for {
+		lock, err := d.fs.Lock(filepath.Join(d.root, lockName))
+		var locked *vfs.LockedError
+		if !errors.As(err, &locked) || time.Now().After(deadline) {
+			return lock, err
+		}
+		if !clock.Sleep(ctx, lockRetry) {
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// AbortUploads goes by the time of a file's last write, which is not before the start of its upload.
+func (d *directory) AbortUploads(ctx context.Context, prefix string, before time.Time) (int, error) {
+	var paths []string
+	err := d.walk(ctx, prefix, func(file Object) bool {
+		if strings.Contains(file.Key, uploadInfix) && file.Modified.Before(before) {
+			paths = append(paths, filepath.Join(d.root, filepath.FromSlash(file.Key)))
+		}
+		return true
+	})
+	if err == nil && len(paths) > 0 {
+		err = d.call(ctx, func() error { return d.remove(ctx, paths) })
+	}
+	if err != nil {
+		return 0, d.explain("removing unfinished uploads below", prefix, err)
+	}
+	return len(paths), nil
+}

@@ -1,0 +1,168 @@
+package s3
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/minio/minio-go/v7"
+
+	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/credentials"
+)
+
+// answerError is an answer of the store, in a sentence.
+type answerError struct {
+	answer minio.ErrorResponse
+	text   string
+}
+
+func (e *answerError) Error() string { return e.text }
+func (e *answerError) Unwrap() error { return e.answer }
+
+func (e *answerError) Is(target error) bool {
+	return target == objstore.ErrArchived && e.answer.Code == "InvalidObjectState"
+}
+
+// answerOf returns the answer of the store that an error stands for; the zero value if there was none.
+func answerOf(err error) minio.ErrorResponse {
+	var answer minio.ErrorResponse
+	errors.As(err, &answer)
+	return answer
+}
+
+// isNoSuchKey tells whether the store itself says that an object does not exist. minio-go gives the same code to any page with the
+// status 404, but that of a proxy or a wrong endpoint says nothing about the object.
+func isNoSuchKey(answer minio.ErrorResponse) bool {
+	return answer.Code == "NoSuchKey" && isFromS3(answer)
+}
+
+func isFromS3(answer minio.ErrorResponse) bool {
+	return answer.XMLName.Local == "Error" || answer.RequestID != ""
+}
+
+// isUnsupported tells whether the server lacks a feature that the request has used.
+func isUnsupported(answer minio.ErrorResponse) bool {
+	return answer.StatusCode == http.StatusNotImplemented || answer.Code == "NotImplemented"
+}
+
+func rejectsKeys(answer minio.ErrorResponse) bool {
+	switch answer.Code {
+	case "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired", "InvalidAccessKeyId", "SignatureDoesNotMatch", "AccessDenied":
+		return true
+	}
+	return false
+}
+
+func namesOtherRegion(answer minio.ErrorResponse, region string) bool {
+	switch answer.StatusCode {
+	case http.StatusMovedPermanently, http.StatusTemporaryRedirect, http.StatusBadRequest:
+		return answer.Region != region && regionPattern.MatchString(answer.Region)
+	}
+	return false
+}
+
+// isLasting tells whether the same request would fail in the same way.
+func isLasting(err error) bool {
+	var certificate *tls.CertificateVerificationError
+	var notTLS tls.RecordHeaderError
+	if errors.As(err, &certificate) || errors.As(err, &notTLS) || errors.Is(err, http.ErrSchemeMismatch) {
+		return true
+	}
+	if errors.Is(err, credentials.ErrUnusable) || errors.Is(err, objstore.ErrRefused) {
+		return true
+	}
+	answer := answerOf(err)
+	switch answer.Code {
+	case "RequestTimeout", "BadDigest", "IncompleteBody", "SlowDown", "Throttling", "RequestLimitExceeded":
+		return false
+	case "NotImplemented", "AccessDenied": // the answer for one key of a bulk deletion has no status
+		return true
+	}
+	switch answer.StatusCode {
+	case http.StatusRequestTimeout, http.StatusConflict, http.StatusTooManyRequests, http.StatusTemporaryRedirect, 499:
+		return false
+	}
+	return answer.StatusCode >= 300 && answer.StatusCode < 500 || answer.StatusCode == http.StatusNotImplemented
+}
+
+// explain turns the error of a try into one of package objstore, which names the cause. c is nil if there were no credentials.
+func explain(err error, c *client) error {
+	answer := answerOf(err)
+	if isNoSuchKey(answer) {
+		return objstore.ErrNotFound
+	}
+	// An upload that somebody has aborted is not repeated, but the next one may succeed.
+	refused := isLasting(err) && answer.Code != "NoSuchUpload" && !errors.Is(err, objstore.ErrRefused)
+	if answer.Code != "" || answer.StatusCode != 0 {
+		err = &answerError{answer: answer, text: explainAnswer(answer, c)}
+	} else {
+		err = explainConnection(err)
+	}
+	if refused {
+		return fmt.Errorf("%w: %w", objstore.ErrRefused, err)
+	}
+	return err
+}
+
+func explainAnswer(answer minio.ErrorResponse, c *client) string {
+	said := fmt.Sprintf("it answers %d %.64s: %.200q", answer.StatusCode, url.PathEscape(answer.Code), answer.Message)
+	if !isFromS3(answer) {
+		said = fmt.Sprintf("it answers %d %s", answer.StatusCode, http.StatusText(answer.StatusCode))
+	}
+	if answer.StatusCode == 0 {
+		said = fmt.Sprintf("it answers %.64s: %.200q", url.PathEscape(answer.Code), answer.Message)
+	}
+	if cause := causeOf(answer, c); cause != "" {
+		return fmt.Sprintf("%s (%s)", cause, said)
+	}
+	return said
+}
+
+func causeOf(answer minio.ErrorResponse, c *client) string {
+	if namesOtherRegion(answer, c.region) {
+		return fmt.Sprintf("the bucket is in the region %s, not in %s; correct the region", answer.Region, c.region)
+	}
+	if !isFromS3(answer) && answer.StatusCode >= 300 && answer.StatusCode < 500 {
+		return "the answer is not an S3 response; check the endpoint, its scheme and its port, and any proxy"
+	}
+	switch answer.Code {
+	case "NoSuchBucket":
+		return "the bucket does not exist; create it, or correct its name"
+	case "InvalidAccessKeyId":
+		return fmt.Sprintf("the store does not know the access key from %s", c.keys.Origin)
+	case "SignatureDoesNotMatch":
+		return fmt.Sprintf("the secret key from %s does not belong to its access key", c.keys.Origin)
+	case "ExpiredToken", "InvalidToken", "InvalidTokenId", "TokenRefreshRequired":
+		return fmt.Sprintf("the session token from %s has expired or is not valid; renew it", c.keys.Origin)
+	case "AccessDenied":
+		return fmt.Sprintf("access is denied to %s; a broker needs s3:GetObject, s3:PutObject, s3:DeleteObject, s3:ListBucket, "+
+			"s3:AbortMultipartUpload and s3:ListBucketMultipartUploads", c.keys)
+	case "RequestTimeTooSkewed":
+		return "the clock of this machine differs too much from that of the store; set it"
+	case "InvalidObjectState":
+		return "the object has been moved to an archive; restore it, and remove the lifecycle rule that has moved it"
+	case "SlowDown", "SlowDownRead", "SlowDownWrite":
+		return "the store asks for fewer requests"
+	}
+	return ""
+}
+
+func explainConnection(err error) error {
+	// The URL only repeats the bucket and the key.
+	var failed *url.Error
+	if errors.As(err, &failed) {
+		err = failed.Err
+	}
+	var certificate *tls.CertificateVerificationError
+	var notTLS tls.RecordHeaderError
+	switch {
+	case errors.As(err, &certificate):
+		return fmt.Errorf("the certificate is not trusted; for a private authority, name its PEM file in AWS_CA_BUNDLE: %w", err)
+	case errors.As(err, &notTLS) || errors.Is(err, http.ErrSchemeMismatch):
+		return fmt.Errorf("the server does not speak TLS; check the scheme and the port of the endpoint: %w", err)
+	}
+	return err
+}

@@ -1,0 +1,234 @@
+package s3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	signing "github.com/minio/minio-go/v7/pkg/credentials"
+
+	"gregor/internal/base/clock"
+	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/credentials"
+)
+
+const (
+	// maxTries is how often a request is sent. Callers retry by themselves, with longer pauses, and report what lasts.
+	maxTries = 4
+	// firstPause comes after the first try, and doubles after each further one.
+	firstPause = 100 * time.Millisecond
+)
+
+var errClosed = errors.New("the store has been closed")
+
+type store struct {
+	o           Options
+	endpoint    *url.URL
+	transports  transports
+	credentials *credentials.Provider
+	parts       chan struct{} // has an entry for each part of an upload that is in memory
+
+	ctx        context.Context // ends with Close
+	cancel     context.CancelCauseFunc
+	background sync.WaitGroup
+
+	// What the server has turned out to lack.
+	conditions   atomic.Int32 // one of the conditions* constants
+	noBulkDelete atomic.Bool
+	bareETags    atomic.Bool // If-Match has last worked without quotes
+	hasMatched   atomic.Bool // If-Match has worked at all
+
+	mu     sync.Mutex
+	region string
+	client *client // the last one that was used
+}
+
+// client signs with one set of keys for one region.
+type client struct {
+	*minio.Core
+	keys   credentials.Keys
+	region string
+}
+
+// New returns the store in a bucket. It checks the options and reads CAFile, and sends no request.
+func New(o Options) (objstore.Store, error) {
+	if err := o.complete(); err != nil {
+		return nil, err
+	}
+	ways, err := newTransports(o)
+	if err != nil {
+		return nil, err
+	}
+	s, err := newStore(o, ways)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func newStore(o Options, ways transports) (*store, error) {
+	endpoint, err := parseEndpoint(o.Endpoint)
+	if err != nil {
+		return nil, err
+	}
+	region, err := o.firstRegion(endpoint)
+	if err != nil {
+		return nil, err
+	}
+	s := &store{o: o, endpoint: endpoint, transports: ways, region: region}
+	s.parts = make(chan struct{}, max(o.UploadBytes/o.PartBytes, 1))
+	if _, err := s.clientFor(credentials.Keys{}); err != nil {
+		return nil, fmt.Errorf("the endpoint %s: %w", endpoint, err)
+	}
+	around := credentials.Surroundings{Getenv: o.Getenv, Region: o.Region, Remote: ways.tokenService, Local: ways.local}
+	s.credentials, err = credentials.New(o.Credentials, around)
+	if err != nil {
+		return nil, err
+	}
+	s.ctx, s.cancel = context.WithCancelCause(context.Background())
+	return s, nil
+}
+
+func (s *store) String() string { return fmt.Sprintf("the bucket %s at %s", s.o.Bucket, s.endpoint) }
+
+// Close ends all requests and bodies.
+func (s *store) Close() error {
+	s.mu.Lock()
+	s.cancel(errClosed)
+	s.mu.Unlock()
+	s.credentials.Close()
+	s.background.Wait()
+	s.transports.store.CloseIdleConnections()
+	return nil
+}
+
+func (s *store) clientFor(keys credentials.Keys) (*client, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.client != nil && s.client.keys == keys && s.client.region == s.region {
+		return s.client, nil
+	}
+	core, err := minio.NewCore(s.endpoint.Host, &minio.Options{
+		Creds:        signing.NewStaticV4(keys.Access, keys.Secret, keys.Token),
+		Secure:       s.endpoint.Scheme == "https",
+		Transport:    answerCheck{next: &stallWatch{next: s.transports.store, timeout: s.o.StallTimeout}, region: s.region},
+		Region:       s.region,
+		BucketLookup: s.o.lookup(s.endpoint),
+		MaxRetries:   1,
+	})
+	if err != nil {
+		return nil, err
+	}
+	// minio-go replaces the host of any endpoint at Amazon. Firewalls and VPC endpoints are set up for the names that Amazon's own
+	// clients use, but a network with only IPv6 needs the other ones.
+	core.SetS3EnableDualstack(strings.Contains(s.endpoint.Host, ".dualstack."))
+	s.client = &client{Core: core, keys: keys, region: s.region}
+	return s.client, nil
+}
+
+// request is one try. It must be safe to repeat.
+type request func(ctx context.Context, c *client) error
+
+// call sends a request until it succeeds, fails for a lasting reason, or has had its tries.
+func (s *store) call(ctx context.Context, send request) error {
+	release, err := s.open(ctx, send)
+	release()
+	return err
+}
+
+// open is call for a request whose answer is read later. The context of the try that has succeeded lasts until release is called.
+func (s *store) open(ctx context.Context, send request) (release func(), err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	stop := context.AfterFunc(s.ctx, func() { cancel(errClosed) })
+	release = func() {
+		stop()
+		cancel(nil)
+	}
+	if s.ctx.Err() != nil {
+		return release, errClosed
+	}
+	defer cancelAfter(s.o.CallTimeout, cancel, "the request with all of its tries")()
+
+	var failure error
+	for try := 1; ctx.Err() == nil; try++ {
+		c, err := s.try(ctx, send)
+		if err == nil {
+			return release, nil
+		}
+		if ctx.Err() != nil {
+			break
+		}
+		failure = explain(err, c)
+		if try == maxTries || !s.mayPassNextTime(ctx, err, c) {
+			return release, failure
+		}
+		pause := firstPause << (try - 1)
+		clock.Sleep(ctx, pause/2+rand.N(pause))
+	}
+	if failure != nil {
+		return release, fmt.Errorf("%w; before that: %v", context.Cause(ctx), failure)
+	}
+	return release, context.Cause(ctx)
+}
+
+// try sends a request once. The client is nil if there are no credentials.
+func (s *store) try(ctx context.Context, send request) (*client, error) {
+	keys, err := s.credentials.Get(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.clientFor(keys)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancelAfter(s.o.AttemptTimeout, cancel, "one try of the request")()
+	err = send(ctx, c)
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return c, err
+}
+
+// cancelAfter ends a context after a time, unless that is 0 or stop is called first.
+func cancelAfter(timeout time.Duration, cancel context.CancelCauseFunc, what string) (stop func()) {
+	if timeout == 0 {
+		return func() {}
+	}
+	timer := time.AfterFunc(timeout, func() { cancel(fmt.Errorf("%s has reached its timeout of %v", what, timeout)) })
+	return func() { timer.Stop() }
+}
+
+// mayPassNextTime tells whether another try makes sense. It gets new keys or moves to the bucket's region if the answer asks for that.
+func (s *store) mayPassNextTime(ctx context.Context, err error, c *client) bool {
+	if c == nil {
+		return !isLasting(err)
+	}
+	answer := answerOf(err)
+	if namesOtherRegion(answer, c.region) && s.o.Region == "" {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.region = answer.Region
+		return true
+	}
+	if rejectsKeys(answer) {
+		keys, err := s.credentials.Renew(ctx)
+		return err == nil && !keys.SameAs(c.keys)
+	}
+	return !isLasting(err) && !errors.Is(err, errRedirected)
+}
+
+// describe adds to an error what was being done.
+func (s *store) describe(action, key string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s %q in %s: %w", action, key, s, err)
+}

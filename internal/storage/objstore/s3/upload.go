@@ -1,0 +1,307 @@
+package s3
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"gregor/internal/storage/objstore"
+)
+
+const (
+	maxParts = 10_000
+	// partsAtOnce is how many parts of one upload are read or sent at the same time.
+	partsAtOnce = 4
+	// smallBytes is the size below which an object does not wait for the memory of a part, so that a manifest is not behind all segments.
+	smallBytes   = 256 << 10
+	abortTimeout = 10 * time.Second
+)
+
+// errNoETag keeps a server that answers 200 to anything from passing for a store.
+var errNoETag = fmt.Errorf("%w: the answer has no ETag, so it is not an S3 response; check the endpoint", objstore.ErrRefused)
+
+// Put holds each part in memory while it is sent. So a try can be repeated, the store can check the part against its MD5, and nothing
+// is completed before the body has ended as it should.
+func (s *store) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	if err := objstore.CheckKey(key); err != nil {
+		return err
+	}
+	return s.describe("writing", key, s.put(ctx, key, body, size))
+}
+
+func (s *store) storageClass(ctx context.Context) string {
+	if objstore.IsShortLived(ctx) {
+		return ""
+	}
+	return s.o.StorageClass
+}
+
+func (s *store) put(ctx context.Context, key string, body io.Reader, size int64) error {
+	options := minio.PutObjectOptions{StorageClass: s.storageClass(ctx)}
+	lookAhead := int64(smallBytes)
+	if size >= 0 {
+		lookAhead = min(lookAhead, size+1)
+	}
+	source := &partReader{body: bufio.NewReaderSize(objstore.Sized(body, size), int(lookAhead)), left: size, partBytes: s.o.PartBytes}
+	content, err := source.body.Peek(int(lookAhead))
+	if err == io.EOF {
+		return s.call(ctx, s.putRequest(key, content, options))
+	}
+	if err != nil {
+		return err
+	}
+	content, last, err := s.readPart(ctx, source)
+	if err != nil {
+		return err
+	}
+	if !last {
+		return s.putInParts(ctx, key, content, source)
+	}
+	defer func() { <-s.parts }()
+	return s.call(ctx, s.putRequest(key, content, options))
+}
+
+// readPart takes one of the places for parts in memory, which the caller gives back unless there is an error. A body on a hung disk
+// keeps its place only until ctx ends, because the other uploads need the places.
+func (s *store) readPart(ctx context.Context, source *partReader) (content []byte, last bool, err error) {
+	if err := acquire(ctx, s.parts); err != nil {
+		return nil, false, err
+	}
+	keepPlace := context.AfterFunc(ctx, func() { <-s.parts })
+	content, last, err = source.next()
+	if !keepPlace() {
+		return nil, false, context.Cause(ctx)
+	}
+	if err != nil {
+		<-s.parts
+	}
+	return content, last, err
+}
+
+// putRequest stores an object with one request.
+func (s *store) putRequest(key string, content []byte, options minio.PutObjectOptions) request {
+	// The signature covers the header with the MD5, so a second hash would add nothing.
+	options.DisableContentSha256 = true
+	sum := md5Of(content)
+	return func(ctx context.Context, c *client) error {
+		stored, err := c.PutObject(ctx, s.o.Bucket, key, bytes.NewReader(content), int64(len(content)), sum, "", options)
+		if err == nil && stored.ETag == "" {
+			return errNoETag
+		}
+		return err
+	}
+}
+
+func md5Of(content []byte) string {
+	sum := md5.Sum(content)
+	return base64.StdEncoding.EncodeToString(sum[:])
+}
+
+func acquire(ctx context.Context, slots chan<- struct{}) error {
+	select {
+	case slots <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// partReader cuts a body into parts.
+type partReader struct {
+	body      *bufio.Reader
+	left      int64 // negative if it is not known
+	partBytes int64
+}
+
+// next reads a part, and tells whether the body has ended with it.
+func (r *partReader) next() (content []byte, last bool, err error) {
+	size := r.partBytes
+	if r.left >= 0 {
+		size = min(size, r.left)
+	}
+	content = make([]byte, size)
+	n, err := io.ReadFull(r.body, content)
+	r.left -= int64(n)
+	if err == nil {
+		_, err = r.body.Peek(1)
+	}
+	if err == io.EOF || err == io.ErrUnexpectedEOF {
+		return content[:n], true, nil
+	}
+	return content, false, err
+}
+
+// putInParts takes over the entry in s.parts for the first part.
+func (s *store) putInParts(ctx context.Context, key string, first []byte, source *partReader) error {
+	var id string
+	err := s.call(ctx, func(ctx context.Context, c *client) (err error) {
+		id, err = c.NewMultipartUpload(ctx, s.o.Bucket, key, minio.PutObjectOptions{StorageClass: s.storageClass(ctx)})
+		if err == nil && id == "" {
+			return fmt.Errorf("%w: the answer names no upload, so it is not an S3 response; check the endpoint", objstore.ErrRefused)
+		}
+		return err
+	})
+	if err != nil {
+		<-s.parts
+		return err
+	}
+	parts, err := s.sendParts(ctx, key, id, first, source)
+	if err == nil {
+		err = s.call(ctx, func(ctx context.Context, c *client) error {
+			_, err := c.CompleteMultipartUpload(ctx, s.o.Bucket, key, id, parts, minio.PutObjectOptions{})
+			return err
+		})
+	}
+	if err != nil {
+		s.abortLater(key, id)
+	}
+	return err
+}
+
+// sendParts reads the next part while those before it are sent. Uploads cannot block each other: one that waits for memory only holds
+// parts that are being sent.
+func (s *store) sendParts(ctx context.Context, key, id string, content []byte, source *partReader) ([]minio.CompletePart, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	var (
+		sending sync.WaitGroup
+		mu      sync.Mutex
+		parts   []minio.CompletePart
+	)
+	own := make(chan struct{}, partsAtOnce)
+	send := func(number int, content []byte) {
+		sending.Go(func() {
+			etag, err := s.sendPart(ctx, key, id, number, content)
+			if err != nil {
+				fail(err)
+			}
+			<-s.parts
+			<-own
+			mu.Lock()
+			defer mu.Unlock()
+			parts = append(parts, minio.CompletePart{PartNumber: number, ETag: etag})
+		})
+	}
+	own <- struct{}{}
+	send(1, content)
+	for number, last := 2, false; !last && ctx.Err() == nil; number++ {
+		if number > maxParts {
+			fail(fmt.Errorf("%w: the object needs more than %d parts; raise their size", objstore.ErrRefused, maxParts))
+			break
+		}
+		if acquire(ctx, own) != nil {
+			break
+		}
+		var err error
+		content, last, err = s.readPart(ctx, source)
+		if err != nil {
+			fail(err)
+			break
+		}
+		send(number, content)
+	}
+	sending.Wait()
+	slices.SortFunc(parts, func(a, b minio.CompletePart) int { return cmp.Compare(a.PartNumber, b.PartNumber) })
+	return parts, context.Cause(ctx)
+}
+
+func (s *store) sendPart(ctx context.Context, key, id string, number int, content []byte) (etag string, err error) {
+	options := minio.PutObjectPartOptions{Md5Base64: md5Of(content), DisableContentSha256: true}
+	err = s.call(ctx, func(ctx context.Context, c *client) error {
+		part, err := c.PutObjectPart(ctx, s.o.Bucket, key, id, number, bytes.NewReader(content), int64(len(content)), options)
+		etag = part.ETag
+		return err
+	})
+	return etag, err
+}
+
+// abortLater removes the parts of an upload that has failed. Its caller does not wait, because the store may hang. What is left over
+// is found by AbortUploads.
+func (s *store) abortLater(key, id string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
+		return
+	}
+	s.background.Go(func() {
+		ctx, cancel := context.WithTimeout(s.ctx, abortTimeout)
+		defer cancel()
+		_ = s.abort(ctx, key, id)
+	})
+}
+
+func (s *store) abort(ctx context.Context, key, id string) error {
+	return s.call(ctx, func(ctx context.Context, c *client) error {
+		err := c.AbortMultipartUpload(ctx, s.o.Bucket, key, id)
+		if answerOf(err).Code == "NoSuchUpload" {
+			return nil
+		}
+		return err
+	})
+}
+
+func (s *store) AbortUploads(ctx context.Context, prefix string, before time.Time) (int, error) {
+	aborted, err := s.abortUploads(ctx, prefix, before)
+	return aborted, s.describe("removing unfinished uploads below", prefix, err)
+}
+
+func (s *store) abortUploads(ctx context.Context, prefix string, before time.Time) (int, error) {
+	aborted := 0
+	var afterKey, afterID string
+	for {
+		var page minio.ListMultipartUploadsResult
+		err := s.call(ctx, func(ctx context.Context, c *client) (err error) {
+			page, err = c.ListMultipartUploads(ctx, s.o.Bucket, prefix, afterKey, afterID, "", keysPerRequest)
+			return err
+		})
+		if err != nil {
+			return aborted, err
+		}
+		for _, upload := range page.Uploads {
+			old, err := s.beganBefore(ctx, upload, before)
+			// The prefix is checked here too: the rest of the bucket belongs to others.
+			if err == nil && old && strings.HasPrefix(upload.Key, prefix) {
+				err = s.abort(ctx, upload.Key, upload.UploadID)
+				aborted++
+			}
+			if err != nil {
+				return aborted, err
+			}
+		}
+		if !page.IsTruncated || page.NextKeyMarker == afterKey && page.NextUploadIDMarker == afterID {
+			return aborted, nil
+		}
+		afterKey = page.NextKeyMarker
+		afterID = page.NextUploadIDMarker
+	}
+}
+
+// beganBefore tells whether an upload is known to have begun before a time. SeaweedFS does not say when; there its first part tells.
+func (s *store) beganBefore(ctx context.Context, upload minio.ObjectMultipartInfo, before time.Time) (bool, error) {
+	if !upload.Initiated.IsZero() {
+		return upload.Initiated.Before(before), nil
+	}
+	old := false
+	err := s.call(ctx, func(ctx context.Context, c *client) error {
+		listed, err := c.ListObjectParts(ctx, s.o.Bucket, upload.Key, upload.UploadID, 0, 1)
+		if answerOf(err).Code == "NoSuchUpload" {
+			return nil
+		}
+		for _, part := range listed.ObjectParts {
+			old = !part.LastModified.IsZero() && part.LastModified.Before(before)
+		}
+		return err
+	})
+	return old, err
+}

@@ -1,0 +1,217 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/metadata"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// placements tells the controller which log directory holds which replica (KIP-858), so that it knows which replicas a failed
+// directory removes from the ISRs. One request is in flight at a time; the next one contains all changes since. It has no
+// goroutine: new placements, answers and Manager.Tick trigger the next step.
+type placements struct {
+	manager *Manager
+	ctx     context.Context
+
+	mu    sync.Mutex
+	want  map[partitionKey]metadata.UUID // not yet acknowledged
+	asked bool
+	pause time.Duration
+	until time.Time // no request before that
+	held  int
+}
+
+// maxPlacements is Kafka's limit of one request.
+const maxPlacements = 2250
+
+const (
+	minPlacePause = 50 * time.Millisecond
+	maxPlacePause = 10 * time.Second
+)
+
+// place compares the directory of a replica's log with the metadata, and tells the controller if they differ.
+func (m *Manager) place(p *Partition, mp *metadata.Partition) {
+	l := p.log.Load()
+	if l == nil || p.leaving.Load() || m.o.AssignDirs == nil || !m.current.Load().HasDirectories() {
+		return
+	}
+	if target := p.switchingTo.Load(); target != nil && target.id == mp.Dir(m.o.NodeID) {
+		m.placements.known(p.key(), target.id) // see reportStuckSwitch
+		return
+	}
+	if m.awaitsLeader(p, l, mp) {
+		m.placements.known(p.key(), mp.Dir(m.o.NodeID))
+		return
+	}
+	if dir := metadata.UUID(m.o.Dirs.DirOf(l)); dir != mp.Dir(m.o.NodeID) && !dir.IsZero() {
+		m.placements.tell(p.key(), dir)
+	} else {
+		m.placements.known(p.key(), dir)
+	}
+}
+
+func (ps *placements) tell(key partitionKey, dir metadata.UUID) {
+	ps.tellLater(key, dir)
+	ps.send()
+}
+
+// tellLater leaves the placement to the next request.
+func (ps *placements) tellLater(key partitionKey, dir metadata.UUID) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.want == nil {
+		ps.want = make(map[partitionKey]metadata.UUID)
+	}
+	ps.want[key] = dir
+}
+
+// known removes a placement that the metadata contains.
+func (ps *placements) known(key partitionKey, dir metadata.UUID) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.want[key] == dir {
+		delete(ps.want, key)
+	}
+}
+
+// forget is for a replica that was removed from this broker.
+func (ps *placements) forget(key partitionKey) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	delete(ps.want, key)
+}
+
+// hold delays requests until release, so that many partitions share one.
+func (ps *placements) hold() {
+	ps.mu.Lock()
+	ps.held++
+	ps.mu.Unlock()
+}
+
+func (ps *placements) release() {
+	ps.mu.Lock()
+	ps.held--
+	ps.mu.Unlock()
+	ps.send()
+}
+
+// due returns when to try again after a failure; zero if nothing waits.
+func (ps *placements) due() time.Time {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.asked || len(ps.want) == 0 {
+		return time.Time{}
+	}
+	return ps.until
+}
+
+// send sends all waiting placements, unless a request is in flight or it must wait.
+func (ps *placements) send() {
+	ps.mu.Lock()
+	if ps.asked || ps.held > 0 || len(ps.want) == 0 || ps.manager.now().Before(ps.until) {
+		ps.mu.Unlock()
+		return
+	}
+	ps.asked = true
+	asked := make(map[partitionKey]metadata.UUID, min(len(ps.want), maxPlacements))
+	for _, key := range slices.SortedFunc(maps.Keys(ps.want), partitionKey.compare) { // for repeatable simulations
+		if len(asked) == maxPlacements {
+			break
+		}
+		asked[key] = ps.want[key]
+	}
+	ps.mu.Unlock()
+	ps.manager.o.AssignDirs(ps.ctx, placementRequest(ps.manager.o.NodeID, ps.manager.brokerEpoch(), asked), func(resp *kmsg.AssignReplicasToDirsResponse, err error) {
+		ps.answered(asked, resp, err)
+	})
+}
+
+func placementRequest(broker int32, epoch int64, asked map[partitionKey]metadata.UUID) *kmsg.AssignReplicasToDirsRequest {
+	req := kmsg.NewPtrAssignReplicasToDirsRequest()
+	req.BrokerID, req.BrokerEpoch = broker, epoch
+	dirs := make(map[metadata.UUID]int)
+	topics := make(map[partitionKey]int) // of a directory: by topic and the directory's place
+	for _, key := range slices.SortedFunc(maps.Keys(asked), partitionKey.compare) {
+		d, ok := dirs[asked[key]]
+		if !ok {
+			d = len(req.Directories)
+			dirs[asked[key]] = d
+			dir := kmsg.NewAssignReplicasToDirsRequestDirectory()
+			dir.ID = asked[key]
+			req.Directories = append(req.Directories, dir)
+		}
+		dir := &req.Directories[d]
+		t, ok := topics[partitionKey{key.topic, int32(d)}]
+		if !ok {
+			t = len(dir.Topics)
+			topics[partitionKey{key.topic, int32(d)}] = t
+			topic := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()
+			topic.TopicID = key.topic
+			dir.Topics = append(dir.Topics, topic)
+		}
+		p := kmsg.NewAssignReplicasToDirsRequestDirectoryTopicPartition()
+		p.Partition = key.index
+		dir.Topics[t].Partitions = append(dir.Topics[t].Partitions, p)
+	}
+	return req
+}
+
+// dirsSubject is the subject of the problem that the log directories of replicas are rejected.
+const dirsSubject = "log directories"
+
+// answered handles the controller's answer. Replicas that the controller no longer knows are dropped, because the metadata will
+// tell this broker too. The rest is sent again.
+func (ps *placements) answered(asked map[partitionKey]metadata.UUID, resp *kmsg.AssignReplicasToDirsResponse, err error) {
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	ps.mu.Lock()
+	ps.asked = false
+	if err == nil {
+		for i := range resp.Directories {
+			for j := range resp.Directories[i].Topics {
+				t := &resp.Directories[i].Topics[j]
+				for _, p := range t.Partitions {
+					key := partitionKey{t.TopicID, p.Partition}
+					switch perr := kerr.ErrorForCode(p.ErrorCode); perr {
+					case nil, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition, kerr.NotLeaderForPartition:
+						if dir, ok := ps.want[key]; ok && dir == asked[key] {
+							delete(ps.want, key)
+						}
+					default:
+						err = perr
+					}
+					delete(asked, key)
+				}
+			}
+		}
+		if len(asked) > 0 && err == nil {
+			err = fmt.Errorf("%w: %d replicas are not in the answer", errProtocol, len(asked))
+		}
+	}
+	if err == nil {
+		ps.pause, ps.until = 0, time.Time{}
+		ps.mu.Unlock()
+		ps.manager.failures.Clear(health.ControllerRefuses, dirsSubject)
+		ps.send()
+		return
+	}
+	ps.manager.failures.Note(health.ControllerRefuses, dirsSubject, err.Error())
+	ps.pause = min(max(2*ps.pause, minPlacePause), maxPlacePause)
+	ps.until = ps.manager.now().Add(ps.pause)
+	told := ps.pause == maxPlacePause
+	ps.mu.Unlock()
+	if told && ps.ctx.Err() == nil {
+		ps.manager.logger.Warn("cannot tell the controller which log directories hold the replicas; trying again", "error", err.Error(), "retry_in", ps.pause)
+	}
+	ps.manager.wake()
+}

@@ -1,0 +1,60 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/metadata"
+	"gregor/test/kit"
+)
+
+// withLeaderBehind runs a test with a leader whose workers do nothing until catchUp.
+func withLeaderBehind(t *testing.T, test func(f *fixture, p *Partition, catchUp func())) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := openFixtureOn(t, vfs.NewMem(nil), "/a", "c")
+		defer f.manager.Close()
+		f.manager.o.Patience = time.Second
+		f.manager.o.SpansEpochs = func(string) bool { return true }
+		f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
+		p := f.partition("t", 0)
+		unlock := f.manager.lockReplica(p)
+		test(f, p, func() {
+			unlock()
+			synctest.Wait()
+		})
+	})
+}
+
+// A coordinator that was told of the end of a leadership is told of the next one, although the role has skipped the time between them.
+func TestCoordinatorIsLoadedAgainAfterASkippedEpoch(t *testing.T) {
+	withLeaderBehind(t, func(f *fixture, p *Partition, catchUp func()) {
+		f.publish(elect("t", metadata.NoLeader, node))
+		if p.Leadership().Leads {
+			t.Error("the replica says that it leads a partition without a leader")
+		}
+		f.publish(elect("t", node, node))
+		catchUp()
+		if !slices.Contains(f.events, "lead t-0 in 2") || !p.Leadership().Leads {
+			t.Errorf("the coordinators have heard %q, and the replica says %+v; want a leadership in epoch 2", f.events, p.Leadership())
+		}
+	})
+}
+
+// Nothing is deleted under settings whose successors wait for the disk.
+func TestRetentionPausesWhileSettingsWait(t *testing.T) {
+	withLeaderBehind(t, func(f *fixture, p *Partition, catchUp func()) {
+		p.configMu.Lock() // as during a switch of tiered storage
+		f.publish(config("t", "max.message.bytes", "777"))
+		p.configMu.Unlock()
+		if !p.Log().Config().IsProvisional() {
+			t.Error("the log acts on its old settings")
+		}
+		catchUp()
+		if c := p.Log().Config(); c.IsProvisional() || c.MaxMessageBytes != 777 {
+			t.Errorf("the log has %+v, want the new settings", c)
+		}
+	})
+}

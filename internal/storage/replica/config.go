@@ -1,0 +1,153 @@
+package replica
+
+import (
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+)
+
+// This file gives logs their topics' settings. Retention and compaction act on these settings, so a log has them only while its
+// partition uses it and passes every change on. At all other times its configuration is provisional, and nothing is deleted from
+// it (see [log.Config.Provisional]).
+
+// configure applies changed topic configurations to their logs. For changes of the brokers' defaults, the caller uses
+// Reconfigure.
+func (m *Manager) configure(jobs *round, delta *metadata.Delta, image *metadata.Image) {
+	for r := range delta.Configs() {
+		if r.Kind == metadata.TopicConfig {
+			if t := m.topics[r.Name]; t != nil {
+				m.setConfig(jobs, t, image)
+			}
+		}
+	}
+}
+
+// Reconfigure updates the configuration of every topic after the broker's own defaults have changed. The caller first publishes
+// the image that has changed them. Otherwise a topic would get the new defaults without the overrides of that image.
+func (m *Manager) Reconfigure() {
+	m.publishing.Lock()
+	defer m.publishing.Unlock()
+	m.setRates()
+	jobs := &round{}
+	for _, t := range m.topics {
+		m.setConfig(jobs, t, m.current.Load())
+	}
+	m.workers.run(jobs, m.o.Patience)
+}
+
+// readConfig computes a topic's configuration. No worker may do that, because the broker's defaults are those of the newest image.
+func (m *Manager) readConfig(t *topic, image *metadata.Image) {
+	overrides := image.Config(metadata.TopicConfig, t.name)
+	c, err := m.o.TopicConfig(t.name, overrides)
+	if err != nil {
+		m.logger.Error("invalid topic configuration; keeping the previous one, without retention and compaction until it is corrected",
+			"topic", t.name, "error", err.Error())
+		c = m.fallbackConfig(t)
+		c.Log = c.Log.Provisional()
+		t.invalid.Store(new(err))
+	} else {
+		t.invalid.Store(nil)
+	}
+	if mt := image.TopicByID(t.id); mt != nil && mt.Comeback != nil {
+		c.Log = new(*c.Log)
+		c.Log.RestoredMs, c.Log.TrashedMs = mt.Comeback.RestoredMs, mt.Comeback.PauseMs
+	}
+	c.Validation = metadata.ValidationOf(t.name, overrides)
+	t.config = &c
+}
+
+// setConfig gives the replicas of a topic its configuration. That happens at once, also on a hung disk, whose retention must not go on
+// with the old settings later. Only a switch of tiered storage needs the disk, and the changes after it keep their order.
+func (m *Manager) setConfig(jobs *round, t *topic, image *metadata.Image) {
+	m.readConfig(t, image)
+	c := t.config
+	for _, p := range t.partitions {
+		if p == nil {
+			continue
+		}
+		if p.trySetConfig(c) {
+			m.configChanged(p)
+			continue
+		}
+		p.configsQueued.Add(1)
+		p.pauseRetention()
+		jobs.add(laneKey{dir: p.dir()}, func() {
+			p.configMu.Lock()
+			p.storeConfig(c)
+			p.configMu.Unlock()
+			if p.configsQueued.Add(-1) > 0 {
+				p.pauseRetention()
+			}
+			m.configChanged(p)
+		}, p.name())
+	}
+}
+
+// pauseRetention is for a log whose newer settings wait in a queue. They may keep records that the present ones delete.
+func (p *Partition) pauseRetention() {
+	if l := p.log.Load(); l != nil {
+		l.MakeProvisional()
+	}
+}
+
+func (m *Manager) configChanged(p *Partition) {
+	p.noteTiered()
+	m.watchAgain(p) // a lower min.insync.replicas may commit records
+	p.wakeAll()     // the end of tiered storage moves the log start, and a restore refuses reads
+}
+
+// fallbackConfig returns the previous configuration of a topic, or else the defaults.
+func (m *Manager) fallbackConfig(t *topic) TopicConfig {
+	if t.config != nil {
+		return *t.config
+	}
+	c, err := m.o.TopicConfig(t.name, nil)
+	if err != nil {
+		return TopicConfig{Log: log.DefaultConfig(), MinInSyncReplicas: 1}
+	}
+	return c
+}
+
+// trySetConfig replaces the configuration unless that may wait for the disk.
+func (p *Partition) trySetConfig(c *TopicConfig) bool {
+	if p.configsQueued.Load() > 0 || !p.configMu.TryLock() {
+		return false
+	}
+	defer p.configMu.Unlock()
+	if l := p.log.Load(); l != nil && l.ConfigNeedsDisk(c.Log) {
+		return false
+	}
+	p.storeConfig(c)
+	return true
+}
+
+// storeConfig replaces the configuration of the replica and of its log. configMu is held.
+func (p *Partition) storeConfig(c *TopicConfig) {
+	p.config.Store(c)
+	if l := p.log.Load(); l != nil {
+		l.SetConfig(c.Log)
+	}
+}
+
+// use sets the replica's log, and gives it the current configuration: that may have changed while the log was moved or created.
+func (p *Partition) use(l *log.Log) {
+	if !p.manager.o.Inline {
+		l.OnFlushed(p.flushed)
+	}
+	l.OnStartMoved(p.wakeAll)
+	defer p.noteTiered() // after the unlock
+	p.configMu.Lock()
+	defer p.configMu.Unlock()
+	l.SetConfig(p.config.Load().Log)
+	p.log.Store(l)
+	p.disk.Store(p.manager.diskWith(p.manager.o.Dirs.DirOf(l)))
+}
+
+// releaseLog leaves the replica without a log. That log no longer learns of changed settings, so it stops acting on the old ones.
+func (p *Partition) releaseLog() {
+	defer p.noteTiered() // after the unlock
+	p.configMu.Lock()
+	defer p.configMu.Unlock()
+	if l := p.log.Swap(nil); l != nil {
+		l.SetConfig(l.Config().Provisional())
+	}
+}

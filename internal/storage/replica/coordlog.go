@@ -1,0 +1,128 @@
+package replica
+
+import (
+	"sync/atomic"
+
+	"gregor/internal/storage/log"
+)
+
+// leadership is a sequence of leader epochs between which this replica had no other role. It has one epoch, unless
+// Options.SpansEpochs allows more.
+//
+// A coordinator may keep its state for a whole leadership, because that state still is what a replay of the log would give. Only
+// a follower truncates its log or takes records from another broker, and this replica was no follower in between. That also holds
+// if the metadata skipped an epoch in which another broker led. What that broker wrote is not in this log, and this log is now the
+// one that counts: either nothing was committed meanwhile, because this replica stayed in sync without fetching, or the election
+// was unclean. In both cases the other broker truncates its log.
+type leadership struct {
+	newest atomic.Pointer[leader]
+}
+
+// CoordinatorLog is a partition as a coordinator sees it: the leader's log of an internal topic, during one leadership.
+type CoordinatorLog struct {
+	p          *Partition
+	leadership *leadership // nil: this broker did not lead
+	firstEpoch int32
+}
+
+// CoordinatorLog returns the log in the current leadership.
+func (p *Partition) CoordinatorLog() CoordinatorLog {
+	ld := p.role.Load().leader
+	if ld == nil {
+		return CoordinatorLog{p: p}
+	}
+	return CoordinatorLog{p: p, leadership: ld.leadership, firstEpoch: ld.epoch}
+}
+
+// append appends with the same requirement for the ISR as acks=all. The epoch in which the coordinator got the log stands for all
+// later epochs of the leadership. After ErrStorage the coordinator must give up the batch, and load the log again.
+func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int64, err error) {
+	if err := c.p.checkDisk(); err != nil {
+		return 0, err
+	}
+	return OnDisk(c.p, func() (int64, error) {
+		c.p.epochMu.RLock()
+		defer c.p.epochMu.RUnlock()
+		if c.leadership != nil && leaderEpoch == c.firstEpoch {
+			leaderEpoch = c.leadership.newest.Load().epoch
+		}
+		info, err := c.p.append(AcksAll, leaderEpoch, a)
+		return info.LastOffset, err
+	})
+}
+
+// Append appends batches as the leader of an epoch. It returns the last offset.
+func (c CoordinatorLog) Append(leaderEpoch int32, batch []byte) (lastOffset int64, err error) {
+	return c.AppendGuarded(leaderEpoch, batch, log.Unverified)
+}
+
+// AppendGuarded is Append for transactional batches, with the guard from [Manager.Verify], or log.Unverified without
+// verification.
+func (c CoordinatorLog) AppendGuarded(leaderEpoch int32, batch []byte, guard log.Guard) (lastOffset int64, err error) {
+	return c.append(leaderEpoch, appendArgs{records: batch, origin: log.Coordinator, guard: guard})
+}
+
+// AppendMarker ends a producer's transaction in this partition.
+func (c CoordinatorLog) AppendMarker(leaderEpoch int32, m log.Marker) (lastOffset int64, err error) {
+	return c.append(leaderEpoch, appendArgs{marker: &m})
+}
+
+// Committed returns the high watermark. After the end of the leadership it returns its last value: another leader may have
+// truncated and extended the log, so the current high watermark says nothing about earlier appends.
+func (c CoordinatorLog) Committed() int64 {
+	if c.leadership == nil {
+		return 0
+	}
+	return c.leadership.newest.Load().highWatermark()
+}
+
+// OnCommitted sets a function that is called with each new high watermark while this broker leads; nil removes it.
+func (c CoordinatorLog) OnCommitted(f func(offset int64)) {
+	c.p.waiters.mu.Lock()
+	defer c.p.waiters.mu.Unlock()
+	c.p.waiters.onCommitted = f
+}
+
+// Read returns whole batches up to the log's end, or nothing at the end.
+func (c CoordinatorLog) Read(from int64, maxBytes int) ([]byte, error) {
+	return OnDisk(c.p, func() ([]byte, error) {
+		batches, err := c.read(from, maxBytes)
+		if c.p.awaitSwitch(err) {
+			return c.read(from, maxBytes)
+		}
+		return batches, err
+	})
+}
+
+func (c CoordinatorLog) read(from int64, maxBytes int) ([]byte, error) {
+	l := c.p.log.Load()
+	if l == nil {
+		return nil, c.p.errorf(ErrStorage)
+	}
+	end := l.EndOffset()
+	if from >= end {
+		return nil, nil
+	}
+	s, err := l.Read(from, end, maxBytes, true)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	return s.Bytes()
+}
+
+// StartOffset is the log start.
+func (c CoordinatorLog) StartOffset() int64 {
+	if l := c.p.log.Load(); l != nil {
+		return l.StartOffset()
+	}
+	return 0
+}
+
+// EndOffset is the log end.
+func (c CoordinatorLog) EndOffset() int64 {
+	if l := c.p.log.Load(); l != nil {
+		return l.EndOffset()
+	}
+	return 0
+}

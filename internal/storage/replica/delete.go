@@ -1,0 +1,110 @@
+package replica
+
+import (
+	"context"
+	"time"
+
+	"gregor/internal/storage/log"
+)
+
+// DeleteRecords raises the log start to before; -1 deletes all committed records. It calls done once, with the lowest log start
+// of all replicas: when that has reached before, or with context.DeadlineExceeded after the timeout.
+func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func(lowWatermark int64, err error)) {
+	ld, err := p.lead(NoEpoch)
+	if err == nil {
+		err = p.checkWritable()
+	}
+	if err != nil {
+		done(-1, err)
+		return
+	}
+	if c := p.config.Load().Log; c.CleanupCompact && !c.CleanupDelete {
+		done(-1, p.errorf(ErrPolicy))
+		return
+	}
+	hw := ld.log.HighWatermark()
+	if before == -1 {
+		before = hw
+	}
+	if before < 0 || before > hw {
+		done(-1, p.errorf(log.ErrOffsetOutOfRange))
+		return
+	}
+	ld, err = OnDisk(p, func() (*leader, error) { return p.raiseStart(before, NoEpoch) })
+	if err != nil {
+		done(-1, err)
+		return
+	}
+	if notify := p.manager.o.OnTieredDeletion; notify != nil && p.hasTier() {
+		notify()
+	}
+	ld.awaitStart(before, timeout, done)
+}
+
+// raiseStart raises the log start as the leader of an epoch, and returns that leader.
+func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
+	if err := p.checkDisk(); err != nil {
+		return nil, err
+	}
+	// Without the lock, a move to another directory would undo a deletion that comes after it has compared the two logs, and a
+	// replica that has just begun to follow would get a start that its leader does not have.
+	p.roleMu.RLock()
+	ld, err := p.lead(epoch)
+	if err == nil {
+		_, err = ld.log.DeleteRecordsBefore(offset)
+	}
+	p.roleMu.RUnlock()
+	if err != nil {
+		return nil, err
+	}
+	p.wakeAll() // otherwise the followers and consumers of an idle partition would not learn of it
+	return ld, nil
+}
+
+// awaitStart waits until every replica's log starts at offset or later.
+func (ld *leader) awaitStart(offset int64, timeout time.Duration, done func(int64, error)) {
+	ld.mu.Lock()
+	low := ld.lowWatermark()
+	if low >= offset || ld.resigned {
+		ld.mu.Unlock()
+		done(low, nil)
+		return
+	}
+	var timer *time.Timer
+	id := ld.deletions.add(offset, func(err error) {
+		timer.Stop()
+		ld.mu.Lock()
+		low := ld.lowWatermark()
+		ld.mu.Unlock()
+		done(low, err)
+	})
+	timer = time.AfterFunc(timeout, func() {
+		ld.mu.Lock()
+		mine := ld.deletions.remove(id)
+		low := ld.lowWatermark()
+		ld.mu.Unlock()
+		if mine {
+			done(low, context.DeadlineExceeded)
+		}
+	})
+	ld.mu.Unlock()
+}
+
+// settleDeletions removes the deletions that all replicas have done. ld.mu is held.
+func (ld *leader) settleDeletions(todo *effects) {
+	if ld.deletions.len() > 0 {
+		todo.deleted = ld.deletions.upTo(ld.lowWatermark())
+	}
+}
+
+// lowWatermark returns the lowest log start of all replicas whose brokers are alive. As in Kafka, a broker that is down deletes
+// the records when it returns. ld.mu is held.
+func (ld *leader) lowWatermark() int64 {
+	low := ld.log.StartOffset()
+	for id, r := range ld.remote {
+		if b := ld.p.manager.broker(id); b == nil || !b.Fenced {
+			low = min(low, r.startOffset)
+		}
+	}
+	return low
+}

@@ -1,0 +1,139 @@
+package replica
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/metadata"
+)
+
+// When a new replica has joined the ISR, the old one is deleted. From then on a power failure must not take old records.
+func TestNewReplicaIsOnDiskBeforeItJoins(t *testing.T) {
+	for _, restarted := range []bool{false, true} {
+		w := newWorld(t, 1, 2)
+		w.topic("t", 1)
+		w.produce(1, "t", 1, nil, "a", "b", "c")
+		w.addReplica(2)
+		target := w.brokers[2]
+		if restarted { // with the whole copy in the page cache, and without an answer of the leader
+			copyLog(t, w.partition(1, "t"), w.partition(2, "t"))
+			target.kill()
+			target.start()
+			w.deliver(2)
+		}
+		w.settle()
+		w.isr("t", 1, 2)
+
+		target.cut(nil)
+		target.start()
+		w.deliver(2)
+		w.same("t", []string{"a@0", "b@0", "c@0"}, 2)
+	}
+}
+
+func (w *world) addReplica(added int32, removing ...int32) {
+	move := metadata.NewPartitionChangeRecord()
+	move.TopicID = id("t")
+	move.PartitionID = 0
+	move.Replicas = append(slices.Clone(w.truth.Partition("t", 0).Replicas), added)
+	move.AddingReplicas = []int32{added}
+	move.RemovingReplicas = removing
+	move.Directories = slices.Repeat([]metadata.UUID{metadata.DirUnassigned}, len(move.Replicas))
+	w.publish(move)
+}
+
+// joinUnderLoad keeps the leader a record ahead. The follower does not learn that it has joined.
+func (w *world) joinUnderLoad(leader, follower int32) {
+	w.t.Helper()
+	for range 10 {
+		w.produce(leader, "t", AcksLeader, nil, "a")
+		w.fetch(follower, leader)
+		w.brokers[leader].manager.Tick()
+	}
+	w.isr("t", leader, follower)
+}
+
+// survivesPowerFailure reports whether a follower still has all committed records after one.
+func (w *world) survivesPowerFailure(leader, follower int32) bool {
+	committed := w.partition(leader, "t").Log().HighWatermark()
+	w.brokers[follower].cut(nil)
+	w.brokers[follower].start()
+	return w.partition(follower, "t").Log().EndOffset() >= committed
+}
+
+func TestNewReplicaSyncsAllThatIsCommittedOnlyIfNoOldOneStays(t *testing.T) {
+	for _, removing := range [][]int32{nil, {1}} {
+		w := newWorld(t, 1, 2)
+		w.topic("t", 1)
+		w.addReplica(2, removing...)
+		w.joinUnderLoad(1, 2)
+		if got := w.survivesPowerFailure(1, 2); got != (removing != nil) {
+			t.Errorf("removing %v: all committed records are on the new disk: %t", removing, got)
+		}
+	}
+}
+
+func TestNewReplicaSyncsAgainAfterATruncation(t *testing.T) {
+	w := newWorld(t, 1, 2, 3)
+	w.topic("t", 1, 2)
+	w.produce(1, "t", AcksLeader, nil, "a")
+	w.settle()
+	w.addReplica(3, 1, 2)
+	w.produce(1, "t", AcksLeader, nil, slices.Repeat([]string{"not at broker 2"}, 20)...)
+	w.fetch(3, 1)
+	w.brokers[1].kill()
+	w.fence(1)
+	w.deliver(2, 3)
+	w.joinUnderLoad(2, 3)
+	if !w.survivesPowerFailure(2, 3) {
+		t.Error("a power failure takes committed records from the new replica")
+	}
+}
+
+func TestNewReplicaJoinsAlthoughItsSyncsAreSlow(t *testing.T) {
+	for _, test := range []struct {
+		slowEvery    int
+		partOfLag    float64 // that a slow sync takes
+		keepsSyncing bool
+	}{{1, 2, false}, {2, 0.5, true}} {
+		w := newWorld(t, 1, 2)
+		target := w.stop(2)
+		syncs := 0
+		target.diskHook = func(op vfs.Op, name string) error {
+			if op != vfs.OpSync || !strings.HasSuffix(name, ".log") {
+				return nil
+			}
+			syncs++
+			if syncs%test.slowEvery == 0 {
+				w.clock = w.clock.Add(time.Duration(test.partOfLag * float64(target.manager.lag())))
+			}
+			return nil
+		}
+		target.start()
+		w.topic("t", 1)
+		w.addReplica(2, 1)
+		w.joinUnderLoad(1, 2)
+		if got := w.survivesPowerFailure(1, 2); got != test.keepsSyncing {
+			t.Errorf("%+v: all committed records are on the new disk: %t", test, got)
+		}
+	}
+}
+
+func copyLog(t *testing.T, leader, follower *Partition) {
+	t.Helper()
+	slice, err := leader.Log().Read(0, leader.Log().EndOffset(), 1<<20, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer slice.Close()
+	batches, err := slice.Bytes()
+	if err == nil {
+		err = follower.role.Load().follower.appendFetched(batches, 0, 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,72 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"gregor/internal/storage/log"
+)
+
+// A log has a hole if the operator has removed segments. As a follower it asks for the missing records, so the leader does not take it
+// into the ISR before it has them all. The records after the hole stay where they are.
+//
+// Only if the leader's records do not fit in, those after the hole are set aside and fetched again. That takes an answer of the leader.
+// The metadata is not enough: after the stop of a cluster it may name a leader that never comes back, and the operator may have
+// removed the same segments everywhere.
+
+// fillHole is appendFetched for a log with a hole.
+func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderStart int64) error {
+	err := l.FillHole(records, f.epoch)
+	if err == nil {
+		err = l.SkipMissing(leaderStart)
+	}
+	// A fetch at the high watermark would take the replica into the ISR with its hole.
+	if next, _, found := l.NextMissing(); err == nil && found && next >= highWatermark {
+		err = fmt.Errorf("%w: the leader has committed only the records below offset %d", log.ErrNoFit, highWatermark)
+	}
+	if !errors.Is(err, log.ErrNoFit) {
+		return err
+	}
+	f.p.manager.logger.Info("cannot copy only the removed segments; copying the later ones too", "topic", f.p.topic, "partition", f.p.index, "cause", err.Error())
+	return f.truncateAtHole(l)
+}
+
+// leaveHoleToTier is called when the leader has the next missing record only in the remote tier. done is false if the log must be
+// replaced all the same.
+func (f *follower) leaveHoleToTier(at tierStart, state log.RemoteState) (done bool, err error) {
+	l, release, err := f.hold()
+	if err != nil {
+		return false, err
+	}
+	defer release()
+	if !l.Config().Tiering.Enabled || state.LacksBelow > state.Start {
+		return false, nil
+	}
+	return l.LeaveMissingToTier(at.offset)
+}
+
+// truncateAtHole sets the records after a hole aside, if the log has one.
+func (f *follower) truncateAtHole(l *log.Log) error {
+	h, found := l.Hole()
+	if !found {
+		return nil
+	}
+	reason := fmt.Sprintf("segments before these records were removed, so the replica was copied again from broker %d", f.leader)
+	if err := l.TruncateAndKeep(h.From, reason); err != nil {
+		return err
+	}
+	return l.ForgetHole()
+}
+
+// acceptHole is called for a replica that begins to lead. Its log is the partition's from now on.
+func (p *Partition) acceptHole(m *Manager, l *log.Log) {
+	h, found := l.Hole()
+	if !found {
+		return
+	}
+	m.logger.Warn("a replica leads although segments of its log were removed; consumers do not get those records",
+		"topic", p.topic, "partition", p.index, "from", h.From, "to", h.To)
+	if err := l.ForgetHole(); err != nil {
+		m.logger.Warn("cannot remove a file; the replica is copied again when it follows", "dir", l.Dir(), "error", err.Error())
+	}
+}

@@ -1,0 +1,203 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+)
+
+// This file matches the replicas in the metadata with the logs on disk.
+
+// openLog opens or creates the log of a new partition. After an error the partition is offline, and is tried again if that may
+// help.
+func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
+	l, err := m.findLog(p, mp)
+	if err == nil {
+		if err = l.FlushRecovered(); err == nil {
+			p.use(l)
+			return
+		}
+	}
+	if errors.Is(err, ErrLogLost) {
+		return // until the partition changes
+	}
+	p.noteOffline(err)
+	if !errors.Is(err, log.ErrNoSpace) { // a full disk is logged once for all its logs
+		m.logger.Error("partition offline", "topic", p.topic, "partition", p.index, "error", err.Error())
+	}
+	switch {
+	case errors.Is(err, log.ErrCorrupt):
+		m.noteBroken(p, err)
+	case m.o.Dirs.Broken(p.topic, p.index) != nil, !errors.Is(err, log.ErrDirOffline):
+		m.openLater(p)
+	}
+}
+
+// findLog returns the log of a partition. It has the partition's configuration, which is provisional until use. The replica is
+// locked.
+func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
+	l, err := m.existingLog(p, mp)
+	if err != nil {
+		return nil, err
+	}
+	if l == nil || l.EndOffset() == 0 {
+		if l, err = m.logForEmptyReplica(p, mp, l); err != nil {
+			return nil, err
+		}
+	}
+	if p.LogLost() && p.hasTier() && mp.Leader == m.o.NodeID && l.EndOffset() == 0 {
+		if err := l.DoubtStart(); err != nil {
+			return nil, err
+		}
+	}
+	m.losses.forget(p)
+	if metadata.UUID(l.TopicID()).IsZero() && !p.id.IsZero() {
+		if err := l.AssignTopicID(p.id); err != nil {
+			m.logger.Warn("cannot write the topic id of a log", "dir", l.Dir(), "error", err.Error())
+		}
+	}
+	l.SetConfig(p.config.Load().Log.Provisional())
+	return l, nil
+}
+
+// existingLog returns the log that the partition's directory has, or nil.
+func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
+	if err := m.o.Dirs.Select(log.Placement{Name: p.name(), TopicID: p.id, Dir: mp.Dir(m.o.NodeID), Sole: len(mp.Replicas) == 1}); err != nil {
+		return nil, err
+	}
+	l := m.o.Dirs.Get(p.topic, p.index)
+	if l == nil {
+		return nil, m.o.Dirs.Broken(p.topic, p.index)
+	}
+	if metadata.UUID(l.TopicID()) != p.id && !metadata.UUID(l.TopicID()).IsZero() {
+		// The topic was deleted and created again while this broker was down.
+		if others, err := m.deleteIfDeleted(p.name()); len(others) == 0 {
+			return nil, err
+		}
+		m.logger.Warn("marking a log as stray: it belongs to a deleted topic of the same name", "dir", l.Dir(), "topic_id", metadata.UUID(l.TopicID()).String(), "want", p.id.String())
+		if err := m.o.Dirs.MarkStray(p.topic, p.index); err != nil {
+			return nil, fmt.Errorf("marking %s as stray: %w", l.Dir(), err)
+		}
+		return nil, nil
+	}
+	return l, l.Err()
+}
+
+// logForEmptyReplica finds out whether a replica's records are somewhere else, before it begins without any. empty is its log
+// if it has one.
+func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty *log.Log) (*log.Log, error) {
+	if empty == nil && m.mayBeInFailedDir(mp) || m.inAbsentDir(mp) && len(m.o.Dirs.Offline()) > 0 {
+		return nil, fmt.Errorf("%w: it has failed, and the replica may be in it; repair the disk, or take it out of log.dirs, and restart the broker", log.ErrDirOffline)
+	}
+	// A stray log does not stand in for a log that is known to be lost: it may be much older.
+	lost := m.isLost(p, mp, empty) || empty == nil && mp.Dir(m.o.NodeID).IsLostDir() && m.mayBeLost(p, mp)
+	if lost {
+		if err := m.replaceLost(p, mp); err != nil {
+			return nil, err
+		}
+	}
+	if err := m.leaveFormerName(p); err != nil {
+		return nil, err
+	}
+	if err := m.o.Dirs.Restore(p.name(), p.id); err != nil {
+		return nil, err
+	}
+	if l := m.o.Dirs.Get(p.topic, p.index); l != nil {
+		return l, nil
+	}
+	if mp.IsComingBack() { // an empty log would pass for the one that was in the trash
+		m.losses.add(p, true)
+		return nil, ErrLogLost
+	}
+	if !lost && m.mayBeLost(p, mp) {
+		if err := m.replaceLost(p, mp); err != nil {
+			return nil, err
+		}
+	}
+	return m.makeLog(p, mp)
+}
+
+func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
+	dir := mp.Dir(m.o.NodeID)
+	if dir.IsReserved() || m.inAbsentDir(mp) {
+		dir = metadata.DirUnassigned
+		if preferred := m.preferred.take(p.name()); !preferred.IsZero() && m.o.Dirs.HasDir(preferred) {
+			dir = preferred
+		}
+	}
+	l, err := m.o.Dirs.Create(p.topic, p.id, p.index, dir, p.config.Load().Log)
+	if log.Retriable(err) && !dir.IsReserved() {
+		m.preferred.set(p.name(), dir) // for the next attempt
+	}
+	if errors.Is(err, log.ErrExists) {
+		l = m.o.Dirs.Get(p.topic, p.index)
+		if l != nil {
+			return l, nil
+		}
+	}
+	return l, err
+}
+
+// deleteRemoved ends the replicas that a change of the metadata has removed, and deletes their logs together.
+//
+// A snapshot may lack a partition that nobody has deleted: it may have been restored, or rebuilt from an older copy. So the logs are
+// treated as at a start.
+//
+// Nobody has examined the files under the name of an offline replica. They may be those of an earlier topic, which is in the trash, or have
+// records that an election or the store has lost. So they are left to the review of stray logs.
+func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
+	var online, offline []log.Name
+	for _, s := range removed {
+		if s.p.log.Load() != nil {
+			online = append(online, s.p.name())
+		} else {
+			offline = append(offline, s.p.name())
+		}
+		m.remove(s.p)
+	}
+	if fromSnapshot {
+		m.markAsStray(namesOf(removed))
+		return
+	}
+	err := m.o.Dirs.Delete(m.setLastCopiesAside(online)...)
+	if len(offline) > 0 {
+		err = errors.Join(err, m.o.Dirs.Abandon(offline...))
+		m.reviewSetAside()
+	}
+	if err != nil {
+		m.logger.Error("cannot delete logs", "error", err.Error())
+	}
+}
+
+// markStrays marks logs as stray that the metadata does not place here. Their files are kept, because they contain records.
+func (m *Manager) markStrays(image *metadata.Image) {
+	names := m.o.Dirs.NotOpen()
+	for l := range m.o.Dirs.All() {
+		names = append(names, log.Name{Topic: l.Topic(), Partition: l.Partition()})
+	}
+	m.markAsStray(slices.DeleteFunc(names, func(name log.Name) bool {
+		mp := image.Partition(name.Topic, name.Partition)
+		return name.Topic == "__cluster_metadata" || mp != nil && slices.Contains(mp.Replicas, m.o.NodeID)
+	}))
+}
+
+// markAsStray makes stray logs of logs, unless their topics are known to be deleted.
+func (m *Manager) markAsStray(names []log.Name) {
+	defer m.reviewSetAside()
+	names, err := m.deleteIfDeleted(names...)
+	if err != nil {
+		m.logger.Error("cannot delete logs", "error", err.Error())
+	}
+	for _, name := range names {
+		if l := m.o.Dirs.Get(name.Topic, name.Partition); l != nil {
+			l.SetConfig(l.Config().Provisional())
+			m.logger.Warn("marking a log as stray: this broker has no replica of the partition", "dir", l.Dir())
+		}
+	}
+	if err := m.o.Dirs.MarkStrays(names...); err != nil {
+		m.logger.Error("cannot mark a log as stray", "error", err.Error())
+	}
+}

@@ -1,0 +1,86 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"gregor/internal/storage/log"
+)
+
+// copyOf returns a complete future log in /b, for which no move runs yet.
+func (d *manyDirs) copyOf(p *Partition) *log.Log {
+	d.t.Helper()
+	f, err := d.dirs.CreateFuture(p.topic, p.index, d.dirID("/b"))
+	for err == nil && f.EndOffset() < p.Log().EndOffset() {
+		_, err = copyOnce(p.Log(), f)
+	}
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return f
+}
+
+// wantMoved finishes the move to /b, and demands that the replica has the same records there.
+func (d *manyDirs) wantMoved(p *Partition) {
+	d.t.Helper()
+	want := logValues(d.t, p.Log())
+	d.manager.resumeMove(p)
+	synctest.Wait()
+	if got := logValues(d.t, p.Log()); d.pathOf(p) != "/b" || !slices.Equal(got, want) {
+		d.t.Errorf("the replica is in %s with %v, want /b and %v", d.pathOf(p), got, want)
+	}
+}
+
+// A follower may truncate its log and fetch other records after the mover has compared the two logs, and before it reads.
+func TestCopyDoesNotContinueTruncatedRecords(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 1)
+		p := d.partition("t", 0)
+		d.fill(p, 0, 20)
+		l, f := p.Log(), d.copyOf(p)
+		err := l.TruncateTo(10)
+		for err == nil && l.EndOffset() < 30 {
+			_, err = l.AppendGuarded(batch("new"), 1, log.Coordinator, log.Unverified)
+		}
+		_, copyErr := copyOnce(l, f)
+		if err := errors.Join(err, copyErr); err != nil {
+			d.t.Fatal(err)
+		}
+		d.wantMoved(p)
+	})
+}
+
+// While the disk of a copy was away, compaction may have removed records that the copy has, and the tombstones that delete them.
+func TestOldCopyOfACompactedLogBeginsAgain(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 1)
+		p := d.partition("t", 0)
+		compacted := *p.Log().Config()
+		compacted.CleanupCompact = true
+		f := d.copyOf(p)
+		if _, err := f.AppendGuarded(batch("only in the copy"), 0, log.Coordinator, log.Unverified); err != nil {
+			d.t.Fatal(err)
+		}
+		d.fill(p, 0, 5)
+		p.Log().SetConfig(&compacted)
+		d.wantMoved(p)
+	})
+}
+
+// The metadata keeps the old directory of a lost replica until a leader has answered: see report_filling.go.
+func TestMoveOfAnUnansweredRefillIsNotReported(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 1)
+		p := d.partition("t", 0)
+		synctest.Wait()
+		before, _ := d.requests()
+		p.refill.Store(refillUnanswered)
+		d.copyOf(p)
+		d.wantMoved(p)
+		if asked, _ := d.requests(); asked != before {
+			d.t.Error("the controller was told the directory of the empty log")
+		}
+	})
+}

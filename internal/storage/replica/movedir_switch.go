@@ -1,0 +1,131 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+
+	"gregor/internal/storage/log"
+)
+
+// The last step of a move to another log directory closes the replica's log and opens the copy in its place. Clients notice only a
+// pause. Requests that change the log or the move wait for the switch. Reads hold no lock; one that meets the closed
+// log is repeated. Retention does not wait: what it deletes meanwhile, it deletes again from the copy.
+
+// errLogLostInSwitch says that the switch has failed half way, so that the replica has neither log until the broker restarts.
+var errLogLostInSwitch = errors.New("the old log is closed, and its copy is not open")
+
+// errMoveEnded says that the move was cancelled, or that the replica no longer has the log that was copied.
+var errMoveEnded = errors.New("the move has ended")
+
+// finishMove replaces the log with the future log, if that is complete. done says that the move has ended, with or without success.
+func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
+	moved, err := m.switchLogs(p, l)
+	if p.placedEarly.Swap(false) && moved == nil && !errors.Is(err, errLogLostInSwitch) {
+		m.placements.tell(p.key(), p.dir())
+	}
+	switch {
+	case errors.Is(err, errLogLostInSwitch):
+		m.logger.Error("replica offline: its move to another log directory failed; restart the broker to finish it",
+			"topic", p.topic, "partition", p.index, "error", err.Error())
+		m.loseLog(p, l, err)
+		return true, nil
+	case errors.Is(err, errMoveEnded):
+		return true, nil
+	case moved == nil:
+		return false, err
+	}
+	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered { // otherwise noteAnswer tells it
+		m.placements.tell(p.key(), m.o.Dirs.DirOf(moved))
+	}
+	p.advanced()
+	return true, nil
+}
+
+// reportStuckSwitch places a replica in its new directory early if that disk hangs during the switch, so that the controller moves the
+// leadership. After a crash the old log still counts, unless the switch has retired it.
+func (m *Manager) reportStuckSwitch(p *Partition) {
+	target, mp := p.switchingTo.Load(), m.metadataOf(p)
+	if target == nil || !target.watchdog.Hung() || mp == nil || m.o.AssignDirs == nil {
+		return
+	}
+	if mp.Dir(m.o.NodeID) == p.dir() && mp.InISR(m.o.NodeID) {
+		p.placedEarly.Store(true)
+		m.placements.tell(p.key(), target.id)
+	}
+}
+
+// loseLog takes a replica offline, unless it has been removed or has got another log meanwhile.
+func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
+	defer m.lockReplica(p)() // a change of the role relies on the log that it has seen
+	if p.log.Load() == l && !p.role.Load().gone {
+		p.noteOffline(why)
+		m.offline(p)
+	}
+}
+
+// switchLogs returns the log that has replaced l, or nil if there is none yet.
+func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
+	if !p.futureMu.TryLock() {
+		return nil, nil // the move is being changed, which may wait for a third disk
+	}
+	defer p.futureMu.Unlock()
+	p.epochMu.RLock() // a leader epoch that is just beginning has chosen its log, and does not hold roleMu all the time
+	defer p.epochMu.RUnlock()
+	p.lockRole() // blocks appends and changes of the role
+	defer p.roleMu.Unlock()
+	r := p.role.Load()
+	f := m.o.Dirs.Future(p.topic, p.index)
+	if p.log.Load() != l || r.gone || r.offline || f == nil {
+		return nil, errMoveEnded
+	}
+	p.switchingTo.Store(m.diskWith(m.o.Dirs.DirOf(f)))
+	defer p.switchingTo.Store(nil)
+	if err := follow(l, f); err != nil || f.EndOffset() != l.EndOffset() {
+		return nil, err
+	}
+	moved, err := m.o.Dirs.Promote(p.topic, p.index)
+	if err != nil && m.o.Dirs.Get(p.topic, p.index) != l {
+		return nil, fmt.Errorf("%w: %w", errLogLostInSwitch, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if r.leader != nil {
+		r.leader.switchTo(moved)
+	}
+	p.use(moved)
+	if r.follower != nil {
+		m.followAgain(p, r)
+	}
+	return moved, nil
+}
+
+// followAgain has the fetcher of its present disk send a follower's position. It becomes another follower, so that the old fetcher cannot append a
+// late response. The role is locked.
+func (m *Manager) followAgain(p *Partition, old *role) {
+	next := *old
+	next.follower = &follower{p: p, leader: old.follower.leader, epoch: old.follower.epoch, cleanSince: old.follower.cleanSince, staysOut: m.mustStayOut(p)}
+	p.role.Store(&next)
+	m.followers.leave(old.follower)
+	m.followers.follow(next.follower)
+}
+
+// switchTo continues with the copy of the leader's log. Followers have fetched while the copy was opened, and the records that this
+// has committed are acknowledged. So the copy takes the last high watermark of the old log, which mu keeps from moving.
+func (ld *leader) switchTo(moved *log.Log) {
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	moved.SetHighWatermark(ld.log.HighWatermark())
+	ld.log.store(moved)
+}
+
+// awaitSwitch reports whether a request has failed because the log was closed, and should be repeated once. If a move has closed it,
+// the replica has the new log when this returns. Otherwise the request fails again.
+func (p *Partition) awaitSwitch(err error) (repeat bool) {
+	if !errors.Is(err, log.ErrClosed) {
+		return false
+	}
+	p.roleMu.RLock()
+	defer p.roleMu.RUnlock()
+	return true
+}

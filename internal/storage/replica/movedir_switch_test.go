@@ -1,0 +1,260 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log"
+	"gregor/test/kit"
+)
+
+// letOthersRun lets other goroutines end, or come to wait for a mutex. synctest.Wait cannot tell the latter.
+func letOthersRun() {
+	for range 200 {
+		runtime.Gosched()
+	}
+}
+
+// duringSwitch moves a replica to /b, and begins do in the middle of the last step: at the operation on a file with the
+// number at. It returns when both have ended, and reports whether the step has so many operations.
+func (d *manyDirs) duringSwitch(p *Partition, at int, do func()) (began bool) {
+	d.t.Helper()
+	var doing sync.WaitGroup
+	hook := func(vfs.Op, string) error {
+		if p.roleMu.TryRLock() {
+			p.roleMu.RUnlock()
+			return nil
+		}
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		at--
+		if at == -1 {
+			began = true
+			doing.Go(do)
+			letOthersRun()
+		}
+		return nil
+	}
+	d.short.Store(&hook)
+	if err := d.manager.MoveReplica(p.topic, p.index, d.dirID("/b")); err != nil {
+		d.t.Fatal(err)
+	}
+	synctest.Wait() // no time passes, so no periodic task can mend what the switch has left wrong
+	d.short.Store(nil)
+	doing.Wait()
+	synctest.Wait()
+	return began
+}
+
+// switchCase prepares a partition in /a that has 20 records, of which 10 are committed. It returns what happens during the switch, and what
+// must hold afterwards.
+type switchCase func(d *manyDirs, p *Partition) (during, after func() error)
+
+func nothing() error { return nil }
+
+var switchCases = map[string]switchCase{
+	"a consumer reads": func(d *manyDirs, p *Partition) (during, after func() error) {
+		return func() error {
+			res, err := p.Read(ReadOptions{Offset: 3, MaxBytes: 100, AtLeastOne: true, LeaderEpoch: NoEpoch, LastFetchedEpoch: NoEpoch})
+			if err != nil {
+				return err
+			}
+			defer res.Slice.Close()
+			if res.Slice.Len() == 0 {
+				return errors.New("got no records")
+			}
+			return nil
+		}, nothing
+	},
+	"a coordinator loads": func(d *manyDirs, p *Partition) (during, after func() error) {
+		return func() error {
+			_, err := p.CoordinatorLog().Read(0, 100)
+			return err
+		}, nothing
+	},
+	"a client looks up a time": func(d *manyDirs, p *Partition) (during, after func() error) {
+		return func() error {
+			_, err := p.ListOffset(0, ReadUncommitted, NoEpoch)
+			return err
+		}, nothing
+	},
+	"the follower catches up": func(d *manyDirs, p *Partition) (during, after func() error) {
+		during = func() error {
+			p.role.Load().leader.follow(2, 20)
+			return nil
+		}
+		return during, func() error { return wantOffset("high watermark", p.Log().HighWatermark(), 20) }
+	},
+	"records are deleted": func(d *manyDirs, p *Partition) (during, after func() error) {
+		during = func() error {
+			p.DeleteRecords(5, time.Millisecond, func(int64, error) {})
+			return nil
+		}
+		return during, func() error { return wantOffset("log start", p.StartOffset(), 5) }
+	},
+	"a transaction begins": func(d *manyDirs, p *Partition) (during, after func() error) {
+		var held *heldQueue
+		during = func() (err error) {
+			held, err = p.holdOpening(&Opening{Partition: p, ProducerID: 1}, false)
+			return err
+		}
+		return during, func() error {
+			_, err := p.AppendGuarded(txnBatch(1, 0, 0), AcksLeader, NoEpoch, log.Client, held.guard)
+			return err
+		}
+	},
+	"a leader epoch begins": func(d *manyDirs, p *Partition) (during, after func() error) {
+		during = func() error {
+			d.beginEpoch(5)
+			return nil
+		}
+		return during, func() error {
+			_, err := p.Append(batch("20"), AcksLeader, 5, log.Coordinator)
+			return err
+		}
+	},
+	"the leader epoch has no records": func(d *manyDirs, p *Partition) (during, after func() error) {
+		d.beginEpoch(5)
+		return nothing, func() error { // what a follower asks that led in an epoch between
+			found, err := p.EndOffsetForEpoch(3, NoEpoch)
+			return errors.Join(err, wantOffset("end of epoch 3", found.EndOffset, 20))
+		}
+	},
+	"the move is asked for again": movingTo("/b"),
+	"the replica is sent back":    movingTo("/a"),
+	"the replica is sent on":      movingTo("/c"),
+}
+
+func movingTo(path string) switchCase {
+	return func(d *manyDirs, p *Partition) (during, after func() error) {
+		dir := d.dirID(path)
+		during = func() error { return d.manager.MoveReplica(p.topic, p.index, dir) }
+		return during, func() error {
+			if got := d.pathOf(p); got != path {
+				return fmt.Errorf("the replica is in %s, want %s", got, path)
+			}
+			return wantOffset("log end", p.Log().EndOffset(), 20)
+		}
+	}
+}
+
+func (d *manyDirs) beginEpoch(epoch int32) {
+	r := place("t", 0, node, node, 2)
+	r.LeaderEpoch = epoch
+	r.PartitionEpoch = epoch
+	d.publish(r)
+}
+
+func wantOffset(what string, got, want int64) error {
+	if got != want {
+		return fmt.Errorf("the %s is %d, want %d", what, got, want)
+	}
+	return nil
+}
+
+// The last step of a move closes one log and opens another. No request fails because of that, and nothing that it did is undone.
+func TestRequestsDuringTheSwitchOfDirectories(t *testing.T) {
+	for name, prepare := range switchCases {
+		t.Run(name, func(t *testing.T) {
+			at := 0
+			for requestAt(t, at, prepare) {
+				at += kit.Size(5, 1)
+			}
+			if at < 10 && !t.Failed() {
+				t.Errorf("the switch had only %d operations on files", at)
+			}
+		})
+	}
+}
+
+// requestAt plays a case at one operation of the switch. It reports whether there was such an operation, and the case has held.
+func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 1)
+		p := d.partition("t", 0)
+		d.fill(p, 0, 20)
+		p.role.Load().leader.follow(2, 10)
+		during, after := prepare(d, p)
+		var err error
+		if !d.duringSwitch(p, at, func() { err = during() }) {
+			return
+		}
+		if err == nil {
+			err = after()
+		}
+		if err != nil {
+			d.t.Errorf("at operation %d: %v", at, err)
+		}
+		held = err == nil
+	})
+	return held
+}
+
+// beforePromote calls a function between the comparison of the two logs and their exchange.
+type beforePromote struct {
+	*log.Dirs
+	do func()
+}
+
+func (b beforePromote) Promote(topic string, partition int32) (*log.Log, error) {
+	b.do()
+	return b.Dirs.Promote(topic, partition)
+}
+
+// A request for a third directory replaces the complete copy with an empty one. That one must not take the place of the log.
+func TestMoveIsRedirectedAfterTheComparison(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 1)
+		p := d.partition("t", 0)
+		d.fill(p, 0, 20)
+		move := func(path string) {
+			if err := d.manager.MoveReplica("t", 0, d.dirID(path)); err != nil {
+				d.t.Error(err)
+			}
+		}
+		d.manager.o.Dirs = beforePromote{d.dirs, sync.OnceFunc(func() {
+			go move("/c")
+			letOthersRun()
+		})}
+		move("/b")
+		synctest.Wait()
+		d.wantValues(p, 20)
+		if got := d.pathOf(p); got != "/c" {
+			d.t.Errorf("the replica is in %s, want /c", got)
+		}
+	})
+}
+
+// The disk of the copy fails between the two renames, while a leader epoch waits to begin. Only this replica goes offline.
+func TestSwitchFailsWhileALeaderEpochBegins(t *testing.T) {
+	for range 20 { // which of the two goes on first is up to the scheduler
+		withDirs(t, func(d *manyDirs) {
+			d.topic("t", 1)
+			p := d.partition("t", 0)
+			d.fill(p, 0, 3)
+			hook := func(op vfs.Op, name string) error {
+				if op != vfs.OpRename || !strings.HasSuffix(name, "-future") {
+					return nil
+				}
+				go d.beginEpoch(5)
+				letOthersRun()
+				return syscall.EIO
+			}
+			d.short.Store(&hook)
+			d.copyOf(p)
+			d.manager.resumeMove(p)
+			synctest.Wait()
+			if _, err := p.Append(batch("x"), AcksLeader, NoEpoch, log.Coordinator); !errors.Is(err, ErrStorage) {
+				d.t.Errorf("an append gets the error %v, want %v", err, ErrStorage)
+			}
+		})
+	}
+}

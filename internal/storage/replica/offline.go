@@ -1,0 +1,60 @@
+package replica
+
+import (
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+)
+
+// DirsFailed takes the replicas of failed log directories offline. Their waiting requests end, reads and appends get
+// ErrStorage, and the controller, which learns of the directory with the heartbeat, elects other leaders. The other directories
+// stay in use. The replicas return when the broker restarts with a repaired directory. Replicas whose log failed for another
+// reason are opened again.
+func (m *Manager) DirsFailed() {
+	m.publishing.Lock()
+	defer m.publishing.Unlock()
+	n := 0
+	r := &round{}
+	m.All(func(p *Partition) {
+		l := p.log.Load()
+		if l == nil || l.Err() == nil {
+			return
+		}
+		r.add(laneKey{dir: p.dir()}, func() { m.logFailed(p, l) }, p.name())
+		if m.o.Dirs.Broken(p.topic, p.index) == nil {
+			n++
+		}
+	})
+	m.workers.run(r, m.o.Patience)
+	if n > 0 {
+		m.logger.Error("replicas offline: their log directory has failed", "replicas", n)
+	}
+}
+
+// logFailed takes a replica offline, if it still has a log that has failed. The replica is locked.
+func (m *Manager) logFailed(p *Partition, l *log.Log) {
+	if l == nil || p.log.Load() != l || l.Err() == nil {
+		return
+	}
+	p.noteOffline(l.Err())
+	m.offline(p)
+	if m.o.Dirs.Broken(p.topic, p.index) != nil {
+		m.openLater(p)
+	}
+}
+
+// offline takes a replica offline.
+func (m *Manager) offline(p *Partition) {
+	r := p.role.Load()
+	p.resign(m, &role{leaderID: r.leaderID, leaderEpoch: r.leaderEpoch, offline: true})
+	p.releaseLog()
+	p.advanced()
+}
+
+// mayBeInFailedDir reports whether a replica's log may be in a failed directory: the replica is in sync, and the metadata does
+// not know its directory. A new log would lose acknowledged records.
+func (m *Manager) mayBeInFailedDir(mp *metadata.Partition) bool {
+	if !mp.Dir(m.o.NodeID).IsReserved() || !mp.InISR(m.o.NodeID) || isNew(mp) {
+		return false
+	}
+	return len(m.o.Dirs.Offline()) > 0
+}

@@ -1,0 +1,161 @@
+package replica
+
+import (
+	"gregor/internal/storage/log"
+)
+
+// Timestamps of ListOffsets that are not times.
+const (
+	LatestTimestamp        int64 = -1 // the high watermark, or the last stable offset for read_committed
+	EarliestTimestamp      int64 = -2
+	MaxTimestamp           int64 = -3 // KIP-734; of the local records
+	EarliestLocalTimestamp int64 = -4 // KIP-405
+	LatestTieredTimestamp  int64 = -5 // KIP-1005; -1 while nothing is tiered
+	EarliestPendingUpload  int64 = -6 // KIP-1023; -1 for a topic without tiering
+)
+
+// Isolation limits which records an offset lookup sees.
+type Isolation int8
+
+// The isolations.
+const (
+	ReadUncommitted Isolation = iota // high watermark
+	ReadCommitted                    // last stable offset
+	ReadAll                          // log end: for replicas
+)
+
+// OffsetInfo is a found offset; Offset -1 if there is none.
+type OffsetInfo struct {
+	Offset, Timestamp int64
+	LeaderEpoch       int32
+}
+
+// noOffset is the answer if nothing was found.
+var noOffset = OffsetInfo{-1, -1, -1}
+
+// ListOffset returns an offset for a time or for one of the special timestamps. epoch is the leader epoch of the caller, or
+// NoEpoch. It never waits: for a time that remote records may have it returns ErrNeedsTier.
+func (p *Partition) ListOffset(timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
+	return p.listOffsetWith(timestamp, isolation, epoch, p.searchWithoutStore)
+}
+
+func (p *Partition) listOffsetWith(timestamp int64, isolation Isolation, epoch int32, remote remoteSearch) (OffsetInfo, error) {
+	found, err := p.listOffset(timestamp, isolation, epoch, remote)
+	if p.awaitSwitch(err) {
+		return p.listOffset(timestamp, isolation, epoch, remote)
+	}
+	return found, err
+}
+
+func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32, remote remoteSearch) (OffsetInfo, error) {
+	ld, err := p.lead(epoch)
+	if err != nil {
+		return noOffset, err
+	}
+	if err := ld.checkReadable(isolation == ReadAll); err != nil {
+		return noOffset, err
+	}
+	l := ld.log.load()
+	if (timestamp == EarliestTimestamp || timestamp >= 0) && l.StartInDoubt() {
+		return noOffset, p.startInDoubt()
+	}
+	switch timestamp {
+	case EarliestTimestamp:
+		start := l.StartOffset()
+		return OffsetInfo{start, -1, ld.epochOf(start)}, nil
+	case EarliestLocalTimestamp:
+		start := l.LocalStartOffset()
+		return OffsetInfo{start, -1, ld.epochOf(start)}, nil
+	case LatestTieredTimestamp:
+		return latestTiered(l), nil
+	case EarliestPendingUpload:
+		return ld.earliestPendingUpload(l), nil
+	}
+	// A new leader learns the high watermark of its predecessor from its followers. Until then its own one is lower than what
+	// clients have seen, and a record after it may be committed or not (KIP-207).
+	lags := isolation != ReadAll && l.HighWatermark() < ld.start
+	limit := l.EndOffset()
+	switch isolation {
+	case ReadUncommitted:
+		limit = l.HighWatermark()
+	case ReadCommitted:
+		limit = min(l.LastStableOffset(), l.HighWatermark())
+	}
+	var found OffsetInfo
+	switch {
+	case timestamp == LatestTimestamp && lags:
+		return noOffset, p.errorf(ErrOffsetNotAvailable)
+	case timestamp == LatestTimestamp:
+		return OffsetInfo{limit, -1, ld.epoch}, nil
+	case timestamp == MaxTimestamp:
+		found.Offset, found.Timestamp, found.LeaderEpoch, err = l.MaxTimestampOffset()
+	case timestamp < 0:
+		return noOffset, nil
+	default:
+		found, err = searchTime(l, timestamp, remote)
+	}
+	if err != nil {
+		return noOffset, err
+	}
+	switch {
+	case found.Offset >= 0 && found.Offset < limit:
+		return found, nil
+	case lags:
+		return noOffset, p.errorf(ErrOffsetNotAvailable)
+	}
+	return noOffset, nil
+}
+
+// epochOf returns the leader epoch of the record at offset, or the current one at the end of the log.
+func (ld *leader) epochOf(offset int64) int32 {
+	if e := ld.log.EpochForOffset(offset); e >= 0 {
+		return e
+	}
+	if offset >= ld.log.EndOffset() {
+		return ld.epoch
+	}
+	return -1
+}
+
+// EndOffsetForEpoch returns the largest leader epoch that is not above the given one, and where its records end; -1, -1 if
+// there is none (KIP-101, KIP-279).
+func (p *Partition) EndOffsetForEpoch(asked, current int32) (EpochEnd, error) {
+	ld, err := p.lead(current)
+	if err != nil {
+		return EpochEnd{-1, -1}, err
+	}
+	if asked == ld.epoch {
+		return EpochEnd{asked, ld.log.EndOffset()}, nil
+	}
+	epoch, end := ld.log.EndOffsetForEpoch(asked)
+	return EpochEnd{epoch, end}, nil
+}
+
+// Producers lists the recent producers of the partition as this replica knows them, leader or not.
+func (p *Partition) Producers() ([]log.ProducerState, error) {
+	l := p.log.Load()
+	switch r := p.role.Load(); {
+	case r.gone:
+		return nil, p.errorf(ErrUnknownPartition)
+	case r.offline || l == nil:
+		return nil, p.errorf(ErrStorage)
+	}
+	return l.Producers(), nil
+}
+
+// LeaderEnd returns the end of the leader's log, and its present epoch. It does not wait for the disk.
+func (p *Partition) LeaderEnd() (OffsetInfo, error) {
+	ld, err := p.lead(NoEpoch)
+	if err != nil {
+		return noOffset, err
+	}
+	return OffsetInfo{Offset: ld.log.load().EndOffset(), Timestamp: -1, LeaderEpoch: ld.epoch}, nil
+}
+
+// CleanSince returns the leader epoch since which all elections are known to be clean; 0 for a replica that was removed.
+func (p *Partition) CleanSince() int32 {
+	if mp := p.manager.metadataOf(p); mp != nil {
+		return mp.CleanSince()
+	}
+	return 0
+}

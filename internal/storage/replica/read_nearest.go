@@ -1,0 +1,107 @@
+package replica
+
+import (
+	"fmt"
+
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+)
+
+// preferredReplica returns a replica that the client should read from: in the client's rack, in sync, and with the offset
+// (KIP-392, RackAwareReplicaSelector). It returns nil if the leader is in that rack, or no replica is.
+func (ld *leader) preferredReplica(c *ClientRead, offset int64) *int32 {
+	m := ld.p.manager
+	if c.Rack == "" || !m.sendsToNearest() {
+		return nil
+	}
+	image := m.current.Load()
+	if own := image.Broker(ld.p.nodeID); own == nil || inRack(own, c.Rack) {
+		return nil
+	}
+	ld.mu.Lock()
+	defer ld.mu.Unlock()
+	var best *remoteReplica
+	var found int32
+	for _, id := range ld.isr { // a replica that is not in sync may fall behind further
+		r := ld.remote[id]
+		if r == nil || r.endOffset < offset || r.startOffset > offset || !isNear(image.Broker(id), c) {
+			continue
+		}
+		if best == nil || r.endOffset > best.endOffset || r.endOffset == best.endOffset && r.lastCaughtUp.After(best.lastCaughtUp) {
+			best, found = r, id
+		}
+	}
+	if best == nil {
+		return nil
+	}
+	return new(found)
+}
+
+func (m *Manager) sendsToNearest() bool { return m.o.Nearest != nil && m.o.Nearest() }
+
+// reviewNearest wakes the clients after a change that may give them a preferred replica: of the ISR, a follower's position or a broker.
+func (p *Partition) reviewNearest() {
+	if p.manager.sendsToNearest() {
+		p.wakeClients()
+	}
+}
+
+// reviewNearest calls reviewNearest for all partitions.
+func (m *Manager) reviewNearest() {
+	if m.sendsToNearest() {
+		m.All((*Partition).wakeClients)
+	}
+}
+
+func inRack(b *metadata.Broker, rack string) bool { return b.Rack != nil && *b.Rack == rack }
+
+// isNear reports whether a broker is in the client's rack and has the listener that the client uses.
+func isNear(b *metadata.Broker, c *ClientRead) bool {
+	if b == nil || !inRack(b, c.Rack) || b.Fenced || b.ShuttingDown {
+		return false
+	}
+	_, ok := b.Endpoint(c.Listener)
+	return ok
+}
+
+// following returns the log of a follower that a client may read; nil if this broker does not follow, or if the client must ask
+// the leader. A follower with a full disk gets no records, and some clients stay with a former leader for as long as it answers.
+func (p *Partition) following(o *ReadOptions) *log.Log {
+	if r := p.role.Load(); o.Client == nil || r.follower == nil || r.follower.staysOut || r.gone || r.offline || p.diskHangs() {
+		return nil
+	}
+	return p.log.Load()
+}
+
+// readFollower serves a client from a follower, up to the high watermark that this replica knows. An offset that the leader has
+// committed but this replica does not have is out of range here; then the client asks the leader and keeps its position
+// (KIP-392). handled is false if this broker does not follow.
+func (p *Partition) readFollower(o *ReadOptions) (res ReadResult, handled bool, err error) {
+	r := p.role.Load()
+	l := p.following(o)
+	if l == nil {
+		return res, false, nil
+	}
+	if err := p.checkEpoch(r, o.LeaderEpoch); err != nil {
+		return res, true, err
+	}
+	res = ReadResult{LogStartOffset: l.StartOffset(), LastStableOffset: l.LastStableOffset(), HighWatermark: l.HighWatermark()}
+	if o.LastFetchedEpoch != NoEpoch {
+		if d, err := p.diverging(l, r.leaderEpoch, o.Offset, o.LastFetchedEpoch); err != nil || d != nil {
+			res.Diverging = d
+			return res, true, err
+		}
+	}
+	if end := l.EndOffset(); o.Offset < res.LogStartOffset || o.Offset > end {
+		return res, true, fmt.Errorf("%w: %s-%d: %d, this follower's log has %d to %d", log.ErrOffsetOutOfRange, p.topic, p.index, o.Offset, res.LogStartOffset, end)
+	}
+	limit := res.HighWatermark
+	if o.Committed {
+		limit = min(limit, res.LastStableOffset)
+	}
+	if o.Offset >= limit || o.MaxBytes <= 0 && !o.AtLeastOne {
+		return res, true, nil
+	}
+	err = p.readRecords(l, o, limit, &res)
+	return res, true, err
+}

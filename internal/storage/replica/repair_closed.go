@@ -1,0 +1,137 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"gregor/internal/storage/log"
+)
+
+// A log with damage that the start found is not opened, and its replica is offline. If another replica has all records, the
+// controller is told that this one is lost, so that it is not elected and does not count. Then the file is repaired, and the
+// log is opened and follows. If no other replica has matching records, the whole replica is copied again. While no other
+// replica has all records, this one stays offline and unchanged: it may have the only copy of some records.
+
+// maxRepairedRanges is how many ranges of a log are repaired before the whole replica is copied instead. Each repair needs
+// another recovery of the log.
+const maxRepairedRanges = 32
+
+// noteBroken adds a replica with a damaged log.
+func (m *Manager) noteBroken(p *Partition, cause error) {
+	if !errors.Is(cause, log.ErrCorrupt) {
+		return
+	}
+	m.repairs.mu.Lock()
+	defer m.repairs.mu.Unlock()
+	if m.repairs.broken == nil {
+		m.repairs.broken = make(map[*Partition]struct{})
+	}
+	m.repairs.broken[p] = struct{}{}
+}
+
+func (m *Manager) brokenPartitions() []*Partition {
+	m.repairs.mu.Lock()
+	defer m.repairs.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(m.repairs.broken), (*Partition).compare)
+}
+
+func (m *Manager) forgetBroken(p *Partition) {
+	m.repairs.mu.Lock()
+	defer m.repairs.mu.Unlock()
+	delete(m.repairs.broken, p)
+}
+
+// repairClosed does the next step for a replica whose log could not be opened.
+func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
+	r, now := m.repairOf(p)
+	if !now {
+		return
+	}
+	cause := m.o.Dirs.Broken(p.topic, p.index)
+	if cause == nil || p.log.Load() != nil || p.role.Load().gone {
+		m.forgetBroken(p)
+		return
+	}
+	ids, mp := m.sources(p)
+	if !m.hasOtherCompleteReplica(ids, mp) {
+		return
+	}
+	if m.isLeaderOrElectable(mp) || !mp.Dir(m.o.NodeID).IsLostDir() {
+		r.until = m.now()
+		m.reportLost(p, r)
+		return
+	}
+	d, found := log.DamageOf(cause)
+	if !found || r.repairedRanges >= maxRepairedRanges {
+		m.replaceBroken(p, d, cause)
+		return
+	}
+	r.until = m.now() // no pause before the next range
+	err := m.repairRange(ctx, p, d)
+	if err == nil {
+		r.repairedRanges++
+		_, err = m.o.Dirs.Reopen(p.topic, p.index)
+		if next, again := log.DamageOf(err); again && next.File == d.File && next.Position == d.Position {
+			err = errors.Join(log.ErrNoFit, err)
+		}
+	}
+	switch {
+	case ctx.Err() != nil:
+	case err == nil:
+		m.useRepaired(p)
+	case errors.Is(err, log.ErrNoFit), errors.Is(err, errShort): // do not wait for more committed records
+		m.replaceBroken(p, d, err)
+	case errors.Is(err, log.ErrCorrupt): // the next range is damaged too
+	default:
+		r.until = m.now().Add(repairPause)
+		r.logOnce(m, p, d, err)
+	}
+}
+
+// reportLost tells the controller that the replica is lost.
+func (m *Manager) reportLost(p *Partition, r *repairState) {
+	if r.leaving || m.o.AssignDirs == nil || !m.current.Load().HasDirectories() {
+		return
+	}
+	m.logger.Error("replica damaged; it is offline until it is repaired from another one", "topic", p.topic, "partition", p.index)
+	m.leave(p, r)
+}
+
+// repairRange overwrites a range with the records of another replica. If nothing intact follows the range, it is removed, and
+// the follower fetches the records.
+func (m *Manager) repairRange(ctx context.Context, p *Partition, d log.Damage) error {
+	fill := func(records []byte) (bool, error) { return m.o.Dirs.RepairClosed(p.topic, p.index, d, records) }
+	if d.Tail() {
+		_, err := fill(nil)
+		return err
+	}
+	return m.repairDamage(ctx, p, d, fill)
+}
+
+// useRepaired gives a replica its role after its log was opened.
+func (m *Manager) useRepaired(p *Partition) {
+	defer m.lockReplica(p)()
+	_, mp := m.sources(p)
+	if mp == nil || p.role.Load().gone {
+		return
+	}
+	m.openLog(p, mp)
+	if p.log.Load() == nil {
+		return
+	}
+	m.logger.Warn("damaged replica repaired", "topic", p.topic, "partition", p.index)
+	m.backInService(p, mp)
+}
+
+// replaceBroken copies the whole replica again.
+func (m *Manager) replaceBroken(p *Partition, d log.Damage, cause error) {
+	defer m.lockReplica(p)()
+	ids, mp := m.sources(p)
+	if p.log.Load() != nil || p.role.Load().gone || !m.hasOtherCompleteReplica(ids, mp) || m.isLeaderOrElectable(mp) {
+		return
+	}
+	m.logger.Error("copying a damaged replica again from another one", "topic", p.topic, "partition", p.index, "file", d.File, "offset", d.Offset, "error", cause.Error())
+	m.recreate(p, mp)
+}

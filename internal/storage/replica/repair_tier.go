@@ -1,0 +1,56 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+
+	"gregor/internal/storage/log"
+)
+
+// repairFromTier overwrites a damaged range with the records of its copy in the remote tier. The copy was checked when it was made, and
+// may be the only other one of a partition with one replica.
+func (m *Manager) repairFromTier(ctx context.Context, p *Partition, l *log.Log, d log.Damage) error {
+	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
+	defer cancel()
+	var records []byte
+	for next := d.Offset; len(records) <= maxRepair; {
+		got, err := m.copiedRecords(ctx, l, next)
+		if err != nil {
+			return p.tierFailed(err)
+		}
+		records = append(records, got...)
+		more, err := l.Repair(d, records)
+		if err != nil {
+			return err
+		}
+		if !more {
+			m.logger.Info("damaged records copied from the remote tier", "topic", p.topic, "partition", p.index, "file", d.File,
+				"offset", d.Offset, "end_offset", d.EndOffset)
+			return nil
+		}
+		if len(got) == 0 {
+			return fmt.Errorf("the remote tier has only %d bytes from offset %d on", len(records), d.Offset)
+		}
+		next = endOf(got, next)
+	}
+	return fmt.Errorf("%w: more than %d bytes", log.ErrNoFit, maxRepair)
+}
+
+// copiedRecords waits for the next batches from an offset on. It returns none at the end of the copies.
+func (m *Manager) copiedRecords(ctx context.Context, l *log.Log, offset int64) ([]byte, error) {
+	for offset < l.Copied() {
+		got, err := m.o.Tier.Read(l, log.RemoteRead{Offset: offset, Limit: l.Copied(), MaxBytes: repairBytes, AtLeastOne: true})
+		if err != nil {
+			return nil, err
+		}
+		if got.Pending == nil {
+			batches, err := got.Slice.Bytes()
+			got.Slice.Close()
+			return batches, err
+		}
+		if err := log.Await(ctx, got.Pending); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}

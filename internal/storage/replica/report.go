@@ -1,0 +1,199 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"gregor/internal/protocol/logreport"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// reports tells the active controller how complete the logs of partitions without a leader are, so that it can elect the most
+// complete replica. One request is in flight at a time. It has no goroutine: answers and Manager.Tick trigger the next step.
+//
+// The controller keeps the reports in memory, for one broker epoch. So while there are any, a request goes out in each
+// reportInterval, if only to learn whether another controller has taken over. Then all are sent again.
+type reports struct {
+	mu     sync.Mutex
+	logs   map[*Partition]logreport.Log
+	unsent map[*Partition]struct{} // of logs: those that the controller has not acknowledged
+	// nextProducerID is what the controller must still be told, or 0.
+	nextProducerID int64
+
+	brokerEpoch int64 // of the last request
+	tenure      int64 // of the last answer
+	asked       bool
+	askAt       time.Time // of the next request, if it has nothing new or follows an error
+	err         error     // of the last request
+	known       []chan<- error
+}
+
+const (
+	reportInterval = 400 * time.Millisecond // less than tickInterval, so that each tick asks
+	maxReports     = 10000                  // in one request
+)
+
+// set stores the report of a replica. It returns true if nothing was waiting to be sent before.
+func (r *reports) set(p *Partition, l logreport.Log) (first bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if old, ok := r.logs[p]; ok && old == l {
+		return false
+	}
+	if r.logs == nil {
+		r.logs = make(map[*Partition]logreport.Log)
+		r.unsent = make(map[*Partition]struct{})
+	}
+	first = len(r.unsent) == 0
+	r.logs[p] = l
+	r.unsent[p] = struct{}{}
+	return first
+}
+
+func (r *reports) forget(p *Partition) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.logs, p)
+	delete(r.unsent, p)
+}
+
+// sendAgain marks all reports as unsent. mu is held.
+func (r *reports) sendAgain() {
+	for p := range r.logs {
+		r.unsent[p] = struct{}{}
+	}
+}
+
+// hasNews reports whether the controller lacks something. mu is held.
+func (r *reports) hasNews() bool { return len(r.unsent) > 0 || r.nextProducerID > 0 }
+
+// sendReports sends the next request, if one is due.
+func (m *Manager) sendReports() {
+	if m.o.ReportLogs == nil {
+		return
+	}
+	req, sent := m.reports.request(m.o.NodeID, m.brokerEpoch(), m.now())
+	if req == nil {
+		return
+	}
+	m.o.ReportLogs(m.ticker.ctx, req, func(resp *logreport.Response, err error) {
+		m.reports.answered(req, sent, resp, err, m.now())
+		m.sendReports()
+	})
+}
+
+// request returns the next request and the replicas in it, or nil.
+func (r *reports) request(broker int32, brokerEpoch int64, now time.Time) (*logreport.Request, []*Partition) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.asked {
+		return nil, nil
+	}
+	for p := range r.logs {
+		if p.role.Load().gone {
+			delete(r.logs, p)
+			delete(r.unsent, p)
+		}
+	}
+	if brokerEpoch != r.brokerEpoch {
+		r.brokerEpoch = brokerEpoch
+		r.sendAgain()
+	}
+	if !r.hasNews() {
+		r.tell(nil)
+	}
+	urgent := r.hasNews() && r.err == nil
+	due := (r.hasNews() || len(r.logs) > 0) && !now.Before(r.askAt)
+	if !urgent && !due {
+		return nil, nil
+	}
+	sent := slices.SortedFunc(maps.Keys(r.unsent), (*Partition).compare)
+	sent = sent[:min(len(sent), maxReports)]
+	req := &logreport.Request{BrokerID: broker, BrokerEpoch: brokerEpoch, NextProducerID: r.nextProducerID}
+	for _, p := range sent {
+		req.Logs = append(req.Logs, r.logs[p])
+	}
+	r.asked = true
+	return req, sent
+}
+
+// answered handles the result of a request.
+func (r *reports) answered(req *logreport.Request, sent []*Partition, resp *logreport.Response, err error, now time.Time) {
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.asked = false
+	r.askAt = now.Add(reportInterval)
+	r.err = err
+	switch {
+	case errors.Is(err, kerr.UnsupportedVersion):
+		// The controller is one of Apache Kafka, or an older gregor. The next one may want the reports.
+		r.tell(nil)
+	case errors.Is(err, kerr.StaleBrokerEpoch):
+		r.tell(fmt.Errorf("reporting the logs to the controller: %w", err))
+	case err == nil:
+		if resp.Tenure != r.tenure {
+			r.tenure = resp.Tenure
+			r.sendAgain()
+		}
+		for i, p := range sent {
+			if r.logs[p] == req.Logs[i] {
+				delete(r.unsent, p)
+			}
+		}
+		if r.nextProducerID == req.NextProducerID {
+			r.nextProducerID = 0
+		}
+	}
+}
+
+// tell ends the waits of AwaitKnown. mu is held.
+func (r *reports) tell(err error) {
+	for _, c := range r.known {
+		c <- err
+	}
+	r.known = nil
+}
+
+// AwaitKnown waits until the active controller knows what it must know before this broker may lead: which logs are lost, which are
+// newer than the metadata, and which producer ids are in use. Call it after the first Publish, and before the broker asks to be
+// unfenced or for producer ids. seenNextProducerID is the highest next producer id that the broker has seen in any metadata, or 0.
+//
+// It returns at once if there is nothing to tell, and soon if the controller does not take reports. The error is that of ctx, or
+// wraps kerr.StaleBrokerEpoch: then the broker must register again.
+func (m *Manager) AwaitKnown(ctx context.Context, seenNextProducerID int64) error {
+	select {
+	case err := <-m.Known(seenNextProducerID):
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("reporting the logs to the controller: %w", ctx.Err())
+	}
+}
+
+// Known is AwaitKnown for a caller that must not wait. The channel gets the result.
+func (m *Manager) Known(seenNextProducerID int64) <-chan error {
+	result := make(chan error, 1)
+	if m.o.ReportLogs == nil {
+		result <- nil
+		return result
+	}
+	next := m.unknownProducerIDs(seenNextProducerID)
+	r := &m.reports
+	r.mu.Lock()
+	r.nextProducerID = max(r.nextProducerID, next)
+	r.known = append(r.known, result)
+	if !r.hasNews() {
+		r.tell(nil)
+	}
+	r.mu.Unlock()
+	m.sendReports()
+	return result
+}

@@ -1,0 +1,126 @@
+package replica
+
+import (
+	"slices"
+
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
+	"gregor/internal/storage/log"
+)
+
+// noteForReport decides whether the controller needs a report about a replica. The replica has its role already, so if the
+// partition has no leader, the last append is over, and the log stays as it is in this leader epoch.
+func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
+	if m.o.ReportLogs == nil {
+		return
+	}
+	l := p.log.Load()
+	if mp.IsComingBack() {
+		m.trash.listTransactions(l, mp)
+		m.reports.forget(p) // the change may have ended the wait for a transaction, and a report makes the controller look
+	}
+	needed := mp.Leader == metadata.NoLeader && (l == nil || mp.IsComingBack() || !m.leadsWhenUnfenced(mp))
+	if !needed && !isAhead(l, mp) {
+		m.reports.forget(p)
+		return
+	}
+	if m.reports.set(p, p.report(l, mp.LeaderEpoch)) {
+		m.wake()
+	}
+}
+
+// leadsWhenUnfenced reports whether the controller elects this replica without a report: it is the only one, and the metadata names
+// it as complete or as the last leader. So a single broker sends nothing when it starts or stops.
+func (m *Manager) leadsWhenUnfenced(mp *metadata.Partition) bool {
+	self := m.broker(m.o.NodeID)
+	inactive := self != nil && (self.Fenced || self.ShuttingDown)
+	return inactive && len(mp.Replicas) == 1 && len(mp.ISR)+len(mp.ELR)+len(mp.LastKnownELR) > 0
+}
+
+// isAhead reports whether a log knows a leader epoch that the metadata does not. Then the metadata was restored from an older copy.
+func isAhead(l *log.Log, mp *metadata.Partition) bool {
+	return l != nil && l.LatestEpoch() > mp.LeaderEpoch
+}
+
+// report describes the log of a replica, which may be nil.
+func (p *Partition) report(l *log.Log, leaderEpoch int32) logreport.Log {
+	r := logreport.Log{TopicID: p.id, Partition: p.index, LeaderEpoch: leaderEpoch, LastEpoch: -1, HighestEpoch: -1}
+	switch {
+	case p.LogLost(), p.refill.Load() == refillUnanswered:
+		r.State = logreport.Lost
+	case l == nil, p.leaving.Load():
+		r.State = logreport.Unreadable
+	default:
+		if p.refill.Load() == refillRunning {
+			r.State = logreport.Filling
+		}
+		r.EndOffset = l.EndOffset()
+		r.HighestEpoch = l.LatestEpoch()
+		// A leader stores its epoch before it appends, so the latest epoch may have no record, and proves nothing.
+		r.LastEpoch = l.EpochForOffset(r.EndOffset - 1)
+		r.Epochs = latestEpochs(l, r.EndOffset)
+		if h, found := l.Hole(); found {
+			r.HoleEnd = h.To
+		}
+	}
+	return r
+}
+
+// latestEpochs returns the latest leader epochs that have records below end, the newest first.
+func latestEpochs(l *log.Log, end int64) [logreport.MaxEpochs]logreport.EpochStart {
+	latest := logreport.NoEpochs()
+	count := 0
+	for _, e := range slices.Backward(l.Epochs()) {
+		if count == len(latest) {
+			break
+		}
+		if e.Start < end {
+			latest[count] = logreport.EpochStart{Epoch: e.Epoch, Offset: e.Start}
+			count++
+		}
+	}
+	return latest
+}
+
+// maxProducerIDGap is how far above the known ids a producer id in a log may be, and still count as one that a controller has given
+// out. A client can write any id. It must not be able to use up all of them.
+const maxProducerIDGap = 1 << 36
+
+// unknownProducerIDs returns the id after the highest one that is in use although the metadata has not given it out, or 0. If
+// such an id were given out again, the records of its new producer would be taken for duplicates.
+func (m *Manager) unknownProducerIDs(seenNext int64) int64 {
+	image := m.current.Load()
+	if image == nil {
+		return seenNext
+	}
+	known := max(seenNext, image.NextProducerID())
+	next := known
+	m.All(func(p *Partition) {
+		l := p.log.Load()
+		if l == nil {
+			return
+		}
+		for _, producer := range l.Producers() {
+			if producer.ProducerID >= next && producer.ProducerID-known < maxProducerIDGap {
+				next = producer.ProducerID + 1
+			}
+		}
+	})
+	if next <= image.NextProducerID() {
+		return 0
+	}
+	return next
+}
+
+// LocalEnd returns the end of this replica's log and the leader epoch of its last record, whatever its role is. These are the
+// numbers by which the controller compares replicas. The error is ErrLogLost or ErrStorage.
+func (p *Partition) LocalEnd() (OffsetInfo, error) {
+	r := p.report(p.log.Load(), NoEpoch)
+	switch r.State {
+	case logreport.Lost:
+		return noOffset, p.errorf(ErrLogLost)
+	case logreport.Unreadable:
+		return noOffset, p.errorf(ErrStorage)
+	}
+	return OffsetInfo{Offset: r.EndOffset, Timestamp: -1, LeaderEpoch: r.LastEpoch}, nil
+}

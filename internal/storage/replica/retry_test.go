@@ -1,0 +1,105 @@
+package replica
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
+)
+
+// lacks has every operation that begin names fail with an error that passes, until the function that it returns is called.
+func (d *manyDirs) lacks(errno syscall.Errno, begin func(op vfs.Op, name string) bool) (again func()) {
+	hook := func(op vfs.Op, name string) error {
+		if begin(op, name) {
+			return errno
+		}
+		return nil
+	}
+	d.short.Store(&hook)
+	return func() { d.short.Store(nil) }
+}
+
+// A topic that is created while the disk is full, or without a descriptor left, serves when there is room again. Until then
+// its partitions refuse with an error that clients try again after, and the controller has the other replica lead.
+func TestTopicCreatedOnFullDisk(t *testing.T) {
+	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EMFILE, syscall.ENOMEM} {
+		t.Run(errno.Error(), func(t *testing.T) {
+			withDirs(t, func(d *manyDirs) {
+				d.publish(&metadata.RegisterBrokerRecord{BrokerID: 2, BrokerEpoch: 1}) // unfenced
+				again := d.lacks(errno, func(op vfs.Op, _ string) bool { return op == vfs.OpCreate || op == vfs.OpMkdir })
+				d.topic("t", 3)
+				_, err := d.partition("t", 0).Append(batch("a"), AcksLeader, NoEpoch, log.Coordinator)
+				wantErr(t, "append without a log", err, ErrStorage)
+				time.Sleep(5 * time.Second) // fake time: it is tried in vain
+				for i := range int32(3) {
+					if got := d.toldOf("t", i); !metadata.UUID(got).IsLostDir() {
+						t.Errorf("the controller has heard that t-%d is in %v: nobody else leads", i, got)
+					}
+				}
+				if len(d.dirs.Offline()) != 0 {
+					t.Error("directories are offline")
+				}
+				again()
+				time.Sleep(3 * time.Second)
+				for i := range int32(3) {
+					if _, err := d.partition("t", i).Append(batch("a"), AcksLeader, NoEpoch, log.Coordinator); err != nil {
+						t.Errorf("t-%d: %v", i, err)
+					}
+					d.wantTold("t", i)
+				}
+			})
+		})
+	}
+}
+
+// toldOf is the directory of a replica as the controller has heard.
+func (d *manyDirs) toldOf(name string, index int32) metadata.UUID {
+	d.t.Helper()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.told[d.partition(name, index).key()]
+}
+
+// A log that cannot go on by itself, here because a truncation stopped half way, is opened again with all that it has to have.
+func TestFailedLogIsOpenedAgain(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 2)
+		p := d.partition("t", 0)
+		for i := range 12 {
+			if _, err := p.Append(batch(fmt.Sprint(i)), AcksLeader, NoEpoch, log.Coordinator); err != nil {
+				t.Fatal(err)
+			}
+		}
+		again := d.lacks(syscall.EMFILE, func(op vfs.Op, name string) bool {
+			return strings.Contains(name, "/t-0") && (op == vfs.OpSyncDir || op == vfs.OpOpen)
+		})
+		old := p.Log()
+		wantErr(t, "truncation", old.TruncateTo(2), log.ErrDirOffline)
+		synctest.Wait()
+		if p.Log() != nil || len(d.dirs.Offline()) != 0 {
+			t.Fatalf("log %v, failed directories %d", p.Log(), len(d.dirs.Offline()))
+		}
+		if _, err := d.partition("t", 1).Append(batch("a"), AcksLeader, NoEpoch, log.Coordinator); err != nil {
+			t.Errorf("the next partition of the directory: %v", err)
+		}
+		time.Sleep(3 * time.Second)
+		again()
+		time.Sleep(3 * time.Second)
+		l := p.Log()
+		if l == nil || l == old {
+			t.Fatal("the log is not opened again")
+		}
+		if got := logValues(t, l); len(got) < 2 || got[0] != "0@0" || got[1] != "1@0" {
+			t.Errorf("it has %q", got)
+		}
+		if _, err := p.Append(batch("x"), AcksLeader, NoEpoch, log.Coordinator); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -1,0 +1,132 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"gregor/internal/storage/log"
+)
+
+// readRemote reads records for a client from the remote tier.
+func (p *Partition) readRemote(l *log.Log, o *ReadOptions, limit int64, res *ReadResult) error {
+	res.Remote = true
+	tier, err := p.tier()
+	if err != nil {
+		return err
+	}
+	got, err := tier.Read(l, log.RemoteRead{
+		Offset:     o.Offset,
+		Limit:      limit,
+		MaxBytes:   o.MaxBytes,
+		AtLeastOne: o.AtLeastOne,
+		Committed:  o.Committed,
+	})
+	if err == nil {
+		res.Slice = got.Slice
+		res.Aborted = got.Aborted
+		res.Pending = got.Pending
+		return nil
+	}
+	// Only the log says what is out of range. A consumer that gets that error resets its position, and skips or repeats records.
+	res.LogStartOffset = l.StartOffset()
+	if o.Offset < res.LogStartOffset {
+		return p.outOfRange(o.Offset, res.LogStartOffset, l.EndOffset())
+	}
+	return p.tierFailed(err)
+}
+
+// tierFailed wraps an error of the remote tier. The cause is kept as text only: it may wrap errors of package log or of Kafka's
+// protocol, which callers would take for facts about the partition.
+func (p *Partition) tierFailed(cause error) error {
+	return fmt.Errorf("%w: %s: %s", ErrTierUnavailable, p.subject(), cause.Error())
+}
+
+// ReadWaiting is Read for a caller that may wait for remote records. Its result has no Pending.
+func (p *Partition) ReadWaiting(ctx context.Context, o ReadOptions) (ReadResult, error) {
+	for {
+		res, err := p.Read(o)
+		if err != nil || res.Pending == nil {
+			return res, err
+		}
+		if err := log.Await(ctx, res.Pending); err != nil {
+			return ReadResult{}, fmt.Errorf("waiting for remote records of %s: %w", p.subject(), err)
+		}
+	}
+}
+
+// ListOffsetWaiting is ListOffset for a caller that may wait for the remote tier. It never returns ErrNeedsTier.
+func (p *Partition) ListOffsetWaiting(ctx context.Context, timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
+	return p.listOffsetWith(timestamp, isolation, epoch, func(l *log.Log, timestamp int64) (OffsetInfo, error) {
+		return p.searchRemote(ctx, l, timestamp)
+	})
+}
+
+// remoteSearch looks for a time in the remote part of a log.
+type remoteSearch func(l *log.Log, timestamp int64) (OffsetInfo, error)
+
+// searchWithoutStore is the remoteSearch of a caller that must not wait. It succeeds for a time after all remote records, so that
+// consumers of local records do not queue behind searches for which the store hangs.
+func (p *Partition) searchWithoutStore(l *log.Log, timestamp int64) (OffsetInfo, error) {
+	ended, end := context.WithCancel(context.Background())
+	end()
+	found, err := p.searchRemote(ended, l, timestamp)
+	if err != nil {
+		return noOffset, ErrNeedsTier
+	}
+	return found, nil
+}
+
+func (p *Partition) searchRemote(ctx context.Context, l *log.Log, timestamp int64) (OffsetInfo, error) {
+	tier, err := p.tier()
+	if err != nil {
+		return noOffset, err
+	}
+	var found OffsetInfo
+	found.Offset, found.Timestamp, found.LeaderEpoch, err = tier.OffsetForTimestamp(ctx, l, timestamp)
+	switch {
+	case err == nil:
+		return found, nil
+	case ctx.Err() != nil:
+		return noOffset, fmt.Errorf("searching the remote records of %s: %w", p.subject(), ctx.Err())
+	}
+	return noOffset, p.tierFailed(err)
+}
+
+// searchTime returns the first record of a log with a timestamp at or after the given one.
+//
+// A remote record wins, but the local ones are searched first. Local retention moves records from the local part to the remote one, so
+// in this order each record is in at least one of the two searches.
+func searchTime(l *log.Log, timestamp int64, remote remoteSearch) (OffsetInfo, error) {
+	var local OffsetInfo
+	var localErr error
+	local.Offset, local.Timestamp, local.LeaderEpoch, localErr = l.OffsetForTimestamp(timestamp)
+	if !l.HasRemotePart() || errors.Is(localErr, log.ErrClosed) {
+		return local, localErr
+	}
+	found, err := remote(l, timestamp)
+	if err != nil || found.Offset >= 0 {
+		return found, err
+	}
+	return local, localErr
+}
+
+// latestTiered returns the last offset of the log that is known to be copied (KIP-1005).
+func latestTiered(l *log.Log) OffsetInfo {
+	copied := l.Copied()
+	if !l.Config().Tiering.Enabled || copied <= l.StartOffset() {
+		return noOffset
+	}
+	return OffsetInfo{copied - 1, -1, l.EpochForOffset(copied - 1)}
+}
+
+// earliestPendingUpload returns the first offset that is not copied (KIP-1023). It finds none while the log has a remote part, and
+// this broker has not learned yet how far the copies reach.
+func (ld *leader) earliestPendingUpload(l *log.Log) OffsetInfo {
+	copied := l.Copied()
+	if !l.Config().Tiering.Enabled || copied < 0 && l.HasRemotePart() {
+		return noOffset
+	}
+	offset := max(copied, l.LocalStartOffset())
+	return OffsetInfo{offset, -1, ld.epochOf(offset)}
+}

@@ -1,0 +1,222 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/logreport"
+	"gregor/internal/storage/log"
+)
+
+// trash keeps the logs of deleted topics that can still be restored, and tells the controller what has become of them. News that is
+// lost with the process costs no record: the first election after a restore looks at the logs themselves.
+type trash struct {
+	manager *Manager
+
+	mu     sync.Mutex // a leaf
+	unsent []logNews
+	asked  bool
+	purged map[metadata.UUID]bool // topics whose end this broker has seen, and the metadata does not remember
+}
+
+type logNews struct {
+	logreport.TrashedLog
+	open []metadata.OpenTxn // with logreport.Listed
+}
+
+// Deleted implements [log.Trash].
+func (t *trash) Deleted(id [16]byte) (name string, deletedMs int64, ok bool) {
+	topic := t.manager.current.Load().Trashed(id)
+	if topic == nil || topic.Held {
+		return "", 0, false
+	}
+	return topic.Name, topic.DeletedMs, true
+}
+
+// GaveUp implements [log.Trash].
+func (t *trash) GaveUp(id [16]byte, partition int32) {
+	t.tell(t.manager.current.Load(), logreport.TrashedLog{TopicID: id, Partition: partition, Fate: logreport.GivenUp})
+}
+
+func (t *trash) tell(image *metadata.Image, news logreport.TrashedLog) {
+	if mp := image.Trashed(news.TopicID).Partition(news.Partition); mp != nil {
+		t.queue(mp, logNews{TrashedLog: news})
+	}
+}
+
+// listTransactions tells the controller which transactions are open in a log that takes no more records, unless it knows that. l and mp
+// may be nil.
+func (t *trash) listTransactions(l *log.Log, mp *metadata.Partition) {
+	if l == nil || mp == nil || !mp.IsReplica(t.manager.o.NodeID) {
+		return
+	}
+	var open []metadata.OpenTxn
+	for _, txn := range openTransactions(l, mp) {
+		if txn.precedes(mp.Comeback.LeaderEpoch) {
+			open = append(open, txn.entry(mp.Comeback))
+		}
+	}
+	known, listed := mp.Comeback.OpenOn(t.manager.o.NodeID)
+	if !listed || !slices.Equal(open, known) {
+		t.queue(mp, logNews{logreport.TrashedLog{TopicID: l.TopicID(), Partition: l.Partition(), Fate: logreport.Listed}, open})
+	}
+}
+
+func (t *trash) queue(mp *metadata.Partition, news logNews) {
+	if t.manager.o.ReportLogs == nil {
+		return
+	}
+	news.LeaderEpoch = mp.Comeback.LeaderEpoch
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.unsent = append(t.unsent, news)
+	t.manager.wake()
+}
+
+// send sends the news in its order, one request at a time. After an error the next tick repeats it.
+func (t *trash) send() {
+	t.mu.Lock()
+	if t.asked || len(t.unsent) == 0 {
+		t.mu.Unlock()
+		return
+	}
+	t.asked = true
+	var news logreport.TrashNews
+	for i, n := range t.unsent[:min(len(t.unsent), maxReports)] {
+		news.Logs = append(news.Logs, n.TrashedLog)
+		for _, p := range n.open {
+			news.Open = append(news.Open, logreport.OpenTxn{Log: int32(i), ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch})
+		}
+	}
+	t.mu.Unlock()
+	m := t.manager
+	req := &logreport.Request{BrokerID: m.o.NodeID, BrokerEpoch: m.brokerEpoch(), Trash: news}
+	m.o.ReportLogs(m.ticker.ctx, req, func(resp *logreport.Response, err error) {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.asked = false
+		if err == nil && resp.ErrorCode == 0 && resp.TookTrash {
+			t.unsent = slices.Delete(t.unsent, 0, len(news.Logs))
+			m.wake()
+		}
+	})
+}
+
+// keep ends the replicas of topics that image has in the trash, and sets their logs aside.
+func (t *trash) keep(image *metadata.Image, removed []*step) {
+	m := t.manager
+	reports := make([]logreport.Log, len(removed))
+	for i, s := range removed {
+		l := s.p.log.Load()
+		m.remove(s.p)
+		if l != nil {
+			l.MakeProvisional()
+		}
+		reports[i] = s.p.report(l, NoEpoch)
+		t.listTransactions(l, image.Trashed(s.p.id).Partition(s.p.index))
+	}
+	t.moveIn(namesOf(removed)...)
+	for _, r := range reports {
+		if r.State == logreport.Present && r.HoleEnd == 0 && m.o.Dirs.HasStray(r.TopicID, r.Partition) {
+			t.tell(image, logreport.TrashedLog{TopicID: r.TopicID, Partition: r.Partition, Fate: logreport.Kept, LastEpoch: r.LastEpoch, EndOffset: r.EndOffset})
+		}
+	}
+	if m.current.Load() != image {
+		m.reviewSetAside() // the trash may have been emptied meanwhile
+	}
+}
+
+// moveIn sets logs aside. One that stays in its place after an error is found there by a restore, and by the next start. But a disk
+// without room for even a note needs the space.
+func (t *trash) moveIn(names ...log.Name) {
+	m := t.manager
+	err := m.o.Dirs.MoveToTrash(names...)
+	if errors.Is(err, log.ErrNoSpace) {
+		err = t.giveUp(names)
+	}
+	if err != nil {
+		m.logger.Error("cannot mark a log as stray", "error", err.Error())
+	}
+}
+
+func (t *trash) giveUp(names []log.Name) error {
+	m := t.manager
+	var doomed []log.Name
+	for _, name := range names {
+		l := m.o.Dirs.Get(name.Topic, name.Partition)
+		if l == nil {
+			continue
+		}
+		if _, _, mayGo := t.Deleted(l.TopicID()); mayGo {
+			m.logger.Warn("disk full: the log of a deleted topic does not go into the trash", "topic", name.Topic, "partition", name.Partition)
+			doomed = append(doomed, name)
+			t.GaveUp(l.TopicID(), name.Partition)
+		}
+	}
+	return m.o.Dirs.Delete(doomed...)
+}
+
+// catchUp is called with the first metadata, before any replica gets its log. It sets aside the logs of the topics that were deleted
+// while this broker was away, also if they have come back under another name.
+func (t *trash) catchUp(image *metadata.Image) {
+	var names []log.Name
+	for l := range t.manager.o.Dirs.All() {
+		topic := image.TopicByID(l.TopicID())
+		if image.Trashed(l.TopicID()) != nil || topic != nil && topic.Comeback != nil && topic.Name != l.Topic() {
+			names = append(names, log.Name{Topic: l.Topic(), Partition: l.Partition()})
+			t.listTransactions(l, image.Trashed(l.TopicID()).Partition(l.Partition()))
+		}
+	}
+	t.moveIn(names...)
+	t.manager.o.Dirs.SetTrash(t)
+}
+
+// reportStart tells the controller of the logs that the start has not found, unless they may be on a disk that is away, and of those that
+// have been put back.
+func (t *trash) reportStart(image *metadata.Image, dirMayBeMissing bool) {
+	m := t.manager
+	hasAllDirs := len(m.o.Dirs.Offline()) == 0 && !dirMayBeMissing
+	for topic := range image.Trash() {
+		for i, mp := range topic.Partitions {
+			departure, isReplica := mp.Departure(m.o.NodeID)
+			if !isReplica {
+				continue
+			}
+			index := int32(i)
+			l := m.o.Dirs.Get(topic.Name, index)
+			found := m.o.Dirs.HasStray(topic.ID, index) || l != nil && l.TopicID() == topic.ID
+			switch {
+			case found && departure.Behind:
+				t.tell(image, logreport.TrashedLog{TopicID: topic.ID, Partition: index, Fate: logreport.Found})
+			case !found && hasAllDirs && !m.inAbsentDir(mp):
+				t.tell(image, logreport.TrashedLog{TopicID: topic.ID, Partition: index, Fate: logreport.NotFound})
+			}
+		}
+	}
+}
+
+// notePurged reports whether a change has removed topics from the trash for good.
+func (t *trash) notePurged(delta *metadata.Delta, image *metadata.Image) bool {
+	purged := delta.Purged()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id := range t.purged {
+		if image.TopicByID(id) != nil || image.Trashed(id) != nil {
+			delete(t.purged, id)
+		}
+	}
+	for _, topic := range purged {
+		if !image.WasDeleted(topic.ID) {
+			t.purged[topic.ID] = true
+		}
+	}
+	return len(purged) > 0
+}
+
+func (t *trash) wasPurged(id metadata.UUID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.purged[id]
+}

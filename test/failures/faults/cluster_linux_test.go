@@ -1,0 +1,275 @@
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/test/kit"
+	"gregor/test/kit/zookeeper"
+)
+
+// brokers is how many nodes a cluster has; each is broker and controller.
+const brokers = 3
+
+// topic is the one under load.
+const (
+	topic      = "written"
+	partitions = 6
+	groupName  = "readers"
+)
+
+// zooKeeperHost is where ZooKeeper runs, if it does.
+const zooKeeperHost = brokers + 1
+
+// cluster is brokers on hosts 1 to 3 of a network, with the ids of their hosts.
+type cluster struct {
+	t         testing.TB
+	net       *network
+	nodes     [brokers + 1]*node // by id; 0 is unused
+	zooKeeper *node              // nil: the brokers are controllers, and keep the metadata
+	extra     []string           // settings of all brokers
+
+	login  []kgo.Opt // of new clients
+	client *kgo.Client
+	admin  *kadm.Client
+}
+
+// node is one process.
+type node struct {
+	id      int
+	host    *host
+	command string
+	config  string
+	log     kit.Buffer // of all its starts
+	logEnd  int        // where explain has made it print its goroutines
+	process *kit.Process
+}
+
+// startCluster starts brokers that are controllers, too.
+func startCluster(t testing.TB) *cluster { return startClusterWith(t, nil) }
+
+func startClusterWith(t testing.TB, extra []string) *cluster {
+	t.Helper()
+	c := &cluster{t: t, net: newNetwork(t, brokers), extra: extra}
+	var voters []string
+	for id := 1; id <= brokers; id++ {
+		voters = append(voters, fmt.Sprintf("%d@%s:9093", id, address(id)))
+	}
+	c.configure(func(id int) []string {
+		return []string{
+			"process.roles=broker,controller",
+			fmt.Sprintf("node.id=%d", id),
+			fmt.Sprintf("listeners=PLAINTEXT://%s:9092,CONTROLLER://%s:9093", address(id), address(id)),
+			"controller.listener.names=CONTROLLER",
+			"controller.quorum.voters=" + strings.Join(voters, ","),
+		}
+	})
+	c.start()
+	return c
+}
+
+// startClusterOnZooKeeper starts a ZooKeeper server of ours and brokers on it.
+func startClusterOnZooKeeper(t testing.TB) *cluster {
+	t.Helper()
+	c := &cluster{t: t, net: newNetwork(t, zooKeeperHost)}
+	dir := t.TempDir()
+	z := &node{id: zooKeeperHost, host: c.net.hosts[zooKeeperHost], command: "zookeeper-server-start", config: filepath.Join(dir, "zookeeper.properties")}
+	if err := os.WriteFile(z.config, []byte("tickTime=500\nclientPort=2181\nmaxClientCnxns=0\ndataDir="+filepath.Join(dir, "data")+"\n"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c.zooKeeper = z
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("log of ZooKeeper:\n%s", z.lastLines())
+		}
+	})
+	c.configure(func(id int) []string {
+		return []string{
+			fmt.Sprintf("broker.id=%d", id),
+			fmt.Sprintf("listeners=PLAINTEXT://%s:9092", address(id)),
+			"zookeeper.connect=" + address(zooKeeperHost).String() + ":2181",
+			"zookeeper.session.timeout.ms=3000",
+		}
+	})
+	z.start(t)
+	c.start()
+	return c
+}
+
+// configure makes the nodes; lines are what tells them from each other.
+func (c *cluster) configure(lines func(id int) []string) {
+	t := c.t
+	t.Helper()
+	dir := t.TempDir()
+	for id := 1; id <= brokers; id++ {
+		n := &node{id: id, host: c.net.hosts[id], command: "server-start", config: filepath.Join(dir, fmt.Sprintf("server%d.properties", id))}
+		all := append(lines(id),
+			"log.dirs="+filepath.Join(dir, fmt.Sprintf("data%d", id)),
+			// Short, so that a round is: what is paused or cut off must be found out by its silence.
+			"broker.session.timeout.ms=3000",
+			"broker.heartbeat.interval.ms=500",
+			"replica.lag.time.max.ms=3000",
+			"group.initial.rebalance.delay.ms=0",
+			"offsets.topic.num.partitions=3",
+			"transaction.state.log.num.partitions=3",
+			"transaction.abort.timed.out.transaction.cleanup.interval.ms=1000",
+			"default.replication.factor=3",
+			"min.insync.replicas=2",
+			"log.segment.bytes=1048576", // segments roll while faults happen
+		)
+		if err := os.WriteFile(n.config, []byte(strings.Join(append(all, c.extra...), "\n")+"\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		c.nodes[id] = n
+	}
+}
+
+// start starts the nodes, and makes the topic.
+func (c *cluster) start() {
+	t := c.t
+	t.Helper()
+	t.Cleanup(func() {
+		for _, n := range c.nodes[1:] {
+			if t.Failed() {
+				t.Logf("log of node %d:\n%s", n.id, n.lastLines())
+			}
+		}
+	})
+	for _, n := range c.nodes[1:] {
+		n.start(t)
+	}
+	c.client = kit.Client(t, "", c.options()...)
+	c.admin = kadm.NewClient(c.client)
+	kit.Until(t, "the topic is created", func() bool {
+		_, err := c.admin.CreateTopic(kit.Context(t), partitions, 3, nil, topic)
+		return err == nil || errors.Is(err, kerr.TopicAlreadyExists)
+	})
+	c.awaitWhole()
+}
+
+// options are those that a client needs for this cluster, and more.
+func (c *cluster) options(more ...kgo.Opt) []kgo.Opt {
+	return slices.Concat([]kgo.Opt{kgo.SeedBrokers(c.seeds()...)}, c.login, more)
+}
+
+func (c *cluster) seeds() []string {
+	var all []string
+	for _, n := range c.nodes[1:] {
+		all = append(all, n.host.addr.String()+":9092")
+	}
+	return all
+}
+
+// leader is who leads a partition, controller the active controller; 0 when nobody does.
+func (c *cluster) leader(partition int32) int {
+	m, err := c.admin.Metadata(kit.Context(c.t), topic)
+	if err != nil {
+		return 0
+	}
+	return max(0, int(m.Topics[topic].Partitions[partition].Leader))
+}
+
+func (c *cluster) controller() int {
+	if c.zooKeeper != nil {
+		return c.controllerByZooKeeper()
+	}
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	t := kmsg.NewDescribeQuorumRequestTopic()
+	t.Topic, t.Partitions = "__cluster_metadata", []kmsg.DescribeQuorumRequestTopicPartition{{}}
+	req.Topics = append(req.Topics, t)
+	resp, err := req.RequestWith(kit.Context(c.t), c.client)
+	if err != nil || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+		return 0
+	}
+	return max(0, int(resp.Topics[0].Partitions[0].LeaderID))
+}
+
+// controllerByZooKeeper is who the node /controller names.
+func (c *cluster) controllerByZooKeeper() int {
+	conn, err := zookeeper.Dial(address(zooKeeperHost).String()+":2181", zookeeper.Hello{TimeoutMs: 2000})
+	if err != nil {
+		return 0
+	}
+	defer conn.Close()
+	m, err := conn.Do(zookeeper.Read(zookeeper.OpGetData, "/controller", false))
+	if err != nil || m.Err != 0 {
+		return 0
+	}
+	_, rest, _ := strings.Cut(string(m.Body), `"brokerid":`)
+	id := 0
+	_, _ = fmt.Sscanf(rest, "%d", &id)
+	_, _ = conn.Do(zookeeper.Bare(zookeeper.OpCloseSession))
+	return id
+}
+
+// awaitWhole waits until all replicas are in sync, and returns how long that took.
+func (c *cluster) awaitWhole() time.Duration {
+	c.t.Helper()
+	began := time.Now()
+	kit.Eventually(c.t, func() error { return kit.Whole(kit.Context(c.t), c.admin, brokers) })
+	return time.Since(began)
+}
+
+func (n *node) start(t testing.TB) {
+	t.Helper()
+	cmd := command(n.host, kit.Binary(t), n.command, n.config)
+	cmd.Stdout, cmd.Stderr = &n.log, &n.log
+	if n.process == nil {
+		kit.KeepIfFailed(t, fmt.Sprint("node ", n.id), n.log.String)
+	}
+	process := kit.StartProcess(t, cmd)
+	n.process = process
+	t.Cleanup(func() { // before the kit kills it
+		if t.Failed() && n.process == process {
+			t.Logf("node %d %s", n.id, n.explain())
+		}
+	})
+}
+
+// explain says how the process has ended, or else ends it and returns its goroutines. A node that hangs logs nothing.
+func (n *node) explain() string {
+	select {
+	case <-n.process.Done():
+		return fmt.Sprint("has ended: ", n.process.Cmd.ProcessState)
+	default:
+	}
+	n.logEnd = len(n.log.String())
+	n.signal(syscall.SIGQUIT)
+	n.signal(syscall.SIGCONT)
+	select {
+	case <-n.process.Done():
+		return "was running:\n" + n.log.String()[n.logEnd:]
+	case <-time.After(kit.Patience):
+		return "does not end at SIGQUIT"
+	}
+}
+
+func (n *node) signal(s syscall.Signal) { _ = n.process.Cmd.Process.Signal(s) }
+
+// stop ends the process as a service manager does.
+func (n *node) stop(t testing.TB) {
+	t.Helper()
+	n.signal(syscall.SIGTERM)
+	n.process.Wait(t)
+}
+
+func (n *node) lastLines() string {
+	text := n.log.String()
+	if n.logEnd > 0 {
+		text = text[:n.logEnd]
+	}
+	lines := strings.Split(text, "\n")
+	return strings.Join(lines[max(0, len(lines)-80):], "\n")
+}

@@ -1,0 +1,70 @@
+package operators
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log"
+)
+
+// The shell's rm -r DIR/* leaves the hidden files, among them the marker of a clean shutdown with the epoch of the old cluster.
+func TestNewClusterBesideTheHiddenFilesOfAnOldOne(t *testing.T) {
+	t.Parallel()
+	n := newNodes(t, 1)[0]
+	n.configure(combined, voters(n))
+	up(n)
+	createTopic(t, n, "old", "1,1,1")
+	stop(n)
+	up(n)
+	stop(n)
+	entries, err := os.ReadDir(n.dataDir())
+	must(t, err)
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), ".") {
+			must(t, os.RemoveAll(filepath.Join(n.dataDir(), e.Name())))
+		}
+	}
+	n.format(otherID)
+	up(n)
+	createTopic(t, n, "orders", "1").expect(n)
+}
+
+// Empty voters wait because of a broker of their old cluster. When that broker was emptied too, they begin a new one.
+func TestNewClusterBeginsWhenTheLastNodeIsEmptied(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 3)
+	controllers, b := nodes[:2], nodes[2]
+	b.configure(broker, voters(controllers...))
+	for _, n := range controllers {
+		n.configure(controller, voters(controllers...))
+	}
+	up(nodes...)
+	crash(controllers...)
+	for _, n := range controllers {
+		must(t, os.RemoveAll(n.dataDir()))
+	}
+	launch(controllers[0])
+	controllers[0].await("node 3 has been part of a cluster")
+	crash(b)
+	must(t, os.RemoveAll(b.dataDir()))
+	up(controllers[1], b)
+	createTopic(t, b, "orders", "3").expect(b)
+}
+
+// Apache Kafka wants meta.properties in each of log.dirs, also on a node that is only a controller.
+func TestControllerFormatsAllItsDirectories(t *testing.T) {
+	t.Parallel()
+	n := newNodes(t, 1)[0]
+	dirs := []string{n.path("a"), n.path("b")}
+	n.configure(controller, voters(n), logDirs(dirs...), "cluster.id="+ownID)
+	up(n)
+	stop(n)
+	for _, dir := range dirs {
+		if meta, err := log.ReadMetaProperties(vfs.OS{}, dir); err != nil || meta == nil || meta.ClusterID != ownID {
+			t.Errorf("got %+v, %v from %s, want cluster %s", meta, err, dir, ownID)
+		}
+	}
+}

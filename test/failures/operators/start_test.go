@@ -1,0 +1,190 @@
+package operators
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/node/membership"
+	"gregor/test/kit"
+)
+
+// A static quorum grows from one voter to three when all files are edited. The old voter may start long before the new ones.
+func TestStaticQuorumGrowsByEditingAllFiles(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 3)
+	first := nodes[0]
+	first.configure(combined, voters(first))
+	up(first)
+	orders := createTopic(t, first, "orders", "1")
+	stop(first)
+	for _, n := range nodes {
+		n.configure(combined, voters(nodes...))
+	}
+	launch(first)
+	first.await("waiting for the current metadata")
+	crash(first)
+	up(nodes...)
+	orders.expectWorking(nodes[1])
+	stop(first)
+	createTopic(t, nodes[1], "later", "2:3")
+	stop(nodes[1:]...)
+	first.set(voters(first))
+	first.expectRefusal([]string{first.dataDir()}, `the voters were \[1 2 3\]`)
+}
+
+// A list of voters that has never elected a leader can be taken back.
+func TestVotersThatNeverStartedAreTakenBack(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 3)
+	n := nodes[0]
+	n.configure(combined, voters(n))
+	up(n)
+	orders := createTopic(t, n, "orders", "1")
+	stop(n)
+	n.start(combined, voters(nodes...))
+	n.await("waiting for the current metadata")
+	stop(n)
+	n.set(voters(n))
+	up(n)
+	orders.expectWorking(n)
+}
+
+// The only voter does not begin a new cluster on an empty disk while a broker of its old cluster runs, also if it was formatted.
+func TestOnlyVoterWithAnEmptyDiskHearsItsBroker(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 2)
+	voter, b := nodes[0], nodes[1]
+	voter.configure(combined, voters(voter), "cluster.id="+ownID)
+	b.configure(broker, voters(voter))
+	up(nodes...)
+	orders := createTopic(t, b, "orders", "2")
+	crash(voter)
+	mount := unmount(t, voter.dataDir())
+	voter.expectRefusalOnEmptyDisk(func() { voter.format(ownID) })
+	mount()
+	up(voter)
+	orders.expectWorking(b)
+}
+
+// A broker refuses an older copy of a directory with the only replica, at each attempt, until the operator accepts it.
+func TestOlderCopyOfTheOnlyReplica(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(...*node){"copied after a stop": stop, "copied after a kill": crash} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			_, brokers := controllerAndBrokers(t, 1)
+			b := brokers[0]
+			orders := createTopic(t, b, "orders", "2")
+			end(b)
+			backup := backUp(t, b.dataDir())
+			up(b)
+			stop(b)
+			putInPlace(t, b.dataDir(), backup)
+			for range 2 {
+				b.expectRefusal([]string{filepath.Join(b.dataDir(), "orders-0")}, "is an older copy.*only replica of orders-0")
+			}
+			must(t, membership.AcceptOlderCopy(vfs.OS{}, []string{b.dataDir()}))
+			up(b)
+			orders.expectWorking(b)
+		})
+	}
+}
+
+// Apache Kafka and older versions leave gregor-node.json as it is. That is no older copy.
+func TestStaleOrDamagedMemoryStarts(t *testing.T) {
+	t.Parallel()
+	_, brokers := controllerAndBrokers(t, 1)
+	b := brokers[0]
+	orders := createTopic(t, b, "orders", "2")
+	stop(b)
+	file := filepath.Join(b.dataDir(), membership.MemoryFile)
+	stale, err := os.ReadFile(file)
+	must(t, err)
+	up(b)
+	for _, run := range []struct {
+		end    func(...*node)
+		memory []byte
+	}{{stop, stale}, {crash, stale}, {stop, stale[:20]}} {
+		run.end(b)
+		must(t, os.WriteFile(file, run.memory, 0o644))
+		up(b)
+		orders.expectWorking(b)
+		if strings.Contains(b.process.Out.String(), "older copy") {
+			t.Fatal("the broker takes its directory for an older copy")
+		}
+	}
+}
+
+// A node whose meta.properties were deleted writes them again with the same ids.
+func TestDeletedMetaPropertiesKeepTheirIDs(t *testing.T) {
+	t.Parallel()
+	n, first, second := singleWithTwoDisks(t)
+	orders := createTopic(t, n, "orders", "1,1")
+	stop(n)
+	ids := func() (all string) {
+		for _, dir := range []string{first, second} {
+			text, err := os.ReadFile(filepath.Join(dir, "meta.properties"))
+			must(t, err)
+			_, lines, _ := strings.Cut(string(text), "cluster.id")
+			all += lines
+		}
+		return all
+	}
+	want := ids()
+	must(t, os.Remove(filepath.Join(first, "meta.properties")))
+	must(t, os.Remove(filepath.Join(second, "meta.properties")))
+	up(n)
+	orders.expectWorking(n)
+	if got := ids(); got != want {
+		t.Errorf("got the ids %q, want %q", got, want)
+	}
+}
+
+// A clone of a broker on ZooKeeper is refused before it deposes the original as the controller.
+func TestCloneOnZooKeeperLeavesTheControllerAlone(t *testing.T) {
+	t.Parallel()
+	_, brokers := onZooKeeper(t, 1)
+	original := brokers[0]
+	orders := createTopic(t, original, "orders", "1")
+	stop(original)
+	dir := backUp(t, original.dataDir())
+	up(original)
+	clone := newNodes(t, 1)[0]
+	clone.set(original.properties...)
+	clone.set("listeners=PLAINTEXT://"+clone.addr, logDirs(dir))
+	clone.expectRefusal([]string{dir}, "node id in use: node.id=1 belongs to another process")
+	orders.expectWorking(original)
+	if strings.Contains(original.process.Out.String(), "no longer the leader") {
+		t.Error("the clone has deposed the original")
+	}
+}
+
+// A broker creates nothing in a wrong path. It refuses an older ZooKeeper that lacks a topic, and changes nothing in its directory.
+func TestZooKeeperThatLacksATopicIsRefused(t *testing.T) {
+	t.Parallel()
+	zooKeeper, brokers := onZooKeeper(t, 1)
+	b := brokers[0]
+	stop(b)
+	b.set("zookeeper.connect=" + zooKeeper.addr + "/typo")
+	b.expectRefusal([]string{b.dataDir()}, "has no cluster")
+	if root := kit.MustTool(t, "zookeeper-shell", zooKeeper.addr, "ls", "/"); strings.Contains(root, "typo") || !strings.Contains(root, "kafka") {
+		t.Errorf("ZooKeeper has %s, want only the right path", root)
+	}
+	b.set("zookeeper.connect=" + zooKeeper.addr + "/kafka")
+	stop(zooKeeper)
+	backup := backUp(t, zooKeeper.dataDir())
+	up(zooKeeper, b)
+	newer := createTopic(t, b, "newer", "1", "retention.ms=-1")
+	stop(b)
+	stop(zooKeeper)
+	current := putInPlace(t, zooKeeper.dataDir(), backup)
+	up(zooKeeper)
+	b.expectRefusal([]string{b.dataDir()}, "topic newer is missing", `the configuration of \w+ "newer"`, "gregor recover --config FILE")
+	stop(zooKeeper)
+	putInPlace(t, zooKeeper.dataDir(), current)
+	up(zooKeeper, b)
+	newer.expectWorking(b)
+}

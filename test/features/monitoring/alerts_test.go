@@ -1,0 +1,60 @@
+package monitoring
+
+import (
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const alertCases = "testdata/alerts.yml"
+
+// writtenAlerts returns the alerts that are not generated from the kinds of problems.
+func writtenAlerts(t *testing.T) string {
+	written, _, _ := strings.Cut(readFile(t, problemAlertsFile), problemAlertsBegin)
+	return written
+}
+
+func TestEachAlertHasACaseAndARowInTheManual(t *testing.T) {
+	cases := readFile(t, alertCases)
+	manual := readFile(t, "../../../docs/monitoring.md")
+	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(writtenAlerts(t), -1) {
+		if !strings.Contains(cases, `alertname="`+m[1]+`"`) {
+			t.Errorf("%s has no case in which %s fires", alertCases, m[1])
+		}
+		if !strings.Contains(manual, "| `"+m[1]+"` |") {
+			t.Errorf("docs/monitoring.md has no row for %s", m[1])
+		}
+	}
+}
+
+func promtool(t *testing.T, args ...string) {
+	t.Helper()
+	if out, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput(); err != nil {
+		t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
+	}
+}
+
+func TestPrometheusAlertsFireOnlyForTheirFault(t *testing.T) {
+	needPrometheus(t)
+	t.Parallel()
+	dir := t.TempDir()
+	writeFile(t, filepath.Join(dir, "rules.yml"), writtenAlerts(t))
+	cases := mustReplace(t, readFile(t, alertCases), `rule_files: .*`, "rule_files: [rules.yml]")
+	const strimzi = `, namespace="shop", strimzi_io_cluster="events", kubernetes_pod_name="events-$1", container="kafka"`
+	labels := regexp.MustCompile(`job="gregor", instance="(\w+)"`)
+	plain := filepath.Join(dir, "plain.yml")
+	labelled := filepath.Join(dir, "labelled.yml")
+	writeFile(t, plain, cases)
+	writeFile(t, labelled, labels.ReplaceAllString(cases, `job="`+kubernetesJob+`", instance="$1"`+strimzi))
+	promtool(t, "test", "rules", plain, labelled)
+}
+
+// Debian builds Prometheus without the discovery of pods, so promtool cannot check prometheus-kubernetes.yml. TestPrometheus runs the rest of it.
+func TestPrometheusTakesTheShippedFiles(t *testing.T) {
+	needPrometheus(t)
+	t.Parallel()
+	promtool(t, "check", "config", configDir+"prometheus.yml")
+	promtool(t, "test", "rules", "testdata/strimzi-rules.yml")
+}

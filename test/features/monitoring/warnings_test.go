@@ -1,0 +1,212 @@
+package monitoring
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"gregor/internal/base/health"
+)
+
+// serverSource is the directory with the packages of the servers.
+const serverSource = "../../../internal"
+
+// warning is a WARN or ERROR line in the source of a server.
+type warning struct {
+	pkg     string // below internal
+	message string // with * for each part that is no literal
+}
+
+// TestEachWarningHasAVerdict makes whoever adds a WARN or an ERROR decide whether it describes a lasting state. Such a state needs a
+// kind of problem or a metric, because the line is soon gone from the log.
+//
+// A row of testdata/warnings-*.tsv is PACKAGE, MESSAGE and VERDICT, separated by tabs. The verdict is "event: WHY IT DOES NOT LAST",
+// "fatal: WHY" if the node stops, or kinds and metrics, separated by commas.
+func TestEachWarningHasAVerdict(t *testing.T) {
+	t.Parallel()
+	warnings, literals := readServerSource(t)
+	rows := readVerdicts(t)
+	for _, w := range slices.SortedFunc(maps.Keys(warnings), compareWarnings) {
+		if _, found := rows[w]; !found {
+			t.Errorf("%s: add a row with a verdict to testdata/warnings-*.tsv:\n%s\t%s\t", warnings[w], w.pkg, w.message)
+		}
+	}
+	for _, w := range slices.SortedFunc(maps.Keys(rows), compareWarnings) {
+		// A function that passes a message on has the row *. The messages that reach it may have rows of their own.
+		if _, found := warnings[w]; !found && !literals[w] {
+			t.Errorf("package %s no longer has the message %q: remove its row", w.pkg, w.message)
+		}
+		if err := checkVerdict(rows[w], literals); err != nil {
+			t.Errorf("the row of %q in package %s: %v", w.message, w.pkg, err)
+		}
+	}
+}
+
+func compareWarnings(a, b warning) int {
+	return strings.Compare(a.pkg+"\t"+a.message, b.pkg+"\t"+b.message)
+}
+
+var reasoned = regexp.MustCompile(`^(event|fatal): \S`)
+
+func checkVerdict(verdict string, literals map[warning]bool) error {
+	if reasoned.MatchString(verdict) {
+		return nil
+	}
+	for name := range strings.SplitSeq(verdict, ",") {
+		name = strings.TrimSpace(name)
+		isKind := slices.ContainsFunc(health.Kinds(), func(d health.Description) bool { return string(d.Kind) == name })
+		if !isKind && !isMetric(name, literals) {
+			return fmt.Errorf("%q is no kind of problem and no metric", name)
+		}
+	}
+	return nil
+}
+
+// isMetric reports whether a package that writes metrics has the name, whole or in two parts.
+func isMetric(name string, literals map[warning]bool) bool {
+	for _, pkg := range []string{"base/metrics", "node/monitoring/collect", "node/monitoring", "zookeeper", "cli/server"} {
+		if strings.Contains(name, "_") && literals[warning{pkg, name}] {
+			return true
+		}
+		for i, c := range name {
+			if c == '_' && literals[warning{pkg, name[:i+1]}] && literals[warning{pkg, name[i+1:]}] {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func readVerdicts(t *testing.T) map[warning]string {
+	paths, err := filepath.Glob("testdata/warnings-*.tsv")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := map[warning]string{}
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if strings.HasPrefix(line, "#") || strings.TrimSpace(line) == "" {
+				continue
+			}
+			fields := strings.Split(strings.TrimRight(line, "\r\n"), "\t")
+			if len(fields) != 3 {
+				t.Fatalf("%s: the row %q has %d fields, want 3", path, line, len(fields))
+			}
+			w := warning{fields[0], fields[1]}
+			if _, twice := rows[w]; twice {
+				t.Errorf("%s: %q of package %s has a second row", path, w.message, w.pkg)
+			}
+			rows[w] = fields[2]
+		}
+	}
+	return rows
+}
+
+// readServerSource returns the warnings with their places, and all texts of each package.
+func readServerSource(t *testing.T) (warnings map[warning]string, literals map[warning]bool) {
+	warnings = map[warning]string{}
+	literals = map[warning]bool{}
+	files := token.NewFileSet()
+	err := filepath.WalkDir(serverSource, func(path string, _ fs.DirEntry, err error) error {
+		pkg := strings.TrimPrefix(filepath.ToSlash(filepath.Dir(path)), serverSource+"/")
+		if err != nil || !logsForAServer(pkg) || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		ast.Inspect(file, func(n ast.Node) bool {
+			switch n.(type) {
+			case *ast.BasicLit, *ast.BinaryExpr:
+				literals[warning{pkg, textOf(n.(ast.Expr))}] = true
+			}
+			if message := messageOf(n, file); message != nil {
+				warnings[warning{pkg, textOf(message)}] = files.Position(n.Pos()).String()
+			}
+			return true
+		})
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return warnings, literals
+}
+
+// logsForAServer leaves out the tools, and the reader of key stores, whose caller logs its remarks under one message.
+func logsForAServer(pkg string) bool {
+	isTool := strings.HasPrefix(pkg+"/", "cli/") && pkg != "cli/server"
+	return !isTool && pkg != "auth/keystore"
+}
+
+// messageOf returns the message if a node logs at the level WARN or above, or may do so.
+func messageOf(n ast.Node, file *ast.File) ast.Expr {
+	if literal, ok := n.(*ast.CompositeLit); ok { // the controller's state machine returns its warnings
+		if name, ok := literal.Type.(*ast.Ident); ok && name.Name == "warning" && len(literal.Elts) > 0 {
+			return literal.Elts[0]
+		}
+	}
+	call, ok := n.(*ast.CallExpr)
+	if !ok {
+		return nil
+	}
+	method, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok || isOtherPackage(method.X, file) {
+		return nil
+	}
+	switch name := method.Sel.Name; {
+	case (name == "Warn" || name == "warn" || name == "Error") && len(call.Args) > 0:
+		return call.Args[0]
+	case (name == "WarnContext" || name == "ErrorContext") && len(call.Args) > 1:
+		return call.Args[1]
+	case (name == "Log" || name == "LogAttrs") && len(call.Args) > 2 && !isBelowWarn(call.Args[1]):
+		return call.Args[2]
+	}
+	return nil
+}
+
+// isOtherPackage reports whether an expression names an imported package, as in http.Error.
+func isOtherPackage(x ast.Expr, file *ast.File) bool {
+	name, ok := x.(*ast.Ident)
+	if !ok || name.Name == "slog" || name.Name == "log" { // the second is a logger wherever it has these methods
+		return false
+	}
+	return slices.ContainsFunc(file.Imports, func(i *ast.ImportSpec) bool {
+		return filepath.Base(strings.Trim(i.Path.Value, `"`)) == name.Name
+	})
+}
+
+func isBelowWarn(level ast.Expr) bool {
+	s, ok := level.(*ast.SelectorExpr)
+	return ok && (s.Sel.Name == "LevelInfo" || s.Sel.Name == "LevelDebug")
+}
+
+// textOf joins the literals of a sum, with * for the rest.
+func textOf(e ast.Expr) string {
+	switch e := e.(type) {
+	case *ast.BasicLit:
+		if text, err := strconv.Unquote(e.Value); err == nil {
+			return text
+		}
+	case *ast.BinaryExpr:
+		if e.Op == token.ADD {
+			return textOf(e.X) + textOf(e.Y)
+		}
+	}
+	return "*"
+}

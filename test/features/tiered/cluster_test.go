@@ -1,0 +1,180 @@
+package tiered
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"gregor/test/kit"
+	"gregor/test/kit/seaweed"
+	"gregor/test/kit/zookeeper"
+)
+
+// cluster is brokers with tiered storage, each with two log directories.
+type cluster struct {
+	brokers   []*kit.Server // brokers[0] is broker 1
+	store     store
+	login     []kgo.Opt
+	toolLogin []string
+
+	controller *kit.Server // nil unless it is a node of its own
+}
+
+// quickSettings let a broker do in a moment what it does every few minutes.
+var quickSettings = []string{
+	"log.retention.check.interval.ms=100",
+	"remote.log.manager.task.interval.ms=200",
+	"remote.log.manager.task.retry.backoff.ms=50",
+	"remote.log.manager.task.retry.backoff.max.ms=200",
+	"replica.fetch.backoff.ms=200",
+	"auto.leader.rebalance.enable=false",
+	"web.listener=http://localhost:0",
+	"rlmm.config.remote.log.metadata.topic.num.partitions=3",
+	"offsets.topic.num.partitions=1",
+	"transaction.state.log.num.partitions=1",
+	"share.coordinator.state.topic.num.partitions=1",
+	"group.share.heartbeat.interval.ms=200",
+	"group.share.min.heartbeat.interval.ms=200",
+}
+
+// brokerSettings are the settings that all brokers of a cluster of a size have.
+func brokerSettings(dir string, brokers int) []string {
+	return append(slices.Clone(quickSettings),
+		fmt.Sprintf("log.dirs=%s/a,%s/b", dir, dir),
+		fmt.Sprint("rlmm.config.remote.log.metadata.topic.replication.factor=", brokers),
+		fmt.Sprint("offsets.topic.replication.factor=", brokers),
+		fmt.Sprint("transaction.state.log.replication.factor=", brokers),
+		fmt.Sprint("share.coordinator.state.topic.replication.factor=", brokers),
+	)
+}
+
+// add starts the next broker of a cluster of a size.
+func (c *cluster) add(t *testing.T, brokers int, o kit.Options) {
+	o.Dir = filepath.Join(t.TempDir(), "data")
+	o.Extra = slices.Concat(o.Extra, brokerSettings(o.Dir, brokers), []string{fmt.Sprint("node.id=", len(c.brokers)+1)})
+	c.brokers = append(c.brokers, kit.Start(t, o))
+}
+
+// startWithOwnController starts three brokers that have the URL of the store, and a controller that knows nothing of it.
+func startWithOwnController(t *testing.T, s store) *cluster {
+	c := &cluster{store: s}
+	port := kit.FreePort(t)
+	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
+	c.controller = kit.Start(t, kit.Options{Port: port, Extra: append(slices.Clone(quorum),
+		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port), "auto.leader.rebalance.enable=false")})
+	for range 3 {
+		c.add(t, 3, kit.Options{Env: s.env(), Extra: append(slices.Clone(quorum), "process.roles=broker", c.store.url())})
+	}
+	c.awaitWhole(t)
+	return c
+}
+
+// startBrokerAndController is startSingle for a broker that loses its disk without the metadata.
+func startBrokerAndController(t *testing.T, s store, settings ...string) *cluster {
+	port := kit.FreePort(t)
+	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
+	kit.Start(t, kit.Options{Port: port, Extra: append(slices.Clone(quorum),
+		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port))})
+	c := startSingle(t, s, slices.Concat(quorum, settings, []string{"process.roles=broker"})...)
+	c.awaitWhole(t)
+	return c
+}
+
+// startOnZooKeeper starts two brokers with the settings of Aiven's plugin.
+func startOnZooKeeper(t *testing.T, s3 *seaweed.Server) *cluster {
+	c := &cluster{store: store{s3: s3, prefix: "zookeeper"}}
+	z := zookeeper.StartAny(t, "maxSessionTimeout=3600000")
+	for range 2 {
+		c.add(t, 2, kit.Options{Extra: append(c.store.pluginSettings(), "zookeeper.connect="+z.Connect, "zookeeper.session.timeout.ms=3600000")})
+	}
+	c.awaitWhole(t)
+	return c
+}
+
+// startSecured starts the two nodes of gregor secure, of which the first is also the controller.
+func startSecured(t *testing.T, s3 *seaweed.Server) *cluster {
+	c := &cluster{store: store{s3: s3, prefix: "secured"}}
+	dir := filepath.Join(t.TempDir(), "secure")
+	data := t.TempDir()
+	kit.MustTool(t, "secure", "--dir", dir, "--data", data, "--port", fmt.Sprint(kit.FreePorts(t, 6)))
+	kit.MustTool(t, "secure", "--dir", dir, "--add-node", "localhost")
+	for id := 1; id <= 2; id++ {
+		kit.MustTool(t, "storage", "format", "-c", filepath.Join(dir, fmt.Sprintf("node-%d.properties", id)), "@"+filepath.Join(dir, "format.args"))
+		lines := kit.SecureSettings(t, dir, id)
+		found := regexp.MustCompile(`(?s)CLIENTS://localhost:(\d+).*log.dirs=(\S+)`).FindStringSubmatch(strings.Join(lines, "\n"))
+		port, err := strconv.Atoi(found[1])
+		must(t, err)
+		formatted := found[2]
+		extra := slices.Concat(lines, brokerSettings(formatted, 2), []string{c.store.url(), "deleted.topic.retention.ms=0", "log.dirs=" + formatted + "," + formatted + ".second"})
+		tls := kit.Trusting(t, filepath.Join(dir, "ca.pem"))
+		c.brokers = append(c.brokers, kit.Start(t, kit.Options{Port: port, Dir: formatted, TLS: tls, Env: s3.Env(), Extra: extra}))
+	}
+	c.login = kit.Secured(t, dir, "admin", kit.AdminPassword(t, dir))
+	c.toolLogin = []string{"--command-config", filepath.Join(dir, "clients", "admin.properties")}
+	c.awaitWhole(t)
+	return c
+}
+
+func (c *cluster) broker(id int32) *kit.Server { return c.brokers[id-1] }
+
+// seed is the broker that runs while a case has stopped others.
+func (c *cluster) seed() string { return c.brokers[len(c.brokers)-1].Addr }
+
+func (c *cluster) client(t *testing.T, options ...kgo.Opt) *kgo.Client {
+	return kit.Client(t, c.seed(), slices.Concat(c.login, options)...)
+}
+
+func (c *cluster) tool(t *testing.T, name string, args ...string) string {
+	t.Helper()
+	return kit.MustTool(t, name, slices.Concat(args, []string{"--bootstrap-server", c.seed()}, c.toolLogin)...)
+}
+
+func (c *cluster) awaitWhole(t *testing.T) {
+	t.Helper()
+	admin := kadm.NewClient(c.client(t))
+	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), admin, len(c.brokers)) })
+}
+
+// alterations turns key=value into changes. A key without a value is deleted.
+func alterations(settings []string) []kadm.AlterConfig {
+	var changes []kadm.AlterConfig
+	for _, setting := range settings {
+		key, value, found := strings.Cut(setting, "=")
+		if found {
+			changes = append(changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: &value})
+		} else {
+			changes = append(changes, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: key})
+		}
+	}
+	return changes
+}
+
+func alterationError(responses kadm.AlterConfigsResponses, err error) error {
+	for _, r := range responses {
+		if r.Err != nil {
+			err = errors.Join(err, fmt.Errorf("%w: %s", r.Err, r.ErrMessage))
+		}
+	}
+	return err
+}
+
+// configure changes a default of all brokers, and returns when all have it.
+func (c *cluster) configure(t *testing.T, key, value string) {
+	t.Helper()
+	c.tool(t, "configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", key+"="+value)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

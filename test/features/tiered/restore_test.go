@@ -1,0 +1,387 @@
+package tiered
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/tiered/backup"
+	"gregor/internal/tiered/restore"
+	"gregor/test/kit"
+	"gregor/test/kit/seaweed"
+	"gregor/test/kit/zookeeper"
+)
+
+// copiedEnd is where the copied records of a topic end after one offload.
+const copiedEnd = someSegments / perSegment * perSegment
+
+// startSingle starts a cluster of one node.
+func startSingle(t *testing.T, s store, settings ...string) *cluster {
+	c := &cluster{store: s}
+	c.add(t, 1, kit.Options{Env: s.env(), Extra: append([]string{s.url(), "remote.log.backup.interval.ms=200"}, settings...)})
+	return c
+}
+
+// tiered runs a command of gregor tiered, and demands an exit code and parts of the output.
+func (c *cluster) tiered(t *testing.T, code int, args string, want ...string) (stdout string) {
+	t.Helper()
+	all := slices.Concat(strings.Fields(args), []string{"--bootstrap-server", c.seed()}, c.toolLogin)
+	result := kit.Tool(kit.Context(t), t, "", "tiered", all...)
+	output := result.Stdout + result.Stderr
+	if result.Code != code {
+		t.Fatalf("gregor tiered %s ends with %d, want %d:\n%s", args, result.Code, code, output)
+	}
+	for _, text := range want {
+		if !strings.Contains(output, text) {
+			t.Errorf("gregor tiered %s does not say %q:\n%s", args, text, output)
+		}
+	}
+	return result.Stdout
+}
+
+// in returns the topic as another cluster should have it, with the records below an offset.
+func (p *topic) in(c *cluster, end int) *topic {
+	restored := &topic{t: p.t, c: c, name: p.name, began: p.began, records: slices.Clone(p.records[:end])}
+	restored.newProducer()
+	restored.admin = kadm.NewClient(restored.client)
+	return restored
+}
+
+func (p *topic) commit(group string, offset int64) {
+	p.t.Helper()
+	var offsets kadm.Offsets
+	offsets.Add(kadm.Offset{Topic: p.name, At: offset, LeaderEpoch: -1, Metadata: "of " + group})
+	kit.Eventually(p.t, func() error { return p.admin.CommitAllOffsets(kit.Context(p.t), group, offsets) })
+}
+
+func (p *topic) wantCommitted(group string, want int64) {
+	p.t.Helper()
+	offsets, err := p.admin.FetchOffsets(kit.Context(p.t), group)
+	must(p.t, err)
+	if got := offsets[p.name][0]; got.At != want || got.Metadata != "of "+group {
+		p.t.Errorf("group %s has committed %+v, want offset %d with its metadata", group, got, want)
+	}
+}
+
+// awaitBackup returns when some broker has saved all that happened before the call, and so have all others of its cluster.
+func (c *cluster) awaitBackup(t *testing.T) {
+	t.Helper()
+	asked := time.Now()
+	kit.Eventually(t, func() error {
+		paths, err := filepath.Glob(filepath.Join(c.store.dir, "gregor", "clusters", "*", "broker-*.json.gz"))
+		fresh := 0
+		for _, path := range paths {
+			content, _ := os.ReadFile(path)
+			if f, err := backup.Decode(content); err == nil && f.At.After(asked) {
+				fresh++
+			}
+		}
+		if fresh < len(c.brokers) {
+			return errors.Join(err, fmt.Errorf("%d of %d brokers have written a new backup", fresh, len(c.brokers)))
+		}
+		return nil
+	})
+}
+
+func (c *cluster) crash() {
+	for _, broker := range c.brokers {
+		broker.Kill()
+	}
+}
+
+// oldTopics are the topics of the cluster that is lost.
+type oldTopics struct {
+	orders   *topic // starts at ordersStart, and has groups
+	payments *topic // its copied records end inside a transaction that is committed, and one that is aborted
+}
+
+const (
+	ordersStart = 21
+	// settledPayments is the number of records before those transactions.
+	settledPayments = 4
+	abortedPayments = 2
+)
+
+func fillOldCluster(t *testing.T, c *cluster) oldTopics {
+	orders := c.newTopic(t, "orders", onlyFirst, "max.message.bytes=77777")
+	orders.offload()
+	orders.deleteBefore(ordersStart)
+	orders.commit("behind", 30)
+	orders.commit("ahead", someSegments)
+	kit.Eventually(t, func() error { return setShareStart(t, orders, "queue", 40) })
+	c.tool(t, "configs", "--alter", "--group", "queue", "--add-config", "share.isolation.level=read_committed")
+
+	payments := c.newTopic(t, "payments", onlyFirst)
+	payments.fill(settledPayments)
+	producer := c.client(t, append(smallBatches(payments.name), kgo.TransactionalID("cut"))...)
+	must(t, producer.BeginTransaction())
+	aborter := c.client(t, append(smallBatches(payments.name), kgo.TransactionalID("aborted"))...)
+	must(t, aborter.BeginTransaction())
+	kit.Produce(t, aborter, payments.newRecords(abortedPayments, "aborted")...)
+	committed := payments.newRecords(perSegment, "cut")
+	kit.Produce(t, producer, committed...)
+	payments.records = append(payments.records, committed...)
+	must(t, aborter.EndTransaction(kit.Context(t), kgo.TryAbort))
+	must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
+	payments.awaitOffset("the last copied offset", latestTiered, settledPayments)
+
+	c.newTopic(t, "local", onlyFirst, "remote.storage.enable=false", "local.retention.bytes=-2", "confluent.value.schema.validation=true")
+	c.awaitBackup(t)
+	return oldTopics{orders: orders, payments: payments}
+}
+
+func setShareStart(t *testing.T, p *topic, group string, offset int64) error {
+	req := kmsg.NewPtrAlterShareGroupOffsetsRequest()
+	req.GroupID = group
+	req.Topics = []kmsg.AlterShareGroupOffsetsRequestTopic{{
+		Topic:      p.name,
+		Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}},
+	}}
+	resp, err := req.RequestWith(kit.Context(t), p.client)
+	if err == nil && (resp.ErrorCode != 0 || resp.Topics[0].Partitions[0].ErrorCode != 0) {
+		err = fmt.Errorf("AlterShareGroupOffsets: %+v", resp)
+	}
+	return err
+}
+
+// TestRestore follows one store through a drill, a restore, and a restore of the restored cluster.
+func TestRestore(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	schemas := newRegistry(t)
+	lost := startSingle(t, s, "log.retention.hours=999", "log.roll.hours=1000", schemas.setting())
+	lost.newSchemasTopic(t, "int", "long")
+	schemas.wantID(t, "string", 3)
+	old := fillOldCluster(t, lost)
+	drill(t, s, old)
+	lost.crash()
+
+	second := startWithOwnController(t, s)
+	orders := restoreAfterLoss(t, second, old)
+	second.awaitBackup(t)
+	second.crash()
+
+	z := zookeeper.StartAny(t, "maxSessionTimeout=3600000")
+	schemas = newRegistry(t)
+	third := startSingle(t, s, schemas.setting(), "zookeeper.connect="+z.Connect, "zookeeper.session.timeout.ms=3600000")
+	third.tiered(t, 1, "restore --execute", "needs 2 brokers", "Nothing was restored")
+	third.tiered(t, 0, "restore --execute --replication-factor 1")
+	again := orders.in(third, 2*copiedEnd)
+	again.wantRecordsFrom(ordersStart)
+	again.wantCommitted("behind", 70)
+	schemas.wantID(t, "double", 300_004)
+	schemas.wantID(t, "string", 3)
+	schemas.wantID(t, "long", 2)
+}
+
+// drill: beside a cluster that runs, a restore only reads. Nothing that the new cluster does changes the store.
+func drill(t *testing.T, s store, old oldTopics) {
+	c := startSingle(t, s, "schema.registry.topic=other")
+	c.tiered(t, 1, "restore", "Restart them with schema.registry.topic=_schemas")
+	c.tiered(t, 1, "restore --execute --no-schemas", "still runs", "--read-only")
+	c.tiered(t, 1, "restore --topic order", "no topic order")
+	c.tiered(t, 0, "restore --execute --read-only --no-schemas --topic orders", "Restored 1 topic")
+	orders := old.orders.in(c, copiedEnd)
+	orders.wantRecordsFrom(ordersStart)
+	orders.fill(someSegments)
+	_, err := orders.admin.DeleteTopic(kit.Context(t), orders.name)
+	must(t, err)
+	c.tiered(t, 1, "check --delete-orphans --execute --older-than 0s --unknown-topics", "nothing was deleted")
+	must(t, c.broker(1).Stop())
+	old.orders.c.tiered(t, 0, "check", "Missing segments: 0. Damaged: 0. Gaps: 0. Orphans: 0.")
+}
+
+func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
+	var plan restore.Plan
+	must(t, json.Unmarshal([]byte(c.tiered(t, 0, "restore --output json")), &plan))
+	if len(plan.Topics) != 2 || plan.Executed || len(plan.Skipped) != 1 || plan.Skipped[0].Reason != restore.SkippedLocal {
+		t.Fatalf("the plan is %+v, want two topics, and the one without tiering left out", plan)
+	}
+	if p := plan.Topics[0].Partitions[0]; p.Start != ordersStart || p.End != copiedEnd || p.Missing != someSegments-copiedEnd {
+		t.Errorf("the plan for orders is %+v, want the offsets %d to %d, and the rest missing", p, ordersStart, copiedEnd)
+	}
+
+	c.tiered(t, 0, "restore --execute --replication-factor 2 --local-topics", "Restored 3 topics and the schemas", "Aborted: 1 transaction", "Committed again: 1",
+		"began at offset 4 is aborted", "began at offset 6 is committed without the records that it had from offset 14 on")
+	c.tiered(t, 0, "restore --execute", "nothing to restore")
+	if got := c.tool(t, "configs", "--describe", "--topic", "local"); !strings.Contains(got, "confluent.value.schema.validation=true") {
+		t.Errorf("a topic has lost its schema validation in a cluster that serves no registry:\n%s", got)
+	}
+	orders := old.orders.in(c, copiedEnd)
+	orders.wantCommitted("behind", 30)
+	orders.wantCommitted("ahead", copiedEnd)
+	if got := c.tool(t, "share-groups", "--describe", "--group", "queue", "--offsets"); !strings.Contains(got, " 40 ") {
+		t.Errorf("the share group does not start at 40:\n%s", got)
+	}
+	if got := c.tool(t, "configs", "--describe", "--group", "queue"); !strings.Contains(got, "share.isolation.level=read_committed") {
+		t.Errorf("the share group would get aborted records:\n%s", got)
+	}
+	settings := c.tool(t, "configs", "--describe", "--topic", orders.name)
+	for _, want := range []string{"max.message.bytes=77777", "retention.ms=3596400000", "retention.bytes=-1", "segment.ms=3600000000"} {
+		if !strings.Contains(settings, "  "+want) {
+			t.Errorf("orders lacks %s, which it had itself or from the old brokers:\n%s", want, settings)
+		}
+	}
+
+	// New producers must not pass for old ones, and the open transaction must not hold consumers up.
+	payments := old.payments.in(c, perSegment-abortedPayments)
+	payments.fill(2)
+	kit.SameRecords(t, payments.records, payments.read(kgo.FetchIsolationLevel(kgo.ReadCommitted())))
+	if id := payments.records[perSegment-abortedPayments].ProducerID; id < 10_000 {
+		t.Errorf("a new producer has the id %d, which the old cluster may have given out", id)
+	}
+
+	// A follower has continued at the same place as its leader, and the cluster goes on copying.
+	topics, err := orders.admin.ListTopics(kit.Context(t), orders.name)
+	must(t, err)
+	replicas := topics[orders.name].Partitions[0].Replicas
+	orders.reassign(replicas[1], 6-replicas[0]-replicas[1])
+	orders.offload()
+	orders.wantRecordsFrom(ordersStart)
+	orders.commit("behind", 70)
+	c.tiered(t, 0, "check --verify", "Orphans: 0")
+	return orders
+}
+
+// TestRestoreFromSegmentsAlone: a bucket of Apache Kafka has neither a claim nor a backup.
+func TestRestoreFromSegmentsAlone(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst)
+	old.offload()
+	lost.crash()
+	must(t, os.RemoveAll(filepath.Join(s.dir, "gregor")))
+	missing := objectOf(t, old, perSegment, ".log")
+	away := filepath.Join(t.TempDir(), "away")
+	must(t, os.Rename(missing, away))
+
+	c := startSingle(t, s, "log.retention.ms=1000")
+	c.tiered(t, 1, "restore --execute", "--with-gaps", "--after-gaps", "Nothing was restored")
+	c.tiered(t, 0, "restore --after-gaps", "only segments", "lacks the offsets 14 to 27, so it starts after them", "No cluster has claimed")
+	c.tiered(t, 1, "restore --execute --set retention.ms=soon", "does not accept topic events")
+	c.tiered(t, 0, "restore --execute --with-gaps", "Restored 1 topic")
+	events := old.in(c, copiedEnd)
+	events.wantOffset("the start", earliest, 0)
+	events.wantOffset("the end", latest, copiedEnd)
+	events.awaitFetch(1, 0)
+	events.awaitFetch(1, 2*perSegment)
+	c.tiered(t, 1, "check", "gap      events-0, offsets 14 to 27", "give the records up")
+	must(t, os.Rename(away, missing))
+	c.tiered(t, 1, "check", "The orphans may have their records")
+}
+
+// TestRestoreWaitsForAnUnfinishedCopyOfTheBucket: segments that arrive after a restore would be lost.
+func TestRestoreWaitsForAnUnfinishedCopyOfTheBucket(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst, "retention.ms=-1")
+	old.offload()
+	lost.awaitBackup(t)
+	lost.crash()
+
+	c := startSingle(t, s)
+	away := filepath.Join(t.TempDir(), "away")
+	for offsets, path := range map[string]string{
+		"0 to 13":  objectOf(t, old, 0, ".rsm-manifest"),
+		"42 to 55": objectOf(t, old, copiedEnd-perSegment, ".log"),
+		"0 to 55":  filepath.Dir(objectOf(t, old, 0, ".log")),
+	} {
+		must(t, os.Rename(path, away))
+		c.tiered(t, 1, "restore --execute", "lacks the offsets "+offsets, "Nothing was restored")
+		c.tiered(t, 0, "restore --with-gaps", "lacks the offsets "+offsets)
+		must(t, os.Rename(away, path))
+	}
+	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
+	old.in(c, copiedEnd).wantRecordsFrom(0)
+}
+
+// TestRestoreGoesOnAfterAFailure: a restore that has not ended serves no producer, survives a restart and the deletion of its topic,
+// and ends when it is repeated.
+func TestRestoreGoesOnAfterAFailure(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst)
+	old.offload()
+	old.commit("early", 30)
+	lost.newSchemasTopic(t, "int", "long")
+	lost.awaitBackup(t)
+	lost.crash()
+	lostAt := time.Now()
+
+	c := startSingle(t, s)
+	c.tiered(t, 0, "restore --set retention.ms=60000", "56 of the 56 offsets", "will delete them")
+	refuseOtherSchemas(t, c)
+	other := c.newTopic(t, "other", onlyFirst, "remote.storage.enable=false", "local.retention.bytes=-2")
+	other.fill(2)
+	member := c.client(t, kgo.ConsumerGroup("early"), kgo.ConsumeTopics(other.name))
+	must(t, member.PollFetches(kit.Context(t)).Err())
+	c.tiered(t, 1, "restore --execute", `group "early": it has members`)
+	onlyTiering := []kadm.AlterConfig{{Name: "remote.storage.enable", Value: new("true")}}
+	altered, err := other.admin.AlterTopicConfigsState(kit.Context(t), onlyTiering, old.name)
+	must(t, err)
+	if !strings.Contains(altered[0].ErrMessage, "is being restored") {
+		t.Errorf("a request that replaces all settings gets %+v, want it refused", altered[0])
+	}
+	if err := old.in(c, 0).alter("remote.log.restore=done"); err == nil {
+		t.Fatal("the restore can be ended by hand, although a group lacks its offsets")
+	}
+	_, err = other.admin.DeleteTopic(kit.Context(t), old.name)
+	must(t, err)
+	c.tiered(t, 1, "restore --execute", `group "early": it has members`)
+	member.Close()
+
+	c.crash()
+	c.broker(1).Restart(t)
+	c.tiered(t, 0, "check", "The restore of topic events has not ended")
+	c.awaitBackup(t)
+	var plan restore.Plan
+	must(t, json.Unmarshal([]byte(c.tiered(t, 0, "restore --execute --output json")), &plan))
+	if !plan.Executed || plan.Schemas != nil || !plan.Topics[0].Begun || plan.BackupAt.IsZero() || plan.BackupAt.After(lostAt) {
+		t.Errorf("the plan is %+v, want it to end what was begun, from a backup of before %v", plan, lostAt)
+	}
+	events := old.in(c, copiedEnd)
+	events.fill(2)
+	events.wantRecordsFrom(0)
+	events.wantCommitted("early", 30)
+}
+
+// TestRestoreOnS3WithTLSAndACLs uses S3, and brokers that may only act as brokers.
+func TestRestoreOnS3WithTLSAndACLs(t *testing.T) {
+	kit.SoakOnly(t)
+	onlyOurs(t)
+	s3 := seaweed.Start(t)
+	lost := startSecured(t, s3)
+	lost.newSchemasTopic(t, "int")
+	old := lost.newTopic(t, "secret", firstTwo)
+	old.offload()
+	old.commit("readers", 30)
+
+	c := startSecured(t, s3)
+	properties := filepath.Join(t.TempDir(), "store.properties")
+	must(t, os.WriteFile(properties, []byte(strings.Join(c.store.pluginSettings(), "\n")), 0o600))
+	kit.Eventually(t, func() error {
+		if plan := c.tiered(t, 0, "restore --config "+properties); !strings.Contains(plan, "those of 1 group") {
+			return errors.New(plan)
+		}
+		return nil
+	})
+	lost.crash()
+	c.tiered(t, 0, "restore --execute --config "+properties, "Restored 1 topic and the schemas")
+	restored := old.in(c, copiedEnd)
+	restored.wantRecordsFrom(0)
+	restored.wantCommitted("readers", 30)
+	c.tiered(t, 0, "check --verify --config "+properties, "4 segments read")
+}

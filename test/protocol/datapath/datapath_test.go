@@ -1,0 +1,185 @@
+// Package datapath produces, fetches, looks for offsets and deletes records in every version of every request, and compares
+// the answers with those of Apache Kafka 4.4.0, which are in testdata. The soak starts Apache Kafka and compares its
+// answers with testdata too. To write testdata anew:
+//
+//	GREGOR_INTEROP=1 go test ./test/protocol/datapath -run Recordings -rewrite
+package datapath
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"gregor/test/kit"
+	"gregor/test/kit/reference"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write Apache Kafka's answers to testdata")
+
+// referenceEnv is the address of an Apache Kafka that runs already; else the tests start one.
+const referenceEnv = "KAFKA_REFERENCE_BOOTSTRAP"
+
+func TestMain(m *testing.M) { kit.Main(m) }
+
+// settings are those of both brokers: coordinators of few partitions are ready sooner.
+var settings = []string{
+	"offsets.topic.num.partitions=1",
+	"transaction.state.log.num.partitions=1",
+}
+
+func TestSameAnswersAsKafka(t *testing.T) {
+	addr := kit.Start(t, kit.Options{Ours: true, Extra: settings}).Addr
+	expected, allUsed := ofOne.use()
+	whole := playAll(t, addr, func(t *testing.T, file, got string) {
+		compare(t, file, "ours", got, expected)
+	})
+	if whole {
+		allUsed(t)
+	}
+}
+
+// TestRecordings shows that Apache Kafka still answers as testdata says.
+func TestRecordings(t *testing.T) {
+	skipRecordings(t)
+	t.Parallel() // Java takes its time to start
+	playAll(t, apache(t), recorded)
+}
+
+// skipRecordings leaves a test to the soak that only compares Apache Kafka with its own recorded answers.
+func skipRecordings(t *testing.T) {
+	t.Helper()
+	if !*rewrite {
+		kit.SoakOnly(t)
+	}
+}
+
+// recorded compares Apache Kafka's answers with the file, or writes them there.
+func recorded(t *testing.T, file, got string) {
+	t.Helper()
+	if !*rewrite {
+		compare(t, file, "now", got, func(line string) string { return line })
+	} else if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// apache is the address of an Apache Kafka broker.
+func apache(t *testing.T) string {
+	t.Helper()
+	if addr := os.Getenv(referenceEnv); addr != "" {
+		return addr
+	}
+	k := kafka(t)
+	dir := t.TempDir()
+	node, err := k.StartNode(t.Context(), reference.NodeOptions{Dir: dir, DataDir: filepath.Join(dir, "data"), Port: kit.FreePort(t), NodeID: 1, Extra: settings})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(node.Kill)
+	return node.Addr
+}
+
+// kafka is the release to start; the test is skipped if it is not asked for.
+func kafka(t *testing.T) *reference.Kafka {
+	t.Helper()
+	if os.Getenv("GREGOR_INTEROP") == "" {
+		t.Skipf("run make interop, or set %s to the address of an Apache Kafka %s broker", referenceEnv, reference.Version)
+	}
+	k, err := reference.Fetch(t.Context(), reference.Version)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return k
+}
+
+// playAll plays the scenes and gives their answers to done. whole is false if some were left out with -run.
+func playAll(t *testing.T, addr string, done func(t *testing.T, file, got string)) (whole bool) {
+	t.Helper()
+	played := 0
+	run := fmt.Sprintf("run%d-", time.Now().UnixNano())
+	newScript(t, addr, "", run).warmUp()
+	for _, sc := range scenes {
+		t.Run(sc.name, func(t *testing.T) {
+			s := newScript(t, addr, sc.name, run)
+			sc.play(s)
+			done(t, filepath.Join("testdata", sc.name+".txt"), s.text.String())
+			played++
+		})
+	}
+	return played == len(scenes)
+}
+
+// compare shows the lines that one of them has and the other has not, after recorded lines went through change.
+func compare(t *testing.T, file, who, got string, change func(string) string) {
+	t.Helper()
+	recorded, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want, have := eachVersion(string(recorded)), eachVersion(got)
+	for i := range want {
+		want[i] = change(want[i])
+	}
+	if slices.Equal(want, have) {
+		return
+	}
+	var lines []string
+	only := func(who string, some, others []string) {
+		for _, line := range some {
+			if !slices.Contains(others, line) {
+				lines = append(lines, fmt.Sprintf("%-5s %s", who, line))
+			}
+		}
+	}
+	only("kafka", want, have)
+	only(who, have, want)
+	if len(lines) == 0 {
+		lines = append([]string{"the same lines in another order"}, have...)
+	}
+	// Most of what is wrong is wrong in many versions.
+	slices.SortStableFunc(lines, func(a, b string) int { return strings.Compare(step(a), step(b)) })
+	if len(lines) > shown {
+		lines = append(lines[:shown], fmt.Sprintf("and %d lines more", len(lines)-shown))
+	}
+	t.Errorf("%s:\n%s", file, strings.Join(lines, "\n"))
+}
+
+// shown is how many lines of a comparison are shown.
+const shown = 60
+
+// step is what a line says after its version, up to the answer.
+func step(line string) string {
+	_, line, _ = strings.Cut(line, " v")
+	_, line, _ = strings.Cut(line, " ")
+	line, _, _ = strings.Cut(line, ":")
+	return line
+}
+
+// eachVersion writes a line that begins with "v3-7" as five lines, one after the other by version.
+func eachVersion(text string) (lines []string) {
+	byVersion := map[int][]string{}
+	last := 0
+	for line := range strings.Lines(text) {
+		versions, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
+		first, to, several := strings.Cut(strings.TrimPrefix(versions, "v"), "-")
+		from, _ := strconv.Atoi(first)
+		until := from
+		if several {
+			until, _ = strconv.Atoi(to)
+		}
+		for v := from; v <= until; v++ {
+			byVersion[v] = append(byVersion[v], fmt.Sprintf("v%d %s", v, rest))
+		}
+		last = max(last, until)
+	}
+	for v := range last + 1 {
+		lines = append(lines, byVersion[v]...)
+	}
+	return lines
+}

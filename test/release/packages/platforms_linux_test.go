@@ -1,0 +1,68 @@
+package packages
+
+import (
+	"debug/macho"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"gregor/test/kit"
+)
+
+// Older versions of Wine cannot run programs of current Go, so the tests have their own, in a root directory of Debian 13.
+var debianWithWine = shared("wine.tar", `root=$2/debian-trixie-wine.tar
+	if [ ! -f "$root" ]; then
+		mkdir -p "$2"
+		mmdebstrap --quiet --variant=essential --include=wine,wine64 trixie "$root.$$.tar"
+		mv "$root.$$.tar" "$root"
+	fi
+	ln -s "$root" wine.tar`)
+
+// beginPlatform does not make the test parallel: an emulated tutorial needs the processors for itself.
+func beginPlatform(t *testing.T) {
+	if os.Getenv("GREGOR_PLATFORMS") == "" {
+		t.Skip("run make platforms")
+	}
+}
+
+// The archive for arm64 plays the tutorial under qemu.
+func TestPlatformARM64(t *testing.T) {
+	beginPlatform(t)
+	dir := t.TempDir()
+	out := host(t, dir, `tar --strip-components=1 -xf "$1"; unshare --map-root-user --mount --net "$2" bin/gregor tutorial`,
+		artifact(t, dist(), "-linux-arm64.tar.gz"), filepath.Join(kit.Root(), "test", "release", "packages", "testdata", "with-qemu"))
+	kit.AwaitMatch(t, func() string { return out }, "Every outcome is as the tutorial says")
+}
+
+// The archives for macOS cannot be run here. Their scripts must lead to a program for the right processor.
+func TestPlatformMacOS(t *testing.T) {
+	beginPlatform(t)
+	for arch, want := range map[string]macho.Cpu{"amd64": macho.CpuAmd64, "arm64": macho.CpuArm64} {
+		dir := t.TempDir()
+		host(t, dir, `tar --strip-components=1 -xf "$1"; test -x bin/gregor; ls config/server.properties THIRD_PARTY_LICENSES`,
+			artifact(t, dist(), "-darwin-"+arch+".tar.gz"))
+		program, err := macho.Open(filepath.Join(dir, "bin", "kafka-topics.sh"))
+		check(t, err)
+		if program.Cpu != want {
+			t.Errorf("the archive for %s has a program for %v", arch, program.Cpu)
+		}
+		check(t, program.Close())
+	}
+}
+
+// The archive for Windows passes each case of testdata/windows under Wine.
+func TestPlatformWindows(t *testing.T) {
+	beginPlatform(t)
+	m := newMachine(t, "windows", debianWithWine(t))
+	m.env = append(m.env, "HOME=/root", "WINEDEBUG=-all", "WINEDLLOVERRIDES=mscoree=;mshtml=")
+	host(t, m.root, `unzip -q "$1"; mv gregor-* "my gregor"`, artifact(t, dist(), "-windows-amd64.zip"))
+	m.write("/windows", read(t, "testdata/windows"))
+	m.sh("wineboot --init; wineserver --wait")
+	for _, name := range []string{"tutorial", "stop", "up", "topic_names", "open_directory", "reset", "links", "clone"} {
+		t.Run(name, func(t *testing.T) {
+			same := *m
+			same.t = t
+			same.sh("/windows "+name, "(?m)^passed$")
+		})
+	}
+}

@@ -1,0 +1,50 @@
+// Package mutants checks the tests: it puts a known mistake into the program, and a test must notice it. The mistakes
+// are in this package's tests, and those for the simulations in test/sim and test/sim/nodes. The sources stay as they are, because
+// the go command gets the changed files as an overlay. A build takes much longer than a test, so one build has all mistakes, and
+// an environment variable switches one of them on.
+//
+//	go test ./test/source/mutants                                   # each mutation still fits the source, and its test exists
+//	go test ./test/source/mutants -run TestMutants -mutants         # play all of them
+//	go test ./test/source/mutants -run TestMutants/NAME -mutants -v # play one, and show how its test fails
+package mutants
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// Mutant is one mistake. It has several changes if the program has several guards against the fault.
+type Mutant struct {
+	Name    string
+	Changes []Change
+}
+
+// Change replaces a text in a function or a variable of the program.
+type Change struct {
+	File     string // below internal, with slashes
+	Old, New string // Old is there exactly once
+}
+
+// apply returns the files that the mutant changes, by their paths.
+func (m Mutant) apply(root string) (before, after map[string]string, err error) {
+	before = map[string]string{}
+	after = map[string]string{}
+	for _, c := range m.Changes {
+		path := filepath.Join(root, "internal", filepath.FromSlash(c.File))
+		if before[path] == "" {
+			content, err := os.ReadFile(path)
+			if err != nil {
+				return nil, nil, err
+			}
+			before[path] = strings.ReplaceAll(string(content), "\r\n", "\n")
+			after[path] = before[path]
+		}
+		if n := strings.Count(after[path], c.Old); n != 1 {
+			return nil, nil, fmt.Errorf("the mutation no longer fits: internal/%s has this text %d times, want once: %s", c.File, n, c.Old)
+		}
+		after[path] = strings.Replace(after[path], c.Old, c.New, 1)
+	}
+	return before, after, nil
+}

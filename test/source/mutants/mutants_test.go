@@ -1,0 +1,77 @@
+package mutants
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var play = flag.Bool("mutants", false, "build the program with each mutation, and run the test that must notice it")
+
+const root = "../../.."
+
+// mutation is a mistake that somebody could make, and the test that must notice it.
+type mutation struct {
+	name     string
+	file     string // below internal
+	old, new string // old is there exactly once
+	pkg      string // of the test, below the module
+	test     string
+}
+
+var mutations = slices.Concat(balancing, backups, durability, folders, outages, ownership, permissions, protection, remoteData, resumption, schemas, toControllers, trash)
+
+func allMutants() (all []Mutant) {
+	for _, m := range mutations {
+		all = append(all, Mutant{Name: m.name, Changes: []Change{{File: m.file, Old: m.old, New: m.new}}})
+	}
+	return all
+}
+
+// Each mutation has a name of its own, still fits the source, and names a test that exists.
+func TestMutationsFit(t *testing.T) {
+	if _, err := WithSwitches(root, allMutants()); err != nil {
+		t.Error(err)
+	}
+	for _, m := range mutations {
+		if !hasTest(t, m.pkg, m.test) {
+			t.Errorf("%s: package %s has no test %s", m.name, m.pkg, m.test)
+		}
+	}
+}
+
+func hasTest(t *testing.T, pkg, test string) bool {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(root, pkg, "*_test.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.ContainsFunc(files, func(file string) bool {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Contains(string(source), "\nfunc "+test+"(t *testing.T)")
+	})
+}
+
+// With each mutation the program builds, and the test that the mutation names fails.
+func TestMutants(t *testing.T) {
+	if !*play {
+		t.Skip("needs -mutants")
+	}
+	program := NewProgram(t, root, allMutants())
+	for _, m := range mutations {
+		t.Run(m.name, func(t *testing.T) {
+			t.Parallel()
+			output, passed := program.Test(t, m.name, m.pkg, "-test.run=^"+m.test+"$")
+			if passed {
+				t.Fatalf("%s of %s passes although internal/%s has\n\t%s\nin place of\n\t%s", m.test, m.pkg, m.file, m.new, m.old)
+			}
+			t.Log(output)
+		})
+	}
+}
