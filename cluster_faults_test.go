@@ -27,7 +27,7 @@ import (
 func inject(t *testing.T, c *gregor.Cluster, f gregor.Fault) *gregor.Injection {
 	t.Helper()
 	i, err := c.Inject(f)
-	must(t, err)
+	kit.Must(t, err)
 	return i
 }
 
@@ -39,7 +39,7 @@ func awaitHit(t *testing.T, i *gregor.Injection) {
 func leaderOf(t *testing.T, c *gregor.Cluster) *gregor.Node {
 	t.Helper()
 	n, err := c.Leader(kit.Context(t), topic, 0)
-	must(t, err)
+	kit.Must(t, err)
 	return n
 }
 
@@ -91,7 +91,7 @@ func TestDelay(t *testing.T) {
 			t.Error("the producer was answered during the delay")
 		}
 		held.Remove()
-		must(t, <-done)
+		kit.Must(t, <-done)
 		if (r.Offset < other) != response {
 			t.Errorf("delay of the response %v: offset %d, and a later record has %d", response, r.Offset, other)
 		}
@@ -121,11 +121,11 @@ func TestKillIsNoCleanStop(t *testing.T) {
 	if _, err := net.Dial("tcp", n.Addr()); !neterr.IsRefused(err) {
 		t.Errorf("a connection to a killed node: %v", err)
 	}
-	must(t, n.Start(kit.Context(t)))
+	kit.Must(t, n.Start(kit.Context(t)))
 	if offset := produce(t, cl); offset != 1 {
 		t.Errorf("the second record has offset %d", offset)
 	}
-	must(t, n.Stop())
+	kit.Must(t, n.Stop())
 	if len(marks()) < 2 {
 		t.Errorf("Stop left only %v", marks())
 	}
@@ -157,7 +157,7 @@ func TestKillsUnderLoadLoseNothing(t *testing.T) {
 	}
 	controller := func() []*gregor.Node {
 		n, err := c.Controller(kit.Context(t))
-		must(t, err)
+		kit.Must(t, err)
 		return []*gregor.Node{n}
 	}
 	for _, choose := range []func() []*gregor.Node{controller, func() []*gregor.Node { return []*gregor.Node{leaderOf(t, c)} }, c.Nodes} {
@@ -169,12 +169,12 @@ func TestKillsUnderLoadLoseNothing(t *testing.T) {
 		if len(victims) == 1 {
 			progress()
 		}
-		must(t, c.Start(kit.Context(t)))
-		must(t, c.Settle(kit.Context(t)))
+		kit.Must(t, c.Start(kit.Context(t)))
+		kit.Must(t, c.Settle(kit.Context(t)))
 	}
 	progress()
 	stop.Store(true)
-	must(t, <-done)
+	kit.Must(t, <-done)
 	for i, r := range kit.ReadPartition(t, c.Node(1).Addr(), topic, 0, sent.Load()) {
 		if string(r.Value) != strconv.Itoa(i) {
 			t.Fatalf("record %d is %s", i, r.Value)
@@ -192,7 +192,7 @@ func TestIsolatedLeaderLosesUnreplicatedRecords(t *testing.T) {
 	old := leaderOf(t, c)
 	old.Isolate()
 	lost := produce(t, careless)
-	must(t, c.Settle(kit.Context(t)))
+	kit.Must(t, c.Settle(kit.Context(t)))
 	if offset := produce(t, connect(t, c, kgo.SeedBrokers(leaderOf(t, c).Addr()))); offset != lost {
 		t.Errorf("the isolated leader wrote offset %d, and the new one goes on at %d", lost, offset)
 	}
@@ -201,14 +201,14 @@ func TestIsolatedLeaderLosesUnreplicatedRecords(t *testing.T) {
 	ask := func(ctx context.Context) error {
 		return errorOf(direct.SeedBrokers()[0].Request(ctx, kmsg.NewPtrMetadataRequest()))
 	}
-	must(t, ask(kit.Context(t)))
+	kit.Must(t, ask(kit.Context(t)))
 	old.Disconnect()
 	if err := ask(briefly(t)); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a request to a disconnected node: %v", err)
 	}
 	old.Reconnect()
-	must(t, c.Settle(kit.Context(t)))
-	must(t, kit.Whole(kit.Context(t), kadm.NewClient(connect(t, c, kgo.SeedBrokers(old.Addr()))), 3))
+	kit.Must(t, c.Settle(kit.Context(t)))
+	kit.Must(t, kit.Whole(kit.Context(t), kadm.NewClient(connect(t, c, kgo.SeedBrokers(old.Addr()))), 3))
 }
 
 func TestFullDisk(t *testing.T) {
@@ -219,10 +219,10 @@ func TestFullDisk(t *testing.T) {
 	n.FillDisk()
 	wantError(t, cl.ProduceSync(kit.Context(t), kgo.StringRecord("x")).FirstErr(), kerr.KafkaStorageError.Message)
 	n.Kill()
-	must(t, n.Start(kit.Context(t)))
+	kit.Must(t, n.Start(kit.Context(t)))
 	reader := connect(t, c, kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(topic))
-	must(t, reader.PollFetches(kit.Context(t)).Err())
-	must(t, reader.CommitUncommittedOffsets(kit.Context(t)))
+	kit.Must(t, reader.PollFetches(kit.Context(t)).Err())
+	kit.Must(t, reader.CommitUncommittedOffsets(kit.Context(t)))
 	n.FreeDisk()
 	if offset := produce(t, connect(t, c)); offset != 1 {
 		t.Errorf("the second accepted record has offset %d", offset)
@@ -235,10 +235,10 @@ func TestNodeWithNewDiskCatchesUp(t *testing.T) {
 	produce(t, connect(t, c))
 	n := leaderOf(t, c)
 	n.Kill()
-	must(t, c.Settle(kit.Context(t)))
-	must(t, os.RemoveAll(n.Dir()))
-	must(t, n.Start(kit.Context(t)))
-	must(t, c.Settle(kit.Context(t)))
+	kit.Must(t, c.Settle(kit.Context(t)))
+	kit.Must(t, os.RemoveAll(n.Dir()))
+	kit.Must(t, n.Start(kit.Context(t)))
+	kit.Must(t, c.Settle(kit.Context(t)))
 	if info, err := os.Stat(filepath.Join(n.Dir(), topic+"-0", "00000000000000000000.log")); err != nil || info.Size() == 0 {
 		t.Errorf("the replica has no records: %v", err)
 	}
@@ -268,8 +268,8 @@ func TestClientsOfAWaitingNodeAreServedLater(t *testing.T) {
 	halfway.Write(frame[:7])
 	doctor.Ask(3, &kmsg.ApiVersionsRequest{ClientSoftwareName: health.DoctorSoftware, ClientSoftwareVersion: "1"})
 
-	must(t, c.Node(2).Start(kit.Context(t)))
-	must(t, kit.Receive(t, "the start of the node that has waited", started))
+	kit.Must(t, c.Node(2).Start(kit.Context(t)))
+	kit.Must(t, kit.Receive(t, "the start of the node that has waited", started))
 	halfway.Write(frame[7:])
 	silent.Send(versions)
 	for name, conn := range map[string]*kit.Conn{"pipelining": pipelining, "halfway": halfway, "silent": silent} {

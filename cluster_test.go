@@ -28,13 +28,6 @@ import (
 
 const topic = "orders"
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func wantError(t *testing.T, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
@@ -110,14 +103,14 @@ func TestClusterStartsAgainOnItsDirectory(t *testing.T) {
 	produce(t, connect(t, first))
 	_, err := gregor.StartCluster(kit.Context(t), config)
 	wantError(t, err, "is held by")
-	must(t, first.Close())
+	kit.Must(t, first.Close())
 	wantError(t, first.Start(t.Context()), "closed")
 	_, err = gregor.StartCluster(kit.Context(t), gregor.ClusterConfig{Dir: config.Dir, Nodes: 5})
 	wantError(t, err, "has the data of 3 nodes")
 
 	cl := connect(t, startCluster(t, config))
 	m, err := kadm.NewClient(cl).BrokerMetadata(kit.Context(t))
-	must(t, err)
+	kit.Must(t, err)
 	if m.Cluster != first.ClusterID() || len(m.Brokers) != 3 || m.Brokers[0].Rack != nil || m.Brokers[1].Rack == nil {
 		t.Errorf("cluster %s became %+v", first.ClusterID(), m)
 	}
@@ -149,7 +142,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // the collector would close forgotten files
 	l, err := net.Listen("tcp", "127.0.0.1:0")       // the runtime opens descriptors of its own with the first socket
-	must(t, err)
+	kit.Must(t, err)
 	defer l.Close()
 	descriptors := func() int {
 		list, _ := os.ReadDir("/dev/fd")
@@ -160,8 +153,8 @@ func TestCloseLeavesNothing(t *testing.T) {
 	c := startCluster(t, gregor.ClusterConfig{TLS: true})
 	cl := connect(t, c, kgo.ConsumerGroup("readers"), kgo.ConsumeTopics(topic))
 	produce(t, cl)
-	must(t, cl.PollFetches(kit.Context(t)).Err())
-	must(t, cl.LeaveGroupContext(kit.Context(t)))
+	kit.Must(t, cl.PollFetches(kit.Context(t)).Err())
+	kit.Must(t, cl.LeaveGroupContext(kit.Context(t)))
 	held := inject(t, c, gregor.Fault{API: "Produce", Delay: time.Hour})
 	cl.Produce(t.Context(), kgo.StringRecord("held"), nil)
 	awaitHit(t, held)
@@ -173,7 +166,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	starting := make(chan error)
 	go func() { starting <- c.Node(1).Start(t.Context()) }()
 	wantError(t, errorOf(c.Leader(briefly(t), "missing", 0)), "2 of 3 nodes")
-	must(t, c.Close())
+	kit.Must(t, c.Close())
 	if <-starting == nil {
 		t.Error("a node started in a closed cluster")
 	}

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,7 +45,7 @@ func (b *broker) start() (err error) {
 		return err
 	}
 	req := kmsg.NewPtrBrokerRegistrationRequest()
-	req.BrokerID, req.ClusterID, req.IncarnationID = b.id, b.c.id, metadata.NewUUID()
+	req.BrokerID, req.ClusterID, req.IncarnationID = b.id, b.c.id, ident.NewUUID()
 	req.Rack, req.LogDirs = &b.rack, [][16]byte{b.dir}
 	req.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "127.0.0.1", Port: uint16(b.listener.Addr().(*net.TCPAddr).Port)}}
 	for name, r := range controller.SupportedFeatures() {

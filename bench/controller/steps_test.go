@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,7 +27,7 @@ const (
 
 func (c *cluster) registerAll() {
 	for i := range c.brokers {
-		c.all = append(c.all, &broker{c: c, id: firstBrokerID + int32(i), rack: fmt.Sprint("rack-", i%c.racks), dir: metadata.NewUUID(), link: c.newLink()})
+		c.all = append(c.all, &broker{c: c, id: firstBrokerID + int32(i), rack: fmt.Sprint("rack-", i%c.racks), dir: ident.NewUUID(), link: c.newLink()})
 	}
 	c.measure("all brokers register", func() { c.must(inParallel(c.all, (*broker).start)) })
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/config"
 	"gregor/internal/node"
 	"gregor/internal/storage/objstore"
@@ -82,7 +83,7 @@ func start(t *testing.T) *broker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	disk := unsynced{vfs.NewMem(time.Now)}
+	disk := unsynced{vfstest.NewMem(time.Now)}
 	hooks := node.Hooks{Disk: func(vfs.FS) vfs.FS { return disk }}
 	n, err := node.Start(kit.Context(t), node.Options{Config: values, Hooks: hooks, Store: objstore.NewMemory()})
 	if err != nil {

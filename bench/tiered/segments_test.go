@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -80,7 +81,7 @@ func (n *node) inventSegments(t *testing.T, partitions int) {
 	}
 	producer := kit.Client(t, n.Addr, kgo.DefaultProduceTopic(tiered.MetadataTopic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
-	invented := tiered.Partition{Topic: "invented", TopicID: metadata.NewUUID()}
+	invented := tiered.Partition{Topic: "invented", TopicID: ident.NewUUID()}
 	for ; partitions > 0; invented.Index++ {
 		target := catalog.PartitionFor(invented, metadataPartitions)
 		if slices.Contains(followed, target) {
@@ -103,7 +104,7 @@ func segmentRecords(t *testing.T, p tiered.Partition, target int32) []*kgo.Recor
 	for i := range int64(segmentsEach) {
 		first := i * offsetsEach
 		segment := tiered.Segment{
-			Partition: p, ID: metadata.NewUUID(), First: first, Last: first + offsetsEach - 1, MaxTimestamp: nowMs + i, Size: 1 << 30,
+			Partition: p, ID: ident.NewUUID(), First: first, Last: first + offsetsEach - 1, MaxTimestamp: nowMs + i, Size: 1 << 30,
 			Epochs: []log.EpochStart{{Epoch: int32(i / 100), Start: first}},
 			State:  tiered.CopyStarted, Broker: 1, EventMs: nowMs + i,
 		}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/broker/protocol"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -189,7 +189,7 @@ func (p *produceState) check(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReques
 	if err != nil {
 		return nil, nil, err
 	}
-	if protocol.IsInternal(part.Topic()) && p.request.ClientID != adminClientID {
+	if ident.IsInternal(part.Topic()) && p.request.ClientID != adminClientID {
 		return nil, nil, kerr.InvalidTopicException
 	}
 	if len(p.openings) > 0 && batch.IsTransactional() && (p.openings[0].ProducerID != batch.ProducerID() || p.openings[0].ProducerEpoch != batch.ProducerEpoch()) {

@@ -8,13 +8,11 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// metadataLog is the only topic that controller listeners serve.
-const metadataLog = "__cluster_metadata"
 
 // metadataLogID is the topic id of every metadata log.
 var metadataLogID = [16]byte{15: 1}
@@ -93,7 +91,7 @@ func (l *ControllerListener) readMetadata(req *kmsg.FetchRequest, listener strin
 		answer.Partitions = append(answer.Partitions, p)
 		resp.Topics = append(resp.Topics, answer)
 	}()
-	if requested.Partition != 0 || req.Version < 13 && topic.Topic != metadataLog || req.Version >= 13 && topic.TopicID != metadataLogID {
+	if requested.Partition != 0 || req.Version < 13 && topic.Topic != ident.MetadataTopic || req.Version >= 13 && topic.TopicID != metadataLogID {
 		p.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		if req.Version >= 13 && topic.TopicID != metadataLogID {
 			p.ErrorCode = kerr.UnknownTopicID.Code

@@ -8,9 +8,9 @@ import (
 
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/clientview"
-	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -166,7 +166,7 @@ func (b *Broker) metadataOf(r *server.Request, req *kmsg.MetadataRequest, denied
 				} else if code, ok := failed[*requested.Topic]; ok {
 					bad.ErrorCode = code
 				}
-				bad.IsInternal = protocol.IsInternal(*requested.Topic)
+				bad.IsInternal = ident.IsInternal(*requested.Topic)
 			}
 		}
 		if t == nil {
@@ -231,7 +231,7 @@ const operationsNotAsked = math.MinInt32
 
 func (b *Broker) topicMetadata(r *server.Request, view clientview.View, t *metadata.Topic) wire.MetadataTopic {
 	m := wire.MetadataTopic{
-		Name: &t.Name, ID: t.ID, IsInternal: protocol.IsInternal(t.Name), Partitions: view.Partitions(t), AuthorizedOperations: operationsNotAsked,
+		Name: &t.Name, ID: t.ID, IsInternal: ident.IsInternal(t.Name), Partitions: view.Partitions(t), AuthorizedOperations: operationsNotAsked,
 	}
 	if r.Body.(*kmsg.MetadataRequest).IncludeTopicAuthorizedOperations {
 		m.AuthorizedOperations = b.caller(r).Operations(authorize.TopicOperations, topics, t.Name)

@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gregor/internal/broker/protocol"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -54,7 +54,7 @@ func (b *Broker) deletePartitionRecords(d *deleteRecordsState, topic string, in 
 	part, err := b.replicas.Partition(topic, in.Partition)
 	switch {
 	case err != nil:
-	case protocol.IsInternal(topic), topic == metadata.RemoteLogTopic:
+	case ident.IsInternal(topic), topic == ident.RemoteLogTopic:
 		err = kerr.InvalidTopicException
 	case schemausage.Of(b.image(), topic) != nil: // also if the topic of the schemas is not compacted
 		err = kerr.PolicyViolation

@@ -7,6 +7,7 @@ import (
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,7 +66,7 @@ func (b *Broker) AddPartitionsToTxn(version int16, req *kmsg.AddPartitionsToTxnR
 
 // addToTransaction adds all partitions of one transaction, or none if one of them is unknown.
 func (b *Broker) addToTransaction(image *metadata.Image, version int16, mayWait bool, t *kmsg.AddPartitionsToTxnRequestTransaction, done func([]*kerr.Error)) {
-	var partitions []txn.TopicPartition
+	var partitions []ident.TopicPartition
 	var errs []*kerr.Error
 	refused := false
 	for i := range t.Topics {
@@ -73,12 +74,12 @@ func (b *Broker) addToTransaction(image *metadata.Image, version int16, mayWait 
 		for _, p := range t.Topics[i].Partitions {
 			err := kerr.OperationNotAttempted
 			switch {
-			case version <= protocol.LastProducerVersion && protocol.IsInternal(t.Topics[i].Topic):
+			case version <= protocol.LastProducerVersion && ident.IsInternal(t.Topics[i].Topic):
 				err, refused = kerr.TopicAuthorizationFailed, true
 			case topic == nil || p < 0 || int(p) >= len(topic.Partitions):
 				err, refused = kerr.UnknownTopicOrPartition, true
 			}
-			partitions = append(partitions, txn.TopicPartition{Topic: t.Topics[i].Topic, Partition: p})
+			partitions = append(partitions, ident.TopicPartition{Topic: t.Topics[i].Topic, Partition: p})
 			errs = append(errs, err)
 		}
 	}

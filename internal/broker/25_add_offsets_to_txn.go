@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,7 +16,7 @@ import (
 func (b *Broker) addOffsetsToTxn(_ context.Context, r *server.Request) {
 	req := r.Body.(*kmsg.AddOffsetsToTxnRequest)
 	producer := txn.Producer{ID: req.ProducerID, Epoch: req.ProducerEpoch}
-	b.txns.AddPartitions(req.TransactionalID, producer, []txn.TopicPartition{b.offsetsPartition(req.Group)}, 0, true, func(err *kerr.Error) {
+	b.txns.AddPartitions(req.TransactionalID, producer, []ident.TopicPartition{b.offsetsPartition(req.Group)}, 0, true, func(err *kerr.Error) {
 		resp := req.ResponseKind().(*kmsg.AddOffsetsToTxnResponse)
 		resp.ErrorCode = txnErrorCode(err, r.Version < 2)
 		r.Reply(resp)

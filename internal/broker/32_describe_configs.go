@@ -37,10 +37,10 @@ func (n *node) describeConfigs(_ context.Context, r *server.Request) {
 			continue
 		}
 		m := kmsg.NewDescribeConfigsResponseResource()
-		m.ResourceType, m.ResourceName, m.ErrorMessage = requested.ResourceType, requested.ResourceName, ptr("")
+		m.ResourceType, m.ResourceName, m.ErrorMessage = requested.ResourceType, requested.ResourceName, new("")
 		entries, err := n.describe(requested)
 		if err != nil {
-			m.ErrorCode, m.ErrorMessage = codeOf(err), ptr(messageOf(err))
+			m.ErrorCode, m.ErrorMessage = codeOf(err), new(messageOf(err))
 			resp.Resources = append(resp.Resources, m)
 			continue
 		}
@@ -181,5 +181,3 @@ func messageOf(err error) string {
 	}
 	return controller.ClipText(err.Error())
 }
-
-func ptr[T any](v T) *T { return &v }

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
 
@@ -71,7 +72,7 @@ func samePath(a, b string) bool {
 }
 
 func (b *Broker) moveReplica(topic string, partition int32, dir log.Dir) int16 {
-	if topic == "__cluster_metadata" || partition < 0 {
+	if topic == ident.MetadataTopic || partition < 0 {
 		return kerr.UnknownTopicOrPartition.Code
 	}
 	err := b.replicas.MoveReplica(strings.Clone(topic), partition, metadata.UUID(dir.ID))

@@ -107,7 +107,7 @@ func (a *alterAnswer) fail(err error) {
 		return
 	}
 	a.done = true
-	a.code, a.message = codeOf(err), ptr(messageOf(err))
+	a.code, a.message = codeOf(err), new(messageOf(err))
 }
 
 // checkIncremental checks the changes of one resource, but not their keys and values.

@@ -6,6 +6,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,7 +39,7 @@ func (l *ControllerListener) readSnapshot(req *kmsg.FetchSnapshotRequest, resp *
 	p := kmsg.NewFetchSnapshotResponseTopicPartition()
 	p.Partition, p.Bytes = requested.Partition, []byte{}
 	p.SnapshotID.EndOffset, p.SnapshotID.Epoch = requested.SnapshotID.EndOffset, requested.SnapshotID.Epoch
-	if requested.Partition != 0 || req.Topics[0].Topic != metadataLog {
+	if requested.Partition != 0 || req.Topics[0].Topic != ident.MetadataTopic {
 		p.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		return p
 	}

@@ -7,16 +7,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/broker/telemetry"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // GetTelemetrySubscriptions: version 0 (KIP-714).
 func (b *Broker) getTelemetrySubscriptions(_ context.Context, r *server.Request) {
-	id := cmp.Or(r.Body.(*kmsg.GetTelemetrySubscriptionsRequest).ClientInstanceID, metadata.NewUUID())
+	id := cmp.Or(r.Body.(*kmsg.GetTelemetrySubscriptionsRequest).ClientInstanceID, ident.NewUUID())
 	r.Reply(b.telemetry.Subscriptions(telemetryClient(r, id), b.config.Load().Int32("telemetry.max.bytes"), b.telemetry.Clock.MonotonicMs()))
 }
 

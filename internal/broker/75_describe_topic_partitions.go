@@ -7,9 +7,9 @@ import (
 
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/clientview"
-	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -53,7 +53,7 @@ func (b *Broker) describeTopicPartitions(_ context.Context, r *server.Request) {
 			from = partition
 		}
 		m := kmsg.NewDescribeTopicPartitionsResponseTopic()
-		m.Topic, m.IsInternal, m.AuthorizedOperations = &name, protocol.IsInternal(name), c.Operations(authorize.TopicOperations, topics, name)
+		m.Topic, m.IsInternal, m.AuthorizedOperations = &name, ident.IsInternal(name), c.Operations(authorize.TopicOperations, topics, name)
 		if t == nil {
 			m.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			if !validTopicName(name) {

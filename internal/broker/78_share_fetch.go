@@ -4,13 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // ShareFetch: versions 1-2 (KIP-932; KIP-1206 a strict limit of records and KIP-1222 renewal of locks in 2).
@@ -65,10 +66,10 @@ func validShareFetch(req *kmsg.ShareFetchRequest) bool {
 }
 
 // update applies the acknowledgements of a request and its changes to the session. It returns the partitions that the request names.
-func (s *shareCall) update(req *kmsg.ShareFetchRequest) (named []share.TopicPartition) {
+func (s *shareCall) update(req *kmsg.ShareFetchRequest) (named []ident.TopicIDPartition) {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			tp := share.TopicPartition{TopicID: t.TopicID, Partition: p.Partition}
+			tp := ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition}
 			named = append(named, tp)
 			if len(p.AcknowledgementBatches) > 0 {
 				s.collect(tp, protocol.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) flight.Ack {
@@ -78,10 +79,10 @@ func (s *shareCall) update(req *kmsg.ShareFetchRequest) (named []share.TopicPart
 		}
 	}
 	s.acknowledge()
-	var forgotten []share.TopicPartition
+	var forgotten []ident.TopicIDPartition
 	for _, t := range req.ForgottenTopicsData {
 		for _, p := range t.Partitions {
-			forgotten = append(forgotten, share.TopicPartition{TopicID: t.TopicID, Partition: p})
+			forgotten = append(forgotten, ident.TopicIDPartition{TopicID: t.TopicID, Partition: p})
 		}
 	}
 	s.session.Update(named, forgotten)
@@ -91,10 +92,10 @@ func (s *shareCall) update(req *kmsg.ShareFetchRequest) (named []share.TopicPart
 	return named
 }
 
-func (s *shareCall) fetchResponse(named []share.TopicPartition, fetched []share.Fetched) *kmsg.ShareFetchResponse {
+func (s *shareCall) fetchResponse(named []ident.TopicIDPartition, fetched []share.Fetched) *kmsg.ShareFetchResponse {
 	resp := kmsg.NewPtrShareFetchResponse()
-	topicAt, partitionAt := map[[16]byte]int{}, map[share.TopicPartition]int{}
-	entry := func(tp share.TopicPartition) *kmsg.ShareFetchResponseTopicPartition {
+	topicAt, partitionAt := map[[16]byte]int{}, map[ident.TopicIDPartition]int{}
+	entry := func(tp ident.TopicIDPartition) *kmsg.ShareFetchResponseTopicPartition {
 		if _, ok := topicAt[tp.TopicID]; !ok {
 			topicAt[tp.TopicID], resp.Topics = len(resp.Topics), append(resp.Topics, kmsg.ShareFetchResponseTopic{TopicID: tp.TopicID})
 		}
@@ -108,15 +109,15 @@ func (s *shareCall) fetchResponse(named []share.TopicPartition, fetched []share.
 		entry(tp)
 	}
 	for _, receipt := range s.receipts {
-		p := entry(receipt.TopicPartition)
+		p := entry(receipt.TopicIDPartition)
 		p.AcknowledgeErrorCode, p.AcknowledgeErrorMessage = errorOf(receipt.Err)
-		p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.AcknowledgeErrorCode, receipt.TopicPartition)
+		p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.AcknowledgeErrorCode, receipt.TopicIDPartition)
 	}
 	for _, f := range fetched {
-		p := entry(f.TopicPartition)
+		p := entry(f.TopicIDPartition)
 		p.ErrorCode, p.ErrorMessage = errorOf(f.Err)
 		if f.Err != nil {
-			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.ErrorCode, f.TopicPartition)
+			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.ErrorCode, f.TopicIDPartition)
 			continue
 		}
 		p.Records, p.AcquiredRecords = f.Records, protocol.AnswerAll(f.Ranges, func(r *flight.Range) kmsg.ShareFetchResponseTopicPartitionAcquiredRecord {

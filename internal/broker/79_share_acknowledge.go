@@ -3,13 +3,14 @@ package broker
 import (
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // ShareAcknowledge: versions 1-2 (KIP-932; KIP-1222 renewal of locks in 2).
@@ -26,7 +27,7 @@ func (b *Broker) shareAcknowledge(ctx context.Context, r *server.Request) {
 	}
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			s.collect(share.TopicPartition{TopicID: t.TopicID, Partition: p.Partition},
+			s.collect(ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition},
 				protocol.AnswerAll(p.AcknowledgementBatches, func(a *kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch) flight.Ack {
 					return flight.Ack{First: a.FirstOffset, Last: a.LastOffset, Types: a.AcknowledgeTypes}
 				}))
@@ -50,7 +51,7 @@ func (s *shareCall) acknowledgeResponse(lockMs int32) kmsg.Response {
 		}
 		t, p := &resp.Topics[len(resp.Topics)-1], kmsg.ShareAcknowledgeResponseTopicPartition{Partition: receipt.Partition}
 		p.ErrorCode, p.ErrorMessage = errorOf(receipt.Err)
-		p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.ErrorCode, receipt.TopicPartition)
+		p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = s.leaderAfter(p.ErrorCode, receipt.TopicIDPartition)
 		t.Partitions = append(t.Partitions, p)
 	}
 	for _, n := range s.leaders.nodes {

@@ -5,14 +5,15 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/controller"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // StreamsGroupHeartbeat: versions 0-1 (KIP-1071; KIP-1331 topology descriptions in 1).
@@ -22,7 +23,7 @@ func (b *Broker) streamsGroupHeartbeat(_ context.Context, r *server.Request) {
 		resp.ErrorMessage = new(controller.ClipText(fmt.Sprintf(format, strings.Join(names, ","))))
 		r.Reply(resp)
 	}
-	names, internal := protocol.Split(distinct(authorize.SubscribedTopics(r.Body)), func(name *string) bool { return !protocol.IsInternal(*name) })
+	names, internal := protocol.Split(distinct(authorize.SubscribedTopics(r.Body)), func(name *string) bool { return !ident.IsInternal(*name) })
 	switch _, invalid := protocol.Split(names, func(name *string) bool { return validTopicName(*name) }); {
 	case internal != nil:
 		refuse("Use of Kafka internal topics %s in a Kafka Streams topology is prohibited.", internal)

@@ -11,9 +11,9 @@ import (
 	"gregor/internal/auth/audit"
 	"gregor/internal/auth/audit/change"
 	"gregor/internal/auth/token"
-	"gregor/internal/broker/protocol"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -154,5 +154,5 @@ func (n *node) mayWriteTo(c caller, topic string) bool {
 
 // IsOrdinaryTopic reports whether a topic can have a name, and producers can write to it.
 func IsOrdinaryTopic(name string) bool {
-	return validTopicName(name) && !protocol.IsInternal(name) && name != "__cluster_metadata"
+	return validTopicName(name) && !ident.IsInternal(name) && name != ident.MetadataTopic
 }

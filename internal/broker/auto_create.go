@@ -9,8 +9,8 @@ import (
 
 	"gregor/internal/base/logging"
 	"gregor/internal/config"
-	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -29,7 +29,7 @@ func (b *Broker) autoCreate(ctx context.Context, client caller, from Caller, nam
 			failed[name] = kerr.InvalidTopicException.Code
 			continue
 		}
-		if name == metadata.RemoteLogTopic { // with the defaults of ordinary topics it would have too few replicas
+		if name == ident.RemoteLogTopic { // with the defaults of ordinary topics it would have too few replicas
 			failed[name] = kerr.UnknownTopicOrPartition.Code
 			continue
 		}

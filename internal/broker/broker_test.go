@@ -17,6 +17,7 @@ import (
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -67,7 +68,7 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 	}
 	tb := &testBroker{t: t, live: config.NewLive(values), logged: &kit.Buffer{}, ctl: &testController{next: 1000}}
 	logger := slog.New(slog.NewTextHandler(tb.logged, nil))
-	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{t.TempDir()}, ClusterID: metadata.NewUUID().String(), NodeID: node})
+	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{t.TempDir()}, ClusterID: ident.NewUUID().String(), NodeID: node})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -343,7 +344,7 @@ func metadataFetch(version int16, offset int64, waitMs int32) *kmsg.FetchRequest
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.FetchOffset, p.CurrentLeaderEpoch, p.LastFetchedEpoch, p.PartitionMaxBytes = offset, 7, 1, 1<<20
 	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.TopicID = metadataLog, metadataLogID
+	t.Topic, t.TopicID = ident.MetadataTopic, metadataLogID
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
 	return req
@@ -495,7 +496,7 @@ func TestFetchSnapshot(t *testing.T) {
 		p.CurrentLeaderEpoch, p.SnapshotID.EndOffset, p.SnapshotID.Epoch, p.Position = 7, 4, 2, 3
 		change(req, &p)
 		tp := kmsg.NewFetchSnapshotRequestTopic()
-		tp.Topic, tp.Partitions = metadataLog, append(tp.Partitions, p)
+		tp.Topic, tp.Partitions = ident.MetadataTopic, append(tp.Partitions, p)
 		req.Topics = append(req.Topics, tp)
 		return kit.Do[*kmsg.FetchSnapshotResponse](h.dial().Conn, req)
 	}

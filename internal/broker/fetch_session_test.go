@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -184,7 +185,7 @@ func TestFetchSessionReportsARemovedACL(t *testing.T) {
 		image = d.Image(image.Offset()+1, 0)
 		tb.b.authorizer.Publish(d, image)
 	}
-	allow := &metadata.AccessControlEntryRecord{ID: metadata.NewUUID(), ResourceType: int8(topics), ResourceName: "t", Principal: "User:*", Host: "*",
+	allow := &metadata.AccessControlEntryRecord{ID: ident.NewUUID(), ResourceType: int8(topics), ResourceName: "t", Principal: "User:*", Host: "*",
 		PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Operation: int8(toRead), PermissionType: int8(kmsg.ACLPermissionTypeAllow)}
 	publish(allow)
 	c := tb.dial()

@@ -7,17 +7,17 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/broker/protocol"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // stateTimeout is how long a request waits for share coordinators.
@@ -118,9 +118,9 @@ func (b *Broker) carryOutShareWork(w group.Work, epoch int32) (failed sharestate
 	return failed
 }
 
-func topicPartitionsOf(list []group.SharePartition) []share.TopicPartition {
-	return protocol.AnswerAll(list, func(p *group.SharePartition) share.TopicPartition {
-		return share.TopicPartition{TopicID: p.TopicID, Partition: p.Partition}
+func topicPartitionsOf(list []group.SharePartition) []ident.TopicIDPartition {
+	return protocol.AnswerAll(list, func(p *group.SharePartition) ident.TopicIDPartition {
+		return ident.TopicIDPartition{TopicID: p.TopicID, Partition: p.Partition}
 	})
 }
 
@@ -180,7 +180,7 @@ func (b *Broker) checkShareState(w group.Work) {
 	defer cancel()
 	missing := b.shares.MissingState(ctx, w.Group, topicPartitionsOf(w.Check))
 	for _, p := range w.Check {
-		if missing[share.TopicPartition{TopicID: p.TopicID, Partition: p.Partition}] {
+		if missing[ident.TopicIDPartition{TopicID: p.TopicID, Partition: p.Partition}] {
 			w.Missing = append(w.Missing, p)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -79,7 +80,7 @@ func TestTogetherNeedsEachPermission(t *testing.T) {
 	tb.createTopic("open", 1)
 	tb.createTopic("closed", 1)
 	d := metadata.NewDelta(metadata.NewImage("cluster"))
-	id := metadata.NewUUID()
+	id := ident.NewUUID()
 	err := d.Apply(&metadata.AccessControlEntryRecord{ID: id, ResourceType: int8(topics), ResourceName: "open", Principal: "User:*", Host: "*",
 		PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Operation: int8(toWrite), PermissionType: int8(kmsg.ACLPermissionTypeAllow)})
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -57,7 +58,7 @@ func TestTransactionalProduceWaitsForItsCoordinator(t *testing.T) {
 	first, second := txnProduce(9, 7, 0, 0, "a"), txnProduce(12, 7, 0, 1, "b")
 	c.Send(first, second) // the pipelined second batch waits behind the first, without a request of its own
 	q := <-questions
-	if q.TransactionalID != "tx" || q.ProducerID != 7 || q.Add || len(q.Partitions) != 1 || q.Partitions[0] != (replica.TopicPartition{Topic: "t"}) {
+	if q.TransactionalID != "tx" || q.ProducerID != 7 || q.Add || len(q.Partitions) != 1 || q.Partitions[0] != (ident.TopicPartition{Topic: "t"}) {
 		t.Fatalf("%+v", q.Verification)
 	}
 	// Other connections are served while the batch waits.

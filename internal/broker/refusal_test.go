@@ -10,6 +10,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -214,7 +215,7 @@ func refusesAll(v reflect.Value, want *kerr.Error) bool {
 // allowACL returns an ACL that allows a principal one operation from every host.
 func allowACL(principal string, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) *metadata.AccessControlEntryRecord {
 	return &metadata.AccessControlEntryRecord{
-		ID: metadata.NewUUID(), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
+		ID: ident.NewUUID(), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
 		Principal: principal, Host: "*", Operation: int8(op), PermissionType: int8(kmsg.ACLPermissionTypeAllow),
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -184,7 +184,7 @@ func TestPipelinedProducers(t *testing.T) {
 	for name, send := range map[string]func(*pipeline){"librdkafka": (*pipeline).drains, "java": (*pipeline).oneByOne} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range kit.Seeds(kit.Size(25, 200)) {
-				dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/d"}, ClusterID: "c", NodeID: 1, FS: vfs.NewMem(nil), Stepped: true})
+				dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/d"}, ClusterID: "c", NodeID: 1, FS: vfstest.NewMem(nil), Stepped: true})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -3,14 +3,15 @@ package broker
 import (
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/auth/acl"
 	"gregor/internal/broker/authorize"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // shareCall is what ShareFetch and ShareAcknowledge have in common: a step of a session, with acknowledgements.
@@ -20,12 +21,12 @@ type shareCall struct {
 	session  *share.Session
 	renews   bool
 	receipts []shareReceipt
-	named    map[share.TopicPartition]int // the index of a partition's receipt
+	named    map[ident.TopicIDPartition]int // the index of a partition's receipt
 	leaders  leaders
 }
 
 type shareReceipt struct {
-	share.TopicPartition
+	ident.TopicIDPartition
 	share.Receipt
 	acks []flight.Ack
 }
@@ -43,7 +44,7 @@ func (b *Broker) beginShareCall(r *server.Request, member *string, epoch int32, 
 }
 
 // check returns an error for a partition that the client cannot or may not read.
-func (s *shareCall) check(tp share.TopicPartition) error {
+func (s *shareCall) check(tp ident.TopicIDPartition) error {
 	switch t := s.b.image().TopicByID(tp.TopicID); {
 	case t == nil:
 		return kerr.UnknownTopicID
@@ -55,16 +56,16 @@ func (s *shareCall) check(tp share.TopicPartition) error {
 
 // collect notes acknowledgements. Those of a partition that the request names several times are joined, because each call of the
 // session takes time in proportion to the partition's records in flight.
-func (s *shareCall) collect(tp share.TopicPartition, acks []flight.Ack) {
+func (s *shareCall) collect(tp ident.TopicIDPartition, acks []flight.Ack) {
 	if i, ok := s.named[tp]; ok {
 		s.receipts[i].acks = append(s.receipts[i].acks, acks...)
 		return
 	}
 	if s.named == nil {
-		s.named = map[share.TopicPartition]int{}
+		s.named = map[ident.TopicIDPartition]int{}
 	}
 	s.named[tp] = len(s.receipts)
-	s.receipts = append(s.receipts, shareReceipt{TopicPartition: tp, acks: acks})
+	s.receipts = append(s.receipts, shareReceipt{TopicIDPartition: tp, acks: acks})
 }
 
 // acknowledge applies what was collected.
@@ -75,13 +76,13 @@ func (s *shareCall) acknowledge() {
 	}
 	for i := range s.receipts {
 		r := &s.receipts[i]
-		r.Err = s.check(r.TopicPartition)
+		r.Err = s.check(r.TopicIDPartition)
 		switch {
 		case r.Err != nil || len(r.acks) == 0:
 		case !flight.Valid(r.acks, highest):
 			r.Err = kerr.InvalidRequest
 		default:
-			r.Receipt = s.session.Acknowledge(r.TopicPartition, r.acks)
+			r.Receipt = s.session.Acknowledge(r.TopicIDPartition, r.acks)
 		}
 		r.acks = nil // a long poll does not keep them
 	}
@@ -97,7 +98,7 @@ func (s *shareCall) confirm(ctx context.Context) {
 }
 
 // leaderAfter returns the current leader if an error sends the client there.
-func (s *shareCall) leaderAfter(code int16, tp share.TopicPartition) (id, epoch int32) {
+func (s *shareCall) leaderAfter(code int16, tp ident.TopicIDPartition) (id, epoch int32) {
 	if code != kerr.NotLeaderForPartition.Code && code != kerr.FencedLeaderEpoch.Code {
 		return 0, 0
 	}

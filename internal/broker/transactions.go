@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/coordinator/group"
-	"gregor/internal/coordinator/txn"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -22,8 +22,8 @@ func txnErrorCode(err *kerr.Error, older bool) int16 {
 }
 
 // offsetsPartition returns the partition of __consumer_offsets that stores a group's offsets.
-func (b *Broker) offsetsPartition(groupID string) txn.TopicPartition {
-	return txn.TopicPartition{Topic: group.Topic, Partition: b.groups.PartitionFor(groupID)}
+func (b *Broker) offsetsPartition(groupID string) ident.TopicPartition {
+	return ident.TopicPartition{Topic: group.Topic, Partition: b.groups.PartitionFor(groupID)}
 }
 
 // countdown calls done when end was called once more than begin. The extra call is for the function that starts the

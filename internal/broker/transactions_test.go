@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/coordinator/txn"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,7 +15,7 @@ import (
 // oneBroker is a cluster with one broker.
 type oneBroker struct{ tb *testBroker }
 
-func (c oneBroker) Leader(p txn.TopicPartition) (int32, bool) {
+func (c oneBroker) Leader(p ident.TopicPartition) (int32, bool) {
 	topic := c.tb.b.image().Topic(p.Topic)
 	return c.tb.b.nodeID, topic != nil && int(p.Partition) < len(topic.Partitions)
 }

@@ -1,6 +1,10 @@
 package config
 
-import "strconv"
+import (
+	"strconv"
+
+	"gregor/internal/protocol/ident"
+)
 
 // InternalTopic is how a broker creates a topic in which a coordinator keeps its state.
 type InternalTopic struct {
@@ -13,19 +17,19 @@ type InternalTopic struct {
 func (v *Values) InternalTopics() map[string]InternalTopic {
 	number := func(key string) string { return strconv.Itoa(v.Int(key)) }
 	return map[string]InternalTopic{
-		"__consumer_offsets": {"offsets.topic.num.partitions", "offsets.topic.replication.factor", map[string]string{
+		ident.OffsetsTopic: {"offsets.topic.num.partitions", "offsets.topic.replication.factor", map[string]string{
 			"compression.type": "producer",
 			"cleanup.policy":   "compact",
 			"segment.bytes":    number("offsets.topic.segment.bytes"),
 		}},
-		"__transaction_state": {"transaction.state.log.num.partitions", "transaction.state.log.replication.factor", map[string]string{
+		ident.TransactionsTopic: {"transaction.state.log.num.partitions", "transaction.state.log.replication.factor", map[string]string{
 			"compression.type":               "uncompressed",
 			"cleanup.policy":                 "compact",
 			"min.insync.replicas":            number("transaction.state.log.min.isr"),
 			"segment.bytes":                  number("transaction.state.log.segment.bytes"),
 			"unclean.leader.election.enable": "false",
 		}},
-		"__share_group_state": {"share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor", map[string]string{
+		ident.ShareStateTopic: {"share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor", map[string]string{
 			"compression.type":    "producer",
 			"cleanup.policy":      "delete",
 			"retention.ms":        "-1", // only the coordinator knows what can be deleted

@@ -278,7 +278,7 @@ func advertise(key, text string, given, listeners []Listener) (list []Listener, 
 			if text != "" {
 				return nil, &Error{Key: key, Value: &text, Reason: l.Host + " is not an address that a client can connect to; use a host name or address of this machine"}
 			}
-			return nil, &Error{Key: "listeners", Value: ptr(l.String()), Reason: "clients cannot connect to " + l.Host + "; set advertised.listeners to a host name or address of this machine, such as " + l.Name + "://" + hostname() + ":" + strconv.Itoa(l.Port)}
+			return nil, &Error{Key: "listeners", Value: new(l.String()), Reason: "clients cannot connect to " + l.Host + "; set advertised.listeners to a host name or address of this machine, such as " + l.Name + "://" + hostname() + ":" + strconv.Itoa(l.Port)}
 		}
 		if l.Host == "" {
 			l.Host = hostname()

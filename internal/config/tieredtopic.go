@@ -82,7 +82,7 @@ func checkLocalLimits(v *Values) error {
 		local := v.LocalRetention(unit)
 		if local >= 0 && lag > local {
 			reason := fmt.Sprintf("Value must not exceed local.retention.%s (effective value: %d)", unit, local)
-			return &Error{Key: key, Value: ptr(strconv.FormatInt(lag, 10)), Reason: reason}
+			return &Error{Key: key, Value: new(strconv.FormatInt(lag, 10)), Reason: reason}
 		}
 	}
 	return nil
@@ -101,7 +101,7 @@ func checkLocalRetention(v *Values) error {
 		if local == -1 {
 			reason = fmt.Sprintf("Value must not be -1 as retention.%s value is set as %d.", unit, total)
 		}
-		return &Error{Key: key, Value: ptr(strconv.FormatInt(local, 10)), Reason: reason}
+		return &Error{Key: key, Value: new(strconv.FormatInt(local, 10)), Reason: reason}
 	}
 	return nil
 }

@@ -118,7 +118,7 @@ func unknown(scope Scope, props map[string]string, message string) error {
 func checkTopic(v *Values) error {
 	min, max := v.Int64("min.compaction.lag.ms"), v.Int64("max.compaction.lag.ms")
 	if min > max {
-		return &Error{Key: "max.compaction.lag.ms", Value: ptr(strconv.FormatInt(max, 10)), whole: true,
+		return &Error{Key: "max.compaction.lag.ms", Value: new(strconv.FormatInt(max, 10)), whole: true,
 			Reason: fmt.Sprintf("conflict topic config setting min.compaction.lag.ms (%d) > max.compaction.lag.ms (%d)", min, max)}
 	}
 	return nil
@@ -140,5 +140,3 @@ func scale(text string, factor int64) string {
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
-
-func ptr[T any](v T) *T { return &v }

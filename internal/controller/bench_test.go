@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -27,7 +28,7 @@ func newBenchCluster(b testing.TB, partitions int) *benchCluster {
 	if err != nil {
 		b.Fatal(err)
 	}
-	c := &benchCluster{b, m, env{nowMs: 1, config: values, newUUID: metadata.NewUUID, random: func(int) int { return 0 }}}
+	c := &benchCluster{b, m, env{nowMs: 1, config: values, newUUID: ident.NewUUID, random: func(int) int { return 0 }}}
 	c.put(recordsOf(BootstrapRecords())...)
 	for id := range int32(4) {
 		c.put(&metadata.RegisterBrokerRecord{BrokerID: id + 1, LogDirs: []metadata.UUID{dirID(id + 1)}})
@@ -38,7 +39,7 @@ func newBenchCluster(b testing.TB, partitions int) *benchCluster {
 		if i == 0 {
 			replicas = []int32{4, 1, 2}
 		}
-		topic := metadata.NewUUID()
+		topic := ident.NewUUID()
 		records := []metadata.Record{&metadata.TopicRecord{Name: fmt.Sprintf("topic-%06d", i), TopicID: topic}}
 		for id := range int32(10) {
 			p := &metadata.Partition{Replicas: replicas, ISR: replicas, Leader: replicas[0], Dirs: []metadata.UUID{dirID(1), dirID(2), dirID(3)}}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -39,7 +40,7 @@ func TestCreateTopicsStopsEarly(t *testing.T) {
 		req.Topics = append(req.Topics, topic)
 	}
 	made := 0
-	s.e.newUUID = func() metadata.UUID { made++; return metadata.NewUUID() }
+	s.e.newUUID = func() metadata.UUID { made++; return ident.NewUUID() }
 	d := s.m.createTopics(s.e, new(mutationQuota), req)
 	resp := d.reply.(*kmsg.CreateTopicsResponse)
 	if len(resp.Topics) != len(req.Topics) || resp.Topics[0].ErrorCode != kerr.PolicyViolation.Code {
@@ -76,7 +77,7 @@ func TestManyConfigs(t *testing.T) {
 func (s *scenario) withBroker(t *testing.T) {
 	t.Helper()
 	reg := kmsg.NewPtrBrokerRegistrationRequest()
-	reg.Version, reg.BrokerID, reg.ClusterID, reg.IncarnationID = 4, 1, "C", metadata.NewUUID()
+	reg.Version, reg.BrokerID, reg.ClusterID, reg.IncarnationID = 4, 1, "C", ident.NewUUID()
 	reg.LogDirs = [][16]byte{{15: 200}}
 	reg.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "localhost", Port: 9092}}
 	for name, r := range SupportedFeatures() {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/clock"
+	"gregor/internal/base/wake"
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
@@ -319,12 +320,4 @@ func (c *Controller) enqueue(e event) bool {
 	return true
 }
 
-func (c *Controller) signal() { wakeUp(c.wake) }
-
-// wakeUp signals a goroutine that waits on c, which has room for one signal. It does not wait.
-func wakeUp(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (c *Controller) signal() { wake.Up(c.wake) }

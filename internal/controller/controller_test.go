@@ -8,6 +8,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -52,7 +53,7 @@ func do[R kmsg.Response](t *testing.T, c *Controller, req kmsg.Request) R {
 func registerOne(t *testing.T, c *Controller) int64 {
 	t.Helper()
 	reg := kmsg.NewPtrBrokerRegistrationRequest()
-	reg.Version, reg.BrokerID, reg.ClusterID, reg.IncarnationID = 4, 1, "test", metadata.NewUUID()
+	reg.Version, reg.BrokerID, reg.ClusterID, reg.IncarnationID = 4, 1, "test", ident.NewUUID()
 	reg.LogDirs = [][16]byte{{15: 200}}
 	reg.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: "localhost", Port: 9092}}
 	for name, r := range SupportedFeatures() {

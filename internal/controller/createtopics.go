@@ -8,13 +8,11 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// metadataTopic is the name of the metadata log. No topic may have this name.
-const metadataTopic = "__cluster_metadata"
 
 // createTopics handles CreateTopics (KIP-4, KIP-464 defaults, KIP-525 configurations in the response). All valid
 // topics are created in one batch.
@@ -161,8 +159,8 @@ func (b *topicBatch) describe(configs map[string]string) ([]kmsg.CreateTopicsRes
 }
 
 func (b *topicBatch) checkName(name string) *apiError {
-	if name == metadataTopic {
-		return refuse(kerr.InvalidRequest, "Creation of internal topic %s is prohibited.", metadataTopic)
+	if name == ident.MetadataTopic {
+		return refuse(kerr.InvalidRequest, "Creation of internal topic %s is prohibited.", ident.MetadataTopic)
 	}
 	if b.hard.image.Topic(name) != nil {
 		return refuse(kerr.TopicAlreadyExists, "Topic '%s' already exists.", name)

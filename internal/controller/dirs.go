@@ -102,8 +102,8 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 		return nil, standardError(kerr.NotLeaderForPartition)
 	}
 	c := m.changeOf(e, at)
-	wasLost := at.p.Dir(b.ID).IsLostDir()
-	online := b.IsOnlineDir(dir) && !dir.IsLostDir() // no broker sends UNASSIGNED, unless it means a loss
+	wasLost := metadata.IsLostDir(at.p.Dir(b.ID))
+	online := b.IsOnlineDir(dir) && !metadata.IsLostDir(dir) // no broker sends UNASSIGNED, unless it means a loss
 	switch {
 	case !online && at.p.InISR(b.ID): // directory offline or lost: remove the replica from the ISR
 		c = m.withoutReplica(e, at, b.ID)
@@ -121,7 +121,7 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 		}
 		return at.p.Dir(id)
 	}
-	c.logReplaced = dir.IsLostDir() && !wasLost
+	c.logReplaced = metadata.IsLostDir(dir) && !wasLost
 	if c.logReplaced && len(c.isr) > 0 {
 		c.unclean = b.ID // otherwise it would stay an eligible leader, and could not be copied again
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 )
@@ -103,7 +104,7 @@ func (l *loader) enqueue(item any) {
 		return
 	}
 	l.queue = append(l.queue, item)
-	wakeUp(l.wake)
+	wake.Up(l.wake)
 }
 
 // do runs f in the loader's goroutine and waits for it.
@@ -127,7 +128,7 @@ func (l *loader) close() {
 	l.mu.Lock()
 	l.closed = true
 	l.mu.Unlock()
-	wakeUp(l.wake)
+	wake.Up(l.wake)
 	if l.stepped {
 		l.step()
 	}

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,7 +75,7 @@ func (c *Controller) env() env {
 	_, hasVoters := c.o.Journal.(journal.Quorum)
 	return env{
 		nowMs: now.MonotonicMs, wallAheadMs: now.WallMs - now.MonotonicMs,
-		config: values, kraftVersion: status.KRaftVersion, newUUID: metadata.NewUUID, random: c.o.Random,
+		config: values, kraftVersion: status.KRaftVersion, newUUID: ident.NewUUID, random: c.o.Random,
 		hasAuthorizer: values.HasAuthorizer(), mayLackRecords: c.mayLackRecords(), isStandby: c.isStandby,
 		epoch: c.tenure.epoch, isOnlyVoter: hasVoters && slices.Equal(status.Voters, []int32{c.o.NodeID}),
 	}

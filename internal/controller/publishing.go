@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 )
@@ -70,7 +71,7 @@ func (p *publishing) enqueue(next publication) {
 	if p.stepped {
 		p.drain()
 	} else {
-		wakeUp(p.wake)
+		wake.Up(p.wake)
 	}
 }
 
@@ -133,7 +134,7 @@ func (p *publishing) close() {
 	p.mu.Unlock()
 	p.release(func(*publicationWaiter) bool { return true })
 	if !p.stepped {
-		wakeUp(p.wake)
+		wake.Up(p.wake)
 		<-p.done
 	}
 }

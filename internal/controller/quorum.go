@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -76,7 +77,7 @@ func describeQuorum(req *kmsg.DescribeQuorumRequest, q journal.Quorum) kmsg.Resp
 		for _, asked := range t.Partitions {
 			p := kmsg.NewDescribeQuorumResponseTopicPartition()
 			p.Partition = asked.Partition
-			if t.Topic != metadataTopic || asked.Partition != 0 {
+			if t.Topic != ident.MetadataTopic || asked.Partition != 0 {
 				standardError(kerr.UnknownTopicOrPartition).put(&p.ErrorCode, &p.ErrorMessage)
 			} else {
 				p.LeaderID, p.LeaderEpoch, p.HighWatermark = s.Leader, s.Epoch, s.HighWatermark

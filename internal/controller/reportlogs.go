@@ -123,7 +123,7 @@ func (m *machine) logOf(e env, at partitionAt, broker int32) replicaLog {
 		l.state, l.lastEpoch, l.endOffset = logPresent, r.LastEpoch, r.EndOffset
 		l.holeEnd = r.HoleEnd
 		l.epochs = r.Epochs
-	case r.State == logreport.Lost, at.p.Dir(broker).IsLostDir():
+	case r.State == logreport.Lost, metadata.IsLostDir(at.p.Dir(broker)):
 		// A broker declares a damaged replica lost only while another one has all records, so nobody waits for it.
 		l.state = logLost
 	}

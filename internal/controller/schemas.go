@@ -7,6 +7,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -101,5 +102,5 @@ func validatesMore(next, old *metadata.Validation) bool {
 func isWrittenByBrokers(broker *config.Values, topic string, overrides map[string]string) bool {
 	_, hasCoordinator := broker.InternalTopics()[topic]
 	hasDeadLetters := strings.EqualFold(strings.TrimSpace(overrides["errors.deadletterqueue.group.enable"]), "true")
-	return hasCoordinator || hasDeadLetters || topic == metadata.RemoteLogTopic
+	return hasCoordinator || hasDeadLetters || topic == ident.RemoteLogTopic
 }

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -18,7 +19,7 @@ import (
 // of its brokers. Any broker may be the controller on ZooKeeper, also one that compacts by default or has no store.
 func (m *machine) validateTopic(v *config.Values, name string, old, next map[string]string) error {
 	// Brokers with tiered storage create __remote_log_metadata, so a controller without a store knows from that topic that they have one.
-	if config.IsTiered(next) && !v.HasTiering() && !v.Roles().Broker && m.hard.image.Topic(metadata.RemoteLogTopic) != nil {
+	if config.IsTiered(next) && !v.HasTiering() && !v.Roles().Broker && m.hard.image.Topic(ident.RemoteLogTopic) != nil {
 		v = v.WithTiering()
 	}
 	err := config.ValidateTopicChange(v, old, next)
@@ -42,7 +43,7 @@ func (m *machine) validateTopic(v *config.Values, name string, old, next map[str
 
 // checkRemoteLogDeletion refuses to delete __remote_log_metadata while a topic has tiered storage.
 func (m *machine) checkRemoteLogDeletion(topic string) *apiError {
-	if topic != metadata.RemoteLogTopic {
+	if topic != ident.RemoteLogTopic {
 		return nil
 	}
 	for name, overrides := range m.hard.image.ConfigsOf(metadata.TopicConfig) {
@@ -62,7 +63,7 @@ func (m *machine) checkRemoteLogDeletion(topic string) *apiError {
 
 // checkRemoteLogGrowth refuses more partitions for __remote_log_metadata.
 func checkRemoteLogGrowth(topic string) *apiError {
-	if topic != metadata.RemoteLogTopic {
+	if topic != ident.RemoteLogTopic {
 		return nil
 	}
 	return refuse(kerr.InvalidPartitions, "%s cannot get more partitions: their number decides where brokers look for the remote segments of a topic.", topic)
@@ -71,7 +72,7 @@ func checkRemoteLogGrowth(topic string) *apiError {
 // checkRemoteLogConfig refuses the changes of __remote_log_metadata's settings with which a broker of Apache Kafka would remove its
 // records. Our brokers never do.
 func checkRemoteLogConfig(topic string, old, next map[string]string) *apiError {
-	if topic != metadata.RemoteLogTopic {
+	if topic != ident.RemoteLogTopic {
 		return nil
 	}
 	for _, keep := range [...]struct{ key, value string }{

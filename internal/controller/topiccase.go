@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,7 +59,7 @@ func (b *topicBatch) checkCase(name string) *apiError {
 // otherSpelling returns a topic that differs from a new one only in case, or "". Internal topics count before they are created.
 func (b *topicBatch) otherSpelling(name string) string {
 	lower := strings.ToLower(name)
-	internal := []string{metadataTopic, "__consumer_offsets", "__transaction_state", "__share_group_state", metadata.RemoteLogTopic}
+	internal := []string{ident.MetadataTopic, ident.OffsetsTopic, ident.TransactionsTopic, ident.ShareStateTopic, ident.RemoteLogTopic}
 	if lower != name && (b.hard.image.Topic(lower) != nil || slices.Contains(internal, lower)) {
 		return lower
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -41,7 +42,7 @@ func TestTopicsThatDifferInCase(t *testing.T) {
 
 	expect("t", "T")
 	expect("new", "new", "New")
-	expect(metadataTopic, "__CLUSTER_METADATA")
+	expect(ident.MetadataTopic, "__CLUSTER_METADATA")
 	expect("", "__consumer_offsets")
 	for _, name := range []string{"ORDERS", "Orders"} {
 		expect(name, "orders")

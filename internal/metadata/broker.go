@@ -63,7 +63,7 @@ func (b *Broker) HasLost(dir UUID) bool {
 	if dir == dirLostInFormat1 && b != nil && len(b.Dirs) > 1 {
 		return b.Features[logreport.Feature].Max >= 1
 	}
-	return dir.IsLostDir()
+	return IsLostDir(dir)
 }
 
 // IsOnlineDir reports whether dir is online. It returns true if the directories of the broker are unknown.

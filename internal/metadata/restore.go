@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/protocol/ident"
 )
 
 // RestoreKey is the setting that a topic has from its creation by a restore from the remote tier until that has ended.
@@ -55,7 +57,7 @@ func ParseRestore(text string) (Restore, error) {
 	if len(fields) != 4 {
 		return Restore{}, errors.New("it must have four parts, separated by colons")
 	}
-	id, err := ParseUUID(fields[0])
+	id, err := ident.ParseUUID(fields[0])
 	if err != nil || id.IsReserved() || id.IsZero() {
 		return Restore{}, errors.New("its first part must be a topic id")
 	}

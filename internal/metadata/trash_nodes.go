@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/protocol/ident"
 )
 
 // TrashRetentionKey is the broker setting that says how long deleted topics are kept.
@@ -28,7 +30,7 @@ func HasTrash(features map[string]VersionRange) bool { return features[TrashFeat
 
 // SkipsTrash reports whether a topic is one of those that brokers create again by themselves. An old state of it must not come back.
 func SkipsTrash(topic string) bool {
-	return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state" || topic == RemoteLogTopic
+	return topic == ident.OffsetsTopic || topic == ident.TransactionsTopic || topic == ident.ShareStateTopic || topic == ident.RemoteLogTopic
 }
 
 // TrashRefusal is the answer to a deletion that a node would make final. role is "broker" or "controller".

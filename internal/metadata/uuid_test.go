@@ -1,17 +1,21 @@
 package metadata
 
-import "testing"
+import (
+	"testing"
+
+	"gregor/internal/protocol/ident"
+)
 
 func TestUUID(t *testing.T) {
 	seen := map[UUID]bool{}
 	for range 1000 {
-		u := NewUUID()
+		u := ident.NewUUID()
 		text := u.String()
 		if len(text) != 22 || text[0] == '-' || u.IsReserved() || seen[u] {
 			t.Fatalf("new: %s", text)
 		}
 		seen[u] = true
-		if back, err := ParseUUID(text); err != nil || back != u {
+		if back, err := ident.ParseUUID(text); err != nil || back != u {
 			t.Fatalf("%s read as %s, %v", text, back, err)
 		}
 	}
@@ -19,11 +23,11 @@ func TestUUID(t *testing.T) {
 		t.Errorf("metadata topic id %s", got)
 	}
 	for _, bad := range []string{"", "AAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAAAQA", "AAAAAAAAAAAAAAAAAAAA+Q", "AAAAAAAAAAAAAAAAAAAAAQ===="} {
-		if u, err := ParseUUID(bad); err == nil {
+		if u, err := ident.ParseUUID(bad); err == nil {
 			t.Errorf("%q read as %s", bad, u)
 		}
 	}
-	if u, err := ParseUUID("AAAAAAAAAAAAAAAAAAAAAQ=="); err != nil || u != OneUUID {
+	if u, err := ident.ParseUUID("AAAAAAAAAAAAAAAAAAAAAQ=="); err != nil || u != OneUUID {
 		t.Errorf("with padding: %s, %v", u, err)
 	}
 }

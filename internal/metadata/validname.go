@@ -8,9 +8,6 @@ import (
 // MaxTopicNameLength is the maximum length of a topic name.
 const MaxTopicNameLength = 249
 
-// RemoteLogTopic lists the segments in tiered storage.
-const RemoteLogTopic = "__remote_log_metadata"
-
 // ValidateTopicName returns an error with Kafka's text if the name is invalid.
 func ValidateTopicName(name string) error {
 	switch {

@@ -8,8 +8,8 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
-	"gregor/internal/metadata"
 	"gregor/internal/node/format"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -32,7 +32,7 @@ func TestDynamicQuorum(t *testing.T) {
 		v := values(t, m)
 		var voters []format.InitialVoter
 		if id == 1 {
-			voters = []format.InitialVoter{{ID: 1, Host: "127.0.0.1", Port: uint16(c.ports[0]), DirectoryID: metadata.NewUUID()}}
+			voters = []format.InitialVoter{{ID: 1, Host: "127.0.0.1", Port: uint16(c.ports[0]), DirectoryID: ident.NewUUID()}}
 		}
 		if err := format.Directory(vfs.OS{}, v, v.MetadataDir(), "dynamic", int32(id), voters, nil); err != nil {
 			t.Fatal(err)

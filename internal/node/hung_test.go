@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/base/logging"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/config"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
@@ -27,7 +28,7 @@ import (
 type twoDisksCluster struct {
 	t             *testing.T
 	healthy, sick *Node
-	disk          *vfs.Mem
+	disk          *vfstest.Mem
 	freezer       vfs.Freezer
 	used          atomic.Int64 // bytes of /data/a
 	client        *kgo.Client
@@ -35,14 +36,14 @@ type twoDisksCluster struct {
 }
 
 func newTwoDisksCluster(t *testing.T, onZooKeeper bool) *twoDisksCluster {
-	c := &twoDisksCluster{t: t, disk: vfs.NewMem(nil)}
+	c := &twoDisksCluster{t: t, disk: vfstest.NewMem(nil)}
 	first := newCluster(t, 1).props(1)
 	second := append(slices.Clone(first), "node.id=2", "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0", "metadata.log.dir=/metadata")
 	if onZooKeeper {
 		connect := startZooKeeper(t).connect()
 		first, second = []string{connect, "broker.id=1"}, []string{connect, "broker.id=2"}
 	}
-	c.healthy = c.start(vfs.NewMem(nil), append(first, "log.dirs=/data"))
+	c.healthy = c.start(vfstest.NewMem(nil), append(first, "log.dirs=/data"))
 	c.startSick = func() {
 		c.sick = c.start(&vfs.Fault{FS: fillable{c.disk, &c.used}, Hook: c.freezer.Hook}, append(second, "log.dirs=/data/a,/data/b", "log.dir.hang.timeout.ms=1000"))
 	}

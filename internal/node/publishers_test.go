@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // topicEvents records what the group coordinator is told about topics.
@@ -21,7 +22,7 @@ func (g *topicEvents) OnTopicsDeleted(names []string, _ map[string]metadata.UUID
 // A topic that is deleted and created again within one metadata change is a different topic. The groups' offsets of
 // the old topic are deleted.
 func TestGroupsForgetATopicThatIsMadeAgain(t *testing.T) {
-	first, again := metadata.NewUUID(), metadata.NewUUID()
+	first, again := ident.NewUUID(), ident.NewUUID()
 	step := func(base *metadata.Image, records ...metadata.Record) (*metadata.Delta, *metadata.Image) {
 		t.Helper()
 		d := metadata.NewDelta(base)
@@ -34,7 +35,7 @@ func TestGroupsForgetATopicThatIsMadeAgain(t *testing.T) {
 	}
 	groups := &topicEvents{}
 	p := &groupPublisher{groups: groups}
-	delta, image := step(metadata.NewImage("c"), &metadata.TopicRecord{Name: "orders", TopicID: first}, &metadata.TopicRecord{Name: "other", TopicID: metadata.NewUUID()})
+	delta, image := step(metadata.NewImage("c"), &metadata.TopicRecord{Name: "orders", TopicID: first}, &metadata.TopicRecord{Name: "other", TopicID: ident.NewUUID()})
 	p.Publish(delta, image)
 	if len(groups.deleted) > 0 {
 		t.Fatalf("%v reported as deleted, but they were created", groups.deleted)

@@ -8,16 +8,17 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/config"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // The regular check of the retention comes only after minutes here.
@@ -54,8 +55,8 @@ func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T
 	}
 	firstProps := newCluster(t, 1).props(1)
 	secondProps := append(slices.Clone(firstProps), "node.id=2", "process.roles=broker", "listeners=PLAINTEXT://127.0.0.1:0")
-	secondDisk := vfs.NewMem(nil)
-	first := start(vfs.NewMem(nil), firstProps)
+	secondDisk := vfstest.NewMem(nil)
+	first := start(vfstest.NewMem(nil), firstProps)
 	second := start(secondDisk, secondProps)
 	client := kit.Client(t, first.Addr(""), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	settings := map[string]*string{"remote.storage.enable": new("true"), "local.retention.bytes": new("1"), "internal.segment.bytes": new("8192")}
@@ -79,7 +80,7 @@ func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T
 		kit.Until(t, "the copied segments have left the disk", func() bool { return n.storage.dirs.Get("events", 0).LocalStartOffset() == 3 })
 	}
 	once := kit.Client(t, first.Addr(""), kgo.DisableIdempotentWrite(), kgo.RecordRetries(0), kgo.ClientID("ops"))
-	err = once.ProduceSync(kit.Context(t), &kgo.Record{Topic: metadata.RemoteLogTopic}).FirstErr()
+	err = once.ProduceSync(kit.Context(t), &kgo.Record{Topic: ident.RemoteLogTopic}).FirstErr()
 	if err != nil {
 		t.Errorf("a tool with a client id of its own cannot write to the catalog: %v", err)
 	}

@@ -5,10 +5,11 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 func TestOnlyTheRecordOfADeletionGivesUpRemoteSegments(t *testing.T) {
-	id := metadata.NewUUID()
+	id := ident.NewUUID()
 	changed := func(image *metadata.Image, r metadata.Record) *metadata.Delta {
 		delta := metadata.NewDelta(image)
 		if err := delta.Apply(r); err != nil {

@@ -4,11 +4,12 @@ import (
 	"fmt"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
 // MetadataTopic records which segments the store has.
-const MetadataTopic = metadata.RemoteLogTopic
+const MetadataTopic = ident.RemoteLogTopic
 
 // Partition names a partition. A topic of the same name with another id is another topic.
 type Partition struct {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/zookeeper/proto"
 	"gregor/test/kit"
 )
@@ -39,7 +40,7 @@ func TestEveryChangeOfTheDisk(t *testing.T) {
 func killAt(t *testing.T, n int) {
 	t.Helper()
 	ts := &testServer{t: t, cfg: testConfig(), logs: &kit.Buffer{}}
-	ts.powered(vfs.NewMem(nil))
+	ts.powered(vfstest.NewMem(nil))
 	ts.cfg.SnapCount, ts.cfg.PreAllocBytes = 20, -1
 	whole := ts.fs
 	var changes atomic.Int64
@@ -73,7 +74,7 @@ func killAt(t *testing.T, n int) {
 // crashAt lets every change of the disk from the nth on fail, and gives how many there were.
 func crashAt(t *testing.T, n int, rnd *rand.Rand) int {
 	t.Helper()
-	disk := vfs.NewMem(nil)
+	disk := vfstest.NewMem(nil)
 	var mu sync.Mutex
 	changes := 0
 	fsys := &vfs.Fault{FS: disk, Hook: func(op vfs.Op, _ string) error {

@@ -12,18 +12,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/zookeeper/proto"
 	"gregor/test/kit"
+
+	"github.com/go-zookeeper/zk"
 )
 
 // testServer is a server on a disk in memory.
 type testServer struct {
 	*Server
 	t    *testing.T
-	disk *vfs.Mem
+	disk *vfstest.Mem
 	fs   vfs.FS
 	off  *atomic.Bool // the disk has no power
 	slow atomic.Bool  // a sync takes a millisecond
@@ -38,7 +39,7 @@ func testConfig() Config {
 
 func newServer(t *testing.T, change ...func(*Config)) *testServer {
 	ts := &testServer{t: t, cfg: testConfig(), logs: &kit.Buffer{}}
-	ts.powered(vfs.NewMem(nil))
+	ts.powered(vfstest.NewMem(nil))
 	for _, f := range change {
 		f(&ts.cfg)
 	}
@@ -72,7 +73,7 @@ func (ts *testServer) restart() {
 }
 
 // powered lets the next start work on a disk that crash can take the power from.
-func (ts *testServer) powered(disk *vfs.Mem) {
+func (ts *testServer) powered(disk *vfstest.Mem) {
 	off := &atomic.Bool{}
 	ts.disk, ts.off = disk, off
 	ts.fs = &vfs.Fault{FS: disk, Hook: func(op vfs.Op, _ string) error {

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // disk is a file system that a node can lose power on in the middle of any operation that changes it.
 type disk struct {
-	mem   *vfs.Mem
+	mem   *vfstest.Mem
 	fuse  int // changes until the node dies; 0: it does not
 	dead  bool
 	kill  bool // die as a process does, not as a machine: what was written stays
@@ -28,7 +29,7 @@ type died struct{ d *disk }
 
 // newDisk is an empty disk, but for the directories that somebody made for us long ago.
 func newDisk(now func() time.Time) *disk {
-	mem := vfs.NewMem(now)
+	mem := vfstest.NewMem(now)
 	for _, dir := range []string{dataDir, metaDir} {
 		if err := errors.Join(mem.MkdirAll(dir), mem.SyncDir("/")); err != nil {
 			panic(err)

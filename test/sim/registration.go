@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,7 +36,7 @@ type registration struct {
 }
 
 func newRegistration(p *process) *registration {
-	r := &registration{p: p, incarnation: metadata.NewUUID(), epoch: -1, fenced: true}
+	r := &registration{p: p, incarnation: ident.NewUUID(), epoch: -1, fenced: true}
 	p.after(0, "register", r.register)
 	return r
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -45,8 +47,8 @@ func (c *collector) readMetadata(resp *kmsg.MetadataResponse) {
 	slices.SortFunc(f.Topics, func(a, b *topic) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-func at(topic string, partition int32) TopicPartition {
-	return TopicPartition{Topic: topic, Partition: partition}
+func at(topic string, partition int32) ident.TopicPartition {
+	return ident.TopicPartition{Topic: topic, Partition: partition}
 }
 
 // addBroker returns the broker with this id, and adds it if it is new.
@@ -87,7 +89,7 @@ func (c *collector) describeQuorum(ctx context.Context, conn *connection) error 
 		return conn.failed
 	}
 	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 	resp, err := req.RequestWith(ctx, conn)
 	var p kmsg.DescribeQuorumResponseTopicPartition
 	switch {

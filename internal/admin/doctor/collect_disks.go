@@ -6,6 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -20,7 +22,7 @@ func (v *visit) logDirs(ctx context.Context, s *sample) error {
 		return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errIncomplete)
 	}
 	unlisted := false
-	s.tieredBytes = map[TopicPartition]int64{}
+	s.tieredBytes = map[ident.TopicPartition]int64{}
 	for _, d := range resp.Dirs {
 		dir := logDir{Path: d.Dir, Offline: d.ErrorCode != 0, TotalBytes: d.TotalBytes, FreeBytes: d.UsableBytes}
 		if !dir.Offline && dir.TotalBytes <= 0 {

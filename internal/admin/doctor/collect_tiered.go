@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -18,7 +20,7 @@ const (
 
 // tieredLog is what the leader of a tiered partition says about its log.
 type tieredLog struct {
-	TopicPartition
+	ident.TopicPartition
 	LocalStart int64 `json:"localStartOffset"`
 	NotCopied  int64 `json:"firstOffsetNotCopied"`
 	End        int64 `json:"highWatermark"`
@@ -29,7 +31,7 @@ func (t *topic) tiered() bool { return t.settings["remote.storage.enable"] == "t
 // tieredLogs asks about the tiered partitions that the broker leads. The offsets are read from the lowest to the highest, so that
 // they are in order although the log moves on.
 func (v *visit) tieredLogs(ctx context.Context) error {
-	led := slices.DeleteFunc(v.facts.ledBy(v.broker), func(p TopicPartition) bool { return !v.facts.topic(p.Topic).tiered() })
+	led := slices.DeleteFunc(v.facts.ledBy(v.broker), func(p ident.TopicPartition) bool { return !v.facts.topic(p.Topic).tiered() })
 	starts, err := v.listOffsets(ctx, led, localStartOffset, readUncommitted, checkTiered)
 	if err != nil {
 		return err
@@ -64,14 +66,14 @@ const (
 )
 
 // listOffsets returns the offsets of partitions that the broker leads. One with an error is left out, and is a gap in the check.
-func (v *visit) listOffsets(ctx context.Context, led []TopicPartition, timestamp int64, isolation int8, check string) (map[TopicPartition]int64, error) {
+func (v *visit) listOffsets(ctx context.Context, led []ident.TopicPartition, timestamp int64, isolation int8, check string) (map[ident.TopicPartition]int64, error) {
 	if len(led) == 0 {
 		return nil, nil
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
 	req.IsolationLevel = isolation
-	byTopic(led, func(topic string, partitions []int32) {
+	ident.ByTopic(led, func(topic string, partitions []int32) {
 		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
 		for _, id := range partitions {
 			p := kmsg.NewListOffsetsRequestTopicPartition()
@@ -85,7 +87,7 @@ func (v *visit) listOffsets(ctx context.Context, led []TopicPartition, timestamp
 	if err != nil {
 		return nil, err
 	}
-	offsets := map[TopicPartition]int64{}
+	offsets := map[ident.TopicPartition]int64{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if !v.missed(named("topic", t.Topic), kerr.ErrorForCode(p.ErrorCode), check) {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -11,7 +13,7 @@ import (
 // openTransactions asks the partitions that the broker leads (KIP-664).
 func (v *visit) openTransactions(ctx context.Context, s *sample) error {
 	req := kmsg.NewPtrDescribeProducersRequest()
-	byTopic(v.facts.ledBy(v.broker), func(topic string, partitions []int32) {
+	ident.ByTopic(v.facts.ledBy(v.broker), func(topic string, partitions []int32) {
 		req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: partitions})
 	})
 	if len(req.Topics) == 0 {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/protocol/ident"
 )
 
 // facts are all that the checks know. The exported fields are metadata.json in a bundle.
@@ -48,11 +49,11 @@ type broker struct {
 	toldProblems bool
 	foreign      bool // a broker of another cluster answers at its address
 	settings     settings
-	ends         map[TopicPartition]int64 // last stable offsets of the partitions that it leads, before the first sample
-	refusals     map[string]string        // what /health and /ready said with status 503
-	clock        *clock                   // nil: not known
-	files        *fileUse                 // nil: not known
-	pages        map[string][]byte        // by their names in a bundle
+	ends         map[ident.TopicPartition]int64 // last stable offsets of the partitions that it leads, before the first sample
+	refusals     map[string]string              // what /health and /ready said with status 503
+	clock        *clock                         // nil: not known
+	files        *fileUse                       // nil: not known
+	pages        map[string][]byte              // by their names in a bundle
 }
 
 func (b *broker) String() string { return "broker " + strconv.Itoa(int(b.ID)) }
@@ -64,7 +65,7 @@ type sample struct {
 	Groups map[string]*group `json:"groups"`
 	Open   []openTransaction `json:"openTransactions"`
 
-	tieredBytes map[TopicPartition]int64 // on the disks, of each replica of a tiered topic
+	tieredBytes map[ident.TopicPartition]int64 // on the disks, of each replica of a tiered topic
 }
 
 type topic struct {
@@ -76,7 +77,7 @@ type topic struct {
 }
 
 type partition struct {
-	TopicPartition
+	ident.TopicPartition
 	Leader   int32   `json:"leader"`
 	Replicas []int32 `json:"replicas"`
 	ISR      []int32 `json:"isr"`
@@ -119,13 +120,13 @@ type group struct {
 
 // position is a committed offset, or the start offset of a share group.
 type position struct {
-	TopicPartition
+	ident.TopicPartition
 	Offset int64 `json:"offset"`
 }
 
 // openTransaction is a transaction as a partition knows it.
 type openTransaction struct {
-	TopicPartition
+	ident.TopicPartition
 	ProducerID  int64 `json:"producerId"`
 	StartOffset int64 `json:"startOffset"`
 	LastWriteMs int64 `json:"lastTimestamp"`
@@ -133,11 +134,11 @@ type openTransaction struct {
 
 // transaction is an unfinished transaction as its coordinator knows it.
 type transaction struct {
-	ID         string           `json:"transactionalId"`
-	ProducerID int64            `json:"producerId"`
-	StartMs    int64            `json:"startTimestamp"`
-	TimeoutMs  int64            `json:"timeoutMs"`
-	Partitions []TopicPartition `json:"partitions"`
+	ID         string                 `json:"transactionalId"`
+	ProducerID int64                  `json:"producerId"`
+	StartMs    int64                  `json:"startTimestamp"`
+	TimeoutMs  int64                  `json:"timeoutMs"`
+	Partitions []ident.TopicPartition `json:"partitions"`
 }
 
 // clock is how far a broker's clock is ahead of this machine's. It is a range, because the answer takes time.
@@ -155,7 +156,7 @@ func (f *facts) topic(name string) *topic {
 }
 
 // ledBy lists the partitions that a broker leads, in order.
-func (f *facts) ledBy(b *broker) (led []TopicPartition) {
+func (f *facts) ledBy(b *broker) (led []ident.TopicPartition) {
 	for _, t := range f.Topics {
 		for _, p := range t.Partitions {
 			if p.Leader == b.ID {

@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"gregor/internal/base/words"
+	"gregor/internal/protocol/ident"
 )
 
 func judgeGroups(f *facts) (found findings) {
-	ends := map[TopicPartition]int64{}
+	ends := map[ident.TopicPartition]int64{}
 	first, second := map[string]*group{}, map[string]*group{}
 	for _, b := range f.Brokers {
 		maps.Copy(ends, b.ends)
@@ -52,7 +53,7 @@ func judgeGroups(f *facts) (found findings) {
 }
 
 // stuckPartitions lists the partitions in which records waited, and the group's offset stayed the same.
-func stuckPartitions(before, after *group, ends map[TopicPartition]int64) (stuck affected) {
+func stuckPartitions(before, after *group, ends map[ident.TopicPartition]int64) (stuck affected) {
 	was := map[position]bool{}
 	for _, p := range before.Positions {
 		was[p] = true

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/admin/balance/differ"
 	"gregor/internal/config"
+	"gregor/internal/protocol/ident"
 )
 
 func judgeSettings(f *facts) findings {
@@ -59,9 +60,9 @@ func brokerContradictions(f *facts) (found findings) {
 func tooManyReplicas(f *facts) (found findings) {
 	for _, rule := range []struct{ setting, topic, user string }{
 		{"default.replication.factor", "", "new topics"},
-		{"offsets.topic.replication.factor", "__consumer_offsets", "groups"},
-		{"transaction.state.log.replication.factor", "__transaction_state", "transactions"},
-		{"share.coordinator.state.topic.replication.factor", "__share_group_state", "share groups"},
+		{"offsets.topic.replication.factor", ident.OffsetsTopic, "groups"},
+		{"transaction.state.log.replication.factor", ident.TransactionsTopic, "transactions"},
+		{"share.coordinator.state.topic.replication.factor", ident.ShareStateTopic, "share groups"},
 	} {
 		if slices.ContainsFunc(f.Topics, func(t *topic) bool { return t.Name == rule.topic }) {
 			continue // the setting counts only when the topic is created

@@ -3,6 +3,8 @@ package doctor
 import (
 	"strings"
 	"testing"
+
+	"gregor/internal/protocol/ident"
 )
 
 func TestAdviceForAFullDiskKnowsTieredTopics(t *testing.T) {
@@ -10,7 +12,7 @@ func TestAdviceForAFullDiskKnowsTieredTopics(t *testing.T) {
 	if advice := spaceAdvice(&b); strings.Contains(advice, "local.retention") {
 		t.Errorf("without tiered topics the advice is %q", advice)
 	}
-	b.Samples[0].tieredBytes = map[TopicPartition]int64{at("t", 0): 1}
+	b.Samples[0].tieredBytes = map[ident.TopicPartition]int64{at("t", 0): 1}
 	if advice := spaceAdvice(&b); !strings.Contains(advice, "local.retention") {
 		t.Errorf("with a tiered topic the advice is %q", advice)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 )
 
 const nowMs = 1_000_000_000
@@ -23,7 +24,7 @@ func healthy() *facts {
 		f.Brokers = append(f.Brokers, b)
 		f.Quorum.Voters = append(f.Quorum.Voters, voter{ID: id, CaughtUpMs: nowMs})
 	}
-	f.Brokers[0].ends = map[TopicPartition]int64{at("t", 0): 10}
+	f.Brokers[0].ends = map[ident.TopicPartition]int64{at("t", 0): 10}
 	f.Topics = []*topic{{Name: "t", settings: settings{"min.insync.replicas": "2"}, Partitions: []partition{{at("t", 0), 1, []int32{1, 2, 3}, []int32{1, 2, 3}}}}}
 	return f
 }
@@ -56,7 +57,7 @@ func TestJudge(t *testing.T) {
 		b.Samples[1].Open = b.Samples[0].Open
 	}
 	coordinate := func(ageMs int64) {
-		f.Brokers[1].Transactions = []transaction{{"x", 7, nowMs - ageMs, 60_000, []TopicPartition{at("t", 0)}}}
+		f.Brokers[1].Transactions = []transaction{{"x", 7, nowMs - ageMs, 60_000, []ident.TopicPartition{at("t", 0)}}}
 	}
 	for _, test := range []struct {
 		name   string

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/base/words"
+	"gregor/internal/protocol/ident"
 )
 
 // spareSegments is how many segments a log may have beyond what it should: the active one, and one that is being copied or deleted.
@@ -72,7 +73,7 @@ func judgeTiered(f *facts) (found findings) {
 	return found
 }
 
-func comparePartitions(a, b TopicPartition) int {
+func comparePartitions(a, b ident.TopicPartition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 

@@ -3,6 +3,8 @@ package doctor
 import (
 	"strings"
 	"testing"
+
+	"gregor/internal/protocol/ident"
 )
 
 func TestTheCopyLagIsShownAndABacklogIsNoted(t *testing.T) {
@@ -30,8 +32,8 @@ func TestTheCopyLagIsShownAndABacklogIsNoted(t *testing.T) {
 		}
 		leader := f.Brokers[0]
 		leader.Tiered = []tieredLog{{TopicPartition: at("t", 0), NotCopied: c.notCopied, End: 100}}
-		leader.Samples[0].tieredBytes = map[TopicPartition]int64{at("t", 0): 10 * mib}
-		leader.Samples[1].tieredBytes = map[TopicPartition]int64{at("t", 0): c.lastBytes}
+		leader.Samples[0].tieredBytes = map[ident.TopicPartition]int64{at("t", 0): 10 * mib}
+		leader.Samples[1].tieredBytes = map[ident.TopicPartition]int64{at("t", 0): c.lastBytes}
 		r := judge(f)
 		if notOK(r) != c.want || !strings.Contains(r.text(), c.text) {
 			t.Errorf("%s: want %q and the text %q, got\n%s", name, c.want, c.text, r.text())

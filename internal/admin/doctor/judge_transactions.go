@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"slices"
+
+	"gregor/internal/protocol/ident"
 )
 
 const (
@@ -31,11 +33,11 @@ func judgeTransactions(f *facts) (found findings) {
 // because producers choose their timestamps.
 func hanging(f *facts) (list affected) {
 	for _, t := range f.Topics {
-		if t.Name == "__transaction_state" && slices.ContainsFunc(t.Partitions, func(p partition) bool { return p.Leader < 0 }) {
+		if t.Name == ident.TransactionsTopic && slices.ContainsFunc(t.Partitions, func(p partition) bool { return p.Leader < 0 }) {
 			return affected{} // a coordinator is missing, which is a gap
 		}
 	}
-	known := map[int64][]TopicPartition{}
+	known := map[int64][]ident.TopicPartition{}
 	for _, b := range f.Brokers {
 		if b.Transactions == nil && !b.Fenced {
 			return affected{} // likewise

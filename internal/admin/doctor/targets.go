@@ -6,31 +6,12 @@ import (
 	"strings"
 
 	"gregor/internal/base/health"
+	"gregor/internal/protocol/ident"
 )
-
-// TopicPartition names a partition.
-type TopicPartition struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-}
-
-func (p TopicPartition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
-
-// byTopic groups partitions, which are in order, for a request.
-func byTopic(partitions []TopicPartition, each func(topic string, partitions []int32)) {
-	var ids []int32
-	for i, p := range partitions {
-		ids = append(ids, p.Partition)
-		if i+1 == len(partitions) || partitions[i+1].Topic != p.Topic {
-			each(p.Topic, ids)
-			ids = nil
-		}
-	}
-}
 
 // Targets are what a finding means, for a program that leads the user there. A name may occur more than once.
 type Targets struct {
-	Partitions                   []TopicPartition
+	Partitions                   []ident.TopicPartition
 	Brokers                      []int32 // with all that they have
 	Topics, Groups, Transactions []string
 }
@@ -44,7 +25,7 @@ type affected struct {
 func affectedTopics(names []string) affected { return affected{names, Targets{Topics: names}} }
 
 // addPartition adds a partition. Its line is its name, followed by the detail.
-func (a *affected) addPartition(p TopicPartition, detail string) {
+func (a *affected) addPartition(p ident.TopicPartition, detail string) {
 	a.lines = append(a.lines, p.String()+detail)
 	a.Partitions = append(a.Partitions, p)
 }

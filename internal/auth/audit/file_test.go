@@ -14,18 +14,11 @@ import (
 	"gregor/test/kit"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // fileIn opens audit.log in a directory, with room for two lines of one letter and for two old files.
 func fileIn(t *testing.T, dir string) (*file, *kit.Buffer) {
 	out := new(kit.Buffer)
 	f, err := openFile(Settings{File: filepath.Join(dir, "audit.log"), MaxFileBytes: 4, OldFiles: 2}, slog.New(slog.NewTextHandler(out, nil)))
-	must(t, err)
+	kit.Must(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	return f, out
 }
@@ -34,7 +27,7 @@ func writeAll(t *testing.T, f *file, words string) {
 	t.Helper()
 	for lines := bytes.Fields([]byte(words)); len(lines) > 0; {
 		n, err := f.Write(t.Context(), lines, false)
-		must(t, err)
+		kit.Must(t, err)
 		lines = lines[n:]
 	}
 }
@@ -42,7 +35,7 @@ func writeAll(t *testing.T, f *file, words string) {
 func wantFiles(t *testing.T, dir string, want map[string]string) {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
-	must(t, err)
+	kit.Must(t, err)
 	got := map[string]string{}
 	for _, e := range entries {
 		text, _ := os.ReadFile(filepath.Join(dir, e.Name()))
@@ -59,7 +52,7 @@ func TestRotationKeepsTheNewestFiles(t *testing.T) {
 	writeAll(t, f, "a b c d longer f")
 	wantFiles(t, dir, map[string]string{"audit.log": "f\n", "audit.log.1": "longer\n", "audit.log.2": "c\nd\n"})
 	info, err := os.Stat(f.settings.File)
-	must(t, err)
+	kit.Must(t, err)
 	if runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
 		t.Errorf("the mode is %v", info.Mode())
 	}
@@ -67,8 +60,8 @@ func TestRotationKeepsTheNewestFiles(t *testing.T) {
 
 func TestFailedRotationLosesNothing(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "audit.log.1"), []byte("old\n"), 0o600))
-	must(t, os.MkdirAll(filepath.Join(dir, "audit.log.2", "in the way"), 0o700))
+	kit.Must(t, os.WriteFile(filepath.Join(dir, "audit.log.1"), []byte("old\n"), 0o600))
+	kit.Must(t, os.MkdirAll(filepath.Join(dir, "audit.log.2", "in the way"), 0o700))
 	f, out := fileIn(t, dir)
 	writeAll(t, f, "a b c d")
 	wantFiles(t, dir, map[string]string{"audit.log": "a\nb\nc\nd\n", "audit.log.1": "old\n", "audit.log.2": ""})
@@ -82,18 +75,18 @@ func TestFileFollowsLogrotate(t *testing.T) {
 	f, _ := fileIn(t, dir)
 	writeAll(t, f, "a")
 	if runtime.GOOS == "windows" { // nobody can rename an open file
-		must(t, f.Close())
+		kit.Must(t, f.Close())
 	}
-	must(t, os.Rename(f.settings.File, f.settings.File+"-old"))
+	kit.Must(t, os.Rename(f.settings.File, f.settings.File+"-old"))
 	writeAll(t, f, "b c")
-	must(t, os.Truncate(f.settings.File, 0)) // copytruncate
+	kit.Must(t, os.Truncate(f.settings.File, 0)) // copytruncate
 	writeAll(t, f, "d")
 	wantFiles(t, dir, map[string]string{"audit.log": "d\n", "audit.log-old": "a\n"})
 }
 
 func TestTornLineOfACrashSpoilsNoOther(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "audit.log"), []byte("{"), 0o600))
+	kit.Must(t, os.WriteFile(filepath.Join(dir, "audit.log"), []byte("{"), 0o600))
 	f, _ := fileIn(t, dir)
 	writeAll(t, f, "a")
 	wantFiles(t, dir, map[string]string{"audit.log": "{\na\n"})

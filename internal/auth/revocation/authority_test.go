@@ -23,10 +23,11 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/crypto/ocsp"
-
 	"gregor/internal/auth/revocation"
 	"gregor/internal/auth/tls"
+	"gregor/test/kit"
+
+	"golang.org/x/crypto/ocsp"
 )
 
 // These addresses are answered in memory, by a network.
@@ -35,13 +36,6 @@ const (
 	otherURL     = "http://127.0.0.1:1/other.crl"
 	responderURL = "http://127.0.0.1:1/ocsp"
 )
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
 
 // identity is a certificate with its key and its chain.
 type identity struct {
@@ -59,7 +53,7 @@ func newAuthority(name string) *identity { return (*identity)(nil).issue(name, a
 
 // issue makes a certificate that names listURL and responderURL. Without an issuer it signs itself.
 func (by *identity) issue(name string, changes ...func(*x509.Certificate)) *identity {
-	return by.certify(must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), name, changes...)
+	return by.certify(kit.MustGet(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), name, changes...)
 }
 
 func (by *identity) certify(key crypto.Signer, name string, changes ...func(*x509.Certificate)) *identity {
@@ -74,7 +68,7 @@ func (by *identity) certify(key crypto.Signer, name string, changes ...func(*x50
 	if by == nil {
 		by = &identity{cert: template, key: key}
 	}
-	cert := must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, by.cert, key.Public(), by.key))))
+	cert := kit.MustGet(x509.ParseCertificate(kit.MustGet(x509.CreateCertificate(rand.Reader, template, by.cert, key.Public(), by.key))))
 	return &identity{cert, key, append([]*x509.Certificate{cert}, by.chain...)}
 }
 
@@ -88,7 +82,7 @@ func (by *identity) list(changes ...listChange) []byte {
 	}
 	signer := *by.cert
 	signer.KeyUsage = x509.KeyUsageCRLSign
-	return must(x509.CreateRevocationList(rand.Reader, template, &signer, by.key))
+	return kit.MustGet(x509.CreateRevocationList(rand.Reader, template, &signer, by.key))
 }
 
 func revoking(who *identity, extensions ...pkix.Extension) listChange {
@@ -133,7 +127,7 @@ func (signer *identity) answer(about *identity, status int, changes ...func(*ocs
 	for _, change := range changes {
 		change(&r)
 	}
-	return must(ocsp.CreateResponse(about.chain[1], signer.cert, r, signer.key))
+	return kit.MustGet(ocsp.CreateResponse(about.chain[1], signer.cert, r, signer.key))
 }
 
 // network answers requests in memory. What it does not serve is refused.

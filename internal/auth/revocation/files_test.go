@@ -73,7 +73,7 @@ func TestADirectoryIsFollowed(t *testing.T) {
 		dir := t.TempDir()
 		save(t, filepath.Join(dir, "1a2b3c4d.r0"), asPEM(first.list()))
 		save(t, filepath.Join(dir, "ca.der"), first.cert.Raw)
-		save(t, filepath.Join(dir, "key.der"), must(x509.MarshalPKCS8PrivateKey(first.key)))
+		save(t, filepath.Join(dir, "key.der"), kit.MustGet(x509.MarshalPKCS8PrivateKey(first.key)))
 		save(t, filepath.Join(dir, "crlnumber"), []byte("01\n"))
 		save(t, filepath.Join(dir, ".ca.crl"), []byte("of an editor"))
 		if err := os.Mkdir(filepath.Join(dir, "old"), 0o700); err != nil {

@@ -5,9 +5,10 @@ import (
 	"net/http"
 	"testing"
 
-	"golang.org/x/crypto/ocsp"
-
 	"gregor/internal/auth/revocation"
+	"gregor/test/kit"
+
+	"golang.org/x/crypto/ocsp"
 )
 
 // FuzzLists holds that no list makes a revoked certificate good, since none that the fuzzer can make is signed.
@@ -32,7 +33,7 @@ func FuzzAnswer(f *testing.F) {
 func expectKeptOut(t *testing.T, who *identity, setting, url string, answer []byte) {
 	n := &network{handlers: map[string]http.HandlerFunc{}}
 	n.serve(url, answer)
-	c := must(newChecker(io.Discard, revocation.Options{}, setting))
+	c := kit.MustGet(newChecker(io.Discard, revocation.Options{}, setting))
 	c.UseTransport(n)
 	if _, err := c.Check(t.Context(), peer(who)); err == nil {
 		t.Error("the certificate counts as good")

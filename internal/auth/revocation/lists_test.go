@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/revocation"
+	"gregor/test/kit"
 )
 
 // version1 signs a list without a version and without extensions, as openssl ca -gencrl does if it has no crlnumber.
@@ -27,10 +28,10 @@ func (by *identity) version1(next time.Time, serials ...*big.Int) []byte {
 	for _, serial := range serials {
 		content.Entries = append(content.Entries, pkix.RevokedCertificate{SerialNumber: serial, RevocationTime: content.ThisUpdate})
 	}
-	signed := must(asn1.Marshal(content))
+	signed := kit.MustGet(asn1.Marshal(content))
 	digest := sha256.Sum256(signed)
-	signature := must(by.key.Sign(rand.Reader, digest[:], nil))
-	return must(asn1.Marshal([]any{asn1.RawValue{FullBytes: signed}, algorithm, asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}}))
+	signature := kit.MustGet(by.key.Sign(rand.Reader, digest[:], nil))
+	return kit.MustGet(asn1.Marshal([]any{asn1.RawValue{FullBytes: signed}, algorithm, asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}}))
 }
 
 func TestWhatAListShows(t *testing.T) {

@@ -171,13 +171,13 @@ func (signer *identity) withNonce(answer []byte, nonce pkix.Extension) []byte {
 		Algorithm asn1.RawValue
 		Signature asn1.BitString
 	}
-	must(asn1.Unmarshal(answer, &outer))
-	must(asn1.Unmarshal(outer.Body.Basic, &basic))
+	kit.MustGet(asn1.Unmarshal(answer, &outer))
+	kit.MustGet(asn1.Unmarshal(outer.Body.Basic, &basic))
 	basic.Data.Extensions = []pkix.Extension{nonce}
-	signature := must(crypto.SignMessage(signer.key, nil, must(asn1.Marshal(basic.Data)), crypto.SHA256))
+	signature := kit.MustGet(crypto.SignMessage(signer.key, nil, kit.MustGet(asn1.Marshal(basic.Data)), crypto.SHA256))
 	basic.Signature = asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}
-	outer.Body.Basic = must(asn1.Marshal(basic))
-	return must(asn1.Marshal(outer))
+	outer.Body.Basic = kit.MustGet(asn1.Marshal(basic))
+	return kit.MustGet(asn1.Marshal(outer))
 }
 
 func TestAnAnswerMustNotHaveAnotherNonce(t *testing.T) {
@@ -192,7 +192,7 @@ func TestAnAnswerMustNotHaveAnotherNonce(t *testing.T) {
 					Extensions   []pkix.Extension `asn1:"explicit,tag:2"`
 				}
 			}
-			must(asn1.Unmarshal(must(io.ReadAll(req.Body)), &request))
+			kit.MustGet(asn1.Unmarshal(kit.MustGet(io.ReadAll(req.Body)), &request))
 			nonce := request.Content.Extensions[0]
 			nonce.Value[5] += byte(change)
 			_, _ = w.Write(ca.withNonce(ca.answer(ann, ocsp.Good), nonce))

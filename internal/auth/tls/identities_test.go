@@ -28,16 +28,11 @@ type identity struct {
 
 type change = func(*x509.Certificate)
 
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
+func curveKey(curve elliptic.Curve) crypto.Signer {
+	return kit.MustGet(ecdsa.GenerateKey(curve, rand.Reader))
 }
 
-func curveKey(curve elliptic.Curve) crypto.Signer { return must(ecdsa.GenerateKey(curve, rand.Reader)) }
-
-func shortRSAKey() crypto.Signer { return must(rsa.GenerateKey(rand.Reader, 1024)) }
+func shortRSAKey() crypto.Signer { return kit.MustGet(rsa.GenerateKey(rand.Reader, 1024)) }
 
 // certify makes a certificate for localhost, which is signed by its own key if by is nil.
 func certify(by *identity, name string, key crypto.Signer, changes ...change) *identity {
@@ -54,7 +49,7 @@ func certify(by *identity, name string, key crypto.Signer, changes ...change) *i
 	} else if !sameName(by.cert.RawSubject, by.cert.RawIssuer) {
 		id.sent = append([]*x509.Certificate{by.cert}, by.sent...)
 	}
-	id.cert = must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, template, by.cert, key.Public(), by.key))))
+	id.cert = kit.MustGet(x509.ParseCertificate(kit.MustGet(x509.CreateCertificate(rand.Reader, template, by.cert, key.Public(), by.key))))
 	return id
 }
 
@@ -90,7 +85,7 @@ func certificatesPEM(ids ...*identity) (text string) {
 }
 
 func (i *identity) storePEM() string {
-	text := string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(i.key))}))
+	text := string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: kit.MustGet(x509.MarshalPKCS8PrivateKey(i.key))}))
 	for _, raw := range i.pair().Certificate {
 		text += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw}))
 	}

@@ -37,7 +37,7 @@ func TestChangeBetweenNodes(t *testing.T) {
 		{"too late, and of another authority", settingsOf(newIdentity(old, "node", expired), old), settingsOf(ofNext, old), "does not have"},
 		{"a node that trusts only the others", settingsOf(ofOld, next), settingsOf(newIdentity(old, "node"), next), ""},
 	} {
-		server := must(NewNodeServer(Properties(c.from), slog.New(slog.DiscardHandler)))
+		server := kit.MustGet(NewNodeServer(Properties(c.from), slog.New(slog.DiscardHandler)))
 		wantError(t, c.name, server.Check(Properties(c.to)), c.want)
 	}
 }
@@ -46,7 +46,7 @@ func TestChangeBetweenNodes(t *testing.T) {
 func TestNodeCatchesUpWithDynamicSettings(t *testing.T) {
 	old, next := newAuthority(nil, "old"), newAuthority(nil, "next")
 	settings := settingsOf(newIdentity(old, "node"), old)
-	server := must(NewNodeServer(func(key string) (string, bool) { return Properties(settings)(key) }, slog.New(slog.DiscardHandler)))
+	server := kit.MustGet(NewNodeServer(func(key string) (string, bool) { return Properties(settings)(key) }, slog.New(slog.DiscardHandler)))
 	settings = settingsOf(newIdentity(next, "node"), next)
 	server.Reload()
 	_, err := visit(t, server, showing(newIdentity(next, "node")))
@@ -62,13 +62,13 @@ func TestChangedFileBetweenNodes(t *testing.T) {
 		writeStore(t, path, first.storePEM())
 		var log kit.Buffer
 		settings := settingsOf(nil, root, "ssl.keystore.type", "PEM", "ssl.keystore.location", path)
-		server := must(NewNodeServer(Properties(settings), slog.New(slog.NewTextHandler(&log, nil))))
+		server := kit.MustGet(NewNodeServer(Properties(settings), slog.New(slog.NewTextHandler(&log, nil))))
 		other := showing(first)
 		other.ClientAuth = server.current.Load().config.ClientAuth
 		shows := func(what string, want *identity) {
 			t.Helper()
-			asClient := must(call(t, server.Client(), other, "localhost")).PeerCertificates[0]
-			asServer := must(visit(t, server, other)).PeerCertificates[0]
+			asClient := kit.MustGet(call(t, server.Client(), other, "localhost")).PeerCertificates[0]
+			asServer := kit.MustGet(visit(t, server, other)).PeerCertificates[0]
 			if !asClient.Equal(want.cert) || !asServer.Equal(want.cert) {
 				t.Errorf("%s: the right certificate is shown as a client: %v, as a server: %v", what, asClient.Equal(want.cert), asServer.Equal(want.cert))
 			}
@@ -97,7 +97,7 @@ func TestBothFilesChangeBetweenNodes(t *testing.T) {
 	var log kit.Buffer
 	settings := props("ssl.client.auth", "required",
 		"ssl.keystore.type", "PEM", "ssl.keystore.location", path, "ssl.truststore.type", "PEM", "ssl.truststore.location", path)
-	server := must(NewNodeServer(Properties(settings), slog.New(slog.NewTextHandler(&log, nil))))
+	server := kit.MustGet(NewNodeServer(Properties(settings), slog.New(slog.NewTextHandler(&log, nil))))
 	writeStore(t, path, next.storePEM())
 	server.Reload()
 	_, err := visit(t, server, showing(next))

@@ -163,8 +163,8 @@ func TestTicketsCanBeTurnedOff(t *testing.T) {
 		server := quietServer(t, settingsOf(own, nil, "jdk.tls.server.enableSessionTicketExtension", value))
 		client := showing(nil)
 		client.ClientSessionCache = tls.NewLRUClientSessionCache(1)
-		must(visit(t, server, client))
-		if got := must(visit(t, server, client)).DidResume; got != want {
+		kit.MustGet(visit(t, server, client))
+		if got := kit.MustGet(visit(t, server, client)).DidResume; got != want {
 			t.Errorf("with %s resumed is %v", value, got)
 		}
 	}
@@ -190,7 +190,7 @@ func TestChoiceAmongKeys(t *testing.T) {
 	} {
 		client := showing(nil)
 		change(client)
-		if got := must(visit(t, server, client)).PeerCertificates[0].Subject.CommonName; got != want {
+		if got := kit.MustGet(visit(t, server, client)).PeerCertificates[0].Subject.CommonName; got != want {
 			t.Errorf("the server shows %s, want %s", got, want)
 		}
 	}
@@ -210,7 +210,7 @@ func TestHTTPSWithOneSuiteOfTLS13(t *testing.T) {
 	near, far := memoryPipe()
 	go func() {
 		defer far.closeWrite()
-		_ = tls.Server(must(PortForHTTPS(oneConn{conn: far}).Accept()), server.HTTPS()).Handshake()
+		_ = tls.Server(kit.MustGet(PortForHTTPS(oneConn{conn: far}).Accept()), server.HTTPS()).Handshake()
 	}()
 	conn := tls.Client(near, showing(nil))
 	if err := conn.Handshake(); err != nil || conn.ConnectionState().CipherSuite != tls.TLS_AES_256_GCM_SHA384 {

@@ -52,9 +52,9 @@ func inOrganization(name string) change {
 // constrainedTo permits (list 0) or excludes (list 1) the subjects of an organization.
 func constrainedTo(list int, organization string, critical bool) change {
 	wrap := func(class, tag int, content []byte) []byte {
-		return must(asn1.Marshal(asn1.RawValue{Class: class, Tag: tag, IsCompound: true, Bytes: content}))
+		return kit.MustGet(asn1.Marshal(asn1.RawValue{Class: class, Tag: tag, IsCompound: true, Bytes: content}))
 	}
-	name := must(asn1.Marshal(pkix.Name{Organization: []string{organization}}.ToRDNSequence()))
+	name := kit.MustGet(asn1.Marshal(pkix.Name{Organization: []string{organization}}.ToRDNSequence()))
 	subtree := wrap(asn1.ClassUniversal, asn1.TagSequence, wrap(asn1.ClassContextSpecific, tagDirectory, name))
 	return withExtension(oidNameConstraints, critical, wrap(asn1.ClassUniversal, asn1.TagSequence, wrap(asn1.ClassContextSpecific, list, subtree)))
 }
@@ -62,13 +62,13 @@ func constrainedTo(list int, organization string, critical bool) change {
 // inVersion1 is a root again, without the version and the extensions.
 func inVersion1(root *identity) *identity {
 	var fields []asn1.RawValue
-	must(asn1.Unmarshal(root.cert.RawTBSCertificate, &fields))
+	kit.MustGet(asn1.Unmarshal(root.cert.RawTBSCertificate, &fields))
 	fields = fields[1 : len(fields)-1]
-	signed := must(asn1.Marshal(fields))
+	signed := kit.MustGet(asn1.Marshal(fields))
 	sum := sha256.Sum256(signed)
-	signature := must(root.key.Sign(rand.Reader, sum[:], crypto.SHA256))
-	raw := must(asn1.Marshal([]any{asn1.RawValue{FullBytes: signed}, fields[1], asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}}))
-	return &identity{cert: must(x509.ParseCertificate(raw)), key: root.key}
+	signature := kit.MustGet(root.key.Sign(rand.Reader, sum[:], crypto.SHA256))
+	raw := kit.MustGet(asn1.Marshal([]any{asn1.RawValue{FullBytes: signed}, fields[1], asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}}))
+	return &identity{cert: kit.MustGet(x509.ParseCertificate(raw)), key: root.key}
 }
 
 // A signature with SHA-1 needs the setting, and Java's lists still win.
@@ -228,7 +228,7 @@ func TestJavaKeyStore(t *testing.T) {
 	settings := Properties(settingsOf(nil, root, "javax.net.ssl.keyStore", path))
 	server := showing(newIdentity(root, "server"))
 	server.ClientAuth = tls.RequestClientCert
-	for want, client := range []*Client{must(NewClient(settings)), must(NewHTTPSClient(settings))} {
+	for want, client := range []*Client{kit.MustGet(NewClient(settings)), kit.MustGet(NewHTTPSClient(settings))} {
 		if state, err := call(t, client, server, "localhost"); err != nil || len(state.PeerCertificates) != want {
 			t.Errorf("the client shows %d certificates (%v), want %d", len(state.PeerCertificates), err, want)
 		}
@@ -310,7 +310,7 @@ func TestMappingRulesCountOnlyWithoutLogin(t *testing.T) {
 		go tls.Client(near, showing(newIdentity(root, "ann"))).Handshake()
 		l := NewListener(oneConn{conn: far}, server)
 		l.UserFromLogin = login
-		principal, err := must(l.Accept()).(*Conn).Authenticate(t.Context())
+		principal, err := kit.MustGet(l.Accept()).(*Conn).Authenticate(t.Context())
 		wantError(t, "a certificate without a rule", err, want)
 		if principal != "" {
 			t.Errorf("the principal is %q, want none", principal)

@@ -29,17 +29,17 @@ func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 		{"an overwrite", func(_ *Mem, f File) { must(f.WriteAt([]byte("new"), 0)) }, []string{"f=old", "f=new"}},
 		{"a truncation", func(_ *Mem, f File) { check(f.Truncate(1)) }, []string{"f=old", "f=o"}},
 		{"an extension", func(_ *Mem, f File) { check(f.Truncate(4)) }, []string{"f=old", "f=old\x00"}},
-		{"a synced overwrite", func(m *Mem, _ File) { check(WriteFile(m, "f", []byte("new"), true)) }, []string{"f=new"}},
+		{"a synced overwrite", func(m *Mem, _ File) { check(WriteFile(m, "f", []byte("new"), Synced)) }, []string{"f=new"}},
 		{"a synced file in an unsynced directory", func(m *Mem, _ File) {
-			check(WriteFile(m, "g", []byte("x"), true))
+			check(WriteFile(m, "g", []byte("x"), Synced))
 		}, []string{"f=old", "f=old g=x"}},
 		{"an unsynced file in a synced directory", func(m *Mem, _ File) {
-			check(WriteFile(m, "g", []byte("x"), false))
+			check(WriteFile(m, "g", []byte("x"), Unsynced))
 			check(m.SyncDir("/"))
 		}, []string{"f=old g=", "f=old g=x", "f=old g=\x00"}},
 		{"a synced directory in an unsynced one", func(m *Mem, _ File) {
 			check(m.MkdirAll("d"))
-			check(ReplaceFile(m, "d/g", []byte("x"), true))
+			check(ReplaceFile(m, "d/g", []byte("x"), Synced))
 		}, []string{"f=old", "d/ d/g=x f=old"}},
 		{"a removal", func(m *Mem, _ File) { check(m.Remove("f")) }, []string{"f=old", ""}},
 		{"a synced removal", func(m *Mem, _ File) {
@@ -47,7 +47,7 @@ func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 			check(m.SyncDir("/"))
 		}, []string{""}},
 		{"a creation and then a removal", func(m *Mem, _ File) {
-			check(WriteFile(m, "g", []byte("x"), true))
+			check(WriteFile(m, "g", []byte("x"), Synced))
 			check(m.Remove("f"))
 		}, []string{"f=old", "f=old g=x", "g=x", ""}},
 		{"a rename", func(m *Mem, _ File) { check(m.Rename("f", "g")) }, []string{"f=old", "g=old"}},
@@ -58,7 +58,7 @@ func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 		{"changes of two names after their rename was synced", func(m *Mem, _ File) {
 			check(m.Rename("f", "g"))
 			check(m.SyncDir("/"))
-			check(WriteFile(m, "f", []byte("x"), true))
+			check(WriteFile(m, "f", []byte("x"), Synced))
 			check(m.Remove("g"))
 		}, []string{"g=old", "f=x g=old", "f=x", ""}},
 		{"a rename into another directory", func(m *Mem, _ File) {
@@ -67,12 +67,12 @@ func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 			check(m.Rename("f", "d/f"))
 		}, []string{"d/ f=old", "d/ d/f=old", "d/ d/f=old f=old", "d/"}},
 		{"a replacement without syncs", func(m *Mem, _ File) {
-			check(ReplaceFile(m, "f", []byte("x"), false))
+			check(ReplaceFile(m, "f", []byte("x"), Unsynced))
 		}, []string{"f=old", "f=x", "f=", "f=\x00"}},
-		{"a replacement with syncs", func(m *Mem, _ File) { check(ReplaceFile(m, "f", []byte("x"), true)) }, []string{"f=x"}},
+		{"a replacement with syncs", func(m *Mem, _ File) { check(ReplaceFile(m, "f", []byte("x"), Synced)) }, []string{"f=x"}},
 		{"a sync of the disk", func(m *Mem, _ File) {
 			check(m.MkdirAll("d"))
-			check(WriteFile(m, "d/g", []byte("x"), false))
+			check(WriteFile(m, "d/g", []byte("x"), Unsynced))
 			check(m.Remove("f"))
 			check(must(m.OpenDisk("d")).Sync())
 		}, []string{"d/ d/g=x"}},
@@ -105,7 +105,7 @@ func TestCrashKeepsBlocksInAnyOrder(t *testing.T) {
 func TestCrashRepeatsWithItsSeed(t *testing.T) {
 	m := NewMem(nil)
 	for _, name := range strings.Fields("a b c d e f g h i j k l") {
-		check(WriteFile(m, name, []byte("content"), false))
+		check(WriteFile(m, name, []byte("content"), Unsynced))
 	}
 	after := func() string { return tree(m.Crash(rand.New(rand.NewPCG(7, 7))), "/") }
 	first := after()

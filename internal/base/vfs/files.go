@@ -5,33 +5,14 @@ import (
 	"path/filepath"
 )
 
-// TmpSuffix is the suffix of files that ReplaceFile has not finished. Code that opens a directory removes such files.
-const TmpSuffix = ".tmp"
-
-// ReplaceFile replaces the content of a small file atomically: after a crash of the process it has the old or the new content.
-// With sync that is also true after a power failure, and the new content is on disk when ReplaceFile returns.
-func ReplaceFile(fsys FS, path string, content []byte, sync bool) error {
-	tmp := path + TmpSuffix
-	if err := WriteFile(fsys, tmp, content, sync); err != nil {
-		return err
-	}
-	if err := fsys.Rename(tmp, path); err != nil {
-		return err
-	}
-	if !sync {
-		return nil
-	}
-	return fsys.SyncDir(filepath.Dir(path))
-}
-
 // WriteFile writes a whole file.
-func WriteFile(fsys FS, path string, content []byte, sync bool) error {
+func WriteFile(fsys FS, path string, content []byte, durability Durability) error {
 	f, err := fsys.Create(path)
 	if err != nil {
 		return err
 	}
 	_, err = f.WriteAt(content, 0)
-	if err == nil && sync {
+	if err == nil && durability == Synced {
 		err = f.Sync()
 	}
 	closeErr := f.Close()

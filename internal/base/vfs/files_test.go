@@ -11,10 +11,10 @@ import (
 func TestReplaceFile(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys FS, dir string) {
 		name := filepath.Join(dir, "f")
-		check(WriteFile(fsys, name+TmpSuffix, []byte("left by a crash"), false))
-		check(ReplaceFile(fsys, name, []byte("the first"), false))
+		check(WriteFile(fsys, name+TmpSuffix, []byte("left by a crash"), Unsynced))
+		check(ReplaceFile(fsys, name, []byte("the first"), Unsynced))
 		wantEqual(t, "the directory", tree(fsys, dir), "f=the first")
-		check(ReplaceFile(fsys, name, []byte("next"), true))
+		check(ReplaceFile(fsys, name, []byte("next"), Synced))
 		wantEqual(t, "the directory", tree(fsys, dir), "f=next")
 	})
 }
@@ -23,7 +23,7 @@ func TestReplaceFile(t *testing.T) {
 func TestReplaceFileIsAtomic(t *testing.T) {
 	for _, op := range []Op{OpCreate, OpWrite, OpSync, OpRename, OpSyncDir} {
 		m, _ := memWith("f", "old")
-		err := ReplaceFile(&Fault{FS: m, Hook: failing(op, ErrFault)}, "f", []byte("new"), true)
+		err := ReplaceFile(&Fault{FS: m, Hook: failing(op, ErrFault)}, "f", []byte("new"), Synced)
 		wantError(t, "with a failed "+string(op), err, ErrFault)
 		for _, state := range outcomes(m.Crash) {
 			if f, _, _ := strings.Cut(state, " "); f != "f=old" && f != "f=new" {

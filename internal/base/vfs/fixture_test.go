@@ -76,6 +76,6 @@ func onBoth(t *testing.T, test func(t *testing.T, fsys FS, dir string)) {
 // memWith returns a file system with one durable file, which is open for writing.
 func memWith(name, text string) (*Mem, File) {
 	m := NewMem(nil)
-	check(ReplaceFile(m, name, []byte(text), true))
+	check(ReplaceFile(m, name, []byte(text), Synced))
 	return m, must(m.Reopen(name))
 }

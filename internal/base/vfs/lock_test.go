@@ -35,7 +35,7 @@ func TestLockKeepsTheBootID(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys FS, dir string) {
 		name := filepath.Join(dir, "lock")
 		wantEqual(t, "the owner of a missing file", ReadOwner(fsys, name), Owner{})
-		check(WriteFile(fsys, name, []byte("1234567890\nthe earlier boot\n"), false))
+		check(WriteFile(fsys, name, []byte("1234567890\nthe earlier boot\n"), Unsynced))
 		lock := must(fsys.Lock(name))
 		defer lock.Close()
 		wantEqual(t, "the new owner", ReadOwner(fsys, name), Owner{os.Getpid(), "the earlier boot"})

@@ -10,7 +10,7 @@ func TestAFileKeepsItsOriginAndACopyHasAnother(t *testing.T) {
 	for root, fsys := range map[string]FS{t.TempDir(): OS{}, "/": NewMem(nil)} {
 		at := func(name string) string { return filepath.Join(root, name) }
 		write := func(name string) Origin {
-			writeErr := errors.Join(fsys.MkdirAll(filepath.Dir(at(name))), WriteFile(fsys, at(name), []byte("v"), true))
+			writeErr := errors.Join(fsys.MkdirAll(filepath.Dir(at(name))), WriteFile(fsys, at(name), []byte("v"), Synced))
 			origin, err := OriginOf(fsys, at(name))
 			if err := errors.Join(writeErr, err); err != nil {
 				t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 // TestDescriptorServesSendfile checks that the descriptor of a removed file can be sent from, and that no child process inherits it.
 func TestDescriptorServesSendfile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "f")
-	check(WriteFile(OS{}, name, []byte("0123456789"), false))
+	check(WriteFile(OS{}, name, []byte("0123456789"), Unsynced))
 	f := must(OS{}.Open(name))
 	defer f.Close()
 	check(os.Remove(name))

@@ -11,7 +11,7 @@ import (
 func TestOpenFileOutlastsItsName(t *testing.T) {
 	onBoth(t, func(t *testing.T, fsys FS, dir string) {
 		name := filepath.Join(dir, "f")
-		check(WriteFile(fsys, name, []byte("abc"), false))
+		check(WriteFile(fsys, name, []byte("abc"), Unsynced))
 		f := must(fsys.Open(name))
 		defer f.Close()
 		wantError(t, "the rename", fsys.Rename(name, name+".deleted"), nil)

@@ -55,8 +55,8 @@ func TestSpaceIsFreed(t *testing.T) {
 	check(f.Close())
 	wantFree("after it was closed", 100)
 
-	check(ReplaceFile(m, "g", []byte("12345"), false))
-	check(ReplaceFile(m, "g", []byte("12"), false))
+	check(ReplaceFile(m, "g", []byte("12345"), Unsynced))
+	check(ReplaceFile(m, "g", []byte("12"), Unsynced))
 	wantFree("after a file was replaced", 98)
 	f = must(m.Reopen("g"))
 	check(m.Remove("g"))

@@ -5,6 +5,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -60,9 +61,9 @@ func (c Caller) isWorkOfBrokers(kind kmsg.ACLResourceType, name string) bool {
 	schemasTopic, registryGroup := c.Node.SchemaRegistry()
 	switch kmsg.Key(c.Key) {
 	case kmsg.Produce:
-		return kind == kmsg.ACLResourceTypeTopic && name == metadata.RemoteLogTopic
+		return kind == kmsg.ACLResourceTypeTopic && name == ident.RemoteLogTopic
 	case kmsg.Fetch, kmsg.ListOffsets:
-		return kind == kmsg.ACLResourceTypeTopic && (name == metadata.RemoteLogTopic || name == schemasTopic)
+		return kind == kmsg.ACLResourceTypeTopic && (name == ident.RemoteLogTopic || name == schemasTopic)
 	case kmsg.CreateTopics: // at a controller, which lacks the settings of the brokers
 		return kind == kmsg.ACLResourceTypeTopic && schemausage.Of(c.Node.Image(), name) != nil
 	case kmsg.DescribeGroups:

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -23,15 +24,15 @@ func (silentNode) SchemaRegistry() (topic, group string) { return "_schemas", "s
 func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *testing.T) {
 	entry := func(principal string, permission kmsg.ACLPermissionType, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) metadata.Record {
 		return &metadata.AccessControlEntryRecord{
-			ID: metadata.NewUUID(), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
+			ID: ident.NewUUID(), ResourceType: int8(kind), ResourceName: name, PatternType: int8(kmsg.ACLResourcePatternTypeLiteral),
 			Principal: principal, Host: "*", Operation: int8(op), PermissionType: int8(permission),
 		}
 	}
 	const topic = kmsg.ACLResourceTypeTopic
 	const write = kmsg.ACLOperationWrite
 	isBroker := entry("User:broker", kmsg.ACLPermissionTypeAllow, toAct, kmsg.ACLResourceTypeCluster, acl.ClusterName)
-	denied := entry("User:*", kmsg.ACLPermissionTypeDeny, write, topic, metadata.RemoteLogTopic)
-	guarded := entry("User:other", kmsg.ACLPermissionTypeAllow, write, topic, metadata.RemoteLogTopic)
+	denied := entry("User:*", kmsg.ACLPermissionTypeDeny, write, topic, ident.RemoteLogTopic)
+	guarded := entry("User:other", kmsg.ACLPermissionTypeAllow, write, topic, ident.RemoteLogTopic)
 	serves := &metadata.RegisterBrokerRecord{Features: []metadata.RecordFeature{{Name: "gregor.schema.registry._schemas", MaxSupportedVersion: 1}}}
 	for name, c := range map[string]struct {
 		acls           []metadata.Record
@@ -41,19 +42,19 @@ func TestClusterActionLetsABrokerUseTheTopicsOfTieredStorageAndTheRegistry(t *te
 		topic          string
 		want           bool
 	}{
-		"produce":             {[]metadata.Record{isBroker}, false, kmsg.Produce, write, metadata.RemoteLogTopic, true},
-		"fetch":               {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, metadata.RemoteLogTopic, true},
-		"list offsets":        {[]metadata.Record{isBroker}, false, kmsg.ListOffsets, kmsg.ACLOperationDescribe, metadata.RemoteLogTopic, true},
-		"delete records":      {[]metadata.Record{isBroker}, false, kmsg.DeleteRecords, kmsg.ACLOperationDelete, metadata.RemoteLogTopic, false},
+		"produce":             {[]metadata.Record{isBroker}, false, kmsg.Produce, write, ident.RemoteLogTopic, true},
+		"fetch":               {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, ident.RemoteLogTopic, true},
+		"list offsets":        {[]metadata.Record{isBroker}, false, kmsg.ListOffsets, kmsg.ACLOperationDescribe, ident.RemoteLogTopic, true},
+		"delete records":      {[]metadata.Record{isBroker}, false, kmsg.DeleteRecords, kmsg.ACLOperationDelete, ident.RemoteLogTopic, false},
 		"fetch schemas":       {[]metadata.Record{isBroker}, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", true},
 		"produce schemas":     {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "_schemas", false},
 		"schemas of others":   {nil, false, kmsg.Fetch, kmsg.ACLOperationRead, "_schemas", false},
 		"create schemas":      {[]metadata.Record{isBroker, serves}, false, kmsg.CreateTopics, kmsg.ACLOperationCreate, "_schemas", true},
 		"create another":      {[]metadata.Record{isBroker, serves}, false, kmsg.CreateTopics, kmsg.ACLOperationCreate, "orders", false},
 		"another topic":       {[]metadata.Record{isBroker}, false, kmsg.Produce, write, "orders", false},
-		"an ACL denies it":    {[]metadata.Record{isBroker, denied}, false, kmsg.Produce, write, metadata.RemoteLogTopic, false},
-		"no ClusterAction":    {nil, false, kmsg.Produce, write, metadata.RemoteLogTopic, false},
-		"the cluster is open": {[]metadata.Record{guarded}, true, kmsg.Produce, write, metadata.RemoteLogTopic, false},
+		"an ACL denies it":    {[]metadata.Record{isBroker, denied}, false, kmsg.Produce, write, ident.RemoteLogTopic, false},
+		"no ClusterAction":    {nil, false, kmsg.Produce, write, ident.RemoteLogTopic, false},
+		"the cluster is open": {[]metadata.Record{guarded}, true, kmsg.Produce, write, ident.RemoteLogTopic, false},
 	} {
 		delta := metadata.NewDelta(metadata.NewImage("cluster"))
 		for _, r := range c.acls {

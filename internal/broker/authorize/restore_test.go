@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -14,7 +15,7 @@ func TestOnlyWhoMayAlterTheClusterChoosesTheIDOfANewTopic(t *testing.T) {
 		delta := metadata.NewDelta(metadata.NewImage("cluster"))
 		for _, granted := range []kmsg.ACLOperation{toCreate, op} {
 			err := delta.Apply(&metadata.AccessControlEntryRecord{
-				ID: metadata.NewUUID(), ResourceType: int8(kmsg.ACLResourceTypeCluster), ResourceName: acl.ClusterName,
+				ID: ident.NewUUID(), ResourceType: int8(kmsg.ACLResourceTypeCluster), ResourceName: acl.ClusterName,
 				PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Principal: "User:ann", Host: "*",
 				Operation: int8(granted), PermissionType: int8(kmsg.ACLPermissionTypeAllow),
 			})

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gregor/internal/broker/protocol"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,7 +32,7 @@ func OnAddedPartitions(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Resp
 	image := c.Node.Image()
 	return addPartitionsError(req, func(topic string, partition int32) *kerr.Error {
 		switch {
-		case denied[topic], protocol.IsInternal(topic):
+		case denied[topic], ident.IsInternal(topic):
 			return kerr.TopicAuthorizationFailed
 		case image.Partition(topic, partition) == nil:
 			return kerr.UnknownTopicOrPartition

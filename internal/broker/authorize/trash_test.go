@@ -8,6 +8,7 @@ import (
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,7 +36,7 @@ func TestRestoringAndEmptyingNeedAlterOnTheClusterAndNothingElse(t *testing.T) {
 	for op, want := range map[kmsg.ACLOperation]error{toCreate: kerr.ClusterAuthorizationFailed, toDelete: kerr.ClusterAuthorizationFailed, toAlter: nil} {
 		delta := metadata.NewDelta(metadata.NewImage("cluster"))
 		err := delta.Apply(&metadata.AccessControlEntryRecord{
-			ID: metadata.NewUUID(), ResourceType: int8(kmsg.ACLResourceTypeCluster), ResourceName: acl.ClusterName,
+			ID: ident.NewUUID(), ResourceType: int8(kmsg.ACLResourceTypeCluster), ResourceName: acl.ClusterName,
 			PatternType: int8(kmsg.ACLResourcePatternTypeLiteral), Principal: "User:ann", Host: "*",
 			Operation: int8(op), PermissionType: int8(kmsg.ACLPermissionTypeAllow),
 		})

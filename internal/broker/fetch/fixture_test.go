@@ -8,8 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -37,7 +38,7 @@ type fixture struct {
 
 // newFixture makes the topic with these replicas, which are all in sync.
 func newFixture(t *testing.T, partitions int32, replicas []int32, options replica.Options) *fixture {
-	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/data"}, ClusterID: metadata.NewUUID().String(), NodeID: 1, FS: vfs.NewMem(time.Now)})
+	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/data"}, ClusterID: ident.NewUUID().String(), NodeID: 1, FS: vfstest.NewMem(time.Now)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,11 +20,6 @@ const LastProducerVersion = 3
 // NotRequested is the field of authorized operations (KIP-430) if the request does not ask for it.
 const NotRequested = -1 << 31
 
-// IsInternal reports whether only coordinators may write to a topic.
-func IsInternal(topic string) bool {
-	return topic == "__consumer_offsets" || topic == "__transaction_state" || topic == "__share_group_state"
-}
-
 // AnswerAll returns one answer for each element. The handlers use it for the topics of a request, and for the
 // partitions of a topic.
 func AnswerAll[TQ, TR any](topics []TQ, answer func(*TQ) TR) []TR {

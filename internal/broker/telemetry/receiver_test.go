@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"testing"
 
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/metadata"
 )
 
 func subscribed(t *testing.T, r *Receiver, all ...map[string]string) *Receiver {
@@ -38,7 +38,7 @@ func TestOneClient(t *testing.T) {
 		map[string]string{"metrics": "b,a", "interval.ms": "1000", "match": "client_id=app.*"},
 		map[string]string{"metrics": "a,c"},
 		map[string]string{"metrics": "*", "interval.ms": "100", "match": "client_id=app"})
-	c := Client{Instance: metadata.NewUUID(), ID: "app-1"}
+	c := Client{Instance: ident.NewUUID(), ID: "app-1"}
 	got := r.Subscriptions(c, 100, 0)
 	if fmt.Sprint(got.RequestedMetrics, got.PushIntervalMillis) != "[a b c] 1000" || r.Subscriptions(c, 100, 1).ErrorCode != kerr.ThrottlingQuotaExceeded.Code {
 		t.Fatalf("%+v", got)
@@ -69,7 +69,7 @@ func TestMemoryIsBounded(t *testing.T) {
 	const size = 1 << 20
 	r, metrics := subscribed(t, &Receiver{}, map[string]string{"metrics": "*"}), make([]byte, size)
 	for range 100 {
-		c := Client{Instance: metadata.NewUUID()}
+		c := Client{Instance: ident.NewUUID()}
 		if err := r.Receive(c, &kmsg.PushTelemetryRequest{SubscriptionID: r.Subscriptions(c, size, 0).SubscriptionID, Metrics: metrics}, size, 0); err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/pattern"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 func TestPatternsAreMatchedOnceAndWithoutTheLock(t *testing.T) {
@@ -20,7 +20,7 @@ func TestPatternsAreMatchedOnceAndWithoutTheLock(t *testing.T) {
 		matched++
 		return program()
 	}
-	c := Client{Instance: metadata.NewUUID(), ID: "app-1"}
+	c := Client{Instance: ident.NewUUID(), ID: "app-1"}
 	r.Subscriptions(c, 100, 0)
 	r.Subscriptions(c, 100, 1)
 	if matched != 1 {

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/javaregex"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -86,7 +87,7 @@ func (s *Subscription) Follow(ctx context.Context, client *kgo.Client, io tool.I
 		}
 		var found []string
 		for _, t := range topics {
-			if !slices.Contains(known, *t.Topic) && (s.internal || !IsInternal(*t.Topic)) && s.filter.Match(*t.Topic) {
+			if !slices.Contains(known, *t.Topic) && (s.internal || !ident.IsInternal(*t.Topic)) && s.filter.Match(*t.Topic) {
 				found = append(found, *t.Topic)
 			}
 		}

@@ -20,15 +20,6 @@ func ParseTopicID(text string) ([16]byte, error) {
 	return [16]byte(raw), nil
 }
 
-// IsInternal tells whether Kafka counts a topic among its internal ones.
-func IsInternal(name string) bool {
-	switch name {
-	case "__consumer_offsets", "__transaction_state", "__share_group_state":
-		return true
-	}
-	return false
-}
-
 // AllTopics asks for every topic, sorted by name.
 func AllTopics(ctx context.Context, c kmsg.Requestor) ([]kmsg.MetadataResponseTopic, error) {
 	req := kmsg.NewPtrMetadataRequest()

@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -78,12 +79,9 @@ type quorumReplica struct {
 	LastCaughtUpTimestampMs int64    `json:"lastCaughtUpTimestamp"` // -1: not known
 }
 
-// metadataTopic is the name of the metadata log in DescribeQuorum.
-const metadataTopic = "__cluster_metadata"
-
 func readQuorum(ctx context.Context, c *client.Cluster) (*quorumState, error) {
 	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: metadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}}}
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}}}
 	resp, err := req.RequestWith(ctx, c)
 	if err != nil && strings.Contains(err.Error(), "broker is too old") { // the client's word for an API that is not advertised
 		return nil, errors.New("The node does not support DESCRIBE_QUORUM: its cluster's metadata is in ZooKeeper, where there is no quorum of controllers")

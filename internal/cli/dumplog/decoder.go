@@ -11,6 +11,7 @@ import (
 	"gregor/internal/cli/java"
 	"gregor/internal/coordinator/recordjson"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/tiered/catalog"
 )
@@ -98,15 +99,15 @@ type coordinatorDecoder struct {
 }
 
 func offsetsDecoder() *coordinatorDecoder {
-	return &coordinatorDecoder{"offset topic", recordjson.TypesOf("__consumer_offsets")}
+	return &coordinatorDecoder{"offset topic", recordjson.TypesOf(ident.OffsetsTopic)}
 }
 
 func transactionDecoder() *coordinatorDecoder {
-	return &coordinatorDecoder{"transaction topic", recordjson.TypesOf("__transaction_state")}
+	return &coordinatorDecoder{"transaction topic", recordjson.TypesOf(ident.TransactionsTopic)}
 }
 
 func shareStateDecoder() *coordinatorDecoder {
-	return &coordinatorDecoder{"share group state topic", recordjson.TypesOf("__share_group_state")}
+	return &coordinatorDecoder{"share group state topic", recordjson.TypesOf(ident.ShareStateTopic)}
 }
 
 func (d *coordinatorDecoder) decode(r record.Record) (key, payload *dumpedText, err error) {

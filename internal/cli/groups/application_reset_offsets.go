@@ -10,9 +10,10 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/java"
+	"gregor/internal/protocol/ident"
 )
 
-type partitionOffsets = map[client.TopicPartition]int64
+type partitionOffsets = map[ident.TopicPartition]int64
 
 // applicationOffsets is the plan for the offsets of an application.
 type applicationOffsets struct {
@@ -38,8 +39,8 @@ func (f *applicationReset) planOffsets(ctx context.Context, c *groupsClient, top
 	if err := p.fetchBounds(ctx, c, found, props); err != nil {
 		return nil, err
 	}
-	var input, intermediate []client.TopicPartition
-	for _, tp := range client.SortedPartitions(p.ends) {
+	var input, intermediate []ident.TopicPartition
+	for _, tp := range ident.SortedPartitions(p.ends) {
 		if slices.Contains(inputTopics, tp.Topic) {
 			input = append(input, tp)
 		} else {
@@ -112,7 +113,7 @@ func (p *applicationOffsets) fetchBounds(ctx context.Context, c *groupsClient, t
 	return fill(ctx, c.ListEndOffsets, partitions, p.ends)
 }
 
-func (f *applicationReset) planInput(ctx context.Context, c *groupsClient, p *applicationOffsets, input []client.TopicPartition, props map[string]string) error {
+func (f *applicationReset) planInput(ctx context.Context, c *groupsClient, p *applicationOffsets, input []ident.TopicPartition, props map[string]string) error {
 	switch {
 	case f.toOffset.Seen():
 		for _, tp := range input {
@@ -148,14 +149,14 @@ func (f *applicationReset) planInput(ctx context.Context, c *groupsClient, p *ap
 	return nil
 }
 
-func (p *applicationOffsets) moveTo(offsets partitionOffsets, partitions []client.TopicPartition) {
+func (p *applicationOffsets) moveTo(offsets partitionOffsets, partitions []ident.TopicPartition) {
 	for _, tp := range partitions {
 		p.planned[tp] = offsets[tp]
 	}
 }
 
 // moveNear plans the nearest offset that the log has. Kafka's tool also prints its remarks for the start and the end themselves.
-func (p *applicationOffsets) moveNear(offset int64, tp client.TopicPartition) {
+func (p *applicationOffsets) moveNear(offset int64, tp ident.TopicPartition) {
 	switch {
 	case offset >= p.ends[tp]:
 		p.addLine("New offset (%d) is higher than latest offset. Value will be set to %d", offset, p.ends[tp])
@@ -168,7 +169,7 @@ func (p *applicationOffsets) moveNear(offset int64, tp client.TopicPartition) {
 }
 
 // moveToCurrent plans the offsets at which a consumer of the group would begin.
-func (p *applicationOffsets) moveToCurrent(ctx context.Context, c *groupsClient, autoOffsetReset string, partitions []client.TopicPartition) error {
+func (p *applicationOffsets) moveToCurrent(ctx context.Context, c *groupsClient, autoOffsetReset string, partitions []ident.TopicPartition) error {
 	reset, err := client.ParseReset(autoOffsetReset)
 	if err != nil {
 		return err
@@ -177,7 +178,7 @@ func (p *applicationOffsets) moveToCurrent(ctx context.Context, c *groupsClient,
 	if err != nil {
 		return err
 	}
-	var uncommitted []client.TopicPartition
+	var uncommitted []ident.TopicPartition
 	for _, tp := range partitions {
 		if offset, ok := committed[tp]; ok {
 			p.planned[tp] = offset
@@ -199,7 +200,7 @@ func (p *applicationOffsets) moveToCurrent(ctx context.Context, c *groupsClient,
 	return nil
 }
 
-func (p *applicationOffsets) moveToTime(ctx context.Context, c *groupsClient, at time.Time, partitions []client.TopicPartition) error {
+func (p *applicationOffsets) moveToTime(ctx context.Context, c *groupsClient, at time.Time, partitions []ident.TopicPartition) error {
 	if at.UnixMilli() < 0 {
 		return java.BeforeEpoch(at.Format(time.DateOnly))
 	}
@@ -224,13 +225,13 @@ func (p *applicationOffsets) moveToTime(ctx context.Context, c *groupsClient, at
 	return nil
 }
 
-func (p *applicationOffsets) moveByFile(path string, partitions []client.TopicPartition) error {
+func (p *applicationOffsets) moveByFile(path string, partitions []ident.TopicPartition) error {
 	lines, err := readPlan(path, []string{p.group})
 	if err != nil {
 		return err
 	}
 	for _, line := range lines {
-		tp := client.TopicPartition{Topic: line.Topic, Partition: line.Partition}
+		tp := ident.TopicPartition{Topic: line.Topic, Partition: line.Partition}
 		if line.Group != p.group {
 			continue
 		}

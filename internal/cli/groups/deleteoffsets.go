@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,7 +25,7 @@ func (f *options) runDeleteOffsets(ctx context.Context, c *groupsClient) error {
 }
 
 // deleteOffsets deletes committed offsets and prints the result. Partition -1 stands for a topic that does not exist.
-func (c *groupsClient) deleteOffsets(ctx context.Context, group string, partitions []client.TopicPartition) error {
+func (c *groupsClient) deleteOffsets(ctx context.Context, group string, partitions []ident.TopicPartition) error {
 	set := kadm.TopicsSet{}
 	for _, tp := range partitions {
 		if tp.Partition >= 0 {
@@ -41,7 +41,7 @@ func (c *groupsClient) deleteOffsets(ctx context.Context, group string, partitio
 	if top != nil && !errors.As(top, &code) {
 		return top
 	}
-	status, failed := map[client.TopicPartition]error{}, false
+	status, failed := map[ident.TopicPartition]error{}, false
 	for _, tp := range partitions {
 		err := top
 		if tp.Partition < 0 {
@@ -59,7 +59,7 @@ func (c *groupsClient) deleteOffsets(ctx context.Context, group string, partitio
 	default:
 		fmt.Fprintf(c.io.Out, "Request succeeded for deleting offsets from group %s.\n", group)
 	}
-	slices.SortFunc(partitions, func(a, b client.TopicPartition) int {
+	slices.SortFunc(partitions, func(a, b ident.TopicPartition) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	width := 15

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -64,6 +64,6 @@ func refusal(code int16, message *string) error {
 	return &groupError{err, tool.KafkaMessage(err, message)}
 }
 
-func notAltered(partitions []client.TopicPartition) string {
+func notAltered(partitions []ident.TopicPartition) string {
 	return "Failed altering group offsets for the following partitions: [" + tool.Join(partitions, ", ") + "]"
 }

@@ -3,8 +3,8 @@ package groups
 import (
 	"fmt"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 )
 
 // plannedOffset is one line of a reset's plan, and its form with --output json.
@@ -15,10 +15,10 @@ type plannedOffset struct {
 	Offset    int64  `json:"newOffset"`
 }
 
-func partitionsOf(plan []plannedOffset) []client.TopicPartition {
-	partitions := make([]client.TopicPartition, len(plan))
+func partitionsOf(plan []plannedOffset) []ident.TopicPartition {
+	partitions := make([]ident.TopicPartition, len(plan))
 	for i, p := range plan {
-		partitions[i] = client.TopicPartition{Topic: p.Topic, Partition: p.Partition}
+		partitions[i] = ident.TopicPartition{Topic: p.Topic, Partition: p.Partition}
 	}
 	return partitions
 }

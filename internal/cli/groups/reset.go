@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -23,7 +23,7 @@ type resetter func(ctx context.Context, c *groupsClient, group string, file []pl
 
 // currentOffsets fetches where a group is: its committed offsets, or the start offsets of a share group.
 // A partition of a share group that has no start offset yet has -1.
-type currentOffsets func(ctx context.Context, group string) (map[client.TopicPartition]int64, error)
+type currentOffsets func(ctx context.Context, group string) (map[ident.TopicPartition]int64, error)
 
 // resetEach runs --reset-offsets for the chosen groups, and prints the plan.
 func (f *options) resetEach(ctx context.Context, c *groupsClient, reset resetter, layout func([]plannedOffset) string) error {
@@ -92,12 +92,12 @@ func (c *groupsClient) stateOf(ctx context.Context, group string) (string, error
 
 // planGroup works out the new offsets of one group, by topic and partition.
 func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, file []plannedOffset, current currentOffsets) ([]plannedOffset, error) {
-	wanted := map[client.TopicPartition]int64{}
+	wanted := map[ident.TopicPartition]int64{}
 	var err error
 	if f.fromFile.Seen() {
 		for _, p := range file {
 			if p.Group == group {
-				wanted[client.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = p.Offset
+				wanted[ident.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = p.Offset
 			}
 		}
 		if len(wanted) == 0 {
@@ -106,7 +106,7 @@ func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, 
 		}
 		err = c.clamp(ctx, wanted)
 	} else {
-		var partitions []client.TopicPartition
+		var partitions []ident.TopicPartition
 		if partitions, err = f.resetScope(ctx, c, group, current); err == nil && len(partitions) > 0 {
 			err = f.scenario(ctx, c, group, current, partitions, wanted)
 		}
@@ -125,7 +125,7 @@ func (f *options) planGroup(ctx context.Context, c *groupsClient, group string, 
 }
 
 // resetScope are the partitions that --all-topics or --topic names.
-func (f *options) resetScope(ctx context.Context, c *groupsClient, group string, current currentOffsets) ([]client.TopicPartition, error) {
+func (f *options) resetScope(ctx context.Context, c *groupsClient, group string, current currentOffsets) ([]ident.TopicPartition, error) {
 	if !f.allTopics.Seen() {
 		return c.expandTopics(ctx, f.topic.Values(), true)
 	}
@@ -133,7 +133,7 @@ func (f *options) resetScope(ctx context.Context, c *groupsClient, group string,
 	if err != nil {
 		return nil, err
 	}
-	var all []client.TopicPartition
+	var all []ident.TopicPartition
 	for tp := range committed {
 		all = append(all, tp)
 	}
@@ -141,23 +141,23 @@ func (f *options) resetScope(ctx context.Context, c *groupsClient, group string,
 }
 
 // committed are the group's committed offsets.
-func (c *groupsClient) committed(ctx context.Context, group string) (map[client.TopicPartition]int64, error) {
+func (c *groupsClient) committed(ctx context.Context, group string) (map[ident.TopicPartition]int64, error) {
 	responses, err := c.FetchOffsets(ctx, group)
 	if err != nil {
 		return nil, err
 	}
-	offsets := map[client.TopicPartition]int64{}
+	offsets := map[ident.TopicPartition]int64{}
 	responses.Each(func(o kadm.OffsetResponse) {
 		if o.Err == nil && o.At >= 0 {
-			offsets[client.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = o.At
+			offsets[ident.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = o.At
 		}
 	})
 	return offsets, nil
 }
 
 // expandTopics reads topic and topic:0,1,2. A topic that does not exist is an error, or comes back as partition -1.
-func (c *groupsClient) expandTopics(ctx context.Context, args []string, mustExist bool) ([]client.TopicPartition, error) {
-	var found []client.TopicPartition
+func (c *groupsClient) expandTopics(ctx context.Context, args []string, mustExist bool) ([]ident.TopicPartition, error) {
+	var found []ident.TopicPartition
 	var whole []string
 	for _, arg := range args {
 		topic, list, some := strings.Cut(arg, ":")
@@ -173,7 +173,7 @@ func (c *groupsClient) expandTopics(ctx context.Context, args []string, mustExis
 			if err != nil {
 				return nil, tool.Usagef("Invalid partition '%s' specified in topic arg '%s'", word, arg)
 			}
-			found = append(found, client.TopicPartition{Topic: topic, Partition: int32(p)})
+			found = append(found, ident.TopicPartition{Topic: topic, Partition: int32(p)})
 		}
 	}
 	if len(whole) == 0 {
@@ -189,18 +189,18 @@ func (c *groupsClient) expandTopics(ctx context.Context, args []string, mustExis
 			if mustExist {
 				return nil, &answeredError{tool.KafkaMessage(t.Err, nil)}
 			}
-			found = append(found, client.TopicPartition{Topic: name, Partition: -1})
+			found = append(found, ident.TopicPartition{Topic: name, Partition: -1})
 			continue
 		}
 		for _, p := range t.Partitions.Numbers() {
-			found = append(found, client.TopicPartition{Topic: name, Partition: p})
+			found = append(found, ident.TopicPartition{Topic: name, Partition: p})
 		}
 	}
 	return found, nil
 }
 
 // scenario fills in the new offset of every partition.
-func (f *options) scenario(ctx context.Context, c *groupsClient, group string, current currentOffsets, partitions []client.TopicPartition, wanted map[client.TopicPartition]int64) error {
+func (f *options) scenario(ctx context.Context, c *groupsClient, group string, current currentOffsets, partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64) error {
 	switch {
 	case f.toOffset.Seen():
 		for _, tp := range partitions {
@@ -242,7 +242,7 @@ func (f *options) scenario(ctx context.Context, c *groupsClient, group string, c
 		}
 		return c.clamp(ctx, wanted)
 	}
-	var none []client.TopicPartition // --to-current
+	var none []ident.TopicPartition // --to-current
 	for _, tp := range partitions {
 		if at, ok := committed[tp]; ok && at >= 0 {
 			wanted[tp] = at
@@ -254,7 +254,7 @@ func (f *options) scenario(ctx context.Context, c *groupsClient, group string, c
 }
 
 // fill looks up an offset of every partition.
-func fill(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), partitions []client.TopicPartition, wanted map[client.TopicPartition]int64) error {
+func fill(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64) error {
 	if len(partitions) == 0 {
 		return nil
 	}
@@ -276,13 +276,13 @@ func fill(ctx context.Context, list func(context.Context, ...string) (kadm.Liste
 }
 
 // missingPartition is a partition that was named and does not exist.
-type missingPartition struct{ client.TopicPartition }
+type missingPartition struct{ ident.TopicPartition }
 
 func (e *missingPartition) Error() string {
 	return fmt.Sprintf("The partitions \"%s\" do not exist", e.TopicPartition)
 }
 
-func topicsOf(partitions []client.TopicPartition) []string {
+func topicsOf(partitions []ident.TopicPartition) []string {
 	var topics []string
 	for _, tp := range partitions {
 		if !slices.Contains(topics, tp.Topic) {
@@ -293,12 +293,12 @@ func topicsOf(partitions []client.TopicPartition) []string {
 }
 
 // fillAfter looks up the first offset at a time or later; a partition that has none gets its end.
-func (c *groupsClient) fillAfter(ctx context.Context, at time.Time, partitions []client.TopicPartition, wanted map[client.TopicPartition]int64) error {
+func (c *groupsClient) fillAfter(ctx context.Context, at time.Time, partitions []ident.TopicPartition, wanted map[ident.TopicPartition]int64) error {
 	listed, err := c.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topicsOf(partitions)...)
 	if err != nil {
 		return err
 	}
-	var late []client.TopicPartition
+	var late []ident.TopicPartition
 	for _, tp := range partitions {
 		o, ok := listed.Lookup(tp.Topic, tp.Partition)
 		if !ok {
@@ -318,12 +318,12 @@ func (c *groupsClient) fillAfter(ctx context.Context, at time.Time, partitions [
 }
 
 // clamp moves offsets that the partitions do not have to the nearest that they have.
-func (c *groupsClient) clamp(ctx context.Context, wanted map[client.TopicPartition]int64) error {
-	var partitions []client.TopicPartition
+func (c *groupsClient) clamp(ctx context.Context, wanted map[ident.TopicPartition]int64) error {
+	var partitions []ident.TopicPartition
 	for tp := range wanted {
 		partitions = append(partitions, tp)
 	}
-	starts, ends := map[client.TopicPartition]int64{}, map[client.TopicPartition]int64{}
+	starts, ends := map[ident.TopicPartition]int64{}, map[ident.TopicPartition]int64{}
 	if err := fill(ctx, c.ListStartOffsets, partitions, starts); err != nil {
 		return err
 	}

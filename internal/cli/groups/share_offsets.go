@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"gregor/internal/base/words"
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,7 +18,7 @@ import (
 
 // shareOffset is where a share group is in one partition. Nil: the broker does not know yet.
 type shareOffset struct {
-	client.TopicPartition
+	ident.TopicPartition
 	Start       *int64 `json:"startOffset"`
 	LeaderEpoch *int32 `json:"leaderEpoch,omitempty"`
 	Lag         *int64 `json:"lag"`
@@ -48,7 +48,7 @@ func (c *groupsClient) shareOffsets(ctx context.Context, group string) ([]shareO
 	var offsets []shareOffset
 	for _, t := range resp.Groups[0].Topics {
 		for _, p := range t.Partitions {
-			o := shareOffset{TopicPartition: client.TopicPartition{Topic: t.Topic, Partition: p.Partition}}
+			o := shareOffset{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}}
 			if err := tool.Answer(p.ErrorCode, p.ErrorMessage); err != nil {
 				fmt.Fprintf(c.io.Err, "WARN The offset of group %s in %s is left out: %v\n", group, o.TopicPartition, err)
 				continue
@@ -59,14 +59,14 @@ func (c *groupsClient) shareOffsets(ctx context.Context, group string) ([]shareO
 			offsets = append(offsets, o)
 		}
 	}
-	slices.SortFunc(offsets, func(a, b shareOffset) int { return client.ComparePartitions(a.TopicPartition, b.TopicPartition) })
+	slices.SortFunc(offsets, func(a, b shareOffset) int { return ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition) })
 	return offsets, nil
 }
 
 // startOffsets are the currentOffsets of a share group.
-func (c *groupsClient) startOffsets(ctx context.Context, group string) (map[client.TopicPartition]int64, error) {
+func (c *groupsClient) startOffsets(ctx context.Context, group string) (map[ident.TopicPartition]int64, error) {
 	offsets, err := c.shareOffsets(ctx, group)
-	starts := map[client.TopicPartition]int64{}
+	starts := map[ident.TopicPartition]int64{}
 	for _, o := range offsets {
 		starts[o.TopicPartition] = -1
 		if o.Start != nil {
@@ -117,7 +117,7 @@ func (c *groupsClient) setStartOffsets(ctx context.Context, group string, lines 
 			for _, p := range t.Partitions {
 				if p.ErrorCode != 0 {
 					err = tool.Answer(p.ErrorCode, p.ErrorMessage)
-					failed = append(failed, client.TopicPartition{Topic: t.Topic, Partition: p.Partition})
+					failed = append(failed, ident.TopicPartition{Topic: t.Topic, Partition: p.Partition})
 				}
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"gregor/internal/cli/client"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -31,11 +31,11 @@ func (f *streamsTool) resetGroup(ctx context.Context, c *groupsClient, group str
 	if err != nil {
 		return nil, err
 	}
-	lines, err := f.planGroup(ctx, c, group, file, func(context.Context, string) (map[client.TopicPartition]int64, error) { return committed, nil })
+	lines, err := f.planGroup(ctx, c, group, file, func(context.Context, string) (map[ident.TopicPartition]int64, error) { return committed, nil })
 	if err != nil || len(lines) == 0 && f.fromFile.Seen() {
 		return nil, err
 	}
-	own := slices.Concat(g.InputTopics, topicsOf(client.SortedPartitions(committed)))
+	own := slices.Concat(g.InputTopics, topicsOf(ident.SortedPartitions(committed)))
 	if f.topic.Seen() && slices.ContainsFunc(lines, func(l plannedOffset) bool { return !slices.Contains(own, l.Topic) }) {
 		printGroupError(c.io, foreign)
 		return nil, nil
@@ -50,10 +50,10 @@ func (f *streamsTool) resetGroup(ctx context.Context, c *groupsClient, group str
 }
 
 // committed are the group's committed offsets; with --all-input-topics only those of input topics.
-func (f *streamsTool) committed(ctx context.Context, c *groupsClient, g streamsGroup) (map[client.TopicPartition]int64, error) {
+func (f *streamsTool) committed(ctx context.Context, c *groupsClient, g streamsGroup) (map[ident.TopicPartition]int64, error) {
 	offsets, err := c.committed(ctx, g.Group)
 	if f.allTopics.Seen() {
-		maps.DeleteFunc(offsets, func(tp client.TopicPartition, _ int64) bool { return !slices.Contains(g.InputTopics, tp.Topic) })
+		maps.DeleteFunc(offsets, func(tp ident.TopicPartition, _ int64) bool { return !slices.Contains(g.InputTopics, tp.Topic) })
 	}
 	return offsets, err
 }
@@ -70,5 +70,5 @@ func (f *streamsTool) runDeleteOffsets(ctx context.Context, c *groupsClient) err
 	if err != nil {
 		return err
 	}
-	return c.deleteOffsets(ctx, g.Group, client.SortedPartitions(committed))
+	return c.deleteOffsets(ctx, g.Group, ident.SortedPartitions(committed))
 }

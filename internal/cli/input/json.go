@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 )
 
 // The files of kafka-reassign-partitions, kafka-leader-election and kafka-delete-records follow Kafka's rules. Errors have
@@ -208,7 +208,7 @@ func (o Object) Field(name string) (Value, error) {
 }
 
 // Partition reads the fields that name a partition.
-func (o Object) Partition() (p client.TopicPartition, err error) {
+func (o Object) Partition() (p ident.TopicPartition, err error) {
 	topic, err := o.Field("topic")
 	if err != nil {
 		return p, err

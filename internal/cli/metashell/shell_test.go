@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/cli/tooltest"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 )
 
@@ -87,7 +88,7 @@ func TestFilesGiveKafkasTreeOrAnErrorAndStayUnchanged(t *testing.T) {
 
 func TestOnlyEndedTransactionsCount(t *testing.T) {
 	topic := func(name string) metadata.Record {
-		return &metadata.TopicRecord{Name: name, TopicID: metadata.NewUUID()}
+		return &metadata.TopicRecord{Name: name, TopicID: ident.NewUUID()}
 	}
 	begin := &metadata.BeginTransactionRecord{}
 	r := newReplay(io.Discard)

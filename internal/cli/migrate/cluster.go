@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/cli/client"
+	"gregor/internal/protocol/ident"
 )
 
 // program is what a node runs.
@@ -42,7 +42,7 @@ type member struct {
 func (m *member) String() string { return fmt.Sprintf("node %d (%s)", m.ID, m.Address) }
 
 type partition struct {
-	client.TopicPartition
+	ident.TopicPartition
 	replicas, isr []int32
 	moving        bool
 	adding        []int32

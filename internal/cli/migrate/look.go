@@ -14,6 +14,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -210,10 +211,10 @@ func (c *cluster) readPartitions(ctx context.Context, a address) error {
 	if err != nil {
 		return err
 	}
-	moving := map[client.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
+	moving := map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
 	for _, t := range moves.Topics {
 		for _, p := range t.Partitions {
-			moving[client.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p
+			moving[ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p
 		}
 	}
 	topics, err := client.AllTopics(ctx, a)
@@ -222,7 +223,7 @@ func (c *cluster) readPartitions(ctx context.Context, a address) error {
 	}
 	for _, t := range topics {
 		for _, from := range t.Partitions {
-			p := partition{TopicPartition: client.TopicPartition{Topic: *t.Topic, Partition: from.Partition}, replicas: from.Replicas, isr: from.ISR}
+			p := partition{TopicPartition: ident.TopicPartition{Topic: *t.Topic, Partition: from.Partition}, replicas: from.Replicas, isr: from.ISR}
 			if move, ok := moving[p.TopicPartition]; ok {
 				p.moving = true
 				p.replicas = move.Replicas
@@ -235,13 +236,13 @@ func (c *cluster) readPartitions(ctx context.Context, a address) error {
 			c.partitions = append(c.partitions, p)
 		}
 	}
-	slices.SortFunc(c.partitions, func(a, b partition) int { return client.ComparePartitions(a.TopicPartition, b.TopicPartition) })
+	slices.SortFunc(c.partitions, func(a, b partition) int { return ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition) })
 	return tool.Answer(moves.ErrorCode, moves.ErrorMessage)
 }
 
 func (c *cluster) readVoters(ctx context.Context, a address) error {
 	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 	resp, err := req.RequestWith(ctx, a)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -93,7 +94,7 @@ func (g goal) hasMovesToTurnBack(c *cluster) bool {
 // stuckMoves returns the reassignments that cannot end, because they add a replica to a broker that leaves and is down. run.Cancel does
 // not find those that an earlier release, or a user without the permission for marks, has started. One is left out if its cancellation
 // would give up a new replica that is in sync for an old one that is not.
-func (g goal) stuckMoves(c *cluster) (stuck []client.TopicPartition) {
+func (g goal) stuckMoves(c *cluster) (stuck []ident.TopicPartition) {
 	isLost := func(id int32) bool { return g.leaves(id) && !c.node(id).serves }
 	for _, p := range c.partitions {
 		isNew := func(id int32) bool { return slices.Contains(p.adding, id) }
@@ -107,12 +108,12 @@ func (g goal) stuckMoves(c *cluster) (stuck []client.TopicPartition) {
 }
 
 // cancelMoves ignores the answers for single partitions: a move may be over, and the run that follows names one that is not.
-func cancelMoves(ctx context.Context, broker kmsg.Requestor, partitions []client.TopicPartition) error {
+func cancelMoves(ctx context.Context, broker kmsg.Requestor, partitions []ident.TopicPartition) error {
 	if len(partitions) == 0 {
 		return nil
 	}
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	client.ByTopic(partitions, func(topic string, numbers []int32) {
+	ident.ByTopic(partitions, func(topic string, numbers []int32) {
 		t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
 		for _, number := range numbers {
 			t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: number})

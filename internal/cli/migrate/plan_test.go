@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/cli/client"
+	"gregor/internal/protocol/ident"
 )
 
 // example has three nodes of Apache Kafka with both roles, of which 1 leads, and the broker 4.
@@ -15,7 +15,7 @@ func example() *cluster {
 		c.nodes = append(c.nodes, &member{ID: id, Address: "h", Program: apache, Registered: true, serves: true, Voter: id < 4})
 	}
 	for i, replicas := range [][]int32{{1, 2}, {2, 1}, {1, 4}} {
-		c.partitions = append(c.partitions, partition{TopicPartition: client.TopicPartition{Topic: "a", Partition: int32(i)}, replicas: replicas, isr: replicas})
+		c.partitions = append(c.partitions, partition{TopicPartition: ident.TopicPartition{Topic: "a", Partition: int32(i)}, replicas: replicas, isr: replicas})
 	}
 	return c
 }

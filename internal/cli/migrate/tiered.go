@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -63,7 +63,7 @@ func tieringForGregor(node resource) []finding {
 		value := node.value(key)
 		if value != "" && config.CheckTieringClass(key, value) != nil {
 			text := fmt.Sprintf("%s=%s: gregor reads only the objects of Aiven's plugin, with their metadata in %s; copy the tiered topics to others, and delete them",
-				key, value, metadata.RemoteLogTopic)
+				key, value, ident.RemoteLogTopic)
 			found = append(found, finding{text, true})
 		}
 	}
@@ -96,14 +96,14 @@ func tieringForApache(c *cluster, node resource) []finding {
 		lacks("Aiven's plugin needs %schunk.size; set it to 4194304", storage)
 	}
 	if node.value(listenerKey) == "" && !node.sets(node.managerPrefix()+"remote.log.metadata.common.client.bootstrap.servers") {
-		lacks("Apache Kafka needs %s, to reach %s", listenerKey, metadata.RemoteLogTopic)
+		lacks("Apache Kafka needs %s, to reach %s", listenerKey, ident.RemoteLogTopic)
 	}
 	// gregor goes by the topic. A value under another prefix is not told.
 	key := node.managerPrefix() + "remote.log.metadata.topic.num.partitions"
-	have := c.partitionsOf(metadata.RemoteLogTopic)
+	have := c.partitionsOf(ident.RemoteLogTopic)
 	isHidden := node.value(key) == "" && node.sets(key)
 	if have > 0 && !isHidden && cmp.Or(node.value(key), "50") != strconv.Itoa(have) {
-		lacks("Apache Kafka stops unless %s is %d, as %s has it", key, have, metadata.RemoteLogTopic)
+		lacks("Apache Kafka stops unless %s is %d, as %s has it", key, have, ident.RemoteLogTopic)
 	}
 	return append(found, finding{"Apache Kafka needs the jars of Aiven's plugin in remote.log.storage.manager.class.path", false})
 }

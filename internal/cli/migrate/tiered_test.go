@@ -4,9 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/config"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -39,7 +38,7 @@ func TestFindingsAboutTieredStorage(t *testing.T) {
 		{apache, aiven + "rsm.config.chunk.size=1 " + partitions + "=1", listenerKey, "jars"},
 	} {
 		state := example()
-		state.partitions = append(state.partitions, partition{TopicPartition: client.TopicPartition{Topic: metadata.RemoteLogTopic}})
+		state.partitions = append(state.partitions, partition{TopicPartition: ident.TopicPartition{Topic: ident.RemoteLogTopic}})
 		if c.to == apache {
 			state.node(1).Program = gregor
 		}

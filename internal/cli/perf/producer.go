@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -83,7 +83,7 @@ func (f *producerPerfFlags) transaction(props map[string]string) (id string, dur
 	if f.transactionTime.Seen() {
 		duration = client.Milliseconds(f.transactionTime.Int64())
 		if id == "" {
-			id = "performance-producer-" + metadata.NewUUID().String()
+			id = "performance-producer-" + ident.NewUUID().String()
 		}
 	}
 	return id, duration

@@ -10,21 +10,16 @@ import (
 	"strings"
 	"testing"
 	"time"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"gregor/test/kit"
+)
 
 // newLogFile returns a log of 10 bytes with two old files, and the descriptor that stands for the standard error.
 func newLogFile(t *testing.T, dir string) (*logFile, *os.File) {
 	f := &logFile{Rotation: Rotation{MaxBytes: 10, OldFiles: 2}, path: filepath.Join(dir, "log"), failed: func(err error) { t.Error(err) }}
 	for range 2 {
 		stream, err := openLog(f.path)
-		must(t, err)
+		kit.Must(t, err)
 		t.Cleanup(func() { _ = stream.Close() })
 		f.streams = append(f.streams, stream)
 	}
@@ -34,7 +29,7 @@ func newLogFile(t *testing.T, dir string) (*logFile, *os.File) {
 
 func filesIn(t *testing.T, dir string) map[string]string {
 	entries, err := os.ReadDir(dir)
-	must(t, err)
+	kit.Must(t, err)
 	files := map[string]string{}
 	for _, e := range entries {
 		text, _ := os.ReadFile(filepath.Join(dir, e.Name())) // a directory has none
@@ -58,9 +53,9 @@ func TestRotation(t *testing.T) {
 
 func TestLogThatIsRemoved(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "logs")
-	must(t, os.Mkdir(dir, 0o755))
+	kit.Must(t, os.Mkdir(dir, 0o755))
 	f, _ := newLogFile(t, dir)
-	must(t, os.RemoveAll(dir))
+	kit.Must(t, os.RemoveAll(dir))
 	fmt.Fprint(f, "a\n")
 	if got := filesIn(t, dir); got["log"] != "a\n" {
 		t.Errorf("got %q", got)
@@ -71,7 +66,7 @@ func TestFailedRotationLosesNoLine(t *testing.T) {
 	dir := t.TempDir()
 	f, _ := newLogFile(t, dir)
 	f.OldFiles = 1
-	must(t, os.MkdirAll(filepath.Join(dir, "log.1", "in the way"), 0o755))
+	kit.Must(t, os.MkdirAll(filepath.Join(dir, "log.1", "in the way"), 0o755))
 	failures := 0
 	f.failed = func(error) { failures++ }
 	for range 5 {
@@ -81,7 +76,7 @@ func TestFailedRotationLosesNoLine(t *testing.T) {
 		t.Errorf("%d reports, and the log has %q", failures, got)
 	}
 
-	must(t, os.RemoveAll(filepath.Join(dir, "log.1")))
+	kit.Must(t, os.RemoveAll(filepath.Join(dir, "log.1")))
 	f.retryAt = time.Now().Add(-time.Second)
 	over := false
 	f.failed = func(err error) { over = err == nil }
@@ -94,17 +89,17 @@ func TestFailedRotationLosesNoLine(t *testing.T) {
 func TestKafkasNameLeadsToTheNewestLog(t *testing.T) {
 	dir := t.TempDir()
 	link := filepath.Join(dir, "kafkaServer.out")
-	must(t, os.WriteFile(link, []byte("of an older version"), 0o644))
+	kit.Must(t, os.WriteFile(link, []byte("of an older version"), 0o644))
 	for _, node := range []string{"1", "2"} {
-		must(t, linkNewest(dir, LogName{"kafkaServer", node}))
+		kit.Must(t, linkNewest(dir, LogName{"kafkaServer", node}))
 	}
 	kept, _ := filepath.Glob(link + ".until-*")
 	if target, _ := os.Readlink(link); target != "kafkaServer-2.out" || len(kept) != 1 || len(filesIn(t, dir)) != 2 {
 		t.Errorf("the link leads to %q; files: %q", target, filesIn(t, dir))
 	}
 
-	must(t, os.Remove(link))
-	must(t, os.Symlink("elsewhere", link))
+	kit.Must(t, os.Remove(link))
+	kit.Must(t, os.Symlink("elsewhere", link))
 	err := linkNewest(dir, LogName{"kafkaServer", "1"})
 	if target, _ := os.Readlink(link); err == nil || target != "elsewhere" {
 		t.Errorf("the operator's link leads to %q (%v)", target, err)

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -80,17 +81,17 @@ func (f *electionFlags) run(ctx context.Context, io tool.IO) error {
 	if kind == "UNCLEAN" {
 		req.ElectionType = electUnclean
 	}
-	var chosen []client.TopicPartition
+	var chosen []ident.TopicPartition
 	switch {
 	case f.topic.Seen():
-		chosen = []client.TopicPartition{{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}}
+		chosen = []ident.TopicPartition{{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}}
 	case f.file_.Seen():
 		if chosen, err = electionPartitions(f.file_.Value()); err != nil {
 			return err
 		}
 		req.Topics = []kmsg.ElectLeadersRequestTopic{} // null would mean all
 	}
-	client.ByTopic(chosen, func(topic string, ids []int32) {
+	ident.ByTopic(chosen, func(topic string, ids []int32) {
 		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: topic, Partitions: ids})
 	})
 	ctx, client, done, err := f.connection.Dial(ctx, io)
@@ -116,7 +117,7 @@ func (f *electionFlags) run(ctx context.Context, io tool.IO) error {
 }
 
 // electionPartitions reads the file of --path-to-json-file.
-func electionPartitions(path string) ([]client.TopicPartition, error) {
+func electionPartitions(path string) ([]ident.TopicPartition, error) {
 	file, err := input.ReadJSON(path)
 	if err != nil {
 		return nil, err
@@ -128,7 +129,7 @@ func electionPartitions(path string) ([]client.TopicPartition, error) {
 	if err != nil {
 		return nil, err
 	}
-	var found []client.TopicPartition
+	var found []ident.TopicPartition
 	for _, item := range items {
 		partition, err := item.Partition()
 		if err != nil {
@@ -139,13 +140,13 @@ func electionPartitions(path string) ([]client.TopicPartition, error) {
 	if twice := tool.Duplicates(found); twice != nil {
 		return nil, fmt.Errorf("Replica election data contains duplicate partitions: [%s]", tool.Join(twice, ", "))
 	}
-	slices.SortFunc(found, client.ComparePartitions)
+	slices.SortFunc(found, ident.TopicPartition.Compare)
 	return found, nil
 }
 
 // electionResult is what became of one partition, and its form with --output json.
 type electionResult struct {
-	client.TopicPartition
+	ident.TopicPartition
 	Result string `json:"result"` // elected, not-needed, failed
 	Error  string `json:"error,omitempty"`
 }
@@ -154,7 +155,7 @@ func electionResults(resp *kmsg.ElectLeadersResponse) []electionResult {
 	results := []electionResult{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			r := electionResult{TopicPartition: client.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Result: "elected"}
+			r := electionResult{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Result: "elected"}
 			switch err := kerr.ErrorForCode(p.ErrorCode); {
 			case errors.Is(err, kerr.ElectionNotNeeded):
 				r.Result = "not-needed"
@@ -165,13 +166,13 @@ func electionResults(resp *kmsg.ElectLeadersResponse) []electionResult {
 		}
 	}
 	slices.SortFunc(results, func(a, b electionResult) int {
-		return client.ComparePartitions(a.TopicPartition, b.TopicPartition)
+		return ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition)
 	})
 	return results
 }
 
 func (f *electionFlags) print(io tool.IO, kind string, results []electionResult) error {
-	var elected, valid []client.TopicPartition
+	var elected, valid []ident.TopicPartition
 	failed := 0
 	for _, r := range results {
 		switch r.Result {

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -89,7 +90,7 @@ type logDirReplica struct {
 	OffsetLag int64  `json:"offsetLag"`
 	IsFuture  bool   `json:"isFuture"`
 
-	client.TopicPartition `json:"-"`
+	ident.TopicPartition `json:"-"`
 }
 
 func printLogDirs(ctx context.Context, c *client.Cluster, asked []int32, topics []string, asJSON bool) error {
@@ -157,11 +158,11 @@ func describeLogDirs(ctx context.Context, cl *kgo.Client, broker int32, topics [
 		}
 		for _, t := range d.Topics {
 			for _, p := range t.Partitions {
-				tp := client.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				tp := ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 				dir.Partitions = append(dir.Partitions, logDirReplica{tp.String(), p.Size, p.OffsetLag, p.IsFuture, tp})
 			}
 		}
-		slices.SortFunc(dir.Partitions, func(a, b logDirReplica) int { return client.ComparePartitions(a.TopicPartition, b.TopicPartition) })
+		slices.SortFunc(dir.Partitions, func(a, b logDirReplica) int { return ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition) })
 		dirs = append(dirs, dir)
 	}
 	slices.SortFunc(dirs, func(a, b logDir) int { return cmp.Compare(a.LogDir, b.LogDir) })
@@ -171,7 +172,7 @@ func describeLogDirs(ctx context.Context, cl *kgo.Client, broker int32, topics [
 // logDirsJSON is the form of --output json: all that the brokers told, one object a directory.
 func logDirsJSON(found []brokerLogDirs) any {
 	type replica struct {
-		client.TopicPartition
+		ident.TopicPartition
 		SizeBytes int64 `json:"sizeBytes"`
 		OffsetLag int64 `json:"offsetLag"`
 		IsFuture  bool  `json:"isFuture"`

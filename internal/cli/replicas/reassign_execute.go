@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -74,9 +74,9 @@ func (c *reassigner) execute(ctx context.Context, plan *reassignment, o executeO
 	return c.startMoves(ctx, plan.moves)
 }
 
-func partitionErrors(failed map[client.TopicPartition]error) string {
+func partitionErrors(failed map[ident.TopicPartition]error) string {
 	var lines []string
-	for _, tp := range client.SortedPartitions(failed) {
+	for _, tp := range ident.SortedPartitions(failed) {
 		lines = append(lines, fmt.Sprintf("%s: %s", tp, failed[tp]))
 	}
 	return strings.Join(lines, "\n")
@@ -88,7 +88,7 @@ func (c *reassigner) knownBrokers(ctx context.Context, proposed assignment) erro
 	if err != nil {
 		return err
 	}
-	for _, tp := range client.SortedPartitions(proposed) {
+	for _, tp := range ident.SortedPartitions(proposed) {
 		for _, id := range proposed[tp] {
 			if !slices.Contains(up, id) {
 				return fmt.Errorf("Unknown broker id %d", id)
@@ -123,7 +123,7 @@ func (c *reassigner) assignmentOfPartitions(ctx context.Context, plan *reassignm
 		return nil, err
 	}
 	current := assignment{}
-	var missing []client.TopicPartition
+	var missing []ident.TopicPartition
 	for _, tp := range plan.names() {
 		if replicas, ok := all[tp]; ok {
 			current[tp] = replicas
@@ -138,14 +138,14 @@ func (c *reassigner) assignmentOfPartitions(ctx context.Context, plan *reassignm
 }
 
 // running are the reassignments that are under way, of these partitions or, with nil, of all.
-func (c *reassigner) running(ctx context.Context, of []client.TopicPartition) (map[client.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition, error) {
-	found := map[client.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
+func (c *reassigner) running(ctx context.Context, of []ident.TopicPartition) (map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition, error) {
+	found := map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.TimeoutMillis = tool.RequestTimeoutMs
 	if of != nil {
 		req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{} // null would mean all
 	}
-	client.ByTopic(of, func(topic string, ids []int32) {
+	ident.ByTopic(of, func(topic string, ids []int32) {
 		req.Topics = append(req.Topics, kmsg.ListPartitionReassignmentsRequestTopic{Topic: topic, Partitions: ids})
 	})
 	resp, err := req.RequestWith(ctx, c)
@@ -157,20 +157,20 @@ func (c *reassigner) running(ctx context.Context, of []client.TopicPartition) (m
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			found[client.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p
+			found[ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p
 		}
 	}
 	return found, nil
 }
 
 // alterReassignments sets the replicas of partitions; a null list of replicas cancels. The errors are by partition.
-func (c *reassigner) alterReassignments(ctx context.Context, to assignment, keepFactor bool) (map[client.TopicPartition]error, error) {
+func (c *reassigner) alterReassignments(ctx context.Context, to assignment, keepFactor bool) (map[ident.TopicPartition]error, error) {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.TimeoutMillis, req.AllowReplicationFactorChange = tool.RequestTimeoutMs, !keepFactor
-	client.ByTopic(client.SortedPartitions(to), func(topic string, ids []int32) {
+	ident.ByTopic(ident.SortedPartitions(to), func(topic string, ids []int32) {
 		t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
 		for _, id := range ids {
-			t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: id, Replicas: to[client.TopicPartition{Topic: topic, Partition: id}]})
+			t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: id, Replicas: to[ident.TopicPartition{Topic: topic, Partition: id}]})
 		}
 		req.Topics = append(req.Topics, t)
 	})
@@ -178,7 +178,7 @@ func (c *reassigner) alterReassignments(ctx context.Context, to assignment, keep
 	if err != nil {
 		return nil, err
 	}
-	failed := map[client.TopicPartition]error{}
+	failed := map[ident.TopicPartition]error{}
 	if err := tool.Answer(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		for tp := range to {
 			failed[tp] = err
@@ -188,7 +188,7 @@ func (c *reassigner) alterReassignments(ctx context.Context, to assignment, keep
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if err := tool.Answer(p.ErrorCode, p.ErrorMessage); err != nil {
-				failed[client.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = err
+				failed[ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = err
 			}
 		}
 	}
@@ -244,7 +244,7 @@ func (c *reassigner) alterDirs(ctx context.Context, moves map[topicReplica]strin
 		}
 		for _, t := range raw.(*kmsg.AlterReplicaLogDirsResponse).Topics {
 			for _, p := range t.Partitions {
-				r := topicReplica{client.TopicPartition{Topic: t.Topic, Partition: p.Partition}, broker}
+				r := topicReplica{ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}, broker}
 				switch err := tool.Answer(p.ErrorCode, nil); {
 				case err == nil:
 					taken = append(taken, r)
@@ -260,14 +260,14 @@ func (c *reassigner) alterDirs(ctx context.Context, moves map[topicReplica]strin
 }
 
 func alterDirsRequest(replicas []topicReplica, moves map[topicReplica]string) *kmsg.AlterReplicaLogDirsRequest {
-	byDir := map[string][]client.TopicPartition{}
+	byDir := map[string][]ident.TopicPartition{}
 	for _, r := range replicas {
 		byDir[moves[r]] = append(byDir[moves[r]], r.TopicPartition)
 	}
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	for dir, partitions := range byDir {
 		d := kmsg.AlterReplicaLogDirsRequestDir{Dir: dir}
-		client.ByTopic(partitions, func(topic string, ids []int32) {
+		ident.ByTopic(partitions, func(topic string, ids []int32) {
 			d.Topics = append(d.Topics, kmsg.AlterReplicaLogDirsRequestDirTopic{Topic: topic, Partitions: ids})
 		})
 		req.Dirs = append(req.Dirs, d)

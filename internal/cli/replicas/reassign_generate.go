@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
 	"gregor/internal/controller/placement"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -122,8 +122,8 @@ func (c *reassigner) candidates(up []kmsg.DescribeClusterResponseBroker, wanted 
 func proposeAssignment(current assignment, brokers []placement.Broker, random func(n int) int) (assignment, error) {
 	proposed := assignment{}
 	var failed error
-	client.ByTopic(client.SortedPartitions(current), func(topic string, ids []int32) {
-		replicas := len(current[client.TopicPartition{Topic: topic, Partition: ids[0]}])
+	ident.ByTopic(ident.SortedPartitions(current), func(topic string, ids []int32) {
+		replicas := len(current[ident.TopicPartition{Topic: topic, Partition: ids[0]}])
 		stripes := placement.New(brokers, random)
 		if failed == nil {
 			failed = stripes.Check(replicas)
@@ -132,7 +132,7 @@ func proposeAssignment(current assignment, brokers []placement.Broker, random fu
 			return
 		}
 		for _, id := range ids {
-			proposed[client.TopicPartition{Topic: topic, Partition: id}] = stripes.Place(replicas)
+			proposed[ident.TopicPartition{Topic: topic, Partition: id}] = stripes.Place(replicas)
 		}
 	})
 	return proposed, failed
@@ -165,7 +165,7 @@ func (c *reassigner) assignmentOf(ctx context.Context, topics []string) (assignm
 			return nil, err
 		}
 		for _, p := range t.Partitions {
-			current[client.TopicPartition{Topic: *t.Topic, Partition: p.Partition}] = p.Replicas
+			current[ident.TopicPartition{Topic: *t.Topic, Partition: p.Partition}] = p.Replicas
 		}
 	}
 	return current, nil

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/cli/client"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -30,16 +30,16 @@ func (c *reassigner) dirsOf(ctx context.Context, replicas []topicReplica) (map[t
 	if err != nil {
 		return nil, err
 	}
-	byBroker := map[int32][]client.TopicPartition{}
+	byBroker := map[int32][]ident.TopicPartition{}
 	for _, r := range replicas {
 		if slices.Contains(up, r.broker) {
 			byBroker[r.broker] = append(byBroker[r.broker], r.TopicPartition)
 		}
 	}
 	for broker, partitions := range byBroker {
-		slices.SortFunc(partitions, client.ComparePartitions)
+		slices.SortFunc(partitions, ident.TopicPartition.Compare)
 		topics := []kmsg.DescribeLogDirsRequestTopic{}
-		client.ByTopic(partitions, func(topic string, ids []int32) {
+		ident.ByTopic(partitions, func(topic string, ids []int32) {
 			topics = append(topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: ids})
 		})
 		dirs, err := describeLogDirs(ctx, c.Seeds, broker, topics)
@@ -99,7 +99,7 @@ const (
 
 // moveState is one move, and its form with --output json.
 type moveState struct {
-	client.TopicPartition
+	ident.TopicPartition
 	Broker  int32  `json:"broker"`
 	State   string `json:"state"`
 	Current string `json:"currentLogDir,omitempty"`

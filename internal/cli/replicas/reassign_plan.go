@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 )
 
 // reassignment is a plan: which brokers get which partitions, in the order of the file.
@@ -21,7 +21,7 @@ type reassignment struct {
 
 // assignedPartition is an element of the plan's JSON.
 type assignedPartition struct {
-	client.TopicPartition
+	ident.TopicPartition
 	Replicas []int32  `json:"replicas"` // the preferred leader first
 	LogDirs  []string `json:"log_dirs"` // one for each replica; anyDir leaves it to the broker
 }
@@ -31,14 +31,14 @@ const anyDir = "any"
 
 // topicReplica names one replica of a partition.
 type topicReplica struct {
-	client.TopicPartition
+	ident.TopicPartition
 	broker int32
 }
 
 func (r topicReplica) String() string { return fmt.Sprintf("%s-%d", r.TopicPartition, r.broker) }
 
 func compareReplicas(a, b topicReplica) int {
-	return cmp.Or(cmp.Compare(a.broker, b.broker), client.ComparePartitions(a.TopicPartition, b.TopicPartition))
+	return cmp.Or(cmp.Compare(a.broker, b.broker), ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition))
 }
 
 func sortedReplicas[V any](m map[topicReplica]V) []topicReplica {
@@ -144,12 +144,12 @@ func (plan *reassignment) check() error {
 }
 
 // names are the plan's partitions, in order of topic and id.
-func (plan *reassignment) names() []client.TopicPartition {
-	var names []client.TopicPartition
+func (plan *reassignment) names() []ident.TopicPartition {
+	var names []ident.TopicPartition
 	for _, p := range plan.partitions {
 		names = append(names, p.TopicPartition)
 	}
-	slices.SortFunc(names, client.ComparePartitions)
+	slices.SortFunc(names, ident.TopicPartition.Compare)
 	return names
 }
 
@@ -162,7 +162,7 @@ func (plan *reassignment) topics() []string {
 }
 
 // assignment is which brokers have which partitions.
-type assignment map[client.TopicPartition][]int32
+type assignment map[ident.TopicPartition][]int32
 
 func (plan *reassignment) assignment() assignment {
 	a := assignment{}
@@ -181,7 +181,7 @@ type planFile struct {
 // file writes an assignment down, with the log directories that are known.
 func (a assignment) file(dirs map[topicReplica]string) planFile {
 	file := planFile{1, []assignedPartition{}}
-	for _, tp := range client.SortedPartitions(a) {
+	for _, tp := range ident.SortedPartitions(a) {
 		p := assignedPartition{tp, a[tp], make([]string, len(a[tp]))}
 		for i, broker := range a[tp] {
 			p.LogDirs[i] = cmp.Or(dirs[topicReplica{tp, broker}], anyDir)

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
 	"gregor/internal/controller/placement"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"pgregory.net/rapid"
@@ -26,7 +26,7 @@ func TestProposedAssignment(t *testing.T) {
 			replicas := rapid.IntRange(1, 3).Draw(t, "replicas")
 			most = max(most, replicas)
 			for p := range int32(rapid.IntRange(1, 12).Draw(t, "partitions")) {
-				current[client.TopicPartition{Topic: string(rune('a' + i)), Partition: p}] = make([]int32, replicas)
+				current[ident.TopicPartition{Topic: string(rune('a' + i)), Partition: p}] = make([]int32, replicas)
 			}
 		}
 		var brokers []placement.Broker
@@ -119,7 +119,7 @@ func TestParseReassignment(t *testing.T) {
 			if err != nil {
 				return
 			}
-			if tool.Join(plan.names(), " ") != "a-0 b-1" || len(plan.moves) != 1 || plan.moves[topicReplica{client.TopicPartition{Topic: "b", Partition: 1}, 1}] != "/d" {
+			if tool.Join(plan.names(), " ") != "a-0 b-1" || len(plan.moves) != 1 || plan.moves[topicReplica{ident.TopicPartition{Topic: "b", Partition: 1}, 1}] != "/d" {
 				t.Errorf("%v moves %v", plan.names(), plan.moves)
 			}
 		})
@@ -129,7 +129,7 @@ func TestParseReassignment(t *testing.T) {
 // The file that is written is the one that Kafka's tool writes, and is read again.
 func TestPlanFile(t *testing.T) {
 	a := assignment{{Topic: "b", Partition: 0}: {3, 1}, {Topic: "a", Partition: 10}: {1}, {Topic: "a", Partition: 9}: {2}}
-	text := input.JSONText(a.file(map[topicReplica]string{{client.TopicPartition{Topic: "b", Partition: 0}, 1}: "/x&y"}))
+	text := input.JSONText(a.file(map[topicReplica]string{{ident.TopicPartition{Topic: "b", Partition: 0}, 1}: "/x&y"}))
 	want := `{"version":1,"partitions":[{"topic":"a","partition":9,"replicas":[2],"log_dirs":["any"]},{"topic":"a","partition":10,"replicas":[1],"log_dirs":["any"]},{"topic":"b","partition":0,"replicas":[3,1],"log_dirs":["any","/x&y"]}]}`
 	if text != want {
 		t.Errorf("got  %s\nwant %s", text, want)
@@ -148,7 +148,7 @@ func TestPlanFile(t *testing.T) {
 
 // A partition that is new to the plan is read from where it is; one that moves already, from where it moves from.
 func TestThrottledReplicas(t *testing.T) {
-	running := map[client.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{
+	running := map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{
 		{Topic: "a", Partition: 0}: {Replicas: []int32{4, 1, 2}, AddingReplicas: []int32{4}, RemovingReplicas: []int32{2}},
 		{Topic: "c", Partition: 0}: {Replicas: []int32{5, 6}, AddingReplicas: []int32{6}},
 	}
@@ -167,7 +167,7 @@ func TestThrottledReplicas(t *testing.T) {
 }
 
 func TestReassignmentLines(t *testing.T) {
-	tp := client.TopicPartition{Topic: "a", Partition: 1}
+	tp := ident.TopicPartition{Topic: "a", Partition: 1}
 	for want, line := range map[string]any{
 		"Reassignment of partition a-1 is completed.":                                                                         partitionState{tp, true, []int32{1, 2}, []int32{1, 2}},
 		"Reassignment of partition a-1 is still in progress.":                                                                 partitionState{tp, false, []int32{1, 2}, []int32{1, 2}},

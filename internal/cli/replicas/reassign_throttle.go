@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,8 +27,8 @@ type partitionMove struct{ sources, destinations []int32 }
 
 // movesOf are all moves that are under way once a plan has begun. Of a partition that is moving already, the sources
 // are those of that move.
-func movesOf(running map[client.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition, proposed, current assignment) map[client.TopicPartition]partitionMove {
-	moves := map[client.TopicPartition]partitionMove{}
+func movesOf(running map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition, proposed, current assignment) map[ident.TopicPartition]partitionMove {
+	moves := map[ident.TopicPartition]partitionMove{}
 	without := func(ids, others []int32) []int32 {
 		return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 	}
@@ -46,12 +46,12 @@ func movesOf(running map[client.TopicPartition]kmsg.ListPartitionReassignmentsRe
 }
 
 // throttledReplicas are the values of the two topic settings, by topic: partition:broker,...
-func throttledReplicas(moves map[client.TopicPartition]partitionMove) (leaders, followers map[string]string) {
+func throttledReplicas(moves map[ident.TopicPartition]partitionMove) (leaders, followers map[string]string) {
 	leaders, followers = map[string]string{}, map[string]string{}
-	client.ByTopic(client.SortedPartitions(moves), func(topic string, ids []int32) {
+	ident.ByTopic(ident.SortedPartitions(moves), func(topic string, ids []int32) {
 		var from, to []string
 		for _, id := range ids {
-			m := moves[client.TopicPartition{Topic: topic, Partition: id}]
+			m := moves[ident.TopicPartition{Topic: topic, Partition: id}]
 			for _, broker := range m.sources {
 				from = append(from, fmt.Sprintf("%d:%d", id, broker))
 			}
@@ -100,7 +100,7 @@ func (c *reassigner) alterConfigs(ctx context.Context, kind kmsg.ConfigResourceT
 }
 
 // throttle limits the moves before they begin: which replicas first, how fast afterwards.
-func (c *reassigner) throttle(ctx context.Context, moves map[client.TopicPartition]partitionMove, bytesPerSecond int64) error {
+func (c *reassigner) throttle(ctx context.Context, moves map[ident.TopicPartition]partitionMove, bytesPerSecond int64) error {
 	leaders, followers := throttledReplicas(moves)
 	changes := map[string][]throttleSetting{}
 	for topic := range leaders {

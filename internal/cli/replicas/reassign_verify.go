@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 )
 
 // partitionState is how far the reassignment of a partition has come, and its form with --output json.
 type partitionState struct {
-	client.TopicPartition
+	ident.TopicPartition
 	Done     bool    `json:"done"`
 	Replicas []int32 `json:"replicas"` // null: there is no such partition
 	Target   []int32 `json:"target"`
@@ -88,7 +88,7 @@ func (c *reassigner) partitionStates(ctx context.Context, plan *reassignment) (s
 		return nil, false, err
 	}
 	targets := plan.assignment()
-	for _, tp := range client.SortedPartitions(targets) {
+	for _, tp := range ident.SortedPartitions(targets) {
 		s := partitionState{TopicPartition: tp, Done: true, Replicas: placed[tp], Target: targets[tp]}
 		if r, ok := running[tp]; ok {
 			s.Done, s.Replicas = false, r.Replicas
@@ -118,7 +118,7 @@ func (c *reassigner) knownPartitions(ctx context.Context, plan *reassignment) (a
 
 // cancel cancels the reassignments of a plan that are still running.
 func (c *reassigner) cancel(ctx context.Context, plan *reassignment, preserve bool) error {
-	running, err := c.running(ctx, append([]client.TopicPartition{}, plan.names()...))
+	running, err := c.running(ctx, append([]ident.TopicPartition{}, plan.names()...))
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (c *reassigner) cancel(ctx context.Context, plan *reassignment, preserve bo
 		if len(failed) > 0 {
 			return plainError{fmt.Sprintf("Error cancelling partition reassignment%s for:\n%s", tool.Plural(len(failed)), partitionErrors(failed))}
 		}
-		fmt.Fprintf(c.IO.Out, "Successfully cancelled partition reassignment%s for: %s\n", tool.Plural(len(running)), tool.Join(client.SortedPartitions(running), ","))
+		fmt.Fprintf(c.IO.Out, "Successfully cancelled partition reassignment%s for: %s\n", tool.Plural(len(running)), tool.Join(ident.SortedPartitions(running), ","))
 	}
 	moves, err := c.moveStates(ctx, plan.moves)
 	if err != nil {
@@ -161,7 +161,7 @@ func (c *reassigner) cancel(ctx context.Context, plan *reassignment, preserve bo
 
 // runningReassignment is one line of --list, and its form with --output json.
 type runningReassignment struct {
-	client.TopicPartition
+	ident.TopicPartition
 	Replicas []int32 `json:"replicas"`
 	Adding   []int32 `json:"addingReplicas"`
 	Removing []int32 `json:"removingReplicas"`
@@ -185,7 +185,7 @@ func (c *reassigner) list(ctx context.Context) error {
 		return err
 	}
 	found := []runningReassignment{}
-	for _, tp := range client.SortedPartitions(running) {
+	for _, tp := range ident.SortedPartitions(running) {
 		r := running[tp]
 		found = append(found, runningReassignment{tp, tool.OrEmpty(r.Replicas), tool.OrEmpty(r.AddingReplicas), tool.OrEmpty(r.RemovingReplicas)})
 	}

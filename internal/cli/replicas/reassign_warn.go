@@ -10,8 +10,8 @@ import (
 	"gregor/internal/admin/balance/connect"
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/base/words"
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 )
 
 // compareTimeout keeps a silent broker from holding up the reassignment that takes its replicas away.
@@ -50,8 +50,8 @@ func (c *reassigner) warnOfDifferences(ctx context.Context, current, proposed as
 	if err != nil {
 		warn(unknown, err)
 	}
-	affected := map[string][]client.TopicPartition{}
-	for _, tp := range client.SortedPartitions(proposed) {
+	affected := map[string][]ident.TopicPartition{}
+	for _, tp := range ident.SortedPartitions(proposed) {
 		for _, to := range gainers(current[tp], proposed[tp]) {
 			cause := ""
 			if !slices.ContainsFunc(current[tp], func(id int32) bool { return slices.Contains(up, id) }) {

@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"gregor/internal/cli/clusterdir"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // Cluster is a secured cluster: the files of its nodes, and the certificates and users beside them.
@@ -85,7 +85,7 @@ func (c *Cluster) writeAll(dir string) error {
 	}{
 		{"ca.key", key, clusterdir.Secret},
 		{"ca.pem", ca.CertPEM(), clusterdir.Public},
-		{"format.args", fmt.Appendf(nil, "--cluster-id\n%s\n--add-scram\n%s=[name=%s,password=%s]\n", metadata.NewUUID(), mechanism, adminUser, password), clusterdir.Secret},
+		{"format.args", fmt.Appendf(nil, "--cluster-id\n%s\n--add-scram\n%s=[name=%s,password=%s]\n", ident.NewUUID(), mechanism, adminUser, password), clusterdir.Secret},
 		{filepath.Join("clients", adminUser+".properties"), c.clientProperties(adminUser, password, ca.CertPEM()), clusterdir.Secret},
 	}
 	if err := os.Mkdir(filepath.Join(dir, "clients"), 0o700); err != nil {

@@ -14,14 +14,8 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/cli/tooltest"
 	"gregor/internal/config"
+	"gregor/test/kit"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func succeeds(t *testing.T, args ...string) string {
 	t.Helper()
@@ -39,17 +33,17 @@ func edited(t *testing.T, hosts string, lines ...string) {
 	for i := range list(hosts) {
 		file := fmt.Sprintf("secure/node-%d.properties", i+1)
 		text, err := os.ReadFile(file)
-		must(t, err)
+		kit.Must(t, err)
 		saved := strings.NewReplacer("§", strconv.Itoa(i+1), "\n", "\r\n").Replace("\ufeff" + string(text) + lines[i%len(lines)])
-		must(t, os.WriteFile(file, []byte(saved), 0o600))
-		must(t, os.Chmod(file, 0o600))
+		kit.Must(t, os.WriteFile(file, []byte(saved), 0o600))
+		kit.Must(t, os.Chmod(file, 0o600))
 	}
 }
 
 func wantSettings(t *testing.T, file, settings string) {
 	t.Helper()
 	props, err := config.ReadProperties(file)
-	must(t, err)
+	kit.Must(t, err)
 	for key, want := range tool.KeyValues(strings.Split(settings, "\n")) {
 		if props[key] != want {
 			t.Errorf("%s: %s is %q, want %q", file, key, props[key], want)
@@ -79,12 +73,12 @@ func TestAnAddedNodeHasTheSettingsOfItsCluster(t *testing.T) {
 			node := fmt.Sprint("secure/node-", len(list(c.hosts))+1)
 			wantSettings(t, node+".properties", c.want)
 			cert, err := readCertificate(node + ".pem")
-			must(t, err)
+			kit.Must(t, err)
 			if names := namesOf(cert); !slices.Contains(names, "balancer") || slices.Contains(names, "k1") != (c.host == "k1") {
 				t.Errorf("the certificate is for %v, want its own host and the balancer", names)
 			}
 			info, err := os.Stat(node + ".properties")
-			must(t, err)
+			kit.Must(t, err)
 			if runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
 				t.Errorf("the mode is %v, want that of the other files", info.Mode())
 			}
@@ -124,17 +118,17 @@ func TestTheFilesFollowTheirDirectoryAndFindTheirData(t *testing.T) {
 	root := filepath.ToSlash(t.TempDir())
 	t.Chdir(root)
 	succeeds(t, "--dir", "a/secure", "--data", "a/data")
-	must(t, os.MkdirAll("a/data/node-1", 0o755))
+	kit.Must(t, os.MkdirAll("a/data/node-1", 0o755))
 	want := func(dir, data, node string) {
 		t.Helper()
 		wantSettings(t, dir+"/"+node+".properties", fmt.Sprintf("ssl.keystore.location=%s/%s/%s.pem\nlog.dirs=%[1]s/%[4]s/%[3]s", root, dir, node, data))
 	}
-	must(t, os.CopyFS("b [1]", os.DirFS("a")))
+	kit.Must(t, os.CopyFS("b [1]", os.DirFS("a")))
 	succeeds(t, "--dir", "b [1]/secure", "--add-node", "localhost")
 	succeeds(t, "--dir", "b [1]/secure", "--relocate")
 	want("b [1]/secure", "b [1]/data", "node-1")
 	want("b [1]/secure", "b [1]/data", "node-2")
-	must(t, os.Rename("a/secure", "alone"))
+	kit.Must(t, os.Rename("a/secure", "alone"))
 	succeeds(t, "--dir", "alone", "--relocate")
 	want("alone", "a/data", "node-1")
 }
@@ -142,11 +136,11 @@ func TestTheFilesFollowTheirDirectoryAndFindTheirData(t *testing.T) {
 func TestRenewSaysWhichFileGoesWhere(t *testing.T) {
 	edited(t, "localhost,k2", "")
 	onMachine, err := filepath.Abs("secure/node-2.pem")
-	must(t, err)
+	kit.Must(t, err)
 	if out := succeeds(t, "--renew"); strings.Contains(out, "node-1.pem") {
 		t.Errorf("node 1 has its new file already:\n%s", out)
 	}
-	must(t, os.Rename("secure", "safe"))
+	kit.Must(t, os.Rename("secure", "safe"))
 	out := filepath.ToSlash(succeeds(t, "--dir", "safe", "--renew"))
 	if want := "safe/node-2.pem to " + filepath.ToSlash(onMachine) + " on k2"; !strings.Contains(out, want) || !strings.Contains(out, "--relocate") {
 		t.Errorf("want %q and the hint in:\n%s", want, out)
@@ -158,9 +152,9 @@ func TestADiskThatStaysBehindStaysInUse(t *testing.T) {
 	t.Chdir(root)
 	succeeds(t, "--dir", "a/secure")
 	c, err := Open(root + "/a/secure")
-	must(t, err)
+	kit.Must(t, err)
 	c.Nodes[0].Set("log.dirs", root+"/a/data/node-1,"+root+"/a/disk/node-1")
-	must(t, errors.Join(c.Save(), os.MkdirAll("b/data/node-1", 0o755), os.MkdirAll("a/disk/node-1", 0o755), os.Rename("a/secure", "b/secure")))
+	kit.Must(t, errors.Join(c.Save(), os.MkdirAll("b/data/node-1", 0o755), os.MkdirAll("a/disk/node-1", 0o755), os.Rename("a/secure", "b/secure")))
 	succeeds(t, "--dir", "b/secure", "--relocate")
 	wantSettings(t, "b/secure/node-1.properties", "log.dirs="+root+"/b/data/node-1,"+root+"/a/disk/node-1")
 }
@@ -169,9 +163,9 @@ func TestOnlyANewClusterGetsTheTrash(t *testing.T) {
 	edited(t, "k1", "")
 	wantSettings(t, "secure/node-1.properties", "deleted.topic.retention.ms=86400000")
 	c, err := Open("secure")
-	must(t, err)
+	kit.Must(t, err)
 	c.Nodes[0].Remove("deleted.topic.retention.ms")
-	must(t, c.Save())
+	kit.Must(t, c.Save())
 	succeeds(t, "--add-node", "k2")
 	wantSettings(t, "secure/node-2.properties", "deleted.topic.retention.ms=")
 }

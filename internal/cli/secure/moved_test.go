@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/cli/clusterdir"
+	"gregor/test/kit"
 )
 
 func TestOnlyRelocateChangesTheFilesOfNodes(t *testing.T) {
@@ -45,23 +46,23 @@ func TestAStartUsesTheDataThatBelongsToItsFolder(t *testing.T) {
 				case "secure":
 					succeeds(t, "--dir", args[1]+"/secure", "--data", args[1]+"/data")
 				case "format":
-					must(t, os.MkdirAll(args[1]+"/data/node-1", 0o755))
-					must(t, os.WriteFile(args[1]+"/data/node-1/meta.properties", []byte("cluster.id="+strings.Repeat("c", i)), 0o644))
+					kit.Must(t, os.MkdirAll(args[1]+"/data/node-1", 0o755))
+					kit.Must(t, os.WriteFile(args[1]+"/data/node-1/meta.properties", []byte("cluster.id="+strings.Repeat("c", i)), 0o644))
 				case "old":
 					c, err := Open(root + "a/secure")
-					must(t, err)
+					kit.Must(t, err)
 					c.Nodes[0].RemoveComment(clusterdir.FollowsComment)
-					must(t, c.Save())
+					kit.Must(t, c.Save())
 				case "write":
-					must(t, os.WriteFile(args[1]+"/data/node-1/records", []byte(args[2]), 0o644))
+					kit.Must(t, os.WriteFile(args[1]+"/data/node-1/records", []byte(args[2]), 0o644))
 				case "cp":
-					must(t, os.CopyFS(args[2], os.DirFS(args[1])))
+					kit.Must(t, os.CopyFS(args[2], os.DirFS(args[1])))
 				case "mv":
-					must(t, os.Rename(args[1], args[2]))
+					kit.Must(t, os.Rename(args[1], args[2]))
 				}
 			}
 			file := c.dir + "/node-1.properties"
-			must(t, clusterdir.Follow(file, []string{"log.dirs=/elsewhere"}, io.Discard))
+			kit.Must(t, clusterdir.Follow(file, []string{"log.dirs=/elsewhere"}, io.Discard))
 			wantSettings(t, file, "ssl.keystore.location="+root+"a/secure/node-1.pem")
 			var said strings.Builder
 			if err := clusterdir.Follow(file, nil, &said); err != nil {
@@ -73,7 +74,7 @@ func TestAStartUsesTheDataThatBelongsToItsFolder(t *testing.T) {
 				t.Errorf("got %q, want %s, and the place of the data", said.String(), c.outcome)
 			}
 			succeeds(t, "--relocate", "--dir", c.dir)
-			must(t, clusterdir.Follow(file, nil, io.Discard))
+			kit.Must(t, clusterdir.Follow(file, nil, io.Discard))
 		})
 	}
 }

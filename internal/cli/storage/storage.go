@@ -19,6 +19,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/node/format"
 	"gregor/internal/node/membership"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -54,7 +55,7 @@ func run(_ context.Context, args []string, io tool.IO) int {
 		fmt.Fprint(io.Out, tool.Advice(usage))
 		return 0
 	case args[0] == "random-uuid":
-		fmt.Fprintln(io.Out, metadata.NewUUID())
+		fmt.Fprintln(io.Out, ident.NewUUID())
 		return 0
 	case args[0] == "format":
 		if err := clusterdir.Follow(f.config, nil, io.Err); err != nil {

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"gregor/internal/config"
-	"gregor/internal/metadata"
 	"gregor/internal/node/format"
+	"gregor/internal/protocol/ident"
 )
 
 // initialVoters are the first voters that the metadata log is to name; none if the configuration names them. A node that
@@ -96,7 +96,7 @@ func parseInitialVoter(text string) (v format.InitialVoter, err error) {
 		return bad("Invalid port %d in dynamic voter string.", p)
 	}
 	v.Port = uint16(p)
-	directory, err := metadata.ParseUUID(dir)
+	directory, err := ident.ParseUUID(dir)
 	if err != nil {
 		return bad("Failed to parse directory ID in dynamic voter string.")
 	}
@@ -119,5 +119,5 @@ func standaloneVoter(v *config.Values) (format.InitialVoter, error) {
 	}
 	id, _ := v.NodeID()
 	l := ls.AdvertisedController[0]
-	return format.InitialVoter{ID: id, Host: l.Host, Port: uint16(l.Port), DirectoryID: metadata.NewUUID()}, nil
+	return format.InitialVoter{ID: id, Host: l.Host, Port: uint16(l.Port), DirectoryID: ident.NewUUID()}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -64,7 +65,7 @@ func parseDeletions(file input.Object) (kadm.Offsets, error) {
 		return nil, err
 	}
 	offsets := kadm.Offsets{}
-	var found []client.TopicPartition
+	var found []ident.TopicPartition
 	for _, item := range items {
 		p, err := item.Partition()
 		if err != nil {
@@ -82,7 +83,7 @@ func parseDeletions(file input.Object) (kadm.Offsets, error) {
 		offsets.AddOffset(p.Topic, p.Partition, offset, -1)
 	}
 	if twice := tool.Duplicates(found); twice != nil {
-		slices.SortFunc(twice, client.ComparePartitions)
+		slices.SortFunc(twice, ident.TopicPartition.Compare)
 		return nil, fmt.Errorf("Offset json file contains duplicate topic partitions: %s", tool.Join(twice, ","))
 	}
 	return offsets, nil

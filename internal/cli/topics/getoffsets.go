@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -174,7 +175,7 @@ func (f *offsetsFlags) list(ctx context.Context, io tool.IO) error {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
 	for _, t := range all {
-		if f.excludeInternal.Seen() && (t.IsInternal || client.IsInternal(*t.Topic)) {
+		if f.excludeInternal.Seen() && (t.IsInternal || ident.IsInternal(*t.Topic)) {
 			continue
 		}
 		rt := kmsg.NewListOffsetsRequestTopic()

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -189,7 +190,7 @@ func (f *options) matching(ctx context.Context, c topicsClient) ([]kmsg.Metadata
 		return nil, err
 	}
 	chosen := slices.DeleteFunc(all, func(t kmsg.MetadataResponseTopic) bool {
-		return !filter.Match(*t.Topic) || f.excludeInternal.Seen() && (t.IsInternal || client.IsInternal(*t.Topic))
+		return !filter.Match(*t.Topic) || f.excludeInternal.Seen() && (t.IsInternal || ident.IsInternal(*t.Topic))
 	})
 	return chosen, filter.Err()
 }

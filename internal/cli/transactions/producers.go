@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,7 +25,7 @@ type activeProducer struct {
 }
 
 func (f *options) describeProducers(ctx context.Context) error {
-	p := client.TopicPartition{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}
+	p := ident.TopicPartition{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}
 	producers, err := f.producersOf(ctx, p)
 	if err != nil {
 		on := "leader"
@@ -46,13 +46,13 @@ func (f *options) describeProducers(ctx context.Context) error {
 }
 
 // producersOf asks a partition's leader, or the replica of --broker-id, for the producers of one partition.
-func (f *options) producersOf(ctx context.Context, p client.TopicPartition) ([]activeProducer, error) {
-	all, err := f.producersOfAll(ctx, []client.TopicPartition{p})
+func (f *options) producersOf(ctx context.Context, p ident.TopicPartition) ([]activeProducer, error) {
+	all, err := f.producersOfAll(ctx, []ident.TopicPartition{p})
 	return all[p], err
 }
 
 // producersOfAll is producersOf for several partitions; the first that fails is the error.
-func (f *options) producersOfAll(ctx context.Context, partitions []client.TopicPartition) (map[client.TopicPartition][]activeProducer, error) {
+func (f *options) producersOfAll(ctx context.Context, partitions []ident.TopicPartition) (map[ident.TopicPartition][]activeProducer, error) {
 	req := kmsg.NewPtrDescribeProducersRequest()
 	for _, p := range partitions {
 		i := slices.IndexFunc(req.Topics, func(t kmsg.DescribeProducersRequestTopic) bool { return t.Topic == p.Topic })
@@ -79,7 +79,7 @@ func (f *options) producersOfAll(ctx context.Context, partitions []client.TopicP
 			responses = append(responses, shard.Resp.(*kmsg.DescribeProducersResponse))
 		}
 	}
-	all := map[client.TopicPartition][]activeProducer{}
+	all := map[ident.TopicPartition][]activeProducer{}
 	for _, resp := range responses {
 		for _, t := range resp.Topics {
 			for _, p := range t.Partitions {
@@ -91,7 +91,7 @@ func (f *options) producersOfAll(ctx context.Context, partitions []client.TopicP
 					if start := a.CurrentTxnStartOffset; start >= 0 {
 						producer.StartOffset = &start
 					}
-					key := client.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+					key := ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 					all[key] = append(all[key], producer)
 				}
 			}
@@ -102,7 +102,7 @@ func (f *options) producersOfAll(ctx context.Context, partitions []client.TopicP
 
 // abort writes an abort marker for a transaction that nobody else will end.
 func (f *options) abort(ctx context.Context) error {
-	p := client.TopicPartition{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}
+	p := ident.TopicPartition{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}
 	marker := kmsg.NewWriteTxnMarkersRequestMarker()
 	if f.start.Seen() {
 		producers, err := f.producersOf(ctx, p)
@@ -198,9 +198,9 @@ func (f *options) findHanging(ctx context.Context) error {
 }
 
 // partitionsToSearch are the partitions that --topic, --partition and --broker-id leave.
-func (f *options) partitionsToSearch(ctx context.Context) ([]client.TopicPartition, error) {
+func (f *options) partitionsToSearch(ctx context.Context) ([]ident.TopicPartition, error) {
 	if f.topic.Seen() && f.partition.Seen() {
-		return []client.TopicPartition{{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}}, nil
+		return []ident.TopicPartition{{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}}, nil
 	}
 	req := kmsg.NewPtrMetadataRequest() // all topics
 	if f.topic.Seen() {
@@ -212,18 +212,18 @@ func (f *options) partitionsToSearch(ctx context.Context) ([]client.TopicPartiti
 	if err != nil {
 		return nil, fmt.Errorf("Failed to list topics: %w", err) //nolint:staticcheck // Kafka's words
 	}
-	var all []client.TopicPartition
+	var all []ident.TopicPartition
 	for _, t := range resp.Topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
 			return nil, fmt.Errorf("Failed to describe 1 topics: %s", tool.KafkaMessage(err, nil)) //nolint:staticcheck // Kafka's words
 		}
 		for _, p := range t.Partitions {
 			if t.Topic != nil && (!f.broker.Seen() || slices.Contains(p.Replicas, int32(f.broker.Int()))) {
-				all = append(all, client.TopicPartition{Topic: *t.Topic, Partition: p.Partition})
+				all = append(all, ident.TopicPartition{Topic: *t.Topic, Partition: p.Partition})
 			}
 		}
 	}
-	slices.SortFunc(all, client.ComparePartitions)
+	slices.SortFunc(all, ident.TopicPartition.Compare)
 	return all, nil
 }
 
@@ -243,7 +243,7 @@ func (f *options) unknownToCoordinators(ctx context.Context, candidates []hangin
 	if err != nil {
 		return nil, fmt.Errorf("Failed to list transactions for %d producers: %w", len(req.ProducerIDFilters), err) //nolint:staticcheck // Kafka's words
 	}
-	known := map[int64][]client.TopicPartition{}
+	known := map[int64][]ident.TopicPartition{}
 	for _, t := range listed {
 		d, err := f.describeID(ctx, t.ID)
 		var unknown errUnknownTransaction
@@ -256,7 +256,7 @@ func (f *options) unknownToCoordinators(ctx context.Context, candidates []hangin
 		}
 	}
 	for _, c := range candidates {
-		if !slices.Contains(known[c.ProducerID], client.TopicPartition{Topic: c.Topic, Partition: c.Partition}) {
+		if !slices.Contains(known[c.ProducerID], ident.TopicPartition{Topic: c.Topic, Partition: c.Partition}) {
 			hanging = append(hanging, c)
 		}
 	}

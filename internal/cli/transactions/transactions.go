@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -115,15 +116,15 @@ func (f *options) ask(ctx context.Context, req *kmsg.ListTransactionsRequest) ([
 
 // describedTransaction is a transaction as describe shows it. Nil: it has not begun.
 type describedTransaction struct {
-	Coordinator int32                   `json:"coordinatorId"`
-	ID          string                  `json:"transactionalId"`
-	ProducerID  int64                   `json:"producerId"`
-	Epoch       int16                   `json:"producerEpoch"`
-	State       string                  `json:"state"`
-	TimeoutMs   int32                   `json:"transactionTimeoutMs"`
-	StartMs     *int64                  `json:"currentTransactionStartTimeMs"`
-	DurationMs  *int64                  `json:"transactionDurationMs"`
-	Partitions  []client.TopicPartition `json:"topicPartitions"`
+	Coordinator int32                  `json:"coordinatorId"`
+	ID          string                 `json:"transactionalId"`
+	ProducerID  int64                  `json:"producerId"`
+	Epoch       int16                  `json:"producerEpoch"`
+	State       string                 `json:"state"`
+	TimeoutMs   int32                  `json:"transactionTimeoutMs"`
+	StartMs     *int64                 `json:"currentTransactionStartTimeMs"`
+	DurationMs  *int64                 `json:"transactionDurationMs"`
+	Partitions  []ident.TopicPartition `json:"topicPartitions"`
 }
 
 func (f *options) describe(ctx context.Context) error {
@@ -180,7 +181,7 @@ func (f *options) describeID(ctx context.Context, id string) (describedTransacti
 			}
 			d := describedTransaction{
 				Coordinator: shard.Meta.NodeID, ID: t.TransactionalID, ProducerID: t.ProducerID, Epoch: t.ProducerEpoch,
-				State: t.State, TimeoutMs: t.TimeoutMillis, Partitions: []client.TopicPartition{},
+				State: t.State, TimeoutMs: t.TimeoutMillis, Partitions: []ident.TopicPartition{},
 			}
 			if t.StartTimestamp >= 0 {
 				start, took := t.StartTimestamp, f.now().UnixMilli()-t.StartTimestamp
@@ -188,7 +189,7 @@ func (f *options) describeID(ctx context.Context, id string) (describedTransacti
 			}
 			for _, topic := range t.Topics {
 				for _, p := range topic.Partitions {
-					d.Partitions = append(d.Partitions, client.TopicPartition{Topic: topic.Topic, Partition: p})
+					d.Partitions = append(d.Partitions, ident.TopicPartition{Topic: topic.Topic, Partition: p})
 				}
 			}
 			return d, nil

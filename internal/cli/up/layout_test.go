@@ -19,17 +19,10 @@ import (
 	"gregor/test/kit"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // tryPrepare does all that a start does before it runs the brokers.
 func tryPrepare(t *testing.T, dir string, args ...string) (*layout, error) {
 	s := &start{options: newOptions(), io: tool.IO{Out: io.Discard, Err: io.Discard}}
-	must(t, s.parse(append(args, "--port", "0", "--data", dir)))
+	kit.Must(t, s.parse(append(args, "--port", "0", "--data", dir)))
 	l, err := s.layOut()
 	if err != nil {
 		return nil, err
@@ -40,13 +33,13 @@ func tryPrepare(t *testing.T, dir string, args ...string) (*layout, error) {
 func prepared(t *testing.T, dir string, args ...string) *layout {
 	t.Helper()
 	l, err := tryPrepare(t, dir, args...)
-	must(t, err)
+	kit.Must(t, err)
 	return l
 }
 
 func filesIn(t *testing.T, dir string) map[string]string {
 	files := map[string]string{}
-	must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+	kit.Must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		text, _ := os.ReadFile(path)
 		files[path] = string(text)
 		return err
@@ -57,7 +50,7 @@ func filesIn(t *testing.T, dir string) map[string]string {
 func valuesOf(t *testing.T, n *clusterdir.Node) *config.Values {
 	t.Helper()
 	props, ofPaths, err := config.ReadServerProperties(n.File, nil)
-	must(t, err)
+	kit.Must(t, err)
 	v, warnings, err := config.ParseBroker(props)
 	if err != nil || len(ofPaths)+len(warnings) > 0 {
 		t.Fatal(err, ofPaths, warnings)
@@ -74,15 +67,15 @@ func TestACopiedOrRenamedClusterUsesOnlyItsOwnFiles(t *testing.T) {
 		dir := filepath.Join(root, "data")
 		l := prepared(t, dir, mode...)
 		l.Nodes[0].Set("audit.log.file", dir+"/audit.log")
-		must(t, l.Save())
+		kit.Must(t, l.Save())
 		for i, name := range []string{"data copy", kit.OddName, "a,b", "data/below", "last"} {
 			from, before := dir, filesIn(t, dir)
 			dir = filepath.Join(root, name)
 			isCopy := i%2 == 0
 			if isCopy {
-				must(t, os.CopyFS(dir, os.DirFS(from)))
+				kit.Must(t, os.CopyFS(dir, os.DirFS(from)))
 			} else {
-				must(t, os.Rename(from, dir))
+				kit.Must(t, os.Rename(from, dir))
 			}
 			n := prepared(t, dir, mode...).Nodes[0]
 			v := valuesOf(t, n)
@@ -107,15 +100,15 @@ func TestACopyThatSharesDataWithItsOriginalIsRefused(t *testing.T) {
 	dir, copied := t.TempDir(), t.TempDir()
 	l := prepared(t, dir, "--secure")
 	l.Nodes[0].Set("log.dirs", config.JoinDirs(t.TempDir()))
-	must(t, l.Save())
-	must(t, os.CopyFS(copied, os.DirFS(dir)))
+	kit.Must(t, l.Save())
+	kit.Must(t, os.CopyFS(copied, os.DirFS(dir)))
 	if _, err := tryPrepare(t, copied); err == nil || !strings.Contains(err.Error(), "the original's data") {
 		t.Fatalf("got %v, want a refusal", err)
 	}
 	c, err := secure.Open(filepath.Join(copied, secureDir))
-	must(t, err)
+	kit.Must(t, err)
 	c.Nodes[0].Set("log.dirs", config.JoinDirs(t.TempDir()))
-	must(t, c.Save())
+	kit.Must(t, c.Save())
 	prepared(t, copied)
 }
 
@@ -125,7 +118,7 @@ func TestTheOperatorsSettingsStayAndReachANewBroker(t *testing.T) {
 	for _, n := range l.Nodes {
 		n.Append("A year.", "log.retention.hours=8760", "log.retention.check.interval.ms=7")
 	}
-	must(t, l.Save())
+	kit.Must(t, l.Save())
 	prepared(t, dir, "--brokers=2", "--tiered")
 	lines := bytes.Count(prepared(t, dir, "--brokers=3").Nodes[0].Text(), []byte("\n"))
 	l = prepared(t, dir, "--brokers=3")
@@ -145,8 +138,8 @@ func TestDataThatWasSplitAtACommaStaysInUse(t *testing.T) {
 	t.Chdir(root)
 	s := &start{dir: filepath.Join(root, "data, old"), io: tool.IO{Err: io.Discard}}
 	for i, part := range []string{"data", "old"} {
-		must(t, os.Mkdir(part, 0o755))
-		must(t, os.WriteFile(filepath.Join(part, "meta.properties"), nil, 0o644))
+		kit.Must(t, os.Mkdir(part, 0o755))
+		kit.Must(t, os.WriteFile(filepath.Join(part, "meta.properties"), nil, 0o644))
 		if got := config.SplitDirs(s.logDirs()); len(got) != i+1 {
 			t.Errorf("with data in %d of the parts, the directories are %q", i+1, got)
 		}

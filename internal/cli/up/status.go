@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -117,7 +118,7 @@ func askStatus(ctx context.Context, cl *kgo.Client, of int) clusterStatus {
 	}
 	quorum := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
-	topic.Topic = "__cluster_metadata"
+	topic.Topic = ident.MetadataTopic
 	topic.Partitions = append(topic.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
 	quorum.Topics = append(quorum.Topics, topic)
 	if resp, err := quorum.RequestWith(ctx, cl); err == nil && len(resp.Topics) > 0 && len(resp.Topics[0].Partitions) > 0 {

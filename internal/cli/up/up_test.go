@@ -89,7 +89,7 @@ func TestUpClusterFindsTakenPorts(t *testing.T) {
 	port := kit.FreePorts(t, 2)
 	for _, busy := range []int{port, port + 1} {
 		taken, err := net.Listen("tcp", fmt.Sprint("localhost:", busy))
-		must(t, err)
+		kit.Must(t, err)
 		defer taken.Close()
 	}
 	for _, mode := range []string{"--brokers=1", "--brokers=2", "--secure"} {
@@ -100,7 +100,7 @@ func TestUpClusterFindsTakenPorts(t *testing.T) {
 			t.Fatalf("%s: exit code %d, %s%s", mode, code, out, errs)
 		}
 		advised := newOptions()
-		must(t, advised.Parse(kit.ShellWords(t, advice)))
+		kit.Must(t, advised.Parse(kit.ShellWords(t, advice)))
 		if advised.port.Int() < port+2 || advised.data.Value() != dir || advised.secure.Seen() != (mode == "--secure") {
 			t.Errorf("%s: want the same command with a free port, got %s", mode, errs)
 		}

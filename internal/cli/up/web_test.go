@@ -20,8 +20,8 @@ func TestConsolesAndRegistriesLeaveThePortsOfBrokersAlone(t *testing.T) {
 			l.Nodes[i].SetForStart(startKeys, clusterdir.Quorum(i+1, controllers, clusterdir.Listener{Name: "PLAINTEXT", Host: "localhost", Port: port}))
 		}
 		s := &start{options: newOptions()}
-		must(t, s.parse([]string{"--port", fmt.Sprint(port + distance), "--data", t.TempDir()}))
-		must(t, s.chooseHTTP(l))
+		kit.Must(t, s.parse([]string{"--port", fmt.Sprint(port + distance), "--data", t.TempDir()}))
+		kit.Must(t, s.chooseHTTP(l))
 		if urls := slices.Concat(l.webURLs, l.registryURLs); slices.Contains(urls, localURL(port)) {
 			t.Errorf("broker 2 has port %d, but the consoles and registries get %v", port, urls)
 		}

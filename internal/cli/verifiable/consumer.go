@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -156,7 +157,7 @@ func (c *consumer) report(fetches kgo.Fetches) (next []partitionOffset) {
 			return
 		}
 		last := p.Records[len(p.Records)-1].Offset
-		ranges = append(ranges, consumedRange{client.TopicPartition{Topic: p.Topic, Partition: p.Partition}, len(p.Records), p.Records[0].Offset, last})
+		ranges = append(ranges, consumedRange{ident.TopicPartition{Topic: p.Topic, Partition: p.Partition}, len(p.Records), p.Records[0].Offset, last})
 		next = append(next, partitionOffset{p.Topic, p.Partition, last + 1})
 	})
 	if c.flags.verbose.Seen() {
@@ -218,13 +219,13 @@ func (c *consumer) lost(_ context.Context, _ *kgo.Client, partitions map[string]
 	}
 }
 
-func sortedPartitions(byTopic map[string][]int32) []client.TopicPartition {
-	list := []client.TopicPartition{}
+func sortedPartitions(byTopic map[string][]int32) []ident.TopicPartition {
+	list := []ident.TopicPartition{}
 	for topic, ids := range byTopic {
 		for _, id := range ids {
-			list = append(list, client.TopicPartition{Topic: topic, Partition: id})
+			list = append(list, ident.TopicPartition{Topic: topic, Partition: id})
 		}
 	}
-	slices.SortFunc(list, client.ComparePartitions)
+	slices.SortFunc(list, ident.TopicPartition.Compare)
 	return list
 }

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/cli/client"
 	"gregor/internal/cli/java"
+	"gregor/internal/protocol/ident"
 )
 
 // printer writes events. It is safe for concurrent use.
@@ -85,7 +85,7 @@ type toolDataEvent struct {
 
 type assignmentEvent struct {
 	event
-	Partitions []client.TopicPartition `json:"partitions"`
+	Partitions []ident.TopicPartition `json:"partitions"`
 }
 
 type consumedEvent struct {
@@ -95,7 +95,7 @@ type consumedEvent struct {
 }
 
 type consumedRange struct {
-	client.TopicPartition
+	ident.TopicPartition
 	Count     int   `json:"count"`
 	MinOffset int64 `json:"minOffset"`
 	MaxOffset int64 `json:"maxOffset"`

@@ -6,14 +6,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/coordinator"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Topic is the internal topic that stores groups and offsets.
-const Topic = "__consumer_offsets"
+const Topic = ident.OffsetsTopic
 
 // Caller is the sender of a request.
 type Caller struct {

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
 )
 
 // ledger knows who holds each record. A consumer enters a record after it has acquired it, and takes it out before it gives it up. So
@@ -16,8 +17,8 @@ import (
 type ledger struct {
 	t       *testing.T
 	mu      sync.Mutex
-	records map[TopicPartition][]ledgerEntry // by offset
-	left    int                              // not accepted yet
+	records map[ident.TopicIDPartition][]ledgerEntry // by offset
+	left    int                                      // not accepted yet
 }
 
 type ledgerEntry struct {
@@ -26,7 +27,7 @@ type ledgerEntry struct {
 	accepted   bool
 }
 
-func (l *ledger) take(member string, tp TopicPartition, r flight.Range) {
+func (l *ledger) take(member string, tp ident.TopicIDPartition, r flight.Range) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for offset := r.First; offset <= r.Last; offset++ {
@@ -38,7 +39,7 @@ func (l *ledger) take(member string, tp TopicPartition, r flight.Range) {
 	}
 }
 
-func (l *ledger) giveUp(tp TopicPartition, r flight.Range, accepted bool) {
+func (l *ledger) giveUp(tp ident.TopicIDPartition, r flight.Range, accepted bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for offset := r.First; offset <= r.Last; offset++ {
@@ -64,7 +65,7 @@ func (l *ledger) work(c *consumer, rnd *rand.Rand) (leave bool) {
 			l.t.Errorf("the fetch of %s: %v", c.member, got.Err)
 		}
 		for _, r := range got.Ranges {
-			l.take(c.member, got.TopicPartition, r)
+			l.take(c.member, got.TopicIDPartition, r)
 		}
 	}
 	time.Sleep(time.Millisecond) // the others fetch meanwhile
@@ -74,12 +75,12 @@ func (l *ledger) work(c *consumer, rnd *rand.Rand) (leave bool) {
 			if choice > 3 {
 				kind = flight.Accept
 			}
-			l.giveUp(got.TopicPartition, r, kind == flight.Accept)
+			l.giveUp(got.TopicIDPartition, r, kind == flight.Accept)
 			if choice < 2 {
 				leave = leave || choice == 0
 				continue
 			}
-			receipt := c.Acknowledge(got.TopicPartition, []flight.Ack{{First: r.First, Last: r.Last, Types: []int8{kind}}})
+			receipt := c.Acknowledge(got.TopicIDPartition, []flight.Ack{{First: r.First, Last: r.Last, Types: []int8{kind}}})
 			if err := receipt.Wait(l.t.Context()); err != nil {
 				l.t.Errorf("the acknowledgement of %+v by %s: %v", r, c.member, err)
 			}
@@ -95,7 +96,7 @@ func TestConcurrentConsumers(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		const records = batches * batchSize
 		f.set(func(s *Settings) { s.LockMs, s.MaxLocks, s.MaxDeliveries = 100, 30, 1000 })
-		l := &ledger{t: f.t, left: 2 * records, records: map[TopicPartition][]ledgerEntry{t0: make([]ledgerEntry, records), t1: make([]ledgerEntry, records)}}
+		l := &ledger{t: f.t, left: 2 * records, records: map[ident.TopicIDPartition][]ledgerEntry{t0: make([]ledgerEntry, records), t1: make([]ledgerEntry, records)}}
 		end := time.Now().Add(time.Minute)
 		var running sync.WaitGroup
 		for i := range consumers {
@@ -118,7 +119,7 @@ func TestConcurrentConsumers(t *testing.T) {
 		}
 		running.Wait()
 		wantEqual(f, "the records that were not accepted", l.remaining(), 0)
-		for _, tp := range []TopicPartition{t0, t1} {
+		for _, tp := range []ident.TopicIDPartition{t0, t1} {
 			wantEqual(f, "the stored state", showState(f.coordinator.do(sharestate.Summarize, tp, sharestate.State{})), fmt.Sprint("start ", records))
 		}
 	})

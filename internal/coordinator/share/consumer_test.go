@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 )
 
@@ -22,15 +23,15 @@ type consumer struct {
 }
 
 // join opens a session with t0 and more partitions.
-func (f *fixture) join(member string, more ...TopicPartition) *consumer {
+func (f *fixture) join(member string, more ...ident.TopicIDPartition) *consumer {
 	f.t.Helper()
 	conn, disconnect := context.WithCancel(f.t.Context())
 	s, err := f.manager.Session(conn, group, member, OpenEpoch)
 	if err != nil {
 		f.t.Fatalf("opening the session of %s: %v", member, err)
 	}
-	s.Update(append([]TopicPartition{t0}, more...), nil)
-	request := Fetch{MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500, Check: func(TopicPartition) error { return nil }}
+	s.Update(append([]ident.TopicIDPartition{t0}, more...), nil)
+	request := Fetch{MinBytes: 1, MaxBytes: 1 << 20, MaxRecords: 500, BatchSize: 500, Check: func(ident.TopicIDPartition) error { return nil }}
 	return &consumer{s, f, request, disconnect}
 }
 
@@ -91,7 +92,7 @@ func checkRecords(t *testing.T, got Fetched) {
 func show(all []Fetched) string {
 	var words []string
 	for _, got := range all {
-		if got.TopicPartition != t0 {
+		if got.TopicIDPartition != t0 {
 			words = append(words, fmt.Sprintf("t%d:", got.Partition))
 		}
 		if got.Err != nil {

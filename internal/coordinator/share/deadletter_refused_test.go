@@ -10,15 +10,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // withQueue runs a test in which the consumer holds 0-3, and the queue has a leader. It gets the log of the broker.
@@ -185,7 +186,7 @@ func TestCompactionCannotRemoveLetters(t *testing.T) {
 		a.wantAnswer(flight.Reject, 1, 2, nil)
 		key := keyOf(t0).String()
 		wantEqual(f, "the letters", f.letters(queueTopic), letterLine("key=0", 0, rejected)+letterLine(key+":1=", 1, rejected)+letterLine(key+":2=", 2, rejected))
-		batches, err := f.replica(TopicPartition{topicID(queueTopic), 0}).CoordinatorLog().Read(0, 1<<20)
+		batches, err := f.replica(ident.TopicIDPartition{TopicID: topicID(queueTopic), Partition: 0}).CoordinatorLog().Read(0, 1<<20)
 		f.must(err)
 		records, _ := recordsIn(f.t, batches)
 		wantEqual(f, "whether the letter is a tombstone", records[2].Value == nil, false)
@@ -207,7 +208,7 @@ func TestLettersShrinkUntilTheyFit(t *testing.T) {
 		for offset, copied := range []string{"key=0", "key=1", "key=2", "key=3", "=", "key=5"} {
 			want += letterLine(copied, int64(offset), rejected)
 		}
-		queue := f.replica(TopicPartition{topicID(queueTopic), 0})
+		queue := f.replica(ident.TopicIDPartition{TopicID: topicID(queueTopic), Partition: 0})
 		for offset := int64(0); offset < queue.Log().EndOffset(); offset = int64(strings.Count(got, "\n")) {
 			batch, err := queue.CoordinatorLog().Read(offset, 1)
 			f.must(err)

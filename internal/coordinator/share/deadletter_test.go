@@ -7,11 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const queueTopic = "dlq.g"
@@ -32,7 +33,7 @@ func (f *fixture) createQueue(name string, leader int32) {
 func (f *fixture) letters(topic string) (lines string) {
 	f.t.Helper()
 	synctest.Wait()
-	batches, err := f.replica(TopicPartition{topicID(topic), 0}).CoordinatorLog().Read(0, 1<<20)
+	batches, err := f.replica(ident.TopicIDPartition{TopicID: topicID(topic), Partition: 0}).CoordinatorLog().Read(0, 1<<20)
 	f.must(err)
 	return f.showLetters(batches)
 }
@@ -134,7 +135,7 @@ func TestLettersFitTheQueue(t *testing.T) {
 		want := ""
 		for offset := range int64(4) {
 			want += letterLine(fmt.Sprint("key=", offset), offset, rejected)
-			batch, err := f.replica(TopicPartition{topicID(queueTopic), 0}).CoordinatorLog().Read(offset, 1)
+			batch, err := f.replica(ident.TopicIDPartition{TopicID: topicID(queueTopic), Partition: 0}).CoordinatorLog().Read(offset, 1)
 			f.must(err)
 			if len(batch) > 600 {
 				f.t.Errorf("the batch of letter %d has %d bytes, want at most 600", offset, len(batch))

@@ -8,12 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // fakeCoordinator is the real state machine of a share coordinator without a log. A test can delay or refuse its operations.
@@ -38,7 +39,7 @@ func newFakeCoordinator(t *testing.T, logger *slog.Logger) *fakeCoordinator {
 	return &fakeCoordinator{t: t, machine: sharestate.NewMachine(coordinatorConfig, logger)}
 }
 
-func keyOf(tp TopicPartition) sharestate.Key {
+func keyOf(tp ident.TopicIDPartition) sharestate.Key {
 	return sharestate.Key{Group: group, TopicID: tp.TopicID, Partition: tp.Partition}
 }
 
@@ -71,7 +72,7 @@ func (c *fakeCoordinator) decide(e sharestate.Event) sharestate.Result {
 }
 
 // do is an operation of somebody else: the group coordinator, or another leader.
-func (c *fakeCoordinator) do(op sharestate.Op, tp TopicPartition, s sharestate.State) sharestate.State {
+func (c *fakeCoordinator) do(op sharestate.Op, tp ident.TopicIDPartition, s sharestate.State) sharestate.State {
 	c.t.Helper()
 	if op == sharestate.Write { // a leader reads first
 		c.decide(sharestate.Event{Op: sharestate.Read, Key: keyOf(tp), State: s})
@@ -84,7 +85,7 @@ func (c *fakeCoordinator) do(op sharestate.Op, tp TopicPartition, s sharestate.S
 }
 
 // initialize gives the group a partition, or resets its offset.
-func (c *fakeCoordinator) initialize(tp TopicPartition, startOffset int64) {
+func (c *fakeCoordinator) initialize(tp ident.TopicIDPartition, startOffset int64) {
 	c.t.Helper()
 	c.epoch++
 	c.do(sharestate.Initialize, tp, sharestate.State{StateEpoch: c.epoch, StartOffset: startOffset})

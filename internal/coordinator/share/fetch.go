@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 )
 
@@ -15,14 +16,14 @@ type Fetch struct {
 	MaxRecords, BatchSize int64
 	Exact                 bool // no more than MaxRecords (KIP-1206)
 	// Check returns an error for a partition that the consumer may not read.
-	Check func(TopicPartition) error
+	Check func(ident.TopicIDPartition) error
 	// Access is comparable, and changes with the consumer's permissions. Then the partitions without changes are checked too.
 	Access any
 }
 
 // Fetched is what a consumer gets from one partition.
 type Fetched struct {
-	TopicPartition
+	ident.TopicIDPartition
 	Err     error
 	Records []byte // whole batches; only the records in Ranges are the consumer's
 	Ranges  []flight.Range
@@ -128,7 +129,7 @@ func (q *poll) ready() (ready []*visit, failed []Fetched) {
 	for i := range q.visits {
 		v := &q.visits[i]
 		if err := q.watch(v); err != nil {
-			failed = append(failed, Fetched{TopicPartition: v.src.TopicPartition, Err: err})
+			failed = append(failed, Fetched{TopicIDPartition: v.src.TopicIDPartition, Err: err})
 		} else if v.p.mayServe(v.src) {
 			ready = append(ready, v)
 		}
@@ -139,13 +140,13 @@ func (q *poll) ready() (ready []*visit, failed []Fetched) {
 // watch finds the partition of a source, which from now on wakes this poll.
 func (q *poll) watch(v *visit) error {
 	if v.p == nil {
-		if err := q.Check(v.src.TopicPartition); err != nil {
+		if err := q.Check(v.src.TopicIDPartition); err != nil {
 			return err
 		}
 	} else if err := context.Cause(v.p.ctx); err != nil && err != errStale && err != context.Canceled {
 		return err
 	}
-	p, err := q.s.m.partition(q.s.group, v.src.TopicPartition)
+	p, err := q.s.m.partition(q.s.group, v.src.TopicIDPartition)
 	if err == nil && p != v.p {
 		v.p.unwatch(q.wake)
 		p.watch(q.wake)
@@ -167,7 +168,7 @@ func (q *poll) acquire(ready []*visit, out []Fetched) []Fetched {
 	for left := q.MaxBytes; len(ready) > 0 && g.Wanted > 0 && left > 0; ready = ready[1:] {
 		p := ready[0].p
 		g.Ranges = nil
-		f := Fetched{TopicPartition: TopicPartition{p.key.TopicID, p.key.Partition}}
+		f := Fetched{TopicIDPartition: ident.TopicIDPartition{TopicID: p.key.TopicID, Partition: p.key.Partition}}
 		f.Records, f.Err = p.read(&g, left, left == q.MaxBytes)
 		if f.Err == nil {
 			f.Ranges = g.Ranges

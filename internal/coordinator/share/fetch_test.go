@@ -5,11 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/base/vfs"
 	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // TestLimitsOfAFetch checks what a fetch acquires of three batches with three records each.
@@ -106,7 +107,7 @@ func TestForbiddenPartition(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.produce(t0, 1)
 		a := f.join("a", t1)
-		a.request.Check = func(tp TopicPartition) error {
+		a.request.Check = func(tp ident.TopicIDPartition) error {
 			if tp == t0 {
 				return kerr.TopicAuthorizationFailed
 			}
@@ -117,7 +118,7 @@ func TestForbiddenPartition(t *testing.T) {
 		poll.wantWaiting("while the other partition is empty")
 		f.produce(t1, 1)
 		wantEqual(f, "the fetch", poll.now("with a record"), forbidden+" t1: 0-0#1")
-		a.Update(nil, []TopicPartition{t1})
+		a.Update(nil, []ident.TopicIDPartition{t1})
 		wantEqual(f, "the fetch", a.poll().now("without another partition"), forbidden)
 		f.join("b").wantFetch("0-0#1")
 	})
@@ -222,9 +223,9 @@ func TestUnreadableLog(t *testing.T) {
 // TestUnknownPartition checks the errors for a partition and a topic that do not exist.
 func TestUnknownPartition(t *testing.T) {
 	withBroker(t, func(f *fixture) {
-		for tp, want := range map[TopicPartition]error{{t0.TopicID, 2}: replica.ErrUnknownPartition, {topicID("u"), 0}: replica.ErrUnknownTopicID} {
+		for tp, want := range map[ident.TopicIDPartition]error{{TopicID: t0.TopicID, Partition: 2}: replica.ErrUnknownPartition, {TopicID: topicID("u"), Partition: 0}: replica.ErrUnknownTopicID} {
 			a := f.join("a")
-			a.Update([]TopicPartition{tp}, []TopicPartition{t0})
+			a.Update([]ident.TopicIDPartition{tp}, []ident.TopicIDPartition{t0})
 			a.wantFetchError(want)
 			f.wantError("an acknowledgement", a.Acknowledge(tp, nil).Wait(f.t.Context()), want)
 		}

@@ -10,17 +10,19 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/config"
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -30,7 +32,7 @@ const (
 )
 
 // t0 and t1 are the partitions of the topic t. Most tests use only t0.
-var t0, t1 = TopicPartition{topicID("t"), 0}, TopicPartition{topicID("t"), 1}
+var t0, t1 = ident.TopicIDPartition{TopicID: topicID("t"), Partition: 0}, ident.TopicIDPartition{TopicID: topicID("t"), Partition: 1}
 
 func topicID(name string) (id metadata.UUID) {
 	copy(id[:], name+"................")
@@ -106,7 +108,7 @@ func newFixture(t *testing.T) *fixture {
 
 func (f *fixture) openReplicas() {
 	cluster := topicID("cluster").String()
-	disk := &vfs.Fault{FS: vfs.NewMem(nil), Hook: func(op vfs.Op, _ string) error {
+	disk := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, _ string) error {
 		if op == vfs.OpRead {
 			f.diskReads.Add(1)
 		}
@@ -209,7 +211,7 @@ func (f *fixture) failOver() {
 	f.elect("t", here)
 }
 
-func (f *fixture) replica(tp TopicPartition) *replica.Partition {
+func (f *fixture) replica(tp ident.TopicIDPartition) *replica.Partition {
 	f.t.Helper()
 	p, err := f.replicas.PartitionByID(tp.TopicID, tp.Partition)
 	f.must(err)
@@ -217,7 +219,7 @@ func (f *fixture) replica(tp TopicPartition) *replica.Partition {
 }
 
 // produce appends a batch for each count. The value of a record is its offset. It returns the size of the last batch.
-func (f *fixture) produce(tp TopicPartition, counts ...int) (bytes int) {
+func (f *fixture) produce(tp ident.TopicIDPartition, counts ...int) (bytes int) {
 	f.t.Helper()
 	for _, n := range counts {
 		bytes = f.appendBatch(tp, n, record.BuilderOptions{})
@@ -225,7 +227,7 @@ func (f *fixture) produce(tp TopicPartition, counts ...int) (bytes int) {
 	return bytes
 }
 
-func (f *fixture) appendBatch(tp TopicPartition, records int, o record.BuilderOptions) (bytes int) {
+func (f *fixture) appendBatch(tp ident.TopicIDPartition, records int, o record.BuilderOptions) (bytes int) {
 	f.t.Helper()
 	p, builder := f.replica(tp), record.NewBuilder(o)
 	for i := range int64(records) {

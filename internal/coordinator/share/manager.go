@@ -13,6 +13,7 @@ import (
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 )
 
@@ -62,19 +63,13 @@ type Manager struct {
 	lostLetters health.Recent
 
 	mu         sync.Mutex
-	sessions   map[[2]string]*Session                   // by group and member
-	partitions map[string]map[TopicPartition]*partition // by group
-}
-
-// TopicPartition names a partition.
-type TopicPartition struct {
-	TopicID   [16]byte
-	Partition int32
+	sessions   map[[2]string]*Session                           // by group and member
+	partitions map[string]map[ident.TopicIDPartition]*partition // by group
 }
 
 // NewManager returns a manager without sessions. The caller must call Close.
 func NewManager(o Options) *Manager {
-	m := &Manager{o: o, clock: clock.New(nil, nil), sessions: map[[2]string]*Session{}, partitions: map[string]map[TopicPartition]*partition{}}
+	m := &Manager{o: o, clock: clock.New(nil, nil), sessions: map[[2]string]*Session{}, partitions: map[string]map[ident.TopicIDPartition]*partition{}}
 	m.logLimit = logging.NewLogLimiter(o.Logger)
 	m.lostLetters.Lasts = lossLasts
 	m.ctx, m.stop = context.WithCancel(context.Background())
@@ -94,7 +89,7 @@ func (m *Manager) Close() {
 func (m *Manager) LockMs(group string) int32 { return int32(m.o.Settings(group).LockMs) }
 
 // partition returns a share partition that this broker leads. It starts to load one that is not in memory.
-func (m *Manager) partition(group string, tp TopicPartition) (*partition, error) {
+func (m *Manager) partition(group string, tp ident.TopicIDPartition) (*partition, error) {
 	r, err := m.o.Replicas.PartitionByID(tp.TopicID, tp.Partition)
 	if err != nil {
 		return nil, err
@@ -112,7 +107,7 @@ func (m *Manager) partition(group string, tp TopicPartition) (*partition, error)
 	case old != nil && old.ctx.Err() == nil:
 		return old, nil
 	case m.partitions[group] == nil:
-		m.partitions[group] = map[TopicPartition]*partition{}
+		m.partitions[group] = map[ident.TopicIDPartition]*partition{}
 	}
 	p := newPartition(m, sharestate.Key{Group: group, TopicID: tp.TopicID, Partition: tp.Partition}, r, leadership)
 	m.partitions[group][tp] = p
@@ -124,7 +119,7 @@ func (m *Manager) partition(group string, tp TopicPartition) (*partition, error)
 }
 
 // forget removes a partition that has ended, unless another has replaced it.
-func (m *Manager) forget(group string, tp TopicPartition, p *partition) {
+func (m *Manager) forget(group string, tp ident.TopicIDPartition, p *partition) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.partitions[group][tp] == p {

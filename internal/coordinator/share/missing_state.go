@@ -6,11 +6,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // summariesPerRequest limits how long a request for summaries delays the acknowledgements behind it on its connection.
@@ -18,13 +19,13 @@ const summariesPerRequest = 500
 
 // MissingState returns those of a group's partitions for which the share coordinator has no state. It asks again where it has got no
 // answer, until ctx ends. It blocks.
-func (m *Manager) MissingState(ctx context.Context, group string, partitions []TopicPartition) map[TopicPartition]bool {
-	missing := map[TopicPartition]bool{}
+func (m *Manager) MissingState(ctx context.Context, group string, partitions []ident.TopicIDPartition) map[ident.TopicIDPartition]bool {
+	missing := map[ident.TopicIDPartition]bool{}
 	unanswered := slices.Clone(partitions)
 	for {
 		summaries := m.summaries(ctx, group, unanswered)
 		image := m.o.Image()
-		unanswered = slices.DeleteFunc(unanswered, func(tp TopicPartition) bool {
+		unanswered = slices.DeleteFunc(unanswered, func(tp ident.TopicIDPartition) bool {
 			summary, answered := summaries[tp]
 			if answered && !summary.ProvesState() {
 				missing[tp] = true
@@ -42,18 +43,18 @@ func (m *Manager) MissingState(ctx context.Context, group string, partitions []T
 }
 
 // summaries asks once for each partition, and leaves out those that fail. Each broker gets one request at a time.
-func (m *Manager) summaries(ctx context.Context, group string, partitions []TopicPartition) map[TopicPartition]sharestate.Result {
+func (m *Manager) summaries(ctx context.Context, group string, partitions []ident.TopicIDPartition) map[ident.TopicIDPartition]sharestate.Result {
 	topic := m.o.Image().Topic(sharestate.Topic)
 	if topic == nil {
 		return nil
 	}
-	byBroker := map[int32][]TopicPartition{}
+	byBroker := map[int32][]ident.TopicIDPartition{}
 	for _, tp := range partitions {
 		key := sharestate.Key{Group: group, TopicID: tp.TopicID, Partition: tp.Partition}
 		broker := topic.Partitions[coordinator.PartitionOf(key.String(), int32(len(topic.Partitions)))].Leader
 		byBroker[broker] = append(byBroker[broker], tp)
 	}
-	summaries := make(map[TopicPartition]sharestate.Result, len(partitions))
+	summaries := make(map[ident.TopicIDPartition]sharestate.Result, len(partitions))
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for broker, all := range byBroker {
@@ -85,7 +86,7 @@ func (m *Manager) askForSummaries(ctx context.Context, broker int32, req kmsg.Re
 	return summaries
 }
 
-func summaryRequest(group string, partitions []TopicPartition, leaderEpoch int32) kmsg.Request {
+func summaryRequest(group string, partitions []ident.TopicIDPartition, leaderEpoch int32) kmsg.Request {
 	req := &kmsg.ReadShareGroupStateSummaryRequest{GroupID: group}
 	for i, tp := range partitions {
 		if i == 0 || partitions[i-1].TopicID != tp.TopicID {
@@ -97,12 +98,12 @@ func summaryRequest(group string, partitions []TopicPartition, leaderEpoch int32
 	return req
 }
 
-func copySummaries(summaries map[TopicPartition]sharestate.Result, resp *kmsg.ReadShareGroupStateSummaryResponse) {
+func copySummaries(summaries map[ident.TopicIDPartition]sharestate.Result, resp *kmsg.ReadShareGroupStateSummaryResponse) {
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if p.ErrorCode == 0 {
 				state := sharestate.State{StateEpoch: p.StateEpoch, StartOffset: p.StartOffset}
-				summaries[TopicPartition{t.TopicID, p.Partition}] = sharestate.Result{State: state}
+				summaries[ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition}] = sharestate.Result{State: state}
 			}
 		}
 	}

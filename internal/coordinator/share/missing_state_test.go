@@ -7,19 +7,20 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/coordinator/sharestate"
 )
 
 func TestMissingStateAsksForManyPartitionsAtOnce(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		const size = 2*summariesPerRequest + 1
 		f.createTopic("wide", slices.Repeat([]int32{elsewhere}, size)...)
-		var all []TopicPartition
+		var all []ident.TopicIDPartition
 		for i := range int32(size) {
-			all = append(all, TopicPartition{topicID("wide"), i})
+			all = append(all, ident.TopicIDPartition{TopicID: topicID("wide"), Partition: i})
 		}
 		for _, tp := range all[:size-1] {
 			f.coordinator.decide(sharestate.Event{Op: sharestate.Initialize, Key: keyOf(tp), State: sharestate.State{StateEpoch: 1, StartOffset: sharestate.Unknown}})
@@ -30,7 +31,7 @@ func TestMissingStateAsksForManyPartitionsAtOnce(t *testing.T) {
 			return f.coordinator.answer(req)
 		}
 		got := f.manager.MissingState(f.t.Context(), group, all)
-		wantEqual(f, "without state", fmt.Sprint(got), fmt.Sprint(map[TopicPartition]bool{all[size-1]: true}))
+		wantEqual(f, "without state", fmt.Sprint(got), fmt.Sprint(map[ident.TopicIDPartition]bool{all[size-1]: true}))
 		wantEqual(f, "requests", requests, 3)
 	})
 }
@@ -51,7 +52,7 @@ func TestMissingStateWaitsForCoordinators(t *testing.T) {
 		}
 		ctx, cancel := context.WithTimeout(f.t.Context(), 10*time.Second)
 		defer cancel()
-		got := f.manager.MissingState(ctx, group, []TopicPartition{t0, t1})
-		wantEqual(f, "without state", fmt.Sprint(got), fmt.Sprint(map[TopicPartition]bool{t1: true}))
+		got := f.manager.MissingState(ctx, group, []ident.TopicIDPartition{t0, t1})
+		wantEqual(f, "without state", fmt.Sprint(got), fmt.Sprint(map[ident.TopicIDPartition]bool{t1: true}))
 	})
 }

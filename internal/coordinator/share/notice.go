@@ -8,6 +8,7 @@ import (
 	"gregor/internal/base/logging"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // A notice tells the leader of share partitions that their stored state was reset or deleted.
@@ -25,9 +26,9 @@ const noticeTimeout = 2 * time.Second
 
 // StateChanged tells the leaders of partitions that a group's state may have been reset or deleted. It blocks. A leader that has
 // answered delivers no more records from the old state.
-func (m *Manager) StateChanged(ctx context.Context, group string, partitions []TopicPartition) {
+func (m *Manager) StateChanged(ctx context.Context, group string, partitions []ident.TopicIDPartition) {
 	image := m.o.Image()
-	byLeader := map[int32][]TopicPartition{}
+	byLeader := map[int32][]ident.TopicIDPartition{}
 	for _, tp := range partitions {
 		m.distrust(group, tp) // also if the image names another leader: the replica may be ahead of it
 		if !Exists(image, tp.TopicID, tp.Partition) {
@@ -58,7 +59,7 @@ func isNotice(e sharestate.Event) bool {
 }
 
 // distrust stops the deliveries of a partition in memory until it has compared its state with the coordinator's.
-func (m *Manager) distrust(group string, tp TopicPartition) {
+func (m *Manager) distrust(group string, tp ident.TopicIDPartition) {
 	m.mu.Lock()
 	p := m.partitions[group][tp]
 	m.mu.Unlock()

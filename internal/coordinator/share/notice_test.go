@@ -6,12 +6,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // createAgain deletes the state of t0, and gives it to a new group of the same name.
@@ -46,8 +47,10 @@ func withOldState(t *testing.T, test func(f *fixture, a *consumer)) {
 // TestSessionThatStaysGetsTheNewState checks that the first fetch after a notice has nothing of the old state.
 func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 	for from, tell := range map[string]func(*fixture){
-		"this broker":    func(f *fixture) { f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0}) },
-		"another broker": func(f *fixture) { f.manager.Coordinate(summaryRequest(group, []TopicPartition{t1, t0}, noticeEpoch)) },
+		"this broker": func(f *fixture) { f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0}) },
+		"another broker": func(f *fixture) {
+			f.manager.Coordinate(summaryRequest(group, []ident.TopicIDPartition{t1, t0}, noticeEpoch))
+		},
 	} {
 		for name, c := range replacements {
 			t.Run(name+" from "+from, func(t *testing.T) {
@@ -68,12 +71,12 @@ func TestSessionThatStaysGetsTheNewState(t *testing.T) {
 // TestNoticeDuringAFetch checks that a partition which a fetch has already found ready delivers nothing of the old state.
 func TestNoticeDuringAFetch(t *testing.T) {
 	withOldState(t, func(f *fixture, a *consumer) {
-		a.Update([]TopicPartition{t1}, nil)
+		a.Update([]ident.TopicIDPartition{t1}, nil)
 		a.active[0], a.active[1] = a.active[1], a.active[0] // the next fetch looks at t0 first
 		f.coordinator.initialize(t0, 5)
-		a.request.Check = func(tp TopicPartition) error {
+		a.request.Check = func(tp ident.TopicIDPartition) error {
 			if tp == t1 {
-				f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0})
+				f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0})
 			}
 			return nil
 		}
@@ -124,7 +127,7 @@ func TestNoticeOfADeletion(t *testing.T) {
 		poll := start(f, func() []Fetched { return a.fetch(time.Hour) })
 		poll.wantWaiting("while all records are held")
 		f.coordinator.do(sharestate.Delete, t0, sharestate.State{})
-		f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0})
+		f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0})
 		f.wantError("the fetch", poll.now("after the notice")[0].Err, kerr.UnknownTopicOrPartition)
 	})
 }
@@ -132,7 +135,7 @@ func TestNoticeOfADeletion(t *testing.T) {
 // TestLateNoticeKeepsTheLocks checks that a notice alone drops nothing.
 func TestLateNoticeKeepsTheLocks(t *testing.T) {
 	withOldState(t, func(f *fixture, a *consumer) {
-		f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0})
+		f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0})
 		f.join("b").wantFetch("4-5#1")
 		a.wantAnswer(flight.Accept, 1, 1, nil)
 	})
@@ -164,11 +167,11 @@ func TestNoticesGoToTheLeaders(t *testing.T) {
 		}
 		began := time.Now()
 		u := topicID("u")
-		f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0, {u, 0}, {u, 1}, {u, 2}, {u, 3}})
+		f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0, {TopicID: u, Partition: 0}, {TopicID: u, Partition: 1}, {TopicID: u, Partition: 2}, {TopicID: u, Partition: 3}})
 		wantEqual(f, "the wait", time.Since(began), noticeTimeout)
 		synctest.Wait()
 		wantEqual(f, "the requests", len(requests), 1)
-		want := summaryRequest(group, []TopicPartition{{u, 0}, {u, 2}}, noticeEpoch)
+		want := summaryRequest(group, []ident.TopicIDPartition{{TopicID: u, Partition: 0}, {TopicID: u, Partition: 2}}, noticeEpoch)
 		wantEqual(f, "the request", string((<-requests).AppendTo(nil)), string(want.AppendTo(nil)))
 	})
 }

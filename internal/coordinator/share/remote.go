@@ -6,14 +6,15 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -119,7 +120,7 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 		}
 		// A group coordinator of Apache Kafka sends no notices. The partitions that this broker leads need none.
 		if isNotice(e) || e.Op == sharestate.Initialize || e.Op == sharestate.Delete {
-			m.distrust(e.Group, TopicPartition{e.TopicID, e.Partition})
+			m.distrust(e.Group, ident.TopicIDPartition{TopicID: e.TopicID, Partition: e.Partition})
 		}
 		return r
 	})

@@ -8,14 +8,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // stateLog is a replica as the log of a share coordinator, which never calls the methods for transactions.
@@ -32,7 +33,7 @@ func (stateLog) AppendMarker(int32, coordinator.Marker) (int64, error) {
 // coordinateHere makes this broker the share coordinator, with a real log. It has no state yet.
 func (f *fixture) coordinateHere() {
 	f.elect(sharestate.Topic, here)
-	p := f.replica(TopicPartition{topicID(sharestate.Topic), 0})
+	p := f.replica(ident.TopicIDPartition{TopicID: topicID(sharestate.Topic), Partition: 0})
 	_, epoch := p.Leader()
 	f.local.Elected(0, epoch, stateLog{p.CoordinatorLog()}, func(int64) {})
 	synctest.Wait()
@@ -113,7 +114,7 @@ func TestStateWithoutACoordinator(t *testing.T) {
 func TestStateOfAnUnknownPartition(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		f.coordinator.refuse(sharestate.Read, kerr.UnknownTopicOrPartition)
-		for _, tp := range []TopicPartition{{t0.TopicID, 2}, {t0.TopicID, -1}, {topicID("u"), 0}} {
+		for _, tp := range []ident.TopicIDPartition{{TopicID: t0.TopicID, Partition: 2}, {TopicID: t0.TopicID, Partition: -1}, {TopicID: topicID("u"), Partition: 0}} {
 			answer := start(f, func() *kerr.Error {
 				return f.manager.State(f.t.Context(), sharestate.Event{Op: sharestate.Read, Key: keyOf(tp)}).Err
 			})

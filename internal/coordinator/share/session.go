@@ -7,10 +7,11 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // The epochs that open and close a session. Each request in between has the next number.
@@ -29,7 +30,7 @@ type Session struct {
 	epoch         int32 // of the next request; guarded by Manager.mu
 
 	mu      sync.Mutex
-	sources map[TopicPartition]*source
+	sources map[ident.TopicIDPartition]*source
 	active  []*source // those that are not quiet, in the order of the last fetch
 	polls   []*poll
 	access  any // of the last fetch
@@ -48,7 +49,7 @@ func (m *Manager) Session(conn context.Context, group, member string, epoch int3
 		} else if len(m.sessions) >= m.o.MaxSessions {
 			return nil, kerr.ShareSessionLimitReached
 		}
-		s = &Session{m: m, group: group, member: member, sources: map[TopicPartition]*source{}}
+		s = &Session{m: m, group: group, member: member, sources: map[ident.TopicIDPartition]*source{}}
 		s.ctx, s.end = context.WithCancel(conn)
 		context.AfterFunc(s.ctx, s.Close)
 		m.sessions[key] = s
@@ -91,25 +92,25 @@ func (s *Session) stopWatching() {
 const maxSources = 100_000
 
 // Update adds and removes partitions.
-func (s *Session) Update(add, forget []TopicPartition) {
+func (s *Session) Update(add, forget []ident.TopicIDPartition) {
 	s.add(add)
 	for _, src := range s.remove(forget) {
 		src.forget()
 	}
 }
 
-func (s *Session) add(partitions []TopicPartition) {
+func (s *Session) add(partitions []ident.TopicIDPartition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, tp := range partitions {
 		if s.sources[tp] == nil && len(s.sources) < maxSources {
-			s.sources[tp] = &source{TopicPartition: tp, s: s}
+			s.sources[tp] = &source{TopicIDPartition: tp, s: s}
 			s.active = append(s.active, s.sources[tp])
 		}
 	}
 }
 
-func (s *Session) remove(partitions []TopicPartition) (removed []*source) {
+func (s *Session) remove(partitions []ident.TopicIDPartition) (removed []*source) {
 	if len(partitions) == 0 {
 		return nil
 	}
@@ -127,7 +128,7 @@ func (s *Session) remove(partitions []TopicPartition) (removed []*source) {
 }
 
 // has reports whether a source has not been removed. mu is held.
-func (s *Session) has(src *source) bool { return s.sources[src.TopicPartition] == src }
+func (s *Session) has(src *source) bool { return s.sources[src.TopicIDPartition] == src }
 
 // Receipt stands for acknowledgements that are applied, but perhaps not stored yet.
 type Receipt struct {
@@ -137,7 +138,7 @@ type Receipt struct {
 }
 
 // Acknowledge applies valid acknowledgements.
-func (s *Session) Acknowledge(tp TopicPartition, acks []flight.Ack) Receipt {
+func (s *Session) Acknowledge(tp ident.TopicIDPartition, acks []flight.Ack) Receipt {
 	p, err := s.m.partition(s.group, tp)
 	if err != nil {
 		return Receipt{Err: err}

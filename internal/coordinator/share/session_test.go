@@ -5,9 +5,10 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 func (f *fixture) wantSession(member string, epoch int32, want *kerr.Error) {
@@ -99,7 +100,7 @@ func TestSessionEndsDuringAFetch(t *testing.T) {
 		a := f.join("a")
 		a.wantFetch("")
 		f.produce(t0, 2)
-		a.request.Check = func(TopicPartition) error {
+		a.request.Check = func(ident.TopicIDPartition) error {
 			a.Close()
 			synctest.Wait()
 			return nil
@@ -116,11 +117,11 @@ func TestPartitionsOfASession(t *testing.T) {
 		f.produce(t1, 1)
 		a.Update(nil, nil)
 		a.wantFetch("")
-		a.Update([]TopicPartition{t1, t1}, []TopicPartition{t0})
+		a.Update([]ident.TopicIDPartition{t1, t1}, []ident.TopicIDPartition{t0})
 		f.produce(t0, 1)
 		a.wantFetch("t1: 0-0#1")
-		a.Update([]TopicPartition{t1}, nil)
-		a.request.Check = func(TopicPartition) error { return kerr.TopicAuthorizationFailed }
+		a.Update([]ident.TopicIDPartition{t1}, nil)
+		a.request.Check = func(ident.TopicIDPartition) error { return kerr.TopicAuthorizationFailed }
 		a.wantFetchError(kerr.TopicAuthorizationFailed)
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 )
 
@@ -20,7 +21,7 @@ const quietAfter = 3
 
 // source is a partition of a session.
 type source struct {
-	TopicPartition
+	ident.TopicIDPartition
 	s       *Session
 	checked atomic.Pointer[check]
 

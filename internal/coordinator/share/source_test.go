@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/coordinator/share/flight"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,13 +30,13 @@ func TestAFetchLooksOnlyAtThePartitionsThatHaveChanged(t *testing.T) {
 		f.createTopic("wide", slices.Repeat([]int32{here}, partitions)...)
 		a := f.join("a")
 		for i := range int32(partitions) {
-			tp := TopicPartition{topicID("wide"), i}
+			tp := ident.TopicIDPartition{TopicID: topicID("wide"), Partition: i}
 			f.coordinator.initialize(tp, 0)
-			a.Update([]TopicPartition{tp}, nil)
+			a.Update([]ident.TopicIDPartition{tp}, nil)
 		}
 		a.becomeQuiet()
 		visited := 0
-		a.request.Check = func(TopicPartition) error {
+		a.request.Check = func(ident.TopicIDPartition) error {
 			visited++
 			return nil
 		}
@@ -56,7 +57,7 @@ func TestAQuietPartitionWakesAFetch(t *testing.T) {
 		"other leader":     {func(f *fixture, _ *consumer) { f.elect("t", elsewhere) }, replica.ErrNotLeader.Error()},
 		"reset": {func(f *fixture, _ *consumer) {
 			f.coordinator.initialize(t0, 0)
-			f.manager.StateChanged(f.t.Context(), group, []TopicPartition{t0})
+			f.manager.StateChanged(f.t.Context(), group, []ident.TopicIDPartition{t0})
 		}, "0-0#1"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -90,7 +91,7 @@ func TestAQuietPartitionIsCheckedWhenPermissionsChange(t *testing.T) {
 		a := f.join("a")
 		a.becomeQuiet()
 		a.request.Access = "other"
-		a.request.Check = func(TopicPartition) error { return kerr.TopicAuthorizationFailed }
+		a.request.Check = func(ident.TopicIDPartition) error { return kerr.TopicAuthorizationFailed }
 		for range quietAfter + 1 {
 			a.wantFetchError(kerr.TopicAuthorizationFailed)
 		}
@@ -101,7 +102,7 @@ func TestASessionStopsWatchingWhatItNoLongerHas(t *testing.T) {
 	withBroker(t, func(f *fixture) {
 		a := f.join("a", t1)
 		a.becomeQuiet()
-		a.Update(nil, []TopicPartition{t1})
+		a.Update(nil, []ident.TopicIDPartition{t1})
 		wantEqual(f, "the waiters of the forgotten partition", f.replica(t1).Waiters(), 0)
 		a.disconnect()
 		synctest.Wait()

@@ -10,10 +10,11 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
 )
 
 // Topic is the internal topic that stores the state.
-const Topic = "__share_group_state"
+const Topic = ident.ShareStateTopic
 
 // Service coordinates the share partitions in the partitions of Topic that this broker leads. All methods can be called from any
 // goroutine. Only Close blocks.

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/coordinator/records"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // Key names a share partition.
@@ -30,7 +31,7 @@ func ParseKey(text string) (k Key, ok bool) {
 	if n < 3 {
 		return k, false
 	}
-	id, idErr := metadata.ParseUUID(parts[n-2])
+	id, idErr := ident.ParseUUID(parts[n-2])
 	partition, err := strconv.ParseInt(parts[n-1], 10, 32)
 	k = Key{strings.Join(parts[:n-2], ":"), id, int32(partition)}
 	return k, idErr == nil && err == nil && strings.TrimSpace(k.Group) != ""

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,7 +69,7 @@ func (s *Service) withID(id string, event func(newID int64) Event, done func(Rep
 // AddPartitions adds partitions to a producer's transaction. version is the transaction version: 2 if a broker asks
 // because the producer writes, 0 if the producer itself asks. mayWait says that the answer may wait for the markers of
 // the previous transaction.
-func (s *Service) AddPartitions(id string, p Producer, partitions []TopicPartition, version int16, mayWait bool, done func(*kerr.Error)) {
+func (s *Service) AddPartitions(id string, p Producer, partitions []ident.TopicPartition, version int16, mayWait bool, done func(*kerr.Error)) {
 	if id == "" {
 		done(kerr.InvalidRequest)
 		return
@@ -88,7 +89,7 @@ func (s *Service) AddPartitions(id string, p Producer, partitions []TopicPartiti
 
 // VerifyPartitions checks for each partition whether it is in the producer's transaction. done gets nil or an error
 // for each.
-func (s *Service) VerifyPartitions(id string, p Producer, partitions []TopicPartition, done func([]*kerr.Error)) {
+func (s *Service) VerifyPartitions(id string, p Producer, partitions []ident.TopicPartition, done func([]*kerr.Error)) {
 	errs := make([]*kerr.Error, len(partitions))
 	all := func(err *kerr.Error) {
 		for i := range errs {

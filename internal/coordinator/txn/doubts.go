@@ -1,16 +1,19 @@
 package txn
 
-import "gregor/internal/coordinator"
+import (
+	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+)
 
 // Doubt is a transaction that is open in a log which may have missed its marker (decision 44). Until the leader of that log has a
 // ruling, it takes no records of the producer.
 type Doubt struct {
 	Producer     Producer
-	Partition    TopicPartition // with the name under which the records were written
-	Renamed      bool           // no marker can reach the log
-	First        Position       // of its first record; the leader epoch may be a later one
-	MayBeSkipped bool           // the metadata may have lacked the partition since then; otherwise only the end of the log may be lost
-	FromTrash    bool           // the log is known to have been away
+	Partition    ident.TopicPartition // with the name under which the records were written
+	Renamed      bool                 // no marker can reach the log
+	First        Position             // of its first record; the leader epoch may be a later one
+	MayBeSkipped bool                 // the metadata may have lacked the partition since then; otherwise only the end of the log may be lost
+	FromTrash    bool                 // the log is known to have been away
 }
 
 // Ruling is a coordinator's answer to a Doubt. The numbers are sent between brokers.
@@ -94,7 +97,7 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 }
 
 // commitsAsV2 is for the record of an older coordinator, which has no history. With transaction.version=0 it has no version either.
-func (t *transaction) commitsAsV2(p TopicPartition) bool {
+func (t *transaction) commitsAsV2(p ident.TopicPartition) bool {
 	if t.version >= epochBump {
 		return t.state == PrepareCommit || t.state == CompleteCommit
 	}

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strings"
 	"testing"
+
+	"gregor/internal/protocol/ident"
 )
 
 // Each story begins with a transaction that has written to t. Without a recovery or an unclean election, the doubt comes from the trash.
@@ -93,7 +95,7 @@ func TestStintsGiveWayToPartitions(t *testing.T) {
 	w := endingWorld{world: newWorld()}
 	add := &addPartitions{id: "a", producer: w.play(0, "t").Producer}
 	for i := range int32(100) {
-		add.partitions = append(add.partitions, TopicPartition{"t", i})
+		add.partitions = append(add.partitions, ident.TopicPartition{Topic: "t", Partition: i})
 	}
 	w.config.MaxBatchBytes = 1000
 	if err := w.answered[w.submit(add)].(addReply).err; err != nil || w.m.txns["a"].hasStints() {
@@ -128,10 +130,10 @@ func TestARulingWaitsUntilItsAbortIsCommitted(t *testing.T) {
 func (w endingWorld) play(version int16, story string) Doubt {
 	p := w.answered[w.init("a")].(initReply).producer
 	present := Stint{Topic: 1, Since: 3}
-	d := Doubt{Producer: p, Partition: TopicPartition{"t", 0}, First: Position{Topic: 1, LeaderEpoch: 3}, MayBeSkipped: true, FromTrash: true}
+	d := Doubt{Producer: p, Partition: ident.TopicPartition{Topic: "t", Partition: 0}, First: Position{Topic: 1, LeaderEpoch: 3}, MayBeSkipped: true, FromTrash: true}
 	end := Position{Topic: 1, LeaderEpoch: 3, Offset: 10}
 	for step := range strings.FieldsSeq(story) {
-		w.m.presentStint = func(TopicPartition) Stint { return present }
+		w.m.presentStint = func(ident.TopicPartition) Stint { return present }
 		switch step {
 		case "commit", "abort":
 			p = w.answered[w.submit(&endTxn{id: "a", producer: p, commit: step == "commit", version: version, newID: 500})].(endReply).producer
@@ -164,7 +166,7 @@ func (w endingWorld) play(version int16, story string) Doubt {
 		case "write": // the doubt is about these records
 			d.First, d.Producer = end, p
 			end.Offset++
-			w.submit(&addPartitions{id: "a", producer: p, partitions: []TopicPartition{d.Partition}, verifyOnly: true})
+			w.submit(&addPartitions{id: "a", producer: p, partitions: []ident.TopicPartition{d.Partition}, verifyOnly: true})
 		case "strip": // an older release has written the record
 			w.log[len(w.log)-1].Headers = nil
 		case "exhaust":
@@ -176,7 +178,7 @@ func (w endingWorld) play(version int16, story string) Doubt {
 		case "rename":
 			d.Renamed = true
 		default:
-			w.submit(&addPartitions{id: "a", producer: p, partitions: []TopicPartition{{step, 0}}, version: version})
+			w.submit(&addPartitions{id: "a", producer: p, partitions: []ident.TopicPartition{{Topic: step, Partition: 0}}, version: version})
 		}
 	}
 	return d

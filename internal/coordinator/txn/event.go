@@ -1,6 +1,8 @@
 package txn
 
 import (
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -32,7 +34,7 @@ type initReply struct {
 type addPartitions struct {
 	id         string
 	producer   Producer
-	partitions []TopicPartition
+	partitions []ident.TopicPartition
 	verifyOnly bool
 	mayWait    bool  // for the markers of the previous transaction
 	version    int16 // transaction version
@@ -96,7 +98,7 @@ type Markers struct {
 	Producer           Producer
 	Commit             bool
 	TransactionVersion int16
-	Partitions         []TopicPartition
+	Partitions         []ident.TopicPartition
 }
 
 func described(id string) *kmsg.DescribeTransactionsResponseTransactionState {

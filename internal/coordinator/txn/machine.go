@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
 )
 
 // Machine is the transaction coordinator of one partition of __transaction_state. It implements
@@ -24,9 +25,9 @@ type Machine struct {
 	// countEnd is told of each decision to end a transaction, as the logger is. No decision depends on it.
 	countEnd func(outcome)
 	// holdsUpRestore is that of [Trash]. It reads the present metadata, as config does.
-	holdsUpRestore func(producerID int64, partitions []TopicPartition) bool
+	holdsUpRestore func(producerID int64, partitions []ident.TopicPartition) bool
 	// presentStint is Options.Stint, which reads the metadata too.
-	presentStint func(TopicPartition) Stint
+	presentStint func(ident.TopicPartition) Stint
 
 	txns     map[string]*transaction
 	ongoing  map[string]*transaction // transactions in state Ongoing

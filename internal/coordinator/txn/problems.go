@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/protocol/ident"
 )
 
 // ReportProblems reports the partitions of the coordinator that cannot be loaded or written, and those of other topics that wait
@@ -36,17 +37,17 @@ type markerWait struct {
 func (s *sender) retryBecause(p marker, cause string) {
 	if p.of.failures == nil {
 		p.of.failingSince = s.clock.Now()
-		p.of.failures = map[TopicPartition]string{}
+		p.of.failures = map[ident.TopicPartition]string{}
 	}
 	p.of.failures[p.to] = cause
 	s.retry(p)
 }
 
 // waitingPartitions returns the partitions in which a marker has failed, and is not written yet.
-func (s *sender) waitingPartitions() map[TopicPartition]markerWait {
+func (s *sender) waitingPartitions() map[ident.TopicPartition]markerWait {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	waits := map[TopicPartition]markerWait{}
+	waits := map[ident.TopicPartition]markerWait{}
 	for _, x := range s.pending {
 		for to, cause := range x.failures {
 			w := waits[to]

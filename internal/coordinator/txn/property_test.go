@@ -4,9 +4,10 @@ import (
 	"slices"
 	"testing"
 
-	"pgregory.net/rapid"
-
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+
+	"pgregory.net/rapid"
 )
 
 // TestRandomHistories runs producers that share a few transactional ids against a machine, with delays, held commits
@@ -61,7 +62,7 @@ type producer struct {
 	version    int16
 	is         Producer
 	ready      bool
-	partitions []TopicPartition // added and acknowledged in the current transaction
+	partitions []ident.TopicPartition // added and acknowledged in the current transaction
 }
 
 type trial struct {
@@ -118,7 +119,7 @@ func (h *trial) add(t *rapid.T) {
 	if !p.ready {
 		return
 	}
-	to := []TopicPartition{{"t", rapid.Int32Range(0, 3).Draw(t, "partition")}}
+	to := []ident.TopicPartition{{Topic: "t", Partition: rapid.Int32Range(0, 3).Draw(t, "partition")}}
 	r, ok := h.reply(h.w.ask(func(int64) Event {
 		return &addPartitions{id: p.id, producer: p.is, partitions: to, version: p.version}
 	})).(addReply)

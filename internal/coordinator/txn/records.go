@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The versions of records in __transaction_state, as in Apache Kafka 4.4. Values of version 1 have tagged fields
@@ -60,10 +61,10 @@ func decode(key, value []byte) (id string, s *stored, err error) {
 	}
 	for i := range v.Topics {
 		for _, p := range v.Topics[i].Partitions {
-			s.partitions = append(s.partitions, TopicPartition{v.Topics[i].Topic, p})
+			s.partitions = append(s.partitions, ident.TopicPartition{Topic: v.Topics[i].Topic, Partition: p})
 		}
 	}
-	slices.SortFunc(s.partitions, TopicPartition.compare)
+	slices.SortFunc(s.partitions, ident.TopicPartition.Compare)
 	s.partitions = slices.Compact(s.partitions)
 	return k.TransactionalID, s, nil
 }

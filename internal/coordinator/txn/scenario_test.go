@@ -8,9 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cockroachdb/datadriven"
-
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+
+	"github.com/cockroachdb/datadriven"
 )
 
 // TestScenarios runs the scenarios in testdata. Each command is followed by the records that it writes, the markers
@@ -73,7 +74,7 @@ func (a args) number(name string, otherwise int) int {
 	return n
 }
 
-func (a args) partitions(name string) (all []TopicPartition) {
+func (a args) partitions(name string) (all []ident.TopicPartition) {
 	arg, _ := a.d.Arg(name)
 	for _, v := range arg.Vals {
 		topic, index, _ := strings.Cut(v, "/")
@@ -81,7 +82,7 @@ func (a args) partitions(name string) (all []TopicPartition) {
 		if err != nil {
 			a.t.Fatalf("%s: %s: %v", a.d.Pos, v, err)
 		}
-		all = append(all, TopicPartition{topic, int32(n)})
+		all = append(all, ident.TopicPartition{Topic: topic, Partition: int32(n)})
 	}
 	return all
 }
@@ -206,7 +207,7 @@ func (s *scenario) given(t *testing.T, state string, version, epoch int16) {
 		return
 	}
 	w.ask(func(int64) Event {
-		return &addPartitions{id: "a", producer: Producer{101, epoch}, partitions: []TopicPartition{{"t", 0}}, version: version}
+		return &addPartitions{id: "a", producer: Producer{101, epoch}, partitions: []ident.TopicPartition{{Topic: "t", Partition: 0}}, version: version}
 	})
 	switch state {
 	case "Ongoing":

@@ -7,17 +7,18 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/coordinator"
 )
 
 // Cluster finds and reaches the brokers that lead the partitions of transactions.
 type Cluster interface {
 	// Leader returns the leader of a partition, or -1 if it has none. exists is false if the partition was deleted.
 	// Leader must not block.
-	Leader(p TopicPartition) (broker int32, exists bool)
+	Leader(p ident.TopicPartition) (broker int32, exists bool)
 	// WriteMarkers sends a request to a broker. done is called once, in any goroutine, possibly before WriteMarkers
 	// returns.
 	WriteMarkers(broker int32, req *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse, error))
@@ -63,18 +64,18 @@ type markerDelivery struct {
 	key       senderKey
 	epoch     int32 // coordinator epoch
 	markers   *Markers
-	remaining map[TopicPartition]struct{}
+	remaining map[ident.TopicPartition]struct{}
 	positions []Position
 	dropped   bool
 
-	failures     map[TopicPartition]string // why markers that remain have failed last; nil before the first failure
+	failures     map[ident.TopicPartition]string // why markers that remain have failed last; nil before the first failure
 	failingSince time.Time
 }
 
 // marker is the marker for one partition. Without a partition, it is the notice that all markers are written.
 type marker struct {
 	of      *markerDelivery
-	to      TopicPartition
+	to      ident.TopicPartition
 	topicID [16]byte // of the topic that had the name when the marker was routed; zero if it is not known
 }
 
@@ -118,7 +119,7 @@ func (s *sender) send(partition, epoch int32, m *Markers) {
 			}
 			old.dropped = true
 		}
-		x := &markerDelivery{key: key, epoch: epoch, markers: m, remaining: make(map[TopicPartition]struct{}, len(m.Partitions))}
+		x := &markerDelivery{key: key, epoch: epoch, markers: m, remaining: make(map[ident.TopicPartition]struct{}, len(m.Partitions))}
 		s.pending[key] = x
 		for _, p := range m.Partitions {
 			x.remaining[p] = struct{}{}
@@ -258,13 +259,13 @@ func (s *sender) answered(q *brokerQueue, batch []marker, resp *kmsg.WriteTxnMar
 	}
 	type place struct {
 		producerID int64
-		to         TopicPartition
+		to         ident.TopicPartition
 	}
 	answers := make(map[place]kmsg.WriteTxnMarkersResponseMarkerTopicPartition, len(batch))
 	for _, m := range resp.Markers {
 		for _, t := range m.Topics {
 			for _, p := range t.Partitions {
-				answers[place{m.ProducerID, TopicPartition{t.Topic, p.Partition}}] = p
+				answers[place{m.ProducerID, ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}}] = p
 			}
 		}
 	}

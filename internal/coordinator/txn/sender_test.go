@@ -11,18 +11,19 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/coordinator"
-	"gregor/test/kit"
 )
 
 // brokers is a Cluster that keeps requests until a test answers them.
 type brokers struct {
 	t       *testing.T
 	mu      sync.Mutex
-	leaders map[TopicPartition]int32 // of existing partitions
+	leaders map[ident.TopicPartition]int32 // of existing partitions
 	asked   []*markersAsked
 }
 
@@ -32,14 +33,14 @@ type markersAsked struct {
 	done   func(*kmsg.WriteTxnMarkersResponse, error)
 }
 
-func (b *brokers) Leader(p TopicPartition) (int32, bool) {
+func (b *brokers) Leader(p ident.TopicPartition) (int32, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	leader, ok := b.leaders[p]
 	return leader, ok
 }
 
-func (b *brokers) lead(leader int32, ps ...TopicPartition) {
+func (b *brokers) lead(leader int32, ps ...ident.TopicPartition) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, p := range ps {
@@ -90,7 +91,7 @@ func (b *brokers) expect(want string) []*markersAsked {
 }
 
 // answer answers each partition with the code that f returns.
-func (a *markersAsked) answer(f func(TopicPartition) *kerr.Error) {
+func (a *markersAsked) answer(f func(ident.TopicPartition) *kerr.Error) {
 	resp := a.req.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
 	for _, m := range a.req.Markers {
 		rm := kmsg.WriteTxnMarkersResponseMarker{ProducerID: m.ProducerID}
@@ -98,7 +99,7 @@ func (a *markersAsked) answer(f func(TopicPartition) *kerr.Error) {
 			rt := kmsg.WriteTxnMarkersResponseMarkerTopic{Topic: t.Topic}
 			for _, p := range t.Partitions {
 				rp := kmsg.WriteTxnMarkersResponseMarkerTopicPartition{Partition: p}
-				if err := f(TopicPartition{t.Topic, p}); err != nil {
+				if err := f(ident.TopicPartition{Topic: t.Topic, Partition: p}); err != nil {
 					rp.ErrorCode = err.Code
 				}
 				rt.Partitions = append(rt.Partitions, rp)
@@ -111,10 +112,10 @@ func (a *markersAsked) answer(f func(TopicPartition) *kerr.Error) {
 	synctest.Wait()
 }
 
-func allWritten(TopicPartition) *kerr.Error { return nil }
+func allWritten(ident.TopicPartition) *kerr.Error { return nil }
 
-func with(err *kerr.Error) func(TopicPartition) *kerr.Error {
-	return func(TopicPartition) *kerr.Error { return err }
+func with(err *kerr.Error) func(ident.TopicPartition) *kerr.Error {
+	return func(ident.TopicPartition) *kerr.Error { return err }
 }
 
 type senderTest struct {
@@ -127,7 +128,7 @@ type senderTest struct {
 
 func send(t *testing.T, f func(s *senderTest)) {
 	kit.Bubble(t, func(t *testing.T) {
-		s := &senderTest{brokers: &brokers{t: t, leaders: map[TopicPartition]int32{}}}
+		s := &senderTest{brokers: &brokers{t: t, leaders: map[ident.TopicPartition]int32{}}}
 		s.sender = newSender(s.brokers, coordinator.SystemClock{}, slog.New(slog.DiscardHandler), func(_ int32, e *markersWritten, done func(error)) {
 			m := e.markers
 			s.brokers.mu.Lock()
@@ -140,8 +141,8 @@ func send(t *testing.T, f func(s *senderTest)) {
 			done(err)
 		})
 		defer s.sender.close()
-		s.lead(1, TopicPartition{"t", 0}, TopicPartition{"t", 1})
-		s.lead(2, TopicPartition{"t", 2}, TopicPartition{"u", 0})
+		s.lead(1, ident.TopicPartition{Topic: "t", Partition: 0}, ident.TopicPartition{Topic: "t", Partition: 1})
+		s.lead(2, ident.TopicPartition{Topic: "t", Partition: 2}, ident.TopicPartition{Topic: "u", Partition: 0})
 		f(s)
 	})
 }
@@ -170,11 +171,11 @@ func (s *senderTest) expectIdle() {
 	}
 }
 
-func markersOf(id string, producer int64, epoch int16, commit bool, ps ...TopicPartition) *Markers {
+func markersOf(id string, producer int64, epoch int16, commit bool, ps ...ident.TopicPartition) *Markers {
 	return &Markers{TransactionalID: id, Producer: Producer{producer, epoch}, Commit: commit, Partitions: ps}
 }
 
-var t0, t1, t2, u0 = TopicPartition{"t", 0}, TopicPartition{"t", 1}, TopicPartition{"t", 2}, TopicPartition{"u", 0}
+var t0, t1, t2, u0 = ident.TopicPartition{Topic: "t", Partition: 0}, ident.TopicPartition{Topic: "t", Partition: 1}, ident.TopicPartition{Topic: "t", Partition: 2}, ident.TopicPartition{Topic: "u", Partition: 0}
 
 func TestMarkersOfSeveralTransactionsGoTogether(t *testing.T) {
 	send(t, func(s *senderTest) {
@@ -203,7 +204,7 @@ func TestMarkersAreTriedAgain(t *testing.T) {
 		s.expect("")
 		time.Sleep(minRetry)
 		// One marker is written. The leader of the other partition has moved, and says so.
-		s.expect("1: commit 10/1 by 5( t[0 1] )")[0].answer(func(p TopicPartition) *kerr.Error {
+		s.expect("1: commit 10/1 by 5( t[0 1] )")[0].answer(func(p ident.TopicPartition) *kerr.Error {
 			if p == t1 {
 				return kerr.NotLeaderForPartition
 			}
@@ -236,7 +237,7 @@ func TestMissingAnswerIsTriedAgain(t *testing.T) {
 
 func TestMarkersForADeletedTopic(t *testing.T) {
 	send(t, func(s *senderTest) {
-		gone := TopicPartition{"gone", 0}
+		gone := ident.TopicPartition{Topic: "gone", Partition: 0}
 		s.send(0, 5, markersOf("a", 10, 1, true, gone))
 		s.expectWritten("a")
 		// The topic is deleted while markers are being sent.
@@ -344,9 +345,9 @@ func TestResignedCoordinatorSendsNothing(t *testing.T) {
 
 func TestManyMarkersGoInParts(t *testing.T) {
 	send(t, func(s *senderTest) {
-		var ps []TopicPartition
+		var ps []ident.TopicPartition
 		for i := range int32(maxMarkers + 1) {
-			ps = append(ps, TopicPartition{"many", i})
+			ps = append(ps, ident.TopicPartition{Topic: "many", Partition: i})
 		}
 		s.lead(1, ps...)
 		s.send(0, 5, markersOf("a", 10, 1, true, ps...))

@@ -6,10 +6,11 @@ import (
 	"time"
 
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
 )
 
 // Topic is the internal topic that stores transactions.
-const Topic = "__transaction_state"
+const Topic = ident.TransactionsTopic
 
 // Config has the settings that the coordinator uses. Comments give their names.
 type Config struct {
@@ -44,9 +45,9 @@ type Options struct {
 	// ProducerID calls done once with a new producer id, or with an error.
 	ProducerID func(done func(id int64, err error))
 	Cluster    Cluster
-	Trash      Trash                      // nil: every deletion is final
-	Stint      func(TopicPartition) Stint // the present one; it must not block; nil: unknown
-	Clock      coordinator.Clock          // nil: system clock
+	Trash      Trash                            // nil: every deletion is final
+	Stint      func(ident.TopicPartition) Stint // the present one; it must not block; nil: unknown
+	Clock      coordinator.Clock                // nil: system clock
 	// WallClock returns the time for timestamps that are stored or shown. nil: that of Clock.
 	WallClock func() time.Time
 	Logger    *slog.Logger // nil: no log

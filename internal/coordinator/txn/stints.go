@@ -3,6 +3,8 @@ package txn
 import (
 	"encoding/binary"
 	"slices"
+
+	"gregor/internal/protocol/ident"
 )
 
 // Stint is a time in which the metadata has had a partition without a break, so that no coordinator has left out a marker for it. A
@@ -17,13 +19,13 @@ func NewStint(topicID [16]byte, since int32) Stint {
 	return Stint{checksumOf(topicID), since}
 }
 
-func unknownStint(TopicPartition) Stint { return Stint{} }
+func unknownStint(ident.TopicPartition) Stint { return Stint{} }
 
 const stintBytes = 8
 
 // stintOf also reports whether the transaction has the partition.
-func (s *stored) stintOf(p TopicPartition) (stint Stint, found bool) {
-	i, found := slices.BinarySearchFunc(s.partitions, p, TopicPartition.compare)
+func (s *stored) stintOf(p ident.TopicPartition) (stint Stint, found bool) {
+	i, found := slices.BinarySearchFunc(s.partitions, p, ident.TopicPartition.Compare)
 	if !found || !s.hasStints() {
 		return Stint{}, found
 	}
@@ -36,7 +38,7 @@ func (s *stored) hasStints() bool {
 }
 
 // stintsWith returns the stints of the transaction when it has more partitions. Those that it has already keep theirs.
-func (s *stored) stintsWith(all []TopicPartition, present func(TopicPartition) Stint) []byte {
+func (s *stored) stintsWith(all []ident.TopicPartition, present func(ident.TopicPartition) Stint) []byte {
 	encoded := make([]byte, len(all)*stintBytes)
 	for i, p := range all {
 		stint, found := s.stintOf(p)
@@ -55,7 +57,7 @@ func (s Stint) putAt(encoded []byte, i int) {
 
 // followNewTopics replaces the stints of partitions whose names have gone to other topics, when the transaction begins to write there.
 // A leader verifies nothing while it has a doubt, so this never makes a later transaction pass for the doubted one.
-func (m *Machine) followNewTopics(t *transaction, verified []TopicPartition) {
+func (m *Machine) followNewTopics(t *transaction, verified []ident.TopicPartition) {
 	if !t.hasStints() {
 		return
 	}

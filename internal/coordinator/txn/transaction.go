@@ -1,10 +1,11 @@
 package txn
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
+
+	"gregor/internal/protocol/ident"
 )
 
 const (
@@ -12,16 +13,6 @@ const (
 	noProducerEpoch = -1
 	noTimestamp     = -1
 )
-
-// TopicPartition identifies a partition.
-type TopicPartition struct {
-	Topic     string
-	Partition int32
-}
-
-func (p TopicPartition) compare(q TopicPartition) int {
-	return cmp.Or(cmp.Compare(p.Topic, q.Topic), cmp.Compare(p.Partition, q.Partition))
-}
 
 // Producer is a producer id with its epoch.
 type Producer struct {
@@ -54,8 +45,8 @@ type stored struct {
 	nextID     int64 // the producer id after this transaction if no epoch is left; otherwise -1
 	epoch      int16
 	timeoutMs  int32
-	partitions []TopicPartition // sorted
-	stints     []byte           // of the partitions, in their order; it may be empty
+	partitions []ident.TopicPartition // sorted
+	stints     []byte                 // of the partitions, in their order; it may be empty
 	history    history
 	startMs    int64 // start of the transaction, -1 if there is none
 	updateMs   int64
@@ -77,10 +68,10 @@ func (t *transaction) become(next State, now int64) stored {
 }
 
 // union adds partitions to a sorted list. If all of them are already in it, it returns the list itself.
-func union(sorted, added []TopicPartition) []TopicPartition {
-	var missing []TopicPartition
+func union(sorted, added []ident.TopicPartition) []ident.TopicPartition {
+	var missing []ident.TopicPartition
 	for _, p := range added {
-		if _, ok := slices.BinarySearchFunc(sorted, p, TopicPartition.compare); !ok {
+		if _, ok := slices.BinarySearchFunc(sorted, p, ident.TopicPartition.Compare); !ok {
 			missing = append(missing, p)
 		}
 	}
@@ -88,11 +79,11 @@ func union(sorted, added []TopicPartition) []TopicPartition {
 		return sorted
 	}
 	all := slices.Concat(sorted, missing)
-	slices.SortFunc(all, TopicPartition.compare)
+	slices.SortFunc(all, ident.TopicPartition.Compare)
 	return slices.Compact(all)
 }
 
-func (s *stored) contains(p TopicPartition) bool {
-	_, ok := slices.BinarySearchFunc(s.partitions, p, TopicPartition.compare)
+func (s *stored) contains(p ident.TopicPartition) bool {
+	_, ok := slices.BinarySearchFunc(s.partitions, p, ident.TopicPartition.Compare)
 	return ok
 }

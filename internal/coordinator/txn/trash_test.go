@@ -3,6 +3,8 @@ package txn
 import (
 	"testing"
 
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
@@ -12,7 +14,7 @@ type fakeTrash struct {
 	wait    bool
 }
 
-func (f *fakeTrash) StoreEnd(int32, *Markers, TopicPartition) ([16]byte, bool) {
+func (f *fakeTrash) StoreEnd(int32, *Markers, ident.TopicPartition) ([16]byte, bool) {
 	return f.present, f.wait
 }
 

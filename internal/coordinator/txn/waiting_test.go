@@ -3,9 +3,10 @@ package txn
 import (
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // endingWorld has the transactional id "a", whose transaction is committed but lacks its markers.
@@ -19,7 +20,7 @@ func newEndingWorld(version int16) endingWorld {
 	w := endingWorld{world: newWorld()}
 	w.config.MarkerWaitMs = 100
 	p := w.answered[w.init("a")].(initReply).producer
-	w.add = &addPartitions{id: "a", producer: p, partitions: []TopicPartition{{"t", 0}}, version: version, mayWait: true}
+	w.add = &addPartitions{id: "a", producer: p, partitions: []ident.TopicPartition{{Topic: "t", Partition: 0}}, version: version, mayWait: true}
 	w.submit(w.add)
 	w.end = &endTxn{id: "a", producer: p, commit: true, version: version, newID: noProducerID}
 	w.add.producer = w.answered[w.submit(w.end)].(endReply).producer

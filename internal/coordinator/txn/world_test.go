@@ -7,11 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/clock"
 	"gregor/internal/coordinator"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // world runs one machine with a log in memory and its own clock. It does the work of a shard, one step at a time.
@@ -194,7 +195,7 @@ func (s *stored) String() string {
 	return b.String()
 }
 
-func describePartitions(ps []TopicPartition) string {
+func describePartitions(ps []ident.TopicPartition) string {
 	var all []string
 	for _, p := range ps {
 		all = append(all, fmt.Sprintf("%s-%d", p.Topic, p.Partition))

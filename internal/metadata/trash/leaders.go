@@ -41,7 +41,7 @@ func AwaitLeaders(ctx context.Context, to kmsg.Requestor, t Topic, r Request, pa
 			}
 		}
 		if len(leaderless) > 0 {
-			return request.Passing(fmt.Errorf("there is no leader for %s", words.SomeNamed("partition", leaderless, 10)))
+			return request.Transient(fmt.Errorf("there is no leader for %s", words.SomeNamed("partition", leaderless, 10)))
 		}
 		return nil
 	})

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -113,7 +114,7 @@ func (t *Topic) UnmarshalJSON(text []byte) error {
 	read := topicJSON{plainTopic: (*plainTopic)(t)}
 	err := json.Unmarshal(text, &read)
 	if err == nil {
-		t.ID, err = metadata.ParseUUID(read.ID)
+		t.ID, err = ident.ParseUUID(read.ID)
 	}
 	return err
 }

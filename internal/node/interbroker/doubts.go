@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gregor/internal/coordinator/txn"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,7 +45,7 @@ func (t *Transactions) writeMarker(marker kmsg.WriteTxnMarkersRequestMarker) {
 }
 
 // presentStint implements txn.Options.Stint.
-func (t *Transactions) presentStint(name txn.TopicPartition) txn.Stint {
+func (t *Transactions) presentStint(name ident.TopicPartition) txn.Stint {
 	image := t.image.Load()
 	p := image.Partition(name.Topic, name.Partition)
 	if p == nil {
@@ -56,7 +57,7 @@ func (t *Transactions) presentStint(name txn.TopicPartition) txn.Stint {
 func questionAbout(d *replica.Doubt) txn.Doubt {
 	return txn.Doubt{
 		Producer:     txn.Producer{ID: d.Producer.ProducerID, Epoch: d.Producer.ProducerEpoch},
-		Partition:    txn.TopicPartition{Topic: d.WrittenAs, Partition: d.Partition.Index()},
+		Partition:    ident.TopicPartition{Topic: d.WrittenAs, Partition: d.Partition.Index()},
 		Renamed:      d.WrittenAs != d.Partition.Topic(),
 		FromTrash:    d.FromTrash,
 		MayBeSkipped: d.MayBeSkipped,

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 )
 
@@ -43,7 +44,7 @@ func TestNoTransactionIsAbortedWhileItsCoordinatorMayStillAnswer(t *testing.T) {
 func TestAPartitionThatDoesNotExistYetHasAnUnknownStint(t *testing.T) {
 	var transactions Transactions
 	transactions.image.Store(metadata.NewImage("c"))
-	if got := transactions.presentStint(txn.TopicPartition{Topic: "__consumer_offsets"}); got != (txn.Stint{}) {
+	if got := transactions.presentStint(ident.TopicPartition{Topic: "__consumer_offsets"}); got != (txn.Stint{}) {
 		t.Errorf("the stint %v would pass for that of another topic", got)
 	}
 }

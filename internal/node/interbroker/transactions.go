@@ -12,6 +12,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 	"gregor/internal/node/settings"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,7 +117,7 @@ func (t *Transactions) goCall(f func()) bool {
 }
 
 // Leader implements txn.Cluster.
-func (t *Transactions) Leader(p txn.TopicPartition) (broker int32, exists bool) {
+func (t *Transactions) Leader(p ident.TopicPartition) (broker int32, exists bool) {
 	topic := t.image.Load().Topic(p.Topic)
 	if topic == nil || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions) {
 		return metadata.NoLeader, false

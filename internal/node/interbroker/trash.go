@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 )
 
@@ -79,7 +80,7 @@ func (t *trashEnds) index(id metadata.UUID) {
 }
 
 // deleted returns the partitions that were written under a name, and have had no leader since their deletion.
-func (t *trashEnds) deleted(name txn.TopicPartition) iter.Seq2[deletedTopic, *metadata.Partition] {
+func (t *trashEnds) deleted(name ident.TopicPartition) iter.Seq2[deletedTopic, *metadata.Partition] {
 	return func(yield func(deletedTopic, *metadata.Partition) bool) {
 		for _, topic := range t.byName[name.Topic] {
 			p := t.image.KeptPartition(topic.id, name.Partition)
@@ -91,7 +92,7 @@ func (t *trashEnds) deleted(name txn.TopicPartition) iter.Seq2[deletedTopic, *me
 }
 
 // StoreEnd implements txn.Trash.
-func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name txn.TopicPartition) (present [16]byte, wait bool) {
+func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name ident.TopicPartition) (present [16]byte, wait bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.image.Partition(name.Topic, name.Partition) != nil {
@@ -119,7 +120,7 @@ func (t *trashEnds) StoreEnd(shard int32, m *txn.Markers, name txn.TopicPartitio
 
 // DelaysWrites implements txn.Trash. Before version 2, a leader that has missed the deletion would add the producer's next records to the
 // transaction whose end is stored. So they wait a moment for its list, and otherwise until that end is in doubt.
-func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []txn.TopicPartition) (wait bool) {
+func (t *trashEnds) DelaysWrites(producer txn.Producer, partitions []ident.TopicPartition) (wait bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, name := range partitions {
@@ -149,7 +150,7 @@ func (t *trashEnds) mayStillBeWritten(p *metadata.Partition) bool {
 }
 
 // HoldsUpRestore implements txn.Trash.
-func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []txn.TopicPartition) bool {
+func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []ident.TopicPartition) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, name := range partitions {

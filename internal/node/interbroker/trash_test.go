@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,7 +14,7 @@ import (
 
 var (
 	deletedID   = metadata.UUID{7}
-	deletedName = txn.TopicPartition{Topic: "t"}
+	deletedName = ident.TopicPartition{Topic: "t"}
 )
 
 // endsTest is the coordinator on broker 1. The topic t of broker 2 is in the trash.
@@ -88,7 +89,7 @@ func TestAProducerGoesOnOnlyAfterTheListOrWithItsEndInDoubt(t *testing.T) {
 		"the doubt": {TxnEnds: []metadata.TxnEnd{{ProducerID: 5, InDoubt: true}}},
 	} {
 		e := newEndsTest(t)
-		waits := func() bool { return e.DelaysWrites(txn.Producer{ID: 5}, []txn.TopicPartition{deletedName}) }
+		waits := func() bool { return e.DelaysWrites(txn.Producer{ID: 5}, []ident.TopicPartition{deletedName}) }
 		e.change(metadata.TrashChange{TxnEnds: []metadata.TxnEnd{{ProducerID: 5, Commit: true}}})
 		e.byName["t"][0].seen = time.Time{}
 		if !waits() || len(e.told) != 1 || e.told[0].Outcome != logreport.InDoubt {

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -131,10 +132,10 @@ func verifyErrors(v replica.Verification, resp *kmsg.AddPartitionsToTxnResponse)
 	if len(resp.Transactions) != 1 {
 		return verifyFailed(v, fmt.Errorf("the coordinator answered for %d transactions", len(resp.Transactions)))
 	}
-	codes := make(map[replica.TopicPartition]int16, len(v.Partitions))
+	codes := make(map[ident.TopicPartition]int16, len(v.Partitions))
 	for _, topic := range resp.Transactions[0].Topics {
 		for _, p := range topic.Partitions {
-			codes[replica.TopicPartition{Topic: topic.Topic, Partition: p.Partition}] = p.ErrorCode
+			codes[ident.TopicPartition{Topic: topic.Topic, Partition: p.Partition}] = p.ErrorCode
 		}
 	}
 	errs := make([]error, len(v.Partitions))

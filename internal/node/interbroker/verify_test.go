@@ -13,6 +13,7 @@ import (
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
@@ -72,7 +73,7 @@ func verifyAt(t *testing.T, answer answerer) func(id string) <-chan error {
 	t.Cleanup(transactions.Close)
 	return func(id string) <-chan error {
 		done := make(chan error, 1)
-		v := replica.Verification{TransactionalID: id, Add: true, Partitions: []replica.TopicPartition{{Topic: "t"}}}
+		v := replica.Verification{TransactionalID: id, Add: true, Partitions: []ident.TopicPartition{{Topic: "t"}}}
 		transactions.Verify(v, func(errs []error) { done <- errs[0] })
 		synctest.Wait()
 		return done

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
@@ -39,7 +40,7 @@ func (m *Member) KeepMetadataCopy() metadata.Publisher {
 // Publish implements metadata.Publisher. New leaders and ISRs alone are not worth a copy.
 func (c *copier) Publish(delta *metadata.Delta, _ *metadata.Image) {
 	if changesDefinitions(delta) {
-		signal(c.changed)
+		wake.Up(c.changed)
 	}
 }
 
@@ -83,7 +84,7 @@ func (c *copier) run() {
 		wait = max(rememberAfter, copyPauseFactor*time.Since(began))
 		if c.failing {
 			wait = helloRepeat // the time that a hung disk has taken must not delay the copies on the others
-			signal(c.changed)
+			wake.Up(c.changed)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/clock"
+	"gregor/internal/base/wake"
 	"gregor/internal/protocol/logreport"
 )
 
@@ -56,7 +57,7 @@ func (g *Registration) AwaitCurrent(ctx context.Context) error {
 
 func (g *Registration) askForEnd(ctx context.Context) (*logreport.MetadataEnd, error) {
 	question := g.questions.asked.Add(1)
-	signal(g.soon) // with the next regular heartbeat, each caller would wait for seconds
+	wake.Up(g.soon) // with the next regular heartbeat, each caller would wait for seconds
 	for g.questions.answered.Load() < question {
 		if !clock.Sleep(ctx, currentPoll) {
 			return nil, fmt.Errorf("the controller has not confirmed that this broker is in service: %w", ctx.Err())

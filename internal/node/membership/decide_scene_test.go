@@ -18,6 +18,7 @@ import (
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/storage/log"
+	"gregor/test/kit"
 )
 
 // The scenes of decide_test.go are made of these parts. This node is number 1 of cluster "ours", with the directories /a and /b.
@@ -60,7 +61,7 @@ func scene(t *testing.T, properties string, changes []change) Facts {
 	}
 	v := values(t, props)
 	settings, err := SettingsOf(v)
-	must(t, err)
+	kit.Must(t, err)
 	settings.BrokerAddr = "b1:9092"
 	f := Facts{Settings: settings, Process: thisProcess, Answers: map[string]Answer{}}
 	f.Answers["c1:9093"] = Answer{Identity: peer.Identity{NodeID: 1, Process: thisProcess, Controller: true}}

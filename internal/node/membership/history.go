@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 )
 
@@ -86,8 +87,8 @@ func (h *history) setLeader(known bool) {
 }
 
 func (h *history) notify() {
-	signal(h.news)
-	signal(h.changed)
+	wake.Up(h.news)
+	wake.Up(h.changed)
 }
 
 // differs reports whether the log has shown itself to be of another history.

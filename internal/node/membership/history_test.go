@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/controller/journal"
+	"gregor/test/kit"
 )
 
 type ignoringHandler struct{ journal.Handler }
@@ -32,8 +33,8 @@ func TestHistory(t *testing.T) {
 	} {
 		h := newHistory()
 		h.watch(ignoringHandler{}, lastSeen)
-		must(t, h.Load(c.snapshot))
-		must(t, h.Commit(c.batches))
+		kit.Must(t, h.Load(c.snapshot))
+		kit.Must(t, h.Commit(c.batches))
 		if h.differs() != c.differs || h.latest() != c.latest {
 			t.Errorf("%s: got differs %v and latest %+v, want %v and %+v", name, h.differs(), h.latest(), c.differs, c.latest)
 		}

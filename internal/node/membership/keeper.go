@@ -12,6 +12,7 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
@@ -169,8 +170,8 @@ func (k *keeper) Publish(delta *metadata.Delta, _ *metadata.Image) {
 }
 
 func (k *keeper) writeSoon() {
-	signal(k.urgent)
-	signal(k.m.history.changed)
+	wake.Up(k.urgent)
+	wake.Up(k.m.history.changed)
 }
 
 // close writes for the last time. After a start that did not get as far as the logs it takes this process out of the lock files, so

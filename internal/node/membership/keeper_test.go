@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/test/kit"
 )
 
 // idleJournal has no leader.
@@ -30,8 +32,8 @@ func startKeeper(t *testing.T, disk vfs.FS) *keeper {
 	}
 	m.journal.Store(new(journal.Journal(idleJournal{})))
 	lock, err := disk.Lock(log.LockPath("/a"))
-	must(t, err)
-	must(t, lock.Close())
+	kit.Must(t, err)
+	kit.Must(t, lock.Close())
 	k := newKeeper(m)
 	k.logDirs = func() []log.Dir { return []log.Dir{{Path: "/a", ID: idA}} }
 	k.image = func() *metadata.Image { return imageOf(0) }
@@ -39,10 +41,10 @@ func startKeeper(t *testing.T, disk vfs.FS) *keeper {
 }
 
 // killedBroker returns the disk of a broker that was killed in lastRun.
-func killedBroker(t *testing.T) *vfs.Mem {
+func killedBroker(t *testing.T) *vfstest.Mem {
 	t.Helper()
-	disk := vfs.NewMem(time.Now)
-	must(t, log.FormatAs(disk, "/a", "ours", 1, idA))
+	disk := vfstest.NewMem(time.Now)
+	kit.Must(t, log.FormatAs(disk, "/a", "ours", 1, idA))
 	k := startKeeper(t, disk)
 	k.registering(lastRun.Incarnation)
 	k.registered(lastRun)
@@ -89,7 +91,7 @@ func TestLateRegistrationMakesNoOlderCopy(t *testing.T) {
 
 func TestRevokedTokenIsWorthACopy(t *testing.T) {
 	delta := metadata.NewDelta(imageOf(5, aToken))
-	must(t, delta.Apply(&metadata.RemoveDelegationTokenRecord{TokenID: aToken.TokenID}))
+	kit.Must(t, delta.Apply(&metadata.RemoveDelegationTokenRecord{TokenID: aToken.TokenID}))
 	if delta.IsEmpty() || !changesDefinitions(delta) {
 		t.Error("got no new copy of the metadata")
 	}
@@ -101,7 +103,7 @@ func TestChangedFileOfABrokerIsWorthACopy(t *testing.T) {
 	}
 	for feature, want := range map[string]bool{"same": false, "other": true} {
 		delta := metadata.NewDelta(imageOf(5, with("same")))
-		must(t, delta.Apply(with(feature)))
+		kit.Must(t, delta.Apply(with(feature)))
 		if got := changesDefinitions(delta); got != want {
 			t.Errorf("a copy after the %s registration: got %t", feature, got)
 		}

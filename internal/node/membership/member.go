@@ -15,6 +15,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/network/listeners"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 )
 
 // Options are the arguments of New. Only Dial and Problems may be nil.
@@ -69,7 +70,7 @@ type Member struct {
 func New(id Identity, o Options) *Member {
 	m := &Member{o: o, id: id, facts: id.facts, warned: map[Finding]bool{}, news: make(chan struct{}, 1), heartbeatSoon: make(chan struct{}, 1)}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.facts.Process = metadata.NewUUID()
+	m.facts.Process = ident.NewUUID()
 	m.facts.Listened = o.NoOlderCluster
 	m.role = health.Controller
 	if m.facts.Settings.Roles.Broker {

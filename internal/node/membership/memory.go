@@ -126,7 +126,7 @@ func WriteMemory(fsys vfs.FS, dir string, m *Memory) error {
 	if err != nil {
 		return err
 	}
-	return vfs.ReplaceFile(fsys, filepath.Join(dir, MemoryFile), append(text, '\n'), true)
+	return vfs.ReplaceFile(fsys, filepath.Join(dir, MemoryFile), append(text, '\n'), vfs.Synced)
 }
 
 // disownMemory overwrites the process id in a MemoryFile with zero, which says that the directory was used after the file was

@@ -10,16 +10,11 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // imageOf returns the metadata that records make, as of an offset.
 func imageOf(offset int64, records ...metadata.Record) *metadata.Image {
@@ -34,8 +29,8 @@ func imageOf(offset int64, records ...metadata.Record) *metadata.Image {
 }
 
 func TestMemoryIsReadAsItWasWritten(t *testing.T) {
-	disk := vfs.NewMem(time.Now)
-	must(t, disk.MkdirAll("/a"))
+	disk := vfstest.NewMem(time.Now)
+	kit.Must(t, disk.MkdirAll("/a"))
 	if m, err := ReadMemory(disk, "/a"); m != nil || err != nil {
 		t.Fatalf("got %+v, %v from a directory without the file, want nothing", m, err)
 	}
@@ -43,7 +38,7 @@ func TestMemoryIsReadAsItWasWritten(t *testing.T) {
 		Version: 1, Sequence: 4, ClusterID: "ours", NodeID: 2, DirectoryID: ID{1}, Directories: []KnownDirectory{{ID{1}, "/a", true, KnownRegistration{7, ID{3}}}},
 		Voter: true, Voters: []KnownVoter{{2, "b:9093"}}, Seen: journal.Mark{Offset: 9, Epoch: 1, TimestampMs: 5}, Registration: KnownRegistration{7, ID{3}},
 	}
-	must(t, WriteMemory(disk, "/a", want))
+	kit.Must(t, WriteMemory(disk, "/a", want))
 	if got, err := ReadMemory(disk, "/a"); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
 	}
@@ -51,9 +46,9 @@ func TestMemoryIsReadAsItWasWritten(t *testing.T) {
 
 func TestDamagedMemoryIsNamedAsSuch(t *testing.T) {
 	for _, text := range []string{"", "{", "{}", `{"version":2,"clusterId":"c"}`, `{"version":1}`, `{"version":1,"clusterId":"c","directoryId":"?"}`} {
-		disk := vfs.NewMem(time.Now)
-		must(t, disk.MkdirAll("/a"))
-		must(t, vfs.WriteFile(disk, "/a/"+MemoryFile, []byte(text), false))
+		disk := vfstest.NewMem(time.Now)
+		kit.Must(t, disk.MkdirAll("/a"))
+		kit.Must(t, vfs.WriteFile(disk, "/a/"+MemoryFile, []byte(text), vfs.Unsynced))
 		if m, err := ReadMemory(disk, "/a"); m != nil || !errors.Is(err, ErrDamagedMemory) {
 			t.Errorf("got %+v, %v for %q, want ErrDamagedMemory", m, err, text)
 		}
@@ -66,14 +61,14 @@ func TestMetadataCopyKeepsTopicsAndOffsetFromOtherUsers(t *testing.T) {
 	if image, err := ReadMetadataCopy(vfs.OS{}, path, "ours"); image != nil || err != nil {
 		t.Fatalf("got %v, %v without a file, want nothing", image, err)
 	}
-	must(t, WriteMetadataCopy(vfs.OS{}, dir, imageOf(41, &metadata.TopicRecord{Name: "orders", TopicID: metadata.UUID{9}}), 5))
+	kit.Must(t, WriteMetadataCopy(vfs.OS{}, dir, imageOf(41, &metadata.TopicRecord{Name: "orders", TopicID: metadata.UUID{9}}), 5))
 	image, err := ReadMetadataCopy(vfs.OS{}, path, "ours")
-	must(t, err)
+	kit.Must(t, err)
 	if image.Offset() != 41 || image.Epoch() != 3 || image.Topic("orders") == nil {
 		t.Errorf("got offset %d, epoch %d, topic %v, want 41, 3 and orders", image.Offset(), image.Epoch(), image.Topic("orders"))
 	}
 	info, err := os.Stat(path)
-	must(t, err)
+	kit.Must(t, err)
 	if runtime.GOOS != "windows" && info.Mode().Perm() != 0o600 {
 		t.Errorf("got mode %v, want that only the owner has access", info.Mode())
 	}

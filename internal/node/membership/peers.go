@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/wake"
 	"gregor/internal/network/peer"
 )
 
@@ -51,7 +52,7 @@ func (p *peers) called(c Caller) {
 	}
 	if len(p.callers) < maxCallers && !slices.Contains(p.callers, c) {
 		p.callers = append(p.callers, c)
-		signal(p.m.news)
+		wake.Up(p.m.news)
 	}
 }
 
@@ -123,8 +124,8 @@ func (p *peers) store(addr string, a Answer) (started bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.answers[addr] = a
-	signal(p.m.news)
-	signal(p.answered)
+	wake.Up(p.m.news)
+	wake.Up(p.answered)
 	return p.started
 }
 

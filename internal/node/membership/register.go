@@ -4,11 +4,13 @@ import (
 	"context"
 
 	"gregor/internal/base/clock"
+	"gregor/internal/base/wake"
 	"gregor/internal/controller"
 	"gregor/internal/controller/forward"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
 	"gregor/internal/network/listeners"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/storage/log"
 
@@ -67,13 +69,13 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 
 // HeartbeatNow sends the next heartbeat of this broker without waiting for the interval. Does nothing if this node is
 // not a broker.
-func (m *Member) HeartbeatNow() { signal(m.heartbeatSoon) }
+func (m *Member) HeartbeatNow() { wake.Up(m.heartbeatSoon) }
 
 func (m *Member) registrationRequest(dirs *log.Dirs, announced []string) *kmsg.BrokerRegistrationRequest {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.SetVersion(4)
 	req.BrokerID, req.ClusterID = m.id.NodeID, m.id.ClusterID
-	req.IncarnationID = metadata.NewUUID()
+	req.IncarnationID = ident.NewUUID()
 	if !m.imported.IsZero() {
 		req.IncarnationID = m.imported // so the broker keeps its place in the ISRs
 	}

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/wake"
 	"gregor/internal/config"
 	"gregor/internal/controller/forward"
 	"gregor/internal/metadata"
@@ -351,14 +352,6 @@ func (g *Registration) waitForNext(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// signal leaves a signal in a channel that has room for one.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // Publish implements metadata.Publisher. A broker that shuts down waits until each other broker has reported, by a
 // heartbeat, that it knows the new leaders. So this broker sends that heartbeat at once.
 func (g *Registration) Publish(delta *metadata.Delta, image *metadata.Image) {
@@ -367,7 +360,7 @@ func (g *Registration) Publish(delta *metadata.Delta, image *metadata.Image) {
 			continue
 		}
 		g.awaited.Store(image.Offset())
-		signal(g.soon)
+		wake.Up(g.soon)
 		return
 	}
 }

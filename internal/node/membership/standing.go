@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/base/clock"
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/wire"
 
@@ -83,7 +84,7 @@ func (g *Registration) noteLag(began time.Time) {
 		}
 		g.lag.tooLong = time.Since(g.lag.since) >= patience
 		if g.lag.tooLong {
-			signal(g.soon)
+			wake.Up(g.soon)
 		}
 	}
 }

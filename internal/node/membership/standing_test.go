@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wake"
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
@@ -54,7 +55,7 @@ func startStanding(t *testing.T) *standingScene {
 		wire.SetMetadataOffset(&resp.UnknownTags, s.otherOffset.Load())
 		return resp, nil
 	}
-	must(t, s.Start(t.Context(), func(context.Context) error { return nil }))
+	kit.Must(t, s.Start(t.Context(), func(context.Context) error { return nil }))
 	t.Cleanup(func() { s.Close(context.Background()) })
 	return s
 }
@@ -103,7 +104,7 @@ func TestHeartbeatsDoNotWaitForAHungPublisher(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		s := startStanding(t)
 		s.awaited.Store(11)
-		signal(s.soon)
+		wake.Up(s.soon)
 		s.expectAfter(t, time.Minute, true, false)
 	})
 }

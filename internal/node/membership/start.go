@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"time"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 	"gregor/internal/node/format"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -84,7 +86,7 @@ func (m *Member) warn(f Finding) {
 // JoinQuorum finds out which cluster this node belongs to, and may wait for other nodes. It writes nothing.
 func (m *Member) JoinQuorum(ctx context.Context) error {
 	began, surveyed := time.Now(), time.Now()
-	listened := time.AfterFunc(listenForCallers, func() { signal(m.news) })
+	listened := time.AfterFunc(listenForCallers, func() { wake.Up(m.news) })
 	defer listened.Stop()
 	err := m.decide(ctx, func() {
 		m.facts.Listened = m.facts.Listened || time.Since(began) >= listenForCallers
@@ -101,7 +103,7 @@ func (m *Member) JoinQuorum(ctx context.Context) error {
 		m.founding.Store(&founding{at: time.Now(), inventedID: clusterID == "", callers: make(chan lateCaller, 1)})
 	}
 	if clusterID == "" {
-		clusterID = metadata.NewUUID().String()
+		clusterID = ident.NewUUID().String()
 		if !m.plan.Alone && !m.plan.Standalone {
 			m.o.Logger.Info("created the id of a new cluster", "cluster_id", clusterID)
 		}
@@ -130,7 +132,7 @@ func (m *Member) DirsLocked() error {
 		meta, err = m.formatMetadataDir(dir)
 	}
 	if err == nil && meta.DirectoryID == [16]byte{} { // Apache Kafka before 3.7 wrote none
-		meta.DirectoryID = metadata.NewUUID()
+		meta.DirectoryID = ident.NewUUID()
 		err = log.FormatAs(m.o.Disk, dir, m.id.ClusterID, m.id.NodeID, meta.DirectoryID)
 	}
 	if err != nil {
@@ -149,7 +151,7 @@ func (m *Member) formatMetadataDir(dir string) (*log.MetaProperties, error) {
 	var err error
 	if m.plan.Standalone {
 		at := m.o.Listeners.AdvertisedController()[0]
-		self := format.InitialVoter{ID: m.id.NodeID, Host: at.Host, Port: uint16(at.Port), DirectoryID: metadata.NewUUID()}
+		self := format.InitialVoter{ID: m.id.NodeID, Host: at.Host, Port: uint16(at.Port), DirectoryID: ident.NewUUID()}
 		err = format.Directory(m.o.Disk, m.o.Live.Load(), dir, m.id.ClusterID, m.id.NodeID, []format.InitialVoter{self}, nil)
 		m.o.Logger.Info("started a new cluster, because controller.quorum.bootstrap.servers names only this node", "cluster_id", m.id.ClusterID)
 	} else {

@@ -7,20 +7,22 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/storage/log"
+	"gregor/test/kit"
 )
 
 func TestSurveyFindsPartitionsAndCreatesNothing(t *testing.T) {
-	disk := vfs.NewMem(time.Now)
-	must(t, log.Format(disk, "/used", "ours", 1))
+	disk := vfstest.NewMem(time.Now)
+	kit.Must(t, log.Format(disk, "/used", "ours", 1))
 	for path, text := range map[string]string{
 		"/used/orders-0/00000000000000000000.log": "", "/used/orders-1/x": "", "/used/gone-0.00-delete/x": "",
 		"/used/.kafka_cleanshutdown": `{"version":0,"brokerEpoch":7}`, "/used/.lock": "42\nboot\n", "/used/" + MemoryFile: "{",
 		"/shared/holidays-2024/photo.jpg": "",
 		"/dead/meta.properties/x":         "",
 	} {
-		must(t, disk.MkdirAll(filepath.Dir(path)))
-		must(t, vfs.WriteFile(disk, path, []byte(text), false))
+		kit.Must(t, disk.MkdirAll(filepath.Dir(path)))
+		kit.Must(t, vfs.WriteFile(disk, path, []byte(text), vfs.Unsynced))
 	}
 	disks := SurveyDisks(disk, values(t, map[string]string{"log.dirs": "/used,/shared,/dead", "metadata.log.dir": "/new"}))
 	used, shared, dead, absent := disks[0], disks[1], disks[2], disks[3]

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
 	"gregor/internal/network/listeners"
+	"gregor/internal/protocol/ident"
 )
 
 // JoinZooKeeper connects to ZooKeeper, and waits for it if necessary. It creates nothing there unless the decision allows it. It gets
@@ -26,7 +27,7 @@ func (m *Member) JoinZooKeeper(ctx context.Context, o zk.Options) (*zk.Client, e
 	if err != nil {
 		return nil, err
 	}
-	found, err := zoo.ClusterID(ctx, func() string { return cmp.Or(m.plan.ClusterID, metadata.NewUUID().String()) })
+	found, err := zoo.ClusterID(ctx, func() string { return cmp.Or(m.plan.ClusterID, ident.NewUUID().String()) })
 	if err != nil {
 		return zoo, fmt.Errorf("cannot get the cluster id from ZooKeeper: %w", err)
 	}

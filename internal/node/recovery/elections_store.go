@@ -11,7 +11,7 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/tagged"
 	"gregor/internal/base/words"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -67,9 +67,9 @@ func (p *leaderless) store() storeCopy {
 func (s storeCopy) String() string {
 	switch {
 	case s.state == storeUnknown:
-		return "what the remote store has is not known, because " + metadata.RemoteLogTopic + " is not available"
+		return "what the remote store has is not known, because " + ident.RemoteLogTopic + " is not available"
 	case s.end == 0:
-		return metadata.RemoteLogTopic + " lists no remote segment of it"
+		return ident.RemoteLogTopic + " lists no remote segment of it"
 	}
 	return fmt.Sprintf("the remote store has the records before offset %d (leader epoch %d)", s.end, s.epoch)
 }
@@ -84,7 +84,7 @@ func describeContinuation(plan *Plan, p *leaderless, w *replica, instead string)
 	switch {
 	case s.state == storeUnknown:
 		add(&plan.Steps, "Let broker %d lead %s. If the remote store has newer records, it continues after them, when %s has its leaders.",
-			w.broker, p, metadata.RemoteLogTopic)
+			w.broker, p, ident.RemoteLogTopic)
 		add(&plan.Losses, "%s: the records that neither broker %d nor the remote store has. That may be all from offset %d on. %s",
 			p, w.broker, w.end, instead)
 	case w.isBehindStore():
@@ -106,9 +106,9 @@ func warnOfCutTransactions(plan *Plan, elected []*leaderless) {
 
 // adviseOnCatalog adds the next step after a loss in __remote_log_metadata, which also proves who owns the store.
 func (o ElectionOptions) adviseOnCatalog(plan *Plan, elected []*leaderless) {
-	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.topic == metadata.RemoteLogTopic }) {
+	if slices.ContainsFunc(elected, func(p *leaderless) bool { return p.topic == ident.RemoteLogTopic }) {
 		add(&plan.Next, "%s may have lost records. If the brokers report remote_cluster_behind, they copy nothing until you claim the store again. Begin with %s",
-			metadata.RemoteLogTopic, words.Command("gregor", "tiered", "claim", "--bootstrap-server", o.Bootstrap[0], "--own-topics"))
+			ident.RemoteLogTopic, words.Command("gregor", "tiered", "claim", "--bootstrap-server", o.Bootstrap[0], "--own-topics"))
 	}
 }
 
@@ -134,7 +134,7 @@ func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.
 	}
 	for _, p := range waiting {
 		fmt.Fprintf(w, "%s still waits for the remote store or for %s, and goes on by itself when they answer. For the cause, run %s\n",
-			p, metadata.RemoteLogTopic, words.Command("gregor", "doctor", "--bootstrap-server", o.Bootstrap[0]))
+			p, ident.RemoteLogTopic, words.Command("gregor", "doctor", "--bootstrap-server", o.Bootstrap[0]))
 	}
 	if len(short) > 0 {
 		return fmt.Errorf("the leaders serve, but may lack records that the remote store has of %s. Their logs have the cause. "+

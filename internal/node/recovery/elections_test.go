@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/storage/log"
+	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -88,7 +89,7 @@ func TestElectionsThatCannotBeDoneAreErrors(t *testing.T) {
 		t.Errorf("got %v for a partition with a leader, want %v", err, ErrNotNeeded)
 	}
 	p, err := prepare("orders", nil)
-	must(t, err)
+	kit.Must(t, err)
 	var said strings.Builder
 	err = p.Execute(t.Context(), &said)
 	expectText(t, fmt.Sprint(said.String(), err), "orders-0 was not elected: CLUSTER_AUTHORIZATION_FAILED", "no leader was elected for 1 partition")

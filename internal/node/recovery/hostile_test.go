@@ -10,13 +10,14 @@ import (
 	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
 	"gregor/internal/node/recovery/rebuild"
+	"gregor/test/kit"
 )
 
 func TestAnExportWithAChangedByteIsRefused(t *testing.T) {
 	source := newDisk(t)
 	source.node("/1", ownCluster, 1)
 	data, err := Export(source.options())
-	must(t, err)
+	kit.Must(t, err)
 	for i := range data {
 		changed := bytes.Clone(data)
 		changed[i] ^= 1
@@ -43,7 +44,7 @@ func TestNamesCannotForgeLinesOfThePlan(t *testing.T) {
 	o := d.options("/2")
 	o.Prefer = "/1/" + raft.TopicDir
 	p, err := Prepare(t.Context(), o)
-	must(t, err)
+	kit.Must(t, err)
 	expectText(t, textOf(p), `user x\x1b[2J\nDone.`)
 }
 
@@ -52,7 +53,7 @@ func TestDamagedFilesOfASourceCauseNoPanic(t *testing.T) {
 	d.node("/1", ownCluster, 1)
 	d.node("/2", ownCluster, 2)
 	own := d.ownLog()
-	must(t, raft.WriteSnapshotFile(d, "/2/gregor-metadata.checkpoint", rebuild.SnapshotOf(own.LastData(), rebuild.Records(own.Image))))
+	kit.Must(t, raft.WriteSnapshotFile(d, "/2/gregor-metadata.checkpoint", rebuild.SnapshotOf(own.LastData(), rebuild.Records(own.Image))))
 	refused := 0
 	for name, content := range d.files("/2") {
 		if content == "directory" {

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/network/listeners"
 	"gregor/internal/network/peer"
 	"gregor/internal/node/recovery/rebuild"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -229,7 +230,7 @@ func (q *question) ask(ctx context.Context) error {
 
 // leaderAt returns the id of a controller if it leads the quorum, and noNodeID otherwise.
 func leaderAt(ctx context.Context, c *peer.Conn) int32 {
-	topic := kmsg.DescribeQuorumRequestTopic{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}
+	topic := kmsg.DescribeQuorumRequestTopic{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}
 	resp, err := c.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{topic}})
 	if err != nil {
 		return noNodeID

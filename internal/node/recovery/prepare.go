@@ -22,6 +22,7 @@ import (
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
 	"gregor/internal/node/settings"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -157,7 +158,7 @@ func (r *recovery) snapshotOf(image *metadata.Image) journal.Snapshot {
 
 // asidePath returns a new path in a log directory for a metadata log that is set aside.
 func asidePath(dir string) string {
-	id := metadata.NewUUID()
+	id := ident.NewUUID()
 	return filepath.Join(dir, fmt.Sprintf("%s.%x-stray", raft.TopicDir, id[:]))
 }
 

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -67,7 +68,7 @@ func (r *recovery) firstRecords(dir string) ([]metadata.Versioned, error) {
 
 // ownVoter returns this node as a voter. isFormatted says that the metadata directory has its meta.properties and keeps it.
 func (r *recovery) ownVoter(dir string) (self journal.Voter, isFormatted bool) {
-	self = journal.Voter{ID: r.nodeID, DirectoryID: metadata.NewUUID()}
+	self = journal.Voter{ID: r.nodeID, DirectoryID: ident.NewUUID()}
 	for _, d := range r.own {
 		if d.Path == dir && !d.ID.IsZero() && !slices.Contains(r.foreign, d) {
 			self.DirectoryID = d.ID

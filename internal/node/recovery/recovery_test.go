@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/controller/journal"
@@ -39,30 +40,23 @@ var ordersID = metadata.UUID{0: 1}
 
 // disk has the directories of stopped nodes.
 type disk struct {
-	*vfs.Mem
+	*vfstest.Mem
 	t *testing.T
 }
 
-func newDisk(t *testing.T) disk { return disk{vfs.NewMem(nil), t} }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+func newDisk(t *testing.T) disk { return disk{vfstest.NewMem(nil), t} }
 
 func (d disk) write(name string, content []byte) {
-	must(d.t, makeDir(d, path.Dir(name)))
-	must(d.t, vfs.ReplaceFile(d, name, content, true))
+	kit.Must(d.t, makeDir(d, path.Dir(name)))
+	kit.Must(d.t, vfs.ReplaceFile(d, name, content, vfs.Synced))
 }
 
 func (d disk) read(name string) []byte {
 	f, err := d.Open(name)
-	must(d.t, err)
+	kit.Must(d.t, err)
 	defer f.Close()
 	content, err := io.ReadAll(io.NewSectionReader(f, 0, 1<<30))
-	must(d.t, err)
+	kit.Must(d.t, err)
 	return content
 }
 
@@ -91,7 +85,7 @@ func (d disk) metadataLog(dir string, records ...metadata.Record) {
 	}
 	for i, r := range all {
 		b, err := journal.Encode(1, int64(i), int64(1000+i), [][]byte{r.Append(nil)})
-		must(d.t, err)
+		kit.Must(d.t, err)
 		segment = append(segment, b...)
 	}
 	d.write(dir+firstSegment, segment)
@@ -115,7 +109,7 @@ func (d disk) partition(dir string) {
 
 // node writes the directory of a node that has the topic orders.
 func (d disk) node(dir, clusterID string, id int32) {
-	must(d.t, log.Format(d, dir, clusterID, id))
+	kit.Must(d.t, log.Format(d, dir, clusterID, id))
 	d.write(dir+"/.lock", []byte("1\n\n"))
 	d.metadataLog(dir+"/"+raft.TopicDir, orders(1, 1, 2)...)
 	d.partition(dir + "/orders-0")
@@ -127,7 +121,7 @@ func (d disk) options(from ...string) Options {
 		"process.roles": "broker,controller", "node.id": "1", "log.dirs": "/1", "controller.listener.names": "CONTROLLER",
 		"listeners": "PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:11", "controller.quorum.voters": "1@127.0.0.1:11,2@127.0.0.1:12,3@127.0.0.1:13",
 	})
-	must(d.t, err)
+	kit.Must(d.t, err)
 	return Options{Config: v, From: from, FS: d.Mem, Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("connection refused") }}
 }
 
@@ -156,7 +150,7 @@ func expectText(t *testing.T, text string, pieces ...string) {
 
 func (d disk) ownLog() *rebuild.Copy {
 	c, err := loadMetadataLog(d, "/1/"+raft.TopicDir, rebuild.Replaced, "")
-	must(d.t, err)
+	kit.Must(d.t, err)
 	return c
 }
 
@@ -167,9 +161,9 @@ func TestADryRunAndAnExportWriteNothing(t *testing.T) {
 	before := d.files("/")
 	o := d.options("/2")
 	p, err := Prepare(t.Context(), o)
-	must(t, err)
+	kit.Must(t, err)
 	_, err = Export(o)
-	must(t, err)
+	kit.Must(t, err)
 	if after := d.files("/"); !maps.Equal(before, after) {
 		t.Errorf("the files have changed from\n%q\nto\n%q", before, after)
 	}
@@ -181,7 +175,7 @@ func TestACrashLeavesTheOldMetadataOrTheNewAndTheNextRunEnds(t *testing.T) {
 		"a surviving voter": func(d disk) { d.node("/1", ownCluster, 1) },
 		"an empty disk":     func(disk) {},
 		"a cluster of its own": func(d disk) {
-			must(t, log.Format(d, "/1", otherCluster, 1))
+			kit.Must(t, log.Format(d, "/1", otherCluster, 1))
 			d.metadataLog("/1/" + raft.TopicDir)
 		},
 	} {
@@ -229,11 +223,11 @@ func (d disk) expectUsable(old string, wasDone bool) {
 		return
 	}
 	meta, err := log.ReadMetaProperties(d, "/1")
-	must(t, err)
+	kit.Must(t, err)
 	m, err := raft.OpenMember(raft.ObserverOptions{Options: raft.Options{FS: d.Mem, Dir: "/1", NodeID: 1, DirectoryID: meta.DirectoryID, Dial: d.options().Dial}})
-	must(t, err)
+	kit.Must(t, err)
 	status, voters := m.Status(), m.Voters()
-	must(t, m.Close())
+	kit.Must(t, m.Close())
 	if meta.ClusterID != ownCluster || status.StartOffset < 1e8 || len(voters) != 1 || voters[0].DirectoryID != meta.DirectoryID || d.ownLog().Image.Topic("orders") == nil {
 		t.Errorf("got %+v, %+v and voters %+v; want the recovered log of the only voter", meta, status, voters)
 	}
@@ -250,13 +244,13 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 	lock := func(dir string) func(disk) {
 		return func(d disk) {
 			_, err := d.Lock(dir + "/.lock")
-			must(t, err)
+			kit.Must(t, err)
 		}
 	}
 	exported := func(change func([]byte) []byte) func(disk) {
 		return func(d disk) {
 			data, err := Export(d.options())
-			must(t, err)
+			kit.Must(t, err)
 			d.write("/file", change(data))
 		}
 	}
@@ -271,7 +265,7 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 		"no such source":          {func(disk) {}, "/typo", "no such file or directory"},
 		"another cluster":         {func(d disk) { d.node("/3", otherCluster, 3) }, "/3", "two clusters cannot be merged"},
 		"another node's disk":     {func(d disk) { d.node("/1", ownCluster, 3) }, "/2", "belongs to node 3, but this is node 1"},
-		"partitions of nobody":    {func(d disk) { must(t, d.Remove("/2/meta.properties")) }, "/2", "which broker its partitions belong to"},
+		"partitions of nobody":    {func(d disk) { kit.Must(t, d.Remove("/2/meta.properties")) }, "/2", "which broker its partitions belong to"},
 		"a broker on ZooKeeper":   {func(d disk) { d.write("/2/meta.properties", []byte("version=0\nbroker.id=2\ncluster.id=x")) }, "/2", "uses ZooKeeper"},
 		"any file":                {func(disk) {}, "/2/meta.properties", "neither a file of --export"},
 		"half an export":          {exported(func(b []byte) []byte { return b[:len(b)/2] }), "/file", "incomplete or damaged"},
@@ -280,7 +274,7 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 			d.metadataLog("/2/"+raft.TopicDir, &metadata.RemoveTopicRecord{TopicID: ordersID})
 		}, "/2", "records that this version cannot apply"},
 		"meta.properties was written again": {func(d disk) {
-			must(t, membership.WriteMemory(d, "/1", &membership.Memory{ClusterID: otherCluster, NodeID: 1}))
+			kit.Must(t, membership.WriteMemory(d, "/1", &membership.Memory{ClusterID: otherCluster, NodeID: 1}))
 		}, "/2", "delete that file, and the old ids count again"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -300,28 +294,28 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 
 func TestAClusterWithoutTopicsIsRecoveredOnlyIfABrokerWasSeen(t *testing.T) {
 	d := newDisk(t)
-	must(t, log.Format(d, "/1", ownCluster, 1))
+	kit.Must(t, log.Format(d, "/1", ownCluster, 1))
 	onlyController := d.options()
 	var err error
 	onlyController.Config, err = onlyController.Config.Set(map[string]string{"process.roles": "controller", "listeners": "CONTROLLER://127.0.0.1:11"})
-	must(t, err)
+	kit.Must(t, err)
 	if _, err := Prepare(t.Context(), onlyController); !errors.Is(err, errNoSource) {
 		t.Errorf("got %v on a controller, want %v", err, errNoSource)
 	}
 	p, err := Prepare(t.Context(), d.options())
-	must(t, err)
+	kit.Must(t, err)
 	expectText(t, textOf(p), "NO TOPIC WAS FOUND")
 }
 
 func TestUsersOfAFormatStepSurviveARecoveryWithoutMetadata(t *testing.T) {
 	d := newDisk(t)
-	must(t, log.Format(d, "/1", ownCluster, 1))
+	kit.Must(t, log.Format(d, "/1", ownCluster, 1))
 	first, err := format.FirstRecords(metadata.MaxMetadataVersion, nil, []*metadata.UserScramCredentialRecord{{Name: "admin", Mechanism: 1}})
-	must(t, err)
-	must(t, raft.Format(d, "/1", nil, first, 0))
-	must(t, log.Format(d, "/2", ownCluster, 2))
+	kit.Must(t, err)
+	kit.Must(t, raft.Format(d, "/1", nil, first, 0))
+	kit.Must(t, log.Format(d, "/2", ownCluster, 2))
 	d.partition("/2/orders-0")
-	must(t, recoverWith(t.Context(), d.options("/2")))
+	kit.Must(t, recoverWith(t.Context(), d.options("/2")))
 	if image := d.ownLog().Image; image.ScramCredential(1, "admin") == nil || image.Topic("orders") == nil {
 		t.Errorf("want the user admin and the topic orders")
 	}
@@ -335,10 +329,10 @@ func TestABrokerOfAnOlderVersionHasSeenItsOwnLog(t *testing.T) {
 	d.write("/2/"+raft.TopicDir+"/quorum-state", []byte(`{"gregorObserver":true}`))
 	const segment = "/1/" + raft.TopicDir + firstSegment
 	own, err := journal.Encode(7, d.ownLog().Image.Offset()+1, 9000, slices.Repeat([][]byte{metadata.Versioned{Record: &metadata.NoOpRecord{}}.Append(nil)}, 9))
-	must(t, err)
+	kit.Must(t, err)
 	d.write(segment, append(d.read(segment), own...))
 	p, err := Prepare(t.Context(), d.options("/2"))
-	must(t, err)
+	kit.Must(t, err)
 	expectText(t, textOf(p), "Take the metadata from /2/", "not the history that node 2 saw")
 }
 
@@ -348,11 +342,11 @@ func TestASecondMetadataLogOfTheNodeIsASourceAndIsMentioned(t *testing.T) {
 	o := d.options()
 	var err error
 	o.Config, err = o.Config.Set(map[string]string{"log.dirs": "/1,/other"})
-	must(t, err)
+	kit.Must(t, err)
 	p, err := Prepare(t.Context(), o)
-	must(t, err)
+	kit.Must(t, err)
 	var said strings.Builder
-	must(t, p.Execute(t.Context(), &said))
+	kit.Must(t, p.Execute(t.Context(), &said))
 	expectText(t, textOf(p)+said.String(), "/1: empty or missing", "Take the metadata from /other/", "Set metadata.log.dir=/1 ")
 }
 
@@ -360,7 +354,7 @@ func TestAPlanIsNotExecutedAfterTheNodeHasRun(t *testing.T) {
 	d := newDisk(t)
 	d.node("/1", ownCluster, 1)
 	p, err := Prepare(t.Context(), d.options())
-	must(t, err)
+	kit.Must(t, err)
 	d.metadataLog("/1/"+raft.TopicDir, append(orders(1, 1), &metadata.NoOpRecord{})...)
 	if err := p.Execute(t.Context(), io.Discard); !errors.Is(err, ErrRunning) {
 		t.Errorf("got %v, want %v", err, ErrRunning)
@@ -416,7 +410,7 @@ func TestDamageIsToldFromATornWrite(t *testing.T) {
 		d.node("/1", ownCluster, 1)
 		d.write(segment, c.change(d.read(segment)))
 		p, err := Prepare(t.Context(), d.options())
-		must(t, err)
+		kit.Must(t, err)
 		text := textOf(p)
 		if strings.Contains(text, "the best copy is damaged") != c.isDamaged || strings.Contains(text, "Add topic orders") != c.isDamaged {
 			t.Errorf("%s: got\n%s", name, text)
@@ -428,13 +422,13 @@ func TestAnExportSaysWhatItsDirectoriesSay(t *testing.T) {
 	source := newDisk(t)
 	source.node("/1", ownCluster, 1)
 	var said strings.Builder
-	must(t, ExportTo(source.options(), "/file", &said))
+	kit.Must(t, ExportTo(source.options(), "/file", &said))
 	expectText(t, said.String(), "with 1 partition", "with 1 topic", "credentials")
 	expectText(t, fmt.Sprint(ExportTo(source.options(), "/1/meta.properties", &said)), "exists already")
 
 	d := newDisk(t)
 	d.write("/file", source.read("/file"))
-	must(t, recoverWith(t.Context(), d.options("/file")))
+	kit.Must(t, recoverWith(t.Context(), d.options("/file")))
 	if p := d.ownLog().Image.Partition("orders", 0); p == nil || !slices.Equal(p.Replicas, []int32{1, 2}) {
 		t.Errorf("the partition is %+v, want that of the export", p)
 	}
@@ -463,9 +457,9 @@ func TestRemovalKeepsWhatTheClusterMayNeed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDisk(t)
-			must(t, log.Format(d, "/1", ownCluster, 1))
+			kit.Must(t, log.Format(d, "/1", ownCluster, 1))
 			_, err := d.Lock("/1/.lock")
-			must(t, err)
+			kit.Must(t, err)
 			d.partition(stray)
 			if c.current != nil {
 				d.metadataLog("/1/"+raft.TopicDir, c.current...)
@@ -476,7 +470,7 @@ func TestRemovalKeepsWhatTheClusterMayNeed(t *testing.T) {
 			p, err := PrepareRemoval(d.options())
 			expectText(t, textOf(p), c.want)
 			if err == nil {
-				must(t, p.Execute(t.Context(), io.Discard))
+				kit.Must(t, p.Execute(t.Context(), io.Discard))
 			}
 			if left := slices.DeleteFunc([]string{stray, oldLog}, func(dir string) bool { return !exists(d, dir) }); !slices.Equal(left, c.kept) {
 				t.Errorf("left are %q, want %q", left, c.kept)
@@ -490,20 +484,20 @@ func TestRemovalKeepsAStrayLogThatARecoveryHasNotSeen(t *testing.T) {
 	const stray = "/1/orders-0.00000000000000000000000000000001-stray"
 	for name, records := range map[string][]metadata.Record{"the topic is on another broker": orders(2, 2), "the topic is unknown": nil} {
 		d := newDisk(t)
-		must(t, log.Format(d, "/1", ownCluster, 1))
+		kit.Must(t, log.Format(d, "/1", ownCluster, 1))
 		d.metadataLog("/1/"+raft.TopicDir, records...)
-		must(t, recoverWith(t.Context(), d.options()))
+		kit.Must(t, recoverWith(t.Context(), d.options()))
 		own := d.ownLog().Image
 		if records != nil {
 			elected := &metadata.PartitionChangeRecord{TopicID: ordersID, Leader: 2, LeaderRecoveryState: -1}
 			b, err := journal.Encode(own.Epoch(), own.Offset()+1, 2000, [][]byte{metadata.Versioned{Record: elected}.Append(nil)})
-			must(t, err)
+			kit.Must(t, err)
 			d.write(fmt.Sprintf("/1/%s/%020d.log", raft.TopicDir, own.Offset()+1), b)
 		}
 		d.partition(stray)
 		p, err := PrepareRemoval(d.options())
 		if err == nil {
-			must(t, p.Execute(t.Context(), io.Discard))
+			kit.Must(t, p.Execute(t.Context(), io.Discard))
 		}
 		if !exists(d, stray) || !strings.Contains(textOf(p), "a recovery may not have seen it") {
 			t.Errorf("%s: want the log kept, got\n%s", name, textOf(p))
@@ -537,22 +531,22 @@ func TestThePlanNamesASourceThatWouldLeadBesideThisNode(t *testing.T) {
 	d.node("/2", ownCluster, 2)
 	d.write("/2/"+raft.TopicDir+"/quorum-state", []byte(`{"leaderEpoch":1,"currentVoters":[{"voterId":2}]}`))
 	p, err := Prepare(t.Context(), d.options("/2"))
-	must(t, err)
+	kit.Must(t, err)
 	expectText(t, textOf(p), "node 2 is the only voter of /2/"+raft.TopicDir)
 }
 
 // The controller was formatted again, and the brokers are of a version that remembers nothing.
 func TestACopyThatLacksTopicsOfTheDirectoriesMayLackACLs(t *testing.T) {
 	d := newDisk(t)
-	must(t, log.Format(d, "/1", ownCluster, 1))
+	kit.Must(t, log.Format(d, "/1", ownCluster, 1))
 	d.metadataLog("/1/" + raft.TopicDir)
-	must(t, log.Format(d, "/2", ownCluster, 2))
+	kit.Must(t, log.Format(d, "/2", ownCluster, 2))
 	d.partition("/2/orders-0")
 	o := d.options("/2")
 	var err error
 	o.Config, err = o.Config.Set(map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"})
-	must(t, err)
+	kit.Must(t, err)
 	p, err := Prepare(t.Context(), o)
-	must(t, err)
+	kit.Must(t, err)
 	expectText(t, textOf(p), "IS OPEN TO EVERY CLIENT")
 }

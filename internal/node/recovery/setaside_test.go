@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/storage/log"
 )
 
 func TestARemovalDoesNotCallADamagedLogEmpty(t *testing.T) {
 	for want, segment := range map[string]string{"t-0, no records": "", "t-0, damaged records": strings.Repeat("x", 100)} {
-		disk := vfs.NewMem(time.Now)
+		disk := vfstest.NewMem(time.Now)
 		dir := "/data/t-0." + strings.Repeat("0", 32) + "-stray"
 		if err := disk.MkdirAll(dir); err != nil {
 			t.Fatal(err)
 		}
-		if err := vfs.WriteFile(disk, dir+"/00000000000000000000.log", []byte(segment), false); err != nil {
+		if err := vfs.WriteFile(disk, dir+"/00000000000000000000.log", []byte(segment), vfs.Unsynced); err != nil {
 			t.Fatal(err)
 		}
 		list, err := log.ListSetAside(disk, "/data")

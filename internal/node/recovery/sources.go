@@ -19,6 +19,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -251,7 +252,7 @@ func (s *sources) addRemoteLogTopic(v *config.Values) error {
 	if err != nil {
 		return err
 	}
-	s.internal[metadata.RemoteLogTopic] = rebuild.InternalTopic{
+	s.internal[ident.RemoteLogTopic] = rebuild.InternalTopic{
 		Partitions: plugins.Int32(key),
 		Setting:    key,
 		IsSet:      plugins.Source(key) != config.SourceDefault,

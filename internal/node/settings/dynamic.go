@@ -12,6 +12,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
 )
@@ -87,7 +88,7 @@ func hasCoordinator(broker *config.Values, topic string) bool {
 // TopicConfig returns the settings of a topic with the broker's defaults that are in force.
 func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replica.TopicConfig, error) {
 	c, err := Topic(p.live.Load(), overrides)
-	if err == nil && topic == metadata.RemoteLogTopic {
+	if err == nil && topic == ident.RemoteLogTopic {
 		keepForGood(c.Log)
 	}
 	// A coordinator loads its partition from the disk, and must not depend on the store. Kafka, too, ignores the setting here.

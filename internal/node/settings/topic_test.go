@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/config"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 func dynamicWith(t *testing.T, props map[string]string) *Dynamic {
@@ -18,7 +18,7 @@ func dynamicWith(t *testing.T, props map[string]string) *Dynamic {
 }
 
 func TestTheListOfRemoteSegmentsIsSyncedAndKept(t *testing.T) {
-	c, err := dynamicWith(t, nil).TopicConfig(metadata.RemoteLogTopic, map[string]string{"cleanup.policy": "compact", "retention.bytes": "1"})
+	c, err := dynamicWith(t, nil).TopicConfig(ident.RemoteLogTopic, map[string]string{"cleanup.policy": "compact", "retention.bytes": "1"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/network/listeners"
 	"gregor/internal/node/membership"
+	"gregor/internal/protocol/ident"
 )
 
 // How often a standby looks at ZooKeeper. During the freeze the time adds to the pause of the clients.
@@ -84,7 +85,7 @@ func (s *Standby) standBy(ctx context.Context, v *config.Values, m *zk.Migration
 		return err
 	}
 	s.o.Logger.Info("standing by: this broker starts when all brokers of Apache Kafka have stopped; follow gregor migrate zookeeper", "broker_id", s.o.ID.NodeID)
-	self := zk.Standby{ID: s.o.ID.NodeID, Incarnation: metadata.NewUUID()}
+	self := zk.Standby{ID: s.o.ID.NodeID, Incarnation: ident.NewUUID()}
 	for said := ""; ; {
 		st, err := m.Announce(ctx, self)
 		switch {

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 func imageOf(t *testing.T, records ...metadata.Record) *metadata.Image {
@@ -23,7 +24,7 @@ func imageOf(t *testing.T, records ...metadata.Record) *metadata.Image {
 
 // TestChooseVoters: by default the voters are in different racks, and none is a broker that has been emptied.
 func TestChooseVoters(t *testing.T) {
-	topic := metadata.NewUUID()
+	topic := ident.NewUUID()
 	var records []metadata.Record
 	for id, rack := range []string{"a", "a", "a", "b", "b", "c"} {
 		at := []metadata.RecordEndpoint{{Name: "IN", Host: fmt.Sprint("k", id), Port: 9092}}

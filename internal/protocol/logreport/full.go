@@ -1,13 +1,15 @@
 package logreport
 
+import "gregor/internal/protocol/ident"
+
 // UsesReserve reports whether a topic may still be written on a disk that counts as full.
 func UsesReserve(topic string) bool {
-	return topic == "__consumer_offsets" || topic == "__share_group_state" || topic == "__transaction_state" || FreesSpace(topic)
+	return topic == ident.OffsetsTopic || topic == ident.ShareStateTopic || topic == ident.TransactionsTopic || FreesSpace(topic)
 }
 
 // FreesSpace reports whether a topic must be written before segments can be copied, and so may use the reserve to its end.
 func FreesSpace(topic string) bool {
-	return topic == "__remote_log_metadata"
+	return topic == ident.RemoteLogTopic
 }
 
 // NeededBesideFull returns how many other in-sync replicas a partition needs to do without one on a full disk. A replica that uses the

@@ -7,27 +7,21 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/base/clock"
+	"gregor/internal/base/backoff"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
-
-// The pause between two attempts doubles from the first to the longest.
-const (
-	firstPause   = 20 * time.Millisecond
-	longestPause = time.Second
 )
 
 type transientError struct{ error }
 
 func (p transientError) Unwrap() error { return p.error }
 
-// Passing marks an error that may be gone at the next attempt. The request may have had its effect.
-func Passing(err error) error { return transientError{err} }
+// Transient marks an error that may be gone at the next attempt. The request may have had its effect.
+func Transient(err error) error { return transientError{err} }
 
-// IsPassing reports whether an error is no refusal, but says that the cluster did not answer or was not ready.
-func IsPassing(err error) bool { return errors.As(err, new(transientError)) }
+// IsTransient reports whether an error is no refusal, but says that the cluster did not answer or was not ready.
+func IsTransient(err error) bool { return errors.As(err, new(transientError)) }
 
 // Send sends a request, and gives up on a broker that does not answer in time. Its errors are passing.
 func Send[Response kmsg.Response](ctx context.Context, to kmsg.Requestor, timeout time.Duration, req kmsg.Request) (Response, error) {
@@ -36,10 +30,10 @@ func Send[Response kmsg.Response](ctx context.Context, to kmsg.Requestor, timeou
 	resp, err := to.Request(ctx, req)
 	typed, ok := resp.(Response)
 	if err != nil {
-		return typed, Passing(err)
+		return typed, Transient(err)
 	}
 	if !ok {
-		return typed, Passing(fmt.Errorf("no answer to %s", kmsg.NameForKey(req.Key())))
+		return typed, Transient(fmt.Errorf("no answer to %s", kmsg.NameForKey(req.Key())))
 	}
 	return typed, nil
 }
@@ -67,7 +61,7 @@ func ErrorOf(code int16, message *string) error {
 func Answer(code int16, message *string) error {
 	err := ErrorOf(code, message)
 	if kerr.IsRetriable(err) || code == kerr.UnknownServerError.Code {
-		return Passing(err)
+		return Transient(err)
 	}
 	return err
 }
@@ -75,13 +69,6 @@ func Answer(code int16, message *string) error {
 // Retry calls attempt until its error is not a passing one, or the time is up.
 func Retry(ctx context.Context, limit time.Duration, attempt func() error) error {
 	deadline := time.Now().Add(limit)
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		err := attempt()
-		if !IsPassing(err) || !time.Now().Before(deadline) {
-			return err
-		}
-		if !clock.Sleep(ctx, pause) {
-			return ctx.Err()
-		}
-	}
+	again := func(err error) bool { return IsTransient(err) && time.Now().Before(deadline) }
+	return backoff.Retry(ctx, backoff.Backoff{First: 20 * time.Millisecond, Max: time.Second}, again, attempt)
 }

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/broker/sequencer"
 	"gregor/internal/coordinator/group"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/subjects"
@@ -84,7 +85,7 @@ func (c *cluster) partition(id metadata.UUID, index int32) metadata.Record {
 }
 
 func (c *cluster) addTopic(name string) {
-	id := metadata.NewUUID()
+	id := ident.NewUUID()
 	c.publish(&metadata.TopicRecord{Name: name, TopicID: id}, c.partition(id, 0))
 }
 

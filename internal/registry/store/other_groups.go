@@ -40,7 +40,7 @@ func (s *Store) checkOtherGroups(ctx context.Context, basis view) error {
 			err = request.Answer(resp.ErrorCode, nil)
 		}
 		if err != nil {
-			return request.Passing(fmt.Errorf("cannot tell whether another registry is active in a group of broker %d: %w", broker, err))
+			return request.Transient(fmt.Errorf("cannot tell whether another registry is active in a group of broker %d: %w", broker, err))
 		}
 		if i := slices.IndexFunc(resp.Groups, s.isOtherRegistry); i >= 0 {
 			return fmt.Errorf("%w: group %.200q is that of a registry, so this one only reads. Send changes to the other one, or stop it. "+

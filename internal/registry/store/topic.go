@@ -76,11 +76,11 @@ func (s *Store) askController(ctx context.Context, req *kmsg.CreateTopicsRequest
 	req.TimeoutMillis = int32(controllerTimeout.Milliseconds())
 	answer, err := await(ctx, func(done func(kmsg.Response)) { s.o.Create(ctx, req, done) })
 	if err != nil {
-		return request.Passing(err)
+		return request.Transient(err)
 	}
 	resp, ok := answer.(*kmsg.CreateTopicsResponse)
 	if !ok || len(resp.Topics) != 1 {
-		return request.Passing(errNoAnswer)
+		return request.Transient(errNoAnswer)
 	}
 	if resp.Topics[0].ErrorCode == kerr.TopicAuthorizationFailed.Code {
 		return errors.New("the brokers' principal needs the ACL Create on that topic")
@@ -136,14 +136,14 @@ func (s *Store) groupMembers(ctx context.Context) ([]kmsg.DescribeGroupsResponse
 	}
 	leader := offsets.Partitions[coordinator.PartitionOf(s.o.Group, int32(len(offsets.Partitions)))].Leader
 	if leader == metadata.NoLeader {
-		return nil, request.Passing(kerr.CoordinatorNotAvailable)
+		return nil, request.Transient(kerr.CoordinatorNotAvailable)
 	}
 	resp, err := s.o.Broker(leader).DescribeGroups(ctx, &kmsg.DescribeGroupsRequest{Groups: []string{s.o.Group}})
 	switch {
 	case err != nil:
-		return nil, request.Passing(err)
+		return nil, request.Transient(err)
 	case len(resp.Groups) != 1:
-		return nil, request.Passing(kerr.CoordinatorNotAvailable)
+		return nil, request.Transient(kerr.CoordinatorNotAvailable)
 	case resp.Groups[0].ErrorCode == kerr.GroupIDNotFound.Code:
 		return nil, nil
 	}

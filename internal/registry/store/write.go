@@ -81,7 +81,7 @@ func (s *Store) recordLostIDs() {
 func (w *write) repeat(ctx context.Context) error {
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		err := w.attempt(ctx)
-		if !request.IsPassing(err) {
+		if !request.IsTransient(err) {
 			return err
 		}
 		if !clock.Sleep(ctx, pause) {
@@ -103,7 +103,7 @@ func (w *write) attempt(ctx context.Context) error {
 		if err := w.s.createTopic(ctx); err != nil {
 			return err
 		}
-		return request.Passing(errors.New("the topic has only just been created"))
+		return request.Transient(errors.New("the topic has only just been created"))
 	}
 	endTurn, err := w.awaitTurn(ctx)
 	if err != nil {
@@ -148,12 +148,12 @@ func (w *write) updateInTurn(ctx context.Context, endTurn func()) error {
 		return err
 	}
 	if v.leadership != w.basis.leadership {
-		return request.Passing(kerr.NotLeaderForPartition)
+		return request.Transient(kerr.NotLeaderForPartition)
 	}
 	slow := time.AfterFunc(longestDecision, endTurn)
 	err = w.baseOn(v)
 	if !slow.Stop() && err == nil {
-		return request.Passing(errOtherWriters)
+		return request.Transient(errOtherWriters)
 	}
 	return err
 }
@@ -163,7 +163,7 @@ func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	select {
 	case w.s.writing <- struct{}{}:
 	case <-ctx.Done():
-		return nil, request.Passing(errOtherWriters)
+		return nil, request.Transient(errOtherWriters)
 	}
 	// These requests do not end with the client's: the leader would keep a turn for nobody.
 	l := w.basis.leadership
@@ -176,7 +176,7 @@ func (w *write) awaitTurn(ctx context.Context) (endTurn func(), err error) {
 	if l == w.s.leadership() {
 		_, err = w.s.sequence(w.s.ctx, l, sequencer.AwaitTurn, 0, nil)
 	} else {
-		err = request.Passing(kerr.NotLeaderForPartition)
+		err = request.Transient(kerr.NotLeaderForPartition)
 	}
 	w.inTurn = err == nil
 	if err != nil {
@@ -195,7 +195,7 @@ func (w *write) append(ctx context.Context) error {
 		return err
 	}
 	if ctx.Err() != nil {
-		return request.Passing(ctx.Err())
+		return request.Transient(ctx.Err())
 	}
 	w.inTurn = false
 	inDoubt, err := w.s.sequence(ctx, w.basis.leadership, sequencer.Append, w.basis.end, batch)
@@ -218,7 +218,7 @@ func (s *Store) sequence(ctx context.Context, l Leadership, step sequencer.Step,
 			"finish the upgrade, or give the topic another leader", l.Leader, l.Topic)
 	}
 	if err != nil {
-		return true, request.Passing(fmt.Errorf("broker %d: %w", l.Leader, err))
+		return true, request.Transient(fmt.Errorf("broker %d: %w", l.Leader, err))
 	}
 	if resp.ErrorCode == 0 {
 		return false, nil

@@ -222,7 +222,7 @@ func (w *cleanWriter) finish(aborted []cleaner.Aborted) error {
 		list = t.AppendTo(list)
 	}
 	if len(list) > 0 {
-		if err := vfs.WriteFile(s.fs, s.path(txnIndexSuffix), list, true); err != nil {
+		if err := vfs.WriteFile(s.fs, s.path(txnIndexSuffix), list, vfs.Synced); err != nil {
 			return err
 		}
 	}

@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
 
 // cleanCrash is a run of appends and compactions on a file system that fails at one operation and from then on.
 type cleanCrash struct {
-	disk    *vfs.Mem
+	disk    *vfstest.Mem
 	two     bool // segments so small that a compaction has several groups
 	clock   *testClock
 	changes int
@@ -121,7 +122,7 @@ func (c *cleanCrash) run(fsys vfs.FS) error {
 
 // verify opens what a crash left and checks that nothing that was promised is missing and nothing is there twice; then
 // compacts and checks again.
-func (c *cleanCrash) verify(disk *vfs.Mem, promised int64) error {
+func (c *cleanCrash) verify(disk *vfstest.Mem, promised int64) error {
 	d, err := c.open(disk)
 	if err != nil {
 		return err
@@ -160,7 +161,7 @@ func (c *cleanCrash) verify(disk *vfs.Mem, promised int64) error {
 }
 
 // leftovers are the files of an interrupted compaction.
-func leftovers(disk *vfs.Mem) (names []string) {
+func leftovers(disk *vfstest.Mem) (names []string) {
 	list, _ := disk.ReadDir("/d/t-0")
 	for _, e := range list {
 		if strings.HasSuffix(e.Name(), cleanedSuffix) || strings.HasSuffix(e.Name(), swapSuffix) {
@@ -172,14 +173,14 @@ func leftovers(disk *vfs.Mem) (names []string) {
 
 func newCleanCrash(crashAt int, groups bool) *cleanCrash {
 	c := &cleanCrash{two: groups, clock: &testClock{testEpochMs}, crashAt: crashAt}
-	c.disk = vfs.NewMem(c.clock.now)
+	c.disk = vfstest.NewMem(c.clock.now)
 	return c
 }
 
 func (c *cleanCrash) faults() vfs.FS { return c.faultsOn(c.disk) }
 
 // faultsOn is a disk that fails at the change with the number crashAt and from then on.
-func (c *cleanCrash) faultsOn(disk *vfs.Mem) vfs.FS {
+func (c *cleanCrash) faultsOn(disk *vfstest.Mem) vfs.FS {
 	c.changes = 0
 	return &vfs.Fault{FS: disk, Hook: func(op vfs.Op, _ string) error {
 		if !op.Changes() {
@@ -224,7 +225,7 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 			t.Fatalf("change %d was not reached", at)
 		}
 		m := c.m
-		check := func(what string, disk *vfs.Mem, promised int64) {
+		check := func(what string, disk *vfstest.Mem, promised int64) {
 			t.Helper()
 			c.m = m
 			if err := c.verify(disk, promised); err != nil {
@@ -236,7 +237,7 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 			disk := c.disk.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
 			// Ending the start at each of its changes takes the most time, so the gate does it after every fifth change.
 			if seed == kit.Seed() && at%kit.Size(5, 1) == 0 && len(leftovers(disk)) > 0 {
-				c.crashStart(disk, func(what string, disk *vfs.Mem) { check(fmt.Sprint("seed ", seed, ", ", what), disk, c.flushed) })
+				c.crashStart(disk, func(what string, disk *vfstest.Mem) { check(fmt.Sprint("seed ", seed, ", ", what), disk, c.flushed) })
 			}
 			check(fmt.Sprint("power failure, seed ", seed), disk, c.flushed)
 		}
@@ -253,7 +254,7 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 }
 
 // crashStart ends the power at each change that a start on a disk makes; the disk stays as it is.
-func (c *cleanCrash) crashStart(disk *vfs.Mem, check func(what string, disk *vfs.Mem)) {
+func (c *cleanCrash) crashStart(disk *vfstest.Mem, check func(what string, disk *vfstest.Mem)) {
 	for c.crashAt = 0; ; c.crashAt++ {
 		again := disk.Crash(nil) // everything that is there is on disk
 		d, err := c.open(c.faultsOn(again))
@@ -277,7 +278,7 @@ func TestUndoneSwapGoesInOrder(t *testing.T) {
 	f := newFixture(t)
 	f.append(f.open(), batch("a"))
 	for _, name := range []string{"00000000000000000000.txnindex.swap", "00000000000000000000.log.cleaned"} {
-		if err := vfs.WriteFile(f.fs, "/data/t-0/"+name, []byte("unfinished"), true); err != nil {
+		if err := vfs.WriteFile(f.fs, "/data/t-0/"+name, []byte("unfinished"), vfs.Synced); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -317,7 +318,7 @@ func TestNeverFlushedLogIsNotTakenForFlushed(t *testing.T) {
 	if err := l.Flush(l.EndOffset()); err != nil {
 		t.Fatal(err)
 	}
-	f.fs = f.fs.(*vfs.Mem).Crash(nil)
+	f.fs = f.fs.(*vfstest.Mem).Crash(nil)
 	f.opts.FS, f.opts.SameBoot, f.opts.RecoveryPoint = f.fs, false, l.RecoveryPoint()
 	l = f.open()
 	if l.EndOffset() != 2 {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 )
 
@@ -42,7 +42,7 @@ func TestCompactedSegmentSurvivesPowerFailure(t *testing.T) {
 	if got, err := values(l, 2); err != nil || len(got) != 1 {
 		t.Fatalf("after the compaction the log has %v with error %v, want only the new value", got, err)
 	}
-	after := f.fs.(*vfs.Mem).Crash(nil)
+	after := f.fs.(*vfstest.Mem).Crash(nil)
 	for _, suffix := range []string{logSuffix, timeIndexSuffix, txnIndexSuffix} {
 		path := segmentPath(l.Dir(), 0, suffix)
 		want, err := readFile(f.fs, path)

@@ -9,11 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log/cleaner"
+	"gregor/test/kit"
+
+	"pgregory.net/rapid"
 )
 
 // keyed is a record of the naive log: everything that was ever appended.
@@ -275,14 +276,14 @@ func TestCompactionModel(t *testing.T) {
 				}
 				m.decide(id, !commit)
 			},
-			"roll":       func(rt *rapid.T) { must(rt, l.Roll()) },
+			"roll":       func(rt *rapid.T) { kit.Must(rt, l.Roll()) },
 			"replicated": func(rt *rapid.T) { l.SetHighWatermark(l.EndOffset()) },
 			"time":       func(*rapid.T) { f.clock.ms += 20 },
 			"compact": func(rt *rapid.T) {
-				must(rt, m.compactNow(l, smallMap))
+				kit.Must(rt, m.compactNow(l, smallMap))
 			},
 			"compact with a small map": func(rt *rapid.T) {
-				must(rt, m.compactNow(l, cleanOptions{mapBytes: 1, loadFactor: 0.9, chunk: 512}))
+				kit.Must(rt, m.compactNow(l, cleanOptions{mapBytes: 1, loadFactor: 0.9, chunk: 512}))
 			},
 			"sweep": func(*rapid.T) { l.Sweep(); l.Sweep() },
 			"delete records": func(rt *rapid.T) {
@@ -291,19 +292,19 @@ func TestCompactionModel(t *testing.T) {
 					rt.Fatal(err)
 				}
 				_, err := l.DeleteOldSegments()
-				must(rt, err)
+				kit.Must(rt, err)
 				m.start = l.StartOffset()
 			},
-			"restart": func(rt *rapid.T) { must(rt, l.Close()); reopen(true, true) },
+			"restart": func(rt *rapid.T) { kit.Must(rt, l.Close()); reopen(true, true) },
 			"kill":    func(*rapid.T) { reopen(false, true) },
 			"power failure": func(rt *rapid.T) {
-				must(rt, l.Flush(l.EndOffset()))
-				f.fs = f.fs.(*vfs.Mem).Crash(rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 1)))
+				kit.Must(rt, l.Flush(l.EndOffset()))
+				f.fs = f.fs.(*vfstest.Mem).Crash(rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 1)))
 				f.opts.FS = f.fs
 				reopen(false, false)
 			},
 			"": func(rt *rapid.T) {
-				must(rt, m.check(l, rapid.SampledFrom([]int{1, 300, 1 << 20}).Draw(rt, "max.bytes")))
+				kit.Must(rt, m.check(l, rapid.SampledFrom([]int{1, 300, 1 << 20}).Draw(rt, "max.bytes")))
 			},
 		})
 	})

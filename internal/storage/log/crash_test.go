@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
 // crashRun is a scenario on a file system that fails at a chosen operation and from then on, and what must be there
 // afterwards.
 type crashRun struct {
-	disk    *vfs.Mem
+	disk    *vfstest.Mem
 	fs      *vfs.Fault
 	clock   *testClock
 	mu      sync.Mutex
@@ -39,7 +40,7 @@ var crashStep = map[bool]int{false: 1, true: 64}[kit.Race]
 
 func newCrashRun(crashAt int, flushes, preallocate bool) *crashRun {
 	c := &crashRun{flushes: flushes, preallocate: preallocate, clock: &testClock{testEpochMs}, crashAt: crashAt, written: map[int64]string{}}
-	c.disk = vfs.NewMem(c.clock.now)
+	c.disk = vfstest.NewMem(c.clock.now)
 	c.fs = &vfs.Fault{FS: c.disk, Hook: func(op vfs.Op, name string) error {
 		if !op.Changes() {
 			return nil
@@ -148,7 +149,7 @@ func (c *crashRun) run() error {
 }
 
 // check opens what is left and compares it with what must be there.
-func (c *crashRun) check(disk *vfs.Mem) error {
+func (c *crashRun) check(disk *vfstest.Mem) error {
 	d, err := crashDirs(disk, c.clock)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
@@ -27,7 +28,7 @@ type damagedFiles struct {
 
 func newDamagedFiles(t *testing.T) *damagedFiles {
 	clock := &testClock{testEpochMs}
-	disk := vfs.NewMem(clock.now)
+	disk := vfstest.NewMem(clock.now)
 	f := &damagedFiles{&dirsFixture{t, disk, DirsOptions{Paths: []string{"/a"}, ClusterID: "cluster-1", NodeID: 4, FS: disk, Logger: slog.New(slog.DiscardHandler),
 		Clock: clock.now, Stepped: true}}, clock, [16]byte{7, 7, 7}}
 	cfg := DefaultConfig()
@@ -271,7 +272,7 @@ func harmed(t *testing.T, clean bool, path, name string, harm func([]byte) []byt
 	if is == nil {
 		err = f.disk.Remove(path)
 	} else {
-		err = vfs.WriteFile(f.disk, path, is, true)
+		err = vfs.WriteFile(f.disk, path, is, vfs.Synced)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -101,7 +101,7 @@ func writeDamagedFile(fsys vfs.FS, path string, bases []int64) error {
 	for _, base := range bases {
 		text = fmt.Appendf(text, "%d\n", base)
 	}
-	return vfs.ReplaceFile(fsys, path, text, false)
+	return vfs.ReplaceFile(fsys, path, text, vfs.Unsynced)
 }
 
 // clearSuspects is called when all suspect segments have been read.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
@@ -19,7 +20,7 @@ import (
 // checked by the process.
 func damagedLog(t *testing.T, n int, damage func(fs vfs.FS, path string)) *Log {
 	t.Helper()
-	fsys := vfs.NewMem(time.Now)
+	fsys := vfstest.NewMem(time.Now)
 	cfg := DefaultConfig()
 	cfg.SegmentBytes, cfg.IndexIntervalBytes = 2000, 200
 	o := Options{Dir: "/d/t-0", Topic: "t", Config: cfg, FS: fsys}

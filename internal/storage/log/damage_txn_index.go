@@ -261,7 +261,7 @@ func (x *txnIndex) replace(fsys vfs.FS, path string) error {
 	if len(x.list) == 0 {
 		return removeFile(fsys, path)
 	}
-	err := vfs.ReplaceFile(fsys, path, encodeTxnIndex(x.list), true)
+	err := vfs.ReplaceFile(fsys, path, encodeTxnIndex(x.list), vfs.Synced)
 	if retriable(err) != nil {
 		x.behind, x.dirty = len(x.list), true
 		return nil

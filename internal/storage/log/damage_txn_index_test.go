@@ -15,7 +15,7 @@ func TestAbortBeyondTheEndOfItsSegmentIsDropped(t *testing.T) {
 	n.stop()
 	damaged := want[0]
 	damaged.LastOffset |= 1 << 24
-	n.must(vfs.WriteFile(n.disk, segmentPath(tieredDir, 6, txnIndexSuffix), damaged.AppendTo(nil), true))
+	n.must(vfs.WriteFile(n.disk, segmentPath(tieredDir, 6, txnIndexSuffix), damaged.AppendTo(nil), vfs.Synced))
 	n.start()
 	got, err := n.l.abortedIn(*n.l.segments.Load(), 0, 11, true)
 	if err != nil || !slices.Equal(got, want) {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/base/wake"
 )
 
 // background runs the periodic work: flushes, retention, checkpoints, removal of deleted files and of idle producers. Each
@@ -66,7 +68,7 @@ func (b *background) start(d *Dirs) {
 	}
 	d.files.onOverLimit = func() {
 		for _, dir := range d.dirs {
-			wakeUp(dir.work.wakeSweeper)
+			wake.Up(dir.work.wakeSweeper)
 		}
 	}
 }
@@ -341,15 +343,7 @@ func (b *background) removeAfter(dir *logDir, delay time.Duration, do func()) {
 	b.mu.Lock()
 	dir.work.removes = append(dir.work.removes, removal{b.d.o.Clock().Add(delay), do})
 	b.mu.Unlock()
-	wakeUp(dir.work.wakeRemover)
-}
-
-// wakeUp signals a goroutine that waits on c, which has room for one signal. It does not wait.
-func wakeUp(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	wake.Up(dir.work.wakeRemover)
 }
 
 func (b *background) remover(dir *logDir) {
@@ -397,7 +391,7 @@ func (b *background) flushSoon(dir *logDir, l *Log, offset int64) {
 	b.mu.Lock()
 	dir.work.flushes[l] = max(dir.work.flushes[l], offset)
 	b.mu.Unlock()
-	wakeUp(dir.work.wakeFlusher)
+	wake.Up(dir.work.wakeFlusher)
 }
 
 // flusher flushes the rolled segments of one directory, so that a slow disk holds up no other.

@@ -149,7 +149,7 @@ func writes(path string, b []byte) func(*testing.T, vfs.FS) {
 		if err := fsys.MkdirAll(filepath.Dir(path)); err != nil {
 			t.Fatal(err)
 		}
-		if err := vfs.WriteFile(fsys, path, b, false); err != nil {
+		if err := vfs.WriteFile(fsys, path, b, vfs.Unsynced); err != nil {
 			t.Fatal(err)
 		}
 	}

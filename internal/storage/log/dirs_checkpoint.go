@@ -127,7 +127,7 @@ func (d *Dirs) writeCheckpoint(dir *logDir, kind checkpointKind, value func(*Log
 		err = d.syncNewNames(dir, list, offsets)
 	}
 	if err == nil {
-		err = vfs.ReplaceFile(d.fs, filepath.Join(dir.path, kind.file()), c.encode(), true)
+		err = vfs.ReplaceFile(d.fs, filepath.Join(dir.path, kind.file()), c.encode(), vfs.Synced)
 	}
 	if err == nil {
 		for i, p := range list {

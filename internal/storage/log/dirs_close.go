@@ -96,7 +96,7 @@ func (d *Dirs) closeDir(dir *logDir) error {
 	}
 	d.forgetNewIDs(dir)
 	marker := cleanShutdown{Version: 0, BrokerEpoch: d.brokerEpoch.Load()}
-	if err := vfs.WriteFile(d.fs, filepath.Join(dir.path, cleanShutdownFile), marker.encode(), true); err != nil {
+	if err := vfs.WriteFile(d.fs, filepath.Join(dir.path, cleanShutdownFile), marker.encode(), vfs.Synced); err != nil {
 		return err
 	}
 	if err := d.fs.SyncDir(dir.path); err != nil {
@@ -153,7 +153,7 @@ func (d *Dirs) closedLogs(dir *logDir) map[partitionKey]brokenLog {
 func (d *Dirs) noteUnconfirmed(dir *logDir, list []placed) error {
 	path := filepath.Join(dir.path, unconfirmedFile)
 	if slices.ContainsFunc(list, func(p placed) bool { return p.l.Unconfirmed() }) {
-		return vfs.WriteFile(d.fs, path, nil, false)
+		return vfs.WriteFile(d.fs, path, nil, vfs.Unsynced)
 	}
 	if dir.unconfirmed {
 		return removeFile(d.fs, path)

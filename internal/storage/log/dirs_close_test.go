@@ -11,18 +11,19 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
 // syncingDisk is a disk in memory that counts the files that are synced one by one, and may fail to sync as a whole.
 type syncingDisk struct {
 	*vfs.Fault
-	mem   *vfs.Mem
+	mem   *vfstest.Mem
 	syncs int
 	fails int // the how manieth sync of the whole disk fails from now on; 0: none
 }
 
-func newSyncingDisk(mem *vfs.Mem) *syncingDisk {
+func newSyncingDisk(mem *vfstest.Mem) *syncingDisk {
 	d := &syncingDisk{mem: mem}
 	d.Fault = &vfs.Fault{FS: mem, Hook: func(op vfs.Op, name string) error {
 		if op == vfs.OpSync {
@@ -58,7 +59,7 @@ func TestCloseSyncsTheDiskOnce(t *testing.T) {
 	const logs, records = 40, 7
 	for fails := range 3 {
 		t.Run(fmt.Sprint("fails=", fails), func(t *testing.T) {
-			mem := vfs.NewMem(nil)
+			mem := vfstest.NewMem(nil)
 			disk := newSyncingDisk(mem)
 			cfg := *DefaultConfig()
 			cfg.SegmentBytes = 300
@@ -114,7 +115,7 @@ func TestCloseSyncsTheDiskOnce(t *testing.T) {
 func TestCloseDoesNotWaitForRemovals(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const logs = 30
-		mem := vfs.NewMem(nil)
+		mem := vfstest.NewMem(nil)
 		var removed atomic.Int32
 		gate := make(chan struct{})
 		fsys := &vfs.Fault{FS: mem, Hook: func(op vfs.Op, name string) error {

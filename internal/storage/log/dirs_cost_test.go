@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // countingDisk counts the operations in the directories of the topic t, and the checkpoints that are replaced.
@@ -20,7 +21,7 @@ type countingDisk struct {
 	checkpoints []string
 }
 
-func newCountingDisk(mem *vfs.Mem) *countingDisk {
+func newCountingDisk(mem *vfstest.Mem) *countingDisk {
 	d := &countingDisk{syncingDisk: newSyncingDisk(mem), ops: map[vfs.Op]int{}}
 	d.Hook = func(op vfs.Op, name string) error {
 		d.count(op, name)
@@ -74,7 +75,7 @@ func openStepped(t *testing.T, fsys vfs.FS) *Dirs {
 func TestFileOperationsOfAPartition(t *testing.T) {
 	for producers, batch := range [][]byte{benchBatch(1, 100), producerBatchOf(7, 0, 0, "a")} {
 		t.Run(fmt.Sprint("producers=", producers), func(t *testing.T) {
-			disk := newCountingDisk(vfs.NewMem(nil))
+			disk := newCountingDisk(vfstest.NewMem(nil))
 			d := openStepped(t, disk)
 			for i := range int32(manyLogs) {
 				if _, err := d.Create("t", [16]byte{1}, i, [16]byte{}, DefaultConfig()); err != nil {
@@ -135,7 +136,7 @@ func (d *piecewiseDisk) RemoveInPieces(name string) error { return d.Remove(name
 // A rolled segment goes to the disk in pieces, and a piece that fails counts as a failed fsync.
 func TestRolledSegmentIsSyncedInPieces(t *testing.T) {
 	for _, failure := range []error{nil, syscall.ENOSPC} {
-		disk := &piecewiseDisk{FS: vfs.NewMem(nil), err: failure}
+		disk := &piecewiseDisk{FS: vfstest.NewMem(nil), err: failure}
 		d := openStepped(t, disk)
 		l, err := d.Create("t", [16]byte{1}, 0, [16]byte{}, DefaultConfig())
 		for err == nil && l.Size() <= vfs.PieceBytes {
@@ -186,7 +187,7 @@ func TestFollowedStartIsSavedLater(t *testing.T) {
 	}
 	for name, save := range map[string]func(*Dirs) error{"periodic": periodic, "checkpoint": (*Dirs).Checkpoint, "stop": (*Dirs).Close} {
 		t.Run(name, func(t *testing.T) {
-			disk := newCountingDisk(vfs.NewMem(nil))
+			disk := newCountingDisk(vfstest.NewMem(nil))
 			d := openStepped(t, disk)
 			cfg := DefaultConfig()
 			cfg.RetentionMs = -1

@@ -17,7 +17,7 @@ func (d *Dirs) isWritable(dir *logDir) bool {
 	_, err := d.fs.Stat(MetaPropertiesPath(dir.path))
 	if err == nil {
 		probe := filepath.Join(dir.path, probeFile)
-		err = vfs.WriteFile(d.fs, probe, nil, false)
+		err = vfs.WriteFile(d.fs, probe, nil, vfs.Unsynced)
 		_ = removeFile(d.fs, probe) // an empty file does no harm
 	}
 	return !isDiskFailure(err)

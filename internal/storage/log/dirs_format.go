@@ -49,7 +49,7 @@ func FormatAs(fsys vfs.FS, dir, clusterID string, nodeID int32, directoryID [16]
 
 // WriteMetaProperties replaces the meta.properties of a directory, atomically and durably.
 func WriteMetaProperties(fsys vfs.FS, dir string, m MetaProperties) error {
-	return vfs.ReplaceFile(fsys, MetaPropertiesPath(dir), m.encode(time.Now()), true)
+	return vfs.ReplaceFile(fsys, MetaPropertiesPath(dir), m.encode(time.Now()), vfs.Synced)
 }
 
 // Map is the content by key.

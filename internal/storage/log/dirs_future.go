@@ -88,7 +88,7 @@ func (d *Dirs) makeFuture(place *logDir, of *Log) (*Log, error) {
 	if err != nil || len(filepath.Base(path)) < maxNameLen {
 		return l, err
 	}
-	if err := vfs.ReplaceFile(d.fs, filepath.Join(path, topicNameFile), []byte(name.Topic), true); err != nil {
+	if err := vfs.ReplaceFile(d.fs, filepath.Join(path, topicNameFile), []byte(name.Topic), vfs.Synced); err != nil {
 		l.abandon()
 		d.discardUnfinished(place, name.key(), path)
 		return nil, d.explain(place, err)

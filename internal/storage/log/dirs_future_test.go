@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // copyAll brings a future log up to its original.
@@ -84,8 +85,8 @@ func moveIt(fsys vfs.FS, clock *testClock) error {
 // which file systems do not do.
 func TestCrashInMove(t *testing.T) {
 	clock := &testClock{testEpochMs}
-	prepare := func() *vfs.Mem {
-		disk := vfs.NewMem(clock.now)
+	prepare := func() *vfstest.Mem {
+		disk := vfstest.NewMem(clock.now)
 		d, err := twoDirs(disk, clock)
 		if err != nil {
 			t.Fatal(err)
@@ -105,7 +106,7 @@ func TestCrashInMove(t *testing.T) {
 		}
 		return disk
 	}
-	check := func(what string, disk *vfs.Mem) {
+	check := func(what string, disk *vfstest.Mem) {
 		t.Helper()
 		d, err := twoDirs(disk, clock)
 		if err != nil {
@@ -175,7 +176,7 @@ func TestCrashInMove(t *testing.T) {
 
 func TestFutureLogs(t *testing.T) {
 	clock := &testClock{testEpochMs}
-	disk := vfs.NewMem(clock.now)
+	disk := vfstest.NewMem(clock.now)
 	d, err := twoDirs(disk, clock)
 	if err != nil {
 		t.Fatal(err)

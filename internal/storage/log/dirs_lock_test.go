@@ -68,7 +68,9 @@ func TestOpenRefusesAnotherClusterAndUnlocks(t *testing.T) {
 
 func TestBadDiskAtTheStartIsOffline(t *testing.T) {
 	for name, breakIt := range map[string]func(f *dirsFixture){
-		"damaged meta.properties": func(f *dirsFixture) { f.must(vfs.WriteFile(f.disk, "/b/meta.properties", []byte("\x00\x00"), true)) },
+		"damaged meta.properties": func(f *dirsFixture) {
+			f.must(vfs.WriteFile(f.disk, "/b/meta.properties", []byte("\x00\x00"), vfs.Synced))
+		},
 		"read-only": func(f *dirsFixture) {
 			f.o.FS = &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, name string) error {
 				if op.Changes() && strings.HasPrefix(name, "/b") {

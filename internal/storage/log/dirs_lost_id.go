@@ -55,7 +55,7 @@ func (d *Dirs) restoreLostID(b brokenLog) error {
 		return fmt.Errorf("%w: %s: %w; %s", ErrCorrupt, file, errIDInDoubt, lostIDAdvice(noted.id))
 	}
 	d.slog.Info("restoring the topic id that a log has lost in a power failure", "dir", b.path, "topic_id", formatID(noted.id))
-	return vfs.ReplaceFile(d.fs, file, encodePartitionMetadata(noted.id), true)
+	return vfs.ReplaceFile(d.fs, file, encodePartitionMetadata(noted.id), vfs.Synced)
 }
 
 // timeOfIDFile returns when a partition.metadata was written. If the power failure or the operator has removed the file, the birth of its

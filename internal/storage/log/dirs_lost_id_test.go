@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 func TestAPowerFailureLeavesNoRecordsWithoutTheirTopicID(t *testing.T) {
@@ -72,7 +73,7 @@ func (f *dirsFixture) wantIDAfterPowerFailure(want [16]byte) {
 // newFixtureWithDiskClock gives files the time that the test sets.
 func newFixtureWithDiskClock(t *testing.T, now *time.Time) *dirsFixture {
 	f := newSteppedFixture(t)
-	f.disk = vfs.NewMem(func() time.Time { return *now })
+	f.disk = vfstest.NewMem(func() time.Time { return *now })
 	f.o.FS = f.disk
 	return f
 }
@@ -165,7 +166,7 @@ func TestACopyWithoutItsIDDoesNotReplaceTheLogOfALaterTopic(t *testing.T) {
 	f := copyAfterPowerFailure(t, "/a", time.Hour)
 	later := [16]byte{99}
 	f.copyTree("/a/t-0", "/b/t-0")
-	f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+partitionMetadataFile, encodePartitionMetadata(later), true))
+	f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+partitionMetadataFile, encodePartitionMetadata(later), vfs.Synced))
 	d := f.open()
 	defer f.close(d)
 	f.wantServed(d, later)
@@ -177,7 +178,7 @@ func TestNoEmptyLogReplacesACopyWhoseIDIsInDoubt(t *testing.T) {
 		for _, sole := range []bool{false, true} {
 			f := copyAfterPowerFailure(t, "/a", time.Hour)
 			f.copyTree("/a/t-0", "/b/t-0")
-			f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+file, content, true))
+			f.must(vfs.ReplaceFile(f.disk, "/b/t-0/"+file, content, vfs.Synced))
 			d := f.open()
 			expectError(t, d.Select(Placement{Name: topicT, TopicID: [16]byte{99}, Sole: sole}), errIDInDoubt)
 			f.close(d)
@@ -188,7 +189,7 @@ func TestNoEmptyLogReplacesACopyWhoseIDIsInDoubt(t *testing.T) {
 
 func TestALogThatCouldNotBeSetAsideStaysInDoubt(t *testing.T) {
 	f := copyAfterPowerFailure(t, "/a", time.Hour)
-	f.must(vfs.ReplaceFile(f.disk, "/a/"+recoveryPointCheckpointFile, []byte("0\n1\nmissing 0 1\n"), true))
+	f.must(vfs.ReplaceFile(f.disk, "/a/"+recoveryPointCheckpointFile, []byte("0\n1\nmissing 0 1\n"), vfs.Synced))
 	hook := f.refusing()
 	d := f.open()
 	*hook = func(op vfs.Op, name string) error {
@@ -212,7 +213,7 @@ func TestALogInDoubtComesBackAsItsNoteSays(t *testing.T) {
 	if len(list) != 1 || !strings.Contains(list[0].LostID, formatID(idOfT)) {
 		t.Fatalf("set aside are %+v, want one log whose note has the id", list)
 	}
-	f.must(vfs.WriteFile(f.disk, "/a/"+list[0].Name+"/"+partitionMetadataFile, encodePartitionMetadata(idOfT), true))
+	f.must(vfs.WriteFile(f.disk, "/a/"+list[0].Name+"/"+partitionMetadataFile, encodePartitionMetadata(idOfT), vfs.Synced))
 	d = f.open()
 	defer f.close(d)
 	f.must(d.Restore(topicT, idOfT))
@@ -251,7 +252,7 @@ func TestAnIDIsRestoredAfterAFailedSyncWithoutAReboot(t *testing.T) {
 	f.committed(d, "/a", 0, "a")
 	d.notePagesLost(d.dirs[0])
 	f.disk.Kill()
-	f.must(vfs.WriteFile(f.disk, "/a/t-0/"+partitionMetadataFile, nil, false))
+	f.must(vfs.WriteFile(f.disk, "/a/t-0/"+partitionMetadataFile, nil, vfs.Unsynced))
 	d = f.open()
 	defer f.close(d)
 	f.wantServed(d, idOfT)
@@ -309,7 +310,7 @@ func TestALogOfAnOlderReleaseDoesNotGetTheIDOfADeletedTopic(t *testing.T) {
 				f.powerFails()
 				if story != "written again" {
 					f.wantInDoubt()
-					f.must(vfs.WriteFile(f.disk, "/a/t-0/"+partitionMetadataFile, encodePartitionMetadata(id), true)) // as the error says
+					f.must(vfs.WriteFile(f.disk, "/a/t-0/"+partitionMetadataFile, encodePartitionMetadata(id), vfs.Synced)) // as the error says
 				}
 				d = f.open()
 				defer f.close(d)

@@ -155,7 +155,7 @@ func (d *Dirs) RememberMissingDir() {
 		if dir.offline() != nil {
 			continue
 		}
-		if err := vfs.ReplaceFile(d.fs, path, nil, true); err != nil {
+		if err := vfs.ReplaceFile(d.fs, path, nil, vfs.Synced); err != nil {
 			d.slog.Warn("cannot write a file; the next start may not know that a log directory is missing", "file", path, "error", err)
 		}
 	}
@@ -192,7 +192,7 @@ func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
 		return nil
 	}
 	d.notOpen.dirMissing.Store(true)
-	return vfs.WriteFile(d.fs, path, nil, false)
+	return vfs.WriteFile(d.fs, path, nil, vfs.Unsynced)
 }
 
 // HasDir reports whether this node has a log directory with an id, online or not.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // This file has what the tests of an operator's mistakes share.
@@ -62,7 +63,7 @@ func (f *dirsFixture) copyTree(from, to string) {
 		}
 		b, err := readFile(f.disk, filepath.Join(from, e.Name()))
 		f.must(err)
-		f.must(vfs.ReplaceFile(f.disk, filepath.Join(to, e.Name()), b, true))
+		f.must(vfs.ReplaceFile(f.disk, filepath.Join(to, e.Name()), b, vfs.Synced))
 	}
 }
 
@@ -154,7 +155,7 @@ func atEveryStep(t *testing.T, do func(f *dirsFixture, arm func()) (check func(c
 		}}
 		check := do(f, func() { left = n })
 		disk := f.disk
-		for _, f.disk = range []*vfs.Mem{disk.Crash(nil), disk} {
+		for _, f.disk = range []*vfstest.Mem{disk.Crash(nil), disk} {
 			f.disk.Kill()
 			f.o.FS = f.disk
 			check(complete)

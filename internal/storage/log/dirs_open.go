@@ -158,7 +158,7 @@ func (d *Dirs) prepareDir(dir *logDir, o OpenOptions) error {
 	dir.unconfirmed = exists(d.fs, filepath.Join(dir.path, unconfirmedFile))
 	cleaner := filepath.Join(dir.path, cleanerCheckpointFile)
 	if !exists(d.fs, cleaner) {
-		if err := vfs.WriteFile(d.fs, cleaner, nil, false); err != nil {
+		if err := vfs.WriteFile(d.fs, cleaner, nil, vfs.Unsynced); err != nil {
 			return err
 		}
 	}
@@ -192,5 +192,5 @@ func (d *Dirs) format(dir *logDir, ids map[string][16]byte) error {
 	} else if *dir.meta == want {
 		return nil
 	}
-	return vfs.ReplaceFile(d.fs, MetaPropertiesPath(dir.path), want.encode(d.o.Clock()), true)
+	return vfs.ReplaceFile(d.fs, MetaPropertiesPath(dir.path), want.encode(d.o.Clock()), vfs.Synced)
 }

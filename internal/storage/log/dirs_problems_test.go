@@ -167,7 +167,7 @@ func TestFileOfDamagedSegmentsIsOnlyAHint(t *testing.T) {
 	for _, text := range []string{"", "0\n10\n", "5\n-3\n99999999999999999999999\n\x00"} {
 		withTroubledDirs(t, nil, func(x *troubledDirs) {
 			x.addSegment(x.log(), time.Now())
-			x.restart(func() { x.must(vfs.WriteFile(x.disk, "/a/t-0/"+damagedFile, []byte(text), false)) })
+			x.restart(func() { x.must(vfs.WriteFile(x.disk, "/a/t-0/"+damagedFile, []byte(text), vfs.Unsynced)) })
 			x.want()
 			if got, err := values(x.log(), 0); len(got) != 10 || err != nil || exists(x.disk, "/a/t-0/"+damagedFile) {
 				x.t.Errorf("with %q the log has %d records, %v; want 10, and the file removed", text, len(got), err)

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/protocol/record"
 )
@@ -185,12 +186,12 @@ func (d *Dirs) Exhausted() [][16]byte {
 
 // spaceCheck returns the Options.Room of a log. That checks the disk again after enough bytes were written.
 func (d *Dirs) spaceCheck(dir *logDir, topic string) func(bytes int, origin Origin) error {
-	if strings.HasPrefix(topic, "__cluster_metadata") || logreport.FreesSpace(topic) {
+	if strings.HasPrefix(topic, ident.MetadataTopic) || logreport.FreesSpace(topic) {
 		return nil
 	}
 	usesReserve := logreport.UsesReserve(topic)
 	usedUp := &dir.lastPart
-	if topic == "__transaction_state" {
+	if topic == ident.TransactionsTopic {
 		usedUp = &dir.lastHalf
 	}
 	return func(bytes int, origin Origin) error {

@@ -60,7 +60,7 @@ func TestStrayLogOfApacheKafkaComesBack(t *testing.T) {
 	f.must(err)
 	f.must(fsys.Rename(dir+"/golden-0", dir+"/golden-0.0123456789abcdef0123456789abcdef-stray"))
 	for kind := range checkpointKind(checkpointKinds) {
-		f.must(vfs.WriteFile(fsys, dir+"/"+kind.file(), nil, false))
+		f.must(vfs.WriteFile(fsys, dir+"/"+kind.file(), nil, vfs.Unsynced))
 	}
 	d := f.open()
 	defer f.close(d)

@@ -13,17 +13,18 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
 type dirsFixture struct {
 	t    *testing.T
-	disk *vfs.Mem
+	disk *vfstest.Mem
 	o    DirsOptions
 }
 
 func newDirsFixture(t *testing.T) *dirsFixture {
-	disk := vfs.NewMem(nil)
+	disk := vfstest.NewMem(nil)
 	return &dirsFixture{t, disk, DirsOptions{Paths: []string{"/a", "/b"}, ClusterID: "cluster-1", NodeID: 4, FS: disk, Logger: slog.New(slog.DiscardHandler)}}
 }
 

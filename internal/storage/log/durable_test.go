@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 )
 
@@ -11,7 +12,7 @@ import (
 
 // A directory that was formatted still has its cluster, node and id after a power failure.
 func TestFormatSurvivesPowerFailure(t *testing.T) {
-	disk := vfs.NewMem(nil)
+	disk := vfstest.NewMem(nil)
 	want := MetaProperties{Version: 1, ClusterID: "cluster-1", NodeID: 4, DirectoryID: [16]byte{1, 2, 3}}
 	if err := FormatAs(disk, "/var/data", want.ClusterID, want.NodeID, want.DirectoryID); err != nil {
 		t.Fatal(err)
@@ -45,9 +46,9 @@ func TestDeletionSurvivesPowerFailure(t *testing.T) {
 func TestRepairSurvivesPowerFailure(t *testing.T) {
 	const batches = 10
 	whole := damagedLog(t, batches, func(vfs.FS, string) {})
-	var disk *vfs.Mem
+	var disk *vfstest.Mem
 	l := damagedLog(t, batches, func(fsys vfs.FS, dir string) {
-		disk = fsys.(*vfs.Mem)
+		disk = fsys.(*vfstest.Mem)
 		flip(t, disk, segmentPath(dir, 0, logSuffix), record.HeaderSize+5, 0)
 		if err := syncFile(disk, segmentPath(dir, 0, logSuffix)); err != nil {
 			t.Fatal(err)

@@ -92,9 +92,9 @@ func (c *epochs) write(list []epochEntry) error {
 // in a power failure, and a kill leaves the file whole or empty, which means no entries.
 func (c *epochs) writeFile(content []byte) error {
 	if len(c.saved) > 0 || len(content) > sectorBytes || !syncsLater(c.fs) {
-		return vfs.ReplaceFile(c.fs, c.path, content, true)
+		return vfs.ReplaceFile(c.fs, c.path, content, vfs.Synced)
 	}
-	return vfs.WriteFile(c.fs, c.path, content, true)
+	return vfs.WriteFile(c.fs, c.path, content, vfs.Synced)
 }
 
 // needsSave reports whether the file lacks an entry for records below the log's end. An entry at the end itself, of an epoch

@@ -58,6 +58,6 @@ func (d *Dirs) countOverdueEpochs(dir *logDir, change int) {
 		_ = d.fs.SyncDir(dir.path) // after an error a start may report a false hole, which deletes nothing
 	case o.logs == 0 && o.withdrawn:
 		o.withdrawn = false
-		_ = vfs.WriteFile(d.fs, path, nil, false) // after an error the next start only knows less
+		_ = vfs.WriteFile(d.fs, path, nil, vfs.Unsynced) // after an error the next start only knows less
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // TestErrorsThatPass has each access to the disk of a log's life fail in turn, once, with an error that passes, and with it those
@@ -27,7 +28,7 @@ func TestErrorsThatPass(t *testing.T) {
 			for at, more := 0, true; more; at++ {
 				count, h := 0, passingLife{t: t}
 				var where string
-				h.fs = &vfs.Fault{FS: vfs.NewMem(nil), Hook: func(op vfs.Op, name string) error {
+				h.fs = &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
 					if !h.serving || !c.hits(op) {
 						return nil
 					}
@@ -174,7 +175,7 @@ func (h *passingLife) run() {
 
 // TestStartOnFullDisk starts on a file system that needs room to write over a file, and has none when the logs are recovered.
 func TestStartOnFullDisk(t *testing.T) {
-	h := passingLife{t: t, fs: &vfs.Fault{FS: vfs.NewMem(nil), Hook: func(op vfs.Op, name string) error {
+	h := passingLife{t: t, fs: &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
 		if op == vfs.OpWrite && strings.HasSuffix(name, ".lock") {
 			return syscall.ENOSPC
 		}

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
@@ -23,7 +24,7 @@ func (f *fixture) faulty() *vfs.Fault {
 // there is space again.
 func TestFullDisk(t *testing.T) {
 	f := newFixture(t)
-	disk := f.fs.(*vfs.Mem)
+	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.RetentionMs = -1
 	f.opts.Config.SegmentBytes = 5 * len(batch("0"))
 	l := f.open()
@@ -142,7 +143,7 @@ func TestGroupCommit(t *testing.T) {
 // TestFlushBeforeAcknowledge crashes after each acknowledged append, rolls included.
 func TestFlushBeforeAcknowledge(t *testing.T) {
 	f := newFixture(t)
-	disk := f.fs.(*vfs.Mem)
+	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
 	f.opts.Config.SegmentBytes = 3 * len(batch("0"))
 	l := f.open()

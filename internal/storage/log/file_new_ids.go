@@ -119,7 +119,7 @@ func (n *newIDs) prune(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	if err := vfs.ReplaceFile(fsys, filepath.Join(dir, newIDsFile), lines, true); err != nil {
+	if err := vfs.ReplaceFile(fsys, filepath.Join(dir, newIDsFile), lines, vfs.Synced); err != nil {
 		return err
 	}
 	n.size = int64(len(lines))

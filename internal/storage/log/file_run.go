@@ -118,7 +118,7 @@ func (f *runFile) begin(fsys vfs.FS, dir string, r runRecord) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.fs, f.path, f.size = fsys, filepath.Join(dir, runFileName), int64(len(b))
-	if err := vfs.ReplaceFile(fsys, f.path, b, false); err != nil {
+	if err := vfs.ReplaceFile(fsys, f.path, b, vfs.Unsynced); err != nil {
 		f.discard()
 	}
 }

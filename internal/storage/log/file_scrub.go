@@ -34,7 +34,7 @@ func (d *Dirs) readScrubPosition() (newest scrubPosition) {
 func (d *Dirs) writeScrubPosition(p scrubPosition) {
 	b, _ := json.Marshal(p) // numbers and a text
 	for _, dir := range d.dirs {
-		dir.withScrubFile(func(path string) { _ = vfs.ReplaceFile(d.fs, path, b, false) })
+		dir.withScrubFile(func(path string) { _ = vfs.ReplaceFile(d.fs, path, b, vfs.Unsynced) })
 	}
 }
 

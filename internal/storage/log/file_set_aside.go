@@ -37,7 +37,7 @@ func (n asideNote) write(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	return vfs.ReplaceFile(fsys, filepath.Join(dir, setAsideFile), append(b, '\n'), true)
+	return vfs.ReplaceFile(fsys, filepath.Join(dir, setAsideFile), append(b, '\n'), vfs.Synced)
 }
 
 // readAsideNote reads the note of a directory named -stray. Without one the directory is a stray log. With a damaged one it

@@ -3,6 +3,8 @@ package log
 import (
 	"runtime"
 	"time"
+
+	"gregor/internal/base/wake"
 )
 
 // gathering lets more appends share a flush. Clients that wait for an answer send their next requests together, right after a
@@ -29,7 +31,7 @@ const gatherLimit = time.Millisecond
 func (g *gathering) arrive() {
 	g.arrived++
 	if g.arrived == g.wanted {
-		wakeUp(g.enough)
+		wake.Up(g.enough)
 	}
 }
 

@@ -3,14 +3,14 @@ package log
 import (
 	"testing"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // What a process that was killed had written and not flushed is read again after its restart, and acknowledged to a
 // producer that repeats it. With flush.messages=1 it must then survive the loss of power, too.
 func TestFlushRecovered(t *testing.T) {
 	f := newFixture(t)
-	mem := f.fs.(*vfs.Mem)
+	mem := f.fs.(*vfstest.Mem)
 	f.append(f.open(), batch("a"))
 	for _, dir := range []string{"/", "/data", "/data/t-0"} {
 		if err := mem.SyncDir(dir); err != nil {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
@@ -15,7 +16,7 @@ func TestFlushDoesNotPassASegmentThatRetentionIsRemoving(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		f.opts.Config.RetentionBytes = 0
-		mem := f.fs.(*vfs.Mem)
+		mem := f.fs.(*vfstest.Mem)
 		disk := f.faulty()
 		l := f.rolled(2)
 		l.SetHighWatermark(2)
@@ -32,7 +33,7 @@ func TestFlushDoesNotPassASegmentThatRetentionIsRemoving(t *testing.T) {
 			}
 		}()
 		synctest.Wait()
-		var crashed []*vfs.Mem
+		var crashed []*vfstest.Mem
 		go func() {
 			if err := l.Flush(4); err != nil {
 				t.Error(err)

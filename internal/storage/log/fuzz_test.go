@@ -183,7 +183,7 @@ func FuzzSegment(f *testing.F) {
 		if err := fx.fs.MkdirAll("/data/t-0"); err != nil {
 			t.Fatal(err)
 		}
-		if err := vfs.WriteFile(fx.fs, "/data/t-0/00000000000000000000.log", b, true); err != nil {
+		if err := vfs.WriteFile(fx.fs, "/data/t-0/00000000000000000000.log", b, vfs.Synced); err != nil {
 			t.Fatal(err)
 		}
 		l, err := Open(fx.opts)

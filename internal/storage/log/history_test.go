@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
@@ -19,7 +20,7 @@ type history struct {
 	t     *testing.T
 	rnd   *rand.Rand
 	clock *testClock
-	disk  *vfs.Mem
+	disk  *vfstest.Mem
 	cfg   Config
 	gaps  bool
 
@@ -39,7 +40,7 @@ type history struct {
 
 func newHistory(t *testing.T, seed uint64) *history {
 	h := &history{t: t, rnd: rand.New(rand.NewPCG(seed, 5)), clock: &testClock{testEpochMs}, cfg: *DefaultConfig()}
-	h.disk = vfs.NewMem(h.clock.now)
+	h.disk = vfstest.NewMem(h.clock.now)
 	h.cfg.SegmentBytes, h.cfg.RetentionMs = 300+h.rnd.IntN(500), -1
 	h.cfg.IndexIntervalBytes = 1 + h.rnd.IntN(2)*4000
 	h.gaps = h.rnd.IntN(2) == 0

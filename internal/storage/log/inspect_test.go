@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 )
 
@@ -21,7 +22,7 @@ func TestInspectFindsTheHighestEpochAndProducerID(t *testing.T) {
 		"after it":        {7, 900, 901},
 		"forged":          {7, math.MaxInt64 - 1, 8},
 	} {
-		disk := vfs.NewMem(nil)
+		disk := vfstest.NewMem(nil)
 		if err := disk.MkdirAll("/t-0"); err != nil {
 			t.Fatal(err)
 		}
@@ -33,7 +34,7 @@ func TestInspectFindsTheHighestEpochAndProducerID(t *testing.T) {
 			"/t-0/" + epochCheckpointFile:          encodeEpochCheckpoint([]epochEntry{{2, 5}}),
 			"/t-0/" + partitionMetadataFile:        encodePartitionMetadata([16]byte{1}),
 		} {
-			if err := vfs.WriteFile(disk, file, content, false); err != nil {
+			if err := vfs.WriteFile(disk, file, content, vfs.Unsynced); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -148,7 +148,7 @@ func (l *Log) AssignTopicID(id [16]byte) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, partitionMetadataFile), encodePartitionMetadata(id), true)
+	err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, partitionMetadataFile), encodePartitionMetadata(id), vfs.Synced)
 	if err != nil {
 		return l.writeFailed(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 )
 
@@ -29,7 +30,7 @@ type fixture struct {
 
 func newFixture(t testing.TB) *fixture {
 	clock := &testClock{testEpochMs}
-	fsys := vfs.NewMem(clock.now)
+	fsys := vfstest.NewMem(clock.now)
 	return &fixture{t: t, fs: fsys, clock: clock, opts: Options{Dir: "/data/t-0", Topic: "t", Config: DefaultConfig(), Clock: clock.now, FS: fsys}}
 }
 

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"testing"
 
-	"pgregory.net/rapid"
-
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
+	"gregor/test/kit"
+
+	"pgregory.net/rapid"
 )
 
 // modelRecord is what the naive log keeps.
@@ -53,8 +54,8 @@ func TestModel(t *testing.T) {
 				}
 			},
 			"new epoch":  func(*rapid.T) { m.epoch++ },
-			"roll":       func(rt *rapid.T) { must(rt, l.Roll()) },
-			"flush":      func(rt *rapid.T) { must(rt, l.Flush(l.EndOffset())) },
+			"roll":       func(rt *rapid.T) { kit.Must(rt, l.Roll()) },
+			"flush":      func(rt *rapid.T) { kit.Must(rt, l.Flush(l.EndOffset())) },
 			"sweep":      func(*rapid.T) { l.Sweep(); l.Sweep() },
 			"replicated": func(*rapid.T) { l.SetHighWatermark(l.EndOffset()) },
 			"delete records": func(rt *rapid.T) {
@@ -69,7 +70,7 @@ func TestModel(t *testing.T) {
 			},
 			"truncate": func(rt *rapid.T) {
 				to := rapid.Int64Range(m.start, m.end).Draw(rt, "to")
-				must(rt, l.TruncateTo(to))
+				kit.Must(rt, l.TruncateTo(to))
 				// The batch that holds the offset goes as a whole.
 				m.end = l.EndOffset()
 				if m.end > to || m.end < to-4 {
@@ -81,7 +82,7 @@ func TestModel(t *testing.T) {
 				m.start = min(m.start, m.end)
 			},
 			"restart": func(rt *rapid.T) {
-				must(rt, l.Close())
+				kit.Must(rt, l.Close())
 				f.opts.CleanShutdown, f.opts.RecoveryPoint, f.opts.LogStartOffset, f.opts.HighWatermark = true, l.RecoveryPoint(), l.StartOffset(), l.HighWatermark()
 				l = f.open()
 			},
@@ -91,8 +92,8 @@ func TestModel(t *testing.T) {
 				l = f.open()
 			},
 			"power failure": func(rt *rapid.T) {
-				must(rt, l.Flush(l.EndOffset()))
-				f.fs = f.fs.(*vfs.Mem).Crash(nil)
+				kit.Must(rt, l.Flush(l.EndOffset()))
+				f.fs = f.fs.(*vfstest.Mem).Crash(nil)
 				f.opts.FS, f.opts.CleanShutdown, f.opts.SameBoot = f.fs, false, false
 				f.opts.RecoveryPoint, f.opts.LogStartOffset, f.opts.HighWatermark = l.RecoveryPoint(), l.StartOffset(), l.HighWatermark()
 				l = f.open()
@@ -100,13 +101,6 @@ func TestModel(t *testing.T) {
 			"": func(rt *rapid.T) { compare(rt, l, m) },
 		})
 	})
-}
-
-func must(rt *rapid.T, err error) {
-	rt.Helper()
-	if err != nil {
-		rt.Fatal(err)
-	}
 }
 
 func compare(rt *rapid.T, l *Log, m *model) {

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
@@ -18,7 +19,7 @@ import (
 func TestIdleFilesAreClosed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const n, limit = 50, 20
-		fsys := vfs.NewMem(nil)
+		fsys := vfstest.NewMem(nil)
 		d, err := OpenDirs(DirsOptions{Paths: []string{"/d"}, FS: fsys, NodeID: 1, MaxOpenFiles: limit, Clock: (&testClock{testEpochMs}).now})
 		if err != nil {
 			t.Fatal(err)
@@ -76,7 +77,7 @@ func TestIdleFilesAreClosed(t *testing.T) {
 // Want of descriptors is no failure of the disk: the append is refused, and a later one goes through.
 func TestNoDescriptorLeft(t *testing.T) {
 	var short atomic.Bool
-	fsys := &vfs.Fault{FS: vfs.NewMem(nil), Hook: func(op vfs.Op, name string) error {
+	fsys := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
 		if short.Load() && (op == vfs.OpOpen || op == vfs.OpCreate) && strings.HasSuffix(name, logSuffix) {
 			return syscall.EMFILE
 		}
@@ -113,7 +114,7 @@ func TestNoDescriptorLeft(t *testing.T) {
 // What is not written to costs the disk no sync: a thousand partitions are made, led and closed without one.
 func TestEmptyLogsAreNotSynced(t *testing.T) {
 	var syncs atomic.Int64
-	fsys := &vfs.Fault{FS: vfs.NewMem(nil), Hook: func(op vfs.Op, name string) error {
+	fsys := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: func(op vfs.Op, name string) error {
 		if (op == vfs.OpSync || op == vfs.OpSyncDir) && strings.Contains(name, "/t-") {
 			syncs.Add(1)
 		}

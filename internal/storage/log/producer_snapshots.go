@@ -27,7 +27,7 @@ func (l *Log) takeSnapshot(offset int64) error {
 	if !final {
 		path += vfs.TmpSuffix
 	}
-	if err := vfs.WriteFile(l.fs, path, encodeSnapshot(l.producers.snapshot()), false); err != nil {
+	if err := vfs.WriteFile(l.fs, path, encodeSnapshot(l.producers.snapshot()), vfs.Unsynced); err != nil {
 		removeFile(l.fs, path)
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // A snapshot gets its name when the records below it are on disk, not before: recovery relies on it.
@@ -41,7 +42,7 @@ func TestSnapshotComesAfterItsRecords(t *testing.T) {
 	if err := l.TruncateTo(0); err != nil {
 		t.Fatal(err)
 	}
-	if exists(f.fs.(*vfs.Fault).FS.(*vfs.Mem).Crash(nil), path) {
+	if exists(f.fs.(*vfs.Fault).FS.(*vfstest.Mem).Crash(nil), path) {
 		t.Error("a power failure after a truncation brings a snapshot back")
 	}
 }

@@ -92,7 +92,7 @@ func TestProducersSurvive(t *testing.T) {
 				}
 			}
 			if c.damage {
-				if err := vfs.WriteFile(f.fs, "/data/t-0/00000000000000000005.snapshot", []byte("nonsense and more"), true); err != nil {
+				if err := vfs.WriteFile(f.fs, "/data/t-0/00000000000000000005.snapshot", []byte("nonsense and more"), vfs.Synced); err != nil {
 					t.Fatal(err)
 				}
 			}

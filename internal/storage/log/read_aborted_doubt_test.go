@@ -49,7 +49,7 @@ func TestRecoveryDoesNotBelieveEmptySnapshotsOfApacheKafka(t *testing.T) {
 	x.end(1, false)
 	x.restart(true)
 	for _, offset := range x.l.snapshots {
-		x.check(vfs.WriteFile(x.fs, segmentPath(x.opts.Dir, offset, snapshotSuffix), encodeSnapshot(nil), false))
+		x.check(vfs.WriteFile(x.fs, segmentPath(x.opts.Dir, offset, snapshotSuffix), encodeSnapshot(nil), vfs.Unsynced))
 	}
 	x.restart(false, txnChecksumFile)
 	if got := x.l.LastStableOffset(); got != 1 {
@@ -72,7 +72,7 @@ func TestChecksumOfAnotherSegmentOfTheSameSizeHidesNoAbort(t *testing.T) {
 	x.check(x.l.TruncateTo(1))
 	x.end(1, false)
 	x.restart(true)
-	x.check(vfs.WriteFile(x.fs, path, stale, false))
+	x.check(vfs.WriteFile(x.fs, path, stale, vfs.Unsynced))
 	x.restart(true, txnIndexSuffix)
 	x.expectCommitted()
 }

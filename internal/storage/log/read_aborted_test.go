@@ -272,7 +272,7 @@ func TestEmptySnapshotsOfApacheKafkaHideNoAbort(t *testing.T) {
 	x.end(2, false)
 	x.restart(true)
 	for _, offset := range x.l.snapshots {
-		x.check(vfs.WriteFile(x.fs, segmentPath(x.opts.Dir, offset, snapshotSuffix), encodeSnapshot(nil), false))
+		x.check(vfs.WriteFile(x.fs, segmentPath(x.opts.Dir, offset, snapshotSuffix), encodeSnapshot(nil), vfs.Unsynced))
 	}
 	x.restart(true, txnChecksumFile)
 	x.expectCommitted()

@@ -396,7 +396,7 @@ func (r *recovery) save(size int64) error {
 		for _, t := range r.txns {
 			b = t.AppendTo(b)
 		}
-		if err := vfs.WriteFile(l.fs, path, b, false); err != nil {
+		if err := vfs.WriteFile(l.fs, path, b, vfs.Unsynced); err != nil {
 			return err
 		}
 	}

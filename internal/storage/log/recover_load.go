@@ -96,7 +96,7 @@ func (l *Log) create() error {
 	l.flush.neverFlushed.Store(true)
 	l.id = l.o.TopicID
 	if l.id != [16]byte{} {
-		if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, partitionMetadataFile), encodePartitionMetadata(l.id), false); err != nil {
+		if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, partitionMetadataFile), encodePartitionMetadata(l.id), vfs.Unsynced); err != nil {
 			return err
 		}
 	}
@@ -125,7 +125,7 @@ func (l *Log) loadTopicID() error {
 		if l.id == zero {
 			return nil
 		}
-		return vfs.ReplaceFile(l.fs, path, encodePartitionMetadata(l.id), true)
+		return vfs.ReplaceFile(l.fs, path, encodePartitionMetadata(l.id), vfs.Synced)
 	case err != nil:
 		return err
 	case derr != nil:

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
@@ -37,7 +38,7 @@ func TestGapsStayAfterAPowerFailure(t *testing.T) {
 	if err := l.Flush(l.EndOffset()); err != nil {
 		t.Fatal(err)
 	}
-	f.opts.FS = f.fs.(*vfs.Mem).Crash(nil)
+	f.opts.FS = f.fs.(*vfstest.Mem).Crash(nil)
 	f.expect(f.open(), 0, want...)
 }
 
@@ -61,7 +62,7 @@ func TestLostTailOfACompactedLog(t *testing.T) {
 func TestStartIsKilledAfterAPowerFailure(t *testing.T) {
 	clock := &testClock{testEpochMs}
 	for seed := range kit.Seeds(kit.Size(14, 40)) {
-		disk := vfs.NewMem(clock.now)
+		disk := vfstest.NewMem(clock.now)
 		d, err := crashDirs(disk, clock)
 		if err != nil {
 			t.Fatal(err)
@@ -80,8 +81,8 @@ func TestStartIsKilledAfterAPowerFailure(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		after := func() *vfs.Mem { return disk.Crash(rand.New(rand.NewPCG(seed, 7))) }
-		look := func(left *vfs.Mem) string {
+		after := func() *vfstest.Mem { return disk.Crash(rand.New(rand.NewPCG(seed, 7))) }
+		look := func(left *vfstest.Mem) string {
 			d, err := crashDirs(left, clock)
 			if err != nil {
 				t.Fatal(err)
@@ -152,7 +153,7 @@ func TestTornHead(t *testing.T) {
 // After a failed sync the system counts pages as clean that are not on disk. What the next start reads must not depend on them.
 func TestFailedSyncIsWrittenAgain(t *testing.T) {
 	clock := &testClock{testEpochMs}
-	disk := vfs.NewMem(clock.now)
+	disk := vfstest.NewMem(clock.now)
 	fail := false
 	d, err := crashDirs(&vfs.Fault{FS: disk, Hook: func(op vfs.Op, name string) error {
 		if fail && op == vfs.OpSync && strings.HasSuffix(name, logSuffix) {

@@ -72,7 +72,7 @@ func (l *Log) saveMissing(ranges []Hole) error {
 
 func (l *Log) writeHoleFile(had segmentList) error {
 	lists := map[string]segmentList{PartitionDirName(l.o.Topic, l.o.Partition): had}
-	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, holeFile), encodeSegmentLists(-1, lists), true)
+	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, holeFile), encodeSegmentLists(-1, lists), vfs.Synced)
 }
 
 func (l *Log) removeHoleFile() error {
@@ -207,7 +207,7 @@ func (d *Dirs) writeSegmentLists(dir *logDir, logs []placed, brokerEpoch int64) 
 		return
 	}
 	path := filepath.Join(dir.path, segmentListFile)
-	if err := vfs.ReplaceFile(d.fs, path, encodeSegmentLists(brokerEpoch, lists), true); err != nil {
+	if err := vfs.ReplaceFile(d.fs, path, encodeSegmentLists(brokerEpoch, lists), vfs.Synced); err != nil {
 		d.slog.Warn("cannot write a file; the next start may not notice removed segments", "file", path, "error", err)
 	}
 }
@@ -257,7 +257,7 @@ func (d *Dirs) keepListOfHole(path string, had segmentList) {
 	had.bases = slices.DeleteFunc(slices.Clone(had.bases), func(base int64) bool { return present[base] })
 	if len(present) > 0 && len(had.bases) > 0 {
 		lists := map[string]segmentList{filepath.Base(path): had}
-		_ = vfs.ReplaceFile(d.fs, filepath.Join(path, holeFile), encodeSegmentLists(-1, lists), true)
+		_ = vfs.ReplaceFile(d.fs, filepath.Join(path, holeFile), encodeSegmentLists(-1, lists), vfs.Synced)
 	}
 }
 
@@ -271,5 +271,5 @@ func (d *Dirs) leaveEmptyList(dir *logDir) {
 			return
 		}
 	}
-	_ = vfs.WriteFile(d.fs, filepath.Join(dir.path, segmentListFile), nil, false)
+	_ = vfs.WriteFile(d.fs, filepath.Join(dir.path, segmentListFile), nil, vfs.Unsynced)
 }

@@ -104,7 +104,7 @@ func TestOtherChangesAreNoHole(t *testing.T) {
 		},
 		"another program has compacted and stopped": func(f *dirsFixture) {
 			f.moveSegments("/a/t-0", "/away", 2)
-			f.must(vfs.WriteFile(f.disk, "/a/"+cleanShutdownFile, cleanShutdown{BrokerEpoch: 9}.encode(), true))
+			f.must(vfs.WriteFile(f.disk, "/a/"+cleanShutdownFile, cleanShutdown{BrokerEpoch: 9}.encode(), vfs.Synced))
 		},
 		"another program has deleted, compacted and crashed": func(f *dirsFixture) {
 			f.moveSegments("/a/t-0", "/away", 0, 4)
@@ -116,7 +116,7 @@ func TestOtherChangesAreNoHole(t *testing.T) {
 			f.must(cutFile(f.disk, segmentPath("/a/t-0", 2, logSuffix), int64(len(batch("c")))))
 		},
 		"a list that is cut short": func(f *dirsFixture) {
-			f.must(vfs.ReplaceFile(f.disk, "/a/"+segmentListFile, []byte("epoch 3\nlog t-0 1 0 2 3 4 6"), true))
+			f.must(vfs.ReplaceFile(f.disk, "/a/"+segmentListFile, []byte("epoch 3\nlog t-0 1 0 2 3 4 6"), vfs.Synced))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -153,7 +153,7 @@ func TestCompactionByAnotherProgramIsNoHoleAfterACrash(t *testing.T) {
 	f.disk.Kill()
 	records, err := readFile(f.disk, segmentPath("/a/t-0", 2, logSuffix))
 	f.must(err)
-	f.must(vfs.ReplaceFile(f.disk, segmentPath("/a/t-0", 2, logSuffix), records, true))
+	f.must(vfs.ReplaceFile(f.disk, segmentPath("/a/t-0", 2, logSuffix), records, vfs.Synced))
 	f.moveSegments("/a/t-0", "/away", 4)
 	f.openWithHole(Hole{})
 }

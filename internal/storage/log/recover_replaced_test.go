@@ -18,7 +18,7 @@ func (x *txnLog) copyTo(dir string) {
 	for _, e := range names {
 		b, err := readFile(x.fs, filepath.Join(x.opts.Dir, e.Name()))
 		x.check(err)
-		x.check(vfs.WriteFile(x.fs, filepath.Join(dir, e.Name()), b, true))
+		x.check(vfs.WriteFile(x.fs, filepath.Join(dir, e.Name()), b, vfs.Synced))
 	}
 }
 

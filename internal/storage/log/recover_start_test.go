@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
@@ -36,7 +36,7 @@ func TestDeletedUnflushedThenKillThenPower(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := l.EndOffset()
-		f.fs = f.fs.(*vfs.Mem).Crash(rand.New(rand.NewPCG(seed, 1)))
+		f.fs = f.fs.(*vfstest.Mem).Crash(rand.New(rand.NewPCG(seed, 1)))
 		f.opts.FS = f.fs
 		reopen(false)
 		if l.EndOffset() != want {

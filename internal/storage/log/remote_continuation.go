@@ -56,7 +56,7 @@ const olderCopyFile = "gregor-older-copy"
 
 // MarkOlderCopy notes in the directory of a closed log that a later copy of it has existed, whose records the remote tier may have.
 func MarkOlderCopy(fsys vfs.FS, dir string) error {
-	if err := vfs.WriteFile(fsys, filepath.Join(dir, olderCopyFile), nil, true); err != nil {
+	if err := vfs.WriteFile(fsys, filepath.Join(dir, olderCopyFile), nil, vfs.Synced); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)

@@ -150,7 +150,7 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []epochEntry) error {
 		return err
 	}
 	if state.Producers != nil {
-		err := vfs.ReplaceFile(l.fs, segmentPath(l.dir, state.End, snapshotSuffix), state.Producers, true)
+		err := vfs.ReplaceFile(l.fs, segmentPath(l.dir, state.End, snapshotSuffix), state.Producers, vfs.Synced)
 		if err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
@@ -12,7 +13,7 @@ import (
 // and one after the operation. done says which of the two it is.
 func afterEachStep(n *tieredNode, operation func(), check func(after *tieredNode, done bool)) {
 	random := rand.New(rand.NewPCG(1, 2))
-	var disks []*vfs.Mem
+	var disks []*vfstest.Mem
 	fail := func() {
 		disks = append(disks, n.disk.Crash(nil))
 		for range kit.Size(3, 40) {

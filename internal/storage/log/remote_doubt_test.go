@@ -12,8 +12,8 @@ func unawareNode(t *testing.T) (*tieredNode, []EpochStart) {
 	epochs := n.l.Epochs()
 	n.stop()
 	n.remove(tieredDir+"/"+remoteNoteFile, "/a/"+segmentListFile)
-	n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte("0\n1\nt 0 8\n"), true))
-	n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), true))
+	n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte("0\n1\nt 0 8\n"), vfs.Synced))
+	n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
 	n.start()
 	n.l.SetConfig(tieredConfig())
 	return n, epochs
@@ -64,7 +64,7 @@ func TestLogInThePlaceOfALostOneStaysInDoubt(t *testing.T) {
 func TestOverruledStartOutlastsRestarts(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(8)
 	n.stop()
-	n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), true))
+	n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
 	for restart, want := range []int64{8, 8, 0} {
 		n.start()
 		n.l.SetConfig(tieredConfig())

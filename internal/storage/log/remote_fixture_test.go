@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 const tieredDir = "/a/t-0"
@@ -18,7 +19,7 @@ const tieredDir = "/a/t-0"
 type tieredNode struct {
 	t     *testing.T
 	clock *testClock
-	disk  *vfs.Mem
+	disk  *vfstest.Mem
 	hook  func(op vfs.Op, name string) error // nil: no fault
 	plain bool                               // the broker has no tiered storage
 	d     *Dirs
@@ -42,7 +43,7 @@ func settingsLost(cfg *Config) { cfg.Tiering = Tiering{} }
 
 func newTieredNode(t *testing.T) *tieredNode {
 	clock := &testClock{testEpochMs}
-	n := &tieredNode{t: t, clock: clock, disk: vfs.NewMem(clock.now)}
+	n := &tieredNode{t: t, clock: clock, disk: vfstest.NewMem(clock.now)}
 	n.start()
 	l, err := n.d.Create("t", [16]byte{1}, 0, n.d.dirs[0].id, tieredConfig())
 	n.must(err)
@@ -81,7 +82,7 @@ func (n *tieredNode) stop() {
 }
 
 // losePower continues with what a disk has kept.
-func (n *tieredNode) losePower(disk *vfs.Mem) {
+func (n *tieredNode) losePower(disk *vfstest.Mem) {
 	n.disk = disk
 	n.hook = nil
 }

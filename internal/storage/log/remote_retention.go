@@ -149,7 +149,7 @@ func (l *Log) secureSnapshot(list []*segment, end int64) error {
 	if err != nil {
 		return err
 	}
-	if err := vfs.ReplaceFile(l.fs, segmentPath(l.dir, end, snapshotSuffix), b, true); err != nil {
+	if err := vfs.ReplaceFile(l.fs, segmentPath(l.dir, end, snapshotSuffix), b, vfs.Synced); err != nil {
 		return err
 	}
 	l.mu.Lock()

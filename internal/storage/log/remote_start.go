@@ -184,7 +184,7 @@ func (l *Log) writeRemoteNote(start, base int64) error {
 	if bytes.Equal(b, l.remote.noted) {
 		return nil
 	}
-	if err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, remoteNoteFile), b, true); err != nil {
+	if err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, remoteNoteFile), b, vfs.Synced); err != nil {
 		return err
 	}
 	l.remote.noted = b

@@ -13,7 +13,7 @@ func TestRestartKeepsTheRemotePartWhateverFileIsLost(t *testing.T) {
 	const epochs = tieredDir + "/" + epochCheckpointFile
 	const note = tieredDir + "/" + remoteNoteFile
 	write := func(path, text string) func(*tieredNode) {
-		return func(n *tieredNode) { n.must(vfs.WriteFile(n.disk, path, []byte(text), true)) }
+		return func(n *tieredNode) { n.must(vfs.WriteFile(n.disk, path, []byte(text), vfs.Synced)) }
 	}
 	for name, mishap := range map[string]func(*tieredNode){
 		"none":                         func(*tieredNode) {},
@@ -287,8 +287,8 @@ func TestStartOfAnOlderVersionGivesUpNoRemoteRecords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := newTieredNode(t).fill().moveToRemote(8)
 			n.stop()
-			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte(checkpoint), true))
-			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), true))
+			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte(checkpoint), vfs.Synced))
+			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
 			n.start()
 			n.wantStarts(0, 8)
 			n.wantEpochs(filledEpochs)
@@ -314,8 +314,8 @@ func TestStartThatAnOlderVersionHasTakenFromItsLeaderGivesUpNoRemoteRecords(t *t
 			for base := c.before; base < c.after; base += 2 {
 				n.remove(segmentPath(tieredDir, base, logSuffix))
 			}
-			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte("0\n1\nt 0 8\n"), true))
-			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), true))
+			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte("0\n1\nt 0 8\n"), vfs.Synced))
+			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
 			for range 2 {
 				n.start()
 				n.l.SetConfig(tieredConfig())
@@ -354,7 +354,7 @@ func (n *tieredNode) keepNote() (putBack func()) {
 	path := tieredDir + "/" + remoteNoteFile
 	note, err := readFile(n.disk, path)
 	n.must(err)
-	return func() { n.must(vfs.WriteFile(n.disk, path, note, true)) }
+	return func() { n.must(vfs.WriteFile(n.disk, path, note, vfs.Synced)) }
 }
 
 func TestRemotePartThatKafkaHasDeletedStaysDeleted(t *testing.T) {

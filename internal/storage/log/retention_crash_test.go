@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
@@ -27,11 +28,11 @@ func (f *fixture) withDeletedRecords(synced, start int64) *Log {
 
 func TestPowerFailureDuringADeletionLeavesNoHole(t *testing.T) {
 	f := newFixture(t)
-	mem := f.fs.(*vfs.Mem)
+	mem := f.fs.(*vfstest.Mem)
 	disk := f.faulty()
 	l := f.withDeletedRecords(10, 8)
 	random := rand.New(rand.NewPCG(1, 2))
-	var crashed []*vfs.Mem
+	var crashed []*vfstest.Mem
 	disk.Hook = func(vfs.Op, string) error {
 		crashed = append(crashed, mem.Crash(random))
 		return nil
@@ -56,11 +57,11 @@ func TestPowerFailureDuringADeletionLeavesNoHole(t *testing.T) {
 
 func TestPowerFailureWhileALogIsEmptiedLeavesNoHole(t *testing.T) {
 	f := newFixture(t)
-	mem := f.fs.(*vfs.Mem)
+	mem := f.fs.(*vfstest.Mem)
 	disk := f.faulty()
 	l := f.withDeletedRecords(10, 0)
 	random := rand.New(rand.NewPCG(1, 2))
-	var crashed []*vfs.Mem
+	var crashed []*vfstest.Mem
 	disk.Hook = func(vfs.Op, string) error {
 		crashed = append(crashed, mem.Crash(random), mem.Crash(random))
 		return nil

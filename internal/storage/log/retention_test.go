@@ -115,7 +115,7 @@ func TestDeleteRecords(t *testing.T) {
 		t.Fatal(l.StartOffset(), l.EndOffset())
 	}
 	// The segments were removed by hand: the log goes on where it is known to have been.
-	if err := vfs.WriteFile(f.fs, "/data/t-0/"+epochCheckpointFile, encodeEpochCheckpoint([]epochEntry{{0, 20}}), true); err != nil {
+	if err := vfs.WriteFile(f.fs, "/data/t-0/"+epochCheckpointFile, encodeEpochCheckpoint([]epochEntry{{0, 20}}), vfs.Synced); err != nil {
 		t.Fatal(err)
 	}
 	l = f.open()

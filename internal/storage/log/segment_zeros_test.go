@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // sizes are of a segment's file, and of what is written in it.
@@ -68,12 +69,12 @@ func TestNoZerosAhead(t *testing.T) {
 // After a crash the zeros are cut off without a word.
 func TestZerosAfterACrash(t *testing.T) {
 	f := newFixture(t)
-	disk := f.fs.(*vfs.Mem)
+	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
 	l := f.open()
 	f.append(l, batch("a"))
 	f.append(l, batch("b"))
-	for what, left := range map[string]*vfs.Mem{"power failure": disk.Crash(nil), "killed": disk} {
+	for what, left := range map[string]*vfstest.Mem{"power failure": disk.Crash(nil), "killed": disk} {
 		said := &bytes.Buffer{}
 		after := &fixture{t: t, fs: left, clock: f.clock, opts: f.opts}
 		after.opts.FS, after.opts.Logger = left, slog.New(slog.NewTextHandler(said, nil))
@@ -95,7 +96,7 @@ func TestZerosAfterACrash(t *testing.T) {
 // damage of what was flushed.
 func TestZerosComeBack(t *testing.T) {
 	f := newFixture(t)
-	disk := f.fs.(*vfs.Mem)
+	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
 	l := f.open()
 	f.append(l, producerBatchOf(1, 0, 0, "a"))
@@ -131,7 +132,7 @@ func TestZerosComeBack(t *testing.T) {
 // A disk that has room for the records and not for zeros takes the records.
 func TestNoRoomForZeros(t *testing.T) {
 	f := newFixture(t)
-	disk := f.fs.(*vfs.Mem)
+	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
 	l := f.open()
 	disk.SetLimit(disk.Used() + 300)

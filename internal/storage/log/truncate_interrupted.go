@@ -57,7 +57,7 @@ func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 const settingAsideFile = "gregor-setting-aside"
 
 func (l *Log) markSettingAside() error {
-	if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, settingAsideFile), nil, false); err != nil {
+	if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, settingAsideFile), nil, vfs.Unsynced); err != nil {
 		return err
 	}
 	return l.fs.SyncDir(l.dir)

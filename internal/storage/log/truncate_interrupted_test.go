@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 func TestTruncationThatAKillInterruptsSurvivesAPowerFailure(t *testing.T) {
 	f := newFixture(t)
-	mem := f.fs.(*vfs.Mem)
+	mem := f.fs.(*vfstest.Mem)
 	disk := f.faulty()
 	l := f.rolled(1)
 	if err := l.Flush(2); err != nil {

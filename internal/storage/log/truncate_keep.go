@@ -116,7 +116,7 @@ func (a asideDir) create(note asideNote, whole []*segment) error {
 	if err := note.write(l.fs, a.path); err != nil || l.id == [16]byte{} {
 		return err
 	}
-	return vfs.ReplaceFile(l.fs, filepath.Join(a.path, partitionMetadataFile), encodePartitionMetadata(l.id), true)
+	return vfs.ReplaceFile(l.fs, filepath.Join(a.path, partitionMetadataFile), encodePartitionMetadata(l.id), vfs.Synced)
 }
 
 // copyBytes is how much copyFrom reads and writes at a time.

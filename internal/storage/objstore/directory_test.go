@@ -14,22 +14,16 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/test/kit"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func open(t *testing.T, fsys vfs.FS, root string) objstore.Store {
 	t.Helper()
 	store, err := objstore.OpenDirectory(fsys, root)
-	must(t, err)
+	kit.Must(t, err)
 	return store
 }
 
@@ -62,7 +56,7 @@ func TestADirectoryListsInTheOrderOfKeysAndNotOfNames(t *testing.T) {
 	store := open(t, vfs.OS{}, t.TempDir())
 	keys := []string{"a-b/x", "a.c", "a/x", "a0"}
 	for _, key := range keys {
-		must(t, put(t.Context(), store, key, ""))
+		kit.Must(t, put(t.Context(), store, key, ""))
 	}
 	wantKeys(t, store, "", keys...)
 }
@@ -83,22 +77,22 @@ func TestARootThatIsNotMountedIsNotTakenForAnEmptyStore(t *testing.T) {
 	}
 	wantRefused("does not exist")
 
-	must(t, os.Mkdir(root, 0o755))
-	must(t, put(t.Context(), store, "p/k", "v"))
-	must(t, os.Rename(root, root+".away"))
-	must(t, os.Mkdir(root, 0o755))
+	kit.Must(t, os.Mkdir(root, 0o755))
+	kit.Must(t, put(t.Context(), store, "p/k", "v"))
+	kit.Must(t, os.Rename(root, root+".away"))
+	kit.Must(t, os.Mkdir(root, 0o755))
 	wantRefused("no longer mounted")
 
-	must(t, os.Remove(root))
-	must(t, os.Rename(root+".away", root))
+	kit.Must(t, os.Remove(root))
+	kit.Must(t, os.Rename(root+".away", root))
 	wantKeys(t, store, "", "p/k")
 }
 
 func TestNoKeyAndNoPrefixLeavesTheRoot(t *testing.T) {
 	above := t.TempDir()
 	root := filepath.Join(above, "bucket")
-	must(t, os.Mkdir(root, 0o755))
-	must(t, os.WriteFile(filepath.Join(above, "outside"), nil, 0o644))
+	kit.Must(t, os.Mkdir(root, 0o755))
+	kit.Must(t, os.WriteFile(filepath.Join(above, "outside"), nil, 0o644))
 	store := open(t, vfs.OS{}, root)
 	for _, key := range []string{filepath.Join(above, "outside"), "a//b", "a/", `..\outside`, ".gregor-lock", "k.gregor-upload-1"} {
 		if err := put(t.Context(), store, key, "v"); !errors.Is(err, objstore.ErrRefused) {
@@ -111,15 +105,15 @@ func TestNoKeyAndNoPrefixLeavesTheRoot(t *testing.T) {
 
 func TestDeletionsRemoveEmptyDirectoriesButNoLinks(t *testing.T) {
 	root := t.TempDir()
-	must(t, os.Symlink(t.TempDir(), filepath.Join(root, "link")))
+	kit.Must(t, os.Symlink(t.TempDir(), filepath.Join(root, "link")))
 	store := open(t, vfs.OS{}, root)
 	keys := []string{"link/0/k", "topic/0/k"}
 	for _, key := range keys {
-		must(t, put(t.Context(), store, key, "v"))
+		kit.Must(t, put(t.Context(), store, key, "v"))
 	}
-	must(t, store.Delete(t.Context(), "topic", "link"))
+	kit.Must(t, store.Delete(t.Context(), "topic", "link"))
 	wantKeys(t, store, "", keys...)
-	must(t, store.Delete(t.Context(), keys...))
+	kit.Must(t, store.Delete(t.Context(), keys...))
 	left, _ := filepath.Glob(filepath.Join(root, "[a-z]*"))
 	if len(left) != 1 || filepath.Base(left[0]) != "link" {
 		t.Errorf("got the files %q, want only the link", left)
@@ -127,8 +121,8 @@ func TestDeletionsRemoveEmptyDirectoriesButNoLinks(t *testing.T) {
 }
 
 func TestWritesSucceedWhileOthersRemoveTheirEmptyDirectory(t *testing.T) {
-	mem := vfs.NewMem(nil)
-	must(t, mem.MkdirAll("/bucket"))
+	mem := vfstest.NewMem(nil)
+	kit.Must(t, mem.MkdirAll("/bucket"))
 	var once sync.Once
 	disk := &vfs.Fault{FS: mem, Hook: func(op vfs.Op, path string) error {
 		if op == vfs.OpCreate && strings.Contains(path, "topic") {
@@ -137,18 +131,18 @@ func TestWritesSucceedWhileOthersRemoveTheirEmptyDirectory(t *testing.T) {
 		return nil
 	}}
 	store := open(t, disk, "/bucket")
-	must(t, put(t.Context(), store, "topic/0/k", "v"))
+	kit.Must(t, put(t.Context(), store, "topic/0/k", "v"))
 	wantKeys(t, store, "", "topic/0/k")
 }
 
 func TestWhatADirectoryHasConfirmedOutlastsAPowerFailure(t *testing.T) {
-	mem := vfs.NewMem(nil)
-	must(t, mem.MkdirAll("/mnt/bucket"))
+	mem := vfstest.NewMem(nil)
+	kit.Must(t, mem.MkdirAll("/mnt/bucket"))
 	store := open(t, mem, "/mnt/bucket")
-	must(t, put(t.Context(), store, "a/0/kept", "kept"))
-	must(t, put(t.Context(), store, "a/0/gone", "gone"))
-	must(t, store.Swap(t.Context(), "b/claim", []byte("claim"), ""))
-	must(t, store.Delete(t.Context(), "a/0/gone"))
+	kit.Must(t, put(t.Context(), store, "a/0/kept", "kept"))
+	kit.Must(t, put(t.Context(), store, "a/0/gone", "gone"))
+	kit.Must(t, store.Swap(t.Context(), "b/claim", []byte("claim"), ""))
+	kit.Must(t, store.Delete(t.Context(), "a/0/gone"))
 
 	store = open(t, mem.Crash(nil), "/mnt/bucket")
 	wantKeys(t, store, "", "a/0/kept", "b/claim")
@@ -160,8 +154,8 @@ func TestWhatADirectoryHasConfirmedOutlastsAPowerFailure(t *testing.T) {
 
 func TestAFailingDiskLeavesNoPartOfAnObject(t *testing.T) {
 	for _, failing := range []vfs.Op{vfs.OpMkdir, vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpRename} {
-		mem := vfs.NewMem(nil)
-		must(t, mem.MkdirAll("/bucket"))
+		mem := vfstest.NewMem(nil)
+		kit.Must(t, mem.MkdirAll("/bucket"))
 		disk := &vfs.Fault{FS: mem, Hook: func(op vfs.Op, path string) error {
 			if op == failing && strings.Contains(path, "topic") {
 				return vfs.ErrNoSpace
@@ -184,9 +178,9 @@ func TestOnlyOldUploadsOfThePrefixAreRemovedFromADirectory(t *testing.T) {
 	ages := map[string]time.Duration{"p/old.gregor-upload-1": 2, "p/new.gregor-upload-2": 0, "q/old.gregor-upload-3": 2, "p/object": 2}
 	for name, hours := range ages {
 		path := filepath.Join(root, name)
-		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-		must(t, os.WriteFile(path, nil, 0o644))
-		must(t, os.Chtimes(path, now, now.Add(-hours*time.Hour)))
+		kit.Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		kit.Must(t, os.WriteFile(path, nil, 0o644))
+		kit.Must(t, os.Chtimes(path, now, now.Add(-hours*time.Hour)))
 	}
 	store := open(t, vfs.OS{}, root)
 	wantKeys(t, store, "", "p/object")
@@ -210,9 +204,9 @@ func (h hangingFS) Stat(name string) (fs.FileInfo, error) {
 
 func TestCallsEndWithTheirContextWhileTheFileSystemHangs(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		mem := vfs.NewMem(nil)
-		must(t, mem.MkdirAll("/bucket"))
-		must(t, put(t.Context(), open(t, mem, "/bucket"), "k", "old"))
+		mem := vfstest.NewMem(nil)
+		kit.Must(t, mem.MkdirAll("/bucket"))
+		kit.Must(t, put(t.Context(), open(t, mem, "/bucket"), "k", "old"))
 		disk := hangingFS{FS: mem, back: make(chan struct{})}
 		store := open(t, disk, "/bucket")
 		for method, call := range map[string]func(context.Context) error{

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
 	"gregor/test/kit"
 )
@@ -14,7 +14,7 @@ import (
 // withLeaderBehind runs a test with a leader whose workers do nothing until catchUp.
 func withLeaderBehind(t *testing.T, test func(f *fixture, p *Partition, catchUp func())) {
 	kit.Bubble(t, func(t *testing.T) {
-		f := openFixtureOn(t, vfs.NewMem(nil), "/a", "c")
+		f := openFixtureOn(t, vfstest.NewMem(nil), "/a", "c")
 		defer f.manager.Close()
 		f.manager.o.Patience = time.Second
 		f.manager.o.SpansEpochs = func(string) bool { return true }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 	"gregor/test/kit"
@@ -25,7 +26,7 @@ import (
 // notes what it is told of them.
 type manyDirs struct {
 	t           *testing.T
-	mem         *vfs.Mem
+	mem         *vfstest.Mem
 	fault       *vfs.Fault
 	fails       atomic.Pointer[string] // the directory that does
 	short       atomic.Pointer[func(op vfs.Op, name string) error]
@@ -43,7 +44,7 @@ type manyDirs struct {
 // withDirs runs a test with fake time, and ends what it started.
 func withDirs(t *testing.T, do func(d *manyDirs)) {
 	kit.Bubble(t, func(t *testing.T) {
-		d := &manyDirs{t: t, mem: vfs.NewMem(nil), told: make(map[partitionKey]metadata.UUID)}
+		d := &manyDirs{t: t, mem: vfstest.NewMem(nil), told: make(map[partitionKey]metadata.UUID)}
 		d.fault = &vfs.Fault{FS: d.mem, Hook: func(op vfs.Op, name string) error {
 			if dir := d.fails.Load(); dir != nil && strings.HasPrefix(name, *dir) {
 				return syscall.EIO

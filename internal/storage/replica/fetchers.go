@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -199,7 +200,7 @@ func (l *fetchLoop) startAfterTier(d *followedPartition) {
 
 func (l *fetchLoop) start() { l.wg.Go(l.run) }
 
-func (l *fetchLoop) wake() { wakeUp(l.woken) }
+func (l *fetchLoop) wake() { wake.Up(l.woken) }
 
 func (l *fetchLoop) tell(f *follower, follow bool) {
 	l.mu.Lock()

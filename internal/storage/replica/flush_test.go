@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -19,7 +20,7 @@ func TestAcksWaitForTheDisk(t *testing.T) {
 			<-gate
 		}
 		return nil
-	}}, t.TempDir(), metadata.NewUUID().String())
+	}}, t.TempDir(), ident.NewUUID().String())
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), config("t", "flush.messages", "1"))
 	p := f.partition("t", 0)
 	answers := make(chan string, 3)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 	"gregor/test/kit"
@@ -121,7 +122,7 @@ func TestHungDiskRefusesRequestsAndHoldsUpNoOtherMove(t *testing.T) {
 func TestLeadershipEndsAlthoughAnAppendIsStuck(t *testing.T) {
 	var freezer vfs.Freezer
 	defer freezer.Thaw()
-	f := openFixtureOn(t, &vfs.Fault{FS: vfs.NewMem(nil), Hook: freezer.Hook}, "/a", "c")
+	f := openFixtureOn(t, &vfs.Fault{FS: vfstest.NewMem(nil), Hook: freezer.Hook}, "/a", "c")
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))
 	f.manager.o.Patience = time.Millisecond
 	p := f.partition("t", 0)

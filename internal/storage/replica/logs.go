@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -93,7 +94,7 @@ func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty
 		return nil, fmt.Errorf("%w: it has failed, and the replica may be in it; repair the disk, or take it out of log.dirs, and restart the broker", log.ErrDirOffline)
 	}
 	// A stray log does not stand in for a log that is known to be lost: it may be much older.
-	lost := m.isLost(p, mp, empty) || empty == nil && mp.Dir(m.o.NodeID).IsLostDir() && m.mayBeLost(p, mp)
+	lost := m.isLost(p, mp, empty) || empty == nil && metadata.IsLostDir(mp.Dir(m.o.NodeID)) && m.mayBeLost(p, mp)
 	if lost {
 		if err := m.replaceLost(p, mp); err != nil {
 			return nil, err
@@ -180,7 +181,7 @@ func (m *Manager) markStrays(image *metadata.Image) {
 	}
 	m.markAsStray(slices.DeleteFunc(names, func(name log.Name) bool {
 		mp := image.Partition(name.Topic, name.Partition)
-		return name.Topic == "__cluster_metadata" || mp != nil && slices.Contains(mp.Replicas, m.o.NodeID)
+		return name.Topic == ident.MetadataTopic || mp != nil && slices.Contains(mp.Replicas, m.o.NodeID)
 	}))
 }
 

@@ -83,7 +83,7 @@ func isNew(mp *metadata.Partition) bool { return mp.LeaderEpoch == 0 && mp.Parti
 
 // showsLoss reports whether the metadata says that this broker's replica has lost its log, or has no way to say so.
 func (m *Manager) showsLoss(mp *metadata.Partition) bool {
-	return mp.Dir(m.o.NodeID).IsLostDir() || m.inAbsentDir(mp) || !m.current.Load().HasDirectories()
+	return metadata.IsLostDir(mp.Dir(m.o.NodeID)) || m.inAbsentDir(mp) || !m.current.Load().HasDirectories()
 }
 
 // mayRefill reports whether a lost replica may be filled from the leader. The metadata must show the loss first, because that keeps
@@ -92,7 +92,7 @@ func (m *Manager) mayRefill(mp *metadata.Partition) bool {
 	me := m.o.NodeID
 	otherLeads := mp.Leader != me && mp.Leader != metadata.NoLeader
 	// Apache Kafka's controller leaves a replica eligible when its directory is lost. Nothing more can be done about that.
-	countedOn := mp.InISR(me) || slices.Contains(mp.ELR, me) && !mp.Dir(me).IsLostDir()
+	countedOn := mp.InISR(me) || slices.Contains(mp.ELR, me) && !metadata.IsLostDir(mp.Dir(me))
 	return otherLeads && !countedOn && (m.showsLoss(mp) || m.o.AssignDirs == nil)
 }
 
@@ -125,7 +125,7 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 		m.logger.Warn("the log of a replica is gone, and an unclean election has given it up; the partition begins again", "topic", p.topic, "partition", p.index)
 		return nil
 	}
-	if (!shownNow || mp.Leader != metadata.NoLeader) && !dir.IsLostDir() && m.o.AssignDirs != nil && m.current.Load().HasDirectories() {
+	if (!shownNow || mp.Leader != metadata.NoLeader) && !metadata.IsLostDir(dir) && m.o.AssignDirs != nil && m.current.Load().HasDirectories() {
 		m.placements.tell(p.key(), m.current.Load().LostDir())
 	}
 	if mp.Leader == m.o.NodeID || mp.Leader == metadata.NoLeader {

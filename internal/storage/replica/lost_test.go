@@ -126,7 +126,7 @@ func TestLostSoleReplicaWaitsUntilItIsBack(t *testing.T) {
 			w.publish(elect("t", 1)) // by a controller that does not care
 			w.settle()
 			w.wantLost(1, true)
-			if got := w.truth.Partition("t", 0).Dir(1); !got.IsLostDir() {
+			if got := w.truth.Partition("t", 0).Dir(1); !metadata.IsLostDir(got) {
 				t.Errorf("the controller has the directory %v, want the lost one", got)
 			}
 			w.stop(1)

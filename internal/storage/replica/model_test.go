@@ -318,7 +318,7 @@ func (m *model) copyAnew(id int32) {
 func (m *model) assign(_ context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error)) {
 	id, dir, p := req.BrokerID, metadata.UUID(req.Directories[0].ID), m.truth.Topic("t").Partitions[0]
 	isr := slices.DeleteFunc(slices.Clone(p.ISR), func(o int32) bool { return o == id })
-	if m.isolated[id] || m.alterBy != nil && m.rnd.IntN(5) == 0 || dir.IsLostDir() && len(isr) == 0 || m.truth.Broker(id).Epoch != req.BrokerEpoch {
+	if m.isolated[id] || m.alterBy != nil && m.rnd.IntN(5) == 0 || metadata.IsLostDir(dir) && len(isr) == 0 || m.truth.Broker(id).Epoch != req.BrokerEpoch {
 		done(nil, errors.New("not now"))
 		return
 	}
@@ -331,7 +331,7 @@ func (m *model) assign(_ context.Context, req *kmsg.AssignReplicasToDirsRequest,
 			r.Directories = append(r.Directories, p.Dir(o))
 		}
 	}
-	if dir.IsLostDir() && !p.Dir(id).IsLostDir() {
+	if metadata.IsLostDir(dir) && !metadata.IsLostDir(p.Dir(id)) {
 		r.ISR, r.Leader = isr, p.Leader
 		if r.Leader == id {
 			r.Leader = metadata.NoLeader

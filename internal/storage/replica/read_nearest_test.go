@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 )
@@ -14,7 +15,7 @@ func (w *world) inRacks(racks map[int32]string) {
 	w.t.Helper()
 	for _, id := range w.ids() {
 		b, rack := w.brokers[id], racks[id]
-		w.change(&metadata.RegisterBrokerRecord{BrokerID: id, IncarnationID: metadata.NewUUID(), BrokerEpoch: b.epoch, Rack: &rack,
+		w.change(&metadata.RegisterBrokerRecord{BrokerID: id, IncarnationID: ident.NewUUID(), BrokerEpoch: b.epoch, Rack: &rack,
 			EndPoints: []metadata.RecordEndpoint{{Name: "PLAINTEXT", Host: "h", Port: uint16(9000 + id)}}})
 		b.manager.o.Nearest = func() bool { return true }
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,7 +109,7 @@ func TestReplacedDiskJoinsByItsOwnFetch(t *testing.T) {
 	stale := w.underWay(2, 1)
 	b.kill()
 	w.fence(2)
-	b.fs = vfs.NewMem(w.now)
+	b.fs = vfstest.NewMem(w.now)
 	b.start()
 	w.withoutFetches()
 	w.isEmptyAndOut()

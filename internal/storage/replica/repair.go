@@ -326,7 +326,7 @@ func (m *Manager) leave(p *Partition, r *repairState) {
 func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	defer m.lockReplica(p)()
 	ids, mp := m.sources(p)
-	if mp == nil || p.log.Load() != l || p.role.Load().gone || !mp.Dir(m.o.NodeID).IsLostDir() {
+	if mp == nil || p.log.Load() != l || p.role.Load().gone || !metadata.IsLostDir(mp.Dir(m.o.NodeID)) {
 		return // not yet: first the leader must learn that this replica has lost its log
 	}
 	switch whole, needed := m.hasOtherCompleteReplica(ids, mp), m.isLeaderOrElectable(mp); {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 )
 
@@ -58,7 +59,7 @@ func (m *Manager) repairClosed(ctx context.Context, p *Partition) {
 	if !m.hasOtherCompleteReplica(ids, mp) {
 		return
 	}
-	if m.isLeaderOrElectable(mp) || !mp.Dir(m.o.NodeID).IsLostDir() {
+	if m.isLeaderOrElectable(mp) || !metadata.IsLostDir(mp.Dir(m.o.NodeID)) {
 		r.until = m.now()
 		m.reportLost(p, r)
 		return

@@ -68,10 +68,10 @@ func (w *world) canRepair(broker int32) {
 					}
 					r.Directories = append(r.Directories, dir)
 				}
-				if metadata.UUID(d.ID).IsLostDir() && !p.Dir(broker).IsLostDir() && !w.oldController {
+				if metadata.IsLostDir(d.ID) && !metadata.IsLostDir(p.Dir(broker)) && !w.oldController {
 					r.Leader = p.Leader // a higher leader epoch
 				}
-				if metadata.UUID(d.ID).IsLostDir() && p.InISR(broker) {
+				if metadata.IsLostDir(d.ID) && p.InISR(broker) {
 					r.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(id int32) bool { return id == broker })
 					switch {
 					case len(r.ISR) == 0: // its last member stays
@@ -80,7 +80,7 @@ func (w *world) canRepair(broker int32) {
 						r.Leader = r.ISR[0]
 					}
 				}
-				if p.Leader == metadata.NoLeader && p.Dir(broker).IsLostDir() && !metadata.UUID(d.ID).IsLostDir() && p.InISR(broker) {
+				if p.Leader == metadata.NoLeader && metadata.IsLostDir(p.Dir(broker)) && !metadata.IsLostDir(d.ID) && p.InISR(broker) {
 					r.Leader = broker
 				}
 				w.change(r)
@@ -130,7 +130,7 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 			content := make([]byte, size)
 			_, _ = f.ReadAt(content, 0)
 			f.Close()
-			if err := vfs.WriteFile(b.fs, file, c.harm(slices.Clone(content)), true); err != nil {
+			if err := vfs.WriteFile(b.fs, file, c.harm(slices.Clone(content)), vfs.Synced); err != nil {
 				t.Fatal(err)
 			}
 			if c.alone {
@@ -146,7 +146,7 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 			for range 12 {
 				b.manager.repairStep(t.Context())
 				w.settle()
-				lost = lost || w.truth.Topic("t").Partitions[0].Dir(c.broker).IsLostDir()
+				lost = lost || metadata.IsLostDir(w.truth.Topic("t").Partitions[0].Dir(c.broker))
 			}
 			if c.alone {
 				if p.Log() != nil || !errors.Is(b.dirs.Broken("t", 0), log.ErrDamaged) || lost {
@@ -154,7 +154,7 @@ func TestDamagedReplicaIsMended(t *testing.T) {
 				}
 				return
 			}
-			if !lost || w.truth.Topic("t").Partitions[0].Dir(c.broker).IsLostDir() {
+			if !lost || metadata.IsLostDir(w.truth.Topic("t").Partitions[0].Dir(c.broker)) {
 				t.Error("the controller was not told that the replica was lost, and that it is back")
 			}
 			if c.broker == 1 {

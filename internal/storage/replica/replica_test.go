@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 )
@@ -32,7 +33,7 @@ type fixture struct {
 
 func newFixture(t testing.TB) *fixture {
 	t.Helper()
-	return openFixture(t, t.TempDir(), metadata.NewUUID().String())
+	return openFixture(t, t.TempDir(), ident.NewUUID().String())
 }
 
 func openFixture(t testing.TB, dir, cluster string) *fixture {
@@ -189,7 +190,7 @@ func TestPartitionsFollowTheMetadata(t *testing.T) {
 	}
 
 	// The same name again is another topic.
-	again := metadata.NewUUID()
+	again := ident.NewUUID()
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: again}, &metadata.PartitionRecord{TopicID: again, Replicas: []int32{node}, ISR: []int32{node}, Leader: node})
 	if end := f.partition("t", 0).Log().EndOffset(); end != 0 {
 		t.Errorf("the new topic begins at %d", end)
@@ -199,7 +200,7 @@ func TestPartitionsFollowTheMetadata(t *testing.T) {
 }
 
 func TestPartitionsSurviveARestart(t *testing.T) {
-	dir, cluster := t.TempDir(), metadata.NewUUID().String()
+	dir, cluster := t.TempDir(), ident.NewUUID().String()
 	f := openFixture(t, dir, cluster)
 	records := []metadata.Record{&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node), &metadata.TopicRecord{Name: "gone", TopicID: id("gone")}, place("gone", 0, node, node)}
 	f.publish(records...)

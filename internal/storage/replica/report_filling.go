@@ -21,7 +21,7 @@ const (
 
 // awaitsLeader reports whether a log replaces a lost one, and no leader has answered yet. The replica is locked.
 func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition) bool {
-	replaces := l.EndOffset() == 0 && !isOriginal(p, mp, l) && (mp.Dir(m.o.NodeID).IsLostDir() || m.inAbsentDir(mp))
+	replaces := l.EndOffset() == 0 && !isOriginal(p, mp, l) && (metadata.IsLostDir(mp.Dir(m.o.NodeID)) || m.inAbsentDir(mp))
 	switch {
 	case mp.Leader == m.o.NodeID:
 		p.refill.Store(refillNone)

@@ -38,7 +38,7 @@ func TestTopicCreatedOnFullDisk(t *testing.T) {
 				wantErr(t, "append without a log", err, ErrStorage)
 				time.Sleep(5 * time.Second) // fake time: it is tried in vain
 				for i := range int32(3) {
-					if got := d.toldOf("t", i); !metadata.UUID(got).IsLostDir() {
+					if got := d.toldOf("t", i); !metadata.IsLostDir(got) {
 						t.Errorf("the controller has heard that t-%d is in %v: nobody else leads", i, got)
 					}
 				}

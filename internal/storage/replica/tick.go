@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 )
 
@@ -66,7 +67,7 @@ func (t *ticker) run(do func()) bool {
 }
 
 // wake makes the ticker's goroutine run Tick.
-func (m *Manager) wake() { wakeUp(m.ticker.woken) }
+func (m *Manager) wake() { wake.Up(m.ticker.woken) }
 
 // Close stops the fetchers and the other goroutines. The partitions keep their state, but followers no longer fetch, and ISRs
 // no longer change.
@@ -176,12 +177,4 @@ func returned(delta *metadata.Delta) bool {
 		}
 	}
 	return false
-}
-
-// wakeUp signals a goroutine that waits on c, which has room for one signal. It does not wait.
-func wakeUp(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

@@ -191,7 +191,7 @@ func TestOnlyReplicaIsRepairedFromItsCopy(t *testing.T) {
 	segment := w.tier.segments[2]
 	content := append(append([]byte(nil), segment.batches[0]...), segment.batches[1]...)
 	content[len(segment.batches[0])-2] ^= 1
-	w.must(vfs.WriteFile(b.fs, path, content, true))
+	w.must(vfs.WriteFile(b.fs, path, content, vfs.Synced))
 	b.start()
 	w.publish(elect("t", 1))
 	w.canRepair(1)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -14,13 +15,7 @@ type Verification struct {
 	ProducerID      int64
 	ProducerEpoch   int16
 	Add             bool
-	Partitions      []TopicPartition
-}
-
-// TopicPartition names a partition.
-type TopicPartition struct {
-	Topic     string
-	Partition int32
+	Partitions      []ident.TopicPartition
 }
 
 // ErrNotVerified: the coordinator refused. The error wraps the coordinator's error, or that of the connection.
@@ -73,7 +68,7 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 		return
 	}
 	for _, q := range asked {
-		v.Partitions = append(v.Partitions, TopicPartition{q.p.topic, q.p.index})
+		v.Partitions = append(v.Partitions, ident.TopicPartition{Topic: q.p.topic, Partition: q.p.index})
 	}
 	m.o.Verify(v, func(errs []error) {
 		for i, q := range asked {

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 
@@ -48,7 +50,7 @@ type world struct {
 type testBroker struct {
 	w     *world
 	id    int32
-	fs    *vfs.Mem
+	fs    *vfstest.Mem
 	up    bool
 	epoch int64
 
@@ -62,7 +64,7 @@ type testBroker struct {
 }
 
 func newWorld(t testing.TB, ids ...int32) *world {
-	w := &world{t: t, cluster: metadata.NewUUID().String(), clock: time.UnixMilli(1_700_000_000_000), lag: 30 * time.Second, partitionMax: 1 << 20, brokers: make(map[int32]*testBroker)}
+	w := &world{t: t, cluster: ident.NewUUID().String(), clock: time.UnixMilli(1_700_000_000_000), lag: 30 * time.Second, partitionMax: 1 << 20, brokers: make(map[int32]*testBroker)}
 	w.truth = metadata.NewImage(w.cluster)
 	for _, id := range ids {
 		w.addBroker(id, "/d")
@@ -79,7 +81,7 @@ func newWorld(t testing.TB, ids ...int32) *world {
 }
 
 func (w *world) addBroker(id int32, paths ...string) {
-	w.brokers[id] = &testBroker{w: w, id: id, fs: vfs.NewMem(w.now), paths: paths}
+	w.brokers[id] = &testBroker{w: w, id: id, fs: vfstest.NewMem(w.now), paths: paths}
 	w.brokers[id].start()
 }
 
@@ -181,7 +183,7 @@ func (b *testBroker) start() {
 	if w.tier != nil {
 		b.manager.o.Tier = w.tier
 	}
-	w.change(&metadata.RegisterBrokerRecord{BrokerID: b.id, IncarnationID: metadata.NewUUID(), BrokerEpoch: b.epoch})
+	w.change(&metadata.RegisterBrokerRecord{BrokerID: b.id, IncarnationID: ident.NewUUID(), BrokerEpoch: b.epoch})
 	b.stepTogether()
 }
 

@@ -106,11 +106,11 @@ func (c *Cluster) Has(p tiered.Partition) bool {
 
 func (c *Cluster) leaderOf(p tiered.Partition) (int32, error) {
 	if !c.Has(p) || int(p.Index) >= len(c.Topics[p.Topic].Leaders) {
-		return 0, request.Passing(fmt.Errorf("the cluster does not have %s", p))
+		return 0, request.Transient(fmt.Errorf("the cluster does not have %s", p))
 	}
 	leader := c.Topics[p.Topic].Leaders[p.Index]
 	if leader < 0 {
-		return 0, request.Passing(fmt.Errorf("%s has no leader", p))
+		return 0, request.Transient(fmt.Errorf("%s has no leader", p))
 	}
 	return leader, nil
 }
@@ -129,7 +129,7 @@ func (c Client) Identify(ctx context.Context) (who owner.Cluster, partitions int
 		}
 		topic := cluster.Topics[tiered.MetadataTopic]
 		if topic == nil || len(topic.Leaders) == 0 {
-			return request.Passing(ErrNoTiering)
+			return request.Transient(ErrNoTiering)
 		}
 		who = owner.Cluster{ID: cluster.ID, MetadataTopic: topic.ID}
 		partitions = int32(len(topic.Leaders))
@@ -160,7 +160,7 @@ func (c Client) Offsets(ctx context.Context, partitions []tiered.Partition, time
 	for {
 		before := len(offsets)
 		err := request.Retry(ctx, patience, func() error { return c.addOffsets(ctx, offsets, partitions, timestamp) })
-		if !request.IsPassing(err) || len(offsets) == before {
+		if !request.IsTransient(err) || len(offsets) == before {
 			return offsets, err
 		}
 	}
@@ -236,7 +236,7 @@ func (c Client) listOffsets(ctx context.Context, leader int32, partitions []tier
 			return fmt.Errorf("broker %d does not tell the offsets of %s: %w", leader, p, failures[p])
 		}
 		if _, has := offsets[p]; !has {
-			return request.Passing(fmt.Errorf("broker %d does not tell the offsets of %s", leader, p))
+			return request.Transient(fmt.Errorf("broker %d does not tell the offsets of %s", leader, p))
 		}
 	}
 	return nil

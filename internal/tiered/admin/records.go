@@ -46,7 +46,7 @@ func (c Client) read(ctx context.Context, p tiered.Partition, next *int64, end i
 				*next = max(*next, batch.NextOffset())
 			})
 			if err == nil && *next == from {
-				return request.Passing(fmt.Errorf("broker %d returns no records", leader))
+				return request.Transient(fmt.Errorf("broker %d returns no records", leader))
 			}
 			return err
 		})
@@ -94,7 +94,7 @@ func visitBatches(batches []byte, visit func(record.Batch)) error {
 			err = batch.CheckCRC()
 		}
 		if err != nil {
-			return request.Passing(err)
+			return request.Transient(err)
 		}
 		visit(batch)
 		batches = rest
@@ -178,7 +178,7 @@ func (c Client) produce(ctx context.Context, p tiered.Partition, batch record.Ba
 			return err
 		}
 		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			return request.Passing(fmt.Errorf("broker %d has not answered for the partition", leader))
+			return request.Transient(fmt.Errorf("broker %d has not answered for the partition", leader))
 		}
 		result := resp.Topics[0].Partitions[0]
 		offset = result.BaseOffset

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/metadata"
 	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -17,7 +17,7 @@ import (
 
 // NewToken writes a token, and returns when it is committed.
 func (c *Catalog) NewToken(ctx context.Context) (catalog.Token, error) {
-	token := catalog.Token{ID: metadata.NewUUID()}
+	token := catalog.Token{ID: ident.NewUUID()}
 	home := c.partitions[token.Partition]
 	nowMs := time.Now().UnixMilli()
 	value, err := catalog.EncodeToken(catalog.TokenPartition(home.Index, int32(len(c.partitions))), token.ID, toolBroker, nowMs)

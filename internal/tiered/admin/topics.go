@@ -193,7 +193,7 @@ func (c Client) AwaitTopicID(ctx context.Context, name string) (id metadata.UUID
 			return err
 		}
 		if cluster.Topics[name] == nil {
-			return request.Passing(errors.New("the brokers do not know it"))
+			return request.Transient(errors.New("the brokers do not know it"))
 		}
 		id = cluster.Topics[name].ID
 		return nil

@@ -46,7 +46,7 @@ func (c Client) producers(ctx context.Context, leader int32, p tiered.Partition)
 		return nil, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, request.Passing(fmt.Errorf("broker %d has not answered for the partition", leader))
+		return nil, request.Transient(fmt.Errorf("broker %d has not answered for the partition", leader))
 	}
 	result := resp.Topics[0].Partitions[0]
 	return result.ActiveProducers, answer(result.ErrorCode, result.ErrorMessage, "Read on topic "+p.Topic)

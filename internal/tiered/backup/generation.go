@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/owner"
 )
@@ -69,7 +70,7 @@ func parseGeneration(prefix, key string) (g Generation, ok bool) {
 	// A part that cannot be parsed gives another key.
 	broker, _ := strconv.ParseInt(strings.TrimPrefix(path[1], namePrefix), 10, 32)
 	g = Generation{Broker: int32(broker), checksum: parts[2], label: parts[3]}
-	g.Cluster, _ = metadata.ParseUUID(path[0])
+	g.Cluster, _ = ident.ParseUUID(path[0])
 	g.Number, _ = strconv.ParseInt(parts[0], 10, 64)
 	g.At, _ = time.Parse(keyTimeFormat, parts[1])
 	return g, g.Key(prefix) == key

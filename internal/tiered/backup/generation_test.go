@@ -13,6 +13,7 @@ import (
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
+	"gregor/test/kit"
 )
 
 // save makes one backup of a leader whose logs end at an offset, which its group has committed. All records are of the epoch since.
@@ -34,20 +35,20 @@ func newBucket() (*objstore.Memory, *layout.Bucket) {
 
 func readAt(t *testing.T, store objstore.Store, at time.Time) (*Backup, error) {
 	_, clusters, err := Read(t.Context(), store, "")
-	must(t, err)
+	kit.Must(t, err)
 	return ReadAt(t.Context(), store, "", clusters, at)
 }
 
 func wantOffsetAt(t *testing.T, store objstore.Store, at time.Time, want int64) {
 	t.Helper()
 	b, err := readAt(t, store, at)
-	must(t, err)
+	kit.Must(t, err)
 	wantOffset(t, "at "+TimeText(at), b, want)
 }
 
 func lossesIn(t *testing.T, store objstore.Store) []*Loss {
 	b, _, err := Read(t.Context(), store, "")
-	must(t, err)
+	kit.Must(t, err)
 	return b.Topics[metadata.UUID(orders.ID)].Losses
 }
 
@@ -55,7 +56,7 @@ func TestOnlyAChangeMakesAGeneration(t *testing.T) {
 	store, bucket := newBucket()
 	w := writerOf(bucket, 1, 1)
 	for minute, offset := range []int64{10, 10, 10, 20, 20} {
-		must(t, save(t, w, noon.Add(time.Duration(minute)*time.Minute), 0, 0, offset))
+		kit.Must(t, save(t, w, noon.Add(time.Duration(minute)*time.Minute), 0, 0, offset))
 	}
 	if keys := store.Keys(generationsFolder); len(keys) != 2 {
 		t.Errorf("the generations are %q, want two", keys)
@@ -80,8 +81,8 @@ func TestANewLeaderRecordsWhatItLacks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			store, bucket := newBucket()
-			must(t, save(t, writerOf(bucket, 1, 1), noon, 5, 5, 100))
-			must(t, save(t, writerOf(bucket, 1, c.broker), noon.Add(c.clock), c.epoch, c.since, c.offset))
+			kit.Must(t, save(t, writerOf(bucket, 1, 1), noon, 5, 5, 100))
+			kit.Must(t, save(t, writerOf(bucket, 1, c.broker), noon.Add(c.clock), c.epoch, c.since, c.offset))
 			losses := lossesIn(t, store)
 			if len(losses) != c.losses {
 				t.Fatalf("the backup has %d losses, want %d", len(losses), c.losses)
@@ -100,8 +101,8 @@ func TestALeaderThatIsCutOffRecordsNoLoss(t *testing.T) {
 	store, bucket := newBucket()
 	stale := writerOf(bucket, 1, 1)
 	later := time.Now().Add(time.Minute)
-	must(t, save(t, writerOf(bucket, 1, 2), later, 6, 5, 200))
-	must(t, save(t, stale, later, 5, 5, 100))
+	kit.Must(t, save(t, writerOf(bucket, 1, 2), later, 6, 5, 200))
+	kit.Must(t, save(t, stale, later, 5, 5, 100))
 	if losses := lossesIn(t, store); len(losses) > 0 {
 		t.Errorf("the backup has the loss %+v", losses[0])
 	}
@@ -115,8 +116,8 @@ func TestALossIsRecordedWhereverTheBrokerStops(t *testing.T) {
 			w := writerOf(bucket, 1, broker)
 			putOld := func(f *File) {
 				content, err := f.Encode()
-				must(t, err)
-				must(t, w.put(t.Context(), w.o.Cluster().Key("", fileName(0)), content))
+				kit.Must(t, err)
+				kit.Must(t, w.put(t.Context(), w.o.Cluster().Key("", fileName(0)), content))
 			}
 			putOld(fileAt(noon, 5, 100))
 			left := requests
@@ -129,7 +130,7 @@ func TestALossIsRecordedWhereverTheBrokerStops(t *testing.T) {
 			})
 			isDone = save(t, w, noon.Add(time.Minute), 6, 6, 0) == nil
 			store.SetFaults(nil)
-			must(t, save(t, writerOf(bucket, 1, broker), noon.Add(2*time.Minute), 7, 6, 0))
+			kit.Must(t, save(t, writerOf(bucket, 1, broker), noon.Add(2*time.Minute), 7, 6, 0))
 			putOld(fileAt(noon.Add(time.Hour), 8, 0))
 			losses := lossesIn(t, store)
 			if len(losses) == 0 {
@@ -143,10 +144,10 @@ func TestALossIsRecordedWhereverTheBrokerStops(t *testing.T) {
 func TestGenerationsAreBoundedAndTheOneBeforeALossStays(t *testing.T) {
 	store, bucket := newBucket()
 	w := writerOf(bucket, 1, 1)
-	must(t, save(t, w, noon, 5, 5, 100))
-	must(t, save(t, writerOf(bucket, 1, 2), noon.Add(time.Minute), 6, 6, 0))
+	kit.Must(t, save(t, w, noon, 5, 5, 100))
+	kit.Must(t, save(t, writerOf(bucket, 1, 2), noon.Add(time.Minute), 6, 6, 0))
 	for i := range int64(200) {
-		must(t, save(t, w, noon.Add(time.Duration(i+1)*6*time.Hour), 7, 6, 1000+i))
+		kit.Must(t, save(t, w, noon.Add(time.Duration(i+1)*6*time.Hour), 7, 6, 1000+i))
 	}
 	if keys := store.Keys(generationsFolder); len(keys) > keptHours+keptDays+thinAfter {
 		t.Errorf("the store has %d generations", len(keys))
@@ -157,11 +158,11 @@ func TestGenerationsAreBoundedAndTheOneBeforeALossStays(t *testing.T) {
 func TestNeitherAWrongClockNorAFloodPushesOutEarlierGenerations(t *testing.T) {
 	store, bucket := newBucket()
 	w := writerOf(bucket, 1, 1)
-	must(t, save(t, w, noon, 0, 0, 1))
-	must(t, save(t, w, noon.Add(time.Hour), 0, 0, 2))
+	kit.Must(t, save(t, w, noon, 0, 0, 1))
+	kit.Must(t, save(t, w, noon.Add(time.Hour), 0, 0, 2))
 	for i := range 200 {
 		years := 20 - i%2*40
-		must(t, save(t, w, noon.AddDate(years, 0, 0).Add(time.Duration(i)*time.Second), 0, 0, int64(10+i)))
+		kit.Must(t, save(t, w, noon.AddDate(years, 0, 0).Add(time.Duration(i)*time.Second), 0, 0, int64(10+i)))
 	}
 	wantOffsetAt(t, store, noon, 1)
 	wantOffsetAt(t, store, noon.Add(2*time.Hour), 2)
@@ -170,17 +171,17 @@ func TestNeitherAWrongClockNorAFloodPushesOutEarlierGenerations(t *testing.T) {
 func TestADamagedGenerationIsNamed(t *testing.T) {
 	store, bucket := newBucket()
 	w := writerOf(bucket, 1, 1)
-	must(t, save(t, w, noon, 0, 0, 10))
-	must(t, save(t, w, noon.Add(time.Minute), 0, 0, 20))
+	kit.Must(t, save(t, w, noon, 0, 0, 10))
+	kit.Must(t, save(t, w, noon.Add(time.Minute), 0, 0, 20))
 	keys := store.Keys(generationsFolder)
 	other, _ := store.Bytes(keys[1])
-	must(t, store.Put(t.Context(), keys[0], bytes.NewReader(other), -1))
+	kit.Must(t, store.Put(t.Context(), keys[0], bytes.NewReader(other), -1))
 	_, err := readAt(t, store, noon)
 	if !errors.Is(err, ErrUnreadable) || !strings.Contains(err.Error(), keys[0]) {
 		t.Errorf("a generation with the content of another one gives %v", err)
 	}
 
-	must(t, store.Put(t.Context(), w.key, strings.NewReader("damaged"), -1))
+	kit.Must(t, store.Put(t.Context(), w.key, strings.NewReader("damaged"), -1))
 	b, _, err := Read(t.Context(), store, "")
 	if err != nil || len(b.Unreadable) != 1 {
 		t.Fatalf("with a damaged latest file the backup is %+v, %v", b, err)
@@ -235,7 +236,7 @@ func TestSettingsThatVanishWithTheMetadataAreALoss(t *testing.T) {
 			f.Broker = 1
 			f.Topics = []Topic{orders}
 			w.o.Look = func(context.Context) *Sight { return sightOf(f) }
-			must(t, w.write(t.Context()))
+			kit.Must(t, w.write(t.Context()))
 		}
 		if got := lossesIn(t, store); len(got) != c.losses {
 			t.Errorf("%s: the backup has %d losses, want %d", name, len(got), c.losses)

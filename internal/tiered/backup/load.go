@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/owner"
@@ -53,7 +54,7 @@ func Load(ctx context.Context, store objstore.Store, prefix string) ([]*Cluster,
 			return nil, fmt.Errorf("listing %s: %w", store, err)
 		}
 		folder, name, _ := strings.Cut(strings.TrimPrefix(object.Key, prefix+owner.ClustersFolder), "/")
-		id, err := metadata.ParseUUID(folder)
+		id, err := ident.ParseUUID(folder)
 		if err != nil {
 			continue
 		}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"
@@ -15,7 +15,7 @@ import (
 func storeWithFaultyReads(t *testing.T, brokers int32, faults ...objstore.Fault) *objstore.Memory {
 	t.Helper()
 	store := objstore.NewMemory()
-	cluster := owner.Cluster{MetadataTopic: metadata.NewUUID()}
+	cluster := owner.Cluster{MetadataTopic: ident.NewUUID()}
 	for broker := range brokers {
 		content, err := (&File{Version: fileVersion, Broker: broker}).Encode()
 		if err == nil {

@@ -14,16 +14,10 @@ import (
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
+	"gregor/test/kit"
 )
 
 var schemasTopic = Topic{Name: DefaultSchemasTopic, ID: ID{1: 2}, Partitions: 1}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func writerOf(bucket *layout.Bucket, cluster byte, broker int32) *Writer {
 	return NewWriter(Options{
@@ -65,16 +59,16 @@ func TestSchemasAreCopiedOnlyWhenTheyChange(t *testing.T) {
 	store := objstore.NewMemory()
 	bucket := layout.New(store, layout.Options{})
 	w := writerOf(bucket, 1, 1)
-	must(t, writeAsLeader(t, w, 1, "a"))
+	kit.Must(t, writeAsLeader(t, w, 1, "a"))
 	before := store.Count()
-	must(t, writeAsLeader(t, w, 1, "a"))
+	kit.Must(t, writeAsLeader(t, w, 1, "a"))
 	if got := store.Count() - before; got != 1 {
 		t.Errorf("a backup without a change costs %d requests, want 1", got)
 	}
-	must(t, writeAsLeader(t, w, 1, "ab"))
+	kit.Must(t, writeAsLeader(t, w, 1, "ab"))
 	wantSchemas(t, bucket, "after a change", "ab")
 	for n := range 2 * keptLatest {
-		must(t, writeAsLeader(t, w, 1, strings.Repeat("a", 3+n)))
+		kit.Must(t, writeAsLeader(t, w, 1, strings.Repeat("a", 3+n)))
 	}
 	generations := len(store.Keys(generationsFolder))
 	if keys := store.Keys(w.schemasFolders()[1]); len(keys) != 3*generations || generations > keptLatest+1 {
@@ -88,12 +82,12 @@ func TestSchemasAreCopiedOnlyWhenTheyChange(t *testing.T) {
 
 func TestGoodSchemasAreNotReplaced(t *testing.T) {
 	bucket := layout.New(objstore.NewMemory(), layout.Options{})
-	must(t, writeAsLeader(t, writerOf(bucket, 1, 11), 2, "ab"))
-	must(t, writeAsLeader(t, writerOf(bucket, 1, 1), 1, "a"))
+	kit.Must(t, writeAsLeader(t, writerOf(bucket, 1, 11), 2, "ab"))
+	kit.Must(t, writeAsLeader(t, writerOf(bucket, 1, 1), 1, "a"))
 	wantSchemas(t, bucket, "after a stale leader has written", "ab")
-	must(t, writeAsLeader(t, writerOf(bucket, 1, 11), 3, ""))
+	kit.Must(t, writeAsLeader(t, writerOf(bucket, 1, 11), 3, ""))
 	wantSchemas(t, bucket, "after the leader has started with an empty disk", "ab")
-	must(t, writeAsLeader(t, writerOf(bucket, 2, 11), 9, "x"))
+	kit.Must(t, writeAsLeader(t, writerOf(bucket, 2, 11), 9, "x"))
 	wantSchemas(t, bucket, "after another cluster has written", "ab")
 }
 
@@ -103,7 +97,7 @@ func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
 		store := objstore.NewMemory()
 		bucket := layout.New(store, layout.Options{})
 		w := writerOf(bucket, 1, 1)
-		must(t, writeAsLeader(t, w, 1, "a"))
+		kit.Must(t, writeAsLeader(t, w, 1, "a"))
 		made := 0
 		store.SetFaults(func(objstore.Request) (fault objstore.Fault) {
 			made++
@@ -116,8 +110,8 @@ func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
 			t.Errorf("the failure of request %d is not reported", failing)
 		}
 		_, err := firstSchemas(t, bucket)
-		must(t, err)
-		must(t, writeAsLeader(t, w, 1, "ab"))
+		kit.Must(t, err)
+		kit.Must(t, writeAsLeader(t, w, 1, "ab"))
 		wantSchemas(t, bucket, "after the next backup", "ab")
 		if keys := store.Keys(w.schemasFolders()[0]); len(keys) != 6 {
 			t.Errorf("the failure of request %d leaves %q", failing, keys)
@@ -131,10 +125,10 @@ func TestSchemasAreEncryptedLikeSegments(t *testing.T) {
 	public, publicErr := os.ReadFile(keys + "public.pem")
 	private, privateErr := os.ReadFile(keys + "private.pem")
 	pair, err := layout.LoadKeyPair(public, private)
-	must(t, errors.Join(publicErr, privateErr, err))
+	kit.Must(t, errors.Join(publicErr, privateErr, err))
 	store := objstore.NewMemory()
 	bucket := layout.New(store, layout.Options{Encrypt: true, KeyID: "k", Keys: map[string]layout.KeyPair{"k": pair}})
-	must(t, writeAsLeader(t, writerOf(bucket, 1, 1), 1, secret))
+	kit.Must(t, writeAsLeader(t, writerOf(bucket, 1, 1), 1, secret))
 	wantSchemas(t, bucket, "with the key pair", secret)
 	for _, key := range store.Keys("") {
 		if content, _ := store.Bytes(key); bytes.Contains(content, []byte(secret)) {
@@ -151,7 +145,7 @@ func TestSchemasOutlastARollback(t *testing.T) {
 	store := objstore.NewMemory()
 	bucket := layout.New(store, layout.Options{})
 	w := writerOf(bucket, 1, 1)
-	must(t, writeAsLeader(t, w, 1, "a"))
-	must(t, store.Delete(t.Context(), store.Keys(w.o.Cluster().Key("", "schemas-1-"))...))
+	kit.Must(t, writeAsLeader(t, w, 1, "a"))
+	kit.Must(t, store.Delete(t.Context(), store.Keys(w.o.Cluster().Key("", "schemas-1-"))...))
 	wantSchemas(t, bucket, "after an older release has deleted the copies that it does not name", "a")
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
 )
@@ -28,7 +28,7 @@ func (w *Writer) saveSchemas(ctx context.Context, sight *Sight) error {
 		return nil
 	}
 	if sight.LedSchemas != w.schemas.SchemasLog {
-		fresh := SchemasCopy{SchemasLog: sight.LedSchemas, Segment: ID(metadata.NewUUID())}
+		fresh := SchemasCopy{SchemasLog: sight.LedSchemas, Segment: ID(ident.NewUUID())}
 		err := w.uploadSchemas(ctx, sight, fresh)
 		if err != nil {
 			return fmt.Errorf("the schemas of topic %s cannot be saved: %w", sight.SchemasTopic, err)

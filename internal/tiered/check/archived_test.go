@@ -9,6 +9,7 @@ import (
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
+	"gregor/test/kit"
 )
 
 func TestAnArchivedSegmentIsAFaultUnlessItWasBroughtBack(t *testing.T) {
@@ -19,7 +20,7 @@ func TestAnArchivedSegmentIsAFaultUnlessItWasBroughtBack(t *testing.T) {
 		store.SetBytes(key, []byte("v"))
 	}
 	listed, err := inventory.Take(t.Context(), bucket)
-	must(t, err)
+	kit.Must(t, err)
 	listed.Segments[0].Archived = true
 	c := &Check{bucket: bucket, listed: listed}
 	for _, answer := range []error{errors.Join(objstore.ErrRefused, objstore.ErrArchived), nil} {

@@ -21,13 +21,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 	p := tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}}
 	s := tiered.Segment{Partition: p, ID: metadata.UUID{1: 2}, Last: 9, Epochs: []log.EpochStart{{}}}
@@ -41,7 +34,7 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 		{name: "a cluster with a longer prefix", writtenAt: "x2"},
 		{name: "a cluster in a folder", writtenAt: "x/b/"},
 		{name: "a copy that began during the listing", writtenAt: "x", change: func(c *Check) {
-			must(t, c.catalog.Apply(catalog.Record{Kind: catalog.AddSegment, Segment: s}))
+			kit.Must(t, c.catalog.Apply(catalog.Record{Kind: catalog.AddSegment, Segment: s}))
 		}},
 		{name: "a catalog that lacks records", writtenAt: "x", change: func(c *Check) { c.catalog.Incomplete = errors.New("deleted") }},
 		{name: "a partition with a gap", writtenAt: "x", change: func(c *Check) { c.logs.doubt = map[tiered.Partition]string{p.Unnamed(): "gap"} }},
@@ -50,7 +43,7 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 		store := objstore.NewMemory()
 		keys := layout.New(store, layout.Options{Prefix: c.writtenAt}).Keys(s).All()
 		for _, key := range append(keys, c.writtenAt+owner.ClaimName) {
-			must(t, store.Put(t.Context(), key, strings.NewReader("v"), 1))
+			kit.Must(t, store.Put(t.Context(), key, strings.NewReader("v"), 1))
 		}
 		check := &Check{
 			o:       Options{UnknownTopics: true},
@@ -60,7 +53,7 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 		}
 		var err error
 		check.listed, err = inventory.Take(t.Context(), check.bucket)
-		must(t, err)
+		kit.Must(t, err)
 		if c.change != nil {
 			c.change(check)
 		}
@@ -87,7 +80,7 @@ func TestNoOrphanIsDeletedUnlessAWriterAnswersOrAllBrokersAreOlder(t *testing.T)
 		kit.Bubble(t, func(t *testing.T) {
 			store := objstore.NewMemory()
 			_, err := owner.Replace(t.Context(), store, "", owner.Claim{}, owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, catalog.Token{})
-			must(t, err)
+			kit.Must(t, err)
 			check := &Check{
 				Report:  Report{Orphans: []Orphan{{}}},
 				bucket:  layout.New(store, layout.Options{}),

@@ -14,7 +14,9 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
@@ -64,7 +66,7 @@ type topicLog struct {
 }
 
 func newCluster(t testing.TB) *cluster {
-	c := &cluster{t: t, fs: vfs.NewMem(time.Now), image: metadata.NewImage("c"), changed: make(chan struct{}), requests: map[kmsg.Key]int{}}
+	c := &cluster{t: t, fs: vfstest.NewMem(time.Now), image: metadata.NewImage("c"), changed: make(chan struct{}), requests: map[kmsg.Key]int{}}
 	c.must(c.fs.MkdirAll("/data"))
 	return c
 }
@@ -176,7 +178,7 @@ func (c *cluster) createTopic() {
 	if old := c.image.Topic(tiered.MetadataTopic); old != nil {
 		records = append(records, &metadata.RemoveTopicRecord{TopicID: old.ID})
 	}
-	id := metadata.NewUUID()
+	id := ident.NewUUID()
 	records = append(records, &metadata.TopicRecord{Name: tiered.MetadataTopic, TopicID: id})
 	for i := range int32(testPartitions) {
 		p := metadata.Partition{Replicas: []int32{1, 2}, ISR: []int32{1, 2}, Leader: 1}

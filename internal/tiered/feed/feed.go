@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -118,14 +119,7 @@ func (f *Feed) Close() {
 }
 
 // MetadataChanged makes the feed look at Options.Image. It does not block.
-func (f *Feed) MetadataChanged() { signal(f.imageChanged) }
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (f *Feed) MetadataChanged() { wake.Up(f.imageChanged) }
 
 // View returns the segments of a partition, as far as this broker has read the topic. It never waits. The error is ErrNotLoaded
 // until the broker has once read to the end.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/wake"
 	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -151,7 +152,7 @@ func (f *Feed) publish(s *shard, end int64, changed changes) {
 			partitions = s.state.Partitions()
 		}
 		if f.worthSaving() {
-			signal(f.saveDue)
+			wake.Up(f.saveDue)
 		}
 	})
 	f.announce(partitions)

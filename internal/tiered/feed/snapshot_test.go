@@ -72,7 +72,7 @@ func TestADamagedSnapshotIsNotUsed(t *testing.T) {
 			flipped := slices.Clone(good)
 			flipped[i] ^= 0x40
 			for _, bad := range [][]byte{flipped, good[:i]} {
-				c.must(vfs.WriteFile(c.fs, snapshotPath, bad, false))
+				c.must(vfs.WriteFile(c.fs, snapshotPath, bad, vfs.Unsynced))
 				b = c.start(1)
 				c.expect(b, 0, 1)
 				if b.Stats().RecordsRead != 2 || !strings.Contains(b.logged.String(), "cannot use the snapshot") {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -59,7 +59,7 @@ func (f *Feed) writeToken(ctx context.Context, home, n int32) (catalog.Token, er
 	if err := f.Reachable(p); err != nil {
 		return catalog.Token{}, err
 	}
-	id := metadata.NewUUID()
+	id := ident.NewUUID()
 	value, err := catalog.EncodeToken(p, id, f.o.NodeID, time.Now().UnixMilli())
 	if err != nil {
 		return catalog.Token{}, err

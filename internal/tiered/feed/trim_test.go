@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
@@ -120,7 +120,7 @@ func TestATrimPassesTheLastDeletionOfAnIdleLogAndANewBrokerStillKnowsIt(t *testi
 		c.change(func() { c.logs[home].addExpired(0, 300) })
 		c.must(b.trim(t.Context(), c.trimOptions(tokenElsewhere, true), home, testPartitions))
 		last := segment(299, tiered.CopyFinished)
-		c.fs = vfs.NewMem(time.Now) // without the snapshot of the first broker
+		c.fs = vfstest.NewMem(time.Now) // without the snapshot of the first broker
 		added := c.start(2)
 		c.must(added.Sync(t.Context(), last.Partition))
 		view, err := added.View(last.Partition)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered"
 )
 
@@ -109,6 +110,6 @@ func cutID(text string) (name string, id metadata.UUID, ok bool) {
 	if dash < 1 || text[dash] != '-' {
 		return "", id, false
 	}
-	id, err := metadata.ParseUUID(text[dash+1:])
+	id, err := ident.ParseUUID(text[dash+1:])
 	return text[:dash], id, err == nil
 }

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 )
@@ -242,8 +242,8 @@ func (m *Manifest) setSegment(j *segmentJSON) error {
 	if j == nil {
 		return nil
 	}
-	id, idErr := metadata.ParseUUID(j.ID.ID)
-	topicID, topicErr := metadata.ParseUUID(j.ID.Partition.TopicID)
+	id, idErr := ident.ParseUUID(j.ID.ID)
+	topicID, topicErr := ident.ParseUUID(j.ID.Partition.TopicID)
 	if idErr != nil || topicErr != nil {
 		return errors.New("the id of its segment or topic is not valid")
 	}

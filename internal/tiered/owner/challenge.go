@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/base/clock"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 )
@@ -32,7 +32,7 @@ var (
 
 // Challenge has the writers move the token. It applies as a process that no cluster has, which they take for a copy.
 func Challenge(ctx context.Context, store objstore.Store, prefix string) (Answer, error) {
-	self := Process{Broker: -1, Incarnation: metadata.NewUUID()}
+	self := Process{Broker: -1, Incarnation: ident.NewUUID()}
 	before, err := Read(ctx, store, prefix)
 	if err != nil || !before.HasWriters() {
 		return Silent, err

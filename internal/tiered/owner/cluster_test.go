@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/owner/ownertest"
 	"gregor/test/kit"
@@ -51,7 +51,7 @@ func (s *site) copyTo(host string) *site {
 }
 
 func (s *site) guard(id int32) *Guard {
-	self := Process{Broker: id, Incarnation: metadata.NewUUID(), Address: fmt.Sprint(s.host, ":", id)}
+	self := Process{Broker: id, Incarnation: ident.NewUUID(), Address: fmt.Sprint(s.host, ":", id)}
 	s.registered.Store(id, self.Incarnation)
 	return New(Options{
 		Store:   s.store,

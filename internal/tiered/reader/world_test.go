@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
@@ -201,7 +201,7 @@ func (l *testLog) copyRange(first, end int64) tiered.Segment {
 }
 
 func (l *testLog) describe(first, end int64) (tiered.Segment, *log.SegmentCopy, []byte) {
-	s := tiered.Segment{Partition: l.partition, ID: metadata.NewUUID(), First: first, Last: end - 1}
+	s := tiered.Segment{Partition: l.partition, ID: ident.NewUUID(), First: first, Last: end - 1}
 	c := &log.SegmentCopy{}
 	var records []byte
 	for _, b := range l.between(first, end) {

@@ -168,7 +168,7 @@ func (r *restorer) commitOffsets(ctx context.Context, topics []*Topic) (failures
 	err = inventory.InParallel(ctx, len(ids), changesAtOnce, func(ctx context.Context, i int) error {
 		g := byID[ids[i]]
 		results[i] = r.client.SetOffsets(ctx, g.ID, g.Share, g.offsets)
-		if request.IsPassing(results[i]) {
+		if request.IsTransient(results[i]) {
 			return fmt.Errorf("cannot set the offsets of group %q: %w", g.ID, results[i]) // each other group would wait as long
 		}
 		return nil
@@ -258,7 +258,7 @@ func (r *restorer) awaitBackup(ctx context.Context, plan *Plan, topics []*Topic)
 		own, err := backup.ReadCluster(ctx, r.bucket.Store(), r.bucket.Prefix(), r.catalog.Cluster.MetadataTopic)
 		unsaved = slices.DeleteFunc(unsaved, func(p *Partition) bool { return !own.LogOf(p.name.TopicID, p.Index).At.IsZero() })
 		if err == nil && len(unsaved) > 0 {
-			return request.Passing(fmt.Errorf("it lacks %s", unsaved[0].name))
+			return request.Transient(fmt.Errorf("it lacks %s", unsaved[0].name))
 		}
 		return err
 	})

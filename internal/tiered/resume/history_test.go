@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
@@ -24,7 +25,7 @@ func lineage(start, end int64, pairs ...int64) catalog.Lineage {
 }
 
 func segment(first, end int64, pairs ...int64) tiered.Segment {
-	return tiered.Segment{Partition: orders, ID: metadata.NewUUID(), First: first, Last: end - 1, Size: 1, Epochs: lineage(0, 0, pairs...).Epochs}
+	return tiered.Segment{Partition: orders, ID: ident.NewUUID(), First: first, Last: end - 1, Size: 1, Epochs: lineage(0, 0, pairs...).Epochs}
 }
 
 func viewOf(t *testing.T, segments ...tiered.Segment) catalog.View {

@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
@@ -79,7 +80,7 @@ func (c *cluster) addBroker(change ...func(*Options)) *broker {
 }
 
 func (c *cluster) addBrokerOn(store *objstore.Memory, change ...func(*Options)) *broker {
-	b := &broker{c: c, store: store, bucket: layout.New(store, layout.Options{Prefix: "p/"}), board: &health.Board{}, fs: vfs.NewMem(time.Now)}
+	b := &broker{c: c, store: store, bucket: layout.New(store, layout.Options{Prefix: "p/"}), board: &health.Board{}, fs: vfstest.NewMem(time.Now)}
 	c.mu.Lock()
 	b.id = int32(len(c.brokers) + 1)
 	b.leadsCatalog = b.id == 1

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
@@ -183,7 +183,7 @@ func withEmptyBatch(source log.SegmentCopy, epoch int32) *log.SegmentCopy {
 func describeCopy(id tiered.Partition, source *log.SegmentCopy) tiered.Segment {
 	return tiered.Segment{
 		Partition:     id,
-		ID:            metadata.NewUUID(),
+		ID:            ident.NewUUID(),
 		First:         source.Base,
 		Last:          source.End - 1,
 		MaxTimestamp:  source.MaxTimestamp,

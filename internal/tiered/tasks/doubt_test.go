@@ -128,7 +128,7 @@ func TestEmptySegmentThatKafkaHasCompactedDoesNotStopTheCopies(t *testing.T) {
 		r.check(r.log.Close())
 		b.replicas = nil
 		for _, suffix := range []string{".log", ".index", ".timeindex"} {
-			r.check(vfs.ReplaceFile(b.fs, "/orders-0/00000000000000000000"+suffix, nil, true))
+			r.check(vfs.ReplaceFile(b.fs, "/orders-0/00000000000000000000"+suffix, nil, vfs.Synced))
 		}
 
 		r = b.addReplica(orders)

@@ -8,7 +8,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
@@ -254,7 +254,7 @@ func (l *laggingCatalog) Sync(context.Context, tiered.Partition) error {
 func TestFollowerThatHasMissedASwitchReadsTheCatalogBeforeItDeletes(t *testing.T) {
 	for name, missed := range map[string]func(c *cluster, f facts) error{
 		"a notice": func(c *cluster, f facts) error {
-			return c.apply(catalog.AddSegment, describeNotice(f, metadata.NewUUID()))
+			return c.apply(catalog.AddSegment, describeNotice(f, ident.NewUUID()))
 		},
 		"a deletion": func(c *cluster, f facts) error {
 			return c.apply(catalog.UpdateSegment, withState(f.view.At(0), tiered.DeleteStarted))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -18,7 +19,7 @@ const planNowMs = 1_000_000
 // remote returns a finished segment of one epoch. Each record has one byte, and its offset as its timestamp.
 func remote(first, last int64, epoch int32) tiered.Segment {
 	return tiered.Segment{
-		Partition: orders, ID: metadata.NewUUID(), First: first, Last: last, MaxTimestamp: last, Size: last - first + 1,
+		Partition: orders, ID: ident.NewUUID(), First: first, Last: last, MaxTimestamp: last, Size: last - first + 1,
 		Epochs: []log.EpochStart{{Epoch: epoch, Start: first}}, State: tiered.CopyFinished, Broker: 1,
 	}
 }

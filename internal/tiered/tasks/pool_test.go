@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
@@ -15,7 +16,7 @@ func TestPoolLeavesAHungDiskBehind(t *testing.T) {
 		var freezer vfs.Freezer
 		freezer.Freeze("/hung")
 		defer freezer.Thaw()
-		watchdog := vfs.NewWatchdog(&vfs.Fault{FS: vfs.NewMem(nil), Hook: freezer.Hook}, "/hung", time.Second)
+		watchdog := vfs.NewWatchdog(&vfs.Fault{FS: vfstest.NewMem(nil), Hook: freezer.Hook}, "/hung", time.Second)
 		go watchdog.Run(t.Context().Done(), func() {})
 		ended := make(chan string, 4)
 		p := newPool(t.Context(), func() int { return 1 }, Backoff{First: time.Second, Max: time.Second}, func(_ context.Context, path string) (bool, error) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/clock"
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -55,7 +56,7 @@ func (t *Tasks) TopicsDeleted(ids ...metadata.UUID) {
 	}
 	t.sweeper.noteDeleted(ids)
 	t.sweeper.noteFresh(ids)
-	signal(t.sweeper.wake)
+	wake.Up(t.sweeper.wake)
 }
 
 func (s *sweeper) noteFresh(ids []metadata.UUID) {

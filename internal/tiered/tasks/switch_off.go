@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered"
 )
 
@@ -16,7 +16,7 @@ func (t *Tasks) giveUpCopies(ctx context.Context, p *partition, f facts) error {
 	if err := t.allowDeletion(ctx, p.id); err != nil {
 		return err
 	}
-	notice := describeNotice(f, metadata.NewUUID())
+	notice := describeNotice(f, ident.NewUUID())
 	notice.Broker = t.o.Broker
 	if isOff, err := t.giveNotice(ctx, p, f, notice); !isOff {
 		t.abandon(notice)

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/logging"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
@@ -130,20 +131,13 @@ func (t *Tasks) Close() {
 }
 
 // Wake says that the list of replicas, a role or a setting has changed. It does not wait.
-func (t *Tasks) Wake() { signal(t.wake) }
+func (t *Tasks) Wake() { wake.Up(t.wake) }
 
 // Changed says that the catalog has new records of a partition. It does not wait, and does not call the catalog.
 func (t *Tasks) Changed(id tiered.Partition) {
 	if p := t.partition(id); p != nil {
 		p.planDue.Store(true)
 		t.surveys.add(id)
-	}
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
 

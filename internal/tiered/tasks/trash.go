@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/owner"
 )
@@ -18,7 +19,7 @@ func (t *Tasks) TopicPurged(id metadata.UUID, deletedMs int64) {
 		s.purged = map[metadata.UUID]int64{}
 	}
 	s.purged[id] = deletedMs
-	signal(s.wake)
+	wake.Up(s.wake)
 }
 
 // notePurged takes up the purged topics that were deleted under this cluster's claim. A cluster that only read the prefix at that time has

@@ -8,13 +8,14 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
 var errPower = errors.New("power failure")
 
 // powerOff makes every change of the disk from the nth on fail; the first may be done in part.
-func powerOff(disk *vfs.Mem, n int) (*vfs.Fault, func() int) {
+func powerOff(disk *vfstest.Mem, n int) (*vfs.Fault, func() int) {
 	var mu sync.Mutex
 	changes := 0
 	return &vfs.Fault{FS: disk, Hook: func(op vfs.Op, _ string) error {

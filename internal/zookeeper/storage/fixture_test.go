@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/zookeeper/proto"
 )
 
@@ -52,7 +53,7 @@ func txn(zxid int64, body string) []byte {
 // fixture is a directory on a disk in memory.
 type fixture struct {
 	t       *testing.T
-	disk    *vfs.Mem
+	disk    *vfstest.Mem
 	fs      vfs.FS
 	opts    Options
 	mu      sync.Mutex
@@ -62,7 +63,7 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	f := &fixture{t: t, disk: vfs.NewMem(nil)}
+	f := &fixture{t: t, disk: vfstest.NewMem(nil)}
 	f.changed.L = &f.mu
 	f.fs = f.disk
 	f.opts = Options{Dir: "/d", PreAllocBytes: 4096}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/zookeeper/proto"
 )
 
@@ -46,7 +47,7 @@ func FuzzOpen(f *testing.F) {
 		f.Add(s, l)
 	}
 	f.Fuzz(func(t *testing.T, snapshot, log []byte) {
-		disk := vfs.NewMem(nil)
+		disk := vfstest.NewMem(nil)
 		if err := disk.MkdirAll("/d/version-2"); err != nil {
 			t.Fatal(err)
 		}
@@ -56,7 +57,7 @@ func FuzzOpen(f *testing.F) {
 		_, _ = sums.Write(sealed)
 		sealed = proto.AppendString(proto.AppendInt64(sealed, int64(sums.Sum32())), "/")
 		for name, b := range map[string][]byte{"snapshot.0": sealed, "log.1": log} {
-			if err := vfs.WriteFile(disk, "/d/version-2/"+name, b, false); err != nil {
+			if err := vfs.WriteFile(disk, "/d/version-2/"+name, b, vfs.Unsynced); err != nil {
 				t.Fatal(err)
 			}
 		}

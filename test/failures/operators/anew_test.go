@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // awaitAdviceToBeginAnew waits until the node says how to begin anew, with a pattern and then its directory.
@@ -67,7 +69,7 @@ func TestBeginAnewWithControllers(t *testing.T) {
 			createTopic(t, nodes[0], "orders", "1")
 			stop(nodes...)
 			for _, n := range nodes[:c.nodes] {
-				must(t, os.RemoveAll(filepath.Join(n.dataDir(), c.deleted)))
+				kit.Must(t, os.RemoveAll(filepath.Join(n.dataDir(), c.deleted)))
 			}
 			launch(nodes...)
 			last := nodes[len(nodes)-1]

@@ -16,7 +16,7 @@ const autoJoin = "controller.quorum.auto.join.enable=true"
 func (n *node) directoryID() string {
 	n.t.Helper()
 	meta, err := log.ReadMetaProperties(vfs.OS{}, n.dataDir())
-	must(n.t, err)
+	kit.Must(n.t, err)
 	return metadata.UUID(meta.DirectoryID).String()
 }
 

@@ -49,8 +49,8 @@ func reassignStuck(t *testing.T, via *node, replicas ...int32) {
 	var req kadm.AlterPartitionAssignmentsReq
 	req.Assign("stuck", 0, replicas)
 	resp, err := kadm.NewClient(clientOf(t, via)).AlterPartitionAssignments(kit.Context(t), req)
-	must(t, err)
-	must(t, resp.Error())
+	kit.Must(t, err)
+	kit.Must(t, resp.Error())
 }
 
 // A broker on ZooKeeper is emptied, and unregistered after its stop. With its old disk it comes back with its own settings but
@@ -171,8 +171,8 @@ func TestLogDirectoryIsDecommissioned(t *testing.T) {
 	decommission(n, n, "--execute --log-dir "+second, 1)
 
 	stop(n)
-	must(t, os.CopyFS(n.path("metadata"), os.DirFS(first)))
-	must(t, os.RemoveAll(first))
+	kit.Must(t, os.CopyFS(n.path("metadata"), os.DirFS(first)))
+	kit.Must(t, os.RemoveAll(first))
 	n.set(logDirs(second), "metadata.log.dir="+n.path("metadata"))
 	up(n)
 	orders.expectWorking(n)
@@ -194,8 +194,8 @@ func TestOfflineLogDirectoryIsDecommissioned(t *testing.T) {
 	up(n)
 	orders := createTopic(t, via, "orders", "2:4,3:4,4:2,4:3")
 	stop(n)
-	must(t, os.RemoveAll(second))
-	must(t, os.Symlink(second, second))
+	kit.Must(t, os.RemoveAll(second))
+	kit.Must(t, os.Symlink(second, second))
 	up(n)
 	decommission(via, n, "--execute --log-dir "+second, 0, "log.dirs="+regexp.QuoteMeta(n.dataDir()))
 	orders.awaitInSync(via)

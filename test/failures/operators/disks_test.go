@@ -40,15 +40,15 @@ func TestDataDiskIsMissing(t *testing.T) {
 		},
 		"meta.properties cannot be read": func(n *node, _, second string) func() {
 			mount := unmount(n.t, second)
-			must(n.t, os.Mkdir(filepath.Join(second, "meta.properties"), 0o755))
+			kit.Must(n.t, os.Mkdir(filepath.Join(second, "meta.properties"), 0o755))
 			return mount
 		},
 		"each access fails": func(n *node, _, second string) func() {
-			must(n.t, os.Rename(second, n.path("disk")))
-			must(n.t, os.Symlink(second, second))
+			kit.Must(n.t, os.Rename(second, n.path("disk")))
+			kit.Must(n.t, os.Symlink(second, second))
 			return func() {
-				must(n.t, os.Remove(second))
-				must(n.t, os.Rename(n.path("disk"), second))
+				kit.Must(n.t, os.Remove(second))
+				kit.Must(n.t, os.Rename(n.path("disk"), second))
 			}
 		},
 	} {
@@ -122,12 +122,12 @@ func TestMetaPropertiesAreDeleted(t *testing.T) {
 	file := filepath.Join(n.dataDir(), "meta.properties")
 	ids := func() []string {
 		text, err := os.ReadFile(file)
-		must(t, err)
+		kit.Must(t, err)
 		return slices.Sorted(slices.Values(regexp.MustCompile(`(?m)^\w+\.id=.*$`).FindAllString(string(text), -1)))
 	}
 	stop(n)
 	want := ids()
-	must(t, os.Remove(file))
+	kit.Must(t, os.Remove(file))
 	up(n)
 	orders.awaitInSync(n)
 	orders.expectWorking(n)
@@ -153,7 +153,7 @@ func TestTopicWithTheLongestNameIsMoved(t *testing.T) {
 		{Dir: to, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: long.name, Partitions: []int32{0}}}},
 	}}
 	moved := kit.Do[*kmsg.AlterReplicaLogDirsResponse](kit.Dial(t, n.addr), move)
-	must(t, kerr.ErrorForCode(moved.Topics[0].Partitions[0].ErrorCode))
+	kit.Must(t, kerr.ErrorForCode(moved.Topics[0].Partitions[0].ErrorCode))
 	kit.Until(t, fmt.Sprintf("the topic is only in %s", to), func() bool { return exists(to) && !exists(from) })
 	for range 2 {
 		long.expectWorking(n)

@@ -5,6 +5,8 @@ import (
 	"syscall"
 	"testing"
 
+	"gregor/test/kit"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -35,7 +37,7 @@ func TestTwoKilledBrokersServeWhileTheThirdIsSilent(t *testing.T) {
 			orders := createTopic(t, nodes[0], "orders", "1:2:3,2:3:1,3:1:2", "min.insync.replicas=2")
 			clicks := createTopic(t, nodes[0], "clicks", "1:2:3,2:3:1,3:1:2")
 			for _, n := range nodes {
-				must(t, n.process.Cmd.Process.Signal(syscall.SIGSTOP))
+				kit.Must(t, n.process.Cmd.Process.Signal(syscall.SIGSTOP))
 			}
 			crash(nodes[:2]...)
 			up(nodes[:2]...)

@@ -76,7 +76,7 @@ func TestUncleanElectionGivesUpALostPartition(t *testing.T) {
 	only := brokers[0]
 	orders := createTopic(t, only, "orders", "2")
 	stop(only)
-	must(t, os.RemoveAll(only.dataDir()))
+	kit.Must(t, os.RemoveAll(only.dataDir()))
 	up(only)
 	orders.awaitOffline(only)
 	electUncleanly(t, only)
@@ -146,7 +146,7 @@ func TestUncleanSettingServesWithoutTheLogs(t *testing.T) {
 			only := brokers[0]
 			orders := createTopic(t, only, "orders", "1")
 			stop(only)
-			must(t, os.RemoveAll(filepath.Join(only.dataDir(), c.deleted)))
+			kit.Must(t, os.RemoveAll(filepath.Join(only.dataDir(), c.deleted)))
 			if c.entity == nil {
 				only.set(setting)
 			}
@@ -168,7 +168,7 @@ func TestMessageSaysHowToBeginAnewWithoutTheLogFolders(t *testing.T) {
 	orders := createTopic(t, brokers[0], "orders", "1:2:3")
 	for _, n := range brokers {
 		stop(n)
-		must(t, os.RemoveAll(n.dataDir()))
+		kit.Must(t, os.RemoveAll(n.dataDir()))
 	}
 	up(brokers...)
 	brokers[0].await("to begin anew without their records, run `gregor recover --bootstrap-server HOST:PORT --execute`")
@@ -206,9 +206,9 @@ func TestPartitionsAreMovedToAnotherDisk(t *testing.T) {
 			end(brokers...)
 			for _, n := range brokers {
 				partitions, err := filepath.Glob(filepath.Join(n.path("old"), "*-0"))
-				must(t, err)
+				kit.Must(t, err)
 				for _, path := range partitions {
-					must(t, os.Rename(path, filepath.Join(n.path("new"), filepath.Base(path))))
+					kit.Must(t, os.Rename(path, filepath.Join(n.path("new"), filepath.Base(path))))
 				}
 				n.set(logDirs(n.path("new")))
 			}
@@ -225,8 +225,8 @@ func electUncleanly(t *testing.T, via *node) {
 	t.Helper()
 	req := &kmsg.ElectLeadersRequest{ElectionType: 1, TimeoutMillis: 30_000, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}}
 	resp, err := req.RequestWith(kit.Context(t), clientOf(t, via).SeedBrokers()[0])
-	must(t, err)
-	must(t, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
+	kit.Must(t, err)
+	kit.Must(t, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
 }
 
 // localEnd asks a broker where its replica ends, as a tool that may ask followers.
@@ -236,6 +236,6 @@ func localEnd(t *testing.T, n *node) kmsg.ListOffsetsResponseTopicPartition {
 		Topic: "orders", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -1}},
 	}}}
 	resp, err := req.RequestWith(kit.Context(t), clientOf(t, n).SeedBrokers()[0])
-	must(t, err)
+	kit.Must(t, err)
 	return resp.Topics[0].Partitions[0]
 }

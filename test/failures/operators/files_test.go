@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // contentOf returns a checksum for each file and directory below dirs. It leaves out lock files, which name the last process that
@@ -52,18 +54,11 @@ func expectContent(t *testing.T, before map[string]string, dirs ...string) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // backUp copies a directory in which no process writes, and returns the copy.
 func backUp(t *testing.T, dir string) string {
 	t.Helper()
 	backup := filepath.Join(t.TempDir(), "backup")
-	must(t, os.CopyFS(backup, os.DirFS(dir)))
+	kit.Must(t, os.CopyFS(backup, os.DirFS(dir)))
 	return backup
 }
 
@@ -71,8 +66,8 @@ func backUp(t *testing.T, dir string) string {
 func putInPlace(t *testing.T, dir, replacement string) (old string) {
 	t.Helper()
 	old = filepath.Join(t.TempDir(), "old")
-	must(t, os.Rename(dir, old))
-	must(t, os.Rename(replacement, dir))
+	kit.Must(t, os.Rename(dir, old))
+	kit.Must(t, os.Rename(replacement, dir))
 	return old
 }
 
@@ -87,7 +82,7 @@ func unmount(t *testing.T, dir string) (mount func()) {
 func partitionsIn(t *testing.T, dir, topic string) (partitions []int32) {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(dir, topic+"-[0-9]"))
-	must(t, err)
+	kit.Must(t, err)
 	for _, path := range paths {
 		partitions = append(partitions, int32(path[len(path)-1]-'0'))
 	}

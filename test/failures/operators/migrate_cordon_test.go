@@ -29,7 +29,7 @@ func TestReplacementIsTurnedBack(t *testing.T) {
 	orders := createTopic(t, old, "orders", "2")
 	forth := startReplace(t, old, "2=3")
 	kit.Until(t, "broker 2 is cordoned", func() bool { return isCordoned(t, old, "2") })
-	must(t, forth.Cmd.Process.Kill())
+	kit.Must(t, forth.Cmd.Process.Kill())
 	forth.Wait(t)
 
 	back := startReplace(t, old, "3=2")

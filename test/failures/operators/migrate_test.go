@@ -21,7 +21,7 @@ func TestTopicIsCreatedWhileBrokerIsReplaced(t *testing.T) {
 	kit.AwaitMatch(t, migrate.Out.String, `Step .*: Stop`)
 	kit.CreateTopic(t, replacement.addr, "fresh", 6)
 	topics, err := kadm.NewClient(clientOf(t, replacement)).ListTopics(kit.Context(t), "fresh")
-	must(t, err)
+	kit.Must(t, err)
 	partitions := topics["fresh"].Partitions.Sorted()
 	onOld := func(p kadm.PartitionDetail) bool { return slices.Contains(p.Replicas, int32(old.id)) }
 	if len(partitions) != 6 || slices.ContainsFunc(partitions, onOld) {

@@ -5,16 +5,18 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // whilePaused does something while the nodes neither call nor answer.
 func whilePaused(nodes []*node, do func()) {
 	for _, n := range nodes {
-		must(n.t, n.process.Cmd.Process.Signal(syscall.SIGSTOP))
+		kit.Must(n.t, n.process.Cmd.Process.Signal(syscall.SIGSTOP))
 	}
 	do()
 	for _, n := range nodes {
-		must(n.t, n.process.Cmd.Process.Signal(syscall.SIGCONT))
+		kit.Must(n.t, n.process.Cmd.Process.Signal(syscall.SIGCONT))
 	}
 }
 
@@ -79,7 +81,7 @@ func TestTwoRecoveredVotersMeetLate(t *testing.T) {
 
 	stop(nodes[0])
 	recoverOn(nodes[0], nodes, fromDirs(nodes[1:]...))
-	must(t, os.Rename(filepath.Join(nodes[1].dataDir(), "__cluster_metadata-0"), filepath.Join(t.TempDir(), "moved")))
+	kit.Must(t, os.Rename(filepath.Join(nodes[1].dataDir(), "__cluster_metadata-0"), filepath.Join(t.TempDir(), "moved")))
 	up(nodes...)
 	orders.awaitInSync(nodes[1])
 	orders.expectWorking(nodes[1])

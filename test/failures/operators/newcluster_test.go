@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log"
+	"gregor/test/kit"
 )
 
 // The shell's rm -r DIR/* leaves the hidden files, among them the marker of a clean shutdown with the epoch of the old cluster.
@@ -21,10 +22,10 @@ func TestNewClusterBesideTheHiddenFilesOfAnOldOne(t *testing.T) {
 	up(n)
 	stop(n)
 	entries, err := os.ReadDir(n.dataDir())
-	must(t, err)
+	kit.Must(t, err)
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), ".") {
-			must(t, os.RemoveAll(filepath.Join(n.dataDir(), e.Name())))
+			kit.Must(t, os.RemoveAll(filepath.Join(n.dataDir(), e.Name())))
 		}
 	}
 	n.format(otherID)
@@ -44,12 +45,12 @@ func TestNewClusterBeginsWhenTheLastNodeIsEmptied(t *testing.T) {
 	up(nodes...)
 	crash(controllers...)
 	for _, n := range controllers {
-		must(t, os.RemoveAll(n.dataDir()))
+		kit.Must(t, os.RemoveAll(n.dataDir()))
 	}
 	launch(controllers[0])
 	controllers[0].await("node 3 has been part of a cluster")
 	crash(b)
-	must(t, os.RemoveAll(b.dataDir()))
+	kit.Must(t, os.RemoveAll(b.dataDir()))
 	up(controllers[1], b)
 	createTopic(t, b, "orders", "3").expect(b)
 }

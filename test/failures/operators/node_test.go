@@ -191,7 +191,7 @@ func (n *node) expectRefusalOnEmptyDisk(prepare func()) {
 	var before map[string]string
 	const refusal = "knows it as a controller of an existing one"
 	kit.Until(n.t, fmt.Sprintf("node %d refuses to begin a new cluster", n.id), func() bool {
-		must(n.t, os.RemoveAll(n.dataDir()))
+		kit.Must(n.t, os.RemoveAll(n.dataDir()))
 		prepare()
 		before = contentOf(n.t, n.dataDir())
 		launch(n)

@@ -19,10 +19,10 @@ func TestPartitionDirectoryIsRemoved(t *testing.T) {
 			orders := createTopic(t, n, "orders", "1,1")
 			good, lost := partitionsIn(t, first, "orders")[0], partitionsIn(t, second, "orders")[0]
 			dirs, err := filepath.Glob(filepath.Join(second, "orders-*"))
-			must(t, err)
+			kit.Must(t, err)
 			remove := func() {
 				end(n)
-				must(t, os.Rename(dirs[0], n.path("away")))
+				kit.Must(t, os.Rename(dirs[0], n.path("away")))
 				up(n)
 				n.await(`replicas offline: their logs are gone.*gregor recover --bootstrap-server`)
 				orders.awaitOffline(n, lost)
@@ -30,7 +30,7 @@ func TestPartitionDirectoryIsRemoved(t *testing.T) {
 			}
 			remove()
 			end(n)
-			must(t, os.Rename(n.path("away"), dirs[0]))
+			kit.Must(t, os.Rename(n.path("away"), dirs[0]))
 			up(n)
 			orders.expectWorking(n)
 

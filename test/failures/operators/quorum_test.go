@@ -40,7 +40,7 @@ func (n *node) dumpMetadata() (text string) {
 	n.t.Helper()
 	for _, pattern := range []string{"*.checkpoint", "*.log"} {
 		files, err := filepath.Glob(filepath.Join(n.dataDir(), "__cluster_metadata-0", pattern))
-		must(n.t, err)
+		kit.Must(n.t, err)
 		for _, file := range files {
 			text += kit.MustTool(n.t, "dump-log", "--cluster-metadata-decoder", "--files", file)
 		}
@@ -72,7 +72,7 @@ func TestTwoVotersComeBackEmpty(t *testing.T) {
 	orders := createTopic(t, survivor, "orders", "1:2:3")
 	crash(nodes...)
 	for _, n := range nodes[1:] {
-		must(t, os.RemoveAll(n.dataDir()))
+		kit.Must(t, os.RemoveAll(n.dataDir()))
 	}
 	launch(nodes...)
 	survivor.await(`WARN .*gregor recover --config`)
@@ -96,7 +96,7 @@ func TestTwoVotersAreFormattedAgain(t *testing.T) {
 			stop(survivor)
 			crash(pair...)
 			for _, n := range pair {
-				must(t, os.RemoveAll(n.dataDir()))
+				kit.Must(t, os.RemoveAll(n.dataDir()))
 				n.format(ownID)
 			}
 			for range starts {

@@ -69,7 +69,7 @@ func fromExports(nodes ...*node) (args []string) {
 
 func loseDisks(nodes ...*node) {
 	for _, n := range nodes {
-		must(n.t, os.RemoveAll(n.dataDir()))
+		kit.Must(n.t, os.RemoveAll(n.dataDir()))
 	}
 }
 
@@ -169,7 +169,7 @@ func TestRecoverASingleNodeWithoutRolesAndWithoutItsFirstDisk(t *testing.T) {
 	orders := createTopic(t, n, "orders", "1,1,1,1")
 	stop(n)
 	expectNoRecovery(n, `nothing to recover`)
-	must(t, os.RemoveAll(first))
+	kit.Must(t, os.RemoveAll(first))
 	left := partitionsIn(t, second, "orders")
 	n.expectRefusal([]string{first, second}, `gregor recover --config`)
 
@@ -213,8 +213,8 @@ func TestRecoverFromPartitionDirectoriesAlone(t *testing.T) {
 		return kadm.NewClient(clientOf(t, n)).CommitAllOffsets(kit.Context(t), "billing", offsets)
 	})
 	crash(n)
-	must(t, os.RemoveAll(filepath.Join(n.dataDir(), "__cluster_metadata-0")))
-	must(t, os.RemoveAll(filepath.Join(n.dataDir(), "orders-1")))
+	kit.Must(t, os.RemoveAll(filepath.Join(n.dataDir(), "__cluster_metadata-0")))
+	kit.Must(t, os.RemoveAll(filepath.Join(n.dataDir(), "orders-1")))
 	n.set("log.retention.ms=1")
 
 	recoverOn(n, []*node{n}, nil, `ALL ACLS ARE LOST`, `Add topic orders .* with 3 partitions`, `__consumer_offsets .* with 5 partitions`, `no directory has partition 1 of topic orders`)
@@ -358,7 +358,7 @@ func TestRecoverGivesUpADisk(t *testing.T) {
 	expectOutput(t, kit.MustTool(t, "recover", "--bootstrap-server", n.addr, "--execute"), `no partition is without a leader`)
 	stop(n)
 	lost := partitionsIn(t, second, "orders")
-	must(t, os.RemoveAll(second))
+	kit.Must(t, os.RemoveAll(second))
 	up(n)
 	orders.awaitOffline(n, lost...)
 
@@ -426,7 +426,7 @@ func TestOfTwoRecoveredVotersOnlyOneLeads(t *testing.T) {
 	up(nodes[0])
 	nodes[1].expectRefusal([]string{nodes[1].dataDir()}, `the cluster would have two leaders; .* move \S+__cluster_metadata-0 out of`)
 
-	must(t, os.Rename(filepath.Join(nodes[1].dataDir(), "__cluster_metadata-0"), filepath.Join(t.TempDir(), "moved")))
+	kit.Must(t, os.Rename(filepath.Join(nodes[1].dataDir(), "__cluster_metadata-0"), filepath.Join(t.TempDir(), "moved")))
 	up(nodes[1:]...)
 	orders.awaitInSync(nodes[1])
 	orders.expectWorking(nodes[1])

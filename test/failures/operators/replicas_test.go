@@ -13,10 +13,10 @@ import (
 // the disk that lacks the newest records.
 func diskMistakes() map[string]func(n *node, older string) {
 	return map[string]func(*node, string){
-		"empty":    func(n *node, _ string) { must(n.t, os.RemoveAll(n.dataDir())) },
+		"empty":    func(n *node, _ string) { kit.Must(n.t, os.RemoveAll(n.dataDir())) },
 		"restored": func(n *node, older string) { putInPlace(n.t, n.dataDir(), older) },
 		"partition removed": func(n *node, _ string) {
-			must(n.t, os.RemoveAll(filepath.Join(n.dataDir(), "orders-0")))
+			kit.Must(n.t, os.RemoveAll(filepath.Join(n.dataDir(), "orders-0")))
 		},
 		"partition restored": func(n *node, older string) {
 			putInPlace(n.t, filepath.Join(n.dataDir(), "orders-0"), filepath.Join(older, "orders-0"))
@@ -64,12 +64,12 @@ func TestPowerFailsAndOneDiskIsLost(t *testing.T) {
 	nodes := threeVoters(t)
 	orders := createTopic(t, nodes[0], "orders", "3:1:2", "min.insync.replicas=2")
 	crash(nodes...)
-	must(t, os.RemoveAll(nodes[2].dataDir()))
+	kit.Must(t, os.RemoveAll(nodes[2].dataDir()))
 	// While its port is open, the controller does not fence the third node. So that one stays in the ISR longest.
 	port, err := net.Listen("tcp", nodes[2].addr)
-	must(t, err)
+	kit.Must(t, err)
 	up(nodes[:2]...)
-	must(t, port.Close())
+	kit.Must(t, port.Close())
 	up(nodes[2])
 	orders.awaitInSync(nodes[2])
 	orders.expectWorking(nodes[2])

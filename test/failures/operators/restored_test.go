@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // A broker does not serve under a controller that was restored from an old backup, which lacks a topic and would hand out a
@@ -28,7 +30,7 @@ func TestControllerIsRestoredFromOldBackup(t *testing.T) {
 
 			current := putInPlace(t, c.dataDir(), backup)
 			if deleteCopy {
-				must(t, os.RemoveAll(filepath.Join(b.dataDir(), "__cluster_metadata-0")))
+				kit.Must(t, os.RemoveAll(filepath.Join(b.dataDir(), "__cluster_metadata-0")))
 			}
 			partitions := []string{filepath.Join(b.dataDir(), "orders-0"), filepath.Join(b.dataDir(), "newer-0")}
 			before := contentOf(t, partitions...)

@@ -52,7 +52,7 @@ func TestRestoredVoterWithoutAWitness(t *testing.T) {
 		client := clientOf(t, nodes[1])
 		defer client.Close()
 		id, _, err := client.ProducerID(kit.Context(t))
-		must(t, err)
+		kit.Must(t, err)
 		return id
 	}
 	var newer *topic

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // A segment that was removed from the last leader by hand is copied from the other replica. No consumer misses its records, also
@@ -25,7 +27,7 @@ func TestSegmentIsRemovedByHand(t *testing.T) {
 			if len(segments) < 3 {
 				t.Fatalf("the log has the segments %q, %v; want three or more", segments, err)
 			}
-			must(t, os.Remove(segments[index]))
+			kit.Must(t, os.Remove(segments[index]))
 			up(last)
 			last.await(`segments of a log were removed.*orders-0`)
 			orders.awaitOffline(last)

@@ -64,7 +64,7 @@ func TestOldestSegmentIsRemovedAfterACrash(t *testing.T) {
 	}
 	stop(other)
 	crash(leader)
-	must(t, os.Remove(filepath.Join(leader.dataDir(), "orders-0", "00000000000000000000.log")))
+	kit.Must(t, os.Remove(filepath.Join(leader.dataDir(), "orders-0", "00000000000000000000.log")))
 	up(leader, other)
 	orders.awaitInSync(other)
 	orders.expect(other)

@@ -24,12 +24,12 @@ func TestCrashedLeaderKeepsNoRecordsThatWereNeverCommitted(t *testing.T) {
 	client := clientOf(t, leader, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 	defer client.Close()
 	kit.Produce(t, client, &kgo.Record{Topic: "events"}) // the client gets its metadata while all brokers answer
-	must(t, follower.process.Cmd.Process.Signal(syscall.SIGSTOP))
+	kit.Must(t, follower.process.Cmd.Process.Signal(syscall.SIGSTOP))
 	for range 50 { // more than the fetches that are on their way can take
 		kit.Produce(t, client, &kgo.Record{Topic: "events", Value: make([]byte, 1000)})
 	}
 	crash(leader)
-	must(t, follower.process.Cmd.Process.Signal(syscall.SIGCONT))
+	kit.Must(t, follower.process.Cmd.Process.Signal(syscall.SIGCONT))
 	up(leader)
 	leader.await(`truncating the log where it differs`)
 	events.awaitInSync(follower)

@@ -86,7 +86,7 @@ func TestOlderCopyOfTheOnlyReplica(t *testing.T) {
 			for range 2 {
 				b.expectRefusal([]string{filepath.Join(b.dataDir(), "orders-0")}, "is an older copy.*only replica of orders-0")
 			}
-			must(t, membership.AcceptOlderCopy(vfs.OS{}, []string{b.dataDir()}))
+			kit.Must(t, membership.AcceptOlderCopy(vfs.OS{}, []string{b.dataDir()}))
 			up(b)
 			orders.expectWorking(b)
 		})
@@ -102,14 +102,14 @@ func TestStaleOrDamagedMemoryStarts(t *testing.T) {
 	stop(b)
 	file := filepath.Join(b.dataDir(), membership.MemoryFile)
 	stale, err := os.ReadFile(file)
-	must(t, err)
+	kit.Must(t, err)
 	up(b)
 	for _, run := range []struct {
 		end    func(...*node)
 		memory []byte
 	}{{stop, stale}, {crash, stale}, {stop, stale[:20]}} {
 		run.end(b)
-		must(t, os.WriteFile(file, run.memory, 0o644))
+		kit.Must(t, os.WriteFile(file, run.memory, 0o644))
 		up(b)
 		orders.expectWorking(b)
 		if strings.Contains(b.process.Out.String(), "older copy") {
@@ -127,15 +127,15 @@ func TestDeletedMetaPropertiesKeepTheirIDs(t *testing.T) {
 	ids := func() (all string) {
 		for _, dir := range []string{first, second} {
 			text, err := os.ReadFile(filepath.Join(dir, "meta.properties"))
-			must(t, err)
+			kit.Must(t, err)
 			_, lines, _ := strings.Cut(string(text), "cluster.id")
 			all += lines
 		}
 		return all
 	}
 	want := ids()
-	must(t, os.Remove(filepath.Join(first, "meta.properties")))
-	must(t, os.Remove(filepath.Join(second, "meta.properties")))
+	kit.Must(t, os.Remove(filepath.Join(first, "meta.properties")))
+	kit.Must(t, os.Remove(filepath.Join(second, "meta.properties")))
 	up(n)
 	orders.expectWorking(n)
 	if got := ids(); got != want {

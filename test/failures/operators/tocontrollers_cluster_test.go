@@ -27,7 +27,7 @@ func startTutorialCluster(t *testing.T) *tutorialCluster {
 	c.zooKeeper, _ = onZooKeeper(t, 0)
 	for i, n := range c.brokers {
 		sample, err := os.ReadFile(filepath.Join(kit.Root(), "config", fmt.Sprintf("server%d.properties", i)))
-		must(t, err)
+		kit.Must(t, err)
 		n.id, n.properties = i, strings.Split(string(sample), "\n")
 		n.set("listeners=PLAINTEXT://"+n.addr, logDirs(n.dataDir()), "zookeeper.connect="+c.zooKeeper.addr,
 			"offsets.topic.num.partitions=1", "controller.quorum.election.timeout.ms=300",

@@ -53,7 +53,7 @@ func (c *tutorialCluster) killAtEachStep(move doomedMove, fileName string, finis
 	for _, n := range c.brokers {
 		move.Files = append(move.Files, n.file())
 		if !move.Rollback {
-			must(t, os.RemoveAll(n.path(movedFile)))
+			kit.Must(t, os.RemoveAll(n.path(movedFile)))
 		}
 	}
 	for _, n := range all {
@@ -62,8 +62,8 @@ func (c *tutorialCluster) killAtEachStep(move doomedMove, fileName string, finis
 	var first map[string]string
 	for move.KillAt = 1; ; move.KillAt++ {
 		for dir, backup := range backups {
-			must(t, os.RemoveAll(dir))
-			must(t, os.CopyFS(dir, os.DirFS(backup)))
+			kit.Must(t, os.RemoveAll(dir))
+			kit.Must(t, os.CopyFS(dir, os.DirFS(backup)))
 		}
 		up(c.zooKeeper)
 		wasKilled := move.run(t)
@@ -100,7 +100,7 @@ func (c *tutorialCluster) usedFiles() map[string]string {
 	for _, n := range c.brokers {
 		maps.Copy(content, contentOf(c.t, n.dataDir()))
 		meta, err := log.ReadMetaProperties(vfs.OS{}, n.dataDir())
-		must(c.t, err)
+		kit.Must(c.t, err)
 		content[filepath.Join(n.dataDir(), "meta.properties")] = fmt.Sprint(*meta) // the file also has the time
 	}
 	maps.DeleteFunc(content, func(path, _ string) bool { return ignored.MatchString(path) })
@@ -121,7 +121,7 @@ type doomedMove struct {
 
 func (d doomedMove) run(t *testing.T) (wasKilled bool) {
 	order, err := json.Marshal(d)
-	must(t, err)
+	kit.Must(t, err)
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), doomedMoveVariable+"="+string(order))
 	p := kit.StartProcess(t, cmd)

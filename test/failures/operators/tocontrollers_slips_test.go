@@ -13,8 +13,8 @@ import (
 func appendTo(n *node, lines ...string) {
 	n.t.Helper()
 	text, err := os.ReadFile(n.path(movedFile))
-	must(n.t, err)
-	must(n.t, os.WriteFile(n.path(movedFile), append(text, strings.Join(lines, "\n")+"\n"...), 0o600))
+	kit.Must(n.t, err)
+	kit.Must(n.t, os.WriteFile(n.path(movedFile), append(text, strings.Join(lines, "\n")+"\n"...), 0o600))
 }
 
 // TestMoveChecksBeforeItClosesZooKeeper: the first machine finds what would stop the move after ZooKeeper is closed.
@@ -41,7 +41,7 @@ func TestRollbackChecksFirst(t *testing.T) {
 	_, nodes := onZooKeeper(t, 1)
 	n := nodes[0]
 	stop(n)
-	must(t, os.Mkdir(n.path("metadata"), 0o755))
+	kit.Must(t, os.Mkdir(n.path("metadata"), 0o755))
 	n.set("metadata.log.dir=" + n.path("metadata"))
 	migrate(nodes, votersOption(n)+" --execute", 0)
 	bothDisks := logDirs(n.dataDir(), n.path("second"))
@@ -95,11 +95,11 @@ func TestBrokerMissesRollbackAndNextMove(t *testing.T) {
 	stop(nodes...)
 	migrate(nodes, "--execute --voters=1@"+freeAddr(t), 0)
 	migrate(nodes[:1], "--rollback --execute", 0, "ZooKeeper is open")
-	must(t, os.Remove(nodes[0].path(movedFile)))
+	kit.Must(t, os.Remove(nodes[0].path(movedFile)))
 	migrate(nodes[:1], votersOption(nodes[0])+" --execute", 0)
 
 	migrate(nodes[1:], "--execute", 0, "names other voters")
-	must(t, os.Remove(nodes[1].path(movedFile)))
+	kit.Must(t, os.Remove(nodes[1].path(movedFile)))
 	migrate(nodes[1:], "--execute", 0)
 	upWith(movedFile, nodes...)
 	orders.expectWorking(nodes[1])

@@ -101,7 +101,7 @@ func movedWithStaleVoter(t *testing.T) ([]*node, *topic) {
 func TestRollbackWaitsForMostVoters(t *testing.T) {
 	t.Parallel()
 	nodes, orders := movedWithStaleVoter(t)
-	must(t, os.RemoveAll(filepath.Join(nodes[1].dataDir(), "__cluster_metadata-0")))
+	kit.Must(t, os.RemoveAll(filepath.Join(nodes[1].dataDir(), "__cluster_metadata-0")))
 	for range 2 {
 		migrate(nodes[:2], "--rollback --execute", 0, "ZooKeeper stays closed")
 	}
@@ -117,7 +117,7 @@ func TestRollbackWithoutMostVoters(t *testing.T) {
 	t.Parallel()
 	nodes, orders := movedWithStaleVoter(t)
 	for _, n := range nodes[:2] {
-		must(t, os.RemoveAll(filepath.Join(n.dataDir(), "__cluster_metadata-0")))
+		kit.Must(t, os.RemoveAll(filepath.Join(n.dataDir(), "__cluster_metadata-0")))
 	}
 	migrate(nodes, "--rollback --execute", 0, "ZooKeeper stays closed", "gregor recover --config")
 	recoverOn(nodes[0], nodes, fromDirs(nodes[1:]...))
@@ -165,12 +165,12 @@ func TestMoveChecksFirst(t *testing.T) {
 	expectNoMove(nodes, "--voters 7", "not the id of a broker")
 	expectNoMove([]*node{n, n}, quorum, "both broker 1")
 	taken, err := net.Listen("tcp", n.controllerAddr)
-	must(t, err)
+	kit.Must(t, err)
 	expectNoMove(nodes, quorum, "its controller cannot listen")
-	must(t, taken.Close())
-	must(t, os.WriteFile(n.path(movedFile), []byte("my=own\n"), 0o600))
+	kit.Must(t, taken.Close())
+	kit.Must(t, os.WriteFile(n.path(movedFile), []byte("my=own\n"), 0o600))
 	expectNoMove(nodes, quorum, "delete or rename it")
-	must(t, os.Remove(n.path(movedFile)))
+	kit.Must(t, os.Remove(n.path(movedFile)))
 	kit.MustTool(t, "configs", addUser(zooKeeper, "ann")...)
 	expectNoMove(nodes, quorum, "changes that no controller has applied")
 	up(n)
@@ -218,7 +218,7 @@ func TestMoveOfSecuredCluster(t *testing.T) {
 	askController := func(user string, more []string) string {
 		file := filepath.Join(t.TempDir(), "client.properties")
 		lines := slices.Concat(trust, more, []string{"security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-256", "sasl.jaas.config=" + fmt.Sprintf(login, user)})
-		must(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
+		kit.Must(t, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600))
 		result := kit.Tool(kit.Context(t), t, "", "metadata-quorum", "--command-config", file, "--bootstrap-controller", nodes[0].controllerAddr, "describe", "--status")
 		return result.Stdout + result.Stderr
 	}

@@ -33,7 +33,7 @@ func createTopic(t *testing.T, via *node, name, assignment string, config ...str
 		partition := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i)}
 		for text := range strings.SplitSeq(replicas, ":") {
 			id, err := strconv.Atoi(text)
-			must(t, err)
+			kit.Must(t, err)
 			partition.Replicas = append(partition.Replicas, int32(id))
 		}
 		wanted.ReplicaAssignment = append(wanted.ReplicaAssignment, partition)

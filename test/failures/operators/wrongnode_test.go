@@ -3,6 +3,8 @@ package operators
 import (
 	"os"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // A clone of a running broker is refused, and the broker goes on.
@@ -30,7 +32,7 @@ func TestOneVoterBelongsToAnotherCluster(t *testing.T) {
 	orders := createTopic(t, nodes[0], "orders", "1:2:3")
 	foreign := nodes[2]
 	stop(foreign)
-	must(t, os.RemoveAll(foreign.dataDir()))
+	kit.Must(t, os.RemoveAll(foreign.dataDir()))
 	foreign.set(voters(foreign))
 	foreign.format(otherID)
 	up(foreign)

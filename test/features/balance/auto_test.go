@@ -38,7 +38,7 @@ func TestAutomaticModeOnASecuredCluster(t *testing.T) {
 		NodeProperties: auditFiles,
 		Log:            &log,
 	})
-	must(t, err)
+	kit.Must(t, err)
 	t.Cleanup(func() {
 		_ = nodes.Close()
 		if t.Failed() {
@@ -51,8 +51,8 @@ func TestAutomaticModeOnASecuredCluster(t *testing.T) {
 	createOnTwoBrokers(t, c, "orders", 6)
 
 	results, err := c.admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "balance.auto.enable", Value: new("true")}})
-	must(t, err)
-	must(t, results[0].Err)
+	kit.Must(t, err)
+	kit.Must(t, results[0].Err)
 	kit.AwaitText(t, log.String, "automatic balancing has finished")
 	kit.Eventually(t, func() error {
 		replicas, leaders := c.layout(t).counts()
@@ -67,7 +67,7 @@ func TestAutomaticModeOnASecuredCluster(t *testing.T) {
 		t.Errorf("the log has %d decisions, want one", got)
 	}
 	controller, err := nodes.Controller(ctx)
-	must(t, err)
+	kit.Must(t, err)
 	audit := func() string {
 		text, _ := os.ReadFile(auditFiles[controller.ID()]["audit.log.file"])
 		return string(text)
@@ -86,6 +86,6 @@ func createOnTwoBrokers(t *testing.T, c *cluster, name string, partitions int32)
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = append(req.Topics, topic)
 	resp, err := req.RequestWith(kit.Context(t), c.kafka)
-	must(t, err)
-	must(t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
+	kit.Must(t, err)
+	kit.Must(t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
 }

@@ -134,7 +134,7 @@ func TestPlansFactorsAndInterruptions(t *testing.T) {
 			t.Fatal("the plan is empty")
 		}
 		file := filepath.Join(t.TempDir(), "plan.json")
-		must(t, os.WriteFile(file, []byte(r.Stdout), 0o644))
+		kit.Must(t, os.WriteFile(file, []byte(r.Stdout), 0o644))
 		c.mustTool(t, "reassign-partitions", "--reassignment-json-file", file, "--execute")
 		awaitReplicas(t, 6-len(moves), len(moves))
 		if strings.Contains(c.Node(1).Log(), "known to be complete") {
@@ -175,7 +175,7 @@ func TestPlansFactorsAndInterruptions(t *testing.T) {
 	t.Run("Ctrl-C leaves the moves, and --cancel stops them", func(t *testing.T) {
 		p := c.startTool(t, "balance", "--topic", "large", "--replication-factor", "2", "--execute", "--throttle", "1kB")
 		kit.Until(t, "a move runs", func() bool { return c.reassignments(t) > 0 })
-		must(t, p.Cmd.Process.Signal(syscall.SIGINT))
+		kit.Must(t, p.Cmd.Process.Signal(syscall.SIGINT))
 		code := p.Wait(t)
 		if code != 130 {
 			t.Errorf("the exit code after Ctrl-C is %d, want 130", code)
@@ -204,6 +204,6 @@ func TestThrottlesOfAKilledRunGoByThemselves(t *testing.T) {
 	var cancel kadm.AlterPartitionAssignmentsReq
 	cancel.CancelAssign("large", 0)
 	_, err := c.admin.AlterPartitionAssignments(kit.Context(t), cancel)
-	must(t, err)
+	kit.Must(t, err)
 	c.awaitNothingLeft(t)
 }

@@ -77,7 +77,7 @@ func (c *cluster) awaitWhole(t *testing.T, brokers int) {
 func (c *cluster) createTopic(t *testing.T, topic string, partitions, factor, bytes int) {
 	t.Helper()
 	_, err := c.admin.CreateTopic(kit.Context(t), int32(partitions), int16(factor), nil, topic)
-	must(t, err)
+	kit.Must(t, err)
 	const recordBytes = 16 << 10
 	var records []*kgo.Record
 	for partition := range int32(partitions) {
@@ -123,7 +123,7 @@ func (c *cluster) layout(t *testing.T) layout {
 	t.Helper()
 	req := kmsg.NewPtrMetadataRequest()
 	resp, err := req.RequestWith(kit.Context(t), c.kafka)
-	must(t, err)
+	kit.Must(t, err)
 	return layoutOf(resp)
 }
 
@@ -155,8 +155,8 @@ func (l layout) counts() (replicas, leaders map[int32]int) {
 func (c *cluster) reassignments(t *testing.T) int {
 	t.Helper()
 	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(kit.Context(t), c.kafka)
-	must(t, err)
-	must(t, kerr.ErrorForCode(resp.ErrorCode))
+	kit.Must(t, err)
+	kit.Must(t, kerr.ErrorForCode(resp.ErrorCode))
 	count := 0
 	for _, topic := range resp.Topics {
 		count += len(topic.Partitions)
@@ -170,11 +170,11 @@ func (c *cluster) throttles(t *testing.T) []string {
 	t.Helper()
 	ctx := kit.Context(t)
 	m, err := c.admin.Metadata(ctx)
-	must(t, err)
+	kit.Must(t, err)
 	ofBrokers, err := c.admin.DescribeBrokerConfigs(ctx, m.Brokers.NodeIDs()...)
-	must(t, err)
+	kit.Must(t, err)
 	ofTopics, err := c.admin.DescribeTopicConfigs(ctx, m.Topics.Names()...)
-	must(t, err)
+	kit.Must(t, err)
 	var found []string
 	for _, resource := range slices.Concat(ofBrokers, ofTopics) {
 		for _, setting := range resource.Configs {
@@ -200,13 +200,6 @@ func (c *cluster) awaitNothingLeft(t *testing.T) {
 		}
 		return nil
 	})
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // mustContain checks that an output has each of the parts.

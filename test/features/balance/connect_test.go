@@ -19,7 +19,7 @@ func TestAnotherBrokerAnswersWhenTheFirstHasDied(t *testing.T) {
 	c := startCluster(t, kit.ClusterOptions{Nodes: 1})
 	second := c.addBroker(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // it takes connections, and never answers
-	must(t, err)
+	kit.Must(t, err)
 	defer silent.Close()
 	seeds := kit.Size([]string{second.Addr}, []string{silent.Addr().String(), second.Addr}) // the silent one costs 3 s
 	client := connect.Through(kit.Client(t, second.Addr, kgo.SeedBrokers(seeds...), kgo.RequestTimeoutOverhead(2*kit.Patience)))
@@ -27,10 +27,10 @@ func TestAnotherBrokerAnswersWhenTheFirstHasDied(t *testing.T) {
 		_, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(kit.Context(t), client(broker))
 		return err
 	}
-	must(t, ask(run.AnyBroker))
+	kit.Must(t, ask(run.AnyBroker))
 	second.Kill()
-	must(t, ask(run.AnyBroker))
-	must(t, ask(1))
+	kit.Must(t, ask(run.AnyBroker))
+	kit.Must(t, ask(1))
 	err = ask(2)
 	if err == nil || !strings.Contains(err.Error(), "broker 2 does not answer") {
 		t.Errorf("a request to the dead broker ends with %v, want an error that names it", err)

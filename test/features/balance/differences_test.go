@@ -24,7 +24,7 @@ func (c *cluster) awaitDifferences(t *testing.T, broker int, want string) {
 			return err
 		}
 		answer, err := health.AnswerIn(&resp.UnknownTags)
-		must(t, err)
+		kit.Must(t, err)
 		var got []string
 		for _, tally := range answer.Problems {
 			for _, e := range tally.Examples {
@@ -61,7 +61,7 @@ func TestAddedBrokerWithAShorterRetentionGetsNoRecordsUntilThatIsCorrected(t *te
 	mustContain(t, check.Stdout, cause)
 
 	file := filepath.Join(t.TempDir(), "plan.json")
-	must(t, os.WriteFile(file, []byte(`{"version":1,"partitions":[{"topic":"history","partition":0,"replicas":[2]}]}`), 0o600))
+	kit.Must(t, os.WriteFile(file, []byte(`{"version":1,"partitions":[{"topic":"history","partition":0,"replicas":[2]}]}`), 0o600))
 	r := c.tool(t, "reassign-partitions", "--reassignment-json-file", file, "--execute")
 	mustContain(t, r.Stderr, "Warning:", "history-0", cause)
 	if r.Code != 0 || strings.Contains(r.Stdout, "retention") {
@@ -79,7 +79,7 @@ func TestTieredReplicasGoOnlyToABrokerWithTheirStore(t *testing.T) {
 	t.Parallel()
 	store := t.TempDir()
 	link := filepath.Join(t.TempDir(), "link")
-	must(t, os.Symlink(store, link))
+	kit.Must(t, os.Symlink(store, link))
 	c := startCluster(t, kit.ClusterOptions{Nodes: 1, Extra: []string{"remote.log.storage.url=" + store}})
 	c.options.Extra = nil
 	c.addBroker(t, "remote.log.storage.url="+link)
@@ -125,7 +125,7 @@ func TestOneTopicDoesNotHoldUpTheRepairOfOthers(t *testing.T) {
 	c.mustTool(t, "topics", "--create", "--topic", "inherits", "--replica-assignment", "1:2")
 	c.mustTool(t, "topics", "--create", "--topic", "own", "--replica-assignment", "1:2", "--config", "retention.ms=-1")
 	c.awaitWhole(t, 3)
-	must(t, c.Node(2).Stop())
+	kit.Must(t, c.Node(2).Stop())
 	r := c.tool(t, "decommission", "--id", "2", "--execute")
 	mustContain(t, r.Stdout+r.Stderr, "copied 1 replica")
 	mustContain(t, r.Stderr, cause)
@@ -151,7 +151,7 @@ func TestAProtectedTopicKeepsItsRetentionWhenItsBrokerGetsAnotherFile(t *testing
 	dirs := "log.dirs=" + t.TempDir()
 	first := c.addBroker(t, dirs, "log.retention.hours=8760")
 	c.mustTool(t, "topics", "--create", "--topic", "ledger", "--replica-assignment", "2", "--config", "deletion.protection=true")
-	must(t, first.Stop())
+	kit.Must(t, first.Stop())
 	c.Nodes = c.Nodes[:1]
 	c.addBroker(t, dirs, "log.retention.ms=1")
 	mustContain(t, c.mustTool(t, "configs", "--describe", "--topic", "ledger"), "retention.ms=31536000000")

@@ -81,7 +81,7 @@ func TestActiveControllerIsDecommissioned(t *testing.T) {
 		t.Errorf("the replicas are %v and the voters %v, want neither on node %d", replicas, voters, leader)
 	}
 
-	must(t, c.Node(leader).Stop())
+	kit.Must(t, c.Node(leader).Stop())
 	mustContain(t, c.mustTool(t, "decommission", "--id", id, "--execute"), "Node "+id+" has been removed")
 	if out := c.mustTool(t, "cluster", "list-endpoints", "--include-fenced-brokers"); strings.Contains(out, "\n"+id+" ") {
 		t.Errorf("broker %s is still registered:\n%s", id, out)

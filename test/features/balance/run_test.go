@@ -57,7 +57,7 @@ func TestRunWithBadInput(t *testing.T) {
 		c.mustTool(t, "configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", rate+"=900000000")
 		before := c.throttles(t)
 		p := startSlowly(t, "resumed")
-		must(t, p.Cmd.Process.Signal(os.Interrupt))
+		kit.Must(t, p.Cmd.Process.Signal(os.Interrupt))
 		p.Wait(t)
 		if left := c.throttles(t); !slices.Contains(left, "1 "+rate+"=1000") || c.reassignments(t) != 1 {
 			t.Errorf("the move should go on at 1000 bytes per second, but the settings are %q", left)
@@ -72,10 +72,10 @@ func TestRunWithBadInput(t *testing.T) {
 
 	t.Run("a preview tells of the throttle of an interrupted run whose move is over", func(t *testing.T) {
 		p := startSlowly(t, "forgotten")
-		must(t, p.Cmd.Process.Signal(os.Interrupt))
+		kit.Must(t, p.Cmd.Process.Signal(os.Interrupt))
 		p.Wait(t)
 		_, err := c.admin.DeleteTopic(kit.Context(t), "forgotten")
-		must(t, err)
+		kit.Must(t, err)
 		kit.Until(t, "the preview tells of the throttle", func() bool {
 			return strings.Contains(c.tool(t, "balance").Stdout, "its throttles may still be set")
 		})
@@ -86,7 +86,7 @@ func TestRunWithBadInput(t *testing.T) {
 	t.Run("a topic is deleted while it moves", func(t *testing.T) {
 		p := startSlowly(t, "deleted")
 		_, err := c.admin.DeleteTopic(kit.Context(t), "deleted")
-		must(t, err)
+		kit.Must(t, err)
 		if code := p.Wait(t); code != 0 {
 			t.Errorf("the exit code is %d, want 0:\n%s", code, p.Out.String())
 		}

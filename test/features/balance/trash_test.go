@@ -27,7 +27,7 @@ func TestBrokerWithTheLastCopyOfADeletedTopicStaysUntilThatIsGivenUp(t *testing.
 	check := kit.Tool(kit.Context(t), t, "", "migrate", "check", "--bootstrap-server", c.bootstrap(), "--replace", "2=3")
 	mustContain(t, check.Stdout, cause)
 
-	must(t, c.Node(2).Stop())
+	kit.Must(t, c.Node(2).Stop())
 	c.mustRefuse(t, cause, "decommission", "--id", "2", "--execute")
 
 	r = kit.Tool(kit.Context(t), t, "", "trash", "empty", "alone", "--bootstrap-server", c.bootstrap(), "--execute")

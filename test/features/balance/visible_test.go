@@ -19,7 +19,7 @@ func awaitProblems(t *testing.T, node *kit.Server, kind string, count int) {
 	t.Helper()
 	url := kit.AwaitMatch(t, node.Log, `serving HTTP url=(\S+)`)[1]
 	series := regexp.MustCompile(fmt.Sprintf(`gregor_problems\{kind=%q.* (\d+)\n`, kind))
-	must(t, kit.Poll(2*time.Minute, func() error { // longer than the patience of the kinds
+	kit.Must(t, kit.Poll(2*time.Minute, func() error { // longer than the patience of the kinds
 		resp, err := http.Get(url + "/metrics")
 		if err != nil {
 			return err
@@ -60,12 +60,12 @@ func TestMoveToAStoppedBrokerIsVisibleUntilItEnds(t *testing.T) {
 	c := startWatchedBroker(t)
 	c.createTopic(t, "orders", 1, 1, 1<<10)
 	target := c.addBroker(t)
-	must(t, target.Stop())
+	kit.Must(t, target.Stop())
 	var move kadm.AlterPartitionAssignmentsReq
 	move.Assign("orders", 0, []int32{2})
 	answers, err := c.admin.AlterPartitionAssignments(kit.Context(t), move)
-	must(t, err)
-	must(t, answers.Error())
+	kit.Must(t, err)
+	kit.Must(t, answers.Error())
 
 	awaitProblems(t, c.Node(1), "move_stalled", 1)
 	if report := c.tool(t, "doctor", "--interval-ms", "1").Stdout; !strings.Contains(report, "orders-0 to broker 2") {

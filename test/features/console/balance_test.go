@@ -64,7 +64,7 @@ func TestBalanceAndDecommission(t *testing.T) {
 	b.see("#run", "cancelled")
 	b.count("#run table", 0)
 
-	must(t, second.Stop())
+	kit.Must(t, second.Stop())
 	b.open("/decommission?node=2")
 	b.act("decommission", "confirm=node 2")
 	b.see("#run", "done", "has been removed")

@@ -76,13 +76,6 @@ func start(t *testing.T, extra ...string) (*browser, *kit.Server) {
 	return b, s
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // call is an expression that calls a JavaScript function.
 func call(function string, args ...any) string {
 	encoded, _ := json.Marshal(append([]any{}, args...))
@@ -123,7 +116,7 @@ func (b *browser) navigate(action chromedp.Action[chromedp.Void]) {
 	ctx, cancel := context.WithTimeout(b.ctx, kit.Patience)
 	defer cancel()
 	_, err := chromedp.RunResponse(ctx, action)
-	must(b.t, err)
+	kit.Must(b.t, err)
 	b.check()
 }
 
@@ -222,21 +215,21 @@ func (b *browser) screenshot(name, scheme string) {
 	b.review(name)
 	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia,
 		emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
-	must(b.t, err)
-	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, 900)))
+	kit.Must(b.t, err)
+	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, 900)))
 	height, err := strconv.ParseInt(b.eval(`() => Math.min(960, document.body.offsetHeight)`), 10, 64)
-	must(b.t, err)
-	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, height)))
+	kit.Must(b.t, err)
+	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, height)))
 	b.check()
 	if dark := b.eval(`() => getComputedStyle(document.body).backgroundColor.match(/\d+/)[0] < 128`); dark != fmt.Sprint(scheme == "dark") {
 		b.t.Errorf("the background is not %s", scheme)
 	}
 	png, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
-	must(b.t, err)
+	kit.Must(b.t, err)
 	if *screenshots {
-		must(b.t, os.WriteFile(filepath.Join(kit.Root(), "docs", "console", name+".png"), png, 0o644))
+		kit.Must(b.t, os.WriteFile(filepath.Join(kit.Root(), "docs", "console", name+".png"), png, 0o644))
 	}
-	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
+	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
 }
 
 // review writes a picture of the page for -review.
@@ -245,9 +238,9 @@ func (b *browser) review(name string) {
 	if *reviewDir == "" {
 		return
 	}
-	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, 600)))
+	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1200, 600)))
 	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
-	must(b.t, err)
-	must(b.t, os.WriteFile(filepath.Join(*reviewDir, name+".png"), png, 0o644))
-	must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
+	kit.Must(b.t, err)
+	kit.Must(b.t, os.WriteFile(filepath.Join(*reviewDir, name+".png"), png, 0o644))
+	kit.Must(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(390, 800)))
 }

@@ -66,11 +66,11 @@ func join(t *testing.T, addr, kind, topic string) (leave func()) {
 		case "consumer":
 			resp, err := (&kmsg.ConsumerGroupHeartbeatRequest{Group: kind, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 60000,
 				SubscribedTopicNames: topics, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}}).RequestWith(ctx, coordinator)
-			must(t, err)
+			kit.Must(t, err)
 			return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.Topics) > 0, resp.ErrorCode
 		case "share":
 			resp, err := (&kmsg.ShareGroupHeartbeatRequest{GroupID: kind, MemberID: member, MemberEpoch: epoch, SubscribedTopicNames: topics}).RequestWith(ctx, coordinator)
-			must(t, err)
+			kit.Must(t, err)
 			return resp.MemberEpoch, resp.Assignment != nil && len(resp.Assignment.TopicPartitions) > 0, resp.ErrorCode
 		}
 		req := kmsg.StreamsGroupHeartbeatRequest{Group: kind, MemberID: member, MemberEpoch: epoch, RebalanceTimeoutMillis: 60000, ProcessID: new("process")}
@@ -81,7 +81,7 @@ func join(t *testing.T, addr, kind, topic string) (leave func()) {
 			}
 		}
 		resp, err := req.RequestWith(ctx, coordinator)
-		must(t, err)
+		kit.Must(t, err)
 		return resp.MemberEpoch, len(resp.ActiveTasks) > 0, resp.ErrorCode
 	}
 	var epoch int32

@@ -47,7 +47,7 @@ func TestRecordsAreDeletedExactlyAsPreviewed(t *testing.T) {
 
 	b.open("/topic/delete-records?name=log&before=the+end")
 	_, err := admin.DeleteTopic(kit.Context(t), "log")
-	must(t, err)
+	kit.Must(t, err)
 	kit.CreateTopic(t, s.Addr, "log", 2)
 	b.refused("preview is stale", "delete-records", "confirm=log")
 }

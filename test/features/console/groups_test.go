@@ -42,11 +42,11 @@ func TestGroups(t *testing.T) {
 	b.see("table", "this group share.auto.offset.reset earliest")
 
 	producer := kit.Client(t, s.Addr, kgo.TransactionalID("transfer"))
-	must(t, producer.BeginTransaction())
+	kit.Must(t, producer.BeginTransaction())
 	kit.Produce(t, producer, &kgo.Record{Topic: "classic-input"})
 	b.follow("Transactions")
 	b.see("table", "transfer Ongoing", "classic-input: 0")
-	must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
+	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	b.see("table", "transfer CompleteCommit")
 	b.open("/topic/records?name=classic-input&from=oldest")
 	b.count("tbody tr", 4) // without the marker

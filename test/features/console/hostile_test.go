@@ -23,7 +23,7 @@ func TestHostileInput(t *testing.T) {
 	const name, shown = markup + "\n\ndata: \u202e", markup + `\n\ndata: \u202e`
 	b.open("/") // these names arrive as events
 	producer := kit.Client(t, s.Addr, kgo.TransactionalID(name))
-	must(t, producer.BeginTransaction())
+	kit.Must(t, producer.BeginTransaction())
 	records := []*kgo.Record{{Topic: "log", Key: []byte(name), Value: []byte(name), Headers: []kgo.RecordHeader{{Key: name, Value: []byte(name)}}}}
 	quotes := bytes.Repeat([]byte(`"`), 20000) // five times as long in HTML
 	for range 24 {
@@ -70,9 +70,9 @@ func TestHostileInput(t *testing.T) {
 			<input name="action" value="delete-topic"><input name="confirm" value="log"><button>Go</button></form>`, b.base)
 	}))
 	defer other.Close()
-	must(t, chromedp.Do(b.ctx, chromedp.Navigate(other.URL)))
+	kit.Must(t, chromedp.Do(b.ctx, chromedp.Navigate(other.URL)))
 	resp, err := chromedp.RunResponse(b.ctx, chromedp.Click("button"))
-	must(t, err)
+	kit.Must(t, err)
 	if resp.Status != http.StatusForbidden {
 		t.Fatalf("the form of another site got status %d", resp.Status)
 	}

@@ -28,7 +28,7 @@ func TestThreeThousandTopics(t *testing.T) {
 	}
 	for some := range slices.Chunk(names, 500) {
 		created, err := admin.CreateTopics(kit.Context(t), 1, 1, nil, some...)
-		must(t, cmp.Or(err, created.Error()))
+		kit.Must(t, cmp.Or(err, created.Error()))
 	}
 	kit.CreateTopic(t, addr, "wide", 40)
 	kit.Produce(t, plain, &kgo.Record{Topic: "events-777", Value: make([]byte, 900<<10)})
@@ -55,7 +55,7 @@ func TestThreeThousandTopics(t *testing.T) {
 	b.see(".groups", "billing-1")
 	b.see("#summary", "2 of 2")
 	kit.CreateTopic(t, addr, "fragile", 2) // a partition on each broker
-	must(t, second.Stop())
+	kit.Must(t, second.Stop())
 
 	b.see("#summary", "1 offline")
 	checkLists(b)

@@ -20,10 +20,10 @@ var partitions = flag.Int("partitions", 0, "measure the pages of a broker with s
 func get(t *testing.T, address string) (*http.Response, string) {
 	t.Helper()
 	resp, err := http.Get(address)
-	must(t, err)
+	kit.Must(t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	must(t, err)
+	kit.Must(t, err)
 	return resp, string(body)
 }
 

@@ -31,10 +31,10 @@ func post(t *testing.T, address string, fields ...string) {
 		form.Set(name, value)
 	}
 	resp, err := http.PostForm(address, form)
-	must(t, err)
+	kit.Must(t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
-	must(t, err)
+	kit.Must(t, err)
 	if resp.StatusCode != http.StatusOK {
 		t.Fatalf("%v gets status %d: %s", fields, resp.StatusCode, body)
 	}

@@ -15,7 +15,7 @@ func TestTopics(t *testing.T) {
 	b, _ := start(t)
 	// With the keyboard alone: skip the menu, and pass the tabs, Pause and the filter.
 	b.open("/topics")
-	must(t, chromedp.Do(b.ctx, chromedp.KeyEvent("\t\r")))
+	kit.Must(t, chromedp.Do(b.ctx, chromedp.KeyEvent("\t\r")))
 	b.count("main:focus", 1)
 	b.navigate(chromedp.KeyEvent("\t\t\t\t\t\tlog\r"))
 	b.see("h1", "log")

@@ -68,8 +68,8 @@ func replaceBroker(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "replaced", []int32{1, replaced})
 	localStart := p.offload()
 	c.tool(t, "configs", "--alter", "--topic", p.name, "--delete-config", "local.retention.bytes")
-	must(t, c.broker(replaced).Stop())
-	must(t, os.RemoveAll(c.broker(replaced).Dir))
+	kit.Must(t, c.broker(replaced).Stop())
+	kit.Must(t, os.RemoveAll(c.broker(replaced).Dir))
 	c.broker(replaced).Restart(t)
 	c.awaitWhole(t)
 	if got := p.firstOnDisk(replaced); got != localStart {
@@ -83,9 +83,9 @@ func replaceBroker(t *testing.T, c *cluster) {
 func uncleanElection(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "unclean", firstTwo)
 	p.offload()
-	must(t, c.broker(2).Stop())
+	kit.Must(t, c.broker(2).Stop())
 	copied := p.offload()
-	must(t, c.broker(1).Stop())
+	kit.Must(t, c.broker(1).Stop())
 	c.broker(2).Restart(t)
 	kit.Eventually(t, func() error {
 		results, err := p.admin.ElectLeaders(kit.Context(t), kadm.ElectLiveReplica, kadm.TopicsSet{p.name: {0: {}}})
@@ -114,7 +114,7 @@ func restartAll(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "restarted", firstTwo)
 	p.offload()
 	for _, broker := range c.brokers {
-		must(t, broker.Stop())
+		kit.Must(t, broker.Stop())
 	}
 	for _, broker := range c.brokers {
 		broker.Restart(t)

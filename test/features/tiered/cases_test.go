@@ -84,7 +84,7 @@ func (p *topic) wantExpiredBelow(start int64) {
 func retentionBySize(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "sized", firstTwo)
 	p.offload()
-	must(t, p.alter(fmt.Sprint("retention.bytes=", 2*segmentBytes)))
+	kit.Must(t, p.alter(fmt.Sprint("retention.bytes=", 2*segmentBytes)))
 	p.wantExpiredBelow(2 * perSegment)
 }
 
@@ -95,7 +95,7 @@ func retentionByTime(t *testing.T, c *cluster) {
 	p.fill(2*perSegment + 2)
 	p.began = p.began.Add(48 * time.Hour)
 	p.offload()
-	must(t, p.alter(fmt.Sprint("retention.ms=", (24*time.Hour).Milliseconds())))
+	kit.Must(t, p.alter(fmt.Sprint("retention.ms=", (24*time.Hour).Milliseconds())))
 	p.wantExpiredBelow(2 * perSegment)
 }
 
@@ -108,7 +108,7 @@ func copyLag(t *testing.T, c *cluster) {
 	if after := (2*someSegments - copied) * (valueBytes + 50); after < lag {
 		t.Errorf("offset %d is copied, although only about %d bytes follow it", copied, after)
 	}
-	must(t, p.alter("remote.copy.lag.ms=0"))
+	kit.Must(t, p.alter("remote.copy.lag.ms=0"))
 	p.awaitOffset("the last copied offset", pendingUpload, 2*someSegments-perSegment)
 }
 
@@ -119,7 +119,7 @@ func deleteRecords(t *testing.T, c *cluster) {
 	var offsets kadm.Offsets
 	offsets.AddOffset(p.name, 0, start, -1)
 	deleted, err := p.admin.DeleteRecords(kit.Context(t), offsets)
-	must(t, errors.Join(err, deleted.Error()))
+	kit.Must(t, errors.Join(err, deleted.Error()))
 	p.wantOffset("the start", earliest, start)
 	p.wantOffset("the offset for the time of a deleted record", p.began.UnixMilli(), start)
 	p.wantRecordsFrom(start)
@@ -140,12 +140,12 @@ func switchOff(t *testing.T, c *cluster) {
 	p.wantRecordsFrom(0)
 	p.wantOffset("the last copied offset without copying", latestTiered, localStart-1)
 
-	must(t, p.alter("remote.storage.enable=false", "remote.log.delete.on.disable=true"))
+	kit.Must(t, p.alter("remote.storage.enable=false", "remote.log.delete.on.disable=true"))
 	p.awaitNoObjects()
 	p.wantOffset("the start", earliest, localStart)
 	p.wantRecordsFrom(localStart)
 
-	must(t, p.alter("remote.storage.enable=true", "remote.log.copy.disable", "local.retention.bytes=1"))
+	kit.Must(t, p.alter("remote.storage.enable=true", "remote.log.copy.disable", "local.retention.bytes=1"))
 	p.awaitOffloaded()
 	p.wantRecordsFrom(localStart)
 }
@@ -156,7 +156,7 @@ func switchOnLater(t *testing.T, c *cluster) {
 	p.fill(someSegments)
 	p.wantOffset("the last copied offset", latestTiered, -1)
 	p.wantOffset("the first offset to copy", pendingUpload, -1)
-	must(t, p.alter("remote.storage.enable=true"))
+	kit.Must(t, p.alter("remote.storage.enable=true"))
 	p.awaitOffloaded()
 	p.reassign(2)
 	p.wantRecordsFrom(0)
@@ -194,18 +194,18 @@ func readCommitted(t *testing.T, c *cluster) {
 	p := c.newTopic(t, "transactions", firstTwo)
 	producer := c.client(t, append(smallBatches(p.name), kgo.TransactionalID("tiered"))...)
 	abort := func(records, between int) {
-		must(t, producer.BeginTransaction())
+		kit.Must(t, producer.BeginTransaction())
 		kit.Produce(t, producer, p.newRecords(records, "aborted")...)
 		p.fill(between)
-		must(t, producer.EndTransaction(kit.Context(t), kgo.TryAbort))
+		kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryAbort))
 	}
 	abort(1, 1)
 	abort(20, 20)
-	must(t, producer.BeginTransaction())
+	kit.Must(t, producer.BeginTransaction())
 	committed := p.newRecords(5, "committed")
 	kit.Produce(t, producer, committed...)
 	p.records = append(p.records, committed...)
-	must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
+	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	abort(2, 30)
 	p.fill(1)
 	p.awaitOffloaded()
@@ -247,7 +247,7 @@ func newReplica(t *testing.T, c *cluster) {
 		t.Errorf("the new leader does not know producer %d, whose records are all remote:\n%s", idle, producers)
 	}
 
-	must(t, p.alter("local.retention.bytes=1"))
+	kit.Must(t, p.alter("local.retention.bytes=1"))
 	p.offload()
 	p.wantRecordsFrom(0)
 }
@@ -257,14 +257,14 @@ func moveBetweenDirectories(t *testing.T, c *cluster) {
 	p.offload()
 	from := filepath.Dir(filepath.Dir(p.segmentFiles(1)[0]))
 	described, err := p.admin.DescribeBrokerLogDirs(kit.Context(t), 1, nil)
-	must(t, err)
+	kit.Must(t, err)
 	dirs := described.Sorted()
 	to := dirs[slices.IndexFunc(dirs, func(d kadm.DescribedLogDir) bool { return d.Dir != from })].Dir
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	req.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: to, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: p.name, Partitions: []int32{0}}}}}
 	resp, err := req.RequestWith(kit.Context(t), p.client.Broker(1))
-	must(t, err)
-	must(t, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
+	kit.Must(t, err)
+	kit.Must(t, kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode))
 	kit.Until(t, "the replica has moved", func() bool {
 		files := p.segmentFiles(1)
 		return len(files) > 0 && strings.HasPrefix(files[0], to+"/")

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered/check"
 	"gregor/test/kit"
 )
@@ -32,9 +32,9 @@ func objectOf(t *testing.T, p *topic, offset int, suffix string) string {
 
 func putObject(t *testing.T, path string, age time.Duration) string {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	must(t, os.WriteFile(path, []byte("left over"), 0o644))
-	must(t, os.Chtimes(path, time.Time{}, time.Now().Add(-age)))
+	kit.Must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	kit.Must(t, os.WriteFile(path, []byte("left over"), 0o644))
+	kit.Must(t, os.Chtimes(path, time.Time{}, time.Now().Add(-age)))
 	return path
 }
 
@@ -58,10 +58,10 @@ func TestCheck(t *testing.T) {
 	c.tiered(t, 1, "check --execute", "needs --delete-orphans")
 
 	folder := filepath.Dir(objectOf(t, p, 0, ".log"))
-	name := func() string { return fmt.Sprintf("%020d-%s.log", 7, metadata.NewUUID()) }
+	name := func() string { return fmt.Sprintf("%020d-%s.log", 7, ident.NewUUID()) }
 	oldOrphan := putObject(t, filepath.Join(folder, name()), 2*time.Hour)
 	youngOrphan := putObject(t, filepath.Join(folder, name()), time.Minute)
-	ofUnknownTopic := putObject(t, filepath.Join(c.store.dir, "gone-"+metadata.NewUUID().String(), "0", name()), 2*time.Hour)
+	ofUnknownTopic := putObject(t, filepath.Join(c.store.dir, "gone-"+ident.NewUUID().String(), "0", name()), 2*time.Hour)
 	noSegment := putObject(t, filepath.Join(c.store.dir, "notes.txt"), 2*time.Hour)
 
 	c.tiered(t, 0, "check --delete-orphans", filepath.Base(oldOrphan), "Orphans: 3.", "--execute deletes 1 orphan", "notes.txt")
@@ -76,14 +76,14 @@ func TestCheck(t *testing.T) {
 
 	damaged := objectOf(t, p, 0, ".log")
 	content, err := os.ReadFile(damaged)
-	must(t, err)
+	kit.Must(t, err)
 	content[len(content)/2]++
-	must(t, os.WriteFile(damaged, content, 0o644))
+	kit.Must(t, os.WriteFile(damaged, content, 0o644))
 	missing := objectOf(t, p, perSegment, ".indexes")
-	must(t, os.Remove(missing))
+	kit.Must(t, os.Remove(missing))
 	c.tiered(t, 1, "check", "missing  checked-0, offsets 14 to 27", filepath.Base(missing), "Damaged: 0.")
 	var report check.Report
-	must(t, json.Unmarshal([]byte(c.tiered(t, 1, "check --verify --output json --url "+c.store.dir)), &report))
+	kit.Must(t, json.Unmarshal([]byte(c.tiered(t, 1, "check --verify --output json --url "+c.store.dir)), &report))
 	if len(report.Missing) != 1 || len(report.Damaged) != 1 || report.Damaged[0].Last != perSegment-1 || report.Verified != 2 {
 		t.Errorf("the report is %+v, want the first segment damaged, the second missing, and two intact", report)
 	}

@@ -111,7 +111,7 @@ func startSecured(t *testing.T, s3 *seaweed.Server) *cluster {
 		lines := kit.SecureSettings(t, dir, id)
 		found := regexp.MustCompile(`(?s)CLIENTS://localhost:(\d+).*log.dirs=(\S+)`).FindStringSubmatch(strings.Join(lines, "\n"))
 		port, err := strconv.Atoi(found[1])
-		must(t, err)
+		kit.Must(t, err)
 		formatted := found[2]
 		extra := slices.Concat(lines, brokerSettings(formatted, 2), []string{c.store.url(), "deleted.topic.retention.ms=0", "log.dirs=" + formatted + "," + formatted + ".second"})
 		tls := kit.Trusting(t, filepath.Join(dir, "ca.pem"))
@@ -170,11 +170,4 @@ func alterationError(responses kadm.AlterConfigsResponses, err error) error {
 func (c *cluster) configure(t *testing.T, key, value string) {
 	t.Helper()
 	c.tool(t, "configs", "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", key+"="+value)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -35,7 +35,7 @@ func TestCopyOfTheDirectoriesOnlyReadsUntilItTakesOver(t *testing.T) {
 	original := startSingle(t, store{dir: t.TempDir()})
 	p := original.newTopic(t, "events", onlyFirst)
 	p.offload()
-	must(t, original.broker(1).Stop())
+	kit.Must(t, original.broker(1).Stop())
 	backup := original.copyDirs(t)
 	original.broker(1).Restart(t)
 	p.offload()
@@ -56,7 +56,7 @@ func TestCopyOfTheDirectoriesOnlyReadsUntilItTakesOver(t *testing.T) {
 		t.Fatalf("of the objects %q, the copies have left %q", objects, left)
 	}
 
-	must(t, original.broker(1).Stop())
+	kit.Must(t, original.broker(1).Stop())
 	old.tiered(t, 1, "claim --execute", "is behind", "newer segments of topic events", takeover)
 	old.tiered(t, 0, takeover, "now owns the prefix")
 	putBack := p.in(old, someSegments)
@@ -70,28 +70,28 @@ func TestColdCopyThatStartsFirstDeletesNothingAndARenamedFolderGoesOn(t *testing
 	original := startSingle(t, store{dir: t.TempDir()})
 	p := original.newTopic(t, "events", onlyFirst)
 	p.offload()
-	must(t, original.broker(1).Stop())
+	kit.Must(t, original.broker(1).Stop())
 
 	copied := startCopy(t, original.store, original.copyDirs(t))
 	copied.tool(t, "topics", "--delete", "--topic", p.name)
 	copied.wantRefusal(t, "are copies or new")
 
 	snapshot := original.copyDirs(t) // with a file of the same inode, in another place
-	must(t, os.Remove(filepath.Join(snapshot, "a", "meta.properties")))
-	must(t, os.Link(filepath.Join(original.broker(1).Dir, "a", "meta.properties"), filepath.Join(snapshot, "a", "meta.properties")))
+	kit.Must(t, os.Remove(filepath.Join(snapshot, "a", "meta.properties")))
+	kit.Must(t, os.Link(filepath.Join(original.broker(1).Dir, "a", "meta.properties"), filepath.Join(snapshot, "a", "meta.properties")))
 	startCopy(t, original.store, snapshot).wantRefusal(t, "snapshot of its volumes")
 
 	renamed := filepath.Join(t.TempDir(), "renamed")
-	must(t, os.Rename(original.broker(1).Dir, renamed))
+	kit.Must(t, os.Rename(original.broker(1).Dir, renamed))
 	original = startCopy(t, original.store, renamed)
 	p = p.in(original, someSegments)
 	p.offload()
-	must(t, original.broker(1).Stop())
+	kit.Must(t, original.broker(1).Stop())
 
 	moved := startCopy(t, original.store, original.copyDirs(t))
 	moved.tiered(t, 1, "claim", "claim --own-topics --execute")
 	moved.tiered(t, 0, "claim --own-topics --execute", "now owns the prefix")
-	must(t, moved.broker(1).Stop())
+	kit.Must(t, moved.broker(1).Stop())
 	startCopy(t, original.store, moved.copyDirs(t)).wantRefusal(t, "are copies or new")
 	moved.broker(1).Restart(t)
 	p = p.in(moved, 2*someSegments)

@@ -30,7 +30,7 @@ func storeDown(t *testing.T, s3 *seaweed.Server) {
 		kit.Until(t, "a request has met the fault", func() bool { return between.stopped.Load() > before })
 		p.awaitFetch(1, localStart)
 	}
-	must(t, c.broker(1).Stop())
+	kit.Must(t, c.broker(1).Stop())
 	c.broker(1).Restart(t)
 	p.fill(1)
 	c.broker(1).Kill()

@@ -27,8 +27,8 @@ func TestADamagedClusterDoesNotSpoilTheBackup(t *testing.T) {
 	schemas.wantID(t, "int", 1)
 	damaged.awaitBackup(t)
 
-	must(t, damaged.broker(1).Stop())
-	must(t, os.RemoveAll(damaged.broker(1).Dir))
+	kit.Must(t, damaged.broker(1).Stop())
+	kit.Must(t, os.RemoveAll(damaged.broker(1).Dir))
 	damaged.broker(1).Restart(t)
 	admin := kadm.NewClient(damaged.client(t))
 	kit.Eventually(t, func() error {
@@ -72,7 +72,7 @@ func TestRestoreFromBeforeAMistake(t *testing.T) {
 	versions := map[string][]byte{}
 	for _, path := range s.keys(t, old.name) {
 		content, err := os.ReadFile(path)
-		must(t, err)
+		kit.Must(t, err)
 		versions[path] = content
 	}
 	old.deleteBefore(copiedEnd)
@@ -81,7 +81,7 @@ func TestRestoreFromBeforeAMistake(t *testing.T) {
 	old.commit("billing", 70)
 	lost.newTopic(t, "later", onlyFirst).offload()
 	for path, content := range versions {
-		must(t, os.WriteFile(path, content, 0o644))
+		kit.Must(t, os.WriteFile(path, content, 0o644))
 	}
 	lost.tiered(t, 0, "check --older-than 0s --earlier-generations", "deletes 4 orphans")
 	lost.tiered(t, 0, "check --older-than 0s --delete-orphans --execute", "earlier generation of the backup may need it")
@@ -107,9 +107,9 @@ func TestRestoreFromBeforeAMistake(t *testing.T) {
 // broker's first backup is only a generation for a moment.
 func (s store) hasSaved(t *testing.T, fits func(backup.Log) bool) bool {
 	directory, err := objstore.OpenDirectory(vfs.OS{}, s.dir)
-	must(t, err)
+	kit.Must(t, err)
 	clusters, err := backup.Load(t.Context(), directory, "")
-	must(t, err)
+	kit.Must(t, err)
 	return slices.ContainsFunc(clusters, func(c *backup.Cluster) bool {
 		return slices.ContainsFunc(c.Files, func(f *backup.File) bool { return slices.ContainsFunc(f.Logs, fits) })
 	})

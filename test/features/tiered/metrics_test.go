@@ -15,10 +15,10 @@ func (p *topic) awaitMetrics(broker int32, values map[string]string) {
 	url := kit.AwaitMatch(p.t, p.c.broker(broker).Log, `(?s).*serving HTTP url=(\S+)`)[1]
 	scrape := func() string {
 		resp, err := http.Get(url + "/metrics")
-		must(p.t, err)
+		kit.Must(p.t, err)
 		defer resp.Body.Close()
 		body, err := io.ReadAll(resp.Body)
-		must(p.t, err)
+		kit.Must(p.t, err)
 		return string(body)
 	}
 	for name, value := range values {
@@ -42,6 +42,6 @@ func metrics(t *testing.T, c *cluster) {
 	})
 	p.reassign(firstTwo...)
 	p.awaitMetrics(2, map[string]string{"buildremotelogauxstaterequests_total": positive})
-	must(t, p.alter(fmt.Sprint("retention.bytes=", 2*segmentBytes)))
+	kit.Must(t, p.alter(fmt.Sprint("retention.bytes=", 2*segmentBytes)))
 	p.awaitMetrics(1, map[string]string{"remotedeleterequests_total": "2", "remotelogmetadatacount": "2"})
 }

@@ -17,7 +17,7 @@ func TestTopicIsDeletedWhileAllBrokersAreDown(t *testing.T) {
 	c.crash()
 	req := &kmsg.DeleteTopicsRequest{Version: 4, TopicNames: []string{p.name}, TimeoutMillis: 60_000}
 	resp := kit.Do[*kmsg.DeleteTopicsResponse](kit.Dial(t, c.controller.Addr), req)
-	must(t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
+	kit.Must(t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
 	for _, broker := range c.brokers {
 		broker.Restart(t)
 	}

@@ -25,7 +25,7 @@ func removeFiles(t *testing.T, broker *kit.Server, patterns ...string) {
 			t.Fatalf("the broker has no %s (%v)", pattern, err)
 		}
 		for _, path := range paths {
-			must(t, os.RemoveAll(path))
+			kit.Must(t, os.RemoveAll(path))
 		}
 	}
 }
@@ -33,11 +33,11 @@ func removeFiles(t *testing.T, broker *kit.Server, patterns ...string) {
 // usedCatalogPartitions counts the partitions of __remote_log_metadata that have records, and so can be lost.
 func usedCatalogPartitions(t *testing.T, broker *kit.Server) int {
 	paths, err := filepath.Glob(filepath.Join(broker.Dir, "*", "__remote_log_metadata-*", "*.log"))
-	must(t, err)
+	kit.Must(t, err)
 	used := map[string]bool{}
 	for _, path := range paths {
 		info, err := os.Stat(path)
-		must(t, err)
+		kit.Must(t, err)
 		if info.Size() > 0 {
 			used[filepath.Dir(path)] = true
 		}
@@ -68,7 +68,7 @@ func (p *topic) deleteBefore(offset int64) {
 	var start kadm.Offsets
 	start.AddOffset(p.name, 0, offset, -1)
 	deleted, err := p.admin.DeleteRecords(kit.Context(p.t), start)
-	must(p.t, errors.Join(err, deleted.Error()))
+	kit.Must(p.t, errors.Join(err, deleted.Error()))
 }
 
 // cutTransaction leaves a transaction open at the end of the only copied segment. It returns the records that consumers of committed
@@ -76,10 +76,10 @@ func (p *topic) deleteBefore(offset int64) {
 func (p *topic) cutTransaction(end kgo.TransactionEndTry) []*kgo.Record {
 	p.fill(perSegment - 2)
 	producer := p.c.client(p.t, append(smallBatches(p.name), kgo.TransactionalID(p.name))...)
-	must(p.t, producer.BeginTransaction())
+	kit.Must(p.t, producer.BeginTransaction())
 	records := p.newRecords(6, "cut")
 	kit.Produce(p.t, producer, records...)
-	must(p.t, producer.EndTransaction(kit.Context(p.t), end))
+	kit.Must(p.t, producer.EndTransaction(kit.Context(p.t), end))
 	last := p.awaitOffset("the last copied offset", latestTiered, perSegment-2)
 	if end == kgo.TryAbort {
 		return p.records
@@ -106,7 +106,7 @@ func TestLostLogsContinueAfterTheStore(t *testing.T) {
 			visible[p] = p.cutTransaction(end)
 		}
 		c.awaitBackup(t)
-		must(t, c.broker(1).Stop())
+		kit.Must(t, c.broker(1).Stop())
 		removeFiles(t, c.broker(1), "lost-*")
 		want := fmt.Sprint("the remote store has the records before offset ", copiedEnd)
 		lost := 4
@@ -158,16 +158,16 @@ func TestTheStoreTellsWhereALogStarts(t *testing.T) {
 	emptied.offload()
 	c.tool(t, "configs", "--alter", "--topic", emptied.name, "--add-config", "remote.log.copy.disable=true,local.retention.bytes=-2")
 	oldNote, err := os.ReadFile(fileOf(emptied, "gregor-remote-part"))
-	must(t, err)
+	kit.Must(t, err)
 	emptied.fill(someSegments)
 	emptied.deleteBefore(2 * copiedEnd)
 	emptied.awaitNoObjects()
 	kit.Until(t, "the deleted segments have left the disk", func() bool { return emptied.firstOnDisk(1) == 2*copiedEnd })
 	c.awaitBackup(t)
-	must(t, c.broker(1).Stop())
+	kit.Must(t, c.broker(1).Stop())
 
-	must(t, os.WriteFile(fileOf(emptied, "gregor-remote-part"), oldNote, 0o644))
-	must(t, os.WriteFile(fileOf(unaware, "leader-epoch-checkpoint"), fmt.Appendf(nil, "0\n1\n0 %d\n", copiedEnd), 0o644))
+	kit.Must(t, os.WriteFile(fileOf(emptied, "gregor-remote-part"), oldNote, 0o644))
+	kit.Must(t, os.WriteFile(fileOf(unaware, "leader-epoch-checkpoint"), fmt.Appendf(nil, "0\n1\n0 %d\n", copiedEnd), 0o644))
 	removeFiles(t, c.broker(1), "unaware-0/gregor-remote-part", "log-start-offset-checkpoint")
 	c.broker(1).Restart(t)
 	unaware.offload()
@@ -183,19 +183,19 @@ func TestLeaderEpochPassesThoseOfTheStore(t *testing.T) {
 	broker := c.broker(1)
 	p := c.newTopic(t, "orders", onlyFirst)
 	p.offload()
-	must(t, broker.Stop())
+	kit.Must(t, broker.Stop())
 	older := filepath.Join(t.TempDir(), "older")
-	must(t, os.CopyFS(older, os.DirFS(broker.Dir)))
+	kit.Must(t, os.CopyFS(older, os.DirFS(broker.Dir)))
 	for range 2 {
 		broker.Restart(t)
-		must(t, broker.Stop())
+		kit.Must(t, broker.Stop())
 	}
 	broker.Restart(t)
 	p.newProducer()
 	copied := p.offload()
-	must(t, broker.Stop())
-	must(t, os.RemoveAll(broker.Dir))
-	must(t, os.Rename(older, broker.Dir))
+	kit.Must(t, broker.Stop())
+	kit.Must(t, os.RemoveAll(broker.Dir))
+	kit.Must(t, os.Rename(older, broker.Dir))
 	removeFiles(t, broker, "orders-0")
 	broker.Restart(t)
 	c.recoverPartitions(t, 1, "remote store")
@@ -244,13 +244,13 @@ func TestOlderDiskContinuesAfterTheStore(t *testing.T) {
 	broker := c.broker(1)
 	p := c.newTopic(t, "orders", onlyFirst)
 	p.offload()
-	must(t, broker.Stop())
+	kit.Must(t, broker.Stop())
 	older := c.copyDirs(t)
 	broker.Restart(t)
 	copied := int(p.offload())
-	must(t, broker.Stop())
-	must(t, os.RemoveAll(broker.Dir))
-	must(t, os.Rename(older, broker.Dir))
+	kit.Must(t, broker.Stop())
+	kit.Must(t, os.RemoveAll(broker.Dir))
+	kit.Must(t, os.Rename(older, broker.Dir))
 	if broker.RestartAs(t, "") == nil {
 		t.Fatal("the broker has started from an older copy without the operator's word")
 	}
@@ -258,12 +258,12 @@ func TestOlderDiskContinuesAfterTheStore(t *testing.T) {
 
 	manifest := objectOf(t, p, copied-perSegment, ".rsm-manifest")
 	sound, err := os.ReadFile(manifest)
-	must(t, err)
+	kit.Must(t, err)
 	putObject(t, manifest, 0)
 	broker.Restart(t)
 	c.awaitLogLine(t, filepath.Base(manifest))
-	must(t, broker.Stop())
-	must(t, os.WriteFile(manifest, sound, 0o644))
+	kit.Must(t, broker.Stop())
+	kit.Must(t, os.WriteFile(manifest, sound, 0o644))
 	broker.Restart(t)
 	p = p.in(c, copied)
 	p.fill(1)
@@ -288,7 +288,7 @@ func TestLostSettingsNeedTheUsersChoice(t *testing.T) {
 	broker := rebuilt.broker(1)
 	rebuilt.newTopic(t, "events", onlyFirst, "max.message.bytes=77777").offload()
 	rebuilt.awaitBackup(t)
-	must(t, broker.Stop())
+	kit.Must(t, broker.Stop())
 	removeFiles(t, broker, "__cluster_metadata-0")
 	kit.MustTool(t, "recover", "--execute", "--config", filepath.Join(broker.Dir+".config", "server.properties"))
 	broker.Restart(t)
@@ -308,17 +308,17 @@ func TestTheStoreWinsAgainstATailThatWasGivenUp(t *testing.T) {
 	c.newTopic(t, "first", onlyFirst).offload() // creates the catalog
 	p := c.newTopic(t, "orders", firstTwo, "unclean.leader.election.enable=true", "remote.log.copy.disable=true", "local.retention.bytes=-2")
 	p.fill(2)
-	must(t, c.broker(2).Stop())
+	kit.Must(t, c.broker(2).Stop())
 	p.fill(someSegments - 2)
 	handOver := func(from, to int32) {
-		must(t, c.broker(from).Stop())
+		kit.Must(t, c.broker(from).Stop())
 		c.broker(to).Restart(t)
 		p.awaitPartition("the other replica leads", func(d kadm.PartitionDetail) bool { return d.Leader == to })
 	}
 	handOver(1, 2)
 	p.in(c, 0).fill(2)
 	handOver(2, 1)
-	must(t, p.alter("remote.log.copy.disable=false"))
+	kit.Must(t, p.alter("remote.log.copy.disable=false"))
 	p.awaitOffset("the last copied offset", latestTiered, copiedEnd-1)
 	handOver(1, 2)
 	p = p.in(c, copiedEnd)
@@ -331,15 +331,15 @@ func TestAFirstSegmentThatIsPutBackAfterARecoveryIsServed(t *testing.T) {
 	c := startSingle(t, store{dir: t.TempDir()})
 	p := c.newTopic(t, "orders", onlyFirst)
 	p.offload()
-	must(t, c.broker(1).Stop())
+	kit.Must(t, c.broker(1).Stop())
 	lost := 1 + usedCatalogPartitions(t, c.broker(1))
 	removeFiles(t, c.broker(1), "orders-0", "__remote_log_metadata-*")
 	manifest := objectOf(t, p, 0, ".rsm-manifest")
 	sound, err := os.ReadFile(manifest)
-	must(t, err)
+	kit.Must(t, err)
 	putObject(t, manifest, 0)
 	c.broker(1).Restart(t)
 	c.recoverPartitions(t, lost, "remote store")
-	must(t, os.WriteFile(manifest, sound, 0o644))
+	kit.Must(t, os.WriteFile(manifest, sound, 0o644))
 	p.in(c, copiedEnd).wantRecordsFrom(0)
 }

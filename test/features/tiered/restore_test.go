@@ -67,7 +67,7 @@ func (p *topic) commit(group string, offset int64) {
 func (p *topic) wantCommitted(group string, want int64) {
 	p.t.Helper()
 	offsets, err := p.admin.FetchOffsets(kit.Context(p.t), group)
-	must(p.t, err)
+	kit.Must(p.t, err)
 	if got := offsets[p.name][0]; got.At != want || got.Metadata != "of "+group {
 		p.t.Errorf("group %s has committed %+v, want offset %d with its metadata", group, got, want)
 	}
@@ -124,15 +124,15 @@ func fillOldCluster(t *testing.T, c *cluster) oldTopics {
 	payments := c.newTopic(t, "payments", onlyFirst)
 	payments.fill(settledPayments)
 	producer := c.client(t, append(smallBatches(payments.name), kgo.TransactionalID("cut"))...)
-	must(t, producer.BeginTransaction())
+	kit.Must(t, producer.BeginTransaction())
 	aborter := c.client(t, append(smallBatches(payments.name), kgo.TransactionalID("aborted"))...)
-	must(t, aborter.BeginTransaction())
+	kit.Must(t, aborter.BeginTransaction())
 	kit.Produce(t, aborter, payments.newRecords(abortedPayments, "aborted")...)
 	committed := payments.newRecords(perSegment, "cut")
 	kit.Produce(t, producer, committed...)
 	payments.records = append(payments.records, committed...)
-	must(t, aborter.EndTransaction(kit.Context(t), kgo.TryAbort))
-	must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
+	kit.Must(t, aborter.EndTransaction(kit.Context(t), kgo.TryAbort))
+	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	payments.awaitOffset("the last copied offset", latestTiered, settledPayments)
 
 	c.newTopic(t, "local", onlyFirst, "remote.storage.enable=false", "local.retention.bytes=-2", "confluent.value.schema.validation=true")
@@ -195,15 +195,15 @@ func drill(t *testing.T, s store, old oldTopics) {
 	orders.wantRecordsFrom(ordersStart)
 	orders.fill(someSegments)
 	_, err := orders.admin.DeleteTopic(kit.Context(t), orders.name)
-	must(t, err)
+	kit.Must(t, err)
 	c.tiered(t, 1, "check --delete-orphans --execute --older-than 0s --unknown-topics", "nothing was deleted")
-	must(t, c.broker(1).Stop())
+	kit.Must(t, c.broker(1).Stop())
 	old.orders.c.tiered(t, 0, "check", "Missing segments: 0. Damaged: 0. Gaps: 0. Orphans: 0.")
 }
 
 func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 	var plan restore.Plan
-	must(t, json.Unmarshal([]byte(c.tiered(t, 0, "restore --output json")), &plan))
+	kit.Must(t, json.Unmarshal([]byte(c.tiered(t, 0, "restore --output json")), &plan))
 	if len(plan.Topics) != 2 || plan.Executed || len(plan.Skipped) != 1 || plan.Skipped[0].Reason != restore.SkippedLocal {
 		t.Fatalf("the plan is %+v, want two topics, and the one without tiering left out", plan)
 	}
@@ -243,7 +243,7 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 
 	// A follower has continued at the same place as its leader, and the cluster goes on copying.
 	topics, err := orders.admin.ListTopics(kit.Context(t), orders.name)
-	must(t, err)
+	kit.Must(t, err)
 	replicas := topics[orders.name].Partitions[0].Replicas
 	orders.reassign(replicas[1], 6-replicas[0]-replicas[1])
 	orders.offload()
@@ -261,10 +261,10 @@ func TestRestoreFromSegmentsAlone(t *testing.T) {
 	old := lost.newTopic(t, "events", onlyFirst)
 	old.offload()
 	lost.crash()
-	must(t, os.RemoveAll(filepath.Join(s.dir, "gregor")))
+	kit.Must(t, os.RemoveAll(filepath.Join(s.dir, "gregor")))
 	missing := objectOf(t, old, perSegment, ".log")
 	away := filepath.Join(t.TempDir(), "away")
-	must(t, os.Rename(missing, away))
+	kit.Must(t, os.Rename(missing, away))
 
 	c := startSingle(t, s, "log.retention.ms=1000")
 	c.tiered(t, 1, "restore --execute", "--with-gaps", "--after-gaps", "Nothing was restored")
@@ -277,7 +277,7 @@ func TestRestoreFromSegmentsAlone(t *testing.T) {
 	events.awaitFetch(1, 0)
 	events.awaitFetch(1, 2*perSegment)
 	c.tiered(t, 1, "check", "gap      events-0, offsets 14 to 27", "give the records up")
-	must(t, os.Rename(away, missing))
+	kit.Must(t, os.Rename(away, missing))
 	c.tiered(t, 1, "check", "The orphans may have their records")
 }
 
@@ -298,10 +298,10 @@ func TestRestoreWaitsForAnUnfinishedCopyOfTheBucket(t *testing.T) {
 		"42 to 55": objectOf(t, old, copiedEnd-perSegment, ".log"),
 		"0 to 55":  filepath.Dir(objectOf(t, old, 0, ".log")),
 	} {
-		must(t, os.Rename(path, away))
+		kit.Must(t, os.Rename(path, away))
 		c.tiered(t, 1, "restore --execute", "lacks the offsets "+offsets, "Nothing was restored")
 		c.tiered(t, 0, "restore --with-gaps", "lacks the offsets "+offsets)
-		must(t, os.Rename(away, path))
+		kit.Must(t, os.Rename(away, path))
 	}
 	c.tiered(t, 0, "restore --execute", "Restored 1 topic")
 	old.in(c, copiedEnd).wantRecordsFrom(0)
@@ -327,11 +327,11 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	other := c.newTopic(t, "other", onlyFirst, "remote.storage.enable=false", "local.retention.bytes=-2")
 	other.fill(2)
 	member := c.client(t, kgo.ConsumerGroup("early"), kgo.ConsumeTopics(other.name))
-	must(t, member.PollFetches(kit.Context(t)).Err())
+	kit.Must(t, member.PollFetches(kit.Context(t)).Err())
 	c.tiered(t, 1, "restore --execute", `group "early": it has members`)
 	onlyTiering := []kadm.AlterConfig{{Name: "remote.storage.enable", Value: new("true")}}
 	altered, err := other.admin.AlterTopicConfigsState(kit.Context(t), onlyTiering, old.name)
-	must(t, err)
+	kit.Must(t, err)
 	if !strings.Contains(altered[0].ErrMessage, "is being restored") {
 		t.Errorf("a request that replaces all settings gets %+v, want it refused", altered[0])
 	}
@@ -339,7 +339,7 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 		t.Fatal("the restore can be ended by hand, although a group lacks its offsets")
 	}
 	_, err = other.admin.DeleteTopic(kit.Context(t), old.name)
-	must(t, err)
+	kit.Must(t, err)
 	c.tiered(t, 1, "restore --execute", `group "early": it has members`)
 	member.Close()
 
@@ -348,7 +348,7 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	c.tiered(t, 0, "check", "The restore of topic events has not ended")
 	c.awaitBackup(t)
 	var plan restore.Plan
-	must(t, json.Unmarshal([]byte(c.tiered(t, 0, "restore --execute --output json")), &plan))
+	kit.Must(t, json.Unmarshal([]byte(c.tiered(t, 0, "restore --execute --output json")), &plan))
 	if !plan.Executed || plan.Schemas != nil || !plan.Topics[0].Begun || plan.BackupAt.IsZero() || plan.BackupAt.After(lostAt) {
 		t.Errorf("the plan is %+v, want it to end what was begun, from a backup of before %v", plan, lostAt)
 	}
@@ -371,7 +371,7 @@ func TestRestoreOnS3WithTLSAndACLs(t *testing.T) {
 
 	c := startSecured(t, s3)
 	properties := filepath.Join(t.TempDir(), "store.properties")
-	must(t, os.WriteFile(properties, []byte(strings.Join(c.store.pluginSettings(), "\n")), 0o600))
+	kit.Must(t, os.WriteFile(properties, []byte(strings.Join(c.store.pluginSettings(), "\n")), 0o600))
 	kit.Eventually(t, func() error {
 		if plan := c.tiered(t, 0, "restore --config "+properties); !strings.Contains(plan, "those of 1 group") {
 			return errors.New(plan)

@@ -37,7 +37,7 @@ func (r registry) register(t *testing.T, primitive string) (id int) {
 	t.Helper()
 	body := strings.NewReader(fmt.Sprintf(`{"schema":"\"%s\""}`, primitive))
 	resp, err := http.Post(fmt.Sprintf("%s/subjects/%s/versions", r, primitive), "application/json", body)
-	must(t, err)
+	kit.Must(t, err)
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(resp.Body)
 	var registered struct{ ID int }
@@ -67,7 +67,7 @@ func (c *cluster) newSchemasTopic(t *testing.T, primitives ...string) {
 	t.Helper()
 	client := c.client(t, kgo.ProducerBatchCompression(kgo.NoCompression()))
 	_, err := kadm.NewClient(client).CreateTopic(kit.Context(t), 1, 1, map[string]*string{"cleanup.policy": new("compact")}, schemasTopic)
-	must(t, err)
+	kit.Must(t, err)
 	kit.Produce(t, client, redpandaRecords(primitives...)...)
 }
 

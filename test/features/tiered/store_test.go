@@ -65,16 +65,16 @@ func (s store) keys(t *testing.T, topic string) []string {
 	t.Helper()
 	if s.s3 == nil {
 		files, err := filepath.Glob(filepath.Join(s.dir, topic+"-*", "*", "*"))
-		must(t, err)
+		kit.Must(t, err)
 		return slices.DeleteFunc(files, func(name string) bool { return strings.Contains(name, ".gregor-upload-") })
 	}
 	client, err := minio.New(strings.TrimPrefix(s.s3.Endpoint, "http://"),
 		&minio.Options{Creds: credentials.NewStaticV4(s.s3.AccessKey, s.s3.SecretKey, ""), Region: s.s3.Region})
-	must(t, err)
+	kit.Must(t, err)
 	var keys []string
 	options := minio.ListObjectsOptions{Prefix: s.prefix + "/" + topic + "-", Recursive: true}
 	for object := range client.ListObjects(kit.Context(t), s.s3.Bucket, options) {
-		must(t, object.Err)
+		kit.Must(t, object.Err)
 		keys = append(keys, object.Key)
 	}
 	return keys
@@ -97,7 +97,7 @@ type proxy struct {
 
 func startProxy(t *testing.T, s3 *seaweed.Server) *proxy {
 	target, err := url.Parse(s3.Endpoint)
-	must(t, err)
+	kit.Must(t, err)
 	forward := httputil.NewSingleHostReverseProxy(target) // it keeps the Host header, which is signed
 	forward.ErrorLog = log.New(io.Discard, "", 0)
 	p := &proxy{resume: make(chan struct{})}

@@ -33,7 +33,7 @@ func TestClaim(t *testing.T) {
 	}
 	c.tiered(t, 0, "claim --execute --force", "now owns the prefix")
 	_, err := old.admin.DeleteTopic(kit.Context(t), old.name)
-	must(t, err)
+	kit.Must(t, err)
 	p.awaitOffloaded()
 	c.tiered(t, 0, "check --delete-orphans --execute --older-than 0s", "Orphans: 4.")
 	if keys := s.keys(t, old.name); !slices.Equal(keys, objects) {
@@ -104,12 +104,12 @@ func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 	old := lost.newTopic(t, "events", onlyFirst)
 	old.offload()
 	lost.crash()
-	must(t, os.RemoveAll(filepath.Join(s.dir, owner.Folder)))
+	kit.Must(t, os.RemoveAll(filepath.Join(s.dir, owner.Folder)))
 	c := startSingle(t, s)
 	c.tiered(t, 0, "restore --execute --read-only", "Restored 1 topic")
 
 	// A broker that cannot tell who the owner is records the deletion.
-	must(t, c.broker(1).Stop())
+	kit.Must(t, c.broker(1).Stop())
 	claim := putObject(t, filepath.Join(s.dir, owner.ClaimName), 0)
 	c.broker(1).Restart(t)
 	c.tool(t, "topics", "--delete", "--topic", old.name)
@@ -120,7 +120,7 @@ func TestRecordedDeletionOfADrillsTopicPreventsATakeover(t *testing.T) {
 		}
 		return nil
 	})
-	must(t, os.Remove(claim))
+	kit.Must(t, os.Remove(claim))
 
 	c.tiered(t, 1, "restore --execute", "has deleted topic events")
 	c.tiered(t, 1, "claim --execute --own-topics", "has deleted topic events")
@@ -132,7 +132,7 @@ func TestOwnerReplacesItsDamagedClaim(t *testing.T) {
 	c := startSingle(t, store{dir: t.TempDir()})
 	p := c.newTopic(t, "events", onlyFirst)
 	p.offload()
-	must(t, c.broker(1).Stop()) // or a move of the token may overwrite the damage
+	kit.Must(t, c.broker(1).Stop()) // or a move of the token may overwrite the damage
 	putObject(t, filepath.Join(c.store.dir, owner.ClaimName), 0)
 	c.broker(1).Restart(t)
 

@@ -59,7 +59,7 @@ func (c *cluster) newTopic(t *testing.T, name string, replicas []int32, settings
 	p := &topic{t: t, c: c, name: name, began: time.Now().Add(-time.Hour).Truncate(time.Second)}
 	p.newProducer()
 	p.admin = kadm.NewClient(p.client)
-	must(t, p.create(replicas, settings...))
+	kit.Must(t, p.create(replicas, settings...))
 	return p
 }
 
@@ -125,7 +125,7 @@ func (p *topic) fill(n int) {
 		for _, r := range batch {
 			p.client.Produce(kit.Context(p.t), r, result.Promise())
 		}
-		must(p.t, errors.Join(p.client.Flush(kit.Context(p.t)), result.Err()))
+		kit.Must(p.t, errors.Join(p.client.Flush(kit.Context(p.t)), result.Err()))
 	}
 	p.records = append(p.records, records...)
 }
@@ -249,7 +249,7 @@ func (p *topic) reassign(replicas ...int32) {
 	var req kadm.AlterPartitionAssignmentsReq
 	req.Assign(p.name, 0, replicas)
 	resp, err := p.admin.AlterPartitionAssignments(kit.Context(p.t), req)
-	must(p.t, errors.Join(err, resp.Error()))
+	kit.Must(p.t, errors.Join(err, resp.Error()))
 	p.awaitPartition("the reassignment has ended", func(d kadm.PartitionDetail) bool {
 		return slices.Equal(d.Replicas, replicas) && len(d.ISR) == len(replicas)
 	})
@@ -261,7 +261,7 @@ func (p *topic) segmentFiles(broker int32) []string {
 	var all []string
 	for _, pattern := range []string{dir + "/*", dir + "*"} {
 		files, err := filepath.Glob(filepath.Join(pattern, p.name+"-0", "*.log"))
-		must(p.t, err)
+		kit.Must(p.t, err)
 		all = append(all, files...)
 	}
 	return all
@@ -279,7 +279,7 @@ func (p *topic) firstOnDisk(broker int32) int64 {
 // baseOffset returns the offset with which the name of a file or an object begins.
 func (p *topic) baseOffset(path string) int64 {
 	base, err := strconv.ParseInt(filepath.Base(path)[:20], 10, 64)
-	must(p.t, err)
+	kit.Must(p.t, err)
 	return base
 }
 

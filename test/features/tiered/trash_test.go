@@ -47,11 +47,11 @@ func TestATieredTopicFromTheTrashGetsItsMarkersAndOutlastsItsLocalLogs(t *testin
 	p := c.newTopic(t, "events", onlyFirst)
 	p.offload()
 	producer := c.client(t, kgo.TransactionalID("open"))
-	must(t, producer.BeginTransaction())
+	kit.Must(t, producer.BeginTransaction())
 	last := &kgo.Record{Topic: p.name}
 	kit.Produce(t, producer, last)
 	c.tool(t, "topics", "--delete", "--topic", p.name)
-	must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
+	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	restore := []string{"restore", p.name, "--execute", "--bootstrap-server", c.seed()}
 	kit.MustTool(t, "trash", restore...)
 	if read := kit.ReadPartition(t, c.seed(), p.name, 0, last.Offset+1, kgo.FetchIsolationLevel(kgo.ReadCommitted())); len(read) != len(p.records)+1 {

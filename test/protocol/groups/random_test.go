@@ -59,7 +59,7 @@ func (r *randomHistory) instance(i int) *string {
 	if r.chance(50) {
 		return nil
 	}
-	return ptr(fmt.Sprintf("i%d", i))
+	return new(fmt.Sprintf("i%d", i))
 }
 
 func (r *randomHistory) step() {

@@ -27,7 +27,7 @@ func TestGroupOutlivesTheBroker(t *testing.T) {
 	}
 	s.do("a", "sync", 5, s.sync(id, 1, id, "all"))
 	commit := func(at int64) int16 {
-		r := s.do("a", "commit", 9, s.commit(id, 1, s.topic, noID, map[int32]int64{0: at, 1: at}, ptr("m"))).(*kmsg.OffsetCommitResponse)
+		r := s.do("a", "commit", 9, s.commit(id, 1, s.topic, noID, map[int32]int64{0: at, 1: at}, new("m"))).(*kmsg.OffsetCommitResponse)
 		return r.Topics[0].Partitions[0].ErrorCode
 	}
 	for at := int64(1); at <= 3; at++ {

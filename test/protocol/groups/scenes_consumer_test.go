@@ -16,7 +16,7 @@ type consumerBeat = kmsg.ConsumerGroupHeartbeatRequest
 // enter joins with the range assignor, whose result is the same everywhere.
 func (s *script) enter(member string) *consumerBeat {
 	return &consumerBeat{
-		Group: s.group, MemberID: member, RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{s.topic}, ServerAssignor: ptr("range"),
+		Group: s.group, MemberID: member, RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{s.topic}, ServerAssignor: new("range"),
 		Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
 	}
 }
@@ -54,12 +54,12 @@ func consumerBadRequests(s *script) {
 	bad := func(what string, change func(*consumerBeat)) { s.consume(what, with(s.enter("a"), change)) }
 	bad("no group", func(r *consumerBeat) { r.Group = " " })
 	bad("no member", func(r *consumerBeat) { r.MemberID = "" })
-	bad("empty instance", func(r *consumerBeat) { r.InstanceID = ptr("") })
-	bad("empty rack", func(r *consumerBeat) { r.RackID = ptr("") })
+	bad("empty instance", func(r *consumerBeat) { r.InstanceID = new("") })
+	bad("empty rack", func(r *consumerBeat) { r.RackID = new("") })
 	bad("no timeout", func(r *consumerBeat) { r.RebalanceTimeoutMillis = -1 })
 	bad("no partitions", func(r *consumerBeat) { r.Topics = nil })
 	bad("no subscription", func(r *consumerBeat) { r.SubscribedTopicNames = nil })
-	bad("assignor", func(r *consumerBeat) { r.ServerAssignor = ptr("mine") })
+	bad("assignor", func(r *consumerBeat) { r.ServerAssignor = new("mine") })
 	for _, epoch := range []int32{-3, -2, -1, 5} {
 		s.consume(fmt.Sprint("epoch ", epoch), s.beat("a", epoch))
 	}
@@ -81,7 +81,7 @@ func consumerRebalance(s *script) {
 	s.consume("a joins twice", s.enter("a"))
 	s.consume("a has all", s.beat("a", a, 0, 1, 2, 3))
 	s.describeConsumers(0)
-	b := s.consume("b joins", with(s.enter("b"), func(r *consumerBeat) { r.RackID = ptr("r") }))
+	b := s.consume("b joins", with(s.enter("b"), func(r *consumerBeat) { r.RackID = new("r") }))
 	s.consume("a must revoke", s.beat("a", a))
 	s.describeConsumers(1)
 	s.list(5, []string{"reconciling"}, []string{"Consumer"})
@@ -103,7 +103,7 @@ func consumerRebalance(s *script) {
 }
 
 func consumerStatic(s *script) {
-	static := func(r *consumerBeat) *consumerBeat { r.InstanceID = ptr("i"); return r }
+	static := func(r *consumerBeat) *consumerBeat { r.InstanceID = new("i"); return r }
 	s.consume("dynamic", s.enter("x"))
 	s.consume("unknown instance", static(s.beat("a", 2)))
 	s.consume("dynamic leaves", s.beat("x", -1))
@@ -114,7 +114,7 @@ func consumerStatic(s *script) {
 	s.consume("b takes over", static(s.enter("b")))
 	s.consume("a is fenced", static(s.beat("a", a)))
 	s.consume("a cannot leave", static(s.beat("a", -1)))
-	s.do("admin", "remove", 5, s.leave(who("", ptr("i")), who("", ptr("j")), who("z", nil)))
+	s.do("admin", "remove", 5, s.leave(who("", new("i")), who("", new("j")), who("z", nil)))
 	s.list(5, nil, nil)
 }
 
@@ -150,7 +150,7 @@ func (s *script) fetchAs(what string, member *string, epoch int32) {
 func consumerOffsets(s *script) {
 	s.commitAs("before the group", 9, "", -1, 0)
 	old := s.consume("a joins", s.enter("a"))
-	s.fetchAs("offset is kept", ptr("a"), old)
+	s.fetchAs("offset is kept", new("a"), old)
 	s.consume("b joins", s.enter("b"))
 	s.consume("a must revoke", s.beat("a", old))
 	a := s.consume("a has revoked", s.beat("a", old, 0, 1))
@@ -163,8 +163,8 @@ func consumerOffsets(s *script) {
 	s.commitAs("epoch ahead", 9, "a", a+1, 0)
 	s.commitAs("unknown", 9, "x", a, 0)
 	s.commitAs("admin", 9, "", -1, 0)
-	s.fetchAs("stale", ptr("a"), old)
-	s.fetchAs("unknown", ptr("x"), a)
+	s.fetchAs("stale", new("a"), old)
+	s.fetchAs("unknown", new("x"), a)
 	s.fetchAs("admin", nil, -1)
 	id, epoch, err := kit.Client(s.t, s.addr, kgo.TransactionalID(s.group)).ProducerID(kit.Context(s.t))
 	if err != nil {
@@ -191,7 +191,7 @@ func consumerMigration(s *script) {
 	s.do("old", "sync", 5, s.sync(old, 1, old, string(all.AppendTo(nil))))
 	s.commitAs("commit", 8, old, 1, 0)
 	// A static member comes first for the range assignor.
-	n := s.consume("upgrade", with(s.enter("n"), func(r *consumerBeat) { r.InstanceID = ptr("i") }))
+	n := s.consume("upgrade", with(s.enter("n"), func(r *consumerBeat) { r.InstanceID = new("i") }))
 	s.describeConsumers(1)
 	s.do("old", "heartbeat", 4, s.heartbeat(old, 1, nil))
 	s.do("old", "wrong generation", 4, s.heartbeat(old, 7, nil))

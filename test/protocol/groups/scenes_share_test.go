@@ -56,7 +56,7 @@ func shareSessions(s *script) {
 	type fetch = kmsg.ShareFetchRequest
 	bad := func(what string, change func(*fetch)) { c := *a; c.send(what, with(briefly(c.request(5)), change)) }
 	bad("no group", func(r *fetch) { r.GroupID = nil })
-	bad("no member", func(r *fetch) { r.MemberID = ptr("") })
+	bad("no member", func(r *fetch) { r.MemberID = new("") })
 	bad("no session", func(r *fetch) { r.ShareSessionEpoch = 3 })
 	bad("closes none", func(r *fetch) { r.ShareSessionEpoch = -1 })
 	bad("acknowledges first", func(r *fetch) { r.Topics[0].Partitions[0].AcknowledgementBatches = []ack{acks(0, 0, accept)} })

@@ -14,7 +14,7 @@ type (
 
 func (s *script) enterStreams(member string, subs ...subtopology) *streamsBeat {
 	return &streamsBeat{
-		Group: s.group, MemberID: member, RebalanceTimeoutMillis: 60_000, ProcessID: ptr("process-" + member), EndpointInformationEpoch: -1,
+		Group: s.group, MemberID: member, RebalanceTimeoutMillis: 60_000, ProcessID: new("process-" + member), EndpointInformationEpoch: -1,
 		Topology:    &kmsg.StreamsGroupHeartbeatRequestTopology{Epoch: 1, Subtopologies: subs},
 		ActiveTasks: []kmsg.TaskIDs{}, StandbyTasks: []kmsg.TaskIDs{}, WarmupTasks: []kmsg.TaskIDs{},
 	}
@@ -104,7 +104,7 @@ func streamsMembers(s *script) {
 		if member == "a" {
 			r.UserEndpoint, r.ClientTags = &kmsg.StreamsGroupHeartbeatRequestUserEndpoint{Host: "h", Port: 80}, []kmsg.StreamsGroupHeartbeatRequestClientTag{{Key: "zone", Value: "z"}}
 		} else {
-			r.InstanceID = ptr("i")
+			r.InstanceID = new("i")
 		}
 		return r
 	}
@@ -129,8 +129,8 @@ func streamsMembers(s *script) {
 	s.stream("a fails", 1, with(s.streamsBeat("a", -1), func(r *streamsBeat) { r.ShutdownApplication = true }))
 	s.stream("b takes over", 1, s.streamsBeat("b", b))
 	s.stream("c is too early", 1, enter("c"))
-	s.stream("b restarts", 1, with(s.streamsBeat("b", -2), func(r *streamsBeat) { r.InstanceID = ptr("i") }))
-	s.stream("as c", 1, with(enter("c"), func(r *streamsBeat) { r.ProcessID = ptr("process-b") }))
+	s.stream("b restarts", 1, with(s.streamsBeat("b", -2), func(r *streamsBeat) { r.InstanceID = new("i") }))
+	s.stream("as c", 1, with(enter("c"), func(r *streamsBeat) { r.ProcessID = new("process-b") }))
 	s.stream("c leaves", 1, s.streamsBeat("c", -1))
 	s.describeStreams(1)
 	s.do("a", "delete", 3, s.deleteGroups(s.group))

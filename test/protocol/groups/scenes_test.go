@@ -78,7 +78,7 @@ func emptyLists(s *script) {
 
 // silence waits out the shortest session timeout that a broker allows.
 func silence(s *script) {
-	o := joinOptions{instance: ptr("i"), session: 6_000}
+	o := joinOptions{instance: new("i"), session: 6_000}
 	id := s.do("a", "join", 9, s.join(o)).(*kmsg.JoinGroupResponse).MemberID
 	req := s.sync(id, 1, id, "all")
 	req.InstanceID = o.instance
@@ -101,7 +101,7 @@ func everyVersion(s *script) {
 		id := r.MemberID
 		s.do("a", "sync", min(v, 5), s.sync(id, 1, id, "a1"))
 		s.do("a", "heartbeat", min(v, 4), s.heartbeat(id, 1, nil))
-		s.do("a", "commit", max(2, min(v, 9)), s.commit(id, 1, s.topic, noID, map[int32]int64{0: 10, 1: 11}, ptr("m")))
+		s.do("a", "commit", max(2, min(v, 9)), s.commit(id, 1, s.topic, noID, map[int32]int64{0: 10, 1: 11}, new("m")))
 		s.do("a", "fetch", max(1, v), s.fetch(max(1, v), s.topic, noID, 0, 1, 2))
 		s.do("a", "describe", min(v, 6), s.describe(s.group))
 		s.list(min(v, 5), nil, nil)
@@ -123,7 +123,7 @@ func noSuchGroup(s *script) {
 	s.do("a", "sync", 5, s.sync("x", 1))
 	s.do("a", "heartbeat", 4, s.heartbeat("x", 1, nil))
 	s.do("a", "leave", 2, s.leave(who("x", nil)))
-	s.do("a", "leave", 5, s.leave(who("x", nil), who("", ptr("i"))))
+	s.do("a", "leave", 5, s.leave(who("x", nil), who("", new("i"))))
 	s.do("a", "leave nobody", 5, s.leave())
 	s.do("a", "commit", 8, s.commit("x", 1, s.topic, noID, map[int32]int64{0: 1}, nil))
 	s.do("a", "commit", 9, s.commit("x", 1, s.topic, noID, map[int32]int64{0: 1}, nil))
@@ -148,13 +148,13 @@ func badJoins(s *script) {
 	s.do("a", "session too short", 9, s.join(joinOptions{session: 100}))
 	s.do("a", "session too long", 9, s.join(joinOptions{session: 1 << 30}))
 	s.do("a", "session negative", 3, s.join(joinOptions{session: -1}))
-	s.do("a", "static with an id", 9, s.join(joinOptions{member: "x", instance: ptr("i")}))
+	s.do("a", "static with an id", 9, s.join(joinOptions{member: "x", instance: new("i")}))
 	id := s.stable("a")
 	s.do("b", "other protocol", 9, s.join(joinOptions{protocols: []string{"sticky"}}))
 	s.do("b", "other protocol with an id", 9, s.join(joinOptions{member: "x", protocols: []string{"sticky"}}))
 	s.do("b", "other type", 9, s.join(joinOptions{kind: "connect"}))
 	s.do("b", "stranger", 9, s.join(joinOptions{member: "x"}))
-	s.do("b", "instance nobody has", 9, s.join(joinOptions{member: id, instance: ptr("i")}))
+	s.do("b", "instance nobody has", 9, s.join(joinOptions{member: id, instance: new("i")}))
 }
 
 func twoMembers(s *script) {
@@ -180,10 +180,10 @@ func twoMembers(s *script) {
 	s.do("b", "sync again", 5, s.sync(b, 2))
 	s.do("b", "sync of version 4", 4, s.sync(b, 2))
 	wrong := s.sync(b, 2)
-	wrong.Protocol = ptr("sticky")
+	wrong.Protocol = new("sticky")
 	s.do("b", "sync of another protocol", 5, wrong)
 	wrong = s.sync(b, 2)
-	wrong.ProtocolType = ptr("connect")
+	wrong.ProtocolType = new("connect")
 	s.do("b", "sync of another type", 5, wrong)
 	wrong = s.sync(b, 2)
 	wrong.ProtocolType, wrong.Protocol = nil, nil
@@ -222,7 +222,7 @@ func protocolChoice(s *script) {
 	p, a := s.member("a", "sticky", "range")
 	s.finish("join a", p)
 	req := s.sync(a, 1, a, "x")
-	req.Protocol = ptr("sticky")
+	req.Protocol = new("sticky")
 	s.do("a", "sync a", 5, req)
 	p, b := s.member("b", "range", "roundrobin")
 	s.finish("join a", s.as("a").send(9, s.join(joinOptions{member: a, protocols: []string{"sticky", "range"}})))
@@ -234,7 +234,7 @@ func protocolChoice(s *script) {
 }
 
 func staticMembers(s *script) {
-	i := ptr("i1")
+	i := new("i1")
 	r := s.do("a", "join", 9, s.join(joinOptions{instance: i})).(*kmsg.JoinGroupResponse)
 	old := r.MemberID
 	req := s.sync(old, 1, old, "p0")
@@ -242,7 +242,7 @@ func staticMembers(s *script) {
 	s.do("a", "sync", 5, req)
 	s.do("a", "heartbeat", 4, s.heartbeat(old, 1, i))
 	s.do("a", "heartbeat without instance", 4, s.heartbeat(old, 1, nil))
-	s.do("a", "heartbeat of another instance", 4, s.heartbeat(old, 1, ptr("i2")))
+	s.do("a", "heartbeat of another instance", 4, s.heartbeat(old, 1, new("i2")))
 	r = s.do("b", "replace", 9, s.join(joinOptions{instance: i})).(*kmsg.JoinGroupResponse)
 	id := r.MemberID
 	s.do("a", "heartbeat of the replaced", 4, s.heartbeat(old, 1, i))
@@ -260,13 +260,13 @@ func staticMembers(s *script) {
 	r = s.do("d", "replace with another subscription", 9, s.join(joinOptions{instance: i, metadata: consumer("u")})).(*kmsg.JoinGroupResponse)
 	s.do("c", "describe", 6, s.describe(s.group))
 	s.do("a", "leave of the replaced", 5, s.leave(who(id, i)))
-	s.do("a", "leave of a stranger", 5, s.leave(who("", ptr("i7")), who("x", nil), who(r.MemberID, ptr("i7"))))
+	s.do("a", "leave of a stranger", 5, s.leave(who("", new("i7")), who("x", nil), who(r.MemberID, new("i7"))))
 	s.do("a", "leave by instance", 5, s.leave(who("", i)))
 	s.do("c", "describe", 6, s.describe(s.group))
 }
 
 func staticOld(s *script) {
-	i := ptr("i1")
+	i := new("i1")
 	r := s.do("a", "join", 5, s.join(joinOptions{instance: i})).(*kmsg.JoinGroupResponse)
 	req := s.sync(r.MemberID, 1, r.MemberID, "p0")
 	req.InstanceID = i
@@ -282,7 +282,7 @@ func staticOld(s *script) {
 }
 
 func staticLeader(s *script) {
-	i, j := ptr("i1"), ptr("i2")
+	i, j := new("i1"), new("i2")
 	r := s.do("a", "join a", 9, s.join(joinOptions{instance: i})).(*kmsg.JoinGroupResponse)
 	a := r.MemberID
 	p := s.as("b").send(9, s.join(joinOptions{instance: j}))
@@ -310,13 +310,13 @@ func commits(s *script) {
 	s.do("a", "commit of nobody", 9, s.commit("", -1, s.topic, noID, at, nil))
 	s.do("a", "commit of a stranger", 9, s.commit("x", 1, s.topic, noID, at, nil))
 	static := s.commit(a, 1, s.topic, noID, at, nil)
-	static.InstanceID = ptr("i")
+	static.InstanceID = new("i")
 	s.do("a", "commit of an instance nobody has", 9, static)
 	s.do("a", "commit to an unknown topic", 9, s.commit(a, 1, "unknown-topic", noID, at, nil))
 	s.do("a", "commit to an unknown partition", 9, s.commit(a, 1, s.topic, noID, map[int32]int64{0: 2, 77: 1}, nil))
-	s.do("a", "metadata at the limit", 9, s.commit(a, 1, s.topic, noID, at, ptr(strings.Repeat("x", 4096))))
-	s.do("a", "metadata beyond the limit", 9, s.commit(a, 1, s.topic, noID, map[int32]int64{0: 3}, ptr(strings.Repeat("x", 4097))))
-	s.do("a", "metadata of wide letters", 9, s.commit(a, 1, s.topic, noID, map[int32]int64{1: 3}, ptr(strings.Repeat("é", 4096))))
+	s.do("a", "metadata at the limit", 9, s.commit(a, 1, s.topic, noID, at, new(strings.Repeat("x", 4096))))
+	s.do("a", "metadata beyond the limit", 9, s.commit(a, 1, s.topic, noID, map[int32]int64{0: 3}, new(strings.Repeat("x", 4097))))
+	s.do("a", "metadata of wide letters", 9, s.commit(a, 1, s.topic, noID, map[int32]int64{1: 3}, new(strings.Repeat("é", 4096))))
 	s.do("a", "negative offset", 9, s.commit(a, 1, s.topic, noID, map[int32]int64{2: -5}, nil))
 	none := s.commit(a, 1, s.topic, noID, nil, nil)
 	s.do("a", "commit of nothing", 9, none)
@@ -332,7 +332,7 @@ func commits(s *script) {
 	s.do("a", "fetch stable", 9, stable)
 	s.do("a", "fetch with a stranger's member id", 9, func() kmsg.Request {
 		r := s.fetch(9, s.topic, noID, 1)
-		r.Groups[0].MemberID, r.Groups[0].MemberEpoch = ptr("x"), 5
+		r.Groups[0].MemberID, r.Groups[0].MemberEpoch = new("x"), 5
 		return r
 	}())
 	two := s.fetch(8, s.topic, noID, 1)
@@ -341,7 +341,7 @@ func commits(s *script) {
 }
 
 func standalone(s *script) {
-	s.do("a", "commit", 9, s.commit("", -1, s.topic, noID, map[int32]int64{0: 1}, ptr("note")))
+	s.do("a", "commit", 9, s.commit("", -1, s.topic, noID, map[int32]int64{0: 1}, new("note")))
 	s.do("a", "commit with a member id", 9, s.commit("x", -1, s.topic, noID, map[int32]int64{1: 1}, nil))
 	s.do("a", "commit with a generation", 9, s.commit("", 0, s.topic, noID, map[int32]int64{1: 1}, nil))
 	s.do("a", "fetch", 9, s.fetch(9, s.topic, noID, 0, 1))

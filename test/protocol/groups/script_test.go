@@ -39,8 +39,6 @@ func (s *script) finish(what string, p call) kmsg.Response {
 	return r
 }
 
-func ptr[T any](v T) *T { return &v }
-
 // consumer is a member's metadata.
 func consumer(topics ...string) []byte {
 	m := kmsg.NewConsumerMemberMetadata()
@@ -84,7 +82,7 @@ func (s *script) join(o joinOptions) *kmsg.JoinGroupRequest {
 func (s *script) sync(member string, generation int32, assign ...string) *kmsg.SyncGroupRequest {
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Group, req.MemberID, req.Generation = s.group, member, generation
-	req.ProtocolType, req.Protocol = ptr("consumer"), ptr("range")
+	req.ProtocolType, req.Protocol = new("consumer"), new("range")
 	for i := 0; i < len(assign); i += 2 {
 		a := kmsg.NewSyncGroupRequestGroupAssignment()
 		a.MemberID, a.MemberAssignment = assign[i], []byte(assign[i+1])

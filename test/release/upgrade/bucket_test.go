@@ -76,9 +76,9 @@ func (a *archive) saveBackup() {
 func (a *archive) restoreWith(binary string) {
 	a.nodes[0].Kill()
 	a.site = startNode(a.t, release{binary: binary}, tieringSettings(a.bucket)...)
-	must(a.t, run("", binary, append([]string{"tiered", "restore"}, a.command("--execute")...)...))
+	kit.Must(a.t, run("", binary, append([]string{"tiered", "restore"}, a.command("--execute")...)...))
 	offsets, err := kadm.NewClient(a.connect()).FetchOffsets(kit.Context(a.t), archiveGroup)
-	must(a.t, err)
+	kit.Must(a.t, err)
 	if got := offsets[archiveTopic][0].At; got != int64(len(a.records)) {
 		a.t.Errorf("the restored group has the offset %d, want %d", got, len(a.records))
 	}

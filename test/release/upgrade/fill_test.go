@@ -89,7 +89,7 @@ func (d *data) fillTopics() {
 	_, err := kadm.NewClient(d.connect()).AlterClientQuotas(kit.Context(d.t), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("greedy")}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 4096}},
 	}})
-	must(d.t, err)
+	kit.Must(d.t, err)
 	d.awaitReplicas()
 }
 
@@ -140,37 +140,37 @@ func (d *data) fillCompacted() {
 func (d *data) fillGroups() {
 	ctx := kit.Context(d.t)
 	member := d.connect(kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("stamped"), kgo.DisableAutoCommit())
-	must(d.t, member.CommitRecords(ctx, member.PollRecords(ctx, 1).Records()...))
+	kit.Must(d.t, member.CommitRecords(ctx, member.PollRecords(ctx, 1).Records()...))
 	member.Close()
 	admin := kadm.NewClient(d.connect())
 	for _, group := range []string{"manual", "deleted"} {
-		must(d.t, admin.CommitAllOffsets(ctx, group, kadm.OffsetsList{{Topic: "plain", At: 4, Metadata: "a note"}, {Topic: "plain", Partition: 1, At: 2}}.Offsets()))
+		kit.Must(d.t, admin.CommitAllOffsets(ctx, group, kadm.OffsetsList{{Topic: "plain", At: 4, Metadata: "a note"}, {Topic: "plain", Partition: 1, At: 2}}.Offsets()))
 	}
 	_, err := admin.DeleteGroup(ctx, "deleted")
-	must(d.t, err)
+	kit.Must(d.t, err)
 	deleted, err := admin.DeleteOffsets(ctx, "manual", kadm.TopicsSet{"plain": {1: {}}})
-	must(d.t, errors.Join(err, deleted.Error()))
+	kit.Must(d.t, errors.Join(err, deleted.Error()))
 }
 
 // begin opens a transaction with one record, whose value is the transactional id.
 func (d *data) begin(id string) *kgo.Client {
 	c := d.connect(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute))
-	must(d.t, c.BeginTransaction())
+	kit.Must(d.t, c.BeginTransaction())
 	kit.Produce(d.t, c, &kgo.Record{Topic: "transactions", Value: []byte(id)})
 	return c
 }
 
 func (d *data) fillTransactions() {
 	ctx := kit.Context(d.t)
-	must(d.t, d.begin("aborted").EndTransaction(ctx, kgo.TryAbort))
-	must(d.t, d.begin("committed").EndTransaction(ctx, kgo.TryCommit))
+	kit.Must(d.t, d.begin("aborted").EndTransaction(ctx, kgo.TryAbort))
+	kit.Must(d.t, d.begin("committed").EndTransaction(ctx, kgo.TryCommit))
 	d.open = d.begin("open")
 	d.begin("abandoned").Close()
 
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
 	var err error
 	req.ProducerID, req.ProducerEpoch, err = d.open.ProducerID(ctx)
-	must(d.t, err)
+	kit.Must(d.t, err)
 	req.TransactionalID, req.Group = "open", "manual"
 	req.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "plain", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 7}}}}
 	kit.Retry(d.t, func() error {
@@ -185,7 +185,7 @@ func (d *data) fillTransactions() {
 func (d *data) fillProducer() {
 	var err error
 	d.producer, _, err = d.connect().ProducerID(kit.Context(d.t))
-	must(d.t, err)
+	kit.Must(d.t, err)
 	d.send(0)
 	d.send(1)
 }
@@ -203,11 +203,11 @@ func (d *data) send(sequence int32) {
 	defer c.Close()
 	kit.Retry(d.t, func() error {
 		topics, err := kadm.NewClient(c).ListTopics(ctx, "once")
-		must(d.t, err)
+		kit.Must(d.t, err)
 		resp, err := (&kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{
 			{Topic: "once", TopicID: topics["once"].ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}},
 		}}).RequestWith(ctx, c.Broker(int(topics["once"].Partitions[0].Leader)))
-		must(d.t, err)
+		kit.Must(d.t, err)
 		p := resp.Topics[0].Partitions[0]
 		if p.ErrorCode == 0 && p.BaseOffset != int64(sequence) {
 			return fmt.Errorf("the batch with sequence %d got offset %d", sequence, p.BaseOffset)
@@ -223,8 +223,8 @@ func (d *data) carryOn() {
 	if id, _, err := d.connect().ProducerID(ctx); err != nil || id <= d.producer {
 		d.t.Errorf("a new producer got id %d, and an old one has %d: %v", id, d.producer, err)
 	}
-	must(d.t, d.open.EndTransaction(ctx, kgo.TryCommit))
-	must(d.t, d.begin("abandoned").EndTransaction(ctx, kgo.TryCommit)) // aborts the transaction of its predecessor
+	kit.Must(d.t, d.open.EndTransaction(ctx, kgo.TryCommit))
+	kit.Must(d.t, d.begin("abandoned").EndTransaction(ctx, kgo.TryCommit)) // aborts the transaction of its predecessor
 	var values []string
 	for _, r := range kit.ReadPartition(d.t, d.nodes[0].Addr, "transactions", 0, 10, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords()) {
 		if !r.Attrs.IsControl() {

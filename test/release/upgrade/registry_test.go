@@ -22,7 +22,7 @@ func TestSchemasSurviveARollback(t *testing.T) {
 		s.replace(s.nodes[0], current)
 		s.replace(s.nodes[1], current)
 		registry, err := sr.NewClient(sr.URLs(url))
-		must(t, err)
+		kit.Must(t, err)
 		expectID := func(text string, want int) {
 			t.Helper()
 			got, err := registry.CreateSchema(kit.Context(t), "orders-value", sr.Schema{Schema: text})

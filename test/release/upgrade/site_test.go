@@ -25,13 +25,6 @@ type site struct {
 	zoo   *zookeeper.Server
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // settings make the old version compact its logs and write checkpoints and snapshots while the test runs.
 func settings(extra []string) []string {
 	return append([]string{"log.cleaner.backoff.ms=50", "metadata.log.max.record.bytes.between.snapshots=2048", "log.flush.start.offset.checkpoint.interval.ms=1000",
@@ -88,8 +81,8 @@ func (s *site) awaitReplicas() {
 // replace is one step of a rolling restart.
 func (s *site) replace(n *kit.Server, binary string) {
 	s.t.Helper()
-	must(s.t, n.Stop())
-	must(s.t, n.RestartAs(s.t, binary))
+	kit.Must(s.t, n.Stop())
+	kit.Must(s.t, n.RestartAs(s.t, binary))
 	s.awaitReplicas()
 }
 
@@ -101,7 +94,7 @@ func (s *site) onAll(do func(*kit.Server) error) {
 		wg.Go(func() { errs[i] = do(n) })
 	}
 	wg.Wait()
-	must(s.t, errors.Join(errs...))
+	kit.Must(s.t, errors.Join(errs...))
 }
 
 func (s *site) stop() {
@@ -126,7 +119,7 @@ func (s *site) backUp() (restore func()) {
 	copies := map[string]string{}
 	save := func(dir string) string {
 		copies[dir] = s.t.TempDir()
-		must(s.t, os.CopyFS(copies[dir], os.DirFS(dir)))
+		kit.Must(s.t, os.CopyFS(copies[dir], os.DirFS(dir)))
 		return copies[dir]
 	}
 	for _, n := range s.nodes {
@@ -138,8 +131,8 @@ func (s *site) backUp() (restore func()) {
 	}
 	return func() {
 		for dir, saved := range copies {
-			must(s.t, os.RemoveAll(dir))
-			must(s.t, os.CopyFS(dir, os.DirFS(saved)))
+			kit.Must(s.t, os.RemoveAll(dir))
+			kit.Must(s.t, os.CopyFS(dir, os.DirFS(saved)))
 		}
 	}
 }

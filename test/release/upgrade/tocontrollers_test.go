@@ -49,7 +49,7 @@ func toControllers(t *testing.T, old release) {
 	d.verify("on controllers")
 	d.carryOn()
 	for _, p := range moved {
-		must(t, p.Cmd.Process.Signal(os.Interrupt))
+		kit.Must(t, p.Cmd.Process.Signal(os.Interrupt))
 	}
 	for _, p := range moved {
 		p.Wait(t)

@@ -47,10 +47,10 @@ func (d *data) rollBackLate(n *kit.Server) {
 	d.t.Helper()
 	err := n.RestartAs(d.t, d.old.binary)
 	if !d.old.oldFormat {
-		must(d.t, err)
+		kit.Must(d.t, err)
 		d.awaitReplicas()
 		d.verify("after a rollback with raised features")
-		must(d.t, n.Stop())
+		kit.Must(d.t, n.Stop())
 		return
 	}
 	if err == nil || !regexp.MustCompile(`server-start: .*(metadata.version 33|UNSUPPORTED_VERSION)`).MatchString(err.Error()) {
@@ -108,9 +108,9 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		d.verify("with raised features")
 		d.useNewFeatures()
-		must(t, d.nodes[0].Stop())
+		kit.Must(t, d.nodes[0].Stop())
 		d.rollBackLate(d.nodes[0])
-		must(t, d.nodes[0].RestartAs(t, current))
+		kit.Must(t, d.nodes[0].RestartAs(t, current))
 		d.awaitReplicas()
 		l.finish()
 		d.verify("after a rollback that came too late")

@@ -22,9 +22,9 @@ func TestZooKeeper(t *testing.T) { fromReleases(t, zooKeeperServer) }
 func zooKeeperServer(t *testing.T, old release) {
 	s := zookeeper.Start(t, zookeeper.Options{Binary: old.binary, Extra: []string{"snapCount=20"}})
 	c, _, err := zk.Connect([]string{s.Addr}, 40*time.Second, zk.WithLogger(log.New(io.Discard, "", 0)))
-	must(t, err)
+	kit.Must(t, err)
 	defer c.Close()
-	must(t, c.AddAuth("digest", []byte("alice:secret")))
+	kit.Must(t, c.AddAuth("digest", []byte("alice:secret")))
 	session := c.SessionID()
 
 	for i, binary := range []string{kit.Binary(t), old.binary, kit.Binary(t), old.binary} {
@@ -37,9 +37,9 @@ func zooKeeperServer(t *testing.T, old release) {
 			return nil
 		})
 		before, err := tree(c, "/")
-		must(t, err)
+		kit.Must(t, err)
 		_, _, watch, err := c.GetW(root)
-		must(t, err)
+		kit.Must(t, err)
 		if i < 2 {
 			s.Kill()
 		} else {
@@ -59,7 +59,7 @@ func zooKeeperServer(t *testing.T, old release) {
 			t.Errorf("the next sequential node is %q: %v", name, err)
 		}
 		_, err = c.Set(root, nil, -1)
-		must(t, err)
+		kit.Must(t, err)
 		if e := kit.Receive(t, "the watch", watch); e.Type != zk.EventNodeDataChanged {
 			t.Errorf("the watch reports %+v, want a change of the data", e)
 		}
@@ -69,7 +69,7 @@ func zooKeeperServer(t *testing.T, old release) {
 func fillTree(t *testing.T, c *zk.Conn, root string) {
 	ok := func(_ any, err error) {
 		t.Helper()
-		must(t, err)
+		kit.Must(t, err)
 	}
 	open := zk.WorldACL(zk.PermAll)
 	ok(c.Create(root, []byte{0, 255}, 0, open))

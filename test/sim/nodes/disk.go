@@ -7,12 +7,13 @@ import (
 	"syscall"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // processDisk is the disk of a machine as one process sees it. Nothing gets through after the process has ended, because the
 // goroutines of a killed process run on until they have noticed it.
 type processDisk struct {
-	*vfs.Mem
+	*vfstest.Mem
 	process    *process
 	unreadable string // a directory in which everything fails; "": none
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // Names in a log directory.
@@ -19,7 +20,7 @@ const (
 type tree map[string][]byte
 
 // readTree copies a directory. A missing one gives an empty tree.
-func readTree(disk *vfs.Mem, dir string) tree {
+func readTree(disk *vfstest.Mem, dir string) tree {
 	files := tree{}
 	var walk func(below string)
 	walk = func(below string) {
@@ -39,46 +40,46 @@ func readTree(disk *vfs.Mem, dir string) tree {
 }
 
 // writeTree replaces a directory by a copy, as rm -r, cp -r and sync do.
-func writeTree(disk *vfs.Mem, dir string, files tree) {
+func writeTree(disk *vfstest.Mem, dir string, files tree) {
 	must(disk.RemoveAll(dir))
 	must(disk.MkdirAll(dir))
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if files[name] == nil {
 			must(disk.MkdirAll(path.Join(dir, name)))
 		} else {
-			must(vfs.WriteFile(disk, path.Join(dir, name), files[name], false))
+			must(vfs.WriteFile(disk, path.Join(dir, name), files[name], vfs.Unsynced))
 		}
 	}
 	syncAll(disk)
 }
 
 // remove deletes a file or a directory for good.
-func remove(disk *vfs.Mem, name string) {
+func remove(disk *vfstest.Mem, name string) {
 	must(disk.RemoveAll(name))
 	syncAll(disk)
 }
 
 // move replaces a file or a directory by another one, which stays the same file.
-func move(disk *vfs.Mem, from, to string) {
+func move(disk *vfstest.Mem, from, to string) {
 	must(disk.MkdirAll(path.Dir(to)))
 	must(disk.RemoveAll(to))
 	must(disk.Rename(from, to))
 	syncAll(disk)
 }
 
-func syncAll(disk *vfs.Mem) {
+func syncAll(disk *vfstest.Mem) {
 	whole, err := disk.OpenDisk("/")
 	must(err)
 	must(whole.Sync())
 }
 
-func exists(disk *vfs.Mem, name string) bool {
+func exists(disk *vfstest.Mem, name string) bool {
 	_, err := disk.Stat(name)
 	return err == nil
 }
 
 // readFile returns nil for a missing file, but not for an empty one.
-func readFile(disk *vfs.Mem, name string) []byte {
+func readFile(disk *vfstest.Mem, name string) []byte {
 	f, err := disk.Open(name)
 	if err != nil {
 		return nil

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/node/recovery"
+	"gregor/internal/protocol/ident"
 )
 
 // loseLogs takes the logs of all replicas of a partition. It must continue after what the store has.
@@ -41,7 +42,7 @@ func (w *lastCopyWorld) replaceDisk(meanwhile func()) {
 	}
 	p := pick(w.world, disks)
 	w.awaitImages("full ISRs of the internal topics", func(image *metadata.Image) bool {
-		internal := slices.Concat(image.Topic(metadata.RemoteLogTopic).Partitions, image.Topic("__consumer_offsets").Partitions)
+		internal := slices.Concat(image.Topic(ident.RemoteLogTopic).Partitions, image.Topic("__consumer_offsets").Partitions)
 		return !slices.ContainsFunc(internal, func(p *metadata.Partition) bool { return len(p.ISR) < len(p.Replicas) })
 	})
 	w.takeAway(w.anyEnd(), p.machine)

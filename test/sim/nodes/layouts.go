@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"gregor/internal/metadata"
 	"gregor/internal/node/format"
+	"gregor/internal/protocol/ident"
 )
 
 // layout is the shape of a cluster.
@@ -153,7 +153,7 @@ func (w *world) startNewCluster() {
 	}
 	needsFormat := w.dynamic && len(w.controllers()) > 1
 	if needsFormat || !w.onZooKeeper() && w.oneIn(2) {
-		clusterID := metadata.NewUUID().String()
+		clusterID := ident.NewUUID().String()
 		voters := w.initialVoters(w.controllers())
 		for _, m := range w.nodes() {
 			w.format(m, clusterID, voters)
@@ -175,7 +175,7 @@ func (w *world) initialVoters(controllers []*machine) (voters []format.InitialVo
 		return nil
 	}
 	for _, c := range controllers {
-		voters = append(voters, format.InitialVoter{ID: c.id, Host: c.host, Port: c.controllerPort(), DirectoryID: metadata.NewUUID()})
+		voters = append(voters, format.InitialVoter{ID: c.id, Host: c.host, Port: c.controllerPort(), DirectoryID: ident.NewUUID()})
 	}
 	return voters
 }

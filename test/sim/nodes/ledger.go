@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 )
 
@@ -169,7 +169,7 @@ func (w *world) copies(topics []*topic) map[string]bool {
 	return values
 }
 
-func subdirectories(disk *vfs.Mem, dir string) (dirs []string) {
+func subdirectories(disk *vfstest.Mem, dir string) (dirs []string) {
 	entries, _ := disk.ReadDir(dir)
 	for _, e := range entries {
 		dirs = append(dirs, path.Join(dir, e.Name()))
@@ -178,7 +178,7 @@ func subdirectories(disk *vfs.Mem, dir string) (dirs []string) {
 }
 
 // firstOffset returns where the files of a log must begin: at 0, or with tiered storage at their first segment.
-func (w *world) firstOffset(disk *vfs.Mem, dir string) int64 {
+func (w *world) firstOffset(disk *vfstest.Mem, dir string) int64 {
 	if w.bucket == nil {
 		return 0
 	}
@@ -193,7 +193,7 @@ func (w *world) firstOffset(disk *vfs.Mem, dir string) int64 {
 }
 
 // readLog adds the values of a log from its first offset on, up to the first batch that is torn or does not follow the one before.
-func readLog(disk *vfs.Mem, dir string, next int64, values map[string]bool) {
+func readLog(disk *vfstest.Mem, dir string, next int64, values map[string]bool) {
 	entries, _ := disk.ReadDir(dir)
 	for _, e := range entries {
 		if !strings.HasSuffix(e.Name(), ".log") {

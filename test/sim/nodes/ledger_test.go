@@ -20,7 +20,7 @@ func TestOnlyDestroyingTheLastCopyExcusesARecord(t *testing.T) {
 			segment = append(segment, batch.Build()...)
 		}
 		must(m.disk.MkdirAll(dir))
-		must(vfs.WriteFile(m.disk, dir+"/00000000000000000000.log", segment, true))
+		must(vfs.WriteFile(m.disk, dir+"/00000000000000000000.log", segment, vfs.Synced))
 	}
 	kit.Bubble(t, func(t *testing.T) {
 		w := newWorld(1, Options{})

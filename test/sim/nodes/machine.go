@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/base/properties"
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/config"
 )
 
@@ -35,7 +35,7 @@ type machine struct {
 
 	isZooKeeper bool
 	settings    map[string]string // the properties file
-	disk        *vfs.Mem
+	disk        *vfstest.Mem
 	unreadable  string   // a directory on a dead disk; "": none
 	process     *process // the last one; nil before the first start
 
@@ -51,7 +51,7 @@ type machine struct {
 
 func newMachine(name string, id int32, number int) *machine {
 	m := &machine{name: name, id: id, host: fmt.Sprintf("127.0.1.%d", number), settings: map[string]string{}}
-	m.disk = vfs.NewMem(m.now)
+	m.disk = vfstest.NewMem(m.now)
 	m.disk.SetLimit(diskBytes)
 	return m
 }

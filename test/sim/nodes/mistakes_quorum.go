@@ -3,7 +3,7 @@ package nodes
 import (
 	"maps"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // votersToBootstrap replaces controller.quorum.voters by controller.quorum.bootstrap.servers without upgrading kraft.version, on
@@ -53,7 +53,7 @@ func foreignVoter(w *world) {
 		takeBack = append(takeBack, w.unmount(place{m, dir}))
 	}
 	takeBack = append(takeBack, w.edit(m, func() { m.setQuorum(w.dynamic, []*machine{m}) }))
-	w.format(m, metadata.NewUUID().String(), w.initialVoters([]*machine{m}))
+	w.format(m, ident.NewUUID().String(), w.initialVoters([]*machine{m}))
 	w.start(m)
 	for _, healthy := range shuffled(w, without(w.nodes(), m))[:2] {
 		w.stop(healthy)

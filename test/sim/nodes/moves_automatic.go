@@ -207,7 +207,7 @@ func (w *moveWorld) fullDisk(m *machine) {
 	w.setLasting("log.segment.delete.delay.ms", fmt.Sprint(deleteDelay.Milliseconds()))
 	w.writeBulk("more", partitionBytes)
 	fill := func(m *machine) {
-		must(vfs.WriteFile(m.disk, "/other", make([]byte, diskBytes*88/100-m.disk.Used()), false))
+		must(vfs.WriteFile(m.disk, "/other", make([]byte, diskBytes*88/100-m.disk.Used()), vfs.Unsynced))
 	}
 	from := w.history.end()
 	if w.oneIn(3) {

@@ -47,7 +47,7 @@ func (w *world) export(from, to *machine) string {
 		w.fail("gregor recover --export fails on %v: %v", from, err)
 	}
 	path := fmt.Sprintf("/%v.export", from)
-	must(vfs.WriteFile(to.disk, path, content, true))
+	must(vfs.WriteFile(to.disk, path, content, vfs.Synced))
 	return path
 }
 

@@ -18,6 +18,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,7 +117,7 @@ func (f *fixture) enable(on bool) {
 
 // createTopic creates a topic whose partitions all have these replicas.
 func (f *fixture) createTopic(name string, leader int32, replicas ...int32) {
-	id := metadata.NewUUID()
+	id := ident.NewUUID()
 	f.publish(&metadata.TopicRecord{Name: name, TopicID: id})
 	for index := range int32(4) {
 		f.publish(&metadata.PartitionRecord{TopicID: id, PartitionID: index, Replicas: replicas, ISR: replicas, Leader: leader})
@@ -256,7 +257,7 @@ func TestTallyFollowsTheMetadata(t *testing.T) {
 			records = append(records, &metadata.RemoveTopicRecord{TopicID: topic.ID})
 			fallthrough
 		default:
-			id := metadata.NewUUID()
+			id := ident.NewUUID()
 			records = append(records, &metadata.TopicRecord{Name: name, TopicID: id}, &metadata.PartitionRecord{TopicID: id, Replicas: replicas})
 		}
 		var delta *metadata.Delta

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/config"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered/setup"
 )
 
@@ -41,7 +42,7 @@ func Compare(brokers map[int32]Broker, topics map[string]Topic) map[string]*plan
 }
 
 // expiryKeys has, by topic, the broker setting by which a coordinator removes the records of the partitions that it leads.
-var expiryKeys = map[string]string{"__consumer_offsets": config.OffsetsRetentionKey, "__transaction_state": config.TransactionRetentionKey}
+var expiryKeys = map[string]string{ident.OffsetsTopic: config.OffsetsRetentionKey, ident.TransactionsTopic: config.TransactionRetentionKey}
 
 func (t Topic) differences(expiryKey string, groups []Broker, groupOf map[int32]int) *plan.Differences {
 	d := &plan.Differences{Group: groupOf, Harms: make([][]*plan.Harm, len(groups))}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -91,7 +92,7 @@ func (m *members) readBrokers(ctx context.Context, to kmsg.Requestor) error {
 
 func (m *members) readQuorum(ctx context.Context, to kmsg.Requestor) error {
 	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 	resp, err := ask[*kmsg.DescribeQuorumResponse](ctx, to, req)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/base/words"
+	"gregor/internal/protocol/ident"
 )
 
 // Prepare returns what Execute would do, and changes nothing. If the cluster does not allow the task, the error is a *plan.Refusal.
@@ -165,9 +166,9 @@ func (p *Preview) addNodeSteps(nodes []int32) {
 func defaultsNotes(c *plan.Cluster, s settings, brokers int) (notes []string) {
 	for _, d := range []struct{ setting, topic, effect string }{
 		{"default.replication.factor", "", "no topic can be created with that default"},
-		{"offsets.topic.replication.factor", "__consumer_offsets", "__consumer_offsets cannot be created, so no group can work"},
-		{"transaction.state.log.replication.factor", "__transaction_state", "__transaction_state cannot be created, so no transaction can work"},
-		{"share.coordinator.state.topic.replication.factor", "__share_group_state", "__share_group_state cannot be created, so no share group can work"},
+		{"offsets.topic.replication.factor", ident.OffsetsTopic, "__consumer_offsets cannot be created, so no group can work"},
+		{"transaction.state.log.replication.factor", ident.TransactionsTopic, "__transaction_state cannot be created, so no transaction can work"},
+		{"share.coordinator.state.topic.replication.factor", ident.ShareStateTopic, "__share_group_state cannot be created, so no share group can work"},
 		{"min.insync.replicas", "", "no topic can have so many replicas in sync"},
 	} {
 		needed, err := strconv.Atoi(s.value(d.setting))

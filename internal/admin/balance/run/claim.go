@@ -79,7 +79,7 @@ func (k *marker) await(ctx context.Context, broker int32, patience time.Duration
 	return request.Retry(ctx, patience, func() error {
 		found, err := k.client.brokerSettings(ctx, broker)
 		if err == nil && !isMet(parseMarks(found.shared)) {
-			return request.Passing(errBehind)
+			return request.Transient(errBehind)
 		}
 		return err
 	})

@@ -62,7 +62,7 @@ func (r *runner) end(ctx context.Context, cause error) error {
 		return cause
 	}
 	patience := r.o.Patience
-	if request.IsPassing(cause) {
+	if request.IsTransient(cause) {
 		patience = 0 // it has been used up
 	}
 	err := request.Retry(ctx, patience, func() error {
@@ -213,7 +213,7 @@ func (r *runner) stopBetweenDirs(ctx context.Context, m *move, f *facts) (stoppe
 		switch {
 		case err == nil:
 			stopped = true
-		case request.IsPassing(err) || isDenied(err):
+		case request.IsTransient(err) || isDenied(err):
 			return false, err
 		default:
 			r.abandon(m, fmt.Sprintf("its directory %s on broker %d is cordoned", present, broker))
@@ -241,7 +241,7 @@ func (r *runner) cleanUp(ctx context.Context) error {
 		return err
 	}
 	if len(r.running) > 0 {
-		return request.Passing(errors.New("another run has started a move"))
+		return request.Transient(errors.New("another run has started a move"))
 	}
 	err = r.unthrottleEnded(ctx, f)
 	if err != nil {

@@ -119,7 +119,7 @@ func (r *runner) claim(ctx context.Context, found *marks) error {
 		r.say("Another run has claimed the cluster. This one goes on if that has ended.")
 	}
 	displaced, err := r.marker.acquire(ctx, found)
-	isRefused := err != nil && !request.IsPassing(err) && !errors.Is(err, ErrBusy) && ctx.Err() == nil
+	isRefused := err != nil && !request.IsTransient(err) && !errors.Is(err, ErrBusy) && ctx.Err() == nil
 	if isRefused && r.o.Throttle == 0 && found.isEmpty() {
 		r.doWithoutMarks(err)
 		return nil
@@ -154,7 +154,7 @@ func (r *runner) work(ctx context.Context) error {
 			return cmp.Or(r.stop, r.unfinished)
 		case err == nil:
 			lastSuccess = time.Now()
-		case !request.IsPassing(err):
+		case !request.IsTransient(err):
 			return err
 		case time.Since(lastSuccess) > r.o.Patience:
 			return fmt.Errorf("the cluster has not answered for %v: %w", r.o.Patience, err)

@@ -102,7 +102,7 @@ func (l *limiter) limitRates(ctx context.Context, moves []*move, up map[int32]bo
 		err := l.setRates(ctx, id, l.throttle)
 		// A broker that has just died must not hold up the moves of the others. If it is alive, it follows the rate of all brokers
 		// until the next look.
-		if err != nil && (id == allBrokers || !request.IsPassing(err)) {
+		if err != nil && (id == allBrokers || !request.IsTransient(err)) {
 			return err
 		}
 		l.checked[id] = time.Now()
@@ -242,7 +242,7 @@ func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[
 	err = request.Retry(ctx, unclearPatience, func() error {
 		edits, err := read()
 		if err == nil && len(edits) > 0 {
-			return request.Passing(errBehind)
+			return request.Transient(errBehind)
 		}
 		return err
 	})

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -21,7 +22,7 @@ type survey struct {
 
 // unlistedTopics returns the topics that brokers store, but that the metadata lacks.
 func (s *survey) unlistedTopics() []string {
-	listed := map[string]bool{"__cluster_metadata": true}
+	listed := map[string]bool{ident.MetadataTopic: true}
 	for _, t := range s.metadata.Topics {
 		listed[*t.Topic] = true
 	}

@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/admin/console/view"
 	"gregor/internal/coordinator/recordjson"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/framing"
@@ -77,7 +78,7 @@ func (d *Decoder) GaveUp() bool { return d.unavailable != nil }
 
 // Decode returns parts that may share the bytes of the record.
 func (d *Decoder) Decode(r record.Record) (key, value Part) {
-	if len(d.types) > 0 || d.topic == remoteMetadataTopic {
+	if len(d.types) > 0 || d.topic == ident.RemoteLogTopic {
 		key, value = d.internal(r)
 	}
 	return d.part(d.keyAs, serde.Key(d.topic, r.Key, r.Headers), key), d.part(d.valueAs, serde.Value(d.topic, r.Value, r.Headers), value)

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/registry/client"
 	"gregor/internal/registry/serde"
@@ -94,7 +95,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add([]byte("\x00\x01\x00\x01g\x00\x01t\x00\x00\x00\x00"), []byte{0, 3})
 	f.Add([]byte("\x00\x02\x00\x01g"), []byte("\x00\x03\x00\x08consumer"))
 	f.Fuzz(func(t *testing.T, key, value []byte) {
-		for _, topic := range []string{"t", "__consumer_offsets", "__transaction_state", "__share_group_state", remoteMetadataTopic} {
+		for _, topic := range []string{"t", "__consumer_offsets", "__transaction_state", "__share_group_state", ident.RemoteLogTopic} {
 			_, p := newDecoder(t, nil, topic, Auto).Decode(record.Record{Key: key, Value: value})
 			if p.Used == "" && !bytes.Equal(p.Text, value) {
 				t.Errorf("%s: without a decoder %q has become %q", topic, value, p.Text)

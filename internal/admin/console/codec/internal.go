@@ -3,15 +3,14 @@ package codec
 import (
 	"fmt"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/tiered/catalog"
 )
 
-const remoteMetadataTopic = "__remote_log_metadata"
-
 // internal decodes both parts at once, because the key has the type of the value.
 func (d *Decoder) internal(r record.Record) (key, value Part) {
-	if d.topic == remoteMetadataTopic {
+	if d.topic == ident.RemoteLogTopic {
 		decoded, err := catalog.Decode(r.Value)
 		if err != nil {
 			return Part{}, Part{Err: err}

@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 type quorumNode = kmsg.DescribeQuorumResponseTopicPartitionReplicaState
@@ -29,7 +30,7 @@ func controllers(ctx context.Context, r *Request, p *view.Page) error {
 
 func quorum(ctx context.Context, r *Request) (s view.Section, err error) {
 	req := kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
-		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}},
+		{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}},
 	}}
 	resp, err := req.RequestWith(ctx, r.Kafka)
 	if err != nil {

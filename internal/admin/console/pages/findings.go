@@ -14,6 +14,7 @@ import (
 	"gregor/internal/admin/console/view"
 	"gregor/internal/admin/doctor"
 	"gregor/internal/base/words"
+	"gregor/internal/protocol/ident"
 )
 
 // overviewFindings is how many findings the first page shows.
@@ -152,7 +153,7 @@ func showTargets(ctx context.Context, r *Request, page *view.Page, f finding) {
 	}
 	if meant := setOf(f.Targets.Partitions); len(meant)+len(f.Targets.Brokers) > 0 {
 		page.Add(partitionList(ctx, r, only(r.state.AllPartitions(), func(p *cluster.Partition) bool {
-			return meant[doctor.TopicPartition{Topic: p.Topic.Name, Partition: p.Partition}] ||
+			return meant[ident.TopicPartition{Topic: p.Topic.Name, Partition: p.Partition}] ||
 				slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(f.Targets.Brokers, id) })
 		})))
 	}

@@ -33,16 +33,16 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	zoo, err := zookeeper.Start(t.Context(), zookeeper.Config{DataDir: t.TempDir(), ClientPortAddress: "127.0.0.1", TickTime: time.Second, PreAllocBytes: -1}, nil)
-	must(t, err)
+	kit.Must(t, err)
 	t.Cleanup(func() { _ = zoo.Close(context.Background()) })
 	conn, _, err := gozk.Connect([]string{zoo.Addr().String()}, time.Minute, gozk.WithLogger(log.New(io.Discard, "", 0)))
-	must(t, err)
+	kit.Must(t, err)
 	defer conn.Close()
 	for _, line := range []string{"/cluster", `/cluster/id {"version":"1","id":"abc"}`, "/controller_epoch 3", "/brokers", "/brokers/topics",
 		orders + ` {` + ordersID + `,"partitions":{"0":[0,1]}}`} {
 		path, data, _ := strings.Cut(line, " ")
 		_, err := conn.Create(path, []byte(data), 0, gozk.WorldACL(gozk.PermAll))
-		must(t, err)
+		kit.Must(t, err)
 	}
 	s := &site{t: t, root: t.TempDir()}
 	for id := range s.addrs {
@@ -56,14 +56,14 @@ func newSite(t *testing.T) *site {
 func (s *site) path(id int, name string) string { return filepath.Join(s.root, fmt.Sprint(id), name) }
 
 func (s *site) write(id int, name, text string) {
-	must(s.t, os.MkdirAll(filepath.Dir(s.path(id, name)), 0o755))
-	must(s.t, os.WriteFile(s.path(id, name), []byte(text), 0o644))
+	kit.Must(s.t, os.MkdirAll(filepath.Dir(s.path(id, name)), 0o755))
+	kit.Must(s.t, os.WriteFile(s.path(id, name), []byte(text), 0o644))
 }
 
 // migrate starts the command. says waits for a text in its output, which ends with the exit code.
 func (s *site) migrate(ctx context.Context, args ...string) (says func(string)) {
 	out, err := os.CreateTemp(s.root, "output")
-	must(s.t, err)
+	kit.Must(s.t, err)
 	go func() {
 		defer out.Close()
 		fmt.Fprintln(out, "exit", Command().Exec(ctx, append(args, "--config", s.path(0, "server.properties")), tool.IO{Out: out, Err: out}))
@@ -81,9 +81,9 @@ func (s *site) migrate(ctx context.Context, args ...string) (says func(string)) 
 
 func (s *site) start(id int) <-chan error {
 	props, err := config.ReadProperties(s.path(id, "server.properties"))
-	must(s.t, err)
+	kit.Must(s.t, err)
 	v, _, err := config.ParseBroker(props)
-	must(s.t, err)
+	kit.Must(s.t, err)
 	result, started := make(chan error, 1), make(chan *node.Node, 1)
 	go func() {
 		n, err := node.Start(s.t.Context(), node.Options{Config: v})
@@ -101,7 +101,7 @@ func (s *site) start(id int) <-chan error {
 func TestStopAndContinue(t *testing.T) {
 	s := newSite(t)
 	running, err := vfs.OS{}.Lock(s.path(1, "data/.lock"))
-	must(t, err)
+	kit.Must(t, err)
 	ctx, interrupt := context.WithCancel(t.Context())
 	says := s.migrate(ctx, "--execute")
 	says("Step 2")
@@ -109,8 +109,8 @@ func TestStopAndContinue(t *testing.T) {
 	says("to stop: broker 1\n")
 	// The ports are free while a broker runs. Hold one, so that the command cannot finish.
 	port, err := net.Listen("tcp", s.addrs[0])
-	must(t, err)
-	must(t, running.Close())
+	kit.Must(t, err)
+	kit.Must(t, running.Close())
 	kit.Eventually(t, func() error {
 		c, err := net.Dial("tcp", s.addrs[1])
 		if err != nil {
@@ -128,16 +128,16 @@ func TestStopAndContinue(t *testing.T) {
 		return l.Close()
 	})
 	running, err = vfs.OS{}.Lock(s.path(1, "data/.lock"))
-	must(t, errors.Join(err, port.Close()))
+	kit.Must(t, errors.Join(err, port.Close()))
 	s.migrate(t.Context(), "--execute", "--stop-timeout-ms", "1")("(--stop-timeout-ms)\nexit 1")
 
 	says = s.migrate(t.Context(), "--execute")
 	says("to stop: broker 1\n")
 	s.write(1, "data/.kafka_cleanshutdown", "")
-	must(t, running.Close())
+	kit.Must(t, running.Close())
 	says("broker 0 did not shut down cleanly; it checks its logs, and others lead its partitions where they can\n  Imported")
 	says("exit 0")
-	must(t, errors.Join(<-first, <-second))
+	kit.Must(t, errors.Join(<-first, <-second))
 	s.migrate(t.Context(), "--execute")("already belongs to gregor")
 }
 

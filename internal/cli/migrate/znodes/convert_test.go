@@ -13,6 +13,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 )
 
 const (
@@ -24,27 +25,20 @@ const (
 // recorded returns what Apache Kafka 3.9.2 wrote in TestMigrateFromZooKeeper of test/interop.
 func recorded(t testing.TB) zk.Znodes {
 	text, err := os.ReadFile("testdata/kafka-3.9.2.txt")
-	must(t, err)
+	kit.Must(t, err)
 	znodes := zk.Znodes{}
 	for line := range strings.Lines(string(text)) {
 		fields := append(strings.SplitN(strings.TrimSpace(line), " ", 3), "")
 		version, err := strconv.Atoi(fields[1])
-		must(t, err)
+		kit.Must(t, err)
 		znodes[fields[0]] = zk.Znode{Data: []byte(fields[2]), Version: int32(version)}
 	}
 	return znodes
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func settings(t testing.TB) *config.Values {
 	v, _, err := config.ParseBroker(map[string]string{"zookeeper.connect": "localhost:2181", "delegation.token.secret.key": "tokens"})
-	must(t, err)
+	kit.Must(t, err)
 	return v
 }
 
@@ -179,8 +173,8 @@ func FuzzConvert(f *testing.F) {
 		loaded := metadata.NewDelta(metadata.NewImage(""))
 		for r := range c.image.Records() {
 			r, err := metadata.Parse(r.Append(nil))
-			must(t, err)
-			must(t, loaded.Apply(r.Record))
+			kit.Must(t, err)
+			kit.Must(t, loaded.Apply(r.Record))
 			if p, ok := r.Record.(*metadata.PartitionRecord); ok && !slices.Contains(p.ISR, p.Leader) {
 				t.Fatalf("the leader is not in the ISR: %s", r)
 			}

@@ -7,6 +7,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
+	"gregor/test/kit"
 )
 
 func TestTieredTopicIsCarriedOver(t *testing.T) {
@@ -16,7 +17,7 @@ func TestTieredTopicIsCarriedOver(t *testing.T) {
 		config.TieringKey:                       "true",
 		"remote.log.storage.manager.class.name": config.AivenPlugin,
 	})
-	must(t, err)
+	kit.Must(t, err)
 	znodes := recorded(t)
 	znodes["/config/topics/orders"] = zk.Znode{Data: []byte(`{"config":{"remote.storage.enable":"true","local.retention.ms":"1000"}}`)}
 	c := convert(znodes, v, nil)

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // topic converts a topic. Version 2 of its znode added reassignments, and version 3 the id.
@@ -22,7 +23,7 @@ func (c *conversion) topic(name string) {
 	if !c.decode(path, 3, &t) {
 		return
 	}
-	id, err := metadata.ParseUUID(t.ID)
+	id, err := ident.ParseUUID(t.ID)
 	switch invalid := metadata.ValidateTopicName(name); {
 	case invalid != nil:
 		c.problem(path, "%v; delete the topic", invalid)

@@ -12,12 +12,13 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
 // replacedLog is a former voter's log on a simulated disk, and a leader that has replaced its last record.
 type replacedLog struct {
-	disk   *vfs.Mem
+	disk   *vfstest.Mem
 	files  map[string]string // of the log, as the voter left them
 	leader *voterProcess
 }
@@ -28,14 +29,14 @@ func newReplacedLog(t *testing.T) replacedLog {
 	t.Helper()
 	replaced, common := uncommittedEnd(t, []string{"a"}, "replaced")
 	r := replacedLog{
-		disk:   vfs.NewMem(nil),
+		disk:   vfstest.NewMem(nil),
 		files:  durableFiles(t, replaced),
 		leader: soleVoter(t, common, "b"),
 	}
 	log := filepath.Join(replacedDir, TopicDir)
 	err := r.disk.MkdirAll(log)
 	for name, content := range r.files {
-		err = errors.Join(err, vfs.WriteFile(r.disk, filepath.Join(log, name), []byte(content), true))
+		err = errors.Join(err, vfs.WriteFile(r.disk, filepath.Join(log, name), []byte(content), vfs.Synced))
 	}
 	if err := errors.Join(err, r.disk.SyncDir(log), r.disk.SyncDir(replacedDir), r.disk.SyncDir("/")); err != nil {
 		t.Fatal(err)
@@ -83,7 +84,7 @@ func dirsEndingIn(t *testing.T, disk vfs.FS, suffix string) (names []string) {
 func TestTakeoverSurvivesPowerFailures(t *testing.T) {
 	r := newReplacedLog(t)
 	rnd := rand.New(rand.NewPCG(1, 2))
-	var survivors []*vfs.Mem
+	var survivors []*vfstest.Mem
 	w := r.observe(t, &vfs.Fault{FS: r.disk, Hook: func(op vfs.Op, _ string) error {
 		if op.Changes() {
 			survivors = append(survivors, r.disk.Crash(rnd))

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/test/kit"
 
@@ -23,7 +23,7 @@ func reachNobody(context.Context, string) (net.Conn, error) { return nil, errors
 func leadingAlone(t *testing.T, stepped bool) (*Engine, *keeper) {
 	t.Helper()
 	e, err := Open(Options{
-		FS: vfs.NewMem(nil), Dir: "/data", NodeID: 1, DirectoryID: [16]byte{1}, Stepped: stepped,
+		FS: vfstest.NewMem(nil), Dir: "/data", NodeID: 1, DirectoryID: [16]byte{1}, Stepped: stepped,
 		Voters: []journal.Voter{{ID: 1, Endpoints: []journal.Endpoint{{Name: "C", Host: "c1", Port: 1}}}},
 		Dial:   reachNobody,
 	})
@@ -80,7 +80,7 @@ func TestFirstMessageToANewVoterNamesItsDirectory(t *testing.T) {
 // A voter with a new disk asks for pre-votes, and learns that it is only an observer. A late answer must not make it a voter again.
 func TestOnlyARequestMakesAnObserverAVoter(t *testing.T) {
 	m, err := OpenMember(ObserverOptions{
-		Options:   Options{FS: vfs.NewMem(nil), Dir: "/data", NodeID: addedVoter.ID, DirectoryID: addedVoter.DirectoryID, Dial: reachNobody},
+		Options:   Options{FS: vfstest.NewMem(nil), Dir: "/data", NodeID: addedVoter.ID, DirectoryID: addedVoter.DirectoryID, Dial: reachNobody},
 		Bootstrap: []string{"c1:1"},
 	})
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/test/kit"
 )
@@ -24,7 +25,7 @@ func TestCrash(t *testing.T) {
 	for seed := range kit.Seeds(kit.Size(15, 60)) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))
-			disk := vfs.NewMem(nil)
+			disk := vfstest.NewMem(nil)
 			if err := errors.Join(disk.MkdirAll("/data"), disk.SyncDir("/")); err != nil {
 				t.Fatal(err)
 			}
@@ -208,7 +209,7 @@ func lastBatch(t *testing.T, log []byte) int {
 
 // A disk that fails ends the journal and tells so; it does not end the process.
 func TestReadErrorAtReplay(t *testing.T) {
-	disk := vfs.NewMem(nil)
+	disk := vfstest.NewMem(nil)
 	e, f, next := start(t, Options{Dir: "/data", NodeID: 1, FS: disk})
 	put(t, e, f, next, "a")
 	e.Close()

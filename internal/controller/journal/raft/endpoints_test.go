@@ -14,8 +14,8 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
-	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 )
 
@@ -27,7 +27,7 @@ func knownByLog(t *testing.T, all, voters int) []*voterProcess {
 	unused := journal.Endpoint{Name: "OTHER", Host: "127.0.0.1", Port: uint16(kit.FreePort(t))}
 	var first []journal.Voter
 	for _, p := range nodes {
-		who := peer.Identity{ClusterID: "c", NodeID: p.o.NodeID, DirectoryID: p.o.DirectoryID, Process: metadata.NewUUID(), Controller: true}
+		who := peer.Identity{ClusterID: "c", NodeID: p.o.NodeID, DirectoryID: p.o.DirectoryID, Process: ident.NewUUID(), Controller: true}
 		p.o.Voters, p.o.Listener, p.o.Self = nil, "CONTROLLER", Self{Identity: func() peer.Identity { return who }}
 		v := p.voter()
 		v.Endpoints = slices.Insert(v.Endpoints, 0, unused)
@@ -73,7 +73,7 @@ func TestUpdateOfARunningVoterIsRefused(t *testing.T) {
 	_, leader := write(t, nodes[:2], "a")
 	follower, clone := without(nodes[:2], leader)[0], nodes[2]
 	who := follower.o.Self.Identity()
-	who.Process = metadata.NewUUID()
+	who.Process = ident.NewUUID()
 	clone.o.NodeID, clone.o.DirectoryID = who.NodeID, who.DirectoryID
 	clone.o.Self.Identity = func() peer.Identity { return who }
 	clone.startMember(t, leader.s.l.Addr().String())

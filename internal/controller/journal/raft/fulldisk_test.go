@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/test/kit"
 )
 
@@ -16,7 +17,7 @@ func TestFileIsDurableWhicheverOperationFindsTheDiskFull(t *testing.T) {
 		vfs.OpWrite: &vfs.ShortWrite{N: 2, Err: vfs.ErrNoSpace}, vfs.OpSync: &vfs.LostSync{Err: vfs.ErrNoSpace},
 	} {
 		kit.Bubble(t, func(t *testing.T) {
-			mem, freeAt := vfs.NewMem(time.Now), time.Now().Add(time.Minute)
+			mem, freeAt := vfstest.NewMem(time.Now), time.Now().Add(time.Minute)
 			disk := NewRetryingDisk(&vfs.Fault{FS: mem, Hook: func(op vfs.Op, _ string) error {
 				if op == failing && time.Now().Before(freeAt) {
 					return failure
@@ -24,7 +25,7 @@ func TestFileIsDurableWhicheverOperationFindsTheDiskFull(t *testing.T) {
 				return nil
 			}}, slog.New(slog.DiscardHandler))
 			disk.Start()
-			if err := vfs.ReplaceFile(disk, "/state", []byte("voted"), true); err != nil {
+			if err := vfs.ReplaceFile(disk, "/state", []byte("voted"), vfs.Synced); err != nil {
 				t.Fatalf("%s: %v", failing, err)
 			}
 			if got, err := readFile(mem.Crash(nil), "/state"); string(got) != "voted" {
@@ -32,7 +33,7 @@ func TestFileIsDurableWhicheverOperationFindsTheDiskFull(t *testing.T) {
 			}
 			freeAt = time.Now().Add(time.Hour)
 			time.AfterFunc(time.Minute, disk.Stop)
-			if err := vfs.ReplaceFile(disk, "/state", []byte("again"), true); !errors.Is(err, vfs.ErrNoSpace) {
+			if err := vfs.ReplaceFile(disk, "/state", []byte("again"), vfs.Synced); !errors.Is(err, vfs.ErrNoSpace) {
 				t.Errorf("%s: got %v after Stop, want the error of the full disk", failing, err)
 			}
 		})

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 )
 
@@ -36,7 +37,7 @@ func FuzzOpen(f *testing.F) {
 	f.Add([]byte(nil), seeds[1], seeds[2])
 	f.Add([]byte(nil), []byte(nil), []byte(`{"leaderEpoch":2147483647,"data_version":0}`))
 	f.Fuzz(func(t *testing.T, log, snapshot, quorum []byte) {
-		disk := vfs.NewMem(nil)
+		disk := vfstest.NewMem(nil)
 		if err := disk.MkdirAll("/data/" + TopicDir); err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +46,7 @@ func FuzzOpen(f *testing.F) {
 			files[checkpoint{end: next, epoch: 1}.name()] = snapshot
 		}
 		for name, content := range files {
-			if err := vfs.ReplaceFile(disk, "/data/"+TopicDir+"/"+name, content, true); err != nil {
+			if err := vfs.ReplaceFile(disk, "/data/"+TopicDir+"/"+name, content, vfs.Synced); err != nil {
 				t.Fatal(err)
 			}
 		}

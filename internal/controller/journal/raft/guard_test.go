@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/test/kit"
 
@@ -32,7 +33,7 @@ type scene struct {
 type sceneVoter struct {
 	s    *scene
 	o    Options
-	disk *vfs.Mem
+	disk *vfstest.Mem
 	full bool    // the disk has no room for a copy of the log
 	e    *Engine // nil: stopped
 	said *kit.Buffer
@@ -46,7 +47,7 @@ func newScene(t *testing.T, older string) (s *scene, a, b, c *sceneVoter) {
 	s = &scene{t: t, nowMs: 1_700_000_000_000, older: older}
 	set := []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}
 	for _, v := range set {
-		s.voters = append(s.voters, &sceneVoter{s: s, disk: vfs.NewMem(nil), o: Options{
+		s.voters = append(s.voters, &sceneVoter{s: s, disk: vfstest.NewMem(nil), o: Options{
 			Dir: "/data", NodeID: v.ID, ClusterID: "c", Voters: set, Stepped: true, Now: func() time.Time { return time.UnixMilli(s.nowMs) },
 		}})
 	}
@@ -115,7 +116,7 @@ func (s *scene) backup(voters ...*sceneVoter) (restore func()) {
 func (s *scene) format(voters ...*sceneVoter) {
 	s.stop(voters...)
 	for _, v := range voters {
-		v.disk, v.o.Seen = vfs.NewMem(nil), journal.Mark{}
+		v.disk, v.o.Seen = vfstest.NewMem(nil), journal.Mark{}
 	}
 }
 

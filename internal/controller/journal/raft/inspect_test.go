@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 )
 
 // Inspect tells a formatted directory from a used one, and finds the end of the log and the batch of a mark.
 func TestInspect(t *testing.T) {
-	disk := vfs.NewMem(time.Now)
+	disk := vfstest.NewMem(time.Now)
 	inspect := func(mark journal.Mark) Summary {
 		t.Helper()
 		s, err := Inspect(disk, "/m", mark)
@@ -44,7 +45,7 @@ func TestInspect(t *testing.T) {
 	if s := inspect(journal.Mark{Offset: end - 1, Epoch: epoch, TimestampMs: -7}); !s.Contradicts {
 		t.Errorf("got %+v for a batch of another time, want a contradiction", s)
 	}
-	if err := vfs.WriteFile(disk, "/m/"+TopicDir+"/"+quorumStateFile, []byte("{"), false); err != nil {
+	if err := vfs.WriteFile(disk, "/m/"+TopicDir+"/"+quorumStateFile, []byte("{"), vfs.Unsynced); err != nil {
 		t.Fatal(err)
 	}
 	if s := inspect(journal.Mark{}); !s.Used || !s.Damaged {

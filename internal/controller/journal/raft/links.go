@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/neterr"
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 	"gregor/internal/network/peer"
 
@@ -164,7 +165,7 @@ func (s *links) send(r *MessageRequest) bool {
 		l.size += size
 	}
 	l.mu.Unlock()
-	wakeUp(l.wake)
+	wake.Up(l.wake)
 	return room
 }
 

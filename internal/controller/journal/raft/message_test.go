@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -33,7 +33,7 @@ func encoded(t testing.TB, from, to int32, messages ...*pb.Message) *MessageRequ
 // stepped is a voter of three that nobody else runs beside.
 func stepped(t testing.TB) *Engine {
 	t.Helper()
-	e, err := Open(Options{Dir: "/data", NodeID: 1, FS: vfs.NewMem(nil), ClusterID: "c", Voters: []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}, Stepped: true})
+	e, err := Open(Options{Dir: "/data", NodeID: 1, FS: vfstest.NewMem(nil), ClusterID: "c", Voters: []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}, Stepped: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +162,7 @@ func TestSnapshotOverOtherHistory(t *testing.T) {
 		{end: 6, epoch: 5, index: 6}, // a batch ends there, of epoch 1
 		{end: 8, epoch: 1, index: 8}, // it is the same one
 	} {
-		disk := vfs.NewMem(nil)
+		disk := vfstest.NewMem(nil)
 		o := Options{Dir: "/data", NodeID: 1, FS: disk, SegmentBytes: 200}
 		e, f, next := start(t, o)
 		for range 10 {

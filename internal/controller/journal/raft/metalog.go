@@ -9,10 +9,11 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 )
 
-const topic = "__cluster_metadata"
+const topic = ident.MetadataTopic
 
 // TopicDir is the name of the metadata log's directory.
 const TopicDir = topic + "-0"
@@ -341,7 +342,7 @@ func (l *metaLog) writeEpochs() error {
 	for _, e := range epochs {
 		fmt.Fprintf(&b, "%d %d\n", e.epoch, e.offset)
 	}
-	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "leader-epoch-checkpoint"), []byte(b.String()), false)
+	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "leader-epoch-checkpoint"), []byte(b.String()), vfs.Unsynced)
 }
 
 // compact makes a snapshot the start of the table. clean removes the files.

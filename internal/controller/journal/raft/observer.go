@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
@@ -393,7 +394,7 @@ func (e *Observer) addTask(it task) bool {
 		return false
 	}
 	e.queue = append(e.queue, it)
-	wakeUp(e.wake)
+	wake.Up(e.wake)
 	return true
 }
 

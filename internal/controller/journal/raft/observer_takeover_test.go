@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/base/wake"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -118,7 +119,7 @@ func TestFormerVoterWaitsForConfirmation(t *testing.T) {
 			before := durableFiles(t, log)
 			answers := make(chan struct{}, 1)
 			leader.s.mu.Lock()
-			leader.s.spoil = func(*kmsg.FetchRequest, *kmsg.FetchResponse) { wakeUp(answers) }
+			leader.s.spoil = func(*kmsg.FetchRequest, *kmsg.FetchResponse) { wake.Up(answers) }
 			leader.s.mu.Unlock()
 			w := observeFrom(t, log, leader)
 			for range 3 {

@@ -85,7 +85,7 @@ func (s quorumState) write(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	return vfs.ReplaceFile(fsys, filepath.Join(dir, quorumStateFile), text, true)
+	return vfs.ReplaceFile(fsys, filepath.Join(dir, quorumStateFile), text, vfs.Synced)
 }
 
 func readFile(fsys vfs.FS, path string) ([]byte, error) {

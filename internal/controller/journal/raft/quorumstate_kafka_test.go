@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 func TestQuorumStateWithoutVotersHasAnEmptyListForApacheKafka(t *testing.T) {
-	disk := vfs.NewMem(nil)
+	disk := vfstest.NewMem(nil)
 	if err := (quorumState{}).write(disk, "/"); err != nil {
 		t.Fatal(err)
 	}

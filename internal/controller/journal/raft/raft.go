@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/record"
@@ -429,12 +430,4 @@ func (e *Engine) do(ctx context.Context, f func() error) error {
 	}
 }
 
-func (e *Engine) signal() { wakeUp(e.wake) }
-
-// wakeUp signals a goroutine that waits on c, which has room for one signal. It does not wait.
-func wakeUp(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (e *Engine) signal() { wake.Up(e.wake) }

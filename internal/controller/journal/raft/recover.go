@@ -170,7 +170,7 @@ func (l *metaLog) restart() error {
 		return err
 	}
 	l.segments = []*segment{seg}
-	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "partition.metadata"), []byte("version: 0\ntopic_id: "+metadata.MetadataTopicID.String()), true)
+	return vfs.ReplaceFile(l.fs, filepath.Join(l.dir, "partition.metadata"), []byte("version: 0\ntopic_id: "+metadata.MetadataTopicID.String()), vfs.Synced)
 }
 
 // scan reads a segment, adds the batches after the newest snapshot to the table, and returns where the segment ends.

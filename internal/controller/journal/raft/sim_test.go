@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/test/kit"
 
@@ -58,7 +59,7 @@ type simNode struct {
 	w      *world
 	id     int32
 	o      Options
-	disk   *vfs.Mem
+	disk   *vfstest.Mem
 	e      *Engine // nil: it does not run
 	drift  int     // units between its ticks
 	joined bool    // its disk is the first, or it was brought up to date since
@@ -112,8 +113,8 @@ func (w *world) add(id int32, set []journal.Voter) *simNode {
 }
 
 // newDisk is one with a formatted directory.
-func (w *world) newDisk() *vfs.Mem {
-	disk := vfs.NewMem(w.time)
+func (w *world) newDisk() *vfstest.Mem {
+	disk := vfstest.NewMem(w.time)
 	if err := errors.Join(disk.MkdirAll("/data"), disk.SyncDir("/")); err != nil {
 		w.fatal("%v", err)
 	}

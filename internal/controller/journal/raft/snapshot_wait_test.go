@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/test/kit"
 )
@@ -24,7 +24,7 @@ func TestSnapshotWaitsForObservers(t *testing.T) {
 		{"stopped", observerSilence, false, 0},
 	} {
 		kit.Bubble(t, func(t *testing.T) {
-			e, f, behind := start(t, Options{Dir: "/data", FS: vfs.NewMem(nil)})
+			e, f, behind := start(t, Options{Dir: "/data", FS: vfstest.NewMem(nil)})
 			e.ObserverFetched(1, journal.DirectoryID{}, behind, time.Now().UnixMilli())
 			time.Sleep(c.silentFor)
 			end := put(t, e, f, behind, "a")

@@ -44,7 +44,7 @@ func WriteFormerVoters(fsys vfs.FS, logDir string, voters []journal.Voter) error
 	if err != nil {
 		return err
 	}
-	return vfs.ReplaceFile(fsys, path, text, true)
+	return vfs.ReplaceFile(fsys, path, text, vfs.Synced)
 }
 
 // ReadFormerVoters returns the voters that are still to be added again; none if there is no such file.

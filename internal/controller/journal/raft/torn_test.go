@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
 	"gregor/test/kit"
@@ -18,12 +19,12 @@ const pageBytes = 4096
 // tornLog is a metadata log on a disk in memory, without an engine.
 type tornLog struct {
 	t    *testing.T
-	disk *vfs.Mem
+	disk *vfstest.Mem
 	*metaLog
 }
 
 func newTornLog(t *testing.T) *tornLog {
-	l := &tornLog{t: t, disk: vfs.NewMem(nil)}
+	l := &tornLog{t: t, disk: vfstest.NewMem(nil)}
 	if err := l.open(); err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +75,7 @@ func (l *tornLog) patch(change func(b []byte) []byte) {
 		l.t.Fatal(err)
 	}
 	l.close()
-	if err := vfs.WriteFile(l.disk, seg.log.Name(), change(b), true); err != nil {
+	if err := vfs.WriteFile(l.disk, seg.log.Name(), change(b), vfs.Synced); err != nil {
 		l.t.Fatal(err)
 	}
 }
@@ -178,7 +179,7 @@ func TestFlippedBitIsDamage(t *testing.T) {
 		for bit := from * 8; bit < to*8; bit++ {
 			b := bytes.Clone(whole)
 			b[bit/8] ^= 1 << (bit % 8)
-			if err := vfs.WriteFile(l.disk, seg, b, true); err != nil {
+			if err := vfs.WriteFile(l.disk, seg, b, vfs.Synced); err != nil {
 				t.Fatal(err)
 			}
 			err := l.open()

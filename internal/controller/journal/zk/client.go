@@ -221,11 +221,3 @@ func (c *Client) hasRegistered(id int32) bool {
 	defer c.mu.Unlock()
 	return slices.ContainsFunc(c.regs, func(r *registration) bool { return r.info.ID == id })
 }
-
-// wakeUp signals a goroutine that waits on c, which has room for one signal. It does not wait.
-func wakeUp(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
 )
@@ -245,7 +246,7 @@ func (e *Engine) perform(ctx context.Context, f func(ctx context.Context) error)
 	}
 }
 
-func (e *Engine) signal() { wakeUp(e.wake) }
+func (e *Engine) signal() { wake.Up(e.wake) }
 
 // notify wakes all callers that wait for a change of the status. The caller must hold e.mu.
 func (e *Engine) notify() {
@@ -281,7 +282,7 @@ func (e *Engine) signalLead() chan struct{} {
 	led := make(chan struct{}, 1)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.onLead = append(e.onLead, func() { wakeUp(led) })
+	e.onLead = append(e.onLead, func() { wake.Up(led) })
 	return led
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"gregor/internal/base/clock"
+	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
 
@@ -46,7 +47,7 @@ func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{})
 			continue
 		}
 		if errors.Is(err, gozk.ErrNoAuth) || err == nil && n.stat.Mzxid > e.watchedHead.Load() {
-			wakeUp(missed)
+			wake.Up(missed)
 		}
 	}
 }

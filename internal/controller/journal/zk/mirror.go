@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -117,7 +118,7 @@ func (m *Mirror) Close() {
 	m.helpers.Wait()
 }
 
-func (m *Mirror) signal() { wakeUp(m.wake) }
+func (m *Mirror) signal() { wake.Up(m.wake) }
 
 func (m *Mirror) currentImage() *metadata.Image {
 	m.mu.Lock()

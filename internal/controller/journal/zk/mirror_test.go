@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	gozk "github.com/go-zookeeper/zk"
@@ -130,7 +131,7 @@ func difference(got, want string) string {
 }
 
 func id(t *testing.T, text string) metadata.UUID {
-	id, err := metadata.ParseUUID(text)
+	id, err := ident.ParseUUID(text)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,8 @@ import (
 	"path"
 	"time"
 
+	"gregor/internal/base/wake"
+
 	gozk "github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -66,7 +68,7 @@ func (m *Mirror) RunOrders(ask Ask) {
 
 func (m *Mirror) runOrders(ask Ask, p string, newKind func(*orders) orderKind) {
 	led := m.e.signalLead()
-	wakeUp(led) // it may already be the leader
+	wake.Up(led) // it may already be the leader
 	m.helpers.Go(func() {
 		for {
 			select {
@@ -158,7 +160,7 @@ func (o *orders) checkTrust() error {
 	o.trusted = err == nil && !st.ordersOpen
 	o.ignored = st.leftOrders
 	if st.ordersOpen {
-		wakeUp(o.m.foundOpen)
+		wake.Up(o.m.foundOpen)
 	}
 	return err
 }

@@ -32,6 +32,7 @@ import (
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/registry/store"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
@@ -78,7 +79,7 @@ type Collector struct {
 	shrinks, expands, elections, unclean atomic.Int64
 
 	recent recent
-	ends   map[share.TopicPartition]history
+	ends   map[ident.TopicIDPartition]history
 	open   openSince
 }
 

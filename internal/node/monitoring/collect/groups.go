@@ -6,14 +6,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/metrics"
 	"gregor/internal/coordinator/group"
-	"gregor/internal/coordinator/share"
 	"gregor/internal/coordinator/sharestate"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // patience is how long a scrape waits for coordinators, and then for leaders. What they have not said by then is left out.
@@ -22,7 +22,7 @@ const patience = time.Second
 // position is how far a group has come in a partition.
 type position struct {
 	group, topic string
-	share.TopicPartition
+	ident.TopicIDPartition
 	offset int64
 	done   int64 // records after offset that a share group has finished
 }
@@ -48,13 +48,13 @@ func (s *scrape) groups(ctx context.Context) {
 }
 
 // lags has the offsets and the lag of each position. Those of one group in one topic must follow each other.
-func (s *scrape) lags(all []position, ends map[share.TopicPartition]int64) {
+func (s *scrape) lags(all []position, ends map[ident.TopicIDPartition]int64) {
 	offset := s.Gauge("kafka_consumergroup_current_offset", "The committed offset, or the start offset of a share group.")
 	offsetSum := s.Gauge("kafka_consumergroup_current_offset_sum", "The sum of a group's offsets in a topic.")
 	lag := s.Gauge("kafka_consumergroup_lag", "Offsets that a group has not finished.")
 	lagSum := s.Gauge("kafka_consumergroup_lag_sum", "The lag of a group in all partitions of a topic that have a leader.")
 	seconds := s.Gauge("kafka_consumergroup_lag_seconds", "How long the oldest unfinished record has waited.")
-	histories := make(map[share.TopicPartition]history, len(ends))
+	histories := make(map[ident.TopicIDPartition]history, len(ends))
 	for tp, end := range ends {
 		histories[tp] = s.ends[tp]
 		if end >= 0 {
@@ -68,11 +68,11 @@ func (s *scrape) lags(all []position, ends map[share.TopicPartition]int64) {
 		l := topic.With("partition", number(p.Partition))
 		offset.Int(l, p.offset)
 		offsetsInTopic += p.offset
-		if end := ends[p.TopicPartition]; end >= 0 {
+		if end := ends[p.TopicIDPartition]; end >= 0 {
 			behind := max(end-p.offset-p.done, 0)
 			lagInTopic += behind
 			lag.Int(l, behind)
-			seconds.Float(l, histories[p.TopicPartition].age(p.offset))
+			seconds.Float(l, histories[p.TopicIDPartition].age(p.offset))
 		}
 		if i+1 == len(all) || all[i+1].group != p.group || all[i+1].topic != p.topic {
 			offsetSum.Int(topic, offsetsInTopic)
@@ -154,7 +154,7 @@ func (s *scrape) committedPositions(ctx context.Context, groups []group.Summary)
 				continue
 			}
 			for _, p := range committed {
-				all = append(all, position{g.Group, t.Topic, share.TopicPartition{TopicID: topic.ID, Partition: p.Partition}, p.Offset, 0})
+				all = append(all, position{g.Group, t.Topic, ident.TopicIDPartition{TopicID: topic.ID, Partition: p.Partition}, p.Offset, 0})
 			}
 		}
 	}
@@ -182,7 +182,7 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 			}
 			r := s.Broker.Shares.State(ctx, sharestate.Event{Op: sharestate.Summarize, Key: sharestate.Key{Group: id, TopicID: t.TopicID, Partition: p.Partition}})
 			if r.Err == nil && r.StartOffset >= 0 {
-				all = append(all, position{id, t.Topic, share.TopicPartition{TopicID: t.TopicID, Partition: p.Partition}, r.StartOffset, int64(max(r.Completed, 0))})
+				all = append(all, position{id, t.Topic, ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition}, r.StartOffset, int64(max(r.Completed, 0))})
 			}
 		}
 	}
@@ -190,7 +190,7 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 }
 
 // endOffsets returns the high watermarks, -1 where they are unknown.
-func (s *scrape) endOffsets(ctx context.Context, all []position) map[share.TopicPartition]int64 {
+func (s *scrape) endOffsets(ctx context.Context, all []position) map[ident.TopicIDPartition]int64 {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	topics := make([]string, len(all))
@@ -198,11 +198,11 @@ func (s *scrape) endOffsets(ctx context.Context, all []position) map[share.Topic
 		topics[i] = p.topic
 	}
 	byTopic := s.Broker.Shares.ListOffsetsWith(ctx, s.Broker.Send, topics, replica.LatestTimestamp)
-	ends := map[share.TopicPartition]int64{}
+	ends := map[ident.TopicIDPartition]int64{}
 	for _, p := range all {
-		ends[p.TopicPartition] = -1
+		ends[p.TopicIDPartition] = -1
 		if offsets := byTopic[p.topic]; p.Partition >= 0 && int(p.Partition) < len(offsets) {
-			ends[p.TopicPartition] = offsets[p.Partition]
+			ends[p.TopicIDPartition] = offsets[p.Partition]
 		}
 	}
 	return ends

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // The settings of a topic that decide what becomes of its remote records.
@@ -23,7 +23,7 @@ func (b *builder) keepRemoteParts() {
 			continue
 		}
 		b.Differs = true
-		if t.settingsLost && b.topics[metadata.RemoteLogTopic] != nil {
+		if t.settingsLost && b.topics[ident.RemoteLogTopic] != nil {
 			t.config[tieredKey] = "true" // its retention has no limit, so nothing is deleted
 			b.change("Set %s=true for topic %s, because its logs have had tiered storage.", tieredKey, name)
 			continue
@@ -37,7 +37,7 @@ func (b *builder) keepRemoteParts() {
 // isTieredUnknown reports whether a log has had tiered storage at a time that the chosen metadata may know nothing of.
 func (b *builder) isTieredUnknown(l located) bool {
 	// Apache Kafka leaves no note. Epochs below the first segment are the sign there, though a crash can leave them in any log.
-	ofKafka := l.dir.Seen.IsZero() && l.StartsEarlier && b.topics[metadata.RemoteLogTopic] != nil
+	ofKafka := l.dir.Seen.IsZero() && l.StartsEarlier && b.topics[ident.RemoteLogTopic] != nil
 	isKnown := b.base.TopicByID(l.TopicID) != nil && b.Chosen.relationTo(l.dir) == confirmed
 	return (l.Tiered || ofKafka) && !isKnown
 }

@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 func TestATopicWhoseSettingsAreLostKeepsItsTieredStorage(t *testing.T) {
@@ -14,7 +15,7 @@ func TestATopicWhoseSettingsAreLostKeepsItsTieredStorage(t *testing.T) {
 	ofKafka.StartsEarlier = true
 	logs := []Replica{noted, ofKafka, logOf("plain", 0)}
 
-	r := mustRebuild(t, Settings{NodeID: 2}, []*Directory{dirOf(2, journal.Mark{}, append(logs, logOf(metadata.RemoteLogTopic, 0))...)})
+	r := mustRebuild(t, Settings{NodeID: 2}, []*Directory{dirOf(2, journal.Mark{}, append(logs, logOf(ident.RemoteLogTopic, 0))...)})
 	for topic, want := range map[string]string{"noted": "true", "kafkas": "true", "plain": ""} {
 		config := r.Image.Config(metadata.TopicConfig, topic)
 		if config[tieredKey] != want || config["retention.ms"] != "-1" {

@@ -6,13 +6,12 @@ import (
 
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // A log takes no markers while the metadata lacks its topic, but the coordinators go on. Its leader will abort the open transactions that
 // they cannot show to be running or committed (decision 44). Where the sources show that a log was away, the partition first waits for the operator's consent,
 // like one that comes back from the trash with an unknown result.
-
-const transactionTopic = "__transaction_state"
 
 // raisedEpoch stands for the leader epoch that the recovery will give a partition.
 const raisedEpoch = -1
@@ -37,8 +36,8 @@ func (b *builder) openTransactions() {
 		return
 	}
 	b.lose("Some logs have open transactions. Those that still run go on. One that has ended without a marker in the log may be aborted there, even if it was committed.")
-	if b.topics[transactionTopic] == nil {
-		b.lose("WARNING: no source has %s, so all open transactions are aborted after transaction.max.timeout.ms. Add the brokers of that topic with --from.", transactionTopic)
+	if b.topics[ident.TransactionsTopic] == nil {
+		b.lose("WARNING: no source has %s, so all open transactions are aborted after transaction.max.timeout.ms. Add the brokers of that topic with --from.", ident.TransactionsTopic)
 	}
 }
 
@@ -74,7 +73,7 @@ func (b *builder) markComebacks(t *topic, coordinatorsWentOn bool) []int {
 
 // coordinatorsWentOn is false if wrong metadata has set all their logs aside too. Then they have ended nothing, and still send the markers.
 func (b *builder) coordinatorsWentOn() bool {
-	t := b.topics[transactionTopic]
+	t := b.topics[ident.TransactionsTopic]
 	return t == nil || len(t.logs) == 0 || slices.ContainsFunc(t.latestLogs(), func(l located) bool { return !l.Stray })
 }
 

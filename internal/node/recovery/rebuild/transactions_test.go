@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 func TestWhichPartitionsMayHaveMissedMarkers(t *testing.T) {
@@ -24,7 +25,7 @@ func TestWhichPartitionsMayHaveMissedMarkers(t *testing.T) {
 		r.Trashed = true
 		return stray(r)
 	}
-	coordinator := logOf(transactionTopic, 0)
+	coordinator := logOf(ident.TransactionsTopic, 0)
 	for name, c := range map[string]struct {
 		on2, on3 Replica
 		waits    bool
@@ -89,6 +90,6 @@ func TestThePlanSaysWhatBecomesOfOpenTransactions(t *testing.T) {
 	orders := logOf("orders", 0)
 	expectText(t, losses(orders), "!open transactions")
 	orders.HasOpenTxn = true
-	expectText(t, losses(orders, logOf(transactionTopic, 0)), "Those that still run go on", "!no source has")
+	expectText(t, losses(orders, logOf(ident.TransactionsTopic, 0)), "Those that still run go on", "!no source has")
 	expectText(t, losses(orders), "no source has __transaction_state")
 }

@@ -23,13 +23,6 @@ import (
 	"gregor/test/kit"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func wantError(t *testing.T, err error, refused bool, text string) {
 	t.Helper()
 	if err == nil || errors.Is(err, objstore.ErrRefused) != refused || !strings.Contains(err.Error(), text) {
@@ -136,7 +129,7 @@ func TestEveryRequestOfAnUploadOutlastsThrottlingAndDamageOnTheWay(t *testing.T)
 			return false
 		}
 		content := storetest.Content(7 * testPartBytes)
-		must(t, put(t.Context(), s, "k", content))
+		kit.Must(t, put(t.Context(), s, "k", content))
 		if !bytes.Equal(m.objects["k"], content) {
 			t.Errorf("got %d other bytes, want the %d that were sent", len(m.objects["k"]), len(content))
 		}
@@ -152,7 +145,7 @@ func TestAnUploadEndsAtOnceWhenItsBodyIsTooLong(t *testing.T) {
 
 func TestAnObjectOfOnePartTakesOneRequest(t *testing.T) {
 	withMock(t, Options{}, func(t *testing.T, s *store, m *mock) {
-		must(t, s.Put(t.Context(), "k", bytes.NewReader(make([]byte, testPartBytes)), -1))
+		kit.Must(t, s.Put(t.Context(), "k", bytes.NewReader(make([]byte, testPartBytes)), -1))
 		if m.count() != 1 {
 			t.Errorf("got the requests %q, want one", m.requests)
 		}
@@ -188,7 +181,7 @@ func TestUploadsShareALimitOfMemoryAndGiveItBack(t *testing.T) {
 			t.Errorf("the uploads have read %d bytes, want at most %d", read.Load(), limit)
 		}
 		start := time.Now()
-		must(t, put(t.Context(), s, "manifest", []byte("small")))
+		kit.Must(t, put(t.Context(), s, "manifest", []byte("small")))
 		cancel()
 		running.Wait()
 		synctest.Wait()
@@ -253,12 +246,12 @@ func TestNoTimeoutEndsABodyThatItsCallerReadsSlowly(t *testing.T) {
 	withMock(t, Options{CallTimeout: time.Second, AttemptTimeout: time.Second}, func(t *testing.T, s *store, m *mock) {
 		m.objects["k"] = make([]byte, 1<<20)
 		body, err := s.Get(t.Context(), "k", 0, -1)
-		must(t, err)
+		kit.Must(t, err)
 		defer body.Close()
 		for range 2 {
 			time.Sleep(time.Hour)
 			_, err = io.CopyN(io.Discard, body, 1<<19)
-			must(t, err)
+			kit.Must(t, err)
 		}
 	})
 }
@@ -305,7 +298,7 @@ func TestListingsAndDeletionsGoOnAfterAPageHasFailed(t *testing.T) {
 		if err != nil || len(keys) != objects || keys[objects-1] != "p/1099" {
 			t.Fatalf("got %d keys and %v, want %d", len(keys), err, objects)
 		}
-		must(t, s.Delete(t.Context(), keys...))
+		kit.Must(t, s.Delete(t.Context(), keys...))
 		if len(m.objects) != 1 || m.count() != 9 {
 			t.Errorf("%d objects are left after the requests %q, want 1 after 9", len(m.objects), m.requests)
 		}
@@ -357,7 +350,7 @@ func TestKeysThatABulkDeletionDoesNotConfirmAreNotTakenForDeleted(t *testing.T) 
 func TestASwapWhoseAnswerIsLostSucceeds(t *testing.T) {
 	withMock(t, Options{}, func(t *testing.T, s *store, m *mock) {
 		m.intercept = func(_ http.ResponseWriter, r *http.Request, number int) bool { return number == 3 && loseAnswer(m, r) }
-		must(t, s.Swap(t.Context(), "k", []byte("mine"), ""))
+		kit.Must(t, s.Swap(t.Context(), "k", []byte("mine"), ""))
 		if m.count() != 5 {
 			t.Errorf("got the requests %q, want a read, a test of conditions, two writes and a read", m.requests)
 		}
@@ -416,7 +409,7 @@ func TestTheRegionIsFollowedUnlessItIsSet(t *testing.T) {
 func TestKeysThatExpireAreReplacedWithoutAnError(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys")
 	write := func(token string) {
-		must(t, os.WriteFile(file, []byte("aws.access.key.id=a\naws.secret.access.key=very-secret\naws.session.token="+token), 0o600))
+		kit.Must(t, os.WriteFile(file, []byte("aws.access.key.id=a\naws.secret.access.key=very-secret\naws.session.token="+token), 0o600))
 	}
 	withMock(t, Options{Credentials: credentials.Options{File: file}}, func(t *testing.T, s *store, m *mock) {
 		wantError(t, put(t.Context(), s, "k", nil), true, file)
@@ -430,7 +423,7 @@ func TestKeysThatExpireAreReplacedWithoutAnError(t *testing.T) {
 		for _, valid = range []string{"1", "2"} {
 			write(valid)
 			time.Sleep(2 * time.Second)
-			must(t, put(t.Context(), s, "k", nil))
+			kit.Must(t, put(t.Context(), s, "k", nil))
 		}
 		valid = "3"
 		wantError(t, put(t.Context(), s, "k", nil), true, "the session token from the file "+file)
@@ -458,7 +451,7 @@ func TestRequestsGoWhereAmazonsClientsSendThem(t *testing.T) {
 				got = r.Host + r.URL.Path
 				return false
 			}
-			must(t, put(t.Context(), s, "k", nil))
+			kit.Must(t, put(t.Context(), s, "k", nil))
 			if got != c.want {
 				t.Errorf("%s at %s: got %s, want %s", c.bucket, c.endpoint, got, c.want)
 			}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"gregor/internal/storage/objstore/credentials"
+	"gregor/test/kit"
 )
 
 // mock is a small S3 whose connections are in memory, so that it runs on a simulated clock and no request can leave the test.
@@ -49,16 +50,16 @@ func startMock(t *testing.T, o Options) (*store, *mock) {
 	if o.Credentials.File == "" {
 		o.Credentials = credentials.Options{AccessKey: "access", SecretKey: "very-secret"}
 	}
-	must(t, o.complete())
+	kit.Must(t, o.complete())
 	ways, err := newTransports(o)
-	must(t, err)
+	kit.Must(t, err)
 	listener := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	ways.store.DialContext = listener.dial
 	ways.store.DialTLSContext = listener.dial
 	server := &http.Server{Handler: m}
 	go server.Serve(listener)
 	s, err := newStore(o, ways)
-	must(t, err)
+	kit.Must(t, err)
 	t.Cleanup(func() {
 		s.Close()
 		server.Close()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/storage/objstore"
+	"gregor/test/kit"
 )
 
 func TestSwapsWorkWithEachFormOfIfMatch(t *testing.T) {
@@ -29,7 +30,7 @@ func TestSwapsWorkWithEachFormOfIfMatch(t *testing.T) {
 			began := time.Now()
 			for i := range byte(3) {
 				_, version, _ := s.Load(t.Context(), "k")
-				must(t, s.Swap(t.Context(), "k", []byte{i}, version))
+				kit.Must(t, s.Swap(t.Context(), "k", []byte{i}, version))
 				if err := s.Swap(t.Context(), "k", []byte("late"), version); !errors.Is(err, objstore.ErrChanged) {
 					t.Errorf("%+v: a swap of an old version gives %v", c, err)
 				}
@@ -53,7 +54,7 @@ func TestAListingTellsAMissingObjectFromAForbiddenOne(t *testing.T) {
 		if _, err := s.Get(t.Context(), "k", 0, 1); !errors.Is(err, objstore.ErrNotFound) {
 			t.Errorf("a missing object gives %v", err)
 		}
-		must(t, s.Swap(t.Context(), "k", []byte("v"), ""))
+		kit.Must(t, s.Swap(t.Context(), "k", []byte("v"), ""))
 	})
 }
 
@@ -87,7 +88,7 @@ func TestArchivedObjectsAreRecognized(t *testing.T) {
 				return true
 			}
 			object, err := objstore.Find(t.Context(), s, "k")
-			must(t, err)
+			kit.Must(t, err)
 			_, err = s.Get(t.Context(), "k", 0, 1)
 			if object.Archived != want || !errors.Is(err, objstore.ErrArchived) {
 				t.Errorf("%s is listed as %+v, and a read gives %v", class, object, err)
@@ -109,6 +110,6 @@ func TestATemporaryRedirectIsFollowedOnlyToAnotherRegion(t *testing.T) {
 			t.Errorf("got the requests %q, want one", m.requests)
 		}
 		location = "https://bucket.s3-eu-north-1.amazonaws.com/k"
-		must(t, put(t.Context(), s, "k", nil))
+		kit.Must(t, put(t.Context(), s, "k", nil))
 	})
 }

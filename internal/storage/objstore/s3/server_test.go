@@ -27,7 +27,7 @@ import (
 func open(t *testing.T, o Options) objstore.Store {
 	t.Helper()
 	s, err := New(o)
-	must(t, err)
+	kit.Must(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
 }
@@ -57,12 +57,12 @@ func TestOnS3OfSeaweedFS(t *testing.T) {
 	t.Run("OnlyOldUploadsAreAborted", func(t *testing.T) {
 		for _, key := range []string{"ours/k", "theirs/k"} {
 			var id string
-			must(t, s.call(t.Context(), func(ctx context.Context, c *client) (err error) {
+			kit.Must(t, s.call(t.Context(), func(ctx context.Context, c *client) (err error) {
 				id, err = c.NewMultipartUpload(ctx, server.Bucket, key, minio.PutObjectOptions{})
 				return err
 			}))
 			_, err := s.sendPart(t.Context(), key, id, 1, []byte("part"))
-			must(t, err)
+			kit.Must(t, err)
 		}
 		for _, c := range []struct {
 			prefix string
@@ -80,13 +80,13 @@ func TestOnS3OfSeaweedFS(t *testing.T) {
 		kit.SoakOnly(t)
 		const objects = 2100
 		for i := range objects {
-			must(t, put(t.Context(), s, fmt.Sprintf("many/%d/%04d", i%12, i), nil))
+			kit.Must(t, put(t.Context(), s, fmt.Sprintf("many/%d/%04d", i%12, i), nil))
 		}
 		keys, err := storetest.Keys(t.Context(), s, "many/")
 		if err != nil || len(keys) != objects {
 			t.Fatalf("got %d keys and %v, want %d", len(keys), err, objects)
 		}
-		must(t, s.Delete(t.Context(), keys...))
+		kit.Must(t, s.Delete(t.Context(), keys...))
 		keys, err = storetest.Keys(t.Context(), s, "many/")
 		if err != nil || len(keys) > 0 {
 			t.Errorf("got %d keys and %v after their deletion", len(keys), err)
@@ -102,7 +102,7 @@ func TestTheCertificateOfTheStoreIsChecked(t *testing.T) {
 	plain := httptest.NewServer(server.Config.Handler)
 	defer plain.Close()
 	caFile := filepath.Join(t.TempDir(), "ca.pem")
-	must(t, os.WriteFile(caFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o644))
+	kit.Must(t, os.WriteFile(caFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o644))
 	env := map[string]string{"AWS_CA_BUNDLE": caFile, "AWS_ENDPOINT_URL": server.URL}
 
 	for _, c := range []struct {

@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
+	"gregor/test/kit"
 )
 
 func TestShortLivedObjectsGetNoStorageClass(t *testing.T) {
@@ -16,7 +17,7 @@ func TestShortLivedObjectsGetNoStorageClass(t *testing.T) {
 			}
 			return false
 		}
-		must(t, put(objstore.ShortLived(t.Context()), s, "small", storetest.Content(1)))
-		must(t, put(objstore.ShortLived(t.Context()), s, "large", storetest.Content(7*testPartBytes)))
+		kit.Must(t, put(objstore.ShortLived(t.Context()), s, "small", storetest.Content(1)))
+		kit.Must(t, put(objstore.ShortLived(t.Context()), s, "large", storetest.Content(7*testPartBytes)))
 	})
 }

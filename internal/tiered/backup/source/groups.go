@@ -10,6 +10,7 @@ import (
 	"gregor/internal/coordinator/group"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered/backup"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,7 +18,7 @@ import (
 )
 
 const (
-	offsetsTopic = "__consumer_offsets"
+	offsetsTopic = ident.OffsetsTopic
 	// groupsAtOnce keeps each request to a coordinator short, so that the requests of clients get their turns in between.
 	groupsAtOnce = 32
 )

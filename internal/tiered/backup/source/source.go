@@ -11,6 +11,7 @@ import (
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/replica"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
@@ -81,7 +82,7 @@ func (b Broker) Look(ctx context.Context) *backup.Sight {
 
 func isInternal(topic string) bool {
 	switch topic {
-	case offsetsTopic, "__transaction_state", "__share_group_state", tiered.MetadataTopic:
+	case offsetsTopic, ident.TransactionsTopic, ident.ShareStateTopic, tiered.MetadataTopic:
 		return true
 	}
 	return false

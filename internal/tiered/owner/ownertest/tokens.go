@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -27,7 +27,7 @@ func (t *Tokens) NewToken(ctx context.Context) (catalog.Token, error) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	token := catalog.Token{Offset: int64(len(t.tokens)), ID: metadata.NewUUID()}
+	token := catalog.Token{Offset: int64(len(t.tokens)), ID: ident.NewUUID()}
 	t.tokens = append(t.tokens, token)
 	return token, nil
 }
