@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"slices"
 
 	"gregor/internal/storage/log"
@@ -54,6 +55,36 @@ func (p *Partition) AppendMarker(m log.Marker, epoch int32) (Appended, error) {
 // AppendOwn is Append with acks=all, for records that this broker produces itself.
 func (p *Partition) AppendOwn(records []byte) (Appended, error) {
 	return p.appendUnlessHung(NoEpoch, appendArgs{records: slices.Clone(records), origin: log.Client, guard: log.Unverified})
+}
+
+// AppendAndWait appends records that this broker produces itself, with acks=all, and blocks until they are committed
+// or ctx ends. It does not modify records. After an error the records may still be committed later.
+func (p *Partition) AppendAndWait(ctx context.Context, records []byte) error {
+	appended, err := p.AppendOwn(records)
+	if err != nil {
+		return err
+	}
+	return p.WaitCommitted(ctx, appended)
+}
+
+// WaitCommitted is like [Partition.AwaitCommit], but blocks until the appended records are committed or ctx ends. It
+// leaves no waiter queued, so a caller that retries on a stalled partition does not accumulate waiters.
+func (p *Partition) WaitCommitted(ctx context.Context, appended Appended) error {
+	if appended.Committed {
+		return nil
+	}
+	result := make(chan error, 1)
+	cancel := p.AwaitCommit(appended.LastOffset, appended.LeaderEpoch, func(err error) { result <- err })
+	if cancel == nil {
+		return <-result
+	}
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		cancel()
+		return ctx.Err()
+	}
 }
 
 // appendUnlessHung is for callers without a connection that could be closed. See OnDisk.
