@@ -2,8 +2,65 @@ package vfs
 
 import (
 	"errors"
+	"fmt"
+	"io"
+	"io/fs"
 	"path/filepath"
 )
+
+// ErrTooLarge is wrapped by the error of ReadFile if the file exceeds the caller's limit.
+var ErrTooLarge = errors.New("too large for this kind of file")
+
+// ReadFile returns the content of a file. It returns an error that wraps ErrTooLarge if the file is
+// larger than maxBytes, so that a damaged file cannot exhaust the memory.
+func ReadFile(fsys FS, path string, maxBytes int64) ([]byte, error) {
+	content, err := ReadSmall(fsys, path)
+	if !errors.Is(err, ErrNotSmall) && int64(len(content)) <= maxBytes {
+		return content, err
+	}
+	f, err := fsys.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return nil, err
+	}
+	if size > maxBytes {
+		return nil, fmt.Errorf("%s: a size of %d bytes is %w", path, size, ErrTooLarge)
+	}
+	content = make([]byte, size)
+	n, err := f.ReadAt(content, 0)
+	if err == io.EOF {
+		err = nil // The file has shrunk since the call of Size.
+	}
+	return content[:n], err
+}
+
+// Exists reports whether Stat succeeds for path. It also returns false after an I/O or permission
+// error, so a caller that must be sure that a file is absent calls Stat itself.
+func Exists(fsys FS, path string) bool {
+	_, err := fsys.Stat(path)
+	return err == nil
+}
+
+// MakeDir creates dir and its missing parents, and syncs the parent of each directory that it
+// creates. It syncs nothing if dir exists; see SyncAbove for that case.
+func MakeDir(fsys FS, dir string) error {
+	dir = filepath.Clean(dir) // With a trailing slash, Dir would not return the parent.
+	parent := filepath.Dir(dir)
+	if _, err := fsys.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return err
+	}
+	if err := MakeDir(fsys, parent); err != nil {
+		return err
+	}
+	if err := fsys.MkdirAll(dir); err != nil {
+		return err
+	}
+	return fsys.SyncDir(parent)
+}
 
 // WriteFile writes a whole file.
 func WriteFile(fsys FS, path string, content []byte, durability Durability) error {
@@ -39,12 +96,16 @@ func ReadSmall(fsys FS, name string) ([]byte, error) {
 	return nil, ErrNotSmall
 }
 
-// SyncAbove makes a new directory survive a power failure, also if an earlier process has created it and was killed before it
-// synced. It stops at a directory that this user may not open, because somebody else has created that one.
-func SyncAbove(fsys FS, dir string) {
-	for parent := filepath.Dir(dir); parent != dir; dir, parent = parent, filepath.Dir(parent) {
-		if fsys.SyncDir(parent) != nil {
-			return
+// SyncAbove syncs all ancestors of dir, so that dir survives a power failure even if an earlier
+// process created it and was killed before it could sync. SyncAbove stops without an error at an
+// ancestor that this user may not open, because another user has created that part of the path.
+func SyncAbove(fsys FS, dir string) error {
+	for dir = filepath.Clean(dir); filepath.Dir(dir) != dir; dir = filepath.Dir(dir) {
+		if err := fsys.SyncDir(filepath.Dir(dir)); errors.Is(err, fs.ErrPermission) {
+			return nil
+		} else if err != nil {
+			return err
 		}
 	}
+	return nil
 }

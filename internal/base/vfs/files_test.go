@@ -56,3 +56,26 @@ func TestRewriteReportsErrors(t *testing.T) {
 		wantError(t, "with a failed "+string(op), Rewrite(f, 0, 3), ErrFault)
 	}
 }
+
+func TestReadFileRefusesAFileAboveTheLimit(t *testing.T) {
+	onBoth(t, func(t *testing.T, fsys FS, dir string) {
+		name := filepath.Join(dir, "f")
+		for _, size := range []int64{0, 10, 1 << 20} {
+			text := strings.Repeat("x", int(size))
+			check(WriteFile(fsys, name, []byte(text), Unsynced))
+			wantEqual(t, "whether the content is the same", string(must(ReadFile(fsys, name, size))) == text, true)
+			_, err := ReadFile(fsys, name, size-1)
+			wantError(t, "one byte above the limit", err, ErrTooLarge)
+		}
+	})
+}
+
+func TestNewDirectoriesSurviveAPowerFailure(t *testing.T) {
+	m := NewMem(nil)
+	check(MakeDir(m, "/a/b/"))
+	wantEqual(t, "after MakeDir", tree(m.Crash(nil), "/"), "a/ a/b/")
+	check(m.MkdirAll("/c/d"))
+	wantEqual(t, "whether an unsynced directory survives", Exists(m.Crash(nil), "/c"), false)
+	check(SyncAbove(m, "/c/d"))
+	wantEqual(t, "whether it survives after SyncAbove", Exists(m.Crash(nil), "/c/d"), true)
+}
