@@ -13,7 +13,7 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/config"
 	"gregor/internal/node"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -85,7 +85,7 @@ func start(t *testing.T) *broker {
 	}
 	disk := unsynced{vfstest.NewMem(time.Now)}
 	hooks := node.Hooks{Disk: func(vfs.FS) vfs.FS { return disk }}
-	n, err := node.Start(kit.Context(t), node.Options{Config: values, Hooks: hooks, Store: objstore.NewMemory()})
+	n, err := node.Start(kit.Context(t), node.Options{Config: values, Hooks: hooks, Store: storetest.NewMemory()})
 	if err != nil {
 		t.Fatal(err)
 	}

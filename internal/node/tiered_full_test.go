@@ -14,7 +14,7 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/config"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -32,7 +32,7 @@ func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T
 	}
 	var used atomic.Int64
 	var storeWorks atomic.Bool
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	start := func(disk vfs.FS, props []string) *Node {
 		m := map[string]string{
 			"remote.log.storage.url": "file:///store", "remote.log.manager.task.interval.ms": "200",
@@ -41,11 +41,11 @@ func TestFullDisksFreeThemselvesWhenTheStoreIsBackAlsoAfterARestart(t *testing.T
 		}
 		must(config.Override(m, append(props, "log.dirs=/data/a")))
 		client := store.Client()
-		client.SetFaults(func(objstore.Request) objstore.Fault {
+		client.SetFaults(func(storetest.Request) storetest.Fault {
 			if storeWorks.Load() {
-				return objstore.Fault{}
+				return storetest.Fault{}
 			}
-			return objstore.Fault{Err: objstore.ErrDown}
+			return storetest.Fault{Err: storetest.ErrDown}
 		})
 		hooks := Hooks{Disk: func(vfs.FS) vfs.FS { return fillable{disk, &used} }}
 		n, err := Start(kit.Context(t), Options{Config: values(t, m), Hooks: hooks, Store: client, Logs: logging.New(&kit.Buffer{}, slog.LevelInfo)})

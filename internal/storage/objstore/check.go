@@ -1,6 +1,8 @@
 package objstore
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"io"
 	"strings"
@@ -84,4 +86,10 @@ func (r *sizedReader) Read(p []byte) (int, error) {
 		r.err = err
 	}
 	return n, r.err
+}
+
+// VersionOf returns the version of an object. Like an ETag of S3, it depends only on the content.
+func VersionOf(content []byte) string {
+	sum := sha256.Sum256(content)
+	return hex.EncodeToString(sum[:16])
 }

@@ -96,7 +96,7 @@ func (d *directory) Load(ctx context.Context, key string) ([]byte, string, error
 	if err != nil {
 		return nil, "", d.explain("reading", key, err)
 	}
-	return content, versionOf(content), nil
+	return content, VersionOf(content), nil
 }
 
 func (d *directory) readSmall(path string) ([]byte, error) {

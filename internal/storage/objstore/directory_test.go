@@ -234,3 +234,7 @@ func TestCallsEndWithTheirContextWhileTheFileSystemHangs(t *testing.T) {
 		}
 	})
 }
+
+func put(ctx context.Context, store objstore.Store, key, content string) error {
+	return store.Put(ctx, key, strings.NewReader(content), int64(len(content)))
+}

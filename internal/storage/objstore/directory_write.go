@@ -207,7 +207,7 @@ func (d *directory) Swap(ctx context.Context, key string, content []byte, versio
 		current := ""
 		old, err := d.readSmall(path)
 		if err == nil {
-			current = versionOf(old)
+			current = VersionOf(old)
 		} else if !errors.Is(err, ErrNotFound) {
 			return err
 		}

@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"
@@ -82,7 +82,7 @@ func TestAGroupThatCannotBeReadKeepsItsOffsets(t *testing.T) {
 
 func TestABrokerThatStartsBlindKeepsItsBackup(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		board := &health.Board{}
 		var refusal error
 		runFor := func(d time.Duration, f *File) {
@@ -109,7 +109,7 @@ func TestABrokerThatStartsBlindKeepsItsBackup(t *testing.T) {
 		}
 
 		blind := &File{At: noon.Add(72 * time.Hour), Topics: []Topic{orders}}
-		store.SetDown(objstore.ErrDown)
+		store.SetDown(storetest.ErrDown)
 		runFor(time.Hour, blind)
 		if problems := board.Problems(); len(problems) != 1 || problems[0].Kind != health.RemoteBackupFailing {
 			t.Errorf("while the store is down the problems are %v", problems)

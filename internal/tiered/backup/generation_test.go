@@ -11,6 +11,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
 	"gregor/test/kit"
@@ -28,8 +29,8 @@ func save(t *testing.T, w *Writer, at time.Time, epoch, since int32, offset int6
 	return w.write(t.Context())
 }
 
-func newBucket() (*objstore.Memory, *layout.Bucket) {
-	store := objstore.NewMemory()
+func newBucket() (*storetest.Memory, *layout.Bucket) {
+	store := storetest.NewMemory()
 	return store, layout.New(store, layout.Options{})
 }
 
@@ -121,10 +122,10 @@ func TestALossIsRecordedWhereverTheBrokerStops(t *testing.T) {
 			}
 			putOld(fileAt(noon, 5, 100))
 			left := requests
-			store.SetFaults(func(objstore.Request) (fault objstore.Fault) {
+			store.SetFaults(func(storetest.Request) (fault storetest.Fault) {
 				left--
 				if left < 0 {
-					fault.Err = objstore.ErrDown
+					fault.Err = storetest.ErrDown
 				}
 				return fault
 			})

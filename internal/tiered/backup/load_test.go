@@ -7,14 +7,15 @@ import (
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"
 )
 
 // storeWithFaultyReads has a file of each broker. Its reads meet the faults in turn.
-func storeWithFaultyReads(t *testing.T, brokers int32, faults ...objstore.Fault) *objstore.Memory {
+func storeWithFaultyReads(t *testing.T, brokers int32, faults ...storetest.Fault) *storetest.Memory {
 	t.Helper()
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	cluster := owner.Cluster{MetadataTopic: ident.NewUUID()}
 	for broker := range brokers {
 		content, err := (&File{Version: fileVersion, Broker: broker}).Encode()
@@ -25,11 +26,11 @@ func storeWithFaultyReads(t *testing.T, brokers int32, faults ...objstore.Fault)
 			t.Fatal(err)
 		}
 	}
-	store.SetFaults(func(r objstore.Request) objstore.Fault {
-		if r.Op != objstore.OpGet {
-			return objstore.Fault{}
+	store.SetFaults(func(r storetest.Request) storetest.Fault {
+		if r.Op != storetest.OpGet {
+			return storetest.Fault{}
 		}
-		return faults[(store.Count(objstore.OpGet)-1)%len(faults)]
+		return faults[(store.Count(storetest.OpGet)-1)%len(faults)]
 	})
 	return store
 }
@@ -38,7 +39,7 @@ func TestBackupOfManyBrokersIsReadFromAStoreThatOftenFails(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const brokers = 30
 		// The failed requests must not count as signs of damage.
-		faults := []objstore.Fault{{Err: objstore.ErrThrottled}, {Cut: true}, {Corrupt: true}, {}}
+		faults := []storetest.Fault{{Err: storetest.ErrThrottled}, {Cut: true}, {Corrupt: true}, {}}
 		clusters, err := Load(t.Context(), storeWithFaultyReads(t, brokers, faults...), "")
 		if err != nil {
 			t.Fatal(err)
@@ -51,19 +52,19 @@ func TestBackupOfManyBrokersIsReadFromAStoreThatOftenFails(t *testing.T) {
 
 func TestTriesForOneObjectDoNotMultiply(t *testing.T) {
 	for name, c := range map[string]struct {
-		fault objstore.Fault
+		fault storetest.Fault
 		reads int
 		err   error
 	}{
-		"throttled": {objstore.Fault{Err: objstore.ErrThrottled}, 8, objstore.ErrThrottled},
-		"refused":   {objstore.Fault{Err: objstore.ErrRefused}, 1, objstore.ErrRefused},
-		"missing":   {objstore.Fault{Err: objstore.ErrNotFound}, 1, nil},
-		"damaged":   {objstore.Fault{Corrupt: true}, readTries, nil},
+		"throttled": {storetest.Fault{Err: storetest.ErrThrottled}, 8, storetest.ErrThrottled},
+		"refused":   {storetest.Fault{Err: objstore.ErrRefused}, 1, objstore.ErrRefused},
+		"missing":   {storetest.Fault{Err: objstore.ErrNotFound}, 1, nil},
+		"damaged":   {storetest.Fault{Corrupt: true}, readTries, nil},
 	} {
 		kit.Bubble(t, func(t *testing.T) {
 			store := storeWithFaultyReads(t, 1, c.fault)
 			_, _, err := Read(t.Context(), store, "")
-			if reads := store.Count(objstore.OpGet); reads != c.reads || !errors.Is(err, c.err) {
+			if reads := store.Count(storetest.OpGet); reads != c.reads || !errors.Is(err, c.err) {
 				t.Errorf("%s: got %d reads and the error %v, want %d and %v", name, reads, err, c.reads, c.err)
 			}
 		})

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
@@ -56,7 +56,7 @@ func wantSchemas(t *testing.T, bucket *layout.Bucket, when, want string) {
 }
 
 func TestSchemasAreCopiedOnlyWhenTheyChange(t *testing.T) {
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	bucket := layout.New(store, layout.Options{})
 	w := writerOf(bucket, 1, 1)
 	kit.Must(t, writeAsLeader(t, w, 1, "a"))
@@ -81,7 +81,7 @@ func TestSchemasAreCopiedOnlyWhenTheyChange(t *testing.T) {
 }
 
 func TestGoodSchemasAreNotReplaced(t *testing.T) {
-	bucket := layout.New(objstore.NewMemory(), layout.Options{})
+	bucket := layout.New(storetest.NewMemory(), layout.Options{})
 	kit.Must(t, writeAsLeader(t, writerOf(bucket, 1, 11), 2, "ab"))
 	kit.Must(t, writeAsLeader(t, writerOf(bucket, 1, 1), 1, "a"))
 	wantSchemas(t, bucket, "after a stale leader has written", "ab")
@@ -94,15 +94,15 @@ func TestGoodSchemasAreNotReplaced(t *testing.T) {
 func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
 	const requests = 11 // two segments, the generation, the latest file and three listings
 	for failing := 1; failing <= requests; failing++ {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		bucket := layout.New(store, layout.Options{})
 		w := writerOf(bucket, 1, 1)
 		kit.Must(t, writeAsLeader(t, w, 1, "a"))
 		made := 0
-		store.SetFaults(func(objstore.Request) (fault objstore.Fault) {
+		store.SetFaults(func(storetest.Request) (fault storetest.Fault) {
 			made++
 			if made == failing {
-				fault.Err = objstore.ErrDown
+				fault.Err = storetest.ErrDown
 			}
 			return fault
 		})
@@ -126,7 +126,7 @@ func TestSchemasAreEncryptedLikeSegments(t *testing.T) {
 	private, privateErr := os.ReadFile(keys + "private.pem")
 	pair, err := layout.LoadKeyPair(public, private)
 	kit.Must(t, errors.Join(publicErr, privateErr, err))
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	bucket := layout.New(store, layout.Options{Encrypt: true, KeyID: "k", Keys: map[string]layout.KeyPair{"k": pair}})
 	kit.Must(t, writeAsLeader(t, writerOf(bucket, 1, 1), 1, secret))
 	wantSchemas(t, bucket, "with the key pair", secret)
@@ -142,7 +142,7 @@ func TestSchemasAreEncryptedLikeSegments(t *testing.T) {
 }
 
 func TestSchemasOutlastARollback(t *testing.T) {
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	bucket := layout.New(store, layout.Options{})
 	w := writerOf(bucket, 1, 1)
 	kit.Must(t, writeAsLeader(t, w, 1, "a"))

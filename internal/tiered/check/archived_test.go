@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
@@ -14,7 +15,7 @@ import (
 
 func TestAnArchivedSegmentIsAFaultUnlessItWasBroughtBack(t *testing.T) {
 	s := tiered.Segment{Partition: tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}}, ID: metadata.UUID{1: 2}}
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	bucket := layout.New(store, layout.Options{})
 	for _, key := range bucket.Keys(s).All() {
 		store.SetBytes(key, []byte("v"))

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/trash"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/catalog"
@@ -40,7 +40,7 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 		{name: "a partition with a gap", writtenAt: "x", change: func(c *Check) { c.logs.doubt = map[tiered.Partition]string{p.Unnamed(): "gap"} }},
 		{name: "another owner", writtenAt: "x", change: func(c *Check) { c.NotOwner = "another one" }},
 	} {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		keys := layout.New(store, layout.Options{Prefix: c.writtenAt}).Keys(s).All()
 		for _, key := range append(keys, c.writtenAt+owner.ClaimName) {
 			kit.Must(t, store.Put(t.Context(), key, strings.NewReader("v"), 1))
@@ -78,7 +78,7 @@ func (r release) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
 func TestNoOrphanIsDeletedUnlessAWriterAnswersOrAllBrokersAreOlder(t *testing.T) {
 	for older, want := range []error{owner.ErrSilent, owner.ErrSilent, nil} {
 		kit.Bubble(t, func(t *testing.T) {
-			store := objstore.NewMemory()
+			store := storetest.NewMemory()
 			_, err := owner.Replace(t.Context(), store, "", owner.Claim{}, owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, catalog.Token{})
 			kit.Must(t, err)
 			check := &Check{

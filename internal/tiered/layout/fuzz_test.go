@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 )
 
 func FuzzManifest(f *testing.F) {
@@ -34,15 +34,15 @@ func FuzzObjects(f *testing.F) {
 	src := golden(f)
 	for _, kind := range []string{"plain", "compressed"} {
 		o := optionsOf(f, kind)
-		ours := objstore.NewMemory()
+		ours := storetest.NewMemory()
 		b := New(ours, o)
 		src.upload(f, b)
 		keys := b.Keys(src.segment)
-		for _, store := range []*objstore.Memory{ours, pluginStore(f)} {
+		for _, store := range []*storetest.Memory{ours, pluginStore(f)} {
 			f.Add(object(f, store, keys.Log), object(f, store, keys.Indexes), object(f, store, keys.Manifest))
 		}
 	}
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	b := New(store, Options{})
 	keys := b.Keys(src.segment)
 	f.Fuzz(func(t *testing.T, records, indexes, manifest []byte) {

@@ -22,7 +22,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/test/kit"
 )
@@ -135,8 +135,8 @@ func optionsOf(t testing.TB, kind string) Options {
 }
 
 // pluginStore returns a store with the objects of the plugin.
-func pluginStore(t testing.TB) *objstore.Memory {
-	store := objstore.NewMemory()
+func pluginStore(t testing.TB) *storetest.Memory {
+	store := storetest.NewMemory()
 	err := fs.WalkDir(os.DirFS(fixtures+"bucket"), ".", func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			store.SetBytes(path, readFile(t, fixtures+"bucket/"+path))
@@ -149,7 +149,7 @@ func pluginStore(t testing.TB) *objstore.Memory {
 	return store
 }
 
-func object(t testing.TB, store *objstore.Memory, key string) []byte {
+func object(t testing.TB, store *storetest.Memory, key string) []byte {
 	t.Helper()
 	data, found := store.Bytes(key)
 	if !found {
@@ -222,7 +222,7 @@ func TestWritesWhatThePluginWrites(t *testing.T) {
 	src := golden(t)
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
-			ours := objstore.NewMemory()
+			ours := storetest.NewMemory()
 			o := optionsOf(t, kind)
 			b := New(ours, o)
 			custom := src.upload(t, b)
@@ -231,7 +231,7 @@ func TestWritesWhatThePluginWrites(t *testing.T) {
 			// What is random or depends on the compressor is compared by its presence.
 			var manifests [2]map[string]any
 			var totals [2]int64
-			for i, store := range []*objstore.Memory{ours, theirs} {
+			for i, store := range []*storetest.Memory{ours, theirs} {
 				if err := json.Unmarshal(object(t, store, keys.Manifest), &manifests[i]); err != nil {
 					t.Fatal(err)
 				}
@@ -274,7 +274,7 @@ func TestAnyRangeIsReadWithAnyChunkSize(t *testing.T) {
 		o := optionsOf(t, kind)
 		for _, o.ChunkSize = range []int{5000, BlockSize, BlockSize + 1, len(src.records), 1 << 30} {
 			t.Run(fmt.Sprint(kind, o.ChunkSize), func(t *testing.T) {
-				b := New(objstore.NewMemory(), o)
+				b := New(storetest.NewMemory(), o)
 				src.upload(t, b)
 				if !expectStored(t, b, src).HasChecksums() {
 					t.Error("the segment has no checksums")
@@ -298,7 +298,7 @@ func TestEveryCompressedFrameStatesItsSize(t *testing.T) {
 func TestTheHeuristicLeavesCompressedBatchesAlone(t *testing.T) {
 	for codec, want := range map[record.Codec]bool{record.None: true, record.Zstd: false} {
 		src := large(t, codec)
-		b := New(objstore.NewMemory(), Options{Compress: true, CompressHeuristic: true})
+		b := New(storetest.NewMemory(), Options{Compress: true, CompressHeuristic: true})
 		src.upload(t, b)
 		if got := expectStored(t, b, src).Compressed; got != want {
 			t.Errorf("a segment with codec %v is compressed: %t, want %t", codec, got, want)
@@ -309,7 +309,7 @@ func TestTheHeuristicLeavesCompressedBatchesAlone(t *testing.T) {
 func TestAChangedByteIsNoticedOrHarmless(t *testing.T) {
 	src := golden(t)
 	for _, kind := range []string{"plain", "compressed"} {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		b := New(store, optionsOf(t, kind))
 		src.upload(t, b)
 		for _, key := range b.Keys(src.segment).All() {
@@ -357,7 +357,7 @@ func TestObjectsOfAnotherSegmentAreNoticed(t *testing.T) {
 	other.segment.Partition.Index++
 	other.records[len(other.records)-1]++
 	for i := range 3 {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		b := New(store, Options{})
 		src.upload(t, b)
 		other.upload(t, b)
@@ -379,12 +379,12 @@ func readAll(b *Bucket, s tiered.Segment) ([]byte, error) {
 
 func TestACutBodyIsNotDamage(t *testing.T) {
 	src := golden(t)
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	b := New(store, Options{})
 	src.upload(t, b)
 	for _, key := range b.Keys(src.segment).All() {
-		store.SetFaults(func(r objstore.Request) objstore.Fault { return objstore.Fault{Cut: r.Key == key} })
-		if _, err := readAll(b, src.segment); !errors.Is(err, objstore.ErrCut) || errors.Is(err, ErrCorrupt) {
+		store.SetFaults(func(r storetest.Request) storetest.Fault { return storetest.Fault{Cut: r.Key == key} })
+		if _, err := readAll(b, src.segment); !errors.Is(err, storetest.ErrCut) || errors.Is(err, ErrCorrupt) {
 			t.Errorf("the body of %s is cut, and reading returns %v", key, err)
 		}
 	}
@@ -400,7 +400,7 @@ func TestRecordsThatFailLeaveNoManifest(t *testing.T) {
 			"failing":         io.MultiReader(bytes.NewReader(src.records[:300]), failing),
 			"failing at last": io.MultiReader(bytes.NewReader(src.records), failing),
 		} {
-			store := objstore.NewMemory()
+			store := storetest.NewMemory()
 			b := New(store, optionsOf(t, kind))
 			_, err := b.Upload(t.Context(), src.segment, src.copyOf(records))
 			if _, stored := store.Bytes(b.Keys(src.segment).Manifest); err == nil || stored {
@@ -412,12 +412,12 @@ func TestRecordsThatFailLeaveNoManifest(t *testing.T) {
 
 func TestTheManifestIsWrittenLastAndDeletedFirst(t *testing.T) {
 	src := golden(t)
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	b := New(store, Options{Prefix: "own/"})
 	var got []string
-	store.SetFaults(func(r objstore.Request) objstore.Fault {
+	store.SetFaults(func(r storetest.Request) storetest.Fault {
 		got = append(got, r.Key)
-		return objstore.Fault{}
+		return storetest.Fault{}
 	})
 	src.upload(t, b)
 	keys := b.Keys(src.segment)
@@ -438,7 +438,7 @@ func TestTheManifestIsWrittenLastAndDeletedFirst(t *testing.T) {
 
 func TestAnEncryptedSegmentShowsNoPlainTextAndRepeatsNoIV(t *testing.T) {
 	src := golden(t)
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	b := New(store, optionsOf(t, "encrypted"))
 	src.upload(t, b)
 	o := expectStored(t, b, src)
@@ -474,7 +474,7 @@ func TestAnEncryptedSegmentShowsNoPlainTextAndRepeatsNoIV(t *testing.T) {
 func TestNothingIsWrittenOrReadWithoutItsKeyPair(t *testing.T) {
 	src := golden(t)
 	pair := optionsOf(t, "encrypted").Keys["first"]
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	for _, id := range []string{"unknown", "a:b", " "} {
 		b := New(store, Options{Encrypt: true, KeyID: id, Keys: map[string]KeyPair{"a:b": pair, " ": pair}})
 		if _, err := b.Upload(t.Context(), src.segment, src.copyOf(bytes.NewReader(src.records))); !errors.Is(err, ErrNoKey) || store.Count() > 0 {

@@ -9,14 +9,14 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/owner/ownertest"
 	"gregor/test/kit"
 )
 
 func TestAClusterKeepsItsPrefixWhenItsMetadataTopicIsMadeAgain(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		withTopic := func(id byte) Cluster { return Cluster{ID: "same", MetadataTopic: metadata.UUID{id}} }
 		cluster := withTopic(1)
 		g := New(Options{Store: store, Cluster: func() Cluster { return cluster }, Tokens: &ownertest.Tokens{}, Board: &health.Board{}})
@@ -47,7 +47,7 @@ func TestAPrefixThatAnotherBrokerMustClaimIsAProblemOnlyWhenATopicNeedsIt(t *tes
 	kit.Bubble(t, func(t *testing.T) {
 		var needed atomic.Bool
 		g := New(Options{
-			Store:    objstore.NewMemory(),
+			Store:    storetest.NewMemory(),
 			Cluster:  func() Cluster { return Cluster{MetadataTopic: metadata.UUID{1}} },
 			MayClaim: func(context.Context, Cluster, Past) (bool, error) { return false, ErrNotYet },
 			Needed:   needed.Load,

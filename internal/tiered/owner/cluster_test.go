@@ -10,7 +10,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/owner/ownertest"
 	"gregor/test/kit"
 )
@@ -19,7 +19,7 @@ import (
 type site struct {
 	t          *testing.T
 	host       string
-	store      *objstore.Memory // its own way to the bucket
+	store      *storetest.Memory // its own way to the bucket
 	tokens     ownertest.Tokens
 	registered sync.Map // the incarnations by broker
 }
@@ -33,7 +33,7 @@ type broker struct {
 // withOriginal runs a test with a cluster whose broker 1 has been the writer for a while.
 func withOriginal(t *testing.T, test func(t *testing.T, original *site, one broker)) {
 	kit.Bubble(t, func(t *testing.T) {
-		original := &site{t: t, host: "original", store: objstore.NewMemory()}
+		original := &site{t: t, host: "original", store: storetest.NewMemory()}
 		one := original.start(1)
 		one.wantAfter(time.Minute, nil)
 		test(t, original, one)
@@ -107,11 +107,11 @@ func (b broker) wantNoWritesFor(wait time.Duration) {
 	}
 }
 
-func onSwaps(fault objstore.Fault) func(objstore.Request) objstore.Fault {
-	return func(r objstore.Request) objstore.Fault {
-		if r.Op == objstore.OpSwap {
+func onSwaps(fault storetest.Fault) func(storetest.Request) storetest.Fault {
+	return func(r storetest.Request) storetest.Fault {
+		if r.Op == storetest.OpSwap {
 			return fault
 		}
-		return objstore.Fault{}
+		return storetest.Fault{}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/test/kit"
 )
 
@@ -17,7 +18,7 @@ func TestACopyOfARunningClusterNeverWrites(t *testing.T) {
 	for name, prepare := range map[string]func(original *site){
 		"idle": func(*site) {},
 		"in the middle of a move": func(original *site) {
-			original.store.SetFaults(onSwaps(objstore.Fault{Delay: 3 * time.Second}))
+			original.store.SetFaults(onSwaps(storetest.Fault{Delay: 3 * time.Second}))
 			original.tokens.Changed.Add(1)
 			for before := len(original.tokens.All()); len(original.tokens.All()) == before; {
 				time.Sleep(time.Second)
@@ -57,10 +58,10 @@ func TestACopyThatReadsTheCatalogOfTheOriginalNeverWrites(t *testing.T) {
 func TestAnOutageOfTheStoreDoesNotCountAsTheSilenceOfTheOriginal(t *testing.T) {
 	withOriginal(t, func(t *testing.T, original *site, one broker) {
 		elsewhere := original.copyTo("original")
-		original.store.SetDown(objstore.ErrDown)
+		original.store.SetDown(storetest.ErrDown)
 		copied := elsewhere.start(1)
 		time.Sleep(time.Second)
-		elsewhere.store.SetDown(objstore.ErrDown)
+		elsewhere.store.SetDown(storetest.ErrDown)
 		time.Sleep(10 * time.Minute)
 		elsewhere.store.SetDown(nil)
 		copied.wantNoWritesFor(2 * DefaultLease)
@@ -152,7 +153,7 @@ func TestManyBrokersJoinAndRestartAndAnIdleClusterWritesNothing(t *testing.T) {
 }
 
 func TestACrashInAMoveLeavesTheClusterTheOwner(t *testing.T) {
-	for _, fault := range []objstore.Fault{{Err: objstore.ErrDown}, {LoseAnswer: true}, {LoseAnswer: true, Late: 7 * time.Second}} {
+	for _, fault := range []storetest.Fault{{Err: storetest.ErrDown}, {LoseAnswer: true}, {LoseAnswer: true, Late: 7 * time.Second}} {
 		withOriginal(t, func(t *testing.T, original *site, one broker) {
 			original.store.SetFaults(onSwaps(fault))
 			original.tokens.Changed.Add(1)
@@ -214,7 +215,7 @@ func TestAChallengeTellsWhetherWritersRunAndLeavesCopiesBehind(t *testing.T) {
 
 // withoutConditions swaps as package s3 does where the server ignores conditions.
 type withoutConditions struct {
-	*objstore.Memory
+	*storetest.Memory
 	delay time.Duration // of each write, beyond the usual
 }
 
@@ -302,7 +303,7 @@ func playCopies(t *testing.T, seed uint64, original *site, one broker) {
 			sites = append(sites, at.copyTo("original"))
 			start(place{sites[len(sites)-1], at.id})
 		case choice == 1:
-			at.store.SetDown([]error{nil, objstore.ErrDown}[random.IntN(2)])
+			at.store.SetDown([]error{nil, storetest.ErrDown}[random.IntN(2)])
 		case choice == 2:
 			at.tokens.Changed.Add(1)
 		case !runs:
@@ -338,12 +339,12 @@ func TestOneFailedWriteDoesNotRestartTheWaitForTheWriters(t *testing.T) {
 		one.crash()
 		one = original.start(1)
 		one.wantAfter(time.Second, ErrWaiting)
-		original.store.SetFaults(func(r objstore.Request) objstore.Fault {
-			if r.Op != objstore.OpSwap {
-				return objstore.Fault{}
+		original.store.SetFaults(func(r storetest.Request) storetest.Fault {
+			if r.Op != storetest.OpSwap {
+				return storetest.Fault{}
 			}
 			original.store.SetFaults(nil)
-			return objstore.Fault{Err: objstore.ErrThrottled}
+			return storetest.Fault{Err: storetest.ErrThrottled}
 		})
 		one.wantAfter(answerTime(DefaultLease)+time.Second, nil)
 	})

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
@@ -39,7 +40,7 @@ type scene struct {
 }
 
 func newScene(t *testing.T) *scene {
-	s := &site{t: t, store: objstore.NewMemory()}
+	s := &site{t: t, store: storetest.NewMemory()}
 	return &scene{site: s, files: "12.500 13.600", bucket: layout.New(s.store, layout.Options{Prefix: "p/"})}
 }
 
@@ -248,7 +249,7 @@ func TestAnOutageOfTheStoreDoesNotCountAsTheSilenceOfAnOlderRelease(t *testing.T
 			s.backUp(first)
 			b := s.start()
 			time.Sleep(DefaultLease + 29*time.Second)
-			s.store.SetDown(objstore.ErrDown)
+			s.store.SetDown(storetest.ErrDown)
 			time.Sleep(outage)
 			s.store.SetDown(nil)
 			b.wantNoWritesFor(30 * time.Second)

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner/ownertest"
 	"gregor/test/kit"
@@ -39,7 +40,7 @@ func wantProblem(t *testing.T, g *Guard, kind health.Kind, detail string) {
 
 func TestOneOfTwoClustersGetsAFreePrefix(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		store.SetLatency(time.Second)
 		guards := []*Guard{guardOf(store, first, 0), guardOf(store, second, 0)}
 		var errs [2]error
@@ -55,8 +56,8 @@ func TestOneOfTwoClustersGetsAFreePrefix(t *testing.T) {
 }
 
 func TestAClaimWhoseAnswerIsLostCounts(t *testing.T) {
-	store := objstore.NewMemory()
-	store.SetFaults(func(objstore.Request) objstore.Fault { return objstore.Fault{LoseAnswer: store.Count() == 2} })
+	store := storetest.NewMemory()
+	store.SetFaults(func(storetest.Request) storetest.Fault { return storetest.Fault{LoseAnswer: store.Count() == 2} })
 	if err := guardOf(store, first, 0).Allow(t.Context()); err != nil {
 		t.Error(err)
 	}
@@ -64,7 +65,7 @@ func TestAClaimWhoseAnswerIsLostCounts(t *testing.T) {
 
 func TestAFormerOwnerStopsWithinTheLeaseOfTheClaim(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		err := guardOf(store, first, time.Second).Allow(t.Context())
 		claim, _ := Read(t.Context(), store, "p/")
 		g := guardOf(store, first, time.Minute)
@@ -88,14 +89,14 @@ func TestAFormerOwnerStopsWithinTheLeaseOfTheClaim(t *testing.T) {
 
 func TestNothingIsAllowedWithoutAReadableClaim(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		g := guardOf(store, first, 0)
 		if err := g.Allow(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		store.SetDown(objstore.ErrDown)
+		store.SetDown(storetest.ErrDown)
 		time.Sleep(2 * DefaultLease)
-		if err := g.Allow(t.Context()); !errors.Is(err, objstore.ErrDown) || IsRefusal(err) {
+		if err := g.Allow(t.Context()); !errors.Is(err, storetest.ErrDown) || IsRefusal(err) {
 			t.Errorf("with a store that is down Allow gives %v", err)
 		}
 		store.SetDown(nil)
@@ -109,12 +110,12 @@ func TestNothingIsAllowedWithoutAReadableClaim(t *testing.T) {
 
 func TestTheCheckAtTheStartNamesTheCauseUntilItPasses(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		store := objstore.NewMemory()
-		store.SetFaults(func(r objstore.Request) objstore.Fault {
+		store := storetest.NewMemory()
+		store.SetFaults(func(r storetest.Request) storetest.Fault {
 			if len(r.Keys) > 0 {
-				return objstore.Fault{Err: errors.New("AccessDenied")}
+				return storetest.Fault{Err: errors.New("AccessDenied")}
 			}
-			return objstore.Fault{}
+			return storetest.Fault{}
 		})
 		g := guardOf(store, first, 0)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -134,13 +135,13 @@ func TestTheCheckAtTheStartNamesTheCauseUntilItPasses(t *testing.T) {
 }
 
 func TestTheCheckAtTheStartTriesWhatATakeoverNeeds(t *testing.T) {
-	for op, want := range map[objstore.Op]string{objstore.OpSwap: "replacing", objstore.OpLoad: "replacing", objstore.OpList: "listing"} {
-		store := objstore.NewMemory()
-		store.SetFaults(func(r objstore.Request) objstore.Fault {
+	for op, want := range map[storetest.Op]string{storetest.OpSwap: "replacing", storetest.OpLoad: "replacing", storetest.OpList: "listing"} {
+		store := storetest.NewMemory()
+		store.SetFaults(func(r storetest.Request) storetest.Fault {
 			if r.Op == op && strings.Contains(r.Key, "probe") {
-				return objstore.Fault{Err: objstore.ErrRefused}
+				return storetest.Fault{Err: objstore.ErrRefused}
 			}
-			return objstore.Fault{}
+			return storetest.Fault{}
 		})
 		if err := guardOf(store, first, 0).Check(t.Context()); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("with a store that refuses each %s the check gives %v", op, err)
@@ -150,7 +151,7 @@ func TestTheCheckAtTheStartTriesWhatATakeoverNeeds(t *testing.T) {
 
 func TestTheCheckAtTheStartNamesAStoreWithoutConditions(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		for want, store := range []objstore.Store{objstore.NewMemory(), withoutConditions{Memory: objstore.NewMemory()}} {
+		for want, store := range []objstore.Store{storetest.NewMemory(), withoutConditions{Memory: storetest.NewMemory()}} {
 			var logged kit.Buffer
 			g := guardOf(store, first, 0)
 			g.Log = slog.New(slog.NewTextHandler(&logged, nil))
@@ -170,14 +171,14 @@ func TestABrokerBecomesAWriterInAFullStore(t *testing.T) {
 				t.Fatal("the store has no ballast")
 			}
 			var hasRoom atomic.Bool
-			original.store.SetFaults(func(r objstore.Request) objstore.Fault {
-				if r.Op == objstore.OpDelete && r.Key == "p/"+ballastName {
+			original.store.SetFaults(func(r storetest.Request) storetest.Fault {
+				if r.Op == storetest.OpDelete && r.Key == "p/"+ballastName {
 					hasRoom.Store(true)
 				}
-				if (r.Op == objstore.OpSwap || r.Op == objstore.OpPut) && !hasRoom.Load() {
-					return objstore.Fault{Err: errors.New("no space left")}
+				if (r.Op == storetest.OpSwap || r.Op == storetest.OpPut) && !hasRoom.Load() {
+					return storetest.Fault{Err: errors.New("no space left")}
 				}
-				return objstore.Fault{}
+				return storetest.Fault{}
 			})
 			one = original.start(1)
 			one.wantAfter(time.Minute, nil)
@@ -197,12 +198,12 @@ func FuzzClaim(f *testing.F) {
 
 func TestTheLogNamesEachNewCauseOfARefusalOnce(t *testing.T) {
 	var logged strings.Builder
-	g := guardOf(objstore.NewMemory(), first, 0)
+	g := guardOf(storetest.NewMemory(), first, 0)
 	g.Log = slog.New(slog.NewTextHandler(&logged, nil))
 	for _, cause := range []error{ErrUnreadable, ErrOtherStore, ErrNotOwner, ErrBehind, errNotAdmitted, ErrElsewhere} {
 		logged.Reset()
 		g.report(fmt.Errorf("%w: one detail", cause))
-		g.report(objstore.ErrDown)
+		g.report(storetest.ErrDown)
 		g.report(fmt.Errorf("%w: another detail", cause))
 		if got := strings.Count(logged.String(), cause.Error()); got != 1 {
 			t.Errorf("the log has %q %d times, want once", cause, got)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 )
 
 func TestOnlyBrokersWithOneStoreHaveOneWitness(t *testing.T) {
@@ -16,7 +16,7 @@ func TestOnlyBrokersWithOneStoreHaveOneWitness(t *testing.T) {
 			t.Errorf("got %+v and %+v, want one witness", one.Sight(), two.Sight())
 		}
 		unmounted := original.guard(3)
-		unmounted.Store = objstore.NewMemory()
+		unmounted.Store = storetest.NewMemory()
 		unmounted.MayClaim = func(context.Context, Cluster, Past) (bool, error) { return false, ErrNotYet }
 		err := unmounted.Allow(t.Context())
 		if got := unmounted.Sight(); got.Witness != "" || !got.Missed.After(one.Sight().Since) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/layout"
 	"gregor/test/kit"
 )
@@ -31,7 +31,7 @@ func TestReadAheadHidesTheLatencyOfTheStore(t *testing.T) {
 
 			want := c.start + time.Duration(total)*time.Second/300e6
 			took := time.Since(begin)
-			requests := w.store.Count(objstore.OpGet) - 2*c.segments
+			requests := w.store.Count(storetest.OpGet) - 2*c.segments
 			downloaded := w.reader.Stats().DownloadedBytes
 			if took > want || requests > max(c.segments, total/maxRunBytes+3) || downloaded > int64(total) {
 				w.t.Errorf("%d segments are read in %v, with %d downloads of %d bytes", c.segments, took, requests, downloaded)
@@ -46,7 +46,7 @@ func TestALookAtOneRecordDownloadsLittle(t *testing.T) {
 		l.fill(2, 400, 10_000)
 		l.expectNext(301, must(l.read(l.query(301, 1))))
 		time.Sleep(time.Minute)
-		if requests := w.store.Count(objstore.OpGet); requests != 3 || w.reader.Stats().DownloadedBytes > minRunBytes {
+		if requests := w.store.Count(storetest.OpGet); requests != 3 || w.reader.Stats().DownloadedBytes > minRunBytes {
 			w.t.Errorf("%d requests have downloaded %d bytes", requests, w.reader.Stats().DownloadedBytes)
 		}
 	})

@@ -13,20 +13,20 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
 )
 
 // failOnce lets the next request for an object fail.
-func (w *world) failOnce(key string, fault objstore.Fault) {
+func (w *world) failOnce(key string, fault storetest.Fault) {
 	var done atomic.Bool
-	w.store.SetFaults(func(r objstore.Request) objstore.Fault {
+	w.store.SetFaults(func(r storetest.Request) storetest.Fault {
 		if r.Key == key && !done.Swap(true) {
 			return fault
 		}
-		return objstore.Fault{}
+		return storetest.Fault{}
 	})
 }
 
@@ -45,7 +45,7 @@ func TestAReadNeverWaitsAndItsDownloadOutlastsIt(t *testing.T) {
 		}
 
 		time.Sleep(31 * time.Second)
-		w.store.SetDown(objstore.ErrDown)
+		w.store.SetDown(storetest.ErrDown)
 		got, _ = w.reader.Read(l, l.query(6, 1000))
 		l.expectNext(6, l.batchesOf(got.Slice))
 	})
@@ -58,7 +58,7 @@ func TestCloseDoesNotWaitForAStoreThatHangs(t *testing.T) {
 			logs = append(logs, w.newLog("t", i))
 			logs[i].fill(1, 1, 10)
 		}
-		w.store.SetFaults(func(objstore.Request) objstore.Fault { return objstore.Fault{Hang: true} })
+		w.store.SetFaults(func(storetest.Request) storetest.Fault { return storetest.Fault{Hang: true} })
 		failed := make(chan error, 3*len(logs))
 		for _, l := range logs {
 			go func() {
@@ -91,7 +91,7 @@ func TestAFaultOfOneRequestIsNotSeenByConsumers(t *testing.T) {
 		l := w.newLog("t", 0)
 		s := l.fill(1, 4, 200_000)[0]
 		for _, key := range w.bucket.Keys(s).All() {
-			for _, fault := range []objstore.Fault{{Cut: true}, {Hang: true}, {Err: objstore.ErrDown}} {
+			for _, fault := range []storetest.Fault{{Cut: true}, {Hang: true}, {Err: storetest.ErrDown}} {
 				w.failOnce(key, fault)
 				l.mustConsume(0, 1<<20)
 				w.forget()
@@ -116,7 +116,7 @@ func TestAWrongByteOnItsWayIsFetchedAgain(t *testing.T) {
 		for _, key := range w.bucket.Keys(s).All() {
 			object, _ := w.store.Bytes(key)
 			for at := range object {
-				w.failOnce(key, objstore.Fault{Corrupt: true, CorruptAt: at})
+				w.failOnce(key, storetest.Fault{Corrupt: true, CorruptAt: at})
 				l.expectCommitted(1000)
 				w.forget()
 			}
@@ -244,15 +244,15 @@ func TestAStoreThatIsDownIsAskedRarelyAndReadAgainSoon(t *testing.T) {
 	run(t, setup{}, func(w *world) {
 		l := w.newLog("t", 0)
 		l.fill(1, 2, 10)
-		w.store.SetDown(objstore.ErrDown)
+		w.store.SetDown(storetest.ErrDown)
 		begin := time.Now()
 		for time.Since(begin) < time.Hour {
-			if _, err := l.consume(0, 1000); !errors.Is(err, objstore.ErrDown) {
+			if _, err := l.consume(0, 1000); !errors.Is(err, storetest.ErrDown) {
 				w.t.Fatalf("reading ends with %v", err)
 			}
 			time.Sleep(500 * time.Millisecond)
 		}
-		if got := w.store.Count(objstore.OpGet); got > 3600 {
+		if got := w.store.Count(storetest.OpGet); got > 3600 {
 			w.t.Errorf("%d requests were made in an hour", got)
 		}
 		w.expectProblems(health.RemoteReadFailed)

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/layout"
 	"gregor/test/kit"
 )
@@ -242,7 +243,7 @@ func TestAFollowerGetsTheStateAfterASegment(t *testing.T) {
 		indexes := w.bucket.Keys(s).Indexes
 		object, _ := w.store.Bytes(indexes)
 		for at := range object {
-			w.failOnce(indexes, objstore.Fault{Corrupt: true, CorruptAt: at})
+			w.failOnce(indexes, storetest.Fault{Corrupt: true, CorruptAt: at})
 			state, err := w.reader.StateAt(w.t.Context(), l, 3, 2)
 			if err != nil || state.End != 6 || !slices.Equal(state.Epochs, l.epochs[:2]) || !slices.Equal(state.Producers, emptySnapshot()) {
 				w.t.Fatalf("with a wrong byte at %d the state is %+v, %v", at, state, err)
@@ -287,7 +288,7 @@ func TestASearchThatMayNotWaitAsksOnlyTheCatalog(t *testing.T) {
 			w.t.Errorf("the time of a remote record has offset %d, %v", got, err)
 		}
 		time.Sleep(time.Minute)
-		if requests := w.store.Count(objstore.OpGet); requests != 0 {
+		if requests := w.store.Count(storetest.OpGet); requests != 0 {
 			w.t.Errorf("the store has got %d requests", requests)
 		}
 		w.expectProblems()

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
@@ -63,16 +63,16 @@ func TestTheCheckOfCopiesOutlastsThrottlingButNotAnOutage(t *testing.T) {
 		l.write(1, 10, 0)
 		l.copyRange(0, 2)
 		var requests atomic.Int64
-		w.store.SetFaults(func(objstore.Request) objstore.Fault {
+		w.store.SetFaults(func(storetest.Request) storetest.Fault {
 			if requests.Add(1) < 30 {
-				return objstore.Fault{Err: objstore.ErrThrottled}
+				return storetest.Fault{Err: storetest.ErrThrottled}
 			}
-			return objstore.Fault{}
+			return storetest.Fault{}
 		})
 		if err := w.reader.CheckCopies(w.t.Context(), l.partition, 0, 2); err != nil {
 			w.t.Errorf("a store that throttles for a moment gives %v", err)
 		}
-		w.store.SetDown(objstore.ErrDown)
+		w.store.SetDown(storetest.ErrDown)
 		if w.reader.CheckCopies(w.t.Context(), l.partition, 0, 2) == nil {
 			w.t.Error("a store that is down passes the check")
 		}

@@ -16,7 +16,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
@@ -26,7 +26,7 @@ import (
 // world is a Reader with a store in memory and a catalog, on a simulated clock.
 type world struct {
 	t      *testing.T
-	store  *objstore.Memory
+	store  *storetest.Memory
 	bucket *layout.Bucket
 	board  *health.Board
 	reader *Reader
@@ -45,7 +45,7 @@ type setup struct {
 func run(t *testing.T, s setup, test func(w *world)) {
 	t.Helper()
 	kit.Bubble(t, func(t *testing.T) {
-		w := &world{t: t, store: objstore.NewMemory(), board: &health.Board{}, plugin: s.plugin}
+		w := &world{t: t, store: storetest.NewMemory(), board: &health.Board{}, plugin: s.plugin}
 		w.bucket = layout.New(w.store, s.layout)
 		s.reader.Bucket = w.bucket
 		s.reader.Catalog = w

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
 	"gregor/internal/tiered/owner/ownertest"
@@ -18,7 +18,7 @@ import (
 func TestOnlyAForcedClaimReplacesTheClustersOwnWriters(t *testing.T) {
 	for _, force := range []bool{false, true} {
 		kit.Bubble(t, func(t *testing.T) {
-			p := placeOfNewCluster(objstore.NewMemory())
+			p := placeOfNewCluster(storetest.NewMemory())
 			go owner.New(owner.Options{
 				Store:      p.store,
 				Cluster:    func() owner.Cluster { return p.cluster },
@@ -37,7 +37,7 @@ func TestOnlyAForcedClaimReplacesTheClustersOwnWriters(t *testing.T) {
 }
 
 func TestOnlyATakeoverFromACopyNeedsToWriteToTheCatalog(t *testing.T) {
-	p := placeOfNewCluster(objstore.NewMemory())
+	p := placeOfNewCluster(storetest.NewMemory())
 	p.newToken = func(context.Context) (catalog.Token, error) { return catalog.Token{}, kerr.TopicAuthorizationFailed }
 	err := p.writeClaim(t.Context(), owner.Claim{})
 	claim, _ := owner.Read(t.Context(), p.store, p.prefix)

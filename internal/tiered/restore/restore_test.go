@@ -12,6 +12,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
@@ -141,7 +142,7 @@ func placeOfNewCluster(store objstore.Store) place {
 
 func TestATakeoverOutlastsTheLeaseAlsoIfItIsRepeated(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		old := owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}
 		guard := owner.New(owner.Options{Store: store, Cluster: func() owner.Cluster { return old }, Tokens: &ownertest.Tokens{}})
 		if err := guard.Allow(t.Context()); err != nil {
@@ -163,7 +164,7 @@ func TestATakeoverOutlastsTheLeaseAlsoIfItIsRepeated(t *testing.T) {
 
 func TestAnOwnerWhoseNextBackupIsFarAwayMayStillRun(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		store := objstore.NewMemory()
+		store := storetest.NewMemory()
 		old := func() owner.Cluster { return owner.Cluster{MetadataTopic: metadata.UUID{1: 1}} }
 		writer := backup.NewWriter(backup.Options{
 			Bucket:   layout.New(store, layout.Options{}),

@@ -16,7 +16,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
@@ -35,7 +35,7 @@ const (
 // cluster has brokers with real logs and a real bucket in memory. Its catalog is one state that all brokers see at once.
 type cluster struct {
 	t     *testing.T
-	store *objstore.Memory
+	store *storetest.Memory
 
 	mu      sync.Mutex
 	state   catalog.State
@@ -48,7 +48,7 @@ type cluster struct {
 type broker struct {
 	c      *cluster
 	id     int32
-	store  *objstore.Memory
+	store  *storetest.Memory
 	bucket *layout.Bucket
 	board  *health.Board
 	fs     vfs.FS
@@ -71,7 +71,7 @@ type testReplica struct {
 }
 
 func newCluster(t *testing.T) *cluster {
-	return &cluster{t: t, store: objstore.NewMemory(), deleted: map[metadata.UUID]bool{}}
+	return &cluster{t: t, store: storetest.NewMemory(), deleted: map[metadata.UUID]bool{}}
 }
 
 // addBroker starts a broker. The first one leads the catalog.
@@ -79,7 +79,7 @@ func (c *cluster) addBroker(change ...func(*Options)) *broker {
 	return c.addBrokerOn(c.store.Client(), change...)
 }
 
-func (c *cluster) addBrokerOn(store *objstore.Memory, change ...func(*Options)) *broker {
+func (c *cluster) addBrokerOn(store *storetest.Memory, change ...func(*Options)) *broker {
 	b := &broker{c: c, store: store, bucket: layout.New(store, layout.Options{Prefix: "p/"}), board: &health.Board{}, fs: vfstest.NewMem(time.Now)}
 	c.mu.Lock()
 	b.id = int32(len(c.brokers) + 1)

@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
@@ -118,17 +118,17 @@ func TestCopyFailsOnceAtEachStep(t *testing.T) {
 }
 
 func TestUploadIsCleanedUpAfterEachFaultOfTheStore(t *testing.T) {
-	faults := map[string]objstore.Fault{"error": {Err: objstore.ErrDown}, "lost answer": {LoseAnswer: true}, "cut": {Cut: true}}
+	faults := map[string]storetest.Fault{"error": {Err: storetest.ErrDown}, "lost answer": {LoseAnswer: true}, "cut": {Cut: true}}
 	for name, fault := range faults {
 		for object := range int32(3) {
 			inBubble(t, name, func(t *testing.T) {
 				c, leader, _ := newPair(t)
 				var puts atomic.Int32
-				leader.b.store.SetFaults(func(r objstore.Request) objstore.Fault {
-					if r.Op == objstore.OpPut && puts.Add(1) == object+1 {
+				leader.b.store.SetFaults(func(r storetest.Request) storetest.Fault {
+					if r.Op == storetest.OpPut && puts.Add(1) == object+1 {
 						return fault
 					}
-					return objstore.Fault{}
+					return storetest.Fault{}
 				})
 				produce(1, 1, leader)
 				pass(soon)
@@ -383,7 +383,7 @@ func TestClusterThatLosesItsPrefixDuringAnUploadWritesNoObject(t *testing.T) {
 		})
 		produce(1, 2, leader)
 		pass(5 * time.Minute)
-		if keys := c.store.Keys(""); len(keys) > 0 || c.records != 1 || c.store.Count(objstore.OpDelete) > 0 {
+		if keys := c.store.Keys(""); len(keys) > 0 || c.records != 1 || c.store.Count(storetest.OpDelete) > 0 {
 			t.Errorf("the store has %q, and the catalog %d records; want no object, no deletion, and the first record alone", keys, c.records)
 		}
 	})
@@ -393,7 +393,7 @@ func TestBrokerWithAnotherStoreKeepsItsSegmentsAndDoesNotGoOn(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
 		leader := c.addBroker().addReplica(orders)
-		other := objstore.NewMemory()
+		other := storetest.NewMemory()
 		follower := c.addBrokerOn(other).addReplica(orders)
 		leader.lead(1)
 		produce(1, 2, leader, follower)
@@ -431,7 +431,7 @@ func TestTooMuchCustomMetadataStopsTheCopies(t *testing.T) {
 		produce(1, 2, r)
 		pass(5 * time.Minute)
 		c.wantSegments()
-		if puts := c.store.Count(objstore.OpPut); puts != 3 {
+		if puts := c.store.Count(storetest.OpPut); puts != 3 {
 			t.Errorf("%d objects were uploaded, want those of one segment", puts)
 		}
 		b.wantProblems(health.RemoteCopyBehind, health.RemoteCopyFailing)
@@ -458,7 +458,7 @@ func TestRecordsCountAsCopiedOnlyWhileTheCatalogIsLoaded(t *testing.T) {
 func TestCloseDoesNotWaitForAStoreThatHangs(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, leader, _ := newPair(t)
-		leader.b.store.SetFaults(func(objstore.Request) objstore.Fault { return objstore.Fault{Hang: true} })
+		leader.b.store.SetFaults(func(storetest.Request) storetest.Fault { return storetest.Fault{Hang: true} })
 		produce(1, 1, leader)
 		pass(soon)
 		c.wantCatalog("0-9 started")

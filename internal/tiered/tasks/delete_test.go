@@ -8,7 +8,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
@@ -59,7 +59,7 @@ func TestRetentionRaisesTheStartBeforeItDeletes(t *testing.T) {
 		release()
 		pass(soon)
 		c.wantSegments("20-29")
-		if got := c.store.Count(objstore.OpDelete); got > 2 {
+		if got := c.store.Count(storetest.OpDelete); got > 2 {
 			t.Errorf("the deletion took %d requests, want one for the manifests and one for the rest", got)
 		}
 		pass(oldAge)
@@ -452,7 +452,7 @@ func TestManySegmentsAreDeletedInBatches(t *testing.T) {
 		c.deleteTopic(b)
 		pass(soon)
 		c.wantSegments()
-		if got := c.store.Count(objstore.OpDelete); got != 2*4 {
+		if got := c.store.Count(storetest.OpDelete); got != 2*4 {
 			t.Errorf("the deletion took %d requests, want two for each of four batches", got)
 		}
 	})
@@ -464,11 +464,11 @@ func TestDeletionEndsAlthoughNoWholeBatchGetsThrough(t *testing.T) {
 		produce(1, 20, leader, follower)
 		pass(soon)
 		c.store.SetPageSize(1)
-		leader.b.store.SetFaults(func(r objstore.Request) objstore.Fault {
-			if r.Op == objstore.OpDelete && c.store.Count(objstore.OpDelete)%10 == 0 {
-				return objstore.Fault{Err: objstore.ErrThrottled}
+		leader.b.store.SetFaults(func(r storetest.Request) storetest.Fault {
+			if r.Op == storetest.OpDelete && c.store.Count(storetest.OpDelete)%10 == 0 {
+				return storetest.Fault{Err: storetest.ErrThrottled}
 			}
-			return objstore.Fault{}
+			return storetest.Fault{}
 		})
 		leader.configure(switchOff)
 		pass(2 * time.Minute)

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
@@ -37,11 +38,11 @@ func TestLocalSegmentStaysUntilItsLostCopyIsMadeAgain(t *testing.T) {
 		"missing": func(c *cluster, key string) { c.store.Remove(key) },
 		"archived": func(c *cluster, key string) {
 			for _, b := range c.brokers {
-				b.store.SetFaults(func(r objstore.Request) objstore.Fault {
-					if r.Op == objstore.OpGet && r.Key == key {
-						return objstore.Fault{Err: objstore.ErrArchived}
+				b.store.SetFaults(func(r storetest.Request) storetest.Fault {
+					if r.Op == storetest.OpGet && r.Key == key {
+						return storetest.Fault{Err: objstore.ErrArchived}
 					}
-					return objstore.Fault{}
+					return storetest.Fault{}
 				})
 			}
 		},
@@ -133,7 +134,7 @@ func TestNoLocalSegmentGoesWithoutTheStoreTheClaimAndTheCatalog(t *testing.T) {
 			leader.b.setHook(nil)
 			pass(2 * interval)
 			leader.wantLocalStart(30)
-			if puts := c.store.Count(objstore.OpPut); puts != 9 {
+			if puts := c.store.Count(storetest.OpPut); puts != 9 {
 				t.Errorf("%d objects were uploaded, want each of the 9 once", puts)
 			}
 		})
@@ -226,7 +227,7 @@ func TestStoreThatLosesEverythingGetsNoFurtherFinishedCopies(t *testing.T) {
 func TestSlowStoreDelaysLocalRetentionButDoesNotStopIt(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		_, leader, _ := newCopiedPair(t)
-		leader.b.store.SetFaults(func(objstore.Request) objstore.Fault { return objstore.Fault{Delay: 20 * time.Second} })
+		leader.b.store.SetFaults(func(storetest.Request) storetest.Fault { return storetest.Fault{Delay: 20 * time.Second} })
 		leader.trim()
 		pass(4 * time.Minute) // a look takes a minute
 		leader.wantLocalStart(30)

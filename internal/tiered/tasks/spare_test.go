@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
@@ -39,11 +40,11 @@ func TestInterruptedDeletionSparesTheOnlyCopy(t *testing.T) {
 			b.tasks.abandon(notice)
 		},
 		"archived": func(b *broker, spare tiered.Segment) {
-			b.store.SetFaults(func(r objstore.Request) objstore.Fault {
-				if r.Op == objstore.OpGet && r.Key == b.bucket.Keys(spare).Log {
-					return objstore.Fault{Err: objstore.ErrArchived}
+			b.store.SetFaults(func(r storetest.Request) storetest.Fault {
+				if r.Op == storetest.OpGet && r.Key == b.bucket.Keys(spare).Log {
+					return storetest.Fault{Err: objstore.ErrArchived}
 				}
-				return objstore.Fault{}
+				return storetest.Fault{}
 			})
 		},
 	} {
@@ -83,7 +84,7 @@ func TestCopiesThatCannotBeDecryptedStillExpire(t *testing.T) {
 // The deletion of another broker may have come before the end of the upload.
 func TestAbandonedCopyIsNotForgottenAfterAFailedLook(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		c, leader, spare := withInterruptedDeletion(t, func(_ *cluster, leader *testReplica) { leader.b.failAt("before Look", objstore.ErrDown) })
+		c, leader, spare := withInterruptedDeletion(t, func(_ *cluster, leader *testReplica) { leader.b.failAt("before Look", storetest.ErrDown) })
 		leader.b.tasks.abandon(spare)
 		pass(soon)
 		leader.check(c.apply(catalog.UpdateSegment, withState(spare, tiered.DeleteFinished)))

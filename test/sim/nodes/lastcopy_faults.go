@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 )
 
 // The subjects of the faults that are not those of one machine.
@@ -121,7 +121,7 @@ func (w *lastCopyWorld) takeAway(end func(...*machine), machines ...*machine) {
 }
 
 func (w *lastCopyWorld) takeStoreDown() {
-	w.impairStore("is down", everyRequest(objstore.Fault{Err: objstore.ErrDown}))
+	w.impairStore("is down", everyRequest(storetest.Fault{Err: storetest.ErrDown}))
 }
 
 func (w *lastCopyWorld) impairStore(how string, faults faultSource) {

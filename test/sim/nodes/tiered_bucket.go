@@ -8,14 +8,15 @@ import (
 	"time"
 
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	objects "gregor/internal/tiered/layout"
 )
 
 // bucket is the store of a world with tiered storage.
 type bucket struct {
-	objects *objstore.Memory // has no faults, and is for the checks
-	other   *objstore.Memory // what a broker with a wrong address reaches
+	objects *storetest.Memory // has no faults, and is for the checks
+	other   *storetest.Memory // what a broker with a wrong address reaches
 	layout  *objects.Bucket
 
 	mu        sync.Mutex
@@ -36,11 +37,11 @@ type objectRead struct {
 }
 
 // faultSource draws the fault of a request. It is called with the lock of the bucket.
-type faultSource func(*rand.Rand, objstore.Request) objstore.Fault
+type faultSource func(*rand.Rand, storetest.Request) storetest.Fault
 
 // trap waits for the next request of a kind, and tells the operator who has sent it.
 type trap struct {
-	op     objstore.Op
+	op     storetest.Op
 	kind   objects.Kind
 	hold   chan struct{} // if not nil, the request waits until this is closed
 	caught chan *process
@@ -48,8 +49,8 @@ type trap struct {
 
 func newBucket(seed uint64) *bucket {
 	b := &bucket{
-		objects:   objstore.NewMemory(),
-		other:     objstore.NewMemory(),
+		objects:   storetest.NewMemory(),
+		other:     storetest.NewMemory(),
 		random:    rand.New(rand.NewPCG(seed, 3)),
 		writtenAt: map[string]time.Time{},
 		deletedAt: map[string]time.Time{},
@@ -70,7 +71,7 @@ func (b *bucket) clientOf(p *process) objstore.Store {
 		return b.other.Client()
 	}
 	client := b.objects.Client()
-	client.SetFaults(func(r objstore.Request) objstore.Fault {
+	client.SetFaults(func(r storetest.Request) storetest.Fault {
 		if t := b.springTrap(p, r); t != nil && t.hold != nil {
 			select {
 			case <-t.hold:
@@ -78,9 +79,9 @@ func (b *bucket) clientOf(p *process) objstore.Store {
 			}
 		}
 		if p.ended.Load() {
-			return objstore.Fault{Err: objstore.ErrDown}
+			return storetest.Fault{Err: storetest.ErrDown}
 		}
-		if r.Op == objstore.OpPut && strings.Contains(r.Key, "/broker-") {
+		if r.Op == storetest.OpPut && strings.Contains(r.Key, "/broker-") {
 			p.hasSavedBackup.Store(true)
 		}
 		return b.faultOf(p, r)
@@ -88,7 +89,7 @@ func (b *bucket) clientOf(p *process) objstore.Store {
 	return client
 }
 
-func (b *bucket) springTrap(p *process, r objstore.Request) *trap {
+func (b *bucket) springTrap(p *process, r storetest.Request) *trap {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	t := b.trap
@@ -105,10 +106,10 @@ func (b *bucket) springTrap(p *process, r objstore.Request) *trap {
 	return nil
 }
 
-func (b *bucket) faultOf(p *process, r objstore.Request) objstore.Fault {
+func (b *bucket) faultOf(p *process, r storetest.Request) storetest.Fault {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var fault objstore.Fault
+	var fault storetest.Fault
 	if b.faults != nil {
 		fault = b.faults(b.random, r)
 	}
@@ -117,10 +118,10 @@ func (b *bucket) faultOf(p *process, r objstore.Request) objstore.Fault {
 		return fault
 	}
 	arrives := time.Now().Add(fault.Delay + fault.Late)
-	if r.Op == objstore.OpPut {
+	if r.Op == storetest.OpPut {
 		b.writtenAt[r.Key] = arrives
 	}
-	if r.Op == objstore.OpGet && !fault.LoseAnswer {
+	if r.Op == storetest.OpGet && !fault.LoseAnswer {
 		b.reads[r.Key] = append(b.reads[r.Key], objectRead{p, arrives})
 	}
 	for _, key := range r.Keys {
@@ -168,45 +169,45 @@ func (b *bucket) keysOf(t *topic) (keys []string) {
 
 // The ways in which a store fails.
 
-func everyRequest(fault objstore.Fault) faultSource {
-	return func(*rand.Rand, objstore.Request) objstore.Fault { return fault }
+func everyRequest(fault storetest.Fault) faultSource {
+	return func(*rand.Rand, storetest.Request) storetest.Fault { return fault }
 }
 
-func slowAnswers(random *rand.Rand, _ objstore.Request) objstore.Fault {
-	return objstore.Fault{Delay: time.Duration(random.Int64N(int64(3 * time.Second)))}
+func slowAnswers(random *rand.Rand, _ storetest.Request) storetest.Fault {
+	return storetest.Fault{Delay: time.Duration(random.Int64N(int64(3 * time.Second)))}
 }
 
-func throttling(random *rand.Rand, _ objstore.Request) objstore.Fault {
+func throttling(random *rand.Rand, _ storetest.Request) storetest.Fault {
 	if random.IntN(2) == 0 {
-		return objstore.Fault{Err: objstore.ErrThrottled}
+		return storetest.Fault{Err: storetest.ErrThrottled}
 	}
-	return objstore.Fault{}
+	return storetest.Fault{}
 }
 
-func cutBodies(random *rand.Rand, _ objstore.Request) objstore.Fault {
-	return objstore.Fault{Cut: random.IntN(3) == 0}
+func cutBodies(random *rand.Rand, _ storetest.Request) storetest.Fault {
+	return storetest.Fault{Cut: random.IntN(3) == 0}
 }
 
-func wrongBytes(random *rand.Rand, _ objstore.Request) objstore.Fault {
+func wrongBytes(random *rand.Rand, _ storetest.Request) storetest.Fault {
 	// The first bytes of a batch have its offset, its length and its epoch, which its checksum does not cover.
-	return objstore.Fault{Corrupt: random.IntN(2) == 0, CorruptAt: random.IntN([]int{16, 4096}[random.IntN(2)])}
+	return storetest.Fault{Corrupt: random.IntN(2) == 0, CorruptAt: random.IntN([]int{16, 4096}[random.IntN(2)])}
 }
 
-func lostAnswers(random *rand.Rand, _ objstore.Request) objstore.Fault {
+func lostAnswers(random *rand.Rand, _ storetest.Request) storetest.Fault {
 	if random.IntN(3) > 0 {
-		return objstore.Fault{}
+		return storetest.Fault{}
 	}
-	return objstore.Fault{LoseAnswer: true, Late: time.Duration(random.IntN(3)) * 700 * time.Millisecond}
+	return storetest.Fault{LoseAnswer: true, Late: time.Duration(random.IntN(3)) * 700 * time.Millisecond}
 }
 
-func allFaults(random *rand.Rand, r objstore.Request) objstore.Fault {
+func allFaults(random *rand.Rand, r storetest.Request) storetest.Fault {
 	sources := []faultSource{slowAnswers, throttling, cutBodies, wrongBytes, lostAnswers}
 	return sources[random.IntN(len(sources))](random, r)
 }
 
-func rareFaults(random *rand.Rand, r objstore.Request) objstore.Fault {
+func rareFaults(random *rand.Rand, r storetest.Request) storetest.Fault {
 	if random.IntN(3) > 0 {
-		return objstore.Fault{}
+		return storetest.Fault{}
 	}
 	return allFaults(random, r)
 }

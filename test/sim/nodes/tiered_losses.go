@@ -6,7 +6,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 )
 
 // The store counts as a replica: whatever happens to the disks, a record that was copied stays owed.
@@ -59,7 +59,7 @@ func (w *tierWorld) disturbComparison(candidates []*machine, elect func()) {
 		elect()
 		return
 	}
-	w.failStore("is down", everyRequest(objstore.Fault{Err: objstore.ErrDown}))
+	w.failStore("is down", everyRequest(storetest.Fault{Err: storetest.ErrDown}))
 	elect()
 	w.live(4 * sessionTimeout)
 	if w.oneIn(2) {
@@ -110,7 +110,7 @@ func (w *tierWorld) electUncleanly() {
 		w.ledger.giveUp(name, func(r *ackedRecord) bool { return r.offset >= first && !kept[r.value] })
 	}
 	if isImpatient {
-		w.failStore("is down", everyRequest(objstore.Fault{Err: objstore.ErrDown}))
+		w.failStore("is down", everyRequest(storetest.Fault{Err: storetest.ErrDown}))
 		loseLeader()
 		w.start(follower)
 	} else {

@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/storage/objstore/storetest"
 	objects "gregor/internal/tiered/layout"
 )
 
@@ -28,13 +29,13 @@ func (w *tierWorld) failStore(how string, faults faultSource) {
 func (w *tierWorld) storeIsDown() {
 	switch w.random.IntN(3) {
 	case 0:
-		w.failStore("is down", everyRequest(objstore.Fault{Err: objstore.ErrDown}))
+		w.failStore("is down", everyRequest(storetest.Fault{Err: storetest.ErrDown}))
 	case 1:
-		w.failStore("says that the credentials have expired", everyRequest(objstore.Fault{Err: fmt.Errorf("%w: ExpiredToken", objstore.ErrRefused)}))
+		w.failStore("says that the credentials have expired", everyRequest(storetest.Fault{Err: fmt.Errorf("%w: ExpiredToken", objstore.ErrRefused)}))
 		w.blame(w.brokers()...) // such a start is refused
 	default:
 		// A real store ends a request that makes no progress.
-		w.failStore("hangs", everyRequest(objstore.Fault{Delay: 30 * time.Second, Err: objstore.ErrDown}))
+		w.failStore("hangs", everyRequest(storetest.Fault{Delay: 30 * time.Second, Err: storetest.ErrDown}))
 	}
 	for range 3 {
 		w.checkNobodyWaits()
@@ -57,7 +58,7 @@ func (w *tierWorld) storeIsDown() {
 }
 
 func (w *tierWorld) storeIsDownForAnHour() {
-	w.failStore("is down for an hour", everyRequest(objstore.Fault{Err: objstore.ErrDown}))
+	w.failStore("is down for an hour", everyRequest(storetest.Fault{Err: storetest.ErrDown}))
 	for range 12 {
 		w.checkNobodyWaits()
 		w.pause(5 * time.Minute)
@@ -94,7 +95,7 @@ func (w *tierWorld) storeHasFaults() {
 func (w *tierWorld) dieInCopy() {
 	for range 2 {
 		kind := pick(w.world, []objects.Kind{objects.LogObject, objects.IndexesObject, objects.ManifestObject, objects.ManifestObject})
-		w.dieAt(objstore.OpPut, kind, w.fill)
+		w.dieAt(storetest.OpPut, kind, w.fill)
 	}
 }
 
@@ -102,11 +103,11 @@ func (w *tierWorld) dieInCopy() {
 func (w *tierWorld) dieInDeletion() {
 	kind := pick(w.world, []objects.Kind{objects.ManifestObject, objects.LogObject})
 	if w.oneIn(2) {
-		w.dieAt(objstore.OpDelete, kind, w.deleteSomeRecords)
+		w.dieAt(storetest.OpDelete, kind, w.deleteSomeRecords)
 		return
 	}
 	t := pick(w.world, w.ledger.allTopics())
-	w.dieAt(objstore.OpDelete, kind, func() {
+	w.dieAt(storetest.OpDelete, kind, func() {
 		w.deleteTieredTopic(t)
 		// The request in the trap may belong to an earlier deletion. A broker waits up to 2 s for a slow store before it records that
 		// the topic is deleted. If no broker outlives that, the objects stay, as the manual says.
@@ -118,7 +119,7 @@ func (w *tierWorld) dieInDeletion() {
 }
 
 // dieAt provokes a request to the store, and ends or isolates its broker there.
-func (w *tierWorld) dieAt(op objstore.Op, kind objects.Kind, provoke func()) {
+func (w *tierWorld) dieAt(op storetest.Op, kind objects.Kind, provoke func()) {
 	t := &trap{op: op, kind: kind, hold: make(chan struct{}), caught: make(chan *process, 1)}
 	after := w.oneIn(2)
 	delay := w.upTo(12 * time.Millisecond)

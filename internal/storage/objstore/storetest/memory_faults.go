@@ -1,4 +1,4 @@
-package objstore
+package storetest
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ var (
 // Op is a kind of request.
 type Op string
 
-// The kinds of requests, named after the methods of Store.
+// The kinds of requests, named after the methods of objstore.Store.
 const (
 	OpPut          Op = "put"
 	OpGet          Op = "get"
@@ -67,7 +67,7 @@ func (m *Memory) SetFaults(faults func(Request) Fault) {
 	m.faults = faults
 }
 
-// SetDown makes every request fail with an error, such as ErrDown or ErrRefused; nil ends that.
+// SetDown makes every request fail with an error, such as ErrDown or objstore.ErrRefused; nil ends that.
 func (m *Memory) SetDown(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

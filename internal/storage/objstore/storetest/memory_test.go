@@ -1,4 +1,4 @@
-package objstore_test
+package storetest_test
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 )
 
 func TestMemoryIsAStore(t *testing.T) {
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	store.SetPageSize(2)
 	storetest.Run(t, store, 1<<20)
 }
@@ -25,22 +25,22 @@ func put(ctx context.Context, store objstore.Store, key, content string) error {
 
 func TestTheFaultsOfMemoryHaveTheirEffectOnWrites(t *testing.T) {
 	for _, c := range []struct {
-		fault              objstore.Fault
+		fault              storetest.Fault
 		want               error
 		stored, storedLate bool
 		unfinished         int
 	}{
-		{fault: objstore.Fault{Delay: time.Second}, stored: true, storedLate: true},
-		{fault: objstore.Fault{Err: objstore.ErrThrottled}, want: objstore.ErrThrottled},
-		{fault: objstore.Fault{Hang: true}, want: context.DeadlineExceeded},
-		{fault: objstore.Fault{Cut: true}, want: objstore.ErrCut, unfinished: 1},
-		{fault: objstore.Fault{LoseAnswer: true}, want: objstore.ErrAnswerLost, stored: true, storedLate: true},
-		{fault: objstore.Fault{LoseAnswer: true, Late: time.Second}, want: objstore.ErrAnswerLost, storedLate: true},
+		{fault: storetest.Fault{Delay: time.Second}, stored: true, storedLate: true},
+		{fault: storetest.Fault{Err: storetest.ErrThrottled}, want: storetest.ErrThrottled},
+		{fault: storetest.Fault{Hang: true}, want: context.DeadlineExceeded},
+		{fault: storetest.Fault{Cut: true}, want: storetest.ErrCut, unfinished: 1},
+		{fault: storetest.Fault{LoseAnswer: true}, want: storetest.ErrAnswerLost, stored: true, storedLate: true},
+		{fault: storetest.Fault{LoseAnswer: true, Late: time.Second}, want: storetest.ErrAnswerLost, storedLate: true},
 	} {
 		kit.Bubble(t, func(t *testing.T) {
-			store := objstore.NewMemory()
+			store := storetest.NewMemory()
 			client := store.Client()
-			client.SetFaults(func(objstore.Request) objstore.Fault { return c.fault })
+			client.SetFaults(func(storetest.Request) storetest.Fault { return c.fault })
 			err := put(kit.Context(t), client, "k", "v")
 			_, stored := store.Bytes("k")
 			time.Sleep(time.Minute)
@@ -54,18 +54,18 @@ func TestTheFaultsOfMemoryHaveTheirEffectOnWrites(t *testing.T) {
 }
 
 func TestTheFaultsOfMemoryDamageBodiesAndNotObjects(t *testing.T) {
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	store.SetBytes("k", []byte("abcd"))
 	for _, c := range []struct {
-		fault objstore.Fault
+		fault storetest.Fault
 		want  string
 		err   error
 	}{
-		{objstore.Fault{Cut: true}, "ab", objstore.ErrCut},
-		{objstore.Fault{Corrupt: true, CorruptAt: 5}, "a\x9dcd", nil},
-		{objstore.Fault{}, "abcd", nil},
+		{storetest.Fault{Cut: true}, "ab", storetest.ErrCut},
+		{storetest.Fault{Corrupt: true, CorruptAt: 5}, "a\x9dcd", nil},
+		{storetest.Fault{}, "abcd", nil},
 	} {
-		store.SetFaults(func(objstore.Request) objstore.Fault { return c.fault })
+		store.SetFaults(func(storetest.Request) storetest.Fault { return c.fault })
 		got, err := storetest.Read(t.Context(), store, "k", 0, -1)
 		if string(got) != c.want || !errors.Is(err, c.err) {
 			t.Errorf("with %+v: got %q and %v, want %q and %v", c.fault, got, err, c.want, c.err)
@@ -74,17 +74,17 @@ func TestTheFaultsOfMemoryDamageBodiesAndNotObjects(t *testing.T) {
 }
 
 func TestEachPageOfMemoryIsARequestThatMayFail(t *testing.T) {
-	store := objstore.NewMemory()
+	store := storetest.NewMemory()
 	store.SetPageSize(2)
 	for _, key := range []string{"a", "b", "c"} {
 		store.SetBytes(key, nil)
 	}
-	store.SetFaults(func(objstore.Request) objstore.Fault {
-		store.SetDown(objstore.ErrDown)
-		return objstore.Fault{}
+	store.SetFaults(func(storetest.Request) storetest.Fault {
+		store.SetDown(storetest.ErrDown)
+		return storetest.Fault{}
 	})
 	keys, err := storetest.Keys(t.Context(), store, "")
-	if !slices.Equal(keys, []string{"a", "b"}) || !errors.Is(err, objstore.ErrDown) || store.Count(objstore.OpList) != 2 {
+	if !slices.Equal(keys, []string{"a", "b"}) || !errors.Is(err, storetest.ErrDown) || store.Count(storetest.OpList) != 2 {
 		t.Errorf("got %q and %v after %d requests, want the first page and an error after 2", keys, err, store.Count())
 	}
 }

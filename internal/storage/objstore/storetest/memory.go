@@ -1,10 +1,8 @@
-package objstore
+package storetest
 
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"iter"
@@ -12,9 +10,11 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"gregor/internal/storage/objstore"
 )
 
-// Memory is a Store for tests. It has the limits of S3, and makes a request wherever S3 needs one. It only waits on timers and
+// Memory is a objstore.Store for tests. It has the limits of S3, and makes a request wherever S3 needs one. It only waits on timers and
 // contexts, so it works on a simulated clock.
 type Memory struct {
 	bucket *memoryBucket
@@ -29,7 +29,7 @@ type Memory struct {
 type memoryBucket struct {
 	mu       sync.Mutex
 	objects  map[string]memoryObject
-	uploads  []Object // that have failed after they began
+	uploads  []objstore.Object // that have failed after they began
 	pageSize int
 	counts   map[Op]int
 	read     int64
@@ -75,9 +75,9 @@ func (m *Memory) Remove(keys ...string) {
 	}
 }
 
-// Put implements Store.
+// Put implements objstore.Store.
 func (m *Memory) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	if err := CheckKey(key); err != nil {
+	if err := objstore.CheckKey(key); err != nil {
 		return err
 	}
 	fault, err := m.begin(ctx, Request{Op: OpPut, Key: key, Length: size})
@@ -86,7 +86,7 @@ func (m *Memory) Put(ctx context.Context, key string, body io.Reader, size int64
 	}
 	var content bytes.Buffer
 	content.Grow(int(max(size, 0)) + bytes.MinRead)
-	if _, err := content.ReadFrom(Sized(body, size)); err != nil {
+	if _, err := content.ReadFrom(objstore.Sized(body, size)); err != nil {
 		return err
 	}
 	if ctx.Err() != nil {
@@ -102,16 +102,16 @@ func (m *Memory) Put(ctx context.Context, key string, body io.Reader, size int64
 	})
 }
 
-// Get implements Store.
+// Get implements objstore.Store.
 func (m *Memory) Get(ctx context.Context, key string, offset, length int64) (io.ReadCloser, error) {
-	if err := CheckRange(offset, length); err != nil {
+	if err := objstore.CheckRange(offset, length); err != nil {
 		return nil, err
 	}
 	return m.open(ctx, Request{Op: OpGet, Key: key, Offset: offset, Length: length})
 }
 
 func (m *Memory) open(ctx context.Context, request Request) (*memoryBody, error) {
-	if err := CheckKey(request.Key); err != nil {
+	if err := objstore.CheckKey(request.Key); err != nil {
 		return nil, err
 	}
 	fault, err := m.begin(ctx, request)
@@ -123,7 +123,7 @@ func (m *Memory) open(ctx context.Context, request Request) (*memoryBody, error)
 	}
 	object, ok := m.bucket.get(request.Key)
 	if !ok {
-		return nil, fmt.Errorf("%s in %s: %w", request.Key, m, ErrNotFound)
+		return nil, fmt.Errorf("%s in %s: %w", request.Key, m, objstore.ErrNotFound)
 	}
 	content := object.content[min(request.Offset, int64(len(object.content))):]
 	if request.Length >= 0 && request.Length < int64(len(content)) {
@@ -158,9 +158,9 @@ func (b *memoryBody) Read(p []byte) (int, error) {
 
 func (b *memoryBody) Close() error { return nil }
 
-// ListAfter implements Store. Each page is a request, and shows the objects as they are at that time.
-func (m *Memory) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[Object, error] {
-	return func(yield func(Object, error) bool) {
+// ListAfter implements objstore.Store. Each page is a request, and shows the objects as they are at that time.
+func (m *Memory) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[objstore.Object, error] {
+	return func(yield func(objstore.Object, error) bool) {
 		last := after
 		for {
 			fault, err := m.begin(ctx, Request{Op: OpList, Key: prefix})
@@ -168,7 +168,7 @@ func (m *Memory) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[
 				err = ErrAnswerLost
 			}
 			if err != nil {
-				yield(Object{}, err)
+				yield(objstore.Object{}, err)
 				return
 			}
 			rest := m.bucket.after(prefix, last)
@@ -186,10 +186,10 @@ func (m *Memory) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[
 	}
 }
 
-// Delete implements Store.
+// Delete implements objstore.Store.
 func (m *Memory) Delete(ctx context.Context, keys ...string) error {
 	for _, key := range keys {
-		if err := CheckKey(key); err != nil {
+		if err := objstore.CheckKey(key); err != nil {
 			return err
 		}
 	}
@@ -213,22 +213,22 @@ func (m *Memory) Delete(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// Load implements Store.
+// Load implements objstore.Store.
 func (m *Memory) Load(ctx context.Context, key string) ([]byte, string, error) {
 	body, err := m.open(ctx, Request{Op: OpLoad, Key: key, Length: -1})
 	if err != nil {
 		return nil, "", err
 	}
-	content, err := ReadSmall(body)
+	content, err := objstore.ReadSmall(body)
 	if err != nil {
 		return nil, "", err
 	}
-	return content, versionOf(content), nil
+	return content, objstore.VersionOf(content), nil
 }
 
-// Swap implements Store.
+// Swap implements objstore.Store.
 func (m *Memory) Swap(ctx context.Context, key string, content []byte, version string) error {
-	if err := CheckKey(key); err != nil {
+	if err := objstore.CheckKey(key); err != nil {
 		return err
 	}
 	fault, err := m.begin(ctx, Request{Op: OpSwap, Key: key, Length: int64(len(content))})
@@ -242,7 +242,7 @@ func (m *Memory) Swap(ctx context.Context, key string, content []byte, version s
 	return fault.apply(func() error { return m.bucket.swap(key, content, version) })
 }
 
-// AbortUploads implements Store.
+// AbortUploads implements objstore.Store.
 func (m *Memory) AbortUploads(ctx context.Context, prefix string, before time.Time) (int, error) {
 	if _, err := m.begin(ctx, Request{Op: OpAbortUploads, Key: prefix}); err != nil {
 		return 0, err
@@ -251,7 +251,7 @@ func (m *Memory) AbortUploads(ctx context.Context, prefix string, before time.Ti
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	all := len(b.uploads)
-	b.uploads = slices.DeleteFunc(b.uploads, func(upload Object) bool {
+	b.uploads = slices.DeleteFunc(b.uploads, func(upload objstore.Object) bool {
 		return strings.HasPrefix(upload.Key, prefix) && upload.Modified.Before(before)
 	})
 	return all - len(b.uploads), nil
@@ -261,12 +261,6 @@ func (m *Memory) String() string { return "the store in memory" }
 
 // Close does nothing, so that a node that starts again finds its objects.
 func (m *Memory) Close() error { return nil }
-
-// versionOf returns the version of an object. Like an ETag of S3, it depends only on the content.
-func versionOf(content []byte) string {
-	sum := sha256.Sum256(content)
-	return hex.EncodeToString(sum[:16])
-}
 
 func (b *memoryBucket) get(key string) (memoryObject, bool) {
 	b.mu.Lock()
@@ -286,10 +280,10 @@ func (b *memoryBucket) swap(key string, content []byte, version string) error {
 	defer b.mu.Unlock()
 	current := ""
 	if object, ok := b.objects[key]; ok {
-		current = versionOf(object.content)
+		current = objstore.VersionOf(object.content)
 	}
 	if current != version {
-		return fmt.Errorf("%s: %w", key, ErrChanged)
+		return fmt.Errorf("%s: %w", key, objstore.ErrChanged)
 	}
 	b.objects[key] = memoryObject{content: content, modified: time.Now()}
 	return nil
@@ -298,7 +292,7 @@ func (b *memoryBucket) swap(key string, content []byte, version string) error {
 func (b *memoryBucket) leaveUpload(key string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.uploads = append(b.uploads, Object{Key: key, Modified: time.Now()})
+	b.uploads = append(b.uploads, objstore.Object{Key: key, Modified: time.Now()})
 }
 
 func (b *memoryBucket) keysPerRequest() int {
@@ -308,15 +302,15 @@ func (b *memoryBucket) keysPerRequest() int {
 }
 
 // after returns the objects whose keys begin with prefix and come after last, in order.
-func (b *memoryBucket) after(prefix, last string) []Object {
+func (b *memoryBucket) after(prefix, last string) []objstore.Object {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var objects []Object
+	var objects []objstore.Object
 	for key, object := range b.objects {
 		if key > last && strings.HasPrefix(key, prefix) {
-			objects = append(objects, Object{Key: key, Size: int64(len(object.content)), Modified: object.modified})
+			objects = append(objects, objstore.Object{Key: key, Size: int64(len(object.content)), Modified: object.modified})
 		}
 	}
-	slices.SortFunc(objects, func(a, b Object) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(objects, func(a, b objstore.Object) int { return strings.Compare(a.Key, b.Key) })
 	return objects
 }
