@@ -1,11 +1,11 @@
-# The commands of this project. `make test` needs nothing but Go; `make interop` also needs Java, Maven, kcat and MIT Kerberos.
+# The commands of this project. `make help` lists them, and docs/testing.md says what each needs.
 
 GO          ?= go
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
+ERRCHECK    ?= github.com/kisielk/errcheck@v1.30.0
 GOVULNCHECK ?= golang.org/x/vuln/cmd/govulncheck@v1.10.0
 SOAK        ?= 20m
 FUZZTIME    ?= 5s
-BENCHTIME   ?= 0.2s
 CRASHES     ?= 10
 
 # Tests and checks use the flags of the binary, so that each package is compiled once.
@@ -22,20 +22,25 @@ export AWS_EC2_METADATA_DISABLED := true
 # Property tests make the same choices in every run, unless the soak gives them a new seed. test/kit does the same for the others.
 export RAPID_SEED ?= 1
 
-# Every package is tested with the race detector, except these:
-#   test/sim     is one goroutine, and would be seven times slower. test/sim/nodes runs on one processor, and too many nodes.
-#   test/e2e/memory  measures another process under full load, which the detector would not let it make.
-#   test/failures/faults, interop, upgrade, packages and console only drive other processes, and do that in targets of their own.
-#   test/features/security, operators, balance, tiered, groups, datapath, admin, monitoring and crash only drive other processes too. The detector
-#                would see no code of a server.
-#   internal/auth/keystore, balance/plan, zookeeper/tree, the registry's formats and state machine, and test/docs have no goroutine,
-#                and would take up to ten times as long.
-#   internal/registry/rest would take ten times as long too. test/features/registry runs it in whole brokers, with the detector.
-#   bench/growth counts allocations, which the detector changes.
-NORACE := (bench/growth|test/(sim|sim/nodes|e2e/memory|failures/.*|interop|release/.*|features/(console|security|balance|tiered|trash|monitoring)|protocol/(groups|datapath|admin)|docs|docs/page|source/style)|internal/(auth/keystore|admin/balance/plan|zookeeper/tree|registry/(avro|protobuf|jsonschema|jsontree|formats|subjects|rest)))$$
-# These also run without it. With it they play only some of their crashes and worlds, and cannot count allocations.
-BOTH := internal/(storage/log|controller/journal/raft|protocol/record)$$
+# These packages test whole processes, and take minutes. `make e2e` runs them, and `make test` runs all other packages.
+E2E := gregor/test/(e2e|features|failures|docs|interop|release)(/.*)?
 
+# These packages mostly wait for real timeouts, so `make test` starts them first.
+WAITING := ./internal/controller/journal/... ./internal/node ./test/sim/nodes
+
+# `make race` tests every package except the following ones.
+# These only drive other processes, so the detector would see no code of a server. It would also keep e2e/memory from making its load.
+NORACE := test/(e2e/memory|failures/.*|interop|release/.*|protocol/(groups|datapath|admin))
+NORACE += test/features/(console|security|balance|tiered|trash|monitoring)
+# These have one goroutine, and would take up to ten times as long. test/sim/nodes runs too many nodes, on one processor.
+NORACE += test/(sim|sim/nodes|docs|docs/page|source/style) internal/(auth/keystore|admin/balance/plan|zookeeper/tree)
+NORACE += internal/registry/(avro|protobuf|jsonschema|jsontree|formats|subjects)
+# This would take ten times as long too. test/features/registry runs its code in whole brokers, with the detector.
+NORACE += internal/registry/rest
+# This counts allocations, which the detector changes.
+NORACE += bench/growth
+
+# Four packages run at once also on two cores, because tests often wait.
 GOTEST = -vet=off -p 4 -count=1 -timeout 10m $(TESTFLAGS)
 
 # GNU make 3.81, which macOS has, refuses this option.
@@ -43,17 +48,29 @@ OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 
 SCRIPTS = $(shell grep -rlE --exclude-dir=.git --exclude-dir=build --exclude-dir=data '^\#!.*(bash|sh)$$' bin cmd internal packaging test .ci 2>/dev/null)
 
-.PHONY: all build install uninstall dist release pgo manifests packages platforms upgrade s3 test soak vuln crash sim sim-replicas sim-nodes sim-groups sim-tiered sim-last-copy sim-mutants mutants faults faults-quorum faults-zookeeper faults-secure faults-groups lint fmt vet staticcheck imports shell fuzz bench bench-short bench-small bench-document bench-page bench-parts bench-zookeeper bench-tiered bench-registry bench-growth bench-controller bench-peers bench-plots interop interop-clients interop-answers web clean
+# The text after ## is the line of a target in `make help`, and ##@ starts a group there. No such target is a file.
+DESCRIBED := ^[a-z0-9-]+:.* \#\#
+.PHONY: all $(shell grep -hE '$(DESCRIBED)' Makefile bench/bench.mk | cut -d: -f1)
 
 all: build
 
-build: build/gregor
+##@ Build
+
+help: ## lists the targets
+	@awk -F ':.* ## ' '/^##@/ { print "\n" substr($$0, 5) } /$(DESCRIBED)/ { printf "  %-30s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+build: build/gregor ## builds build/gregor
 
 build/gregor: FORCE
 	@mkdir -p build
 	GO='$(GO)' cmd/gregor/build.sh -o build/gregor
 
 FORCE:
+
+clean: ## removes build/
+	rm -rf build
+
+##@ Install and release
 
 # PREFIX/lib/gregor gets the program, the samples and the manual, and PREFIX/bin links to the program. DESTDIR is for packagers.
 # bin/gregor builds only if it must, so that `sudo make install` after `make` needs no Go.
@@ -62,7 +79,7 @@ SHIPPED = config docs LICENSE README.md CHANGELOG.md SECURITY.md
 prefix  = $(DESTDIR)$(patsubst ~/%,$(HOME)/%,$(PREFIX))
 home    = $(prefix)/lib/gregor
 
-install:
+install: ## installs the program below PREFIX
 	bin/gregor version
 	install -d "$(home)/bin"
 	install -m 755 build/gregor "$(home)/bin/gregor.new"
@@ -74,7 +91,7 @@ install:
 	ln -sf "$$(readlink "$(prefix)/bin/kafka-topics.sh")" "$(prefix)/bin/gregor"
 
 # Data and logs in PREFIX/lib/gregor stay.
-uninstall:
+uninstall: ## removes the program from PREFIX, and keeps the data
 	"$(home)/bin/gregor" links --remove --dir "$(prefix)/bin"
 	rm -f "$(prefix)/bin/gregor"
 	cd "$(home)" && rm -rf bin $(SHIPPED)
@@ -87,30 +104,23 @@ ARCHS    ?= amd64 arm64
 DESKTOPS ?= darwin/amd64 darwin/arm64 windows/amd64
 PGO      ?= packaging/default.pgo
 
-dist:
+dist: ## builds all packages into build/dist
 	rm -rf build/dist
 	$(GO) -C packaging build -ldflags=-s -o ../build/packager ./release
 	GO='$(GO)' build/packager -out build/dist -archs '$(ARCHS)' -desktops '$(DESKTOPS)' -pgo '$(PGO)'
 
-release:
+release: ## builds the packages of the tag TAG
 	+@packaging/from-tag '$(TAG)'
 
-# Records the profile again. An old one still gives a correct program, but gains less. The name of the binary replaces its absolute path.
-pgo: build build/bench
-	rm -rf build/profiles
-	build/bench -gregor build/gregor -servers gregor -cases 'large|small|fetch|cluster-small|tail-100|prod-compression|prod-transactions' \
-		-rounds 1 -discard 0 -seconds 3 -quiet -profiles build/profiles
-	$(GO) tool pprof -proto -symbolize none -output packaging/default.pgo build/gregor build/profiles/*/*.pprof
-
 # The plain manifests are the chart with its defaults.
-manifests:
+manifests: ## writes the Kubernetes manifests from the chart
 	helm template gregor packaging/helm/gregor >packaging/kubernetes/gregor.yaml
 
 # Installs, runs, upgrades and removes each package of this architecture. Needs Linux, root, mmdebstrap, iproute2, skopeo, helm, keytool and Python.
 packages: ARCHS = $(shell $(GO) env GOARCH)
 packages: DESKTOPS =
 packages: export PGO = off
-packages: dist
+packages: dist ## installs, runs, upgrades and removes each package
 	$(GO) -C packaging test ./shell
 	GREGOR_PACKAGES=1 $(GO) test ./test/release/packages -vet=off -count=1 -parallel 6 -v -timeout 15m $(TESTFLAGS)
 
@@ -118,41 +128,66 @@ packages: dist
 # amd64, root, mmdebstrap, iproute2, unzip and qemu-user-static. The first run installs Wine below ~/.cache/gregor.
 platforms: ARCHS = arm64
 platforms: PGO = off
-platforms: dist
+platforms: dist ## tests the archives for arm64, Windows and macOS
 	GREGOR_PLATFORMS=1 $(GO) test ./test/release/packages -vet=off -count=1 -run TestPlatform -v -timeout 40m $(TESTFLAGS)
 
-# Tests that start a broker as a process start the one that was just built.
-test soak upgrade s3 crash faults-quorum faults-zookeeper faults-secure faults-groups interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
+##@ Test
 
-# Everything that needs nothing but Go: unit, scenario, simulation, end to end, and a short crash test. The race detector
-# is used if it can be: it needs cgo, a C compiler and a platform that has it, which is what building runtime/cgo asks for.
-# Four packages run at once also on two cores, because tests often wait.
-test: build
-	$(GO) test $(GOTEST) $$($(GO) list ./... | grep -E -e '$(NORACE)' -e '$(BOTH)')
-	@race=-race; export CGO_ENABLED=1; why=$$($(GO) build -race runtime/cgo 2>&1) || { race= CGO_ENABLED=0; echo "The race detector needs cgo and a C compiler, so these tests run without it: $$why"; }; \
-	echo "$(GO) test $$race $(GOTEST) (all other packages)"; \
-	GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test $$race $(GOTEST) $$($(GO) list ./... | grep -vE '$(NORACE)')
+# Tests that start a broker as a process start the one that was just built.
+test race e2e soak upgrade s3 crash interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
+
+test: build ## runs the unit, scenario, protocol and simulation tests; needs only Go
+	@$(GO) run ./test/kit/progress $(GO) test -json $(GOTEST) $(WAITING) $$($(GO) list ./... | grep -vxE '$(E2E)')
+
+e2e: build ## runs the slow tests of whole processes, and the commands of the manual
+	@$(GO) run ./test/kit/progress $(GO) test -json $(GOTEST) $$($(GO) list ./... | grep -xE '$(E2E)')
+
+race: build ## runs the tests with the race detector; needs a C compiler
+	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race $(GOTEST) \
+		$$($(GO) list ./... | grep -vxE $(foreach packages,$(NORACE),-e 'gregor/$(packages)'))
+
+unit: ## runs only the tests in internal/
+	$(GO) test $(GOTEST) ./internal/...
 
 # The checks that are random, long or timed, for the time SOAK. ONLY is a regular expression for the names of the jobs.
-soak: build
+soak: build ## runs the random, long and timed checks for the time SOAK
 	$(GO) build -o build/soaker ./test/soak
 	build/soaker -for '$(SOAK)' -only '$(value ONLY)'
 
-# Known vulnerabilities in the code that the programs reach. It needs the internet, so it is not part of the gate.
-vuln:
-	$(GO) run $(GOVULNCHECK) ./...
-	$(GO) -C packaging run $(GOVULNCHECK) ./...
-
 # Upgrades from the released versions, which are built from git, and rollbacks and restores.
-upgrade: build
+upgrade: build ## upgrades from each release, rolls back and restores
 	GREGOR_UPGRADE=1 $(GO) test ./test/release/upgrade -vet=off -count=1 -parallel 8 -timeout 15m $(TESTFLAGS)
 
-# The store and tiered storage against a real server for S3, SeaweedFS.
-s3: build
+s3: build ## tests tiered storage against SeaweedFS
 	GREGOR_S3=1 $(GO) test ./internal/storage/objstore/s3 ./test/features/tiered -vet=off -count=1 -run OnS3 -timeout 15m $(TESTFLAGS)
 
-# kill -9 during production, CRASHES times over.
-crash: build
+# Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
+# ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.
+interop: build ## runs both comparisons with Apache Kafka:
+	$(GO) run ./test/kit/reference/kafka tool topics --version # downloads the jars once for both
+	@$(MAKE) --no-print-directory -j2 $(OUTPUT_SYNC) interop-clients interop-answers
+
+interop-clients: build ## its tools, clients and nodes together with gregor
+	GREGOR_INTEROP=1 $(GO) test ./test/interop -vet=off -count=1 -parallel 4 -v -timeout 30m $(TESTFLAGS)
+
+# Tests that compare Apache Kafka only with its own recorded answers run with GREGOR_SOAK=1, and so do most of those on Apache's
+# ZooKeeper.
+interop-answers: build ## its answers to requests
+	GREGOR_INTEROP=1 $(GO) test ./test/protocol/groups -vet=off -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_INTEROP=1 $(GO) test ./test/protocol/datapath -vet=off -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
+	$(if $(GREGOR_SOAK),GREGOR_INTEROP=1 $(GO) test ./test/protocol/admin -vet=off -run Recordings -count=1 -timeout 10m $(TESTFLAGS))
+	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -vet=off -run 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))' -count=1 -timeout 10m $(TESTFLAGS)
+
+web: build ## tests the console in Chromium, and the metrics in Prometheus
+	GREGOR_BROWSER=1 $(GO) test ./test/features/console -vet=off -count=1 -timeout 10m $(TESTFLAGS)
+	GREGOR_PROMETHEUS=1 $(GO) test ./test/features/monitoring -run Prometheus -vet=off -count=1 -timeout 10m $(TESTFLAGS)
+
+fuzz: ## fuzzes each target for the time FUZZTIME
+	@test/fuzz $(FUZZTIME)
+
+##@ Faults and simulations
+
+crash: build ## kills a broker during production, CRASHES times
 	$(GO) test ./test/failures/crash -vet=off -run TestKill -count=1 -v -timeout 10m -crashes $(CRASHES)
 
 # Faults of clusters of processes under load: kill, pause, cut off, slow, restart. Each cluster goes through a short, fixed list of
@@ -161,10 +196,16 @@ crash: build
 # one; GROUPROUNDS of the one under consumer, share and streams groups. Needs Linux and root.
 # The clusters go side by side, each on a network of its own: most of a round is waiting.
 FAULTS = faults-quorum faults-zookeeper faults-transactions faults-zookeeper-transactions faults-secure faults-groups
-.PHONY: $(FAULTS)
 
-faults:
+faults: ## kills, pauses and cuts off nodes under load, in these six clusters:
 	@$(MAKE) --no-print-directory -j6 $(OUTPUT_SYNC) $(FAULTS)
+
+faults-quorum: ## with controllers
+faults-zookeeper: ## on ZooKeeper
+faults-transactions: ## with transactions
+faults-zookeeper-transactions: ## with transactions, on ZooKeeper
+faults-secure: ## with TLS, logins and ACLs
+faults-groups: ## with consumer, share and streams groups
 
 faults-quorum: play = -skip 'OnZooKeeper|UnderTransactions|WhenSecured|UnderGroups' $(if $(ROUNDS),-rounds $(ROUNDS))
 faults-zookeeper: play = -run 'OnZooKeeper$$' $(if $(ZKROUNDS),-zookeeper-rounds $(ZKROUNDS))
@@ -184,170 +225,71 @@ SEED      ?= $(or $(GREGOR_SEED),0)
 MUTANTS   ?= 300
 PROCESSES ?= $(shell getconf _NPROCESSORS_ONLN)
 
-sim: sim-replicas sim-nodes sim-groups sim-tiered sim-last-copy
+sim: sim-replicas sim-nodes sim-groups sim-tiered sim-last-copy ## runs these five simulations, with SEEDS seeds from SEED on:
 
-sim-nodes:
+sim-nodes: ## whole nodes, outages and an operator's mistakes
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestSeeds$$|TestSame' -timeout 120m -nodes.exact \
 		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
 
 # A world with groups takes ten times as long.
 sim-groups: SEEDS = 200
-sim-groups:
+sim-groups: ## groups of all types
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestGroups$$' -timeout 120m -nodes.exact \
 		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
 
 sim-tiered: SEEDS = 200
-sim-tiered:
+sim-tiered: ## tiered storage
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestTiered$$' -timeout 120m -nodes.exact \
 		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
 
 sim-last-copy: SEEDS = 100
-sim-last-copy:
+sim-last-copy: ## everything that can remove a record
 	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestLastCopy$$' -timeout 120m -nodes.exact \
 		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
 
-sim-replicas:
+sim-replicas: ## controllers and replicas
 	$(GO) test ./test/sim -count=1 -run 'TestSeeds|TestSame' -timeout 60m -sim.seeds=$(SEEDS) -sim.seed=$(SEED)
 
-sim-mutants:
+sim-mutants: ## checks that the simulations find known mistakes
 	$(GO) test ./test/sim -count=1 -run TestMutants -timeout 60m -v -sim.mutants=$(MUTANTS)
 	$(GO) test ./test/sim/nodes -count=1 -run TestMutants -timeout 60m -v -nodes.mutants=$(MUTANTS)
 
 # Breaks the places that matter most for durability and permissions, one at a time, and looks whether a test notices.
-mutants:
+mutants: ## checks that the tests find known mistakes
 	$(GO) test ./test/source/mutants -count=1 -run TestMutants -timeout 60m -v -mutants $(TESTFLAGS)
 
-lint: fmt vet staticcheck imports shell
+##@ Check the source
 
-fmt:
+lint: fmt vet staticcheck errcheck imports shell ## runs all checks of this group except vuln
+
+fmt: ## checks the formatting
 	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "gofmt -w these files:"; echo "$$out"; exit 1; fi
 
 # For other systems vet needs only the types, so nothing is optimized.
-vet:
+vet: ## runs go vet for Linux, macOS and Windows
 	$(GO) vet ./...
 	GOOS=darwin $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
 	GOOS=windows $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
 	$(GO) -C packaging vet ./...
 
 # packaging is a module of its own.
-staticcheck:
+staticcheck: ## runs staticcheck
 	$(GO) run $(STATICCHECK) ./...
 	$(GO) -C packaging run $(STATICCHECK) ./...
 
-imports:
+# In these folders an ignored error can lose data. Code that ignores an error on purpose assigns it to _.
+errcheck: ## looks for ignored errors in the code that stores data
+	$(GO) run $(ERRCHECK) -ignoretests ./internal/storage/... ./internal/controller/... ./internal/zookeeper/... ./internal/base/vfs
+
+imports: ## checks the order of imports, and the style
 	$(GO) test -count=1 ./test/source/imports ./test/source/style
 
-shell:
+shell: ## runs shellcheck
 	@if command -v shellcheck >/dev/null; then echo shellcheck $(SCRIPTS); shellcheck $(SCRIPTS); else echo "shellcheck is not installed: scripts are not checked"; fi
 
-# Every fuzz target for FUZZTIME each, one after the other.
-fuzz:
-	@test/fuzz $(FUZZTIME)
+# Known vulnerabilities in the code that the programs reach. It needs the internet, so it is not part of the gate.
+vuln: ## looks for known vulnerabilities; needs the internet
+	$(GO) run $(GOVULNCHECK) ./...
+	$(GO) -C packaging run $(GOVULNCHECK) ./...
 
-# gregor beside Apache Kafka and the physical limit, case by case in turn, 3 rounds of SECONDS each: CASES and SERVERS are
-# regular expressions, BENCHFLAGS more flags of the command (build/bench -h). Needs Java and Maven.
-CASES   ?= .
-SERVERS ?= .
-SECONDS ?= 3
-bench: build build/bench
-	build/bench -gregor build/gregor -guarded -cases '$(CASES)' -servers '$(SERVERS)' -seconds $(SECONDS) $(BENCHFLAGS)
-
-# Part of the soak: gregor beside the limit, in turn, about two minutes. A case whose processor time is more than a quarter worse
-# against the limit's than bench/expect.json says, twice, is an error. When gregor has become faster, write down what it is now.
-bench-short: build build/bench
-	build/bench -gregor build/gregor -servers 'gregor|limit' -cases 'large|small|fetch' -rounds 8 -seconds 0.5 -warmup 0.2 -touch 1000 \
-		-quiet -expect bench/expect.json
-
-# Part of the soak: the cases prod-* on gregor at a small size. They check their answers; their figures mean nothing.
-bench-small: build build/bench
-	build/bench -gregor build/gregor -servers gregor -cases 'prod-.*' -small -rounds 2 -discard 0 -seconds 0.3 -touch 0 -quiet $(BENCHFLAGS)
-
-# Everything, with peers, into docs/performance.md and its pictures: hours. With CASES, those alone.
-bench-document: build build/bench build/nats-server
-	build/bench -gregor build/gregor -guarded -nats build/nats-server -rabbitmq '$(wildcard $(RABBITMQ))' -cases '$(CASES)' -servers '$(SERVERS)' \
-		-seconds $(SECONDS) -json docs/performance/figures.json -merge $(BENCHFLAGS)
-	@$(MAKE) --no-print-directory bench-page
-
-# The same page and pictures from the figures that are there, without measuring.
-bench-page: build/bench
-	build/bench -cases '' -json docs/performance/figures.json -document docs/performance.md
-	build/bench plot docs/performance/figures.json docs/performance latency.svg
-
-build/bench: FORCE
-	@mkdir -p build
-	$(GO) build -o build/bench ./bench/cmd
-
-# The same with NATS JetStream and RabbitMQ beside them, for the cases that they have, after a test that what is written to
-# them is read again. NATS is built; RabbitMQ is installed by a distribution (apt-get install rabbitmq-server), and not
-# measured without. make bench-plots draws what was measured, into build/plots.
-RABBITMQ  ?= /usr/lib/rabbitmq/bin/rabbitmq-server
-PEERCASES ?= large|small|flush|noflush|fetch|mixed|latency|tail-1|tail-10|tail-100|active|cluster-large|cluster-small|start
-FIGURES   ?= build/peers.json
-bench-peers: rabbitmq = $(wildcard $(RABBITMQ))
-bench-peers: build build/bench build/nats-server
-	@$(if $(rabbitmq),,echo "There is no $(RABBITMQ): RabbitMQ is not measured.")
-	GREGOR_NATS=$(abspath build/nats-server) GREGOR_RABBITMQ=$(rabbitmq) $(GO) test -count=1 ./bench/peers/...
-	build/bench -gregor build/gregor -nats build/nats-server -rabbitmq '$(rabbitmq)' -cases '$(if $(filter .,$(CASES)),$(PEERCASES),$(CASES))' \
-		-servers '$(SERVERS)' -seconds $(SECONDS) -json $(FIGURES) $(BENCHFLAGS)
-
-# The nested module keeps NATS out of go.mod; it has no package of its own.
-build/nats-server: bench/peers/natsserver/go.mod bench/peers/natsserver/go.sum
-	@mkdir -p build
-	cd bench/peers/natsserver && $(GO) build -o ../../../build/nats-server github.com/nats-io/nats-server/v2
-
-bench-plots: build/bench
-	build/bench plot $(FIGURES) build/plots
-
-# Benchmarks of the parts.
-bench-parts:
-	$(GO) test -run '^$$' -bench . -benchtime $(BENCHTIME) -benchmem ./...
-
-# Our ZooKeeper server beside Apache's: requests a second, processor time, watches, memory, starts.
-bench-zookeeper: export GREGOR_BINARY = build/gregor
-bench-zookeeper: build
-	GREGOR_COMPARE=1 $(GO) test ./bench/zookeeper -count=1 -v -timeout 30m -rounds 3 -seconds $(SECONDS)
-
-# Tiered storage on SeaweedFS and on a directory, beside Apache Kafka with Aiven's plugin. CASES=read measures one case, and
-# BENCHFLAGS=-apache=false leaves Apache Kafka out.
-bench-tiered: export GREGOR_BINARY = build/gregor
-bench-tiered: build
-	GREGOR_COMPARE=1 GREGOR_S3=1 $(GO) test ./bench/tiered -count=1 -v -timeout 90m -run 'TestCompare/$(CASES)' -seconds $(SECONDS) $(BENCHFLAGS)
-
-# The schema registry with 100,000 schemas; BENCHFLAGS=-schemas=N chooses another number.
-bench-registry: export GREGOR_BINARY = build/gregor
-bench-registry: build
-	GREGOR_COMPARE=1 $(GO) test ./bench/registry -vet=off -count=1 -v -timeout 30m $(BENCHFLAGS)
-
-# Three controllers with 1,000 simulated brokers and a million partitions; BENCHFLAGS='-topics=N -partitions=N' chooses another shape.
-bench-controller: export GREGOR_BINARY = build/gregor
-bench-controller: build
-	GREGOR_COMPARE=1 $(GO) test ./bench/controller -vet=off -count=1 -v -timeout 30m $(BENCHFLAGS)
-
-# A small request of every API while a broker holds 1,000 and 10,000 of one thing. CASES chooses the things.
-bench-growth:
-	GREGOR_COMPARE=1 $(GO) test ./bench/growth -vet=off -count=1 -v -timeout 30m -run 'TestGrowth/($(CASES))' $(BENCHFLAGS)
-
-# Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
-# ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.
-interop: build
-	$(GO) run ./test/kit/reference/kafka tool topics --version # downloads the jars once for both
-	@$(MAKE) --no-print-directory -j2 $(OUTPUT_SYNC) interop-clients interop-answers
-
-interop-clients: build
-	GREGOR_INTEROP=1 $(GO) test ./test/interop -vet=off -count=1 -parallel 4 -v -timeout 30m $(TESTFLAGS)
-
-# Tests that compare Apache Kafka only with its own recorded answers run with GREGOR_SOAK=1, and so do most of those on Apache's
-# ZooKeeper.
-interop-answers: build
-	GREGOR_INTEROP=1 $(GO) test ./test/protocol/groups -vet=off -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
-	GREGOR_INTEROP=1 $(GO) test ./test/protocol/datapath -vet=off -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
-	$(if $(GREGOR_SOAK),GREGOR_INTEROP=1 $(GO) test ./test/protocol/admin -vet=off -run Recordings -count=1 -timeout 10m $(TESTFLAGS))
-	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -vet=off -run 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))' -count=1 -timeout 10m $(TESTFLAGS)
-
-# The console in Chromium, and the metrics in Prometheus.
-web: build
-	GREGOR_BROWSER=1 $(GO) test ./test/features/console -vet=off -count=1 -timeout 10m $(TESTFLAGS)
-	GREGOR_PROMETHEUS=1 $(GO) test ./test/features/monitoring -run Prometheus -vet=off -count=1 -timeout 10m $(TESTFLAGS)
-
-clean:
-	rm -rf build
+include bench/bench.mk

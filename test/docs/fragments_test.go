@@ -22,7 +22,7 @@ var (
 
 // TestFragments: the tools, subcommands, options and targets of make exist also in those commands that no test runs.
 func TestFragments(t *testing.T) {
-	makefile, checked := page.Read(t, "Makefile"), 0
+	makefile, checked := page.Read(t, "Makefile")+page.Read(t, "bench/bench.mk"), 0
 	for name, commands := range manual(t) {
 		run := page.ToRun(t, name)
 		for _, c := range commands {

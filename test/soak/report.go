@@ -40,7 +40,7 @@ func report(out io.Writer, jobs []job, h *history, results []result) error {
 		return errors.New("no job has run")
 	}
 	if failed > 0 {
-		return errors.New("each failure is a bug: fix it, and put its seed or input into the gate (see CONTRIBUTING.md)")
+		return errors.New("each failure is a bug: fix it, and put its seed or input into the gate (see docs/testing.md)")
 	}
 	if len(stillFailing) > 0 {
 		return fmt.Errorf("some jobs have failed in an earlier soak; run them again with ONLY='%s'", strings.Join(stillFailing, "|"))

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"gregor/test/kit"
 )
 
 func testRunner(t *testing.T) runner {
@@ -128,9 +130,9 @@ func TestFindJobs(t *testing.T) {
 			t.Errorf("there is no job %q", want)
 		}
 	}
-	makefile, err := os.ReadFile(filepath.Join(root, "Makefile"))
-	if err != nil {
-		t.Fatal(err)
+	var makefile []byte
+	for _, name := range []string{"Makefile", "bench/bench.mk"} {
+		makefile = append(makefile, kit.MustGet(os.ReadFile(filepath.Join(root, name)))...)
 	}
 	for _, j := range suites {
 		if !regexp.MustCompile(`(?m)^([\w-]+ )*` + j.name + `( [\w-]+)*:`).Match(makefile) {
