@@ -22,5 +22,4 @@
 //	sender.go          a producer's time limits, and its count of unacknowledged records
 //	registry.go        the client of a schema registry; registry_login.go: its login
 //	topics.go          the topics of a cluster, topic ids
-//	topicpartition.go  a partition by its topic and number
 package client

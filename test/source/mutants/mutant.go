@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -23,8 +24,10 @@ type Mutant struct {
 
 // Change replaces a text in a function or a variable of the program.
 type Change struct {
-	File     string // below internal, with slashes
-	Old, New string // Old is there exactly once
+	// File is a path below internal, with slashes.
+	File string
+	// Old must be in the file exactly once. A space in Old also matches a line break.
+	Old, New string
 }
 
 // apply returns the files that the mutant changes, by their paths.
@@ -41,10 +44,11 @@ func (m Mutant) apply(root string) (before, after map[string]string, err error) 
 			before[path] = strings.ReplaceAll(string(content), "\r\n", "\n")
 			after[path] = before[path]
 		}
-		if n := strings.Count(after[path], c.Old); n != 1 {
+		old := regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(c.Old), " ", `\s+`))
+		if n := len(old.FindAllString(after[path], -1)); n != 1 {
 			return nil, nil, fmt.Errorf("the mutation no longer fits: internal/%s has this text %d times, want once: %s", c.File, n, c.Old)
 		}
-		after[path] = strings.Replace(after[path], c.Old, c.New, 1)
+		after[path] = old.ReplaceAllLiteralString(after[path], c.New)
 	}
 	return before, after, nil
 }
