@@ -14,6 +14,7 @@ import (
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/replica"
+	"gregor/internal/storage/replica/fetcher"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -68,12 +69,12 @@ func startCluster(t testing.TB, n int, lag time.Duration) *testCluster {
 	return c
 }
 
-func (c *testCluster) connect(ctx context.Context, broker int32) (replica.Remote, error) {
+func (c *testCluster) connect(ctx context.Context, broker int32) (fetcher.Conn, error) {
 	conn, err := peer.Dial(ctx, peer.Options{Addr: c.brokers[broker-1].addr, ClientID: "follower"})
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewPeerRemote(conn), nil
+	return fetcher.NewPeerConn(conn), nil
 }
 
 // publish passes metadata to all brokers.

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/node/settings"
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/storage/replica"
+	"gregor/internal/storage/replica/fetcher"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -71,12 +72,12 @@ func (n *Node) newReplicas() {
 }
 
 // connectBroker opens a follower's connection to another broker.
-func (n *Node) connectBroker(ctx context.Context, id int32) (replica.Remote, error) {
+func (n *Node) connectBroker(ctx context.Context, id int32) (fetcher.Conn, error) {
 	c, err := n.brokerDialer().Connect(ctx, id, "fetcher", n.live.Load().Millis("replica.socket.timeout.ms"), n.logs.Part("replica"))
 	if err != nil {
 		return nil, err
 	}
-	return replica.NewPeerRemote(c), nil
+	return fetcher.NewPeerConn(c), nil
 }
 
 // alterPartition asks the active controller to change ISRs.

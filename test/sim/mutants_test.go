@@ -61,8 +61,8 @@ var mutations = []mutation{
 	// What the simulation found, undone.
 	{"found: leave what a crash left in memory there", "storage/log/flush.go",
 		"if end := l.EndOffset(); n != math.MaxInt64", "if end := l.EndOffset(); false", "-sim.nodes=1; -sim.power=1; -sim.faults=fuse,power"},
-	{"found: do not ask again when the connection breaks", "storage/replica/fetcher.go",
-		"if d.state.isAsking() {", "if d.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.every=400ms"},
+	{"found: do not ask again when the connection breaks", "storage/replica/fetcher/machine.go",
+		"if fp.state.isAsking() {", "if fp.state == fetchAskStart {", "-sim.power=2; -sim.faults=wipe,retention,one way; -sim.every=400ms"},
 	{"found: a later epoch wins against committed records", "controller/completeness.go",
 		" || c.isOverruled(id, l, candidate) {", " || false && c.isOverruled(id, l, candidate) {", "-test.run=TestCommittedRecordsOutliveALaterEpoch"},
 	{"found: leave the replicas of a replaced disk offline", "storage/replica/lost.go",

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
+	"gregor/internal/storage/replica/fetcher"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -264,7 +265,7 @@ func (p *process) open() (err error) {
 		NodeID: n.id, Dirs: p.dirs, TopicConfig: topicConfig, Logger: logger, Clock: n.now, Inline: true,
 		BrokerEpoch: func() int64 { return p.reg.epoch },
 		LagTime:     func() time.Duration { return values.Millis("replica.lag.time.max.ms") },
-		Fetching:    func() replica.Fetching { return fetching(values) },
+		Fetching:    func() fetcher.Config { return fetching(values) },
 		Alter: func(_ context.Context, req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error)) {
 			p.ask(req, func(resp kmsg.Response, err error) {
 				answer, _ := resp.(*kmsg.AlterPartitionResponse)
@@ -294,8 +295,8 @@ func (p *process) open() (err error) {
 
 func (p *process) tickReplicas() { p.after(p.repl.Tick(), "replicas", p.tickReplicas) }
 
-func fetching(v *config.Values) replica.Fetching {
-	f := replica.DefaultFetching()
+func fetching(v *config.Values) fetcher.Config {
+	f := fetcher.DefaultConfig()
 	f.Wait, f.PartitionMax, f.Backoff = 300*time.Millisecond, 2<<10, 500*time.Millisecond
 	return f
 }

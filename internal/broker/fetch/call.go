@@ -7,6 +7,7 @@ import (
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
+	"gregor/internal/storage/replica/fetcher"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,7 +33,7 @@ type Call struct {
 	maxBytes  int
 	minBytes  int64
 	maxWait   time.Duration
-	idleWait  time.Duration // how long a follower may wait while nothing changes: see [replica.SetIdleWait]
+	idleWait  time.Duration // how long a follower may wait while nothing changes: see [fetcher.SetIdleWait]
 	committed bool
 	follower  *replica.ReplicaRead // the follower that fetches; nil: a client fetches
 	client    *replica.ClientRead  // the client, if it may be sent to the nearest replica; else nil
@@ -117,7 +118,7 @@ func (c *Call) init(s *Service, r Request, body *kmsg.FetchRequest) {
 	c.maxWait = time.Duration(max(body.MaxWaitMillis, 0)) * time.Millisecond
 	if c.follower != nil {
 		c.follower.Connection = r.Connection()
-		c.idleWait = replica.IdleWait(body)
+		c.idleWait = fetcher.IdleWait(body)
 	}
 	if c.follower == nil && c.version >= versionFromFollowers {
 		c.memory.client = replica.ClientRead{Rack: strings.Clone(body.Rack), Listener: r.Listener()}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/storage/replica"
+	"gregor/internal/storage/replica/fetcher"
 	"gregor/test/kit"
 )
 
@@ -22,7 +23,7 @@ func TestIdleWait(t *testing.T) {
 		poll := func(offsets ...int64) *testRequest {
 			epoch++
 			body := followerBody(session, epoch, maxWait, offsets...)
-			replica.SetIdleWait(body, idleWait)
+			fetcher.SetIdleWait(body, idleWait)
 			return f.send(body)
 		}
 		commit := func(offset int64) {

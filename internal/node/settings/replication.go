@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/storage/replica"
+	"gregor/internal/storage/replica/fetcher"
 )
 
 // Kafka's replica selectors (KIP-392). Other classes are Java code, which this broker cannot run.
@@ -43,9 +44,9 @@ func ReplicationRates(v *config.Values) replica.Rates {
 
 // Fetching returns the settings of follower fetches. They are read again when the configuration changes, not for each
 // request.
-func Fetching(live *config.Live) func() replica.Fetching {
-	return cached(live, func(v *config.Values) replica.Fetching {
-		return replica.Fetching{
+func Fetching(live *config.Live) func() fetcher.Config {
+	return cached(live, func(v *config.Values) fetcher.Config {
+		return fetcher.Config{
 			Fetchers:      v.Int("num.replica.fetchers"),
 			Wait:          v.Millis("replica.fetch.wait.max.ms"),
 			MinBytes:      v.Int32("replica.fetch.min.bytes"),

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,7 +24,7 @@ type placements struct {
 	ctx     context.Context
 
 	mu    sync.Mutex
-	want  map[partitionKey]metadata.UUID // not yet acknowledged
+	want  map[ident.TopicIDPartition]metadata.UUID // not yet acknowledged
 	asked bool
 	pause time.Duration
 	until time.Time // no request before that
@@ -59,23 +60,23 @@ func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 	}
 }
 
-func (ps *placements) tell(key partitionKey, dir metadata.UUID) {
+func (ps *placements) tell(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.tellLater(key, dir)
 	ps.send()
 }
 
 // tellLater leaves the placement to the next request.
-func (ps *placements) tellLater(key partitionKey, dir metadata.UUID) {
+func (ps *placements) tellLater(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	if ps.want == nil {
-		ps.want = make(map[partitionKey]metadata.UUID)
+		ps.want = make(map[ident.TopicIDPartition]metadata.UUID)
 	}
 	ps.want[key] = dir
 }
 
 // known removes a placement that the metadata contains.
-func (ps *placements) known(key partitionKey, dir metadata.UUID) {
+func (ps *placements) known(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	if ps.want[key] == dir {
@@ -84,7 +85,7 @@ func (ps *placements) known(key partitionKey, dir metadata.UUID) {
 }
 
 // forget is for a replica that was removed from this broker.
-func (ps *placements) forget(key partitionKey) {
+func (ps *placements) forget(key ident.TopicIDPartition) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
 	delete(ps.want, key)
@@ -122,8 +123,8 @@ func (ps *placements) send() {
 		return
 	}
 	ps.asked = true
-	asked := make(map[partitionKey]metadata.UUID, min(len(ps.want), maxPlacements))
-	for _, key := range slices.SortedFunc(maps.Keys(ps.want), partitionKey.compare) { // for repeatable simulations
+	asked := make(map[ident.TopicIDPartition]metadata.UUID, min(len(ps.want), maxPlacements))
+	for _, key := range slices.SortedFunc(maps.Keys(ps.want), ident.TopicIDPartition.Compare) { // for repeatable simulations
 		if len(asked) == maxPlacements {
 			break
 		}
@@ -135,12 +136,12 @@ func (ps *placements) send() {
 	})
 }
 
-func placementRequest(broker int32, epoch int64, asked map[partitionKey]metadata.UUID) *kmsg.AssignReplicasToDirsRequest {
+func placementRequest(broker int32, epoch int64, asked map[ident.TopicIDPartition]metadata.UUID) *kmsg.AssignReplicasToDirsRequest {
 	req := kmsg.NewPtrAssignReplicasToDirsRequest()
 	req.BrokerID, req.BrokerEpoch = broker, epoch
 	dirs := make(map[metadata.UUID]int)
-	topics := make(map[partitionKey]int) // of a directory: by topic and the directory's place
-	for _, key := range slices.SortedFunc(maps.Keys(asked), partitionKey.compare) {
+	topics := make(map[ident.TopicIDPartition]int) // of a directory: by topic and the directory's place
+	for _, key := range slices.SortedFunc(maps.Keys(asked), ident.TopicIDPartition.Compare) {
 		d, ok := dirs[asked[key]]
 		if !ok {
 			d = len(req.Directories)
@@ -150,16 +151,16 @@ func placementRequest(broker int32, epoch int64, asked map[partitionKey]metadata
 			req.Directories = append(req.Directories, dir)
 		}
 		dir := &req.Directories[d]
-		t, ok := topics[partitionKey{key.topic, int32(d)}]
+		t, ok := topics[ident.TopicIDPartition{TopicID: key.TopicID, Partition: int32(d)}]
 		if !ok {
 			t = len(dir.Topics)
-			topics[partitionKey{key.topic, int32(d)}] = t
+			topics[ident.TopicIDPartition{TopicID: key.TopicID, Partition: int32(d)}] = t
 			topic := kmsg.NewAssignReplicasToDirsRequestDirectoryTopic()
-			topic.TopicID = key.topic
+			topic.TopicID = key.TopicID
 			dir.Topics = append(dir.Topics, topic)
 		}
 		p := kmsg.NewAssignReplicasToDirsRequestDirectoryTopicPartition()
-		p.Partition = key.index
+		p.Partition = key.Partition
 		dir.Topics[t].Partitions = append(dir.Topics[t].Partitions, p)
 	}
 	return req
@@ -170,7 +171,7 @@ const dirsSubject = "log directories"
 
 // answered handles the controller's answer. Replicas that the controller no longer knows are dropped, because the metadata will
 // tell this broker too. The rest is sent again.
-func (ps *placements) answered(asked map[partitionKey]metadata.UUID, resp *kmsg.AssignReplicasToDirsResponse, err error) {
+func (ps *placements) answered(asked map[ident.TopicIDPartition]metadata.UUID, resp *kmsg.AssignReplicasToDirsResponse, err error) {
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -181,7 +182,7 @@ func (ps *placements) answered(asked map[partitionKey]metadata.UUID, resp *kmsg.
 			for j := range resp.Directories[i].Topics {
 				t := &resp.Directories[i].Topics[j]
 				for _, p := range t.Partitions {
-					key := partitionKey{t.TopicID, p.Partition}
+					key := ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition}
 					switch perr := kerr.ErrorForCode(p.ErrorCode); perr {
 					case nil, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition, kerr.NotLeaderForPartition:
 						if dir, ok := ps.want[key]; ok && dir == asked[key] {

@@ -41,7 +41,7 @@ func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 	default:
 		f := &follower{p: p, leader: mp.Leader, epoch: mp.LeaderEpoch, cleanSince: mp.CleanSince(), staysOut: m.mustStayOut(p)}
 		p.resign(m, &role{follower: f, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
-		m.followers.follow(f)
+		m.startFetching(f)
 	}
 	p.advanced()
 }
@@ -88,7 +88,7 @@ func (p *Partition) resign(m *Manager, next *role) { p.announceEnd(m, p.endRole(
 func (p *Partition) endRole(m *Manager, next *role) *leader {
 	old := p.swap(next)
 	if old.follower != nil {
-		m.followers.leave(old.follower)
+		m.fetchers.Remove(old.follower)
 	}
 	if old.leader != nil {
 		old.leader.resign()

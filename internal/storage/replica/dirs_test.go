@@ -15,6 +15,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/test/kit"
 
@@ -36,7 +37,7 @@ type manyDirs struct {
 	image       *metadata.Image
 
 	mu     sync.Mutex
-	told   map[partitionKey]metadata.UUID
+	told   map[ident.TopicIDPartition]metadata.UUID
 	asked  int
 	refuse *kerr.Error
 }
@@ -44,7 +45,7 @@ type manyDirs struct {
 // withDirs runs a test with fake time, and ends what it started.
 func withDirs(t *testing.T, do func(d *manyDirs)) {
 	kit.Bubble(t, func(t *testing.T) {
-		d := &manyDirs{t: t, mem: vfstest.NewMem(nil), told: make(map[partitionKey]metadata.UUID)}
+		d := &manyDirs{t: t, mem: vfstest.NewMem(nil), told: make(map[ident.TopicIDPartition]metadata.UUID)}
 		d.fault = &vfs.Fault{FS: d.mem, Hook: func(op vfs.Op, name string) error {
 			if dir := d.fails.Load(); dir != nil && strings.HasPrefix(name, *dir) {
 				return syscall.EIO
@@ -103,7 +104,7 @@ func (d *manyDirs) assign(_ context.Context, req *kmsg.AssignReplicasToDirsReque
 				rt := kmsg.NewAssignReplicasToDirsResponseDirectoryTopic()
 				rt.TopicID = t.TopicID
 				for _, p := range t.Partitions {
-					d.told[partitionKey{t.TopicID, p.Partition}] = dir.ID
+					d.told[ident.TopicIDPartition{TopicID: t.TopicID, Partition: p.Partition}] = dir.ID
 					rp := kmsg.NewAssignReplicasToDirsResponseDirectoryTopicPartition()
 					rp.Partition = p.Partition
 					rt.Partitions = append(rt.Partitions, rp)

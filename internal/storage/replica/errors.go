@@ -36,3 +36,6 @@ var (
 	// ErrNeedsTier: the answer needs the remote tier, so the caller must use [Partition.ListOffsetWaiting]. No client gets it.
 	ErrNeedsTier = errors.New("the remote tier must be asked")
 )
+
+// errProtocol means that a response of another node does not match the request.
+var errProtocol = errors.New("unexpected response")

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 )
 
 // follower is a replica in one leader epoch of another broker. The fetcher of that broker calls its methods. Each method holds
@@ -38,7 +39,7 @@ func (f *follower) hold() (l *log.Log, release func(), err error) {
 		return nil, nil, errDiskHung
 	}
 	f.p.roleMu.RLock()
-	if f.p.role.Load().follower != f {
+	if !f.IsCurrent() {
 		f.p.roleMu.RUnlock()
 		return nil, nil, errRoleEnded
 	}
@@ -58,26 +59,17 @@ func (f *follower) hold() (l *log.Log, release func(), err error) {
 	return l, release, nil
 }
 
-// position is the state of a follower's log that it sends to the leader.
-type position struct {
-	offset    int64         // the log's end, where the next fetch begins
-	lastEpoch int32         // leader epoch of the last record
-	start     int64         // where the log starts
-	dir       metadata.UUID // the log directory that it lies in
-	inHole    bool          // offset is not the log's end, but its next missing record
-}
-
-// position returns the position of the log. A log without epochs, from before Kafka 0.11, cannot be compared with the leader's:
+// Position returns the position of the log. A log without epochs, from before Kafka 0.11, cannot be compared with the leader's:
 // records that may not be committed are removed.
-func (f *follower) position() (position, error) {
+func (f *follower) Position() (fetcher.Position, error) {
 	l, release, err := f.hold()
 	if err != nil {
-		return position{}, err
+		return fetcher.Position{}, err
 	}
 	defer release()
 	if l.LatestEpoch() < 0 && l.EndOffset() > l.HighWatermark() {
 		if err := l.TruncateAndKeep(l.HighWatermark(), "the log has no leader epochs to compare with the leader's"); err != nil {
-			return position{}, err
+			return fetcher.Position{}, err
 		}
 	}
 	if f.log != l {
@@ -87,15 +79,23 @@ func (f *follower) position() (position, error) {
 		f.dir = metadata.DirLost
 	}
 	if next, lastEpoch, found := l.NextMissing(); found {
-		return position{offset: next, lastEpoch: lastEpoch, start: min(next, l.StartOffset()), dir: f.dir, inHole: true}, nil
+		return fetcher.Position{Offset: next, LastEpoch: lastEpoch, Start: min(next, l.StartOffset()), Dir: f.dir, InHole: true}, nil
 	}
-	return position{offset: l.EndOffset(), lastEpoch: l.LatestEpoch(), start: l.StartOffset(), dir: f.dir}, nil
+	return fetcher.Position{Offset: l.EndOffset(), LastEpoch: l.LatestEpoch(), Start: l.StartOffset(), Dir: f.dir}, nil
 }
 
-// appendFetched appends the records that the leader sent for the follower's position, if any, and takes over the leader's high
+// AppendFetched appends the records that the leader sent for the follower's position, if any, and takes over the leader's high
 // watermark and log start. With flush.messages=1 the records are on disk when it returns, because the next fetch tells the
 // leader that this replica has them.
-func (f *follower) appendFetched(records []byte, highWatermark, leaderStart int64) error {
+func (f *follower) AppendFetched(records []byte, highWatermark, leaderStart int64) error {
+	err := f.append(records, highWatermark, leaderStart)
+	if err == nil {
+		f.countFetched(len(records))
+	}
+	return err
+}
+
+func (f *follower) append(records []byte, highWatermark, leaderStart int64) error {
 	l, release, err := f.hold()
 	if err != nil {
 		return err
@@ -180,10 +180,10 @@ func wholeBatches(records []byte) []byte {
 	return records
 }
 
-// diverged truncates the log where it differs from the leader's (KIP-101, KIP-279). The leader has answered with the largest
+// TruncateDiverged truncates the log where it differs from the leader's (KIP-101, KIP-279). The leader has answered with the largest
 // epoch that is not above this log's last one, and where that epoch ends. If this log does not have the epoch, it is truncated
 // to the end of the next lower one, and the next fetch compares again.
-func (f *follower) diverged(leader EpochEnd) error {
+func (f *follower) TruncateDiverged(leaderEpoch int32, leaderEnd int64) error {
 	l, release, err := f.hold()
 	if err != nil {
 		return err
@@ -193,10 +193,10 @@ func (f *follower) diverged(leader EpochEnd) error {
 		return err
 	}
 	f.p.noteAnswer(l)
-	to := leader.EndOffset
-	epoch, end := l.EndOffsetForEpoch(leader.Epoch)
+	to := leaderEnd
+	epoch, end := l.EndOffsetForEpoch(leaderEpoch)
 	switch {
-	case leader.Epoch > l.LatestEpoch():
+	case leaderEpoch > l.LatestEpoch():
 		// The leader's epoch is newer than all of this log, but its log ends below this one.
 	case epoch < 0:
 		to = min(to, l.HighWatermark())
@@ -230,8 +230,8 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 	return l.TruncateAndKeep(to, reason)
 }
 
-// truncateToLeaderEnd truncates the log to the end of the leader's, which is shorter. done is false if it is not shorter.
-func (f *follower) truncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
+// TruncateToLeaderEnd truncates the log to the end of the leader's, which is shorter. done is false if it is not shorter.
+func (f *follower) TruncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
 	l, release, err := f.hold()
 	if err != nil {
 		return false, err
@@ -247,9 +247,9 @@ func (f *follower) truncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
 	return true, f.truncate(l, leaderEnd)
 }
 
-// restartAtLeaderStart continues at the leader's log start when this log ends before it: retention or DeleteRecords has deleted the missing
+// RestartAtLeaderStart continues at the leader's log start when this log ends before it: retention or DeleteRecords has deleted the missing
 // records. Nothing is set aside: the records of this log are older than those, and the leader has deleted them on purpose.
-func (f *follower) restartAtLeaderStart(leaderStart int64) error {
+func (f *follower) RestartAtLeaderStart(leaderStart int64) error {
 	l, release, err := f.hold()
 	if err != nil {
 		return err

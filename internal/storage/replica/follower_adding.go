@@ -1,12 +1,12 @@
 package replica
 
 import (
-	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/storage/replica/fetcher"
 )
 
 // syncPoll is how often a follower looks whether its log has reached the disk.
@@ -47,7 +47,7 @@ func (f *follower) awaitsDisk(offset, leaderHW int64) bool {
 	if offset < s.upTo.Load() { // the log was truncated
 		s.upTo.Store(offset)
 	}
-	answered := leaderHW != math.MaxInt64
+	answered := leaderHW != fetcher.UnknownHighWatermark
 	if answered && offset < leaderHW || s.hasSynced && f.p.oldOneStays.Load() || s.slowSyncs.Load() >= maxSlowSyncs {
 		return false
 	}

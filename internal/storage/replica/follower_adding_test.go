@@ -131,7 +131,7 @@ func copyLog(t *testing.T, leader, follower *Partition) {
 	defer slice.Close()
 	batches, err := slice.Bytes()
 	if err == nil {
-		err = follower.role.Load().follower.appendFetched(batches, 0, 0)
+		err = follower.role.Load().follower.AppendFetched(batches, 0, 0)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 )
 
 // A log has a hole if the operator has removed segments. As a follower it asks for the missing records, so the leader does not take it
@@ -14,7 +15,7 @@ import (
 // The metadata is not enough: after the stop of a cluster it may name a leader that never comes back, and the operator may have
 // removed the same segments everywhere.
 
-// fillHole is appendFetched for a log with a hole.
+// fillHole is AppendFetched for a log with a hole.
 func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderStart int64) error {
 	err := l.FillHole(records, f.epoch)
 	if err == nil {
@@ -33,7 +34,7 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 
 // leaveHoleToTier is called when the leader has the next missing record only in the remote tier. done is false if the log must be
 // replaced all the same.
-func (f *follower) leaveHoleToTier(at tierStart, state log.RemoteState) (done bool, err error) {
+func (f *follower) leaveHoleToTier(at fetcher.TierStart, state log.RemoteState) (done bool, err error) {
 	l, release, err := f.hold()
 	if err != nil {
 		return false, err
@@ -42,7 +43,7 @@ func (f *follower) leaveHoleToTier(at tierStart, state log.RemoteState) (done bo
 	if !l.Config().Tiering.Enabled || state.LacksBelow > state.Start {
 		return false, nil
 	}
-	return l.LeaveMissingToTier(at.offset)
+	return l.LeaveMissingToTier(at.Offset)
 }
 
 // truncateAtHole sets the records after a hole aside, if the log has one.

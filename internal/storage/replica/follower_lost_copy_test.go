@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"gregor/internal/storage/replica/fetcher"
 )
 
 func TestFollowerThatStartsOverSetsAsideRecordsWhoseCopyIsLost(t *testing.T) {
@@ -28,9 +30,9 @@ func TestNewReplicaSkipsNoRecordWhoseCopyIsLost(t *testing.T) {
 		w.copyTo(1, 8)
 		w.tier.lostEnd = lostEnd
 		w.addBroker(2, "/d")
-		fetching := DefaultFetching()
+		fetching := fetcher.DefaultConfig()
 		fetching.FromLastTiered = true
-		w.brokers[2].manager.o.Fetching = func() Fetching { return fetching }
+		w.brokers[2].manager.o.Fetching = func() fetcher.Config { return fetching }
 		w.settle()
 		w.wantOffsets(2, 0, 4, w.partition(1, "t").Log().EndOffset())
 	}

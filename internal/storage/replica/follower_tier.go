@@ -8,19 +8,12 @@ import (
 	"time"
 
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 )
 
 // A follower does not copy records that only the remote tier has (KIP-405). It empties its log, takes the leader epochs and the
 // producers' state from the remote segment before the leader's local start, and fetches from the end of that segment. The fetcher asks
 // the leader where that is (fetcher_ask.go). The store is read beside the fetcher, which has other partitions to serve.
-
-// tierStart says after which remote segment a follower continues.
-type tierStart struct {
-	logStart int64 // of the leader
-	offset   int64 // the segment has the record before it
-	epoch    int32 // of that record
-	skipped  int64 // so many offsets before it are on the leader's disk too
-}
 
 const (
 	// tierStartsAtOnce is how many followers of a broker read their state from the store at the same time.
@@ -36,9 +29,10 @@ type tierStarts struct {
 	workers int
 }
 
-// startAfterTier has a follower continue after a remote segment, and calls done with the result on another goroutine. An Inline
+// StartAfterTier has a follower continue after a remote segment, and calls done with the result on another goroutine. An Inline
 // manager does it all before it returns.
-func (m *Manager) startAfterTier(f *follower, at tierStart, done func(error)) {
+func (f *follower) StartAfterTier(at fetcher.TierStart, done func(error)) {
+	m := f.p.manager
 	job := func() { done(f.continueAfter(m.ticker.ctx, at)) }
 	if m.o.Inline {
 		job()
@@ -79,8 +73,8 @@ func (q *tierStarts) next() func() {
 
 // continueAfter reads the state after a remote segment, and replaces the log with it. No lock is held while the store is asked, so the
 // role can change meanwhile. The log is not touched before the whole state is there.
-func (f *follower) continueAfter(ctx context.Context, at tierStart) error {
-	if f.p.role.Load().follower != f || ctx.Err() != nil {
+func (f *follower) continueAfter(ctx context.Context, at fetcher.TierStart) error {
+	if !f.IsCurrent() || ctx.Err() != nil {
 		return errRoleEnded
 	}
 	state, err := f.remoteState(ctx, at)
@@ -96,13 +90,13 @@ func (f *follower) continueAfter(ctx context.Context, at tierStart) error {
 	if err := f.replaceLog(state); err != nil {
 		return err
 	}
-	f.tierOffset = at.offset
+	f.tierOffset = at.Offset
 	f.p.noteTiered()
 	f.p.advanced()
 	return nil
 }
 
-func (f *follower) remoteState(ctx context.Context, at tierStart) (log.RemoteState, error) {
+func (f *follower) remoteState(ctx context.Context, at fetcher.TierStart) (log.RemoteState, error) {
 	tier, err := f.p.tier()
 	if err != nil {
 		return log.RemoteState{}, err
@@ -113,20 +107,20 @@ func (f *follower) remoteState(ctx context.Context, at tierStart) (log.RemoteSta
 	}
 	limited, cancel := context.WithTimeout(ctx, tierStartTimeout)
 	defer cancel()
-	state, err := tier.StateAt(limited, l, at.offset-1, at.epoch)
-	if err == nil && state.End < at.offset {
-		err = fmt.Errorf("the segment for offset %d ends at %d", at.offset-1, state.End)
+	state, err := tier.StateAt(limited, l, at.Offset-1, at.Epoch)
+	if err == nil && state.End < at.Offset {
+		err = fmt.Errorf("the segment for offset %d ends at %d", at.Offset-1, state.End)
 	}
 	if err == nil {
 		err = lookAtCopies(ctx, tier, l, at, &state)
 	}
-	if errors.Is(err, ErrCopyLost) && at.skipped > 0 {
+	if errors.Is(err, ErrCopyLost) && at.Skipped > 0 {
 		f.skipsNothing.Store(true)
 	}
 	if err != nil {
 		return log.RemoteState{}, f.p.tierFailed(err)
 	}
-	state.Start = at.logStart
+	state.Start = at.LogStart
 	return state, nil
 }
 
@@ -135,15 +129,15 @@ var ErrCopyLost = errors.New("the store has lost records")
 
 // lookAtCopies looks at the copies of the records that a follower is about to drop, and raises state.LacksBelow. It also looks at those of
 // the leader's local records that it skips, because a reassignment may remove the other replicas as soon as this one is in sync.
-func lookAtCopies(ctx context.Context, tier Tier, l *log.Log, at tierStart, state *log.RemoteState) error {
-	lost, err := tier.LostEnd(ctx, l, state.Epochs, at.offset-at.skipped, at.offset)
+func lookAtCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.TierStart, state *log.RemoteState) error {
+	lost, err := tier.LostEnd(ctx, l, state.Epochs, at.Offset-at.Skipped, at.Offset)
 	if err != nil {
 		return err
 	}
 	if lost > 0 {
 		return fmt.Errorf("%w that the leader still has, so this replica fetches them", ErrCopyLost)
 	}
-	lost, err = tier.LostEnd(ctx, l, l.Epochs(), max(at.logStart, l.LocalStartOffset()), min(l.EndOffset(), state.End))
+	lost, err = tier.LostEnd(ctx, l, l.Epochs(), max(at.LogStart, l.LocalStartOffset()), min(l.EndOffset(), state.End))
 	state.LacksBelow = max(state.LacksBelow, lost)
 	return err
 }
@@ -199,12 +193,12 @@ func shortenRemotePart(l *log.Log, offset int64) error {
 	return l.ContinueAfter(state)
 }
 
-// skipsCopiedRecords reports whether the follower begins at the first record that is not in the remote tier, even if the leader has
+// SkipsCopiedRecords reports whether the follower begins at the first record that is not in the remote tier, even if the leader has
 // earlier ones on its disk (KIP-1023). Only an empty log does.
-func (f *follower) skipsCopiedRecords(at position) bool {
+func (f *follower) SkipsCopiedRecords(at fetcher.Position) bool {
 	m := f.p.manager
 	c := f.p.config.Load().Log
-	return at.start == at.offset && m.o.Tier != nil && c != nil && c.Tiering.Enabled && m.fetching().FromLastTiered && !f.skipsNothing.Load()
+	return at.Start == at.Offset && m.o.Tier != nil && c != nil && c.Tiering.Enabled && m.fetching().FromLastTiered && !f.skipsNothing.Load()
 }
 
 // mayHaveLastCopies reports whether the other replicas may have left some records of a log to the store.

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -90,9 +91,9 @@ func TestEmptyFollowerSkipsAllCopiedRecordsOnRequest(t *testing.T) {
 				w.fillTo(1, 10)
 			}
 			w.addBroker(2, "/d")
-			fetching := DefaultFetching()
+			fetching := fetcher.DefaultConfig()
 			fetching.FromLastTiered = true
-			w.brokers[2].manager.o.Fetching = func() Fetching { return fetching }
+			w.brokers[2].manager.o.Fetching = func() fetcher.Config { return fetching }
 			w.settle()
 			w.wantOffsets(2, 0, c.localStart, w.partition(1, "t").Log().EndOffset())
 			w.wantSameHistory()
@@ -172,7 +173,7 @@ type servedRemote struct {
 	to       *Manager
 }
 
-func connectTo(t *testing.T, to *Manager) Remote {
+func connectTo(t *testing.T, to *Manager) fetcher.Conn {
 	r := servedRemote{make(chan func(), 16), t, to}
 	go func() {
 		for serve := range r.requests {
@@ -211,7 +212,7 @@ func TestStoreThatHangsDelaysNoOtherPartitionAndNoStop(t *testing.T) {
 				o.Inline = false
 				o.Alter = nil
 				o.Clock = time.Now
-				o.Connect = func(context.Context, int32) (Remote, error) { return connectTo(t, w.brokers[1].manager), nil }
+				o.Connect = func(context.Context, int32) (fetcher.Conn, error) { return connectTo(t, w.brokers[1].manager), nil }
 				w.brokers[1].manager.o.Alter = nil
 				b.manager = NewManager(o)
 				b.image = metadata.NewImage(w.cluster)

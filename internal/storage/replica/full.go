@@ -26,7 +26,7 @@ func (m *Manager) mustStayOut(p *Partition) bool {
 
 // reviewFullDisks has those followers tell their leaders again for which mustStayOut has changed. It does not wait.
 func (m *Manager) reviewFullDisks() {
-	if !m.followers.anyStaysOut.Swap(false) && len(m.o.Dirs.Full()) == 0 {
+	if !m.anyStaysOut.Swap(false) && len(m.o.Dirs.Full()) == 0 {
 		return
 	}
 	r := &round{}
@@ -36,7 +36,7 @@ func (m *Manager) reviewFullDisks() {
 			return
 		}
 		if f.staysOut {
-			m.followers.anyStaysOut.Store(true)
+			m.anyStaysOut.Store(true)
 		}
 		if f.staysOut == m.mustStayOut(p) || p.diskHangs() {
 			return

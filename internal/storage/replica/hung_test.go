@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 	"gregor/test/kit"
 )
@@ -43,7 +44,7 @@ func TestPublishWaitsOnlyOnceForADiskThatIsBehind(t *testing.T) {
 		for index := range int32(partitions) {
 			_, err := d.manager.Partition("t", index)
 			d.mu.Lock()
-			dir := d.told[partitionKey{id("t"), index}]
+			dir := d.told[ident.TopicIDPartition{TopicID: id("t"), Partition: index}]
 			d.mu.Unlock()
 			if isBehind := dir == d.dirID("/a"); isBehind != (err != nil) {
 				t.Errorf("t-%d: %v, but the controller has heard that it is on the frozen disk: %v", index, err, isBehind)
@@ -150,17 +151,6 @@ func TestLeadershipEndsAlthoughAnAppendIsStuck(t *testing.T) {
 		t.Error("a record was committed after the end of the leadership")
 	}
 	f.manager.Close()
-}
-
-func TestFetcherForgetsTheNamesOfDeletedTopics(t *testing.T) {
-	w := newWorld(t, 1, 2)
-	w.topic("t", 1, 2)
-	w.settle()
-	w.change(&metadata.RemoveTopicRecord{TopicID: id("t")})
-	w.settle()
-	if names := w.brokers[2].manager.followers.of(1).machine.byName; len(names) > 0 {
-		t.Errorf("the fetcher still has %v", names)
-	}
 }
 
 func TestHangAtTheBeginningOfAMoveHoldsUpNothingElse(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -123,11 +124,11 @@ type Options struct {
 	// BrokerEpoch returns the epoch of this broker's registration; nil or -1: unknown, and not checked.
 	BrokerEpoch func() int64
 	// Connect opens a connection to the inter-broker listener of a broker. nil: this broker does not fetch.
-	Connect func(ctx context.Context, broker int32) (Remote, error)
+	Connect func(ctx context.Context, broker int32) (fetcher.Conn, error)
 	// LagTime is replica.lag.time.max.ms: how long a follower may lag before it leaves the ISR. nil: 30 s.
 	LagTime func() time.Duration
 	// Fetching is how followers fetch; nil: Kafka's defaults.
-	Fetching func() Fetching
+	Fetching func() fetcher.Config
 	// Rates returns the limits of replication; nil: none. Reconfigure applies changes.
 	Rates func() Rates
 	// Tier has the remote records; nil on a broker without tiered storage.
@@ -168,13 +169,16 @@ type Manager struct {
 	losses     losses
 	trash      trash
 	doubts     doubtQueue
-	followers  fetchers
+	fetchers   *fetcher.Pool
 	watched    watchedLeaders
 	stalls     stalls
 	tiered     tieredReplicas
 	tierStarts tierStarts
 	ticker     ticker
 	failures   health.Recent // of fetches, moves and requests to the controller
+
+	// anyStaysOut is set if some follower may be keeping itself out of the ISR because its disk is full.
+	anyStaysOut atomic.Bool
 }
 
 // topic is a topic of which this broker has at least one replica.

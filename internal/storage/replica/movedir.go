@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -98,7 +99,7 @@ type moves struct {
 	manager *Manager
 
 	mu         sync.Mutex
-	inProgress map[partitionKey]*move
+	inProgress map[ident.TopicIDPartition]*move
 	running    bool
 	stepping   sync.Mutex // one step at a time
 }
@@ -122,7 +123,7 @@ func (ms *moves) add(p *Partition) {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
 	if ms.inProgress == nil {
-		ms.inProgress = make(map[partitionKey]*move)
+		ms.inProgress = make(map[ident.TopicIDPartition]*move)
 	}
 	if ms.inProgress[p.key()] == nil {
 		ms.inProgress[p.key()] = &move{p: p}

@@ -106,8 +106,8 @@ func (m *Manager) followAgain(p *Partition, old *role) {
 	next := *old
 	next.follower = &follower{p: p, leader: old.follower.leader, epoch: old.follower.epoch, cleanSince: old.follower.cleanSince, staysOut: m.mustStayOut(p)}
 	p.role.Store(&next)
-	m.followers.leave(old.follower)
-	m.followers.follow(next.follower)
+	m.fetchers.Remove(old.follower)
+	m.startFetching(next.follower)
 }
 
 // switchTo continues with the copy of the leader's log. Followers have fetched while the copy was opened, and the records that this

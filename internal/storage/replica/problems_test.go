@@ -12,6 +12,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 	"gregor/test/kit"
 	"gregor/test/kit/problems"
 
@@ -177,7 +178,7 @@ func TestFollowerThatCannotAppendIsAProblemUntilItCanOrLeads(t *testing.T) {
 func TestUnreachableLeaderIsAProblemWhileItLeads(t *testing.T) {
 	withDirs(t, func(d *manyDirs) {
 		options := d.manager.o
-		options.Connect = func(context.Context, int32) (Remote, error) {
+		options.Connect = func(context.Context, int32) (fetcher.Conn, error) {
 			return nil, errors.New("connection refused")
 		}
 		d.manager.Close()

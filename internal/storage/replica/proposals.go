@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,21 +26,14 @@ type proposals struct {
 
 	mu      sync.Mutex
 	waiting []*proposal
-	asked   map[partitionKey]*proposal // nil: no request is under way
+	asked   map[ident.TopicIDPartition]*proposal // nil: no request is under way
 	pause   time.Duration
 	until   time.Time // no request before that
 	held    int       // hold
 }
 
-type partitionKey struct {
-	topic metadata.UUID
-	index int32
-}
-
-func (p *Partition) key() partitionKey { return partitionKey{p.id, p.index} }
-
-func (k partitionKey) compare(o partitionKey) int {
-	return cmp.Or(slices.Compare(k.topic[:], o.topic[:]), cmp.Compare(k.index, o.index))
+func (p *Partition) key() ident.TopicIDPartition {
+	return ident.TopicIDPartition{TopicID: p.id, Partition: p.index}
 }
 
 // The pauses after a request that failed as a whole.
@@ -78,10 +72,10 @@ func (ps *proposals) send() {
 		return
 	}
 	waiting := ps.waiting
-	ps.waiting, ps.asked = nil, make(map[partitionKey]*proposal, len(waiting))
+	ps.waiting, ps.asked = nil, make(map[ident.TopicIDPartition]*proposal, len(waiting))
 	ps.mu.Unlock()
 
-	asked := make(map[partitionKey]*proposal, len(waiting))
+	asked := make(map[ident.TopicIDPartition]*proposal, len(waiting))
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version = 3
 	req.BrokerID, req.BrokerEpoch = ps.manager.o.NodeID, ps.manager.brokerEpoch()
@@ -139,7 +133,7 @@ func (ps *proposals) answered(resp *kmsg.AlterPartitionResponse, err error) {
 		for i := range resp.Topics {
 			t := &resp.Topics[i]
 			for j := range t.Partitions {
-				key := partitionKey{metadata.UUID(t.TopidID), t.Partitions[j].Partition}
+				key := ident.TopicIDPartition{TopicID: metadata.UUID(t.TopidID), Partition: t.Partitions[j].Partition}
 				if pr := asked[key]; pr != nil && !ps.conclude(pr, &t.Partitions[j]) {
 					delete(again, key)
 				}
@@ -170,7 +164,7 @@ func (ps *proposals) answered(resp *kmsg.AlterPartitionResponse, err error) {
 }
 
 // inOrder sorts proposals, so that simulations are repeatable.
-func inOrder(list map[partitionKey]*proposal) []*proposal {
+func inOrder(list map[ident.TopicIDPartition]*proposal) []*proposal {
 	return slices.SortedFunc(maps.Values(list), func(a, b *proposal) int { return a.ld.p.compare(b.ld.p) })
 }
 

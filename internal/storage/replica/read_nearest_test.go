@@ -156,7 +156,7 @@ func TestFollowerWakesClientsForItsLogStart(t *testing.T) {
 	p := w.partition(2, "t")
 	var client wakes
 	p.AddWaiter(new(Watch), &client)
-	if err := p.role.Load().follower.appendFetched(nil, p.Log().HighWatermark(), 1); err != nil {
+	if err := p.role.Load().follower.AppendFetched(nil, p.Log().HighWatermark(), 1); err != nil {
 		t.Fatal(err)
 	}
 	if client.n != 1 {

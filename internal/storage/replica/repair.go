@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +30,7 @@ import (
 type repairs struct {
 	mu         sync.Mutex
 	running    bool
-	inProgress map[partitionKey]*repairState
+	inProgress map[ident.TopicIDPartition]*repairState
 	broken     map[*Partition]struct{} // replicas with a damaged log that could not be opened: see repair_closed.go
 	closed     map[*Partition]struct{} // replicas whose logs could not be opened because of a temporary error: see retry.go
 }
@@ -110,7 +112,7 @@ func (m *Manager) repairOf(p *Partition) (r *repairState, now bool) {
 	m.repairs.mu.Lock()
 	defer m.repairs.mu.Unlock()
 	if m.repairs.inProgress == nil {
-		m.repairs.inProgress = make(map[partitionKey]*repairState)
+		m.repairs.inProgress = make(map[ident.TopicIDPartition]*repairState)
 	}
 	r = m.repairs.inProgress[p.key()]
 	if r == nil {
@@ -240,7 +242,7 @@ func endOf(batches []byte, offset int64) int64 {
 }
 
 // askRange reads records of a partition from another broker, as a client, with the high watermark there.
-func askRange(ctx context.Context, remote Remote, p *Partition, offset int64, bytes int32) (records []byte, highWatermark int64, err error) {
+func askRange(ctx context.Context, remote fetcher.Conn, p *Partition, offset int64, bytes int32) (records []byte, highWatermark int64, err error) {
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID, req.ReplicaState.ID = -1, -1
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.SessionEpoch = 0, 0, bytes, -1

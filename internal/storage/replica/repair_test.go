@@ -14,6 +14,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 )
 
 // clientOf asks a broker as one asks that reads as a client.
@@ -53,7 +54,7 @@ func (clientOf) Close()                                        {}
 // canRepair lets a broker ask the others, and tell the world's controller which of its replicas is lost.
 func (w *world) canRepair(broker int32) {
 	m := w.brokers[broker].manager
-	m.o.Connect = func(_ context.Context, id int32) (Remote, error) { return clientOf{w.brokers[id]}, nil }
+	m.o.Connect = func(_ context.Context, id int32) (fetcher.Conn, error) { return clientOf{w.brokers[id]}, nil }
 	m.o.AssignDirs = func(_ context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error)) {
 		for _, d := range req.Directories {
 			for _, t := range d.Topics {

@@ -43,7 +43,7 @@ func TestDivergingEpochIsAnAnswerForANewLog(t *testing.T) {
 		p.ISR = []int32{2}
 		p.Directories = []metadata.UUID{{7, 7, 7}, {9}}
 		d.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, p)
-		if err := d.partition("t", 0).role.Load().follower.diverged(EpochEnd{}); err != nil {
+		if err := d.partition("t", 0).role.Load().follower.TruncateDiverged(0, 0); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(maxPlacePause) // fake time

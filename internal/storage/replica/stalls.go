@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 )
 
 // stalls finds reassignments that make no progress. A copy makes progress when it is closer to its leader than ever before. Growth
@@ -25,7 +26,7 @@ const sampleInterval = 10 * time.Second
 
 // target is a broker that must catch up before reassignments of partitions that this broker leads can finish.
 type target struct {
-	copies     map[partitionKey]copyLag
+	copies     map[ident.TopicIDPartition]copyLag
 	progressed time.Time
 }
 
@@ -85,7 +86,7 @@ func (s *stalls) update(lags map[int32][]copyLag, now time.Time) {
 		if before == nil {
 			before = &target{progressed: now}
 		}
-		t := &target{copies: make(map[partitionKey]copyLag, len(copies)), progressed: before.progressed}
+		t := &target{copies: make(map[ident.TopicIDPartition]copyLag, len(copies)), progressed: before.progressed}
 		remaining := 0
 		for _, c := range copies {
 			if old, known := before.copies[c.partition.key()]; known {

@@ -14,50 +14,32 @@ import (
 // them to other Managers, and returns the answers. ISR changes use Options.Alter, and Tick sends them.
 
 // Remotes lists the brokers that this one fetches from, or has fetched from.
-func (m *Manager) Remotes() []int32 {
-	var ids []int32
-	for _, l := range m.followers.all() {
-		ids = append(ids, l.machine.broker)
-	}
-	return ids
-}
+func (m *Manager) Remotes() []int32 { return m.fetchers.Leaders() }
 
 // NextFetch returns the next request to a broker, or nil if there is none now. The answers must come in the order of the
 // requests.
 func (m *Manager) NextFetch(broker int32) kmsg.Request {
-	l := m.followers.of(broker)
-	if l == nil {
+	machine := m.fetchers.Machine(broker)
+	if machine == nil || !machine.HasWork() {
 		return nil
 	}
-	l.changes()
-	if !l.machine.wanted() {
-		return nil
-	}
-	return l.machine.next(m.now())
+	return machine.Next(m.now())
 }
 
 // TakeFetched handles the answer to the oldest open request to a broker. After an error the caller must call FetchBroken.
 func (m *Manager) TakeFetched(broker int32, resp kmsg.Response) error {
-	l := m.followers.of(broker)
-	if l == nil {
+	machine := m.fetchers.Machine(broker)
+	if machine == nil {
 		return errProtocol
 	}
-	l.changes()
-	return l.machine.received(resp, m.now())
+	return machine.Received(resp, m.now())
 }
 
 // FetchBroken ends the connection to a broker: open requests get no answer.
 func (m *Manager) FetchBroken(broker int32) {
-	if l := m.followers.of(broker); l != nil {
-		l.changes()
-		l.machine.connectionLost()
+	if machine := m.fetchers.Machine(broker); machine != nil {
+		machine.ConnectionLost()
 	}
-}
-
-func (fs *fetchers) of(broker int32) *fetchLoop {
-	fs.mu.Lock()
-	defer fs.mu.Unlock()
-	return fs.byKey[fetcherKey{broker: broker}]
 }
 
 // Serve answers the requests of followers: Fetch, without sessions and long polls, ListOffsets and OffsetForLeaderEpoch. It copies

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"gregor/internal/storage/replica/fetcher"
 )
 
 // The quota against all that was ever recorded.
@@ -123,8 +125,8 @@ func TestThrottledReplication(t *testing.T) {
 				w.throttle(unlimited, rate)
 			}
 			for _, id := range w.ids() { // one batch at a time
-				w.brokers[id].manager.o.Fetching = func() Fetching {
-					f := DefaultFetching()
+				w.brokers[id].manager.o.Fetching = func() fetcher.Config {
+					f := fetcher.DefaultConfig()
 					f.PartitionMax, f.MaxBytes = 1, 1<<20
 					return f
 				}

@@ -32,7 +32,7 @@ func (m *Manager) start() {
 	t.woken = make(chan struct{}, 1)
 	m.proposals.manager, m.proposals.ctx = m, t.ctx
 	m.placements.manager, m.placements.ctx = m, t.ctx
-	m.followers.manager = m
+	m.fetchers = m.newFetchers()
 	m.moves.manager = m
 	m.trash.manager, m.trash.purged = m, map[metadata.UUID]bool{}
 	m.startThrottles()
@@ -76,7 +76,7 @@ func (m *Manager) Close() {
 	m.ticker.closed = true
 	m.ticker.mu.Unlock()
 	m.ticker.cancel()
-	m.followers.close()
+	m.fetchers.Close()
 	m.ticker.wg.Wait()
 }
 
@@ -103,7 +103,7 @@ func (m *Manager) Tick() time.Duration {
 	m.sampleCopies(now)
 	m.proposals.release() // sends the proposals
 	m.placements.send()
-	m.followers.noticeBrokerEpoch()
+	m.fetchers.CheckBrokerEpoch()
 	m.sendReports()
 	m.trash.send()
 	m.settleDoubts()

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -177,7 +178,7 @@ func (b *testBroker) start() {
 		BrokerEpoch: func() int64 { return epoch },
 		Alter:       w.alter,
 		AssignDirs:  w.assignDirs,
-		Fetching:    func() Fetching { f := DefaultFetching(); f.PartitionMax = w.partitionMax; return f },
+		Fetching:    func() fetcher.Config { f := fetcher.DefaultConfig(); f.PartitionMax = w.partitionMax; return f },
 		LagTime:     func() time.Duration { return max(w.lag, time.Second) },
 	})
 	if w.tier != nil {

@@ -1,4 +1,4 @@
-package replica
+package fetcher
 
 import (
 	"errors"
@@ -17,31 +17,27 @@ import (
 var errLeaderLacksTiering = errors.New("the topic has tiered storage, but its leader runs a version of gregor without it; " +
 	"start the current version on that broker")
 
-// connected tells the fetcher whether the broker at the other end of a new connection runs a version without tiered storage.
-func (m *fetcher) connected(lacksTiering bool) {
+// Connected tells the fetcher whether the broker at the other end of a new connection runs a version without tiered storage.
+func (m *Machine) Connected(lacksTiering bool) {
 	m.leaderLacksTiering = lacksTiering
 	if !lacksTiering {
-		m.manager.failures.Clear(health.TieringMismatch, m.leaderSubject())
+		m.o.Failures.Clear(health.TieringMismatch, m.leaderSubject())
 	}
 }
 
-func (m *fetcher) leaderSubject() string {
+func (m *Machine) leaderSubject() string {
 	return fmt.Sprint("partitions that are led by broker ", m.broker)
 }
 
 // distrustsStart reports whether a partition must not raise its log start to the leader's.
-func (m *fetcher) distrustsStart(d *followedPartition, leaderStart int64) bool {
-	if !m.leaderLacksTiering || leaderStart <= d.start {
-		return false
-	}
-	l := d.f.p.log.Load()
-	return l != nil && (l.Config().Tiering.Enabled || l.HasRemotePart())
+func (m *Machine) distrustsStart(fp *followedPartition, leaderStart int64) bool {
+	return m.leaderLacksTiering && leaderStart > fp.Start && fp.f.IsTiered()
 }
 
 // keepOwnStart replaces a log start that cannot be trusted in the answer for a partition.
-func (m *fetcher) keepOwnStart(d *followedPartition, answer *kmsg.FetchResponseTopicPartition) {
-	if m.distrustsStart(d, answer.LogStartOffset) {
-		answer.LogStartOffset = d.start
-		m.manager.failures.Note(health.TieringMismatch, m.leaderSubject(), fmt.Sprintf("%s: %v", d.f.p.subject(), errLeaderLacksTiering))
+func (m *Machine) keepOwnStart(fp *followedPartition, answer *kmsg.FetchResponseTopicPartition) {
+	if m.distrustsStart(fp, answer.LogStartOffset) {
+		answer.LogStartOffset = fp.Start
+		m.o.Failures.Note(health.TieringMismatch, m.leaderSubject(), fmt.Sprintf("%s: %v", fp.name.String(), errLeaderLacksTiering))
 	}
 }

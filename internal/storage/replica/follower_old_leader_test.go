@@ -6,7 +6,7 @@ import "testing"
 func (w *world) rollBackLeader() {
 	p := w.partition(1, "t")
 	w.must(p.Log().SetStartOffset(p.Log().LocalStartOffset()))
-	w.brokers[2].manager.followers.of(1).machine.connected(true)
+	w.brokers[2].manager.fetchers.Machine(1).Connected(true)
 }
 
 func TestTieredFollowerTakesTheRecordsOfAnOldLeaderButNotItsStart(t *testing.T) {
@@ -39,7 +39,7 @@ func TestTieredFollowerDoesNotContinueAtTheStartOfAnOldLeader(t *testing.T) {
 	w.settle()
 	w.wantOffsets(2, 0, 0, 0)
 
-	w.brokers[2].manager.followers.of(1).machine.connected(false)
+	w.brokers[2].manager.fetchers.Machine(1).Connected(false)
 	w.settle()
 	w.wantOffsets(2, 4, 4, 9)
 }

@@ -1,14 +1,13 @@
-package replica
+package fetcher
 
 import (
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"sync"
 	"time"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,8 +16,8 @@ import (
 // errProtocol: the response does not match the request. The connection must be closed.
 var errProtocol = errors.New("unexpected response")
 
-// received handles the response to the oldest open request. After an error the caller closes the connection.
-func (m *fetcher) received(resp kmsg.Response, now time.Time) error {
+// Received handles the response to the oldest open request. After an error the caller closes the connection.
+func (m *Machine) Received(resp kmsg.Response, now time.Time) error {
 	if len(m.sent) == 0 {
 		return fmt.Errorf("%w: there was no request", errProtocol)
 	}
@@ -43,7 +42,7 @@ func (m *fetcher) received(resp kmsg.Response, now time.Time) error {
 	return fmt.Errorf("%w: %T", errProtocol, resp)
 }
 
-func (m *fetcher) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) error {
+func (m *Machine) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) error {
 	if !s.full && s.session != m.session {
 		return nil // of an earlier session
 	}
@@ -63,13 +62,13 @@ func (m *fetcher) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 		m.each(s, r, m.keepOwnStart)
 	}
 	written := m.writeInParallel(s, r)
-	m.each(s, r, func(d *followedPartition, p *kmsg.FetchResponseTopicPartition) {
-		if err, ok := written[d]; ok {
-			delete(written, d) // listed twice: the second one is stale
-			m.appended(d, p, err, now)
+	m.each(s, r, func(fp *followedPartition, p *kmsg.FetchResponseTopicPartition) {
+		if err, ok := written[fp]; ok {
+			delete(written, fp) // listed twice: the second one is stale
+			m.appended(fp, p, err, now)
 			return
 		}
-		m.fetchedPartition(d, p, now)
+		m.fetchedPartition(fp, p, now)
 	})
 	if s.full && m.session == 0 {
 		m.restart() // the leader offers no session: each request names everything
@@ -78,17 +77,17 @@ func (m *fetcher) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 }
 
 // each calls do with the partitions of a response that match the current position. Answers to older positions are stale.
-func (m *fetcher) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedPartition, *kmsg.FetchResponseTopicPartition)) {
+func (m *Machine) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedPartition, *kmsg.FetchResponseTopicPartition)) {
 	for i := range r.Topics {
 		t := &r.Topics[i]
 		for j := range t.Partitions {
-			key := partitionKey{metadata.UUID(t.TopicID), t.Partitions[j].Partition}
-			if key.topic.IsZero() {
-				key = m.keyOf(t.Topic, key.index)
+			key := ident.TopicIDPartition{TopicID: ident.UUID(t.TopicID), Partition: t.Partitions[j].Partition}
+			if key.TopicID.IsZero() {
+				key = m.keyOf(t.Topic, key.Partition)
 			}
-			d := m.parts[key]
-			if d != nil && d.state == fetchReady && !d.queued && d.sequence <= s.sequence {
-				do(d, &t.Partitions[j])
+			fp := m.parts[key]
+			if fp != nil && fp.state == fetchReady && !fp.queued && fp.sequence <= s.sequence {
+				do(fp, &t.Partitions[j])
 			}
 		}
 	}
@@ -99,20 +98,19 @@ const writesAtOnce = 16
 
 // writeInParallel appends the records of all partitions with flush.messages concurrently, because each append waits for an fsync.
 // It returns the results; the other partitions are written later, one after the other.
-func (m *fetcher) writeInParallel(s *sentRequest, r *kmsg.FetchResponse) map[*followedPartition]error {
-	if m.manager.o.Inline {
+func (m *Machine) writeInParallel(s *sentRequest, r *kmsg.FetchResponse) map[*followedPartition]error {
+	if m.o.Inline {
 		return nil
 	}
 	var all map[*followedPartition]*kmsg.FetchResponseTopicPartition
-	m.each(s, r, func(d *followedPartition, p *kmsg.FetchResponseTopicPartition) {
-		c := d.f.p.config.Load()
-		if p.ErrorCode != 0 || p.DivergingEpoch.Epoch >= 0 || len(p.RecordBatches) == 0 || c.Log == nil || c.Log.FlushMessages == math.MaxInt64 {
+	m.each(s, r, func(fp *followedPartition, p *kmsg.FetchResponseTopicPartition) {
+		if p.ErrorCode != 0 || p.DivergingEpoch.Epoch >= 0 || len(p.RecordBatches) == 0 || !fp.f.SyncsAppends() {
 			return
 		}
 		if all == nil {
 			all = make(map[*followedPartition]*kmsg.FetchResponseTopicPartition)
 		}
-		all[d] = p
+		all[fp] = p
 	})
 	if len(all) < 2 {
 		return nil
@@ -121,12 +119,12 @@ func (m *fetcher) writeInParallel(s *sentRequest, r *kmsg.FetchResponse) map[*fo
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	room := make(chan struct{}, writesAtOnce)
-	for d, p := range all {
+	for fp, p := range all {
 		room <- struct{}{}
 		wg.Go(func() {
-			err := d.f.appendFetched(p.RecordBatches, p.HighWatermark, p.LogStartOffset)
+			err := fp.f.AppendFetched(p.RecordBatches, p.HighWatermark, p.LogStartOffset)
 			mu.Lock()
-			written[d] = err
+			written[fp] = err
 			mu.Unlock()
 			<-room
 		})
@@ -136,7 +134,7 @@ func (m *fetcher) writeInParallel(s *sentRequest, r *kmsg.FetchResponse) map[*fo
 }
 
 // sessionStarted stores the session that a full request has started. Later changes are in the next request.
-func (m *fetcher) sessionStarted(session int32) {
+func (m *Machine) sessionStarted(session int32) {
 	m.session = session
 	m.epoch = initialFetchEpoch
 	if session != 0 {
@@ -144,40 +142,39 @@ func (m *fetcher) sessionStarted(session int32) {
 	}
 }
 
-func (m *fetcher) fetchedPartition(d *followedPartition, p *kmsg.FetchResponseTopicPartition, now time.Time) {
+func (m *Machine) fetchedPartition(fp *followedPartition, p *kmsg.FetchResponseTopicPartition, now time.Time) {
 	err := kerr.ErrorForCode(p.ErrorCode)
 	switch {
 	case err == kerr.OffsetOutOfRange, err == kerr.OffsetMovedToTieredStorage:
-		m.leave(d)
-		d.movedToTier = err == kerr.OffsetMovedToTieredStorage
-		m.askNext(d, fetchAskEnd)
+		m.leave(fp)
+		fp.movedToTier = err == kerr.OffsetMovedToTieredStorage
+		m.askNext(fp, fetchAskEnd)
 	case err != nil:
-		m.fail(d, err, now)
+		m.fail(fp, err, now)
 	case p.DivergingEpoch.EndOffset >= 0 && p.DivergingEpoch.Epoch >= 0:
-		if err := d.f.diverged(EpochEnd{p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset}); err != nil {
-			m.fail(d, err, now)
+		if err := fp.f.TruncateDiverged(p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset); err != nil {
+			m.fail(fp, err, now)
 			return
 		}
-		offset, lastEpoch := d.offset, d.lastEpoch
-		m.locate(d, now)
-		if d.state == fetchReady && d.offset == offset && d.lastEpoch == lastEpoch {
-			m.fail(d, fmt.Errorf("%w: the leader's log ends epoch %d at offset %d, which changes nothing here", errProtocol, p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset), now)
+		offset, lastEpoch := fp.Offset, fp.LastEpoch
+		m.locate(fp, now)
+		if fp.state == fetchReady && fp.Offset == offset && fp.LastEpoch == lastEpoch {
+			m.fail(fp, fmt.Errorf("%w: the leader's log ends epoch %d at offset %d, which changes nothing here", errProtocol, p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset), now)
 		}
 	default:
-		m.appended(d, p, d.f.appendFetched(p.RecordBatches, p.HighWatermark, p.LogStartOffset), now)
+		m.appended(fp, p, fp.f.AppendFetched(p.RecordBatches, p.HighWatermark, p.LogStartOffset), now)
 	}
 }
 
 // appended continues after the append of a partition's records.
-func (m *fetcher) appended(d *followedPartition, p *kmsg.FetchResponseTopicPartition, err error, now time.Time) {
+func (m *Machine) appended(fp *followedPartition, p *kmsg.FetchResponseTopicPartition, err error, now time.Time) {
 	if err != nil {
-		m.fail(d, err, now)
+		m.fail(fp, err, now)
 		return
 	}
-	m.forgetFailures(d)
-	d.leaderHW = p.HighWatermark
-	d.f.countFetched(len(p.RecordBatches))
-	if len(p.RecordBatches) > 0 || p.LogStartOffset > d.start || d.inHole {
-		m.locate(d, now)
+	m.forgetFailures(fp)
+	fp.leaderHW = p.HighWatermark
+	if len(p.RecordBatches) > 0 || p.LogStartOffset > fp.Start || fp.InHole {
+		m.locate(fp, now)
 	}
 }

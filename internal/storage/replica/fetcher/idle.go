@@ -1,4 +1,4 @@
-package replica
+package fetcher
 
 import (
 	"encoding/binary"
@@ -15,7 +15,7 @@ import (
 //
 //   - The leader answers at the first change, also if that is only a high watermark or a log start.
 //   - A follower with news sends a second fetch, which ends the first: for a partition that comes or goes, and for a new broker epoch.
-//   - Other requests would wait behind the poll. But questions (fetcher_ask.go) arise only from responses, and none is outstanding when
+//   - Other requests would wait behind the poll. But questions (ask.go) arise only from responses, and none is outstanding when
 //     the poll is sent. A connection that must soon log in again withdraws the permission.
 //   - The follower stays in the ISR, because its lag counts from the next append, not from its last fetch (leader.lagFrom).
 //   - TCP's probes notice a lost machine (peer.NoticeLoss), and the socket timeout a leader that hangs.
@@ -27,7 +27,7 @@ const idleWaitTag = 26494
 const maxIdleWait = 10 * time.Second
 
 // allowIdleWait adds the idle wait to a request, if the configuration allows one.
-func allowIdleWait(req *kmsg.FetchRequest, c *Fetching) {
+func allowIdleWait(req *kmsg.FetchRequest, c *Config) {
 	wait := min(maxIdleWait, c.SocketTimeout/3)
 	if c.WaitIsDefault && c.MinBytes == 1 && wait > c.Wait {
 		SetIdleWait(req, wait)
@@ -46,15 +46,4 @@ func IdleWait(req *kmsg.FetchRequest) (wait time.Duration) {
 		return 0
 	}
 	return time.Duration(binary.BigEndian.Uint16(value)) * time.Millisecond
-}
-
-// noticeBrokerEpoch wakes the fetchers if this broker has registered again. It joins no ISR until its leaders have the new epoch.
-func (fs *fetchers) noticeBrokerEpoch() {
-	epoch := fs.manager.brokerEpoch()
-	if fs.brokerEpoch.Swap(epoch) == epoch {
-		return
-	}
-	for _, l := range fs.all() {
-		l.wake()
-	}
 }

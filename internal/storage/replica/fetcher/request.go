@@ -1,21 +1,20 @@
-package replica
+package fetcher
 
 import (
-	"cmp"
 	"container/heap"
 	"slices"
 	"time"
 
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxFetchesOut is how many fetches of one session are in flight: a long poll, and one with the changes since.
-const maxFetchesOut = 2
+// maxFetchesInFlight is how many fetches of one session are in flight: a long poll, and one with the changes since.
+const maxFetchesInFlight = 2
 
-// next returns the next request, or nil if a response or the end of a pause must come first.
-func (m *fetcher) next(now time.Time) kmsg.Request {
+// Next returns the next request, or nil if a response or the end of a pause must come first.
+func (m *Machine) Next(now time.Time) kmsg.Request {
 	m.resume(now)
 	if req := m.ask(); req != nil {
 		return req
@@ -24,33 +23,33 @@ func (m *fetcher) next(now time.Time) kmsg.Request {
 }
 
 // resume ends the pauses whose time is over.
-func (m *fetcher) resume(now time.Time) {
+func (m *Machine) resume(now time.Time) {
 	for len(m.paused) > 0 && !m.paused[0].until.After(now) {
-		d := heap.Pop(&m.paused).(*followedPartition)
-		m.locate(d, now)
+		fp := heap.Pop(&m.paused).(*followedPartition)
+		m.locate(fp, now)
 	}
 }
 
 // fetch returns the next Fetch request.
-func (m *fetcher) fetch() kmsg.Request {
-	out := 0
+func (m *Machine) fetch() kmsg.Request {
+	inFlight := 0
 	for i := range m.sent {
 		if m.sent[i].asked == nil {
-			out++
+			inFlight++
 		}
 	}
-	m.changed = slices.DeleteFunc(m.changed, func(d *followedPartition) bool {
-		if d.state != fetchReady || m.parts[d.key] != d {
-			d.queued = false
+	m.changed = slices.DeleteFunc(m.changed, func(fp *followedPartition) bool {
+		if fp.state != fetchReady || m.parts[fp.key] != fp {
+			fp.queued = false
 			return true
 		}
 		return false
 	})
-	brokerEpoch := m.manager.brokerEpoch()
-	hasNews := len(m.changed)+len(m.forget) > 0 || brokerEpoch != m.brokerEpoch
+	brokerEpoch := m.o.BrokerEpoch()
+	hasChanges := len(m.changed)+len(m.forget) > 0 || brokerEpoch != m.brokerEpoch
 	switch {
-	case out == 0:
-	case out >= maxFetchesOut || m.session == 0 || !hasNews:
+	case inFlight == 0:
+	case inFlight >= maxFetchesInFlight || m.session == 0 || !hasChanges:
 		return nil
 	}
 	if m.session == 0 && len(m.changed) == 0 {
@@ -59,9 +58,9 @@ func (m *fetcher) fetch() kmsg.Request {
 	if m.session != 0 && len(m.changed) == 0 && m.idle() {
 		return nil
 	}
-	c := m.manager.fetching()
+	c := m.o.Config()
 	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.manager.o.NodeID, m.manager.o.NodeID, brokerEpoch
+	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.o.NodeID, m.o.NodeID, brokerEpoch
 	m.brokerEpoch = brokerEpoch
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(c.Wait.Milliseconds()), c.MinBytes, c.MaxBytes
 	// Answers come in order, so the next question would wait for the end of a long poll, while the leader's local start moves on. The
@@ -69,26 +68,26 @@ func (m *fetcher) fetch() kmsg.Request {
 	if m.hasOpenQuestion() {
 		req.MaxWaitMillis = 0
 	}
-	if !hasNews && len(m.sent) == 0 {
+	if !hasChanges && len(m.sent) == 0 {
 		allowIdleWait(req, &c)
 	}
 	req.SessionID, req.SessionEpoch = m.session, m.epoch
 	m.sequence++
-	at := make(map[metadata.UUID]int)
-	for _, d := range m.changed {
-		i, ok := at[d.key.topic]
+	at := make(map[ident.UUID]int)
+	for _, fp := range m.changed {
+		i, ok := at[fp.key.TopicID]
 		if !ok {
 			i = len(req.Topics)
-			at[d.key.topic] = i
+			at[fp.key.TopicID] = i
 			t := kmsg.NewFetchRequestTopic()
-			t.Topic, t.TopicID = d.f.p.topic, d.key.topic
+			t.Topic, t.TopicID = fp.name.Topic, fp.key.TopicID
 			req.Topics = append(req.Topics, t)
 		}
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.LastFetchedEpoch = d.key.index, d.f.epoch, d.offset, d.lastEpoch
-		p.LogStartOffset, p.PartitionMaxBytes, p.ReplicaDirectoryID = d.start, c.PartitionMax, d.dir
+		p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.LastFetchedEpoch = fp.key.Partition, fp.leaderEpoch, fp.Offset, fp.LastEpoch
+		p.LogStartOffset, p.PartitionMaxBytes, p.ReplicaDirectoryID = fp.Start, c.PartitionMax, fp.Dir
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
-		d.queued, d.inSession, d.sequence = false, true, m.sequence
+		fp.queued, fp.inSession, fp.sequence = false, true, m.sequence
 	}
 	m.changed = m.changed[:0]
 	m.forgetIn(req)
@@ -100,9 +99,9 @@ func (m *fetcher) fetch() kmsg.Request {
 }
 
 // idle reports whether the session has no partition. Then a request would end the session.
-func (m *fetcher) idle() bool {
-	for _, d := range m.parts {
-		if d.inSession {
+func (m *Machine) idle() bool {
+	for _, fp := range m.parts {
+		if fp.inSession {
 			return false
 		}
 	}
@@ -110,21 +109,21 @@ func (m *fetcher) idle() bool {
 }
 
 // forgetIn adds the partitions that left the session and did not return.
-func (m *fetcher) forgetIn(req *kmsg.FetchRequest) {
-	at := make(map[metadata.UUID]int)
-	for _, d := range m.forget {
-		if now := m.parts[d.key]; now != nil && now.inSession {
+func (m *Machine) forgetIn(req *kmsg.FetchRequest) {
+	at := make(map[ident.UUID]int)
+	for _, fp := range m.forget {
+		if now := m.parts[fp.key]; now != nil && now.inSession {
 			continue // in the session again, with a newer leader epoch or after a pause
 		}
-		i, ok := at[d.key.topic]
+		i, ok := at[fp.key.TopicID]
 		if !ok {
 			i = len(req.ForgottenTopics)
-			at[d.key.topic] = i
+			at[fp.key.TopicID] = i
 			t := kmsg.NewFetchRequestForgottenTopic()
-			t.Topic, t.TopicID = d.f.p.topic, d.key.topic
+			t.Topic, t.TopicID = fp.name.Topic, fp.key.TopicID
 			req.ForgottenTopics = append(req.ForgottenTopics, t)
 		}
-		req.ForgottenTopics[i].Partitions = append(req.ForgottenTopics[i].Partitions, d.key.index)
+		req.ForgottenTopics[i].Partitions = append(req.ForgottenTopics[i].Partitions, fp.key.Partition)
 	}
 	m.forget = m.forget[:0]
 }
@@ -142,17 +141,15 @@ type pauseHeap []*followedPartition
 func (h pauseHeap) Len() int           { return len(h) }
 func (h pauseHeap) Less(i, j int) bool { return h[i].until.Before(h[j].until) }
 func (h pauseHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i]; h[i].at, h[j].at = i, j }
-func (h *pauseHeap) Push(x any)        { d := x.(*followedPartition); d.at = len(*h); *h = append(*h, d) }
+func (h *pauseHeap) Push(x any)        { fp := x.(*followedPartition); fp.at = len(*h); *h = append(*h, fp) }
 func (h *pauseHeap) Pop() any {
 	old := *h
-	d := old[len(old)-1]
+	fp := old[len(old)-1]
 	*h = old[:len(old)-1]
-	d.at = -1
-	return d
+	fp.at = -1
+	return fp
 }
 
 func sortFollowed(list []*followedPartition) {
-	slices.SortFunc(list, func(a, b *followedPartition) int {
-		return cmp.Or(cmp.Compare(a.f.p.topic, b.f.p.topic), cmp.Compare(a.key.index, b.key.index))
-	})
+	slices.SortFunc(list, func(a, b *followedPartition) int { return a.name.Compare(b.name) })
 }

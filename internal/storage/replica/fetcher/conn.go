@@ -1,0 +1,39 @@
+package fetcher
+
+import (
+	"gregor/internal/network/peer"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Conn is a connection to another broker's inter-broker listener. Requests are sent in the order of the calls, and responses
+// come in that order. Each done is called exactly once, on any goroutine, with an error when the connection is broken; it must
+// return soon.
+type Conn interface {
+	// SendFetch sends a Fetch. The records of the response are valid until release, which the receiver of done calls once;
+	// release is nil with an error.
+	SendFetch(req *kmsg.FetchRequest, done func(resp *kmsg.FetchResponse, release func(), err error))
+	// Send sends any other request.
+	Send(req kmsg.Request, done func(kmsg.Response, error))
+	// LacksTiering reports whether the broker runs a version without tiered storage.
+	LacksTiering() bool
+	Close()
+}
+
+// NewPeerConn returns a Conn that uses a connection to another node.
+func NewPeerConn(c *peer.Conn) Conn { return peerConn{c} }
+
+type peerConn struct{ *peer.Conn }
+
+func (c peerConn) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
+	if wait := IdleWait(req); wait > 0 && c.RenewsWithin(wait) {
+		SetIdleWait(req, 0) // the login would wait behind this poll, and the next fetch behind the login
+	}
+	c.Conn.SendFetch(req, func(f *peer.Fetched, err error) {
+		if err != nil {
+			done(nil, nil, err)
+			return
+		}
+		done(f.FetchResponse, f.Release, nil)
+	})
+}

@@ -1,0 +1,83 @@
+package fetcher
+
+import (
+	"math"
+	"time"
+
+	"gregor/internal/protocol/ident"
+)
+
+// Follower is a local replica during one leader epoch of another broker. A fetcher decides what to ask the leader, and
+// the Follower applies the answers to its log. Once the replica has another role, the methods must change nothing, and
+// must fail with an error of the class [RoleEnded]. Followers are compared with ==.
+type Follower interface {
+	// Assignment returns which partition is followed, and from which leader. The result never changes.
+	Assignment() Assignment
+	// IsCurrent reports whether this Follower still is the role of its replica.
+	IsCurrent() bool
+	// IsTiered reports whether the log has tiered storage enabled, or still has remote records.
+	IsTiered() bool
+	// SyncsAppends reports whether AppendFetched may wait for an fsync.
+	SyncsAppends() bool
+
+	// Position returns where the next fetch begins.
+	Position() (Position, error)
+	// FetchDelay returns how long to wait before a fetch from offset, or 0 to fetch now. leaderHW is the high watermark
+	// in the leader's last response, or UnknownHighWatermark.
+	FetchDelay(offset, leaderHW int64) time.Duration
+	// AppendFetched appends records, if there are any, and adopts the leader's high watermark and log start offset.
+	AppendFetched(records []byte, highWatermark, leaderStart int64) error
+
+	// TruncateDiverged truncates the log after the leader has reported a diverging epoch and its end offset.
+	TruncateDiverged(epoch int32, endOffset int64) error
+	// TruncateToLeaderEnd truncates the log if it is longer than the leader's log, and reports whether it was.
+	TruncateToLeaderEnd(leaderEnd int64) (bool, error)
+	// RestartAtLeaderStart empties the log and restarts it at leaderStart, if the log ends below that offset.
+	RestartAtLeaderStart(leaderStart int64) error
+	// SkipsCopiedRecords reports whether a log at this position skips all records that are in the remote tier.
+	SkipsCopiedRecords(at Position) bool
+	// StartAfterTier makes the log continue after a remote segment. It works in the background, and calls done.
+	StartAfterTier(at TierStart, done func(error))
+}
+
+// UnknownHighWatermark stands for the leader's high watermark until the leader has answered a fetch.
+const UnknownHighWatermark = math.MaxInt64
+
+// Assignment names a partition and the leader to fetch it from.
+type Assignment struct {
+	ID                  ident.TopicIDPartition
+	Name                ident.TopicPartition
+	Leader, LeaderEpoch int32
+}
+
+// Position is the state of a follower's log that a Fetch request reports to the leader.
+type Position struct {
+	Offset    int64      // Offset is the fetch offset, which normally is the log end offset.
+	LastEpoch int32      // LastEpoch is the leader epoch of the record before Offset.
+	Start     int64      // Start is the log start offset.
+	Dir       ident.UUID // Dir is the id of the log directory.
+
+	// InHole is set if segments were removed from the log, and Offset is the first missing offset.
+	InHole bool
+}
+
+// TierStart identifies the remote segment after which a follower's log continues.
+type TierStart struct {
+	LogStart int64 // LogStart is the leader's log start offset.
+	Offset   int64 // Offset is the first offset to fetch. The segment contains Offset-1.
+	Epoch    int32 // Epoch is the leader epoch of the record at Offset-1.
+	Skipped  int64 // Skipped is the number of offsets below Offset that the leader still has on disk.
+}
+
+// ErrorClass determines how a fetcher reacts to the failure of one partition.
+type ErrorClass int8
+
+// The classes of errors.
+const (
+	Other      ErrorClass = iota // The fetcher logs the error, and retries with backoff.
+	Transient                    // The fetcher retries with backoff, and logs the error only if it persists.
+	DiskFull                     // The fetcher retries with backoff, and does not log the error.
+	DiskHung                     // The fetcher retries after the longest pause, and counts no failure.
+	DirOffline                   // The fetcher logs the error, and stops fetching the partition.
+	RoleEnded                    // The fetcher silently stops fetching the partition.
+)

@@ -1,0 +1,308 @@
+package fetcher
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/backoff"
+	"gregor/internal/base/health"
+	"gregor/internal/base/wake"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// loop runs one fetcher over a connection, in a goroutine that sleeps until something happens. The connection's goroutine
+// handles ordinary responses itself and sends the next fetch: a switch between the two threads would delay requests with
+// acks=all.
+type loop struct {
+	o       *Options
+	machine *Machine
+	woken   chan struct{}
+
+	connectingSince atomic.Pointer[time.Time] // nil while it has a connection, or needs none
+
+	mu             sync.Mutex
+	pendingChanges []followChange
+	responses      []fetchReply
+	continued      []tierResult
+
+	driving    sync.Mutex // guards the machine and what follows
+	conn       Conn
+	generation int       // of the connection
+	connectAt  time.Time // not before
+	failures   int
+	reported   bool      // the failures are among the manager's
+	next       time.Time // when the goroutine continues without an event; zero: never
+	connErr    error     // why the connection must be closed
+}
+
+// followChange is a change of the metadata for a fetcher.
+type followChange struct {
+	f      Follower
+	follow bool
+}
+
+// tierResult is the end of an attempt to continue after remote records.
+type tierResult struct {
+	fp  *followedPartition
+	err error
+}
+
+// fetchReply is a response for the fetcher's goroutine.
+type fetchReply struct {
+	generation int
+	resp       kmsg.Response
+	release    func() // may be nil
+	err        error
+}
+
+func newLoop(o *Options, broker int32) *loop {
+	l := &loop{o: o, machine: newMachine(o, broker), woken: make(chan struct{}, 1)}
+	l.machine.startAfterTier = l.startAfterTier
+	return l
+}
+
+func (l *loop) startAfterTier(fp *followedPartition) {
+	fp.f.StartAfterTier(fp.tierStart, func(err error) {
+		l.mu.Lock()
+		l.continued = append(l.continued, tierResult{fp, err})
+		l.mu.Unlock()
+		l.wake()
+	})
+}
+
+func (l *loop) wake() { wake.Up(l.woken) }
+
+func (l *loop) enqueue(f Follower, follow bool) {
+	l.mu.Lock()
+	l.pendingChanges = append(l.pendingChanges, followChange{f, follow})
+	l.mu.Unlock()
+	l.wake()
+}
+
+func (l *loop) reply(r fetchReply) {
+	if l.driving.TryLock() {
+		taken := l.handleNow(r)
+		l.driving.Unlock()
+		if taken {
+			return
+		}
+	}
+	l.mu.Lock()
+	l.responses = append(l.responses, r)
+	l.mu.Unlock()
+	l.wake()
+}
+
+// handleNow handles a response and sends the next requests, and waits for nothing but the disk. It returns false if the fetcher's
+// goroutine must do it. driving is held.
+func (l *loop) handleNow(r fetchReply) bool {
+	if r.err != nil || r.generation != l.generation || l.conn == nil || l.connErr != nil || l.hasQueuedEvents() {
+		return false
+	}
+	l.handle(r)
+	var at time.Time
+	if l.connErr == nil {
+		at = l.sendAll()
+	}
+	if l.connErr != nil || !l.machine.HasWork() || !at.Equal(l.next) {
+		l.wake()
+	}
+	return true
+}
+
+// hasQueuedEvents reports whether the fetcher's goroutine has something to handle first.
+func (l *loop) hasQueuedEvents() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.pendingChanges)+len(l.responses) > 0
+}
+
+func (l *loop) run() {
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
+	defer func() {
+		l.driving.Lock()
+		defer l.driving.Unlock()
+		l.disconnect(nil)
+		l.drain() // releases the memory of the last responses
+	}()
+	for l.o.Context.Err() == nil {
+		l.driving.Lock()
+		l.drain()
+		l.next = l.drive()
+		wait := time.Hour
+		if !l.next.IsZero() {
+			wait = max(l.next.Sub(l.o.Clock()), 0)
+		}
+		l.driving.Unlock()
+		timer.Reset(wait)
+		select {
+		case <-l.o.Context.Done():
+		case <-l.woken:
+		case <-timer.C:
+		}
+	}
+}
+
+// applyChanges applies the changes of the metadata, and the results of the remote tier.
+func (l *loop) applyChanges() {
+	l.mu.Lock()
+	changes := l.pendingChanges
+	l.pendingChanges = nil
+	continued := l.continued
+	l.continued = nil
+	l.mu.Unlock()
+	now := l.o.Clock()
+	for _, c := range changes {
+		if c.follow {
+			l.machine.add(c.f, now)
+		} else {
+			l.machine.remove(c.f)
+		}
+	}
+	for _, r := range continued {
+		l.machine.continued(r.fp, r.err, now)
+	}
+}
+
+// drain handles changes and responses.
+func (l *loop) drain() {
+	l.applyChanges()
+	l.mu.Lock()
+	responses := l.responses
+	l.responses = nil
+	l.mu.Unlock()
+	l.closeIfBroken()
+	for _, r := range responses {
+		l.handle(r)
+		l.closeIfBroken()
+	}
+}
+
+// handle passes a response to the fetcher, and notes if the connection must be closed.
+func (l *loop) handle(r fetchReply) {
+	if r.generation == l.generation && l.conn != nil {
+		err := r.err
+		if err == nil {
+			err = l.machine.Received(r.resp, l.o.Clock())
+		}
+		l.connErr = err
+		if err == nil {
+			l.failures = 0
+			l.clearFailure()
+		}
+	}
+	if r.release != nil {
+		r.release()
+	}
+}
+
+func (l *loop) closeIfBroken() {
+	if err := l.connErr; err != nil {
+		l.connErr = nil
+		l.disconnect(err)
+	}
+}
+
+// minConnectPause is the first pause after a connection failed.
+const minConnectPause = 20 * time.Millisecond
+
+// connectTimeout limits one attempt, because the broker may return with another address.
+const connectTimeout = 5 * time.Second
+
+// drive connects if there is something to fetch, and sends requests. It returns when it must run again without an event; zero
+// for never.
+func (l *loop) drive() time.Time {
+	if !l.machine.HasWork() {
+		l.clearFailure()
+		l.connectingSince.Store(nil)
+		l.disconnect(nil)
+		return time.Time{}
+	}
+	if l.conn == nil && !l.connect() {
+		return l.connectAt
+	}
+	return l.sendAll()
+}
+
+// sendAll sends all requests that can be sent, and returns when the next one is due without an event.
+func (l *loop) sendAll() time.Time {
+	for {
+		req := l.machine.Next(l.o.Clock())
+		if req == nil {
+			return l.machine.deadline()
+		}
+		l.send(req)
+	}
+}
+
+func (l *loop) connect() bool {
+	if l.o.Clock().Before(l.connectAt) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(l.o.Context, connectTimeout)
+	defer cancel()
+	l.connectingSince.CompareAndSwap(nil, new(time.Now()))
+	conn, err := l.o.Connect(ctx, l.machine.broker)
+	if err != nil {
+		l.pause(err)
+		return false
+	}
+	l.connectingSince.Store(nil)
+	l.conn = conn
+	l.generation++
+	l.machine.Connected(conn.LacksTiering())
+	return true
+}
+
+func (l *loop) pause(cause error) {
+	pause := backoff.Doubled(minConnectPause, l.o.Config().Backoff, l.failures)
+	l.failures++
+	l.reported = true
+	l.o.Failures.Note(health.ReplicationFailed, l.subject(), cause.Error())
+	l.connectAt = l.o.Clock().Add(pause)
+	if l.failures == 3 && l.o.Context.Err() == nil { // if the leader has just failed, there is soon another one
+		l.o.Logger.Warn("cannot fetch from the leader; trying again", "leader", l.machine.broker, "error", cause.Error(), "retry_in", pause)
+	}
+}
+
+// subject names the leader in a problem.
+func (l *loop) subject() string { return fmt.Sprint("from broker ", l.machine.broker) }
+
+// clearFailure ends the problem of a connection that works again, or is no longer needed.
+func (l *loop) clearFailure() {
+	if l.reported {
+		l.reported = false
+		l.o.Failures.Clear(health.ReplicationFailed, l.subject())
+	}
+}
+
+// disconnect closes the connection. After an error, the next connection waits.
+func (l *loop) disconnect(cause error) {
+	if l.conn == nil {
+		return
+	}
+	l.conn.Close()
+	l.conn = nil
+	l.machine.ConnectionLost()
+	if cause != nil {
+		l.pause(cause)
+	}
+}
+
+func (l *loop) send(req kmsg.Request) {
+	generation := l.generation
+	if f, ok := req.(*kmsg.FetchRequest); ok {
+		l.conn.SendFetch(f, func(resp *kmsg.FetchResponse, release func(), err error) {
+			l.reply(fetchReply{generation, resp, release, err})
+		})
+		return
+	}
+	l.conn.Send(req, func(resp kmsg.Response, err error) {
+		l.reply(fetchReply{generation, resp, nil, err})
+	})
+}

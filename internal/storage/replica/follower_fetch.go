@@ -1,0 +1,87 @@
+package replica
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/replica/fetcher"
+)
+
+func (m *Manager) newFetchers() *fetcher.Pool {
+	return fetcher.NewPool(fetcher.Options{
+		Context: m.ticker.ctx, NodeID: m.o.NodeID, BrokerEpoch: m.brokerEpoch, Config: m.fetching, Clock: m.now,
+		Logger: m.logger, Failures: &m.failures, Classify: classifyFetchError, Connect: m.o.Connect, Inline: m.o.Inline,
+	})
+}
+
+func (m *Manager) fetching() fetcher.Config {
+	if m.o.Fetching == nil {
+		return fetcher.DefaultConfig()
+	}
+	return m.o.Fetching()
+}
+
+// startFetching hands a follower to a fetcher, if another broker leads the partition.
+func (m *Manager) startFetching(f *follower) {
+	if f.staysOut {
+		m.anyStaysOut.Store(true)
+	}
+	if f.leader != metadata.NoLeader && f.leader != f.p.nodeID {
+		m.fetchers.Add(f, f.p.dir())
+	}
+}
+
+// UnreachedLeaders returns the brokers to which a fetcher has been trying to connect for at least the given time. It
+// never waits for a disk.
+func (m *Manager) UnreachedLeaders(atLeast time.Duration) []int32 {
+	return m.fetchers.UnreachedLeaders(atLeast)
+}
+
+func classifyFetchError(err error) fetcher.ErrorClass {
+	switch {
+	case errors.Is(err, errRoleEnded), errors.Is(err, log.ErrClosed):
+		return fetcher.RoleEnded
+	case errors.Is(err, errDiskHung): // This case must precede ErrStorage, which errDiskHung wraps.
+		return fetcher.DiskHung
+	case errors.Is(err, ErrStorage), errors.Is(err, log.ErrDirOffline):
+		return fetcher.DirOffline
+	case errors.Is(err, log.ErrNoSpace):
+		return fetcher.DiskFull
+	case errors.Is(err, ErrTierUnavailable): // A broker that has just started does not know the remote segments yet.
+		return fetcher.Transient
+	}
+	return fetcher.Other
+}
+
+func (f *follower) Assignment() fetcher.Assignment {
+	return fetcher.Assignment{ID: f.p.key(), Name: ident.TopicPartition(f.p.name()), Leader: f.leader, LeaderEpoch: f.epoch}
+}
+
+func (f *follower) IsCurrent() bool { return f.p.role.Load().follower == f }
+
+func (f *follower) IsTiered() bool {
+	l := f.p.log.Load()
+	return l != nil && (l.Config().Tiering.Enabled || l.HasRemotePart())
+}
+
+func (f *follower) SyncsAppends() bool {
+	c := f.p.config.Load().Log
+	return c != nil && c.FlushMessages != math.MaxInt64
+}
+
+// FetchDelay delays the next fetch while a new replica syncs its log, or while a lagging replica is throttled.
+func (f *follower) FetchDelay(offset, leaderHW int64) time.Duration {
+	if f.awaitsDisk(offset, leaderHW) {
+		return syncPoll
+	}
+	// The throttle must not pause a member of the ISR, because requests with acks=all wait for its fetch. Until the
+	// leader has sent its high watermark, only the metadata shows whether the replica lags.
+	if leaderHW == fetcher.UnknownHighWatermark {
+		return f.throttled(!f.p.inISR.Load())
+	}
+	return f.throttled(offset < leaderHW)
+}
