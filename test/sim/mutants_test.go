@@ -49,7 +49,7 @@ var mutations = []mutation{
 	{"promise before it is durable", "controller/journal/raft/send.go",
 		"if needsSync(m.GetType()) != promising {", "if promising {",
 		"-sim.nodes=3; -sim.power=1; -sim.faults=fuse,reassign,one way; -sim.metafuse; -sim.every=300ms"},
-	{"do not sync the metadata log", "controller/journal/raft/metalog.go",
+	{"do not sync the metadata log", "controller/journal/raft/metalog/log.go",
 		"if err := seg.log.Sync(); err != nil {", "if err := error(nil); err != nil {", "-sim.power=1; -sim.faults=power,fuse,all down"},
 	{"write the same batch twice", "storage/log/append.go",
 		"if err != nil || !b.HasProducerID() {", "if err != nil || true {", ""},

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/controller/forward"
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 
@@ -20,7 +21,7 @@ import (
 // quorum is a metadata log on the node's own disk, which a Raft quorum of controllers replicates.
 type quorum struct {
 	parts
-	disk   *raft.RetryingDisk
+	disk   *metalog.RetryingDisk
 	server *broker.ControllerListener // nil without controller listeners
 	broker *broker.Broker             // nil if the node is not a broker
 }
@@ -30,7 +31,7 @@ func (q *quorum) alone() bool { return q.o.Member.Alone() }
 func (q *quorum) Join(ctx context.Context) error { return q.o.Member.JoinQuorum(ctx) }
 
 func (q *quorum) Open(ctx context.Context) error {
-	q.disk = raft.NewRetryingDisk(q.o.Disk, q.o.Logs.Part("journal"))
+	q.disk = metalog.NewRetryingDisk(q.o.Disk, q.o.Logs.Part("journal"))
 	open := q.openObserver
 	if q.o.Live.Load().Roles().Controller {
 		open = q.openMember
@@ -136,7 +137,7 @@ func (q *quorum) self() raft.Self {
 // bootstrap returns the first records of an empty metadata log: those that the storage tool left in the directory, or the usual ones.
 func (q *quorum) bootstrap() ([]metadata.Versioned, error) {
 	dir := q.o.Live.Load().MetadataDir()
-	values, err := raft.FirstRecords(q.o.Disk, dir)
+	values, err := metalog.FirstRecords(q.o.Disk, dir)
 	if err != nil || len(values) == 0 {
 		return controller.BootstrapRecords(), err
 	}

@@ -3,6 +3,7 @@ package controlplane
 import (
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/node/membership"
 )
@@ -13,7 +14,7 @@ import (
 type watchedMember struct {
 	*raft.Member
 	by   *membership.Member
-	disk *raft.RetryingDisk
+	disk *metalog.RetryingDisk
 }
 
 func (w watchedMember) Start(h journal.Handler) error {
@@ -29,7 +30,7 @@ func (w watchedMember) Close() error {
 type watchedObserver struct {
 	*raft.Observer
 	by   *membership.Member
-	disk *raft.RetryingDisk
+	disk *metalog.RetryingDisk
 }
 
 func (w watchedObserver) Start(h journal.Handler) error {

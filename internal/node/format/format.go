@@ -12,7 +12,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 )
@@ -46,7 +46,7 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 		// Several first voters must have the same list, so each adds its other listeners when it runs.
 		list[0].Endpoints = append(list[0].Endpoints, otherEndpoints(v, name)...)
 	}
-	if err := raft.Format(disk, dir, list, first, time.Now().UnixMilli()); err != nil {
+	if err := metalog.Format(disk, dir, list, first, time.Now().UnixMilli()); err != nil {
 		return err
 	}
 	if len(voters) == 0 {

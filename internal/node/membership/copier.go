@@ -10,7 +10,7 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/wake"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
 )
@@ -114,7 +114,7 @@ func (c *copier) write() {
 // copy may be the only one with later topics, settings and ACLs.
 func (c *copier) writeIn(dir string, image *metadata.Image) error {
 	o := c.k.m.o
-	aside, err := raft.SetAsideBeforeRecovery(o.Disk, filepath.Join(dir, MetadataCopyFile), image.Epoch())
+	aside, err := metalog.SetAsideBeforeRecovery(o.Disk, filepath.Join(dir, MetadataCopyFile), image.Epoch())
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 )
 
 // This file has the advice for somebody who has deleted a part of a cluster and wants none of it back, and the case of a cluster that
@@ -55,7 +55,7 @@ func (m *Member) BeginAnew() string { return newSituation(m.facts).beginAnew() }
 
 // A service manager starts the node again, and it must not serve then either. A recovery has replaced the log that was meant.
 func begunBesideOlderCluster(s *situation) *Finding {
-	if s.own.Memory == nil || !s.own.Memory.SecondCluster || s.own.MetadataLog.LastEpoch >= raft.RecoveryEpochGap {
+	if s.own.Memory == nil || !s.own.Memory.SecondCluster || s.own.MetadataLog.LastEpoch >= metalog.RecoveryEpochGap {
 		return nil
 	}
 	return s.secondCluster()

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/storage/log"
 )
 
@@ -30,7 +30,7 @@ func (disks Disks) claims() (claims []claim) {
 			claims = append(claims, claim{&disks[i], filepath.Join(d.Path, MemoryFile), d.Memory.ClusterID, d.Memory.NodeID})
 		}
 		if d.Meta == nil && d.hasMetadata() {
-			claims = append(claims, claim{&disks[i], filepath.Join(d.Path, raft.TopicDir, "quorum-state"), d.MetadataLog.ClusterID, noNodeID})
+			claims = append(claims, claim{&disks[i], filepath.Join(d.Path, metalog.TopicDir, "quorum-state"), d.MetadataLog.ClusterID, noNodeID})
 		}
 	}
 	return claims

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 )
 
 // This file has the cases of a node on which gregor recover has run.
@@ -49,12 +50,12 @@ func formerVoterHasOwnQuorum(s *situation) *Finding {
 		if !ok || who.ClusterID != s.clusterID || !slices.Contains(who.Quorum, who.NodeID) || slices.Contains(who.Quorum, s.nodeID) {
 			continue
 		}
-		isFromBefore := int64(who.SeenEpoch)+raft.RecoveryEpochGap <= int64(s.own.MetadataLog.LastEpoch)
+		isFromBefore := int64(who.SeenEpoch)+metalog.RecoveryEpochGap <= int64(s.own.MetadataLog.LastEpoch)
 		if isFromBefore && len(who.Quorum) > 1 && !who.Leads {
 			continue
 		}
 		return because("a recovery has made this node the only voter, but %s has a quorum of its own, with the voters %v, so the cluster would have two leaders", p, who.Quorum).
-			advise("%s", raft.TwoLeadersAdvice(filepath.Join(s.own.Path, raft.TopicDir)))
+			advise("%s", raft.TwoLeadersAdvice(filepath.Join(s.own.Path, metalog.TopicDir)))
 	}
 	return nil
 }

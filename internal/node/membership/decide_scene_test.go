@@ -12,7 +12,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
@@ -111,7 +111,7 @@ func ranWith(voters ...int32) change {
 			}
 		}
 		if f.Settings.ZooKeeper == nil {
-			held := raft.Summary{Used: true, EndOffset: 101, LastEpoch: 3, ClusterID: "ours", LastVoters: voters, Observer: !slices.Contains(voters, 1)}
+			held := metalog.Summary{Used: true, EndOffset: 101, LastEpoch: 3, ClusterID: "ours", LastVoters: voters, Observer: !slices.Contains(voters, 1)}
 			in("/a", func(d *Directory) { d.MetadataLog = held })(f)
 		}
 	}

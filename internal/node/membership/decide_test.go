@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
@@ -83,7 +83,7 @@ var directoryExamples = []example{
 }
 
 var (
-	secondLog           = in("/b", func(d *Directory) { d.MetadataLog = raft.Summary{Used: true, EndOffset: 12} })
+	secondLog           = in("/b", func(d *Directory) { d.MetadataLog = metalog.Summary{Used: true, EndOffset: 12} })
 	withoutClusterInLog = in("/a", func(d *Directory) { d.MetadataLog.ClusterID = "" })
 )
 

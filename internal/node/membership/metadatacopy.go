@@ -8,7 +8,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 )
 
@@ -20,7 +20,7 @@ const MetadataCopyFile = "gregor-metadata.checkpoint"
 // ReadMetadataCopy returns the metadata in a MetadataCopyFile, or nil if there is no file at path. The image has the offset and the
 // epoch at which the copy was taken.
 func ReadMetadataCopy(fsys vfs.FS, path, clusterID string) (*metadata.Image, error) {
-	snapshot, err := raft.ReadSnapshotFile(fsys, path)
+	snapshot, err := metalog.ReadSnapshotFile(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -46,7 +46,7 @@ func ReadMetadataCopy(fsys vfs.FS, path, clusterID string) (*metadata.Image, err
 // WriteMetadataCopy replaces the MetadataCopyFile of a directory, atomically and durably. Only its owner may read it, because it has
 // the credentials of the users.
 func WriteMetadataCopy(fsys vfs.FS, dir string, image *metadata.Image, nowMs int64) error {
-	return raft.WriteSnapshotFile(fsys, filepath.Join(dir, MetadataCopyFile), journal.Snapshot{
+	return metalog.WriteSnapshotFile(fsys, filepath.Join(dir, MetadataCopyFile), journal.Snapshot{
 		LastOffset: image.Offset(), Epoch: image.Epoch(), TimestampMs: nowMs,
 		Values: func(yield func([]byte, error) bool) {
 			for r := range image.Records() {

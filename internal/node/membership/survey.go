@@ -10,7 +10,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/storage/log"
 )
 
@@ -29,7 +29,7 @@ type Directory struct {
 	MemoryErr error
 
 	Topics      []string // of its partitions, sorted; without those that are deleted or set aside
-	MetadataLog raft.Summary
+	MetadataLog metalog.Summary
 
 	CleanStop      bool  // it has the marker of a clean shutdown
 	CleanStopEpoch int64 // the broker epoch in that marker; 0 or less if there is none
@@ -108,7 +108,7 @@ func (d *Directory) readFiles(fsys vfs.FS) (err error) {
 }
 
 func (d *Directory) readMetadataLog(fsys vfs.FS, seen journal.Mark) (err error) {
-	d.MetadataLog, err = raft.Inspect(fsys, d.Path, seen)
+	d.MetadataLog, err = metalog.Inspect(fsys, d.Path, seen)
 	return err
 }
 
@@ -118,7 +118,7 @@ func topicsIn(fsys vfs.FS, dir string, entries []fs.DirEntry) (topics []string) 
 	isPartition := false
 	for _, e := range entries {
 		topic, _, ok := log.ParsePartitionDirName(e.Name())
-		if !ok || e.Type().IsRegular() || e.Name() == raft.TopicDir {
+		if !ok || e.Type().IsRegular() || e.Name() == metalog.TopicDir {
 			continue
 		}
 		topics = append(topics, topic)

@@ -13,7 +13,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/node/recovery/rebuild"
 )
 
@@ -115,7 +115,7 @@ func (s *sources) readFile(path string) error {
 	head := make([]byte, len(exportName))
 	_, _ = f.ReadAt(head, 0) // a shorter file is no export
 	if string(head) != exportName {
-		if snapshot, err := raft.ReadSnapshotFile(s.fs, path); err != nil || snapshot.LastOffset < 0 || isInMetadataLog(path) {
+		if snapshot, err := metalog.ReadSnapshotFile(s.fs, path); err != nil || snapshot.LastOffset < 0 || isInMetadataLog(path) {
 			return fmt.Errorf("--from %s: this is neither a file of --export nor a gregor-metadata.checkpoint; for a metadata log, name its directory", path)
 		}
 		s.readSnapshot(path, s.around(path))

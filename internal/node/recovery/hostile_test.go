@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/node/recovery/rebuild"
 	"gregor/test/kit"
@@ -40,9 +40,9 @@ func TestNamesCannotForgeLinesOfThePlan(t *testing.T) {
 	d.node("/1", ownCluster, 1)
 	d.node("/2", ownCluster, 2)
 	user := &metadata.UserScramCredentialRecord{Name: "x\x1b[2J\nDone.", Mechanism: 1}
-	d.metadataLog("/2/"+raft.TopicDir, append(orders(1, 1, 2), user)...)
+	d.metadataLog("/2/"+metalog.TopicDir, append(orders(1, 1, 2), user)...)
 	o := d.options("/2")
-	o.Prefer = "/1/" + raft.TopicDir
+	o.Prefer = "/1/" + metalog.TopicDir
 	p, err := Prepare(t.Context(), o)
 	kit.Must(t, err)
 	expectText(t, textOf(p), `user x\x1b[2J\nDone.`)
@@ -53,7 +53,7 @@ func TestDamagedFilesOfASourceCauseNoPanic(t *testing.T) {
 	d.node("/1", ownCluster, 1)
 	d.node("/2", ownCluster, 2)
 	own := d.ownLog()
-	kit.Must(t, raft.WriteSnapshotFile(d, "/2/gregor-metadata.checkpoint", rebuild.SnapshotOf(own.LastData(), rebuild.Records(own.Image))))
+	kit.Must(t, metalog.WriteSnapshotFile(d, "/2/gregor-metadata.checkpoint", rebuild.SnapshotOf(own.LastData(), rebuild.Records(own.Image))))
 	refused := 0
 	for name, content := range d.files("/2") {
 		if content == "directory" {

@@ -16,7 +16,7 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 	"gregor/internal/node/membership"
@@ -159,7 +159,7 @@ func (r *recovery) snapshotOf(image *metadata.Image) journal.Snapshot {
 // asidePath returns a new path in a log directory for a metadata log that is set aside.
 func asidePath(dir string) string {
 	id := ident.NewUUID()
-	return filepath.Join(dir, fmt.Sprintf("%s.%x-stray", raft.TopicDir, id[:]))
+	return filepath.Join(dir, fmt.Sprintf("%s.%x-stray", metalog.TopicDir, id[:]))
 }
 
 const asideReason = "gregor recover has replaced this metadata"
@@ -208,7 +208,7 @@ func (r *recovery) fingerprint() string {
 		if m, _ := membership.ReadMemory(r.FS, dir); m != nil {
 			fmt.Fprintln(&b, dir, m.Sequence)
 		}
-		files, _ := r.FS.ReadDir(filepath.Join(dir, raft.TopicDir)) // readOwn reports errors
+		files, _ := r.FS.ReadDir(filepath.Join(dir, metalog.TopicDir)) // readOwn reports errors
 		for _, f := range files {
 			if info, err := f.Info(); err == nil {
 				fmt.Fprintln(&b, dir, f.Name(), info.Size())

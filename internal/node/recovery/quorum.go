@@ -14,7 +14,7 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/controller"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
@@ -25,7 +25,7 @@ import (
 // prepareQuorum plans a new metadata log on this controller, which is then the only voter.
 func (r *recovery) prepareQuorum(ctx context.Context) error {
 	dir := filepath.Clean(r.Config.MetadataDir())
-	logDir := filepath.Join(dir, raft.TopicDir)
+	logDir := filepath.Join(dir, metalog.TopicDir)
 	if err := r.chooseCluster(); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (r *recovery) prepareQuorum(ctx context.Context) error {
 	if !result.Differs && isFormatted && len(r.foreign) == 0 && r.isOnlyVoter(self, former) {
 		return notNeeded("this node is the only voter, and "+logDir, result)
 	}
-	rebuilt := raft.Rebuilt{Snapshot: r.snapshotOf(result.Image), Voter: self, Former: former, Reason: asideReason}
+	rebuilt := metalog.Rebuilt{Snapshot: r.snapshotOf(result.Image), Voter: self, Former: former, Reason: asideReason}
 	r.describeQuorum(dir, rebuilt, isFormatted, result)
 	r.plan.execute = func(context.Context, io.Writer) error {
 		return r.locked(dir, func() error { return r.writeQuorum(dir, rebuilt, isFormatted) })
@@ -59,7 +59,7 @@ func (r *recovery) prepareQuorum(ctx context.Context) error {
 
 // firstRecords returns the records that kafka-storage format has left for a new cluster, or the usual ones.
 func (r *recovery) firstRecords(dir string) ([]metadata.Versioned, error) {
-	values, err := raft.FirstRecords(r.FS, dir)
+	values, err := metalog.FirstRecords(r.FS, dir)
 	if err != nil || len(values) == 0 {
 		return controller.BootstrapRecords(), nil // damage is reported with the log
 	}
@@ -165,8 +165,8 @@ func (r *recovery) controllers(former []journal.Voter) (all []*question) {
 	return all
 }
 
-func (r *recovery) describeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted bool, result *rebuild.Result) {
-	p, logDir := r.plan, filepath.Join(dir, raft.TopicDir)
+func (r *recovery) describeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatted bool, result *rebuild.Result) {
+	p, logDir := r.plan, filepath.Join(dir, metalog.TopicDir)
 	for _, d := range r.foreign {
 		add(&p.Steps, "Take %s out of cluster %s. Its metadata log, if it has one, is set aside there.", d.Path, d.ClusterID)
 	}
@@ -178,7 +178,7 @@ func (r *recovery) describeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted 
 		add(&p.Steps, "Write %s for node %d of cluster %s.", log.MetaPropertiesPath(dir), r.nodeID, r.clusterID)
 	}
 	for _, d := range r.own {
-		if d.Path != dir && !slices.Contains(r.foreign, d) && exists(r.FS, filepath.Join(d.Path, raft.TopicDir)) {
+		if d.Path != dir && !slices.Contains(r.foreign, d) && exists(r.FS, filepath.Join(d.Path, metalog.TopicDir)) {
 			add(&p.Next, "Set metadata.log.dir=%s in %s, because %s has a metadata log too.", dir, r.ConfigFile, d.Path)
 		}
 	}
@@ -217,11 +217,11 @@ func (r *recovery) isLogOf(c *rebuild.Copy, nodeID int32) bool {
 
 // writeQuorum writes meta.properties last. Before that a new directory lacks the id that its log names as the voter, so the node
 // cannot lead, and the next recovery takes that log as a source.
-func (r *recovery) writeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted bool) error {
+func (r *recovery) writeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatted bool) error {
 	if err := r.leaveOtherCluster(); err != nil {
 		return err
 	}
-	if err := raft.Rebuild(r.FS, dir, rebuilt); err != nil {
+	if err := metalog.Rebuild(r.FS, dir, rebuilt); err != nil {
 		return err
 	}
 	if isFormatted {
@@ -234,7 +234,7 @@ func (r *recovery) writeQuorum(dir string, rebuilt raft.Rebuilt, isFormatted boo
 // is set aside, with a meta.properties that keeps it from being taken for this cluster's.
 func (r *recovery) leaveOtherCluster() error {
 	for _, d := range r.foreign {
-		if logDir := filepath.Join(d.Path, raft.TopicDir); exists(r.FS, logDir) {
+		if logDir := filepath.Join(d.Path, metalog.TopicDir); exists(r.FS, logDir) {
 			if err := log.FormatAs(r.FS, logDir, d.ClusterID, d.NodeID, d.ID); err != nil {
 				return err
 			}

@@ -20,6 +20,7 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 	"gregor/internal/node/format"
@@ -111,7 +112,7 @@ func (d disk) partition(dir string) {
 func (d disk) node(dir, clusterID string, id int32) {
 	kit.Must(d.t, log.Format(d, dir, clusterID, id))
 	d.write(dir+"/.lock", []byte("1\n\n"))
-	d.metadataLog(dir+"/"+raft.TopicDir, orders(1, 1, 2)...)
+	d.metadataLog(dir+"/"+metalog.TopicDir, orders(1, 1, 2)...)
 	d.partition(dir + "/orders-0")
 }
 
@@ -149,7 +150,7 @@ func expectText(t *testing.T, text string, pieces ...string) {
 }
 
 func (d disk) ownLog() *rebuild.Copy {
-	c, err := loadMetadataLog(d, "/1/"+raft.TopicDir, rebuild.Replaced, "")
+	c, err := loadMetadataLog(d, "/1/"+metalog.TopicDir, rebuild.Replaced, "")
 	kit.Must(d.t, err)
 	return c
 }
@@ -176,7 +177,7 @@ func TestACrashLeavesTheOldMetadataOrTheNewAndTheNextRunEnds(t *testing.T) {
 		"an empty disk":     func(disk) {},
 		"a cluster of its own": func(d disk) {
 			kit.Must(t, log.Format(d, "/1", otherCluster, 1))
-			d.metadataLog("/1/" + raft.TopicDir)
+			d.metadataLog("/1/" + metalog.TopicDir)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -184,7 +185,7 @@ func TestACrashLeavesTheOldMetadataOrTheNewAndTheNextRunEnds(t *testing.T) {
 				d := newDisk(t)
 				d.node("/2", ownCluster, 2)
 				setUp(d)
-				old := d.files("/1")["/1/"+raft.TopicDir+firstSegment]
+				old := d.files("/1")["/1/"+metalog.TopicDir+firstSegment]
 				o, left := d.options("/2"), steps
 				o.FS = &vfs.Fault{FS: d.Mem, Hook: func(op vfs.Op, name string) error {
 					if op.Changes() && !strings.HasSuffix(name, ".lock") {
@@ -261,7 +262,7 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 	}{
 		"this node runs":          {lock("/1"), "/2", "/1 is held by"},
 		"a source runs":           {lock("/2"), "/2", "/2 is held by"},
-		"the node of a log runs":  {lock("/2"), "/2/" + raft.TopicDir, "/2 is held by"},
+		"the node of a log runs":  {lock("/2"), "/2/" + metalog.TopicDir, "/2 is held by"},
 		"no such source":          {func(disk) {}, "/typo", "no such file or directory"},
 		"another cluster":         {func(d disk) { d.node("/3", otherCluster, 3) }, "/3", "two clusters cannot be merged"},
 		"another node's disk":     {func(d disk) { d.node("/1", ownCluster, 3) }, "/2", "belongs to node 3, but this is node 1"},
@@ -271,7 +272,7 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 		"half an export":          {exported(func(b []byte) []byte { return b[:len(b)/2] }), "/file", "incomplete or damaged"},
 		"a later version exports": {exported(func(b []byte) []byte { return bytes.Replace(b, []byte("1"), []byte("2"), 1) }), "/file", "another version"},
 		"a log that contradicts itself": {func(d disk) {
-			d.metadataLog("/2/"+raft.TopicDir, &metadata.RemoveTopicRecord{TopicID: ordersID})
+			d.metadataLog("/2/"+metalog.TopicDir, &metadata.RemoveTopicRecord{TopicID: ordersID})
 		}, "/2", "records that this version cannot apply"},
 		"meta.properties was written again": {func(d disk) {
 			kit.Must(t, membership.WriteMemory(d, "/1", &membership.Memory{ClusterID: otherCluster, NodeID: 1}))
@@ -312,7 +313,7 @@ func TestUsersOfAFormatStepSurviveARecoveryWithoutMetadata(t *testing.T) {
 	kit.Must(t, log.Format(d, "/1", ownCluster, 1))
 	first, err := format.FirstRecords(metadata.MaxMetadataVersion, nil, []*metadata.UserScramCredentialRecord{{Name: "admin", Mechanism: 1}})
 	kit.Must(t, err)
-	kit.Must(t, raft.Format(d, "/1", nil, first, 0))
+	kit.Must(t, metalog.Format(d, "/1", nil, first, 0))
 	kit.Must(t, log.Format(d, "/2", ownCluster, 2))
 	d.partition("/2/orders-0")
 	kit.Must(t, recoverWith(t.Context(), d.options("/2")))
@@ -325,9 +326,9 @@ func TestABrokerOfAnOlderVersionHasSeenItsOwnLog(t *testing.T) {
 	d := newDisk(t)
 	d.node("/1", ownCluster, 1)
 	d.node("/2", ownCluster, 2)
-	d.metadataLog("/2/"+raft.TopicDir, append(orders(1, 1, 2), &metadata.NoOpRecord{})...)
-	d.write("/2/"+raft.TopicDir+"/quorum-state", []byte(`{"gregorObserver":true}`))
-	const segment = "/1/" + raft.TopicDir + firstSegment
+	d.metadataLog("/2/"+metalog.TopicDir, append(orders(1, 1, 2), &metadata.NoOpRecord{})...)
+	d.write("/2/"+metalog.TopicDir+"/quorum-state", []byte(`{"gregorObserver":true}`))
+	const segment = "/1/" + metalog.TopicDir + firstSegment
 	own, err := journal.Encode(7, d.ownLog().Image.Offset()+1, 9000, slices.Repeat([][]byte{metadata.Versioned{Record: &metadata.NoOpRecord{}}.Append(nil)}, 9))
 	kit.Must(t, err)
 	d.write(segment, append(d.read(segment), own...))
@@ -355,7 +356,7 @@ func TestAPlanIsNotExecutedAfterTheNodeHasRun(t *testing.T) {
 	d.node("/1", ownCluster, 1)
 	p, err := Prepare(t.Context(), d.options())
 	kit.Must(t, err)
-	d.metadataLog("/1/"+raft.TopicDir, append(orders(1, 1), &metadata.NoOpRecord{})...)
+	d.metadataLog("/1/"+metalog.TopicDir, append(orders(1, 1), &metadata.NoOpRecord{})...)
 	if err := p.Execute(t.Context(), io.Discard); !errors.Is(err, ErrRunning) {
 		t.Errorf("got %v, want %v", err, ErrRunning)
 	}
@@ -395,7 +396,7 @@ func TestAControllerThatCannotBeAskedIsNotTakenForStopped(t *testing.T) {
 }
 
 func TestDamageIsToldFromATornWrite(t *testing.T) {
-	const segment = "/1/" + raft.TopicDir + firstSegment
+	const segment = "/1/" + metalog.TopicDir + firstSegment
 	for name, c := range map[string]struct {
 		change    func([]byte) []byte
 		isDamaged bool
@@ -437,7 +438,7 @@ func TestAnExportSaysWhatItsDirectoriesSay(t *testing.T) {
 func TestRemovalKeepsWhatTheClusterMayNeed(t *testing.T) {
 	const (
 		stray  = "/1/orders-0.00000000000000000000000000000001-stray"
-		oldLog = "/1/" + raft.TopicDir + ".00000000000000000000000000000002-stray"
+		oldLog = "/1/" + metalog.TopicDir + ".00000000000000000000000000000002-stray"
 	)
 	deletion := &metadata.RemoveTopicRecord{TopicID: ordersID}
 	padding := slices.Repeat([]metadata.Record{&metadata.NoOpRecord{}}, 5)
@@ -462,7 +463,7 @@ func TestRemovalKeepsWhatTheClusterMayNeed(t *testing.T) {
 			kit.Must(t, err)
 			d.partition(stray)
 			if c.current != nil {
-				d.metadataLog("/1/"+raft.TopicDir, c.current...)
+				d.metadataLog("/1/"+metalog.TopicDir, c.current...)
 			}
 			if c.old != nil {
 				d.metadataLog(oldLog, c.old...)
@@ -485,14 +486,14 @@ func TestRemovalKeepsAStrayLogThatARecoveryHasNotSeen(t *testing.T) {
 	for name, records := range map[string][]metadata.Record{"the topic is on another broker": orders(2, 2), "the topic is unknown": nil} {
 		d := newDisk(t)
 		kit.Must(t, log.Format(d, "/1", ownCluster, 1))
-		d.metadataLog("/1/"+raft.TopicDir, records...)
+		d.metadataLog("/1/"+metalog.TopicDir, records...)
 		kit.Must(t, recoverWith(t.Context(), d.options()))
 		own := d.ownLog().Image
 		if records != nil {
 			elected := &metadata.PartitionChangeRecord{TopicID: ordersID, Leader: 2, LeaderRecoveryState: -1}
 			b, err := journal.Encode(own.Epoch(), own.Offset()+1, 2000, [][]byte{metadata.Versioned{Record: elected}.Append(nil)})
 			kit.Must(t, err)
-			d.write(fmt.Sprintf("/1/%s/%020d.log", raft.TopicDir, own.Offset()+1), b)
+			d.write(fmt.Sprintf("/1/%s/%020d.log", metalog.TopicDir, own.Offset()+1), b)
 		}
 		d.partition(stray)
 		p, err := PrepareRemoval(d.options())
@@ -517,7 +518,7 @@ func TestRemovalKeepsAStrayLogThatHasLostItsID(t *testing.T) {
 }
 
 func TestRemovalKeepsAMetadataLogThatItCannotRead(t *testing.T) {
-	const oldLog = "/1/" + raft.TopicDir + ".00000000000000000000000000000002-stray"
+	const oldLog = "/1/" + metalog.TopicDir + ".00000000000000000000000000000002-stray"
 	d := newDisk(t)
 	d.node("/1", ownCluster, 1)
 	d.metadataLog(oldLog, &metadata.RemoveTopicRecord{TopicID: ordersID})
@@ -529,17 +530,17 @@ func TestThePlanNamesASourceThatWouldLeadBesideThisNode(t *testing.T) {
 	d := newDisk(t)
 	d.node("/1", ownCluster, 1)
 	d.node("/2", ownCluster, 2)
-	d.write("/2/"+raft.TopicDir+"/quorum-state", []byte(`{"leaderEpoch":1,"currentVoters":[{"voterId":2}]}`))
+	d.write("/2/"+metalog.TopicDir+"/quorum-state", []byte(`{"leaderEpoch":1,"currentVoters":[{"voterId":2}]}`))
 	p, err := Prepare(t.Context(), d.options("/2"))
 	kit.Must(t, err)
-	expectText(t, textOf(p), "node 2 is the only voter of /2/"+raft.TopicDir)
+	expectText(t, textOf(p), "node 2 is the only voter of /2/"+metalog.TopicDir)
 }
 
 // The controller was formatted again, and the brokers are of a version that remembers nothing.
 func TestACopyThatLacksTopicsOfTheDirectoriesMayLackACLs(t *testing.T) {
 	d := newDisk(t)
 	kit.Must(t, log.Format(d, "/1", ownCluster, 1))
-	d.metadataLog("/1/" + raft.TopicDir)
+	d.metadataLog("/1/" + metalog.TopicDir)
 	kit.Must(t, log.Format(d, "/2", ownCluster, 2))
 	d.partition("/2/orders-0")
 	o := d.options("/2")

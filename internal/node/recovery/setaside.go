@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"gregor/internal/base/words"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
@@ -101,7 +101,7 @@ func (r *removal) readDirectories(o Options) error {
 	}
 	// The memories were read first, so the log of a running node is at least as new.
 	if !o.Config.OnZooKeeper() {
-		c, err := loadMetadataLog(r.fs, filepath.Join(o.Config.MetadataDir(), raft.TopicDir), rebuild.Replaced, "")
+		c, err := loadMetadataLog(r.fs, filepath.Join(o.Config.MetadataDir(), metalog.TopicDir), rebuild.Replaced, "")
 		if err == nil && c.Covers(r.own) {
 			r.Copies = append(r.Copies, c)
 		}
@@ -182,7 +182,7 @@ func (r *removal) whyNeeded(a aside) string {
 // replica that is moved away has been copied first. One that a recovery has left out has not.
 func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
 	in, err := log.Inspect(r.fs, a.path())
-	return err != nil || rebuild.IsRecovered(r.current.Image) && int64(in.LatestEpoch)+raft.RecoveryEpochGap <= int64(p.LeaderEpoch)
+	return err != nil || rebuild.IsRecovered(r.current.Image) && int64(in.LatestEpoch)+metalog.RecoveryEpochGap <= int64(p.LeaderEpoch)
 }
 
 // isForgotten reports whether a metadata log that was set aside has a topic that the cluster has lost.

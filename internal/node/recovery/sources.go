@@ -15,7 +15,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
@@ -139,7 +139,7 @@ func (s *sources) readPath(path string) error {
 }
 
 func isMetadataLog(path string, entries []fs.DirEntry) bool {
-	return strings.HasPrefix(filepath.Base(path), raft.TopicDir) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "quorum-state" })
+	return strings.HasPrefix(filepath.Base(path), metalog.TopicDir) || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "quorum-state" })
 }
 
 // around returns what is known of the log directory that a path is in; nothing if it is in none.
@@ -174,7 +174,7 @@ func (s *sources) readLogDir(path string, logKind rebuild.Kind) (*rebuild.Direct
 		name := filepath.Join(path, e.Name())
 		topic, partition, isPartition := log.ParsePartitionDirName(e.Name())
 		switch {
-		case e.Name() == raft.TopicDir:
+		case e.Name() == metalog.TopicDir:
 			err = s.readMetadataLog(name, logKind, d)
 		case e.Name() == membership.MetadataCopyFile:
 			s.readSnapshot(name, d)
@@ -324,7 +324,7 @@ func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Dir
 
 func loadMetadataLog(fsys vfs.FS, path string, kind rebuild.Kind, clusterID string) (*rebuild.Copy, error) {
 	loader := rebuild.NewLoader(path, kind, clusterID)
-	stored, err := raft.ReadStored(fsys, path, loader.Load, loader.Commit)
+	stored, err := metalog.ReadStored(fsys, path, loader.Load, loader.Commit)
 	if err != nil {
 		return nil, err
 	}
@@ -333,7 +333,7 @@ func loadMetadataLog(fsys vfs.FS, path string, kind rebuild.Kind, clusterID stri
 	}
 	c := loader.Copy(stored.End, stored.Epoch, stored.Damage)
 	c.Voters, c.IsCommitted = stored.Voters, stored.IsCommitted
-	if c.FormerVoters, err = raft.ReadFormerVoters(fsys, path); err != nil {
+	if c.FormerVoters, err = metalog.ReadFormerVoters(fsys, path); err != nil {
 		c.Damage = append(c.Damage, err.Error())
 	}
 	return c, nil
@@ -348,7 +348,7 @@ func errNotUnderstood(path string, cause error) error {
 func (s *sources) readSnapshot(path string, d *rebuild.Directory) {
 	s.read[path] = true
 	loader := rebuild.NewLoader(path, rebuild.SnapshotFile, d.ClusterID)
-	snapshot, err := raft.ReadSnapshotFile(s.fs, path)
+	snapshot, err := metalog.ReadSnapshotFile(s.fs, path)
 	if err == nil {
 		err = loader.Load(snapshot)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"gregor/internal/base/words"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/node/controlplane"
 	"gregor/internal/node/recovery/rebuild"
@@ -155,8 +155,8 @@ func (r *recovery) saveAside(dir string, c *rebuild.Copy) error {
 		return err
 	}
 	at := journal.Mark{Offset: c.Image.Offset(), Epoch: c.Image.Epoch(), TimestampMs: c.ChangedMs}
-	file := filepath.Join(part, raft.SnapshotName(journal.SnapshotID{End: at.Offset + 1, Epoch: at.Epoch}))
-	if err := raft.WriteSnapshotFile(r.FS, file, rebuild.SnapshotOf(at, rebuild.Records(c.Image))); err != nil {
+	file := filepath.Join(part, metalog.SnapshotName(journal.SnapshotID{End: at.Offset + 1, Epoch: at.Epoch}))
+	if err := metalog.WriteSnapshotFile(r.FS, file, rebuild.SnapshotOf(at, rebuild.Records(c.Image))); err != nil {
 		return err
 	}
 	if c.ClusterID != "" {

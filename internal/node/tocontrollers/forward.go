@@ -12,7 +12,7 @@ import (
 	"gregor/internal/base/properties"
 	"gregor/internal/base/words"
 	"gregor/internal/config"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
@@ -62,7 +62,7 @@ func (s *survey) planForward(ctx context.Context) error {
 		// A voter is seeded once. If its log is gone after that, it may have voted, and must join as every voter with an empty disk does.
 		if votes && !slices.Contains(move.Seeded, n.id) {
 			s.plan.step(func(ctx context.Context) error { return s.seed(ctx, n, quorum) },
-				"Copy the metadata to %s.", filepath.Join(n.settings.MetadataDir(), raft.TopicDir))
+				"Copy the metadata to %s.", filepath.Join(n.settings.MetadataDir(), metalog.TopicDir))
 		}
 		s.plan.step(func(context.Context) error { return s.leaveZooKeeper(n, votes) }, "Mark the directories of broker %d as those of a node with controllers.", n.id)
 	}
@@ -180,7 +180,7 @@ func (s *survey) seed(ctx context.Context, n *node, quorum voters) error {
 	if err != nil {
 		return err
 	}
-	if err := raft.Seed(s.o.FS, dir, snapshotOf(s.metadata), s.stored.Epoch, quorum.ids()); err != nil {
+	if err := metalog.Seed(s.o.FS, dir, snapshotOf(s.metadata), s.stored.Epoch, quorum.ids()); err != nil {
 		return err
 	}
 	move := *s.stored.Move
@@ -191,7 +191,7 @@ func (s *survey) seed(ctx context.Context, n *node, quorum voters) error {
 // leaveZooKeeper switches the directories. A broker that does not vote fetches the metadata log at its start.
 func (s *survey) leaveZooKeeper(n *node, votes bool) error {
 	if !votes && n.isWholly(onZooKeeper) {
-		if err := raft.SetAside(s.o.FS, n.settings.MetadataDir(), "it is from before the move from ZooKeeper"); err != nil {
+		if err := metalog.SetAside(s.o.FS, n.settings.MetadataDir(), "it is from before the move from ZooKeeper"); err != nil {
 			return err
 		}
 	}

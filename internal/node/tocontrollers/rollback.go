@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/base/words"
 	"gregor/internal/config"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/node/recovery/rebuild"
 )
@@ -128,9 +128,9 @@ func (s *survey) planSwitch(n *node) {
 func (s *survey) planSetAside(l nodeLog) {
 	if l.dir != "" {
 		s.plan.step(func(context.Context) error {
-			return raft.SetAside(s.o.FS, l.dir, "the cluster has returned to ZooKeeper")
+			return metalog.SetAside(s.o.FS, l.dir, "the cluster has returned to ZooKeeper")
 		},
-			"Set %s aside.", filepath.Join(l.dir, raft.TopicDir))
+			"Set %s aside.", filepath.Join(l.dir, metalog.TopicDir))
 	}
 }
 

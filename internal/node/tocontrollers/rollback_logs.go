@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery"
@@ -20,7 +20,7 @@ type nodeLog struct {
 	node   *node
 	dir    string        // its metadata.log.dir; "" if it has no log
 	copy   *rebuild.Copy // nil if it has no log, or one that lacks something
-	stored raft.Stored
+	stored metalog.Stored
 }
 
 // readLogs returns the logs of the nodes that have not returned completely.
@@ -57,9 +57,9 @@ func (s *survey) readLogs() (logs []nodeLog, err error) {
 
 func (s *survey) readLog(n *node) (nodeLog, error) {
 	for _, dir := range s.metadataDirs(n) {
-		path := filepath.Join(dir, raft.TopicDir)
+		path := filepath.Join(dir, metalog.TopicDir)
 		loader := rebuild.NewLoader(path, rebuild.OtherLog, s.stored.ClusterID)
-		stored, err := raft.ReadStored(s.o.FS, path, loader.Load, loader.Commit)
+		stored, err := metalog.ReadStored(s.o.FS, path, loader.Load, loader.Commit)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 			continue

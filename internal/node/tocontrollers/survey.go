@@ -11,7 +11,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/words"
 	"gregor/internal/controller/journal"
-	"gregor/internal/controller/journal/raft"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
 	"gregor/internal/node/recovery"
@@ -85,7 +85,7 @@ func (s *survey) checkNotOlder(n *node) error {
 	if dirs := s.metadataDirs(n); len(dirs) > 0 && !n.isWholly(onZooKeeper) { // gregor recover refuses this node's old file
 		return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back. If a rollback has opened ZooKeeper without that metadata, "+
 			"stop all brokers, run gregor recover --config FILE on a broker that has returned, with a copy of %s as --from, and then this command again",
-			n.id, s.where, filepath.Join(dirs[0], raft.TopicDir))
+			n.id, s.where, filepath.Join(dirs[0], metalog.TopicDir))
 	}
 	return fmt.Errorf("broker %d has seen later metadata than %s has; put the newest data of ZooKeeper back, or see gregor recover --config FILE", n.id, s.where)
 }

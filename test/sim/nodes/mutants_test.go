@@ -31,7 +31,7 @@ var (
 	electLostReplica = change("controller/completeness.go", "anyLost = true", "if anyLost = true; c.isLive(id) { return id }")
 
 	eraseLogOfFormerVoter = change("controller/journal/raft/observer_takeover.go",
-		"e.takeover = &takeover{proven: e.log.provenEnd(e.o.Seen)}", "_, _ = e.log.truncate(e.log.snapshot.end), e.markObserver()")
+		"e.takeover = &takeover{proven: e.log.ProvenEnd(e.o.Seen)}", "_, _ = e.log.Truncate(e.log.Snapshot().End), e.markObserver()")
 
 	forgetWhatWasSeen = slices.Concat(
 		change("node/controlplane/quorum.go", "q.o.Member.Seen(),", "journal.Mark{},"),
@@ -82,7 +82,7 @@ var mutations = []mutation{
 		change("controller/journal/raft/links.go", "s.wg.Go(func() { s.keepEndpoints(s.ctx) })", "")},
 
 	{"formatted voters overwrite the survivor", "lost-voters", "", slices.Concat(forgetWhatWasSeen,
-		change("controller/journal/raft/guard.go", "return e.log.contradicts(b, e.committedEnd()) ||", "return false &&"))},
+		change("controller/journal/raft/guard.go", "return e.log.Contradicts(b, e.committedEnd()) ||", "return false &&"))},
 	{"brokers accept restored controllers", "restored-metadata", "controller-and-broker,controller-and-brokers", forgetWhatWasSeen},
 	{"brokers accept a restored ZooKeeper", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", withoutCases("olderZooKeeperDiffers")},
 	{"producer ids repeat after a restore", "restored-metadata", "zookeeper-and-broker,zookeeper-and-brokers", slices.Concat(

@@ -65,6 +65,11 @@ var keep = []struct {
 		"internal/node/membership", "internal/node/recovery", "internal/controller/journal",
 		"test", "bench",
 	}, "the parts that serve clients do not know which engine runs"},
+	{"gregor/internal/controller/journal/raft/metalog", []string{
+		"internal/node/tocontrollers", "internal/node/controlplane", "internal/node/format",
+		"internal/node/membership", "internal/node/recovery", "internal/controller/journal/raft",
+		"test", "bench",
+	}, "only the engine, and the code that formats, starts or recovers a node, touch the files of the metadata log"},
 	{"gregor/internal/controller/journal/zk", []string{
 		"internal/node/tocontrollers", "internal/node/controlplane", "internal/node/membership",
 		"internal/node/standby", "internal/node/recovery", "internal/cli/configs",

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 )
 
@@ -24,7 +25,7 @@ type voterAddresses struct {
 
 func (e *Engine) whereaboutsOf(v journal.Voter) voterAddresses {
 	at := voterAddresses{voter: v, stored: v.Addr(e.o.Listener)}
-	if named := configured(&e.o).find(v.ID); named != nil {
+	if named := configured(&e.o).Find(v.ID); named != nil {
 		at.named = named.Addr(e.o.Listener)
 	}
 	for _, addr := range e.o.Self.bootstrap {
@@ -162,15 +163,15 @@ func (e *Engine) confirms(ctx context.Context, conn *peer.Conn, v journal.Voter)
 // emptyRequest returns a request without messages. It may be called on any goroutine.
 func (e *Engine) emptyRequest(to journal.Voter) *MessageRequest {
 	r := &MessageRequest{ClusterID: e.o.ClusterID, From: e.o.NodeID, To: to.ID, FromDirectory: e.o.DirectoryID, ToDirectory: to.DirectoryID}
-	e.addReturnAddress(r, voterSet{voters: e.Voters()})
+	e.addReturnAddress(r, metalog.VoterSet{Voters: e.Voters()})
 	return r
 }
 
 // addReturnAddress tells the receiver of a request where this node is. The request has room for one address. It gets that of the
 // listener that the receiver uses, which gregor stores as the first of its endpoints.
-func (e *Engine) addReturnAddress(r *MessageRequest, set voterSet) {
+func (e *Engine) addReturnAddress(r *MessageRequest, set metalog.VoterSet) {
 	listener := e.o.Listener
-	if to := set.find(r.To); to != nil && len(to.Endpoints) > 0 {
+	if to := set.Find(r.To); to != nil && len(to.Endpoints) > 0 {
 		listener = to.Endpoints[0].Name
 	}
 	at, _ := journal.Voter{Endpoints: e.ownEndpoints(set)}.Endpoint(listener)
@@ -180,7 +181,7 @@ func (e *Engine) addReturnAddress(r *MessageRequest, set voterSet) {
 // Address returns host:port at which this node reaches a voter.
 func (e *Engine) Address(id int32) (string, bool) {
 	e.mu.Lock()
-	v, links := e.known.find(id), e.links
+	v, links := e.known.Find(id), e.links
 	e.mu.Unlock()
 	if links != nil {
 		if l := links.link(id); l != nil {
@@ -200,7 +201,7 @@ func (e *Observer) Address(id int32) (string, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	stored := ""
-	if v := (voterSet{voters: e.known}).find(id); v != nil {
+	if v := (metalog.VoterSet{Voters: e.known}).Find(id); v != nil {
 		stored = v.Addr(e.o.Listener)
 	}
 	if learned, ok := e.learned[id]; ok && (stored == "" || e.status.KRaftVersion > 0) {
@@ -213,7 +214,7 @@ func (e *Observer) Address(id int32) (string, bool) {
 func (e *Observer) forget(to target) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.learned[to.id].Addr() == to.addr && (voterSet{voters: e.known}).find(to.id) != nil {
+	if e.learned[to.id].Addr() == to.addr && (metalog.VoterSet{Voters: e.known}).Find(to.id) != nil {
 		delete(e.learned, to.id)
 	}
 }

@@ -56,7 +56,7 @@ func (e *Engine) apacheVoter(id int32) *apacheVoter {
 func (e *Engine) RunsApache(id int32) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.apacheVoter(id) != nil && e.known.find(id) != nil
+	return e.apacheVoter(id) != nil && e.known.Find(id) != nil
 }
 
 // setProgram records which program a newly connected voter runs.
@@ -99,7 +99,7 @@ func (e *Engine) attendApache() error {
 		switch s := e.node.BasicStatus(); {
 		case p.busy || p.paused || e.asking():
 		case s.RaftState == etcd.StateLeader:
-			if s.LeadTransferee == 0 && e.voters.find(p.id) != nil && !p.follows(e.quorum.LeaderEpoch) {
+			if s.LeadTransferee == 0 && e.voters.Find(p.id) != nil && !p.follows(e.quorum.LeaderEpoch) {
 				e.announce(p)
 			}
 		case e.guard.refused[p.id] != nil: // the offset of a fetch would acknowledge its batches
@@ -164,7 +164,7 @@ func (e *Engine) learnEpoch(epoch int32) {
 
 // directoryOf returns the directory id that the log has for a voter; zero if it has none.
 func (e *Engine) directoryOf(id int32) (dir [16]byte) {
-	if v := e.voters.find(id); v != nil {
+	if v := e.voters.Find(id); v != nil {
 		return v.DirectoryID
 	}
 	return dir

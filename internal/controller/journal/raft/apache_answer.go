@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,7 +34,7 @@ func (e *Engine) answerApache(req kmsg.Request, reply func(kmsg.Response)) error
 	if err := e.drain(); err != nil {
 		return err
 	}
-	if _, vote := req.(*kmsg.VoteRequest); refused == nil && vote && e.voters.find(e.o.NodeID) == nil && !e.removalPending() && q.toDirectory == (journal.DirectoryID{}) {
+	if _, vote := req.(*kmsg.VoteRequest); refused == nil && vote && e.voters.Find(e.o.NodeID) == nil && !e.removalPending() && q.toDirectory == (journal.DirectoryID{}) {
 		refused = kerr.InconsistentVoterSet // the candidate means a voter whose disk is gone, see check
 	}
 	if refused != nil {
@@ -70,7 +71,7 @@ func (e *Engine) answerApache(req kmsg.Request, reply func(kmsg.Response)) error
 // answerIn returns the answer to a voter in an epoch. It names no other node as the leader: Apache Kafka stops if it is told that it
 // leads itself, which this node may still believe after that voter's restart.
 func (e *Engine) answerIn(epoch int32) answer {
-	a := answer{epoch: max(e.quorum.LeaderEpoch, e.log.lastEpoch()), leader: -1, read: journal.LogRead{HighWatermark: -1, StartOffset: -1}}
+	a := answer{epoch: max(e.quorum.LeaderEpoch, e.log.LastEpoch()), leader: -1, read: journal.LogRead{HighWatermark: -1, StartOffset: -1}}
 	if e.isLeader {
 		a.leader = e.o.NodeID
 	}
@@ -84,7 +85,7 @@ func (e *Engine) answerIn(epoch int32) answer {
 
 // vote decides about a candidate in the current epoch.
 func (e *Engine) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error) {
-	complete := v.LastOffsetEpoch > e.log.lastEpoch() || v.LastOffsetEpoch == e.log.lastEpoch() && v.LastOffset >= e.log.endOffset()
+	complete := v.LastOffsetEpoch > e.log.LastEpoch() || v.LastOffsetEpoch == e.log.LastEpoch() && v.LastOffset >= e.log.EndOffset()
 	m := e.message(pb.MsgVote, v.CandidateID, v.CandidateEpoch)
 	m.LogTerm = new(uint64(v.LastOffsetEpoch))
 	e.noteReport(m, nil)
@@ -190,7 +191,7 @@ func (e *Engine) answerFetch(p *apacheVoter, now bool) (err error) {
 	}
 	if a.err == nil {
 		at := journal.FetchPosition{Offset: from.FetchOffset, LastEpoch: from.LastFetchedEpoch}
-		if a.read, err = e.log.readFrom(e.status, at, e.log.endOffset(), writeBytes); err != nil {
+		if a.read, err = e.log.Fetch(e.status, at, e.log.EndOffset(), metalog.WriteBytes); err != nil {
 			return err
 		}
 		news := len(a.read.Records) > 0 || a.read.Diverging != nil || a.read.Snapshot != nil || a.read.HighWatermark > w.committed

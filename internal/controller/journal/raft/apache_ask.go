@@ -7,7 +7,9 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,7 +29,7 @@ func (e *Engine) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 		v.PreVote, v.CandidateEpoch, kind = true, epoch-1, pb.MsgPreVoteResp
 	}
 	req := &kmsg.VoteRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
-	req.Topics = []kmsg.VoteRequestTopic{{Topic: topic, Partitions: []kmsg.VoteRequestTopicPartition{v}}}
+	req.Topics = []kmsg.VoteRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.VoteRequestTopicPartition{v}}}
 	e.call(p, req, func(a answer) error {
 		switch {
 		case a.err == nil && a.granted, v.PreVote && errors.Is(a.err, peer.ErrUnsupported) && e.join == nil && e.quick.left == 0:
@@ -46,7 +48,7 @@ func (e *Engine) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 func (e *Engine) announce(p *apacheVoter) {
 	b := kmsg.BeginQuorumEpochRequestTopicPartition{VoterDirectoryID: e.directoryOf(p.id), LeaderID: e.o.NodeID, LeaderEpoch: e.quorum.LeaderEpoch}
 	req := &kmsg.BeginQuorumEpochRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
-	req.Topics = []kmsg.BeginQuorumEpochRequestTopic{{Topic: topic, Partitions: []kmsg.BeginQuorumEpochRequestTopicPartition{b}}}
+	req.Topics = []kmsg.BeginQuorumEpochRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.BeginQuorumEpochRequestTopicPartition{b}}}
 	for _, at := range e.ownEndpoints(e.voters) {
 		req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.BeginQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
 	}
@@ -67,7 +69,7 @@ func (e *Engine) endEpoch(successor *apacheVoter, epoch int32) {
 	end.PreferredCandidates = []kmsg.EndQuorumEpochRequestTopicPartitionPreferredCandidate{{CandidateID: successor.id, CandidateDirectoryID: e.directoryOf(successor.id)}}
 	for _, p := range e.apache {
 		req := &kmsg.EndQuorumEpochRequest{ClusterID: new(e.o.ClusterID)}
-		req.Topics = []kmsg.EndQuorumEpochRequestTopic{{Topic: topic, Partitions: []kmsg.EndQuorumEpochRequestTopicPartition{end}}}
+		req.Topics = []kmsg.EndQuorumEpochRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.EndQuorumEpochRequestTopicPartition{end}}}
 		for _, at := range e.ownEndpoints(e.voters) {
 			req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.EndQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
 		}
@@ -79,12 +81,12 @@ func (e *Engine) endEpoch(successor *apacheVoter, epoch int32) {
 func (e *Engine) pull(p *apacheVoter) {
 	epoch := int32(e.node.BasicStatus().GetTerm())
 	if p.fromEpoch != epoch {
-		p.fromEpoch, p.from = epoch, e.log.endOffset()
+		p.fromEpoch, p.from = epoch, e.log.EndOffset()
 	}
 	var from journal.FetchPosition
-	from.Offset, from.LastEpoch, _ = e.endOf(max(e.log.indexUpTo(p.from), e.applied))
+	from.Offset, from.LastEpoch, _ = e.endOf(max(e.log.IndexUpTo(p.from), e.applied))
 	req := fetchRequest(&e.o, epoch, from, e.o.ElectionTimeout/4) // an answer is also the leader's heartbeat
-	req.Topics[0].Partitions[0].HighWatermark = e.offsetAfter(e.applied)
+	req.Topics[0].Partitions[0].HighWatermark = e.log.OffsetAfter(e.applied)
 	p.busy = true
 	e.call(p, req, func(a answer) error {
 		p.busy, p.paused = false, a.epoch <= epoch
@@ -107,7 +109,7 @@ func (e *Engine) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition,
 		}
 	}
 	if d := read.Diverging; d != nil {
-		p.from = min(d.Offset, e.log.endOfEpoch(d.Epoch).Offset) // Raft removes the rest when other batches come
+		p.from = min(d.Offset, e.log.EndOfEpoch(d.Epoch).Offset) // Raft removes the rest when other batches come
 		return nil
 	}
 	if s := read.Snapshot; s != nil {
@@ -136,7 +138,7 @@ func (e *Engine) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition,
 	m := e.message(pb.MsgApp, p.id, epoch)
 	m.LogTerm = new(uint64(from.LastEpoch))
 	for _, b := range batches {
-		_, voters, _ := votersOf(b, voterSet{}) // following has checked it
+		_, voters, _ := metalog.VotersAfter(b, metalog.VoterSet{}) // following has checked it
 		entry, err := raftEntry(0, b, voters)
 		if err != nil {
 			return err

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,7 +34,7 @@ func askStepped(e *Engine, req kmsg.Request) (a answer) {
 
 func voteFor(id, epoch int32, end int64, pre bool) *kmsg.VoteRequest {
 	p := kmsg.VoteRequestTopicPartition{CandidateID: id, CandidateEpoch: epoch, LastOffset: end, LastOffsetEpoch: int32(end), PreVote: pre}
-	return &kmsg.VoteRequest{Version: 2, VoterID: 1, Topics: []kmsg.VoteRequestTopic{{Topic: topic, Partitions: []kmsg.VoteRequestTopicPartition{p}}}}
+	return &kmsg.VoteRequest{Version: 2, VoterID: 1, Topics: []kmsg.VoteRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.VoteRequestTopicPartition{p}}}}
 }
 
 func TestVotesForApache(t *testing.T) {
@@ -58,7 +60,7 @@ func TestVotesForApache(t *testing.T) {
 			t.Errorf("%s: %+v", c.name, a)
 		}
 	}
-	if s, _, err := readQuorumState(e.o.FS, e.dir); err != nil || s.LeaderEpoch != 3 || s.VotedID != 0 {
+	if s, _, err := metalog.ReadQuorumState(e.o.FS, e.dir); err != nil || s.LeaderEpoch != 3 || s.VotedID != 0 {
 		t.Errorf("on disk: %+v, %v", s, err)
 	}
 }
@@ -73,7 +75,7 @@ func TestLeadsApache(t *testing.T) {
 		}
 	}
 	e.Step()
-	if s, _, err := readQuorumState(e.o.FS, e.dir); err != nil || s.LeaderID != 1 {
+	if s, _, err := metalog.ReadQuorumState(e.o.FS, e.dir); err != nil || s.LeaderID != 1 {
 		t.Fatalf("on disk: %+v, %v", s, err)
 	}
 	fetch := func(offset int64, epoch int32) journal.LogRead {

@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,7 +24,7 @@ func questionOf(o *Options, req kmsg.Request) (question, *kerr.Error) {
 	switch r := req.(type) {
 	case *kmsg.VoteRequest:
 		cluster, to = r.ClusterID, r.VoterID
-		if len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
+		if len(r.Topics) == 1 && r.Topics[0].Topic == ident.MetadataTopic && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			q = question{p.CandidateID, p.CandidateEpoch, p.CandidateDirectoryID, p.VoterDirectoryID}
 			if p.LastOffset < 0 || p.LastOffsetEpoch < 0 || p.LastOffsetEpoch > q.epoch || p.LastOffsetEpoch == q.epoch && !p.PreVote {
@@ -31,13 +33,13 @@ func questionOf(o *Options, req kmsg.Request) (question, *kerr.Error) {
 		}
 	case *kmsg.BeginQuorumEpochRequest:
 		cluster, to = r.ClusterID, r.VoterID
-		if len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
+		if len(r.Topics) == 1 && r.Topics[0].Topic == ident.MetadataTopic && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			q = question{from: p.LeaderID, epoch: p.LeaderEpoch, toDirectory: p.VoterDirectoryID}
 		}
 	case *kmsg.EndQuorumEpochRequest:
 		cluster = r.ClusterID
-		if len(r.Topics) == 1 && r.Topics[0].Topic == topic && len(r.Topics[0].Partitions) == 1 {
+		if len(r.Topics) == 1 && r.Topics[0].Topic == ident.MetadataTopic && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
 			q = question{from: p.LeaderID, epoch: p.LeaderEpoch}
 		}
@@ -54,7 +56,7 @@ func questionOf(o *Options, req kmsg.Request) (question, *kerr.Error) {
 	switch {
 	case cluster != nil && *cluster != o.ClusterID:
 		return q, kerr.InconsistentClusterID
-	case q.from < 0 || q.from == o.NodeID || q.epoch < 0 || q.epoch >= maxEpoch:
+	case q.from < 0 || q.from == o.NodeID || q.epoch < 0 || q.epoch >= metalog.MaxEpoch:
 		return q, kerr.InvalidRequest
 	case to >= 0 && to != o.NodeID || q.toDirectory != (journal.DirectoryID{}) && q.toDirectory != o.DirectoryID:
 		return q, kerr.InvalidVoterKey
@@ -129,7 +131,7 @@ func answerOf(resp kmsg.Response, err error) answer {
 			}
 		}
 	}
-	if whole != 0 || a.epoch < 0 || a.epoch > maxEpoch {
+	if whole != 0 || a.epoch < 0 || a.epoch > metalog.MaxEpoch {
 		none.err = answerError(whole)
 		return none
 	}
@@ -146,13 +148,13 @@ func (a answer) to(req kmsg.Request) kmsg.Response {
 	switch r := resp.(type) {
 	case *kmsg.VoteResponse:
 		p := kmsg.VoteResponseTopicPartition{ErrorCode: code, LeaderID: a.leader, LeaderEpoch: a.epoch, VoteGranted: a.granted}
-		r.Topics = []kmsg.VoteResponseTopic{{Topic: topic, Partitions: []kmsg.VoteResponseTopicPartition{p}}}
+		r.Topics = []kmsg.VoteResponseTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.VoteResponseTopicPartition{p}}}
 	case *kmsg.BeginQuorumEpochResponse:
 		p := kmsg.BeginQuorumEpochResponseTopicPartition{ErrorCode: code, LeaderID: a.leader, LeaderEpoch: a.epoch}
-		r.Topics = []kmsg.BeginQuorumEpochResponseTopic{{Topic: topic, Partitions: []kmsg.BeginQuorumEpochResponseTopicPartition{p}}}
+		r.Topics = []kmsg.BeginQuorumEpochResponseTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.BeginQuorumEpochResponseTopicPartition{p}}}
 	case *kmsg.EndQuorumEpochResponse:
 		p := kmsg.EndQuorumEpochResponseTopicPartition{ErrorCode: code, LeaderID: a.leader, LeaderEpoch: a.epoch}
-		r.Topics = []kmsg.EndQuorumEpochResponseTopic{{Topic: topic, Partitions: []kmsg.EndQuorumEpochResponseTopicPartition{p}}}
+		r.Topics = []kmsg.EndQuorumEpochResponseTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.EndQuorumEpochResponseTopicPartition{p}}}
 	case *kmsg.FetchResponse:
 		p := kmsg.NewFetchResponseTopicPartition()
 		p.ErrorCode, p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = code, a.leader, a.epoch
@@ -166,7 +168,7 @@ func (a answer) to(req kmsg.Request) kmsg.Response {
 		if s := a.read.Snapshot; s != nil {
 			p.SnapshotID.Epoch, p.SnapshotID.EndOffset = s.Epoch, s.End
 		}
-		r.Topics = []kmsg.FetchResponseTopic{{Topic: topic, TopicID: topicID, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
+		r.Topics = []kmsg.FetchResponseTopic{{Topic: ident.MetadataTopic, TopicID: topicID, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
 	}
 	return resp
 }

@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/test/kit"
 )
 
@@ -33,7 +35,7 @@ func newReplacedLog(t *testing.T) replacedLog {
 		files:  durableFiles(t, replaced),
 		leader: soleVoter(t, common, "b"),
 	}
-	log := filepath.Join(replacedDir, TopicDir)
+	log := filepath.Join(replacedDir, metalog.TopicDir)
 	err := r.disk.MkdirAll(log)
 	for name, content := range r.files {
 		err = errors.Join(err, vfs.WriteFile(r.disk, filepath.Join(log, name), []byte(content), vfs.Synced))
@@ -56,7 +58,7 @@ func (r replacedLog) observe(t *testing.T, disk vfs.FS) *watcher {
 // isIn reports whether a directory has the files as the voter left them.
 func (r replacedLog) isIn(disk vfs.FS, dir string) bool {
 	for name, want := range r.files {
-		got, err := readFile(disk, filepath.Join(replacedDir, dir, name))
+		got, err := vfs.ReadFile(disk, filepath.Join(replacedDir, dir, name), math.MaxInt64)
 		if err != nil || string(got) != want {
 			return false
 		}
@@ -122,8 +124,8 @@ func TestTakeoverWaitsOnFullDisk(t *testing.T) {
 	}})
 	kit.AwaitText(t, w.said.String, "cannot set a copy of the metadata log aside")
 	err := w.e.do(t.Context(), func() error { // between two attempts
-		if got := dirsEndingIn(t, r.disk, ""); !slices.Equal(got, []string{TopicDir}) || !r.isIn(r.disk, TopicDir) {
-			return fmt.Errorf("the disk has %v, want only the unchanged %s", got, TopicDir)
+		if got := dirsEndingIn(t, r.disk, ""); !slices.Equal(got, []string{metalog.TopicDir}) || !r.isIn(r.disk, metalog.TopicDir) {
+			return fmt.Errorf("the disk has %v, want only the unchanged %s", got, metalog.TopicDir)
 		}
 		return nil
 	})

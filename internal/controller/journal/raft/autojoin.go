@@ -9,7 +9,9 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,7 +59,7 @@ func (m *Member) AutoJoin(ctx context.Context) {
 // isConfirmedVoter reports whether this node is a voter by the current metadata. Its own log may be from before its removal. The caller
 // must hold mu.
 func (e *Engine) isConfirmedVoter() bool {
-	return isCurrent(e.status) && e.known.offset <= e.status.Committed && e.known.has(e.o.NodeID, e.o.DirectoryID)
+	return isCurrent(e.status) && e.known.Offset <= e.status.Committed && e.known.Has(e.o.NodeID, e.o.DirectoryID)
 }
 
 // isCurrent reports whether a node has a leader, and all that this leader has said to be committed.
@@ -72,10 +74,10 @@ var errStaticQuorum = errors.New("the voters are fixed in controller.quorum.vote
 // in its log may be outdated until then.
 func (e *Observer) askToJoin(ctx context.Context) error {
 	e.mu.Lock()
-	status, set := e.status, voterSet{voters: e.known}
+	status, set := e.status, metalog.VoterSet{Voters: e.known}
 	e.mu.Unlock()
 	addr, hasAddress := e.Address(status.Leader)
-	if !isCurrent(status) || !hasAddress || e.lacksSeenRecords.Load() || set.has(e.o.NodeID, e.o.DirectoryID) {
+	if !isCurrent(status) || !hasAddress || e.lacksSeenRecords.Load() || set.Has(e.o.NodeID, e.o.DirectoryID) {
 		return nil
 	}
 	if status.KRaftVersion == 0 {
@@ -87,7 +89,7 @@ func (e *Observer) askToJoin(ctx context.Context) error {
 		return err
 	}
 	defer leader.Close()
-	if old := set.find(o.NodeID); old != nil {
+	if old := set.Find(o.NodeID); old != nil {
 		if err := e.checkVoterIsGone(ctx, leader, *old); err != nil {
 			return err
 		}
@@ -122,7 +124,7 @@ func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old 
 		return runs
 	}
 	// The voter may be out of reach only for this node, so the leader is asked when it has last heard from the voter.
-	asked := kmsg.DescribeQuorumRequestTopic{Topic: topic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}
+	asked := kmsg.DescribeQuorumRequestTopic{Topic: ident.MetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}
 	resp, err := leader.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{asked}})
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -60,10 +61,10 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 
 // outcome reports whether the entry with an index and epoch is committed, or lost.
 func (e *Engine) outcome(index uint64, epoch int32) (done, lost bool) {
-	if index < e.log.first {
+	if index < e.log.FirstIndex() {
 		return true, false // in a snapshot: this entry was committed, or another one after leadership was lost
 	}
-	if index > e.log.lastIndex() || e.log.at(index).epoch != epoch {
+	if index > e.log.LastIndex() || e.log.At(index).Epoch != epoch {
 		return false, e.quorum.LeaderEpoch != epoch || !e.isLeader
 	}
 	return index <= e.applied, false
@@ -130,34 +131,34 @@ func (e *Engine) proposeChange(change journal.VoterChange) (uint64, error) {
 	if !e.isLeader {
 		return 0, fmt.Errorf("%w: %d leads", journal.ErrNotLeader, e.leader)
 	}
-	if !e.handlerLeads || len(e.log.changes) > 0 && e.log.changes[len(e.log.changes)-1].index > e.applied {
+	if !e.handlerLeads || e.log.ChangesVotersAfter(e.applied) {
 		return 0, journal.ErrChangePending
 	}
-	if change.Update != nil && e.voters.version == 0 {
+	if change.Update != nil && e.voters.Version == 0 {
 		return 0, nil // Apache Kafka's voters report to every leader, but the configuration names the voters
 	}
 	current, err := e.inLog(change.Remove)
 	if err != nil {
 		return 0, err
 	}
-	next, err := current.after(change)
+	next, err := applyChange(current, change)
 	if err != nil {
 		return 0, err
 	}
-	if next.find(e.o.NodeID) == nil {
+	if next.Find(e.o.NodeID) == nil {
 		// A removed leader must not commit its own removal without a vote, so another voter must lead first.
 		if !e.transfer() {
 			return 0, fmt.Errorf("%w: the leader cannot remove itself while no other voter can take over", journal.ErrNotLeader)
 		}
 		return 0, fmt.Errorf("%w: this node leads and is to be removed; it hands leadership over first, ask again", journal.ErrNotLeader)
 	}
-	if e.voters.version > 0 && e.voters.equal(next) {
+	if e.voters.Version > 0 && sameVoters(e.voters, next) {
 		return 0, nil
 	}
 	e.resign()
 	index, err := e.write(next)
 	if err == nil {
-		e.o.Logger.Info("changing the voters", "from", e.voters.ids(), "to", next.ids(), "offset", e.tail, "epoch", e.quorum.LeaderEpoch)
+		e.o.Logger.Info("changing the voters", "from", e.voters.IDs(), "to", next.IDs(), "offset", e.tail, "epoch", e.quorum.LeaderEpoch)
 	}
 	return index, err
 }
@@ -167,7 +168,7 @@ func (e *Engine) proposeChange(change journal.VoterChange) (uint64, error) {
 // the log all the time never fetches a later one. Earlier releases left the records out, and a snapshot does not tell whether
 // the log before it had them. So they are written again after a snapshot, which changes nothing for a node that has them.
 func (e *Engine) recordVersion() bool {
-	if e.voters.version == 0 || e.log.hasVersion() {
+	if e.voters.Version == 0 || e.log.HasVersion() {
 		return false
 	}
 	if e.node.HasReady() {
@@ -178,19 +179,14 @@ func (e *Engine) recordVersion() bool {
 	return err == nil
 }
 
-// hasVersion reports whether a batch after the newest snapshot has a KRaftVersion record.
-func (l *metaLog) hasVersion() bool {
-	return slices.ContainsFunc(l.changes, func(c votersAt) bool { return c.set.withVersion })
-}
-
 // write proposes a set of voters after all appended batches.
-func (e *Engine) write(next voterSet) (uint64, error) {
-	b := votersBatch(e.tail, e.quorum.LeaderEpoch, e.o.Now().UnixMilli(), next, !e.log.hasVersion())
+func (e *Engine) write(next metalog.VoterSet) (uint64, error) {
+	b := metalog.VotersBatch(e.tail, e.quorum.LeaderEpoch, e.o.Now().UnixMilli(), next, !e.log.HasVersion())
 	data, err := proto.Marshal(&pb.ConfChangeV2{Context: b})
 	if err != nil {
 		return 0, err
 	}
-	index := e.log.lastIndex() + 1
+	index := e.log.LastIndex() + 1
 	// The new set is in force before the entry is sent, so that the removed voter does not receive it. Otherwise that voter
 	// would consider itself removed, start no election and refuse its vote to shorter logs, although the change may fail.
 	before := e.config
@@ -205,15 +201,15 @@ func (e *Engine) write(next voterSet) (uint64, error) {
 
 // inLog returns the voters as the log names them, with directory ids and endpoints. The configuration does not have all of
 // these. A voter that is being removed needs neither, because it is not written: it may have died before this node was elected.
-func (e *Engine) inLog(removed *journal.VoterKey) (voterSet, error) {
-	if e.voters.version > 0 {
+func (e *Engine) inLog(removed *journal.VoterKey) (metalog.VoterSet, error) {
+	if e.voters.Version > 0 {
 		return e.voters, nil
 	}
-	set := voterSet{version: 1, voters: slices.Clone(e.voters.voters)}
+	set := metalog.VoterSet{Version: 1, Voters: slices.Clone(e.voters.Voters)}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for i := range set.voters {
-		v := &set.voters[i]
+	for i := range set.Voters {
+		v := &set.Voters[i]
 		v.DirectoryID = e.directory[v.ID]
 		if v.ID == e.o.NodeID {
 			v.DirectoryID = e.o.DirectoryID
@@ -229,53 +225,4 @@ func (e *Engine) inLog(removed *journal.VoterKey) (voterSet, error) {
 		}
 	}
 	return set, nil
-}
-
-// after returns the set after a change.
-func (s voterSet) after(change journal.VoterChange) (voterSet, error) {
-	next := voterSet{version: s.version, voters: slices.Clone(s.voters)}
-	at := func(key journal.VoterKey) (int, error) {
-		i := slices.IndexFunc(next.voters, func(v journal.Voter) bool { return v.ID == key.ID && v.DirectoryID == key.DirectoryID })
-		if i < 0 {
-			return i, fmt.Errorf("%w: %d with directory id %s", journal.ErrVoterNotFound, key.ID, directoryText(key.DirectoryID))
-		}
-		return i, nil
-	}
-	switch {
-	case change.Add != nil:
-		if s.find(change.Add.ID) != nil {
-			return s, fmt.Errorf("%w: %d", journal.ErrDuplicateVoter, change.Add.ID)
-		}
-		next.voters = sorted(append(next.voters, *change.Add))
-	case change.Remove != nil:
-		i, err := at(*change.Remove)
-		if err != nil {
-			return s, err
-		}
-		if len(next.voters) == 1 {
-			return s, journal.ErrLastVoter
-		}
-		next.voters = slices.Delete(next.voters, i, i+1)
-	case change.Update != nil:
-		i, err := at(journal.VoterKey{ID: change.Update.ID, DirectoryID: change.Update.DirectoryID})
-		if err != nil {
-			return s, err
-		}
-		if len(change.Update.Endpoints) == 0 {
-			return s, fmt.Errorf("%w: voter %d without an endpoint", journal.ErrInvalidVoter, change.Update.ID)
-		}
-		next.voters[i] = *change.Update
-	}
-	return next, nil
-}
-
-func (s voterSet) equal(t voterSet) bool {
-	return s.version == t.version && slices.EqualFunc(s.voters, t.voters, func(a, b journal.Voter) bool {
-		return a.ID == b.ID && a.DirectoryID == b.DirectoryID && sameEndpoints(a.Endpoints, b.Endpoints)
-	})
-}
-
-// sameEndpoints compares endpoints in any order, because Apache Kafka does not keep the order.
-func sameEndpoints(a, b []journal.Endpoint) bool {
-	return len(a) == len(b) && !slices.ContainsFunc(a, func(e journal.Endpoint) bool { return !slices.Contains(b, e) })
 }

@@ -27,11 +27,11 @@ func (e *Engine) checkChange(ctx context.Context, change journal.VoterChange) er
 		if err != nil {
 			return err
 		}
-		return e.checkMajority(ctx, set.voters, 1)
-	case change.Remove != nil && len(set.voters) > 1 && set.has(change.Remove.ID, change.Remove.DirectoryID):
-		return e.checkMajority(ctx, set.others(change.Remove.ID), 0)
-	case change.Update != nil && change.Update.ID != e.o.NodeID && set.version > 0 && set.has(change.Update.ID, change.Update.DirectoryID):
-		return e.checkMove(ctx, *set.find(change.Update.ID), *change.Update)
+		return e.checkMajority(ctx, set.Voters, 1)
+	case change.Remove != nil && len(set.Voters) > 1 && set.Has(change.Remove.ID, change.Remove.DirectoryID):
+		return e.checkMajority(ctx, set.Others(change.Remove.ID), 0)
+	case change.Update != nil && change.Update.ID != e.o.NodeID && set.Version > 0 && set.Has(change.Update.ID, change.Update.DirectoryID):
+		return e.checkMove(ctx, *set.Find(change.Update.ID), *change.Update)
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/test/kit"
 )
 
@@ -153,7 +154,7 @@ func logOf(t *testing.T, dir string) string {
 		next = put(t, e, f, next, fmt.Sprintf("value %d", i))
 	}
 	e.Close()
-	return filepath.Join(dir, TopicDir, segmentName(0, ".log"))
+	return filepath.Join(dir, metalog.TopicDir, firstSegmentName)
 }
 
 func TestTornTailIsCut(t *testing.T) {
@@ -167,7 +168,7 @@ func TestTornTailIsCut(t *testing.T) {
 		dir := t.TempDir()
 		torn := append(append([]byte(nil), whole[:last]...), tail...)
 		logOf(t, dir)
-		if err := os.WriteFile(filepath.Join(dir, TopicDir, segmentName(0, ".log")), torn, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, metalog.TopicDir, firstSegmentName), torn, 0o644); err != nil {
 			t.Fatal(err)
 		}
 		_, f, _ := start(t, Options{Dir: dir, NodeID: 1})

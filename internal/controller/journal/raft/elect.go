@@ -53,7 +53,7 @@ func (e *Engine) PeerGone(id int32) {
 
 // electSoon starts a quick election. gone is the voter that cannot lead, or -1.
 func (e *Engine) electSoon(gone int32) {
-	ids := slices.DeleteFunc(e.voters.ids(), func(id int32) bool { return id == gone })
+	ids := slices.DeleteFunc(e.voters.IDs(), func(id int32) bool { return id == gone })
 	rank := slices.Index(ids, e.o.NodeID)
 	if rank < 0 {
 		return
@@ -96,7 +96,7 @@ func (e *Engine) campaignAlone() error {
 // campaign starts an election, unless there is a leader or an election of this node.
 func (e *Engine) campaign() {
 	s := e.node.BasicStatus()
-	if e.join != nil || e.awaitsLog() || e.voters.find(e.o.NodeID) == nil || s.Lead != 0 || s.RaftState == etcd.StateLeader || s.RaftState == etcd.StateCandidate {
+	if e.join != nil || e.awaitsLog() || e.voters.Find(e.o.NodeID) == nil || s.Lead != 0 || s.RaftState == etcd.StateLeader || s.RaftState == etcd.StateCandidate {
 		return
 	}
 	if err := e.node.Campaign(); err != nil {
@@ -122,7 +122,7 @@ func (e *Engine) peerUp(id int32) {
 // newer change in this log may contain it again.
 func (e *Engine) leftOutBy(id int32, offset int64) {
 	e.enqueue(func() error {
-		if e.voters.has(e.o.NodeID, e.o.DirectoryID) && offset < e.committedEnd() {
+		if e.voters.Has(e.o.NodeID, e.o.DirectoryID) && offset < e.committedEnd() {
 			return nil // this log would have that change, so the other node has another history: it was formatted as a quorum of its own
 		}
 		if e.isRemovedAt(offset) {
@@ -142,7 +142,7 @@ func (e *Engine) removed(by int32) {
 		e.o.Problems.Set(health.QuorumDegraded, leftOut, "the other voters do not count it as a voter since its disk was replaced or the quorum was recovered, "+
 			"so it follows as an observer; if it is not added by itself, remove the old voter and add this one")
 	}
-	if e.join != nil && e.voters.version == 0 {
+	if e.join != nil && e.voters.Version == 0 {
 		e.o.Logger.Warn("the other voters do not count this node as a voter; it follows as an observer", "by", by, "directory_id", directoryText(e.o.DirectoryID),
 			"action", "after gregor recover it is added again by itself; if its disk was replaced, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)")
 	} else if e.join != nil {
@@ -177,7 +177,7 @@ func (e *Engine) tick() error {
 	if e.isOnlyVoter() {
 		return e.campaignAlone()
 	}
-	if e.voters.find(e.o.NodeID) == nil {
+	if e.voters.Find(e.o.NodeID) == nil {
 		// If a leader's change adds this node, it sends messages. If the change removes it, it sends none. This node never
 		// starts an election, so the ticks do not count for that. But a voter with an older log may still ask for its vote.
 		//

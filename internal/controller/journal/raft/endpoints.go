@@ -11,6 +11,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/neterr"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -40,13 +41,13 @@ var ErrVoterRuns = errors.New("this voter already runs elsewhere")
 const updatePause = 250 * time.Millisecond
 
 // ownEndpoints returns the endpoints that this voter tells others.
-func (e *Engine) ownEndpoints(set voterSet) []journal.Endpoint {
+func (e *Engine) ownEndpoints(set metalog.VoterSet) []journal.Endpoint {
 	if s := e.links; s != nil {
 		if own := s.own.Load(); own != nil {
 			return *own
 		}
 	}
-	if v := set.find(e.o.NodeID); v != nil {
+	if v := set.Find(e.o.NodeID); v != nil {
 		return v.Endpoints
 	}
 	return nil
@@ -61,7 +62,7 @@ type quorumView struct {
 
 // view must be called with mu held.
 func (e *Engine) view() quorumView {
-	return quorumView{e.status.Leader, e.status.Epoch, e.known.version, e.known.offset}
+	return quorumView{e.status.Leader, e.status.Epoch, e.known.Version, e.known.Offset}
 }
 
 // keepEndpoints asks the leader to store this voter's endpoints whenever the log has others (UpdateRaftVoter, KIP-853).
@@ -96,13 +97,13 @@ func (s *links) keepEndpoints(ctx context.Context) {
 }
 
 // updateEndpoints makes one attempt. It returns nil if nothing is left to do until the leader or the voters change.
-func (s *links) updateEndpoints(ctx context.Context, view quorumView, set voterSet) error {
+func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalog.VoterSet) error {
 	e := s.e
-	if !set.has(e.o.NodeID, e.o.DirectoryID) {
+	if !set.Has(e.o.NodeID, e.o.DirectoryID) {
 		return nil
 	}
-	stored := *set.find(e.o.NodeID)
-	if set.version == 0 {
+	stored := *set.Find(e.o.NodeID)
+	if set.Version == 0 {
 		// A leader that runs Apache Kafka raises kraft.version only when every voter has reported to it.
 		if !e.RunsApache(view.leader) {
 			return nil
@@ -134,7 +135,7 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set voterS
 	}
 	// A leader of an earlier release sends only to the stored address, so this node does not learn who leads.
 	err := fmt.Errorf("%w: no leader is known", journal.ErrNotLeader)
-	for _, v := range set.others(e.o.NodeID) {
+	for _, v := range set.Others(e.o.NodeID) {
 		if s.requestUpdate(ctx, v.ID, view.epoch, own) == nil {
 			return nil
 		}

@@ -14,6 +14,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
@@ -34,7 +35,7 @@ func knownByLog(t *testing.T, all, voters int) []*voterProcess {
 		first = append(first, v)
 	}
 	for _, p := range nodes[:voters] {
-		if err := Format(vfs.OS{}, p.o.Dir, first[:voters], nil, 1); err != nil {
+		if err := metalog.Format(vfs.OS{}, p.o.Dir, first[:voters], nil, 1); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -99,14 +100,14 @@ func TestFormerVotersAreTakenBack(t *testing.T) {
 	t.Parallel()
 	nodes := knownByLog(t, 3, 1)
 	recovered := nodes[0]
-	logDir := filepath.Join(recovered.o.Dir, TopicDir)
-	if err := WriteFormerVoters(vfs.OS{}, logDir, []journal.Voter{nodes[1].voter(), nodes[2].voter()}); err != nil {
+	logDir := filepath.Join(recovered.o.Dir, metalog.TopicDir)
+	if err := metalog.WriteFormerVoters(vfs.OS{}, logDir, []journal.Voter{nodes[1].voter(), nodes[2].voter()}); err != nil {
 		t.Fatal(err)
 	}
 	awaitListed := func(want int) {
 		t.Helper()
 		kit.Eventually(t, func() error {
-			if left, err := ReadFormerVoters(vfs.OS{}, logDir); err != nil || len(left) != want {
+			if left, err := metalog.ReadFormerVoters(vfs.OS{}, logDir); err != nil || len(left) != want {
 				return fmt.Errorf("the list has %v (%v), want %d voters", left, err, want)
 			}
 			return nil

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 )
 
 // Whatever the files hold, opening the log ends with a log or with an error that says that it is corrupt. A log that
@@ -25,8 +26,8 @@ func FuzzOpen(f *testing.F) {
 	}
 	e.Close()
 	var seeds [][]byte
-	for _, name := range []string{segmentName(0, ".log"), checkpoint{end: next, epoch: 1}.name(), quorumStateFile} {
-		content, err := os.ReadFile(filepath.Join(dir, TopicDir, name))
+	for _, name := range []string{firstSegmentName, metalog.Checkpoint{End: next, Epoch: 1}.Name(), metalog.QuorumStateFile} {
+		content, err := os.ReadFile(filepath.Join(dir, metalog.TopicDir, name))
 		if err != nil {
 			f.Fatal(err)
 		}
@@ -38,15 +39,15 @@ func FuzzOpen(f *testing.F) {
 	f.Add([]byte(nil), []byte(nil), []byte(`{"leaderEpoch":2147483647,"data_version":0}`))
 	f.Fuzz(func(t *testing.T, log, snapshot, quorum []byte) {
 		disk := vfstest.NewMem(nil)
-		if err := disk.MkdirAll("/data/" + TopicDir); err != nil {
+		if err := disk.MkdirAll("/data/" + metalog.TopicDir); err != nil {
 			t.Fatal(err)
 		}
-		files := map[string][]byte{segmentName(0, ".log"): log, quorumStateFile: quorum}
+		files := map[string][]byte{firstSegmentName: log, metalog.QuorumStateFile: quorum}
 		if len(snapshot) > 0 {
-			files[checkpoint{end: next, epoch: 1}.name()] = snapshot
+			files[metalog.Checkpoint{End: next, Epoch: 1}.Name()] = snapshot
 		}
 		for name, content := range files {
-			if err := vfs.ReplaceFile(disk, "/data/"+TopicDir+"/"+name, content, vfs.Synced); err != nil {
+			if err := vfs.ReplaceFile(disk, "/data/"+metalog.TopicDir+"/"+name, content, vfs.Synced); err != nil {
 				t.Fatal(err)
 			}
 		}

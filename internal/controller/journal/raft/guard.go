@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -70,30 +71,30 @@ const (
 // openGuard finds out what is known to be committed at the start.
 func (e *Engine) openGuard() error {
 	l, seen := e.log, e.o.Seen
-	if len(e.voters.voters) == 1 && e.voters.find(e.o.NodeID) != nil && l.lacks(seen) {
+	if len(e.voters.Voters) == 1 && e.voters.Find(e.o.NodeID) != nil && l.Lacks(seen) {
 		return fmt.Errorf("%w: %s ends at offset %d, and does not have the record at offset %d of epoch %d. This node is the only voter, and has changed nothing. "+
 			"Put the newest copy of that directory back. If it is gone, run gregor recover --config FILE, with --from for the log directories of other nodes",
-			ErrOlderLog, e.dir, l.endOffset(), seen.Offset, seen.Epoch)
+			ErrOlderLog, e.dir, l.EndOffset(), seen.Offset, seen.Epoch)
 	}
 	e.guard = guard{
-		seen: seen, committed: l.provenEnd(seen), named: -1, told: -1,
+		seen: seen, committed: l.ProvenEnd(seen), named: -1, told: -1,
 		refused: map[int32]*refusedLeader{}, reports: map[int32]voterReport{},
 	}
 	// Seen is stored in the background, so after a recovery it may still name a batch of a history that the recovery has replaced.
 	// Voters that came from different histories would refuse each other for that.
-	if seen.Offset < l.snapshot.end && int64(l.snapshot.epoch)-int64(seen.Epoch) >= RecoveryEpochGap {
+	if seen.Offset < l.Snapshot().End && int64(l.Snapshot().Epoch)-int64(seen.Epoch) >= metalog.RecoveryEpochGap {
 		e.guard.seen = journal.Mark{}
 	}
 	if e.quorum.Observer {
-		e.guard.committed = l.endOffset()
+		e.guard.committed = l.EndOffset()
 	} else if seen.IsZero() {
-		e.guard.uncertain = l.endOffset()
+		e.guard.uncertain = l.EndOffset()
 	}
 	return nil
 }
 
 // committedEnd returns the offset before which this log is known to be committed.
-func (e *Engine) committedEnd() int64 { return max(e.guard.committed, e.offsetAfter(e.applied)) }
+func (e *Engine) committedEnd() int64 { return max(e.guard.committed, e.log.OffsetAfter(e.applied)) }
 
 // requiredEnd returns the offset that the log of every leader must reach.
 func (e *Engine) requiredEnd() int64 {
@@ -113,7 +114,7 @@ func (e *Engine) reportedEnd() (end int64) {
 		return 0
 	}
 	for _, r := range e.guard.reports {
-		if !r.committed.IsZero() && !e.contradicts(idOfMark(r.committed)) {
+		if !r.committed.IsZero() && !e.contradicts(metalog.IDOfMark(r.committed)) {
 			end = max(end, r.committed.Offset+1)
 		}
 	}
@@ -121,13 +122,13 @@ func (e *Engine) reportedEnd() (end int64) {
 }
 
 // contradicts reports whether a batch of another voter belongs to another history.
-func (e *Engine) contradicts(b batchID) bool {
-	return e.log.contradicts(b, e.committedEnd()) || !e.guard.seen.IsZero() && idOfMark(e.guard.seen).excludes(b)
+func (e *Engine) contradicts(b metalog.BatchID) bool {
+	return e.log.Contradicts(b, e.committedEnd()) || !e.guard.seen.IsZero() && metalog.IDOfMark(e.guard.seen).Excludes(b)
 }
 
 // senderContradicts reports whether the sender of a report knows a batch to be committed that belongs to another history.
 func (e *Engine) senderContradicts(r *Report) bool {
-	return r != nil && !r.Committed.IsZero() && e.contradicts(idOfMark(r.Committed))
+	return r != nil && !r.Committed.IsZero() && e.contradicts(metalog.IDOfMark(r.Committed))
 }
 
 // admits reports whether a message may go on to Raft. A position in at is -1 if it is not known.
@@ -142,7 +143,7 @@ func (e *Engine) admits(m *pb.Message, at Offsets) (bool, error) {
 	case pb.MsgVote, pb.MsgPreVote:
 		return e.admitsCandidate(m, at)
 	case pb.MsgPreVoteResp:
-		return m.GetReject() || e.asking() || !e.awaitsLog() && e.witnessesAllow(e.log.lastEpoch(), e.log.endOffset()), nil
+		return m.GetReject() || e.asking() || !e.awaitsLog() && e.witnessesAllow(e.log.LastEpoch(), e.log.EndOffset()), nil
 	case pb.MsgTimeoutNow:
 		return !e.isRefused(m) && !e.awaitsLog(), nil
 	}
@@ -154,10 +155,10 @@ func (e *Engine) admits(m *pb.Message, at Offsets) (bool, error) {
 // this node as one of theirs would then elect a leader in the next epoch, and the two sides would depose each other without end.
 func (e *Engine) isOutsider(m *pb.Message) bool {
 	from := nodeID(m.GetFrom())
-	if e.voters.find(from) != nil {
+	if e.voters.Find(from) != nil {
 		return false
 	}
-	if m.GetTerm()+RecoveryEpochGap <= uint64(e.log.snapshot.epoch) {
+	if m.GetTerm()+metalog.RecoveryEpochGap <= uint64(e.log.Snapshot().Epoch) {
 		return true // the response to its request tells it that it is not a voter
 	}
 	if !e.isOnlyVoter() || !e.isLeader {
@@ -196,43 +197,43 @@ func (e *Engine) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 		return false, e.refuse(m, lacksMark(r.Lacks))
 	}
 	if e.senderContradicts(at.Report) {
-		return false, e.refuse(m, differsAt(idOfMark(at.Report.Committed)))
+		return false, e.refuse(m, differsAt(metalog.IDOfMark(at.Report.Committed)))
 	}
 	last := subject(m, at)
 	if e.contradicts(last) {
 		return false, e.refuse(m, differsAt(last))
 	}
 	// A batch of the leader that is at or before the committed end and contradicts nothing is in this log. One after it must match.
-	_, matches := e.matching(last.end, last.epoch)
-	matches = matches || last.end <= e.requiredEnd()
+	_, matches := e.matching(last.End, last.Epoch)
+	matches = matches || last.End <= e.requiredEnd()
 	replaced := int64(-1)
 	for _, entry := range m.GetEntries() {
 		b, err := batchOf(entry)
 		if err != nil {
 			return false, err
 		}
-		last = idOfBatch(b)
+		last = metalog.IDOfBatch(b)
 		if e.contradicts(last) {
 			return false, e.refuse(m, differsAt(last))
 		}
-		if replaced < 0 && last.start < e.log.endOffset() && e.log.idAt(last.end).excludes(last) {
-			replaced = last.start
+		if replaced < 0 && last.Start < e.log.EndOffset() && e.log.IDAt(last.End).Excludes(last) {
+			replaced = last.Start
 		}
 	}
-	if matches && replaced >= 0 && e.log.hasRecords(replaced, e.guard.uncertain) && !e.setAside("a leader replaces records that may have been committed") {
+	if matches && replaced >= 0 && e.log.HasRecords(replaced, e.guard.uncertain) && !e.setAside("a leader replaces records that may have been committed") {
 		return false, nil
 	}
 	if m.GetType() == pb.MsgHeartbeat && at.Report == nil {
-		last.end, matches = at.Commit, at.Commit <= e.log.endOffset() // an older version tells no more
+		last.End, matches = at.Commit, at.Commit <= e.log.EndOffset() // an older version tells no more
 	}
-	e.noteLeader(m, at, matches && last.end >= e.requiredEnd())
+	e.noteLeader(m, at, matches && last.End >= e.requiredEnd())
 	return true, nil
 }
 
 // refuse makes this voter ignore the leader that has sent a message.
 func (e *Engine) refuse(m *pb.Message, why string) error {
 	id := nodeID(m.GetFrom())
-	if e.guard.refused[id] == nil && len(e.guard.refused) >= maxUnlisted+len(e.voters.voters) {
+	if e.guard.refused[id] == nil && len(e.guard.refused) >= maxUnlisted+len(e.voters.Voters) {
 		return nil // anybody can claim any id
 	}
 	r := &refusedLeader{term: m.GetTerm(), why: why}
@@ -306,7 +307,7 @@ func (e *Engine) shownLeader() int32 {
 
 // leaderCommitted returns Status.LeaderCommitted.
 func (e *Engine) leaderCommitted() int64 {
-	end, ownEpoch := e.offsetAfter(e.applied), false
+	end, ownEpoch := e.log.OffsetAfter(e.applied), false
 	l := e.guard.leader
 	if !e.isLeader {
 		if !l.confirmed || l.term != uint64(e.quorum.LeaderEpoch) {
@@ -314,7 +315,7 @@ func (e *Engine) leaderCommitted() int64 {
 		}
 		end, ownEpoch = l.committed, l.ownEpoch
 	}
-	if ownEpoch || end > 0 && end >= e.log.snapshot.end && e.log.idAt(end).epoch == e.quorum.LeaderEpoch {
+	if ownEpoch || end > 0 && end >= e.log.Snapshot().End && e.log.IDAt(end).Epoch == e.quorum.LeaderEpoch {
 		e.guard.told = max(e.guard.told, end)
 	}
 	return e.guard.told
@@ -332,7 +333,7 @@ func (e *Engine) showLeader() {
 // admitsCandidate drops the request of a candidate that Raft might vote for, although it lacks what is committed.
 func (e *Engine) admitsCandidate(m *pb.Message, at Offsets) (bool, error) {
 	epoch := int32(m.GetLogTerm())
-	behind := epoch < e.log.lastEpoch() || epoch == e.log.lastEpoch() && at.End >= 0 && at.End < e.log.endOffset()
+	behind := epoch < e.log.LastEpoch() || epoch == e.log.LastEpoch() && at.End >= 0 && at.End < e.log.EndOffset()
 	if behind || e.join != nil || e.mayVoteFor(m, at) {
 		return true, nil
 	}
@@ -359,11 +360,11 @@ func (e *Engine) mayVoteFor(m *pb.Message, at Offsets) bool {
 
 // admitsSnapshot sets the log aside if a leader's snapshot that is about to replace it may not contain all its committed records. It
 // reports false if that has failed.
-func (e *Engine) admitsSnapshot(c checkpoint) bool {
+func (e *Engine) admitsSnapshot(c metalog.Checkpoint) bool {
 	switch {
-	case e.log.isRecovered(c):
+	case e.log.IsRecovered(c):
 		return e.setAside(asideForRecovery)
-	case c.epoch != e.log.lastEpoch() && e.log.hasRecords(e.committedEnd(), e.guard.uncertain):
+	case c.Epoch != e.log.LastEpoch() && e.log.HasRecords(e.committedEnd(), e.guard.uncertain):
 		return e.setAside("a leader's snapshot replaces records that may have been committed")
 	}
 	return true

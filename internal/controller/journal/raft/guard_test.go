@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/test/kit"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -240,7 +242,7 @@ func (s *scene) awaitState(v *sceneVoter, want ...string) {
 }
 
 func (v *sceneVoter) segment() string {
-	content, _ := readFile(v.disk, "/data/"+TopicDir+"/"+segmentName(0, ".log"))
+	content, _ := vfs.ReadFile(v.disk, "/data/"+metalog.TopicDir+"/"+firstSegmentName, math.MaxInt64)
 	return string(content)
 }
 
@@ -373,7 +375,7 @@ func TestVoterIsNotRemovedByAnotherHistory(t *testing.T) {
 	s.write("one", "two", "three")
 	s.format(a)
 	a.o.DirectoryID = [16]byte{9}
-	if err := Format(a.disk, "/data", []journal.Voter{{ID: 0, DirectoryID: a.o.DirectoryID}}, nil, 1); err != nil {
+	if err := metalog.Format(a.disk, "/data", []journal.Voter{{ID: 0, DirectoryID: a.o.DirectoryID}}, nil, 1); err != nil {
 		t.Fatal(err)
 	}
 	s.start(a)
@@ -439,7 +441,7 @@ func TestVoterSetsItsLogAsideForARecoveredOne(t *testing.T) {
 	s.stop(a)
 	s.format(b, c)
 	for _, v := range []*sceneVoter{b, c} {
-		writeRecovered(t, v.disk, "/data", voterSet{}, "recovered")
+		writeRecovered(t, v.disk, "/data", metalog.VoterSet{}, "recovered")
 	}
 	s.start(a, b, c)
 	s.awaitState(a, "recovered")
@@ -447,12 +449,12 @@ func TestVoterSetsItsLogAsideForARecoveredOne(t *testing.T) {
 }
 
 // writeRecovered writes a log as gregor recover leaves it.
-func writeRecovered(t *testing.T, disk vfs.FS, dir string, voters voterSet, values ...string) {
+func writeRecovered(t *testing.T, disk vfs.FS, dir string, voters metalog.VoterSet, values ...string) {
 	t.Helper()
-	dir += "/" + TopicDir
-	c := checkpoint{end: 1 << 20, epoch: 2 * RecoveryEpochGap, index: 1 << 20}
-	err := errors.Join(disk.MkdirAll(dir), writeCheckpoint(disk, dir, c, voters, snapshotOfState(journal.Batch{}, values), 1),
-		quorumState{LeaderID: -1, VotedID: -1, LeaderEpoch: c.epoch}.write(disk, dir))
+	dir += "/" + metalog.TopicDir
+	c := metalog.Checkpoint{End: 1 << 20, Epoch: 2 * metalog.RecoveryEpochGap, Index: 1 << 20}
+	err := errors.Join(disk.MkdirAll(dir), metalog.WriteCheckpoint(disk, dir, c, voters, snapshotOfState(journal.Batch{}, values), 1),
+		metalog.QuorumState{LeaderID: -1, VotedID: -1, LeaderEpoch: c.Epoch}.Write(disk, dir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,14 +8,15 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 )
 
 // Inspect tells a formatted directory from a used one, and finds the end of the log and the batch of a mark.
 func TestInspect(t *testing.T) {
 	disk := vfstest.NewMem(time.Now)
-	inspect := func(mark journal.Mark) Summary {
+	inspect := func(mark journal.Mark) metalog.Summary {
 		t.Helper()
-		s, err := Inspect(disk, "/m", mark)
+		s, err := metalog.Inspect(disk, "/m", mark)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -25,7 +26,7 @@ func TestInspect(t *testing.T) {
 		t.Errorf("got %+v without a directory, want nothing", s)
 	}
 	self := journal.Voter{ID: 1, DirectoryID: [16]byte{1}, Endpoints: []journal.Endpoint{{Name: "C", Host: "h", Port: 1}}}
-	if err := Format(disk, "/m", []journal.Voter{self}, nil, 1); err != nil {
+	if err := metalog.Format(disk, "/m", []journal.Voter{self}, nil, 1); err != nil {
 		t.Fatal(err)
 	}
 	if s := inspect(journal.Mark{}); s.Used || len(s.Voters) != 1 {
@@ -45,7 +46,7 @@ func TestInspect(t *testing.T) {
 	if s := inspect(journal.Mark{Offset: end - 1, Epoch: epoch, TimestampMs: -7}); !s.Contradicts {
 		t.Errorf("got %+v for a batch of another time, want a contradiction", s)
 	}
-	if err := vfs.WriteFile(disk, "/m/"+TopicDir+"/"+quorumStateFile, []byte("{"), vfs.Unsynced); err != nil {
+	if err := vfs.WriteFile(disk, "/m/"+metalog.TopicDir+"/"+metalog.QuorumStateFile, []byte("{"), vfs.Unsynced); err != nil {
 		t.Fatal(err)
 	}
 	if s := inspect(journal.Mark{}); !s.Used || !s.Damaged {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -33,10 +34,10 @@ const askTicks = 10 * electionTicks
 
 // openJoining decides whether this voter must join. found says whether there was a quorum-state.
 func (e *Engine) openJoining(found bool) error {
-	others := e.voters.others(e.o.NodeID)
-	empty := e.log.lastIndex() == 0
+	others := e.voters.Others(e.o.NodeID)
+	empty := e.log.LastIndex() == 0
 	switch {
-	case len(others) == 0 || e.voters.find(e.o.NodeID) == nil:
+	case len(others) == 0 || e.voters.Find(e.o.NodeID) == nil:
 		e.quorum.Joining, e.quorum.NewVoter = nil, false
 	case e.quorum.Joining != nil:
 		e.join = &joining{epochs: map[int32]uint64{}}
@@ -45,12 +46,12 @@ func (e *Engine) openJoining(found bool) error {
 		next.NewVoter = true
 		return e.saveQuorum(next)
 	case e.quorum.NewVoter:
-	case !empty && e.log.lacks(e.o.Seen):
+	case !empty && e.log.Lacks(e.o.Seen):
 		e.o.Logger.Warn("the metadata log lacks records that this node has used: it does not vote until it has caught up with a leader",
-			"directory", e.dir, "end", e.log.endOffset(), "used_offset", e.o.Seen.Offset)
+			"directory", e.dir, "end", e.log.EndOffset(), "used_offset", e.o.Seen.Offset)
 		return e.startJoining()
 	case empty && (e.o.Joining || !e.o.Seen.IsZero()):
-		e.o.Logger.Warn("this voter has no metadata log: it does not vote until it has caught up with a leader", "voters", e.voters.ids())
+		e.o.Logger.Warn("this voter has no metadata log: it does not vote until it has caught up with a leader", "voters", e.voters.IDs())
 		return e.startJoining()
 	case !empty && !found:
 		e.o.Logger.Error("quorum-state is missing: this node does not vote until it has caught up with a leader", "directory", e.dir)
@@ -69,11 +70,11 @@ func (e *Engine) startJoining() error {
 // joinAgain starts to join because the leader knows that this voter acknowledged more than it has.
 func (e *Engine) joinAgain(heartbeat *pb.Message) error {
 	e.o.Logger.Error("acknowledged records are missing at the end of the metadata log: this node does not vote until it has caught up with a leader",
-		"directory", e.dir, "entries", e.log.lastIndex(), "acknowledged", heartbeat.GetCommit(), "offset", e.log.endOffset())
+		"directory", e.dir, "entries", e.log.LastIndex(), "acknowledged", heartbeat.GetCommit(), "offset", e.log.EndOffset())
 	if err := e.startJoining(); err != nil {
 		return err
 	}
-	if len(e.voters.others(e.o.NodeID)) == 0 {
+	if len(e.voters.Others(e.o.NodeID)) == 0 {
 		return e.beginEpoch(heartbeat.GetTerm()) // the list of voters was lost with the log, so there is nobody else to ask
 	}
 	return e.askEpochs()
@@ -84,7 +85,7 @@ func (e *Engine) asking() bool { return e.join != nil && *e.quorum.Joining == 0 
 // mayHandle handles the answers for a joining voter, and reports whether Raft may handle a message.
 func (e *Engine) mayHandle(m *pb.Message) (bool, error) {
 	if e.asking() {
-		if from := nodeID(m.GetFrom()); m.GetType() == pb.MsgPreVoteResp && e.voters.find(from) != nil {
+		if from := nodeID(m.GetFrom()); m.GetType() == pb.MsgPreVoteResp && e.voters.Find(from) != nil {
 			e.join.epochs[from] = m.GetTerm()
 			return false, e.haveEpochs()
 		}
@@ -102,7 +103,7 @@ func (e *Engine) askEpochs() error {
 	if !e.asking() {
 		return nil
 	}
-	for _, v := range e.voters.others(e.o.NodeID) {
+	for _, v := range e.voters.Others(e.o.NodeID) {
 		if _, ok := e.join.epochs[v.ID]; ok {
 			continue
 		}
@@ -144,12 +145,12 @@ func (e *Engine) tickJoining() error {
 
 // haveEpochs ends the first stage if enough voters have answered.
 func (e *Engine) haveEpochs() error {
-	others := len(e.voters.voters) - 1
-	majority := len(e.voters.voters)/2 + 1
+	others := len(e.voters.Voters) - 1
+	majority := len(e.voters.Voters)/2 + 1
 	if n := len(e.join.epochs); n < others && (n < majority || e.join.ticks < askTicks) {
 		return nil
 	}
-	highest := uint64(max(e.quorum.LeaderEpoch, e.log.lastEpoch()))
+	highest := uint64(max(e.quorum.LeaderEpoch, e.log.LastEpoch()))
 	for _, epoch := range e.join.epochs {
 		highest = max(highest, epoch)
 	}
@@ -158,8 +159,8 @@ func (e *Engine) haveEpochs() error {
 
 // beginEpoch starts the second stage, in an epoch above the given one.
 func (e *Engine) beginEpoch(highest uint64) error {
-	if highest >= maxEpoch {
-		return fmt.Errorf("%w: a voter is at epoch %d, over %d", journal.ErrCorrupt, highest, maxEpoch)
+	if highest >= metalog.MaxEpoch {
+		return fmt.Errorf("%w: a voter is at epoch %d, over %d", journal.ErrCorrupt, highest, metalog.MaxEpoch)
 	}
 	epoch := highest + 1
 	// The library has no function to start an epoch, but this message does nothing else.
@@ -177,14 +178,14 @@ func (e *Engine) Joining() bool { return e.join != nil }
 
 // afterJoining ends the second stage when this voter has an entry of a leader that was elected without it.
 func (e *Engine) afterJoining() error {
-	if e.quorum.NewVoter && e.leader >= 0 && e.log.lastEpoch() == e.quorum.LeaderEpoch {
+	if e.quorum.NewVoter && e.leader >= 0 && e.log.LastEpoch() == e.quorum.LeaderEpoch {
 		next := e.quorum
 		next.NewVoter = false
 		if err := e.saveQuorum(next); err != nil {
 			return err
 		}
 	}
-	if e.join == nil || e.asking() || e.log.lastEpoch() <= *e.quorum.Joining {
+	if e.join == nil || e.asking() || e.log.LastEpoch() <= *e.quorum.Joining {
 		return nil
 	}
 	e.join = nil
@@ -193,7 +194,7 @@ func (e *Engine) afterJoining() error {
 	if err := e.saveQuorum(next); err != nil {
 		return err
 	}
-	e.o.Logger.Info("this node has caught up with the leader and votes again", "epoch", e.quorum.LeaderEpoch, "offset", e.log.endOffset())
+	e.o.Logger.Info("this node has caught up with the leader and votes again", "epoch", e.quorum.LeaderEpoch, "offset", e.log.EndOffset())
 	return nil
 }
 
@@ -204,8 +205,8 @@ func (e *Engine) afterJoining() error {
 // was committed without them. With Options.NeverVoted it waits until it has a batch of a leader's own epoch, and so all that was
 // committed before. A voter that may have been restored waits too, see reportedEnd.
 func (e *Engine) awaitsLog() bool {
-	if e.quorum.NewVoter || e.log.endOffset() < e.reportedEnd() {
+	if e.quorum.NewVoter || e.log.EndOffset() < e.reportedEnd() {
 		return true
 	}
-	return e.log.endOffset() == 0 && len(e.votersWithLog()) > 0
+	return e.log.EndOffset() == 0 && len(e.votersWithLog()) > 0
 }

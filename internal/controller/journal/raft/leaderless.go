@@ -20,22 +20,22 @@ const leaderlessAction = "start all voters, and read their warnings; only if mos
 
 // tickLeaderless says why there is no leader, if that lasts, and how to get one.
 func (e *Engine) tickLeaderless() {
-	if e.leader >= 0 || len(e.guard.refused) > 0 || e.voters.find(e.o.NodeID) == nil {
+	if e.leader >= 0 || len(e.guard.refused) > 0 || e.voters.Find(e.o.NodeID) == nil {
 		e.leaderless = leaderless{}
 		return
 	}
 	e.leaderless.ticks++
 	ticks := e.leaderless.ticks
 	joining := e.joiningVoters()
-	hopeless := 2*(len(e.voters.voters)-len(joining)) <= len(e.voters.voters)
+	hopeless := 2*(len(e.voters.Voters)-len(joining)) <= len(e.voters.Voters)
 	switch {
 	case hopeless && ticks >= hopelessTicks && ticks >= e.leaderless.next:
 		e.leaderless.next = ticks + reminderTicks
-		e.o.Logger.Warn("no leader can be elected: too many voters have lost their metadata log, and do not vote", "voters", e.voters.ids(),
+		e.o.Logger.Warn("no leader can be elected: too many voters have lost their metadata log, and do not vote", "voters", e.voters.IDs(),
 			"joining", joining, "with_log", e.votersWithLog(),
 			"action", e.o.orBeginAnew("put their directories back; if those are gone, stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log"))
 	case !hopeless && ticks%reminderTicks == leaderlessTicks:
-		e.o.Logger.Warn("waiting for a leader of the metadata log; a majority of the voters must run, and have their logs", "voters", e.voters.ids(),
+		e.o.Logger.Warn("waiting for a leader of the metadata log; a majority of the voters must run, and have their logs", "voters", e.voters.IDs(),
 			"joining", joining, "with_log", e.votersWithLog(),
 			"action", leaderlessAction)
 	}
@@ -43,7 +43,7 @@ func (e *Engine) tickLeaderless() {
 
 // joiningVoters returns the voters that were joining when they were last heard.
 func (e *Engine) joiningVoters() []int32 {
-	return slices.DeleteFunc(e.voters.ids(), func(id int32) bool {
+	return slices.DeleteFunc(e.voters.IDs(), func(id int32) bool {
 		if id == e.o.NodeID {
 			return e.join == nil
 		}
@@ -53,9 +53,9 @@ func (e *Engine) joiningVoters() []int32 {
 
 // votersWithLog returns the voters that are known to have metadata records.
 func (e *Engine) votersWithLog() []int32 {
-	return slices.DeleteFunc(e.voters.ids(), func(id int32) bool {
+	return slices.DeleteFunc(e.voters.IDs(), func(id int32) bool {
 		if id == e.o.NodeID {
-			return !e.log.hasMetadata()
+			return !e.log.HasMetadata()
 		}
 		return !e.guard.reports[id].hasLog
 	})

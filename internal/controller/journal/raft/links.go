@@ -13,7 +13,9 @@ import (
 	"gregor/internal/base/neterr"
 	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -86,7 +88,7 @@ func (e *Engine) addUnlisted(from journal.Voter) {
 	if e.links == nil || at.Host == "" {
 		return
 	}
-	if e.voters.find(from.ID) != nil {
+	if e.voters.Find(from.ID) != nil {
 		if l := e.links.link(from.ID); l != nil {
 			l.announce(at.Addr())
 		}
@@ -116,19 +118,19 @@ func (e *Engine) connect() {
 	if s.closed {
 		return
 	}
-	others := voterSet{voters: e.voters.others(e.o.NodeID)}
+	others := metalog.VoterSet{Voters: e.voters.Others(e.o.NodeID)}
 	for _, g := range e.unlisted {
-		if others.find(g.ID) == nil {
-			others.voters = append(others.voters, g)
+		if others.Find(g.ID) == nil {
+			others.Voters = append(others.Voters, g)
 		}
 	}
 	for id, l := range s.to {
-		if v := others.find(id); v == nil || len(v.Endpoints) == 0 {
+		if v := others.Find(id); v == nil || len(v.Endpoints) == 0 {
 			l.cancel()
 			delete(s.to, id)
 		}
 	}
-	for _, v := range others.voters {
+	for _, v := range others.Voters {
 		if len(v.Endpoints) == 0 {
 			continue
 		}
@@ -385,7 +387,7 @@ func (l *link) fetch(ctx context.Context, f *fetching) error {
 	}
 	defer conn.Close()
 	for {
-		data, size, err := fetchPart(ctx, conn, l.s.e.o.NodeID, f.offer.GetTerm(), f.c.id(), f.pos)
+		data, size, err := fetchPart(ctx, conn, l.s.e.o.NodeID, f.offer.GetTerm(), f.c.ID(), f.pos)
 		if err != nil {
 			return err
 		}
@@ -412,7 +414,7 @@ func partRequest(node, epoch int32, id journal.SnapshotID, position int64) *kmsg
 	p.CurrentLeaderEpoch, p.Position = epoch, position
 	p.SnapshotID.EndOffset, p.SnapshotID.Epoch = id.End, id.Epoch
 	t := kmsg.NewFetchSnapshotRequestTopic()
-	t.Topic, t.Partitions = topic, append(t.Partitions, p)
+	t.Topic, t.Partitions = ident.MetadataTopic, append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
 	return req
 }

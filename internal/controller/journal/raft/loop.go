@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path/filepath"
 	"time"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/protocol/record"
 
 	etcd "go.etcd.io/raft/v3"
@@ -37,7 +37,7 @@ func (e *Engine) run() {
 
 // isOnlyVoter reports whether this node is the only voter. Then it waits for nobody.
 func (e *Engine) isOnlyVoter() bool {
-	return len(e.voters.voters) == 1 && e.voters.find(e.o.NodeID) != nil && e.join == nil
+	return len(e.voters.Voters) == 1 && e.voters.Find(e.o.NodeID) != nil && e.join == nil
 }
 
 // Step runs one turn if there is work, and reports whether there was. It is for an engine that is Stepped.
@@ -55,7 +55,7 @@ func (e *Engine) Step() bool {
 
 // begin runs before the first turn. Like turn it reports whether there is another one.
 func (e *Engine) begin() bool {
-	if err := e.load(); err != nil {
+	if err := e.log.LoadSnapshot(e.handler); err != nil {
 		return e.end(err)
 	}
 	e.connect()
@@ -133,26 +133,10 @@ func (e *Engine) end(err error) bool {
 		e.links.cancel()
 	}
 	e.probe.wait()
-	e.log.close()
+	e.log.Close()
 	close(e.done)
 	e.notify()
 	return false
-}
-
-// load passes the newest snapshot to the handler.
-func (e *Engine) load() error {
-	c := e.log.snapshot
-	if c.end == 0 {
-		return nil
-	}
-	header, err := readCheckpointHeader(e.o.FS, filepath.Join(e.dir, c.name()))
-	if err != nil {
-		return err
-	}
-	return e.handler.Load(journal.Snapshot{
-		LastOffset: c.end - 1, Epoch: c.epoch, TimestampMs: header.lastContainedMs,
-		Values: readCheckpoint(e.o.FS, filepath.Join(e.dir, c.name())),
-	})
 }
 
 // step does one round of Raft's work: first it syncs, then it sends messages that depend on that, then it passes on committed
@@ -212,13 +196,13 @@ func (e *Engine) saveHardState(rd etcd.Ready) error {
 	if etcd.IsEmptyHardState(rd.HardState) {
 		return nil
 	}
-	if rd.HardState.GetTerm() > maxEpoch {
-		return fmt.Errorf("%w: epoch %d is over %d", journal.ErrCorrupt, rd.HardState.GetTerm(), maxEpoch)
+	if rd.HardState.GetTerm() > metalog.MaxEpoch {
+		return fmt.Errorf("%w: epoch %d is over %d", journal.ErrCorrupt, rd.HardState.GetTerm(), metalog.MaxEpoch)
 	}
 	next := e.quorum
 	next.LeaderEpoch, next.VotedID = int32(rd.HardState.GetTerm()), nodeID(rd.HardState.GetVote())
 	next.LeaderID = e.leader
-	if len(e.voters.voters) == 1 {
+	if len(e.voters.Voters) == 1 {
 		next.LeaderID = next.VotedID
 	}
 	if next.LeaderEpoch == e.quorum.LeaderEpoch && next.VotedID == e.quorum.VotedID {
@@ -238,13 +222,13 @@ func (e *Engine) saveLeadership() error {
 	return e.saveQuorum(next)
 }
 
-func (e *Engine) saveQuorum(next quorumState) error {
+func (e *Engine) saveQuorum(next metalog.QuorumState) error {
 	next.CurrentVoters = nil
-	for _, id := range e.voters.ids() {
-		next.CurrentVoters = append(next.CurrentVoters, voter{id})
+	for _, id := range e.voters.IDs() {
+		next.CurrentVoters = append(next.CurrentVoters, metalog.StateVoter{VoterID: id})
 	}
 	e.quorum = next
-	return next.write(e.o.FS, e.dir)
+	return next.Write(e.o.FS, e.dir)
 }
 
 // batches returns the batches of new entries. It creates the batch for the empty entry that begins this node's term.
@@ -255,7 +239,7 @@ func (e *Engine) batches(rd etcd.Ready) ([]record.Batch, error) {
 	}
 	var offset int64
 	if c, ok := snapshotOf(rd.Snapshot); ok {
-		offset = c.end // the snapshot comes before the entries
+		offset = c.End // the snapshot comes before the entries
 	} else {
 		offset = e.endBefore(entries[0].GetIndex())
 	}
@@ -264,7 +248,7 @@ func (e *Engine) batches(rd etcd.Ready) ([]record.Batch, error) {
 		b, err := batchOf(entry)
 		if err == nil && len(b) == 0 {
 			if e.term == nil || e.term.LeaderEpoch() != int32(entry.GetTerm()) {
-				e.term = leaderChangeBatch(offset, int32(entry.GetTerm()), e.o.Now().UnixMilli(), e.o.NodeID, e.voters.ids())
+				e.term = metalog.LeaderChangeBatch(offset, int32(entry.GetTerm()), e.o.Now().UnixMilli(), e.o.NodeID, e.voters.IDs())
 			}
 			b = e.term
 		}
@@ -285,7 +269,7 @@ func (e *Engine) store(batches []record.Batch) error {
 	if len(batches) == 0 {
 		return nil
 	}
-	if err := e.log.append(batches); err != nil {
+	if err := e.log.Append(batches); err != nil {
 		return err
 	}
 	e.followVoters()
@@ -295,15 +279,15 @@ func (e *Engine) store(batches []record.Batch) error {
 // followVoters gives Raft the voters of the newest change in the log. If the log has none, Raft keeps the old ones: this node
 // is not one of them, and the library needs at least one.
 func (e *Engine) followVoters() {
-	e.voters = e.log.voters()
-	if len(e.voters.voters) > 0 {
+	e.voters = e.log.Voters()
+	if len(e.voters.Voters) > 0 {
 		e.configure(e.voters)
 	}
 	e.connect()
 }
 
-func (e *Engine) configure(next voterSet) {
-	for _, step := range e.config.changesTo(next) {
+func (e *Engine) configure(next metalog.VoterSet) {
+	for _, step := range confChanges(e.config, next) {
 		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{step}})
 	}
 	e.config = next
@@ -311,10 +295,10 @@ func (e *Engine) configure(next voterSet) {
 
 // endBefore returns the offset where the batch with a Raft index begins.
 func (e *Engine) endBefore(index uint64) int64 {
-	if index > e.log.lastIndex() {
-		return e.log.endOffset()
+	if index > e.log.LastIndex() {
+		return e.log.EndOffset()
 	}
-	return e.log.at(index).offset
+	return e.log.At(index).Offset
 }
 
 func (e *Engine) handOver(entries []*pb.Entry) error {
@@ -323,41 +307,31 @@ func (e *Engine) handOver(entries []*pb.Entry) error {
 	}
 	batches := make([]journal.Batch, len(entries))
 	for i, entry := range entries {
-		at := e.log.at(entry.GetIndex())
-		b := journal.Batch{Offset: at.offset, LastOffset: at.next() - 1, Epoch: at.epoch, SizeBytes: int(at.size)}
 		stored, err := batchOf(entry)
-		if err == nil && len(stored) == 0 {
-			stored, err = e.log.read(at)
-		}
 		if err != nil {
 			return err
 		}
-		b.TimestampMs = stored.MaxTimestamp()
-		if !stored.IsControl() {
-			for r, err := range stored.Records() {
-				if err != nil {
-					return fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, at.seg.log.Name(), at.pos, err)
-				}
-				b.Values = append(b.Values, r.Value)
-			}
-			if b.LastOffset >= e.guard.seen.Offset {
-				e.guard.seen = b.Mark()
-			}
+		b, err := e.log.At(entry.GetIndex()).Decode(stored)
+		if err != nil {
+			return err
+		}
+		if len(stored) > 0 && !stored.IsControl() && b.LastOffset >= e.guard.seen.Offset {
+			e.guard.seen = b.Mark()
 		}
 		batches[i] = b
 	}
 	e.applied = entries[len(entries)-1].GetIndex()
-	e.log.release(e.applied)
+	e.log.Release(e.applied)
 	return e.handler.Commit(batches)
 }
 
 // takeLead tells the handler that it leads, when the first batch of its own epoch is committed and no other batch is open: then
 // the whole log is committed. During a transfer of leadership the handler may not write.
 func (e *Engine) takeLead() {
-	if !e.isLeader || e.handlerLeads || e.applied != e.log.lastIndex() || e.log.lastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
+	if !e.isLeader || e.handlerLeads || e.applied != e.log.LastIndex() || e.log.LastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
 		return
 	}
-	e.tail = e.log.endOffset()
+	e.tail = e.log.EndOffset()
 	if e.recordVersion() {
 		return
 	}
@@ -387,14 +361,14 @@ func (e *Engine) resign() {
 }
 
 func (e *Engine) setStatus() {
-	committed := e.log.snapshot.end
-	if e.applied >= e.log.first {
-		committed = e.log.at(e.applied).next()
+	committed := e.log.Snapshot().End
+	if e.applied >= e.log.FirstIndex() {
+		committed = e.log.At(e.applied).End()
 	}
 	s := journal.Status{
-		Leader: e.shownLeader(), Epoch: e.quorum.LeaderEpoch, Voters: e.voters.ids(),
-		StartOffset: e.log.startOffset(), EndOffset: e.log.endOffset(), Committed: committed, Snapshot: e.log.snapshot.end,
-		KRaftVersion: e.voters.version, Vote: e.quorum.VotedID, LeaderCommitted: e.leaderCommitted(), Votes: e.votes(committed),
+		Leader: e.shownLeader(), Epoch: e.quorum.LeaderEpoch, Voters: e.voters.IDs(),
+		StartOffset: e.log.StartOffset(), EndOffset: e.log.EndOffset(), Committed: committed, Snapshot: e.log.Snapshot().End,
+		KRaftVersion: e.voters.Version, Vote: e.quorum.VotedID, LeaderCommitted: e.leaderCommitted(), Votes: e.votes(committed),
 	}
 	e.mu.Lock()
 	old := e.status
@@ -407,11 +381,11 @@ func (e *Engine) setStatus() {
 
 // votes returns Status.Votes.
 func (e *Engine) votes(committed int64) bool {
-	self := e.voters.find(e.o.NodeID)
+	self := e.voters.Find(e.o.NodeID)
 	if self == nil || e.join != nil || e.awaitsLog() {
 		return false
 	}
-	return e.voters.version == 0 || self.DirectoryID == e.o.DirectoryID && e.voters.offset < committed
+	return e.voters.Version == 0 || self.DirectoryID == e.o.DirectoryID && e.voters.Offset < committed
 }
 
 // raftLogger logs the library's messages. Its Info messages become Debug.

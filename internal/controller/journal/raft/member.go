@@ -52,11 +52,11 @@ func OpenMember(o ObserverOptions) (*Member, error) {
 		return nil, err
 	}
 	// A log that lacks Seen may be of another history. An observer finds that out, and then makes this node a voter again.
-	doubtful := l.endOffset() > 0 && len(l.voters().others(o.NodeID)) > 0 && l.lacks(o.Seen)
+	doubtful := l.EndOffset() > 0 && len(l.Voters().Others(o.NodeID)) > 0 && l.Lacks(o.Seen)
 	if opensAsVoter(&o.Options, l) && !doubtful {
 		m.engine, err = openOn(o.Options, l)
 	} else {
-		l.close()
+		l.Close()
 		m.observer, err = OpenObserver(o)
 	}
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -44,7 +45,7 @@ func stepped(t testing.TB) *Engine {
 }
 
 func entryOf(index uint64, offset int64, epoch int32) *pb.Entry {
-	e, _ := raftEntry(index, leaderChangeBatch(offset, epoch, 1, 0, []int32{0, 1, 2}), false)
+	e, _ := raftEntry(index, metalog.LeaderChangeBatch(offset, epoch, 1, 0, []int32{0, 1, 2}), false)
 	return e
 }
 
@@ -66,7 +67,7 @@ func FuzzMessageRequest(f *testing.F) {
 	}
 	add(app(entryOf(1, 0, 1), entryOf(2, 1, 2)))
 	add(app(entryOf(1, 5, 1)))
-	b := votersBatch(0, 1, 1, voterSet{version: 1, voters: []journal.Voter{{ID: 1}}}, true)
+	b := metalog.VotersBatch(0, 1, 1, metalog.VoterSet{Version: 1, Voters: []journal.Voter{{ID: 1}}}, true)
 	change, _ := raftEntry(1, b, true)
 	add(app(change), &pb.Message{Type: new(pb.MsgTimeoutNow), Term: new(uint64(2))})
 	add(&pb.Message{Type: new(pb.MsgSnap), Term: new(uint64(2)), Snapshot: &pb.Snapshot{
@@ -127,7 +128,7 @@ func TestBadMessages(t *testing.T) {
 		"empty":           {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(1))}}},
 		"snapshot":        {Type: new(pb.MsgSnap), Term: new(uint64(1))},
 		"vote, entries":   {Type: new(pb.MsgVote), Term: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1)}},
-		"change unmarked": {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(1)), Data: votersBatch(0, 1, 1, voterSet{version: 1, voters: []journal.Voter{{ID: 1}}}, true)}}},
+		"change unmarked": {Type: new(pb.MsgApp), Term: new(uint64(1)), Entries: []*pb.Entry{{Index: new(uint64(1)), Term: new(uint64(1)), Data: metalog.VotersBatch(0, 1, 1, metalog.VoterSet{Version: 1, Voters: []journal.Voter{{ID: 1}}}, true)}}},
 	} {
 		if err := e.Receive(encoded(t, 0, 1, m)); !errors.Is(err, errBadMessage) {
 			t.Errorf("%s: %v", name, err)
@@ -151,16 +152,16 @@ func TestDamageWithOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = Open(Options{Dir: dir, NodeID: 1, Voters: []journal.Voter{{ID: 1}, {ID: 2}, {ID: 3}}})
-	if !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "[2 3]") || !strings.Contains(err.Error(), "move "+filepath.Join(dir, TopicDir)) {
+	if !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "[2 3]") || !strings.Contains(err.Error(), "move "+filepath.Join(dir, metalog.TopicDir)) {
 		t.Fatal(err)
 	}
 }
 
 // Power fails when the leader's snapshot is in its place and the log that it replaces is not gone yet.
 func TestSnapshotOverOtherHistory(t *testing.T) {
-	for _, c := range []checkpoint{
-		{end: 6, epoch: 5, index: 6}, // a batch ends there, of epoch 1
-		{end: 8, epoch: 1, index: 8}, // it is the same one
+	for _, c := range []metalog.Checkpoint{
+		{End: 6, Epoch: 5, Index: 6}, // a batch ends there, of epoch 1
+		{End: 8, Epoch: 1, Index: 8}, // it is the same one
 	} {
 		disk := vfstest.NewMem(nil)
 		o := Options{Dir: "/data", NodeID: 1, FS: disk, SegmentBytes: 200}
@@ -169,20 +170,20 @@ func TestSnapshotOverOtherHistory(t *testing.T) {
 			next = put(t, e, f, next, "mine")
 		}
 		e.Close()
-		s := journal.Snapshot{LastOffset: c.end - 1, Epoch: c.epoch, Values: func(func([]byte, error) bool) {}}
-		if err := writeCheckpoint(disk, "/data/"+TopicDir, c, voterSet{}, s, 1); err != nil {
+		s := journal.Snapshot{LastOffset: c.End - 1, Epoch: c.Epoch, Values: func(func([]byte, error) bool) {}}
+		if err := metalog.WriteCheckpoint(disk, "/data/"+metalog.TopicDir, c, metalog.VoterSet{}, s, 1); err != nil {
 			t.Fatal(err)
 		}
 		e, err := Open(o)
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := c.end
-		if c.epoch == 1 {
+		want := c.End
+		if c.Epoch == 1 {
 			want = next
 		}
 		if got := e.Status().EndOffset; got != want {
-			t.Errorf("after snapshot %s the log ends at %d, want %d", c.name(), got, want)
+			t.Errorf("after snapshot %s the log ends at %d, want %d", c.Name(), got, want)
 		}
 		e.Close()
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 )
@@ -61,7 +61,7 @@ type Observer struct {
 
 	// What follows belongs to the goroutine, and to OpenObserver before it runs.
 	handler journal.Handler
-	log     *metaLog
+	log     *metalog.Log
 	leader  int32 // -1 while it is not known
 	epoch   int32
 	applied uint64 // Raft index of the last batch that was handed over
@@ -95,30 +95,32 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 		o.Patience = o.FetchLimit
 	}
 	e := &Observer{
-		o: o, dir: filepath.Join(o.Dir, TopicDir), wake: make(chan struct{}, 1), leader: -1,
+		o: o, dir: o.logDir(), wake: make(chan struct{}, 1), leader: -1,
 		learned: make(map[int32]journal.Endpoint), route: route{last: -1},
 	}
 	e.ctx, e.stop = context.WithCancel(context.Background())
 	var err error
-	if e.log, err = openLog(o.FS, e.dir, o.SegmentBytes, e.configured(), o.Logger); err != nil {
+	if e.log, err = metalog.Open(o.FS, e.dir, o.SegmentBytes, e.configured(), o.Logger); err != nil {
 		if errors.Is(err, journal.ErrCorrupt) {
 			err = fmt.Errorf("%w; this node does not vote: if the controllers work, move %s out of %s, and it fetches the log from them", err, e.dir, o.Dir)
 		}
 		return nil, err
 	}
 	if err := e.openTakeover(); err != nil {
-		e.log.close()
+		e.log.Close()
 		return nil, err
 	}
-	e.lacksSeenRecords.Store(e.log.lacks(o.Seen))
-	e.check = leaderCheck{seen: o.Seen, told: -1, withheld: e.lacksSeenRecords.Load() && e.log.endOffset() > 0}
-	e.applied, e.epoch = e.log.first-1, e.lowestEpoch()
+	e.lacksSeenRecords.Store(e.log.Lacks(o.Seen))
+	e.check = leaderCheck{seen: o.Seen, told: -1, withheld: e.lacksSeenRecords.Load() && e.log.EndOffset() > 0}
+	e.applied, e.epoch = e.log.FirstIndex()-1, e.lowestEpoch()
 	e.setStatus()
 	return e, nil
 }
 
 // configured returns the voters until the log names others.
-func (e *Observer) configured() voterSet { return voterSet{voters: sorted(slices.Clone(e.o.Voters))} }
+func (e *Observer) configured() metalog.VoterSet {
+	return metalog.VoterSet{Voters: metalog.SortVoters(slices.Clone(e.o.Voters))}
+}
 
 // Start implements journal.Journal. The handler gets the log on disk before the first fetch, unless that lacks Options.Seen.
 func (e *Observer) Start(h journal.Handler) error {
@@ -178,13 +180,13 @@ func (e *Observer) run() {
 	if e.route.conn != nil {
 		e.route.conn.Abort()
 	}
-	e.log.close()
+	e.log.Close()
 	close(e.done)
 }
 
 func (e *Observer) begin() error {
 	if !e.check.withheld {
-		if err := e.load(); err != nil {
+		if err := e.log.LoadSnapshot(e.handler); err != nil {
 			return err
 		}
 		if err := e.handOver(); err != nil {
@@ -196,34 +198,18 @@ func (e *Observer) begin() error {
 	return nil
 }
 
-// load passes the newest snapshot to the handler.
-func (e *Observer) load() error {
-	c := e.log.snapshot
-	if c.end == 0 {
-		return nil
-	}
-	path := filepath.Join(e.dir, c.name())
-	header, err := readCheckpointHeader(e.o.FS, path)
-	if err != nil {
-		return err
-	}
-	return e.handler.Load(journal.Snapshot{
-		LastOffset: c.end - 1, Epoch: c.epoch, TimestampMs: header.lastContainedMs, Values: readCheckpoint(e.o.FS, path),
-	})
-}
-
 // maxHandOver limits the bytes that the handler gets in one call.
 const maxHandOver = 16 << 20
 
 // handOver passes new committed batches of the log to the handler.
 func (e *Observer) handOver() error {
-	last := e.log.indexUpTo(e.committedEnd())
+	last := e.log.IndexUpTo(e.committedEnd())
 	for e.applied < last {
 		var batches []journal.Batch
 		index := e.applied
 		for size := 0; index < last && size < maxHandOver; {
 			index++
-			b, err := e.log.batch(index)
+			b, err := e.log.At(index).Decode(nil)
 			if err != nil {
 				return err
 			}
@@ -234,7 +220,7 @@ func (e *Observer) handOver() error {
 			}
 		}
 		e.applied = index
-		e.log.release(index)
+		e.log.Release(index)
 		if err := e.handler.Commit(batches); err != nil {
 			return err
 		}
@@ -243,38 +229,17 @@ func (e *Observer) handOver() error {
 	return nil
 }
 
-// batch returns the batch with a Raft index in the form for the handler.
-func (l *metaLog) batch(index uint64) (journal.Batch, error) {
-	at := l.at(index)
-	b := journal.Batch{Offset: at.offset, LastOffset: at.next() - 1, Epoch: at.epoch, SizeBytes: int(at.size)}
-	stored, err := l.read(at)
-	if err != nil {
-		return b, err
-	}
-	b.TimestampMs = stored.MaxTimestamp()
-	if stored.IsControl() {
-		return b, nil
-	}
-	for r, err := range stored.RecordsWithin(journal.MaxBatchBytes) {
-		if err != nil {
-			return b, fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, at.seg.log.Name(), at.pos, err)
-		}
-		b.Values = append(b.Values, r.Value)
-	}
-	return b, nil
-}
-
 func (e *Observer) setStatus() {
 	s := journal.Status{
-		Leader: e.shownLeader(), Epoch: e.epoch, Voters: e.log.voters().ids(),
-		StartOffset: e.log.startOffset(), EndOffset: e.log.endOffset(), Committed: e.committedEnd(), Snapshot: e.log.snapshot.end,
-		KRaftVersion: e.log.voters().version, LeaderCommitted: e.check.told,
+		Leader: e.shownLeader(), Epoch: e.epoch, Voters: e.log.Voters().IDs(),
+		StartOffset: e.log.StartOffset(), EndOffset: e.log.EndOffset(), Committed: e.committedEnd(), Snapshot: e.log.Snapshot().End,
+		KRaftVersion: e.log.Voters().Version, LeaderCommitted: e.check.told,
 	}
 	if e.check.withheld {
 		s.Committed = 0
 	}
 	e.mu.Lock()
-	e.status, e.known = s, e.log.voters().voters
+	e.status, e.known = s, e.log.Voters().Voters
 	e.mu.Unlock()
 }
 
@@ -301,35 +266,26 @@ func (e *Observer) Resign(context.Context) error { return nil }
 
 // Save implements journal.Journal.
 func (e *Observer) Save(ctx context.Context, s journal.Snapshot) error {
-	c := checkpoint{end: s.LastOffset + 1, epoch: s.Epoch}
-	var voters voterSet
-	newer := false
-	err := e.do(ctx, func() error {
-		if c.end <= e.log.snapshot.end {
-			return nil
-		}
-		index, ok := e.log.find(c.end - 1)
-		if !ok || index > e.applied || e.log.at(index).epoch != c.epoch {
-			return fmt.Errorf("snapshot %s: no batch that was handed over ends there", c.name())
-		}
-		c.index, newer = index, true
-		voters = e.log.votersUpTo(index)
-		return nil
+	var c metalog.Checkpoint
+	var voters metalog.VoterSet
+	err := e.do(ctx, func() (err error) {
+		c, voters, err = e.log.CheckpointFor(s, e.applied)
+		return err
 	})
-	if err != nil || !newer {
+	if err != nil || c.Index == 0 {
 		return err
 	}
-	if err := writeCheckpoint(e.o.FS, e.dir, c, voters, s, e.o.Now().UnixMilli()); err != nil {
+	if err := metalog.WriteCheckpoint(e.o.FS, e.dir, c, voters, s, e.o.Now().UnixMilli()); err != nil {
 		return err
 	}
 	return e.do(ctx, func() error {
-		if c.end <= e.log.snapshot.end {
+		if c.End <= e.log.Snapshot().End {
 			return nil // a snapshot of the leader came meanwhile
 		}
-		if err := e.log.compact(c); err != nil {
+		if err := e.log.Compact(c); err != nil {
 			return err
 		}
-		err := e.log.clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli())
+		err := e.log.Clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli())
 		e.setStatus()
 		return err
 	})
@@ -359,7 +315,7 @@ func (e *Observer) Voters() []journal.Voter {
 			voters[i].Endpoints = []journal.Endpoint{endpoint}
 		}
 	}
-	return sorted(voters)
+	return metalog.SortVoters(voters)
 }
 
 // Close implements journal.Journal.
@@ -374,7 +330,7 @@ func (e *Observer) Close() error {
 	}
 	e.stop()
 	if done == nil {
-		e.log.close()
+		e.log.Close()
 		return nil
 	}
 	<-done

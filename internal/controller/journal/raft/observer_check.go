@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/record"
 
@@ -26,9 +27,9 @@ type leaderCheck struct {
 	told     int64 // Status.LeaderCommitted
 
 	// About the current connection.
-	probes  []batchID // that the leader must still show
-	hasSeen bool      // it has passed the probe for seen
-	shared  bool      // it has shown a batch of this log, and not only its offset and epoch
+	probes  []metalog.BatchID // that the leader must still show
+	hasSeen bool              // it has passed the probe for seen
+	shared  bool              // it has shown a batch of this log, and not only its offset and epoch
 	passed  bool
 
 	// About the time since a leader has last passed.
@@ -53,7 +54,7 @@ func (e *Observer) ownCommitted() int64 {
 	if e.takeover != nil {
 		return max(e.committedEnd(), e.takeover.proven)
 	}
-	return e.log.endOffset()
+	return e.log.EndOffset()
 }
 
 // lowestEpoch returns the lowest epoch of a leader that can have what this node knows.
@@ -61,7 +62,7 @@ func (e *Observer) lowestEpoch() int32 {
 	if e.check.withheld {
 		return e.check.seen.Epoch
 	}
-	return max(e.log.lastEpoch(), e.check.seen.Epoch)
+	return max(e.log.LastEpoch(), e.check.seen.Epoch)
 }
 
 // beginCheck decides what the leader on a new connection must show.
@@ -69,15 +70,15 @@ func (e *Observer) beginCheck() {
 	c, end := &e.check, e.ownCommitted()
 	c.probes, c.hasSeen, c.shared = nil, false, false
 	// A leader with the last batch of the log has all before it. But a snapshot does not say which batch was its last.
-	if !c.seen.IsZero() && (c.withheld || c.seen.Offset >= end || end <= e.log.snapshot.end) {
-		c.probes = append(c.probes, idOfMark(c.seen))
+	if !c.seen.IsZero() && (c.withheld || c.seen.Offset >= end || end <= e.log.Snapshot().End) {
+		c.probes = append(c.probes, metalog.IDOfMark(c.seen))
 	}
-	last := e.log.idAt(end)
+	last := e.log.IDAt(end)
 	if end > 0 {
 		c.probes = append(c.probes, last)
 	}
 	if e.takeover != nil {
-		e.takeover.from = journal.FetchPosition{Offset: last.end, LastEpoch: last.epoch}
+		e.takeover.from = journal.FetchPosition{Offset: last.End, LastEpoch: last.Epoch}
 	}
 }
 
@@ -85,7 +86,7 @@ func (e *Observer) beginCheck() {
 // offset of a replica's request would say how much it has.
 func (e *Observer) probeRequest() *kmsg.FetchRequest {
 	probe := e.check.probes[0]
-	req := fetchRequest(&e.o.Options, e.epoch, journal.FetchPosition{Offset: probe.end - 1, LastEpoch: min(probe.epoch, e.epoch)}, 0)
+	req := fetchRequest(&e.o.Options, e.epoch, journal.FetchPosition{Offset: probe.End - 1, LastEpoch: min(probe.Epoch, e.epoch)}, 0)
 	req.ReplicaID, req.ReplicaState.ID = -1, -1
 	req.MaxBytes, req.Topics[0].Partitions[0].PartitionMaxBytes = oneBatch, oneBatch
 	return req
@@ -95,14 +96,14 @@ func (e *Observer) probeRequest() *kmsg.FetchRequest {
 func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponseTopicPartition) error {
 	c := &e.check
 	probe := c.probes[0]
-	var got batchID
+	var got metalog.BatchID
 	switch {
 	case p.DivergingEpoch.EndOffset >= 0:
-		return e.otherLog(to, lacksMark(journal.Mark{Offset: probe.end - 1, Epoch: probe.epoch}))
+		return e.otherLog(to, lacksMark(journal.Mark{Offset: probe.End - 1, Epoch: probe.Epoch}))
 	case p.SnapshotID.EndOffset >= 0:
-		got = idOfEnd(p.SnapshotID.EndOffset, p.SnapshotID.Epoch)
+		got = metalog.IDOfEnd(p.SnapshotID.EndOffset, p.SnapshotID.Epoch)
 		// A snapshot proves little. It must not clear a history whose batches have differed until retention removed them.
-		if c.differs != "" && !c.hasSeen && got.end > probe.end && (e.epoch == c.differsIn || got.epoch == c.differsIn) {
+		if c.differs != "" && !c.hasSeen && got.End > probe.End && (e.epoch == c.differsIn || got.Epoch == c.differsIn) {
 			e.warnOfSnapshot()
 			e.distrust(to)
 			return nil
@@ -112,32 +113,32 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		if err == nil {
 			err = b.CheckCRC()
 		}
-		if err != nil || b.BaseOffset() >= probe.end || b.NextOffset() < probe.end {
-			e.logOnce("a controller sent an invalid answer", to, fmt.Errorf("%w: no valid batch with offset %d", errAnswer, probe.end-1))
+		if err != nil || b.BaseOffset() >= probe.End || b.NextOffset() < probe.End {
+			e.logOnce("a controller sent an invalid answer", to, fmt.Errorf("%w: no valid batch with offset %d", errAnswer, probe.End-1))
 			e.lost(to)
 			return nil
 		}
-		got = idOfBatch(b)
+		got = metalog.IDOfBatch(b)
 	case p.HighWatermark < 0:
 		e.askLater(conn, minLook) // a new leader does not know yet what is committed
 		return nil
 	case c.withheld && c.hasSeen:
-		return e.startOver(to, fmt.Sprintf("it ends before offset %d", probe.end))
+		return e.startOver(to, fmt.Sprintf("it ends before offset %d", probe.End))
 	default:
 		c.behind++
 		e.distrust(to)
 		return nil
 	}
-	if got.excludes(probe) {
+	if got.Excludes(probe) {
 		return e.otherLog(to, differsAt(probe))
 	}
 	c.probes = c.probes[1:]
 	if c.withheld && !c.hasSeen {
 		c.hasSeen = true
-		if e.log.endOffset() > c.seen.Offset || e.log.idAt(probe.end).excludes(probe) {
+		if e.log.EndOffset() > c.seen.Offset || e.log.IDAt(probe.End).Excludes(probe) {
 			return e.startOver(to, differsAt(probe))
 		}
-	} else if min(got.detail, probe.detail) > epochOnly {
+	} else if min(got.Detail, probe.Detail) > metalog.EpochOnly {
 		c.shared = true
 	}
 	if len(c.probes) == 0 && e.takeover == nil {
@@ -154,7 +155,7 @@ func (e *Observer) pass(highWatermark int64) error {
 	c := &e.check
 	// Before it has committed a batch of its own epoch, an early version of gregor tells a high watermark that may be too low. All
 	// others tell -1.
-	if highWatermark > e.log.endOffset() || e.log.lastEpoch() == e.epoch {
+	if highWatermark > e.log.EndOffset() || e.log.LastEpoch() == e.epoch {
 		c.told = max(c.told, highWatermark)
 	}
 	if c.passed {
@@ -168,7 +169,7 @@ func (e *Observer) pass(highWatermark int64) error {
 	*c = leaderCheck{seen: c.seen, told: c.told, passed: true, round: c.round + 1}
 	e.reachedLeader()
 	if withheld {
-		if err := e.load(); err != nil {
+		if err := e.log.LoadSnapshot(e.handler); err != nil {
 			return err
 		}
 	}
@@ -253,7 +254,7 @@ func (e *Observer) olderEpoch(to target, leader, epoch int32) bool {
 
 // startOver sets a withheld log aside, and begins an empty one. The handler has seen nothing of it.
 func (e *Observer) startOver(to target, how string) error {
-	name := asideName(e.dir) + "-stray"
+	name := metalog.AsideName(e.dir) + "-stray"
 	if err := e.o.FS.Rename(e.dir, name); err != nil {
 		e.logOnce("cannot set the metadata log aside; this node keeps it unchanged, and tries again", to, err)
 		e.lost(to)
@@ -262,12 +263,12 @@ func (e *Observer) startOver(to target, how string) error {
 	if err := e.o.FS.SyncDir(filepath.Dir(e.dir)); err != nil {
 		return err
 	}
-	reportAside(e.o.FS, e.o.Logger, name, "it is not the log that this node has used; the leader has that, and "+how)
-	empty, err := openLog(e.o.FS, e.dir, e.o.SegmentBytes, e.configured(), e.o.Logger)
+	metalog.ReportAside(e.o.FS, e.o.Logger, name, "it is not the log that this node has used; the leader has that, and "+how)
+	empty, err := metalog.Open(e.o.FS, e.dir, e.o.SegmentBytes, e.configured(), e.o.Logger)
 	if err != nil {
 		return err
 	}
-	e.log.close()
+	e.log.Close()
 	e.log, e.takeover, e.applied = empty, nil, 0
 	if err := e.markObserver(); err != nil {
 		return err
@@ -304,13 +305,13 @@ func (e *Observer) remind(round, times int) {
 			}
 		case c.behind >= behindAnswers:
 			e.o.Logger.Warn("a controller is behind the metadata log of this node, although it leads; the node keeps its log unchanged, and waits",
-				"directory", e.dir, "end", e.log.endOffset(), "epoch", e.lowestEpoch(), "action", e.waitAction())
+				"directory", e.dir, "end", e.log.EndOffset(), "epoch", e.lowestEpoch(), "action", e.waitAction())
 		case c.withheld:
 			e.o.Logger.Warn("the metadata log lacks records that this node has used; waiting for a leader that has them", "directory", e.dir,
-				"end", e.log.endOffset(), "used_offset", c.seen.Offset, "action", "start the controllers; "+e.o.orBeginAnew(otherHistoryAction))
+				"end", e.log.EndOffset(), "used_offset", c.seen.Offset, "action", "start the controllers; "+e.o.orBeginAnew(otherHistoryAction))
 		case e.takeover != nil:
 			e.o.Logger.Warn("waiting for a leader that confirms this node's metadata log; the node does not vote, and keeps the log unchanged",
-				"directory", e.dir, "end", e.log.endOffset(), "confirmed", e.takeover.from.Offset, "leader", e.leader,
+				"directory", e.dir, "end", e.log.EndOffset(), "confirmed", e.takeover.from.Offset, "leader", e.leader,
 				"action", "start the controllers; if this node should be a voter, restore its process.roles and controller.quorum.voters")
 		case c.answered && times > 0:
 			e.o.Logger.Warn("waiting for a leader of the metadata log; the controllers that answer have none", "action", leaderlessAction)
@@ -328,24 +329,24 @@ func (e *Observer) lacksRemoval() bool { return e.Status().EndOffset < e.o.remov
 // returnToVoters makes a controller a voter again that has caught up as an observer, although it was not removed: its log lacked
 // Options.Seen, or a node of another history has said that it was removed. It may have forgotten votes, so it joins.
 func (e *Observer) returnToVoters(highWatermark int64) error {
-	if e.o.added == nil || highWatermark < 0 || e.log.endOffset() < highWatermark || e.log.lastEpoch() != e.epoch || e.lacksRemoval() {
+	if e.o.added == nil || highWatermark < 0 || e.log.EndOffset() < highWatermark || e.log.LastEpoch() != e.epoch || e.lacksRemoval() {
 		return nil
 	}
-	set := e.log.voters()
-	if !set.has(e.o.NodeID, e.o.DirectoryID) {
+	set := e.log.Voters()
+	if !set.Has(e.o.NodeID, e.o.DirectoryID) {
 		e.lacksSeenRecords.Store(false)
 		return nil
 	}
-	if set.version > 0 && !e.lacksSeenRecords.Load() {
+	if set.Version > 0 && !e.lacksSeenRecords.Load() {
 		e.o.added() // it was added, but has got no message of the leader: it may have moved since
 		return nil
 	}
-	state, _, err := readQuorumState(e.o.FS, e.dir)
+	state, _, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil {
 		return err
 	}
 	state.Joining = new(int32)
-	if err := state.write(e.o.FS, e.dir); err != nil {
+	if err := state.Write(e.o.FS, e.dir); err != nil {
 		return err
 	}
 	e.lacksSeenRecords.Store(false)

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 	"gregor/test/kit"
 
@@ -96,7 +97,7 @@ func TestObserverWaitsForItsHistory(t *testing.T) {
 			if c.snapshot {
 				wrong.save(t)
 			}
-			log := filepath.Join(w.o.Dir, TopicDir)
+			log := filepath.Join(w.o.Dir, metalog.TopicDir)
 			before := durableFiles(t, log)
 			w.restart(t, wrong)
 			kit.AwaitText(t, w.said.String, c.says)
@@ -173,7 +174,7 @@ func TestObserverWhoseLogLacksWhatWasSeen(t *testing.T) {
 			_ = w.e.Close()
 			write(t, []*voterProcess{right}, "b")
 			write(t, []*voterProcess{right}, "c")
-			log := filepath.Join(w.o.Dir, TopicDir)
+			log := filepath.Join(w.o.Dir, metalog.TopicDir)
 			before := durableFiles(t, log)
 			w.o.Seen = right.seen()
 			w.restart(t, right)
@@ -196,7 +197,7 @@ func TestObserverThatLagsSaysNothing(t *testing.T) {
 	leader.save(t)
 	w.restart(t, leader)
 	w.until(t, []string{"a", "b"})
-	copiesOf(t, filepath.Join(w.o.Dir, TopicDir), 0)
+	copiesOf(t, filepath.Join(w.o.Dir, metalog.TopicDir), 0)
 	if said := w.said.String(); strings.Contains(said, "WARN") {
 		t.Errorf("it warns:\n%s", said)
 	}
@@ -238,16 +239,16 @@ func TestNodesFollowARecoveredLog(t *testing.T) {
 
 			first := nodes[0]
 			first.o.Dir = t.TempDir()
-			writeRecovered(t, vfs.OS{}, first.o.Dir, voterSet{version: 1, voters: []journal.Voter{first.voter()}}, "recovered")
+			writeRecovered(t, vfs.OS{}, first.o.Dir, metalog.VoterSet{Version: 1, Voters: []journal.Voter{first.voter()}}, "recovered")
 			first.startMember(t)
 			write(t, nodes[:1], "new")
 			want := []string{"recovered", "new"}
 			for _, p := range nodes[1:] {
 				until(t, "recovered log", []*voterProcess{p}, func(p *voterProcess) bool { return slices.Equal(p.state, want) })
-				copiesOf(t, filepath.Join(p.o.Dir, TopicDir), copies)
+				copiesOf(t, filepath.Join(p.o.Dir, metalog.TopicDir), copies)
 			}
 			w.until(t, want)
-			copiesOf(t, filepath.Join(w.o.Dir, TopicDir), 1)
+			copiesOf(t, filepath.Join(w.o.Dir, metalog.TopicDir), 1)
 		})
 	}
 }

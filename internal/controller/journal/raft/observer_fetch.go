@@ -2,6 +2,7 @@ package raft
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -10,7 +11,9 @@ import (
 	"time"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -30,7 +33,7 @@ func (e *Observer) request() *kmsg.FetchRequest {
 	if !e.check.passed {
 		wait = 0 // the answer names the leader, which a starting node needs
 	}
-	from := journal.FetchPosition{Offset: e.log.endOffset(), LastEpoch: e.log.lastEpoch()}
+	from := journal.FetchPosition{Offset: e.log.EndOffset(), LastEpoch: e.log.LastEpoch()}
 	if e.takeover != nil {
 		from, wait = e.takeover.from, 0 // the node waits for the comparison, also if there are no records to send
 	}
@@ -48,7 +51,7 @@ func fetchRequest(o *Options, epoch int32, from journal.FetchPosition, wait time
 	p.FetchOffset, p.LastFetchedEpoch, p.CurrentLeaderEpoch = from.Offset, from.LastEpoch, epoch
 	p.LogStartOffset, p.PartitionMaxBytes, p.ReplicaDirectoryID = -1, journal.MaxBatchBytes, o.DirectoryID
 	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.TopicID = topic, topicID
+	t.Topic, t.TopicID = ident.MetadataTopic, topicID
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
 	return req
@@ -98,7 +101,7 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 		e.redirect(p.CurrentLeader.LeaderEpoch, p.CurrentLeader.LeaderID)
 		return nil
 	case kerr.OffsetOutOfRange.Code:
-		return e.otherLog(to, fmt.Sprintf("it ends before offset %d", e.log.endOffset()))
+		return e.otherLog(to, fmt.Sprintf("it ends before offset %d", e.log.EndOffset()))
 	default:
 		e.logOnce("a controller does not serve the metadata log", to, answerError(p.ErrorCode))
 		e.lost(to)
@@ -113,9 +116,9 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	case e.takeover != nil:
 		return e.compare(conn, to, p)
 	case p.SnapshotID.EndOffset >= 0:
-		return e.startSnapshot(conn, to, checkpoint{end: p.SnapshotID.EndOffset, epoch: p.SnapshotID.Epoch}, p.HighWatermark)
+		return e.startSnapshot(conn, to, metalog.Checkpoint{End: p.SnapshotID.EndOffset, Epoch: p.SnapshotID.Epoch}, p.HighWatermark)
 	}
-	batches, err := following(bytes.Clone(p.RecordBatches), e.log.endOffset(), e.log.lastEpoch()) // the buffer is reused
+	batches, err := following(bytes.Clone(p.RecordBatches), e.log.EndOffset(), e.log.LastEpoch()) // the buffer is reused
 	if err != nil {
 		e.logOnce("a controller sent an invalid answer", to, err)
 		e.lost(to)
@@ -126,7 +129,7 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	}
 	batches = slices.DeleteFunc(batches, func(b record.Batch) bool { return b.NextOffset() > p.HighWatermark })
 	if len(batches) > 0 {
-		if err := e.log.append(batches); err != nil {
+		if err := e.log.Append(batches); err != nil {
 			return err
 		}
 	}
@@ -179,11 +182,11 @@ func (e *Observer) leads(to target, p *kmsg.FetchResponseTopicPartition) {
 // isAdded reports whether this node is a voter after the next batches, committed or not. A leader that runs Apache Kafka does not
 // tell it in any other way.
 func (e *Observer) isAdded(next []record.Batch) bool {
-	set := e.log.voters()
+	set := e.log.Voters()
 	for _, b := range next {
-		set, _, _ = votersOf(b, set) // following has checked them
+		set, _, _ = metalog.VotersAfter(b, set) // following has checked them
 	}
-	v := set.find(e.o.NodeID)
+	v := set.Find(e.o.NodeID)
 	return v != nil && v.DirectoryID == e.o.DirectoryID
 }
 
@@ -199,7 +202,7 @@ func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 			err = b.CheckCRC()
 		}
 		if err == nil && (b.LastOffsetDelta() < 0 || b.NextOffset() < b.BaseOffset() || len(b) > 2*journal.MaxBatchBytes) {
-			err = errBadBatch
+			err = metalog.ErrBadBatch
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%w: after offset %d: %w", errAnswer, end, err)
@@ -208,10 +211,10 @@ func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 		if b.NextOffset() <= end {
 			continue // Kafka returns the whole batch that contains the offset
 		}
-		if b.BaseOffset() != end || b.LeaderEpoch() < epoch || b.LeaderEpoch() > maxEpoch {
+		if b.BaseOffset() != end || b.LeaderEpoch() < epoch || b.LeaderEpoch() > metalog.MaxEpoch {
 			return nil, fmt.Errorf("%w: batch at offset %d of epoch %d after offset %d of epoch %d", errAnswer, b.BaseOffset(), b.LeaderEpoch(), end, epoch)
 		}
-		if _, _, err := votersOf(b, voterSet{}); err != nil {
+		if _, _, err := metalog.VotersAfter(b, metalog.VoterSet{}); err != nil {
 			return nil, fmt.Errorf("%w: at offset %d: %w", errAnswer, end, err)
 		}
 		batches = append(batches, b)
@@ -221,16 +224,16 @@ func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 }
 
 // startSnapshot starts to fetch a snapshot of the leader, whose log begins after the end of this one (KIP-630).
-func (e *Observer) startSnapshot(conn *peer.Conn, to target, c checkpoint, highWatermark int64) error {
-	if c.end <= e.log.endOffset() && c.epoch > e.log.lastEpoch() {
-		return e.otherLog(to, differsAt(idOfEnd(c.end, c.epoch)))
+func (e *Observer) startSnapshot(conn *peer.Conn, to target, c metalog.Checkpoint, highWatermark int64) error {
+	if c.End <= e.log.EndOffset() && c.Epoch > e.log.LastEpoch() {
+		return e.otherLog(to, differsAt(metalog.IDOfEnd(c.End, c.Epoch)))
 	}
-	if c.end <= e.log.endOffset() || c.epoch < e.log.lastEpoch() || c.epoch > maxEpoch {
-		e.logOnce("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.name(), e.log.endOffset()))
+	if c.End <= e.log.EndOffset() || c.Epoch < e.log.LastEpoch() || c.Epoch > metalog.MaxEpoch {
+		e.logOnce("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.Name(), e.log.EndOffset()))
 		e.lost(to)
 		return nil
 	}
-	if e.log.isRecovered(c) && !e.setAside(conn, asideForRecovery) {
+	if e.log.IsRecovered(c) && !e.setAside(conn, asideForRecovery) {
 		return nil
 	}
 	if err := e.pass(highWatermark); err != nil {
@@ -243,7 +246,7 @@ func (e *Observer) startSnapshot(conn *peer.Conn, to target, c checkpoint, highW
 		return err
 	}
 	e.fetch = f
-	e.o.Logger.Info("fetching a metadata snapshot from the leader", "leader", f.leader, "snapshot", c.name())
+	e.o.Logger.Info("fetching a metadata snapshot from the leader", "leader", f.leader, "snapshot", c.Name())
 	e.ask()
 	return nil
 }
@@ -286,14 +289,8 @@ func (e *Observer) takeSnapshot(to target) error {
 	if err := f.file.Close(); err != nil {
 		return err
 	}
-	header, err := readCheckpointHeader(e.o.FS, f.path)
-	f.c.index = header.raftIndex
-	if f.c.index == 0 {
-		f.c.index = uint64(f.c.end)
-	}
-	if err == nil {
-		err = checkCheckpoint(e.o.FS, f.path)
-	}
+	index, err := metalog.VerifyCheckpoint(e.o.FS, f.path)
+	f.c.Index = cmp.Or(index, uint64(f.c.End))
 	if errors.Is(err, journal.ErrCorrupt) {
 		e.logOnce("a controller sent a damaged snapshot", to, err)
 		if err := e.o.FS.Remove(f.path); err != nil {
@@ -305,16 +302,16 @@ func (e *Observer) takeSnapshot(to target) error {
 	if err != nil {
 		return err
 	}
-	if err := e.log.replace(f.path, f.c); err != nil {
+	if err := e.log.Replace(f.path, f.c); err != nil {
 		return err
 	}
-	e.applied = e.log.first - 1
+	e.applied = e.log.FirstIndex() - 1
 	e.setStatus()
-	e.o.Logger.Info("loaded a metadata snapshot from the leader", "snapshot", f.c.name())
-	if err := e.load(); err != nil {
+	e.o.Logger.Info("loaded a metadata snapshot from the leader", "snapshot", f.c.Name())
+	if err := e.log.LoadSnapshot(e.handler); err != nil {
 		return err
 	}
-	if err := e.log.clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli()); err != nil {
+	if err := e.log.Clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli()); err != nil {
 		return err
 	}
 	e.ask()

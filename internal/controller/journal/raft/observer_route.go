@@ -255,7 +255,7 @@ func (e *Observer) ask() {
 		return // the connection was lost meanwhile
 	}
 	if e.fetch != nil {
-		req := partRequest(e.o.NodeID, e.epoch, e.fetch.c.id(), e.fetch.pos)
+		req := partRequest(e.o.NodeID, e.epoch, e.fetch.c.ID(), e.fetch.pos)
 		clusterID := e.o.ClusterID
 		req.ClusterID = &clusterID
 		req.Topics[0].Partitions[0].ReplicaDirectoryID = e.o.DirectoryID

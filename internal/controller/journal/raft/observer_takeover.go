@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,37 +36,37 @@ const comparePause = 100 * time.Millisecond
 
 // openTakeover finds out whether an observer has written the log. A new log belongs to the observer at once.
 func (e *Observer) openTakeover() error {
-	state, found, err := readQuorumState(e.o.FS, e.dir)
+	state, found, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil || state.Observer {
 		return err
 	}
-	if !found && e.log.endOffset() == 0 {
+	if !found && e.log.EndOffset() == 0 {
 		return e.markObserver()
 	}
-	e.takeover = &takeover{proven: e.log.provenEnd(e.o.Seen)}
+	e.takeover = &takeover{proven: e.log.ProvenEnd(e.o.Seen)}
 	return nil
 }
 
 // markObserver notes in quorum-state that the whole log is committed. The note also says that this node has not lost its votes,
 // if it becomes a voter later.
 func (e *Observer) markObserver() error {
-	state, found, err := readQuorumState(e.o.FS, e.dir)
+	state, found, err := metalog.ReadQuorumState(e.o.FS, e.dir)
 	if err != nil {
 		return err
 	}
 	if !found {
-		state.ClusterID, state.LeaderEpoch = e.o.ClusterID, e.log.lastEpoch()
+		state.ClusterID, state.LeaderEpoch = e.o.ClusterID, e.log.LastEpoch()
 	}
 	state.Observer, state.Joining, state.NewVoter = true, nil, false
-	return state.write(e.o.FS, e.dir)
+	return state.Write(e.o.FS, e.dir)
 }
 
 // committedEnd returns the offset before which the log is known to be committed.
 func (e *Observer) committedEnd() int64 {
 	if e.takeover != nil {
-		return max(e.o.committed, e.log.snapshot.end)
+		return max(e.o.committed, e.log.Snapshot().End)
 	}
-	return e.log.endOffset()
+	return e.log.EndOffset()
 }
 
 // shownLeader returns the leader for the handler and the status.
@@ -80,7 +81,7 @@ func (e *Observer) shownLeader() int32 {
 func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopicPartition) error {
 	t := e.takeover
 	if p.SnapshotID.EndOffset >= 0 {
-		return e.compareSnapshot(conn, to, checkpoint{end: p.SnapshotID.EndOffset, epoch: p.SnapshotID.Epoch})
+		return e.compareSnapshot(conn, to, metalog.Checkpoint{End: p.SnapshotID.EndOffset, Epoch: p.SnapshotID.Epoch})
 	}
 	batches, err := following(p.RecordBatches, t.from.Offset, t.from.LastEpoch)
 	if err != nil {
@@ -90,17 +91,17 @@ func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopi
 	}
 	before := t.from.Offset
 	for _, b := range batches {
-		if b.NextOffset() > p.HighWatermark || t.from.Offset >= e.log.endOffset() {
+		if b.NextOffset() > p.HighWatermark || t.from.Offset >= e.log.EndOffset() {
 			break
 		}
-		if id := idOfBatch(b); e.log.idAt(id.end).excludes(id) {
+		if id := metalog.IDOfBatch(b); e.log.IDAt(id.End).Excludes(id) {
 			return e.replaceEnd(conn, to, id)
 		}
 		t.from = journal.FetchPosition{Offset: b.NextOffset(), LastEpoch: b.LeaderEpoch()}
 		e.check.shared = true
 	}
 	switch {
-	case t.from.Offset >= e.log.endOffset():
+	case t.from.Offset >= e.log.EndOffset():
 		return e.endTakeover(conn, p.HighWatermark)
 	case t.from.Offset > before:
 		e.ask()
@@ -111,22 +112,22 @@ func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopi
 }
 
 // compareSnapshot handles a leader that has a snapshot in place of the batches to compare.
-func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c checkpoint) error {
-	t, id := e.takeover, idOfEnd(c.end, c.epoch)
+func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpoint) error {
+	t, id := e.takeover, metalog.IDOfEnd(c.End, c.Epoch)
 	switch {
-	case c.end <= t.from.Offset && c.epoch <= t.from.LastEpoch:
-		e.logOnce("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s for offset %d", errAnswer, c.name(), t.from.Offset))
+	case c.End <= t.from.Offset && c.Epoch <= t.from.LastEpoch:
+		e.logOnce("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s for offset %d", errAnswer, c.Name(), t.from.Offset))
 		e.lost(to)
 		return nil
-	case c.end <= t.from.Offset || c.epoch < t.from.LastEpoch:
+	case c.End <= t.from.Offset || c.Epoch < t.from.LastEpoch:
 		return e.otherLog(to, differsAt(id))
-	case c.end <= e.log.endOffset() && !e.log.idAt(c.end).excludes(id):
-		t.from, e.check.shared = journal.FetchPosition{Offset: c.end, LastEpoch: c.epoch}, false // the batches before it cannot be compared
+	case c.End <= e.log.EndOffset() && !e.log.IDAt(c.End).Excludes(id):
+		t.from, e.check.shared = journal.FetchPosition{Offset: c.End, LastEpoch: c.Epoch}, false // the batches before it cannot be compared
 		e.ask()
 		return nil
-	case c.end <= e.log.endOffset():
+	case c.End <= e.log.EndOffset():
 		return e.replaceEnd(conn, to, id)
-	case e.log.isRecovered(c) && !e.setAside(conn, asideForRecovery):
+	case e.log.IsRecovered(c) && !e.setAside(conn, asideForRecovery):
 		return nil
 	}
 	return e.endTakeover(conn, -1)
@@ -134,8 +135,8 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c checkpoint) err
 
 // replaceEnd handles a batch of the leader that differs from this log's. Raft replaces only batches that are not committed. Only a
 // leader of a later epoch does that, and never with a batch of the same epoch.
-func (e *Observer) replaceEnd(conn *peer.Conn, to target, b batchID) error {
-	if e.epoch <= e.log.lastEpoch() || e.log.contradicts(b, e.ownCommitted()) {
+func (e *Observer) replaceEnd(conn *peer.Conn, to target, b metalog.BatchID) error {
+	if e.epoch <= e.log.LastEpoch() || e.log.Contradicts(b, e.ownCommitted()) {
 		return e.otherLog(to, differsAt(b))
 	}
 	return e.endTakeover(conn, -1)
@@ -145,22 +146,22 @@ func (e *Observer) replaceEnd(conn *peer.Conn, to target, b batchID) error {
 // if that has records, or if only offsets and epochs could be compared: the leader's batches are going to be added to the log.
 func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 	end := max(e.takeover.from.Offset, e.committedEnd())
-	unconfirmed := e.log.hasRecords(end, e.log.endOffset()) || !e.check.shared && e.o.committed == 0 && e.log.hasMetadata()
+	unconfirmed := e.log.HasRecords(end, e.log.EndOffset()) || !e.check.shared && e.o.committed == 0 && e.log.HasMetadata()
 	if unconfirmed && !e.setAside(conn, "the leader could not confirm all of it") {
 		return nil
 	}
-	copied := e.aside.copied == e.log.idAt(e.log.endOffset())
-	if err := e.log.truncate(end); err != nil {
+	copied := e.aside.copied == e.log.IDAt(e.log.EndOffset())
+	if err := e.log.Truncate(end); err != nil {
 		return err
 	}
 	if copied {
-		e.aside.copied = e.log.idAt(end) // the copy has the rest too
+		e.aside.copied = e.log.IDAt(end) // the copy has the rest too
 	}
 	if err := e.markObserver(); err != nil {
 		return err
 	}
 	e.takeover = nil
-	e.o.Logger.Info("a leader has confirmed the metadata log; this node follows as an observer", "leader", e.leader, "end", e.log.endOffset())
+	e.o.Logger.Info("a leader has confirmed the metadata log; this node follows as an observer", "leader", e.leader, "end", e.log.EndOffset())
 	if err := e.pass(highWatermark); err != nil {
 		return err
 	}

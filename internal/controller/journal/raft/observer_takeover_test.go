@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/wake"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +21,7 @@ func soleVoter(t *testing.T, copyOf string, values ...string) *voterProcess {
 	p := nodes[0]
 	p.o.Voters = nil
 	if copyOf != "" {
-		if err := os.CopyFS(filepath.Join(p.o.Dir, TopicDir), os.DirFS(copyOf)); err != nil {
+		if err := os.CopyFS(filepath.Join(p.o.Dir, metalog.TopicDir), os.DirFS(copyOf)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -35,15 +36,15 @@ func soleVoter(t *testing.T, copyOf string, values ...string) *voterProcess {
 // stoppedLog ends a voter, and returns the directory of its log.
 func stoppedLog(p *voterProcess) string {
 	p.kill()
-	return filepath.Join(p.o.Dir, TopicDir)
+	return filepath.Join(p.o.Dir, metalog.TopicDir)
 }
 
 // uncommittedEnd returns the log of a leader whose last value no other voter has got, and the log of such another voter.
 func uncommittedEnd(t *testing.T, committed []string, last string) (log, common string) {
 	t.Helper()
 	p := soleVoter(t, "", committed...)
-	common = filepath.Join(t.TempDir(), TopicDir)
-	if err := os.CopyFS(common, os.DirFS(filepath.Join(p.o.Dir, TopicDir))); err != nil {
+	common = filepath.Join(t.TempDir(), metalog.TopicDir)
+	if err := os.CopyFS(common, os.DirFS(filepath.Join(p.o.Dir, metalog.TopicDir))); err != nil {
 		t.Fatal(err)
 	}
 	write(t, []*voterProcess{p}, last)
@@ -69,7 +70,7 @@ func durableFiles(t *testing.T, log string) map[string]string {
 	}
 	files := map[string]string{}
 	for _, e := range entries {
-		if ext := filepath.Ext(e.Name()); ext != ".log" && ext != ".checkpoint" && e.Name() != quorumStateFile {
+		if ext := filepath.Ext(e.Name()); ext != ".log" && ext != ".checkpoint" && e.Name() != metalog.QuorumStateFile {
 			continue
 		}
 		content, err := os.ReadFile(filepath.Join(log, e.Name()))

@@ -16,15 +16,16 @@ func TestManyObserversCostWhatTheyFetch(t *testing.T) {
 	e.Describe() // waits for the end of the last turn
 	var size int
 	var first *byte
+	from := journal.FetchPosition{LastEpoch: -1}
 	read := func() {
-		r, err := e.ReadLog(journal.FetchPosition{}, journal.MaxBatchBytes)
+		r, err := e.ReadLog(from, journal.MaxBatchBytes)
 		if err != nil {
 			t.Fatal(err)
 		}
 		size, first = len(r.Records), &r.Records[0]
 	}
 	readAnew := func() {
-		e.log.lastRead.span = span{}
+		from.Offset = 1 - from.Offset // Alternate the start, so that the previous buffer is not reused.
 		read()
 	}
 	if got := testing.AllocsPerRun(10, readAnew); got > batches/4 || size < batches*1000 {

@@ -1,8 +1,7 @@
 package raft
 
 import (
-	"sort"
-
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/protocol/record"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -73,26 +72,18 @@ func (e *Engine) endOf(index uint64) (offset int64, epoch int32, ok bool) {
 		return b.NextOffset(), b.LeaderEpoch(), true
 	}
 	switch l := e.log; {
-	case index == l.first-1:
-		return l.snapshot.end, l.snapshot.epoch, true
-	case index < l.first || index > l.lastIndex():
+	case index == l.FirstIndex()-1:
+		return l.Snapshot().End, l.Snapshot().Epoch, true
+	case index < l.FirstIndex() || index > l.LastIndex():
 		return 0, 0, false
 	default:
-		return l.at(index).next(), l.at(index).epoch, true
+		return l.At(index).End(), l.At(index).Epoch, true
 	}
-}
-
-// indexUpTo returns the index of the last batch that ends at or before an offset; 0 if that is inside the snapshot.
-func (l *metaLog) indexUpTo(offset int64) uint64 {
-	if offset < l.snapshot.end {
-		return 0
-	}
-	return l.first - 1 + uint64(sort.Search(len(l.entries), func(i int) bool { return l.entries[i].next() > offset }))
 }
 
 // matching returns the index of the batch that ends at an offset, if it has this epoch.
 func (e *Engine) matching(offset int64, epoch int32) (index uint64, ok bool) {
-	index = e.log.indexUpTo(offset)
+	index = e.log.IndexUpTo(offset)
 	end, has, ok := e.endOf(index)
 	return index, ok && end == offset && has == epoch
 }
@@ -103,10 +94,10 @@ func (e *Engine) handleAt(m *pb.Message, at Offsets) error {
 		return err
 	}
 	claimed := func(offset int64) *uint64 {
-		if offset > e.log.endOffset() {
-			return new(e.log.lastIndex() + 1) // handle knows what that means
+		if offset > e.log.EndOffset() {
+			return new(e.log.LastIndex() + 1) // handle knows what that means
 		}
-		return new(e.log.indexUpTo(offset))
+		return new(e.log.IndexUpTo(offset))
 	}
 	switch m.GetType() {
 	case pb.MsgVote, pb.MsgPreVote:
@@ -116,12 +107,12 @@ func (e *Engine) handleAt(m *pb.Message, at Offsets) error {
 		m.Index = claimed(at.End)
 	case pb.MsgHeartbeat:
 		m.Commit = claimed(at.Commit)
-		if b := subject(m, at); b.end > e.log.snapshot.end && e.log.idAt(b.end).excludes(b) {
-			m.Commit = new(e.log.lastIndex() + 1) // this voter has acknowledged other batches than it has now
+		if b := subject(m, at); b.End > e.log.Snapshot().End && e.log.IDAt(b.End).Excludes(b) {
+			m.Commit = new(e.log.LastIndex() + 1) // this voter has acknowledged other batches than it has now
 		}
 	case pb.MsgAppResp:
 		if m.GetReject() {
-			m.RejectHint = new(e.log.indexUpTo(at.End))
+			m.RejectHint = new(e.log.IndexUpTo(at.End))
 		} else {
 			m.Index = claimed(at.End)
 		}
@@ -145,7 +136,7 @@ func (e *Engine) handleUnnumbered(m *pb.Message) error {
 		return -1
 	}
 	at := Offsets{End: offset(m.GetIndex()), Commit: offset(m.GetCommit())}
-	if _, epoch, _ := e.endOf(m.GetIndex()); m.GetIndex() > e.log.indexUpTo(e.committedEnd()) && uint64(epoch) != m.GetLogTerm() {
+	if _, epoch, _ := e.endOf(m.GetIndex()); m.GetIndex() > e.log.IndexUpTo(e.committedEnd()) && uint64(epoch) != m.GetLogTerm() {
 		at.End = -1 // the batches before the index may have other sizes there
 	}
 	if _, epoch, _ := e.endOf(m.GetCommit()); uint64(epoch) != m.GetTerm() {
@@ -171,7 +162,7 @@ func (e *Engine) numberAppend(m *pb.Message, at Offsets) error {
 		if err := e.drain(); err != nil { // so that the table has all that Raft has
 			return err
 		}
-		if at.End < e.offsetAfter(e.applied) {
+		if at.End < e.log.OffsetAfter(e.applied) {
 			m.Index, m.Entries = new(uint64(0)), nil // Raft answers with what is committed
 			return nil
 		}
@@ -180,7 +171,7 @@ func (e *Engine) numberAppend(m *pb.Message, at Offsets) error {
 			m.Index, m.Entries = new(m.GetIndex()|unmatched), nil
 			return nil
 		}
-		commit = e.log.indexUpTo(min(at.Commit, at.End))
+		commit = e.log.IndexUpTo(min(at.Commit, at.End))
 	}
 	m.Index = new(index)
 	end := at.End
@@ -207,15 +198,15 @@ func (e *Engine) numberAppend(m *pb.Message, at Offsets) error {
 
 // numberSnapshot returns the index of a leader's snapshot in this log, and whether the log already has its records. The leader's
 // index is kept if it can be: voters of format version 1 send no offsets, and need the same indexes everywhere.
-func (e *Engine) numberSnapshot(c checkpoint) (index uint64, have bool) {
-	if c.end <= e.offsetAfter(e.applied) {
+func (e *Engine) numberSnapshot(c metalog.Checkpoint) (index uint64, have bool) {
+	if c.End <= e.log.OffsetAfter(e.applied) {
 		return e.applied, true
 	}
-	if index, ok := e.matching(c.end, c.epoch); ok {
+	if index, ok := e.matching(c.End, c.Epoch); ok {
 		return index, true
 	}
-	if _, epoch, ok := e.endOf(c.index); c.index <= e.applied || ok && epoch == c.epoch {
-		return e.log.lastIndex() + 1, false
+	if _, epoch, ok := e.endOf(c.Index); c.Index <= e.applied || ok && epoch == c.Epoch {
+		return e.log.LastIndex() + 1, false
 	}
-	return c.index, false
+	return c.Index, false
 }

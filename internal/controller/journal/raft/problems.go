@@ -1,11 +1,14 @@
 package raft
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"gregor/internal/base/health"
+	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 )
 
 // notVoting is the subject of the problem that this controller does not vote.
@@ -25,7 +28,7 @@ func (e *Engine) tickProblems() {
 	noLeader := ""
 	if e.leader < 0 {
 		noLeader = fmt.Sprintf("a majority of the voters %v must run and have their logs; known to have a log: %v; known to have lost it: %v",
-			e.voters.ids(), e.votersWithLog(), e.joiningVoters())
+			e.voters.IDs(), e.votersWithLog(), e.joiningVoters())
 	}
 	e.noteProblem(health.NoMetadataLeader, "", noLeader)
 	if e.guard.aside.left > 0 {
@@ -36,7 +39,7 @@ func (e *Engine) tickProblems() {
 		joining = "it has lost metadata records, and does not vote until it has caught up with a leader"
 	}
 	e.noteProblem(health.QuorumDegraded, notVoting, joining)
-	if !e.wasRemoved && e.voters.find(e.o.NodeID) != nil {
+	if !e.wasRemoved && e.voters.Find(e.o.NodeID) != nil {
 		e.o.Problems.Clear(health.QuorumDegraded, leftOut)
 	}
 }
@@ -67,7 +70,7 @@ func (e *Engine) otherHistory() string {
 	if !e.isLeader {
 		return ""
 	}
-	for _, v := range e.voters.voters {
+	for _, v := range e.voters.Voters {
 		if r := g.reports[v.ID]; r.lacking && !e.replicatesTo(v.ID) {
 			return fmt.Sprintf("voter %d has committed records that this leader lacks, and takes no part", v.ID)
 		}
@@ -94,4 +97,30 @@ func (e *Observer) reachedLeader() {
 	e.route.logged = nil
 	e.problems.Clear(health.NoMetadataLeader, "")
 	e.problems.Clear(health.MetadataLogDiffers, "")
+}
+
+// ErrOlderLog is wrapped if the log of the only voter lacks Options.Seen. There is nobody to fetch it from.
+var ErrOlderLog = errors.New("the metadata log lacks records that this node has used")
+
+// otherHistoryAction is the advice if the controllers lack what this node knows to be committed.
+const otherHistoryAction = "if controllers were formatted again or restored from an old copy, stop them and put their newest directories back; " +
+	"if those are gone, stop all controllers and run gregor recover --config FILE on the one with the newest metadata log, " +
+	"with --from for the log directories of other nodes"
+
+// orBeginAnew adds to an advice how to get an empty cluster.
+func (o *Options) orBeginAnew(action string) string {
+	if o.Self.BeginAnew == "" {
+		return action
+	}
+	return action + "; " + o.Self.BeginAnew
+}
+
+// differsAt says where a leader's log differs from this node's, for a message.
+func differsAt(b metalog.BatchID) string {
+	return fmt.Sprintf("it has other records than this node at or before offset %d", b.End-1)
+}
+
+// lacksMark says which batch a leader lacks, for a message.
+func lacksMark(m journal.Mark) string {
+	return fmt.Sprintf("it lacks the committed record at offset %d of epoch %d", m.Offset, m.Epoch)
 }

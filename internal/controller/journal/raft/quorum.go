@@ -2,14 +2,8 @@ package raft
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
 	"math"
-	"path/filepath"
 	"slices"
-	"sort"
 
 	"gregor/internal/controller/journal"
 
@@ -42,24 +36,13 @@ func (e *Engine) heard(m *pb.Message) {
 		e.replicas[id] = r
 	}
 	if m.GetType() == pb.MsgAppResp && !m.GetReject() {
-		r.offset = e.offsetAfter(m.GetIndex())
+		r.offset = e.log.OffsetAfter(m.GetIndex())
 		e.noteFollower(r)
 	}
-	if r.offset >= e.log.endOffset() {
+	if r.offset >= e.log.EndOffset() {
 		r.lastCaughtUpMs = now
 	}
 	r.lastFetchMs = now
-}
-
-// offsetAfter returns the offset after the batch with a Raft index, within the limits of the table.
-func (e *Engine) offsetAfter(index uint64) int64 {
-	switch {
-	case index < e.log.first:
-		return e.log.snapshot.end
-	case index > e.log.lastIndex():
-		return e.log.endOffset()
-	}
-	return e.log.at(index).next()
 }
 
 // Describe implements journal.Quorum. It waits for the engine's goroutine, so a Handler must not call it.
@@ -77,18 +60,18 @@ func (e *Engine) Describe() journal.QuorumState {
 
 func (e *Engine) describe() journal.QuorumState {
 	s, now := e.status, e.o.Now().UnixMilli()
-	q := journal.QuorumState{Leader: s.Leader, Epoch: s.Epoch, HighWatermark: s.Committed, KRaftVersion: e.voters.version}
+	q := journal.QuorumState{Leader: s.Leader, Epoch: s.Epoch, HighWatermark: s.Committed, KRaftVersion: e.voters.Version}
 	match := map[int32]int64{}
 	if e.isLeader {
 		e.node.WithProgress(func(id uint64, _ etcd.ProgressType, p tracker.Progress) {
 			if p.Match > 0 {
-				match[nodeID(id)] = e.offsetAfter(p.Match)
+				match[nodeID(id)] = e.log.OffsetAfter(p.Match)
 			}
 		})
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, v := range e.voters.voters {
+	for _, v := range e.voters.Voters {
 		r := unknown(v)
 		if v.DirectoryID == (journal.DirectoryID{}) {
 			r.DirectoryID = e.directory[v.ID]
@@ -109,7 +92,7 @@ func (e *Engine) describe() journal.QuorumState {
 		q.Voters = append(q.Voters, r)
 	}
 	for key, o := range e.observers {
-		v := e.voters.find(key.ID)
+		v := e.voters.Find(key.ID)
 		if now-o.lastFetchMs > observerMs || v != nil && (v.DirectoryID == key.DirectoryID || v.DirectoryID == journal.DirectoryID{}) {
 			delete(e.observers, key)
 		} else if e.isLeader {
@@ -124,15 +107,15 @@ func (e *Engine) describe() journal.QuorumState {
 func (e *Engine) Voters() []journal.Voter {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.Clone(e.known.voters)
+	return slices.Clone(e.known.Voters)
 }
 
 // ReadLog implements journal.Quorum. Readers before the newest snapshot are told to fetch that.
 func (e *Engine) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogRead, error) {
 	s := e.Status()
-	r, err := e.log.readFrom(s, from, s.Committed, min(maxBytes, e.observerShare()))
+	r, err := e.log.Fetch(s, from, s.Committed, min(maxBytes, e.observerShare()))
 	if maxBytes == oneBatch && r.Snapshot != nil && from.Offset < r.Snapshot.End {
-		if b := e.log.olderBatch(from.Offset); b != nil {
+		if b := e.log.OlderBatch(from.Offset); b != nil {
 			r.Records, r.Snapshot = b, nil
 		}
 	}
@@ -153,82 +136,10 @@ func (e *Engine) observerShare() int {
 // snapshot, as long as a segment has it.
 const oneBatch = 1
 
-// readFrom reads the batches from a reader's position up to an offset.
-func (l *metaLog) readFrom(s journal.Status, from journal.FetchPosition, upTo int64, maxBytes int) (journal.LogRead, error) {
-	r := journal.LogRead{HighWatermark: s.Committed, StartOffset: s.StartOffset}
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if l.snapshot.epoch < s.Epoch && s.Committed <= l.endOfEpoch(s.Epoch-1).Offset {
-		// A new leader may know less than the old one has told the reader. Apache Kafka stops if the high watermark goes back.
-		r.HighWatermark = -1
-	}
-	checked := from.LastEpoch >= 0 && from.Offset > 0
-	if from.Offset < 0 || !checked && from.Offset > l.endOffset() {
-		return r, fmt.Errorf("%w: %d, the end is %d", journal.ErrOffsetOutOfRange, from.Offset, l.endOffset())
-	}
-	if from.Offset < l.snapshot.end || checked && from.LastEpoch < l.snapshot.epoch {
-		r.Snapshot = new(l.snapshot.id())
-		return r, nil
-	}
-	if end := l.endOfEpoch(from.LastEpoch); checked && (end.Epoch != from.LastEpoch || end.Offset < from.Offset) {
-		r.Diverging = &end
-		return r, nil
-	}
-	i := sort.Search(len(l.entries), func(i int) bool { return l.entries[i].next() > from.Offset })
-	end := i
-	for size := 0; end < len(l.entries); end++ {
-		size += int(l.entries[end].size)
-		if l.entries[end].next() > upTo || end > i && size > maxBytes {
-			break
-		}
-	}
-	var err error
-	r.Records, err = l.lastRead.read(l.entries[i:end])
-	return r, err
-}
-
-// endOfEpoch returns the newest epoch that is not above the given one, and where it ends.
-func (l *metaLog) endOfEpoch(epoch int32) journal.EpochEnd {
-	i := sort.Search(len(l.entries), func(i int) bool { return l.entries[i].epoch > epoch })
-	if i > 0 {
-		return journal.EpochEnd{Epoch: l.entries[i-1].epoch, Offset: l.entries[i-1].next()}
-	}
-	return journal.EpochEnd{Epoch: l.snapshot.epoch, Offset: l.snapshot.end}
-}
-
 // ReadSnapshot implements journal.Quorum.
-func (e *Engine) ReadSnapshot(id journal.SnapshotID, position int64, maxBytes int) (data []byte, sizeBytes int64, err error) {
-	c := checkpoint{end: id.End, epoch: id.Epoch}
-	e.log.mu.RLock()
-	newer := c.end > e.log.snapshot.end
-	e.log.mu.RUnlock()
-	if newer || c.end <= 0 || c.epoch < 0 {
-		return nil, 0, fmt.Errorf("%w: %s", journal.ErrSnapshotNotFound, c.name())
-	}
-	f, err := e.o.FS.Open(filepath.Join(e.dir, c.name()))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, 0, fmt.Errorf("%w: %s", journal.ErrSnapshotNotFound, c.name())
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return nil, 0, err
-	}
-	if position < 0 || position >= size {
-		return nil, size, fmt.Errorf("%w: %d, the file has %d bytes", journal.ErrPositionOutOfRange, position, size)
-	}
-	data = make([]byte, min(int64(min(max(maxBytes, 1), maxPartBytes)), size-position))
-	if _, err := f.ReadAt(data, position); err != nil && err != io.EOF {
-		return nil, size, err
-	}
-	return data, size, nil
+func (e *Engine) ReadSnapshot(id journal.SnapshotID, position int64, maxBytes int) ([]byte, int64, error) {
+	return e.log.ReadSnapshot(id, position, maxBytes)
 }
-
-// maxPartBytes limits an answer of ReadSnapshot.
-const maxPartBytes = 8 << 20
 
 // WaitCommitted implements journal.Quorum.
 func (e *Engine) WaitCommitted(ctx context.Context, above int64) error {

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/record"
 
@@ -88,6 +89,9 @@ func (o *Options) setDefaults() {
 	}
 }
 
+// logDir returns the directory of the metadata log itself.
+func (o *Options) logDir() string { return filepath.Join(o.Dir, metalog.TopicDir) }
+
 // Engine is a journal.Journal on Raft.
 type Engine struct {
 	o    Options
@@ -104,11 +108,11 @@ type Engine struct {
 	inboxBytes  int            // of messages in queue
 	status      journal.Status
 	stall       voterStall
-	known       voterSet      // voters
-	changed     chan struct{} // closed when the status changes; nil if nobody waits
-	leads       bool          // Append is allowed, at status.Epoch
-	leadChanges uint64        // how often this node started or stopped to lead
-	next        int64         // offset of the next append
+	known       metalog.VoterSet // voters
+	changed     chan struct{}    // closed when the status changes; nil if nobody waits
+	leads       bool             // Append is allowed, at status.Epoch
+	leadChanges uint64           // how often this node started or stopped to lead
+	next        int64            // offset of the next append
 	closed      bool
 	failed      error
 	directory   map[int32][16]byte // directory ids of other voters, from their messages
@@ -119,14 +123,14 @@ type Engine struct {
 
 	// What follows belongs to the goroutine, and to Open before it runs.
 	handler      journal.Handler
-	log          *metaLog
+	log          *metalog.Log
 	storage      *storage
 	node         *etcd.RawNode
 	unlisted     []journal.Voter // nodes that are not in this log
 	links        *links          // to the other voters; nil when Stepped; Start sets it under mu
-	quorum       quorumState
-	voters       voterSet // of the newest change in the log
-	config       voterSet // as Raft has them
+	quorum       metalog.QuorumState
+	voters       metalog.VoterSet // of the newest change in the log
+	config       metalog.VoterSet // as Raft has them
 	leader       int32
 	isLeader     bool   // Raft says that this node leads
 	handlerLeads bool   // the handler knows that it leads
@@ -140,8 +144,8 @@ type Engine struct {
 	leaderless   leaderless
 	watch        *stallWatch // nil when Stepped
 	probe        diskProbe
-	fetch        *fetching   // of a snapshot of the leader
-	fetched      *checkpoint // a complete one that still has its temporary name
+	fetch        *fetching           // of a snapshot of the leader
+	fetched      *metalog.Checkpoint // a complete one that still has its temporary name
 	wasRemoved   bool
 	removalEnd   int64 // after the committed change without this node that another voter has reported; 0: none has
 	silent       int   // ticks since the last message of a leader
@@ -173,20 +177,20 @@ func Open(o Options) (*Engine, error) {
 	return openOn(o, l)
 }
 
-func openVoterLog(o *Options) (*metaLog, error) {
-	l, err := openLog(o.FS, filepath.Join(o.Dir, TopicDir), o.SegmentBytes, configured(o), o.Logger)
+func openVoterLog(o *Options) (*metalog.Log, error) {
+	l, err := metalog.Open(o.FS, o.logDir(), o.SegmentBytes, configured(o), o.Logger)
 	return l, explainCorrupt(o, err)
 }
 
 // openOn returns an engine for a log, and closes the log after an error.
-func openOn(o Options, l *metaLog) (*Engine, error) {
+func openOn(o Options, l *metalog.Log) (*Engine, error) {
 	e := &Engine{
-		o: o, dir: l.dir, wake: make(chan struct{}, 1), leader: -1, log: l,
+		o: o, dir: o.logDir(), wake: make(chan struct{}, 1), leader: -1, log: l,
 		directory: map[int32][16]byte{}, observers: map[journal.VoterKey]*replica{}, replicas: map[int32]*replica{},
 		awaited: map[journal.VoterKey]int{},
 	}
 	if err := e.openRaft(); err != nil {
-		e.log.close()
+		e.log.Close()
 		return nil, err
 	}
 	e.setStatus()
@@ -195,20 +199,20 @@ func openOn(o Options, l *metaLog) (*Engine, error) {
 
 // explainCorrupt adds to an error how a voter that is not alone gets its log back.
 func explainCorrupt(o *Options, err error) error {
-	if others := configured(o).others(o.NodeID); len(others) > 0 && errors.Is(err, journal.ErrCorrupt) {
-		ids := voterSet{voters: others}.ids()
+	if others := configured(o).Others(o.NodeID); len(others) > 0 && errors.Is(err, journal.ErrCorrupt) {
+		ids := metalog.VoterSet{Voters: others}.IDs()
 		return fmt.Errorf("%w; this node is one of several voters: if the others (%v) work, move %s out of %s, and this node fetches the log from them",
-			err, ids, filepath.Join(o.Dir, TopicDir), o.Dir)
+			err, ids, o.logDir(), o.Dir)
 	}
 	return err
 }
 
 func (e *Engine) openRaft() (err error) {
 	var found bool
-	if e.quorum, found, err = readQuorumState(e.o.FS, e.dir); err != nil {
+	if e.quorum, found, err = metalog.ReadQuorumState(e.o.FS, e.dir); err != nil {
 		return explainCorrupt(&e.o, err)
 	}
-	e.voters = e.log.voters()
+	e.voters = e.log.Voters()
 	e.config = e.voters
 	if err := e.openGuard(); err != nil {
 		return err
@@ -224,10 +228,10 @@ func (e *Engine) openRaft() (err error) {
 	if err := e.openJoining(found); err != nil {
 		return err
 	}
-	e.applied = e.log.first - 1
-	if e.log.lastEpoch() > e.quorum.LeaderEpoch {
+	e.applied = e.log.FirstIndex() - 1
+	if e.log.LastEpoch() > e.quorum.LeaderEpoch {
 		// The node has fetched that epoch as an observer. Raft reports only changes, so in an idle quorum nothing else would set it.
-		e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = e.log.lastEpoch(), -1, -1
+		e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = e.log.LastEpoch(), -1, -1
 	}
 	vote := e.quorum.VotedID
 	if vote < 0 {
@@ -238,7 +242,7 @@ func (e *Engine) openRaft() (err error) {
 		Vote:   new(raftID(vote)),
 		Commit: new(e.applied),
 	}
-	e.storage = &storage{metaLog: e.log, hard: hard}
+	e.storage = &storage{log: e.log, hard: hard}
 	e.node, err = etcd.NewRawNode(&etcd.Config{
 		ID:                        raftID(e.o.NodeID),
 		Storage:                   e.storage,
@@ -326,45 +330,30 @@ func (e *Engine) propose(b record.Batch, turn uint64) {
 
 // Save implements journal.Journal.
 func (e *Engine) Save(ctx context.Context, s journal.Snapshot) error {
-	c := checkpoint{end: s.LastOffset + 1, epoch: s.Epoch}
-	e.awaitObservers(ctx, c.end)
-	var voters voterSet
+	e.awaitObservers(ctx, s.LastOffset+1)
+	var c metalog.Checkpoint
+	var voters metalog.VoterSet
 	var err error
 	doErr := e.do(ctx, func() error {
-		if c, err = e.checkpointAt(c); err == nil {
-			voters = e.log.votersUpTo(c.index)
-		}
+		c, voters, err = e.log.CheckpointFor(s, e.applied)
 		return nil
 	})
 	if doErr != nil || err != nil {
 		return errors.Join(doErr, err)
 	}
-	if c.index == 0 {
+	if c.Index == 0 {
 		return nil // there is a snapshot as new as this one
 	}
-	if err := writeCheckpoint(e.o.FS, e.dir, c, voters, s, e.o.Now().UnixMilli()); err != nil {
+	if err := metalog.WriteCheckpoint(e.o.FS, e.dir, c, voters, s, e.o.Now().UnixMilli()); err != nil {
 		return err
 	}
 	return e.do(ctx, func() error {
-		if err := e.log.compact(c); err != nil {
+		if err := e.log.Compact(c); err != nil {
 			return err
 		}
 		e.setStatus()
-		return e.log.clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli())
+		return e.log.Clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli())
 	})
-}
-
-// checkpointAt finds the Raft index of a snapshot; 0 if it is not newer than the existing one.
-func (e *Engine) checkpointAt(c checkpoint) (checkpoint, error) {
-	if c.end <= e.log.snapshot.end {
-		return c, nil
-	}
-	index, ok := e.log.find(c.end - 1)
-	if !ok || index > e.applied || e.log.at(index).epoch != c.epoch {
-		return c, fmt.Errorf("snapshot %s: no batch that was handed over ends there", c.name())
-	}
-	c.index = index
-	return c, nil
 }
 
 // Status implements journal.Journal.
@@ -386,7 +375,7 @@ func (e *Engine) Close() error {
 	e.signal()
 	e.mu.Unlock()
 	if done == nil {
-		e.log.close()
+		e.log.Close()
 		return nil
 	}
 	e.unwatch()

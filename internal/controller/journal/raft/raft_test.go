@@ -4,12 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
+
+const firstSegmentName = "00000000000000000000.log"
 
 // follower collects what a journal tells.
 type follower struct {
@@ -161,5 +166,32 @@ func save(t *testing.T, e *Engine, f *follower) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestVoterRefusesABatchThatDecompressesBeyondTheLimit(t *testing.T) {
+	o := Options{Dir: t.TempDir()}
+	e, _, next := start(t, o)
+	e.Close()
+	b := record.NewBuilder(record.BuilderOptions{BaseOffset: next, LeaderEpoch: 1, Codec: record.Gzip})
+	b.Append(1, nil, make([]byte, journal.MaxBatchBytes+1))
+	path := filepath.Join(e.dir, firstSegmentName)
+	stored, err := os.ReadFile(path)
+	kit.Must(t, err)
+	kit.Must(t, os.WriteFile(path, append(stored, b.Build()...), 0o600))
+
+	e, err = Open(o)
+	kit.Must(t, err)
+	defer e.Close()
+	f := newFollower()
+	kit.Must(t, e.Start(f))
+	e.Campaign()
+	select {
+	case <-f.lead:
+		t.Error("the voter has applied a batch that every observer refuses")
+	case err := <-f.failed:
+		if !errors.Is(err, journal.ErrCorrupt) {
+			t.Errorf("got %v, want ErrCorrupt", err)
+		}
 	}
 }

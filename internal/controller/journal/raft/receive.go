@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 
@@ -86,7 +87,7 @@ func (e *Engine) check(r *MessageRequest) error {
 		return err
 	}
 	e.mu.Lock()
-	votes := e.known.find(r.To) != nil || e.known.mayStillVote(r.To, e.status.Committed)
+	votes := e.known.Find(r.To) != nil || e.known.MayStillVote(r.To, e.status.Committed)
 	e.mu.Unlock()
 	if !votes && r.ToDirectory == (journal.DirectoryID{}) {
 		// The sender knows a voter of this id from its configuration. The disk of that voter is gone: this log does not name
@@ -120,7 +121,7 @@ func checkAddressee(o *Options, r *MessageRequest) error {
 func (e *Engine) fromOtherDisk(r *MessageRequest) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	v := e.known.find(r.From)
+	v := e.known.Find(r.From)
 	return v != nil && v.DirectoryID != (journal.DirectoryID{}) && r.FromDirectory != v.DirectoryID
 }
 
@@ -129,11 +130,11 @@ func (e *Engine) fromOtherDisk(r *MessageRequest) bool {
 func (e *Engine) leftOut(id int32, dir journal.DirectoryID) int64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	v := e.known.find(id)
-	if e.known.version == 0 || e.known.offset >= e.status.Committed || v != nil && v.DirectoryID == dir {
+	v := e.known.Find(id)
+	if e.known.Version == 0 || e.known.Offset >= e.status.Committed || v != nil && v.DirectoryID == dir {
 		return -1
 	}
-	return e.known.offset
+	return e.known.Offset
 }
 
 var errBadMessage = errors.New("not a message of a voter")
@@ -147,10 +148,10 @@ func (e *Engine) decode(from int32, data []byte) (*pb.Message, error) {
 	if m.GetFrom() != raftID(from) || m.GetTo() != raftID(e.o.NodeID) {
 		return nil, fmt.Errorf("%w: from %d to %d", errBadMessage, nodeID(m.GetFrom()), nodeID(m.GetTo()))
 	}
-	if m.GetTerm() == 0 || m.GetTerm() > maxEpoch {
+	if m.GetTerm() == 0 || m.GetTerm() > metalog.MaxEpoch {
 		return nil, fmt.Errorf("%w: epoch %d", errBadMessage, m.GetTerm())
 	}
-	if m.GetIndex() > 1<<62 || m.GetCommit() > 1<<62 || m.GetRejectHint() > 1<<62 || m.GetLogTerm() > maxEpoch {
+	if m.GetIndex() > 1<<62 || m.GetCommit() > 1<<62 || m.GetRejectHint() > 1<<62 || m.GetLogTerm() > metalog.MaxEpoch {
 		return nil, fmt.Errorf("%w: index %d, commit %d, hint %d of epoch %d", errBadMessage, m.GetIndex(), m.GetCommit(), m.GetRejectHint(), m.GetLogTerm())
 	}
 	switch m.GetType() {
@@ -158,7 +159,7 @@ func (e *Engine) decode(from int32, data []byte) (*pb.Message, error) {
 		return m, checkEntries(m)
 	case pb.MsgSnap:
 		if c, ok := snapshotOf(m.GetSnapshot()); !ok {
-			return nil, fmt.Errorf("%w: snapshot %s, index %d", errBadMessage, c.name(), c.index)
+			return nil, fmt.Errorf("%w: snapshot %s, index %d", errBadMessage, c.Name(), c.Index)
 		}
 	case pb.MsgAppResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgTimeoutNow, pb.MsgPreVote, pb.MsgPreVoteResp:
 	default:
@@ -185,7 +186,7 @@ func checkEntries(m *pb.Message) error {
 		}
 		var voters bool
 		if err == nil {
-			_, voters, err = votersOf(b, voterSet{})
+			_, voters, err = metalog.VotersAfter(b, metalog.VoterSet{})
 		}
 		if err == nil && voters != (entry.GetType() == pb.EntryConfChangeV2) {
 			err = fmt.Errorf("its type is %s", entry.GetType())
@@ -224,18 +225,18 @@ func (e *Engine) handle(m *pb.Message) error {
 	}
 	switch m.GetType() {
 	case pb.MsgHeartbeat:
-		if m.GetTerm() >= now.GetTerm() && m.GetCommit() > e.log.lastIndex() {
+		if m.GetTerm() >= now.GetTerm() && m.GetCommit() > e.log.LastIndex() {
 			// The leader knows that this node had acknowledged this index. The library would panic.
 			return e.joinAgain(m)
 		}
 	case pb.MsgAppResp:
-		if !m.GetReject() && m.GetTerm() == now.GetTerm() && m.GetIndex() > e.log.lastIndex() {
+		if !m.GetReject() && m.GetTerm() == now.GetTerm() && m.GetIndex() > e.log.LastIndex() {
 			return nil // a follower cannot have more than this leader
 		}
 	case pb.MsgSnap:
 		return e.offer(m)
 	case pb.MsgTimeoutNow:
-		if e.voters.find(e.o.NodeID) == nil {
+		if e.voters.Find(e.o.NodeID) == nil {
 			return nil
 		}
 	}

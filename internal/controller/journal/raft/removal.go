@@ -1,9 +1,7 @@
 package raft
 
 import (
-	"slices"
-
-	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	etcd "go.etcd.io/raft/v3"
@@ -17,26 +15,21 @@ import (
 // that nobody has removed, and later elections could need its vote. So 3 remains a voter, which votes and accepts entries but
 // starts no election, until it knows that the removal is committed.
 
-// mayStillVote reports whether this set removes a node, and is not below the high watermark.
-func (s voterSet) mayStillVote(id int32, committed int64) bool {
-	return s.offset >= committed && slices.ContainsFunc(s.removed, func(v journal.Voter) bool { return v.ID == id })
-}
-
 // removalPending reports whether the newest change in the log removes this node, and is not known to be committed.
 func (e *Engine) removalPending() bool {
-	return e.voters.mayStillVote(e.o.NodeID, e.offsetAfter(e.applied)) && voterSet{voters: e.voters.removed}.has(e.o.NodeID, e.o.DirectoryID)
+	return e.voters.MayStillVote(e.o.NodeID, e.log.OffsetAfter(e.applied)) && metalog.VoterSet{Voters: e.voters.Removed}.Has(e.o.NodeID, e.o.DirectoryID)
 }
 
 // opensAsVoter reports whether a controller with this log starts as a voter.
-func opensAsVoter(o *Options, l *metaLog) bool {
-	set := l.voters()
-	if set.has(o.NodeID, o.DirectoryID) {
+func opensAsVoter(o *Options, l *metalog.Log) bool {
+	set := l.Voters()
+	if set.Has(o.NodeID, o.DirectoryID) {
 		return true
 	}
-	if !set.mayStillVote(o.NodeID, l.snapshot.end) || !(voterSet{voters: set.removed}).has(o.NodeID, o.DirectoryID) {
+	if !set.MayStillVote(o.NodeID, l.Snapshot().End) || !(metalog.VoterSet{Voters: set.Removed}).Has(o.NodeID, o.DirectoryID) {
 		return false
 	}
-	state, _, err := readQuorumState(o.FS, l.dir)
+	state, _, err := metalog.ReadQuorumState(o.FS, o.logDir())
 	return err == nil && !state.Observer // an observer has only committed batches, and reports the error
 }
 
@@ -44,12 +37,12 @@ func opensAsVoter(o *Options, l *metaLog) bool {
 // An older set than the newest one of this log proves nothing: it may be from before this node was added.
 func (e *Engine) isRemovedAt(offset int64) bool {
 	switch {
-	case e.removalPending(), e.voters.find(e.o.NodeID) != nil && !e.voters.has(e.o.NodeID, e.o.DirectoryID): // or the log names its old disk
-		return offset >= e.voters.offset
-	case e.voters.find(e.o.NodeID) == nil, e.voters.version == 0:
+	case e.removalPending(), e.voters.Find(e.o.NodeID) != nil && !e.voters.Has(e.o.NodeID, e.o.DirectoryID): // or the log names its old disk
+		return offset >= e.voters.Offset
+	case e.voters.Find(e.o.NodeID) == nil, e.voters.Version == 0:
 		return true
 	}
-	return offset > e.voters.offset
+	return offset > e.voters.Offset
 }
 
 // checkRemoval is a tick of a node that is not in its newest set of voters, and has not heard of a leader for a while. A leader
@@ -69,7 +62,7 @@ func (e *Engine) askWhetherLeftOut() {
 	if e.links == nil {
 		return
 	}
-	for _, v := range e.voters.voters {
+	for _, v := range e.voters.Voters {
 		conn := e.links.conn(v.ID)
 		if conn == nil || conn.IsApacheController() { // its answers to fetches have the high watermark
 			continue

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/protocol/record"
 	"gregor/test/kit"
 )
@@ -18,9 +19,9 @@ func (p *voterProcess) appendRemoval(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.close()
-	rest := voterSet{version: 1, voters: l.voters().others(o.NodeID)}
-	if err := l.append([]record.Batch{votersBatch(l.endOffset(), l.lastEpoch(), 1, rest, false)}); err != nil {
+	defer l.Close()
+	rest := metalog.VoterSet{Version: 1, Voters: l.Voters().Others(o.NodeID)}
+	if err := l.Append([]record.Batch{metalog.VotersBatch(l.EndOffset(), l.LastEpoch(), 1, rest, false)}); err != nil {
 		t.Fatal(err)
 	}
 }

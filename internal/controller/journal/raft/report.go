@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	etcd "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -77,21 +78,21 @@ func readMark(b []byte) journal.Mark {
 func (r *Report) has(flag uint8) bool { return r != nil && r.Flags&flag != 0 }
 
 // subject returns the batch that a message is about. Its end is 0 if the message does not tell enough.
-func subject(m *pb.Message, at Offsets) batchID {
-	var id batchID
+func subject(m *pb.Message, at Offsets) metalog.BatchID {
+	var id metalog.BatchID
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgVote, pb.MsgPreVote:
-		id = idOfEnd(max(at.End, 0), int32(m.GetLogTerm()))
+		id = metalog.IDOfEnd(max(at.End, 0), int32(m.GetLogTerm()))
 	case pb.MsgHeartbeat:
 		if at.Report.has(reportsEpoch) {
-			id = idOfEnd(max(at.Commit, 0), at.Report.Epoch)
+			id = metalog.IDOfEnd(max(at.Commit, 0), at.Report.Epoch)
 		}
 	case pb.MsgSnap:
 		c, _ := snapshotOf(m.GetSnapshot())
-		return idOfEnd(c.end, c.epoch)
+		return metalog.IDOfEnd(c.End, c.Epoch)
 	}
 	if r := at.Report; r.has(reportsChecksum) {
-		id.timestampMs, id.crc, id.detail = r.TimestampMs, r.CRC, withChecksum
+		id.TimestampMs, id.CRC, id.Detail = r.TimestampMs, r.CRC, metalog.WithChecksum
 	}
 	return id
 }
@@ -109,7 +110,7 @@ type voterReport struct {
 // noteReport keeps what a message says about its sender.
 func (e *Engine) noteReport(m *pb.Message, r *Report) {
 	from := nodeID(m.GetFrom())
-	if e.voters.find(from) == nil {
+	if e.voters.Find(from) == nil {
 		return
 	}
 	next := e.guard.reports[from]
@@ -131,7 +132,7 @@ func (e *Engine) noteReport(m *pb.Message, r *Report) {
 // reportFor returns the report for a message of this node.
 func (e *Engine) reportFor(m *pb.Message, at Offsets) *Report {
 	r := &Report{Committed: e.guard.seen, HighWatermark: -1}
-	if e.log.hasMetadata() {
+	if e.log.HasMetadata() {
 		r.Flags |= reportsLog
 	}
 	if e.join != nil {
@@ -157,13 +158,13 @@ func (e *Engine) describeBatch(r *Report, index uint64, end int64) {
 	if end == 0 {
 		return
 	}
-	id := e.log.idAt(end)
+	id := e.log.IDAt(end)
 	if u := e.unsaved; len(u.batches) > 0 && index >= u.first {
-		id = idOfBatch(u.batches[index-u.first])
+		id = metalog.IDOfBatch(u.batches[index-u.first])
 	}
-	r.Epoch, r.TimestampMs, r.CRC = id.epoch, id.timestampMs, id.crc
+	r.Epoch, r.TimestampMs, r.CRC = id.Epoch, id.TimestampMs, id.CRC
 	r.Flags |= reportsEpoch
-	if id.detail == withChecksum {
+	if id.Detail == metalog.WithChecksum {
 		r.Flags |= reportsChecksum
 	}
 }
@@ -173,7 +174,7 @@ func (e *Engine) describeBatch(r *Report, index uint64, end int64) {
 func (e *Engine) lackedOf(id int32, term uint64) journal.Mark {
 	r := e.guard.reports[id]
 	if r.checkedIn != term && !r.committed.IsZero() && !e.replicatesTo(id) {
-		r.checkedIn, r.lacking = term, e.log.lacks(r.committed)
+		r.checkedIn, r.lacking = term, e.log.Lacks(r.committed)
 		e.guard.reports[id] = r
 		if r.lacking {
 			e.o.Logger.Warn("another voter has committed metadata records that this leader lacks; that voter takes no part", "voter", id,

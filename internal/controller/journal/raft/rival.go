@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"gregor/internal/controller/journal/raft/metalog"
 )
 
 // A recovered node asks the former voters at its start whether one of them was recovered too. If the network was cut then, both lead.
@@ -31,7 +33,7 @@ func (e *Engine) checkRival(who identity) error {
 		return nil
 	}
 	err := errTwoLeaders
-	wins := who.SeenEpoch >= RecoveryEpochGap && (len(who.Quorum) > 1 || who.NodeID < e.o.NodeID)
+	wins := who.SeenEpoch >= metalog.RecoveryEpochGap && (len(who.Quorum) > 1 || who.NodeID < e.o.NodeID)
 	if wins && len(e.Voters()) == 1 {
 		err = errGivesWay
 	}

@@ -4,13 +4,14 @@ import (
 	"errors"
 	"testing"
 
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 )
 
 // A recovered node does not stop for voters that may have been formatted again.
 func TestOnlyARecoveredQuorumStopsARecoveredNode(t *testing.T) {
 	e, _ := leadingAlone(t, false)
-	for epoch, want := range map[int32]bool{1: false, RecoveryEpochGap: true} {
+	for epoch, want := range map[int32]bool{1: false, metalog.RecoveryEpochGap: true} {
 		err := e.checkRival(identity{Identity: peer.Identity{NodeID: 2, Leads: true, Quorum: []int32{2, 3}, SeenEpoch: epoch}})
 		if !errors.Is(err, errTwoLeaders) || errors.Is(err, errGivesWay) != want {
 			t.Errorf("a rival in epoch %d gives %v; want two leaders, and a stop: %v", epoch, err, want)

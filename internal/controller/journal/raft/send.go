@@ -55,7 +55,7 @@ func (e *Engine) sendOne(m *pb.Message) error {
 		e.mu.Lock()
 		r.ToDirectory = e.directory[r.To]
 		e.mu.Unlock()
-	} else if v := cmp.Or(e.voters.find(r.To), e.config.find(r.To)); v != nil {
+	} else if v := cmp.Or(e.voters.Find(r.To), e.config.Find(r.To)); v != nil {
 		// The first message to a new voter leaves before the change is in this log. The receiver would reject it without the directory id.
 		r.ToDirectory = v.DirectoryID
 	}
@@ -87,10 +87,10 @@ func (e *Engine) fillEmpty(m *pb.Message) (meant bool, err error) {
 		b := e.term
 		if b == nil || b.LeaderEpoch() != int32(entry.GetTerm()) {
 			i := entry.GetIndex()
-			if i < e.log.first || i > e.log.lastIndex() || uint64(e.log.at(i).epoch) != entry.GetTerm() {
+			if i < e.log.FirstIndex() || i > e.log.LastIndex() || uint64(e.log.At(i).Epoch) != entry.GetTerm() {
 				return false, nil
 			}
-			if b, err = e.log.read(e.log.at(i)); err != nil {
+			if b, err = e.log.At(i).Read(); err != nil {
 				return false, err
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
 	"gregor/test/kit"
 
@@ -39,13 +40,12 @@ func (n *simNode) chooseProgram() {
 	if n.w.migration == nil {
 		return
 	}
-	dir := filepath.Join(n.o.Dir, TopicDir)
-	if found, _ := listCheckpoints(n.disk, dir); n.apache && len(found) > 0 {
+	dir := filepath.Join(n.o.Dir, metalog.TopicDir)
+	if found, _ := metalog.ListCheckpoints(n.disk, dir); n.apache && len(found) > 0 {
 		c := found[len(found)-1]
-		path := filepath.Join(dir, c.name())
-		h, err := readCheckpointHeader(n.disk, path)
+		s, voters, err := metalog.OpenCheckpoint(n.disk, dir, c)
 		if err == nil {
-			err = writeCheckpoint(n.disk, dir, c, h.voters, journal.Snapshot{Values: readCheckpoint(n.disk, path)}, 0)
+			err = metalog.WriteCheckpoint(n.disk, dir, c, voters, journal.Snapshot{Values: s.Values}, 0)
 		}
 		if err != nil {
 			n.w.fatal("%v", err)

@@ -249,7 +249,7 @@ func (n *simNode) stop(power bool) {
 	if power {
 		n.disk = n.disk.CrashSectors(n.w.rnd)
 	}
-	e.log.close()
+	e.log.Close()
 	for _, p := range n.w.nodes {
 		if p.e != nil && p.id != n.id && n.w.rnd.IntN(3) > 0 {
 			p.run(func() { p.e.PeerGone(n.id) })
@@ -528,8 +528,8 @@ func (w *world) wipe(n *simNode) {
 			return
 		}
 		set := leader.e.voters
-		away, voters, inLog = w.gone(leader), len(set.voters), set.version > 0
-		if set.find(n.id) == nil || !inLog {
+		away, voters, inLog = w.gone(leader), len(set.Voters), set.Version > 0
+		if set.Find(n.id) == nil || !inLog {
 			return
 		}
 	}
@@ -560,8 +560,8 @@ func (w *world) leader() (newest *simNode) {
 // gone counts the voters whose disks were replaced, or that join still.
 func (w *world) gone(leader *simNode) (count int) {
 	set := leader.e.voters
-	for _, v := range set.voters {
-		if n := w.node(v.ID); !n.joined || set.version > 0 && v.DirectoryID != n.o.DirectoryID {
+	for _, v := range set.Voters {
+		if n := w.node(v.ID); !n.joined || set.Version > 0 && v.DirectoryID != n.o.DirectoryID {
 			count++
 		}
 	}
@@ -609,8 +609,8 @@ func (w *world) votes(n *simNode) bool {
 	if newest == nil {
 		return true
 	}
-	v := newest.e.voters.find(n.id)
-	return v != nil && (newest.e.voters.version == 0 || v.DirectoryID == n.o.DirectoryID)
+	v := newest.e.voters.Find(n.id)
+	return v != nil && (newest.e.voters.Version == 0 || v.DirectoryID == n.o.DirectoryID)
 }
 
 // operate asks the leader for a change of the voters.

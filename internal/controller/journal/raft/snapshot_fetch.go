@@ -7,6 +7,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	etcd "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -20,7 +21,7 @@ import (
 // fetching is a running fetch of a snapshot. It is a state machine: it returns the next request, and takes the answers.
 type fetching struct {
 	leader int32
-	c      checkpoint
+	c      metalog.Checkpoint
 	offer  *pb.Message
 	path   string
 	file   vfs.File
@@ -28,7 +29,7 @@ type fetching struct {
 }
 
 // fetchName is the temporary name of a leader's snapshot. openLog removes such files.
-func fetchName(c checkpoint) string { return c.name() + ".fetch.tmp" }
+func fetchName(c metalog.Checkpoint) string { return c.Name() + ".fetch.tmp" }
 
 // offer handles a leader's offer of a snapshot.
 func (e *Engine) offer(m *pb.Message) error {
@@ -41,7 +42,7 @@ func (e *Engine) offer(m *pb.Message) error {
 	switch {
 	case m.GetTerm() < now.GetTerm() || have:
 		return e.stepOffer(m) // Raft needs no snapshot to answer
-	case e.fetched != nil && e.fetched.id() == c.id():
+	case e.fetched != nil && e.fetched.ID() == c.ID():
 		return e.stepOffer(m)
 	case m.GetTerm() > now.GetTerm() || now.Lead != m.GetFrom():
 		// The offer still comes from a leader. A heartbeat tells Raft so.
@@ -50,8 +51,8 @@ func (e *Engine) offer(m *pb.Message) error {
 			return nil
 		}
 	}
-	if e.fetch != nil && e.fetch.leader == nodeID(m.GetFrom()) && e.fetch.c.end <= c.end {
-		if e.fetch.c.id() == c.id() {
+	if e.fetch != nil && e.fetch.leader == nodeID(m.GetFrom()) && e.fetch.c.End <= c.End {
+		if e.fetch.c.ID() == c.ID() {
 			e.fetch.offer = m
 		}
 		return nil // one at a time: an older snapshot helps too
@@ -63,7 +64,7 @@ func (e *Engine) offer(m *pb.Message) error {
 		return err
 	}
 	e.fetch = f
-	e.o.Logger.Info("fetching a metadata snapshot from the leader", "leader", f.leader, "snapshot", c.name())
+	e.o.Logger.Info("fetching a metadata snapshot from the leader", "leader", f.leader, "snapshot", c.Name())
 	if e.links != nil {
 		e.links.fetch(f)
 	}
@@ -83,7 +84,7 @@ func (e *Engine) stepOffer(m *pb.Message) error {
 	}
 	m.Snapshot.Metadata.Index = &index
 	cs := m.GetSnapshot().GetMetadata().GetConfState()
-	if e.config.find(e.o.NodeID) == nil {
+	if e.config.Find(e.o.NodeID) == nil {
 		cs = pb.EnsureConfState(&pb.ConfState{Voters: cs.GetVoters()})
 		me := raftID(e.o.NodeID)
 		listed := false
@@ -107,13 +108,13 @@ func (e *Engine) WantedPart() (leader int32, id journal.SnapshotID, position int
 	if e.fetch == nil {
 		return -1, id, 0, false
 	}
-	return e.fetch.leader, e.fetch.c.id(), e.fetch.pos, true
+	return e.fetch.leader, e.fetch.c.ID(), e.fetch.pos, true
 }
 
 // TakePart handles the answer for a part that WantedPart returned. It is for an engine that is Stepped.
 func (e *Engine) TakePart(id journal.SnapshotID, position int64, data []byte, sizeBytes int64, err error) {
 	f := e.fetch
-	if f == nil || f.c.id() != id || f.pos != position {
+	if f == nil || f.c.ID() != id || f.pos != position {
 		return
 	}
 	done := false
@@ -151,14 +152,14 @@ func (e *Engine) endFetch(f *fetching, err error) error {
 		err = closeErr
 	}
 	if err == nil {
-		err = checkCheckpoint(e.o.FS, f.path)
+		_, err = metalog.VerifyCheckpoint(e.o.FS, f.path)
 	}
 	if err != nil {
 		e.failures.Note(health.QuorumDegraded, "cannot fetch a snapshot", err.Error())
-		e.o.Logger.Warn("cannot fetch a metadata snapshot", "leader", f.leader, "snapshot", f.c.name(), "error", err)
+		e.o.Logger.Warn("cannot fetch a metadata snapshot", "leader", f.leader, "snapshot", f.c.Name(), "error", err)
 		return e.o.FS.Remove(f.path)
 	}
-	if old := e.fetched; old != nil && old.id() != f.c.id() {
+	if old := e.fetched; old != nil && old.ID() != f.c.ID() {
 		if err := e.o.FS.Remove(filepath.Join(e.dir, fetchName(*old))); err != nil {
 			return err
 		}
@@ -168,15 +169,6 @@ func (e *Engine) endFetch(f *fetching, err error) error {
 		return nil // the next leader repeats the offer
 	}
 	return e.stepOffer(f.offer)
-}
-
-// checkCheckpoint reads a whole file, and checks it.
-func checkCheckpoint(fsys vfs.FS, path string) error {
-	if _, err := readCheckpointHeader(fsys, path); err != nil {
-		return err
-	}
-	_, err := walkCheckpoint(fsys, path, func([]byte) bool { return true })
-	return err
 }
 
 // dropFetch cancels the running fetch.
@@ -199,45 +191,27 @@ func (e *Engine) install(s *pb.Snapshot) error {
 		return nil
 	}
 	c, ok := snapshotOf(s)
-	if !ok || e.fetched == nil || e.fetched.id() != c.id() {
-		return fmt.Errorf("raft asks for snapshot %s, index %d, which this node does not have", c.name(), c.index)
+	if !ok || e.fetched == nil || e.fetched.ID() != c.ID() {
+		return fmt.Errorf("raft asks for snapshot %s, index %d, which this node does not have", c.Name(), c.Index)
 	}
 	e.fetched = nil
-	if err := e.log.replace(filepath.Join(e.dir, fetchName(c)), c); err != nil {
+	if err := e.log.Replace(filepath.Join(e.dir, fetchName(c)), c); err != nil {
 		return err
 	}
-	e.config = voterSet{}
+	e.config = metalog.VoterSet{}
 	for _, id := range s.GetMetadata().GetConfState().GetVoters() {
-		e.config.voters = append(e.config.voters, journal.Voter{ID: nodeID(id)})
+		e.config.Voters = append(e.config.Voters, journal.Voter{ID: nodeID(id)})
 	}
-	if e.config.find(e.o.NodeID) == nil {
+	if e.config.Find(e.o.NodeID) == nil {
 		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{{Type: new(pb.ConfChangeRemoveNode), NodeId: new(raftID(e.o.NodeID))}}})
 	}
 	e.followVoters()
-	e.applied, e.guard.uncertain = c.index, 0
-	e.o.Logger.Info("loaded a metadata snapshot from the leader", "snapshot", c.name(), "index", c.index)
+	e.applied, e.guard.uncertain = c.Index, 0
+	e.o.Logger.Info("loaded a metadata snapshot from the leader", "snapshot", c.Name(), "index", c.Index)
 	if e.handlerLeads {
 		e.resign()
 	}
-	return e.load()
-}
-
-// replace makes another node's snapshot the start of the log, which is then empty.
-func (l *metaLog) replace(path string, c checkpoint) error {
-	// After the rename, openLog uses the snapshot, see otherHistory.
-	if err := l.fs.Rename(path, filepath.Join(l.dir, c.name())); err != nil {
-		return err
-	}
-	if err := l.fs.SyncDir(l.dir); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.adopt(c); err != nil {
-		return err
-	}
-	l.snapshot, l.first = c, c.index+1 // the file has the index of another node
-	return l.restart()
+	return e.log.LoadSnapshot(e.handler)
 }
 
 // offerAgain makes Raft repeat the offer of a snapshot to voters that have not confirmed it: the offer may be lost, or the

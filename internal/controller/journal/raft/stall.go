@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -162,7 +163,7 @@ func (e *Engine) probeDisk() error {
 	go func() {
 		defer close(done)
 		// This file never changes, so its first byte can be written again at any time. Errors are left to the log's own writes.
-		vfs.Probe(withoutRetries(e.o.FS), filepath.Join(e.dir, "partition.metadata"))
+		vfs.Probe(metalog.WithoutRetries(e.o.FS), filepath.Join(e.dir, "partition.metadata"))
 	}()
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/protocol/record"
 
 	etcd "go.etcd.io/raft/v3"
@@ -13,7 +14,7 @@ import (
 
 // storage gives the Raft library access to the metadata log. Raft counts batches, the log counts records.
 type storage struct {
-	*metaLog
+	log    *metalog.Log
 	hard   *pb.HardState
 	failed error // the first error of a read
 }
@@ -29,46 +30,46 @@ func (s *storage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 
 // confState returns the voters of the newest change in the log, see voterSet.
 func (s *storage) confState() *pb.ConfState {
-	return pb.EnsureConfState(&pb.ConfState{Voters: s.voters().raftIDs()})
+	return pb.EnsureConfState(&pb.ConfState{Voters: raftIDs(s.log.Voters())})
 }
 
-func (s *storage) FirstIndex() (uint64, error) { return s.first, nil }
+func (s *storage) FirstIndex() (uint64, error) { return s.log.FirstIndex(), nil }
 
-func (s *storage) LastIndex() (uint64, error) { return s.lastIndex(), nil }
+func (s *storage) LastIndex() (uint64, error) { return s.log.LastIndex(), nil }
 
 func (s *storage) Term(index uint64) (uint64, error) {
 	switch {
-	case index == s.first-1:
-		return uint64(s.snapshot.epoch), nil
-	case index < s.first:
+	case index == s.log.FirstIndex()-1:
+		return uint64(s.log.Snapshot().Epoch), nil
+	case index < s.log.FirstIndex():
 		return 0, etcd.ErrCompacted
-	case index > s.lastIndex():
+	case index > s.log.LastIndex():
 		return 0, etcd.ErrUnavailable
 	}
-	return uint64(s.at(index).epoch), nil
+	return uint64(s.log.At(index).Epoch), nil
 }
 
 func (s *storage) Entries(lo, hi, maxSize uint64) ([]*pb.Entry, error) {
-	if lo < s.first {
+	if lo < s.log.FirstIndex() {
 		return nil, etcd.ErrCompacted
 	}
-	if hi > s.lastIndex()+1 {
+	if hi > s.log.LastIndex()+1 {
 		return nil, etcd.ErrUnavailable
 	}
 	var entries []*pb.Entry
 	var size uint64
 	for index := lo; index < hi; index++ {
-		e := s.at(index)
-		size += uint64(e.size)
+		e := s.log.At(index)
+		size += uint64(e.Size)
 		if size > maxSize && len(entries) > 0 {
 			break
 		}
-		batch, err := s.read(e)
+		batch, err := e.Read()
 		if err != nil {
 			s.failed = err
 			return nil, err
 		}
-		entry, err := raftEntry(index, batch, e.voters)
+		entry, err := raftEntry(index, batch, e.ChangesVoters)
 		if err != nil {
 			return nil, err
 		}
@@ -109,22 +110,22 @@ func batchOf(e *pb.Entry) (record.Batch, error) {
 // Snapshot names the newest snapshot; the receiver fetches the file. It lists the current voters, because the receiver must be
 // one of them. The file has the voters at its offset.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
-	c := s.snapshot
-	if c.index == 0 {
+	c := s.log.Snapshot()
+	if c.Index == 0 {
 		return nil, etcd.ErrSnapshotTemporarilyUnavailable
 	}
 	return &pb.Snapshot{
-		Data:     binary.BigEndian.AppendUint64(nil, uint64(c.end)),
-		Metadata: &pb.SnapshotMetadata{Index: new(c.index), Term: new(uint64(c.epoch)), ConfState: s.confState()},
+		Data:     binary.BigEndian.AppendUint64(nil, uint64(c.End)),
+		Metadata: &pb.SnapshotMetadata{Index: new(c.Index), Term: new(uint64(c.Epoch)), ConfState: s.confState()},
 	}, nil
 }
 
 // snapshotOf returns the file that a snapshot message names.
-func snapshotOf(s *pb.Snapshot) (c checkpoint, ok bool) {
+func snapshotOf(s *pb.Snapshot) (c metalog.Checkpoint, ok bool) {
 	m := s.GetMetadata()
-	if len(s.GetData()) != 8 || m.GetTerm() > maxEpoch || m.GetIndex() == 0 || m.GetIndex() > 1<<62 {
+	if len(s.GetData()) != 8 || m.GetTerm() > metalog.MaxEpoch || m.GetIndex() == 0 || m.GetIndex() > 1<<62 {
 		return c, false
 	}
-	c = checkpoint{end: int64(binary.BigEndian.Uint64(s.GetData())), epoch: int32(m.GetTerm()), index: m.GetIndex()}
-	return c, c.end > 0
+	c = metalog.Checkpoint{End: int64(binary.BigEndian.Uint64(s.GetData())), Epoch: int32(m.GetTerm()), Index: m.GetIndex()}
+	return c, c.End > 0
 }

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,9 +20,9 @@ import (
 func (s *links) takeBack(ctx context.Context) {
 	e := s.e
 	const byHand = "add it with kafka-metadata-quorum --bootstrap-controller HOST:PORT --command-config ITS_PROPERTIES add-controller"
-	left, err := ReadFormerVoters(e.o.FS, e.dir)
+	left, err := metalog.ReadFormerVoters(e.o.FS, e.dir)
 	if err != nil {
-		e.problems.Set(health.QuorumDegraded, formerVotersFile, err.Error())
+		e.problems.Set(health.QuorumDegraded, metalog.FormerVotersFile, err.Error())
 		e.o.Logger.Warn("cannot read the list of former voters; they are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
 	}
 	problems := map[int32]*repeatedProblem{}
@@ -29,18 +30,18 @@ func (s *links) takeBack(ctx context.Context) {
 		e.mu.Lock()
 		status, set := e.status, e.known
 		e.mu.Unlock()
-		if status.Leader < 0 || set.offset >= status.Committed {
+		if status.Leader < 0 || set.Offset >= status.Committed {
 			continue
 		}
-		rest := slices.DeleteFunc(slices.Clone(left), func(v journal.Voter) bool { return set.find(v.ID) != nil })
+		rest := slices.DeleteFunc(slices.Clone(left), func(v journal.Voter) bool { return set.Find(v.ID) != nil })
 		if len(rest) < len(left) {
 			for _, v := range left {
-				if set.find(v.ID) != nil {
+				if set.Find(v.ID) != nil {
 					e.problems.Clear(health.QuorumDegraded, missingVoter(v))
 				}
 			}
-			if err := WriteFormerVoters(e.o.FS, e.dir, rest); err != nil {
-				e.problems.Set(health.QuorumDegraded, formerVotersFile, err.Error())
+			if err := metalog.WriteFormerVoters(e.o.FS, e.dir, rest); err != nil {
+				e.problems.Set(health.QuorumDegraded, metalog.FormerVotersFile, err.Error())
 				e.o.Logger.Warn("cannot write the list of former voters; the rest of them are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
 				return
 			}
@@ -65,7 +66,7 @@ func (s *links) takeBack(ctx context.Context) {
 			}
 			if problems[v.ID].isDue() && ctx.Err() == nil {
 				e.o.Logger.Warn("a former voter has not come back since the recovery", "voter", v.ID, "error", err.Error(),
-					"action", "start it; if it has moved or runs Apache Kafka, "+byHand+"; if it is gone for good, delete "+formerVotersFile+" in "+e.dir+" and restart this node")
+					"action", "start it; if it has moved or runs Apache Kafka, "+byHand+"; if it is gone for good, delete "+metalog.FormerVotersFile+" in "+e.dir+" and restart this node")
 			}
 		}
 	}
@@ -99,7 +100,7 @@ func (s *links) addFormerVoter(ctx context.Context, leader int32, v journal.Vote
 // controller.quorum.voters has now, or at one of controller.quorum.bootstrap.servers.
 func (e *Engine) findFormerVoter(ctx context.Context, former journal.Voter) (journal.Voter, error) {
 	places := []journal.Voter{former}
-	if now := configured(&e.o).find(former.ID); now != nil && now.Addr(e.o.Listener) != former.Addr(e.o.Listener) {
+	if now := configured(&e.o).Find(former.ID); now != nil && now.Addr(e.o.Listener) != former.Addr(e.o.Listener) {
 		places = append(places, *now)
 	}
 	named := len(places)

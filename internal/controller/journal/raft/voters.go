@@ -5,137 +5,101 @@ import (
 	"slices"
 
 	"gregor/internal/controller/journal"
-	"gregor/internal/protocol/record"
+	"gregor/internal/controller/journal/raft/metalog"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// voterSet is the set of voters from an entry of the log on. A node uses the newest set in its log, committed or not, as in
-// Ongaro's dissertation (4.1): after a restart a node does not know which entries are committed, and with an older set a
-// minority could elect it.
-type voterSet struct {
-	version int16           // kraft.version: 0 if the set comes from the configuration
-	voters  []journal.Voter // by id
-	offset  int64           // of the change with this set; for the set of a snapshot, the snapshot's end
-
-	// Only the set of a batch in the log has these.
-	withVersion bool            // the batch has a KRaftVersion record too
-	removed     []journal.Voter // the voters of the set before that are not in this one
-}
-
-// votersAt is a set of voters with the index of its entry.
-type votersAt struct {
-	index uint64
-	set   voterSet
-}
-
-func configured(o *Options) voterSet {
+func configured(o *Options) metalog.VoterSet {
 	if len(o.Voters) == 0 && !o.Follow {
-		return voterSet{voters: []journal.Voter{{ID: o.NodeID}}}
+		return metalog.VoterSet{Voters: []journal.Voter{{ID: o.NodeID}}}
 	}
-	return voterSet{voters: sorted(slices.Clone(o.Voters))}
+	return metalog.VoterSet{Voters: metalog.SortVoters(slices.Clone(o.Voters))}
 }
 
-func sorted(voters []journal.Voter) []journal.Voter {
-	slices.SortFunc(voters, func(a, b journal.Voter) int { return int(a.ID) - int(b.ID) })
-	return voters
-}
-
-func (s voterSet) find(id int32) *journal.Voter {
-	for i := range s.voters {
-		if s.voters[i].ID == id {
-			return &s.voters[i]
-		}
-	}
-	return nil
-}
-
-func (s voterSet) ids() []int32 {
-	ids := make([]int32, len(s.voters))
-	for i, v := range s.voters {
-		ids[i] = v.ID
-	}
-	return ids
-}
-
-func (s voterSet) raftIDs() []uint64 {
-	ids := make([]uint64, len(s.voters))
-	for i, v := range s.voters {
+func raftIDs(s metalog.VoterSet) []uint64 {
+	ids := make([]uint64, len(s.Voters))
+	for i, v := range s.Voters {
 		ids[i] = raftID(v.ID)
 	}
 	return ids
 }
 
-// has reports whether a node with this directory is one of the voters.
-func (s voterSet) has(id int32, dir journal.DirectoryID) bool {
-	v := s.find(id)
-	return v != nil && (v.DirectoryID == journal.DirectoryID{} || v.DirectoryID == dir)
-}
-
-// others returns the voters except one.
-func (s voterSet) others(id int32) []journal.Voter {
-	return slices.DeleteFunc(slices.Clone(s.voters), func(v journal.Voter) bool { return v.ID == id })
-}
-
-// changesTo returns the changes from s to another set for the Raft library, one voter each. All additions come before the
+// confChanges returns the changes from s to another set for the Raft library, one voter each. All additions come before the
 // removals.
-func (s voterSet) changesTo(to voterSet) (steps []*pb.ConfChangeSingle) {
-	for _, v := range to.voters {
-		if s.find(v.ID) == nil {
+func confChanges(s metalog.VoterSet, to metalog.VoterSet) (steps []*pb.ConfChangeSingle) {
+	for _, v := range to.Voters {
+		if s.Find(v.ID) == nil {
 			steps = append(steps, &pb.ConfChangeSingle{Type: new(pb.ConfChangeAddNode), NodeId: new(raftID(v.ID))})
 		}
 	}
-	for _, v := range s.voters {
-		if to.find(v.ID) == nil {
+	for _, v := range s.Voters {
+		if to.Find(v.ID) == nil {
 			steps = append(steps, &pb.ConfChangeSingle{Type: new(pb.ConfChangeRemoveNode), NodeId: new(raftID(v.ID))})
 		}
 	}
 	return steps
 }
 
-// record returns the set as the value of a control record.
-func (s voterSet) record() record.Voters {
-	r := record.Voters{}
-	for _, v := range s.voters {
-		n := record.VoterNode{ID: v.ID, DirectoryID: v.DirectoryID, MaxSupportedVersion: 1}
-		for _, e := range v.Endpoints {
-			n.Endpoints = append(n.Endpoints, record.VoterEndpoint(e))
+// applyChange returns the set after a change.
+func applyChange(s metalog.VoterSet, change journal.VoterChange) (metalog.VoterSet, error) {
+	next := metalog.VoterSet{Version: s.Version, Voters: slices.Clone(s.Voters)}
+	at := func(key journal.VoterKey) (int, error) {
+		i := slices.IndexFunc(next.Voters, func(v journal.Voter) bool { return v.ID == key.ID && v.DirectoryID == key.DirectoryID })
+		if i < 0 {
+			return i, fmt.Errorf("%w: %d with directory id %s", journal.ErrVoterNotFound, key.ID, directoryText(key.DirectoryID))
 		}
-		r.Voters = append(r.Voters, n)
+		return i, nil
 	}
-	return r
+	switch {
+	case change.Add != nil:
+		if s.Find(change.Add.ID) != nil {
+			return s, fmt.Errorf("%w: %d", journal.ErrDuplicateVoter, change.Add.ID)
+		}
+		next.Voters = metalog.SortVoters(append(next.Voters, *change.Add))
+	case change.Remove != nil:
+		i, err := at(*change.Remove)
+		if err != nil {
+			return s, err
+		}
+		if len(next.Voters) == 1 {
+			return s, journal.ErrLastVoter
+		}
+		next.Voters = slices.Delete(next.Voters, i, i+1)
+	case change.Update != nil:
+		i, err := at(journal.VoterKey{ID: change.Update.ID, DirectoryID: change.Update.DirectoryID})
+		if err != nil {
+			return s, err
+		}
+		if len(change.Update.Endpoints) == 0 {
+			return s, fmt.Errorf("%w: voter %d without an endpoint", journal.ErrInvalidVoter, change.Update.ID)
+		}
+		next.Voters[i] = *change.Update
+	}
+	return next, nil
 }
 
-// with returns the set after a control record of the log or of a snapshot. ok says whether the record changes the voters.
-func (s voterSet) with(kind record.ControlType, value []byte) (next voterSet, ok bool, err error) {
-	switch kind {
-	case record.ControlKRaftVersion:
-		v, err := record.ParseKRaftVersion(value)
-		if err != nil {
-			return s, false, err
-		}
-		return voterSet{version: v.KRaftVersion, voters: s.voters}, true, nil
-	case record.ControlKRaftVoters:
-		v, err := record.ParseVoters(value)
-		if err != nil {
-			return s, false, err
-		}
-		next = voterSet{version: max(1, s.version)}
-		for _, n := range v.Voters {
-			if n.ID < 0 || next.find(n.ID) != nil {
-				return s, false, fmt.Errorf("voter %d is listed twice or has an invalid id", n.ID)
-			}
-			voter := journal.Voter{ID: n.ID, DirectoryID: n.DirectoryID}
-			for _, e := range n.Endpoints {
-				voter.Endpoints = append(voter.Endpoints, journal.Endpoint(e))
-			}
-			next.voters = append(next.voters, voter)
-		}
-		if len(next.voters) == 0 {
-			return s, false, fmt.Errorf("the list of voters is empty")
-		}
-		sorted(next.voters)
-		return next, true, nil
+func sameVoters(s metalog.VoterSet, t metalog.VoterSet) bool {
+	return s.Version == t.Version && slices.EqualFunc(s.Voters, t.Voters, func(a, b journal.Voter) bool {
+		return a.ID == b.ID && a.DirectoryID == b.DirectoryID && sameEndpoints(a.Endpoints, b.Endpoints)
+	})
+}
+
+// sameEndpoints compares endpoints in any order, because Apache Kafka does not keep the order.
+func sameEndpoints(a, b []journal.Endpoint) bool {
+	return len(a) == len(b) && !slices.ContainsFunc(a, func(e journal.Endpoint) bool { return !slices.Contains(b, e) })
+}
+
+// warnOfOtherVoters compares the configured voters with those of the last run. Nodes with different lists can elect two leaders. It is
+// no error: people may have changed the list on all nodes while they were stopped.
+func (e *Engine) warnOfOtherVoters() {
+	var before []int32
+	for _, v := range e.quorum.CurrentVoters {
+		before = append(before, v.VoterID)
 	}
-	return s, false, nil
+	slices.Sort(before)
+	if now := e.voters.IDs(); e.voters.Version == 0 && before != nil && !slices.Equal(before, now) {
+		e.o.Logger.Warn("controller.quorum.voters has changed: the cluster can split in two", "before", before, "now", now,
+			"action", "unless all controllers were stopped and have this list, stop this node and restore the old one; change voters with add-controller and remove-controller of gregor metadata-quorum")
+	}
 }

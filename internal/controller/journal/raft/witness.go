@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 )
 
 // A voter that was restored from a backup has forgotten what it has acknowledged since, and its disk does not show that. Together with
@@ -29,13 +30,13 @@ const ListenForCallers = 700 * time.Millisecond
 
 // heedsWitnesses reports whether witnesses can keep this voter from electing a leader.
 func (e *Engine) heedsWitnesses() bool {
-	return e.o.Self.Witnesses != nil && e.guard.told < 0 && e.guard.allHeardTicks < deferTicks && e.log.hasMetadata()
+	return e.o.Self.Witnesses != nil && e.guard.told < 0 && e.guard.allHeardTicks < deferTicks && e.log.HasMetadata()
 }
 
 // hasHeardAllVoters reports whether no other voter is silent.
 func (e *Engine) hasHeardAllVoters() bool {
 	witnesses := e.o.Self.Witnesses()
-	return !slices.ContainsFunc(e.voters.others(e.o.NodeID), func(v journal.Voter) bool {
+	return !slices.ContainsFunc(e.voters.Others(e.o.NodeID), func(v journal.Voter) bool {
 		_, reported := e.guard.reports[v.ID]
 		return !reported && e.apacheVoter(v.ID) == nil && !slices.ContainsFunc(witnesses, func(w Witness) bool { return w.NodeID == v.ID })
 	})
@@ -58,7 +59,7 @@ func (e *Engine) witnessesAllow(epoch int32, end int64) bool {
 func (e *Engine) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 	for _, w := range e.o.Self.Witnesses() {
 		lacks := epoch < w.Seen.Epoch || end >= 0 && end <= w.Seen.Offset
-		if lacks && !w.Seen.IsZero() && !e.isOfEarlierCluster(w) && !e.contradicts(idOfMark(w.Seen)) {
+		if lacks && !w.Seen.IsZero() && !e.isOfEarlierCluster(w) && !e.contradicts(metalog.IDOfMark(w.Seen)) {
 			return w, true
 		}
 	}
@@ -86,9 +87,9 @@ func (e *Engine) tickWitnesses() {
 	if e.leaderless.ticks%reminderTicks != hopelessTicks {
 		return
 	}
-	if w, found := e.witnessAgainst(e.log.lastEpoch(), e.log.endOffset()); found {
+	if w, found := e.witnessAgainst(e.log.LastEpoch(), e.log.EndOffset()); found {
 		e.o.Logger.Warn("another node has seen committed metadata that this voter lacks; waiting for a voter that has it", "node", w.NodeID,
-			"offset", w.Seen.Offset, "epoch", w.Seen.Epoch, "end", e.log.endOffset(), "action", "start all voters, or stop that node if it is left over from an earlier cluster; "+e.o.orBeginAnew(otherHistoryAction))
+			"offset", w.Seen.Offset, "epoch", w.Seen.Epoch, "end", e.log.EndOffset(), "action", "start all voters, or stop that node if it is left over from an earlier cluster; "+e.o.orBeginAnew(otherHistoryAction))
 	}
 }
 
@@ -96,7 +97,7 @@ func (e *Engine) tickWitnesses() {
 func (e *Engine) noteFollower(r *replica) {
 	epoch := e.quorum.LeaderEpoch
 	r.followsIn = epoch
-	for _, v := range e.voters.voters {
+	for _, v := range e.voters.Voters {
 		if other := e.replicas[v.ID]; v.ID != e.o.NodeID && (other == nil || other.followsIn != epoch) {
 			return
 		}

@@ -32,7 +32,7 @@ func IsRecovered(image *metadata.Image) bool {
 }
 
 // above returns a number far above the highest known one. Near the limit the margin shrinks to half of what is left. A hundredth
-// of it must remain: nodes recognize a recovered log by that gap in its epoch, see raft.RecoveryEpochGap.
+// of it must remain: nodes recognize a recovered log by that gap in its epoch, see metalog.RecoveryEpochGap.
 func (c counter) above(highest, nowMs int64) (int64, error) {
 	highest = max(highest, 0)
 	margin := min(c.margin, (c.limit-highest)/2)

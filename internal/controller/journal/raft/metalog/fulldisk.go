@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"bytes"
@@ -60,8 +60,8 @@ func (d *RetryingDisk) Full() (since time.Time, cause error) {
 	return d.since, d.cause
 }
 
-// withoutRetries returns the file system for files that the log can do without. Half of such a file must not keep the disk full.
-func withoutRetries(fsys vfs.FS) vfs.FS {
+// WithoutRetries returns the file system for files that the log can do without. Half of such a file must not keep the disk full.
+func WithoutRetries(fsys vfs.FS) vfs.FS {
 	if d, ok := fsys.(*RetryingDisk); ok {
 		return d.FS
 	}

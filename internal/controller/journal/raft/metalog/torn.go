@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"bytes"
@@ -54,7 +54,7 @@ func isDamage(seg *segment, pos, next, offset int64) (bool, error) {
 	if err != nil || !lost {
 		return true, err
 	}
-	_, farther, err := findBatch(seg, pos+writeBytes, offset)
+	_, farther, err := findBatch(seg, pos+WriteBytes, offset)
 	return farther, err
 }
 

@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"errors"
@@ -14,9 +14,9 @@ import (
 	"gregor/internal/protocol/record"
 )
 
-// openLog opens the log in a directory, or creates an empty one. It removes incomplete files of a crash, and reads the log from
+// Open opens the log in a directory, or creates an empty one. It removes incomplete files of a crash, and reads the log from
 // the newest snapshot on to number its batches. base is the set of voters until the log names others.
-func openLog(fsys vfs.FS, dir string, segmentBytes int64, base voterSet, logger *slog.Logger) (*metaLog, error) {
+func Open(fsys vfs.FS, dir string, segmentBytes int64, base VoterSet, logger *slog.Logger) (*Log, error) {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func openLog(fsys vfs.FS, dir string, segmentBytes int64, base voterSet, logger 
 	if err != nil {
 		return nil, err
 	}
-	l := &metaLog{fs: fsys, dir: dir, segmentBytes: segmentBytes, first: 1, base: base}
+	l := &Log{fs: fsys, dir: dir, segmentBytes: segmentBytes, first: 1, base: base}
 	var bases []int64
 	for _, f := range files {
 		name := f.Name()
@@ -52,42 +52,42 @@ func openLog(fsys vfs.FS, dir string, segmentBytes int64, base voterSet, logger 
 		}
 	}
 	if err := l.openSegments(bases, logger); err != nil {
-		l.close()
+		l.Close()
 		return nil, err
 	}
 	return l, nil
 }
 
 // adopt makes a snapshot on disk the start of the table.
-func (l *metaLog) adopt(c checkpoint) error {
-	header, err := readCheckpointHeader(l.fs, filepath.Join(l.dir, c.name()))
+func (l *Log) adopt(c Checkpoint) error {
+	header, err := readCheckpointHeader(l.fs, filepath.Join(l.dir, c.Name()))
 	if err != nil {
 		return err
 	}
-	if len(header.voters.voters) > 0 {
+	if len(header.voters.Voters) > 0 {
 		l.base = header.voters
-		l.base.offset = c.end - 1
+		l.base.Offset = c.End - 1
 	}
-	c.index = header.raftIndex
-	if c.index == 0 {
-		c.index = uint64(c.end) // written by Apache Kafka; see docs/decisions/0002-raft-index-and-offset.md
+	c.Index = header.raftIndex
+	if c.Index == 0 {
+		c.Index = uint64(c.End) // written by Apache Kafka; see docs/decisions/0002-raft-index-and-offset.md
 	}
-	if c.index > 1<<62 || c.epoch > maxEpoch {
-		return fmt.Errorf("%w: %s: epoch %d, Raft index %d", journal.ErrCorrupt, filepath.Join(l.dir, c.name()), c.epoch, c.index)
+	if c.Index > 1<<62 || c.Epoch > MaxEpoch {
+		return fmt.Errorf("%w: %s: epoch %d, Raft index %d", journal.ErrCorrupt, filepath.Join(l.dir, c.Name()), c.Epoch, c.Index)
 	}
-	l.snapshot, l.first = c, c.index+1
+	l.snapshot, l.first = c, c.Index+1
 	return nil
 }
 
 // openSegments reads the segments after the newest snapshot.
-func (l *metaLog) openSegments(bases []int64, logger *slog.Logger) error {
-	for len(bases) > 1 && bases[1] <= l.snapshot.end {
+func (l *Log) openSegments(bases []int64, logger *slog.Logger) error {
+	for len(bases) > 1 && bases[1] <= l.snapshot.End {
 		l.old = append(l.old, bases[0])
 		bases = bases[1:]
 	}
-	if len(bases) > 0 && bases[0] > l.snapshot.end {
+	if len(bases) > 0 && bases[0] > l.snapshot.End {
 		return fmt.Errorf("%w: %s: the records from offset %d to %d are missing before it", journal.ErrCorrupt,
-			filepath.Join(l.dir, segmentName(bases[0], ".log")), l.snapshot.end, bases[0])
+			filepath.Join(l.dir, segmentName(bases[0], ".log")), l.snapshot.End, bases[0])
 	}
 	end := int64(-1)
 	for i, base := range bases {
@@ -101,19 +101,19 @@ func (l *metaLog) openSegments(bases []int64, logger *slog.Logger) error {
 		}
 		l.segments = append(l.segments, seg)
 		if end, err = l.scan(seg, i == len(bases)-1, logger); errors.Is(err, errOtherHistory) {
-			name, copyErr := copyAside(l.fs, l.dir)
+			name, copyErr := CopyAside(l.fs, l.dir)
 			if copyErr != nil {
 				return fmt.Errorf("%s does not match the snapshot %s, and cannot be set aside: %w; if the disk is full, make room for a copy of %s",
-					seg.log.Name(), l.snapshot.name(), copyErr, l.dir)
+					seg.log.Name(), l.snapshot.Name(), copyErr, l.dir)
 			}
-			reportAside(l.fs, logger, name, fmt.Sprintf("%v: %s", err, l.snapshot.name()))
+			ReportAside(l.fs, logger, name, fmt.Sprintf("%v: %s", err, l.snapshot.Name()))
 			l.old = append(l.old, bases[i+1:]...)
 			return l.restart()
 		} else if err != nil {
 			return err
 		}
 	}
-	if end < l.snapshot.end {
+	if end < l.snapshot.End {
 		return l.restart()
 	}
 	if err := l.syncLastWrite(); err != nil {
@@ -125,7 +125,7 @@ func (l *metaLog) openSegments(bases []int64, logger *slog.Logger) error {
 // syncLastWrite syncs the log before this voter acknowledges or extends it. If a process was killed between a write and its
 // sync, or if the sync failed, the last batches are in the page cache only. They belong to the last write, see append, which is
 // written again. For older segments, and for a truncated file, at most the size is not on disk.
-func (l *metaLog) syncLastWrite() error {
+func (l *Log) syncLastWrite() error {
 	last := l.active()
 	for _, s := range l.segments {
 		if s == last {
@@ -139,17 +139,17 @@ func (l *metaLog) syncLastWrite() error {
 }
 
 // lastWrite returns a position in the last segment at or before the start of the last write.
-func (l *metaLog) lastWrite() int64 {
+func (l *Log) lastWrite() int64 {
 	batch := int64(journal.MaxBatchBytes + record.HeaderSize)
 	if n := len(l.entries); n > 0 {
-		batch = int64(l.entries[n-1].size)
+		batch = int64(l.entries[n-1].Size)
 	}
-	return max(0, l.active().size-writeBytes-batch)
+	return max(0, l.active().size-WriteBytes-batch)
 }
 
 // restart starts an empty log at the end of the newest snapshot: there was no log, or all of it is before the snapshot, or it
 // belongs to another history. It removes the segments from the last to the first, so that a crash leaves no gap.
-func (l *metaLog) restart() error {
+func (l *Log) restart() error {
 	for _, s := range l.segments {
 		s.close()
 		l.old = append(l.old, s.base)
@@ -165,7 +165,7 @@ func (l *metaLog) restart() error {
 	}
 	l.entries, l.changes = nil, nil
 	l.segments, l.old, l.epochs = nil, nil, nil
-	seg, err := openSegment(l.fs, l.dir, l.snapshot.end)
+	seg, err := openSegment(l.fs, l.dir, l.snapshot.End)
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (l *metaLog) restart() error {
 }
 
 // scan reads a segment, adds the batches after the newest snapshot to the table, and returns where the segment ends.
-func (l *metaLog) scan(seg *segment, last bool, logger *slog.Logger) (end int64, err error) {
+func (l *Log) scan(seg *segment, last bool, logger *slog.Logger) (end int64, err error) {
 	end = seg.base
 	s := record.NewScanner(seg.log, scanBytes)
 	defer s.Close()
@@ -186,12 +186,12 @@ func (l *metaLog) scan(seg *segment, last bool, logger *slog.Logger) (end int64,
 		switch {
 		case err != nil:
 		case b.BaseOffset() != end:
-			err = fmt.Errorf("%w: it says offset %d", errBadBatch, b.BaseOffset())
-		case len(l.entries) > 0 && b.LeaderEpoch() < l.lastEpoch() || b.LeaderEpoch() > maxEpoch:
-			err = fmt.Errorf("%w: it says leader epoch %d after %d", errBadBatch, b.LeaderEpoch(), l.lastEpoch())
+			err = fmt.Errorf("%w: it says offset %d", ErrBadBatch, b.BaseOffset())
+		case len(l.entries) > 0 && b.LeaderEpoch() < l.LastEpoch() || b.LeaderEpoch() > MaxEpoch:
+			err = fmt.Errorf("%w: it says leader epoch %d after %d", ErrBadBatch, b.LeaderEpoch(), l.LastEpoch())
 		}
 		if err != nil {
-			if !errors.Is(err, errBadBatch) {
+			if !errors.Is(err, ErrBadBatch) {
 				return 0, fmt.Errorf("%s at position %d: %w", seg.log.Name(), pos, err)
 			}
 			return end, cutTail(seg, pos, end, last, err, logger)
@@ -200,7 +200,7 @@ func (l *metaLog) scan(seg *segment, last bool, logger *slog.Logger) (end int64,
 			return 0, fmt.Errorf("%w: at position %d offset %d of epoch %d", errOtherHistory, pos, b.BaseOffset(), b.LeaderEpoch())
 		}
 		end = b.NextOffset()
-		if b.BaseOffset() >= l.snapshot.end {
+		if b.BaseOffset() >= l.snapshot.End {
 			err = l.enter(b, int(size), seg, pos, false)
 		} else {
 			err = seg.index.Add(b, int(size), pos)
@@ -219,21 +219,21 @@ var errOtherHistory = errors.New("the log does not match the snapshot")
 
 // otherHistory compares the batches at the end of the newest snapshot: one must end there, in the snapshot's epoch, and no
 // older epoch may follow.
-func (l *metaLog) otherHistory(b record.Batch) bool {
+func (l *Log) otherHistory(b record.Batch) bool {
 	c := l.snapshot
 	switch {
-	case c.end == 0 || b.NextOffset() < c.end:
+	case c.End == 0 || b.NextOffset() < c.End:
 		return false
-	case b.NextOffset() == c.end:
-		return b.LeaderEpoch() != c.epoch
-	case b.BaseOffset() < c.end:
+	case b.NextOffset() == c.End:
+		return b.LeaderEpoch() != c.Epoch
+	case b.BaseOffset() < c.End:
 		return true
 	}
-	return len(l.entries) == 0 && b.LeaderEpoch() < c.epoch
+	return len(l.entries) == 0 && b.LeaderEpoch() < c.Epoch
 }
 
 // errBadBatch: there is no valid batch at a position, after a torn write or damage.
-var errBadBatch = errors.New("no valid batch")
+var ErrBadBatch = errors.New("no valid batch")
 
 // scanBytes is how much of a file is read at once.
 const scanBytes = 64 << 10
@@ -246,7 +246,7 @@ func validBatch(s *record.Scanner, pos, limit int64) (record.Batch, int64, error
 		err = fmt.Errorf("%w: it says offsets %d to %d", record.ErrCorrupt, b.BaseOffset(), b.LastOffset())
 	}
 	if record.IsBadBatch(err) || errors.Is(err, record.ErrOldMagic) {
-		err = fmt.Errorf("%w: %w", errBadBatch, err)
+		err = fmt.Errorf("%w: %w", ErrBadBatch, err)
 	}
 	return b, size, err
 }

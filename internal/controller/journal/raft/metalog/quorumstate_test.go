@@ -1,18 +1,20 @@
-package raft
+package metalog
 
 import (
+	"math"
 	"strings"
 	"testing"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 )
 
 func TestQuorumStateWithoutVotersHasAnEmptyListForApacheKafka(t *testing.T) {
 	disk := vfstest.NewMem(nil)
-	if err := (quorumState{}).write(disk, "/"); err != nil {
+	if err := (QuorumState{}).Write(disk, "/"); err != nil {
 		t.Fatal(err)
 	}
-	text, err := readFile(disk, "/"+quorumStateFile)
+	text, err := vfs.ReadFile(disk, "/"+QuorumStateFile, math.MaxInt64)
 	if !strings.Contains(string(text), `"currentVoters":[]`) {
 		t.Fatalf("the file is %s, %v", text, err)
 	}

@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"errors"
@@ -30,17 +30,17 @@ func Format(fsys vfs.FS, dir string, voters []journal.Voter, records [][]byte, n
 			}
 		}
 	}}
-	set := voterSet{}
+	set := VoterSet{}
 	if len(voters) > 0 {
-		set = voterSet{version: 1, voters: sorted(voters)}
+		set = VoterSet{Version: 1, Voters: SortVoters(voters)}
 	}
-	return writeCheckpoint(fsys, dir, checkpoint{}, set, first, nowMs)
+	return WriteCheckpoint(fsys, dir, Checkpoint{}, set, first, nowMs)
 }
 
 // FirstRecords returns the records that a new cluster begins with, as the storage tool left them in metadata.log.dir; none if it did
 // not. They are not part of the state: the first leader writes them to the log.
 func FirstRecords(fsys vfs.FS, dir string) ([][]byte, error) {
-	for _, file := range []string{filepath.Join(dir, TopicDir, checkpoint{}.name()), filepath.Join(dir, oldBootstrap)} {
+	for _, file := range []string{filepath.Join(dir, TopicDir, Checkpoint{}.Name()), filepath.Join(dir, oldBootstrap)} {
 		var records [][]byte
 		for value, err := range readCheckpoint(fsys, file) {
 			if errors.Is(err, fs.ErrNotExist) {

@@ -1,8 +1,9 @@
-package raft
+package metalog
 
 import (
 	"errors"
 	"log/slog"
+	"math"
 	"testing"
 	"time"
 
@@ -28,7 +29,7 @@ func TestFileIsDurableWhicheverOperationFindsTheDiskFull(t *testing.T) {
 			if err := vfs.ReplaceFile(disk, "/state", []byte("voted"), vfs.Synced); err != nil {
 				t.Fatalf("%s: %v", failing, err)
 			}
-			if got, err := readFile(mem.Crash(nil), "/state"); string(got) != "voted" {
+			if got, err := vfs.ReadFile(mem.Crash(nil), "/state", math.MaxInt64); string(got) != "voted" {
 				t.Errorf("%s: got %q and %v after a power failure, want the content", failing, got, err)
 			}
 			freeAt = time.Now().Add(time.Hour)

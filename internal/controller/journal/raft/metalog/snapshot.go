@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"errors"
@@ -19,18 +19,18 @@ import (
 // snapshotBatchBytes is the approximate size of a snapshot's batches.
 const snapshotBatchBytes = 64 << 10
 
-// writeCheckpoint writes a snapshot under a temporary name, syncs it and renames it. voters are those at that offset; they are
+// WriteCheckpoint writes a snapshot under a temporary name, syncs it and renames it. voters are those at that offset; they are
 // written if they come from the log (KIP-853).
-func writeCheckpoint(fsys vfs.FS, dir string, c checkpoint, voters voterSet, s journal.Snapshot, nowMs int64) error {
-	fsys = withoutRetries(fsys)
-	final := filepath.Join(dir, c.name())
+func WriteCheckpoint(fsys vfs.FS, dir string, c Checkpoint, voters VoterSet, s journal.Snapshot, nowMs int64) error {
+	fsys = WithoutRetries(fsys)
+	final := filepath.Join(dir, c.Name())
 	part := final + ".part"
 	f, err := fsys.Create(part)
 	if err != nil {
 		return err
 	}
-	w := checkpointWriter{file: f, epoch: c.epoch, nowMs: nowMs}
-	err = w.write(snapshotHeader{lastContainedMs: s.TimestampMs, raftIndex: c.index, voters: voters}, s.Values)
+	w := checkpointWriter{file: f, epoch: c.Epoch, nowMs: nowMs}
+	err = w.write(snapshotHeader{lastContainedMs: s.TimestampMs, raftIndex: c.Index, voters: voters}, s.Values)
 	if err == nil {
 		err = f.Sync()
 	}
@@ -58,8 +58,8 @@ type checkpointWriter struct {
 func (w *checkpointWriter) write(header snapshotHeader, values iter.Seq2[[]byte, error]) error {
 	head := record.NewBuilder(w.options(true))
 	head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlSnapshotHeader), header.append(nil))
-	if set := header.voters; set.version > 0 {
-		head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlKRaftVersion), record.KRaftVersion{KRaftVersion: set.version}.AppendTo(nil))
+	if set := header.voters; set.Version > 0 {
+		head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlKRaftVersion), record.KRaftVersion{KRaftVersion: set.Version}.AppendTo(nil))
 		head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlKRaftVoters), set.record().AppendTo(nil))
 	}
 	if err := w.flush(head); err != nil {
@@ -185,7 +185,7 @@ func walkCheckpoint(fsys vfs.FS, path string, visit func([]byte) bool) (stopped 
 		if err == nil {
 			b, err = s.Batch(pos, size)
 		}
-		if err != nil && !errors.Is(err, errBadBatch) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		if err != nil && !errors.Is(err, ErrBadBatch) && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return false, err
 		}
 		if err != nil {
@@ -209,4 +209,38 @@ func walkCheckpoint(fsys vfs.FS, path string, visit func([]byte) bool) (stopped 
 		return false, fmt.Errorf("%w: %s ends without a snapshot footer", journal.ErrCorrupt, path)
 	}
 	return false, nil
+}
+
+// VerifyCheckpoint reads a whole snapshot file, and returns an error if it is damaged or incomplete.
+// It returns the Raft index in the file's header, which is 0 if Apache Kafka wrote the file.
+func VerifyCheckpoint(fsys vfs.FS, path string) (index uint64, err error) {
+	header, err := readCheckpointHeader(fsys, path)
+	if err != nil {
+		return 0, err
+	}
+	_, err = walkCheckpoint(fsys, path, func([]byte) bool { return true })
+	return header.raftIndex, err
+}
+
+// LoadSnapshot passes the newest snapshot to the handler. It skips the snapshot at offset 0, whose
+// records are not part of the state; see FirstRecords.
+func (l *Log) LoadSnapshot(h journal.Handler) error {
+	if l.snapshot.End == 0 {
+		return nil
+	}
+	s, _, err := OpenCheckpoint(l.fs, l.dir, l.snapshot)
+	if err != nil {
+		return err
+	}
+	return h.Load(s)
+}
+
+// OpenCheckpoint returns a snapshot of the log in dir, and the voters at its end. The records are
+// read only when the caller iterates over Values.
+func OpenCheckpoint(fsys vfs.FS, dir string, c Checkpoint) (journal.Snapshot, VoterSet, error) {
+	path := filepath.Join(dir, c.Name())
+	header, err := readCheckpointHeader(fsys, path)
+	return journal.Snapshot{
+		LastOffset: c.End - 1, Epoch: c.Epoch, TimestampMs: header.lastContainedMs, Values: readCheckpoint(fsys, path),
+	}, header.voters, err
 }

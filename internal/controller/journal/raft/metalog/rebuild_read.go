@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"errors"
@@ -30,7 +30,7 @@ func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, comm
 	}
 	r := storedReader{fs: fsys, dir: dir, commit: commit}
 	for _, c := range slices.Backward(checkpointsIn(files)) {
-		r.reach(c.end, c.epoch)
+		r.reach(c.End, c.Epoch)
 		err := r.readSnapshot(c, load)
 		if err == nil {
 			break
@@ -51,12 +51,12 @@ func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, comm
 			r.Damage = append(r.Damage, err.Error())
 		}
 	}
-	state, _, err := readQuorumState(fsys, dir)
+	state, _, err := ReadQuorumState(fsys, dir)
 	if err != nil {
 		r.Damage = append(r.Damage, err.Error())
 	}
 	r.reach(0, state.LeaderEpoch)
-	r.Voters, r.IsCommitted = r.voters.voters, state.Observer
+	r.Voters, r.IsCommitted = r.voters.Voters, state.Observer
 	r.IsJoining = state.Joining != nil
 	if len(r.Voters) == 0 {
 		for _, v := range state.CurrentVoters {
@@ -72,26 +72,24 @@ type storedReader struct {
 	dir         string
 	commit      func(journal.Batch)
 	snapshotEnd int64
-	voters      voterSet
+	voters      VoterSet
 }
 
 func (r *storedReader) reach(end int64, epoch int32) {
 	r.End, r.Epoch = max(r.End, end), max(r.Epoch, epoch)
 }
 
-func (r *storedReader) readSnapshot(c checkpoint, load func(journal.Snapshot) error) error {
-	path := filepath.Join(r.dir, c.name())
-	header, err := readCheckpointHeader(r.fs, path)
+func (r *storedReader) readSnapshot(c Checkpoint, load func(journal.Snapshot) error) error {
+	s, voters, err := OpenCheckpoint(r.fs, r.dir, c)
 	if err != nil {
 		return err
 	}
-	if c.end > 0 { // the records of the first snapshot are not part of the state, see FirstRecords
-		s := journal.Snapshot{LastOffset: c.end - 1, Epoch: c.epoch, TimestampMs: header.lastContainedMs, Values: readCheckpoint(r.fs, path)}
+	if c.End > 0 { // the records of the first snapshot are not part of the state, see FirstRecords
 		if err := load(s); err != nil {
 			return err
 		}
 	}
-	r.snapshotEnd, r.voters = c.end, header.voters
+	r.snapshotEnd, r.voters = c.End, voters
 	return nil
 }
 
@@ -110,14 +108,14 @@ func (r *storedReader) readSegment(base int64, last bool) error {
 	defer s.Close()
 	for pos, end := int64(0), base; pos < size; {
 		b, n, err := validBatch(s, pos, size)
-		if errors.Is(err, errBadBatch) && last && isTorn(&segment{log: f, size: size}, pos, end) {
+		if errors.Is(err, ErrBadBatch) && last && isTorn(&segment{log: f, size: size}, pos, end) {
 			return nil
 		}
 		if err == nil {
 			b, err = s.Batch(pos, size)
 		}
-		if err == nil && (b.BaseOffset() != end || b.LeaderEpoch() > maxEpoch) {
-			err = fmt.Errorf("%w: it says offset %d and epoch %d", errBadBatch, b.BaseOffset(), b.LeaderEpoch())
+		if err == nil && (b.BaseOffset() != end || b.LeaderEpoch() > MaxEpoch) {
+			err = fmt.Errorf("%w: it says offset %d and epoch %d", ErrBadBatch, b.BaseOffset(), b.LeaderEpoch())
 		}
 		if err == nil {
 			err = r.pass(b)
@@ -142,7 +140,7 @@ func isTorn(seg *segment, pos, offset int64) bool {
 func (r *storedReader) pass(raw record.Batch) (err error) {
 	b := journal.Batch{Offset: raw.BaseOffset(), LastOffset: raw.LastOffset(), Epoch: raw.LeaderEpoch(), TimestampMs: raw.MaxTimestamp(), SizeBytes: len(raw)}
 	if b.Offset >= r.snapshotEnd {
-		if r.voters, _, err = votersOf(raw, r.voters); err != nil {
+		if r.voters, _, err = VotersAfter(raw, r.voters); err != nil {
 			return err
 		}
 	}

@@ -1,18 +1,19 @@
-package raft
+package metalog
 
 import (
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"path/filepath"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 )
 
-// formerVotersFile is in the directory of the metadata log, so that it is set aside with the log. Apache Kafka ignores it.
-const formerVotersFile = "gregor-former-voters.json"
+// FormerVotersFile is in the directory of the metadata log, so that it is set aside with the log. Apache Kafka ignores it.
+const FormerVotersFile = "gregor-former-voters.json"
 
 // formerVoters is the content of that file.
 type formerVoters struct {
@@ -29,7 +30,7 @@ type formerVoter struct {
 // follow the recovered log, see takeBack. logDir is the directory of the log itself, which is or will be __cluster_metadata-0.
 // Directory ids are not stored, because a voter may come back with a new disk. An empty list removes the file.
 func WriteFormerVoters(fsys vfs.FS, logDir string, voters []journal.Voter) error {
-	path := filepath.Join(logDir, formerVotersFile)
+	path := filepath.Join(logDir, FormerVotersFile)
 	if len(voters) == 0 {
 		if err := fsys.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
@@ -49,8 +50,8 @@ func WriteFormerVoters(fsys vfs.FS, logDir string, voters []journal.Voter) error
 
 // ReadFormerVoters returns the voters that are still to be added again; none if there is no such file.
 func ReadFormerVoters(fsys vfs.FS, logDir string) ([]journal.Voter, error) {
-	path := filepath.Join(logDir, formerVotersFile)
-	text, err := readFile(fsys, path)
+	path := filepath.Join(logDir, FormerVotersFile)
+	text, err := vfs.ReadFile(fsys, path, math.MaxInt64)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

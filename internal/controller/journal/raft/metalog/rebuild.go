@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"errors"
@@ -24,13 +24,13 @@ type Rebuilt struct {
 // The rename of the snapshot is the one step that changes the state. Before it the old log is whole. After it a node takes its
 // voters and its epoch from the snapshot, and the segments before the snapshot do not count.
 func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
-	c := checkpoint{end: r.Snapshot.LastOffset + 1, epoch: r.Snapshot.Epoch, index: uint64(r.Snapshot.LastOffset + 1)}
-	if c.epoch > maxEpoch || c.index > 1<<62 {
-		return fmt.Errorf("a metadata log cannot begin at offset %d and epoch %d", c.end, c.epoch)
+	c := Checkpoint{End: r.Snapshot.LastOffset + 1, Epoch: r.Snapshot.Epoch, Index: uint64(r.Snapshot.LastOffset + 1)}
+	if c.Epoch > MaxEpoch || c.Index > 1<<62 {
+		return fmt.Errorf("a metadata log cannot begin at offset %d and epoch %d", c.End, c.Epoch)
 	}
 	logDir := filepath.Join(dir, TopicDir)
 	if _, err := fsys.Stat(logDir); !errors.Is(err, fs.ErrNotExist) {
-		aside, err := copyAside(fsys, logDir)
+		aside, err := CopyAside(fsys, logDir)
 		if err == nil {
 			err = log.WriteSetAsideReason(fsys, aside, r.Reason)
 		}
@@ -47,12 +47,12 @@ func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
 	if err := WriteFormerVoters(fsys, logDir, r.Former); err != nil {
 		return err
 	}
-	voters := voterSet{version: 1, voters: []journal.Voter{r.Voter}}
-	if err := writeCheckpoint(fsys, logDir, c, voters, r.Snapshot, r.Snapshot.TimestampMs); err != nil {
+	voters := VoterSet{Version: 1, Voters: []journal.Voter{r.Voter}}
+	if err := WriteCheckpoint(fsys, logDir, c, voters, r.Snapshot, r.Snapshot.TimestampMs); err != nil {
 		return err
 	}
-	state := quorumState{LeaderID: -1, LeaderEpoch: c.epoch, VotedID: -1, CurrentVoters: []voter{{VoterID: r.Voter.ID}}}
-	if err := state.write(fsys, logDir); err != nil {
+	state := QuorumState{LeaderID: -1, LeaderEpoch: c.Epoch, VotedID: -1, CurrentVoters: []StateVoter{{VoterID: r.Voter.ID}}}
+	if err := state.Write(fsys, logDir); err != nil {
 		return err
 	}
 	return removeAllBefore(fsys, logDir, c)
@@ -60,7 +60,7 @@ func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
 
 // SnapshotName returns the name of a snapshot's file in the directory of a log.
 func SnapshotName(id journal.SnapshotID) string {
-	return checkpoint{end: id.End, epoch: id.Epoch}.name()
+	return Checkpoint{End: id.End, Epoch: id.Epoch}.Name()
 }
 
 // SetAsideBeforeRecovery makes a file of WriteSnapshotFile a metadata log that is set aside in its directory, if a recovery lies
@@ -71,7 +71,7 @@ func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, erro
 		return "", nil
 	}
 	dir := filepath.Dir(path)
-	aside := asideName(filepath.Join(dir, TopicDir)) + "-stray"
+	aside := AsideName(filepath.Join(dir, TopicDir)) + "-stray"
 	if err := fsys.MkdirAll(aside); err != nil {
 		return "", err
 	}
@@ -88,7 +88,7 @@ func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, erro
 }
 
 // removeAllBefore removes the segments, from the last to the first so that a crash leaves no gap, and the other snapshots.
-func removeAllBefore(fsys vfs.FS, logDir string, keep checkpoint) error {
+func removeAllBefore(fsys vfs.FS, logDir string, keep Checkpoint) error {
 	files, err := fsys.ReadDir(logDir)
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func removeAllBefore(fsys vfs.FS, logDir string, keep checkpoint) error {
 		switch {
 		case isSegment:
 			err = removeSegment(fsys, logDir, base)
-		case isSnapshot && name != keep.name(), name == "leader-epoch-checkpoint":
+		case isSnapshot && name != keep.Name(), name == "leader-epoch-checkpoint":
 			err = fsys.Remove(filepath.Join(logDir, name))
 		default:
 			continue

@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"log/slog"
@@ -15,8 +15,8 @@ import (
 // TestRecoveryMemory opens a large log, whose last batch is torn, within a few megabytes of memory.
 func TestRecoveryMemory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), TopicDir)
-	open := func() *metaLog {
-		l, err := openLog(vfs.OS{}, dir, 1<<30, voterSet{}, slog.New(slog.DiscardHandler))
+	open := func() *Log {
+		l, err := Open(vfs.OS{}, dir, 1<<30, VoterSet{}, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -29,13 +29,13 @@ func TestRecoveryMemory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := l.append([]record.Batch{b}); err != nil {
+		if err := l.Append([]record.Batch{b}); err != nil {
 			t.Fatal(err)
 		}
-		l.release(l.lastIndex())
+		l.Release(l.LastIndex())
 	}
 	size := l.active().size
-	l.close()
+	l.Close()
 	if err := os.Truncate(filepath.Join(dir, segmentName(0, ".log")), size-100); err != nil {
 		t.Fatal(err)
 	}
@@ -44,8 +44,8 @@ func TestRecoveryMemory(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	l = open()
 	runtime.ReadMemStats(&after)
-	defer l.close()
-	if end := l.endOffset(); end != batches-1 {
+	defer l.Close()
+	if end := l.EndOffset(); end != batches-1 {
 		t.Errorf("the log ends at offset %d, not %d", end, batches-1)
 	}
 	if n := after.TotalAlloc - before.TotalAlloc; n > 4<<20 {

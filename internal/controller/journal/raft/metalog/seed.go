@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"errors"
@@ -14,32 +14,32 @@ import (
 // Seed gives a voter of a static quorum a log that has only a snapshot, completely or not at all. All voters must get the same. Their
 // first leader has a higher epoch than the given one. dir is metadata.log.dir, which no node may use. Another log there is set aside.
 func Seed(fsys vfs.FS, dir string, s journal.Snapshot, epoch int32, voters []int32) error {
-	c := checkpoint{end: s.LastOffset + 1, epoch: s.Epoch, index: uint64(s.LastOffset + 1)}
+	c := Checkpoint{End: s.LastOffset + 1, Epoch: s.Epoch, Index: uint64(s.LastOffset + 1)}
 	voters = slices.Sorted(slices.Values(voters))
 	held, err := Inspect(fsys, dir, journal.Mark{})
 	if err != nil {
 		return err
 	}
 	isStaticVoter := !held.Observer && len(held.Voters) == 0 && slices.Equal(held.LastVoters, voters)
-	if isStaticVoter && !held.Damaged && held.EndOffset == c.end && held.LastEpoch == c.epoch {
+	if isStaticVoter && !held.Damaged && held.EndOffset == c.End && held.LastEpoch == c.Epoch {
 		return fsys.SyncDir(dir) // an earlier call may have ended before this
 	}
 	if err := SetAside(fsys, dir, "the metadata from ZooKeeper has replaced it"); err != nil {
 		return err
 	}
 	logDir := filepath.Join(dir, TopicDir)
-	part := asideName(logDir) + "-delete"
+	part := AsideName(logDir) + "-delete"
 	if err := fsys.MkdirAll(part); err != nil {
 		return err
 	}
-	if err := writeCheckpoint(fsys, part, c, voterSet{}, s, s.TimestampMs); err != nil {
+	if err := WriteCheckpoint(fsys, part, c, VoterSet{}, s, s.TimestampMs); err != nil {
 		return err
 	}
-	state := quorumState{LeaderID: -1, LeaderEpoch: max(epoch, c.epoch), VotedID: -1}
+	state := QuorumState{LeaderID: -1, LeaderEpoch: max(epoch, c.Epoch), VotedID: -1}
 	for _, id := range voters {
-		state.CurrentVoters = append(state.CurrentVoters, voter{VoterID: id})
+		state.CurrentVoters = append(state.CurrentVoters, StateVoter{VoterID: id})
 	}
-	if err := state.write(fsys, part); err != nil {
+	if err := state.Write(fsys, part); err != nil {
 		return err
 	}
 	if err := fsys.Rename(part, logDir); err != nil {
@@ -58,7 +58,7 @@ func SetAside(fsys vfs.FS, dir, reason string) error {
 	if err := log.WriteSetAsideReason(fsys, logDir, reason); err != nil {
 		return err
 	}
-	if err := fsys.Rename(logDir, asideName(logDir)+"-stray"); err != nil {
+	if err := fsys.Rename(logDir, AsideName(logDir)+"-stray"); err != nil {
 		return err
 	}
 	return fsys.SyncDir(dir)

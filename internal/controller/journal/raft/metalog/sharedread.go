@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"slices"
@@ -23,12 +23,12 @@ type span struct {
 }
 
 // read is readEntries, but the caller must not change the result.
-func (s *sharedRead) read(entries []entry) ([]byte, error) {
+func (s *sharedRead) read(entries []Entry) ([]byte, error) {
 	if len(entries) == 0 {
 		return nil, nil
 	}
 	last := &entries[len(entries)-1]
-	wanted := span{entries[0].offset, last.next(), last.epoch, last.crc}
+	wanted := span{entries[0].Offset, last.End(), last.Epoch, last.crc}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.span == wanted {

@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"encoding/binary"
@@ -13,8 +13,8 @@ import (
 // varint. Kafka skips unknown tags. See docs/decisions/0002-raft-index-and-offset.md.
 const indexTag = 0x6772
 
-// leaderChangeBatch is the batch for Raft's empty entry at the start of a term: a LeaderChange record of version 0 (KIP-595).
-func leaderChangeBatch(offset int64, epoch int32, timestampMs int64, leader int32, voters []int32) record.Batch {
+// LeaderChangeBatch is the batch for Raft's empty entry at the start of a term: a LeaderChange record of version 0 (KIP-595).
+func LeaderChangeBatch(offset int64, epoch int32, timestampMs int64, leader int32, voters []int32) record.Batch {
 	m := record.LeaderChangeMessage{LeaderID: leader, GrantingVoters: []record.Voter{{ID: leader}}}
 	for _, id := range voters {
 		m.Voters = append(m.Voters, record.Voter{ID: id})
@@ -24,18 +24,18 @@ func leaderChangeBatch(offset int64, epoch int32, timestampMs int64, leader int3
 	return b.Build()
 }
 
-// votersBatch is the batch for a change of the voters (KIP-853). withVersion puts kraft.version before them.
-func votersBatch(offset int64, epoch int32, timestampMs int64, set voterSet, withVersion bool) record.Batch {
+// VotersBatch is the batch for a change of the voters (KIP-853). withVersion puts kraft.version before them.
+func VotersBatch(offset int64, epoch int32, timestampMs int64, set VoterSet, withVersion bool) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{BaseOffset: offset, LeaderEpoch: epoch, Control: true})
 	if withVersion {
-		b.Append(timestampMs, record.AppendControlKey(nil, record.ControlKRaftVersion), record.KRaftVersion{KRaftVersion: set.version}.AppendTo(nil))
+		b.Append(timestampMs, record.AppendControlKey(nil, record.ControlKRaftVersion), record.KRaftVersion{KRaftVersion: set.Version}.AppendTo(nil))
 	}
 	b.Append(timestampMs, record.AppendControlKey(nil, record.ControlKRaftVoters), set.record().AppendTo(nil))
 	return b.Build()
 }
 
-// votersOf returns the voters after a batch of the log. ok is false if the batch does not change them.
-func votersOf(b record.Batch, before voterSet) (set voterSet, ok bool, err error) {
+// VotersAfter returns the voters after a batch of the log. ok is false if the batch does not change them.
+func VotersAfter(b record.Batch, before VoterSet) (set VoterSet, ok bool, err error) {
 	if !b.IsControl() {
 		return before, false, nil
 	}
@@ -58,7 +58,7 @@ func votersOf(b record.Batch, before voterSet) (set voterSet, ok bool, err error
 	}
 	if ok {
 		set.withVersion = withVersion
-		set.removed = slices.DeleteFunc(slices.Clone(before.voters), func(v journal.Voter) bool { return set.find(v.ID) != nil })
+		set.Removed = slices.DeleteFunc(slices.Clone(before.Voters), func(v journal.Voter) bool { return set.Find(v.ID) != nil })
 	}
 	return set, ok, nil
 }
@@ -67,7 +67,7 @@ func votersOf(b record.Batch, before voterSet) (set voterSet, ok bool, err error
 type snapshotHeader struct {
 	lastContainedMs int64    // timestamp of the last record that the snapshot holds
 	raftIndex       uint64   // 0 if Apache Kafka wrote the snapshot
-	voters          voterSet // of the records after the header; empty if there are none
+	voters          VoterSet // of the records after the header; empty if there are none
 }
 
 func (h snapshotHeader) append(b []byte) []byte {

@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"errors"
@@ -40,7 +40,7 @@ type Summary struct {
 func Inspect(fsys vfs.FS, dir string, mark journal.Mark) (Summary, error) {
 	i := inspection{fs: fsys, dir: filepath.Join(dir, TopicDir), mark: mark}
 	err := i.run()
-	i.Voters = i.voters.voters
+	i.Voters = i.voters.Voters
 	i.FormerVoters, _ = ReadFormerVoters(fsys, i.dir) // takeBack warns of an error
 	switch {
 	case errors.Is(err, journal.ErrCorrupt):
@@ -56,7 +56,7 @@ type inspection struct {
 	fs     vfs.FS
 	dir    string
 	mark   journal.Mark
-	voters voterSet
+	voters VoterSet
 }
 
 func (i *inspection) run() error {
@@ -91,7 +91,7 @@ func (i *inspection) run() error {
 }
 
 func (i *inspection) readState() error {
-	state, _, err := readQuorumState(i.fs, i.dir)
+	state, _, err := ReadQuorumState(i.fs, i.dir)
 	if err != nil {
 		return err
 	}
@@ -103,14 +103,14 @@ func (i *inspection) readState() error {
 	return nil
 }
 
-func (i *inspection) readSnapshot(c checkpoint) error {
-	header, err := readCheckpointHeader(i.fs, filepath.Join(i.dir, c.name()))
+func (i *inspection) readSnapshot(c Checkpoint) error {
+	header, err := readCheckpointHeader(i.fs, filepath.Join(i.dir, c.Name()))
 	if err != nil {
 		return err
 	}
-	i.voters, i.EndOffset, i.LastEpoch = header.voters, c.end, c.epoch
-	i.Used = i.Used || c.end > 0
-	i.Contradicts = c.end > i.mark.Offset && c.epoch < i.mark.Epoch
+	i.voters, i.EndOffset, i.LastEpoch = header.voters, c.End, c.Epoch
+	i.Used = i.Used || c.End > 0
+	i.Contradicts = c.End > i.mark.Offset && c.Epoch < i.mark.Epoch
 	return nil
 }
 
@@ -154,6 +154,6 @@ func (i *inspection) add(b record.Batch) {
 		return // the snapshot has it
 	}
 	i.EndOffset, i.LastEpoch = b.NextOffset(), b.LeaderEpoch()
-	voters, _, err := votersOf(b, i.voters)
+	voters, _, err := VotersAfter(b, i.voters)
 	i.voters, i.Damaged = voters, i.Damaged || err != nil
 }

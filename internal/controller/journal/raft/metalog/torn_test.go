@@ -1,4 +1,4 @@
-package raft
+package metalog
 
 import (
 	"bytes"
@@ -20,7 +20,7 @@ const pageBytes = 4096
 type tornLog struct {
 	t    *testing.T
 	disk *vfstest.Mem
-	*metaLog
+	*Log
 }
 
 func newTornLog(t *testing.T) *tornLog {
@@ -32,7 +32,7 @@ func newTornLog(t *testing.T) *tornLog {
 }
 
 func (l *tornLog) open() (err error) {
-	l.metaLog, err = openLog(l.disk, "/data", 1<<30, voterSet{}, slog.New(slog.DiscardHandler))
+	l.Log, err = Open(l.disk, "/data", 1<<30, VoterSet{}, slog.New(slog.DiscardHandler))
 	return err
 }
 
@@ -41,13 +41,13 @@ func (l *tornLog) add(sizes ...int) {
 	l.t.Helper()
 	var batches []record.Batch
 	for i, size := range sizes {
-		b, err := journal.Encode(1, l.endOffset()+int64(i), 1, [][]byte{bytes.Repeat([]byte("v"), size)})
+		b, err := journal.Encode(1, l.EndOffset()+int64(i), 1, [][]byte{bytes.Repeat([]byte("v"), size)})
 		if err != nil {
 			l.t.Fatal(err)
 		}
 		batches = append(batches, b)
 	}
-	if err := l.append(batches); err != nil {
+	if err := l.Append(batches); err != nil {
 		l.t.Fatal(err)
 	}
 }
@@ -74,7 +74,7 @@ func (l *tornLog) patch(change func(b []byte) []byte) {
 	if _, err := seg.log.ReadAt(b, 0); err != nil {
 		l.t.Fatal(err)
 	}
-	l.close()
+	l.Close()
 	if err := vfs.WriteFile(l.disk, seg.log.Name(), change(b), vfs.Synced); err != nil {
 		l.t.Fatal(err)
 	}
@@ -101,13 +101,13 @@ func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 		{name: "all but the first page, and the file is shorter", write: many, end: 1, whole: 6},
 		{name: "all but the first and the last page", write: many, lost: []int64{1, 2, 3}, whole: 6},
 		{name: "a page of a large batch before others", write: []int{10, 50_000, 10, 10}, lost: []int64{5}, whole: 1},
-		{name: "the beginning of the largest write", write: []int{10, writeBytes - 200, 2 * writeBytes}, lost: []int64{0}},
+		{name: "the beginning of the largest write", write: []int{10, WriteBytes - 200, 2 * WriteBytes}, lost: []int64{0}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := newTornLog(t)
 			l.add(10)
 			l.fill(3000)
-			synced, from := l.endOffset(), l.active().size
+			synced, from := l.EndOffset(), l.active().size
 			l.add(c.write...)
 			l.patch(func(b []byte) []byte {
 				for _, page := range c.lost {
@@ -123,11 +123,11 @@ func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 				if err := l.open(); err != nil {
 					t.Fatal(err)
 				}
-				if got, want := l.endOffset(), synced+c.whole+more; got != want {
+				if got, want := l.EndOffset(), synced+c.whole+more; got != want {
 					t.Fatalf("the log ends at offset %d, not %d", got, want)
 				}
 				l.add(10, 5000, 10)
-				l.close()
+				l.Close()
 			}
 		})
 	}
@@ -137,11 +137,11 @@ func TestTornWriteIsCutWhereItBreaks(t *testing.T) {
 func TestTornHead(t *testing.T) {
 	for lost := int64(1); lost < 70; lost++ {
 		l := newTornLog(t)
-		for l.endOffset() < 300 {
+		for l.EndOffset() < 300 {
 			l.add(10)
 		}
 		l.fill(lost)
-		synced, from := l.endOffset(), l.active().size
+		synced, from := l.EndOffset(), l.active().size
 		l.add(10, 10, 10)
 		l.patch(func(b []byte) []byte { clear(b[from : from+lost]); return b })
 		if err := l.open(); err != nil {
@@ -151,10 +151,10 @@ func TestTornHead(t *testing.T) {
 		if lost < 7 { // they are zeros anyway: the offset is below 65536
 			want += 3
 		}
-		if got := l.endOffset(); got != want {
+		if got := l.EndOffset(); got != want {
 			t.Errorf("%d bytes lost: the log ends at offset %d, not %d", lost, got, want)
 		}
-		l.close()
+		l.Close()
 	}
 }
 
@@ -165,7 +165,7 @@ func TestFlippedBitIsDamage(t *testing.T) {
 	}
 	for _, left := range []int64{1, 5, 6, 40, 3000} {
 		l := newTornLog(t)
-		for l.endOffset() < 300 {
+		for l.EndOffset() < 300 {
 			l.add(10)
 		}
 		l.fill(left)
@@ -184,7 +184,7 @@ func TestFlippedBitIsDamage(t *testing.T) {
 			}
 			err := l.open()
 			if err == nil {
-				l.close()
+				l.Close()
 			}
 			if !errors.Is(err, journal.ErrCorrupt) || !strings.Contains(err.Error(), "a valid one follows") {
 				t.Fatalf("%d bytes before the end of a page, bit %d of byte %d: %v", left, bit%8, bit/8-from, err)
@@ -202,7 +202,7 @@ func TestZerosThatAreDamage(t *testing.T) {
 		roll     bool
 	}{
 		{name: "less than a sector", from: pageBytes + 100, to: pageBytes + 500, behind: []int{10}},
-		{name: "a page farther from the end than one write is long", from: pageBytes, to: 2 * pageBytes, behind: []int{writeBytes, 10}},
+		{name: "a page farther from the end than one write is long", from: pageBytes, to: 2 * pageBytes, behind: []int{WriteBytes, 10}},
 		{name: "a page of an older segment", from: pageBytes, to: 2 * pageBytes, behind: []int{10}, roll: true},
 		{name: "the end of an older segment", from: pageBytes, to: 4 * pageBytes, behind: []int{10}, roll: true},
 	} {
@@ -221,7 +221,7 @@ func TestZerosThatAreDamage(t *testing.T) {
 			if _, err := old.log.WriteAt(make([]byte, min(c.to, old.size)-c.from), c.from); err != nil {
 				t.Fatal(err)
 			}
-			l.close()
+			l.Close()
 			if err := l.open(); !errors.Is(err, journal.ErrCorrupt) {
 				t.Fatalf("got %v", err)
 			}

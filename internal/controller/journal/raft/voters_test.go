@@ -7,20 +7,21 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
+	"gregor/internal/controller/journal/raft/metalog"
 )
 
 func TestWarningOfOtherVoters(t *testing.T) {
 	for _, test := range []struct {
 		name   string
-		before []voter
+		before []metalog.StateVoter
 		now    []journal.Voter
 		want   string // "": no warning
 	}{
 		{"first start", nil, []journal.Voter{{ID: 1}, {ID: 2}}, ""},
-		{"the same in Kafka's order", []voter{{2}, {1}}, []journal.Voter{{ID: 1}, {ID: 2}}, ""},
-		{"still alone", []voter{{1}}, nil, ""},
-		{"now alone", []voter{{1}, {2}, {3}}, nil, `before="[1 2 3]" now=[1]`},
-		{"another one", []voter{{1}, {2}}, []journal.Voter{{ID: 1}, {ID: 3}}, `before="[1 2]" now="[1 3]"`},
+		{"the same in Kafka's order", []metalog.StateVoter{{VoterID: 2}, {VoterID: 1}}, []journal.Voter{{ID: 1}, {ID: 2}}, ""},
+		{"still alone", []metalog.StateVoter{{VoterID: 1}}, nil, ""},
+		{"now alone", []metalog.StateVoter{{VoterID: 1}, {VoterID: 2}, {VoterID: 3}}, nil, `before="[1 2 3]" now=[1]`},
+		{"another one", []metalog.StateVoter{{VoterID: 1}, {VoterID: 2}}, []journal.Voter{{ID: 1}, {ID: 3}}, `before="[1 2]" now="[1 3]"`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var text strings.Builder
@@ -33,7 +34,7 @@ func TestWarningOfOtherVoters(t *testing.T) {
 				defer e.Close()
 				return e.dir
 			}
-			if err := (quorumState{LeaderID: -1, VotedID: -1, CurrentVoters: test.before}).write(vfs.OS{}, open()); err != nil {
+			if err := (metalog.QuorumState{LeaderID: -1, VotedID: -1, CurrentVoters: test.before}).Write(vfs.OS{}, open()); err != nil {
 				t.Fatal(err)
 			}
 			open()
