@@ -21,11 +21,11 @@ type mutation struct {
 }
 
 // Three mistakes were tried and not found in a thousand worlds. A voter that lost its disk and does not join above a leader
-// of its own epoch (raft.Engine.tickJoining) was found by another mix of faults than today's; that takes an election in the
+// of its own epoch (raft.eventLoop.tickJoining) was found by another mix of faults than today's; that takes an election in the
 // very moment in which it joins. A voter that forgets its vote in a restart does no harm but
 // when two voters ask for votes in the same epoch, which pre-votes and their order all but rule out. A follower that is
 // taken into the ISR without the end of the last leader's epoch is kept out by the high watermark as well, unless the
-// leader has just been elected. The entry of a term that ended in the same turn is held back twice, by raft.Engine.fillEmpty and by
+// leader has just been elected. The entry of a term that ended in the same turn is held back twice, by raft.eventLoop.fillEmpty and by
 // offsetsOf, so no single mistake shows; TestElectedAndDeposedInOneTurn fails without both.
 var mutations = []mutation{
 	{"acknowledge before the ISR has it", "storage/replica/leader.go",

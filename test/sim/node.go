@@ -45,7 +45,7 @@ type node struct {
 type process struct {
 	n      *node
 	run    int // which process of its node
-	engine *raft.Engine
+	engine *raft.Stepped
 	ctrl   *controller.Controller
 	dirs   *log.Dirs
 	repl   *replica.Manager

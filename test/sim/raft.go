@@ -13,10 +13,10 @@ import (
 const electionTimeout = time.Second
 
 // openJournal opens this node's copy of the metadata log and lets it exchange messages with the others.
-func (p *process) openJournal(logger *slog.Logger) (*raft.Engine, error) {
+func (p *process) openJournal(logger *slog.Logger) (*raft.Stepped, error) {
 	n, c := p.n, p.n.c
-	e, err := raft.Open(raft.Options{
-		Dir: metaDir, NodeID: n.id, FS: n.disk, Logger: logger, Now: n.now, Stepped: true,
+	e, err := raft.OpenStepped(raft.Options{
+		Dir: metaDir, NodeID: n.id, FS: n.disk, Logger: logger, Now: n.now,
 		SegmentBytes: 8 << 10, RetentionBytes: 1, ClusterID: clusterID, DirectoryID: n.directory,
 		Voters: c.voters(), ElectionTimeout: electionTimeout, Joining: n.starts > 1,
 	})
@@ -86,11 +86,11 @@ func (c *cluster) voters() []journal.Voter {
 
 // tap lets the checkers hear what a journal tells its controller.
 type tap struct {
-	*raft.Engine
+	*raft.Stepped
 	p *process
 }
 
-func (t tap) Start(h journal.Handler) error { return t.Engine.Start(tapped{h, t.p}) }
+func (t tap) Start(h journal.Handler) error { return t.Stepped.Start(tapped{h, t.p}) }
 
 type tapped struct {
 	journal.Handler

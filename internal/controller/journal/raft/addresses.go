@@ -180,9 +180,9 @@ func (e *Engine) addReturnAddress(r *MessageRequest, set metalog.VoterSet) {
 
 // Address returns host:port at which this node reaches a voter.
 func (e *Engine) Address(id int32) (string, bool) {
-	e.mu.Lock()
-	v, links := e.known.Find(id), e.links
-	e.mu.Unlock()
+	e.shared.mu.Lock()
+	v, links := e.shared.voters.Find(id), e.links
+	e.shared.mu.Unlock()
 	if links != nil {
 		if l := links.link(id); l != nil {
 			return l.address()

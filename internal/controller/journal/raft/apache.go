@@ -43,7 +43,7 @@ func (p *apacheVoter) follows(epoch int32) bool {
 	return p.fetchedIn == epoch && p.silent < electionTicks
 }
 
-func (e *Engine) apacheVoter(id int32) *apacheVoter {
+func (e *eventLoop) apacheVoter(id int32) *apacheVoter {
 	for _, p := range e.apache {
 		if p.id == id {
 			return p
@@ -54,36 +54,37 @@ func (e *Engine) apacheVoter(id int32) *apacheVoter {
 
 // RunsApache reports whether another voter runs Apache Kafka. Then its fetches are for AnswerApache.
 func (e *Engine) RunsApache(id int32) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.apacheVoter(id) != nil && e.known.Find(id) != nil
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	return e.shared.runsApache[id] && e.shared.voters.Find(id) != nil
 }
 
 // setProgram records which program a newly connected voter runs.
 func (e *Engine) setProgram(id int32, apache bool) {
-	e.enqueue(func() error {
-		p := e.apacheVoter(id)
+	e.enqueue(func(loop *eventLoop) error {
+		p := loop.apacheVoter(id)
 		if apache == (p != nil) {
 			return nil
 		}
-		list := slices.DeleteFunc(slices.Clone(e.apache), func(other *apacheVoter) bool { return other == p })
+		list := slices.DeleteFunc(slices.Clone(loop.apache), func(other *apacheVoter) bool { return other == p })
 		if apache {
 			e.o.Logger.Info("a voter runs Apache Kafka", "voter", id)
 			list = append(list, &apacheVoter{id: id, fromEpoch: -1})
 		} else {
 			e.o.Logger.Info("a voter runs gregor now", "voter", id)
-			if err := e.answerFetch(p, true); err != nil {
+			if err := loop.answerFetch(p, true); err != nil {
 				return err
 			}
 		}
-		e.mu.Lock()
-		e.apache = list
-		e.mu.Unlock()
+		loop.apache = list
+		e.shared.mu.Lock()
+		e.shared.runsApache[id] = apache
+		e.shared.mu.Unlock()
 		return nil
 	})
 }
 
-func (e *Engine) tickApache() {
+func (e *eventLoop) tickApache() {
 	for _, p := range e.apache {
 		p.paused = false
 		p.silent++
@@ -91,7 +92,7 @@ func (e *Engine) tickApache() {
 }
 
 // attendApache answers the fetches that have waited, and sends the next requests. It runs when everything is synced.
-func (e *Engine) attendApache() error {
+func (e *eventLoop) attendApache() error {
 	for _, p := range e.apache {
 		if err := e.answerFetch(p, false); err != nil {
 			return err
@@ -111,7 +112,7 @@ func (e *Engine) attendApache() error {
 }
 
 // translate sends what a message of Raft means to Apache Kafka. Most need nothing: attendApache looks at the log itself.
-func (e *Engine) translate(p *apacheVoter, m *pb.Message, at Offsets) {
+func (e *eventLoop) translate(p *apacheVoter, m *pb.Message, at Offsets) {
 	switch m.GetType() {
 	case pb.MsgPreVote, pb.MsgVote:
 		e.askForVote(p, m, at)
@@ -128,9 +129,9 @@ type call struct {
 }
 
 // call sends a request, and handles the answer on the engine's goroutine.
-func (e *Engine) call(p *apacheVoter, req kmsg.Request, handle func(answer) error) {
+func (e *eventLoop) call(p *apacheVoter, req kmsg.Request, handle func(answer) error) {
 	c := call{p.id, req, func(resp kmsg.Response, err error) {
-		e.enqueue(func() error {
+		e.enqueue(func(*eventLoop) error {
 			a := answerOf(resp, err)
 			if a.isMistake() {
 				e.failures.Note(health.QuorumDegraded, fmt.Sprintf("voter %d refuses requests", p.id), a.err.Error())
@@ -142,7 +143,7 @@ func (e *Engine) call(p *apacheVoter, req kmsg.Request, handle func(answer) erro
 			return handle(a)
 		})
 	}}
-	if e.o.Stepped {
+	if e.isStepped() {
 		e.calls = append(e.calls, c)
 	} else {
 		e.links.call(c)
@@ -150,12 +151,12 @@ func (e *Engine) call(p *apacheVoter, req kmsg.Request, handle func(answer) erro
 }
 
 // message is what a voter would have sent if it ran gregor.
-func (e *Engine) message(kind pb.MessageType, from, epoch int32) *pb.Message {
+func (e *eventLoop) message(kind pb.MessageType, from, epoch int32) *pb.Message {
 	return &pb.Message{Type: &kind, From: new(raftID(from)), To: new(raftID(e.o.NodeID)), Term: new(uint64(epoch))}
 }
 
 // learnEpoch makes this node a follower if another voter is in a later epoch.
-func (e *Engine) learnEpoch(epoch int32) {
+func (e *eventLoop) learnEpoch(epoch int32) {
 	if int64(epoch) > int64(e.node.BasicStatus().GetTerm()) && !e.asking() {
 		// The library has no function for it. This message does nothing else.
 		_ = e.node.Step(e.message(pb.MsgForgetLeader, e.o.NodeID, epoch))
@@ -163,7 +164,7 @@ func (e *Engine) learnEpoch(epoch int32) {
 }
 
 // directoryOf returns the directory id that the log has for a voter; zero if it has none.
-func (e *Engine) directoryOf(id int32) (dir [16]byte) {
+func (e *eventLoop) directoryOf(id int32) (dir [16]byte) {
 	if v := e.voters.Find(id); v != nil {
 		return v.DirectoryID
 	}

@@ -15,7 +15,7 @@ import (
 // and with a Fetch for new records. It keeps req until it has the answer, even if ctx ends.
 func (e *Engine) AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Response {
 	answered := make(chan kmsg.Response, 1)
-	if e.enqueue(func() error { return e.answerApache(req, func(r kmsg.Response) { answered <- r }) }) {
+	if e.enqueue(func(loop *eventLoop) error { return loop.answerApache(req, func(r kmsg.Response) { answered <- r }) }) {
 		select {
 		case resp := <-answered:
 			return resp
@@ -26,7 +26,7 @@ func (e *Engine) AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Respon
 	return refusal(req, kerr.BrokerNotAvailable)
 }
 
-func (e *Engine) answerApache(req kmsg.Request, reply func(kmsg.Response)) error {
+func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) error {
 	q, refused := questionOf(&e.o, req)
 	if _, vote := req.(*kmsg.VoteRequest); refused == nil && (e.asking() || vote && e.join != nil) {
 		refused = kerr.BrokerNotAvailable
@@ -70,7 +70,7 @@ func (e *Engine) answerApache(req kmsg.Request, reply func(kmsg.Response)) error
 
 // answerIn returns the answer to a voter in an epoch. It names no other node as the leader: Apache Kafka stops if it is told that it
 // leads itself, which this node may still believe after that voter's restart.
-func (e *Engine) answerIn(epoch int32) answer {
+func (e *eventLoop) answerIn(epoch int32) answer {
 	a := answer{epoch: max(e.quorum.LeaderEpoch, e.log.LastEpoch()), leader: -1, read: journal.LogRead{HighWatermark: -1, StartOffset: -1}}
 	if e.isLeader {
 		a.leader = e.o.NodeID
@@ -84,7 +84,7 @@ func (e *Engine) answerIn(epoch int32) answer {
 }
 
 // vote decides about a candidate in the current epoch.
-func (e *Engine) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error) {
+func (e *eventLoop) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error) {
 	complete := v.LastOffsetEpoch > e.log.LastEpoch() || v.LastOffsetEpoch == e.log.LastEpoch() && v.LastOffset >= e.log.EndOffset()
 	m := e.message(pb.MsgVote, v.CandidateID, v.CandidateEpoch)
 	m.LogTerm = new(uint64(v.LastOffsetEpoch))
@@ -105,7 +105,7 @@ func (e *Engine) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err error
 }
 
 // epochBegins follows a new leader.
-func (e *Engine) epochBegins(q question, r *kmsg.BeginQuorumEpochRequest) error {
+func (e *eventLoop) epochBegins(q question, r *kmsg.BeginQuorumEpochRequest) error {
 	leader := journal.Voter{ID: q.from}
 	for _, at := range r.LeaderEndpoints {
 		leader.Endpoints = append(leader.Endpoints, journal.Endpoint{Name: at.Name, Host: at.Host, Port: at.Port})
@@ -118,7 +118,7 @@ func (e *Engine) epochBegins(q question, r *kmsg.BeginQuorumEpochRequest) error 
 }
 
 // epochEnds starts an election because the leader resigns; at once if this node is its first choice.
-func (e *Engine) epochEnds(q question, end kmsg.EndQuorumEpochRequestTopicPartition) error {
+func (e *eventLoop) epochEnds(q question, end kmsg.EndQuorumEpochRequestTopicPartition) error {
 	if lead := e.node.BasicStatus().Lead; lead != 0 && lead != raftID(q.from) {
 		return nil
 	}
@@ -149,7 +149,7 @@ type waitingFetch struct {
 const fetchTicks = 3
 
 // serveFetch takes the position of a fetch as an acknowledgement. attendApache answers it.
-func (e *Engine) serveFetch(q question, req *kmsg.FetchRequest, reply func(kmsg.Response)) error {
+func (e *eventLoop) serveFetch(q question, req *kmsg.FetchRequest, reply func(kmsg.Response)) error {
 	p, from := e.apacheVoter(q.from), req.Topics[0].Partitions[0]
 	if p == nil {
 		reply(refusal(req, kerr.BrokerNotAvailable))
@@ -158,7 +158,7 @@ func (e *Engine) serveFetch(q question, req *kmsg.FetchRequest, reply func(kmsg.
 	if err := e.answerFetch(p, true); err != nil { // the previous one, of a connection that has ended
 		return err
 	}
-	p.waiting, p.silent = &waitingFetch{req, min(from.HighWatermark, e.status.Committed), reply}, 0
+	p.waiting, p.silent = &waitingFetch{req, min(from.HighWatermark, e.shared.status.Committed), reply}, 0
 	p.fetchedIn = q.epoch
 	if !e.isLeader || q.epoch != e.quorum.LeaderEpoch {
 		return nil
@@ -167,9 +167,9 @@ func (e *Engine) serveFetch(q question, req *kmsg.FetchRequest, reply func(kmsg.
 		e.ObserverFetched(p.id, q.fromDirectory, from.FetchOffset, e.o.Now().UnixMilli()) // it has a new disk, and does not vote
 		return nil
 	}
-	e.mu.Lock()
-	e.directory[p.id] = q.fromDirectory
-	e.mu.Unlock()
+	e.shared.mu.Lock()
+	e.shared.directoryIDs[p.id] = q.fromDirectory
+	e.shared.mu.Unlock()
 	m := e.message(pb.MsgHeartbeatResp, p.id, q.epoch)
 	if index, ok := e.matching(from.FetchOffset, from.LastFetchedEpoch); ok {
 		m.Type, m.Index = new(pb.MsgAppResp), &index
@@ -179,7 +179,7 @@ func (e *Engine) serveFetch(q question, req *kmsg.FetchRequest, reply func(kmsg.
 
 // answerFetch answers the waiting fetch of a voter if there is news, if it has waited long enough, or now. Unlike an observer, a
 // voter also gets records that are not committed.
-func (e *Engine) answerFetch(p *apacheVoter, now bool) (err error) {
+func (e *eventLoop) answerFetch(p *apacheVoter, now bool) (err error) {
 	w := p.waiting
 	if w == nil {
 		return nil
@@ -191,7 +191,7 @@ func (e *Engine) answerFetch(p *apacheVoter, now bool) (err error) {
 	}
 	if a.err == nil {
 		at := journal.FetchPosition{Offset: from.FetchOffset, LastEpoch: from.LastFetchedEpoch}
-		if a.read, err = e.log.Fetch(e.status, at, e.log.EndOffset(), metalog.WriteBytes); err != nil {
+		if a.read, err = e.log.Fetch(e.shared.status, at, e.log.EndOffset(), metalog.WriteBytes); err != nil {
 			return err
 		}
 		news := len(a.read.Records) > 0 || a.read.Diverging != nil || a.read.Snapshot != nil || a.read.HighWatermark > w.committed

@@ -19,7 +19,7 @@ import (
 // The requests of this node to voters that run Apache Kafka.
 
 // askForVote sends a Vote.
-func (e *Engine) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
+func (e *eventLoop) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 	epoch, kind := int32(m.GetTerm()), pb.MsgVoteResp
 	v := kmsg.VoteRequestTopicPartition{
 		CandidateEpoch: epoch, CandidateID: e.o.NodeID, CandidateDirectoryID: e.o.DirectoryID, VoterDirectoryID: e.directoryOf(p.id),
@@ -45,7 +45,7 @@ func (e *Engine) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 }
 
 // announce tells a voter that this node leads.
-func (e *Engine) announce(p *apacheVoter) {
+func (e *eventLoop) announce(p *apacheVoter) {
 	b := kmsg.BeginQuorumEpochRequestTopicPartition{VoterDirectoryID: e.directoryOf(p.id), LeaderID: e.o.NodeID, LeaderEpoch: e.quorum.LeaderEpoch}
 	req := &kmsg.BeginQuorumEpochRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
 	req.Topics = []kmsg.BeginQuorumEpochRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.BeginQuorumEpochRequestTopicPartition{b}}}
@@ -64,7 +64,7 @@ func (e *Engine) announce(p *apacheVoter) {
 }
 
 // endEpoch asks a successor to start an election, and the other voters not to refuse it.
-func (e *Engine) endEpoch(successor *apacheVoter, epoch int32) {
+func (e *eventLoop) endEpoch(successor *apacheVoter, epoch int32) {
 	end := kmsg.EndQuorumEpochRequestTopicPartition{LeaderID: e.o.NodeID, LeaderEpoch: epoch, PreferredSuccessors: []int32{successor.id}}
 	end.PreferredCandidates = []kmsg.EndQuorumEpochRequestTopicPartitionPreferredCandidate{{CandidateID: successor.id, CandidateDirectoryID: e.directoryOf(successor.id)}}
 	for _, p := range e.apache {
@@ -78,7 +78,7 @@ func (e *Engine) endEpoch(successor *apacheVoter, epoch int32) {
 }
 
 // pull fetches from a voter that leads, or may lead. The offset acknowledges the log before it, so that must be synced.
-func (e *Engine) pull(p *apacheVoter) {
+func (e *eventLoop) pull(p *apacheVoter) {
 	epoch := int32(e.node.BasicStatus().GetTerm())
 	if p.fromEpoch != epoch {
 		p.fromEpoch, p.from = epoch, e.log.EndOffset()
@@ -99,7 +99,7 @@ func (e *Engine) pull(p *apacheVoter) {
 }
 
 // pulled handles a leader's answer to a fetch.
-func (e *Engine) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition, read journal.LogRead) error {
+func (e *eventLoop) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition, read journal.LogRead) error {
 	if d := read.Diverging; d != nil && d.Offset < e.committedEnd() && uint64(epoch) == e.node.BasicStatus().GetTerm() {
 		return e.refuse(e.message(pb.MsgHeartbeat, p.id, epoch), fmt.Sprintf("it lacks the committed records from offset %d on", d.Offset))
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // amongApache is voter 1 of three, with a committed batch of epoch 1 and another of epoch 2. The others run Apache Kafka.
-func amongApache(t testing.TB) *Engine {
+func amongApache(t testing.TB) *Stepped {
 	e := stepped(t)
 	t.Cleanup(func() { e.Close() })
 	app := &pb.Message{Type: new(pb.MsgApp), Term: new(uint64(2)), Commit: new(uint64(1)), Entries: []*pb.Entry{entryOf(1, 0, 1), entryOf(2, 1, 2)}}
@@ -26,8 +26,10 @@ func amongApache(t testing.TB) *Engine {
 	return e
 }
 
-func askStepped(e *Engine, req kmsg.Request) (a answer) {
-	e.enqueue(func() error { return e.answerApache(req, func(r kmsg.Response) { a = answerOf(r, nil) }) })
+func askStepped(e *Stepped, req kmsg.Request) (a answer) {
+	e.enqueue(func(loop *eventLoop) error {
+		return loop.answerApache(req, func(r kmsg.Response) { a = answerOf(r, nil) })
+	})
 	e.Step()
 	return a
 }
@@ -67,7 +69,7 @@ func TestVotesForApache(t *testing.T) {
 
 func TestLeadsApache(t *testing.T) {
 	e := amongApache(t)
-	e.enqueue(func() error { return e.handle(e.message(pb.MsgTimeoutNow, 0, 2)) })
+	e.enqueue(func(loop *eventLoop) error { return loop.handle(loop.message(pb.MsgTimeoutNow, 0, 2)) })
 	e.Step()
 	for _, c := range e.calls {
 		if kmsg.Key(c.req.Key()) == kmsg.Vote {

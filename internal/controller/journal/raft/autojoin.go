@@ -59,7 +59,7 @@ func (m *Member) AutoJoin(ctx context.Context) {
 // isConfirmedVoter reports whether this node is a voter by the current metadata. Its own log may be from before its removal. The caller
 // must hold mu.
 func (e *Engine) isConfirmedVoter() bool {
-	return isCurrent(e.status) && e.known.Offset <= e.status.Committed && e.known.Has(e.o.NodeID, e.o.DirectoryID)
+	return isCurrent(e.shared.status) && e.shared.voters.Offset <= e.shared.status.Committed && e.shared.voters.Has(e.o.NodeID, e.o.DirectoryID)
 }
 
 // isCurrent reports whether a node has a leader, and all that this leader has said to be committed.

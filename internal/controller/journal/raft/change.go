@@ -28,21 +28,21 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 	var index uint64
 	var epoch int32
 	var refused error
-	err := e.do(ctx, func() error {
-		index, refused = e.proposeChange(change)
-		epoch = e.quorum.LeaderEpoch
+	err := e.do(ctx, func(loop *eventLoop) error {
+		index, refused = loop.proposeChange(change)
+		epoch = loop.quorum.LeaderEpoch
 		return nil
 	})
-	if err = errors.Join(err, refused); err != nil || index == 0 || e.o.Stepped {
+	if err = errors.Join(err, refused); err != nil || index == 0 || e.isStepped() {
 		return err
 	}
 	if change.AckWhenWritten {
-		return e.do(ctx, e.drain)
+		return e.do(ctx, (*eventLoop).drain)
 	}
 	for {
 		s := e.Status() // first, so that no change is missed before the wait
 		var done, lost bool
-		if err := e.do(ctx, func() error { done, lost = e.outcome(index, epoch); return nil }); err != nil {
+		if err := e.do(ctx, func(loop *eventLoop) error { done, lost = loop.outcome(index, epoch); return nil }); err != nil {
 			return err
 		}
 		if done {
@@ -52,7 +52,7 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 			return fmt.Errorf("%w: it lost leadership before the change was committed", journal.ErrNotLeader)
 		}
 		if err := e.await(ctx, func() bool {
-			return e.status.Committed != s.Committed || e.status.Epoch != s.Epoch || e.status.Leader != s.Leader
+			return e.shared.status.Committed != s.Committed || e.shared.status.Epoch != s.Epoch || e.shared.status.Leader != s.Leader
 		}); err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (e *Engine) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 }
 
 // outcome reports whether the entry with an index and epoch is committed, or lost.
-func (e *Engine) outcome(index uint64, epoch int32) (done, lost bool) {
+func (e *eventLoop) outcome(index uint64, epoch int32) (done, lost bool) {
 	if index < e.log.FirstIndex() {
 		return true, false // in a snapshot: this entry was committed, or another one after leadership was lost
 	}
@@ -88,15 +88,15 @@ func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter, paused bool
 	key := journal.VoterKey{ID: v.ID, DirectoryID: v.DirectoryID}
 	began := e.Status()
 	caughtUp := func() bool {
-		o := e.observers[key]
+		o := e.shared.observers[key]
 		if o != nil && paused && o.lastCaughtUpMs >= e.o.Now().UnixMilli()-recentlyMs {
 			return true
 		}
-		return o != nil && o.offset >= began.Committed || e.status.Leader != e.o.NodeID
+		return o != nil && o.offset >= began.Committed || e.shared.status.Leader != e.o.NodeID
 	}
-	if e.o.Stepped {
-		e.mu.Lock()
-		defer e.mu.Unlock()
+	if e.isStepped() {
+		e.shared.mu.Lock()
+		defer e.shared.mu.Unlock()
 		if !caughtUp() {
 			return journal.ErrNotCaughtUp
 		}
@@ -115,16 +115,16 @@ func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter, paused bool
 }
 
 func (e *Engine) countAwaited(observer journal.VoterKey, n int) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.awaited[observer] += n
-	if e.awaited[observer] == 0 {
-		delete(e.awaited, observer)
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	e.shared.awaited[observer] += n
+	if e.shared.awaited[observer] == 0 {
+		delete(e.shared.awaited, observer)
 	}
 }
 
 // proposeChange writes a change of the voters, and returns its index; 0 if nothing changes.
-func (e *Engine) proposeChange(change journal.VoterChange) (uint64, error) {
+func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	if err := e.drain(); err != nil {
 		return 0, err
 	}
@@ -167,7 +167,7 @@ func (e *Engine) proposeChange(change journal.VoterChange) (uint64, error) {
 // leader does that before the handler leads. Nobody fetches the snapshot at offset 0 (KIP-853), and a node that has followed
 // the log all the time never fetches a later one. Earlier releases left the records out, and a snapshot does not tell whether
 // the log before it had them. So they are written again after a snapshot, which changes nothing for a node that has them.
-func (e *Engine) recordVersion() bool {
+func (e *eventLoop) recordVersion() bool {
 	if e.voters.Version == 0 || e.log.HasVersion() {
 		return false
 	}
@@ -180,7 +180,7 @@ func (e *Engine) recordVersion() bool {
 }
 
 // write proposes a set of voters after all appended batches.
-func (e *Engine) write(next metalog.VoterSet) (uint64, error) {
+func (e *eventLoop) write(next metalog.VoterSet) (uint64, error) {
 	b := metalog.VotersBatch(e.tail, e.quorum.LeaderEpoch, e.o.Now().UnixMilli(), next, !e.log.HasVersion())
 	data, err := proto.Marshal(&pb.ConfChangeV2{Context: b})
 	if err != nil {
@@ -201,16 +201,16 @@ func (e *Engine) write(next metalog.VoterSet) (uint64, error) {
 
 // inLog returns the voters as the log names them, with directory ids and endpoints. The configuration does not have all of
 // these. A voter that is being removed needs neither, because it is not written: it may have died before this node was elected.
-func (e *Engine) inLog(removed *journal.VoterKey) (metalog.VoterSet, error) {
+func (e *eventLoop) inLog(removed *journal.VoterKey) (metalog.VoterSet, error) {
 	if e.voters.Version > 0 {
 		return e.voters, nil
 	}
 	set := metalog.VoterSet{Version: 1, Voters: slices.Clone(e.voters.Voters)}
-	e.mu.Lock()
-	defer e.mu.Unlock()
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
 	for i := range set.Voters {
 		v := &set.Voters[i]
-		v.DirectoryID = e.directory[v.ID]
+		v.DirectoryID = e.shared.directoryIDs[v.ID]
 		if v.ID == e.o.NodeID {
 			v.DirectoryID = e.o.DirectoryID
 		}

@@ -18,9 +18,9 @@ func (e *Engine) checkChange(ctx context.Context, change journal.VoterChange) er
 	if e.o.Self.Identity == nil || e.Status().Leader != e.o.NodeID {
 		return nil
 	}
-	e.mu.Lock()
-	set := e.known
-	e.mu.Unlock()
+	e.shared.mu.Lock()
+	set := e.shared.voters
+	e.shared.mu.Unlock()
 	switch {
 	case change.Add != nil:
 		_, err := e.reach(ctx, *change.Add)

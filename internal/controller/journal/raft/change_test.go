@@ -19,17 +19,25 @@ var addedVoter = journal.Voter{ID: 2, DirectoryID: journal.DirectoryID{2}, Endpo
 
 func reachNobody(context.Context, string) (net.Conn, error) { return nil, errors.New("no network") }
 
-// leadingAlone returns the only voter of a quorum, which reaches no other node.
-func leadingAlone(t *testing.T, stepped bool) (*Engine, *keeper) {
-	t.Helper()
-	e, err := Open(Options{
-		FS: vfstest.NewMem(nil), Dir: "/data", NodeID: 1, DirectoryID: [16]byte{1}, Stepped: stepped,
+// aloneOptions returns the options of a quorum's only voter, which reaches no other node.
+func aloneOptions() Options {
+	return Options{
+		FS: vfstest.NewMem(nil), Dir: "/data", NodeID: 1, DirectoryID: [16]byte{1},
 		Voters: []journal.Voter{{ID: 1, Endpoints: []journal.Endpoint{{Name: "C", Host: "c1", Port: 1}}}},
 		Dial:   reachNobody,
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
+}
+
+func leadingAlone(t *testing.T) (*Engine, *keeper) {
+	t.Helper()
+	e, err := Open(aloneOptions())
+	kit.Must(t, err)
+	return e, leadAlone(t, e)
+}
+
+// leadAlone starts the only voter, waits until it leads, and reports that addedVoter has caught up.
+func leadAlone(t *testing.T, e *Engine) *keeper {
+	t.Helper()
 	t.Cleanup(func() { e.Close() })
 	k := new(keeper)
 	if err := e.Start(k); err != nil {
@@ -37,21 +45,21 @@ func leadingAlone(t *testing.T, stepped bool) (*Engine, *keeper) {
 	}
 	e.Campaign()
 	kit.Until(t, "the voter leads", func() (leads bool) {
-		if stepped {
-			e.Step()
+		if e.isStepped() {
+			e.stepLoop()
 		}
 		k.change(func() { leads = k.epoch > 0 })
 		return leads
 	})
 	e.ObserverFetched(addedVoter.ID, addedVoter.DirectoryID, e.Status().Committed, e.o.Now().UnixMilli())
-	return e, k
+	return k
 }
 
 // A controller of Apache Kafka that adds itself fetches nothing until it has the answer. It gets that although the log has grown since
 // its last fetch, and although the change cannot be committed without it.
 func TestVoterThatAddsItselfIsAnsweredBeforeTheCommit(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
-		e, k := leadingAlone(t, false)
+		e, k := leadingAlone(t)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if err := errors.Join(e.Append(k.epoch, k.next, 1, [][]byte{{1}}), e.WaitCommitted(ctx, k.next)); err != nil {
@@ -66,7 +74,9 @@ func TestVoterThatAddsItselfIsAnsweredBeforeTheCommit(t *testing.T) {
 
 // A node that is not a voter by its own log accepts only messages that name its directory.
 func TestFirstMessageToANewVoterNamesItsDirectory(t *testing.T) {
-	e, _ := leadingAlone(t, true)
+	e, err := OpenStepped(aloneOptions())
+	kit.Must(t, err)
+	leadAlone(t, e.Engine)
 	if err := e.ChangeVoters(t.Context(), journal.VoterChange{Add: &addedVoter}); err != nil {
 		t.Fatal(err)
 	}

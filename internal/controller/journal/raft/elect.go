@@ -25,11 +25,11 @@ type quickElection struct {
 
 // Campaign implements journal.Journal.
 func (e *Engine) Campaign() {
-	e.enqueue(func() error {
-		if e.isOnlyVoter() {
-			return e.node.Campaign()
+	e.enqueue(func(loop *eventLoop) error {
+		if loop.isOnlyVoter() {
+			return loop.node.Campaign()
 		}
-		e.electSoon(-1)
+		loop.electSoon(-1)
 		return nil
 	})
 }
@@ -37,22 +37,22 @@ func (e *Engine) Campaign() {
 // PeerGone reports that a voter's process has ended: its connection broke, and nobody listens at its address. If it was the
 // leader, the others elect a new one at once.
 func (e *Engine) PeerGone(id int32) {
-	e.enqueue(func() error {
-		e.node.ReportUnreachable(raftID(id))
-		if e.leader != id || e.isLeader {
+	e.enqueue(func(loop *eventLoop) error {
+		loop.node.ReportUnreachable(raftID(id))
+		if loop.leader != id || loop.isLeader {
 			return nil
 		}
-		e.o.Logger.Info("the leader of the metadata log has stopped", "leader", id, "epoch", e.quorum.LeaderEpoch)
-		if err := e.node.ForgetLeader(); err != nil {
+		e.o.Logger.Info("the leader of the metadata log has stopped", "leader", id, "epoch", loop.quorum.LeaderEpoch)
+		if err := loop.node.ForgetLeader(); err != nil {
 			return err
 		}
-		e.electSoon(id)
+		loop.electSoon(id)
 		return nil
 	})
 }
 
 // electSoon starts a quick election. gone is the voter that cannot lead, or -1.
-func (e *Engine) electSoon(gone int32) {
+func (e *eventLoop) electSoon(gone int32) {
 	ids := slices.DeleteFunc(e.voters.IDs(), func(id int32) bool { return id == gone })
 	rank := slices.Index(ids, e.o.NodeID)
 	if rank < 0 {
@@ -65,13 +65,13 @@ func (e *Engine) electSoon(gone int32) {
 }
 
 // yield delays this node's election when another voter has started one, so that they do not depose each other.
-func (e *Engine) yield(m *pb.Message) {
+func (e *eventLoop) yield(m *pb.Message) {
 	if t := m.GetType(); t == pb.MsgVote || t == pb.MsgPreVote {
 		e.quick.turn = 0
 	}
 }
 
-func (e *Engine) tickQuickElection() {
+func (e *eventLoop) tickQuickElection() {
 	h := &e.quick
 	if h.left == 0 {
 		return
@@ -86,7 +86,7 @@ func (e *Engine) tickQuickElection() {
 }
 
 // campaignAlone makes the only voter lead again, after a node that does not know that it is the only one has deposed it.
-func (e *Engine) campaignAlone() error {
+func (e *eventLoop) campaignAlone() error {
 	if s := e.node.BasicStatus(); s.RaftState == etcd.StateLeader {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (e *Engine) campaignAlone() error {
 }
 
 // campaign starts an election, unless there is a leader or an election of this node.
-func (e *Engine) campaign() {
+func (e *eventLoop) campaign() {
 	s := e.node.BasicStatus()
 	if e.join != nil || e.awaitsLog() || e.voters.Find(e.o.NodeID) == nil || s.Lead != 0 || s.RaftState == etcd.StateLeader || s.RaftState == etcd.StateCandidate {
 		return
@@ -106,13 +106,13 @@ func (e *Engine) campaign() {
 
 // peerUp reports that a voter is connected again. It gets missed messages before the next tick.
 func (e *Engine) peerUp(id int32) {
-	e.enqueue(func() error {
-		delete(e.guard.refused, id) // it may be a new process, with the right log
-		if e.asking() {
-			return e.askEpochs()
+	e.enqueue(func(loop *eventLoop) error {
+		delete(loop.guard.refused, id) // it may be a new process, with the right log
+		if loop.asking() {
+			return loop.askEpochs()
 		}
-		if e.quick.left > 0 && e.quick.rank == 0 {
-			e.campaign()
+		if loop.quick.left > 0 && loop.quick.rank == 0 {
+			loop.campaign()
 		}
 		return nil
 	})
@@ -121,19 +121,21 @@ func (e *Engine) peerUp(id int32) {
 // leftOutBy reports that another voter has a committed change of the voters, at an offset, that does not contain this node. A
 // newer change in this log may contain it again.
 func (e *Engine) leftOutBy(id int32, offset int64) {
-	e.enqueue(func() error {
-		if e.voters.Has(e.o.NodeID, e.o.DirectoryID) && offset < e.committedEnd() {
+	e.enqueue(func(loop *eventLoop) error {
+		if loop.voters.Has(e.o.NodeID, e.o.DirectoryID) && offset < loop.committedEnd() {
 			return nil // this log would have that change, so the other node has another history: it was formatted as a quorum of its own
 		}
-		if e.isRemovedAt(offset) {
-			e.removalEnd = max(e.removalEnd, offset+1)
-			e.removed(id)
+		if loop.isRemovedAt(offset) {
+			e.shared.mu.Lock()
+			e.shared.removalEnd = max(e.shared.removalEnd, offset+1)
+			e.shared.mu.Unlock()
+			loop.removed(id)
 		}
 		return nil
 	})
 }
 
-func (e *Engine) removed(by int32) {
+func (e *eventLoop) removed(by int32) {
 	if e.wasRemoved {
 		return
 	}
@@ -158,15 +160,12 @@ func (e *Engine) removed(by int32) {
 
 // leadAgain makes this node lead again after it stepped down for a joining voter. The others have not noticed, and elect it at
 // once. It uses a transfer of leadership, which needs no pre-vote.
-func (e *Engine) leadAgain() {
+func (e *eventLoop) leadAgain() {
 	e.o.Logger.Info("a voter joins: starting an election", "epoch", e.node.BasicStatus().GetTerm())
 	_ = e.node.Step(&pb.Message{Type: new(pb.MsgTimeoutNow), From: new(raftID(e.o.NodeID)), To: new(raftID(e.o.NodeID))})
 }
 
-// Tick reports that a tenth of the election timeout has passed. It is for an engine that is Stepped.
-func (e *Engine) Tick() { e.enqueue(e.tick) }
-
-func (e *Engine) tick() error {
+func (e *eventLoop) tick() error {
 	e.tickApache()
 	e.tickGuard()
 	e.tickLeaderless()
@@ -209,14 +208,14 @@ func (e *Engine) tick() error {
 // Resign implements journal.Journal. For an engine that is Stepped it only starts the transfer.
 func (e *Engine) Resign(ctx context.Context) error {
 	began := false
-	if err := e.do(ctx, func() error { began = e.transfer(); return nil }); err != nil || !began || e.o.Stepped {
+	if err := e.do(ctx, func(loop *eventLoop) error { began = loop.transfer(); return nil }); err != nil || !began || e.isStepped() {
 		return err
 	}
-	return e.await(ctx, func() bool { return e.status.Leader != e.o.NodeID && e.status.Leader >= 0 })
+	return e.await(ctx, func() bool { return e.shared.status.Leader != e.o.NodeID && e.shared.status.Leader >= 0 })
 }
 
 // transfer starts to transfer leadership to the voter that is most likely to win, and reports whether there is one.
-func (e *Engine) transfer() bool {
+func (e *eventLoop) transfer() bool {
 	if !e.isLeader {
 		return false
 	}
@@ -242,21 +241,21 @@ func (e *Engine) transfer() bool {
 // await waits until holds returns true. holds is called with mu held.
 func (e *Engine) await(ctx context.Context, holds func() bool) error {
 	for {
-		e.mu.Lock()
+		e.shared.mu.Lock()
 		switch {
 		case holds():
-			e.mu.Unlock()
+			e.shared.mu.Unlock()
 			return nil
-		case e.failed != nil || e.closed:
-			err := errors.Join(journal.ErrClosed, e.failed)
-			e.mu.Unlock()
+		case e.shared.failed != nil || e.shared.closed:
+			err := errors.Join(journal.ErrClosed, e.shared.failed)
+			e.shared.mu.Unlock()
 			return err
 		}
-		if e.changed == nil {
-			e.changed = make(chan struct{})
+		if e.shared.changed == nil {
+			e.shared.changed = make(chan struct{})
 		}
-		changed := e.changed
-		e.mu.Unlock()
+		changed := e.shared.changed
+		e.shared.mu.Unlock()
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -267,10 +266,10 @@ func (e *Engine) await(ctx context.Context, holds func() bool) error {
 
 // notify wakes the callers of await.
 func (e *Engine) notify() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.changed != nil {
-		close(e.changed)
-		e.changed = nil
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	if e.shared.changed != nil {
+		close(e.shared.changed)
+		e.shared.changed = nil
 	}
 }

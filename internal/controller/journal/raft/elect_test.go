@@ -9,8 +9,8 @@ import (
 // up to two election timeouts. Only then does it go back to observing.
 func TestNewVoterOutwaitsACandidate(t *testing.T) {
 	removed := false
-	e, err := Open(Options{
-		Dir: t.TempDir(), NodeID: 2, ClusterID: "c", Follow: true, Stepped: true, Logger: slog.New(slog.DiscardHandler),
+	e, err := OpenStepped(Options{
+		Dir: t.TempDir(), NodeID: 2, ClusterID: "c", Follow: true, Logger: slog.New(slog.DiscardHandler),
 		Removed: func() { removed = true },
 	})
 	if err != nil {

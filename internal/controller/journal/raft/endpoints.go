@@ -62,7 +62,7 @@ type quorumView struct {
 
 // view must be called with mu held.
 func (e *Engine) view() quorumView {
-	return quorumView{e.status.Leader, e.status.Epoch, e.known.Version, e.known.Offset}
+	return quorumView{e.shared.status.Leader, e.shared.status.Epoch, e.shared.voters.Version, e.shared.voters.Offset}
 }
 
 // keepEndpoints asks the leader to store this voter's endpoints whenever the log has others (UpdateRaftVoter, KIP-853).
@@ -70,14 +70,14 @@ func (s *links) keepEndpoints(ctx context.Context) {
 	e := s.e
 	var problem repeatedProblem
 	for len(e.o.Self.Endpoints) > 0 {
-		e.mu.Lock()
-		view, set := e.view(), e.known
-		e.mu.Unlock()
+		e.shared.mu.Lock()
+		view, set := e.view(), e.shared.voters
+		e.shared.mu.Unlock()
 		err := s.updateEndpoints(ctx, view, set)
 		e.problems.Track(health.QuorumDegraded, "the endpoints of this voter are not stored", err)
 		switch {
 		case errors.Is(err, ErrVoterRuns):
-			e.enqueue(func() error { return err })
+			e.enqueue(func(*eventLoop) error { return err })
 			return
 		case err != nil:
 			if problem.isDue() && ctx.Err() == nil {

@@ -2,7 +2,6 @@ package raft
 
 import (
 	"fmt"
-	"sync/atomic"
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
@@ -32,9 +31,7 @@ type guard struct {
 	refused map[int32]*refusedLeader
 	reports map[int32]voterReport
 
-	allHeardTicks   int          // for which no voter has been silent, see witness.go
-	sawEmptyVoter   atomic.Bool  // after a restart, before there was a leader; any goroutine may read it
-	followedByAllIn atomic.Int32 // the last epoch in which all voters have followed this node; any goroutine may read it
+	allHeardTicks int // for which no voter has been silent, see witness.go
 
 	outsiderTerm  uint64 // of the last leader of another quorum that a warning has named
 	outsiderUntil int    // the tick until which that leader counts as running
@@ -69,7 +66,7 @@ const (
 )
 
 // openGuard finds out what is known to be committed at the start.
-func (e *Engine) openGuard() error {
+func (e *eventLoop) openGuard() error {
 	l, seen := e.log, e.o.Seen
 	if len(e.voters.Voters) == 1 && e.voters.Find(e.o.NodeID) != nil && l.Lacks(seen) {
 		return fmt.Errorf("%w: %s ends at offset %d, and does not have the record at offset %d of epoch %d. This node is the only voter, and has changed nothing. "+
@@ -94,10 +91,10 @@ func (e *Engine) openGuard() error {
 }
 
 // committedEnd returns the offset before which this log is known to be committed.
-func (e *Engine) committedEnd() int64 { return max(e.guard.committed, e.log.OffsetAfter(e.applied)) }
+func (e *eventLoop) committedEnd() int64 { return max(e.guard.committed, e.log.OffsetAfter(e.applied)) }
 
 // requiredEnd returns the offset that the log of every leader must reach.
-func (e *Engine) requiredEnd() int64 {
+func (e *eventLoop) requiredEnd() int64 {
 	if e.guard.seen.IsZero() {
 		return e.committedEnd()
 	}
@@ -109,7 +106,7 @@ func (e *Engine) requiredEnd() int64 {
 // Among voters that forget nothing, no candidate with a shorter log can win. But this voter may have been restored from an old copy,
 // and then it could elect one. So it gives the voter with the records time to win. That time is limited, because the other voter may
 // be the wrong one, and must not keep the rest from electing a leader.
-func (e *Engine) reportedEnd() (end int64) {
+func (e *eventLoop) reportedEnd() (end int64) {
 	if e.guard.ticks >= deferTicks || e.guard.told >= 0 {
 		return 0
 	}
@@ -122,17 +119,17 @@ func (e *Engine) reportedEnd() (end int64) {
 }
 
 // contradicts reports whether a batch of another voter belongs to another history.
-func (e *Engine) contradicts(b metalog.BatchID) bool {
+func (e *eventLoop) contradicts(b metalog.BatchID) bool {
 	return e.log.Contradicts(b, e.committedEnd()) || !e.guard.seen.IsZero() && metalog.IDOfMark(e.guard.seen).Excludes(b)
 }
 
 // senderContradicts reports whether the sender of a report knows a batch to be committed that belongs to another history.
-func (e *Engine) senderContradicts(r *Report) bool {
+func (e *eventLoop) senderContradicts(r *Report) bool {
 	return r != nil && !r.Committed.IsZero() && e.contradicts(metalog.IDOfMark(r.Committed))
 }
 
 // admits reports whether a message may go on to Raft. A position in at is -1 if it is not known.
-func (e *Engine) admits(m *pb.Message, at Offsets) (bool, error) {
+func (e *eventLoop) admits(m *pb.Message, at Offsets) (bool, error) {
 	if e.isOutsider(m) {
 		return false, nil
 	}
@@ -153,7 +150,7 @@ func (e *Engine) admits(m *pb.Message, at Offsets) (bool, error) {
 // isOutsider reports whether a message comes from a node that is no voter here, and cannot be one by a change that this node lacks:
 // this node leads alone, or has a recovered log and the sender one from before. Raft would answer with its epoch. Voters that count
 // this node as one of theirs would then elect a leader in the next epoch, and the two sides would depose each other without end.
-func (e *Engine) isOutsider(m *pb.Message) bool {
+func (e *eventLoop) isOutsider(m *pb.Message) bool {
 	from := nodeID(m.GetFrom())
 	if e.voters.Find(from) != nil {
 		return false
@@ -177,7 +174,7 @@ func (e *Engine) isOutsider(m *pb.Message) bool {
 }
 
 // isRefused reports whether a message comes from a refused leader.
-func (e *Engine) isRefused(m *pb.Message) bool {
+func (e *eventLoop) isRefused(m *pb.Message) bool {
 	r := e.guard.refused[nodeID(m.GetFrom())]
 	if r == nil || r.term != m.GetTerm() {
 		return false
@@ -186,7 +183,7 @@ func (e *Engine) isRefused(m *pb.Message) bool {
 	return true
 }
 
-func (e *Engine) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
+func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 	if e.isRefused(m) {
 		return false, nil
 	}
@@ -231,7 +228,7 @@ func (e *Engine) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 }
 
 // refuse makes this voter ignore the leader that has sent a message.
-func (e *Engine) refuse(m *pb.Message, why string) error {
+func (e *eventLoop) refuse(m *pb.Message, why string) error {
 	id := nodeID(m.GetFrom())
 	if e.guard.refused[id] == nil && len(e.guard.refused) >= maxUnlisted+len(e.voters.Voters) {
 		return nil // anybody can claim any id
@@ -255,7 +252,7 @@ func (e *Engine) warnOfRefusal(id int32, r *refusedLeader) {
 }
 
 // tickGuard ends refusals whose leaders are gone, and repeats the warning for the others.
-func (e *Engine) tickGuard() {
+func (e *eventLoop) tickGuard() {
 	e.guard.ticks++
 	e.guard.aside.tick()
 	e.tickWitnesses()
@@ -271,7 +268,7 @@ func (e *Engine) tickGuard() {
 }
 
 // noteLeader keeps what an admitted message says about its leader.
-func (e *Engine) noteLeader(m *pb.Message, at Offsets, confirms bool) {
+func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 	l := &e.guard.leader
 	if m.GetTerm() != l.term {
 		*l = followedLeader{term: m.GetTerm(), committed: -1}
@@ -297,7 +294,7 @@ func (e *Engine) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 }
 
 // shownLeader returns the leader for the handler and the status. A broker must not register with a leader of another history.
-func (e *Engine) shownLeader() int32 {
+func (e *eventLoop) shownLeader() int32 {
 	l := e.guard.leader
 	if e.isLeader || e.requiredEnd() == 0 || l.confirmed && l.term == uint64(e.quorum.LeaderEpoch) {
 		return e.leader
@@ -306,7 +303,7 @@ func (e *Engine) shownLeader() int32 {
 }
 
 // leaderCommitted returns Status.LeaderCommitted.
-func (e *Engine) leaderCommitted() int64 {
+func (e *eventLoop) leaderCommitted() int64 {
 	end, ownEpoch := e.log.OffsetAfter(e.applied), false
 	l := e.guard.leader
 	if !e.isLeader {
@@ -322,16 +319,16 @@ func (e *Engine) leaderCommitted() int64 {
 }
 
 // showLeader publishes what messages have shown about the leader although they gave Raft no work.
-func (e *Engine) showLeader() {
+func (e *eventLoop) showLeader() {
 	if !e.isLeader && e.shownLeader() != e.guard.named {
 		e.resign()
-	} else if e.leaderCommitted() != e.status.LeaderCommitted {
+	} else if e.leaderCommitted() != e.shared.status.LeaderCommitted {
 		e.setStatus()
 	}
 }
 
 // admitsCandidate drops the request of a candidate that Raft might vote for, although it lacks what is committed.
-func (e *Engine) admitsCandidate(m *pb.Message, at Offsets) (bool, error) {
+func (e *eventLoop) admitsCandidate(m *pb.Message, at Offsets) (bool, error) {
 	epoch := int32(m.GetLogTerm())
 	behind := epoch < e.log.LastEpoch() || epoch == e.log.LastEpoch() && at.End >= 0 && at.End < e.log.EndOffset()
 	if behind || e.join != nil || e.mayVoteFor(m, at) {
@@ -346,7 +343,7 @@ func (e *Engine) admitsCandidate(m *pb.Message, at Offsets) (bool, error) {
 }
 
 // mayVoteFor reports whether a candidate can have all that this node knows to be committed.
-func (e *Engine) mayVoteFor(m *pb.Message, at Offsets) bool {
+func (e *eventLoop) mayVoteFor(m *pb.Message, at Offsets) bool {
 	switch {
 	case m.GetLogTerm() == 0 && e.awaitsLog():
 		return false
@@ -360,7 +357,7 @@ func (e *Engine) mayVoteFor(m *pb.Message, at Offsets) bool {
 
 // admitsSnapshot sets the log aside if a leader's snapshot that is about to replace it may not contain all its committed records. It
 // reports false if that has failed.
-func (e *Engine) admitsSnapshot(c metalog.Checkpoint) bool {
+func (e *eventLoop) admitsSnapshot(c metalog.Checkpoint) bool {
 	switch {
 	case e.log.IsRecovered(c):
 		return e.setAside(asideForRecovery)
@@ -371,7 +368,7 @@ func (e *Engine) admitsSnapshot(c metalog.Checkpoint) bool {
 }
 
 // setAside reports whether there is a copy of the log as it is now.
-func (e *Engine) setAside(why string) bool {
+func (e *eventLoop) setAside(why string) bool {
 	if !e.guard.aside.ensure(&e.o, e.log, why) {
 		return false
 	}

@@ -36,8 +36,8 @@ type sceneVoter struct {
 	s    *scene
 	o    Options
 	disk *vfstest.Mem
-	full bool    // the disk has no room for a copy of the log
-	e    *Engine // nil: stopped
+	full bool     // the disk has no room for a copy of the log
+	e    *Stepped // nil: stopped
 	said *kit.Buffer
 	*keeper
 }
@@ -50,14 +50,14 @@ func newScene(t *testing.T, older string) (s *scene, a, b, c *sceneVoter) {
 	set := []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}
 	for _, v := range set {
 		s.voters = append(s.voters, &sceneVoter{s: s, disk: vfstest.NewMem(nil), o: Options{
-			Dir: "/data", NodeID: v.ID, ClusterID: "c", Voters: set, Stepped: true, Now: func() time.Time { return time.UnixMilli(s.nowMs) },
+			Dir: "/data", NodeID: v.ID, ClusterID: "c", Voters: set, Now: func() time.Time { return time.UnixMilli(s.nowMs) },
 		}})
 	}
 	t.Cleanup(func() { s.stop(s.voters...) })
 	return s, s.voters[0], s.voters[1], s.voters[2]
 }
 
-func (v *sceneVoter) open() (*Engine, error) {
+func (v *sceneVoter) open() (*Stepped, error) {
 	v.said = new(kit.Buffer)
 	v.o.Logger = loggerOf(v.said)
 	v.o.Problems = new(health.Board)
@@ -67,7 +67,7 @@ func (v *sceneVoter) open() (*Engine, error) {
 		}
 		return nil
 	}}
-	return Open(v.o)
+	return OpenStepped(v.o)
 }
 
 func (s *scene) start(voters ...*sceneVoter) {

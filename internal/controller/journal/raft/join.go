@@ -33,7 +33,7 @@ type joining struct {
 const askTicks = 10 * electionTicks
 
 // openJoining decides whether this voter must join. found says whether there was a quorum-state.
-func (e *Engine) openJoining(found bool) error {
+func (e *eventLoop) openJoining(found bool) error {
 	others := e.voters.Others(e.o.NodeID)
 	empty := e.log.LastIndex() == 0
 	switch {
@@ -60,7 +60,7 @@ func (e *Engine) openJoining(found bool) error {
 	return nil
 }
 
-func (e *Engine) startJoining() error {
+func (e *eventLoop) startJoining() error {
 	e.join = &joining{epochs: map[int32]uint64{}}
 	next := e.quorum
 	next.Joining = new(int32)
@@ -68,7 +68,7 @@ func (e *Engine) startJoining() error {
 }
 
 // joinAgain starts to join because the leader knows that this voter acknowledged more than it has.
-func (e *Engine) joinAgain(heartbeat *pb.Message) error {
+func (e *eventLoop) joinAgain(heartbeat *pb.Message) error {
 	e.o.Logger.Error("acknowledged records are missing at the end of the metadata log: this node does not vote until it has caught up with a leader",
 		"directory", e.dir, "entries", e.log.LastIndex(), "acknowledged", heartbeat.GetCommit(), "offset", e.log.EndOffset())
 	if err := e.startJoining(); err != nil {
@@ -80,10 +80,10 @@ func (e *Engine) joinAgain(heartbeat *pb.Message) error {
 	return e.askEpochs()
 }
 
-func (e *Engine) asking() bool { return e.join != nil && *e.quorum.Joining == 0 }
+func (e *eventLoop) asking() bool { return e.join != nil && *e.quorum.Joining == 0 }
 
 // mayHandle handles the answers for a joining voter, and reports whether Raft may handle a message.
-func (e *Engine) mayHandle(m *pb.Message) (bool, error) {
+func (e *eventLoop) mayHandle(m *pb.Message) (bool, error) {
 	if e.asking() {
 		if from := nodeID(m.GetFrom()); m.GetType() == pb.MsgPreVoteResp && e.voters.Find(from) != nil {
 			e.join.epochs[from] = m.GetTerm()
@@ -99,7 +99,7 @@ func (e *Engine) mayHandle(m *pb.Message) (bool, error) {
 }
 
 // askEpochs asks the voters that have not answered yet.
-func (e *Engine) askEpochs() error {
+func (e *eventLoop) askEpochs() error {
 	if !e.asking() {
 		return nil
 	}
@@ -119,7 +119,7 @@ func (e *Engine) askEpochs() error {
 }
 
 // tickJoining is a tick of a joining voter.
-func (e *Engine) tickJoining() error {
+func (e *eventLoop) tickJoining() error {
 	e.join.ticks++
 	if !e.asking() {
 		// A leader may have been elected in the epoch that this voter started, perhaps with an earlier vote of this voter. It
@@ -144,7 +144,7 @@ func (e *Engine) tickJoining() error {
 }
 
 // haveEpochs ends the first stage if enough voters have answered.
-func (e *Engine) haveEpochs() error {
+func (e *eventLoop) haveEpochs() error {
 	others := len(e.voters.Voters) - 1
 	majority := len(e.voters.Voters)/2 + 1
 	if n := len(e.join.epochs); n < others && (n < majority || e.join.ticks < askTicks) {
@@ -158,7 +158,7 @@ func (e *Engine) haveEpochs() error {
 }
 
 // beginEpoch starts the second stage, in an epoch above the given one.
-func (e *Engine) beginEpoch(highest uint64) error {
+func (e *eventLoop) beginEpoch(highest uint64) error {
 	if highest >= metalog.MaxEpoch {
 		return fmt.Errorf("%w: a voter is at epoch %d, over %d", journal.ErrCorrupt, highest, metalog.MaxEpoch)
 	}
@@ -173,11 +173,8 @@ func (e *Engine) beginEpoch(highest uint64) error {
 	return e.saveQuorum(next)
 }
 
-// Joining reports whether this voter must catch up before it votes. It is for an engine that is Stepped.
-func (e *Engine) Joining() bool { return e.join != nil }
-
 // afterJoining ends the second stage when this voter has an entry of a leader that was elected without it.
-func (e *Engine) afterJoining() error {
+func (e *eventLoop) afterJoining() error {
 	if e.quorum.NewVoter && e.leader >= 0 && e.log.LastEpoch() == e.quorum.LeaderEpoch {
 		next := e.quorum
 		next.NewVoter = false
@@ -204,7 +201,7 @@ func (e *Engine) afterJoining() error {
 // A new voter has forgotten nothing, so it may vote. But new voters can be a majority, and must not elect one of themselves: the log
 // was committed without them. With Options.NeverVoted it waits until it has a batch of a leader's own epoch, and so all that was
 // committed before. A voter that may have been restored waits too, see reportedEnd.
-func (e *Engine) awaitsLog() bool {
+func (e *eventLoop) awaitsLog() bool {
 	if e.quorum.NewVoter || e.log.EndOffset() < e.reportedEnd() {
 		return true
 	}

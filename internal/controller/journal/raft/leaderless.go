@@ -19,7 +19,7 @@ const leaderlessAction = "start all voters, and read their warnings; only if mos
 	"stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log"
 
 // tickLeaderless says why there is no leader, if that lasts, and how to get one.
-func (e *Engine) tickLeaderless() {
+func (e *eventLoop) tickLeaderless() {
 	if e.leader >= 0 || len(e.guard.refused) > 0 || e.voters.Find(e.o.NodeID) == nil {
 		e.leaderless = leaderless{}
 		return
@@ -42,7 +42,7 @@ func (e *Engine) tickLeaderless() {
 }
 
 // joiningVoters returns the voters that were joining when they were last heard.
-func (e *Engine) joiningVoters() []int32 {
+func (e *eventLoop) joiningVoters() []int32 {
 	return slices.DeleteFunc(e.voters.IDs(), func(id int32) bool {
 		if id == e.o.NodeID {
 			return e.join == nil
@@ -52,7 +52,7 @@ func (e *Engine) joiningVoters() []int32 {
 }
 
 // votersWithLog returns the voters that are known to have metadata records.
-func (e *Engine) votersWithLog() []int32 {
+func (e *eventLoop) votersWithLog() []int32 {
 	return slices.DeleteFunc(e.voters.IDs(), func(id int32) bool {
 		if id == e.o.NodeID {
 			return !e.log.HasMetadata()

@@ -83,7 +83,7 @@ const maxUnlisted = 16
 
 // addUnlisted notes the address that the sender of a message gives. The sender may be a voter by a change that this node does
 // not have yet, or a voter that has moved.
-func (e *Engine) addUnlisted(from journal.Voter) {
+func (e *eventLoop) addUnlisted(from journal.Voter) {
 	at, _ := from.Endpoint(e.o.Listener)
 	if e.links == nil || at.Host == "" {
 		return
@@ -108,7 +108,7 @@ func (e *Engine) addUnlisted(from journal.Voter) {
 }
 
 // connect keeps a link to each other voter of the newest change and to the unlisted nodes, and closes all others.
-func (e *Engine) connect() {
+func (e *eventLoop) connect() {
 	s := e.links
 	if s == nil {
 		return
@@ -367,7 +367,7 @@ func (s *links) fetch(f *fetching) {
 		if l != nil {
 			err = l.fetch(ctx, f)
 		}
-		s.e.enqueue(func() error { return s.e.endFetch(f, err) })
+		s.e.enqueue(func(loop *eventLoop) error { return loop.endFetch(f, err) })
 	})
 }
 

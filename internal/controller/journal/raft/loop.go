@@ -14,8 +14,72 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
+// eventLoop is the state that a voter's goroutine owns: the Raft state machine and the files. Only
+// that goroutine uses an eventLoop, so the fields need no lock.
+type eventLoop struct {
+	*Engine
+
+	log     *metalog.Log
+	storage *storage
+	node    *etcd.RawNode
+	// quorum contains the current epoch and vote. saveQuorum stores it in the file quorum-state.
+	quorum metalog.QuorumState
+	// applied is the Raft index of the last batch that was passed to the handler.
+	applied  uint64
+	unsaved  unsaved
+	appended appended
+
+	// voters is the newest voter set in the log, whether committed or not.
+	voters metalog.VoterSet
+	// config is the voter set that the Raft library uses. It differs from voters while a proposed
+	// change is not written yet, and while the log names no voters.
+	config metalog.VoterSet
+	// unlisted contains nodes that have sent Raft messages but are not voters according to this log.
+	unlisted []journal.Voter
+	// apache contains the other voters that run Apache Kafka.
+	apache []*apacheVoter
+	// wasRemoved is set once this node has learned that it is no longer a voter.
+	wasRemoved bool
+
+	// leader is the node id of the leader according to Raft, or -1.
+	leader int32
+	// isLeader is true while Raft has this node in the leader state.
+	isLeader bool
+	// handlerLeads is true between a call of Handler.Lead and the loop's next call of Follow.
+	handlerLeads bool
+	// tail is the offset of the next batch to propose. It is valid while handlerLeads is true.
+	tail int64
+	// term is the LeaderChange batch of the last epoch that this node led.
+	term record.Batch
+	// replicas stores the progress of the other voters, as this node saw it while leading.
+	replicas map[int32]*replica
+
+	quick      quickElection
+	join       *joining // join is nil unless this voter is joining.
+	guard      guard
+	leaderless leaderless
+	// silent counts the ticks without a message from a leader while this node may not campaign.
+	silent int
+
+	// fetch is the running download of a leader's snapshot, or nil.
+	fetch *fetching
+	// fetched is a downloaded snapshot that still has its temporary name, or nil.
+	fetched *metalog.Checkpoint
+	// offered counts the ticks since this leader last repeated its snapshot offers.
+	offered int
+
+	watch *stallWatch // watch is nil for a Stepped engine.
+	probe diskProbe
+	ended bool
+
+	// out and calls collect the requests of a Stepped engine, which has no connections. out is for
+	// voters that run gregor, and calls is for voters that run Apache Kafka.
+	out   []*MessageRequest
+	calls []call
+}
+
 // run is the goroutine that owns the Raft state machine and the files.
-func (e *Engine) run() {
+func (e *eventLoop) run() {
 	e.watch = &stallWatch{period: e.o.ElectionTimeout, report: e.noteStall}
 	e.probe.last = time.Now()
 	var ticker *time.Ticker // nil while this node is the only voter
@@ -29,32 +93,19 @@ func (e *Engine) run() {
 		select {
 		case <-e.wake:
 		case <-ticks:
-			e.Tick()
-			e.enqueue(e.probeDisk)
+			e.enqueue((*eventLoop).tick)
+			e.enqueue((*eventLoop).probeDisk)
 		}
 	}
 }
 
 // isOnlyVoter reports whether this node is the only voter. Then it waits for nobody.
-func (e *Engine) isOnlyVoter() bool {
+func (e *eventLoop) isOnlyVoter() bool {
 	return len(e.voters.Voters) == 1 && e.voters.Find(e.o.NodeID) != nil && e.join == nil
 }
 
-// Step runs one turn if there is work, and reports whether there was. It is for an engine that is Stepped.
-func (e *Engine) Step() bool {
-	select {
-	case <-e.wake:
-		if !e.ended {
-			e.turn()
-		}
-		return true
-	default:
-		return false
-	}
-}
-
 // begin runs before the first turn. Like turn it reports whether there is another one.
-func (e *Engine) begin() bool {
+func (e *eventLoop) begin() bool {
 	if err := e.log.LoadSnapshot(e.handler); err != nil {
 		return e.end(err)
 	}
@@ -66,11 +117,11 @@ func (e *Engine) begin() bool {
 }
 
 // turn runs all queued functions, and then the work of Raft that follows from them.
-func (e *Engine) turn() (ok bool) {
-	e.mu.Lock()
-	queue, closed := e.queue, e.closed
-	e.queue, e.inboxBytes = nil, 0
-	e.mu.Unlock()
+func (e *eventLoop) turn() (ok bool) {
+	e.shared.mu.Lock()
+	queue, closed := e.shared.queue, e.shared.closed
+	e.shared.queue, e.shared.inboxBytes = nil, 0
+	e.shared.mu.Unlock()
 	if closed {
 		return e.end(nil)
 	}
@@ -80,7 +131,7 @@ func (e *Engine) turn() (ok bool) {
 	return true
 }
 
-func (e *Engine) work(queue []func() error) (err error) {
+func (e *eventLoop) work(queue []func(*eventLoop) error) (err error) {
 	defer func() {
 		// The library panics when it cannot read the log, and when a message breaks its rules. That ends the journal, not the
 		// process.
@@ -99,7 +150,7 @@ func (e *Engine) work(queue []func() error) (err error) {
 		}
 	}()
 	for _, f := range queue {
-		if err := f(); err != nil {
+		if err := f(e); err != nil {
 			return err
 		}
 	}
@@ -111,7 +162,7 @@ func (e *Engine) work(queue []func() error) (err error) {
 }
 
 // drain runs step until Raft has no more work.
-func (e *Engine) drain() error {
+func (e *eventLoop) drain() error {
 	for e.node.HasReady() {
 		if err := e.step(); err != nil {
 			return err
@@ -120,11 +171,11 @@ func (e *Engine) drain() error {
 	return nil
 }
 
-func (e *Engine) end(err error) bool {
+func (e *eventLoop) end(err error) bool {
 	if err != nil {
-		e.mu.Lock()
-		e.failed, e.leads = fmt.Errorf("%w: %w", journal.ErrClosed, err), false
-		e.mu.Unlock()
+		e.shared.mu.Lock()
+		e.shared.failed, e.shared.mayAppend = fmt.Errorf("%w: %w", journal.ErrClosed, err), false
+		e.shared.mu.Unlock()
 		e.handler.Fail(err)
 	}
 	e.ended = true
@@ -141,7 +192,7 @@ func (e *Engine) end(err error) bool {
 
 // step does one round of Raft's work: first it syncs, then it sends messages that depend on that, then it passes on committed
 // entries.
-func (e *Engine) step() error {
+func (e *eventLoop) step() error {
 	rd := e.node.Ready()
 	led := e.leader
 	if rd.SoftState != nil {
@@ -175,7 +226,7 @@ func (e *Engine) step() error {
 	if err := e.send(rd.Messages, true); err != nil {
 		return err
 	}
-	if e.handlerLeads && (!e.isLeader || e.quorum.LeaderEpoch != e.status.Epoch) || !e.isLeader && e.leader != led {
+	if e.handlerLeads && (!e.isLeader || e.quorum.LeaderEpoch != e.shared.status.Epoch) || !e.isLeader && e.leader != led {
 		e.resign()
 	}
 	if err := e.handOver(rd.CommittedEntries); err != nil {
@@ -185,14 +236,14 @@ func (e *Engine) step() error {
 	e.setStatus()
 	e.takeLead()
 	if led == e.o.NodeID && !e.isLeader && e.isOnlyVoter() {
-		e.enqueue(e.campaignAlone)
+		e.enqueue((*eventLoop).campaignAlone)
 	}
 	return e.afterJoining()
 }
 
 // saveHardState writes quorum-state if term or vote have changed. The commit index is not stored: after a restart the leader of
 // a new term sends it. In a quorum of one, the node that gets the vote leads.
-func (e *Engine) saveHardState(rd etcd.Ready) error {
+func (e *eventLoop) saveHardState(rd etcd.Ready) error {
 	if etcd.IsEmptyHardState(rd.HardState) {
 		return nil
 	}
@@ -213,7 +264,7 @@ func (e *Engine) saveHardState(rd etcd.Ready) error {
 
 // saveLeadership notes that this node has won its election. Apache Kafka would otherwise continue the election if it is started on
 // this directory, and could lead the same epoch a second time.
-func (e *Engine) saveLeadership() error {
+func (e *eventLoop) saveLeadership() error {
 	next := e.quorum
 	if !e.isLeader || next.LeaderID == e.o.NodeID || uint64(next.LeaderEpoch) != e.node.BasicStatus().GetTerm() {
 		return nil
@@ -222,7 +273,7 @@ func (e *Engine) saveLeadership() error {
 	return e.saveQuorum(next)
 }
 
-func (e *Engine) saveQuorum(next metalog.QuorumState) error {
+func (e *eventLoop) saveQuorum(next metalog.QuorumState) error {
 	next.CurrentVoters = nil
 	for _, id := range e.voters.IDs() {
 		next.CurrentVoters = append(next.CurrentVoters, metalog.StateVoter{VoterID: id})
@@ -232,7 +283,7 @@ func (e *Engine) saveQuorum(next metalog.QuorumState) error {
 }
 
 // batches returns the batches of new entries. It creates the batch for the empty entry that begins this node's term.
-func (e *Engine) batches(rd etcd.Ready) ([]record.Batch, error) {
+func (e *eventLoop) batches(rd etcd.Ready) ([]record.Batch, error) {
 	entries := rd.Entries
 	if len(entries) == 0 {
 		return nil, nil
@@ -265,7 +316,7 @@ func (e *Engine) batches(rd etcd.Ready) ([]record.Batch, error) {
 }
 
 // store appends new batches to the log, with one write and one sync, and applies changes of the voters in them.
-func (e *Engine) store(batches []record.Batch) error {
+func (e *eventLoop) store(batches []record.Batch) error {
 	if len(batches) == 0 {
 		return nil
 	}
@@ -278,7 +329,7 @@ func (e *Engine) store(batches []record.Batch) error {
 
 // followVoters gives Raft the voters of the newest change in the log. If the log has none, Raft keeps the old ones: this node
 // is not one of them, and the library needs at least one.
-func (e *Engine) followVoters() {
+func (e *eventLoop) followVoters() {
 	e.voters = e.log.Voters()
 	if len(e.voters.Voters) > 0 {
 		e.configure(e.voters)
@@ -286,7 +337,7 @@ func (e *Engine) followVoters() {
 	e.connect()
 }
 
-func (e *Engine) configure(next metalog.VoterSet) {
+func (e *eventLoop) configure(next metalog.VoterSet) {
 	for _, step := range confChanges(e.config, next) {
 		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{step}})
 	}
@@ -294,14 +345,14 @@ func (e *Engine) configure(next metalog.VoterSet) {
 }
 
 // endBefore returns the offset where the batch with a Raft index begins.
-func (e *Engine) endBefore(index uint64) int64 {
+func (e *eventLoop) endBefore(index uint64) int64 {
 	if index > e.log.LastIndex() {
 		return e.log.EndOffset()
 	}
 	return e.log.At(index).Offset
 }
 
-func (e *Engine) handOver(entries []*pb.Entry) error {
+func (e *eventLoop) handOver(entries []*pb.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
@@ -327,7 +378,7 @@ func (e *Engine) handOver(entries []*pb.Entry) error {
 
 // takeLead tells the handler that it leads, when the first batch of its own epoch is committed and no other batch is open: then
 // the whole log is committed. During a transfer of leadership the handler may not write.
-func (e *Engine) takeLead() {
+func (e *eventLoop) takeLead() {
 	if !e.isLeader || e.handlerLeads || e.applied != e.log.LastIndex() || e.log.LastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
 		return
 	}
@@ -336,21 +387,21 @@ func (e *Engine) takeLead() {
 		return
 	}
 	e.handlerLeads = true
-	e.mu.Lock()
-	e.leads, e.next = true, e.tail
-	e.leadChanges++
-	epoch, next := e.status.Epoch, e.next
-	e.mu.Unlock()
+	e.shared.mu.Lock()
+	e.shared.mayAppend, e.shared.nextOffset = true, e.tail
+	e.shared.leadChanges++
+	epoch, next := e.shared.status.Epoch, e.shared.nextOffset
+	e.shared.mu.Unlock()
 	e.handler.Lead(epoch, next)
 }
 
 // resign tells the handler that it may not write.
-func (e *Engine) resign() {
+func (e *eventLoop) resign() {
 	e.handlerLeads = false
-	e.mu.Lock()
-	e.leads = false
-	e.leadChanges++
-	e.mu.Unlock()
+	e.shared.mu.Lock()
+	e.shared.mayAppend = false
+	e.shared.leadChanges++
+	e.shared.mu.Unlock()
 	e.setStatus()
 	leader := e.shownLeader()
 	if e.isLeader {
@@ -360,7 +411,7 @@ func (e *Engine) resign() {
 	e.handler.Follow(e.quorum.LeaderEpoch, leader)
 }
 
-func (e *Engine) setStatus() {
+func (e *eventLoop) setStatus() {
 	committed := e.log.Snapshot().End
 	if e.applied >= e.log.FirstIndex() {
 		committed = e.log.At(e.applied).End()
@@ -370,17 +421,17 @@ func (e *Engine) setStatus() {
 		StartOffset: e.log.StartOffset(), EndOffset: e.log.EndOffset(), Committed: committed, Snapshot: e.log.Snapshot().End,
 		KRaftVersion: e.voters.Version, Vote: e.quorum.VotedID, LeaderCommitted: e.leaderCommitted(), Votes: e.votes(committed),
 	}
-	e.mu.Lock()
-	old := e.status
-	e.status, e.known = s, e.voters
-	e.mu.Unlock()
+	e.shared.mu.Lock()
+	old := e.shared.status
+	e.shared.status, e.shared.voters = s, e.voters
+	e.shared.mu.Unlock()
 	if old.Leader != s.Leader || old.Epoch != s.Epoch || old.Committed != s.Committed || old.LeaderCommitted != s.LeaderCommitted {
 		e.notify()
 	}
 }
 
 // votes returns Status.Votes.
-func (e *Engine) votes(committed int64) bool {
+func (e *eventLoop) votes(committed int64) bool {
 	self := e.voters.Find(e.o.NodeID)
 	if self == nil || e.join != nil || e.awaitsLog() {
 		return false

@@ -118,7 +118,8 @@ func (m *Member) reopen(old journal.Journal, vote bool) (e *Engine, o *Observer,
 	if !vote {
 		m.relay.Follow(m.last.Epoch, -1)
 		options := m.o
-		options.committed, options.removalEnd = m.last.Committed, old.(*Engine).removalEnd
+		// The engine's event loop has ended, so removalEnd can be read without the lock.
+		options.committed, options.removalEnd = m.last.Committed, old.(*Engine).shared.removalEnd
 		if o, err = OpenObserver(options); err == nil {
 			err = o.Start(&m.relay)
 		}

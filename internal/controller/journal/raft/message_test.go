@@ -32,9 +32,9 @@ func encoded(t testing.TB, from, to int32, messages ...*pb.Message) *MessageRequ
 }
 
 // stepped is a voter of three that nobody else runs beside.
-func stepped(t testing.TB) *Engine {
+func stepped(t testing.TB) *Stepped {
 	t.Helper()
-	e, err := Open(Options{Dir: "/data", NodeID: 1, FS: vfstest.NewMem(nil), ClusterID: "c", Voters: []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}, Stepped: true})
+	e, err := OpenStepped(Options{Dir: "/data", NodeID: 1, FS: vfstest.NewMem(nil), ClusterID: "c", Voters: []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}})
 	if err != nil {
 		t.Fatal(err)
 	}

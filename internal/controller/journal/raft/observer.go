@@ -19,7 +19,7 @@ import (
 
 // ObserverOptions are the options of OpenObserver.
 type ObserverOptions struct {
-	Options             // Joining and Stepped have no meaning
+	Options             // Joining has no meaning
 	Bootstrap  []string // "host:port" of controllers (controller.quorum.bootstrap.servers), beside Voters
 	FetchWait  time.Duration
 	committed  int64         // after a change from voter to observer: the known committed offset

@@ -38,9 +38,9 @@ func TestManyObserversCostWhatTheyFetch(t *testing.T) {
 	}
 
 	longPoll := make(chan struct{})
-	e.mu.Lock()
-	e.changed = longPoll
-	e.mu.Unlock()
+	e.shared.mu.Lock()
+	e.shared.changed = longPoll
+	e.shared.mu.Unlock()
 	for id := range int32(maxObservers) {
 		e.ObserverFetched(id+1, journal.DirectoryID{}, next, 1)
 	}

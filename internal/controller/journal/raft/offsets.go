@@ -37,7 +37,7 @@ type appended struct {
 
 // offsetsOf returns the offsets for a message of this node. ok is false if the log has changed since Raft made the message. Then it
 // is not sent.
-func (e *Engine) offsetsOf(m *pb.Message) (at Offsets, ok bool) {
+func (e *eventLoop) offsetsOf(m *pb.Message) (at Offsets, ok bool) {
 	current := m.GetTerm() >= e.node.BasicStatus().GetTerm()
 	switch m.GetType() {
 	case pb.MsgApp, pb.MsgVote, pb.MsgPreVote:
@@ -63,7 +63,7 @@ func (e *Engine) offsetsOf(m *pb.Message) (at Offsets, ok bool) {
 }
 
 // endOf returns the offset after the batch with an index, and its epoch. They are 0 if the log does not have it.
-func (e *Engine) endOf(index uint64) (offset int64, epoch int32, ok bool) {
+func (e *eventLoop) endOf(index uint64) (offset int64, epoch int32, ok bool) {
 	if u := e.unsaved; len(u.batches) > 0 && index >= u.first {
 		if index-u.first >= uint64(len(u.batches)) {
 			return 0, 0, false
@@ -82,14 +82,14 @@ func (e *Engine) endOf(index uint64) (offset int64, epoch int32, ok bool) {
 }
 
 // matching returns the index of the batch that ends at an offset, if it has this epoch.
-func (e *Engine) matching(offset int64, epoch int32) (index uint64, ok bool) {
+func (e *eventLoop) matching(offset int64, epoch int32) (index uint64, ok bool) {
 	index = e.log.IndexUpTo(offset)
 	end, has, ok := e.endOf(index)
 	return index, ok && end == offset && has == epoch
 }
 
 // handleAt is handle for a message with offsets.
-func (e *Engine) handleAt(m *pb.Message, at Offsets) error {
+func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	if ok, err := e.admits(m, at); !ok || err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (e *Engine) handleAt(m *pb.Message, at Offsets) error {
 }
 
 // handleUnnumbered is handle for a message without offsets. Its sender has the same indexes as this node, or the message has none.
-func (e *Engine) handleUnnumbered(m *pb.Message) error {
+func (e *eventLoop) handleUnnumbered(m *pb.Message) error {
 	offset := func(index uint64) int64 {
 		if index == 0 {
 			return 0
@@ -156,7 +156,7 @@ func (e *Engine) handleUnnumbered(m *pb.Message) error {
 }
 
 // numberAppend gives an append the indexes of this log.
-func (e *Engine) numberAppend(m *pb.Message, at Offsets) error {
+func (e *eventLoop) numberAppend(m *pb.Message, at Offsets) error {
 	index, commit := e.appended.index, uint64(0)
 	if e.appended.term != m.GetTerm() || e.appended.offset != at.End {
 		if err := e.drain(); err != nil { // so that the table has all that Raft has
@@ -198,7 +198,7 @@ func (e *Engine) numberAppend(m *pb.Message, at Offsets) error {
 
 // numberSnapshot returns the index of a leader's snapshot in this log, and whether the log already has its records. The leader's
 // index is kept if it can be: voters of format version 1 send no offsets, and need the same indexes everywhere.
-func (e *Engine) numberSnapshot(c metalog.Checkpoint) (index uint64, have bool) {
+func (e *eventLoop) numberSnapshot(c metalog.Checkpoint) (index uint64, have bool) {
 	if c.End <= e.log.OffsetAfter(e.applied) {
 		return e.applied, true
 	}

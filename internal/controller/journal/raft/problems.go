@@ -20,7 +20,7 @@ func (e *Engine) reportProblems(report health.Report) {
 }
 
 // tickProblems updates the problems that follow from the state of the engine.
-func (e *Engine) tickProblems() {
+func (e *eventLoop) tickProblems() {
 	if e.o.Problems == nil {
 		return
 	}
@@ -49,7 +49,7 @@ func (e *Engine) tickProblems() {
 const leftOut = "this controller is left out"
 
 // noteProblem sets a problem, or ends it if detail is "".
-func (e *Engine) noteProblem(kind health.Kind, subject, detail string) {
+func (e *eventLoop) noteProblem(kind health.Kind, subject, detail string) {
 	if detail == "" {
 		e.problems.Clear(kind, subject)
 		return
@@ -58,7 +58,7 @@ func (e *Engine) noteProblem(kind health.Kind, subject, detail string) {
 }
 
 // otherHistory says which node is known to have another metadata log than this one, or returns "".
-func (e *Engine) otherHistory() string {
+func (e *eventLoop) otherHistory() string {
 	g := &e.guard
 	if len(g.refused) > 0 {
 		id := slices.Min(slices.Collect(maps.Keys(g.refused)))

@@ -25,7 +25,7 @@ type replica struct {
 const observerMs = 5 * 60 * 1000
 
 // heard stores that a voter follows this leader.
-func (e *Engine) heard(m *pb.Message) {
+func (e *eventLoop) heard(m *pb.Message) {
 	if !e.isLeader || m.GetTerm() != uint64(e.quorum.LeaderEpoch) || m.GetType() != pb.MsgAppResp && m.GetType() != pb.MsgHeartbeatResp {
 		return
 	}
@@ -48,7 +48,7 @@ func (e *Engine) heard(m *pb.Message) {
 // Describe implements journal.Quorum. It waits for the engine's goroutine, so a Handler must not call it.
 func (e *Engine) Describe() journal.QuorumState {
 	q := journal.QuorumState{Leader: -1}
-	if err := e.do(context.Background(), func() error { q = e.describe(); return nil }); err != nil {
+	if err := e.do(context.Background(), func(loop *eventLoop) error { q = loop.describe(); return nil }); err != nil {
 		s := e.Status()
 		q = journal.QuorumState{Leader: -1, Epoch: s.Epoch, HighWatermark: s.Committed}
 		for _, v := range e.Voters() {
@@ -58,8 +58,8 @@ func (e *Engine) Describe() journal.QuorumState {
 	return q
 }
 
-func (e *Engine) describe() journal.QuorumState {
-	s, now := e.status, e.o.Now().UnixMilli()
+func (e *eventLoop) describe() journal.QuorumState {
+	s, now := e.shared.status, e.o.Now().UnixMilli()
 	q := journal.QuorumState{Leader: s.Leader, Epoch: s.Epoch, HighWatermark: s.Committed, KRaftVersion: e.voters.Version}
 	match := map[int32]int64{}
 	if e.isLeader {
@@ -69,12 +69,12 @@ func (e *Engine) describe() journal.QuorumState {
 			}
 		})
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
 	for _, v := range e.voters.Voters {
 		r := unknown(v)
 		if v.DirectoryID == (journal.DirectoryID{}) {
-			r.DirectoryID = e.directory[v.ID]
+			r.DirectoryID = e.shared.directoryIDs[v.ID]
 		}
 		if v.ID == e.o.NodeID {
 			r.DirectoryID, r.LogEndOffset = e.o.DirectoryID, s.EndOffset
@@ -91,10 +91,10 @@ func (e *Engine) describe() journal.QuorumState {
 		}
 		q.Voters = append(q.Voters, r)
 	}
-	for key, o := range e.observers {
+	for key, o := range e.shared.observers {
 		v := e.voters.Find(key.ID)
 		if now-o.lastFetchMs > observerMs || v != nil && (v.DirectoryID == key.DirectoryID || v.DirectoryID == journal.DirectoryID{}) {
-			delete(e.observers, key)
+			delete(e.shared.observers, key)
 		} else if e.isLeader {
 			q.Observers = append(q.Observers, journal.ReplicaState{ID: key.ID, DirectoryID: key.DirectoryID, LogEndOffset: o.offset, LastFetchMs: o.lastFetchMs, LastCaughtUpMs: o.lastCaughtUpMs})
 		}
@@ -105,17 +105,17 @@ func (e *Engine) describe() journal.QuorumState {
 
 // Voters implements journal.Quorum.
 func (e *Engine) Voters() []journal.Voter {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.Clone(e.known.Voters)
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	return slices.Clone(e.shared.voters.Voters)
 }
 
 // ReadLog implements journal.Quorum. Readers before the newest snapshot are told to fetch that.
 func (e *Engine) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogRead, error) {
 	s := e.Status()
-	r, err := e.log.Fetch(s, from, s.Committed, min(maxBytes, e.observerShare()))
+	r, err := e.reader.Fetch(s, from, s.Committed, min(maxBytes, e.observerShare()))
 	if maxBytes == oneBatch && r.Snapshot != nil && from.Offset < r.Snapshot.End {
-		if b := e.log.OlderBatch(from.Offset); b != nil {
+		if b := e.reader.OlderBatch(from.Offset); b != nil {
 			r.Records, r.Snapshot = b, nil
 		}
 	}
@@ -127,9 +127,9 @@ const observersBytes = 64 << 20
 
 // observerShare returns the size of an answer to one observer. Its first batch may exceed it.
 func (e *Engine) observerShare() int {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return observersBytes / max(len(e.observers), 1)
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	return observersBytes / max(len(e.shared.observers), 1)
 }
 
 // oneBatch is the size that a reader asks for to compare one batch with its own. It gets that batch also from before the newest
@@ -138,7 +138,7 @@ const oneBatch = 1
 
 // ReadSnapshot implements journal.Quorum.
 func (e *Engine) ReadSnapshot(id journal.SnapshotID, position int64, maxBytes int) ([]byte, int64, error) {
-	return e.log.ReadSnapshot(id, position, maxBytes)
+	return e.reader.ReadSnapshot(id, position, maxBytes)
 }
 
 // WaitCommitted implements journal.Quorum.
@@ -146,35 +146,35 @@ func (e *Engine) WaitCommitted(ctx context.Context, above int64) error {
 	leader, epoch := int32(math.MinInt32), int32(0)
 	return e.await(ctx, func() bool {
 		if leader == math.MinInt32 {
-			leader, epoch = e.status.Leader, e.status.Epoch
+			leader, epoch = e.shared.status.Leader, e.shared.status.Epoch
 		}
-		return e.status.Committed > above || e.status.Leader != leader || e.status.Epoch != epoch
+		return e.shared.status.Committed > above || e.shared.status.Leader != leader || e.shared.status.Epoch != epoch
 	})
 }
 
 // ObserverFetched implements journal.Quorum.
 func (e *Engine) ObserverFetched(id int32, dir journal.DirectoryID, offset, nowMs int64) {
-	e.mu.Lock()
+	e.shared.mu.Lock()
 	key := journal.VoterKey{ID: id, DirectoryID: dir}
-	o := e.observers[key]
+	o := e.shared.observers[key]
 	if o == nil {
-		if len(e.observers) >= maxObservers {
-			e.mu.Unlock()
+		if len(e.shared.observers) >= maxObservers {
+			e.shared.mu.Unlock()
 			return
 		}
 		o = &replica{lastCaughtUpMs: -1}
-		e.observers[key] = o
+		e.shared.observers[key] = o
 	}
 	// If it asks for the next records, it had everything at its previous fetch (KIP-595).
 	switch {
-	case offset >= e.status.Committed:
+	case offset >= e.shared.status.Committed:
 		o.lastCaughtUpMs = nowMs
 	case o.lastFetchMs > 0 && offset >= o.end:
 		o.lastCaughtUpMs = max(o.lastCaughtUpMs, o.lastFetchMs)
 	}
-	o.offset, o.lastFetchMs, o.end = offset, nowMs, e.status.Committed
-	isAwaited := e.awaited[key] > 0
-	e.mu.Unlock()
+	o.offset, o.lastFetchMs, o.end = offset, nowMs, e.shared.status.Committed
+	isAwaited := e.shared.awaited[key] > 0
+	e.shared.mu.Unlock()
 	// notify also wakes the long polls of all other observers. A caller that begins to wait after this check sees the new offset.
 	if isAwaited {
 		e.notify()

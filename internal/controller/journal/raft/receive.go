@@ -39,25 +39,25 @@ func (e *Engine) Receive(r *MessageRequest) error {
 		}
 		size += len(data)
 	}
-	e.mu.Lock()
-	full := e.inboxBytes > 0 && e.inboxBytes+size > maxInboxBytes || !e.stall.since.IsZero() && len(e.queue) > maxStalledQueue
-	e.stall.hear(r.From, messages)
+	e.shared.mu.Lock()
+	full := e.shared.inboxBytes > 0 && e.shared.inboxBytes+size > maxInboxBytes || !e.shared.stall.since.IsZero() && len(e.shared.queue) > maxStalledQueue
+	e.shared.stall.hear(r.From, messages)
 	if !full {
-		e.inboxBytes += size
-		e.directory[r.From] = r.FromDirectory
+		e.shared.inboxBytes += size
+		e.shared.directoryIDs[r.From] = r.FromDirectory
 	}
-	e.mu.Unlock()
+	e.shared.mu.Unlock()
 	if full {
 		return nil
 	}
 	from := journal.Voter{ID: r.From, Endpoints: []journal.Endpoint{{Host: r.FromHost, Port: r.FromPort}}}
-	e.enqueue(func() (err error) {
-		e.addUnlisted(from)
+	e.enqueue(func(loop *eventLoop) (err error) {
+		loop.addUnlisted(from)
 		for i := 0; i < len(messages) && err == nil; i++ {
 			if offsets == nil {
-				err = e.handleUnnumbered(messages[i])
+				err = loop.handleUnnumbered(messages[i])
 			} else {
-				err = e.handleAt(messages[i], offsets[i])
+				err = loop.handleAt(messages[i], offsets[i])
 			}
 		}
 		return err
@@ -86,9 +86,9 @@ func (e *Engine) check(r *MessageRequest) error {
 	if err := checkAddressee(&e.o, r); err != nil {
 		return err
 	}
-	e.mu.Lock()
-	votes := e.known.Find(r.To) != nil || e.known.MayStillVote(r.To, e.status.Committed)
-	e.mu.Unlock()
+	e.shared.mu.Lock()
+	votes := e.shared.voters.Find(r.To) != nil || e.shared.voters.MayStillVote(r.To, e.shared.status.Committed)
+	e.shared.mu.Unlock()
 	if !votes && r.ToDirectory == (journal.DirectoryID{}) {
 		// The sender knows a voter of this id from its configuration. The disk of that voter is gone: this log does not name
 		// it.
@@ -119,22 +119,22 @@ func checkAddressee(o *Options, r *MessageRequest) error {
 // fromOtherDisk reports whether this log has another directory id for the sender: the sender, or the voter in this log, is no
 // longer a voter. Its requests are handled, because this log may be stale.
 func (e *Engine) fromOtherDisk(r *MessageRequest) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	v := e.known.Find(r.From)
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	v := e.shared.voters.Find(r.From)
 	return v != nil && v.DirectoryID != (journal.DirectoryID{}) && r.FromDirectory != v.DirectoryID
 }
 
 // leftOut returns the offset of the committed change of the voters that does not contain a node with its disk; -1 if there is
 // none.
 func (e *Engine) leftOut(id int32, dir journal.DirectoryID) int64 {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	v := e.known.Find(id)
-	if e.known.Version == 0 || e.known.Offset >= e.status.Committed || v != nil && v.DirectoryID == dir {
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	v := e.shared.voters.Find(id)
+	if e.shared.voters.Version == 0 || e.shared.voters.Offset >= e.shared.status.Committed || v != nil && v.DirectoryID == dir {
 		return -1
 	}
-	return e.known.Offset
+	return e.shared.voters.Offset
 }
 
 var errBadMessage = errors.New("not a message of a voter")
@@ -216,7 +216,7 @@ func checkBatch(b record.Batch, term uint64, offset int64) error {
 }
 
 // handle passes a message to Raft, unless this node must not act on it.
-func (e *Engine) handle(m *pb.Message) error {
+func (e *eventLoop) handle(m *pb.Message) error {
 	now := e.node.BasicStatus()
 	if e.join != nil {
 		if ok, err := e.mayHandle(m); !ok || err != nil {

@@ -16,7 +16,7 @@ import (
 // starts no election, until it knows that the removal is committed.
 
 // removalPending reports whether the newest change in the log removes this node, and is not known to be committed.
-func (e *Engine) removalPending() bool {
+func (e *eventLoop) removalPending() bool {
 	return e.voters.MayStillVote(e.o.NodeID, e.log.OffsetAfter(e.applied)) && metalog.VoterSet{Voters: e.voters.Removed}.Has(e.o.NodeID, e.o.DirectoryID)
 }
 
@@ -35,7 +35,7 @@ func opensAsVoter(o *Options, l *metalog.Log) bool {
 
 // isRemovedAt reports whether this node is no longer a voter, given that another voter has a committed set without it at an offset.
 // An older set than the newest one of this log proves nothing: it may be from before this node was added.
-func (e *Engine) isRemovedAt(offset int64) bool {
+func (e *eventLoop) isRemovedAt(offset int64) bool {
 	switch {
 	case e.removalPending(), e.voters.Find(e.o.NodeID) != nil && !e.voters.Has(e.o.NodeID, e.o.DirectoryID): // or the log names its old disk
 		return offset >= e.voters.Offset
@@ -47,7 +47,7 @@ func (e *Engine) isRemovedAt(offset int64) bool {
 
 // checkRemoval is a tick of a node that is not in its newest set of voters, and has not heard of a leader for a while. A leader
 // sends nothing to a voter that it has removed, so the node asks the others whether its removal is committed.
-func (e *Engine) checkRemoval() {
+func (e *eventLoop) checkRemoval() {
 	if !e.removalPending() {
 		e.removed(-1)
 		return
@@ -58,7 +58,7 @@ func (e *Engine) checkRemoval() {
 }
 
 // askWhetherLeftOut asks the other voters whether they have a committed set of voters without this node.
-func (e *Engine) askWhetherLeftOut() {
+func (e *eventLoop) askWhetherLeftOut() {
 	if e.links == nil {
 		return
 	}

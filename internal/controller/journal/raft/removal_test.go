@@ -46,18 +46,19 @@ func TestUncommittedRemovalDropsNoVoter(t *testing.T) {
 	}
 	removed.appendRemoval(t)
 
-	o := removed.o
-	o.Stepped = true
-	m, err := OpenMember(ObserverOptions{Options: o})
+	m, err := OpenMember(ObserverOptions{Options: removed.o})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer m.Close()
-	e, _ := m.now()
-	if e == nil {
+	if e, _ := m.now(); e == nil {
 		t.Fatal("the voter starts as an observer")
 	}
-	if err := m.Start(new(keeper)); err != nil {
+	kit.Must(t, m.Close())
+	e, err := OpenStepped(removed.o)
+	kit.Must(t, err)
+	defer e.Close()
+	if err := e.Start(new(keeper)); err != nil {
 		t.Fatal(err)
 	}
 	e.leftOutBy(0, 0) // a voter whose set is older than the removal

@@ -108,7 +108,7 @@ type voterReport struct {
 }
 
 // noteReport keeps what a message says about its sender.
-func (e *Engine) noteReport(m *pb.Message, r *Report) {
+func (e *eventLoop) noteReport(m *pb.Message, r *Report) {
 	from := nodeID(m.GetFrom())
 	if e.voters.Find(from) == nil {
 		return
@@ -124,13 +124,13 @@ func (e *Engine) noteReport(m *pb.Message, r *Report) {
 	}
 	isEmpty := next.joining || r != nil && !next.hasLog
 	if isEmpty && e.guard.told < 0 && !e.guard.seen.IsZero() {
-		e.guard.sawEmptyVoter.Store(true)
+		e.sawEmptyVoter.Store(true)
 	}
 	e.guard.reports[from] = next
 }
 
 // reportFor returns the report for a message of this node.
-func (e *Engine) reportFor(m *pb.Message, at Offsets) *Report {
+func (e *eventLoop) reportFor(m *pb.Message, at Offsets) *Report {
 	r := &Report{Committed: e.guard.seen, HighWatermark: -1}
 	if e.log.HasMetadata() {
 		r.Flags |= reportsLog
@@ -154,7 +154,7 @@ func (e *Engine) reportFor(m *pb.Message, at Offsets) *Report {
 }
 
 // describeBatch enters the batch with an index, which ends at an offset.
-func (e *Engine) describeBatch(r *Report, index uint64, end int64) {
+func (e *eventLoop) describeBatch(r *Report, index uint64, end int64) {
 	if end == 0 {
 		return
 	}
@@ -171,7 +171,7 @@ func (e *Engine) describeBatch(r *Report, index uint64, end int64) {
 
 // lackedOf returns the committed batch of a voter if this leader does not have it. The voter cannot find that out by itself if the
 // leader has a snapshot in place of the batch. The search may read a file, so it is made only for voters that do not follow yet.
-func (e *Engine) lackedOf(id int32, term uint64) journal.Mark {
+func (e *eventLoop) lackedOf(id int32, term uint64) journal.Mark {
 	r := e.guard.reports[id]
 	if r.checkedIn != term && !r.committed.IsZero() && !e.replicatesTo(id) {
 		r.checkedIn, r.lacking = term, e.log.Lacks(r.committed)
@@ -188,7 +188,7 @@ func (e *Engine) lackedOf(id int32, term uint64) journal.Mark {
 }
 
 // replicatesTo reports whether a voter has accepted this leader's entries.
-func (e *Engine) replicatesTo(id int32) (yes bool) {
+func (e *eventLoop) replicatesTo(id int32) (yes bool) {
 	e.node.WithProgress(func(of uint64, _ etcd.ProgressType, p tracker.Progress) {
 		yes = yes || of == raftID(id) && p.State == tracker.StateReplicate
 	})

@@ -10,7 +10,7 @@ import (
 
 // A recovered node does not stop for voters that may have been formatted again.
 func TestOnlyARecoveredQuorumStopsARecoveredNode(t *testing.T) {
-	e, _ := leadingAlone(t, false)
+	e, _ := leadingAlone(t)
 	for epoch, want := range map[int32]bool{1: false, metalog.RecoveryEpochGap: true} {
 		err := e.checkRival(identity{Identity: peer.Identity{NodeID: 2, Leads: true, Quorum: []int32{2, 3}, SeenEpoch: epoch}})
 		if !errors.Is(err, errTwoLeaders) || errors.Is(err, errGivesWay) != want {

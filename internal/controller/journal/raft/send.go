@@ -15,7 +15,7 @@ func needsSync(t pb.MessageType) bool {
 }
 
 // send sends the messages of one kind: those that depend on a sync, or the others.
-func (e *Engine) send(messages []*pb.Message, promising bool) error {
+func (e *eventLoop) send(messages []*pb.Message, promising bool) error {
 	for _, m := range messages {
 		if needsSync(m.GetType()) != promising {
 			continue
@@ -27,7 +27,7 @@ func (e *Engine) send(messages []*pb.Message, promising bool) error {
 	return nil
 }
 
-func (e *Engine) sendOne(m *pb.Message) error {
+func (e *eventLoop) sendOne(m *pb.Message) error {
 	at, ok := e.offsetsOf(m)
 	if !ok {
 		return nil
@@ -52,18 +52,16 @@ func (e *Engine) sendOne(m *pb.Message) error {
 	}
 	if etcd.IsResponseMsg(m.GetType()) {
 		// The answer is for the sender of the request. This log may name an older voter with that id.
-		e.mu.Lock()
-		r.ToDirectory = e.directory[r.To]
-		e.mu.Unlock()
+		e.shared.mu.Lock()
+		r.ToDirectory = e.shared.directoryIDs[r.To]
+		e.shared.mu.Unlock()
 	} else if v := cmp.Or(e.voters.Find(r.To), e.config.Find(r.To)); v != nil {
 		// The first message to a new voter leaves before the change is in this log. The receiver would reject it without the directory id.
 		r.ToDirectory = v.DirectoryID
 	}
 	e.addReturnAddress(r, e.voters)
-	if e.o.Stepped {
-		e.mu.Lock()
+	if e.isStepped() {
 		e.out = append(e.out, r)
-		e.mu.Unlock()
 	} else if !e.links.send(r) {
 		e.unreachable(r.To)
 	}
@@ -72,13 +70,13 @@ func (e *Engine) sendOne(m *pb.Message) error {
 
 // unreachable reports to Raft that messages to a node were lost.
 func (e *Engine) unreachable(id int32) {
-	e.enqueue(func() error { e.node.ReportUnreachable(raftID(id)); return nil })
+	e.enqueue(func(loop *eventLoop) error { loop.node.ReportUnreachable(raftID(id)); return nil })
 }
 
 // fillEmpty replaces the empty entry of a new leader with its LeaderChange batch, so that all voters store the same bytes.
 // meant is false if this node was deposed in the same turn in which it was elected: then the entry is not in the log, and the
 // message must not be sent.
-func (e *Engine) fillEmpty(m *pb.Message) (meant bool, err error) {
+func (e *eventLoop) fillEmpty(m *pb.Message) (meant bool, err error) {
 	cloned := false
 	for i, entry := range m.GetEntries() {
 		if len(entry.GetData()) > 0 {
@@ -104,13 +102,4 @@ func (e *Engine) fillEmpty(m *pb.Message) (meant bool, err error) {
 		m.Entries[i] = filled
 	}
 	return true, nil
-}
-
-// Outgoing returns the messages to other voters. It is for an engine that is Stepped.
-func (e *Engine) Outgoing() []*MessageRequest {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	out := e.out
-	e.out = nil
-	return out
 }

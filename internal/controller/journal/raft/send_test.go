@@ -14,16 +14,16 @@ import (
 // steppedVoters are three voters whose messages wait until the test delivers them.
 type steppedVoters struct {
 	t       *testing.T
-	engines map[int32]*Engine
+	engines map[int32]*Stepped
 	keepers map[int32]*keeper
 	waiting []*MessageRequest
 }
 
 func newSteppedVoters(t *testing.T) *steppedVoters {
-	v := &steppedVoters{t: t, engines: map[int32]*Engine{}, keepers: map[int32]*keeper{}}
+	v := &steppedVoters{t: t, engines: map[int32]*Stepped{}, keepers: map[int32]*keeper{}}
 	voters := []journal.Voter{{ID: 1}, {ID: 2}, {ID: 3}}
 	for _, voter := range voters {
-		e, err := Open(Options{Dir: t.TempDir(), NodeID: voter.ID, ClusterID: "c", Voters: voters, Stepped: true, Logger: slog.New(slog.DiscardHandler)})
+		e, err := OpenStepped(Options{Dir: t.TempDir(), NodeID: voter.ID, ClusterID: "c", Voters: voters, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}

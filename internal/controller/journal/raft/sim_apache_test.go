@@ -97,7 +97,7 @@ func (n *simNode) postCalls() {
 			w.carry(c.to, n.id, func() { end(resp, nil) })
 		}
 		w.carry(n.id, c.to, func() {
-			to.run(func() { e := to.e; e.enqueue(func() error { return e.answerApache(c.req, reply) }) })
+			to.run(func() { e := to.e; e.enqueue(func(loop *eventLoop) error { return loop.answerApache(c.req, reply) }) })
 		})
 	}
 }

@@ -60,9 +60,9 @@ type simNode struct {
 	id     int32
 	o      Options
 	disk   *vfstest.Mem
-	e      *Engine // nil: it does not run
-	drift  int     // units between its ticks
-	joined bool    // its disk is the first, or it was brought up to date since
+	e      *Stepped // nil: it does not run
+	drift  int      // units between its ticks
+	joined bool     // its disk is the first, or it was brought up to date since
 
 	apache  bool // it uses Apache Kafka's requests and snapshots
 	format1 bool // it sends no offsets, and ignores those of others
@@ -101,7 +101,7 @@ func (w *world) add(id int32, set []journal.Voter) *simNode {
 	n := &simNode{w: w, id: id, disk: w.newDisk(), joined: true, left: -1}
 	n.o = Options{
 		Dir: "/data", NodeID: id, ClusterID: "c", DirectoryID: [16]byte{byte(id), 1}, Voters: set, SegmentBytes: 1500,
-		RetentionBytes: 3000, Now: w.time, Stepped: true,
+		RetentionBytes: 3000, Now: w.time,
 	}
 	if os.Getenv("RAFT_TRACE") != "" {
 		n.o.Logger = slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", id)
@@ -157,7 +157,7 @@ func (n *simNode) start() {
 	n.run(func() { e.Campaign() })
 }
 
-func (n *simNode) open() (*Engine, error) {
+func (n *simNode) open() (*Stepped, error) {
 	o := n.o
 	o.FS = &vfs.Fault{FS: n.disk, Hook: func(op vfs.Op, name string) error {
 		if n.left > 0 && op.Changes() {
@@ -177,7 +177,7 @@ func (n *simNode) open() (*Engine, error) {
 		}
 		return nil // until the next sync
 	}}
-	return Open(o)
+	return OpenStepped(o)
 }
 
 // startAndEnd is a start that ends while the log is opened, or just after it.

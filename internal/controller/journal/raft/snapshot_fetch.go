@@ -32,7 +32,7 @@ type fetching struct {
 func fetchName(c metalog.Checkpoint) string { return c.Name() + ".fetch.tmp" }
 
 // offer handles a leader's offer of a snapshot.
-func (e *Engine) offer(m *pb.Message) error {
+func (e *eventLoop) offer(m *pb.Message) error {
 	if err := e.drain(); err != nil { // Raft must know everything that is synced
 		return err
 	}
@@ -73,7 +73,7 @@ func (e *Engine) offer(m *pb.Message) error {
 
 // stepOffer passes an offer to Raft. Raft accepts a snapshot only if it lists this node. A new voter may get one from before
 // the change that adds it, so this node is added as a learner.
-func (e *Engine) stepOffer(m *pb.Message) error {
+func (e *eventLoop) stepOffer(m *pb.Message) error {
 	if err := e.drain(); err != nil {
 		return err
 	}
@@ -102,30 +102,6 @@ func (e *Engine) stepOffer(m *pb.Message) error {
 	return e.drain() // the next message needs the new indexes
 }
 
-// WantedPart returns the next part to fetch: the snapshot, the position, and the leader to ask. ok is false if there is none.
-// It is for an engine that is Stepped.
-func (e *Engine) WantedPart() (leader int32, id journal.SnapshotID, position int64, ok bool) {
-	if e.fetch == nil {
-		return -1, id, 0, false
-	}
-	return e.fetch.leader, e.fetch.c.ID(), e.fetch.pos, true
-}
-
-// TakePart handles the answer for a part that WantedPart returned. It is for an engine that is Stepped.
-func (e *Engine) TakePart(id journal.SnapshotID, position int64, data []byte, sizeBytes int64, err error) {
-	f := e.fetch
-	if f == nil || f.c.ID() != id || f.pos != position {
-		return
-	}
-	done := false
-	if err == nil {
-		done, err = f.take(data, sizeBytes)
-	}
-	if done || err != nil {
-		e.enqueue(func() error { return e.endFetch(f, err) })
-	}
-}
-
 // take writes a part to the file.
 func (f *fetching) take(data []byte, sizeBytes int64) (done bool, err error) {
 	if len(data) == 0 || f.pos+int64(len(data)) > sizeBytes {
@@ -142,7 +118,7 @@ func (f *fetching) take(data []byte, sizeBytes int64) (done bool, err error) {
 }
 
 // endFetch uses a complete file, or discards the file after an error: the leader's next offer starts again.
-func (e *Engine) endFetch(f *fetching, err error) error {
+func (e *eventLoop) endFetch(f *fetching, err error) error {
 	if e.fetch != f {
 		return nil
 	}
@@ -172,7 +148,7 @@ func (e *Engine) endFetch(f *fetching, err error) error {
 }
 
 // dropFetch cancels the running fetch.
-func (e *Engine) dropFetch() {
+func (e *eventLoop) dropFetch() {
 	f := e.fetch
 	if f == nil {
 		return
@@ -186,7 +162,7 @@ func (e *Engine) dropFetch() {
 }
 
 // install replaces the log with a snapshot when Raft says so, and passes it to the handler.
-func (e *Engine) install(s *pb.Snapshot) error {
+func (e *eventLoop) install(s *pb.Snapshot) error {
 	if etcd.IsEmptySnap(s) {
 		return nil
 	}
@@ -216,7 +192,7 @@ func (e *Engine) install(s *pb.Snapshot) error {
 
 // offerAgain makes Raft repeat the offer of a snapshot to voters that have not confirmed it: the offer may be lost, or the
 // fetch may have failed. A running fetch continues.
-func (e *Engine) offerAgain() {
+func (e *eventLoop) offerAgain() {
 	e.offered++
 	if e.offered < electionTicks || !e.isLeader {
 		return

@@ -19,7 +19,7 @@ const (
 //
 // It polls, because await would need a notify for each fetch, which wakes the long polls of all other observers.
 func (e *Engine) awaitObservers(ctx context.Context, end int64) {
-	if e.o.Stepped {
+	if e.isStepped() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxObserverWait)
@@ -34,9 +34,9 @@ func (e *Engine) awaitObservers(ctx context.Context, end int64) {
 // hasObserverBelow reports whether an observer that has fetched lately lacks records below an offset.
 func (e *Engine) hasObserverBelow(offset int64) bool {
 	sinceMs := e.o.Now().Add(-observerSilence).UnixMilli()
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, o := range e.observers {
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	for _, o := range e.shared.observers {
 		if o.offset < offset && o.lastFetchMs > sinceMs {
 			return true
 		}

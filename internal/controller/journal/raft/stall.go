@@ -112,21 +112,21 @@ func (s *voterStall) correct(status journal.Status) journal.Status {
 // The call of Follow may overlap with one of the goroutine, in any order. That is safe, because Follow only takes the right to append
 // away. The goroutine resigns after it, and so tells the handler the truth last; if it still leads, Lead follows.
 func (e *Engine) noteStall(since time.Time) {
-	e.mu.Lock()
-	status, s := e.status, &e.stall
+	e.shared.mu.Lock()
+	status, s := e.shared.status, &e.shared.stall
 	leads := status.Leader == e.o.NodeID
 	outdated := s.heardEpoch > status.Epoch || leads && time.Since(since) >= giveWayTimeouts*e.o.ElectionTimeout
 	givesWay := !since.IsZero() && outdated && len(status.Voters) > 1
 	isNew := givesWay && !s.gaveWay
 	s.since, s.gaveWay = since, givesWay
-	e.mu.Unlock()
+	e.shared.mu.Unlock()
 	if !isNew || !leads {
 		return
 	}
 	e.o.Logger.Info("this node gives up the leadership of the metadata log, because it waits for its disk", "directory", e.dir, "epoch", status.Epoch)
 	e.handler.Follow(status.Epoch, -1)
-	e.enqueue(func() error {
-		e.resign()
+	e.enqueue(func(loop *eventLoop) error {
+		loop.resign()
 		return nil
 	})
 }
@@ -152,7 +152,7 @@ func (p *diskProbe) wait() {
 }
 
 // probeDisk starts a probe when one is due. It first waits for the previous one, and so stalls the voter if that hangs.
-func (e *Engine) probeDisk() error {
+func (e *eventLoop) probeDisk() error {
 	p := &e.probe
 	if time.Since(p.last) < probeInterval || e.isOnlyVoter() {
 		return nil

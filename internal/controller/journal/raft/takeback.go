@@ -27,9 +27,9 @@ func (s *links) takeBack(ctx context.Context) {
 	}
 	problems := map[int32]*repeatedProblem{}
 	for len(left) > 0 && clock.Sleep(ctx, updatePause) {
-		e.mu.Lock()
-		status, set := e.status, e.known
-		e.mu.Unlock()
+		e.shared.mu.Lock()
+		status, set := e.shared.status, e.shared.voters
+		e.shared.mu.Unlock()
 		if status.Leader < 0 || set.Offset >= status.Committed {
 			continue
 		}
@@ -50,7 +50,7 @@ func (s *links) takeBack(ctx context.Context) {
 		for _, v := range left {
 			err := s.addFormerVoter(ctx, status.Leader, v)
 			if errors.Is(err, errGivesWay) {
-				e.enqueue(func() error { return err })
+				e.enqueue(func(*eventLoop) error { return err })
 				return
 			}
 			if errors.Is(err, errTwoLeaders) {

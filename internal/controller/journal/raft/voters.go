@@ -92,7 +92,7 @@ func sameEndpoints(a, b []journal.Endpoint) bool {
 
 // warnOfOtherVoters compares the configured voters with those of the last run. Nodes with different lists can elect two leaders. It is
 // no error: people may have changed the list on all nodes while they were stopped.
-func (e *Engine) warnOfOtherVoters() {
+func (e *eventLoop) warnOfOtherVoters() {
 	var before []int32
 	for _, v := range e.quorum.CurrentVoters {
 		before = append(before, v.VoterID)

@@ -29,12 +29,12 @@ type Witness struct {
 const ListenForCallers = 700 * time.Millisecond
 
 // heedsWitnesses reports whether witnesses can keep this voter from electing a leader.
-func (e *Engine) heedsWitnesses() bool {
+func (e *eventLoop) heedsWitnesses() bool {
 	return e.o.Self.Witnesses != nil && e.guard.told < 0 && e.guard.allHeardTicks < deferTicks && e.log.HasMetadata()
 }
 
 // hasHeardAllVoters reports whether no other voter is silent.
-func (e *Engine) hasHeardAllVoters() bool {
+func (e *eventLoop) hasHeardAllVoters() bool {
 	witnesses := e.o.Self.Witnesses()
 	return !slices.ContainsFunc(e.voters.Others(e.o.NodeID), func(v journal.Voter) bool {
 		_, reported := e.guard.reports[v.ID]
@@ -43,7 +43,7 @@ func (e *Engine) hasHeardAllVoters() bool {
 }
 
 // witnessesAllow reports whether a candidate may be elected whose log ends in an epoch at an offset. That is -1 if it is not known.
-func (e *Engine) witnessesAllow(epoch int32, end int64) bool {
+func (e *eventLoop) witnessesAllow(epoch int32, end int64) bool {
 	if !e.heedsWitnesses() {
 		return true
 	}
@@ -56,7 +56,7 @@ func (e *Engine) witnessesAllow(epoch int32, end int64) bool {
 }
 
 // witnessAgainst returns a witness whose batch is not in a log with that end. One of another history says nothing about this one.
-func (e *Engine) witnessAgainst(epoch int32, end int64) (Witness, bool) {
+func (e *eventLoop) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 	for _, w := range e.o.Self.Witnesses() {
 		lacks := epoch < w.Seen.Epoch || end >= 0 && end <= w.Seen.Offset
 		if lacks && !w.Seen.IsZero() && !e.isOfEarlierCluster(w) && !e.contradicts(metalog.IDOfMark(w.Seen)) {
@@ -70,13 +70,13 @@ func (e *Engine) witnessAgainst(epoch int32, end int64) (Witness, bool) {
 const maxClockDifference = time.Minute
 
 // isOfEarlierCluster reports whether the batch of a witness is too old to follow those of this voter.
-func (e *Engine) isOfEarlierCluster(w Witness) bool {
+func (e *eventLoop) isOfEarlierCluster(w Witness) bool {
 	own := e.guard.seen
 	return !own.IsZero() && w.Seen.TimestampMs != 0 && w.Seen.TimestampMs < own.TimestampMs-maxClockDifference.Milliseconds()
 }
 
 // tickWitnesses counts the time for which all voters are heard, and says what this voter waits for.
-func (e *Engine) tickWitnesses() {
+func (e *eventLoop) tickWitnesses() {
 	if !e.heedsWitnesses() {
 		return
 	}
@@ -94,7 +94,7 @@ func (e *Engine) tickWitnesses() {
 }
 
 // noteFollower notes that a voter has accepted entries of this leader.
-func (e *Engine) noteFollower(r *replica) {
+func (e *eventLoop) noteFollower(r *replica) {
 	epoch := e.quorum.LeaderEpoch
 	r.followsIn = epoch
 	for _, v := range e.voters.Voters {
@@ -102,7 +102,7 @@ func (e *Engine) noteFollower(r *replica) {
 			return
 		}
 	}
-	e.guard.followedByAllIn.Store(epoch)
+	e.followedByAllIn.Store(epoch)
 }
 
 // MayLackRecords reports whether some voter has not followed this leader yet. Such a voter may have committed records that the leader
@@ -114,5 +114,5 @@ func (m *Member) MayLackRecords() bool {
 		return true
 	}
 	s := e.Status()
-	return len(s.Voters) > 1 && (e.guard.sawEmptyVoter.Load() || e.guard.followedByAllIn.Load() != s.Epoch)
+	return len(s.Voters) > 1 && (e.sawEmptyVoter.Load() || e.followedByAllIn.Load() != s.Epoch)
 }

@@ -56,7 +56,7 @@ func TestLeaderMayLackRecordsUntilAllVotersFollow(t *testing.T) {
 	s, a, b, c := newScene(t, "")
 	expect := func(want bool) {
 		t.Helper()
-		if got := (&Member{engine: s.propose("value").e}).MayLackRecords(); got != want {
+		if got := (&Member{engine: s.propose("value").e.Engine}).MayLackRecords(); got != want {
 			t.Fatalf("MayLackRecords is %v, want %v", got, want)
 		}
 	}
@@ -84,7 +84,7 @@ func TestEmptyVoterDoesNotProveThatTheLeaderHasAll(t *testing.T) {
 	s.format(s.voters[0])
 	s.start(s.voters...)
 	s.awaitState(s.voters[0], "first")
-	if !(&Member{engine: s.propose("value").e}).MayLackRecords() {
+	if !(&Member{engine: s.propose("value").e.Engine}).MayLackRecords() {
 		t.Error("the leader is sure of its log, although it lacks the second value")
 	}
 }

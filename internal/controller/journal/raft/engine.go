@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/base/health"
@@ -59,10 +60,6 @@ type Options struct {
 	Follow bool
 	// Removed is called, on any goroutine, when others report that this node is no longer a voter; may be nil.
 	Removed func()
-
-	// Stepped says that there is no goroutine. The caller calls Step after every other method, Tick ten times per election
-	// timeout, and delivers the messages of Outgoing. Simulations use it.
-	Stepped bool
 }
 
 func (o *Options) setDefaults() {
@@ -92,68 +89,89 @@ func (o *Options) setDefaults() {
 // logDir returns the directory of the metadata log itself.
 func (o *Options) logDir() string { return filepath.Join(o.Dir, metalog.TopicDir) }
 
-// Engine is a journal.Journal on Raft.
+// Engine is the journal.Journal of a voter. Its methods are safe for concurrent use.
+//
+// The Raft state machine and the files belong to an eventLoop. An Engine has no field of that
+// type, so its methods can reach the loop's state only through a function passed to enqueue.
 type Engine struct {
-	o    Options
-	dir  string
-	wake chan struct{} // has room for one signal
-	done chan struct{} // closed when the goroutine has ended
+	o Options
+	// dir is the directory of the metadata log.
+	dir    string
+	reader logReader
+	// wake signals the event loop that the queue has work.
+	wake chan struct{}
 
-	problems health.Board  // Options.Problems shows them from Start to Close
-	failures health.Recent // the same for failures that last only if they recur
-	unwatch  func()        // Start sets it
+	// startLoop starts the event loop. If the loop never starts, Close calls closeLog.
+	startLoop, closeLog func()
+	// stepLoop runs the queued work on the caller's goroutine. Only OpenStepped sets it.
+	stepLoop func() bool
 
-	mu          sync.Mutex     // guards what follows; the goroutine takes it for moments only
-	queue       []func() error // work for the goroutine, in order; an error stops it
-	inboxBytes  int            // of messages in queue
-	status      journal.Status
-	stall       voterStall
-	known       metalog.VoterSet // voters
-	changed     chan struct{}    // closed when the status changes; nil if nobody waits
-	leads       bool             // Append is allowed, at status.Epoch
-	leadChanges uint64           // how often this node started or stopped to lead
-	next        int64            // offset of the next append
-	closed      bool
-	failed      error
-	directory   map[int32][16]byte // directory ids of other voters, from their messages
-	observers   map[journal.VoterKey]*replica
-	awaited     map[journal.VoterKey]int // observers that are to become voters, with the number of callers that wait for their fetches
-	out         []*MessageRequest        // of an engine that is Stepped
-	calls       []call                   // the same for voters that run Apache Kafka
+	// Start sets the following four fields while it holds shared.mu. They never change afterwards.
+	handler journal.Handler
+	links   *links        // links is nil for a Stepped engine.
+	done    chan struct{} // done is closed when the event loop has ended.
+	unwatch func()        // unwatch stops the reports to Options.Problems.
 
-	// What follows belongs to the goroutine, and to Open before it runs.
-	handler      journal.Handler
-	log          *metalog.Log
-	storage      *storage
-	node         *etcd.RawNode
-	unlisted     []journal.Voter // nodes that are not in this log
-	links        *links          // to the other voters; nil when Stepped; Start sets it under mu
-	quorum       metalog.QuorumState
-	voters       metalog.VoterSet // of the newest change in the log
-	config       metalog.VoterSet // as Raft has them
-	leader       int32
-	isLeader     bool   // Raft says that this node leads
-	handlerLeads bool   // the handler knows that it leads
-	tail         int64  // offset of the next batch for Raft, while handlerLeads
-	applied      uint64 // Raft index of the last batch that the handler has
-	term         record.Batch
-	ended        bool
-	quick        quickElection
-	join         *joining
-	guard        guard
-	leaderless   leaderless
-	watch        *stallWatch // nil when Stepped
-	probe        diskProbe
-	fetch        *fetching           // of a snapshot of the leader
-	fetched      *metalog.Checkpoint // a complete one that still has its temporary name
-	wasRemoved   bool
-	removalEnd   int64 // after the committed change without this node that another voter has reported; 0: none has
-	silent       int   // ticks since the last message of a leader
-	offered      int   // ticks since snapshots were offered again
-	replicas     map[int32]*replica
-	unsaved      unsaved
-	appended     appended
-	apache       []*apacheVoter // the other voters that run Apache Kafka; changed under mu
+	// problems contains lasting faults, and failures contains faults that expire unless they recur.
+	// Both appear in Options.Problems between Start and Close.
+	problems health.Board
+	failures health.Recent
+
+	// sawEmptyVoter records that another voter was joining or had no records between this node's
+	// restart and its first leader.
+	sawEmptyVoter atomic.Bool
+	// followedByAllIn is the last epoch in which every voter accepted entries from this node.
+	followedByAllIn atomic.Int32
+
+	shared sharedState
+}
+
+// logReader lists the methods of metalog.Log that any goroutine may call.
+type logReader interface {
+	Fetch(s journal.Status, from journal.FetchPosition, upTo int64, maxBytes int) (journal.LogRead, error)
+	OlderBatch(offset int64) record.Batch
+	ReadSnapshot(id journal.SnapshotID, position int64, maxBytes int) ([]byte, int64, error)
+}
+
+// sharedState is the state that the event loop shares with other goroutines.
+type sharedState struct {
+	// mu guards all fields. It is never held during I/O, so a hung disk cannot block Status or Append.
+	mu sync.Mutex
+
+	// queue is the pending work of the event loop, in order. An error stops the engine.
+	queue []func(*eventLoop) error
+	// inboxBytes is the total size of the Raft messages in queue.
+	inboxBytes int
+	closed     bool
+	// failed is the error that stopped the event loop, or nil.
+	failed error
+
+	// status is the state that the event loop last published. The loop is its only writer, and so
+	// may read it without the lock.
+	status journal.Status
+	// voters is the published copy of eventLoop.voters.
+	voters metalog.VoterSet
+	stall  voterStall
+	// changed is closed to wake the callers of await. It is nil while no caller waits.
+	changed chan struct{}
+
+	// mayAppend is true while Append accepts batches of status.Epoch.
+	mayAppend bool
+	// leadChanges counts how often the handler was granted or denied the right to append.
+	leadChanges uint64
+	// nextOffset is the offset at which the next Append must start.
+	nextOffset int64
+
+	// directoryIDs stores the directory id that each node gave in its latest message.
+	directoryIDs map[int32]journal.DirectoryID
+	// runsApache is true for the ids of the other voters that run Apache Kafka.
+	runsApache map[int32]bool
+	observers  map[journal.VoterKey]*replica
+	// awaited counts, for each observer, the calls of ChangeVoters that wait for it to catch up.
+	awaited map[journal.VoterKey]int
+	// removalEnd is the offset after the committed voter change that removed this node, as reported
+	// by another voter. It is 0 if no voter has reported a removal.
+	removalEnd int64
 }
 
 var (
@@ -182,19 +200,33 @@ func openVoterLog(o *Options) (*metalog.Log, error) {
 	return l, explainCorrupt(o, err)
 }
 
-// openOn returns an engine for a log, and closes the log after an error.
+// openOn is like Open, but uses a log that is already open. It closes the log if it fails.
 func openOn(o Options, l *metalog.Log) (*Engine, error) {
-	e := &Engine{
-		o: o, dir: o.logDir(), wake: make(chan struct{}, 1), leader: -1, log: l,
-		directory: map[int32][16]byte{}, observers: map[journal.VoterKey]*replica{}, replicas: map[int32]*replica{},
-		awaited: map[journal.VoterKey]int{},
-	}
-	if err := e.openRaft(); err != nil {
-		e.log.Close()
+	loop, err := newEventLoop(o, l)
+	if err != nil {
 		return nil, err
 	}
-	e.setStatus()
-	return e, nil
+	loop.startLoop = func() {
+		loop.links.start()
+		go loop.run()
+	}
+	return loop.Engine, nil
+}
+
+// newEventLoop returns an event loop with its Engine. It closes the log if it fails.
+func newEventLoop(o Options, l *metalog.Log) (*eventLoop, error) {
+	e := &Engine{o: o, dir: o.logDir(), reader: l, closeLog: l.Close, wake: make(chan struct{}, 1)}
+	e.shared = sharedState{
+		directoryIDs: map[int32]journal.DirectoryID{}, runsApache: map[int32]bool{},
+		observers: map[journal.VoterKey]*replica{}, awaited: map[journal.VoterKey]int{},
+	}
+	loop := &eventLoop{Engine: e, log: l, leader: -1, replicas: map[int32]*replica{}}
+	if err := loop.openRaft(); err != nil {
+		l.Close()
+		return nil, err
+	}
+	loop.setStatus()
+	return loop, nil
 }
 
 // explainCorrupt adds to an error how a voter that is not alone gets its log back.
@@ -207,7 +239,7 @@ func explainCorrupt(o *Options, err error) error {
 	return err
 }
 
-func (e *Engine) openRaft() (err error) {
+func (e *eventLoop) openRaft() (err error) {
 	var found bool
 	if e.quorum, found, err = metalog.ReadQuorumState(e.o.FS, e.dir); err != nil {
 		return explainCorrupt(&e.o, err)
@@ -265,24 +297,19 @@ func (e *Engine) openRaft() (err error) {
 
 // Start implements journal.Journal.
 func (e *Engine) Start(h journal.Handler) error {
-	e.mu.Lock()
-	if e.closed || e.done != nil {
-		e.mu.Unlock()
+	e.shared.mu.Lock()
+	if e.shared.closed || e.done != nil {
+		e.shared.mu.Unlock()
 		return journal.ErrClosed
 	}
 	e.handler = h
 	e.unwatch = e.o.Problems.Watch(e.reportProblems)
 	e.done = make(chan struct{})
-	if !e.o.Stepped {
+	if !e.isStepped() {
 		e.links = newLinks(e)
 	}
-	e.mu.Unlock()
-	if e.o.Stepped {
-		e.begin()
-		return nil
-	}
-	e.links.start()
-	go e.run()
+	e.shared.mu.Unlock()
+	e.startLoop()
 	return nil
 }
 
@@ -292,30 +319,30 @@ func (e *Engine) Append(epoch int32, offset, timestampMs int64, values [][]byte)
 	if err != nil {
 		return err
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
 	switch {
-	case e.failed != nil:
-		return e.failed
-	case e.closed:
+	case e.shared.failed != nil:
+		return e.shared.failed
+	case e.shared.closed:
 		return journal.ErrClosed
-	case !e.leads || e.status.Epoch != epoch:
+	case !e.shared.mayAppend || e.shared.status.Epoch != epoch:
 		return fmt.Errorf("%w: at epoch %d", journal.ErrNotLeader, epoch)
-	case offset != e.next:
-		return fmt.Errorf("%w: offset %d, the end is %d", journal.ErrUnexpectedOffset, offset, e.next)
+	case offset != e.shared.nextOffset:
+		return fmt.Errorf("%w: offset %d, the end is %d", journal.ErrUnexpectedOffset, offset, e.shared.nextOffset)
 	}
-	e.next = batch.NextOffset()
-	turn := e.leadChanges
-	e.queue = append(e.queue, func() error { e.propose(batch, turn); return nil })
-	e.signal()
+	e.shared.nextOffset = batch.NextOffset()
+	turn := e.shared.leadChanges
+	e.shared.queue = append(e.shared.queue, func(loop *eventLoop) error { loop.propose(batch, turn); return nil })
+	wake.Up(e.wake)
 	return nil
 }
 
 // propose passes a batch to Raft. This fails only if leadership was lost since Append; then the handler is told.
-func (e *Engine) propose(b record.Batch, turn uint64) {
-	e.mu.Lock()
-	current := turn == e.leadChanges
-	e.mu.Unlock()
+func (e *eventLoop) propose(b record.Batch, turn uint64) {
+	e.shared.mu.Lock()
+	current := turn == e.shared.leadChanges
+	e.shared.mu.Unlock()
 	if status := e.node.BasicStatus(); !current || !e.handlerLeads || status.GetTerm() != uint64(b.LeaderEpoch()) || b.BaseOffset() != e.tail {
 		return
 	}
@@ -334,8 +361,8 @@ func (e *Engine) Save(ctx context.Context, s journal.Snapshot) error {
 	var c metalog.Checkpoint
 	var voters metalog.VoterSet
 	var err error
-	doErr := e.do(ctx, func() error {
-		c, voters, err = e.log.CheckpointFor(s, e.applied)
+	doErr := e.do(ctx, func(loop *eventLoop) error {
+		c, voters, err = loop.log.CheckpointFor(s, loop.applied)
 		return nil
 	})
 	if doErr != nil || err != nil {
@@ -347,40 +374,40 @@ func (e *Engine) Save(ctx context.Context, s journal.Snapshot) error {
 	if err := metalog.WriteCheckpoint(e.o.FS, e.dir, c, voters, s, e.o.Now().UnixMilli()); err != nil {
 		return err
 	}
-	return e.do(ctx, func() error {
-		if err := e.log.Compact(c); err != nil {
+	return e.do(ctx, func(loop *eventLoop) error {
+		if err := loop.log.Compact(c); err != nil {
 			return err
 		}
-		e.setStatus()
-		return e.log.Clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli())
+		loop.setStatus()
+		return loop.log.Clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli())
 	})
 }
 
 // Status implements journal.Journal.
 func (e *Engine) Status() journal.Status {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.stall.correct(e.status)
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	return e.shared.stall.correct(e.shared.status)
 }
 
 // Close implements journal.Journal.
 func (e *Engine) Close() error {
-	e.mu.Lock()
-	if e.closed {
-		e.mu.Unlock()
+	e.shared.mu.Lock()
+	if e.shared.closed {
+		e.shared.mu.Unlock()
 		return nil
 	}
-	e.closed, e.leads = true, false
+	e.shared.closed, e.shared.mayAppend = true, false
 	done := e.done
-	e.signal()
-	e.mu.Unlock()
+	wake.Up(e.wake)
+	e.shared.mu.Unlock()
 	if done == nil {
-		e.log.Close()
+		e.closeLog()
 		return nil
 	}
 	e.unwatch()
-	if e.o.Stepped {
-		e.Step()
+	if e.isStepped() {
+		e.stepLoop()
 	}
 	<-done
 	if e.links != nil {
@@ -389,25 +416,25 @@ func (e *Engine) Close() error {
 	return nil
 }
 
-func (e *Engine) enqueue(f func() error) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.closed || e.failed != nil {
+func (e *Engine) enqueue(f func(*eventLoop) error) bool {
+	e.shared.mu.Lock()
+	defer e.shared.mu.Unlock()
+	if e.shared.closed || e.shared.failed != nil {
 		return false
 	}
-	e.queue = append(e.queue, f)
-	e.signal()
+	e.shared.queue = append(e.shared.queue, f)
+	wake.Up(e.wake)
 	return true
 }
 
 // do runs f on the goroutine and waits for it.
-func (e *Engine) do(ctx context.Context, f func() error) error {
+func (e *Engine) do(ctx context.Context, f func(*eventLoop) error) error {
 	ran := make(chan error, 1)
-	if !e.enqueue(func() error { err := f(); ran <- err; return err }) {
+	if !e.enqueue(func(loop *eventLoop) error { err := f(loop); ran <- err; return err }) {
 		return journal.ErrClosed
 	}
-	if e.o.Stepped {
-		e.Step()
+	if e.isStepped() {
+		e.stepLoop()
 	}
 	select {
 	case err := <-ran:
@@ -418,5 +445,3 @@ func (e *Engine) do(ctx context.Context, f func() error) error {
 		return ctx.Err()
 	}
 }
-
-func (e *Engine) signal() { wake.Up(e.wake) }
