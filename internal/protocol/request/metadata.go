@@ -5,28 +5,52 @@ import (
 	"sync"
 	"time"
 
-	"gregor/internal/base/clock"
+	"gregor/internal/base/backoff"
 	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
-	changeTimeout = 5 * time.Second // for a broker that answers, but is behind
-	offsetTimeout = time.Second     // for a broker that does not answer
+	// catchUpTimeout limits the wait for brokers that respond, but whose metadata is behind.
+	catchUpTimeout = 5 * time.Second
+	// offsetTimeout limits the wait for one response in MetadataOffset.
+	offsetTimeout = time.Second
 )
 
-// AwaitMetadata returns when brokers have applied the metadata log up to an offset, or after changeTimeout. It leaves out those that do
-// not tell, such as Apache Kafka's. It reports nothing, because the change is made in any case.
+// NewMetadata builds a Metadata request for the unfenced brokers and the named topics. Without topics it
+// requests only the brokers.
+func NewMetadata(topics ...string) *kmsg.MetadataRequest {
+	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+	for _, name := range topics {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	return req
+}
+
+// Metadata sends the request that [NewMetadata] builds. The caller must check each topic's error code.
+func Metadata(ctx context.Context, to kmsg.Requestor, topics ...string) (*kmsg.MetadataResponse, error) {
+	return NewMetadata(topics...).RequestWith(ctx, to)
+}
+
+// AllMetadata is like [Metadata], but requests all topics that the user may describe.
+func AllMetadata(ctx context.Context, to kmsg.Requestor) (*kmsg.MetadataResponse, error) {
+	return kmsg.NewPtrMetadataRequest().RequestWith(ctx, to)
+}
+
+// AwaitMetadata waits up to five seconds until the brokers have applied the metadata log through offset.
+// It skips brokers that do not report their offset, such as Apache Kafka's. It returns no error, because
+// the change at offset is committed whether or not the brokers catch up in time.
 func AwaitMetadata(ctx context.Context, offset int64, brokers []kmsg.Requestor) {
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	for _, broker := range brokers {
 		all.Go(func() {
-			for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
-				has, _ := MetadataOffset(ctx, broker)
-				if has < 0 || has >= offset || !clock.Sleep(ctx, pause) {
+			pauses := backoff.Backoff{First: time.Millisecond, Max: 50 * time.Millisecond}
+			for {
+				applied, _ := MetadataOffset(ctx, broker)
+				if applied < 0 || applied >= offset || !pauses.Wait(ctx) {
 					return
 				}
 			}
@@ -35,13 +59,13 @@ func AwaitMetadata(ctx context.Context, offset int64, brokers []kmsg.Requestor) 
 	all.Wait()
 }
 
-// MetadataOffset returns how far a broker has applied the metadata log, or -1, and the brokers that are up.
+// MetadataOffset returns the offset through which a broker has applied the metadata log, and the unfenced
+// brokers in that metadata. The offset is -1 if the broker does not respond or does not report an offset.
 func MetadataOffset(ctx context.Context, broker kmsg.Requestor) (int64, []kmsg.DescribeClusterResponseBroker) {
-	ctx, cancel := context.WithTimeout(ctx, offsetTimeout)
-	defer cancel()
 	req := kmsg.NewPtrDescribeClusterRequest()
-	wire.SetMetadataOffset(&req.UnknownTags, 0) // asks for the broker's
-	resp, err := req.RequestWith(ctx, broker)
+	// A broker reports its offset only if the request contains the tagged field too.
+	wire.SetMetadataOffset(&req.UnknownTags, 0)
+	resp, err := req.RequestWith(ctx, WithTimeout(broker, offsetTimeout))
 	if err != nil {
 		return -1, nil
 	}

@@ -1,72 +1,81 @@
-// Package request sends Kafka's requests for those who administer a cluster, and repeats them while their errors may pass.
 package request
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"gregor/internal/base/backoff"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-type transientError struct{ error }
+// Func adapts a function to [kmsg.Requestor].
+type Func func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 
-func (p transientError) Unwrap() error { return p.error }
+// Request calls f.
+func (f Func) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return f(ctx, req)
+}
 
-// Transient marks an error that may be gone at the next attempt. The request may have had its effect.
-func Transient(err error) error { return transientError{err} }
+// A Controller passes a request of this broker to the active controller, and calls done at most once
+// with the response. It negotiates no version, so the request's own version applies.
+type Controller func(ctx context.Context, req kmsg.Request, done func(kmsg.Response))
 
-// IsTransient reports whether an error is no refusal, but says that the cluster did not answer or was not ready.
-func IsTransient(err error) bool { return errors.As(err, new(transientError)) }
-
-// Send sends a request, and gives up on a broker that does not answer in time. Its errors are passing.
-func Send[Response kmsg.Response](ctx context.Context, to kmsg.Requestor, timeout time.Duration, req kmsg.Request) (Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	resp, err := to.Request(ctx, req)
-	typed, ok := resp.(Response)
+// Request implements [kmsg.Requestor]. It fails only if ctx ends before the response arrives.
+func (c Controller) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	resp, err := Await(ctx, func(done func(kmsg.Response, error)) {
+		c(ctx, req, func(resp kmsg.Response) { done(resp, nil) })
+	})
 	if err != nil {
-		return typed, Transient(err)
+		return nil, fmt.Errorf("the controller has not answered: %w", err)
 	}
-	if !ok {
-		return typed, Transient(fmt.Errorf("no answer to %s", kmsg.NameForKey(req.Key())))
-	}
-	return typed, nil
+	return resp, nil
 }
 
-// explained is an error code in better words than its own.
-type explained struct {
-	code    error
-	message string
-}
-
-func (e *explained) Error() string { return e.message }
-func (e *explained) Unwrap() error { return e.code }
-
-// ErrorOf returns the error of a code, in the words of message if there are any; nil for no error.
-func ErrorOf(code int16, message *string) error {
-	err := kerr.ErrorForCode(code)
-	if err == nil || message == nil || *message == "" {
-		return err
+// Await calls start, and blocks until done is called or ctx ends. done must be called at most once.
+// It never blocks, even after Await has returned. Await does not cancel the operation that start began.
+func Await[T any](ctx context.Context, start func(done func(T, error))) (none T, err error) {
+	type result struct {
+		value T
+		err   error
 	}
-	return &explained{code: err, message: *message}
-}
-
-// Answer is ErrorOf, and marks the errors that may pass. Among them is UNKNOWN_SERVER_ERROR, which Apache Kafka answers if the
-// controller changes while a broker forwards to it.
-func Answer(code int16, message *string) error {
-	err := ErrorOf(code, message)
-	if kerr.IsRetriable(err) || code == kerr.UnknownServerError.Code {
-		return Transient(err)
+	results := make(chan result, 1)
+	start(func(value T, err error) { results <- result{value, err} })
+	select {
+	case r := <-results:
+		return r.value, r.err
+	case <-ctx.Done():
+		return none, ctx.Err()
 	}
-	return err
 }
 
-// Retry calls attempt until its error is not a passing one, or the time is up.
+// WithTimeout returns a requestor that waits at most timeout for each response. All its errors are
+// transient. If it returns no error, the response is of the kind that the request expects.
+func WithTimeout(to kmsg.Requestor, timeout time.Duration) kmsg.Requestor {
+	return Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		resp, err := to.Request(ctx, req)
+		if err != nil {
+			return nil, Transient(err)
+		}
+		if resp == nil || resp.Key() != req.Key() {
+			return nil, Transient(fmt.Errorf("no answer to %s", kmsg.NameForKey(req.Key())))
+		}
+		return resp, nil
+	})
+}
+
+// Send sends one request through [WithTimeout]. R must be the response type of req.
+func Send[R kmsg.Response](ctx context.Context, to kmsg.Requestor, timeout time.Duration, req kmsg.Request) (R, error) {
+	resp, err := WithTimeout(to, timeout).Request(ctx, req)
+	typed, _ := resp.(R)
+	return typed, err
+}
+
+// Retry calls attempt again, with growing pauses, while it returns a transient error and limit has not
+// elapsed. Retry returns the result of the last attempt, or the error of ctx if ctx ends during a pause.
 func Retry(ctx context.Context, limit time.Duration, attempt func() error) error {
 	deadline := time.Now().Add(limit)
 	again := func(err error) bool { return IsTransient(err) && time.Now().Before(deadline) }

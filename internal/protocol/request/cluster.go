@@ -1,0 +1,88 @@
+package request
+
+import (
+	"cmp"
+	"context"
+
+	"gregor/internal/base/health"
+	"gregor/internal/protocol/ident"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// ClusterOptions selects the contents of a DescribeCluster response. The zero value requests the
+// unfenced brokers.
+type ClusterOptions struct {
+	// Controllers requests the controllers instead of the brokers. Only a controller's listener accepts
+	// such a request (KIP-919).
+	Controllers bool
+	// Fenced includes the fenced brokers. It has no effect before version 2 of the request (KIP-1073).
+	Fenced bool
+	// Operations includes the operations on the cluster that the user is authorized for.
+	Operations bool
+}
+
+// DescribeCluster returns the id and the nodes of the cluster. If the response has an error code, it
+// returns both the response and the error.
+func DescribeCluster(ctx context.Context, to kmsg.Requestor, o ClusterOptions, errorOf ErrorFunc) (*kmsg.DescribeClusterResponse, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeFencedBrokers = o.Fenced
+	req.IncludeClusterAuthorizedOperations = o.Operations
+	if o.Controllers {
+		req.EndpointType = 2
+	}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return resp, errorOf(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// Problems returns the problems that a gregor node reports in a tagged field of DescribeCluster. ask is
+// [health.Ask] or [health.AskForNodes]. Problems returns nil and no error if the node ignores the field,
+// as Apache Kafka does.
+func Problems(ctx context.Context, node kmsg.Requestor, ask func(*kmsg.Tags)) (*health.Answer, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	ask(&req.UnknownTags)
+	resp, err := req.RequestWith(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	answer, err := health.AnswerIn(&resp.UnknownTags)
+	if err == nil && answer != nil && answer.Denied {
+		return nil, kerr.ClusterAuthorizationFailed
+	}
+	return answer, err
+}
+
+// Quorum is the state of the metadata log, as the active controller reports it.
+type Quorum struct {
+	kmsg.DescribeQuorumResponseTopicPartition
+	// Nodes contains the listeners of the voters. It is empty before version 2 of the response.
+	Nodes []kmsg.DescribeQuorumResponseNode
+}
+
+// DescribeQuorum returns the leader, the voters and the observers of the metadata log.
+func DescribeQuorum(ctx context.Context, to kmsg.Requestor, errorOf ErrorFunc) (Quorum, error) {
+	partitions := []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}
+	// Version 1 adds the fetch times of the replicas. A connection replaces the version with the
+	// negotiated version, but a Controller does not.
+	req := kmsg.DescribeQuorumRequest{Version: 1}
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: partitions}}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil {
+		return Quorum{}, err
+	}
+	if resp.ErrorCode != 0 || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return Quorum{}, cmp.Or(errorOf(resp.ErrorCode, resp.ErrorMessage), ErrIncomplete)
+	}
+	q := Quorum{resp.Topics[0].Partitions[0], resp.Nodes}
+	return q, errorOf(q.ErrorCode, q.ErrorMessage)
+}
+
+// NewAllocateProducerIDs builds the request with which a broker gets a block of producer ids from the
+// active controller (KIP-730). brokerEpoch is the epoch of the broker's registration.
+func NewAllocateProducerIDs(broker int32, brokerEpoch int64) *kmsg.AllocateProducerIDsRequest {
+	return &kmsg.AllocateProducerIDsRequest{BrokerID: broker, BrokerEpoch: brokerEpoch}
+}
