@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"path/filepath"
+
 	"gregor/internal/admin/balance/auto"
 	"gregor/internal/admin/balance/watch"
 	"gregor/internal/broker"
@@ -15,7 +17,6 @@ import (
 	"gregor/internal/registry/store"
 	"gregor/internal/registry/validate"
 	"gregor/internal/storage/replica"
-	"path/filepath"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -126,7 +127,7 @@ func (n *Node) metadataDisk() (disk collect.Disk, separate bool) {
 }
 
 // createOwnTopic passes a request of the broker itself to the active controller.
-func (n *Node) createOwnTopic(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response)) {
+func (n *Node) createOwnTopic(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) {
 	from := broker.Caller{Principal: "User:ANONYMOUS", ClientID: "broker", ClientHost: "/127.0.0.1", Broker: n.plane.Authorizer() != nil}
 	n.plane.Forwarder().Do(ctx, from, req, done)
 }

@@ -35,7 +35,7 @@ func (n *Node) newSchemas() {
 			}
 			return store.Remote{Reads: reads.To(id), Writes: writes.To(id)}
 		},
-		Allocate: func(ctx context.Context, req *kmsg.AllocateProducerIDsRequest, done func(kmsg.Response)) {
+		Allocate: func(ctx context.Context, req kmsg.Request, done func(kmsg.Response)) {
 			n.plane.Forwarder().Do(ctx, broker.Caller{Principal: "User:gregor"}, req, done)
 		},
 		Create:        n.createOwnTopic,

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
@@ -71,7 +72,7 @@ func (d *delivery) run() {
 			pause = firstPause
 			refusals = 0
 		}
-		pause = min(2*pause, 10*time.Second)
+		pause = backoff.Doubled(pause, 10*time.Second, 1)
 		givesUp := errors.Is(err, errNoQueue)
 		switch {
 		case lacksACL(err):

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/replica"
 )
 
@@ -20,7 +20,7 @@ func (m *Manager) ListOffsets(ctx context.Context, topics []string, timestamp in
 func (m *Manager) ListOffsetsWith(ctx context.Context, send SendFunc, topics []string, timestamp int64) map[string][]int64 {
 	image := m.o.Image()
 	offsets := make(map[string][]int64, len(topics))
-	requests := map[int32]*kmsg.ListOffsetsRequest{}
+	byLeader := map[int32][]ident.TopicPartition{}
 	for _, name := range topics {
 		topic := image.Topic(name)
 		if topic == nil || offsets[name] != nil {
@@ -32,21 +32,16 @@ func (m *Manager) ListOffsetsWith(ctx context.Context, send SendFunc, topics []s
 				offsets[name][i] = m.localOffset(name, int32(i), timestamp)
 				continue
 			}
-			if requests[p.Leader] == nil {
-				requests[p.Leader] = &kmsg.ListOffsetsRequest{ReplicaID: -1}
-			}
-			askFor(requests[p.Leader], name, int32(i), timestamp)
+			byLeader[p.Leader] = append(byLeader[p.Leader], ident.TopicPartition{Topic: name, Partition: int32(i)})
 		}
 	}
-	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for leader, req := range requests {
+	for leader, partitions := range byLeader {
+		// No lock is needed: a partition has one leader, so the goroutines write different elements.
 		wg.Go(func() {
-			resp, _ := send.await(ctx, leader, req)
-			if answer, ok := resp.(*kmsg.ListOffsetsResponse); ok {
-				mu.Lock()
-				defer mu.Unlock()
-				copyOffsets(offsets, answer)
+			listed, _ := request.ListOffsets(ctx, send.to(leader), request.NewListOffsets(timestamp, partitions...))
+			for _, p := range partitions {
+				offsets[p.Topic][p.Partition], _ = listed.Of(p)
 			}
 		})
 	}
@@ -64,23 +59,4 @@ func (m *Manager) localOffset(topic string, partition int32, timestamp int64) in
 		return -1
 	}
 	return found.Offset
-}
-
-// askFor adds a partition to a request. The partitions of a topic must follow each other.
-func askFor(req *kmsg.ListOffsetsRequest, topic string, partition int32, timestamp int64) {
-	if len(req.Topics) == 0 || req.Topics[len(req.Topics)-1].Topic != topic {
-		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic})
-	}
-	last := &req.Topics[len(req.Topics)-1]
-	last.Partitions = append(last.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: partition, CurrentLeaderEpoch: -1, Timestamp: timestamp})
-}
-
-func copyOffsets(offsets map[string][]int64, resp *kmsg.ListOffsetsResponse) {
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if p.ErrorCode == 0 && p.Partition >= 0 && int(p.Partition) < len(offsets[t.Topic]) {
-				offsets[t.Topic][p.Partition] = p.Offset
-			}
-		}
-	}
 }

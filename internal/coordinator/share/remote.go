@@ -3,14 +3,16 @@ package share
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
-	"gregor/internal/base/clock"
+	"gregor/internal/base/backoff"
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,45 +21,44 @@ import (
 
 const (
 	firstPause = 10 * time.Millisecond // before a request is sent again; it doubles
-	// patience is how long one request may take. Then it goes to whoever leads by now.
-	patience = 6 * time.Second
+	// requestTimeout limits the wait for one response or commit. A retry goes to the current leader.
+	requestTimeout = 6 * time.Second
+	// produceTimeout is how long another broker may wait for its in-sync replicas.
+	produceTimeout = 5 * time.Second
 )
-
-// await starts something, and waits for its callback.
-func await[T any](ctx context.Context, start func(done func(T, error))) (none T, err error) {
-	type answer struct {
-		value T
-		err   error
-	}
-	answered := make(chan answer, 1)
-	start(func(value T, err error) { answered <- answer{value, err} })
-	select {
-	case a := <-answered:
-		return a.value, a.err
-	case <-time.After(patience):
-		return none, kerr.RequestTimedOut
-	case <-ctx.Done():
-		return none, kerr.RequestTimedOut
-	}
-}
 
 // SendFunc sends a request to another broker, and calls done with the answer.
 type SendFunc func(broker int32, req kmsg.Request, done func(kmsg.Response, error))
 
-func (send SendFunc) await(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
-	if broker == metadata.NoLeader {
-		return nil, kerr.LeaderNotAvailable
+// to returns a requestor that sends to one broker, and waits at most requestTimeout for each response.
+func (send SendFunc) to(broker int32) request.Func {
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		if broker == metadata.NoLeader {
+			return nil, kerr.LeaderNotAvailable
+		}
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		resp, err := request.Await(ctx, func(done func(kmsg.Response, error)) { send(broker, req, done) })
+		return resp, asTimeout(ctx, err)
 	}
-	return await(ctx, func(done func(kmsg.Response, error)) { send(broker, req, done) })
+}
+
+// asTimeout returns REQUEST_TIMED_OUT if err is the error of ctx, and err otherwise.
+func asTimeout(ctx context.Context, err error) error {
+	if err != nil && errors.Is(err, ctx.Err()) {
+		return kerr.RequestTimedOut
+	}
+	return err
 }
 
 func (m *Manager) send(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
-	return m.o.Send.await(ctx, broker, req)
+	return m.o.Send.to(broker).Request(ctx, req)
 }
 
 // State sends an event to its share coordinator. It tries again until there is one, or ctx ends.
 func (m *Manager) State(ctx context.Context, e sharestate.Event) sharestate.Result {
-	for pause := firstPause; ; pause = min(2*pause, time.Second/2) {
+	pauses := backoff.Backoff{First: firstPause, Max: time.Second / 2}
+	for {
 		r, err := m.stateOnce(ctx, &e)
 		if err != nil {
 			r = sharestate.Result{Err: kerr.CoordinatorNotAvailable, Text: "The share coordinator is not available: " + err.Error()}
@@ -66,8 +67,7 @@ func (m *Manager) State(ctx context.Context, e sharestate.Event) sharestate.Resu
 		if !lags && r.Err != kerr.CoordinatorNotAvailable && r.Err != kerr.NotCoordinator && r.Err != kerr.CoordinatorLoadInProgress {
 			return r
 		}
-		clock.Sleep(ctx, pause)
-		if ctx.Err() != nil {
+		if !pauses.Wait(ctx) {
 			return r
 		}
 	}
@@ -129,38 +129,24 @@ func (m *Manager) Coordinate(req kmsg.Request) kmsg.Response {
 // produce writes a batch with acks=all.
 func (m *Manager) produce(ctx context.Context, topic *metadata.Topic, partition int32, batch []byte) error {
 	if leader := topic.Partitions[partition].Leader; leader != m.o.NodeID {
-		resp, err := m.send(ctx, leader, &kmsg.ProduceRequest{Acks: replica.AcksAll, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{{
-			Topic: topic.Name, TopicID: topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}},
-		}}})
-		if r, ok := resp.(*kmsg.ProduceResponse); ok && len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
-			return kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
-		}
-		return cmp.Or(err, replica.ErrUnknownPartition)
+		to := request.Topic{Name: topic.Name, ID: topic.ID}
+		_, err := request.Produce(ctx, m.o.Send.to(leader), to, partition, batch, produceTimeout)
+		return err
 	}
 	p, err := m.o.Replicas.PartitionByID(topic.ID, partition)
 	if err != nil {
 		return err
 	}
-	a, err := p.AppendOwn(batch)
-	if err != nil || a.Committed {
-		return err
-	}
-	_, err = await(ctx, func(done func(any, error)) {
-		p.AwaitCommit(a.LastOffset, a.LeaderEpoch, func(err error) { done(nil, err) })
-	})
-	return err
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return asTimeout(ctx, p.AppendAndWait(ctx, batch))
 }
 
 // EndOffset asks the leader of a partition for its high watermark.
 func (m *Manager) EndOffset(ctx context.Context, topic string, partition int32) (int64, error) {
 	if p := m.o.Image().Partition(topic, partition); p != nil && p.Leader != m.o.NodeID {
-		resp, err := m.send(ctx, p.Leader, &kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{
-			Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Partition: partition, CurrentLeaderEpoch: -1, Timestamp: replica.LatestTimestamp}},
-		}}})
-		if r, ok := resp.(*kmsg.ListOffsetsResponse); ok && len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
-			return r.Topics[0].Partitions[0].Offset, kerr.ErrorForCode(r.Topics[0].Partitions[0].ErrorCode)
-		}
-		return -1, cmp.Or(err, replica.ErrUnknownPartition)
+		tp := ident.TopicPartition{Topic: topic, Partition: partition}
+		return request.ListOffset(ctx, m.o.Send.to(p.Leader), tp, request.NoEpoch, request.Latest)
 	}
 	p, err := m.o.Replicas.Partition(topic, partition)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/record"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -141,13 +142,29 @@ func TestEndOffset(t *testing.T) {
 			if asked := req.(*kmsg.ListOffsetsRequest).Topics[0]; asked.Topic != "t" || asked.Partitions[0].Timestamp != replica.LatestTimestamp {
 				f.t.Errorf("got a request for %+v, want the latest offset of t", asked)
 			}
-			return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Partitions: []kmsg.ListOffsetsResponseTopicPartition{answer}}}}, nil
+			return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsResponseTopicPartition{answer}}}}, nil
 		}
 		offset, err = f.manager.EndOffset(f.t.Context(), "t", 0)
 		f.wantError("asking the other broker", err, nil)
 		wantEqual(f, "the offset there", offset, 9)
+		answer.Offset = -1
+		if offset, err := f.manager.EndOffset(f.t.Context(), "t", 0); err == nil {
+			f.t.Errorf("a response without an offset gives offset %d, want an error", offset)
+		}
 		answer.ErrorCode = kerr.NotLeaderForPartition.Code
 		_, err = f.manager.EndOffset(f.t.Context(), "t", 0)
 		f.wantError("asking a broker that refuses", err, kerr.NotLeaderForPartition)
+	})
+}
+
+func TestALocalWriteThatIsNotCommittedTimesOut(t *testing.T) {
+	withBroker(t, func(f *fixture) {
+		f.setISR("t", here, elsewhere)
+		builder := record.NewBuilder(record.BuilderOptions{})
+		began := time.Now()
+		builder.Append(began.UnixMilli(), nil, []byte("letter"))
+		err := f.manager.produce(f.t.Context(), f.image.Load().Topic("t"), 0, builder.Build())
+		f.wantError("writing while a follower does not fetch", err, kerr.RequestTimedOut)
+		wantEqual(f, "the time that the write took", time.Since(began), requestTimeout)
 	})
 }

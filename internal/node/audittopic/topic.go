@@ -1,7 +1,6 @@
 package audittopic
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,6 +12,7 @@ import (
 	"gregor/internal/auth/audit"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
 
@@ -24,13 +24,13 @@ const (
 	// partitions is the number of a new topic. A broker uses one of them, and the others while that one fails.
 	partitions = 3
 	retention  = 30 * 24 * time.Hour
-	// patience limits the wait for one answer.
-	patience = 5 * time.Second
+	// writeTimeout limits one Write, including the creation of the topic.
+	writeTimeout = 5 * time.Second
 )
 
 // Links are connections to other brokers.
 type Links interface {
-	Send(broker int32, req kmsg.Request, done func(kmsg.Response, error))
+	To(broker int32) kmsg.Requestor
 	Close()
 }
 
@@ -43,7 +43,7 @@ type Options struct {
 	Replicas          *replica.Manager
 	Links             Links // closed with the Topic
 	// Create passes a request of the broker itself to the active controller.
-	Create func(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response))
+	Create request.Controller
 }
 
 // Topic is an [audit.Destination]. Each line is the value of a record. A batch whose answer is lost is written again, so an event may be
@@ -58,7 +58,7 @@ func New(o Options) *Topic { return &Topic{o: o, next: int(o.NodeID)} }
 
 // Write implements [audit.Destination]. It waits for all in-sync replicas, and leaves it to them when the records reach a disk.
 func (t *Topic) Write(ctx context.Context, lines [][]byte, _ bool) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	if t.o.Image().Topic(t.o.Name) == nil {
 		if err := t.create(ctx); err != nil {
@@ -108,27 +108,13 @@ func keyOf(line []byte) []byte {
 
 // create does not leave it to the defaults of the cluster how long events are kept.
 func (t *Topic) create(ctx context.Context) error {
-	topic := kmsg.CreateTopicsRequestTopic{
-		Topic: t.o.Name, NumPartitions: partitions, ReplicationFactor: t.o.ReplicationFactor,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{
-			{Name: "cleanup.policy", Value: new("delete")},
-			{Name: "retention.ms", Value: new(fmt.Sprint(retention.Milliseconds()))},
-			{Name: "retention.bytes", Value: new("-1")},
-			{Name: "max.message.bytes", Value: new("1048588")},
-		},
-	}
-	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(patience.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{topic}}
-	return await(ctx, func(done func(error)) {
-		t.o.Create(ctx, req, func(resp kmsg.Response) {
-			var err error
-			for _, result := range resp.(*kmsg.CreateTopicsResponse).Topics {
-				if result.ErrorCode != kerr.TopicAlreadyExists.Code {
-					err = errorOf(result.ErrorCode, result.ErrorMessage)
-				}
-			}
-			done(err)
-		})
+	topic := request.NewTopic(t.o.Name, partitions, t.o.ReplicationFactor, map[string]string{
+		"cleanup.policy":    "delete",
+		"retention.ms":      fmt.Sprint(retention.Milliseconds()),
+		"retention.bytes":   "-1",
+		"max.message.bytes": "1048588",
 	})
+	return request.EnsureTopic(ctx, t.o.Create, topic, writeTimeout)
 }
 
 func (t *Topic) append(ctx context.Context, topic *metadata.Topic, index int32, lines [][]byte) error {
@@ -137,60 +123,13 @@ func (t *Topic) append(ctx context.Context, topic *metadata.Topic, index int32, 
 		builder.Append(now, keyOf(line), line)
 	}
 	if leader := topic.Partitions[index].Leader; leader != t.o.NodeID {
-		return t.produce(ctx, leader, topic, index, builder.Build())
+		to := request.Topic{Name: topic.Name, ID: topic.ID}
+		_, err := request.Produce(ctx, t.o.Links.To(leader), to, index, builder.Build(), writeTimeout)
+		return err
 	}
 	part, err := t.o.Replicas.Partition(t.o.Name, index)
 	if err != nil {
 		return err
 	}
-	info, err := part.AppendOwn(builder.Build())
-	if err != nil || info.Committed {
-		return err
-	}
-	var stopWaiting func() bool
-	err = await(ctx, func(done func(error)) { stopWaiting = part.AwaitCommit(info.LastOffset, info.LeaderEpoch, done) })
-	if stopWaiting != nil {
-		stopWaiting()
-	}
-	return err
-}
-
-// produce sends a batch to another broker.
-func (t *Topic) produce(ctx context.Context, leader int32, topic *metadata.Topic, index int32, batch record.Batch) error {
-	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis = -1, int32(patience.Milliseconds())
-	req.Topics = []kmsg.ProduceRequestTopic{{
-		Topic: topic.Name, TopicID: topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: index, Records: batch}},
-	}}
-	return await(ctx, func(done func(error)) {
-		t.o.Links.Send(leader, req, func(answer kmsg.Response, err error) {
-			resp, ok := answer.(*kmsg.ProduceResponse)
-			if err != nil || !ok || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-				done(cmp.Or(err, fmt.Errorf("broker %d has not answered for the partition", leader)))
-				return
-			}
-			result := &resp.Topics[0].Partitions[0]
-			done(errorOf(result.ErrorCode, result.ErrorMessage))
-		})
-	})
-}
-
-// await starts something that calls done once, and waits for that or for the end of ctx.
-func await(ctx context.Context, start func(done func(error))) error {
-	result := make(chan error, 1)
-	start(func(err error) { result <- err })
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func errorOf(code int16, message *string) error {
-	err := kerr.ErrorForCode(code)
-	if err == nil || message == nil {
-		return err
-	}
-	return fmt.Errorf("%w (%s)", err, *message)
+	return part.AppendAndWait(ctx, builder.Build())
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -73,29 +74,13 @@ func (l *Links) Send(broker int32, req kmsg.Request, done func(kmsg.Response, er
 }
 
 // To returns a requestor that sends to one broker, and waits for its answers.
-func (l *Links) To(broker int32) kmsg.Requestor { return requestor{l, broker} }
-
-type requestor struct {
-	links  *Links
-	broker int32
-}
-
-func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	type result struct {
-		resp kmsg.Response
-		err  error
-	}
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
-	}
-	done := make(chan result, 1)
-	r.links.Send(r.broker, req, func(resp kmsg.Response, err error) { done <- result{resp, err} })
-	select {
-	case got := <-done:
-		return got.resp, got.err
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+func (l *Links) To(broker int32) kmsg.Requestor {
+	return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		return request.Await(ctx, func(done func(kmsg.Response, error)) { l.Send(broker, req, done) })
+	})
 }
 
 func (l *Links) dial(broker int32, k *link) {

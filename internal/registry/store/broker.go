@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 
 	"gregor/internal/broker/sequencer"
 	"gregor/internal/metadata"
@@ -12,9 +11,6 @@ import (
 
 // readBytes limits one read, except that its first batch is whole.
 const readBytes = 1 << 20
-
-// errDiverged says that the leader lacks records that were read from an earlier one.
-var errDiverged = errors.New("the leader lacks records that this broker has read")
 
 // Leadership is partition 0 of the topic in one leader epoch. A broker refuses requests for another epoch. The zero value says that
 // there is no topic.
@@ -38,22 +34,10 @@ type Broker interface {
 	// ListOffset takes replica.EarliestTimestamp or replica.LatestTimestamp. A new leader answers the latter with
 	// kerr.OffsetNotAvailable until it knows all that was committed before it (KIP-207).
 	ListOffset(ctx context.Context, of Leadership, timestamp int64) (int64, error)
-	// Read returns committed batches, of which the last may be cut. It does not wait for new ones. Its errors include errDiverged
+	// Read returns committed batches, of which the last may be cut. It does not wait for new ones. Its errors include request.ErrDiverged
 	// and kerr.OffsetOutOfRange.
 	Read(ctx context.Context, of Leadership, from Position) ([]byte, error)
 	Sequence(ctx context.Context, req *sequencer.Request) (*sequencer.Response, error)
 	DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error)
 	ListGroups(ctx context.Context, req *kmsg.ListGroupsRequest) (*kmsg.ListGroupsResponse, error)
-}
-
-// await starts something that calls done once, and waits for that or for the end of ctx.
-func await[T any](ctx context.Context, start func(done func(T))) (result T, err error) {
-	results := make(chan T, 1)
-	start(func(value T) { results <- value })
-	select {
-	case result = <-results:
-		return result, nil
-	case <-ctx.Done():
-		return result, ctx.Err()
-	}
 }

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/subjects"
 	"gregor/internal/storage/log"
@@ -174,7 +175,7 @@ func (c *cluster) Read(_ context.Context, of Leadership, from Position) (batches
 			if b.BaseOffset() >= from.Offset {
 				batches = append(batches, b...)
 			} else if b.LeaderEpoch() > from.LastEpoch {
-				return errDiverged
+				return request.ErrDiverged
 			}
 		}
 		return nil
@@ -194,7 +195,8 @@ func (c *cluster) DescribeGroups(context.Context, *kmsg.DescribeGroupsRequest) (
 	return &kmsg.DescribeGroupsResponse{Groups: []kmsg.DescribeGroupsResponseGroup{{Members: members}}}, nil
 }
 
-func (c *cluster) create(_ context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response)) {
+func (c *cluster) create(_ context.Context, r kmsg.Request, done func(kmsg.Response)) {
+	req := r.(*kmsg.CreateTopicsRequest)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.requests++

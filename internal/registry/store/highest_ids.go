@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"time"
@@ -9,10 +8,10 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/schemausage"
+	"gregor/internal/protocol/request"
 	"gregor/internal/registry/subjects"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // The topic can lose its last records, in an unclean election or with its only disk, while no broker runs that has read them. So the
@@ -78,21 +77,14 @@ func (s *Store) saveIDs(state *subjects.State) {
 }
 
 func (s *Store) tellController(image *metadata.Image, ids map[string]int32) error {
-	ctx, cancel := context.WithTimeout(s.ctx, saveTimeout)
-	defer cancel()
-	req := kmsg.NewPtrAllocateProducerIDsRequest()
-	req.BrokerID = s.o.NodeID
+	req := request.NewAllocateProducerIDs(s.o.NodeID, -1)
 	if self := image.Broker(s.o.NodeID); self != nil {
 		req.BrokerEpoch = self.Epoch
 	}
 	metadata.AddSchemaIDs(&req.UnknownTags, ids)
-	answer, err := await(ctx, func(done func(kmsg.Response)) { s.o.Allocate(ctx, req, done) })
+	resp, err := req.RequestWith(s.ctx, request.WithTimeout(s.o.Allocate, saveTimeout))
 	if err != nil {
 		return err
-	}
-	resp, ok := answer.(*kmsg.AllocateProducerIDsResponse)
-	if !ok {
-		return errNoAnswer
 	}
 	return kerr.ErrorForCode(resp.ErrorCode)
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func (c *cluster) allocate(_ context.Context, req *kmsg.AllocateProducerIDsRequest, done func(kmsg.Response)) {
+func (c *cluster) allocate(_ context.Context, r kmsg.Request, done func(kmsg.Response)) {
+	req := r.(*kmsg.AllocateProducerIDsRequest)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.noController {

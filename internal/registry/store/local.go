@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/broker/sequencer"
 	"gregor/internal/coordinator/group"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
 
@@ -52,7 +53,7 @@ func readLocal(ctx context.Context, partition *replica.Partition, of Leadership,
 	case err != nil:
 		return nil, err
 	case result.Diverging != nil:
-		return nil, errDiverged
+		return nil, request.ErrDiverged
 	}
 	defer result.Slice.Close()
 	return result.Slice.Bytes()
@@ -65,10 +66,14 @@ func (l Local) Sequence(ctx context.Context, req *sequencer.Request) (*sequencer
 
 // DescribeGroups implements [Broker].
 func (l Local) DescribeGroups(ctx context.Context, req *kmsg.DescribeGroupsRequest) (*kmsg.DescribeGroupsResponse, error) {
-	return await(ctx, func(done func(*kmsg.DescribeGroupsResponse)) { l.Groups.DescribeGroups(group.Caller{}, req, done) })
+	return request.Await(ctx, func(done func(*kmsg.DescribeGroupsResponse, error)) {
+		l.Groups.DescribeGroups(group.Caller{}, req, func(resp *kmsg.DescribeGroupsResponse) { done(resp, nil) })
+	})
 }
 
 // ListGroups implements [Broker].
 func (l Local) ListGroups(ctx context.Context, req *kmsg.ListGroupsRequest) (*kmsg.ListGroupsResponse, error) {
-	return await(ctx, func(done func(*kmsg.ListGroupsResponse)) { l.Groups.ListGroups(group.Caller{}, req, done) })
+	return request.Await(ctx, func(done func(*kmsg.ListGroupsResponse, error)) {
+		l.Groups.ListGroups(group.Caller{}, req, func(resp *kmsg.ListGroupsResponse) { done(resp, nil) })
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/registry/subjects"
 	"gregor/internal/storage/replica"
 
@@ -77,7 +78,7 @@ func (r *reader) catchUp(ctx context.Context, leader Broker, l Leadership) error
 		r.reportLoss("the topic was deleted and created again")
 	default:
 		err := r.readOn(ctx, leader, l, end)
-		if errors.Is(err, errDiverged) {
+		if errors.Is(err, request.ErrDiverged) {
 			r.hasLostIDs = true
 			r.reportLoss(fmt.Sprintf("broker %d leads without all records below offset %d", l.Leader, r.position.Offset))
 		} else if !errors.Is(err, errOvertaken) && !errors.Is(err, kerr.OffsetOutOfRange) {
@@ -90,7 +91,7 @@ func (r *reader) catchUp(ctx context.Context, leader Broker, l Leadership) error
 // readOn continues from the position.
 func (r *reader) readOn(ctx context.Context, leader Broker, l Leadership, end int64) error {
 	if end < r.position.Offset {
-		return errDiverged
+		return request.ErrDiverged
 	}
 	// A new leader is asked also if its log is no longer than the last one's: it may have other records at the same offsets.
 	if l != r.leadership && end == r.position.Offset {

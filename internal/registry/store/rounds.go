@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/base/clock"
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 )
@@ -49,14 +49,15 @@ func (s *Store) run() {
 func (s *Store) repeatRound(r *reader) {
 	since := time.Now()
 	s.silence.Store(&silence{since: since})
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	pauses := backoff.Backoff{First: firstPause, Max: longestPause}
+	for {
 		err := s.round(r)
 		s.o.Problems.Track(health.SchemasUnavailable, s.o.Topic, err)
 		if err == nil {
 			return
 		}
 		s.silence.Store(&silence{since: since, cause: err})
-		if !clock.Sleep(s.ctx, pause) {
+		if !pauses.Wait(s.ctx) {
 			return
 		}
 	}

@@ -10,10 +10,9 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
 	"gregor/internal/registry"
 	"gregor/internal/registry/subjects"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -41,8 +40,7 @@ type Options struct {
 	AwaitMetadata func(context.Context) error
 	Broker        func(id int32) Broker
 	// Create and Allocate pass a request of the broker itself to the active controller.
-	Create   func(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response))
-	Allocate func(ctx context.Context, req *kmsg.AllocateProducerIDsRequest, done func(kmsg.Response))
+	Create, Allocate request.Controller
 	// CleanupPolicy returns the policy in force for the topic.
 	CleanupPolicy func() ([]string, error)
 	Problems      *health.Board

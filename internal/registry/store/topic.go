@@ -28,16 +28,13 @@ func NewTopic(name string, replicationFactor int16) kmsg.CreateTopicsRequestTopi
 	if replicationFactor >= 3 {
 		minInSync = "2"
 	}
-	return kmsg.CreateTopicsRequestTopic{
-		Topic: name, NumPartitions: 1, ReplicationFactor: replicationFactor,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{
-			{Name: "cleanup.policy", Value: new("compact")},
-			{Name: "flush.messages", Value: new("1")},
-			{Name: "max.message.bytes", Value: new("8388608")},
-			{Name: "min.insync.replicas", Value: &minInSync},
-			{Name: "unclean.leader.election.enable", Value: new("false")},
-		},
-	}
+	return request.NewTopic(name, 1, replicationFactor, map[string]string{
+		"cleanup.policy":                 "compact",
+		"flush.messages":                 "1",
+		"max.message.bytes":              "8388608",
+		"min.insync.replicas":            minInSync,
+		"unclean.leader.election.enable": "false",
+	})
 }
 
 func (l Leadership) exists() bool { return l != Leadership{} }
@@ -54,38 +51,32 @@ func (s *Store) leadership() Leadership {
 // confirmNoTopic asks the controller. Another broker may have created the topic and acknowledged a schema, while the metadata is
 // still on its way here.
 func (s *Store) confirmNoTopic(ctx context.Context) error {
-	err := s.askController(ctx, &kmsg.CreateTopicsRequest{ValidateOnly: true, Topics: []kmsg.CreateTopicsRequestTopic{NewTopic(s.o.Topic, 1)}})
+	req := request.NewCreateTopic(NewTopic(s.o.Topic, 1), controllerTimeout)
+	req.ValidateOnly = true
+	_, err := request.CreateTopic(ctx, request.WithTimeout(s.o.Create, controllerTimeout), req, request.Answer)
 	if err != nil {
-		return fmt.Errorf("this broker does not know topic %s, and the controller does not confirm that there is none: %w", s.o.Topic, err)
+		return fmt.Errorf("this broker does not know topic %s, and the controller does not confirm that there is none: %w",
+			s.o.Topic, explainCreateDenial(err))
 	}
 	return nil
 }
 
 func (s *Store) createTopic(ctx context.Context) error {
-	err := s.askController(ctx, &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{NewTopic(s.o.Topic, s.o.ReplicationFactor)}})
-	if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
+	controller := request.WithTimeout(s.o.Create, controllerTimeout)
+	err := request.EnsureTopic(ctx, controller, NewTopic(s.o.Topic, s.o.ReplicationFactor), controllerTimeout)
+	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("cannot create topic %s with %d replicas (schema.registry.topic.replication.factor): %w", s.o.Topic, s.o.ReplicationFactor, err)
+	return fmt.Errorf("cannot create topic %s with %d replicas (schema.registry.topic.replication.factor): %w",
+		s.o.Topic, s.o.ReplicationFactor, explainCreateDenial(err))
 }
 
-func (s *Store) askController(ctx context.Context, req *kmsg.CreateTopicsRequest) error {
-	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
-	defer cancel()
-	req.Version = 7
-	req.TimeoutMillis = int32(controllerTimeout.Milliseconds())
-	answer, err := await(ctx, func(done func(kmsg.Response)) { s.o.Create(ctx, req, done) })
-	if err != nil {
-		return request.Transient(err)
-	}
-	resp, ok := answer.(*kmsg.CreateTopicsResponse)
-	if !ok || len(resp.Topics) != 1 {
-		return request.Transient(errNoAnswer)
-	}
-	if resp.Topics[0].ErrorCode == kerr.TopicAuthorizationFailed.Code {
+// explainCreateDenial replaces an authorization error of CreateTopics with an error that names the missing ACL.
+func explainCreateDenial(err error) error {
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
 		return errors.New("the brokers' principal needs the ACL Create on that topic")
 	}
-	return request.Answer(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+	return err
 }
 
 // checkTopic says why a schema would not be safe in the topic, which somebody else may have created.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/broker/sequencer"
 	"gregor/internal/metadata/schemausage"
@@ -79,12 +80,13 @@ func (s *Store) recordLostIDs() {
 
 // repeat makes attempts while their errors are passing ones, which say that nothing was appended.
 func (w *write) repeat(ctx context.Context) error {
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	pauses := backoff.Backoff{First: firstPause, Max: longestPause}
+	for {
 		err := w.attempt(ctx)
 		if !request.IsTransient(err) {
 			return err
 		}
-		if !clock.Sleep(ctx, pause) {
+		if !pauses.Wait(ctx) {
 			return fmt.Errorf("%w, and nothing was stored: %v", registry.ErrTimeout, err)
 		}
 	}

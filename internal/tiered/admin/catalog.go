@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/owner"
@@ -46,7 +47,7 @@ func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
 	for i := range n {
 		c.partitions = append(c.partitions, tiered.Partition{Topic: tiered.MetadataTopic, TopicID: who.MetadataTopic, Index: i})
 	}
-	starts, err := client.Offsets(ctx, c.partitions, Earliest, Patience)
+	starts, err := client.Offsets(ctx, c.partitions, request.Earliest, Patience)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func OpenCatalog(ctx context.Context, client Client) (*Catalog, error) {
 
 // Sync reads all records that were committed before the call.
 func (c *Catalog) Sync(ctx context.Context) error {
-	ends, err := c.client.Offsets(ctx, c.partitions, Latest, Patience)
+	ends, err := c.client.Offsets(ctx, c.partitions, request.Latest, Patience)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 package admin
 
 import (
-	"context"
+	"errors"
 	"time"
 
 	"gregor/internal/protocol/request"
@@ -20,19 +20,25 @@ const AnyBroker int32 = -1
 const Patience = time.Minute
 
 const (
-	requestTimeout  = 45 * time.Second
-	brokerTimeoutMs = 15_000
+	requestTimeout = 45 * time.Second
+	brokerTimeout  = 15 * time.Second
 )
 
-func send[Response kmsg.Response](ctx context.Context, c Client, broker int32, req kmsg.Request) (Response, error) {
-	return request.Send[Response](ctx, c(broker), requestTimeout, req)
+// to returns the requestor for a broker, with a timeout for each request.
+func (c Client) to(broker int32) kmsg.Requestor {
+	return request.WithTimeout(c(broker), requestTimeout)
 }
 
-// answer turns an error code into an error. needs is the permission that the request needs.
+// answer is like [request.Answer], but an authorization error names needs, the permission for the request.
 func answer(code int16, message *string, needs string) error {
-	switch code {
-	case kerr.ClusterAuthorizationFailed.Code, kerr.TopicAuthorizationFailed.Code, kerr.GroupAuthorizationFailed.Code:
-		return request.ErrorOf(code, new("the user needs "+needs))
+	return explainDenial(request.Answer(code, message), needs)
+}
+
+// explainDenial makes an authorization error name needs, the missing permission. It returns other errors unchanged.
+func explainDenial(err error, needs string) error {
+	switch code, _ := errors.AsType[*kerr.Error](err); code {
+	case kerr.ClusterAuthorizationFailed, kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed:
+		return request.ErrorOf(code.Code, new("the user needs "+needs))
 	}
-	return request.Answer(code, message)
+	return err
 }

@@ -9,19 +9,13 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/owner"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-)
-
-// The special timestamps of Offsets.
-const (
-	Latest        = -1
-	Earliest      = -2
-	EarliestLocal = -4
 )
 
 // startPatience is how long brokers that have just started may need to create __remote_log_metadata.
@@ -49,13 +43,7 @@ type Topic struct {
 // Describe returns the cluster with those of the named topics that exist. A topic that the user may not see is an error, so that it
 // never passes for one that does not exist. It tries once.
 func (c Client) Describe(ctx context.Context, topics ...string) (*Cluster, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.AllowAutoTopicCreation = false
-	req.Topics = []kmsg.MetadataRequestTopic{}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(topics))) {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	resp, err := send[*kmsg.MetadataResponse](ctx, c, AnyBroker, req)
+	resp, err := request.Metadata(ctx, c.to(AnyBroker), slices.Compact(slices.Sorted(slices.Values(topics)))...)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +52,7 @@ func (c Client) Describe(ctx context.Context, topics ...string) (*Cluster, error
 
 // DescribeAll is Describe for all topics that the user may see.
 func (c Client) DescribeAll(ctx context.Context) (*Cluster, error) {
-	resp, err := send[*kmsg.MetadataResponse](ctx, c, AnyBroker, kmsg.NewPtrMetadataRequest())
+	resp, err := request.AllMetadata(ctx, c.to(AnyBroker))
 	if err != nil {
 		return nil, err
 	}
@@ -202,42 +190,23 @@ func (c Client) addOffsets(ctx context.Context, offsets map[tiered.Partition]int
 }
 
 func (c Client) listOffsets(ctx context.Context, leader int32, partitions []tiered.Partition, timestamp int64, offsets map[tiered.Partition]int64) error {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1
-	req.TimeoutMillis = brokerTimeoutMs
-	ids := map[string]metadata.UUID{}
-	wanted := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
+	var names []ident.TopicPartition
 	for _, p := range partitions {
-		one := kmsg.NewListOffsetsRequestTopicPartition()
-		one.Partition = p.Index
-		one.Timestamp = timestamp
-		wanted[p.Topic] = append(wanted[p.Topic], one)
-		ids[p.Topic] = p.TopicID
+		names = append(names, ident.TopicPartition{Topic: p.Topic, Partition: p.Index})
 	}
-	for _, topic := range slices.Sorted(maps.Keys(wanted)) {
-		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: wanted[topic]})
-	}
-	resp, err := send[*kmsg.ListOffsetsResponse](ctx, c, leader, req)
+	listed, err := request.ListOffsets(ctx, c.to(leader), request.NewListOffsets(timestamp, names...))
 	if err != nil {
 		return err
 	}
-	failures := map[tiered.Partition]error{}
-	for _, t := range resp.Topics {
-		for _, result := range t.Partitions {
-			p := tiered.Partition{Topic: t.Topic, TopicID: ids[t.Topic], Index: result.Partition}
-			failures[p] = answer(result.ErrorCode, nil, "Describe on topic "+t.Topic)
-			if failures[p] == nil && result.Offset >= 0 {
-				offsets[p] = result.Offset
-			}
+	var failure error
+	for i, p := range partitions {
+		offset, err := listed.Of(names[i])
+		if err == nil {
+			offsets[p] = offset
+		} else if failure == nil {
+			err = explainDenial(err, "Describe on topic "+p.Topic)
+			failure = fmt.Errorf("broker %d does not tell the offsets of %s: %w", leader, p, err)
 		}
 	}
-	for _, p := range partitions {
-		if failures[p] != nil {
-			return fmt.Errorf("broker %d does not tell the offsets of %s: %w", leader, p, failures[p])
-		}
-		if _, has := offsets[p]; !has {
-			return request.Transient(fmt.Errorf("broker %d does not tell the offsets of %s", leader, p))
-		}
-	}
-	return nil
+	return failure
 }

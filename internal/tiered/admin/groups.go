@@ -46,7 +46,7 @@ func (c Client) findCoordinator(ctx context.Context, group string) (int32, error
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKey = group
 	req.CoordinatorKeys = []string{group}
-	resp, err := send[*kmsg.FindCoordinatorResponse](ctx, c, AnyBroker, req)
+	resp, err := req.RequestWith(ctx, c.to(AnyBroker))
 	if err != nil {
 		return 0, err
 	}
@@ -73,7 +73,7 @@ func (c Client) commit(ctx context.Context, coordinator int32, group string, off
 		topic := &req.Topics[len(req.Topics)-1]
 		topic.Partitions = append(topic.Partitions, p)
 	}
-	resp, err := send[*kmsg.OffsetCommitResponse](ctx, c, coordinator, req)
+	resp, err := req.RequestWith(ctx, c.to(coordinator))
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (c Client) alterShareOffsets(ctx context.Context, coordinator int32, group 
 		topic := &req.Topics[len(req.Topics)-1]
 		topic.Partitions = append(topic.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: o.Partition.Index, StartOffset: o.Offset})
 	}
-	resp, err := send[*kmsg.AlterShareGroupOffsetsResponse](ctx, c, coordinator, req)
+	resp, err := req.RequestWith(ctx, c.to(coordinator))
 	if err != nil {
 		return err
 	}
@@ -113,22 +113,12 @@ func (c Client) alterShareOffsets(ctx context.Context, coordinator int32, group 
 
 // GroupSettings returns the settings that a group has of its own.
 func (c Client) GroupSettings(ctx context.Context, group string) (settings map[string]string, err error) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}}
+	req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeGroupConfig, []string{group})
+	isInherited := func(s request.Config) bool { return s.Source != kmsg.ConfigSourceGroupConfig }
 	err = request.Retry(ctx, Patience, func() error {
-		resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, AnyBroker, req)
-		if err != nil {
-			return err
-		}
-		if len(resp.Resources) != 1 {
-			return errors.New("the broker has not answered for the group")
-		}
-		r := resp.Resources[0]
-		r.Configs = slices.DeleteFunc(r.Configs, func(s kmsg.DescribeConfigsResponseResourceConfig) bool {
-			return s.Source != kmsg.ConfigSourceGroupConfig
-		})
-		settings, _ = settingsOf(r)
-		return answer(r.ErrorCode, r.ErrorMessage, "DescribeConfigs on the group")
+		configs, err := request.DescribeConfigs(ctx, c.to(AnyBroker), req, request.Answer)
+		settings, _ = settingsOf(slices.DeleteFunc(configs, isInherited))
+		return explainDenial(err, "DescribeConfigs on the group")
 	})
 	return settings, err
 }

@@ -25,11 +25,11 @@ var ErrOtherWriter = errors.New("somebody else has written to the topic meanwhil
 
 // ReadAll calls visit once for each batch that was committed before the call, and maybe for some later ones.
 func (c Client) ReadAll(ctx context.Context, p tiered.Partition, visit func(record.Batch)) error {
-	starts, err := c.Offsets(ctx, []tiered.Partition{p}, Earliest, Patience)
+	starts, err := c.Offsets(ctx, []tiered.Partition{p}, request.Earliest, Patience)
 	if err != nil {
 		return err
 	}
-	ends, err := c.Offsets(ctx, []tiered.Partition{p}, Latest, Patience)
+	ends, err := c.Offsets(ctx, []tiered.Partition{p}, request.Latest, Patience)
 	if err != nil {
 		return err
 	}
@@ -58,30 +58,16 @@ func (c Client) read(ctx context.Context, p tiered.Partition, next *int64, end i
 }
 
 func (c Client) fetch(ctx context.Context, leader int32, p tiered.Partition, from int64, visit func(record.Batch)) error {
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition = p.Index
-	wanted.FetchOffset = from
-	wanted.PartitionMaxBytes = fetchBytes
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID = -1
-	req.MaxBytes = fetchBytes
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic, TopicID: p.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
-	resp, err := send[*kmsg.FetchResponse](ctx, c, leader, req)
-	if err != nil {
-		return err
+	// The deadline limits the time for which a quota can throttle the fetch.
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
+	wanted := request.FetchFrom(p.Index, request.NoEpoch, from, fetchBytes)
+	req := request.NewFetch(request.Topic{Name: p.Topic, ID: p.TopicID}, fetchBytes, wanted)
+	got := request.Fetch(ctx, c.to(leader), req)[0]
+	if got.Err != nil {
+		return explainDenial(got.Err, "Read on topic "+p.Topic)
 	}
-	for _, t := range resp.Topics {
-		for _, result := range t.Partitions {
-			err := answer(result.ErrorCode, nil, "Read on topic "+p.Topic)
-			if err == nil {
-				err = visitBatches(result.RecordBatches, visit)
-			}
-			if err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return visitBatches(got.Batches, visit)
 }
 
 func visitBatches(batches []byte, visit func(record.Batch)) error {
@@ -131,7 +117,7 @@ func (c Client) AppendAt(ctx context.Context, p tiered.Partition, records iter.S
 
 func (c Client) newProducer(ctx context.Context, p tiered.Partition) (producer record.Producer, err error) {
 	err = request.Retry(ctx, Patience, func() error {
-		resp, err := send[*kmsg.InitProducerIDResponse](ctx, c, AnyBroker, kmsg.NewPtrInitProducerIDRequest())
+		resp, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, c.to(AnyBroker))
 		if err != nil {
 			return err
 		}
@@ -148,7 +134,7 @@ func (c Client) appendBatch(ctx context.Context, p tiered.Partition, producer re
 		builder.Append(r.Timestamp, r.Key, r.Value)
 	}
 	batch := builder.Build()
-	ends, err := c.Offsets(ctx, []tiered.Partition{p}, Latest, Patience)
+	ends, err := c.Offsets(ctx, []tiered.Partition{p}, request.Latest, Patience)
 	if err != nil {
 		return err
 	}
@@ -165,24 +151,9 @@ func (c Client) appendBatch(ctx context.Context, p tiered.Partition, producer re
 // produce returns the first offset of a batch when it is committed.
 func (c Client) produce(ctx context.Context, p tiered.Partition, batch record.Batch) (offset int64, err error) {
 	err = c.atLeader(ctx, p, func(leader int32) error {
-		req := kmsg.NewPtrProduceRequest()
-		req.Acks = -1
-		req.TimeoutMillis = brokerTimeoutMs
-		req.Topics = []kmsg.ProduceRequestTopic{{
-			Topic:      p.Topic,
-			TopicID:    p.TopicID,
-			Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.Index, Records: batch}},
-		}}
-		resp, err := send[*kmsg.ProduceResponse](ctx, c, leader, req)
-		if err != nil {
-			return err
-		}
-		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-			return request.Transient(fmt.Errorf("broker %d has not answered for the partition", leader))
-		}
-		result := resp.Topics[0].Partitions[0]
-		offset = result.BaseOffset
-		return answer(result.ErrorCode, result.ErrorMessage, "Write on topic "+p.Topic)
+		topic := request.Topic{Name: p.Topic, ID: p.TopicID}
+		offset, err = request.Produce(ctx, c.to(leader), topic, p.Index, batch, brokerTimeout)
+		return explainDenial(err, "Write on topic "+p.Topic)
 	})
 	return offset, err
 }

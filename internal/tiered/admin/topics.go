@@ -3,10 +3,8 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
@@ -54,27 +52,15 @@ func (c Client) Create(ctx context.Context, t NewTopic) error {
 }
 
 func (c Client) createTopic(ctx context.Context, t NewTopic, validateOnly bool) (result kmsg.CreateTopicsResponseTopic, err error) {
-	topic := kmsg.CreateTopicsRequestTopic{Topic: t.Name, NumPartitions: t.Partitions, ReplicationFactor: t.Replicas}
-	for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new(t.Settings[key])})
-	}
+	topic := request.NewTopic(t.Name, t.Partitions, t.Replicas, t.Settings)
 	if len(t.SchemaIDs) > 0 {
 		metadata.AddSchemaIDs(&topic.UnknownTags, t.SchemaIDs)
 	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics = []kmsg.CreateTopicsRequestTopic{topic}
-	req.TimeoutMillis = brokerTimeoutMs
+	req := request.NewCreateTopic(topic, brokerTimeout)
 	req.ValidateOnly = validateOnly
 	err = request.Retry(ctx, Patience, func() error {
-		resp, err := send[*kmsg.CreateTopicsResponse](ctx, c, AnyBroker, req)
-		if err != nil {
-			return err
-		}
-		if len(resp.Topics) != 1 {
-			return errors.New("the broker has not answered for the topic")
-		}
-		result = resp.Topics[0]
-		return answer(result.ErrorCode, result.ErrorMessage, "Create on topic "+t.Name+" and Alter on the cluster")
+		result, err = request.CreateTopic(ctx, c.to(AnyBroker), req, request.Answer)
+		return explainDenial(err, "Create on topic "+t.Name+" and Alter on the cluster")
 	})
 	return result, err
 }
@@ -83,15 +69,8 @@ func (c Client) createTopic(ctx context.Context, t NewTopic, validateOnly bool) 
 func (c Client) TopicSettings(ctx context.Context, topics []string, keys ...string) (map[string]map[string]string, error) {
 	all := map[string]map[string]string{}
 	for names := range slices.Chunk(topics, topicsAtOnce) {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		for _, name := range names {
-			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic,
-				ResourceName: name,
-				ConfigNames:  keys,
-			})
-		}
-		resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, AnyBroker, req)
+		req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeTopic, names, keys...)
+		resp, err := req.RequestWith(ctx, c.to(AnyBroker))
 		if err != nil {
 			return nil, err
 		}
@@ -103,7 +82,7 @@ func (c Client) TopicSettings(ctx context.Context, topics []string, keys ...stri
 			if err != nil {
 				return nil, err
 			}
-			all[r.ResourceName], _ = settingsOf(r)
+			all[r.ResourceName], _ = settingsOf(r.Configs)
 		}
 	}
 	return all, nil
@@ -117,14 +96,12 @@ func (c Client) BrokerSettings(ctx context.Context) (settings map[string]string,
 	}
 	err = errors.New("no broker runs")
 	for _, broker := range slices.Sorted(slices.Values(cluster.Brokers)) {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(broker))}}
+		req := request.NewDescribeBrokerConfigs(broker)
 		var resp *kmsg.DescribeConfigsResponse
-		resp, err = send[*kmsg.DescribeConfigsResponse](ctx, c, broker, req)
+		resp, err = req.RequestWith(ctx, c.to(broker))
 		if err == nil && len(resp.Resources) == 1 {
 			r := resp.Resources[0]
-			r.Configs = slices.DeleteFunc(r.Configs, isDefault)
-			settings, hidden = settingsOf(r)
+			settings, hidden = settingsOf(slices.DeleteFunc(r.Configs, isDefault))
 			return settings, hidden, answer(r.ErrorCode, r.ErrorMessage, "DescribeConfigs on the cluster")
 		}
 	}
@@ -135,9 +112,9 @@ func isDefault(s kmsg.DescribeConfigsResponseResourceConfig) bool {
 	return s.Source == kmsg.ConfigSourceDefaultConfig
 }
 
-func settingsOf(r kmsg.DescribeConfigsResponseResource) (settings map[string]string, hidden []string) {
+func settingsOf(configs []request.Config) (settings map[string]string, hidden []string) {
 	settings = map[string]string{}
-	for _, setting := range r.Configs {
+	for _, setting := range configs {
 		switch {
 		case setting.Value != nil:
 			settings[setting.Name] = *setting.Value
@@ -154,25 +131,16 @@ func (c Client) AlterTopic(ctx context.Context, topic string, set map[string]str
 }
 
 func alteration(kind kmsg.ConfigResourceType, name string, set map[string]string) *kmsg.IncrementalAlterConfigsRequest {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
+	var edits []request.ConfigEdit
 	for _, key := range slices.Sorted(maps.Keys(set)) {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: new(set[key])})
+		edits = append(edits, request.SetConfig(key, set[key]))
 	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{resource}
-	return req
+	return request.NewAlterConfigs(kind, request.ConfigEdits{name: edits})
 }
 
 func (c Client) alter(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest, what string) error {
 	return request.Retry(ctx, Patience, func() error {
-		resp, err := send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, AnyBroker, req)
-		if err != nil {
-			return err
-		}
-		if len(resp.Resources) != 1 {
-			return fmt.Errorf("the broker has not answered for %s", what)
-		}
-		return answer(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage, "AlterConfigs on "+what)
+		return explainDenial(request.AlterConfigs(ctx, c.to(AnyBroker), req, request.Answer), "AlterConfigs on "+what)
 	})
 }
 

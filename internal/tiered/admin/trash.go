@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -47,11 +48,11 @@ func (c Client) FindKept(ctx context.Context, cluster *Cluster, partitions []tie
 
 // findByID also counts a topic that the user may not see.
 func (c Client) findByID(ctx context.Context, cluster *Cluster, ids map[metadata.UUID]bool) error {
-	req := kmsg.NewPtrMetadataRequest()
+	req := request.NewMetadata()
 	for id := range ids {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{TopicID: id})
 	}
-	resp, err := send[*kmsg.MetadataResponse](ctx, c, AnyBroker, req)
+	resp, err := req.RequestWith(ctx, c.to(AnyBroker))
 	if err != nil {
 		return err
 	}

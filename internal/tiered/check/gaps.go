@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
-	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/catalog"
 )
 
@@ -65,7 +65,7 @@ func (c *Check) readLogs(ctx context.Context) error {
 			}
 		}
 	}
-	c.logs.localStart, err = c.offsets(ctx, c.logs.partitions, admin.EarliestLocal)
+	c.logs.localStart, err = c.offsets(ctx, c.logs.partitions, request.EarliestLocal)
 	if err != nil {
 		c.note("Not all partitions were searched for gaps: %v.", err)
 	}
@@ -76,7 +76,7 @@ func (c *Check) readLogs(ctx context.Context) error {
 func (c *Check) findGaps(ctx context.Context) error {
 	answered := slices.SortedFunc(maps.Keys(c.logs.localStart), comparePartitions)
 	var err error
-	c.logs.start, err = c.offsets(ctx, answered, admin.Earliest)
+	c.logs.start, err = c.offsets(ctx, answered, request.Earliest)
 	if err != nil {
 		c.note("Not all partitions were searched for gaps: %v.", err)
 	}

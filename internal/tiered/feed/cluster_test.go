@@ -18,6 +18,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -56,6 +57,8 @@ type cluster struct {
 	refuse   *kerr.Error // the creation
 	lose     int         // the answers to so many Produce requests
 	latency  time.Duration
+	// throttledUntil is the time until which a quota empties every Fetch response.
+	throttledUntil time.Time
 }
 
 type topicLog struct {
@@ -222,7 +225,8 @@ func (l *topicLog) truncate(batches int) {
 	l.batches = l.batches[:batches]
 }
 
-func (c *cluster) create(_ context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response)) {
+func (c *cluster) create(_ context.Context, r kmsg.Request, done func(kmsg.Response)) {
+	req := r.(*kmsg.CreateTopicsRequest)
 	var result kmsg.CreateTopicsResponseTopic
 	c.locked(func() {
 		c.created = append(c.created, req.Topics...)
@@ -245,6 +249,7 @@ func (l leader) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 	l.mu.Lock()
 	l.requests[kmsg.Key(req.Key())]++
 	latency := l.latency
+	throttle := time.Until(l.throttledUntil)
 	l.mu.Unlock()
 	if latency > 0 && !clock.Sleep(ctx, latency) {
 		return nil, ctx.Err()
@@ -254,6 +259,9 @@ func (l leader) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 		return l.produce(req.Topics[0].Partitions[0])
 	case *kmsg.ListOffsetsRequest:
 		return l.listOffsets(req.Topics[0]), nil
+	}
+	if throttle > 0 {
+		return &kmsg.FetchResponse{ThrottleMillis: int32(throttle.Milliseconds())}, nil
 	}
 	fetch := req.(*kmsg.FetchRequest)
 	timeout := time.After(time.Duration(fetch.MaxWaitMillis) * time.Millisecond)
@@ -305,14 +313,14 @@ func (l leader) listOffsets(topic kmsg.ListOffsetsRequestTopic) kmsg.Response {
 	for _, in := range topic.Partitions {
 		records := &l.logs[in.Partition]
 		out := kmsg.ListOffsetsResponseTopicPartition{Partition: in.Partition, ErrorCode: l.refusal(in.Partition, in.CurrentLeaderEpoch), Offset: records.end}
-		if in.Timestamp == earliest {
+		if in.Timestamp == request.Earliest {
 			out.Offset = records.start
 		} else if records.hidden > 0 {
 			out.ErrorCode = kerr.OffsetNotAvailable.Code
 		}
 		answers = append(answers, out)
 	}
-	return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Partitions: answers}}}
+	return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: topic.Topic, Partitions: answers}}}
 }
 
 // read returns a channel if there is nothing to answer yet. It cuts the records at the limit, as Apache Kafka does.

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/wake"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 
@@ -40,7 +41,7 @@ type Options struct {
 	// Connect returns connections that nobody else uses, and the function that closes them. It does no I/O.
 	Connect func() (client Client, closeAll func())
 	// Create passes a request of the broker itself to the active controller. done is called at most once.
-	Create func(ctx context.Context, req *kmsg.CreateTopicsRequest, done func(kmsg.Response))
+	Create request.Controller
 
 	// The shape of a new topic. An existing one is used as it is.
 	Partitions        int32
@@ -219,11 +220,11 @@ func (f *Feed) Sync(ctx context.Context, p tiered.Partition) error {
 		if err != nil {
 			return err
 		}
-		answers := listOffsets(ctx, f.client(to.broker), latest, []leadership{to.leadership})
-		if answers[0].err != nil {
-			return to.wrap(answers[0].err)
+		end, err := to.offset(ctx, f.client(to.broker), request.Latest)
+		if err != nil {
+			return to.wrap(err)
 		}
-		return f.awaitOffset(ctx, to, answers[0].offset)
+		return f.awaitOffset(ctx, to, end)
 	})
 	if err != nil {
 		return fmt.Errorf("cannot read the remote segments of %s: %w", p, err)

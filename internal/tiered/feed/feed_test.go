@@ -281,3 +281,20 @@ func TestAFailingPartitionDelaysNoOtherAndIdlingCostsLittle(t *testing.T) {
 		})
 	})
 }
+
+func TestAThrottledFetchIsWaitedOutAndIsNoProblem(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.throttledUntil = time.Now().Add(time.Minute)
+		b := c.start(1)
+		c.change(func() { c.logs[home].add(0) })
+		time.Sleep(time.Minute - time.Second)
+		c.change(func() {
+			if n := c.requests[kmsg.Fetch]; n != 1 {
+				t.Errorf("got %d Fetch requests during the throttle, want 1", n)
+			}
+		})
+		c.expectProblems(b)
+		afterRetries()
+		c.expect(b, 0)
+	})
+}

@@ -1,14 +1,18 @@
 package feed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -36,7 +40,7 @@ type cursor struct {
 	shard   *shard
 	phase   phase
 	end     int64 // of the leader's log when the comparison began
-	pause   backoff
+	pause   backoff.Backoff
 	retryAt time.Time
 }
 
@@ -53,7 +57,7 @@ func (f *Feed) startFetcher(broker int32, led []leadership) *fetcher {
 	client, closeClient := f.o.Connect()
 	r := &fetcher{f: f, broker: broker, led: led, to: client(broker), cancel: cancel, done: make(chan struct{})}
 	for _, l := range led {
-		r.cursors = append(r.cursors, &cursor{leadership: l, shard: f.shards[l.partition]})
+		r.cursors = append(r.cursors, &cursor{leadership: l, shard: f.shards[l.partition], pause: newBackoff()})
 	}
 	go func() {
 		defer close(r.done)
@@ -75,23 +79,28 @@ func (r *fetcher) stop() {
 // in a Fetch: that of a new leader may lag, and ListOffsets is refused until it has caught up (KIP-207).
 func (r *fetcher) askForEnds(ctx context.Context) {
 	var due []*cursor
-	var led []leadership
+	var partitions []ident.TopicPartition
 	for _, c := range r.cursors {
 		if c.phase == askingForEnd && !time.Now().Before(c.retryAt) {
 			due = append(due, c)
-			led = append(led, c.leadership)
+			partitions = append(partitions, c.topicPartition())
 		}
 	}
 	if len(due) == 0 {
 		return
 	}
-	for i, answer := range listOffsets(ctx, r.to, latest, led) {
-		c := due[i]
-		if answer.err != nil {
-			r.fail(ctx, c, answer.err)
+	req := request.NewListOffsets(request.Latest, partitions...)
+	for i, c := range due {
+		req.Topics[0].Partitions[i].CurrentLeaderEpoch = c.epoch
+	}
+	ends, sendErr := request.ListOffsets(ctx, request.WithTimeout(r.to, requestTimeout), req)
+	for _, c := range due {
+		end, err := ends.Of(c.topicPartition())
+		if err != nil {
+			r.fail(ctx, c, cmp.Or(sendErr, err))
 			continue
 		}
-		c.end = answer.offset
+		c.end = end
 		if c.end < c.shard.position {
 			r.f.restart(c.shard, fmt.Sprintf("the partition ends at offset %d", c.end))
 		}
@@ -147,11 +156,11 @@ func (r *fetcher) fetch(ctx context.Context) {
 	}
 	for i, answer := range fetch(ctx, r.to, r.f.topicID, wanted, wait) {
 		c := ready[i]
-		err := answer.err
+		err := answer.Err
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			err = r.outOfRange(ctx, c, wanted[i].FetchOffset)
 		} else if err == nil {
-			err = r.take(c, answer.batches)
+			err = r.take(c, answer.Batches)
 		}
 		if err != nil {
 			r.fail(ctx, c, err)
@@ -206,20 +215,20 @@ func (r *fetcher) compare(c *cursor, b record.Batch) {
 
 // outOfRange handles a start that has passed the offset. If it has not, the log has shrunk, and the next comparison finds that.
 func (r *fetcher) outOfRange(ctx context.Context, c *cursor, offset int64) error {
-	start := listOffsets(ctx, r.to, earliest, []leadership{c.leadership})[0]
-	if start.err != nil {
-		return start.err
+	start, err := c.offset(ctx, r.to, request.Earliest)
+	if err != nil {
+		return err
 	}
-	if start.offset <= offset {
+	if start <= offset {
 		return kerr.OffsetOutOfRange
 	}
-	r.f.skipTo(c.shard, start.offset)
+	r.f.skipTo(c.shard, start)
 	c.phase = askingForEnd
 	return nil
 }
 
 func (r *fetcher) succeed(c *cursor) {
-	c.pause = backoff{}
+	c.pause.Reset()
 	r.f.noteFailure(c.shard, nil)
 }
 
@@ -228,7 +237,7 @@ func (r *fetcher) fail(ctx context.Context, c *cursor, err error) {
 		return
 	}
 	c.phase = askingForEnd
-	c.retryAt = time.Now().Add(c.pause.next())
+	c.retryAt = time.Now().Add(c.pause.Next())
 	r.f.noteFailure(c.shard, fmt.Errorf("cannot read it from broker %d: %w", r.broker, err))
 	if errors.Is(err, kerr.TopicAuthorizationFailed) && !r.warned {
 		r.warned = true

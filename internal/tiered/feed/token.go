@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 
@@ -96,20 +97,20 @@ func (f *Feed) HasToken(ctx context.Context, token catalog.Token) (has bool, err
 
 func (f *Feed) findToken(ctx context.Context, at destination, token catalog.Token) (bool, error) {
 	leader := f.client(at.broker)
-	end := listOffsets(ctx, leader, latest, []leadership{at.leadership})[0]
-	if end.err != nil || end.offset <= token.Offset {
-		return false, end.err
+	end, err := at.offset(ctx, leader, request.Latest)
+	if err != nil || end <= token.Offset {
+		return false, err
 	}
 	wanted := at.from(token.Offset)
 	wanted.PartitionMaxBytes = tokenBatchBytes
 	answer := fetch(ctx, leader, at.topicID, []kmsg.FetchRequestTopicPartition{wanted}, 0)[0]
-	if errors.Is(answer.err, kerr.OffsetOutOfRange) {
+	if errors.Is(answer.Err, kerr.OffsetOutOfRange) {
 		return false, nil
 	}
-	if answer.err != nil {
-		return false, answer.err
+	if answer.Err != nil {
+		return false, answer.Err
 	}
-	batch, _, err := record.Next(answer.batches)
+	batch, _, err := record.Next(answer.Batches)
 	if err == nil {
 		err = batch.CheckCRC()
 	}

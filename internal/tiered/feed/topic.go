@@ -1,19 +1,16 @@
 package feed
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // creationPatience is how long the creation may fail without a warning. It fails until enough brokers have started.
@@ -113,7 +110,7 @@ func (f *Feed) create() {
 	defer f.problems.Clear(health.RemoteMetadataUnavailable, tiered.MetadataTopic)
 	began := time.Now()
 	warned := false
-	var pause backoff
+	pause := newBackoff()
 	for f.topic() == nil && f.ctx.Err() == nil {
 		err := f.askForTopic()
 		if err != nil && f.ctx.Err() == nil {
@@ -125,7 +122,7 @@ func (f *Feed) create() {
 			}
 		}
 		// A change of the metadata may be the topic, or the broker that was missing.
-		timer := time.NewTimer(pause.next())
+		timer := time.NewTimer(pause.Next())
 		select {
 		case <-timer.C:
 		case <-f.imageChanged:
@@ -137,41 +134,14 @@ func (f *Feed) create() {
 
 // askForTopic leaves no setting to the defaults of the cluster that could lose or refuse a record.
 func (f *Feed) askForTopic() error {
-	ctx, cancel := context.WithTimeout(f.ctx, requestTimeout)
-	defer cancel()
-	req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: int32(brokerTimeout.Milliseconds())}
-	req.Topics = []kmsg.CreateTopicsRequestTopic{{
-		Topic:             tiered.MetadataTopic,
-		NumPartitions:     f.o.Partitions,
-		ReplicationFactor: f.o.ReplicationFactor,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{
-			{Name: "cleanup.policy", Value: new("delete")},
-			{Name: "retention.ms", Value: new("-1")},
-			{Name: "retention.bytes", Value: new("-1")},
-			{Name: "remote.storage.enable", Value: new("false")},
-			{Name: "min.insync.replicas", Value: new(strconv.Itoa(max(f.o.MinISR, 1)))},
-			{Name: "unclean.leader.election.enable", Value: new("false")},
-			{Name: "max.message.bytes", Value: new("1048588")},
-		},
-	}}
-	answer := make(chan kmsg.Response, 1)
-	f.o.Create(ctx, req, func(resp kmsg.Response) { answer <- resp })
-	select {
-	case resp := <-answer:
-		return creationError(resp)
-	case <-ctx.Done():
-		return fmt.Errorf("the controller has not answered: %w", ctx.Err())
-	}
-}
-
-func creationError(answer kmsg.Response) error {
-	resp, ok := answer.(*kmsg.CreateTopicsResponse)
-	if !ok || len(resp.Topics) != 1 {
-		return errNoAnswer
-	}
-	result := resp.Topics[0]
-	if result.ErrorCode == kerr.TopicAlreadyExists.Code {
-		return nil
-	}
-	return errorOf(result.ErrorCode, result.ErrorMessage)
+	topic := request.NewTopic(ident.RemoteLogTopic, f.o.Partitions, f.o.ReplicationFactor, map[string]string{
+		"cleanup.policy":                 "delete",
+		"retention.ms":                   "-1",
+		"retention.bytes":                "-1",
+		"remote.storage.enable":          "false",
+		"min.insync.replicas":            strconv.Itoa(max(f.o.MinISR, 1)),
+		"unclean.leader.election.enable": "false",
+		"max.message.bytes":              "1048588",
+	})
+	return request.EnsureTopic(f.ctx, request.WithTimeout(f.o.Create, requestTimeout), topic, brokerTimeout)
 }

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 
@@ -122,20 +123,20 @@ func (f *Feed) repeat(ctx context.Context, idle tiered.Partition, records []cata
 
 // scanForTrim reads a whole partition.
 func (f *Feed) scanForTrim(ctx context.Context, at destination) (*trimScan, error) {
-	first := listOffsets(ctx, f.client(at.broker), earliest, []leadership{at.leadership})[0]
-	end := listOffsets(ctx, f.client(at.broker), latest, []leadership{at.leadership})[0]
-	if err := errors.Join(first.err, end.err); err != nil {
+	first, firstErr := at.offset(ctx, f.client(at.broker), request.Earliest)
+	end, endErr := at.offset(ctx, f.client(at.broker), request.Latest)
+	if err := errors.Join(firstErr, endErr); err != nil {
 		return nil, err
 	}
-	scan := &trimScan{start: first.offset, next: first.offset, kept: end.offset, youngMs: time.Now().Add(-trimAge).UnixMilli()}
-	for scan.next < end.offset {
+	scan := &trimScan{start: first, next: first, kept: end, youngMs: time.Now().Add(-trimAge).UnixMilli()}
+	for scan.next < end {
 		answer := fetch(ctx, f.client(at.broker), at.topicID, []kmsg.FetchRequestTopicPartition{at.from(scan.next)}, 0)[0]
-		if err := errors.Join(answer.err, scan.take(answer.batches)); err != nil {
+		if err := errors.Join(answer.Err, scan.take(answer.Batches)); err != nil {
 			return nil, err
 		}
 	}
-	if scan.trimmed < first.offset {
-		return nil, fmt.Errorf("somebody else has deleted the records below offset %d, and a trim would hide that", first.offset)
+	if scan.trimmed < first {
+		return nil, fmt.Errorf("somebody else has deleted the records below offset %d, and a trim would hide that", first)
 	}
 	return scan, nil
 }

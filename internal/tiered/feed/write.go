@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"gregor/internal/base/clock"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 
@@ -132,16 +133,19 @@ func (f *Feed) appendOnce(ctx context.Context, p tiered.Partition, values [][]by
 	for _, value := range values {
 		builder.Append(now, nil, value)
 	}
-	end, err := produce(ctx, f.client(to.broker), to.topicID, to.partition, builder.Build())
+	leader := request.WithTimeout(f.client(to.broker), requestTimeout)
+	topic := request.Topic{Name: ident.RemoteLogTopic, ID: to.topicID}
+	first, err := request.Produce(ctx, leader, topic, to.partition, builder.Build(), brokerTimeout)
 	if err != nil {
 		return 0, to.wrap(err)
 	}
+	end := first + int64(len(values))
 	return end, f.awaitOffset(ctx, to, end)
 }
 
 // retry repeats try until it succeeds, it fails in a way that lasts, or ctx ends. It returns the error that says most.
 func (f *Feed) retry(ctx context.Context, try func() error) error {
-	var pause backoff
+	pause := newBackoff()
 	var previous error
 	for {
 		err := try()
@@ -154,7 +158,7 @@ func (f *Feed) retry(ctx context.Context, try func() error) error {
 		if ctx.Err() == nil {
 			previous = err
 		}
-		if !clock.Sleep(ctx, pause.next()) {
+		if !pause.Wait(ctx) {
 			return fmt.Errorf("%w; the last failure: %w", context.Cause(ctx), previous)
 		}
 	}

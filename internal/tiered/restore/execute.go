@@ -192,7 +192,7 @@ func (r *restorer) awaitLeaders(ctx context.Context, partitions []*Partition) er
 	for _, p := range partitions {
 		names = append(names, p.name)
 	}
-	ends, err := r.client.Offsets(ctx, names, admin.Latest, admin.Patience)
+	ends, err := r.client.Offsets(ctx, names, request.Latest, admin.Patience)
 	if err != nil {
 		return fmt.Errorf("the brokers have not taken the remote segments: %w. They need the same store as this command, and the key pairs of "+
 			"encrypted segments; their logs have the reason. Run the command again when that is corrected", err)

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/coordinator/sharestate"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered/backup"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -86,7 +87,7 @@ func sortGroups(groups []backup.Group) {
 
 // readShard adds the groups that commit offsets to a shard, and returns its share groups.
 func (b Broker) readShard(ctx context.Context, shard *backup.Shard, topics map[string]backup.ID) (shareGroups []string, err error) {
-	listed, err := await(ctx, func(done func([]kmsg.ListGroupsResponseGroup, error)) {
+	listed, err := request.Await(ctx, func(done func([]kmsg.ListGroupsResponseGroup, error)) {
 		b.Groups.ListPartition(shard.Partition, done)
 	})
 	if err != nil {
@@ -117,7 +118,7 @@ func (b Broker) committed(ctx context.Context, ids []string, topics map[string]b
 		wanted.Group = id
 		req.Groups = append(req.Groups, wanted)
 	}
-	resp, err := await(ctx, func(done func(*kmsg.OffsetFetchResponse, error)) {
+	resp, err := request.Await(ctx, func(done func(*kmsg.OffsetFetchResponse, error)) {
 		b.Groups.OffsetFetch(group.Caller{Version: 9}, req, func(resp *kmsg.OffsetFetchResponse) { done(resp, nil) })
 	})
 	if err != nil {
@@ -157,7 +158,7 @@ func offsetsIn(answer kmsg.OffsetFetchResponseGroup, topics map[string]backup.ID
 func (b Broker) shareGroup(ctx context.Context, id string, topics map[string]backup.ID) (backup.Group, error) {
 	g := backup.Group{ID: id, Share: true}
 	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}}
-	resp, err := await(ctx, func(done func(kmsg.Response, error)) {
+	resp, err := request.Await(ctx, func(done func(kmsg.Response, error)) {
 		b.Groups.Describe(group.Share, id, req, func(resp kmsg.Response, refusal *kerr.Error) {
 			if refusal != nil {
 				done(nil, refusal)
@@ -185,21 +186,4 @@ func (b Broker) shareGroup(ctx context.Context, id string, topics map[string]bac
 		}
 	}
 	return g, nil
-}
-
-// await calls a function that answers through a callback, and waits for the answer.
-func await[T any](ctx context.Context, ask func(done func(T, error))) (T, error) {
-	type answer struct {
-		value T
-		err   error
-	}
-	answers := make(chan answer, 1)
-	ask(func(value T, err error) { answers <- answer{value, err} })
-	select {
-	case a := <-answers:
-		return a.value, a.err
-	case <-ctx.Done():
-		var none T
-		return none, ctx.Err()
-	}
 }
