@@ -2,14 +2,16 @@ package replica
 
 import "slices"
 
-// ack is a request that waits: with acks=all for the high watermark, with acks=1 for the disk.
+// ack is a request that waits until the high watermark (acks=all), the flushed log end (acks=1) or
+// the replicas' log start (DeleteRecords) reaches an offset.
 type ack struct {
 	id     uint64
-	offset int64 // done when the high watermark, or the log's end, reaches this offset
+	offset int64 // offset is the value that completes the request.
 	done   func(error)
 }
 
-// ackQueue holds acknowledgements by offset. Appends come almost in that order: two consecutive ones may be queued in reverse.
+// ackQueue holds waiting requests, sorted by offset. Requests arrive almost in order, so add
+// searches from the back.
 type ackQueue struct {
 	waiting []ack
 	next    uint64
@@ -27,7 +29,7 @@ func (q *ackQueue) add(offset int64, done func(error)) uint64 {
 	return q.next
 }
 
-// upTo removes and returns the requests that are done at a high watermark, or at a log end.
+// upTo removes and returns the requests that wait for the given offset or a lower offset.
 func (q *ackQueue) upTo(offset int64) []ack {
 	n := 0
 	for n < len(q.waiting) && q.waiting[n].offset <= offset {

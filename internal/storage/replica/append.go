@@ -18,8 +18,9 @@ const (
 type Appended struct {
 	log.AppendInfo
 	LeaderEpoch int32
-	// Committed says that the records are committed and enough replicas are in sync, so that [Partition.AwaitCommit] is not
-	// needed. That is always so with one replica, unless the records wait for the disk.
+	// Committed is set if the records are already committed with enough in-sync replicas, so that
+	// the caller need not call [Partition.AwaitCommit]. With a single replica it is always set,
+	// unless the records wait for an fsync.
 	Committed bool
 }
 
@@ -30,24 +31,28 @@ func (p *Partition) Append(records []byte, acks int16, epoch int32, origin log.O
 	return p.AppendGuarded(records, acks, epoch, origin, log.Unverified)
 }
 
-// AppendGuarded is Append for transactional batches, with the guard from Manager.Verify. It can also return
-// log.ErrInvalidTxnState if the transaction has ended.
+// AppendGuarded is like Append, but checks transactional batches against the guard from
+// [Manager.Verify]. It returns log.ErrInvalidTxnState if the transaction has ended since the
+// verification.
 func (p *Partition) AppendGuarded(records []byte, acks int16, epoch int32, origin log.Origin, guard log.Guard) (Appended, error) {
 	return p.append(acks, epoch, appendArgs{records: records, origin: origin, guard: guard})
 }
 
-// RefuseUnlessDuplicate is Append for a client's batch that must not be written: see [log.Log.RefuseUnlessDuplicate].
+// RefuseUnlessDuplicate is like Append, but never writes. It returns the original offsets if the
+// log already contains the batch, and otherwise an error. See [log.Log.RefuseUnlessDuplicate].
 func (p *Partition) RefuseUnlessDuplicate(batch []byte, acks int16, refusal error) (Appended, error) {
 	return p.append(acks, NoEpoch, appendArgs{records: batch, refusal: refusal})
 }
 
-// AppendAt is Append with acks=all, for a batch that must get a certain offset. It can also return log.ErrUnexpectedOffset.
+// AppendAt is like Append with acks=all, but returns log.ErrUnexpectedOffset unless the batch gets
+// exactly the given offset.
 func (p *Partition) AppendAt(batch []byte, epoch int32, offset int64) (Appended, error) {
 	return p.appendUnlessHung(epoch, appendArgs{records: slices.Clone(batch), at: &offset})
 }
 
-// AppendMarker ends a producer's transaction in this partition, with acks=all. The last stable offset moves when the marker is
-// committed, see [Partition.AwaitCommit]. Errors: log.ErrInvalidProducerEpoch, log.ErrCoordinatorFenced, those of Append.
+// AppendMarker appends the marker that ends a producer's transaction in this partition, with
+// acks=all. The last stable offset moves when the marker is committed. Besides the errors of
+// Append, it can return log.ErrInvalidProducerEpoch and log.ErrCoordinatorFenced.
 func (p *Partition) AppendMarker(m log.Marker, epoch int32) (Appended, error) {
 	return p.appendUnlessHung(epoch, appendArgs{marker: &m})
 }
@@ -87,7 +92,9 @@ func (p *Partition) WaitCommitted(ctx context.Context, appended Appended) error 
 	}
 }
 
-// appendUnlessHung is for callers without a connection that could be closed. See OnDisk.
+// appendUnlessHung appends with acks=all, but stops waiting if the disk hangs (see OnDisk). It
+// serves callers inside the broker, which cannot escape a hung append by closing a connection as a
+// client can.
 func (p *Partition) appendUnlessHung(epoch int32, a appendArgs) (Appended, error) {
 	return OnDisk(p, func() (Appended, error) { return p.append(AcksAll, epoch, a) })
 }
@@ -98,7 +105,7 @@ type appendArgs struct {
 	origin  log.Origin
 	guard   log.Guard
 	marker  *log.Marker
-	at      *int64 // where the log must end; nil: anywhere
+	at      *int64 // at, if not nil, is the offset that the batch must get.
 	refusal error
 }
 
@@ -115,7 +122,8 @@ func (a *appendArgs) to(ld *leader) (log.AppendInfo, error) {
 	return ld.log.AppendGuarded(a.records, ld.epoch, a.origin, a.guard)
 }
 
-// checkRestored lets only markers pass during a restore, which aborts the transactions whose markers were not copied.
+// checkRestored refuses an append while the topic is being restored from the remote tier. Markers
+// are allowed, because the restore itself aborts the transactions whose markers were not copied.
 func (a *appendArgs) checkRestored(ld *leader) error {
 	if a.marker != nil {
 		return nil
@@ -124,9 +132,14 @@ func (a *appendArgs) checkRestored(ld *leader) error {
 }
 
 func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, error) {
+	// Check the disk before taking roleMu. On a hung disk a role change may be waiting for that
+	// lock, and every new reader would queue behind it.
 	if err := p.checkDisk(); err != nil {
 		return Appended{}, err
 	}
+	// Hold roleMu from the leadership check to the end of the write. Otherwise the replica could
+	// become a follower in between, compare its log with the new leader, and then receive this
+	// batch at an offset where the leader has another record.
 	p.roleMu.RLock()
 	ld, err := p.lead(epoch)
 	if err == nil {
@@ -164,8 +177,8 @@ func (p *Partition) AwaitCommit(lastOffset int64, epoch int32, done func(error))
 	return ld.await(lastOffset+1, done)
 }
 
-// AwaitFlush is AwaitCommit for acks=1 and an append that is Pending: done is called when the records are on this broker's
-// disk.
+// AwaitFlush is like AwaitCommit, but calls done as soon as the records are synced to this broker's
+// disk. It serves acks=1 when the result of the append has Pending set.
 func (p *Partition) AwaitFlush(lastOffset int64, epoch int32, done func(error)) (cancel func() bool) {
 	ld, err := p.lead(epoch)
 	if err != nil {

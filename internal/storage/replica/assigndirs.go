@@ -16,22 +16,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// placements tells the controller which log directory holds which replica (KIP-858), so that it knows which replicas a failed
-// directory removes from the ISRs. One request is in flight at a time; the next one contains all changes since. It has no
-// goroutine: new placements, answers and Manager.Tick trigger the next step.
+// placements reports to the controller which log directory holds each replica (KIP-858), so that
+// the controller knows which replicas to remove from the ISRs when a directory fails. One request
+// is in flight at a time, and later changes wait for the next request. There is no goroutine: new
+// placements, responses and Manager.Tick trigger the sending.
 type placements struct {
 	manager *Manager
 	ctx     context.Context
 
-	mu    sync.Mutex
-	want  map[ident.TopicIDPartition]metadata.UUID // not yet acknowledged
+	mu sync.Mutex
+	// want maps replicas to the directories that the controller has not acknowledged yet.
+	want  map[ident.TopicIDPartition]metadata.UUID
 	asked bool
 	pause time.Duration
 	until time.Time // no request before that
 	held  int
 }
 
-// maxPlacements is Kafka's limit of one request.
+// maxPlacements is Kafka's limit on the number of replicas in one AssignReplicasToDirs request.
 const maxPlacements = 2250
 
 const (
@@ -46,10 +48,14 @@ func (m *Manager) place(p *Partition, mp *metadata.Partition) {
 		return
 	}
 	if target := p.switchingTo.Load(); target != nil && target.id == mp.Dir(m.o.NodeID) {
-		m.placements.known(p.key(), target.id) // see reportStuckSwitch
+		// reportStuckSwitch has reported the target directory on purpose, so do not correct the
+		// metadata.
+		m.placements.known(p.key(), target.id)
 		return
 	}
 	if m.awaitsLeader(p, l, mp) {
+		// The log is an empty replacement for a lost log. The metadata must keep showing the loss
+		// until a leader has answered.
 		m.placements.known(p.key(), mp.Dir(m.o.NodeID))
 		return
 	}
@@ -65,7 +71,7 @@ func (ps *placements) tell(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.send()
 }
 
-// tellLater leaves the placement to the next request.
+// tellLater queues a placement for the next request, but does not trigger that request.
 func (ps *placements) tellLater(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -75,7 +81,7 @@ func (ps *placements) tellLater(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.want[key] = dir
 }
 
-// known removes a placement that the metadata contains.
+// known drops a queued placement if it names dir, which the metadata already shows.
 func (ps *placements) known(key ident.TopicIDPartition, dir metadata.UUID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -84,7 +90,7 @@ func (ps *placements) known(key ident.TopicIDPartition, dir metadata.UUID) {
 	}
 }
 
-// forget is for a replica that was removed from this broker.
+// forget drops the queued placement of a replica that was removed from this broker.
 func (ps *placements) forget(key ident.TopicIDPartition) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -105,7 +111,8 @@ func (ps *placements) release() {
 	ps.send()
 }
 
-// due returns when to try again after a failure; zero if nothing waits.
+// due returns when a failed request may be retried, or the zero time if no placement waits for a
+// retry.
 func (ps *placements) due() time.Time {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -115,7 +122,8 @@ func (ps *placements) due() time.Time {
 	return ps.until
 }
 
-// send sends all waiting placements, unless a request is in flight or it must wait.
+// send sends the queued placements, unless a request is in flight, requests are held, or a backoff
+// is running.
 func (ps *placements) send() {
 	ps.mu.Lock()
 	if ps.asked || ps.held > 0 || len(ps.want) == 0 || ps.manager.now().Before(ps.until) {
@@ -124,7 +132,8 @@ func (ps *placements) send() {
 	}
 	ps.asked = true
 	asked := make(map[ident.TopicIDPartition]metadata.UUID, min(len(ps.want), maxPlacements))
-	for _, key := range slices.SortedFunc(maps.Keys(ps.want), ident.TopicIDPartition.Compare) { // for repeatable simulations
+	// Sorting keeps simulations repeatable, and keeps the partitions of a topic together.
+	for _, key := range slices.SortedFunc(maps.Keys(ps.want), ident.TopicIDPartition.Compare) {
 		if len(asked) == maxPlacements {
 			break
 		}
@@ -166,11 +175,13 @@ func placementRequest(broker int32, epoch int64, asked map[ident.TopicIDPartitio
 	return req
 }
 
-// dirsSubject is the subject of the problem that the log directories of replicas are rejected.
+// dirsSubject is the subject of the health problem that is reported when AssignReplicasToDirs
+// requests fail.
 const dirsSubject = "log directories"
 
-// answered handles the controller's answer. Replicas that the controller no longer knows are dropped, because the metadata will
-// tell this broker too. The rest is sent again.
+// answered handles the controller's response. It drops the accepted placements, and the placements
+// of replicas that the controller no longer knows, which the metadata will remove from this broker
+// too. All other placements are retried.
 func (ps *placements) answered(asked map[ident.TopicIDPartition]metadata.UUID, resp *kmsg.AssignReplicasToDirsResponse, err error) {
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)

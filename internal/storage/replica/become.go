@@ -6,23 +6,30 @@ import (
 	"gregor/internal/metadata"
 )
 
-// become gives the partition the role that the metadata says, and reports its log if the controller needs that.
+// become gives the replica the role that the metadata assigns, and queues a report of its log if
+// the controller needs one.
 func (p *Partition) become(m *Manager, mp *metadata.Partition) {
 	p.inISR.Store(mp.InISR(m.o.NodeID))
 	p.oldOneStays.Store(keepsOldReplica(mp))
 	p.adding.Store(slices.Contains(mp.Adding, m.o.NodeID) && !mp.InISR(m.o.NodeID))
 	p.takeRole(m, mp)
+	// Report only after the old role has ended. An append of that role could otherwise extend the
+	// log behind the reported end, and the controller would compare replicas by a wrong length.
 	m.noteForReport(p, mp)
 }
 
-// takeRole changes the role, and notifies requests that wait for the old one.
+// takeRole changes the replica's role to match the metadata, and wakes the requests that wait on
+// the old role. The caller holds lockReplica.
 func (p *Partition) takeRole(m *Manager, mp *metadata.Partition) {
 	old := p.role.Load()
 	switch {
 	case p.log.Load() == nil, p.leaving.Load() && mp.Leader != m.o.NodeID:
 		p.resign(m, &role{leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch, offline: true})
 	case isAhead(p.log.Load(), mp):
-		// As a leader it would write an earlier epoch after a later one. As a follower it would remove records that were committed.
+		// The log contains a leader epoch that the metadata does not know, so the metadata was
+		// restored from an older copy. Neither role is safe. As a leader, the replica would write
+		// an earlier epoch after a later epoch. As a follower, it would truncate records that were
+		// committed.
 		if old.leaderEpoch < 0 {
 			m.logger.Warn("the log is newer than the metadata; the replica waits until the controller has raised the leader epoch. "+
 				"If it does not, put the newer metadata back, or see `gregor recover --config FILE`",
@@ -52,6 +59,9 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 	p.epochMu.Lock()
 	defer p.epochMu.Unlock()
 	l := p.log.Load()
+	// End the old role before reading the log end. Until endRole returns, a fetcher or a producer
+	// may still append, and the new epoch would start at a wrong offset. Followers truncate by that
+	// offset. The intermediate role accepts no appends.
 	previous := p.endRole(m, &role{leaderID: metadata.NoLeader, leaderEpoch: mp.LeaderEpoch, continues: p.role.Load().leader})
 	goesOn := previous != nil && !p.isDeposed(previous) && previous.log.load() == l && m.o.SpansEpochs != nil && m.o.SpansEpochs(p.topic)
 	if !goesOn {
@@ -74,6 +84,8 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 		ld.leadership = previous.leadership
 		ld.leadership.newest.Store(ld)
 	}
+	// Publish the role last. Clients can append from this moment, so the start of the epoch, the
+	// missed markers and the doubts about open transactions must already be in place.
 	p.swap(&role{leader: ld, leaderID: mp.Leader, leaderEpoch: mp.LeaderEpoch})
 	ld.advance()
 	if !goesOn && m.o.OnLeader != nil {
@@ -84,7 +96,8 @@ func (p *Partition) becomeLeader(m *Manager, mp *metadata.Partition) {
 // resign ends the current role and starts the next one.
 func (p *Partition) resign(m *Manager, next *role) { p.announceEnd(m, p.endRole(m, next)) }
 
-// endRole is resign without the call of OnResign. It returns the leader of the old role, or nil.
+// endRole is like resign, but does not call OnResign. It returns the leader of the old role, or
+// nil.
 func (p *Partition) endRole(m *Manager, next *role) *leader {
 	old := p.swap(next)
 	if old.follower != nil {
@@ -96,14 +109,16 @@ func (p *Partition) endRole(m *Manager, next *role) *leader {
 	return old.leader
 }
 
-// announceEnd calls OnResign for a leader that has resigned, unless that is nil.
+// announceEnd calls OnResign for a leader that has resigned. It does nothing if resigned is nil.
 func (p *Partition) announceEnd(m *Manager, resigned *leader) {
 	if resigned != nil && m.o.OnResign != nil {
 		m.o.OnResign(p.topic, p.index, resigned.epoch)
 	}
 }
 
-// swap waits for appends of the current role, so that none is written after the next role has begun.
+// swap installs the next role, and returns the old role. Every append and truncation holds roleMu
+// for reading, and checks the role under that lock. So a change of the log either finishes before
+// the swap, or sees the new role and is refused.
 func (p *Partition) swap(next *role) *role {
 	p.lockRole()
 	defer p.roleMu.Unlock()
@@ -116,7 +131,9 @@ func (p *Partition) swap(next *role) *role {
 	return old
 }
 
-// lockRole blocks appends, and waits until written records are on disk, so that the log's end is final.
+// lockRole locks roleMu for writing, which blocks appends. It also flushes the appends that wait
+// for an fsync, because they move the log end only when they are flushed. The log end is therefore
+// final when lockRole returns.
 func (p *Partition) lockRole() {
 	p.roleMu.Lock()
 	if l := p.log.Load(); l != nil {

@@ -5,9 +5,7 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// This file continues a partition that comes back from the trash.
-
-// comebackOf returns the restore of a replica's topic, or nil.
+// comebackOf returns how a replica's topic was restored from the trash, or nil if it was not.
 func (m *Manager) comebackOf(p *Partition) *metadata.Comeback {
 	if t := m.current.Load().TopicByID(p.id); t != nil {
 		return t.Comeback
@@ -15,8 +13,9 @@ func (m *Manager) comebackOf(p *Partition) *metadata.Comeback {
 	return nil
 }
 
-// namesFor returns the names of the logs that a step needs. A topic that comes back under another name waits until its log has left the
-// former one.
+// namesFor returns the log names that the job of a step must lock. If a topic is restored from the
+// trash under a new name, its former name is included, so that the job waits until the log has been
+// moved away from that name.
 func (m *Manager) namesFor(s *step) []log.Name {
 	names := []log.Name{s.p.name()}
 	if s.to.Comeback == nil || s.p.log.Load() != nil {
@@ -28,7 +27,8 @@ func (m *Manager) namesFor(s *step) []log.Name {
 	return names
 }
 
-// leaveFormerName sets a log aside that an error has kept under the name which its topic had before the trash.
+// leaveFormerName moves the log of a restored topic to the trash if it still has the topic's former
+// name, because the move failed at the deletion. The restore then finds the log in the trash.
 func (m *Manager) leaveFormerName(p *Partition) error {
 	c := m.comebackOf(p)
 	if c == nil || c.FormerName == p.topic {

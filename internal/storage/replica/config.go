@@ -5,9 +5,10 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// This file gives logs their topics' settings. Retention and compaction act on these settings, so a log has them only while its
-// partition uses it and passes every change on. At all other times its configuration is provisional, and nothing is deleted from
-// it (see [log.Config.Provisional]).
+// Retention and compaction delete records according to a log's settings, so stale settings can
+// destroy data. A log therefore has its topic's real settings only while a Partition uses the log
+// and forwards every change. At all other times its configuration is provisional, and nothing is
+// deleted (see [log.Config.Provisional]).
 
 // configure applies changed topic configurations to their logs. For changes of the brokers' defaults, the caller uses
 // Reconfigure.
@@ -34,7 +35,9 @@ func (m *Manager) Reconfigure() {
 	m.workers.run(jobs, m.o.Patience)
 }
 
-// readConfig computes a topic's configuration. No worker may do that, because the broker's defaults are those of the newest image.
+// readConfig computes a topic's configuration. It must not run in a disk worker: the broker's
+// defaults always come from the newest image, and a delayed worker would combine them with older
+// overrides.
 func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 	overrides := image.Config(metadata.TopicConfig, t.name)
 	c, err := m.o.TopicConfig(t.name, overrides)
@@ -55,8 +58,10 @@ func (m *Manager) readConfig(t *topic, image *metadata.Image) {
 	t.config = &c
 }
 
-// setConfig gives the replicas of a topic its configuration. That happens at once, also on a hung disk, whose retention must not go on
-// with the old settings later. Only a switch of tiered storage needs the disk, and the changes after it keep their order.
+// setConfig applies a topic's configuration to its replicas. It normally does so at once, even on a
+// hung disk, so that retention does not resume with the old settings when the disk recovers. A
+// change that switches tiered storage needs the disk, and is queued for the disk's workers. Later
+// changes queue behind it.
 func (m *Manager) setConfig(jobs *round, t *topic, image *metadata.Image) {
 	m.readConfig(t, image)
 	c := t.config
@@ -82,7 +87,8 @@ func (m *Manager) setConfig(jobs *round, t *topic, image *metadata.Image) {
 	}
 }
 
-// pauseRetention is for a log whose newer settings wait in a queue. They may keep records that the present ones delete.
+// pauseRetention stops retention and compaction while newer settings are queued, because the new
+// settings may keep records that the current settings would delete.
 func (p *Partition) pauseRetention() {
 	if l := p.log.Load(); l != nil {
 		l.MakeProvisional()
@@ -92,7 +98,9 @@ func (p *Partition) pauseRetention() {
 func (m *Manager) configChanged(p *Partition) {
 	p.noteTiered()
 	m.watchAgain(p) // a lower min.insync.replicas may commit records
-	p.wakeAll()     // the end of tiered storage moves the log start, and a restore refuses reads
+	// Disabling tiered storage moves the log start, and a restore makes reads fail, so waiting
+	// fetches must read again.
+	p.wakeAll()
 }
 
 // fallbackConfig returns the previous configuration of a topic, or else the defaults.
@@ -107,7 +115,8 @@ func (m *Manager) fallbackConfig(t *topic) TopicConfig {
 	return c
 }
 
-// trySetConfig replaces the configuration unless that may wait for the disk.
+// trySetConfig replaces the configuration if it can do so without waiting for the disk, and reports
+// whether it did.
 func (p *Partition) trySetConfig(c *TopicConfig) bool {
 	if p.configsQueued.Load() > 0 || !p.configMu.TryLock() {
 		return false
@@ -128,13 +137,14 @@ func (p *Partition) storeConfig(c *TopicConfig) {
 	}
 }
 
-// use sets the replica's log, and gives it the current configuration: that may have changed while the log was moved or created.
+// use makes l the replica's log. It applies the current configuration, which may have changed while
+// the log was being moved or created.
 func (p *Partition) use(l *log.Log) {
 	if !p.manager.o.Inline {
 		l.OnFlushed(p.flushed)
 	}
 	l.OnStartMoved(p.wakeAll)
-	defer p.noteTiered() // after the unlock
+	defer p.noteTiered() // This runs after configMu is released.
 	p.configMu.Lock()
 	defer p.configMu.Unlock()
 	l.SetConfig(p.config.Load().Log)
@@ -142,9 +152,10 @@ func (p *Partition) use(l *log.Log) {
 	p.disk.Store(p.manager.diskWith(p.manager.o.Dirs.DirOf(l)))
 }
 
-// releaseLog leaves the replica without a log. That log no longer learns of changed settings, so it stops acting on the old ones.
+// releaseLog detaches the log from the replica. The log will miss later changes of the settings, so
+// its configuration becomes provisional, which stops retention and compaction.
 func (p *Partition) releaseLog() {
-	defer p.noteTiered() // after the unlock
+	defer p.noteTiered() // This runs after configMu is released.
 	p.configMu.Lock()
 	defer p.configMu.Unlock()
 	if l := p.log.Swap(nil); l != nil {

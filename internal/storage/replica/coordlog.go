@@ -6,14 +6,15 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// leadership is a sequence of leader epochs between which this replica had no other role. It has one epoch, unless
-// Options.SpansEpochs allows more.
+// leadership is a sequence of leader epochs between which this replica had no other role. It
+// consists of one epoch, unless Options.SpansEpochs allows more.
 //
-// A coordinator may keep its state for a whole leadership, because that state still is what a replay of the log would give. Only
-// a follower truncates its log or takes records from another broker, and this replica was no follower in between. That also holds
-// if the metadata skipped an epoch in which another broker led. What that broker wrote is not in this log, and this log is now the
-// one that counts: either nothing was committed meanwhile, because this replica stayed in sync without fetching, or the election
-// was unclean. In both cases the other broker truncates its log.
+// A coordinator may keep its state for a whole leadership, because a replay of the log would give
+// the same state. Only a follower truncates its log or appends records of another broker, and this
+// replica was never a follower in between. This holds even if the replica missed an epoch in which
+// another broker led. The records of that broker are not in this log, and this log is now
+// authoritative: either nothing was committed meanwhile, because this replica stayed in the ISR
+// without fetching, or the election was unclean. In both cases the other broker truncates its log.
 type leadership struct {
 	newest atomic.Pointer[leader]
 }
@@ -21,11 +22,12 @@ type leadership struct {
 // CoordinatorLog is a partition as a coordinator sees it: the leader's log of an internal topic, during one leadership.
 type CoordinatorLog struct {
 	p          *Partition
-	leadership *leadership // nil: this broker did not lead
+	leadership *leadership // leadership is nil if this broker was not the leader.
 	firstEpoch int32
 }
 
-// CoordinatorLog returns the log in the current leadership.
+// CoordinatorLog returns a view of the log that accepts appends until this broker's current
+// leadership ends.
 func (p *Partition) CoordinatorLog() CoordinatorLog {
 	ld := p.role.Load().leader
 	if ld == nil {
@@ -34,8 +36,9 @@ func (p *Partition) CoordinatorLog() CoordinatorLog {
 	return CoordinatorLog{p: p, leadership: ld.leadership, firstEpoch: ld.epoch}
 }
 
-// append appends with the same requirement for the ISR as acks=all. The epoch in which the coordinator got the log stands for all
-// later epochs of the leadership. After ErrStorage the coordinator must give up the batch, and load the log again.
+// append appends with the same ISR requirement as acks=all. The coordinator passes the epoch in
+// which it got the log, and append substitutes the newest epoch of the same leadership. After
+// ErrStorage the coordinator must give up the batch, and load the log again.
 func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int64, err error) {
 	if err := c.p.checkDisk(); err != nil {
 		return 0, err
@@ -56,8 +59,8 @@ func (c CoordinatorLog) Append(leaderEpoch int32, batch []byte) (lastOffset int6
 	return c.AppendGuarded(leaderEpoch, batch, log.Unverified)
 }
 
-// AppendGuarded is Append for transactional batches, with the guard from [Manager.Verify], or log.Unverified without
-// verification.
+// AppendGuarded is like Append, but checks transactional batches against the guard from
+// [Manager.Verify]. log.Unverified skips the check.
 func (c CoordinatorLog) AppendGuarded(leaderEpoch int32, batch []byte, guard log.Guard) (lastOffset int64, err error) {
 	return c.append(leaderEpoch, appendArgs{records: batch, origin: log.Coordinator, guard: guard})
 }

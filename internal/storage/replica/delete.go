@@ -7,8 +7,10 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// DeleteRecords raises the log start to before; -1 deletes all committed records. It calls done once, with the lowest log start
-// of all replicas: when that has reached before, or with context.DeadlineExceeded after the timeout.
+// DeleteRecords raises the log start offset to before, or to the high watermark if before is -1. It
+// calls done once with the low watermark, which is the lowest log start of the live replicas. The
+// call comes when the low watermark has reached before, or with context.DeadlineExceeded after the
+// timeout.
 func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func(lowWatermark int64, err error)) {
 	ld, err := p.lead(NoEpoch)
 	if err == nil {
@@ -26,6 +28,8 @@ func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func
 	if before == -1 {
 		before = hw
 	}
+	// Only committed records may be deleted. Offsets above the high watermark may be truncated and
+	// reused by the next leader, and a log start among them would hide that leader's records.
 	if before < 0 || before > hw {
 		done(-1, p.errorf(log.ErrOffsetOutOfRange))
 		return
@@ -46,8 +50,10 @@ func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
 	if err := p.checkDisk(); err != nil {
 		return nil, err
 	}
-	// Without the lock, a move to another directory would undo a deletion that comes after it has compared the two logs, and a
-	// replica that has just begun to follow would get a start that its leader does not have.
+	// Hold roleMu across the leadership check and the deletion. Without the lock, a move to another
+	// directory could compare its copy with the log just before the deletion, and then switch to a
+	// copy that still contains the deleted records. Or the replica could become a follower in
+	// between, and get a log start that its new leader does not have.
 	p.roleMu.RLock()
 	ld, err := p.lead(epoch)
 	if err == nil {
@@ -57,11 +63,14 @@ func (p *Partition) raiseStart(offset int64, epoch int32) (*leader, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.wakeAll() // otherwise the followers and consumers of an idle partition would not learn of it
+	// Without a wake-up, the followers and consumers of an idle partition would not learn the new
+	// log start.
+	p.wakeAll()
 	return ld, nil
 }
 
-// awaitStart waits until every replica's log starts at offset or later.
+// awaitStart calls done when the log of every live replica starts at offset or later, or when the
+// timeout expires.
 func (ld *leader) awaitStart(offset int64, timeout time.Duration, done func(int64, error)) {
 	ld.mu.Lock()
 	low := ld.lowWatermark()
@@ -90,7 +99,8 @@ func (ld *leader) awaitStart(offset int64, timeout time.Duration, done func(int6
 	ld.mu.Unlock()
 }
 
-// settleDeletions removes the deletions that all replicas have done. ld.mu is held.
+// settleDeletions moves the DeleteRecords requests that all live replicas have applied to todo.
+// ld.mu is held.
 func (ld *leader) settleDeletions(todo *effects) {
 	if ld.deletions.len() > 0 {
 		todo.deleted = ld.deletions.upTo(ld.lowWatermark())

@@ -1,49 +1,45 @@
-// Package replica keeps the partitions that this broker has replicas of: their leaders, in-sync replicas and high watermarks, and the
-// requests that wait for these.
+// Package replica manages this broker's replicas: their roles, in-sync replicas (ISR) and high
+// watermarks, and the requests that wait for a commit or for new records. docs/replication.md
+// describes the behaviour that users see.
 //
-// [Manager] follows the metadata: it creates and deletes logs, and gives each [Partition] its role. A role is an immutable value that
-// is replaced as a whole, so a read never waits for an append. The state that changes while a broker leads (log ends of the followers,
-// ISR, waiting requests) is in [leader] and has its own lock.
+// A [Manager] applies each metadata image: it creates and deletes logs, and gives each [Partition]
+// its role as leader or follower. A role is an immutable value that is replaced as a whole, so a
+// read never waits for an append. A leader moves the high watermark, and proposes ISR changes to
+// the controller. A follower applies the responses that package fetcher receives from the leader.
+// Start reading at [Manager.Publish], Partition.takeRole and leader.nextHighWatermark.
 //
-// The work between brokers is done by state machines without goroutines: [fetcher] makes the requests of a follower and handles the
-// responses, [leader] moves the high watermark and changes the ISR, [proposals] sends these changes to the controller. Small loops run
-// them (fetchers.go, tick.go); for an Inline manager the caller does (stepped.go). See docs/replication.md.
+// # Invariants
 //
-// Lock order: Manager.publishing, Manager.lockReplica, Partition.futureMu,
-// Partition.epochMu, Partition.roleMu, Manager.mu, moves.mu or leader.mu, then the log's. Callbacks of
-// waiters and acknowledgements are called with no lock held, except epochMu: they must not append to a [CoordinatorLog].
+//   - Every replica that the controller may elect cleanly contains all records below the high
+//     watermark.
+//   - No append or truncation of one role happens after the next role has begun.
+//   - A missing log is not an empty log. It is replaced only to be filled from another leader, or
+//     after an unclean election.
+//   - A follower deletes diverging records only if they are proven to be uncommitted. Otherwise it
+//     sets them aside.
+//   - After the first image, code that serves several log directories never waits without limit for
+//     one disk.
 //
-// Where things are:
+// # What callers owe
 //
-//	manager.go, publish.go, workers.go               follows the metadata, with workers for each disk
-//	hung.go, hung_calls.go, full.go                  replicas on a disk that hangs, is behind, or stays full
-//	logs.go, lost.go                                 finds the log of a replica; replicas whose logs are gone
-//	config.go                                        gives logs their topics' settings; only then retention and compaction begin
-//	partition.go, become.go                          a replica and its role
-//	report.go, report_*.go                           tells the controller how complete the logs are
-//	append.go, read.go, offsets.go, delete.go        requests of clients
-//	acks.go, waiters.go                              requests that wait: acks=all, long polls
-//	leader.go, remotereplica.go                      the leader: high watermark, followers
-//	isr.go, isr_departures.go, proposals.go          the leader: changes of the ISR
-//	follower.go, fetcher.go, fetchers.go, remote.go  the follower
-//	fetcher_ask.go                                   a follower whose position the leader does not have
-//	fetcher_idle.go                                  longer polls of a follower whose partitions are idle
-//	fetcher_old_leader.go                            a tiered follower whose leader has no tiered storage
-//	follower_adding.go                               the copy of a reassignment reaches the disk before it counts
-//	setaside.go                                      which records need not be set aside, or stay so
-//	follower_hole.go                                 a log from which segments were removed by hand
-//	trash.go, comeback.go                            the logs of deleted topics that are kept, and their return
-//	missed_markers.go, doubts.go                     transactions from before the trash or a recovery
-//	tier.go, tier_read.go                            tiered storage: the replicas that have it; reads and offsets below the local start
-//	follower_tier.go, tier_resume.go                 a follower, or a leader that lacks them, continues after remote records
-//	tier_restore.go                                  what clients may do during a restore
-//	quota.go, throttle.go, read_nearest.go           limits of replication; reads from the nearest replica
-//	stalls.go                                        reassignments that make no progress
-//	movedir.go, movedir_copy.go, movedir_switch.go   moves between log directories
-//	assigndirs.go, offline.go                        log directories: reports, failures
-//	repair.go, repair_closed.go, retry.go            damaged logs, and logs that could not be opened
-//	repair_tier.go                                   repairs from the copy in the remote tier
-//	problems.go                                      what is wrong with replicas, for package health
-//	verify.go                                        transactions: asks the coordinator before the first batch
-//	coordlog.go                                      an internal topic as its coordinator sees it
+// A callback for an acknowledgement or a [Waiter] runs on the goroutine that caused the event, so
+// it must not block. Partition.epochMu may be held, so the callback must not append to a
+// [CoordinatorLog]. A caller that serves partitions on several disks must use [OnDisk].
+//
+// The lock order is Manager.publishing, Manager.lockReplica, Partition.futureMu, Partition.epochMu,
+// Partition.roleMu, Manager.mu, moves.mu or leader.mu, and then the locks of the log.
+//
+// # Vocabulary
+//
+//   - A log is lost if the replica may have had records, but its files cannot be found.
+//   - A hole is a range of offsets whose segment files were removed by hand.
+//   - To set records aside is to take them out of the log, but keep them in files that an operator
+//     can recover.
+//   - The trash keeps the logs of a deleted topic for a while. A comeback is the restore of a topic
+//     from the trash.
+//   - A departure is the controller's record that a replica has left the ISR.
+//   - A future log is the copy that a move to another log directory builds. The switch replaces the
+//     log with that copy.
+//   - A disk hangs if its system calls do not return.
+//   - An Inline Manager starts no goroutines. A simulation drives it step by step.
 package replica

@@ -14,15 +14,26 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// Doubt is an open transaction that may have missed its marker (decision 44). Until it is settled, the leader refuses what could join
-// its records to the producer's next transaction. Nothing of this is stored, because the next leader finds the same doubt in its log.
+// Doubt is an open transaction whose marker may be missing from this log, for example after an
+// unclean election (decision 44). Until the doubt is settled, the leader refuses the producer's
+// transactional records and commit markers, which could merge the old records into the producer's
+// next transaction. Doubts are not stored, because the next leader finds the same open transaction
+// in its log.
 type Doubt struct {
-	Partition    *Partition
-	Producer     log.ProducerState
-	WrittenAs    string // the name under which the coordinator knows the topic
-	FirstEpoch   int32  // the leader epoch of its first record, or a later one
-	MayBeSkipped bool   // a coordinator may have sent no marker; otherwise that can only be lost with the end of the log
-	FromTrash    bool   // the log is known to have been away
+	Partition *Partition
+	Producer  log.ProducerState
+	// WrittenAs is the name under which the transaction coordinator knows the topic.
+	WrittenAs string
+	// FirstEpoch is the leader epoch of the transaction's first record, or a later epoch if the log
+	// no longer knows it.
+	FirstEpoch int32
+	// MayBeSkipped is set if the coordinator may have ended the transaction without sending a
+	// marker to this partition. Otherwise the marker can be missing only because the end of the log
+	// was lost.
+	MayBeSkipped bool
+	// FromTrash is set if the log is known to have been in the trash while the transaction was
+	// open.
+	FromTrash bool
 
 	leader    *leader
 	raised    time.Time
@@ -31,19 +42,22 @@ type Doubt struct {
 	mayCommit atomic.Bool
 }
 
-// errInDoubt makes a producer try again.
+// errInDoubt is the retriable error that a producer gets while its open transaction is in doubt.
 var errInDoubt = errors.Join(ErrNotVerified, kerr.ConcurrentTransactions)
 
-// Settle lets the producer write again. Its transaction still runs, or has got its marker.
+// Settle ends the doubt, so that the producer can write again. Call it when the transaction is
+// known to be still running, or has received its marker.
 func (d *Doubt) Settle() { d.settled.Store(true) }
 
-// AllowCommit lets a commit marker in. The producer's records still wait, so whichever marker comes first ends only the doubted ones.
+// AllowCommit makes the leader accept a commit marker for the producer. New records of the producer
+// are still refused, so the first marker to arrive ends only the transaction in doubt.
 func (d *Doubt) AllowCommit() { d.mayCommit.Store(true) }
 
 // Age returns how long this leader has had the doubt.
 func (d *Doubt) Age() time.Duration { return d.Partition.manager.now().Sub(d.raised) }
 
-// Review settles the doubt if its transaction has got a marker. It reports whether that is still open, under the leader that has the doubt.
+// Review settles the doubt if the transaction has received a marker. It reports whether the doubt
+// is still unsettled and its leader still leads. It also returns false if the disk hangs.
 func (d *Doubt) Review() (isOpen bool) {
 	open, err := OnDisk(d.Partition, func() ([]log.ProducerState, error) {
 		return d.leader.log.load().OpenTransactionsBelow(d.Producer.CurrentTxnStartOffset + 1), nil
@@ -57,7 +71,9 @@ func (d *Doubt) Review() (isOpen bool) {
 	return !d.isOver()
 }
 
-// WarnOfAbort must come before the marker, because nothing names the transaction after a crash behind it.
+// WarnOfAbort logs, once, that the transaction is about to be aborted. Call it before writing the
+// marker: after a crash between the two steps, the transaction would otherwise be aborted without
+// any warning.
 func (d *Doubt) WarnOfAbort() {
 	if d.warned.Swap(true) {
 		return
@@ -74,7 +90,9 @@ func (d *Doubt) isOver() bool {
 	return d.settled.Load() || d.leader.resigned
 }
 
-// CheckMarker refuses a commit that may be that of a later transaction than the one in doubt.
+// CheckMarker refuses a commit marker while the producer has a transaction in doubt, if the marker
+// may belong to a later transaction. Such a marker would also commit the old records, which may
+// have been aborted.
 func (p *Partition) CheckMarker(m log.Marker) error {
 	ld, err := p.lead(NoEpoch)
 	if err != nil {
@@ -84,10 +102,11 @@ func (p *Partition) CheckMarker(m log.Marker) error {
 	if d == nil || !m.Commit || d.mayCommit.Load() || m.TransactionVersion >= 2 && m.ProducerEpoch-1 == d.Producer.ProducerEpoch {
 		return nil
 	}
-	return p.errorf(ErrNotEnoughReplicas) // a coordinator of Apache Kafka repeats the marker after this error too
+	// This error is chosen because Apache Kafka's coordinator also retries the marker after it.
+	return p.errorf(ErrNotEnoughReplicas)
 }
 
-// leadFor returns the leader if it takes transactional records of a producer.
+// leadFor is like lead, but returns errInDoubt while the producer has a transaction in doubt.
 func (p *Partition) leadFor(producerID int64) (*leader, error) {
 	ld, err := p.lead(NoEpoch)
 	if err == nil && ld.doubtAbout(producerID) != nil {
@@ -103,7 +122,8 @@ func (ld *leader) doubtAbout(producerID int64) *Doubt {
 	return nil
 }
 
-// raise must be called before the leader serves anybody.
+// raise records the doubts of a new leader, and queues them for the coordinators. It must be called
+// before the leader serves requests, because ld.doubts is read without a lock.
 func (ld *leader) raise(doubts []*Doubt) {
 	if len(doubts) == 0 {
 		return
@@ -140,9 +160,10 @@ func (p *Partition) reportDoubts(report health.Report) {
 	report(health.Problem{Kind: health.TransactionUnfinished, Subject: p.subject(), Detail: detail, Since: first.raised})
 }
 
-// doubtQueue has the doubts of all leaders, except those that are being asked about.
+// doubtQueue holds the doubts of all leaders that wait for the next round of requests to the
+// coordinators.
 type doubtQueue struct {
-	mu      sync.Mutex // a leaf
+	mu      sync.Mutex // No other lock is taken while mu is held.
 	waiting []*Doubt
 	asking  atomic.Bool
 }
@@ -161,7 +182,9 @@ func (q *doubtQueue) take() []*Doubt {
 	return taken
 }
 
-// settleDoubts begins a round unless one is running. So no marker of an earlier round can follow the producer's next records.
+// settleDoubts asks the coordinators about the queued doubts, unless the previous round is still
+// running. If rounds overlapped, one round could settle a doubt, and a late marker from the other
+// round could then end the producer's next transaction.
 func (m *Manager) settleDoubts() {
 	q := &m.doubts
 	if m.o.SettleDoubts == nil || q.asking.Load() {

@@ -16,8 +16,8 @@ var (
 	ErrUnknownEpoch = errors.New("leader epoch is newer than the partition's")
 	// ErrNotEnoughReplicas: fewer in sync than min.insync.replicas; nothing was written (NOT_ENOUGH_REPLICAS).
 	ErrNotEnoughReplicas = errors.New("fewer in-sync replicas than min.insync.replicas")
-	// ErrNotEnoughReplicasAfterAppend: written, and committed by fewer than min.insync.replicas
-	// (NOT_ENOUGH_REPLICAS_AFTER_APPEND).
+	// ErrNotEnoughReplicasAfterAppend: the records were written and committed, but the ISR is now
+	// smaller than min.insync.replicas (NOT_ENOUGH_REPLICAS_AFTER_APPEND).
 	ErrNotEnoughReplicasAfterAppend = errors.New("fewer in-sync replicas than min.insync.replicas after the append")
 	// ErrStorage: the replica's log directory is offline (KAFKA_STORAGE_ERROR).
 	ErrStorage = errors.New("the replica's log directory is offline")

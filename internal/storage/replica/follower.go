@@ -11,34 +11,49 @@ import (
 	"gregor/internal/storage/replica/fetcher"
 )
 
-// follower is a replica in one leader epoch of another broker. The fetcher of that broker calls its methods. Each method holds
-// a read lock on the partition's role, so nothing is written after the next role has begun.
+// follower is the role of a replica during one leader epoch of another broker. It implements
+// [fetcher.Follower]. Every method that changes the log calls hold first, so nothing is written
+// after the next role has begun.
 type follower struct {
 	p      *Partition
 	leader int32
 	epoch  int32
 
-	cleanSince int32 // see [metadata.Partition.CleanSince]
-	staysOut   bool  // its disk is full: see full.go
+	// cleanSince is the leader epoch since which all elections were clean. See
+	// [metadata.Partition.CleanSince].
+	cleanSince int32
+	// staysOut is set if the replica keeps itself out of the ISR because its disk is full. See
+	// mustStayOut.
+	staysOut bool
 
-	log *log.Log      // for which dir was looked up
-	dir metadata.UUID // its directory
+	// log and dir cache the replica's log and the id of its log directory.
+	log *log.Log
+	dir metadata.UUID
 
-	joinSync   joinSync
-	tierOffset int64 // the leader has local records from here on, and those before are remote; 0 unless the log was replaced
+	joinSync joinSync
+	// tierOffset is the offset from which this follower wanted the leader's records when it
+	// replaced its log with the state of a remote segment. It is 0 if the log was not replaced.
+	tierOffset int64
 
-	skipsNothing atomic.Bool // see ErrCopyLost
+	// skipsNothing is set after ErrCopyLost. The follower then fetches all records that the leader
+	// has on disk.
+	skipsNothing atomic.Bool
 }
 
-// errRoleEnded: the partition has another role now. The fetcher will be told.
+// errRoleEnded is returned by the methods of a follower once the replica has another role.
 var errRoleEnded = errors.New("the replica no longer follows this leader")
 
-// hold locks the role until release, and returns the log. release wakes the clients if the log has lost records at either end.
+// hold returns the log, and prevents role changes until release is called. release wakes the
+// waiting clients if records were removed at either end of the log.
 func (f *follower) hold() (l *log.Log, release func(), err error) {
 	if f.p.diskHangs() {
 		return nil, nil, errDiskHung
 	}
 	f.p.roleMu.RLock()
+	// The fetcher learns of role changes asynchronously, so it may deliver a response of the old
+	// leader after this replica has begun to lead, or to follow another broker. That response could
+	// append records that the new leader lacks, or truncate committed records. The check under
+	// roleMu refuses it.
 	if !f.IsCurrent() {
 		f.p.roleMu.RUnlock()
 		return nil, nil, errRoleEnded
@@ -59,8 +74,9 @@ func (f *follower) hold() (l *log.Log, release func(), err error) {
 	return l, release, nil
 }
 
-// Position returns the position of the log. A log without epochs, from before Kafka 0.11, cannot be compared with the leader's:
-// records that may not be committed are removed.
+// Position returns where the next fetch begins. A log from before Kafka 0.11 has no leader epochs,
+// and cannot be compared with the leader's log, so Position first sets aside its records above the
+// high watermark.
 func (f *follower) Position() (fetcher.Position, error) {
 	l, release, err := f.hold()
 	if err != nil {
@@ -112,7 +128,9 @@ func (f *follower) append(records []byte, highWatermark, leaderStart int64) erro
 				err = f.cutOverlap(l, records, err)
 			}
 		}
-		if errors.Is(err, log.ErrNoSpace) { // these offsets may free the space
+		// Adopt the leader's offsets even though the append failed, because they may let retention
+		// free space on the disk.
+		if errors.Is(err, log.ErrNoSpace) {
 			return errors.Join(err, f.followOffsets(l, highWatermark, leaderStart))
 		}
 		if err != nil {
@@ -123,7 +141,10 @@ func (f *follower) append(records []byte, highWatermark, leaderStart int64) erro
 	return f.followOffsets(l, highWatermark, leaderStart)
 }
 
-// followOffsets takes over the high watermark and the log start of a leader that has all records of this log.
+// followOffsets adopts the leader's high watermark and log start offset. It may be called only
+// after a response without a diverging epoch, which proves that this log is a prefix of the
+// leader's log. Otherwise the high watermark could cover records that are about to be truncated,
+// and consumers of this follower would read them.
 func (f *follower) followOffsets(l *log.Log, highWatermark, leaderStart int64) error {
 	moved := l.SetHighWatermark(highWatermark)
 	if leaderStart > l.StartOffset() {
@@ -137,8 +158,9 @@ func (f *follower) followOffsets(l *log.Log, highWatermark, leaderStart int64) e
 	return nil
 }
 
-// appendAcrossStart appends a batch that begins below the end of an empty log. The leader's log start is inside the batch,
-// because records were deleted, and this log begins there.
+// appendAcrossStart appends to an empty log a batch that begins below the log's start offset. Such
+// a batch arrives when DeleteRecords has put the leader's log start inside the batch. In every
+// other case it returns cause.
 func appendAcrossStart(l *log.Log, records []byte, leaderEpoch int32, cause error) error {
 	b := record.Batch(records)
 	end := l.EndOffset()
@@ -154,9 +176,10 @@ func appendAcrossStart(l *log.Log, records []byte, leaderEpoch int32, cause erro
 	return l.SetStartOffset(end)
 }
 
-// cutOverlap truncates the log at the start of a leader's batch that spans the log's end. The logs have different batches in
-// the same epoch, which a comparison of epochs does not show: the leader lost unflushed records in a power failure. The
-// leader's batches are valid; the next fetch asks for them. Committed records are never removed.
+// cutOverlap handles a fetched batch that spans the end of this log, by truncating to the batch's
+// base offset. The two logs have different batches in the same epoch, which a comparison of epochs
+// cannot detect: the leader lost unflushed records in a power failure. The leader's batches win,
+// and the next fetch asks for them again. Committed records are never removed.
 func (f *follower) cutOverlap(l *log.Log, records []byte, cause error) error {
 	if base := record.Batch(records).BaseOffset(); base >= l.HighWatermark() {
 		return errors.Join(cause, f.truncate(l, base))
@@ -173,16 +196,16 @@ func wholeBatches(records []byte) []byte {
 			return records[:len(records)-len(rest)]
 		}
 		if err != nil {
-			return records // the append returns the error
+			return records // The append will report the invalid batch.
 		}
 		rest = next
 	}
 	return records
 }
 
-// TruncateDiverged truncates the log where it differs from the leader's (KIP-101, KIP-279). The leader has answered with the largest
-// epoch that is not above this log's last one, and where that epoch ends. If this log does not have the epoch, it is truncated
-// to the end of the next lower one, and the next fetch compares again.
+// TruncateDiverged truncates the log where it differs from the leader's log (KIP-101, KIP-279).
+// leaderEpoch is the leader's largest epoch that is not above this log's last epoch, and leaderEnd
+// is where that epoch ends on the leader.
 func (f *follower) TruncateDiverged(leaderEpoch int32, leaderEnd int64) error {
 	l, release, err := f.hold()
 	if err != nil {
@@ -193,12 +216,21 @@ func (f *follower) TruncateDiverged(leaderEpoch int32, leaderEnd int64) error {
 		return err
 	}
 	f.p.noteAnswer(l)
+	// Only one broker writes in an epoch, so two logs that share an epoch are equal up to the lower
+	// of its two end offsets. If this log lacks leaderEpoch, end belongs to the next lower epoch,
+	// and the next fetch compares again.
+	//
+	// Always truncating to the high watermark would be unsafe. A follower learns the high watermark
+	// one fetch late, so it would drop committed records, and might be elected before it has
+	// fetched them again.
 	to := leaderEnd
 	epoch, end := l.EndOffsetForEpoch(leaderEpoch)
 	switch {
 	case leaderEpoch > l.LatestEpoch():
-		// The leader's epoch is newer than all of this log, but its log ends below this one.
+		// leaderEpoch is newer than every epoch in this log, so only the leader's end offset limits
+		// the log.
 	case epoch < 0:
+		// The log has no epoch to compare, so only its committed records are known to match.
 		to = min(to, l.HighWatermark())
 	default:
 		to = min(to, end)
@@ -206,7 +238,7 @@ func (f *follower) TruncateDiverged(leaderEpoch int32, leaderEnd int64) error {
 	return f.truncate(l, to)
 }
 
-// truncate truncates the log and logs that. After an unclean election this removes committed records, which are set aside.
+// truncate removes the records from offset to onwards, which the leader lacks.
 func (f *follower) truncate(l *log.Log, to int64) error {
 	if f.tierOffset > 0 && f.tierOffset <= to && isRemote(l, to) {
 		return shortenRemotePart(l, to)
@@ -220,17 +252,23 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 		level("truncating the log where it differs from the leader's", "topic", f.p.topic, "partition", f.p.index, "to", to, "log_end", end, "high_watermark", hw,
 			"leader", f.leader, "leader_epoch", f.epoch)
 	}
+	// Delete the records only if they are proven never to have been committed. After an unclean
+	// election they may be the last copy of acknowledged records, so in every other case they are
+	// set aside for the operator.
 	if f.neverCommitted(l, to) {
 		return l.TruncateTo(to)
 	}
 	reason := fmt.Sprintf("broker %d, the leader in epoch %d, did not have these records", f.leader, f.epoch)
-	if l.EpochForOffset(to) < f.cleanSince { // an election may have passed over hours of records with acks=1
+	// An election since these records may have been unclean, and may have dropped hours of records
+	// that were acknowledged with acks=1. Keep all of them.
+	if l.EpochForOffset(to) < f.cleanSince {
 		return l.TruncateAndKeepAll(to, reason)
 	}
 	return l.TruncateAndKeep(to, reason)
 }
 
-// TruncateToLeaderEnd truncates the log to the end of the leader's, which is shorter. done is false if it is not shorter.
+// TruncateToLeaderEnd truncates the log to leaderEnd if the leader's log ends below the fetch
+// position, and reports whether it did.
 func (f *follower) TruncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
 	l, release, err := f.hold()
 	if err != nil {
@@ -247,8 +285,9 @@ func (f *follower) TruncateToLeaderEnd(leaderEnd int64) (done bool, err error) {
 	return true, f.truncate(l, leaderEnd)
 }
 
-// RestartAtLeaderStart continues at the leader's log start when this log ends before it: retention or DeleteRecords has deleted the missing
-// records. Nothing is set aside: the records of this log are older than those, and the leader has deleted them on purpose.
+// RestartAtLeaderStart empties the log and restarts it at leaderStart, if the log ends below that
+// offset. Nothing is set aside, because retention or DeleteRecords on the leader has deleted
+// everything below leaderStart on purpose.
 func (f *follower) RestartAtLeaderStart(leaderStart int64) error {
 	l, release, err := f.hold()
 	if err != nil {

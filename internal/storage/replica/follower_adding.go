@@ -9,36 +9,44 @@ import (
 	"gregor/internal/storage/replica/fetcher"
 )
 
-// syncPoll is how often a follower looks whether its log has reached the disk.
+// syncPoll is how often a paused follower checks whether the sync of its log has finished.
 const syncPoll = 5 * time.Millisecond
 
-// maxSlowSyncs is how many syncs in a row show that a disk is too slow for a joinSync. One may only have waited behind another copy.
+// maxSlowSyncs is the number of consecutive slow syncs after which a joining follower stops
+// syncing. A single slow sync may only have waited behind the sync of another replica.
 const maxSlowSyncs = 2
 
-// joinSync puts the copy that a reassignment makes on the disk before it joins the ISR. Joining ends the reassignment, and the old
-// replica is deleted. Without the sync, a power failure of the new broker could take records that had been on a disk for months.
+// joinSync syncs the log of a replica that a reassignment adds, before the replica joins the ISR.
+// Joining completes the reassignment, and the old replica is deleted. Without the sync, a power
+// failure of the new broker could lose records that had been on disk for months.
 //
-// If an old replica stays, one sync is enough, because that replica has the later records too. Otherwise the follower syncs before each
-// fetch until it has joined: the leader's request to add it may end the reassignment even after its power has failed. It still catches
-// up, because the high watermark waits for a follower that has reached the log end of its previous fetch.
+// If an old replica stays, one sync is enough, because that replica has the later records too.
+// Otherwise the follower syncs before each fetch until it has joined, because the leader's proposal
+// to add it may complete the reassignment even after the follower has lost power. The follower
+// still catches up, because the high watermark waits for a follower that has reached the log end of
+// its previous fetch.
 //
-// That wait ends after replica.lag.time.max.ms, and must cover two syncs. On a disk that is too slow for that, the follower stops syncing.
+// The high watermark waits for at most replica.lag.time.max.ms, which must cover two syncs. If the
+// disk is slower, the follower stops syncing.
 type joinSync struct {
-	hasSynced bool // since the first answer; only the fetcher uses it
+	// hasSynced is set once the log was found synced after the leader's first response. Only the
+	// fetcher accesses it.
+	hasSynced bool
 	running   atomic.Bool
-	slowSyncs atomic.Int32 // in a row
+	slowSyncs atomic.Int32 // slowSyncs counts consecutive slow syncs.
 	upTo      atomic.Int64 // the records below this offset are on the disk
 }
 
-// keepsOldReplica reports whether a replica is in sync that a reassignment neither adds nor removes.
+// keepsOldReplica reports whether the ISR contains a replica that the reassignment neither adds nor
+// removes.
 func keepsOldReplica(mp *metadata.Partition) bool {
 	return slices.ContainsFunc(mp.ISR, func(id int32) bool { return !slices.Contains(mp.Adding, id) && !slices.Contains(mp.Removing, id) })
 }
 
-// awaitsDisk reports whether the follower must not yet tell the leader that its log ends at an offset. leaderHW is the high watermark
-// of the last answer, or MaxInt64 before the first. The leader's can only be higher, and a replica below it does not join the ISR.
-//
-// The sync runs beside the fetcher, which has other partitions to serve.
+// awaitsDisk reports whether a fetch from offset must wait for a sync of the log, and starts that
+// sync in the background. leaderHW is the high watermark of the last response. A fetch below
+// leaderHW needs no sync: the leader's current high watermark is at least as high, so that fetch
+// cannot bring the replica into the ISR.
 func (f *follower) awaitsDisk(offset, leaderHW int64) bool {
 	if !f.p.adding.Load() {
 		return false
@@ -65,10 +73,12 @@ func (f *follower) startSync(offset int64) {
 	s := &f.joinSync
 	m := f.p.manager
 	l := f.log
-	isRepeated := s.hasSynced // the first sync has the whole copy, and may take any time
+	// The first sync writes the whole log and may take long, so only later syncs are timed.
+	isRepeated := s.hasSynced
 	flush := func() {
 		began := m.now()
-		if l.Flush(offset) == nil { // after an error the log goes offline, or the next look tries again
+		// After an error either the log goes offline, or the next call of awaitsDisk retries.
+		if l.Flush(offset) == nil {
 			s.upTo.Store(offset)
 			if isRepeated {
 				f.noteSyncTime(m.now().Sub(began))

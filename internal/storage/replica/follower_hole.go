@@ -8,14 +8,17 @@ import (
 	"gregor/internal/storage/replica/fetcher"
 )
 
-// A log has a hole if the operator has removed segments. As a follower it asks for the missing records, so the leader does not take it
-// into the ISR before it has them all. The records after the hole stay where they are.
+// A log has a hole if the operator has removed segment files. A follower with a hole fetches from
+// the first missing offset, so the leader does not add it to the ISR before the hole is filled. The
+// records after the hole stay in place.
 //
-// Only if the leader's records do not fit in, those after the hole are set aside and fetched again. That takes an answer of the leader.
-// The metadata is not enough: after the stop of a cluster it may name a leader that never comes back, and the operator may have
-// removed the same segments everywhere.
+// The records after the hole are set aside and fetched again only if a response shows that the
+// leader's records do not fit into the hole. A leader in the metadata is not reason enough: after a
+// cluster stop that leader may never return, and the operator may have removed the same segments on
+// every broker.
 
-// fillHole is AppendFetched for a log with a hole.
+// fillHole writes fetched records into the hole of the log. If they do not fit, it truncates the
+// log at the hole.
 func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderStart int64) error {
 	err := l.FillHole(records, f.epoch)
 	if err == nil {
@@ -32,8 +35,9 @@ func (f *follower) fillHole(l *log.Log, records []byte, highWatermark, leaderSta
 	return f.truncateAtHole(l)
 }
 
-// leaveHoleToTier is called when the leader has the next missing record only in the remote tier. done is false if the log must be
-// replaced all the same.
+// leaveHoleToTier handles a hole whose next missing record the leader has only in the remote tier.
+// It tries to keep the records after the hole, and returns false if the whole log must be replaced
+// instead.
 func (f *follower) leaveHoleToTier(at fetcher.TierStart, state log.RemoteState) (done bool, err error) {
 	l, release, err := f.hold()
 	if err != nil {
@@ -59,7 +63,8 @@ func (f *follower) truncateAtHole(l *log.Log) error {
 	return l.ForgetHole()
 }
 
-// acceptHole is called for a replica that begins to lead. Its log is the partition's from now on.
+// acceptHole gives up the missing records of a replica that becomes the leader. A leader's log
+// defines the partition, so the hole can no longer be filled.
 func (p *Partition) acceptHole(m *Manager, l *log.Log) {
 	h, found := l.Hole()
 	if !found {

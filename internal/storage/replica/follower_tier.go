@@ -11,9 +11,10 @@ import (
 	"gregor/internal/storage/replica/fetcher"
 )
 
-// A follower does not copy records that only the remote tier has (KIP-405). It empties its log, takes the leader epochs and the
-// producers' state from the remote segment before the leader's local start, and fetches from the end of that segment. The fetcher asks
-// the leader where that is (fetcher_ask.go). The store is read beside the fetcher, which has other partitions to serve.
+// A follower does not copy records that exist only in the remote tier (KIP-405). It empties its
+// log, loads the leader epochs and the producer state from the remote segment before the leader's
+// local log start, and fetches from the end of that segment. The object store is read in the
+// background, because the fetcher has other partitions to serve.
 
 const (
 	// tierStartsAtOnce is how many followers of a broker read their state from the store at the same time.
@@ -22,15 +23,16 @@ const (
 	tierStartTimeout = time.Minute
 )
 
-// tierStarts is the queue of the followers that wait for the store. It has goroutines only while it has work. Its mutex is a leaf.
+// tierStarts queues the followers that need to read their state from the object store. Its worker
+// goroutines exit when the queue is empty. No other lock is taken while mu is held.
 type tierStarts struct {
 	mu      sync.Mutex
 	waiting []func()
 	workers int
 }
 
-// StartAfterTier has a follower continue after a remote segment, and calls done with the result on another goroutine. An Inline
-// manager does it all before it returns.
+// StartAfterTier makes the log continue after a remote segment, and calls done with the result on
+// another goroutine. With an Inline manager it finishes before it returns.
 func (f *follower) StartAfterTier(at fetcher.TierStart, done func(error)) {
 	m := f.p.manager
 	job := func() { done(f.continueAfter(m.ticker.ctx, at)) }
@@ -47,7 +49,7 @@ func (f *follower) StartAfterTier(at fetcher.TierStart, done func(error)) {
 	}
 	q.mu.Unlock()
 	if needsWorker {
-		m.ticker.run(q.work) // after Close nobody waits for the result
+		m.ticker.run(q.work) // run does nothing after Close, when no fetcher waits for the result.
 	}
 }
 
@@ -71,8 +73,9 @@ func (q *tierStarts) next() func() {
 	return job
 }
 
-// continueAfter reads the state after a remote segment, and replaces the log with it. No lock is held while the store is asked, so the
-// role can change meanwhile. The log is not touched before the whole state is there.
+// continueAfter reads the state at the end of a remote segment, and replaces the log with that
+// state. No lock is held during the read, so the role can change meanwhile. The log is not modified
+// until the whole state has arrived.
 func (f *follower) continueAfter(ctx context.Context, at fetcher.TierStart) error {
 	if !f.IsCurrent() || ctx.Err() != nil {
 		return errRoleEnded
@@ -124,11 +127,15 @@ func (f *follower) remoteState(ctx context.Context, at fetcher.TierStart) (log.R
 	return state, nil
 }
 
-// ErrCopyLost says that asking the store again will not help. A follower then fetches all records that the leader still has.
+// ErrCopyLost means that the object store has lost records, so that a retry will not help. A
+// follower then fetches all records that the leader still has on disk.
 var ErrCopyLost = errors.New("the store has lost records")
 
-// lookAtCopies looks at the copies of the records that a follower is about to drop, and raises state.LacksBelow. It also looks at those of
-// the leader's local records that it skips, because a reassignment may remove the other replicas as soon as this one is in sync.
+// lookAtCopies checks that the object store contains the records that this follower will not keep.
+// If the store lacks records that the follower would skip on the leader's disk, it returns
+// ErrCopyLost, because a reassignment may remove the other replicas as soon as this replica is in
+// sync. If the store lacks records of the follower's own log, it raises state.LacksBelow, so that
+// replaceLog sets them aside.
 func lookAtCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.TierStart, state *log.RemoteState) error {
 	lost, err := tier.LostEnd(ctx, l, state.Epochs, at.Offset-at.Skipped, at.Offset)
 	if err != nil {
@@ -142,16 +149,19 @@ func lookAtCopies(ctx context.Context, tier Tier, l *log.Log, at fetcher.TierSta
 	return err
 }
 
-// errTierGivenUp: this broker has older or newer settings than the leader. A log with them would give the remote part up at once, and
-// its start would then be above the leader's.
+// errTierGivenUp means that the leader has remote records, while this broker's older or newer topic
+// settings disable tiering and delete such records. The log would drop its remote part at once, and
+// would then start above the leader's log start.
 var errTierGivenUp = errors.New("the leader has remote records, but the topic's settings on this broker give them up")
 
-// replaceLog drops the local records. The leader has compared them with its own before it answered, so they should be in the remote
-// tier, or below its log start. They are set aside if the remote tier lacks some of them, for example because somebody has removed
-// segments of the leader before they were copied. So are the records after a hole, which were not compared.
+// replaceLog drops the local records, and continues the log after a remote segment. The leader has
+// found no divergence, so the dropped records should be in the remote tier or below the leader's
+// log start. They are set aside if the remote tier lacks some of them, for example because segments
+// of the leader were removed before they were copied. Records after a hole are always set aside,
+// because they were not compared.
 //
-// The segment may go on with records that an unclean election has lost. The next fetch names their epoch, so the leader has them
-// truncated: see shortenRemotePart.
+// The remote segment may end with records that an unclean election has lost. The next fetch carries
+// their epoch, so the leader reports a divergence, which shortenRemotePart handles.
 func (f *follower) replaceLog(state log.RemoteState) error {
 	l, release, err := f.hold()
 	if err != nil {
@@ -179,8 +189,9 @@ func (f *follower) replaceLog(state log.RemoteState) error {
 	return nil
 }
 
-// shortenRemotePart continues inside the remote segment after which a follower has just continued, because the leader has other records
-// from that offset on. A truncation would empty the log, and the follower would then be sent to the same segment again, for ever.
+// shortenRemotePart moves the log end back to an offset inside the last remote segment, because the
+// leader has different records from that offset on. An ordinary truncation would empty the log, and
+// the leader would send the follower to the same segment again and again.
 func shortenRemotePart(l *log.Log, offset int64) error {
 	state, err := l.RemoteState()
 	if err != nil {
@@ -201,18 +212,21 @@ func (f *follower) SkipsCopiedRecords(at fetcher.Position) bool {
 	return at.Start == at.Offset && m.o.Tier != nil && c != nil && c.Tiering.Enabled && m.fetching().FromLastTiered && !f.skipsNothing.Load()
 }
 
-// mayHaveLastCopies reports whether the other replicas may have left some records of a log to the store.
+// mayHaveLastCopies reports whether a log may contain records that the other replicas have already
+// offloaded to the object store. If the store has lost those records, this log is their last copy.
 func (m *Manager) mayHaveLastCopies(l *log.Log) bool {
 	return m.o.Tier != nil && l.Config().Tiering.Enabled && l.EndOffset() > l.LocalStartOffset()
 }
 
-// deleteAfterLook removes a log, and keeps its files until the store has shown their copies.
+// deleteAfterLook removes a log, but keeps its files until their copies have been verified in the
+// object store.
 func (m *Manager) deleteAfterLook(name log.Name) error {
 	defer m.reviewSetAside()
 	return m.o.Dirs.SetAside(name, log.ReasonAwaitsCopies)
 }
 
-// setLastCopiesAside takes the tiered logs of replicas that were moved away, and returns the other names.
+// setLastCopiesAside calls deleteAfterLook for the tiered logs of replicas that were reassigned to
+// other brokers. It returns the names of the remaining logs, which can be deleted at once.
 func (m *Manager) setLastCopiesAside(removed []log.Name) (others []log.Name) {
 	for _, name := range removed {
 		l := m.o.Dirs.Get(name.Topic, name.Partition)

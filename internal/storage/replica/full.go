@@ -6,9 +6,12 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// The controller takes a replica out of the ISR whose disk stays full, if the others can take writes without it. Such a follower goes on
-// fetching, because the leader's log start may free its space. But as long as it has all records, the leader would take it back, and would
-// then commit nothing for replica.lag.time.max.ms. So its fetches name no valid directory, which keeps it out: see leader.hasLog.
+// If a replica's disk stays full, the controller removes it from the ISR, provided that the other
+// replicas can accept writes without it. The follower keeps fetching, because a higher log start
+// from the leader may free space. But while the follower has all records, the leader would add it
+// to the ISR again, and the next append would stall commits for replica.lag.time.max.ms. The
+// follower therefore sends an invalid directory id in its fetches, which makes it ineligible (see
+// leader.hasLog).
 
 // mustStayOut reports whether a follower must not join the ISR, because its disk is full.
 func (m *Manager) mustStayOut(p *Partition) bool {
@@ -18,13 +21,17 @@ func (m *Manager) mustStayOut(p *Partition) bool {
 	mp := m.metadataOf(p)
 	minISR := p.Config().MinInSyncReplicas
 	if !m.current.Load().HasELR() {
-		minISR = 1 // the controller may not know the value in this broker's file, and would take the replica out again and again
+		// Without ELR the controller may not know the min.insync.replicas in this broker's
+		// properties file. If the two disagreed, the replica would join the ISR and be removed
+		// again and again.
+		minISR = 1
 	}
 	exhausted := slices.Contains(m.o.Dirs.Exhausted(), [16]byte(p.dir()))
 	return mp != nil && !mp.InISR(m.o.NodeID) && len(mp.ISR) >= logreport.NeededBesideFull(p.topic, minISR, exhausted)
 }
 
-// reviewFullDisks has those followers tell their leaders again for which mustStayOut has changed. It does not wait.
+// reviewFullDisks restarts each follower for which the result of mustStayOut has changed, so that
+// its next fetch informs the leader. It does not wait for the restarts.
 func (m *Manager) reviewFullDisks() {
 	if !m.anyStaysOut.Swap(false) && len(m.o.Dirs.Full()) == 0 {
 		return
@@ -42,7 +49,7 @@ func (m *Manager) reviewFullDisks() {
 			return
 		}
 		r.add(laneKey{dir: p.dir()}, func() {
-			defer p.wakeClients() // see following
+			defer p.wakeClients() // A follower with a full disk serves no clients.
 			p.lockRole()
 			defer p.roleMu.Unlock()
 			if now := p.role.Load(); now.follower == f {

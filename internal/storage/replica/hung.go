@@ -10,23 +10,38 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A call that waits for a disk cannot be cancelled, and it holds the locks of its replica. So a replica on a hung disk keeps its log and
-// its role. It refuses new work before that takes a lock, and the controller moves the leadership.
+// A system call on a hung disk cannot be cancelled, and its goroutine holds the locks of the
+// replica. The replica therefore keeps its log and its role. It refuses new requests before they
+// take a lock, and the controller moves the leadership to another broker.
 
-// errDiskHung is an ErrStorage that ends by itself.
+// errDiskHung is the ErrStorage of a replica whose disk hangs. The condition ends when the disk
+// responds again.
 var errDiskHung = fmt.Errorf("%w: its disk does not answer", ErrStorage)
 
-// progress is how far the workers of a replica's disk have followed the metadata.
+// progress tracks the disk operations of a replica that are queued or running. All fields are
+// atomic, so they can be read while a hung operation holds the replica's locks.
 type progress struct {
-	disk               atomic.Pointer[disk] // where its log is, or is about to be
-	switchingTo        atomic.Pointer[disk] // nil except in the last step of a move, which needs two disks
-	placedEarly        atomic.Bool          // see reportStuckSwitch
-	leftBehind         atomic.Int32         // calls of OnDisk that have not returned
-	begun              atomic.Bool          // it has had its first role, and requests find it
-	stepQueued         atomic.Bool          // takeStep will run
-	removed            atomic.Bool          // the metadata has removed it
-	repairing, copying atomic.Bool          // see unlessHung
-	// deposedBelow is a leader epoch in which this broker does not lead, although the role may still be that of an earlier one.
+	// disk is the log directory that holds the log, or in which the log is about to be created.
+	disk atomic.Pointer[disk]
+	// switchingTo is the target directory during the last step of a move, which depends on both
+	// disks. Otherwise it is nil.
+	switchingTo atomic.Pointer[disk]
+	// placedEarly is set if reportStuckSwitch has reported the target directory before the move was
+	// complete.
+	placedEarly atomic.Bool
+	// leftBehind counts the calls that OnDisk has abandoned, and that are still running.
+	leftBehind atomic.Int32
+	// begun is set once the replica has had a role. Requests do not find the replica before that.
+	begun atomic.Bool
+	// stepQueued is set while a job that calls takeStep is queued.
+	stepQueued atomic.Bool
+	// removed is set once the metadata has removed the replica from this broker.
+	removed atomic.Bool
+	// repairing and copying are set while a step of a repair, or of a move between directories, is
+	// running.
+	repairing, copying atomic.Bool
+	// deposedBelow fences leaders: a leader with a lower epoch serves no requests, even if a slow
+	// disk has delayed the role change.
 	deposedBelow atomic.Int32
 }
 
@@ -58,8 +73,9 @@ func (p *Partition) diskHangs() bool {
 	return p.watchdog().Hung() || p.leftBehind.Load() > 0 || target != nil && target.watchdog.Hung()
 }
 
-// unlessHung does a step for one replica, on behalf of a goroutine that serves all disks. It returns false if it has skipped the step, or
-// has left it behind on a hung disk. busy keeps the replica's next step from beginning until that one has ended.
+// unlessHung runs one step of work for a replica, on behalf of a goroutine that serves all disks.
+// It returns false if it skipped the step, or stopped waiting because a disk hangs. busy is set
+// while the step runs, so the replica's next step is skipped until an abandoned step has ended.
 func unlessHung(busy *atomic.Bool, step func(), disks ...*vfs.Watchdog) (ended bool) {
 	if slices.ContainsFunc(disks, (*vfs.Watchdog).Hung) || busy.Swap(true) {
 		return false
@@ -70,7 +86,8 @@ func unlessHung(busy *atomic.Bool, step func(), disks ...*vfs.Watchdog) (ended b
 	})
 }
 
-// checkDisk returns an error if the replica's disk hangs, or is so far behind that another broker leads already. It takes no lock.
+// checkDisk returns an error if the replica's disk hangs, or if the replica has lost its leadership
+// while the role change still waits for the disk. It takes no lock.
 func (p *Partition) checkDisk() error {
 	switch {
 	case p.isDeposed(p.role.Load().leader):
@@ -81,7 +98,7 @@ func (p *Partition) checkDisk() error {
 	return nil
 }
 
-// isDeposed reports whether depose has ended a leadership. It is false for nil.
+// isDeposed reports whether Manager.depose has fenced ld. It returns false if ld is nil.
 func (p *Partition) isDeposed(ld *leader) bool { return ld != nil && ld.epoch < p.deposedBelow.Load() }
 
 // DiskHangs ends the long polls of the replicas on hung disks. The caller calls it when a disk has begun to hang.
@@ -93,7 +110,9 @@ func (m *Manager) DiskHangs() {
 	})
 }
 
-// coverFor does for replicas whose workers are behind what needs no disk, and cannot wait.
+// coverFor applies the urgent parts of metadata changes whose disk jobs have not finished in time.
+// It fences replaced leaders and reports the directories of new replicas, neither of which needs
+// the disk.
 func (m *Manager) coverFor(steps []*step) {
 	for _, s := range steps {
 		if s.to == nil {
@@ -107,8 +126,10 @@ func (m *Manager) coverFor(steps []*step) {
 	}
 }
 
-// depose ends a leadership from before an epoch, without waiting for its appends. These are not committed any more, and the next role
-// still begins only after them.
+// depose fences the replica's leader if its epoch is below the given epoch, without waiting for
+// running appends. This is safe although such an append may still reach the log. A resigned leader
+// never moves the high watermark, so it does not commit the records. And the next role needs
+// roleMu, so it begins only after the append has ended.
 func (m *Manager) depose(p *Partition, epoch int32) {
 	p.deposedBelow.Store(epoch)
 	if ld := p.role.Load().leader; p.isDeposed(ld) {
@@ -119,8 +140,10 @@ func (m *Manager) depose(p *Partition, epoch int32) {
 	}
 }
 
-// placeEarly tells the controller the directory of a new replica before its log exists. Otherwise the replica would stay the leader
-// if that disk hangs. Should the log end up elsewhere, the change of the metadata has place correct it.
+// placeEarly reports the directory of a new replica to the controller before the log exists.
+// Otherwise the controller would not know that the replica is on a hung disk, and would keep it as
+// the leader. If the log ends up in another directory, place corrects the entry when it appears in
+// the metadata.
 func (m *Manager) placeEarly(p *Partition, mp *metadata.Partition) {
 	isUnplaced := mp.Dir(m.o.NodeID) == metadata.DirUnassigned && !p.begun.Load()
 	if isUnplaced && !p.dir().IsZero() && m.o.AssignDirs != nil && m.current.Load().HasDirectories() {

@@ -8,21 +8,24 @@ import (
 	"time"
 )
 
-// ErrLeftBehind is the ErrStorage of a call that has begun, and may still have its effect.
+// ErrLeftBehind is the ErrStorage that [OnDisk] returns when it stops waiting for a call on a hung
+// disk. The call may still take effect.
 var ErrLeftBehind = fmt.Errorf("%w, and the call has not returned", errDiskHung)
 
-// OnDisk makes a call that needs the disk of a replica, for a caller on which replicas of other disks depend: a coordinator, the sender
-// of markers, or the holder of a shared lock. If the disk hangs, OnDisk leaves the call behind, and returns ErrLeftBehind.
+// OnDisk runs a call that needs the disk of a replica. If the disk hangs, OnDisk abandons the call
+// and returns ErrLeftBehind. Use it where replicas on other disks depend on the caller, as in a
+// coordinator, in the sender of markers, or under a shared lock.
 //
-// That call may still have its effect, so the caller must not use its arguments again. The replica refuses all work until the call has
-// returned. Therefore a repetition cannot overtake it: a late marker would end the producer's next transaction.
+// An abandoned call may still take effect, so the caller must not reuse its arguments. The replica
+// refuses all work until the call has returned, so a retry cannot overtake it. Otherwise a late
+// marker could end the producer's next transaction.
 //
-// A broker with only one disk has nothing else to serve, and saves the goroutine.
+// A broker with one log directory has no other disk to serve, and runs the call directly.
 func OnDisk[T any](p *Partition, call func() (T, error)) (T, error) {
 	return onDisk(p, call, func(T) {})
 }
 
-// onDisk is OnDisk, and gives a result that comes too late to discard.
+// onDisk is like OnDisk, but passes the late result of an abandoned call to discard.
 func onDisk[T any](p *Partition, call func() (T, error), discard func(T)) (none T, _ error) {
 	if !p.manager.o.SeveralDisks {
 		return call()
@@ -32,7 +35,9 @@ func onDisk[T any](p *Partition, call func() (T, error), discard func(T)) (none 
 	}
 	var result T
 	var err error
-	var settled atomic.Bool // by the end of the call or by the hang, whichever comes first
+	// Both the end of the call and the detection of a hang set settled. The first to do so decides
+	// whether the result is returned or discarded.
+	var settled atomic.Bool
 	ended := p.awaitDisk(func() {
 		result, err = call()
 		if settled.Swap(true) {
@@ -51,8 +56,9 @@ func onDisk[T any](p *Partition, call func() (T, error), discard func(T)) (none 
 	return none, p.errorf(ErrLeftBehind)
 }
 
-// awaitDisk is [vfs.Watchdog.Await] for a replica. The last step of a move can begin at any time, and then the work depends on a second
-// disk. That is rare, so awaitDisk only looks for it once a second.
+// awaitDisk runs work on another goroutine, and waits until it ends or the replica's disk hangs.
+// The last step of a move can begin at any time, and makes the work depend on a second disk. That
+// is rare, so the second disk is only polled once a second.
 func (p *Partition) awaitDisk(work func()) (ended bool) {
 	done := make(chan struct{})
 	go func() {
@@ -70,12 +76,13 @@ func (p *Partition) awaitDisk(work func()) (ended bool) {
 	return false
 }
 
-// ReadUnlessHung is Read by the rules of OnDisk.
+// ReadUnlessHung is like Read, but stops waiting if the disk hangs, as [OnDisk] does.
 func (p *Partition) ReadUnlessHung(o ReadOptions) (ReadResult, error) {
 	return onDisk(p, func() (ReadResult, error) { return p.Read(o) }, func(late ReadResult) { late.Slice.Close() })
 }
 
-// RecordsUnlessHung reads the slice of a result by the rules of OnDisk.
+// RecordsUnlessHung returns a reader for the records of a result. Its reads stop waiting if the
+// disk hangs, as [OnDisk] does.
 func (p *Partition) RecordsUnlessHung(result *ReadResult) io.ReaderAt {
 	if !p.manager.o.SeveralDisks || result.Remote {
 		return result.Slice
