@@ -11,17 +11,24 @@ import (
 // proposal is a change of the ISR that a leader requests from the controller (KIP-497). Until the controller answers, the old
 // or the new ISR may be valid.
 type proposal struct {
-	ld             *leader
-	isr            []int32
-	epochs         []int64 // the broker epoch of each, -1 if not known (KIP-903)
-	partitionEpoch int32   // that the change is based on
+	ld  *leader
+	isr []int32
+	// epochs contains the broker epoch of each member of isr, or -1 if it is unknown. The
+	// controller refuses a member that has restarted since its fetch, and may therefore have lost
+	// unsynced records (KIP-903).
+	epochs []int64
+	// partitionEpoch is the partition epoch that the proposal is based on. The controller refuses
+	// the proposal if the partition has changed since, so a delayed request cannot overwrite a
+	// newer ISR.
+	partitionEpoch int32
 	grows          bool
 	progress       logreport.Progress
 }
 
-// expand proposes an ISR with the followers that have caught up: they have all committed records, and all records from before
-// this epoch, some of which may be committed. ld.mu is held.
+// expand proposes to add the followers that have caught up to the ISR. ld.mu is held.
 func (ld *leader) expand(now time.Time, todo *effects) {
+	// Only one proposal may be outstanding. The high watermark covers ld.isr and ld.proposed, so
+	// replacing a proposal would forget an ISR that the controller may have accepted.
 	if ld.proposed != nil || ld.resigned || len(ld.isr) >= len(ld.replicas) {
 		return
 	}
@@ -29,6 +36,12 @@ func (ld *leader) expand(now time.Time, todo *effects) {
 	var join []int32
 	for _, id := range ld.replicas {
 		r := ld.remote[id]
+		// A member of the ISR can be elected, so it must contain every committed record. Reaching
+		// the high watermark does not prove that. A new leader starts with the high watermark that
+		// it knew as a follower, while its predecessor may have committed more. A follower could
+		// join at that stale value, be elected, and make the others truncate acknowledged records.
+		// Everything that earlier leaders committed is below ld.start, so the follower must have
+		// reached that offset too.
 		if r == nil || slices.Contains(ld.isr, id) || r.endOffset < hw || r.endOffset < ld.start || r.endOffset < 0 || now.Before(r.refusedUntil) {
 			continue
 		}
@@ -54,13 +67,19 @@ func (ld *leader) shrink(now time.Time, todo *effects) {
 	if len(isr) < len(ld.isr) {
 		ld.p.manager.logger.Info("removing lagging followers from the ISR", "topic", ld.p.topic, "partition", ld.p.index, "isr", ld.isr, "proposed", isr,
 			"high_watermark", ld.log.HighWatermark(), "log_end", end)
+		// ld.isr stays unchanged until the controller has accepted the proposal, so the high
+		// watermark keeps waiting for the lagging followers. Otherwise a leader that is cut off
+		// from the cluster could shrink the ISR to itself and acknowledge records, while the
+		// controller elects a follower that lacks them.
 		todo.proposal = ld.propose(isr, false)
 	}
 }
 
 // propose stores a change of the ISR, which the caller then submits. ld.mu is held.
 func (ld *leader) propose(isr []int32, grows bool) *proposal {
-	if ld.p.manager.o.Alter == nil || ld.wait.Load() != nil { // each proposal says that the leader has recovered
+	// Every proposal also declares that the leader has recovered, so none may be sent while the
+	// leader still waits for the comparison with the remote tier.
+	if ld.p.manager.o.Alter == nil || ld.wait.Load() != nil {
 		return nil
 	}
 	pr := &proposal{ld: ld, isr: isr, partitionEpoch: ld.partitionEpoch, grows: grows, progress: ld.progress(isr)}
@@ -73,6 +92,10 @@ func (ld *leader) propose(isr []int32, grows bool) *proposal {
 		}
 		pr.epochs = append(pr.epochs, epoch)
 	}
+	// Store the proposal in the critical section that checked the followers' offsets, before the
+	// request is sent. From here on the high watermark waits for the proposed members. If it waited
+	// only after the response, the leader could commit records without a follower that the
+	// controller has already made electable.
 	ld.proposed = pr
 	return pr
 }
@@ -81,6 +104,8 @@ func (ld *leader) propose(isr []int32, grows bool) *proposal {
 func (ld *leader) accepted(pr *proposal, isr []int32, leaderEpoch, partitionEpoch int32) {
 	var todo effects
 	ld.mu.Lock()
+	// The metadata can overtake the response. Ignore the response then, because its ISR may be
+	// older than ld.isr.
 	if ld.proposed == pr && !ld.resigned && leaderEpoch == ld.epoch && partitionEpoch >= ld.partitionEpoch {
 		ld.proposed = nil
 		ld.recovering = false
@@ -95,12 +120,14 @@ func (ld *leader) accepted(pr *proposal, isr []int32, leaderEpoch, partitionEpoc
 	ld.do(&todo)
 }
 
-// refusedPause is how long a follower is not proposed again after the controller refused it. Otherwise each fetch would propose
-// it.
+// refusedPause is how long the leader waits before it proposes a follower again that the controller
+// has refused. Without the pause, every fetch of that follower would cause a new proposal.
 const refusedPause = 500 * time.Millisecond
 
-// refused discards a proposal. It may be called only if the controller did not apply it and the partition epoch is right.
-// Otherwise the proposed ISR may be valid, and counts until the metadata comes.
+// refused discards a proposal. It may be called only if the response proves that the proposal was
+// not applied and that its partition epoch is current. After any other error an earlier attempt may
+// have succeeded, so the high watermark must keep waiting for the proposed ISR until new metadata
+// arrives.
 func (ld *leader) refused(pr *proposal) {
 	var todo effects
 	ld.mu.Lock()
@@ -126,12 +153,15 @@ func (pr *proposal) isStillWanted() bool {
 	return pr.ld.proposed == pr && !pr.ld.resigned
 }
 
-// review checks whether followers must leave the ISR or can return. It reports whether some are missing that are not fenced,
-// or the controller has yet to hear of them.
+// review proposes to add the followers that have caught up and, if shrink is set, to remove lagging
+// followers. It reports whether the leader needs further reviews, because an unfenced replica is
+// outside the ISR or a proposal is still owed to the controller.
 func (ld *leader) review(now time.Time, shrink bool) (missing bool) {
 	var todo effects
 	ld.mu.Lock()
-	missing = !ld.resigned && (slices.ContainsFunc(ld.replicas, ld.mayReturn) || ld.owesProgress()) // first, so that settle sees every fence that this has seen
+	// Compute missing before settle. In the other order, settle could hold the high watermark back
+	// for a broker that is fenced a moment later, and no further review would release it.
+	missing = !ld.resigned && (slices.ContainsFunc(ld.replicas, ld.mayReturn) || ld.owesProgress())
 	ld.settle(now, &todo)
 	if shrink {
 		ld.shrink(now, &todo)

@@ -8,23 +8,34 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// The controller takes a dead follower out of the ISR without knowing whether the leader is still alive. If the leader is dead too, that
-// follower has all committed records, and may lead when it returns. For the controller to be sure of that, a leader commits nothing new
-// while a metadata.Departure is not marked as behind. It first proposes its unchanged ISR, and the controller's record sets the mark.
+// The controller removes a dead follower from the ISR without knowing whether the leader is still
+// alive, and records that as a metadata.Departure. If the leader is dead too, the follower has all
+// committed records, and may lead when it returns. The controller can rely on this because a leader
+// commits nothing new until every departure is marked as Behind. To get the marks, the leader
+// proposes its unchanged ISR.
 //
-// Each proposal also says how far records may be committed. So the controller knows which records a replica had when it left.
+// Each proposal also carries an upper bound of the committed offsets, from which the controller
+// learns which records a replica had when it left.
 
-// departures is what a leader has yet to tell the controller about the replicas outside the ISR. The leader's mutex guards it.
+// departures tracks what a leader still has to report to the controller about the replicas that
+// have left the ISR. leader.mu guards it.
 type departures struct {
-	recorded []metadata.Departure // by the controller
+	// recorded lists the departures in the metadata.
+	recorded []metadata.Departure
 
-	unmarked bool      // one of them is not marked as behind
-	lacksEnd bool      // one of them has no end offset
-	answered bool      // a controller has been told that the leader commits, but has written no record
-	askAt    time.Time // no proposal for their sake before this time
+	// unmarked is set if some departure is not yet marked as Behind.
+	unmarked bool
+	// lacksEnd is set if some departure has no end offset yet.
+	lacksEnd bool
+	// answered is set if the controller has accepted that the leader commits again, but has written
+	// no record, because it does not track departures.
+	answered bool
+	// askAt is the earliest time for the next proposal of an unchanged ISR.
+	askAt time.Time
 }
 
-// unrecordedPause is how often a leader repeats itself to a controller that keeps no departures. The next controller may keep them.
+// unrecordedPause is the interval at which a leader repeats its proposal to a controller that does
+// not track departures. The next active controller may track them.
 const unrecordedPause = 2 * time.Second
 
 func departuresOf(mp *metadata.Partition) departures {
@@ -39,21 +50,25 @@ func departuresOf(mp *metadata.Partition) departures {
 // holdCommits reports whether the high watermark must not move.
 func (ds *departures) holdCommits() bool { return ds.unmarked && !ds.answered }
 
-// inheritedEnd returns how far a leader below min.insync.replicas may commit the records from before its epoch; -1 if a follower has not
-// fetched. After a crash the high watermark may be too low. Nothing above it is copied or deleted, so a follower with a full disk would never
-// get the space to catch up. ld.mu is held.
+// inheritedEnd returns the offset up to which a leader whose ISR is below min.insync.replicas may
+// commit records of earlier epochs, or -1 if some follower has not fetched yet. ld.mu is held.
 //
-// All replicas must have those records, so that any of them may be elected. An election also takes the end of a departure for the end of all
-// commits that have relied on that replica. So the recorded ends are limits, and those that are yet to be named will not be below ld.start.
-// The commit relies on a replica that is behind only if the others are too few.
+// After a crash the stored high watermark may be too low. Records above it are neither tiered nor
+// deleted, so without this exception a follower with a full disk would never get the space to catch
+// up.
 func (ld *leader) inheritedEnd() int64 {
 	end := ld.start
+	// Every replica must have the records, not only the ISR, because any replica may be elected.
 	for _, r := range ld.remote {
 		end = min(end, r.endOffset)
 	}
 	if end <= ld.log.HighWatermark() {
 		return end
 	}
+	// An election assumes that no commit beyond the end offset of a departure has relied on the
+	// departed replica. So each recorded end offset limits this commit. An end offset that is not
+	// recorded yet will not be below ld.start. A replica that is marked as Behind is a limit only
+	// if the commit needs it to reach min.insync.replicas.
 	var behind []int64
 	for _, d := range ld.departures.recorded {
 		switch {
@@ -71,8 +86,10 @@ func (ld *leader) inheritedEnd() int64 {
 	return end
 }
 
-// endInLog returns how much of the leader's log the end of a departure covers. The end may be that of a former leader's uncommitted tail,
-// in whose place this log has records of later epochs. Log.EndOffsetForEpoch will not do, because it may read the disk while ld.mu is held.
+// endInLog returns the offset up to which the departed replica's records match this log. The
+// departure's end offset may lie in the uncommitted tail of a former leader, where this log has
+// records of later epochs. endInLog avoids Log.EndOffsetForEpoch, which may read the disk, because
+// ld.mu is held.
 func (ld *leader) endInLog(d metadata.Departure) int64 {
 	last := d.LastEpoch
 	if last < 0 {
@@ -91,24 +108,29 @@ func (ld *leader) owesProgress() bool {
 	return ld.recovering || ld.departures.lacksEnd || ld.departures.unmarked && len(ld.isr) >= ld.minISR()
 }
 
-// tellProgress proposes the unchanged ISR if that is due. ld.mu is held.
+// tellProgress proposes the unchanged ISR, if the controller needs a progress report and no other
+// proposal is outstanding. ld.mu is held.
 func (ld *leader) tellProgress(now time.Time, todo *effects) {
 	if ld.owesProgress() && ld.proposed == nil && !now.Before(ld.departures.askAt) {
 		todo.proposal = ld.propose(ld.isr, false)
 	}
 }
 
-// progress returns what goes with the proposal of an ISR. The high watermark of a new leader may be too low, but all that earlier leaders
-// have committed is below the start of its epoch. ld.mu is held.
+// progress returns the upper bound of the committed offsets that is sent with a proposal. The high
+// watermark of a new leader may be too low, but everything that earlier leaders have committed is
+// below the start of its epoch. ld.mu is held.
 func (ld *leader) progress(isr []int32) logreport.Progress {
 	end := max(ld.log.HighWatermark(), ld.start)
 	return logreport.Progress{EndOffset: end, LastEpoch: ld.log.load().EpochForOffset(end - 1), Commits: len(isr) >= ld.minISR()}
 }
 
-// progressAccepted is called when the controller has accepted a proposal, before the leader takes the new ISR. ld.mu is held.
+// progressAccepted updates ld.departures after the controller has accepted a proposal. It must run
+// before the new ISR is stored. ld.mu is held.
 func (ld *leader) progressAccepted(pr *proposal, partitionEpoch int32, now time.Time) {
 	ds := &ld.departures
-	ds.lacksEnd = false // for a replica that leaves only now, the metadata sets it again
+	// If this proposal removes a replica, the next metadata update sets lacksEnd again.
+	ds.lacksEnd = false
+	// An unchanged partition epoch means that the controller has written no record.
 	if partitionEpoch == pr.partitionEpoch {
 		ds.answered = ds.answered || pr.progress.Commits
 		if ds.answered {

@@ -10,42 +10,56 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// leader is the state of a leader in one leader epoch. A failover loses it: the followers' positions return with their fetches,
-// and clients without an acknowledgement send again.
+// leader is the state of a leading replica during one leader epoch. The state need not survive a
+// failover: followers report their positions with their next fetches, and clients retry
+// unacknowledged requests.
 type leader struct {
 	p     *Partition
 	log   leaderLog
 	epoch int32
-	start int64 // log end when the epoch began
+	start int64 // start is the log end offset at which the epoch began.
 
 	leadership *leadership
-	wait       atomic.Pointer[Wait]             // not nil: it serves nobody yet, see tier_resume.go
-	continued  atomic.Pointer[log.Continuation] // how that wait has ended
-	doubts     map[int64]*Doubt                 // by producer id; it does not change once the leader serves
+	// wait is not nil while the leader serves no requests, because its log is being compared with
+	// the remote tier.
+	wait atomic.Pointer[Wait]
+	// continued records how the log was continued after the comparison with the remote tier.
+	continued atomic.Pointer[log.Continuation]
+	// doubts maps producer ids to their transactions in doubt. The map does not change once the
+	// leader serves requests.
+	doubts map[int64]*Doubt
 
 	mu             sync.Mutex
 	partitionEpoch int32
 	replicas       []int32
-	isr            []int32   // as the controller knows it; always contains this broker
-	proposed       *proposal // a change of the ISR without a known result; nil: none
-	remote         map[int32]*remoteReplica
-	departures     departures
-	acks           ackQueue
-	deletions      ackQueue // DeleteRecords that wait for the followers' log starts
-	flushes        ackQueue // acks=1 that wait for the disk (flush.messages=1)
-	recovering     bool     // the metadata says so, and would make the next leader of this tiered partition wait too
-	resigned       bool
-	last           int64 // high watermark when it resigned
-	seenEnd        int64 // log end at the last check for lagging followers
+	// isr is the ISR that the controller has confirmed. It always contains this broker.
+	isr []int32
+	// proposed is the ISR change whose result is not known yet, or nil.
+	proposed   *proposal
+	remote     map[int32]*remoteReplica
+	departures departures
+	acks       ackQueue
+	// deletions holds the DeleteRecords requests that wait for the followers to raise their log
+	// starts.
+	deletions ackQueue
+	// flushes holds the acks=1 requests that wait for an fsync (flush.messages=1).
+	flushes ackQueue
+	// recovering is set while the metadata marks the leader of a tiered partition as recovering. A
+	// proposal must clear the mark, or the next leader would wait for the remote tier too.
+	recovering bool
+	resigned   bool
+	last       int64 // last is the high watermark at the time of the resignation.
+	seenEnd    int64 // seenEnd is the log end offset at the last call of lagFrom.
 }
 
-// effects are the consequences of a change under the leader's mutex. They are handled after it is released.
+// effects collects the callbacks and requests that result from a change under leader.mu. leader.do
+// runs them after the mutex is released, because they may call back into the leader.
 type effects struct {
-	due      []ack
-	err      error // of due
-	deleted  []ack // DeleteRecords that every replica has followed
-	flushed  []ack // acks=1 that are on disk
-	moved    bool  // the high watermark
+	due      []ack // due holds the acks=all requests whose records are committed.
+	err      error // err is the result for the requests in due.
+	deleted  []ack // deleted holds the completed DeleteRecords requests.
+	flushed  []ack // flushed holds the acks=1 requests whose records are on disk.
+	moved    bool  // moved is set if the high watermark has advanced.
 	proposal *proposal
 }
 
@@ -70,7 +84,7 @@ func (ld *leader) do(c *effects) {
 func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 	ld := &leader{p: p, epoch: m.LeaderEpoch, start: l.EndOffset(), seenEnd: l.EndOffset(), partitionEpoch: -1, remote: make(map[int32]*remoteReplica)}
 	ld.log.store(l)
-	ld.recovering = p.hasTier() // update compares that with the metadata
+	ld.recovering = p.hasTier() // update clears the flag unless the metadata has it too.
 	ld.wait.Store(p.waitFor(l, m))
 	ld.leadership = &leadership{}
 	ld.leadership.newest.Store(ld)
@@ -87,6 +101,9 @@ func (ld *leader) update(m *metadata.Partition) {
 		return
 	}
 	if m.PartitionEpoch > ld.partitionEpoch {
+		// A newer partition epoch decides the outstanding proposal. Either the controller has
+		// applied it and this metadata is at least as new, or the controller will refuse it as
+		// stale.
 		ld.proposed = nil
 	}
 	ld.partitionEpoch = m.PartitionEpoch
@@ -119,8 +136,7 @@ func (ld *leader) hasMinISR() bool {
 	return len(ld.isr) >= ld.minISR()
 }
 
-// advance raises the high watermark, and answers the requests that waited for it. It is called after each append and each
-// change of the ISR.
+// advance raises the high watermark if possible, and answers the requests that waited for it.
 func (ld *leader) advance() {
 	var todo effects
 	ld.mu.Lock()
@@ -129,7 +145,8 @@ func (ld *leader) advance() {
 	ld.do(&todo)
 }
 
-// appended is called after an append that ends at offset. It reports whether all of it is committed.
+// appended updates the high watermark and wakes the followers after an append. It reports whether
+// all records below offset are committed with enough in-sync replicas.
 func (ld *leader) appended(offset int64) (committed bool) {
 	var todo effects
 	ld.mu.Lock()
@@ -137,14 +154,16 @@ func (ld *leader) appended(offset int64) (committed bool) {
 	committed = !ld.resigned && ld.log.HighWatermark() >= offset && ld.maximalISRSize() >= ld.minISR()
 	followers := len(ld.remote) > 0
 	ld.mu.Unlock()
-	if followers && !todo.moved { // otherwise do wakes them
+	// If the high watermark has moved, ld.do wakes the followers.
+	if followers && !todo.moved {
 		ld.p.appended()
 	}
 	ld.do(&todo)
 	return committed
 }
 
-// now returns the time, or zero without followers, which alone need it. ld.mu is held.
+// now returns the current time. A leader without followers needs no time, so it saves the clock
+// reading and gets the zero time. ld.mu is held.
 func (ld *leader) now() time.Time {
 	if len(ld.remote) == 0 {
 		return time.Time{}
@@ -152,7 +171,8 @@ func (ld *leader) now() time.Time {
 	return ld.p.manager.now()
 }
 
-// lagFrom starts the lag time of followers that had all records until now. The fetches do not mention an idle partition. ld.mu
+// lagFrom starts the lag timer of the followers that were fully caught up until the log grew. The
+// time of their last fetch cannot be used, because incremental fetches omit idle partitions. ld.mu
 // is held.
 func (ld *leader) lagFrom(now time.Time) {
 	end := ld.log.EndOffset()
@@ -170,6 +190,8 @@ func (ld *leader) lagFrom(now time.Time) {
 // settle updates the high watermark and the waiting requests after a change of the log end, the followers or the ISR. ld.mu is
 // held.
 func (ld *leader) settle(now time.Time, todo *effects) {
+	// A resigned leader must not touch the high watermark. The replica may be a follower by now,
+	// with other records at the offsets that the old followers have confirmed.
 	if ld.resigned {
 		return
 	}
@@ -190,13 +212,18 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 	ld.settleDeletions(todo)
 }
 
-// nextHighWatermark returns the new high watermark, or -1 if it must not move. It is the lowest log end of the replicas that the
-// controller may elect next: the ISR, the proposed ISR, and followers that could join at any moment. Below min.insync.replicas
-// nothing new is committed (KIP-966), because an eligible leader replica must have all committed records. ld.mu is held.
+// nextHighWatermark returns the new high watermark, or -1 if it must not move. The invariant is
+// that every replica that the controller may elect cleanly contains all records below the high
+// watermark. ld.mu is held.
 func (ld *leader) nextHighWatermark(now time.Time) int64 {
+	// Below min.insync.replicas no record of this epoch is committed, not even with acks=1. A
+	// replica that leaves such an ISR remains electable as an eligible leader replica (KIP-966),
+	// and would lack the record.
 	if len(ld.isr) < ld.minISR() {
 		return ld.inheritedEnd()
 	}
+	// The controller still believes that a replica which has left the ISR has every committed
+	// record. Commits must wait until the controller has marked that replica as behind.
 	if ld.departures.holdCommits() {
 		return -1
 	}
@@ -207,6 +234,12 @@ func (ld *leader) nextHighWatermark(now time.Time) int64 {
 		if r == nil || r.endOffset >= hw {
 			continue
 		}
+		// Wait for the members of both the ISR and the proposed ISR, because the leader cannot know
+		// which of the two the controller has. A member that has not fetched in this epoch has the
+		// end offset -1, and so blocks all commits.
+		//
+		// Also wait for an eligible follower that is nearly caught up. Under steady writes it could
+		// otherwise never reach the high watermark, and never join.
 		if ld.inMaximal(id) || r.caughtUp(end, now, ld.p.manager.lag()) && ld.eligible(id, r) {
 			hw = r.endOffset
 		}
@@ -237,9 +270,9 @@ func (ld *leader) highWatermark() int64 {
 	return ld.log.HighWatermark()
 }
 
-// await calls done when all records below offset are committed, or with an error when this broker stops leading. If it was
-// called before await returns, cancel is nil. Otherwise cancel stops the wait, and reports whether it did so before done was
-// called.
+// await calls done when all records below offset are committed, or with an error when this broker
+// stops leading. If done has already been called, await returns nil. Otherwise cancel stops the
+// wait, and reports whether it prevented the call of done.
 func (ld *leader) await(offset int64, done func(error)) (cancel func() bool) {
 	ld.mu.Lock()
 	if ld.resigned {
@@ -265,7 +298,7 @@ func (ld *leader) await(offset int64, done func(error)) (cancel func() bool) {
 	}
 }
 
-// awaitFlush is await for records that must be on this broker's disk, committed or not.
+// awaitFlush is like await, but waits only until the records are synced to this broker's disk.
 func (ld *leader) awaitFlush(offset int64, done func(error)) (cancel func() bool) {
 	ld.mu.Lock()
 	if ld.resigned || ld.log.EndOffset() >= offset {
@@ -289,7 +322,9 @@ func (ld *leader) awaitFlush(offset int64, done func(error)) (cancel func() bool
 // resign ends the waiting requests with an error. The next leader may still commit their records.
 func (ld *leader) resign() {
 	ld.mu.Lock()
-	if !ld.resigned { // at a second call the log may already have the high watermark of another leader
+	// Save the high watermark only once. At a second call the log may already have the high
+	// watermark of another leader.
+	if !ld.resigned {
 		ld.last = ld.log.HighWatermark()
 	}
 	ld.resigned = true

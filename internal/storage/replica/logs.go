@@ -12,8 +12,8 @@ import (
 
 // This file matches the replicas in the metadata with the logs on disk.
 
-// openLog opens or creates the log of a new partition. After an error the partition is offline, and is tried again if that may
-// help.
+// openLog opens or creates the log of a replica. After an error the replica stays offline, and a
+// repair or a retry is scheduled if it can help.
 func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 	l, err := m.findLog(p, mp)
 	if err == nil {
@@ -23,10 +23,11 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 		}
 	}
 	if errors.Is(err, ErrLogLost) {
-		return // until the partition changes
+		return // The next metadata change of the partition retries.
 	}
 	p.noteOffline(err)
-	if !errors.Is(err, log.ErrNoSpace) { // a full disk is logged once for all its logs
+	// A full disk is logged once for the directory, and not for each replica.
+	if !errors.Is(err, log.ErrNoSpace) {
 		m.logger.Error("partition offline", "topic", p.topic, "partition", p.index, "error", err.Error())
 	}
 	switch {
@@ -37,8 +38,8 @@ func (m *Manager) openLog(p *Partition, mp *metadata.Partition) {
 	}
 }
 
-// findLog returns the log of a partition. It has the partition's configuration, which is provisional until use. The replica is
-// locked.
+// findLog returns the log of a replica, and creates it if that is safe. The log's configuration is
+// provisional until the caller passes the log to Partition.use. The caller holds lockReplica.
 func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
 	l, err := m.existingLog(p, mp)
 	if err != nil {
@@ -64,7 +65,8 @@ func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 	return l, nil
 }
 
-// existingLog returns the log that the partition's directory has, or nil.
+// existingLog returns the replica's log if it exists on disk, or nil. A log of another topic with
+// the same name is deleted or marked as stray.
 func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
 	if err := m.o.Dirs.Select(log.Placement{Name: p.name(), TopicID: p.id, Dir: mp.Dir(m.o.NodeID), Sole: len(mp.Replicas) == 1}); err != nil {
 		return nil, err
@@ -87,13 +89,15 @@ func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, e
 	return l, l.Err()
 }
 
-// logForEmptyReplica finds out whether a replica's records are somewhere else, before it begins without any. empty is its log
-// if it has one.
+// logForEmptyReplica returns the log for a replica that has no records on disk. Before it accepts
+// an empty log, it checks whether the records may be in a failed directory, on a missing disk, in a
+// stray log or in the trash. empty is the replica's existing empty log, or nil.
 func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty *log.Log) (*log.Log, error) {
 	if empty == nil && m.mayBeInFailedDir(mp) || m.inAbsentDir(mp) && len(m.o.Dirs.Offline()) > 0 {
 		return nil, fmt.Errorf("%w: it has failed, and the replica may be in it; repair the disk, or take it out of log.dirs, and restart the broker", log.ErrDirOffline)
 	}
-	// A stray log does not stand in for a log that is known to be lost: it may be much older.
+	// Check for a known loss before restoring a stray log. The stray log may be much older than the
+	// lost log, and must not pass for a complete replica.
 	lost := m.isLost(p, mp, empty) || empty == nil && metadata.IsLostDir(mp.Dir(m.o.NodeID)) && m.mayBeLost(p, mp)
 	if lost {
 		if err := m.replaceLost(p, mp); err != nil {
@@ -109,7 +113,9 @@ func (m *Manager) logForEmptyReplica(p *Partition, mp *metadata.Partition, empty
 	if l := m.o.Dirs.Get(p.topic, p.index); l != nil {
 		return l, nil
 	}
-	if mp.IsComingBack() { // an empty log would pass for the one that was in the trash
+	// The topic is being restored from the trash, but this broker has not kept its log. An empty
+	// log would be mistaken for the restored log.
+	if mp.IsComingBack() {
 		m.losses.add(p, true)
 		return nil, ErrLogLost
 	}
@@ -131,7 +137,7 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 	}
 	l, err := m.o.Dirs.Create(p.topic, p.id, p.index, dir, p.config.Load().Log)
 	if log.Retriable(err) && !dir.IsReserved() {
-		m.preferred.set(p.name(), dir) // for the next attempt
+		m.preferred.set(p.name(), dir) // Keep the chosen directory for the next attempt.
 	}
 	if errors.Is(err, log.ErrExists) {
 		l = m.o.Dirs.Get(p.topic, p.index)
@@ -142,13 +148,8 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 	return l, err
 }
 
-// deleteRemoved ends the replicas that a change of the metadata has removed, and deletes their logs together.
-//
-// A snapshot may lack a partition that nobody has deleted: it may have been restored, or rebuilt from an older copy. So the logs are
-// treated as at a start.
-//
-// Nobody has examined the files under the name of an offline replica. They may be those of an earlier topic, which is in the trash, or have
-// records that an election or the store has lost. So they are left to the review of stray logs.
+// deleteRemoved ends the replicas that a metadata change has removed from this broker, and deletes
+// their logs in one batch.
 func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
 	var online, offline []log.Name
 	for _, s := range removed {
@@ -157,13 +158,22 @@ func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
 		} else {
 			offline = append(offline, s.p.name())
 		}
+		// End the role before touching the files. remove waits for running appends, and later
+		// appends are refused.
 		m.remove(s.p)
 	}
+	// The absence of a partition from a snapshot does not prove a deletion: the metadata may have
+	// been restored, or rebuilt from an older copy. So the logs are kept as stray logs, as at
+	// startup, unless the deletion is recorded.
 	if fromSnapshot {
 		m.markAsStray(namesOf(removed))
 		return
 	}
 	err := m.o.Dirs.Delete(m.setLastCopiesAside(online)...)
+	// The files of an offline replica have not been examined. They may belong to an earlier topic
+	// of the same name that is in the trash, or contain records that an election or the object
+	// store has lost. So they become stray logs, and the review of stray logs decides whether to
+	// delete them.
 	if len(offline) > 0 {
 		err = errors.Join(err, m.o.Dirs.Abandon(offline...))
 		m.reviewSetAside()
@@ -185,7 +195,8 @@ func (m *Manager) markStrays(image *metadata.Image) {
 	}))
 }
 
-// markAsStray makes stray logs of logs, unless their topics are known to be deleted.
+// markAsStray marks the named logs as stray, which keeps their files. Logs of topics whose deletion
+// the metadata records are deleted instead.
 func (m *Manager) markAsStray(names []log.Name) {
 	defer m.reviewSetAside()
 	names, err := m.deleteIfDeleted(names...)

@@ -9,41 +9,50 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// A replica is lost if it may have had records and its log is gone: a disk is not mounted or was replaced, an entry of log.dirs
-// was dropped, or somebody has removed the partition's directory. The log may still exist, and may be the only one. An empty log
-// in its place would hand out the same offsets again, and as the leader it would make the other replicas truncate theirs.
+// A replica is lost if it may have had records and its log is gone: a disk is not mounted or was
+// replaced, an entry of log.dirs was dropped, or the partition's directory was removed. The log may
+// still exist, and may be the only copy. An empty log in its place would assign the same offsets
+// again, and as the leader it would make the other replicas truncate their logs.
 //
-// So a lost replica gets a new log in two cases only:
+// So a lost replica gets a new log in only two cases:
 //
-//   - Another broker leads, and the controller no longer counts on this replica. It is filled from the leader.
-//   - The controller knew of the loss, and has elected this replica uncleanly. The operator has given the records up, by a command
-//     or with unclean.leader.election.enable.
+//   - Another broker leads, and the controller no longer considers this replica complete. The new
+//     log is filled from the leader.
+//   - The controller knew of the loss, and has elected this replica uncleanly. The operator has
+//     given up the records, with a command or with unclean.leader.election.enable.
 //
-// Otherwise it stays offline, and is whole again when the broker starts with the log back in its place.
+// Otherwise the replica stays offline. It recovers fully if the broker restarts with the log back
+// in place.
 
-// losses are the replicas that are lost.
+// losses tracks the replicas whose logs are lost.
 type losses struct {
 	mu       sync.Mutex
 	replicas map[*Partition]loss
-	unlogged []string // the names of those that wait for the operator
+	// unlogged names the lost replicas that need the operator, and that reviewLosses has not logged
+	// yet.
+	unlogged []string
 }
 
 type loss struct {
-	// shown says that the metadata has shown the loss. A controller of Apache Kafka that does not know of it may elect the
-	// replica uncleanly, without the operator.
+	// shown is set once the metadata has recorded the loss. Only then does an unclean election mean
+	// that the records were given up: an Apache Kafka controller that is unaware of the loss may
+	// elect the replica uncleanly on its own.
 	shown    bool
 	reported bool
 }
 
-// noteStart is called with the replicas of the first metadata, before they get their logs. If one of them is in a directory that
-// is gone, those whose directory is unknown may have been there too.
+// noteStart marks the replicas of the first metadata image, before their logs are opened. If the
+// metadata places a replica in a log directory that is gone, noteStart records that a directory is
+// missing, because replicas without a known directory may have been in it too.
 func (m *Manager) noteStart(steps []*step) {
 	absent := false
 	for _, s := range steps {
 		s.p.sinceStart = true
 		absent = absent || m.inAbsentDir(s.to)
 	}
-	if absent && len(m.o.Dirs.Offline()) == 0 { // a directory that cannot be read has no id
+	// The id of an offline directory may be unreadable, so that directory could be the seemingly
+	// absent directory.
+	if absent && len(m.o.Dirs.Offline()) == 0 {
 		m.o.Dirs.RememberMissingDir()
 	}
 }
@@ -51,13 +60,16 @@ func (m *Manager) noteStart(steps []*step) {
 // isLost reports whether a replica's log is gone. l is the log that it has now, or nil.
 func (m *Manager) isLost(p *Partition, mp *metadata.Partition, l *log.Log) bool {
 	if l != nil && (l.EndOffset() > 0 || isOriginal(p, mp, l)) {
-		return false // somebody has moved it here, or the controller has not heard of a move yet
+		// The log is here, even if the metadata names another directory. It was moved by hand, or
+		// the controller has not learned of a move yet.
+		return false
 	}
 	return m.inAbsentDir(mp) || l == nil && m.o.Dirs.Missing(p.name(), p.id)
 }
 
-// isOriginal reports whether an empty log is the replica's own, and not one that this broker has made in the place of a lost log. It
-// makes those only to fill them from another replica.
+// isOriginal reports whether an empty log is the replica's real log, rather than a replacement for
+// a lost log. A replacement is created to be filled from another replica, so the log of a sole
+// replica is original, as is a log that was moved in from another directory.
 func isOriginal(p *Partition, mp *metadata.Partition, l *log.Log) bool {
 	return metadata.UUID(l.TopicID()) == p.id && (l.MovedIn() || len(mp.Replicas) == 1)
 }
@@ -68,8 +80,9 @@ func (m *Manager) inAbsentDir(mp *metadata.Partition) bool {
 	return !dir.IsReserved() && !m.o.Dirs.HasDir(dir)
 }
 
-// mayBeLost reports whether a replica without a log may have had one of which nothing is left, not even an entry in a
-// checkpoint. That cannot be if it is newer than this process.
+// mayBeLost reports whether a replica without a log may have had a log that vanished without a
+// trace, because a whole log directory is missing or offline. This cannot apply to a replica that
+// was assigned after this process started.
 func (m *Manager) mayBeLost(p *Partition, mp *metadata.Partition) bool {
 	if !p.sinceStart || isNew(mp) {
 		return false
@@ -77,21 +90,27 @@ func (m *Manager) mayBeLost(p *Partition, mp *metadata.Partition) bool {
 	return m.o.Dirs.DirMayBeMissing() || mp.Dir(m.o.NodeID).IsReserved() && len(m.o.Dirs.Offline()) > 0
 }
 
-// isNew reports whether a partition has not changed since it was created. The restart of a broker changes the partitions in
-// which it was in sync.
+// isNew reports whether a partition has not changed since it was created. A broker's restart
+// changes every partition in whose ISR the broker was, so an earlier process cannot have held
+// committed records of a new partition.
 func isNew(mp *metadata.Partition) bool { return mp.LeaderEpoch == 0 && mp.PartitionEpoch == 0 }
 
-// showsLoss reports whether the metadata says that this broker's replica has lost its log, or has no way to say so.
+// showsLoss reports whether the metadata records that this broker's replica has lost its log. It
+// also returns true if the metadata version has no directory ids, and so cannot record a loss.
 func (m *Manager) showsLoss(mp *metadata.Partition) bool {
 	return metadata.IsLostDir(mp.Dir(m.o.NodeID)) || m.inAbsentDir(mp) || !m.current.Load().HasDirectories()
 }
 
-// mayRefill reports whether a lost replica may be filled from the leader. The metadata must show the loss first, because that keeps
-// the new log from being mistaken for a complete one: see report_filling.go.
+// mayRefill reports whether a lost replica may get an empty log that is filled from the leader. The
+// metadata must record the loss first, so that the new log is not mistaken for a complete log after
+// a restart.
 func (m *Manager) mayRefill(mp *metadata.Partition) bool {
 	me := m.o.NodeID
 	otherLeads := mp.Leader != me && mp.Leader != metadata.NoLeader
-	// Apache Kafka's controller leaves a replica eligible when its directory is lost. Nothing more can be done about that.
+	// While the replica is in the ISR or the ELR, the controller may elect it cleanly, and an empty
+	// log would then erase the partition. The exception is Apache Kafka's controller, which keeps a
+	// replica in the ELR even after its directory was reported as lost. Waiting longer would not
+	// change that.
 	countedOn := mp.InISR(me) || slices.Contains(mp.ELR, me) && !metadata.IsLostDir(mp.Dir(me))
 	return otherLeads && !countedOn && (m.showsLoss(mp) || m.o.AssignDirs == nil)
 }
@@ -125,6 +144,8 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 		m.logger.Warn("the log of a replica is gone, and an unclean election has given it up; the partition begins again", "topic", p.topic, "partition", p.index)
 		return nil
 	}
+	// Report the loss, so that the controller takes the leadership and the ISR membership away from
+	// this replica. The resulting metadata change calls replaceLost again.
 	if (!shownNow || mp.Leader != metadata.NoLeader) && !metadata.IsLostDir(dir) && m.o.AssignDirs != nil && m.current.Load().HasDirectories() {
 		m.placements.tell(p.key(), m.current.Load().LostDir())
 	}
@@ -154,7 +175,7 @@ func (ls *losses) wasShown(p *Partition) bool {
 	return ls.replicas[p].shown
 }
 
-// forget is for a replica that has a log, or that was removed from this broker.
+// forget clears the loss of a replica that has a log again, or that was removed from this broker.
 func (ls *losses) forget(p *Partition) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -162,7 +183,7 @@ func (ls *losses) forget(p *Partition) {
 	p.lost.Store(false)
 }
 
-// report has a replica logged, once.
+// report queues a lost replica for the error message of reviewLosses, unless it was queued before.
 func (ls *losses) report(p *Partition) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -174,11 +195,11 @@ func (ls *losses) report(p *Partition) {
 	ls.replicas[p] = l
 }
 
-// maxNamedLosses is how many partitions one line of the log names.
+// maxNamedLosses is the largest number of partitions that the error message about lost logs lists.
 const maxNamedLosses = 20
 
-// reviewLosses logs the replicas that were found to be lost, in one line. When none is left, a new or missing directory has no
-// more consequences.
+// reviewLosses logs the newly lost replicas in one message. When no lost replica remains, it clears
+// the note that a log directory may be missing.
 func (m *Manager) reviewLosses() {
 	m.losses.mu.Lock()
 	names, left := m.losses.unlogged, len(m.losses.replicas)

@@ -27,9 +27,10 @@ type TopicConfig struct {
 
 	LeaderThrottled, FollowerThrottled Throttled
 
-	// Restoring says that the topic is being restored from the remote tier: see tier_restore.go.
+	// Restoring is set while the topic is being restored from the remote tier.
 	Restoring bool
-	// TierTimeout is remote.log.recovery.timeout.ms, which limits a [Wait]; negative: no limit.
+	// TierTimeout is remote.log.recovery.timeout.ms, the longest time that a new leader waits for
+	// the remote tier (see [Wait]). A negative value means no limit.
 	TierTimeout time.Duration
 
 	// Validation is nil unless records must name a registered schema. The Manager sets it, also if other settings are invalid.
@@ -83,64 +84,77 @@ type Options struct {
 	// TopicConfig returns a topic's configuration for its overrides. An error is logged, and nothing is deleted from
 	// the topic's logs until there is a valid configuration.
 	TopicConfig func(topic string, overrides map[string]string) (TopicConfig, error)
-	// SharedCleanup returns the overrides that stand for a topic's cleanup on some brokers, or nil if these may differ. It may be nil.
+	// SharedCleanup returns the retention and cleanup settings that a topic has on all the given
+	// brokers, in the form of topic overrides, or nil if the brokers may differ. The field may be
+	// nil.
 	SharedCleanup func(image *metadata.Image, topic string, brokers []int32) map[string]string
 	Logger        *slog.Logger
 
-	// Patience is how long Publish waits for a disk; 0: without limit.
+	// Patience is how long Publish waits for the jobs of a disk. Zero means no limit.
 	Patience time.Duration
 	// SeveralDisks says that the broker has more than one log directory. See [OnDisk].
 	SeveralDisks bool
 
-	// OnLeader is called for each leader epoch that begins here, OnResign for its end: in order for one partition, concurrently
-	// for several, and before Publish returns. They must return soon. If the disk is behind, they come later, and Publish makes an
-	// additional, early call of OnResign.
+	// OnLeader is called when this broker begins to lead a partition in an epoch, and OnResign when
+	// that epoch ends. The calls are ordered for one partition, and concurrent across partitions.
+	// They must not block. They normally happen before Publish returns. If a disk is slow they
+	// happen later, and Publish makes an additional, early call of OnResign.
 	OnLeader func(topic string, partition, epoch int32, p *Partition)
 	OnResign func(topic string, partition, epoch int32)
-	// SpansEpochs reports whether the leadership of a topic's partitions goes on when a new leader epoch has the same leader. Then
-	// neither OnResign nor OnLeader is called, and a [CoordinatorLog] stays valid. nil: for no topic.
+	// SpansEpochs reports whether a topic's leaderships continue across a new leader epoch with the
+	// same leader. In that case neither OnResign nor OnLeader is called, and a [CoordinatorLog]
+	// stays valid. If SpansEpochs is nil, every epoch is a new leadership.
 	SpansEpochs func(topic string) bool
 
-	// Alter sends the active controller a change of ISRs (KIP-497). done is called exactly once, on any goroutine, perhaps
-	// before Alter returns. nil: ISRs stay as in the metadata.
+	// Alter sends ISR changes to the active controller (KIP-497). It must call done exactly once,
+	// on any goroutine, possibly before it returns. If Alter is nil, leaders propose no ISR
+	// changes.
 	Alter func(ctx context.Context, req *kmsg.AlterPartitionRequest, done func(*kmsg.AlterPartitionResponse, error))
-	// AssignDirs tells the active controller which log directories hold this broker's replicas (KIP-858). done is called
-	// like Alter's. nil: nobody is told.
+	// AssignDirs reports to the active controller which log directories hold this broker's replicas
+	// (KIP-858). It calls done as Alter does, and may be nil.
 	AssignDirs func(ctx context.Context, req *kmsg.AssignReplicasToDirsRequest, done func(*kmsg.AssignReplicasToDirsResponse, error))
-	// ReportLogs tells the active controller how complete the logs of partitions without a leader are. done is called like
-	// Alter's. nil: nobody is told.
+	// ReportLogs reports to the active controller how complete the logs of leaderless partitions
+	// are. It calls done as Alter does, and may be nil.
 	ReportLogs func(ctx context.Context, req *logreport.Request, done func(*logreport.Response, error))
-	// Verify asks the coordinator of a transaction. done is called exactly once, on any goroutine, perhaps before Verify
-	// returns, with an error for each partition (of kerr, or of the connection to the coordinator), or with nil if all are
-	// valid. nil: transactional batches are not verified.
+	// Verify asks the transaction coordinator whether partitions belong to a producer's
+	// transaction. It calls done as Alter does, with one error for each partition (a kerr error or
+	// a connection error), or with nil if all partitions are valid. If Verify is nil, transactional
+	// batches are not verified.
 	Verify func(v Verification, done func(errs []error))
-	// SettleDoubts asks the coordinators about transactions, and writes the markers that they call for. It must not block. Doubts that are
-	// not settled when it calls done come again. nil: they stay.
+	// SettleDoubts asks the coordinators about transactions that may have missed their markers, and
+	// writes the missing markers. It must not block. Doubts that are still unsettled when it calls
+	// done are passed again later. If SettleDoubts is nil, doubts are never settled.
 	SettleDoubts func(doubts []*Doubt, done func())
-	// Verified is transaction.partition.verification.enable; nil: true. Transactions version 2 is verified in any case.
+	// Verified returns transaction.partition.verification.enable, which is true if the field is
+	// nil. Producers that use transaction version 2 are always verified.
 	Verified func() bool
-	// Nearest reports whether clients are sent to a replica in their own rack (replica.selector.class); nil: no.
+	// Nearest reports whether clients are sent to a replica in their own rack
+	// (replica.selector.class). A nil function means false.
 	Nearest func() bool
-	// BrokerEpoch returns the epoch of this broker's registration; nil or -1: unknown, and not checked.
+	// BrokerEpoch returns the epoch of this broker's registration. If it is nil or returns -1, the
+	// epoch is unknown, and other nodes do not check it.
 	BrokerEpoch func() int64
 	// Connect opens a connection to the inter-broker listener of a broker. nil: this broker does not fetch.
 	Connect func(ctx context.Context, broker int32) (fetcher.Conn, error)
 	// LagTime is replica.lag.time.max.ms: how long a follower may lag before it leaves the ISR. nil: 30 s.
 	LagTime func() time.Duration
-	// Fetching is how followers fetch; nil: Kafka's defaults.
+	// Fetching returns the settings of the fetchers. If it is nil, Kafka's defaults apply.
 	Fetching func() fetcher.Config
-	// Rates returns the limits of replication; nil: none. Reconfigure applies changes.
+	// Rates returns the replication throttles, and is read again by Reconfigure. If it is nil,
+	// nothing is throttled.
 	Rates func() Rates
-	// Tier has the remote records; nil on a broker without tiered storage.
+	// Tier gives access to remote records. It is nil on a broker without tiered storage.
 	Tier Tier
-	// OnTiered is called when the list of [Manager.Tiered] has changed, or the role, the log or the settings of a replica in it. It is
-	// called with locks held, so it must only wake somebody. It may be nil.
+	// OnTiered is called when the result of [Manager.Tiered] changes, or when the role, log or
+	// settings of a tiered replica change. Locks are held during the call, so it must only signal
+	// another goroutine. It may be nil.
 	OnTiered func()
 	// OnTieredDeletion is called when a client has deleted records of a tiered partition. It must not block, and may be nil.
 	OnTieredDeletion func()
-	Clock            func() time.Time // nil: time.Now
-	// Inline says that no goroutine and no timer is started: Publish does all work on the caller's goroutine, and the caller
-	// runs followers and ISR changes with the methods of stepped.go. Simulations use it.
+	Clock            func() time.Time // Clock defaults to time.Now.
+	// Inline makes the Manager deterministic for simulations. It starts no goroutine or timer,
+	// Publish does all work on the caller's goroutine, and the caller drives replication with Tick,
+	// NextFetch and TakeFetched.
 	Inline bool
 }
 
@@ -158,7 +172,7 @@ type Manager struct {
 	topics map[string]*topic
 	byID   map[metadata.UUID]*topic
 
-	current    atomic.Pointer[metadata.Image] // the one published last
+	current    atomic.Pointer[metadata.Image] // current is the most recently published image.
 	proposals  proposals
 	placements placements
 	reports    reports
@@ -175,7 +189,8 @@ type Manager struct {
 	tiered     tieredReplicas
 	tierStarts tierStarts
 	ticker     ticker
-	failures   health.Recent // of fetches, moves and requests to the controller
+	// failures collects failed fetches, moves and controller requests for the health report.
+	failures health.Recent
 
 	// anyStaysOut is set if some follower may be keeping itself out of the ISR because its disk is full.
 	anyStaysOut atomic.Bool
@@ -183,17 +198,21 @@ type Manager struct {
 
 // topic is a topic of which this broker has at least one replica.
 type topic struct {
-	name       string
-	id         metadata.UUID
-	partitions []*Partition // by index; nil where there is no replica here
+	name string
+	id   metadata.UUID
+	// partitions is indexed by partition number. An entry is nil if this broker has no replica of
+	// the partition.
+	partitions []*Partition
 	config     *TopicConfig
-	invalid    atomic.Pointer[error] // why config is not the one in the metadata; nil if it is
-	traffic    Traffic
+	// invalid is the error in the topic's settings while config is a fallback, and otherwise nil.
+	invalid atomic.Pointer[error]
+	traffic Traffic
 }
 
 var _ metadata.Publisher = (*Manager)(nil)
 
-// NewManager returns a manager without partitions; the first Publish gives it some. Close it.
+// NewManager returns a Manager that has no partitions until the first Publish. The caller must call
+// Close.
 func NewManager(o Options) *Manager {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -221,7 +240,7 @@ func (m *Manager) Partition(topic string, partition int32) (*Partition, error) {
 	return nil, fmt.Errorf("%w: %s-%d", ErrUnknownPartition, topic, partition)
 }
 
-// PartitionByID is Partition with the topic's id.
+// PartitionByID is like Partition, but finds the topic by its id.
 func (m *Manager) PartitionByID(id metadata.UUID, partition int32) (*Partition, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -251,7 +270,7 @@ func (m *Manager) All(f func(*Partition)) {
 		}
 	}
 	m.mu.RUnlock()
-	if m.o.Inline { // the same order in every run
+	if m.o.Inline { // Simulations need a repeatable order.
 		slices.SortFunc(all, (*Partition).compare)
 	}
 	for _, p := range all {

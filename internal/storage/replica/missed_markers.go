@@ -5,16 +5,20 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// This file finds the transactions that have been open in a log since before its time in the trash, a recovery of the metadata, or
-// an election that is not known to be clean.
+// A log can miss the marker of a transaction if the log was in the trash, if the metadata was
+// recovered, or if an election was not clean. A new leader therefore examines the transactions that
+// have been open since before such an event.
 
 // openTxn is a transaction that is open in a log.
 type openTxn struct {
 	log.ProducerState
-	firstEpoch int32 // the leader epoch of its first record; a later one if the log has forgotten that
+	// firstEpoch is the leader epoch of the transaction's first record, or a later epoch if that
+	// record was deleted.
+	firstEpoch int32
 }
 
-// openTransactions returns nothing for a partition that can lack no marker. l and mp may be nil.
+// openTransactions returns the open transactions of a log, or nil if nothing in the partition's
+// history can have lost a marker. l and mp may be nil.
 func openTransactions(l *log.Log, mp *metadata.Partition) (open []openTxn) {
 	if l == nil || mp == nil || max(mp.PresentSince(), mp.CleanSince()) == 0 {
 		return nil
@@ -39,21 +43,28 @@ func (t openTxn) entry(c *metadata.PartitionComeback) metadata.OpenTxn {
 	return metadata.OpenTxn{ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch}
 }
 
-// beginEpoch stores the start of a leader epoch. In a restored partition it then writes the markers that were missed. That comes before
-// any record of a client, which would otherwise become a part of its producer's old transaction.
+// beginEpoch stores the start of a leader epoch, writes the markers that the log missed while it
+// was in the trash, and returns the transactions that remain in doubt. It must run before any
+// client appends, because a new record would become part of its producer's old transaction.
 func (p *Partition) beginEpoch(l *log.Log, mp *metadata.Partition) ([]*Doubt, error) {
-	open := openTransactions(l, mp) // first, because a log without records keeps only its latest epoch
+	// List the transactions before assigning the epoch, because a log without records keeps only
+	// its latest epoch.
+	open := openTransactions(l, mp)
 	if err := l.AssignEpoch(mp.LeaderEpoch, l.EndOffset()); err != nil {
 		return nil, err
 	}
 	if len(open) > 0 && p.waitFor(l, mp) != nil {
-		return nil, nil // the remote tier may have records at these offsets, so the markers wait for resume
+		// The remote tier may already have records at the next offsets, so the markers are written
+		// when the leader resumes.
+		return nil, nil
 	}
 	return p.appendMissedMarkers(l, mp, open, mp.LeaderEpoch)
 }
 
-// appendMissedMarkers ends the transactions whose results the metadata has. It returns those that may have missed a marker without that.
-// After the trash, the controller has elected a leader with such a one only because the operator has accepted the loss.
+// appendMissedMarkers writes markers for the open transactions whose results the metadata records.
+// It returns a Doubt for every other transaction that may have missed its marker. After a restore
+// from the trash, the controller elects a leader with an unknown result only if the operator has
+// accepted the loss.
 func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open []openTxn, leaderEpoch int32) (doubts []*Doubt, _ error) {
 	for _, t := range open {
 		result, writtenAs := metadata.TxnRunning, p.topic
@@ -61,7 +72,9 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 			result, writtenAs = c.Result(t.entry(c)), c.WrittenAs
 		}
 		fromTrash := result == metadata.TxnUnknown || writtenAs != p.topic
-		mayBeOlder := t.CurrentTxnStartOffset < l.StartOffset() // than firstEpoch says
+		// If the transaction's first record was deleted, the transaction may be older than
+		// firstEpoch.
+		mayBeOlder := t.CurrentTxnStartOffset < l.StartOffset()
 		mayBeSkipped := fromTrash || t.precedes(mp.RecoveredEpoch) || mayBeOlder && mp.PresentSince() > 0
 		switch {
 		case result == metadata.TxnCommitted, result == metadata.TxnAborted:

@@ -14,13 +14,15 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// A replica moves to another log directory of its broker (KIP-113) by a copy, the future log. The mover copies the replica's
-// log, and replaces it when the copy is complete. Requests wait for that last step only: see movedir_switch.go. Truncations,
-// retention and changes of the role are applied to the future log too.
+// A replica moves to another log directory of its broker (KIP-113) by way of a copy, the future
+// log. A background goroutine copies the records, applies truncations and retention to the copy
+// too, and replaces the log when the copy is complete. Requests wait only during that last step,
+// the switch.
 
-// MoveReplica moves this broker's replica of a partition to the log directory with an id. If this broker has no replica yet, it
-// will be created there, and the error is ErrReplicaNotHere. A move to the current directory cancels a running move. Other
-// errors: ErrStorage, and those of [log.Dirs.CreateFuture].
+// MoveReplica starts to move this broker's replica of a partition to the log directory dir. If the
+// broker has no such replica yet, it remembers dir for the creation, and returns ErrReplicaNotHere.
+// A move to the current directory cancels a running move. MoveReplica can also return ErrStorage,
+// or an error from creating the future log.
 func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) error {
 	p, err := m.Partition(topic, partition)
 	if err != nil {
@@ -55,18 +57,22 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 		return err
 	}
 	m.logger.Info("moving a replica to another log directory", "topic", topic, "partition", partition, "from", l.Dir(), "to", future.Dir())
-	m.moves.remove(p) // a move that has just finished may still be listed, and would take this one with it
+	// A move that has just finished may still be listed. Replace its entry, or its cleanup would
+	// end the new move too.
+	m.moves.remove(p)
 	m.moves.add(p)
 	return nil
 }
 
-// preferredDirs says in which directories future replicas are created. As in Kafka, a restart loses this.
+// preferredDirs stores the requested log directories of replicas that do not exist yet. As in
+// Kafka, a restart forgets them.
 type preferredDirs struct {
 	mu   sync.Mutex
 	dirs map[log.Name]metadata.UUID
 }
 
-// maxPreferred limits the entries for replicas that may never come.
+// maxPreferred limits the size of preferredDirs, because clients can name replicas that are never
+// created.
 const maxPreferred = 100_000
 
 func (p *preferredDirs) set(name log.Name, dir metadata.UUID) {
@@ -78,14 +84,14 @@ func (p *preferredDirs) set(name log.Name, dir metadata.UUID) {
 	p.dirs[name] = dir
 }
 
-// of returns an entry, or zero.
+// of returns the requested directory of a replica, or the zero id.
 func (p *preferredDirs) of(name log.Name) metadata.UUID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.dirs[name]
 }
 
-// take returns and removes an entry.
+// take is like of, but also removes the entry.
 func (p *preferredDirs) take(name log.Name) metadata.UUID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -94,22 +100,23 @@ func (p *preferredDirs) take(name log.Name) metadata.UUID {
 	return dir
 }
 
-// moves are the running moves, and the goroutine that copies while there are any.
+// moves tracks the running moves between log directories. One goroutine copies for all of them, and
+// exits when no move is left.
 type moves struct {
 	manager *Manager
 
 	mu         sync.Mutex
 	inProgress map[ident.TopicIDPartition]*move
 	running    bool
-	stepping   sync.Mutex // one step at a time
+	stepping   sync.Mutex // stepping serializes calls of step.
 }
 
-// move is one running move. Only the mover uses it.
+// move is the state of one replica's move. Only moves.step and its callees access it.
 type move struct {
 	p      *Partition
-	until  time.Time // pause after an error
+	until  time.Time // until is the end of the pause after an error.
 	failed string
-	begun  bool // the first step is done
+	begun  bool // begun is set after the first step in this process.
 }
 
 func (ms *moves) remove(p *Partition) {
@@ -137,7 +144,7 @@ func (ms *moves) add(p *Partition) {
 // resumeMove continues a move that an earlier process began, or deletes the copy if it is not needed.
 func (m *Manager) resumeMove(p *Partition) {
 	if !p.futureMu.TryLock() {
-		return // the holder deals with the copy, and may wait for another disk
+		return // The holder of futureMu handles the copy, and may be waiting for another disk.
 	}
 	defer p.futureMu.Unlock()
 	f, l := m.o.Dirs.Future(p.topic, p.index), p.log.Load()
@@ -170,7 +177,7 @@ func (ms *moves) run() {
 	}
 }
 
-// idleMove is how long the mover waits for new records after it has copied everything and could not finish.
+// idleMove is the pause after a step that neither copied records nor could finish the move.
 const idleMove = 20 * time.Millisecond
 
 // step copies a part of each log in turn. It returns how long to wait before the next step, and whether a move is still
@@ -240,10 +247,12 @@ func (ms *moves) end(mv *move) {
 // moveBytes is how much is copied at a time.
 const moveBytes = 1 << 20
 
-// errHole delays a move, because the future log would count as whole.
+// errHole delays the move of a log from which segments were removed. The copy would not know that
+// records are missing, and would pass for a complete log.
 var errHole = errors.New("segments of the log were removed; the move waits until the partition has a leader")
 
-// advanceUnlessHung is advanceMove, which fails if one of the two disks hangs.
+// advanceUnlessHung is like advanceMove, but returns errDiskHung if the source or the target disk
+// hangs.
 func (m *Manager) advanceUnlessHung(mv *move) (bool, bool, error) {
 	var target *vfs.Watchdog
 	if f := m.o.Dirs.Future(mv.p.topic, mv.p.index); f != nil {
@@ -275,7 +284,9 @@ func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 		return false, false, errHole
 	}
 	f.SetConfig(l.Config().ForFuture())
-	// Compaction does not wait for a copy whose disk is away. So a copy that was there before may have values whose tombstones are gone.
+	// Discard a copy of a compacted log that an earlier process has left. Compaction continues
+	// while the copy's disk is absent, so the log may have dropped a tombstone whose key still has
+	// a value in the copy. Continuing that copy would bring the deleted key back.
 	if !mv.begun && l.Config().CleanupCompact && f.EndOffset() > l.StartOffset() {
 		if err := beginAgain(l, f); err != nil {
 			return false, false, err
@@ -290,7 +301,9 @@ func (m *Manager) advanceMove(mv *move) (done, progress bool, err error) {
 		m.throttles.moves.record(n, m.now())
 		return false, n > 0, err
 	}
-	if err := f.Flush(f.EndOffset()); err != nil { // so that little is left for the last step
+	// Sync the copy while appends still run, so that the switch, which blocks them, has little left
+	// to sync.
+	if err := f.Flush(f.EndOffset()); err != nil {
 		return false, false, err
 	}
 	moved, err := m.finishMove(p, l)

@@ -7,7 +7,8 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// follow makes a future log a prefix of the replica's log, after that was truncated or its start has moved.
+// follow makes the future log f a prefix of the replica's log l again, after l was truncated or its
+// start offset has moved. It compares leader epochs, as a follower does with its leader.
 func follow(l, f *log.Log) error {
 	localStart := l.LocalStartOffset()
 	if localStart > f.EndOffset() || localStart < f.LocalStartOffset() || l.StartOffset() < f.StartOffset() {
@@ -19,7 +20,7 @@ func follow(l, f *log.Log) error {
 		to := min(f.EndOffset(), l.EndOffset())
 		if last := f.LatestEpoch(); last >= 0 {
 			switch epoch, end := l.EndOffsetForEpoch(last); {
-			case last > l.LatestEpoch(): // the newest epoch was truncated away, and nothing has come since
+			case last > l.LatestEpoch(): // The copy's last epoch was truncated from l, and l has no newer epoch.
 				if _, below := f.EndOffsetForEpoch(l.LatestEpoch()); below >= 0 {
 					to = min(to, below)
 				} else {
@@ -50,8 +51,9 @@ func follow(l, f *log.Log) error {
 	return nil
 }
 
-// beginAgain empties a future log, and lets it continue where the local records of the replica's log begin. Remote records are not
-// copied. The future log must still start where they do: after the switch a higher start would delete them.
+// beginAgain empties the future log f, and positions it at the first local record of l. Remote
+// records are not copied, but f must keep the log start offset of l: after the switch, a higher
+// start offset would cause the remote records to be deleted.
 func beginAgain(l, f *log.Log) error {
 	start := l.StartOffset()
 	if !l.HasRemotePart() {
@@ -68,7 +70,8 @@ func beginAgain(l, f *log.Log) error {
 func copyOnce(l, f *log.Log) (int, error) {
 	from := f.EndOffset()
 	s, err := l.Read(from, l.EndOffset(), moveBytes, true)
-	if errors.Is(err, log.ErrNotLocal) { // local retention was faster; the next step begins again
+	// Local retention has deleted the next records. The next step restarts the copy.
+	if errors.Is(err, log.ErrNotLocal) {
 		return 0, nil
 	}
 	if err != nil || s.Len() == 0 {
@@ -79,8 +82,10 @@ func copyOnce(l, f *log.Log) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	// A follower may have truncated its log before the read. Then these batches continue other records than those of the copy, and no
-	// later comparison would show it, because each looks only at the last epoch.
+	// Compare the logs again between the read and the append. A follower may have truncated l and
+	// fetched other records since the last comparison. The batches would then be appended behind
+	// stale records in the copy, and no later comparison would notice, because each comparison
+	// checks only the last epoch.
 	if err := follow(l, f); err != nil || f.EndOffset() != from {
 		return 0, err
 	}

@@ -7,9 +7,11 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// The last step of a move to another log directory closes the replica's log and opens the copy in its place. Clients notice only a
-// pause. Requests that change the log or the move wait for the switch. Reads hold no lock; one that meets the closed
-// log is repeated. Retention does not wait: what it deletes meanwhile, it deletes again from the copy.
+// The switch is the last step of a move to another log directory. It closes the replica's log, and
+// opens the copy in its place. Clients notice only a pause. Requests that change the log or the
+// move wait for the switch. Reads hold no lock, so a read may find the log closed, and is then
+// repeated. Retention does not wait either: records that it deletes during the switch are deleted
+// from the copy later.
 
 // errLogLostInSwitch says that the switch has failed half way, so that the replica has neither log until the broker restarts.
 var errLogLostInSwitch = errors.New("the old log is closed, and its copy is not open")
@@ -34,15 +36,18 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	case moved == nil:
 		return false, err
 	}
-	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered { // otherwise noteAnswer tells it
+	// The directory of a log that replaces a lost log must not be reported before a leader has
+	// answered. noteAnswer reports it then.
+	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered {
 		m.placements.tell(p.key(), m.o.Dirs.DirOf(moved))
 	}
 	p.advanced()
 	return true, nil
 }
 
-// reportStuckSwitch places a replica in its new directory early if that disk hangs during the switch, so that the controller moves the
-// leadership. After a crash the old log still counts, unless the switch has retired it.
+// reportStuckSwitch reports the target directory to the controller early if the target disk hangs
+// during the switch, so that the controller moves the leadership. After a crash the broker still
+// uses the old log, unless the switch had already retired it.
 func (m *Manager) reportStuckSwitch(p *Partition) {
 	target, mp := p.switchingTo.Load(), m.metadataOf(p)
 	if target == nil || !target.watchdog.Hung() || mp == nil || m.o.AssignDirs == nil {
@@ -56,20 +61,25 @@ func (m *Manager) reportStuckSwitch(p *Partition) {
 
 // loseLog takes a replica offline, unless it has been removed or has got another log meanwhile.
 func (m *Manager) loseLog(p *Partition, l *log.Log, why error) {
-	defer m.lockReplica(p)() // a change of the role relies on the log that it has seen
+	// A role change reads the replica's log several times, so the log must not be taken away during
+	// one.
+	defer m.lockReplica(p)()
 	if p.log.Load() == l && !p.role.Load().gone {
 		p.noteOffline(why)
 		m.offline(p)
 	}
 }
 
-// switchLogs returns the log that has replaced l, or nil if there is none yet.
+// switchLogs replaces l with its future log, and returns the new log. It returns nil if the switch
+// is not possible yet.
 func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	if !p.futureMu.TryLock() {
-		return nil, nil // the move is being changed, which may wait for a third disk
+		return nil, nil // The move is being changed, and the holder of futureMu may wait for a third disk.
 	}
 	defer p.futureMu.Unlock()
-	p.epochMu.RLock() // a leader epoch that is just beginning has chosen its log, and does not hold roleMu all the time
+	// becomeLeader chooses its log and then works without roleMu. epochMu keeps the switch from
+	// closing that log meanwhile.
+	p.epochMu.RLock()
 	defer p.epochMu.RUnlock()
 	p.lockRole() // blocks appends and changes of the role
 	defer p.roleMu.Unlock()
@@ -80,6 +90,10 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	}
 	p.switchingTo.Store(m.diskWith(m.o.Dirs.DirOf(f)))
 	defer p.switchingTo.Store(nil)
+	// Repeat the comparison now that appends, truncations and DeleteRecords are blocked. The caller
+	// compared without a lock, and a record that was acknowledged since then would be lost with the
+	// old log. If the copy is behind, give up and let the next step copy the rest, so that clients
+	// never wait for copying.
 	if err := follow(l, f); err != nil || f.EndOffset() != l.EndOffset() {
 		return nil, err
 	}
@@ -100,8 +114,9 @@ func (m *Manager) switchLogs(p *Partition, l *log.Log) (*log.Log, error) {
 	return moved, nil
 }
 
-// followAgain has the fetcher of its present disk send a follower's position. It becomes another follower, so that the old fetcher cannot append a
-// late response. The role is locked.
+// followAgain restarts fetching on the fetcher of the replica's current disk, so that the leader
+// receives a fresh position. It installs a new follower value, so that the old fetcher cannot
+// append a late response. roleMu is held for writing.
 func (m *Manager) followAgain(p *Partition, old *role) {
 	next := *old
 	next.follower = &follower{p: p, leader: old.follower.leader, epoch: old.follower.epoch, cleanSince: old.follower.cleanSince, staysOut: m.mustStayOut(p)}
@@ -110,8 +125,9 @@ func (m *Manager) followAgain(p *Partition, old *role) {
 	m.startFetching(next.follower)
 }
 
-// switchTo continues with the copy of the leader's log. Followers have fetched while the copy was opened, and the records that this
-// has committed are acknowledged. So the copy takes the last high watermark of the old log, which mu keeps from moving.
+// switchTo makes the leader use the moved log. Followers keep fetching during the switch, so the
+// old log may have committed and acknowledged more records. The high watermark must not go back, so
+// the new log takes over the last value, which cannot change while ld.mu is held.
 func (ld *leader) switchTo(moved *log.Log) {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()

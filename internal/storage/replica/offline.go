@@ -30,7 +30,8 @@ func (m *Manager) DirsFailed() {
 	}
 }
 
-// logFailed takes a replica offline, if it still has a log that has failed. The replica is locked.
+// logFailed takes a replica offline if l is still its log and has failed. The caller holds
+// lockReplica.
 func (m *Manager) logFailed(p *Partition, l *log.Log) {
 	if l == nil || p.log.Load() != l || l.Err() == nil {
 		return

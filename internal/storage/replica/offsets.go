@@ -4,27 +4,27 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// Timestamps of ListOffsets that are not times.
+// The special timestamps of ListOffsets, which select an offset by its meaning and not by a time.
 const (
 	LatestTimestamp        int64 = -1 // the high watermark, or the last stable offset for read_committed
 	EarliestTimestamp      int64 = -2
-	MaxTimestamp           int64 = -3 // KIP-734; of the local records
-	EarliestLocalTimestamp int64 = -4 // KIP-405
-	LatestTieredTimestamp  int64 = -5 // KIP-1005; -1 while nothing is tiered
-	EarliestPendingUpload  int64 = -6 // KIP-1023; -1 for a topic without tiering
+	MaxTimestamp           int64 = -3 // the local record with the highest timestamp (KIP-734)
+	EarliestLocalTimestamp int64 = -4 // the first offset on local disk (KIP-405)
+	LatestTieredTimestamp  int64 = -5 // the last offset in the remote tier, or -1 (KIP-1005)
+	EarliestPendingUpload  int64 = -6 // the first offset not yet tiered, or -1 without tiering (KIP-1023)
 )
 
 // Isolation limits which records an offset lookup sees.
 type Isolation int8
 
-// The isolations.
+// The isolation levels.
 const (
-	ReadUncommitted Isolation = iota // high watermark
-	ReadCommitted                    // last stable offset
-	ReadAll                          // log end: for replicas
+	ReadUncommitted Isolation = iota // ReadUncommitted sees records below the high watermark.
+	ReadCommitted                    // ReadCommitted sees records below the last stable offset.
+	ReadAll                          // ReadAll sees the whole log. Followers use it.
 )
 
-// OffsetInfo is a found offset; Offset -1 if there is none.
+// OffsetInfo is the result of an offset lookup. Offset is -1 if nothing was found.
 type OffsetInfo struct {
 	Offset, Timestamp int64
 	LeaderEpoch       int32
@@ -33,8 +33,9 @@ type OffsetInfo struct {
 // noOffset is the answer if nothing was found.
 var noOffset = OffsetInfo{-1, -1, -1}
 
-// ListOffset returns an offset for a time or for one of the special timestamps. epoch is the leader epoch of the caller, or
-// NoEpoch. It never waits: for a time that remote records may have it returns ErrNeedsTier.
+// ListOffset returns the offset for a time or for a special timestamp. epoch is the caller's leader
+// epoch, or NoEpoch. ListOffset never waits for the object store: it returns ErrNeedsTier if the
+// answer may lie in remote records.
 func (p *Partition) ListOffset(timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
 	return p.listOffsetWith(timestamp, isolation, epoch, p.searchWithoutStore)
 }
@@ -71,8 +72,9 @@ func (p *Partition) listOffset(timestamp int64, isolation Isolation, epoch int32
 	case EarliestPendingUpload:
 		return ld.earliestPendingUpload(l), nil
 	}
-	// A new leader learns the high watermark of its predecessor from its followers. Until then its own one is lower than what
-	// clients have seen, and a record after it may be committed or not (KIP-207).
+	// Until its followers have fetched, a new leader's high watermark may be lower than the value
+	// that clients saw from its predecessor. Answering from it would make the latest offset go
+	// backwards, so the client must retry (KIP-207).
 	lags := isolation != ReadAll && l.HighWatermark() < ld.start
 	limit := l.EndOffset()
 	switch isolation {

@@ -20,31 +20,46 @@ type Partition struct {
 	manager *Manager
 	traffic *Traffic
 
-	sinceStart bool // it was in the first metadata of this process
+	sinceStart bool // sinceStart is set if the replica was in this process's first image.
 	progress
 
-	configMu      sync.Mutex // held to change config or log, so that the log has the newest config
+	// configMu is held to change config or log, so that the log always has the newest
+	// configuration.
+	configMu      sync.Mutex
 	config        atomic.Pointer[TopicConfig]
-	configsQueued atomic.Int32 // changes that wait for the disk
+	configsQueued atomic.Int32 // configsQueued counts the configuration changes that wait for the disk.
 
 	// futureMu is held while the future log is created or deleted, and from its last comparison with the log to the end of the switch.
 	futureMu sync.Mutex
 
-	// epochMu is held for reading by an append of a coordinator, and for writing while a leader epoch begins. So the coordinator
-	// never meets the moment without a leader between two epochs of one leadership. The switch to another log directory holds it for
-	// reading too.
+	// epochMu is held for writing while a leader epoch begins, and for reading while a coordinator
+	// appends. A coordinator therefore never sees the short leaderless state between two
+	// consecutive epochs of this broker. The switch to another log directory also holds epochMu for
+	// reading.
 	epochMu sync.RWMutex
 
-	roleMu       sync.RWMutex // held for reading by a change of the log, for writing by a change of role or of directory
-	role         atomic.Pointer[role]
-	log          atomic.Pointer[log.Log] // nil while its directory is offline
-	leaving      atomic.Bool             // it must be copied again: see giveUp
-	inISR        atomic.Bool             // by the metadata that this broker has
-	adding       atomic.Bool             // a reassignment adds it, and it is not in the ISR yet
-	oldOneStays  atomic.Bool             // see keepsOldReplica
-	lost         atomic.Bool             // see LogLost
-	offlineCause atomic.Pointer[error]   // why it went offline last
-	// refill says how far a log has come that replaces a lost one, and refilled is that log: see report_filling.go.
+	// roleMu is held for reading to change the log's contents, and for writing to change the role
+	// or the log directory.
+	roleMu sync.RWMutex
+	role   atomic.Pointer[role]
+	// log is nil while the replica has no usable log.
+	log atomic.Pointer[log.Log]
+	// leaving is set after the replica has reported its log as lost, because the log is damaged or
+	// cannot be opened.
+	leaving atomic.Bool
+	// inISR is set if this broker's metadata lists the replica in the ISR.
+	inISR atomic.Bool
+	// adding is set while a reassignment adds the replica and it has not joined the ISR.
+	adding atomic.Bool
+	// oldOneStays is set if the ISR contains a replica that the reassignment neither adds nor
+	// removes.
+	oldOneStays atomic.Bool
+	// lost is the result of LogLost.
+	lost atomic.Bool
+	// offlineCause is the error that last took the replica offline.
+	offlineCause atomic.Pointer[error]
+	// refilled is the log that replaces a lost log, and refill is the stage that the copying from
+	// the leader has reached.
 	refill   atomic.Int32
 	refilled *log.Log
 	waiters  waiters
@@ -57,12 +72,15 @@ type role struct {
 	follower    *follower
 	leaderID    int32
 	leaderEpoch int32
-	gone        bool // deleted or moved away
-	offline     bool // its log could not be opened
-	ahead       bool // its log is newer than the metadata
+	gone        bool // gone is set if the replica was deleted or reassigned.
+	offline     bool // offline is set if the replica has no usable log.
+	ahead       bool // ahead is set if the log has a newer leader epoch than the metadata.
 
-	continues    *leader // of the epoch before, for the moment in which a leader begins its next epoch
-	otherLeaders int     // how many roles so far have named another broker as the leader
+	// continues is the previous leader during the short transition between two epochs that this
+	// broker leads.
+	continues *leader
+	// otherLeaders counts the roles so far in which another broker was the leader.
+	otherLeaders int
 }
 
 // Topic is the topic's name.
@@ -90,13 +108,15 @@ func (p *Partition) Leader() (id, epoch int32) {
 	return r.leaderID, r.leaderEpoch
 }
 
-// Leadership says whether this broker leads a partition, for those who keep state from one leader epoch to the next.
+// Leadership describes whether this broker leads a partition. It serves callers that keep state
+// across leader epochs.
 type Leadership struct {
-	// Leads also holds between two epochs in which it leads; Epoch is then the earlier one. It is false during a [Wait].
+	// Leads is set if this broker leads. It stays set during the transition between two epochs of
+	// this broker, when Epoch is the earlier epoch. It is false during a [Wait].
 	Leads bool
 	Epoch int32
-	// Term changes when the replica learns of another leader. The same term does not prove that there was none: one step of the
-	// metadata may contain several elections.
+	// Term changes when the replica learns of another leader. An unchanged Term does not prove that
+	// no other broker has led, because one metadata delta may contain several elections.
 	Term int
 }
 

@@ -24,14 +24,14 @@ func (m *Manager) ReportProblems(report health.Report) {
 	m.failures.Report(report)
 }
 
-// subject names the replica in a problem.
+// subject returns the name of the replica in health reports.
 func (p *Partition) subject() string { return log.PartitionDirName(p.topic, p.index) }
 
-// noteOffline stores why the replica is about to go offline, or stays so.
+// noteOffline records the error for which the replica goes offline or stays offline.
 func (p *Partition) noteOffline(cause error) { p.offlineCause.Store(&cause) }
 
-// whyOffline returns "" for a replica that serves. It does the same for one in a failed directory, which is one problem for all its
-// replicas.
+// whyOffline returns why a replica is offline, or "" if it is online. It also returns "" for a
+// replica in a failed log directory, because the directory is reported once for all its replicas.
 func (m *Manager) whyOffline(p *Partition) string {
 	r := p.role.Load()
 	if r.ahead {
