@@ -13,28 +13,32 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// A cluster is open or protected as a whole, and the ACL of ownPath says which. New znodes follow that ACL, not the setting of the
-// broker that creates them. Otherwise, during a rolling restart, a controller with zookeeper.set.acl would write a log that the others
-// cannot read, and a controller without it would write the users' keys into open znodes of a protected cluster.
+// A cluster is open or protected as a whole, depending on the ACL of ownPath. New znodes follow
+// that ACL, not the setting of the broker that creates them. Otherwise, during a rolling restart, a
+// controller with zookeeper.set.acl would write a log that other brokers cannot read, and a
+// controller without the setting would write the users' keys into open znodes of a protected
+// cluster.
 //
-// Only the registration of a broker follows its own setting. So ZooKeeper itself tells the others which brokers have the setting,
-// and under which names it knows them.
+// Only the registration of a broker follows the broker's own setting. So the ACLs of the
+// registrations show which brokers have the setting, and under which identities they are
+// authenticated.
 
 var (
 	// openACL allows everybody to read and change a znode.
 	openACL = gozk.WorldACL(gozk.PermAll)
-	// creatorACL allows everything to the client that sends it. ZooKeeper fills in its user and the name of its certificate.
+	// creatorACL grants all permissions to the client that sends it. ZooKeeper substitutes the
+	// client's user name and certificate name.
 	creatorACL = gozk.AuthACL(gozk.PermAll)
 )
 
-// secretPaths begin the paths that only brokers may read: those with passwords. Apache Kafka has the first three too
-// (ZkData.SensitiveRootPaths).
+// secretPaths are the prefixes of the znodes that may contain passwords, and that only brokers may
+// read. Apache Kafka also hides the first three (ZkData.SensitiveRootPaths).
 var secretPaths = []string{usersPath, brokerConfigsPath, "/delegation_token/tokens", changePrefix, ownPath}
 
-// openPath is for consumers of old clients, which write there themselves.
+// openPath stays open even in a protected cluster, because old consumers write to it directly.
 const openPath = "/consumers"
 
-// strangersMay returns what everybody may do with a znode of a protected cluster.
+// strangersMay returns the permissions that everybody has on the znode p in a protected cluster.
 func strangersMay(p string) int32 {
 	if slices.ContainsFunc(secretPaths, func(secret string) bool { return strings.HasPrefix(p, secret) }) {
 		return 0
@@ -61,7 +65,7 @@ func (c *Client) acl(p string) []gozk.ACL {
 	return aclFor(p, c.owners)
 }
 
-// configuredOwners returns the owners that zookeeper.set.acl asks for.
+// configuredOwners returns creatorACL if zookeeper.set.acl is true, and nil otherwise.
 func (o *Options) configuredOwners() []gozk.ACL {
 	if o.OwnZnodes {
 		return creatorACL
@@ -75,7 +79,8 @@ func (c *Client) currentOwners() []gozk.ACL {
 	return c.owners
 }
 
-// setOwners changes the ACL of new znodes. When it returns, no request with the former one is on its way.
+// setOwners changes the ACL of new znodes. When setOwners returns, no request with the previous ACL
+// is in flight.
 func (c *Client) setOwners(owners []gozk.ACL) {
 	if slices.Equal(owners, c.currentOwners()) {
 		return
@@ -102,7 +107,8 @@ func everybodyMay(acl []gozk.ACL) (perms int32) {
 // isOpen reports whether everybody may change a znode or its children.
 func isOpen(acl []gozk.ACL) bool { return everybodyMay(acl)&^gozk.PermRead != 0 }
 
-// ownersOf returns the entries of an ACL that name somebody, or nil if everybody may change the znode.
+// ownersOf returns the entries of an ACL that name a specific identity, or nil if everybody may
+// change the znode.
 func ownersOf(acl []gozk.ACL) []gozk.ACL {
 	owners := slices.DeleteFunc(slices.Clone(acl), isEverybody)
 	if len(owners) == 0 || isOpen(acl) {
@@ -118,7 +124,7 @@ func containsAll(all, some []gozk.ACL) bool {
 	return !slices.ContainsFunc(some, func(a gozk.ACL) bool { return !slices.Contains(all, a) })
 }
 
-// idsText returns the ids of an ACL as zookeeper-shell takes them.
+// idsText formats the identities of an ACL as scheme:id, the notation of zookeeper-shell.
 func idsText(acl []gozk.ACL) string {
 	var ids []string
 	for _, a := range acl {
@@ -148,7 +154,8 @@ func (s *session) setACL(ctx context.Context, p string, acl []gozk.ACL) (*gozk.S
 	return ask(ctx, s, func() (*gozk.Stat, error) { return s.conn.SetACL(s.c.path(p), acl, -1) })
 }
 
-// readOwners finds out which ACL new znodes get. A client that ZooKeeper cannot know creates open ones.
+// readOwners reads the owners of the cluster, and uses them in the ACL of new znodes from now on.
+// An unauthenticated client always creates open znodes.
 func (s *session) readOwners(ctx context.Context) error {
 	if !s.c.o.Identified && !s.c.o.OwnZnodes {
 		return nil
@@ -171,14 +178,19 @@ func (s *session) findOwners(ctx context.Context) ([]gozk.ACL, error) {
 	switch {
 	case err == nil:
 		return s.withKnownSchemes(ctx, ownersOf(found.acl))
-	case errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrNoAuth): // the request that needs the znode reports it
+	// A later request that needs the znode will report this error.
+	case errors.Is(err, gozk.ErrNoNode), errors.Is(err, gozk.ErrNoAuth):
 		return o.configuredOwners(), nil
 	}
 	return nil, fmt.Errorf("cannot read the ACL of %s: %w", s.c.path(ownPath), err)
 }
 
-// withKnownSchemes leaves out the owners that ZooKeeper no longer takes in an ACL: brokers may have had a login and a certificate,
-// and the server now supports only one of them. ZooKeeper checks an ACL first, and each multi fails in any case.
+// withKnownSchemes removes the owners whose authentication scheme ZooKeeper no longer accepts in an
+// ACL. For example, the brokers may have had both a login and a certificate, while the server now
+// supports only logins.
+//
+// Each owner is probed with a multi that creates the same znode twice. Such a multi always fails
+// and changes nothing, but ZooKeeper validates the ACL first.
 func (s *session) withKnownSchemes(ctx context.Context, owners []gozk.ACL) (known []gozk.ACL, err error) {
 	if len(owners) < 2 {
 		return owners, nil
@@ -209,8 +221,10 @@ func (c *Client) Protected(ctx context.Context) (protected bool, err error) {
 	return protected, err
 }
 
-// checkEnforcement finds out whether ZooKeeper knows this client, and obeys ACLs. It asks to create a znode that nobody may write,
-// and to write it. The multi fails in any case, so nothing is created: ZooKeeper checks the ACL before the version.
+// checkEnforcement verifies that this client is authenticated, and warns if ZooKeeper does not
+// enforce ACLs. It sends a multi that creates a read-only znode, and then writes it with a wrong
+// version. The multi always fails, so nothing is created. ZooKeeper checks the ACL before the
+// version, so the error shows whether ACLs are enforced.
 func (s *session) checkEnforcement(ctx context.Context) error {
 	p := ownPath + "/check-" + s.c.id
 	_, err := ask(ctx, s, func() ([]gozk.MultiResponse, error) {

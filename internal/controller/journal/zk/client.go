@@ -20,21 +20,32 @@ import (
 
 // Options are the settings of a Client. For all fields except Connect, the zero value means Kafka's default.
 type Options struct {
-	Connect           string                                                   // zookeeper.connect: "host:port,host:port/chroot"
-	SessionTimeout    time.Duration                                            // zookeeper.session.timeout.ms; ZooKeeper may change it
-	ConnectionTimeout time.Duration                                            // zookeeper.connection.timeout.ms: how long Connect waits; 0: SessionTimeout
-	MaxInFlight       int                                                      // zookeeper.max.in.flight.requests
-	OwnZnodes         bool                                                     // zookeeper.set.acl: a new cluster is protected, and an open one becomes so
-	Identified        bool                                                     // Dial logs in or shows a certificate
-	Dial              func(ctx context.Context, addr string) (net.Conn, error) // nil: TCP
-	DialWithoutLogin  func(ctx context.Context, addr string) (net.Conn, error) // for four-letter words; nil: Dial
-	Logger            *slog.Logger
-	OnDrop            func(warning string) // for a tool, which has no log: it has dropped the waiting requests of others; may be nil
-	Problems          *health.Board
-	Now               func() time.Time // for timestamps in znodes
-	// Check may refuse what the path holds. Connect calls it before it creates a znode.
+	Connect           string        // zookeeper.connect: "host:port,host:port/chroot"
+	SessionTimeout    time.Duration // zookeeper.session.timeout.ms; ZooKeeper may change it
+	ConnectionTimeout time.Duration // zookeeper.connection.timeout.ms: how long Connect waits; 0: SessionTimeout
+	MaxInFlight       int           // zookeeper.max.in.flight.requests
+	// OwnZnodes is zookeeper.set.acl. If it is set, a new cluster is created with protected znodes,
+	// and the znodes of an open cluster become protected.
+	OwnZnodes bool
+	// Identified is true if Dial authenticates, with a login or a certificate.
+	Identified bool
+	// Dial opens a connection to a server. The default is plain TCP.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
+	// DialWithoutLogin opens a connection for ZooKeeper's four-letter commands. The default is
+	// Dial.
+	DialWithoutLogin func(ctx context.Context, addr string) (net.Conn, error)
+	Logger           *slog.Logger
+	// OnDrop, if not nil, is called when this client has dropped pending requests that anybody
+	// could have written. Tools, which have no logger, print the warning.
+	OnDrop   func(warning string)
+	Problems *health.Board
+	// Now returns the time for the timestamps in znodes.
+	Now func() time.Time
+	// Check, if not nil, can refuse the cluster that is stored in ZooKeeper. Connect calls Check
+	// before it creates any znode.
 	Check func(Cluster) error
-	// BeginAnew says how to get an empty cluster, for the warning that ZooKeeper has lost its data.
+	// BeginAnew is advice on how to start an empty cluster. It is appended to the warning that
+	// ZooKeeper has lost its data.
 	BeginAnew string
 }
 
@@ -83,8 +94,11 @@ type Client struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	creating sync.RWMutex // is held for reading while a request creates znodes
-	owners   []gozk.ACL   // of new znodes; nil: they are open
+	// creating guards owners. It is held for reading while a request that may create znodes is in
+	// flight.
+	creating sync.RWMutex
+	// owners are the identities in the ACL of new znodes, or nil if new znodes are open.
+	owners []gozk.ACL
 
 	mu      sync.Mutex
 	current *session
@@ -93,12 +107,13 @@ type Client struct {
 	engines []*Engine
 	regs    []*registration
 
-	lockedOut     bool      // the ACLs of the log do not let this client read it
+	// lockedOut is true while the ACLs of the log do not let this client read it.
+	lockedOut     bool
 	accessChanged time.Time // when lockedOut last changed
 }
 
 // Connect starts a session. It waits for ZooKeeper for up to Options.ConnectionTimeout, and creates missing znodes:
-// the chroot, Kafka's and those of this program. It returns an error if the path belongs to a cluster of Apache
+// the chroot, Kafka's and those of gregor. It returns an error if the path belongs to a cluster of Apache
 // Kafka. The caller must call Close.
 func Connect(ctx context.Context, o Options) (*Client, error) {
 	return connect(ctx, o, (*Client).prepare)
@@ -127,7 +142,8 @@ func randomID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// begin waits for the first answer and calls prepare.
+// begin waits until a session is connected, and calls prepare. It gives up after the connection
+// timeout.
 func (c *Client) begin(ctx context.Context, prepare func(*Client, context.Context) error) error {
 	limit, cancel := context.WithTimeout(ctx, c.o.ConnectionTimeout)
 	defer cancel()
@@ -150,7 +166,8 @@ func (c *Client) begin(ctx context.Context, prepare func(*Client, context.Contex
 		if err != nil && limit.Err() != nil {
 			break
 		}
-		if !errors.Is(err, errSessionOver) { // otherwise the next session tries again
+		// If the session has ended, try again in the next session.
+		if !errors.Is(err, errSessionOver) {
 			return err
 		}
 	}
@@ -168,7 +185,8 @@ func (c *Client) begin(ctx context.Context, prepare func(*Client, context.Contex
 		strings.Join(c.hosts, ","), c.o.ConnectionTimeout, text)
 }
 
-// inSession calls f, and again if its session ends.
+// inSession calls f with the current session. If that session ends during the call, inSession calls
+// f again with the next session.
 func (c *Client) inSession(ctx context.Context, f func(*session) error) error {
 	for {
 		s, err := c.live(ctx)
@@ -208,7 +226,7 @@ func (c *Client) path(p string) string {
 	return c.chroot + p
 }
 
-// forget removes an engine, which then no longer hears about sessions.
+// forget unregisters an engine, so that it is no longer notified when a session ends.
 func (c *Client) forget(e *Engine) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -50,7 +50,8 @@ func (c *Client) prepare(ctx context.Context) error {
 	if err := s.refuseMoved(ctx); err != nil {
 		return err
 	}
-	if err := s.readOwners(ctx); err != nil { // another broker may have created the log
+	// Read the owners again, because another broker may have created the log meanwhile.
+	if err := s.readOwners(ctx); err != nil {
 		return err
 	}
 	if c.o.OwnZnodes {
@@ -66,13 +67,15 @@ func (c *Client) prepare(ctx context.Context) error {
 	return nil
 }
 
-// Cluster is what the path in zookeeper.connect holds.
+// Cluster describes the cluster that is stored below the path in zookeeper.connect.
 type Cluster struct {
-	ID     string // "" if there is none
-	HasLog bool   // it has a metadata log of this program
+	// ID is the cluster id, or "" if none is stored.
+	ID string
+	// HasLog is true if the znode /gregor, which contains the metadata log, exists.
+	HasLog bool
 }
 
-// check shows Options.Check what the path holds.
+// check reads which cluster is stored in ZooKeeper, and passes it to Options.Check.
 func (c *Client) check(ctx context.Context, s *session) error {
 	if c.o.Check == nil {
 		return nil
@@ -126,7 +129,7 @@ func (c *Client) prepareLog(ctx context.Context, s *session) error {
 	}
 }
 
-// refuseForeign returns an error if the path belongs to a cluster of Apache Kafka, whose znodes this program would
+// refuseForeign returns an error if the path belongs to a cluster of Apache Kafka, whose znodes gregor would
 // otherwise delete.
 func (c *Client) refuseForeign(ctx context.Context, s *session) error {
 	foreign := ""
@@ -145,7 +148,8 @@ func (c *Client) refuseForeign(ctx context.Context, s *session) error {
 	if foreign == "" {
 		return nil
 	}
-	// Other brokers of this program create ownPath before any of these znodes, so it must exist by now.
+	// The znode may come from another gregor broker that started at the same time. Such a broker
+	// creates ownPath first, so ownPath would exist by now.
 	if stat, err := s.exists(ctx, ownPath); err != nil || stat != nil {
 		return err
 	}

@@ -9,13 +9,19 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// waitingChanges are the announcements at one moment.
+// waitingChanges is the context in which one round of pending announcements is applied.
 type waitingChanges struct {
-	zxids      map[int64]bool // of their creation; our tool writes the znode of the entity in the same transaction
-	inherited  bool           // this controller has not written into the copy yet
+	// zxids contains the zxid at which each announcement was created. gregor's kafka-configs writes
+	// the znode of the user or broker in the same transaction.
+	zxids map[int64]bool
+	// inherited is true in the first round after an election, when this controller has not yet
+	// written to the znodes below /config.
+	inherited  bool
 	distrusted subtrees
 
-	baselinesZxid int64 // no older release has led since
+	// baselinesZxid is the zxid at which baselinesPath was created. No controller of an older
+	// release has been active since.
+	baselinesZxid int64
 }
 
 func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err error) {
@@ -30,8 +36,10 @@ func (m *Mirror) listChanges(f *fence, open []request) (w waitingChanges, err er
 	return w, err
 }
 
-// overwritten reports whether a controller of an older release may have replaced the values of a change in the znode of its entity.
-// Such a controller ignores announcements, and what it has written into the copy is newer than they are. This release writes stamps instead.
+// overwritten reports whether a controller of an older release may have replaced the values of a
+// change in the znode of its user or broker. Such a controller ignores announcements, so values
+// that it wrote after the announcement are newer and must win. This release records newer values
+// with stamps instead (see overtakenPath).
 func (w waitingChanges) overwritten(entity znode, change configChange, announcement request) bool {
 	if !w.inherited || w.baselinesZxid < announcement.created {
 		return false
@@ -43,28 +51,34 @@ func (w waitingChanges) overwritten(entity znode, change configChange, announcem
 	return entity.stat == nil || entity.stat.Mzxid > announcement.created && !w.zxids[entity.stat.Mzxid]
 }
 
-// announcedChange is what an announcement stands for.
+// announcedChange is the change of settings that an announcement below /config/changes requests.
 type announcedChange struct {
 	configChange
-	fromZnode bool // the announcement has no values
+	// fromZnode is true if the announcement contains no values, so that they were read from the
+	// znode that it names.
+	fromZnode bool
 	baseline  baselineUpdate
 }
 
 var errPassedOver = errors.New("its znode below " + changesPath + " was locked, and it could undo later changes; repeat the command if it is still needed")
 
-// readChange returns nil if there is nothing to apply.
+// readChange determines which change the announcement r requests. It returns nil if there is
+// nothing to apply.
 func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange, error) {
 	if !r.isReadable() {
 		return nil, gozk.ErrNoAuth
 	}
 	if r.created < m.closingZxid {
-		return nil, nil // closeConfigsAgain has reported it as dropped, but could not delete it
+		// The announcement dates from a time when anybody could write it. closeConfigsAgain has
+		// reported it as dropped, but could not delete it.
+		return nil, nil
 	}
 	s := r.under.s
 	var change configChange
 	if json.Unmarshal([]byte(r.data), &change) != nil || checkPath("/"+change.Entity) != nil {
 		m.log.Warn("ignoring an invalid change in ZooKeeper: it is not the JSON that kafka-configs writes", "znode", s.c.path(r.path))
-		m.configsCopy.written = nil // its author may have written anywhere
+		// Compare all znodes below /config again, because the author may have changed any of them.
+		m.configsCopy.written = nil
 		return nil, nil
 	}
 	if change.hasValues() {
@@ -106,7 +120,8 @@ func (m *Mirror) readChange(r request, waiting waitingChanges) (*announcedChange
 	return m.withValuesOfZnode(change, entity, r)
 }
 
-// withOwnValues reads an announcement of our tool.
+// withOwnValues is the part of readChange for an announcement of gregor's kafka-configs, which
+// contains the changed values.
 func (m *Mirror) withOwnValues(change configChange, entity znode, r request, waiting waitingChanges) (*announcedChange, error) {
 	if waiting.overwritten(entity, change, r) {
 		m.log.Warn("a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed", "entity", change.Entity)
@@ -123,14 +138,18 @@ func (m *Mirror) withOwnValues(change configChange, entity znode, r request, wai
 	if entity.stat == nil {
 		m.entities.spared[b.path] = sighting{since: time.Now(), urgent: true} // the tool may not have written the znode
 	} else if entity.stat.Mzxid < r.created || entity.stat.Mzxid == b.zxid {
-		return announced, nil // the tool has left a distrusted znode alone, or a controller has overwritten the znode since
+		// The change is not in the znode, so the baseline stays. Either the tool skipped a
+		// distrusted znode, or a controller has overwritten the znode since.
+		return announced, nil
 	}
-	// Other differences from the baseline stay, because Apache Kafka's tool may be about to announce them.
+	// Add only this change to the baseline. The znode may differ in other values too, which Apache
+	// Kafka's kafka-configs may be about to announce.
 	announced.baseline = b.updateWith(r.under.s, change, b.prints.after(change))
 	return announced, nil
 }
 
-// withValuesOfZnode reads an announcement of Apache Kafka's tool.
+// withValuesOfZnode is the part of readChange for an announcement of Apache Kafka's kafka-configs,
+// which only names a znode. The change is derived from the data of that znode.
 func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request) (*announcedChange, error) {
 	s := r.under.s
 	p := change.path()
@@ -151,22 +170,25 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r request)
 	var next fingerprints
 	if entity.stat != nil {
 		next = fingerprintsOf(values)
-		// The baseline lacks the overtaken values if an older release has led since.
+		// Skip the settings that a later request has changed. The baseline normally hides them, but
+		// not if it was rebuilt after a controller of an older release.
 		if change, err = m.withoutOvertaken(s, change, entity.stat.Mzxid); err != nil {
 			return nil, err
 		}
 	}
 	m.warnOfOutdated(change, values, r)
 	if entity.stat != nil && next.equal(b.prints) && b.zxid > max(r.created, entity.stat.Mzxid) {
-		return nil, nil // an earlier announcement has found this change in the znode too
+		// The change was already applied together with an earlier announcement for this znode.
+		return nil, nil
 	}
 	announced := &announcedChange{configChange: m.entities.erased.removeFrom(change), fromZnode: true}
 	announced.baseline = b.updateWith(s, announced.configChange, next)
 	return announced, nil
 }
 
-// warnOfOutdated names the values in which a znode still differs from the metadata after a change. They are taken for leftovers in an
-// outdated copy, but the tool's user may have meant them.
+// warnOfOutdated logs the settings in which a znode still differs from the metadata after a change.
+// These values are treated as stale and are not applied, but the user of the tool may have intended
+// them.
 func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r request) {
 	image := m.currentImage()
 	var actual map[string]string
@@ -177,14 +199,17 @@ func (m *Mirror) warnOfOutdated(change configChange, values map[string]string, r
 	}
 	rest := configChange{Entity: change.Entity}
 	rest.Set, rest.Delete = fingerprintsOf(actual).after(change).changeTo(values)
-	_, keys, _ := r.under.s.splitByStamps(m.ctx, change.path(), rest.supportedKeys(), r.zxid) // after a failure the warning only names more
+	// The error is ignored: at worst, the warning lists too many settings.
+	_, keys, _ := r.under.s.splitByStamps(m.ctx, change.path(), rest.supportedKeys(), r.zxid)
 	if len(keys) > 0 {
 		m.log.Warn("kafka-configs --zookeeper has built on an outdated znode, and some settings keep their newer values; check them with --bootstrap-server",
 			"entity", change.Entity, "settings", Examples(keys))
 	}
 }
 
-// withoutZnode returns a change that does not depend on the znode of its entity. It refuses all others.
+// withoutZnode handles a change whose user's or broker's znode cannot be used. It accepts the
+// change if the announcement itself contains the values. Otherwise it logs a refusal and returns
+// nil.
 func (m *Mirror) withoutZnode(change configChange) *announcedChange {
 	if change.hasValues() {
 		return &announcedChange{configChange: change}
@@ -193,8 +218,10 @@ func (m *Mirror) withoutZnode(change configChange) *announcedChange {
 	return nil
 }
 
-// withUnreadableZnode lets only a new entity wait: Apache Kafka's tool may have a login before the brokers have one. Any other change
-// that waited could undo a later one.
+// withUnreadableZnode handles a change whose znode the controller may not read. It is like
+// withoutZnode, but keeps the announcement of a new user or broker pending, because Apache Kafka's
+// kafka-configs may have a ZooKeeper login before the brokers do. No other change may stay pending,
+// because it could undo a later change.
 func (m *Mirror) withUnreadableZnode(change configChange, refusal error) (*announcedChange, error) {
 	if change.hasValues() || len(settingsOf(m.currentImage(), change.path())) > 0 {
 		return m.withoutZnode(change), nil

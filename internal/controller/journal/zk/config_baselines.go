@@ -13,18 +13,23 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Apache Kafka's tool reads the znode of a user or a broker, changes some values, and writes all of them back. That znode is a copy, and
-// after a crash it may lag behind the metadata for days. If all its values counted, the tool would bring a deleted credential back.
+// baselinesPath is the parent of the baselines. The baseline of a user or a broker records the
+// values in its znode that the controller already knows, because a controller wrote them or a tool
+// announced them.
 //
-// So each such znode has a baseline below baselinesPath: the values that a controller has written there, or that have been announced. Only
-// what differs from the baseline is a tool's change. The controller writes a znode and its baseline in one multi.
+// Apache Kafka's kafka-configs reads such a znode, changes some values, and writes all values back.
+// But the znode is only a copy, which after a crash may lag behind the metadata for days. If all
+// its values counted, the tool would bring a deleted credential back. So only the differences from
+// the baseline count as the tool's change. The controller writes a znode and its baseline in one
+// multi.
 //
-// The data of baselinesPath is head.BaselinesSince, once all baselines are written.
+// Once all baselines are written, the data of baselinesPath is head.BaselinesSince.
 const baselinesPath = ownPath + "/baselines"
 
 func baselinePath(p string) string { return baselinesPath + "/" + flatName(p) }
 
-// fingerprints has a hash for each value of a znode, by key. It is nil for a znode that does not exist.
+// fingerprints maps the key of each setting in a znode to a hash of its value. It is nil for a
+// znode that does not exist.
 type fingerprints map[string]string
 
 func fingerprint(value string) string {
@@ -54,7 +59,7 @@ func (f fingerprints) equal(other fingerprints) bool {
 	return (f == nil) == (other == nil) && maps.Equal(f, other)
 }
 
-// changeTo returns what a tool has done that has left these values in the znode.
+// changeTo returns the settings that must be set and deleted to get from f to values.
 func (f fingerprints) changeTo(values map[string]string) (set map[string]string, deleted []string) {
 	set = map[string]string{}
 	for key, value := range values {
@@ -78,11 +83,14 @@ func (f fingerprints) after(change configChange) fingerprints {
 	return next
 }
 
-// baseline is a znode below baselinesPath.
+// baseline records which values in the znode of a user or a broker the controller already knows.
+// See baselinesPath.
 type baseline struct {
-	path    string // of the user or the broker
-	prints  fingerprints
-	zxid    int64 // of the last write; 0 if the baseline does not exist
+	// path is the znode of the user or the broker, not the znode that stores the baseline.
+	path   string
+	prints fingerprints
+	// zxid identifies the last write of the baseline. It is 0 if the baseline does not exist.
+	zxid    int64
 	version int32
 }
 
@@ -95,12 +103,14 @@ func (s *session) readBaseline(ctx context.Context, p string) (baseline, error) 
 	b.zxid = n.stat.Mzxid
 	b.version = n.stat.Version
 	if b.prints, err = parseConfig(n.data); err != nil {
-		b.prints = fingerprints{} // the next copy repairs the baseline
+		// The mirror repairs the invalid baseline when it next compares this znode.
+		b.prints = fingerprints{}
 	}
 	return b, nil
 }
 
-// update returns the operation that gives a baseline other fingerprints, if one is needed.
+// update returns the operation that stores next in the baseline. The result is empty if nothing
+// changes.
 func (b baseline) update(s *session, next fingerprints) mirrorOp {
 	if b.prints.equal(next) {
 		return mirrorOp{path: b.path}
@@ -108,7 +118,8 @@ func (b baseline) update(s *session, next fingerprints) mirrorOp {
 	return b.rewrite(s, next)
 }
 
-// updateIfUnchanged is update, but fails with a conflict if the baseline has been written since it was read.
+// updateIfUnchanged is like update, but the operation fails with a conflict if the baseline has
+// been written since it was read.
 func (b baseline) updateIfUnchanged(s *session, next fingerprints) mirrorOp {
 	o := b.update(s, next)
 	if b.prints != nil {
@@ -117,7 +128,7 @@ func (b baseline) updateIfUnchanged(s *session, next fingerprints) mirrorOp {
 	return o
 }
 
-// rewrite is update, but also writes the same fingerprints again.
+// rewrite is like update, but writes the baseline even if the fingerprints are unchanged.
 func (b baseline) rewrite(s *session, next fingerprints) mirrorOp {
 	o := mirrorOp{path: b.path}
 	data := configJSON(next)
@@ -138,11 +149,15 @@ func (b baseline) rewrite(s *session, next fingerprints) mirrorOp {
 	return o
 }
 
-// baselineUpdate goes with an announced change, which the log may or may not have after a crash. Between the two steps, the keys of the
-// change have unknownPrint. So the next controller applies whatever the znode has by then, even if a tool has undone the change.
+// baselineUpdate contains the two writes of a baseline that surround the append of an announced
+// change to the metadata log.
+//
+// After a crash between the two writes, it is unknown whether the log contains the change. So
+// beforeLog sets the changed keys to unknownPrint. The next controller then applies whatever the
+// znode contains for these keys, even if a tool has meanwhile restored the old values.
 type baselineUpdate struct{ beforeLog, afterLog ops }
 
-// unknownPrint is the fingerprint of no value.
+// unknownPrint is a fingerprint that matches no value.
 const unknownPrint = "unknown"
 
 func (b baseline) updateWith(s *session, change configChange, next fingerprints) baselineUpdate {
@@ -163,7 +178,9 @@ func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 		return nil
 	}
 	err := f.write(ctx, step...)
-	if isStuck(err) { // an announcement that stayed would be applied again and again
+	// Do not fail if the baseline is locked. The announcement would stay, and be applied
+	// repeatedly.
+	if isStuck(err) {
 		return f.s.distrust(ctx, p)
 	}
 	if err != nil {
@@ -172,8 +189,10 @@ func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 	return nil
 }
 
-// ensureBaselines writes all baselines anew if a controller of an older release has led since they were written. Nothing says then what
-// that controller has copied, so the copy is taken to be up to date. The caller must hold m.ordering.
+// ensureBaselines rebuilds all baselines from the metadata if a controller of an older release has
+// been active since they were written. Such a controller leaves no record of the values that it
+// mirrored, so the znodes below /config are assumed to be up to date. The caller must hold
+// m.ordering.
 func (m *Mirror) ensureBaselines(f *fence) error {
 	since := strconv.Itoa(int(f.baselinesSince))
 	parent, err := f.s.find(m.ctx, baselinesPath)
@@ -207,14 +226,18 @@ func (w *mirrorWrite) createBaselines(image *metadata.Image, since string) error
 	return w.flush()
 }
 
-// startEmptyBaselines is for a log that is rebuilt in an empty ZooKeeper. ensureBaselines would take the copy to be up to date, and so
-// the first change of Apache Kafka's tool would delete all other values of its entity.
+// startEmptyBaselines creates an empty set of baselines if the log is being rebuilt in an empty
+// ZooKeeper. Otherwise ensureBaselines would assume that the znodes below /config are up to date,
+// and the first change by Apache Kafka's kafka-configs would delete all other settings of that user
+// or broker.
 func (f *fence) startEmptyBaselines(ctx context.Context, h *head, knowsCluster bool) error {
 	if h.BaselinesSince != 0 {
 		return nil
 	}
 	signsOfCopy := []string{topicConfigsPath}
-	if knowsCluster { // otherwise a tool has written them, for the first start
+	// If ZooKeeper lacks the cluster's id, these znodes do not come from a controller: a tool has
+	// written them in preparation for the first start.
+	if knowsCluster {
 		signsOfCopy = append(signsOfCopy, usersPath, brokerConfigsPath, changesPath)
 	}
 	for _, p := range signsOfCopy {

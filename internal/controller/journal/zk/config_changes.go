@@ -24,16 +24,20 @@ const (
 	changePrefix = changesPath + "/config_change_"
 )
 
-// errChangesWaiting ends a part of the mirror's work, because the changes of tools come first.
+// errChangesWaiting interrupts the mirror's work, so that new changes by kafka-configs are applied
+// first.
 var errChangesWaiting = errors.New("there are new changes below " + changesPath)
 
-// ConfigStore is how the mirror of the active controller changes the metadata.
+// ConfigStore contains the callbacks through which the mirror changes the metadata.
 type ConfigStore struct {
-	// Write appends what records returns for the newest metadata, and waits until the mirror has it.
+	// Write calls records with the newest image, appends the result to the metadata log, and waits
+	// until the change is published to the mirror.
 	Write func(ctx context.Context, records func(*metadata.Image) []metadata.Record) error
-	// AwaitBroker waits until the broker of this node has what was written, or until the limit has passed.
+	// AwaitBroker waits until the broker of this node has applied all committed changes, or until
+	// limit has passed.
 	AwaitBroker func(ctx context.Context, limit time.Duration) error
-	// CheckBroker checks all dynamic settings of one broker, or the default of all.
+	// CheckBroker validates the dynamic settings of one broker or, if perBroker is false, the
+	// defaults for all brokers.
 	CheckBroker func(values map[string]string, perBroker bool) error
 }
 
@@ -44,9 +48,10 @@ func (m *Mirror) AwaitConfigChanges(ctx context.Context) {
 	}
 }
 
-// takeChanges applies the announcements, if there may be new ones.
+// takeChanges checks for new announcements below /config/changes, and applies them.
 func (m *Mirror) takeChanges(f *fence) error {
-	// The baselines come first, because the copy becomes outdated while a locked znode keeps the rest from working.
+	// Ensure the baselines first, because they assume that the mirrored znodes are up to date. The
+	// steps below may fail on a locked znode for a long time, during which the znodes become stale.
 	if m.store.Write != nil && (m.changes == nil || m.nextPoll == nil) {
 		m.ordering.Lock()
 		err := m.ensureBaselines(f)
@@ -70,8 +75,9 @@ func (m *Mirror) takeChanges(f *fence) error {
 	case m.changes == nil || len(m.changes) > 0:
 		return m.applyChanges(f)
 	}
-	// No watch tells of a changed ACL, and ZooKeeper silently drops the watch on a znode that is unreadable when it changes. So only a
-	// listing proves that the next copy erases no announced change.
+	// The watch has not fired, but that proves nothing: no watch reports a changed ACL, and
+	// ZooKeeper silently drops the watch on a znode that is unreadable when it changes. List the
+	// announcements, so that the mirror does not overwrite a change that it has missed.
 	names, err := f.s.list(m.ctx, changesPath)
 	if err != nil || !slices.Equal(announcementPaths(names), m.listed) {
 		m.changes = nil
@@ -84,7 +90,9 @@ func (m *Mirror) takeChanges(f *fence) error {
 	return m.checkConfigs(f)
 }
 
-// checkConfigs comes between listing the announcements and reading them, so that those of strangers are gone by then.
+// checkConfigs protects /config again if somebody has opened it, and schedules the next poll. It
+// must run after the announcements are listed and before they are read, so that announcements by
+// unauthorized clients are dropped unread.
 func (m *Mirror) checkConfigs(f *fence) error {
 	closingZxid, err := f.s.keepConfigsClosed(m.ctx)
 	if err != nil {
@@ -92,7 +100,8 @@ func (m *Mirror) checkConfigs(f *fence) error {
 	}
 	if closingZxid != m.closingZxid {
 		m.closingZxid = closingZxid
-		m.rewrite() // strangers may have written into the copy
+		// Unauthorized clients may have changed the mirrored znodes.
+		m.rewrite()
 	}
 	m.nextPoll = time.After(retryAfter)
 	m.entities.erased.expire(m.entities.appliedUntil)
@@ -115,7 +124,9 @@ func (m *Mirror) applyChanges(f *fence) error {
 			names, watch, err = f.s.childrenW(m.ctx, changesPath)
 		}
 	}
-	if err := m.checkConfigs(f); err != nil { // also if the listing has failed: a stranger may have locked changesPath
+	// Check the ACLs even if the listing has failed, because an unauthorized client may have locked
+	// changesPath.
+	if err := m.checkConfigs(f); err != nil {
 		return err
 	}
 	if err != nil {
@@ -139,7 +150,8 @@ func (m *Mirror) applyChanges(f *fence) error {
 	var stuck error
 	for _, r := range open {
 		p := r.path
-		// An announcement that stayed would be applied again and again, and undo what was changed since.
+		// Apply the announcement only if it can be deleted afterwards. Otherwise it would be
+		// applied repeatedly, and undo later changes.
 		err := f.s.checkDeletable(m.ctx, p)
 		if errors.Is(err, gozk.ErrNoAuth) { // the parent is locked, so all announcements wait, and keep their order
 			return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
@@ -174,7 +186,8 @@ func (m *Mirror) applyChanges(f *fence) error {
 	return nil
 }
 
-// passOver lets the work go on without a stuck announcement. Later changes and the copy then overwrite its values, so these never count.
+// passOver marks an announcement that cannot be applied as skipped. Later changes may now overwrite
+// its settings, so the mark ensures that its values are never applied.
 func (m *Mirror) passOver(r request) error {
 	if m.entities.stuck[r] {
 		return nil
@@ -187,10 +200,13 @@ func (m *Mirror) passOver(r request) error {
 	return nil
 }
 
-// emptyChange is an announcement that changes nothing, also for the controllers of older releases and for Apache Kafka's brokers.
+// emptyChange is the data of an announcement that changes nothing. Controllers of older releases
+// and Apache Kafka's brokers read it in the same way.
 const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
 
-// checkDeletable returns the error that deleting a znode would have, if it exists. The multi fails in any case.
+// checkDeletable returns the error with which a deletion of the znode p would fail, or nil if p is
+// missing or can be deleted. It sends a multi that deletes p twice, which always fails and changes
+// nothing.
 func (s *session) checkDeletable(ctx context.Context, p string) error {
 	err := s.multi(ctx, ops{s.delete(p, anyVersion), s.delete(p, anyVersion)})
 	if errors.Is(err, gozk.ErrNoNode) {
@@ -251,7 +267,8 @@ func (m *Mirror) logOutcome(change *announcedChange, changed bool, refusal error
 	}
 }
 
-// activeAgain is how often the mirror asks a controller that is not active yet, although its node leads.
+// activeAgain is the pause between attempts to write while this node leads the log, but its
+// controller is not active yet.
 const activeAgain = 20 * time.Millisecond
 
 func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record) error {
@@ -266,13 +283,14 @@ func (m *Mirror) write(f *fence, records func(*metadata.Image) []metadata.Record
 	return errLost
 }
 
-// newestImage is for decisions, because the mirror's image may be outdated right after an election.
+// newestImage waits until the mirror has the newest metadata, and returns it. In contrast,
+// currentImage may be stale right after an election.
 func (m *Mirror) newestImage(f *fence) (*metadata.Image, error) {
 	err := m.write(f, func(*metadata.Image) []metadata.Record { return nil })
 	return m.currentImage(), err
 }
 
-// settingsOf returns what the copy of an image has in a znode below configsPath.
+// settingsOf returns the settings that the znode p below /config should contain according to image.
 func settingsOf(image *metadata.Image, p string) map[string]string {
 	switch parent, name := path.Split(p); parent {
 	case topicConfigsPath + "/":
@@ -280,6 +298,7 @@ func settingsOf(image *metadata.Image, p string) map[string]string {
 	case brokerConfigsPath + "/":
 		return image.Config(metadata.BrokerConfig, strings.TrimSuffix(name, DefaultEntity))
 	}
-	values, _ := parseConfig(clientZnodes{}.load(image)[p]) // it was just encoded
+	// The data was just encoded, so parsing cannot fail.
+	values, _ := parseConfig(clientZnodes{}.load(image)[p])
 	return values
 }

@@ -10,12 +10,16 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Somebody can lock the znode of a user or a broker, or their parent, so that the brokers can neither protect nor correct it. Such a znode
-// is distrusted: no keys go there, and nothing is taken from there. A correct ACL does not end that, because the znode may still have a
-// deleted credential, or one that a stranger has planted. So it has a marker below distrustedPath until the controller has corrected it.
+// distrustedPath is the parent of the markers of distrusted znodes.
+//
+// Somebody can set an ACL on the znode of a user or a broker, or on its parent, so that the brokers
+// can neither protect nor correct it. Such a znode is distrusted: no secrets are written to it, and
+// no values are accepted from it. Repairing the ACL is not enough, because the znode may still
+// contain a deleted or a planted credential. So the marker stays until the controller has corrected
+// the data.
 const distrustedPath = ownPath + "/distrusted"
 
-// ErrDistrusted says that a znode may have outdated values, or those of a stranger.
+// ErrDistrusted means that a znode may contain stale values, or values from an unauthorized client.
 var ErrDistrusted = errors.New("the znode was locked against the brokers, and its data does not count until the controller has corrected it; " +
 	"repeat the command with --bootstrap-server, and see gregor doctor for the znodes that a super user of ZooKeeper must free")
 
@@ -26,14 +30,16 @@ func flatName(p string) string {
 	return strings.Replace(strings.TrimPrefix(p, configsPath+"/"), "/", ":", 1)
 }
 
-// isReadBack reports whether a znode is an entity, its parent or below it.
+// isReadBack reports whether p is in /config/users or /config/brokers, the trees from which the
+// controller accepts changes.
 func isReadBack(p string) bool { return slices.Contains(entityParents, kindOf(p)) }
 
 func (s *session) readDistrusted(ctx context.Context) (subtrees, error) {
 	return s.listFlatNames(ctx, distrustedPath)
 }
 
-// listFlatNames returns the znodes for which the children of a parent stand.
+// listFlatNames lists the children of parent, whose names come from flatName, and returns the
+// original paths.
 func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, error) {
 	names, err := s.list(ctx, parent)
 	if err != nil {
@@ -42,7 +48,8 @@ func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, e
 	paths := subtrees{}
 	for _, name := range names {
 		p := configsPath + "/" + strings.Replace(name, ":", "/", 1)
-		// The controller may delete these znodes, and anybody could create a child while the cluster was open.
+		// Validate the path. The controller may delete the returned znodes, and anybody could
+		// create a child of parent while the cluster was open.
 		if checkPath(p) == nil && isReadBack(p) {
 			paths[p] = true
 		}
@@ -50,13 +57,15 @@ func (s *session) listFlatNames(ctx context.Context, parent string) (subtrees, e
 	return paths, nil
 }
 
-// distrust creates the marker for a locked znode, if that znode is read back.
+// distrust marks the locked znode p as distrusted. It does nothing outside /config/users and
+// /config/brokers.
 func (s *session) distrust(ctx context.Context, p string) error {
 	if !isReadBack(p) {
 		return nil
 	}
 	marker := markerPath(itemOf(p))
-	// The new version stops a controller that is about to delete the marker of an earlier znode.
+	// Write the marker even if it exists. A controller may be about to delete it after an earlier
+	// correction, and the new version makes that deletion fail.
 	err := s.multi(ctx, ops{s.set(marker, nil, anyVersion)})
 	if errors.Is(err, gozk.ErrNoNode) {
 		err = s.ensure(ctx, marker, nil)

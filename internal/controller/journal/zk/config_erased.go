@@ -5,13 +5,16 @@ import (
 	"time"
 )
 
-// erasedCredentials says when the mirror has removed credentials from the copy. Apache Kafka's tool may have read one of them just
-// before, and writes it back together with its own change. No tool makes the same credential again, because the salt is random.
+// erasedCredentials records when the mirror removed each credential from the znode of its user.
+// Apache Kafka's kafka-configs may have read the credential just before, and then writes it back
+// together with its own change. A new credential never equals a removed credential, because the
+// salt is random.
 type erasedCredentials map[erasedCredential]time.Time
 
 type erasedCredential struct{ path, fingerprint string }
 
-// note comes before the mirror changes a znode.
+// note records the credentials that are in before but not in after. The mirror calls note before it
+// writes the znode p.
 func (e erasedCredentials) note(p string, before, after fingerprints, now time.Time) {
 	for _, key := range scramNames {
 		if old, had := before[key]; had && old != after[key] {
@@ -20,12 +23,14 @@ func (e erasedCredentials) note(p string, before, after fingerprints, now time.T
 	}
 }
 
-// expire forgets the credentials that no tool can have in its memory any more.
+// expire forgets the credentials that were removed so long ago that no running tool can have read
+// them.
 func (e erasedCredentials) expire(appliedUntil time.Time) {
 	maps.DeleteFunc(e, func(_ erasedCredential, at time.Time) bool { return appliedUntil.Sub(at) > lateAnnouncementWait })
 }
 
-// removeFrom returns a change without the erased credentials. A change that has nothing else stays as it is: somebody restores a backup.
+// removeFrom returns change without the erased credentials. A change that consists only of such
+// credentials is returned unchanged, because it must be deliberate, as in the restore of a backup.
 func (e erasedCredentials) removeFrom(change configChange) configChange {
 	fresh := maps.Clone(change.Set)
 	maps.DeleteFunc(fresh, func(_, value string) bool {

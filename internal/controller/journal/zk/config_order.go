@@ -11,26 +11,36 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// In Apache Kafka, a client's request for a user or a broker writes the same znode as kafka-configs --zookeeper, so the later change wins.
-// Here such a request gives the announcements for its entity a moment, and then overtakes them; see config_overtaken.go. It must not wait
-// longer: the controller answers a broker in order, also its heartbeats, and no locked znode may keep an operator from deleting a credential.
+// In Apache Kafka, a client's request to change a user or a broker writes the same znode as
+// kafka-configs --zookeeper, so the later change wins. To get the same result, such a request first
+// waits briefly for pending announcements about the same user or broker. It then goes ahead, and
+// records that it is newer (see overtaking).
+//
+// The request must not wait longer. The controller answers each broker in order, so heartbeats
+// would queue behind it. And a locked znode must never keep an operator from deleting a credential.
 
 // ClientRequest is a request on its way to the controller. None of its functions may block.
 type ClientRequest struct {
 	Body   kmsg.Request
 	Handle func(answer func(kmsg.Response))
 	Answer func(kmsg.Response)
-	Refuse func(code *kerr.Error, text string) // answers without Handle
+	// Refuse answers the request with an error, without passing it to the controller.
+	Refuse func(code *kerr.Error, text string)
 
-	entities entityKeys // that the request changes
+	// entities are the users and brokers that the request changes.
+	entities entityKeys
 }
 
 const (
-	// passWait is how long a request waits for earlier announcements, and its answer for the copy, on which the next tool builds.
+	// passWait limits two waits for the mirror. A request waits until earlier announcements are
+	// applied. Its response waits until the change is in the znodes, where the next tool will read
+	// it.
 	passWait = 100 * time.Millisecond
-	// manyAnnouncements are too many to read before each request.
+	// manyAnnouncements is the largest number of pending announcements that is read before a
+	// request.
 	manyAnnouncements = 64
-	// readingWait limits how long the znodes of more than fewEntities are read before an overtaking.
+	// readingWait limits the time for reading znodes in beginOvertaking, if the requests change
+	// more than fewEntities users and brokers.
 	readingWait = 2 * time.Second
 	fewEntities = 20
 )
@@ -38,14 +48,17 @@ const (
 var errSlowReading = fmt.Errorf("changes of kafka-configs --zookeeper may be waiting, and ZooKeeper is too slow to compare so many users or brokers with them; "+
 	"nothing was changed, so try again later, or change at most %d in all concurrent requests together", fewEntities)
 
-// requestLine has the requests that wait for a look at the announcements. They keep their order, and share that look.
+// requestLine queues the client requests that must be checked against pending announcements. The
+// requests keep their order, and all queued requests share one check.
 type requestLine struct {
 	mu       sync.Mutex
 	requests []ClientRequest
-	served   bool // serveLine runs
+	// served is true while a goroutine runs serveLine.
+	served bool
 }
 
-// InOrderWithTools has a request handled, so that no earlier announcement undoes it. It does not block.
+// InOrderWithTools passes a client's request to the controller, and ensures that no earlier change
+// by kafka-configs --zookeeper can undo it. It does not block.
 func (m *Mirror) InOrderWithTools(r ClientRequest) {
 	r.entities = entityKeys{}
 	r.entities.addRequested(r.Body, nil, nil)
@@ -71,8 +84,9 @@ func (l *requestLine) takeAll() []ClientRequest {
 	return requests
 }
 
-// serveLine runs until the line is empty. Each round takes all requests, and its reading is limited. So no request stays in the line
-// after its client has given up, and then undoes what a tool has changed since.
+// serveLine handles queued requests until none is left. Each round takes all requests, and limits
+// the time for reading znodes. Otherwise a request could stay queued after its client has given up,
+// and then undo a later change by a tool.
 func (m *Mirror) serveLine() {
 	for requests := m.line.takeAll(); len(requests) > 0; requests = m.line.takeAll() {
 		err := m.serveRequests(requests)
@@ -84,12 +98,14 @@ func (m *Mirror) serveLine() {
 			continue
 		}
 		for _, r := range requests {
-			r.Refuse(kerr.NotController, kerr.NotController.Description) // the forwarders of all releases repeat the request
+			// Brokers of all releases retry a forwarded request after this error.
+			r.Refuse(kerr.NotController, kerr.NotController.Description)
 		}
 	}
 }
 
-// refuseAllButFew returns the first requests that have at most fewEntities together.
+// refuseAllButFew returns the first requests that together change at most fewEntities users and
+// brokers, and refuses the other requests.
 func refuseAllButFew(requests []ClientRequest) (kept []ClientRequest) {
 	room := fewEntities
 	for _, r := range requests {
@@ -103,7 +119,8 @@ func refuseAllButFew(requests []ClientRequest) (kept []ClientRequest) {
 	return kept
 }
 
-// serveRequests answers no request if it fails, which it does with errSlowReading, or because this node does not lead.
+// serveRequests handles one round of requests. It fails with errSlowReading, or if this node does
+// not lead. After a failure, no request has been answered.
 func (m *Mirror) serveRequests(requests []ClientRequest) error {
 	f := m.e.leading()
 	if f == nil {
@@ -129,7 +146,8 @@ func (m *Mirror) serveRequests(requests []ClientRequest) error {
 	return nil
 }
 
-// findAnnounced returns those of some entities for which a change waits. If that is not certain, it returns all of them.
+// findAnnounced returns the subset of entities with a pending announcement. If the announcements
+// cannot all be read, it returns all entities, and certain is false.
 func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees, certain bool) {
 	if f.s.sync(m.ctx) != nil {
 		return entities, false
@@ -156,8 +174,10 @@ func (m *Mirror) findAnnounced(f *fence, entities subtrees) (announced subtrees,
 	return announced, true
 }
 
-// overtake has requests handled although changes may wait for the announced entities. The answers follow the record of the overtaking.
-// So if this node fails in between, the sender repeats its request, or does not rely on it.
+// overtake passes requests to the controller although announcements for the same users or brokers
+// may be pending, and records in ZooKeeper that the requests are newer. The responses are sent only
+// after that record is written. So if this node fails in between, no client has been promised a
+// change that an announcement could undo.
 func (m *Mirror) overtake(f *fence, requests []ClientRequest, announced subtrees) error {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()
@@ -184,7 +204,7 @@ func (m *Mirror) overtake(f *fence, requests []ClientRequest, announced subtrees
 	return nil
 }
 
-// handleAll waits for the controller's answers.
+// handleAll passes the requests to the controller, and waits for all responses.
 func handleAll(requests []ClientRequest) []kmsg.Response {
 	responses := make([]kmsg.Response, len(requests))
 	var open sync.WaitGroup

@@ -14,13 +14,17 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// An announcement must not undo a request that has overtaken it, even days later and under another controller. There are two records:
+// A pending announcement must not undo a later request of a client, even days later and under
+// another controller. Two records in ZooKeeper prevent that:
 //
-//   - Each overtaken setting gets a stamp, and what a tool has written earlier skips that setting; see config_stamps.go.
-//   - Apache Kafka's tool writes the overtaken value again with each change of another key, so that value also goes into the baseline. A
-//     value that the tool changes after the request differs from the baseline again, and counts.
+//   - Each setting that the request changes gets a stamp with the current zxid. Earlier
+//     announcements skip that setting.
+//   - Apache Kafka's kafka-configs writes the superseded value again whenever it changes another
+//     key, so that value is also added to the baseline. If the tool really changes the value after
+//     the request, it differs from the baseline again, and is applied.
 
-// overtaking is what ZooKeeper had just before some requests were handled. Whatever a tool does later wins.
+// overtaking is the state of ZooKeeper just before client requests were handled ahead of pending
+// announcements. A change that a tool makes after this moment wins over the requests.
 type overtaking struct {
 	f        *fence
 	zxid     int64
@@ -29,12 +33,14 @@ type overtaking struct {
 }
 
 type overtakenEntity struct {
-	baseline   baseline
-	actual     fingerprints // of the znode
+	baseline baseline
+	// actual describes the values that the znode of the user or broker contained.
+	actual     fingerprints
 	unreadable bool
 }
 
-// beginOvertaking needs m.ordering until the overtaking is recorded.
+// beginOvertaking reads the current zxid, and the znodes and baselines of entities. The caller must
+// hold m.ordering until it has called record on the result.
 func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, error) {
 	before, err := m.newestImage(f)
 	if err != nil {
@@ -43,7 +49,8 @@ func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, erro
 	if err := m.ensureBaselines(f); err != nil {
 		return nil, cmp.Or(f.verify(m.ctx), err)
 	}
-	if err := f.put(m.ctx, overtakenPath, nil); err != nil { // only a write gets a new zxid
+	// Write a znode to obtain a zxid that is above all earlier changes.
+	if err := f.put(m.ctx, overtakenPath, nil); err != nil {
 		return nil, err
 	}
 	parent, err := f.s.get(m.ctx, overtakenPath)
@@ -68,7 +75,8 @@ func (m *Mirror) beginOvertaking(f *fence, entities subtrees) (*overtaking, erro
 	return o, err
 }
 
-// readOvertaken reads the baseline first. So if the mirror corrects the znode at any later time, the version of the baseline shows that.
+// readOvertaken reads the baseline of p, and then the znode p. Because of this order, the version
+// of the baseline reveals any correction that the mirror makes after the znode was read.
 func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntity, err error) {
 	var n znode
 	e.baseline, err = s.readBaseline(ctx, p)
@@ -84,7 +92,9 @@ func (s *session) readOvertaken(ctx context.Context, p string) (e overtakenEntit
 	return e, err
 }
 
-// keysOfBrokers returns the settings that the brokers have had. The baseline still has those that an earlier attempt of a request has deleted.
+// keysOfBrokers returns the keys of the settings that each broker had before the requests. It
+// includes the keys in the baseline, because an earlier attempt of a request may already have
+// deleted them from the metadata.
 func (o *overtaking) keysOfBrokers() entityKeys {
 	known := entityKeys{}
 	for _, e := range o.entities {
@@ -125,7 +135,7 @@ func (o *overtaking) record(ctx context.Context, changed entityKeys) error {
 	)
 }
 
-// takeOver returns the fingerprints in which some keys are as in other.
+// takeOver returns a copy of f in which the given keys are set or absent as in other.
 func (f fingerprints) takeOver(other fingerprints, keys []string) fingerprints {
 	next := fingerprints{}
 	maps.Copy(next, f)
@@ -138,8 +148,10 @@ func (f fingerprints) takeOver(other fingerprints, keys []string) fingerprints {
 	return next
 }
 
-// warnUnlessDeposed handles the result of recording an overtaking. A leader fails in that only if its own znodes are locked. The newer
-// change is made even then, because it may be the deletion of a credential.
+// warnUnlessDeposed returns err if it means that this node no longer leads, and only logs any other
+// error. err is the result of recording that an announcement is superseded, which on a leader fails
+// only if znodes below /gregor are locked. The newer change must go ahead even then, because it may
+// delete a credential.
 func (m *Mirror) warnUnlessDeposed(err error) error {
 	if err == nil || isDeposed(err) {
 		return err

@@ -13,12 +13,14 @@ import (
 	"gregor/internal/metadata"
 )
 
-// configChange is the data of an announcement.
+// configChange is the JSON of an announcement below /config/changes.
 type configChange struct {
-	Version int    `json:"version"`
-	Entity  string `json:"entity_path"` // below configsPath
-	// Apache Kafka's tool does not write the following fields, and its brokers ignore them. With them, the change does not depend on
-	// the znode of the entity, which is a copy that the controller may overwrite at any time.
+	Version int `json:"version"`
+	// Entity is the path of the changed znode relative to /config, such as users/ann.
+	Entity string `json:"entity_path"`
+	// Set and Delete are gregor's additions. Apache Kafka's tool does not write them, and its
+	// brokers ignore them. They make the change independent of the entity's znode, which the
+	// controller may overwrite at any time.
 	Set    map[string]string `json:"set,omitempty"`
 	Delete []string          `json:"delete,omitempty"`
 }
@@ -26,7 +28,8 @@ type configChange struct {
 // path returns the znode of the entity.
 func (c configChange) path() string { return configsPath + "/" + c.Entity }
 
-// hasValues reports whether the announcement has the change itself, as those of our tool do.
+// hasValues reports whether the announcement itself contains the change. Only gregor's
+// kafka-configs writes such announcements.
 func (c configChange) hasValues() bool { return c.Set != nil || c.Delete != nil }
 
 func (c configChange) keys() []string {
@@ -44,7 +47,8 @@ func (c configChange) supportedKeys() []string {
 	return nil
 }
 
-// without returns a change that leaves some keys alone. The result of hasValues stays the same.
+// without returns a copy of c that neither sets nor deletes the given keys. The result of hasValues
+// stays the same.
 func (c configChange) without(keys []string) configChange {
 	c.Set = maps.Clone(c.Set)
 	configChange{Delete: keys}.applyTo(c.Set)
@@ -70,7 +74,8 @@ func parseConfig(data []byte) (map[string]string, error) {
 	return v.Config, nil
 }
 
-// records returns what makes the change in an image. There are none for other entities than users and brokers.
+// records returns the metadata records that apply the change to image. Only changes of users and
+// brokers result in records.
 func (c configChange) records(image *metadata.Image, store ConfigStore) ([]metadata.Record, error) {
 	switch {
 	case c.isOfUser():

@@ -7,11 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// entityKeys has keys of credentials and settings, by the znodes of their users and brokers.
+// entityKeys maps the znode path of a user or a broker to keys of its credentials or settings.
 type entityKeys map[string][]string
 
-// addRequested adds what a request sets or deletes. If resp is not nil, the parts that the controller has refused are left out. known are
-// the settings that an AlterConfigs replaces.
+// addRequested adds the keys that req sets or deletes. If resp is not nil, the parts that the
+// controller has refused are left out. known lists the existing settings, which an AlterConfigs
+// request replaces implicitly.
 func (k entityKeys) addRequested(req kmsg.Request, resp kmsg.Response, known entityKeys) {
 	switch req := req.(type) {
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
@@ -32,7 +33,8 @@ func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, r
 	refused := map[string]bool{}
 	if resp != nil {
 		for _, result := range resp.Results {
-			// Whoever is told that a credential does not exist relies on that. A repeated deletion gets this answer too.
+			// RESOURCE_NOT_FOUND counts as a successful deletion, because the client now relies on
+			// the credential being absent. A retried deletion also gets this error.
 			refused[result.User] = result.ErrorCode != 0 && result.ErrorCode != kerr.ResourceNotFound.Code
 		}
 	}
@@ -49,8 +51,9 @@ func (k entityKeys) addCredentials(req *kmsg.AlterUserSCRAMCredentialsRequest, r
 	}
 }
 
-// addReplaced adds only named and known keys. Apache Kafka's tool up to 3.9 describes a broker and sends all its settings back, so a
-// request that lacks a new, waiting setting does not mean to delete it.
+// addReplaced adds the keys that an AlterConfigs request names, and the keys in known. It omits a
+// new setting whose announcement is still pending: Apache Kafka's tool up to 3.9 describes a broker
+// and sends all its settings back, so the request does not mean to delete that setting.
 func (k entityKeys) addReplaced(req *kmsg.AlterConfigsRequest, resp *kmsg.AlterConfigsResponse, known entityKeys) {
 	for i, r := range req.Resources {
 		refused := resp != nil && resp.Resources[i].ErrorCode != 0 // the controller keeps the order of the resources
@@ -78,6 +81,6 @@ func (k entityKeys) addAltered(req *kmsg.IncrementalAlterConfigsRequest, resp *k
 }
 
 func brokerConfigPath(name string) string {
-	p, _ := configPath(metadata.ConfigResource{Kind: metadata.BrokerConfig, Name: name}) // each broker has a znode
+	p, _ := configPath(metadata.ConfigResource{Kind: metadata.BrokerConfig, Name: name}) // configPath never fails for a broker
 	return p
 }

@@ -9,10 +9,12 @@ import (
 	"strconv"
 )
 
-// overtakenPath has a stamp for each setting that was changed while earlier announcements waited. Its data is the zxid of that change.
+// overtakenPath is the parent of the stamps. A stamp is a znode that stores the zxid at which a
+// client changed a setting while earlier announcements were still pending.
 const overtakenPath = ownPath + "/overtaken"
 
-// stampPath uses a hash, because a key may have any characters.
+// stampPath returns the path of the stamp for one setting. The name is a hash, because a key may
+// contain any characters.
 func stampPath(entity, key string) string {
 	sum := sha256.Sum256([]byte(entity + "\n" + key))
 	return fmt.Sprintf("%s/%x", overtakenPath, sum[:12])
@@ -28,14 +30,15 @@ func (f *fence) writeStamps(ctx context.Context, changed entityKeys, zxid int64)
 	return f.putAll(ctx, overtakenPath, stamps, strconv.AppendInt(nil, zxid, 10))
 }
 
-// stampAnnouncement marks a whole announcement as overtaken. readStamp returns the zxid of this write for it.
+// stampAnnouncement marks the whole announcement at p as superseded. For this stamp, readStamp
+// returns the zxid at which the stamp was written.
 func (f *fence) stampAnnouncement(ctx context.Context, p string) error {
 	return f.writeStamps(ctx, entityKeys{p: {wholeAnnouncement}}, math.MaxInt64)
 }
 
 const wholeAnnouncement = ""
 
-// withoutOvertaken returns a change without the settings that have been changed after its zxid.
+// withoutOvertaken returns change without the settings that a client has changed after zxid.
 func (m *Mirror) withoutOvertaken(s *session, change configChange, zxid int64) (configChange, error) {
 	overtaken, _, err := s.splitByStamps(m.ctx, change.path(), change.supportedKeys(), zxid)
 	if len(overtaken) > 0 {
@@ -61,17 +64,20 @@ func (s *session) splitByStamps(ctx context.Context, entity string, keys []strin
 	return newer, others, err
 }
 
-// readStamp returns the zxid of the last change that has overtaken a setting, or 0.
+// readStamp returns the zxid at which a client last changed a setting ahead of pending
+// announcements, or 0.
 func (s *session) readStamp(ctx context.Context, entity, key string) (int64, error) {
 	n, err := s.find(ctx, stampPath(entity, key))
 	if err != nil || n.stat == nil {
 		return 0, err
 	}
-	zxid, _ := strconv.ParseInt(string(n.data), 10, 64) // invalid data overtakes nothing
-	return min(zxid, n.stat.Mzxid), nil                 // the zxids start anew if the znodes are copied to another ensemble
+	zxid, _ := strconv.ParseInt(string(n.data), 10, 64) // invalid data counts as 0
+	// Cap the stored zxid, because zxids start over if the znodes are copied to another ensemble.
+	return min(zxid, n.stat.Mzxid), nil
 }
 
-// sweepStamps deletes the stamps while no announcement waits. Stamps that stay do no harm, so a failure is left to the next poll.
+// sweepStamps deletes the stamps below overtakenPath if no announcement is pending. Leftover stamps
+// do no harm, so errors are ignored, and the next poll tries again.
 func (m *Mirror) sweepStamps(f *fence) {
 	names, _ := f.s.list(m.ctx, overtakenPath)
 	for some := range slices.Chunk(childPaths(overtakenPath, names), maxDeletes) {

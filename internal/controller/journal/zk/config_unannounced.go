@@ -2,19 +2,24 @@ package zk
 
 import "time"
 
-// Apache Kafka's tool writes twice: first the znode of an entity, then an announcement that lacks the change. A correction of the copy
-// between these writes would erase the change. So the mirror spares a znode that differs from its baseline for a while.
+// Apache Kafka's kafka-configs writes twice: first the znode of a user or a broker, then an
+// announcement that only names this znode. If the mirror corrected the znode between these writes,
+// the change would be lost. So when the mirror finds unexpected data, it waits for an announcement
+// before it corrects the znode.
 const (
-	// lateAnnouncementWait is twice the session timeout of Apache Kafka's tool.
+	// lateAnnouncementWait is the usual wait: twice the session timeout of Apache Kafka's tool.
 	lateAnnouncementWait = time.Minute
-	// announcementWait is for urgent corrections: the data may be a stranger's, or the metadata has something newer.
+	// announcementWait is the wait before an urgent correction: the data may come from an
+	// unauthorized client, or the metadata has a newer value.
 	announcementWait = time.Second
 )
 
-// unannounced has the znodes that are spared, by path.
+// unannounced contains, by path, the znodes with unexpected data that the mirror does not correct
+// yet, because an announcement may follow.
 type unannounced map[string]sighting
 
-// sighting is data that the mirror has found in the znode of an entity.
+// sighting records unexpected data in the znode of a user or a broker, and when the mirror first
+// saw it.
 type sighting struct {
 	prints fingerprints
 	since  time.Time
@@ -28,8 +33,10 @@ func (s sighting) deadline() time.Time {
 	return s.since.Add(lateAnnouncementWait)
 }
 
-// spares reports whether an announcement may still explain a sighting. All announcements up to appliedUntil have been applied. The time
-// counts from the first sighting of the same data, so that repeated comparisons do not put the correction off for ever.
+// spares records unexpected data in the znode p, and reports whether the mirror must keep waiting
+// for an announcement. All announcements before appliedUntil have been applied. The wait starts
+// when the same data was first seen, so that repeated comparisons do not postpone the correction
+// forever.
 func (u unannounced) spares(p string, latest sighting, appliedUntil time.Time) bool {
 	first, seen := u[p]
 	if seen && first.prints.equal(latest.prints) {
@@ -55,7 +62,8 @@ func (u unannounced) overdue(appliedUntil time.Time) subtrees {
 	return paths
 }
 
-// nextDeadline returns nil if no znode is spared.
+// nextDeadline returns a timer channel that fires when the next wait for an announcement ends, or
+// nil if there is no such wait.
 func (u unannounced) nextDeadline() <-chan time.Time {
 	if len(u) == 0 {
 		return nil

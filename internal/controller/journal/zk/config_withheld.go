@@ -8,12 +8,18 @@ import (
 	"slices"
 )
 
-// Apache Kafka's tool announces all that it finds in the znode of an entity, also what a stranger has written while that znode was open.
-// Only a controller can correct the copy, and all brokers may be stopped. If the values were deleted, the tool would delete them from
-// the metadata too. So each value is replaced with this text, which stands for whatever the metadata has.
+// withheld is a placeholder in the znode of a user or a broker. It stands for the value that the
+// metadata has for the same key.
+//
+// After such a znode was open, its values may come from an unauthorized client, and the next run of
+// Apache Kafka's kafka-configs would announce them all. Only a controller can restore the right
+// values, but all brokers may be stopped. Deleting the values is no solution, because the next
+// announcement would delete them from the metadata too.
 const withheld = "unknown until a broker runs"
 
-// numericSetting is withheld for each broker. Older releases then refuse the znode, instead of taking the text for a real value.
+// numericSetting is set to the placeholder withheld in each broker's znode. Older releases cannot
+// parse that as a number, so they refuse the whole znode instead of applying the placeholders as
+// real values.
 const numericSetting = "log.index.interval.bytes"
 
 // listEntities returns the paths of the znodes of users and brokers, as far as their parents are readable.
@@ -28,7 +34,8 @@ func (s *session) listEntities(ctx context.Context) (paths []string, err error) 
 	return paths, nil
 }
 
-// withholdValues replaces the credentials of all users and the settings of all brokers in the copy. Each write depends on the check.
+// withholdValues replaces the credentials of all users and the settings of all brokers below
+// /config with the placeholder withheld. Each write is a multi that includes the operation check.
 func (s *session) withholdValues(ctx context.Context, check any) error {
 	for _, parent := range entityParents {
 		if err := s.ensure(ctx, parent, nil); err != nil {
@@ -47,7 +54,9 @@ func (s *session) withholdValues(ctx context.Context, check any) error {
 	return parallel(len(paths), aclRequests, func(i int) error {
 		p := paths[i]
 		err := s.withholdValuesOf(ctx, p, check)
-		if isConflict(err) { // another owner does the same work, and was faster with this znode
+		// After a conflict, another broker or tool is doing the same work, and wrote this znode
+		// first.
+		if isConflict(err) {
 			err = s.withholdValuesOf(ctx, p, check)
 		}
 		return err
@@ -73,13 +82,15 @@ func withheldData(p string, data []byte) []byte {
 		values[numericSetting] = withheld
 	}
 	for key, value := range found {
-		if path.Dir(p) != usersPath || isCredential(key) { // no announcement changes a quota
+		// Quotas can stay, because the controller never accepts them from a znode.
+		if path.Dir(p) != usersPath || isCredential(key) {
 			value = withheld
 		}
 		values[key] = value
 	}
 	data = configJSON(values)
-	if len(data) > maxZnodeBytes { // only a stranger writes so many keys
+	// No legitimate client writes this many keys.
+	if len(data) > maxZnodeBytes {
 		return configJSON(nil)
 	}
 	return data

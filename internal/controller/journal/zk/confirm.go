@@ -7,16 +7,21 @@ import (
 	"gregor/internal/base/clock"
 )
 
-// Announcements and orders are requests in znodes. A tool takes the deletion of its znode as the sign that the change is in effect, so
-// the deletion waits for the broker of this node. If this node ended during the wait, the next controller would repeat the request, and
-// could undo a later change. So the request is first emptied: its data is replaced with data that asks for nothing. The wait has a
-// goroutine of its own, so that a hung broker holds up neither other requests nor Kafka's znodes.
+// Tools send requests to the controller by creating znodes below /admin and /config/changes. The
+// deletion of such a znode confirms that the change is in effect, so the deletion waits until the
+// broker of this node has applied the change.
+//
+// If this node died during that wait, the next controller would repeat the request, and could undo
+// a later change. So the request is first emptied: its data is replaced with data that requests
+// nothing. The wait runs in its own goroutine, so that a hung broker delays neither other requests
+// nor the mirror.
 
 // brokerWait is how long a confirmation waits for the broker of this node, whose disk may hang.
 const brokerWait = 4 * time.Second
 
-// confirmEmptied starts to confirm the emptied requests among paths, unless that has started before. It returns the other requests
-// that exist, in the given order.
+// confirmEmptied reads the requests at paths. A request whose data equals empty is finished, and
+// confirmEmptied schedules its deletion, once. The unfinished requests are returned in the given
+// order.
 func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []request, err error) {
 	requests, err := m.readRequests(f, paths)
 	if err != nil {
@@ -36,7 +41,9 @@ func (m *Mirror) confirmEmptied(f *fence, paths []string, empty string) (open []
 	return open, nil
 }
 
-// confirm deletes emptied requests with one parent, once the broker of this node has their changes. The next leader finds what is left.
+// confirm deletes the znodes of finished requests once the broker of this node has applied their
+// changes. All requests must have the same parent. If this node loses the leadership, the next
+// leader deletes the remaining znodes.
 func (m *Mirror) confirm(f *fence, batch []request) {
 	defer func() {
 		for _, r := range batch {

@@ -7,8 +7,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Contact returns how long the client has been connected to ZooKeeper, and allowed to read the log. Otherwise it returns how long that
-// has not been so, as a negative number.
+// Contact returns how long the client has been connected to ZooKeeper with permission to read the
+// log. While the client is disconnected or lacks that permission, Contact returns the duration of
+// the outage as a negative number.
 func (c *Client) Contact() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -23,7 +24,7 @@ func (c *Client) Contact() time.Duration {
 	return -time.Since(c.current.since)
 }
 
-// noteAccess takes the result of reading the log.
+// noteAccess updates lockedOut from the result of an attempt to read the log.
 func (c *Client) noteAccess(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

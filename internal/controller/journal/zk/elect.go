@@ -11,9 +11,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// elect makes sure that there is a leader. It runs after readController. This node follows the current leader, or
-// tries to become leader if there is none or if it may take over. again says when to check again; 0: when a watch
-// fires.
+// elect acts on the result of readController. This node follows the current leader, or campaigns if
+// there is no leader or the leader is dead. again is the time after which elect must be called
+// again, or 0 to wait for a watch.
 func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	gone := e.takeEnded()
 	if f := e.leading(); f != nil && f.s == s && e.controller.session == s.id() {
@@ -24,7 +24,8 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 	e.endLeadership()
 	takeOver := int64(0)
 	switch {
-	case e.passive: // it learns of the leader when it is activated
+	// A passive node looks for the leader only after Activate.
+	case e.passive:
 		return 0, nil
 	case !e.controller.exists:
 		if wait := time.Until(e.yieldUntil); wait > 0 {
@@ -32,12 +33,14 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 			return wait, nil
 		}
 	case e.controller.id == migrationController:
-		takeOver = e.controller.zxid // there is a head, so the import is complete
+		// The migration tool holds /controller. The log exists, so its import is complete.
+		takeOver = e.controller.zxid
 	case gone >= 0 && gone == e.controller.id:
 		e.log.Info("the process of the controller has ended, taking over", "controller", gone)
 		takeOver = e.controller.zxid
 	case e.controller.session == s.id():
-		// /controller has this node's id, but somebody has changed the epoch since.
+		// This session still owns /controller, but has lost the leadership, for example because
+		// somebody changed the epoch. Campaign again.
 	case e.controller.id == e.o.NodeID:
 		dead, err := e.isDead(s)
 		if err != nil {
@@ -58,8 +61,9 @@ func (e *Engine) elect(s *session) (again time.Duration, err error) {
 // recheckAfter is how often a node checks whether another process that leads with the same id is dead.
 const recheckAfter = time.Second
 
-// isDead reports whether the leader, which has this node's id, is certainly dead: this process has locked its
-// directory or taken over its registration. A running process would have kept both.
+// isDead reports whether the leader, which has this node's id, is certainly dead. That is the case
+// if this process holds the lock on the leader's log directory, or has replaced its registration. A
+// running leader would have kept both.
 func (e *Engine) isDead(s *session) (bool, error) {
 	if e.c.hasRegistered(e.o.NodeID) {
 		return true, nil
@@ -75,7 +79,7 @@ func (e *Engine) isDead(s *session) (bool, error) {
 	return e.o.Directory != "" && h.Directory == e.o.Directory && h.Leader == e.o.NodeID, nil
 }
 
-// takeEnded returns the node whose process has ended, and forgets it.
+// takeEnded returns and clears the node id that PeerEnded has reported, or returns -1.
 func (e *Engine) takeEnded() int32 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -84,7 +88,8 @@ func (e *Engine) takeEnded() int32 {
 	return gone
 }
 
-// followController reports the leader to the handler. The head also has its id and epoch.
+// followController catches up with the log, and reports the leader and the epoch in the head to the
+// handler.
 func (e *Engine) followController(s *session) error {
 	n, err := s.get(e.ctx, headPath)
 	if err != nil {
@@ -94,8 +99,8 @@ func (e *Engine) followController(s *session) error {
 		return err
 	}
 	if e.head.Leader != e.controller.id {
-		// The head is newer than /controller as it was read, and the watch fires soon; or somebody changed one of
-		// them.
+		// Either there was an election after /controller was read, and the watch will fire soon, or
+		// somebody has changed one of the two znodes by hand.
 		e.log.Warn("/controller and the head of the metadata log name different controllers", "controller", e.controller.id, "head", e.head.Leader)
 		e.follow(e.head.Epoch, -1, "")
 		return nil
@@ -104,10 +109,8 @@ func (e *Engine) followController(s *session) error {
 	return nil
 }
 
-// campaign tries to become the leader. The election is one multi operation: it creates /controller, increases
-// /controller_epoch and writes the head. It checks the versions of the last two as they were read, so it fails if
-// another node changes anything at the same time. takeOver is the zxid of another node's /controller that may be
-// deleted, or 0.
+// campaign tries to become the leader. takeOver is the creation zxid of another session's
+// /controller that may be deleted, or 0.
 func (e *Engine) campaign(s *session, takeOver int64) error {
 	tried := int32(-1)
 	for {
@@ -115,7 +118,9 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		if err != nil {
 			return err
 		}
-		if err := s.readOwners(e.ctx); err != nil { // after the epoch: see deposeController
+		// Read the ACL after the epoch. A tool that changes the ACL afterwards also changes the
+		// version of the epoch, and so fences this node (see deposeController).
+		if err := s.readOwners(e.ctx); err != nil {
 			return err
 		}
 		n, err := s.get(e.ctx, headPath)
@@ -133,7 +138,8 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		}
 		there := e.controller.exists
 		if tried >= 0 && e.controller.session == s.id() && h.Writer == e.writer && h.Epoch == tried && epochBefore == tried {
-			return e.becomeLeader(s, n, epochVersion) // the answer was lost
+			// The previous attempt succeeded, but its response was lost.
+			return e.becomeLeader(s, n, epochVersion)
 		}
 		if there && e.controller.session != s.id() && e.controller.zxid != takeOver {
 			return e.electAgain()
@@ -141,6 +147,13 @@ func (e *Engine) campaign(s *session, takeOver int64) error {
 		epoch := max(epochBefore, h.Epoch) + 1
 		h.Epoch, h.Leader, h.Endpoint, h.Directory, h.Writer = epoch, e.o.NodeID, e.o.Endpoint, e.o.Directory, e.writer
 		h.BaselinesSince = cmp.Or(h.BaselinesSince, epoch)
+		// The election is one multi, which checks the versions of the epoch and the head as they
+		// were read above.
+		//
+		// Of several candidates, only one can write the epoch. That write also fences the old
+		// leader, whose writes check the old version. If the old leader has appended since the head
+		// was read, the check of the head fails, and this node starts over. So the head written
+		// here never drops a committed batch, and the old leader commits none after it.
 		var o ops
 		if there {
 			o = append(o, s.delete(controllerPath, e.controller.version))
@@ -196,6 +209,8 @@ func (e *Engine) readEpoch(s *session) (epoch, version int32, err error) {
 
 // becomeLeader starts to lead after an election. n is the head that this node wrote.
 func (e *Engine) becomeLeader(s *session, n znode, epochVersion int32) error {
+	// Deliver the whole log before Lead is called, so that the controller decides on complete
+	// metadata.
 	if err := e.catchUp(s, n); err != nil {
 		return err
 	}
@@ -268,7 +283,8 @@ func (e *Engine) resign(ctx context.Context) (began bool, err error) {
 	if errors.Is(err, errLost) || errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrBadVersion) {
 		err = nil // another node has taken over already
 	}
-	e.Campaign() // or, after an error, this node may have to continue
+	// Run the election again. After an error, this node may have to lead again.
+	e.Campaign()
 	return true, err
 }
 

@@ -24,8 +24,9 @@ type EngineOptions struct {
 	// directory must be an earlier process that is dead. Without Directory, this is known only after the broker has
 	// registered.
 	Directory string
-	// Passive says that the node only reads the log until Activate. A broker that may yet refuse to start must not become the
-	// controller: it would stall the others, or depose the process of which it is a clone.
+	// Passive makes the node only read the log until Activate is called. A broker that may still
+	// refuse to start must not become the controller: it would stall the other brokers, or depose
+	// the running broker from whose disk it was cloned.
 	Passive bool
 	Logger  *slog.Logger
 	Now     func() time.Time
@@ -34,16 +35,18 @@ type EngineOptions struct {
 // Engine is a journal.Journal in ZooKeeper. One goroutine talks to ZooKeeper and calls the handler. All methods queue
 // their requests for it.
 type Engine struct {
-	c      *Client
-	o      EngineOptions
-	log    *slog.Logger
-	writer string // this process, as in head.Writer
+	c   *Client
+	o   EngineOptions
+	log *slog.Logger
+	// writer identifies this process in head.Writer.
+	writer string
 	wake   chan struct{}
 	done   chan struct{} // closed when the goroutine has ended; nil before Start
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	watchedHead atomic.Int64 // the zxid of the head when the last watch was set
+	// watchedHead is the zxid that the head had when the last watch was set on it.
+	watchedHead atomic.Int64
 
 	mu        sync.Mutex // guards the following fields
 	tasks     []func(ctx context.Context)
@@ -57,8 +60,9 @@ type Engine struct {
 	closed    bool
 	failed    error
 	onLead    []func()
-	endedID   int32 // node whose process has ended; -1: none
-	campaigns bool  // Campaign was called
+	// endedID is the node that PeerEnded has reported, or -1.
+	endedID   int32
+	campaigns bool // Campaign was called
 
 	// Only the goroutine uses the following fields.
 	handler        journal.Handler
@@ -68,8 +72,9 @@ type Engine struct {
 	reportedEpoch  int32
 	reportedLeader int32
 	controller     owner
-	passive        bool      // see EngineOptions
-	yieldUntil     time.Time // set by Resign: other nodes are elected first
+	passive        bool // see EngineOptions
+	// yieldUntil is the time until which this node stays out of elections after Resign.
+	yieldUntil time.Time
 }
 
 // proposal is a batch passed to Append.
@@ -180,8 +185,8 @@ func (e *Engine) Status() journal.Status {
 	return e.status
 }
 
-// Endpoint returns the address where a node answers requests for the active controller. Only that of the leader is
-// known.
+// Endpoint returns the address at which a node serves requests for the active controller. Only the
+// leader's address is known.
 func (e *Engine) Endpoint(id int32) (addr string, ok bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -11,30 +11,40 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// fence has what the writes of a leader check. It never changes; each election creates a new one.
+// fence is a leader's permission to write. Each election creates a new fence, which is immutable.
+//
+// A leader cannot know that it still leads: it may be paused, or its request delayed, while another
+// node is elected. So ZooKeeper decides. Every election writes /controller_epoch, and every fenced
+// write is a multi that checks the version which that znode had after the writer's own election.
+// ZooKeeper orders all multis and applies each atomically. A write therefore either precedes the
+// next election, and the new leader sees it, or fails as a whole. No clock or timeout is involved.
 type fence struct {
 	s            *session
 	epoch        int32
 	epochVersion int32 // version of controllerEpochPath
 
-	baselinesSince int32 // as in the head
+	// baselinesSince is the value of head.BaselinesSince at the election.
+	baselinesSince int32
 }
 
-// check returns the first operation of each write of a leader.
+// check returns an operation that fails once another leader has been elected. It must be the first
+// operation in each multi of a leader.
 func (f *fence) check() any { return f.s.check(controllerEpochPath, f.epochVersion) }
 
-// write performs all operations or none, unless another leader was elected.
+// write performs the operations atomically. It fails if another leader has been elected.
 func (f *fence) write(ctx context.Context, o ...any) error {
 	return f.s.multi(ctx, append(ops{f.check()}, o...))
 }
 
-// verify returns errLost if another leader was elected. It tells whether a write has failed for the fence or for another operation.
+// verify returns errLost if another leader has been elected. After a failed write, verify shows
+// whether the fence or another operation caused the failure.
 func (f *fence) verify(ctx context.Context) error { return lostIfRefused(f.write(ctx)) }
 
 // isDeposed reports whether an error says that this node no longer leads.
 func isDeposed(err error) bool { return ended(err) || errors.Is(err, errLost) }
 
-// put writes or creates a znode. If the znode appears meanwhile, it is taken to have the same data: an answer was lost.
+// put writes a znode, and creates it if it is missing. If the creation finds that the znode exists,
+// put assumes that its own earlier attempt succeeded and the response was lost.
 func (f *fence) put(ctx context.Context, p string, data []byte) error {
 	err := f.write(ctx, f.s.set(p, data, anyVersion))
 	if errors.Is(err, gozk.ErrNoNode) {
@@ -46,12 +56,13 @@ func (f *fence) put(ctx context.Context, p string, data []byte) error {
 	return fmt.Errorf("znode %s: %w", f.s.c.path(p), cmp.Or(f.verify(ctx), err))
 }
 
-// putAll is put for many children of a znode.
+// putAll is like put, but writes the same data to several children of parent.
 func (f *fence) putAll(ctx context.Context, parent string, paths subtrees, data []byte) error {
 	if len(paths) == 0 {
 		return nil
 	}
-	if len(paths) == 1 && f.put(ctx, slices.Collect(maps.Keys(paths))[0], data) == nil { // the list of the children may be long
+	// For a single znode, avoid listing the children, of which there may be many.
+	if len(paths) == 1 && f.put(ctx, slices.Collect(maps.Keys(paths))[0], data) == nil {
 		return nil
 	}
 	names, err := f.s.children(ctx, parent)
@@ -76,7 +87,8 @@ func (f *fence) putAll(ctx context.Context, parent string, paths subtrees, data 
 	return f.writeAll(ctx, writes, func(o mirrorOp) error { return f.put(ctx, o.path, data) })
 }
 
-// writeAll groups writes into few multis. If ZooKeeper refuses one, writeAll calls alone for each of its writes.
+// writeAll groups writes into few multis. If a multi fails, writeAll calls alone for each write in
+// that multi.
 func (f *fence) writeAll(ctx context.Context, writes []mirrorOp, alone func(mirrorOp) error) error {
 	var batch opBatch
 	for i, o := range writes {

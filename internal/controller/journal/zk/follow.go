@@ -14,11 +14,14 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// position is how much of the log a node has.
+// position records how much of the log this node has delivered to its handler.
 type position struct {
-	entry  int64 // last znode that was delivered; 0: none
-	end    int64 // next offset
-	epoch  int32 // of the last batch
+	// entry is the number of the last delivered znode, or 0.
+	entry int64
+	// end is the offset of the next record.
+	end int64
+	// epoch is the leader epoch of the last delivered batch.
+	epoch  int32
 	begins []place
 }
 
@@ -37,13 +40,17 @@ func (e *Engine) watchHead(s *session) (<-chan gozk.Event, error) {
 	return n.watch, e.catchUp(s, n)
 }
 
-// pollHead signals when a follower must read the head, in case its watch is gone. ZooKeeper drops a watch without an event if the client
-// may not read the znode at the time of a change. So after an ACL that was wrong for a moment, a broker would never get metadata again.
+// pollHead periodically reads the head, and signals missed if a follower's watch has missed a
+// change. ZooKeeper drops a watch without an event if the client may not read the znode at the time
+// of a change. Without polling, an ACL that was wrong for a moment would cut a broker off from the
+// metadata forever.
 func (e *Engine) pollHead(ctx context.Context, s *session, missed chan struct{}) {
 	for clock.Sleep(ctx, retryAfter) {
 		n, err := s.get(ctx, headPath)
 		if e.leading() != nil {
-			e.c.noteAccess(err) // if all brokers are locked out, the controller must fence none when that ends
+			// The leader also tracks its access. If an ACL locks all brokers out, the controller
+			// must not fence them when access returns.
+			e.c.noteAccess(err)
 			continue
 		}
 		if errors.Is(err, gozk.ErrNoAuth) || err == nil && n.stat.Mzxid > e.watchedHead.Load() {
@@ -59,6 +66,9 @@ func (e *Engine) catchUp(s *session, n znode) error {
 		if err != nil {
 			return corrupt(err)
 		}
+		// The head only moves forward, and reads never go back in time (see Client.live). An older
+		// head therefore means that committed records are lost. Following it would mix two
+		// histories, so stop.
 		if h.Last < e.position.entry || h.EndOffset < e.position.end || h.Epoch < e.head.Epoch {
 			return corrupt(fmt.Errorf("znode %s is older than before: it has offset %d, znode %d, epoch %d, but this node has offset %d, znode %d, epoch %d. This is another ZooKeeper, or it was restored from a backup",
 				headPath, h.EndOffset, h.Last, h.Epoch, e.position.end, e.position.entry, e.head.Epoch))
@@ -97,8 +107,9 @@ func (e *Engine) setHead(h head, version int32) {
 	e.notify()
 }
 
-// deliver reads the snapshot, if this node needs it, and the znodes up to the last one of the head. missed is true if
-// something was missing. That is normal if the head has changed since.
+// deliver passes the log up to h to the handler, starting with the snapshot if this node needs it.
+// missed is true if the leader has deleted a needed znode after a newer snapshot. The caller must
+// then read the head again.
 func (e *Engine) deliver(s *session, h head) (missed bool, err error) {
 	if e.position.entry < h.First-1 {
 		if h.Snapshot == nil {
@@ -133,6 +144,8 @@ func (e *Engine) deliver(s *session, h head) (missed bool, err error) {
 		if err := e.commit(batches); err != nil {
 			return false, err
 		}
+		// A large batch spans several znodes. Advance only at the end of a batch, so that a retry
+		// never starts to decode in the middle of a batch.
 		if len(partial) == 0 {
 			e.position.entry = last
 		}
@@ -157,7 +170,8 @@ func (e *Engine) begins(entry int64, data []byte) {
 	}
 }
 
-// hasMoved is called if a znode of the log is missing. It finds out whether it was deleted after a snapshot, or lost.
+// hasMoved is called if a znode of the log is missing. It returns true if a newer snapshot has
+// moved the start of the log past first. Otherwise the znode is lost, and the log is corrupt.
 func (e *Engine) hasMoved(s *session, first int64, gone error) (missed bool, err error) {
 	n, err := s.get(e.ctx, headPath)
 	if err != nil {

@@ -60,14 +60,15 @@ type hosts struct {
 	at        int
 	tried     int       // servers tried since the last working connection
 	connected time.Time // start of the last working connection
-	quick     int       // number of consecutive connections that were lost soon
+	// quick counts the consecutive connections that were lost within a second.
+	quick int
 }
 
 func (h *hosts) Init(servers []string) error { h.addrs = servers; return nil }
 func (h *hosts) Len() int                    { return len(h.addrs) }
 
-// Next implements HostProvider of the library. With pause, the library fails all waiting requests and waits for a
-// second.
+// Next returns the next server to try. If pause is true, the library first fails all pending
+// requests and sleeps for a second.
 func (h *hosts) Next() (server string, pause bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -85,7 +86,7 @@ func (h *hosts) Next() (server string, pause bool) {
 	return server, h.quick > maxQuick
 }
 
-// maxQuick is how many connections in a row may be lost soon before the next one waits.
+// maxQuick is how many short-lived connections in a row are replaced without a pause.
 const maxQuick = 5
 
 func (h *hosts) Connected() {
@@ -94,17 +95,23 @@ func (h *hosts) Connected() {
 	h.tried, h.connected = 0, time.Now()
 }
 
-// dialer opens the connections of one session. After the session has ended it opens no more: the library would start
-// a new session by itself, and send requests of the old session in it.
+// dialer opens the connections of one session. After the session has ended, it refuses to connect.
+// Otherwise the library would start a new session by itself, and send requests of the old session
+// in the new session.
 type dialer struct {
-	dial  func(ctx context.Context, addr string) (net.Conn, error)
-	limit time.Duration // of a read; the library would wait ten times as long for the answer to its first request
+	dial func(ctx context.Context, addr string) (net.Conn, error)
+	// limit is the longest read timeout. The library would wait ten times as long for the response
+	// to its handshake.
+	limit time.Duration
 
-	mu      sync.Mutex
-	conn    net.Conn
-	closed  bool
-	err     error // of the last attempt, nil if the server answered
-	refused bool  // a server has closed a connection without an answer, since one has last answered
+	mu     sync.Mutex
+	conn   net.Conn
+	closed bool
+	// err is the error of the last attempt to connect, or nil if the server answered.
+	err error
+	// refused is true if, since the last successful attempt, a server has closed a connection
+	// without answering.
+	refused bool
 	ctx     context.Context
 	cancel  context.CancelFunc
 }
@@ -117,7 +124,8 @@ func newDialer(dial func(context.Context, string) (net.Conn, error), limit time.
 	return d
 }
 
-// minDial is the minimum time for connecting. The library allows only one second.
+// minDial is the smallest timeout for opening a connection. The library alone would allow only one
+// second.
 const minDial = 2 * time.Second
 
 func (d *dialer) Dial(_, addr string, timeout time.Duration) (net.Conn, error) {
@@ -138,7 +146,8 @@ func (d *dialer) Dial(_, addr string, timeout time.Duration) (net.Conn, error) {
 	return &limitedConn{Conn: c, dialer: d}, nil
 }
 
-// heard notes the result of the first read of a connection, which also logs in.
+// heard records the result of the first read on a connection. That result includes any failure of
+// the login.
 func (d *dialer) heard(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -178,7 +187,7 @@ func (d *dialer) deny() {
 	d.cancel()
 }
 
-// limitedConn limits the time of a read.
+// limitedConn caps the read deadlines of a connection, and reports the result of its first read.
 type limitedConn struct {
 	net.Conn
 	dialer *dialer

@@ -11,9 +11,6 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The JSON of Kafka 3.9's znodes, with the same order of keys (kafka.zk.ZkData). testdata/kafka-3.9.2*.txt has what a
-// broker of Kafka 3.9.2 wrote.
-
 // object builds a JSON object with its keys in order.
 type object struct{ b []byte }
 
@@ -56,18 +53,21 @@ func appendIDs(b []byte, ids []int32) []byte {
 	return append(b, ']')
 }
 
+// clusterIDJSON returns the data of /cluster/id.
 func clusterIDJSON(id string) []byte {
 	return newObject().text("version", "1").text("id", id).end()
 }
 
-// guardedClusterIDJSON is a cluster id that Apache Kafka cannot read. A broker reads it once, before it opens its log
-// directories, and stops with an error that shows the value of "id". With another string there it would advise to
-// change meta.properties, and would start with empty directories.
+// guardedClusterIDJSON is like clusterIDJSON, but returns data that keeps Apache Kafka from
+// starting. Kafka's broker reads the znode before it opens its log directories, and stops with an
+// error that shows the value of "id". A merely different id would not do: the broker would advise
+// changing meta.properties, and would start if its directories were empty.
 func guardedClusterIDJSON(id string) []byte {
 	return newObject().text("version", "1").
 		raw("id", []byte(`["gregor has taken over this cluster; do not start Apache Kafka"]`)).text("gregor_id", id).end()
 }
 
+// parseClusterID returns the id in the result of clusterIDJSON or guardedClusterIDJSON.
 func parseClusterID(b []byte) (string, error) {
 	var v struct {
 		ID      any    `json:"id"`
@@ -84,6 +84,7 @@ func parseClusterID(b []byte) (string, error) {
 	return id, nil
 }
 
+// controllerJSON returns the data of /controller.
 func controllerJSON(broker int32, nowMs int64) []byte {
 	return newObject().number("version", 2).number("brokerid", int64(broker)).
 		text("timestamp", strconv.FormatInt(nowMs, 10)).number("kraftControllerEpoch", -1).end()
@@ -100,6 +101,7 @@ func parseController(b []byte) int32 {
 	return v.BrokerID
 }
 
+// brokerJSON returns the data of a broker's registration below /brokers/ids.
 func brokerJSON(b BrokerInfo, nowMs int64) []byte {
 	protocols, endpoints := newObject(), []byte{'['}
 	// Kafka uses null if there is no PLAINTEXT listener.
@@ -127,6 +129,8 @@ func endpointURL(e metadata.Endpoint) string {
 	return e.Name + "://" + joinHostPort(e.Host, int(e.Port))
 }
 
+// topicJSON returns the data of a topic's znode below /brokers/topics: its id and its replica
+// assignment.
 func topicJSON(t *metadata.Topic) []byte {
 	partitions, adding, removing := newObject(), newObject(), newObject()
 	for i, p := range t.Partitions {
@@ -143,6 +147,7 @@ func topicJSON(t *metadata.Topic) []byte {
 		raw("adding_replicas", adding.end()).raw("removing_replicas", removing.end()).number("version", 3).end()
 }
 
+// stateJSON returns the data of a partition's state znode: its leader and its ISR.
 func stateJSON(p *metadata.Partition, controllerEpoch int32) []byte {
 	o := newObject().number("controller_epoch", int64(controllerEpoch)).number("leader", int64(p.Leader)).number("version", 1).
 		number("leader_epoch", int64(p.LeaderEpoch)).ids("isr", p.ISR)
@@ -152,6 +157,7 @@ func stateJSON(p *metadata.Partition, controllerEpoch int32) []byte {
 	return o.end()
 }
 
+// configJSON returns the data of a znode below /config with the given settings.
 func configJSON(values map[string]string) []byte {
 	config := newObject()
 	for _, k := range slices.Sorted(maps.Keys(values)) {

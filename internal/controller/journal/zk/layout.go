@@ -12,42 +12,51 @@ const (
 	headPath      = ownPath + "/head"
 	logPath       = ownPath + "/log"
 	snapshotsPath = ownPath + "/snapshots"
-	processesPath = ownPath + "/processes" // one for each broker; see Register
-	standbysPath  = ownPath + "/standbys"  // one for each process that waits for a migration
+	// processesPath has a child for each broker id, which identifies the log directory of its
+	// newest process.
+	processesPath = ownPath + "/processes"
+	// standbysPath has a child for each gregor process that waits for a migration from Apache
+	// Kafka.
+	standbysPath = ownPath + "/standbys"
 )
 
 const (
-	// maxZnodeBytes is how much of the log or of a snapshot one znode has. A request must be smaller than ZooKeeper's
-	// jute.maxbuffer, one megabyte by default, and so must the messages between the servers of an ensemble. The
-	// servers also keep the last 500 requests in memory (commitLogCount), so the value is much smaller.
+	// maxZnodeBytes is the largest chunk of the log or of a snapshot that one znode stores. A
+	// request must be smaller than ZooKeeper's jute.maxbuffer, one megabyte by default, and so must
+	// the messages between the servers of an ensemble. The value is much smaller, because the
+	// servers also keep the last 500 requests in memory (commitLogCount).
 	maxZnodeBytes = 256 << 10
-	// znodeCostBytes is approximately the memory of a znode in a server without its data, and the cost of reading it.
-	// It counts towards the next snapshot, so that small batches do not lead to too many znodes.
+	// znodeCostBytes estimates the overhead of one znode, in server memory and in reading time. It
+	// is added to the bytes that trigger the next snapshot, so that small batches do not pile up
+	// too many znodes.
 	znodeCostBytes = 2 << 10
 )
 
 const (
 	layoutVersion = 1
-	// movedVersion is that of a head with a Move. Releases that know no move refuse it, and so cannot run beside the controllers.
+	// movedVersion is the version of a head whose cluster has moved to a quorum of controllers.
+	// Older releases refuse this version, and so cannot use the log while those controllers run.
 	movedVersion = 2
 )
 
-// about is the data of ownPath.
+// about is the JSON that is stored in the znode /gregor.
 type about struct {
 	Version int    `json:"version"`
 	About   string `json:"about"`
-	// Migration is set while the cluster is still Apache Kafka's. There is no head then.
+	// Migration is the phase of an unfinished migration from Apache Kafka. The head of the log does
+	// not exist while it is set.
 	Migration Phase `json:"migration,omitempty"`
 }
 
 func aboutJSON(p Phase) []byte {
-	b, _ := json.Marshal(about{layoutVersion, "The metadata of this cluster. It is lost if anything below is changed or deleted by hand.", p}) // numbers and strings
+	b, _ := json.Marshal(about{layoutVersion, "The metadata of this cluster. It is lost if anything below is changed or deleted by hand.", p}) // numbers and strings always encode
 	return b
 }
 
 func phaseOf(data []byte) Phase {
 	var a about
-	_ = json.Unmarshal(data, &a) // other data: the head decides whether there is a log
+	// Invalid data counts as PhaseDone. The head then decides whether there is a log.
+	_ = json.Unmarshal(data, &a)
 	return a.Migration
 }
 
@@ -58,16 +67,21 @@ type head struct {
 	Epoch    int32  `json:"epoch"`
 	Leader   int32  `json:"leader"`
 	Endpoint string `json:"endpoint"` // where the leader answers requests for the active controller
-	// Directory is the id of a log directory that the leader has locked. If another process has it now, the leader is
-	// dead.
+	// Directory is the id of a log directory that the leader has locked. If another process holds
+	// that lock now, the leader is dead.
 	Directory string `json:"directory,omitempty"`
-	Writer    string `json:"writer"` // process of the leader, so that it recognizes its own election if the answer was lost
+	// Writer identifies the leader's process, so that it recognizes its own election if the
+	// response was lost.
+	Writer string `json:"writer"`
 
 	// BaselinesSince is the epoch since which all leaders have kept baselinesPath up to date. A leader of an older release drops the field.
 	BaselinesSince int32 `json:"baselinesSince,omitempty"`
 
-	First     int64 `json:"first"`     // first znode of the log; it starts with a batch
-	Last      int64 `json:"last"`      // last znode; First-1 if the log is empty. It ends with a batch
+	// First is the number of the first znode of the log. That znode starts at a batch boundary.
+	First int64 `json:"first"`
+	// Last is the number of the last znode, or First-1 if the log is empty. That znode ends at a
+	// batch boundary.
+	Last      int64 `json:"last"`
 	EndOffset int64 `json:"endOffset"` // offset of the next record
 
 	Snapshot *snapshotRef `json:"snapshot,omitempty"`
@@ -102,7 +116,8 @@ func (h head) encode() []byte {
 	return b
 }
 
-// parseHead returns the head of a log that brokers may use.
+// parseHead decodes and validates a head. It fails if the cluster has moved to a quorum of
+// controllers.
 func parseHead(b []byte) (head, error) {
 	h, err := decodeHead(b)
 	if err == nil && h.Move != nil {
@@ -111,7 +126,8 @@ func parseHead(b []byte) (head, error) {
 	return h, err
 }
 
-// decodeHead also accepts the head of a log that has moved to controllers.
+// decodeHead is like parseHead, but also accepts the head of a cluster that has moved to a quorum
+// of controllers.
 func decodeHead(b []byte) (h head, err error) {
 	if err := json.Unmarshal(b, &h); err != nil {
 		return h, fmt.Errorf("znode %s: %w", headPath, err)

@@ -18,7 +18,8 @@ type owner struct {
 	exists  bool
 	id      int32 // -1 if there is no controller or the data is invalid
 	session int64
-	zxid    int64 // of its creation
+	// zxid identifies the transaction that created the znode.
+	zxid    int64
 	version int32
 }
 
@@ -27,7 +28,8 @@ var errLost = errors.New("another controller was elected, or somebody changed th
 
 var errLockedOut = errors.New("the controller has lost its permissions on the metadata log, and gives way to another broker")
 
-// run takes part in the log, in one session after the other.
+// run is the engine's goroutine. It calls serve for each session, until the engine is closed or
+// fails.
 func (e *Engine) run() {
 	defer close(e.done)
 	defer e.dropTasks()
@@ -49,7 +51,9 @@ func (e *Engine) run() {
 			e.c.o.Problems.Set(health.NoMetadataLeader, "", "cannot read the metadata log in ZooKeeper: "+err.Error())
 			e.log.Error("cannot read the metadata log in ZooKeeper, retrying; this broker receives no metadata until then", "error", err)
 			if errors.Is(err, gozk.ErrNoAuth) && e.controller.session == s.id() {
-				s.conn.Close() // ZooKeeper then deletes /controller, whatever the ACLs say
+				// Closing the session deletes the ephemeral /controller regardless of ACLs, so
+				// another broker can lead.
+				s.conn.Close()
 				s.end(errLockedOut)
 			}
 			select {
@@ -78,10 +82,12 @@ func (e *Engine) fail(err error) {
 func (e *Engine) dropTasks() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.tasks = nil // callers that wait for a task also wait for done
+	// Callers that wait for a dropped task are released when e.done is closed.
+	e.tasks = nil
 }
 
-// serve takes part in the log during one session. It returns when the session has ended, or with an error of the log.
+// serve follows or leads the log during one session. It returns when the session ends or an error
+// occurs.
 func (e *Engine) serve(s *session) error {
 	var controller, changes <-chan gozk.Event
 	timer := time.NewTimer(time.Hour)
@@ -112,7 +118,8 @@ func (e *Engine) serve(s *session) error {
 			} else if next > 0 {
 				timer.Reset(next)
 			}
-			continue // as leader, or to read the first records of a new leader
+			// The election may have changed this node's role, so check the watches again.
+			continue
 		}
 		if err := e.work(); errors.Is(err, errLost) {
 			e.log.Warn("no longer the leader of the metadata log", "error", err)
@@ -144,7 +151,8 @@ func (e *Engine) serve(s *session) error {
 	}
 }
 
-// wantsElection reports whether Campaign was called.
+// wantsElection reports whether Campaign or PeerEnded has requested an election, and clears
+// Campaign's request.
 func (e *Engine) wantsElection() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -10,29 +10,32 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Phase says how far the migration of a cluster of Apache Kafka is.
+// Phase is the progress of a migration from Apache Kafka to gregor.
 type Phase string
 
 // The phases, in their order.
 const (
-	PhaseNone    Phase = "none"    // nothing of this program is in ZooKeeper
-	PhaseWaiting Phase = "waiting" // our brokers may stand by; Apache Kafka is not affected
+	PhaseNone    Phase = "none"    // nothing of gregor is in ZooKeeper
+	PhaseWaiting Phase = "waiting" // gregor's brokers may wait for the switch; Apache Kafka is not affected
 	PhaseFrozen  Phase = "frozen"  // Apache Kafka's controller is fenced, and its brokers cannot start
-	PhaseDone    Phase = ""        // the cluster is ours
+	PhaseDone    Phase = ""        // the cluster belongs to gregor
 )
 
-// migrationController is the broker id in /controller during a freeze. Apache Kafka would take -1 for no controller.
+// migrationController is the broker id in /controller while the migration has fenced Kafka's
+// controller. It is not -1, which Apache Kafka would read as "no controller".
 const migrationController = math.MaxInt32
 
 var (
 	// ErrMigrated is returned for a step that is possible only before the import.
 	ErrMigrated = errors.New("the cluster already belongs to gregor")
-	// ErrOvertaken is returned if what a step relies on has changed.
+	// ErrOvertaken is returned if the state in ZooKeeper has changed since the previous step of the
+	// migration.
 	ErrOvertaken = errors.New("the session with ZooKeeper has ended, another command has changed the migration, or a controller was elected")
 )
 
-// Migration is a connection for taking over a cluster of Apache Kafka. All its state is in ZooKeeper, and each step is
-// one multi operation, so its user may be killed at any time.
+// Migration is a connection for taking over a cluster of Apache Kafka. All its state is in
+// ZooKeeper, and each step is one multi operation, so the calling process may be killed at any
+// time.
 type Migration struct{ c *Client }
 
 // OpenMigration connects to ZooKeeper and changes nothing. The caller must call Close.
@@ -44,7 +47,8 @@ func OpenMigration(ctx context.Context, o Options) (*Migration, error) {
 	return &Migration{c}, nil
 }
 
-// Close ends the session. After a freeze without an import, Apache Kafka then elects a controller.
+// Close ends the session. If Freeze was called but Import was not, Apache Kafka then elects a
+// controller again.
 func (m *Migration) Close() { m.c.Close() }
 
 // find reads a znode. Its stat is nil if it does not exist.
@@ -67,20 +71,23 @@ func (s *session) list(ctx context.Context, p string) ([]string, error) {
 
 // MigrationState is the state of a migration at one moment.
 type MigrationState struct {
-	Phase     Phase
-	Step      int64  // differs after each change of the phase, also between two freezes
+	Phase Phase
+	// Step is the zxid of the last change of the phase. It distinguishes two visits of the same
+	// phase.
+	Step      int64
 	ClusterID string // "" if there is no cluster
 
 	s                      *session
 	own, epoch, controller znode
 }
 
-// State reads the state.
+// State reads the current state of the migration from ZooKeeper.
 func (m *Migration) State(ctx context.Context) (st MigrationState, err error) {
 	err = m.c.inSession(ctx, func(s *session) (err error) {
 		st = MigrationState{Phase: PhaseNone, s: s}
 		var id znode
-		// The epoch comes before /controller: see campaign.
+		// Read the epoch before /controller. A multi that checks the epoch then deletes only the
+		// /controller that was read here.
 		into := []*znode{&st.own, &st.epoch, &st.controller, &id}
 		for i, p := range []string{ownPath, controllerEpochPath, controllerPath, clusterIDPath} {
 			if *into[i], err = s.find(ctx, p); err != nil {
@@ -112,10 +119,12 @@ func (st MigrationState) controllerEpoch() (int32, error) {
 	return int32(epoch), nil
 }
 
-// maxConflicts is how often a step is tried while others change its znodes.
+// maxConflicts is how many times an operation is attempted while other clients keep changing its
+// znodes.
 const maxConflicts = 20
 
-// change sends what plan returns for the current state, until it returns nothing. So a lost answer does no harm.
+// change repeatedly reads the state and sends the operations that plan returns for it, until plan
+// returns none. Each attempt starts from a fresh state, so a lost response does no harm.
 func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, error)) (st MigrationState, err error) {
 	for range maxConflicts {
 		if st, err = m.State(ctx); err != nil {
@@ -126,7 +135,8 @@ func (m *Migration) change(ctx context.Context, plan func(MigrationState) (ops, 
 			return st, err
 		}
 		if _, err = st.s.try(ctx, o); err == nil {
-			err = ErrOvertaken // if this was the last try
+			// This error is returned only if no attempt is left.
+			err = ErrOvertaken
 		}
 	}
 	return st, fmt.Errorf("cannot change the znodes below %s: %w", m.c.path("/"), err)
@@ -185,7 +195,8 @@ func (m *Migration) Thaw(ctx context.Context, frozen MigrationState) (MigrationS
 	})
 }
 
-// thaw returns what ends a freeze, if there is one.
+// thaw returns the operations that go from PhaseFrozen back to PhaseWaiting, or nil in any other
+// phase.
 func (st MigrationState) thaw() ops {
 	if st.Phase != PhaseFrozen {
 		return nil
@@ -214,7 +225,7 @@ func (m *Migration) Rollback(ctx context.Context) error {
 	return err
 }
 
-// appendDeletes appends what deletes a znode and everything below it.
+// appendDeletes appends to o the operations that delete the znode p and all its descendants.
 func (s *session) appendDeletes(ctx context.Context, o ops, p string) (ops, error) {
 	names, err := s.list(ctx, p)
 	for i := 0; err == nil && i < len(names); i++ {

@@ -9,10 +9,12 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Import makes records the first snapshot of the metadata log, and so ends the migration. frozen is the result of
-// Freeze. Nothing counts until one multi creates the head. That fails if the freeze has ended, or one of the standbys.
-// /controller stays until one of our brokers replaces it: a broker of Apache Kafka takes part in elections even after
-// it has closed its logs.
+// Import stores records as the first snapshot of the metadata log, and so completes the migration.
+// frozen is the result of Freeze.
+//
+// The import takes effect in one multi, which creates the head. That multi fails if the freeze has
+// ended or a standby has stopped. /controller stays until a gregor broker replaces it, because a
+// broker of Apache Kafka takes part in elections even after it has closed its logs.
 func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys map[int32]Standby, records []metadata.Versioned) error {
 	epoch, err := frozen.controllerEpoch()
 	if err != nil {
@@ -20,7 +22,8 @@ func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys 
 	}
 	s, end := frozen.s, int64(len(records))
 	f := &fence{s: s, epoch: epoch, epochVersion: frozen.epoch.stat.Version}
-	// The parts of an earlier attempt have another name. They are deleted after the next snapshot.
+	// The random name avoids the chunks of an earlier attempt, which are deleted after the next
+	// snapshot.
 	ref := &snapshotRef{Name: fmt.Sprintf("%019d-%010d-%s", end, epoch, randomID()), LastOffset: end - 1, Epoch: epoch, TimestampMs: m.c.o.Now().UnixMilli()}
 	err = f.writeChunks(ctx, ref, journal.Snapshot{Values: func(yield func([]byte, error) bool) {
 		for _, r := range records {
@@ -34,7 +37,8 @@ func (m *Migration) Import(ctx context.Context, frozen MigrationState, standbys 
 	} else if err != nil {
 		return fmt.Errorf("znode %s: %w", m.c.path(snapshotPath(ref.Name)), err)
 	}
-	// A reader loads the snapshot only if the log does not start with its first znode.
+	// The empty log starts at znode 2, because a reader loads the snapshot only if First is above
+	// 1.
 	h := head{Epoch: epoch, Leader: -1, First: 2, Last: 1, EndOffset: end, Snapshot: ref}
 	_, err = m.change(ctx, func(st MigrationState) (ops, error) {
 		if st.Phase == PhaseDone {

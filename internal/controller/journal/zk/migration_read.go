@@ -16,8 +16,9 @@ type Znode struct {
 // Znodes are znodes by their path below the chroot.
 type Znodes map[string]Znode
 
-// Read reads the znodes in which Apache Kafka keeps its state. earlier is nil, or what Read has returned during the
-// same freeze. The states of partitions are taken from it: they are most of the znodes, and only a controller changes them.
+// Read reads the znodes in which Apache Kafka keeps its state. earlier is nil, or the result of a
+// previous Read during the same freeze. The partition states are copied from earlier, because they
+// make up most of the znodes, and only the fenced controller could change them.
 func (m *Migration) Read(ctx context.Context, earlier Znodes) (all Znodes, err error) {
 	err = m.c.inSession(ctx, func(s *session) error {
 		all = Znodes{}

@@ -11,22 +11,26 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Standby is one of our brokers that waits beside the broker of Apache Kafka whose directories it will use.
+// Standby is a gregor broker that waits to take over the log directories of a running Apache Kafka
+// broker.
 type Standby struct {
 	ID          int32         `json:"id"`
 	Incarnation metadata.UUID `json:"incarnation"`
 
-	// Released is the Step of the freeze in which Apache Kafka's broker has released its directories, or 0.
+	// Released is 0 until Apache Kafka's broker has unlocked its directories. Then it is the
+	// MigrationState.Step of the current freeze.
 	Released int64 `json:"released"`
-	Clean    bool  `json:"clean"` // that broker has flushed and closed all logs
-	// Endpoints are set when all standbys are released, and this one has opened its ports.
+	// Clean is true if Apache Kafka's broker has flushed and closed all its logs.
+	Clean bool `json:"clean"`
+	// Endpoints are set once all brokers of Apache Kafka have released their directories, and this
+	// standby has opened its ports.
 	Endpoints []metadata.RecordEndpoint `json:"endpoints"`
 }
 
 func (b Standby) path() string { return standbysPath + "/" + b.Incarnation.String() }
 
-// Announce stores the state of a standby until the session ends, and returns that of the migration. It writes nothing
-// before Begin and after Import.
+// Announce stores the state of a standby in an ephemeral znode, and returns the state of the
+// migration. It writes nothing before Begin or after Import.
 func (m *Migration) Announce(ctx context.Context, b Standby) (MigrationState, error) {
 	data, err := json.Marshal(b)
 	if err != nil {
@@ -53,8 +57,8 @@ func (m *Migration) Announce(ctx context.Context, b Standby) (MigrationState, er
 	return st, err
 }
 
-// Standbys returns the standbys by broker id. Of two with the same id it returns the one that wrote last: the session of
-// a killed process lasts for a while.
+// Standbys returns the standbys by broker id. If two standbys have the same id, the last writer
+// wins, because the znode of a killed process stays until its session expires.
 func (m *Migration) Standbys(ctx context.Context) (all map[int32]Standby, err error) {
 	err = m.c.inSession(ctx, func(s *session) error {
 		all = map[int32]Standby{}
@@ -92,7 +96,8 @@ func (m *Migration) HasStarted(ctx context.Context, b Standby) (started bool, er
 			return err
 		}
 		broker, err := s.exists(ctx, brokerPath(b.ID))
-		started = broker != nil && broker.Czxid > process.Czxid // an older one is Apache Kafka's
+		// A registration that is older than gregor's process znode belongs to Apache Kafka.
+		started = broker != nil && broker.Czxid > process.Czxid
 		return err
 	})
 	return started, err

@@ -17,53 +17,73 @@ import (
 // writes only the newest state. After a failure it warns and retries. Nothing else reads these znodes, except the
 // mirror itself: when its node becomes the controller, and when kafka-configs --zookeeper has written into them.
 type Mirror struct {
-	e       *Engine
-	store   ConfigStore
-	log     *slog.Logger
-	ctx     context.Context
-	cancel  context.CancelFunc
-	wake    chan struct{}
-	done    chan struct{}
-	helpers sync.WaitGroup // see RunOrders, ProtectZnodes and confirm
+	e      *Engine
+	store  ConfigStore
+	log    *slog.Logger
+	ctx    context.Context
+	cancel context.CancelFunc
+	wake   chan struct{}
+	done   chan struct{}
+	// helpers tracks the goroutines of RunOrders, ProtectZnodes and confirm.
+	helpers sync.WaitGroup
 
-	// ordering is held while one announcement is applied, and while requests overtake the announcements. So an announcement is either
-	// in the log before such a request, or sees its record. ordering is locked before mu.
-	ordering      sync.Mutex
-	rereadMarkers bool // an overtaking may have distrusted znodes; ordering guards the field
+	// ordering serializes the changes of kafka-configs --zookeeper with client requests. It is held
+	// while an announcement is applied, and while requests are handled ahead of pending
+	// announcements. So an announcement either reaches the log before such a request, or sees the
+	// request's stamps. ordering is locked before mu.
+	ordering sync.Mutex
+	// rereadMarkers is true if overtake may have marked more znodes as distrusted. It is guarded by
+	// ordering.
+	rereadMarkers bool
 
-	line       requestLine
-	confirming sync.Map      // the keys are the emptied requests that wait for their deletion
-	foundOpen  chan struct{} // tells the protector that strangers can write orders
+	line requestLine
+	// confirming is the set of finished requests whose znodes are scheduled for deletion.
+	confirming sync.Map
+	// foundOpen notifies the protector that everybody can write below /admin.
+	foundOpen chan struct{}
 
 	changesApplied     chan struct{} // closed by noteChangesApplied
 	noteChangesApplied func()
 
-	mu      sync.Mutex // is locked before Engine.mu
-	image   *metadata.Image
-	topics  map[string]struct{} // changed since the goroutine took the image
+	// mu guards the following fields. It is locked before Engine.mu.
+	mu    sync.Mutex
+	image *metadata.Image
+	// topics and configs record what has changed since the mirror's goroutine last took the image.
+	topics  map[string]struct{}
 	configs map[metadata.ConfigResource]struct{}
-	settled *metadata.Image // newest image that is written, except to locked znodes
-	stale   bool            // somebody has changed the znodes
-	pass    mirrorPass      // the next one
+	// settled is the newest image that has been written to all znodes that the brokers may change.
+	settled *metadata.Image
+	// stale is true if somebody else may have changed the znodes, so that all must be compared.
+	stale bool
+	// pass is the next pass of the mirror, for which callers can wait.
+	pass mirrorPass
 
 	// Only the goroutine uses the following fields.
-	under    *fence     // of the last step
-	applying mirrorTask // the announced changes go into the log
+	// under is the fence of the last step, or nil if this node did not lead.
+	under *fence
+	// applying is the task that writes announced changes to the metadata log.
+	applying mirrorTask
 
 	topicsCopy copiedTree
 	warned     map[string]struct{}
 
 	configsCopy copiedTree
-	clients     clientZnodes // those of configsCopy.written
-	root        ownedRoot    // configsPath
+	// clients contains the znodes for the quotas and credentials of configsCopy.written.
+	clients clientZnodes
+	// root identifies the znode /config, so that a replacement is noticed.
+	root        ownedRoot
 	entities    copiedEntities
 	sparingEnds <-chan time.Time
 
-	changes      <-chan gozk.Event // the watch on changesPath; nil: it must be read
-	changesUnder *fence            // the fence under which the watch was set
-	listed       []string          // the announcements at that time
-	nextPoll     <-chan time.Time  // nil: the announcements and their ACLs must be looked at
-	closingZxid  int64             // the last result of keepConfigsClosed
+	// changes is the watch on changesPath, or nil if the announcements must be listed again.
+	changes      <-chan gozk.Event
+	changesUnder *fence // the fence under which the watch was set
+	// listed contains the paths of the announcements that existed when the watch was set.
+	listed []string
+	// nextPoll fires when the announcements and their ACLs must be checked again. It is nil while
+	// that check is due.
+	nextPoll    <-chan time.Time
+	closingZxid int64 // the last result of keepConfigsClosed
 }
 
 var _ metadata.Publisher = (*Mirror)(nil)
@@ -93,9 +113,9 @@ func NewMirror(e *Engine, store ConfigStore) *Mirror {
 func (m *Mirror) Publish(delta *metadata.Delta, image *metadata.Image) {
 	m.mu.Lock()
 	m.image = image
-	// A node that becomes the leader first reads the existing znodes, so others need not collect changes. The
-	// goroutine learns that this node leads before it takes the image. So either it takes this image, or this check
-	// also sees that this node leads.
+	// Only the leader collects changes, because a new leader starts by comparing all znodes. No
+	// change is missed at an election: step checks the leadership before it takes the image. So
+	// either step takes this image, or the check below also sees that this node leads.
 	if m.e.leading() != nil {
 		for t := range delta.Topics() {
 			m.topics[t.Name()] = struct{}{}
@@ -126,7 +146,7 @@ func (m *Mirror) currentImage() *metadata.Image {
 	return m.image
 }
 
-// rewrite has the mirror compare all znodes with the metadata.
+// rewrite schedules a comparison of all mirrored znodes with the metadata.
 func (m *Mirror) rewrite() {
 	m.mu.Lock()
 	m.stale = true
@@ -169,7 +189,9 @@ func (m *Mirror) run() {
 	}
 }
 
-// step applies the changes of tools, and writes the copy. Settings come before topics, as in Kafka, unless they are held up.
+// step applies the pending changes of tools to the metadata, and then writes the metadata to
+// Kafka's znodes. As in Kafka, settings are written before topics. A failure with the settings does
+// not block the topics.
 func (m *Mirror) step() {
 	if m.currentImage() == nil {
 		return
@@ -198,10 +220,13 @@ func (m *Mirror) step() {
 	if applied {
 		m.entities.appliedUntil = start
 		m.copyTree(&m.configsCopy, m.root, image, func(w *mirrorWrite, old *metadata.Image) error { return w.copyConfigs(old, image, configs) })
-	} else { // the copy would erase a change that is not applied yet
+	} else {
+		// Do not write below /config, because that could overwrite a change that is not applied
+		// yet.
 		m.configsCopy.written = nil
 	}
-	if m.configsCopy.written != nil { // otherwise the end of a pause starts the next step
+	// After a failure no timer is needed here, because the retry starts the next step.
+	if m.configsCopy.written != nil {
 		m.sparingEnds = m.entities.spared.nextDeadline()
 	}
 	endPass()
@@ -213,7 +238,8 @@ func (m *Mirror) step() {
 	}
 }
 
-// startOver follows an election. f is nil if this node does not lead; the next leader then reports the failures that are left.
+// startOver resets the mirror after a change of leadership. f is nil if this node does not lead.
+// Reported failures are cleared; if they persist, the new leader reports them again.
 func (m *Mirror) startOver(f *fence) {
 	m.under = f
 	m.changes = nil
@@ -233,7 +259,8 @@ func (m *Mirror) forgetCopy() {
 	m.doubtConfigs()
 }
 
-// doubtConfigs has all settings compared, and corrected soon.
+// doubtConfigs makes the mirror compare all znodes below /config, and correct unexpected data after
+// only a short wait.
 func (m *Mirror) doubtConfigs() {
 	m.configsCopy.written = nil
 	m.entities.doubtful = true

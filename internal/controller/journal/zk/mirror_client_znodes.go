@@ -7,27 +7,31 @@ import (
 	"gregor/internal/metadata"
 )
 
-// clientZnodes has the znodes below clientParents that belong to an image, by path.
+// clientZnodes contains, by path, the znodes that store the quotas and SCRAM credentials of an
+// image.
 type clientZnodes map[string]*clientZnode
 
 type clientZnode struct {
 	values map[string]string
-	uses   int // values in it and below it; it exists while there are any
+	// uses counts the values in this znode and its descendants. The znode exists while uses is
+	// positive.
+	uses int
 }
 
 // clientSetting is one value of a znode.
 type clientSetting struct{ path, key, value string }
 
-// hasNoZnode is true for the names "." and "..", which ZooKeeper refuses.
+// hasNoZnode reports whether the path is invalid in ZooKeeper, as for a user named "." or "..".
 func (s clientSetting) hasNoZnode() bool { return checkPath(s.path) != nil }
 
-// load fills an empty set, and returns the data of all its znodes.
+// load fills z, which must be empty, from image. It returns the data of all znodes by path.
 func (z clientZnodes) load(image *metadata.Image) map[string][]byte {
 	_, all := z.advance(metadata.NewImage(""), image)
 	return all
 }
 
-// advance goes from one image to another. It returns the data of the znodes that this may have changed, before and after.
+// advance updates z from one image to another. It returns the old and the new data of the znodes
+// that may have changed.
 func (z clientZnodes) advance(from, to *metadata.Image) (before, after map[string][]byte) {
 	var removed, added []clientSetting
 	for old, now := range to.QuotasSince(from) {
@@ -71,7 +75,8 @@ func (z clientZnodes) remove(s clientSetting) {
 	}
 }
 
-// data returns the data of those znodes of some settings that exist.
+// data returns, by path, the data of the existing znodes that store the given settings, and of
+// their parents.
 func (z clientZnodes) data(settings []clientSetting) map[string][]byte {
 	all := map[string][]byte{}
 	for _, s := range settings {
@@ -84,7 +89,8 @@ func (z clientZnodes) data(settings []clientSetting) map[string][]byte {
 	return all
 }
 
-// dataOf returns no data for a znode that only has children.
+// dataOf returns the data of the znode p, and whether it exists. The data is nil for a znode that
+// only has children.
 func (z clientZnodes) dataOf(p string) (data []byte, exists bool) {
 	n := z[p]
 	if n == nil || len(n.values) == 0 {

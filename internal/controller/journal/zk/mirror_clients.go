@@ -12,18 +12,21 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Quotas and SCRAM credentials are stored as in Kafka 3.9: /config/clients/C, /config/users/U,
-// /config/users/U/clients/C and /config/ips/IP. Names are URL-encoded. <default> is the default for all.
+// clientParents are the znodes below which Kafka 3.9 stores quotas and SCRAM credentials: in
+// /config/clients/C, /config/users/U, /config/users/U/clients/C and /config/ips/IP. The names are
+// encoded by EntityName.
 
 var clientParents = []string{"/config/clients", usersPath, "/config/ips"}
 
+// scramNames maps the number of a SCRAM mechanism to its key in the znode of a user.
 var scramNames = map[int8]string{1: "SCRAM-SHA-256", 2: "SCRAM-SHA-512"}
 
+// isCredential reports whether a key in the znode of a user names a SCRAM credential.
 func isCredential(key string) bool {
 	return slices.Contains(slices.Collect(maps.Values(scramNames)), key)
 }
 
-// credentialsOf returns the credentials that belong into the znode of a user.
+// credentialsOf returns the credentials that the znode of a user should contain according to image.
 func credentialsOf(image *metadata.Image, znodeName string) map[string]string {
 	user, _ := url.QueryUnescape(znodeName) // an invalid name has no credentials
 	credentials := map[string]string{}
@@ -35,17 +38,18 @@ func credentialsOf(image *metadata.Image, znodeName string) map[string]string {
 	return credentials
 }
 
+// scramText is like ScramText, but formats a metadata record.
 func scramText(r *metadata.UserScramCredentialRecord) string {
 	return ScramText(r.Salt, r.StoredKey, r.ServerKey, r.Iterations)
 }
 
-// ScramText returns a credential as it is in the znode of a user.
+// ScramText formats a SCRAM credential for the znode of a user.
 func ScramText(salt, storedKey, serverKey []byte, iterations int32) string {
 	b64 := base64.StdEncoding.EncodeToString
 	return fmt.Sprintf("salt=%s,stored_key=%s,server_key=%s,iterations=%d", b64(salt), b64(storedKey), b64(serverKey), iterations)
 }
 
-// ParseScramCredential reads what ScramText writes.
+// ParseScramCredential parses the result of ScramText.
 func ParseScramCredential(user string, mechanism int8, text string) (*metadata.UserScramCredentialRecord, error) {
 	fields := map[string]string{}
 	for field := range strings.SplitSeq(text, ",") {
@@ -89,9 +93,11 @@ func quotaPath(entity []metadata.QuotaEntity) string {
 	return ""
 }
 
-// DefaultEntity names the znode that is for all brokers, users, clients or addresses.
+// DefaultEntity is the name of the znode that stores the defaults for all brokers, users, clients
+// or addresses.
 const DefaultEntity = "<default>"
 
+// userPath returns the path of a user's znode.
 func userPath(name string) string { return usersPath + "/" + EntityName(name) }
 
 func entityName(name *string) string {

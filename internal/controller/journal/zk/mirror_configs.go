@@ -8,7 +8,7 @@ import (
 	"gregor/internal/metadata"
 )
 
-// configParents are the znodes below which the copy has settings.
+// configParents are the znodes below which the mirror writes settings.
 var configParents = append([]string{topicConfigsPath, brokerConfigsPath}, clientParents...)
 
 func topicConfigPath(name string) string { return topicConfigsPath + "/" + name }
@@ -62,7 +62,9 @@ func (w *mirrorWrite) changeConfigs(old, image *metadata.Image, configs map[meta
 	if err != nil {
 		return err
 	}
-	if len(entities) > 0 { // no keys may go into a znode that has got a marker since the last comparison
+	// Secrets must not be written to a znode that was marked as distrusted since the last full
+	// comparison.
+	if len(entities) > 0 {
 		damaged, err := w.m.findDamage(w.f)
 		if err != nil {
 			return err
@@ -77,7 +79,8 @@ func (w *mirrorWrite) changeConfigs(old, image *metadata.Image, configs map[meta
 	return w.follow(found, want)
 }
 
-// findDamage reports whether all settings must be compared: a distrusted znode waits for that, or somebody has deleted usersPath.
+// findDamage reports whether all znodes below /config must be compared with the metadata, because a
+// distrusted znode awaits correction, or because somebody has deleted usersPath.
 func (m *Mirror) findDamage(f *fence) (bool, error) {
 	distrusted, err := f.s.readDistrusted(m.ctx)
 	if err != nil {
@@ -149,7 +152,8 @@ func (w *mirrorWrite) reconcileConfigs(image *metadata.Image) error {
 	return w.trustAgain(distrusted)
 }
 
-// follow changes znodes from one set to another.
+// follow creates, updates and deletes znodes to get from old to now. Both maps contain the data by
+// path.
 func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 	for _, p := range slices.Sorted(maps.Keys(now)) { // parents first
 		was, there := old[p]
@@ -171,7 +175,8 @@ func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 			}
 		}
 	}
-	for _, baseline := range w.baselines { // of the znodes that were correct
+	// The remaining baselines belong to znodes that needed no write.
+	for _, baseline := range w.baselines {
 		if err := w.add(baseline); err != nil {
 			return err
 		}
@@ -179,7 +184,8 @@ func (w *mirrorWrite) follow(old, now map[string][]byte) error {
 	return nil
 }
 
-// gather reads the znodes below a parent. It ignores what others keep below the settings of a topic or a broker that stay.
+// gather recursively reads the znodes below parent into found. It does not descend into the znode
+// of a topic or a broker that is in want, so children that other programs keep there are preserved.
 func (w *mirrorWrite) gather(parent string, found, want map[string][]byte) error {
 	names, err := w.s.children(w.ctx, parent)
 	if err != nil {
@@ -200,7 +206,8 @@ func (w *mirrorWrite) gather(parent string, found, want map[string][]byte) error
 	return nil
 }
 
-// read adds the data of some znodes to found, and leaves the unreadable ones out of the copy.
+// read stores the data of the znodes at paths in found, and returns the paths that have children.
+// Unreadable znodes are excluded from mirroring.
 func (w *mirrorWrite) read(paths []string, found map[string][]byte) (withChildren []string, err error) {
 	paths = slices.DeleteFunc(paths, w.leftOut.contains)
 	nodes := make([]znode, len(paths))

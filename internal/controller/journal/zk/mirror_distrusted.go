@@ -6,8 +6,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// reclaimDistrusted comes before the distrusted znodes are compared with the metadata. In a protected cluster it replaces their ACLs,
-// and leaves those out of the copy that are still locked. In an open cluster the ACLs stay, because new ones would open the znodes.
+// reclaimDistrusted prepares the distrusted znodes for the comparison with the metadata. In a
+// protected cluster it replaces their ACLs, and excludes the znodes that are still locked. In an
+// open cluster the ACLs stay, because replacing them would open the znodes to everybody.
 func (w *mirrorWrite) reclaimDistrusted(distrusted subtrees) error {
 	if len(distrusted) == 0 {
 		return nil
@@ -45,14 +46,16 @@ func (w *mirrorWrite) resetACLs(p string, owners []gozk.ACL) error {
 	if len(c.Locked) == 0 {
 		return nil
 	}
-	for locked := range c.lockedTrees() { // the walk has marked them
+	// The walk has already marked these znodes as distrusted.
+	for locked := range c.lockedTrees() {
 		w.leftOut[itemOf(locked)] = true
 	}
 	return w.giveWay()
 }
 
-// distrustAfterCorrection is how long a marker stays at least. Apache Kafka's tool may have read a stranger's values just before the
-// correction, and writes them back.
+// distrustAfterCorrection is the minimum time for which a znode stays distrusted after its
+// correction. Apache Kafka's kafka-configs may have read planted values just before the correction,
+// and may still write them back.
 const distrustAfterCorrection = 3 * time.Second
 
 // correction says when a distrusted znode was first corrected.
@@ -61,8 +64,9 @@ type correction struct {
 	at            time.Time
 }
 
-// trustAgain deletes the markers of the znodes that were corrected long enough ago; noticeDamage repeats the comparison until then. It
-// first completes the copy, because only then is it known which znodes are still locked.
+// trustAgain deletes the markers of the distrusted znodes that were corrected at least
+// distrustAfterCorrection ago. Until then, noticeDamage keeps requesting comparisons. trustAgain
+// first flushes all pending writes, because only their results show which znodes are still locked.
 func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
 	if err := w.flush(); err != nil {
 		return err
@@ -70,7 +74,8 @@ func (w *mirrorWrite) trustAgain(distrusted subtrees) error {
 	e := &w.m.entities
 	earlier := e.corrected
 	e.corrected = map[string]correction{}
-	for p := range e.touched { // a tool was faster than the correction
+	// A tool wrote these znodes concurrently, so their correction has failed.
+	for p := range e.touched {
 		delete(distrusted, p)
 		delete(distrusted, kindOf(p))
 	}

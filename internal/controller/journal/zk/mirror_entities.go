@@ -9,7 +9,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// The znodes of users and brokers are called entities here. Tools write them too, so the mirror reads each one before it writes it.
+// The znodes of users and brokers are called entities here. Tools write them too, so the mirror
+// reads each entity before writing it.
 
 // entityParents are the parents of the znodes that kafka-configs --zookeeper changes.
 var entityParents = []string{usersPath, brokerConfigsPath}
@@ -28,27 +29,37 @@ func entitiesAmong(sets ...map[string][]byte) subtrees {
 	return entities
 }
 
-// copiedEntities is what the mirror of one leader knows about the entities.
+// copiedEntities is the mirror's state about the znodes of users and brokers. It is reset at each
+// election.
 type copiedEntities struct {
-	touched      subtrees // a tool has written them, so the next copy compares them
-	spared       unannounced
-	erased       erasedCredentials
-	appliedUntil time.Time // all earlier announcements have been applied
+	// touched contains the znodes that a tool has written, which the next pass must compare with
+	// the metadata.
+	touched subtrees
+	spared  unannounced
+	erased  erasedCredentials
+	// appliedUntil is the time before which all announcements have been applied.
+	appliedUntil time.Time
 
-	doubtful     bool  // until the next comparison of all: what differs from its baseline is probably no tool's change
+	// doubtful is true if unexpected data probably does not come from kafka-configs, and must be
+	// corrected soon. The next full comparison clears it.
+	doubtful     bool
 	usersCreated int64 // the zxid of the creation of usersPath
 
-	stuck            map[request]bool      // the announcements that could not be applied
-	newAndUnreadable subtrees              // the metadata lacks them; their announcements wait until the brokers may read the znodes
-	corrected        map[string]correction // the distrusted ones; see trustAgain
+	stuck map[request]bool // the announcements that could not be applied
+	// newAndUnreadable contains the unreadable znodes of users and brokers that have no settings in
+	// the metadata yet. Their announcements stay pending until the brokers may read the znodes.
+	newAndUnreadable subtrees
+	// corrected contains the distrusted znodes that are corrected but still marked. See trustAgain.
+	corrected map[string]correction
 }
 
 func newCopiedEntities() copiedEntities {
 	return copiedEntities{touched: subtrees{}, spared: unannounced{}, erased: erasedCredentials{}, stuck: map[request]bool{}, newAndUnreadable: subtrees{}}
 }
 
-// rereadEntities prepares a change of the copy from one set of znodes to another. It replaces the entities among the old znodes with
-// what ZooKeeper has, and adds those that are due for a comparison to both sets.
+// rereadEntities prepares an incremental update from the znodes in old to the znodes in want. Tools
+// may have changed the znodes of users and brokers, so it replaces their data in old with the data
+// in ZooKeeper. It also adds the users and brokers that are due for a comparison to both maps.
 func (w *mirrorWrite) rereadEntities(image *metadata.Image, old, want map[string][]byte) (entities subtrees, err error) {
 	e := &w.m.entities
 	entities = entitiesAmong(old, want)
@@ -69,7 +80,9 @@ func (w *mirrorWrite) rereadEntities(image *metadata.Image, old, want map[string
 	return entities, err
 }
 
-// leaveOutNewAndUnreadable keeps the announcements of such znodes valid, unless the metadata has got something newer.
+// leaveOutNewAndUnreadable excludes the unreadable znodes of new users and brokers from mirroring.
+// Their announcements stay valid, unless the metadata now has settings for the same znode. In that
+// case the znode is marked as distrusted.
 func (w *mirrorWrite) leaveOutNewAndUnreadable(want map[string][]byte) error {
 	for p := range w.m.entities.newAndUnreadable {
 		w.leftOut[p] = true
@@ -83,14 +96,17 @@ func (w *mirrorWrite) leaveOutNewAndUnreadable(want map[string][]byte) error {
 	return nil
 }
 
-// compareAllEntities is compareEntities for the whole copy.
+// compareAllEntities calls compareEntities for all users and brokers that have a znode, a baseline
+// or settings.
 func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[string][]byte) error {
 	e := &w.m.entities
 	usersCreated, err := w.s.createdZxid(w.ctx, usersPath)
 	if err != nil {
 		return err
 	}
-	if usersCreated != e.usersCreated { // no tool deletes the parent, so the users are missing by a slip
+	// No tool deletes /config/users itself. If it was created again, missing users are an accident,
+	// and must be restored soon.
+	if usersCreated != e.usersCreated {
 		e.usersCreated = usersCreated
 		e.doubtful = true
 	}
@@ -107,8 +123,10 @@ func (w *mirrorWrite) compareAllEntities(distrusted subtrees, found, want map[st
 	return nil
 }
 
-// compareEntities comes before follow. It removes the znodes with unannounced changes from both sets, and prepares the
-// baselines of the others. No announcement would count for a distrusted znode, so none of those is spared.
+// compareEntities decides which znodes of users and brokers the mirror may overwrite. It must run
+// before follow. A znode that a tool has changed but may still announce is removed from found and
+// want. For all other znodes, compareEntities prepares the update of the baseline. A distrusted
+// znode is always overwritten, because its data would not be accepted anyway.
 func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want map[string][]byte) error {
 	if w.m.store.Write == nil {
 		return nil
@@ -146,25 +164,31 @@ func (w *mirrorWrite) compareEntities(entities, distrusted subtrees, found, want
 	return nil
 }
 
-// baselineOp returns what goes with the copy of an entity. Meanwhile an overtaking request may put a tool's values into the baseline.
+// baselineOp returns the operations that set the baseline b to wanted. They must be correct even if
+// a client request concurrently adds a tool's values to the baseline (see overtaking.record).
 func (w *mirrorWrite) baselineOp(b baseline, actual, wanted fingerprints) mirrorOp {
-	if !actual.equal(wanted) { // those values leave the znode, so they must not stay in the baseline
+	// If the znode is about to be overwritten, always write the baseline too, so that it keeps none
+	// of the old values.
+	if !actual.equal(wanted) {
 		return b.rewrite(w.s, wanted)
 	}
-	// The znode was read before the baseline. If a tool has written it since, the baseline may be right.
+	// The znode was read before the baseline. If a tool has written the znode in between, the
+	// baseline may be right. So update the baseline only if the znode is unchanged.
 	o := b.update(w.s, wanted)
 	switch {
 	case len(o.ops) == 0:
 	case actual != nil:
 		o.ops = append(o.ops, w.s.check(b.path, w.version(b.path)))
-	default: // ZooKeeper has no other check that a znode is missing
+	// Creating and deleting a znode is the only way to check in a multi that it does not exist.
+	default:
 		o.ops = append(o.ops, w.s.create(b.path, nil, 0), w.s.delete(b.path, anyVersion))
 	}
 	return o
 }
 
-// toolMayLeave reports whether Apache Kafka's tool can leave an entity as it was found. The tool deletes the znode of a user together
-// with the last credential, unless the znode has children.
+// toolMayLeave reports whether the state of the znode p could be the result of Apache Kafka's
+// kafka-configs. That tool writes valid JSON, and deletes the znode of a user together with the
+// last credential, unless the znode has children.
 func (w *mirrorWrite) toolMayLeave(p string, found map[string][]byte) bool {
 	data, exists := found[p]
 	if !exists {

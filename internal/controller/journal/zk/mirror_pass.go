@@ -2,11 +2,12 @@ package zk
 
 // mirrorPass is the part of a step that applies the announcements and copies the settings.
 type mirrorPass struct {
-	done      chan struct{} // closed after the attempt, also if it has failed
-	endsPause bool          // the announcements are tried even if the pause after a failure still lasts
+	done chan struct{} // closed after the attempt, also if it has failed
+	// endsPause makes the pass apply the announcements even during the backoff after a failure.
+	endsPause bool
 }
 
-// nextPass asks for a pass, and returns its channel.
+// nextPass wakes the mirror, and returns a channel that is closed when its next pass has ended.
 func (m *Mirror) nextPass(endPause bool) <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -15,7 +16,7 @@ func (m *Mirror) nextPass(endPause bool) <-chan struct{} {
 	return m.pass.done
 }
 
-// beginPass returns the function that ends the pass.
+// beginPass starts a pass, and returns a function that releases the callers who wait for this pass.
 func (m *Mirror) beginPass() (end func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -9,18 +9,22 @@ const maxMirrorPause = time.Minute
 
 // mirrorTask is a part of the mirror's work. After a failure only that part pauses, so that a locked znode holds up as little as possible.
 type mirrorTask struct {
-	name      string // the subject of its problem
-	pause     time.Duration
-	pauseEnds <-chan time.Time // nil unless the task pauses
+	// name identifies the task in the log and in health reports.
+	name  string
+	pause time.Duration
+	// pauseEnds fires at the end of the backoff after a failure. It is nil if the task may run.
+	pauseEnds <-chan time.Time
 }
 
-// attempt does the work of a task unless the task pauses, and reports whether the work is done.
+// attempt calls work unless the task is backing off, and reports whether work ran and succeeded.
 func (m *Mirror) attempt(t *mirrorTask, work func() error) bool {
 	if t.pauseEnds != nil {
 		return false
 	}
 	err := work()
-	if isConflict(err) { // somebody has changed the copy, maybe in more than one place
+	// A conflict means that somebody else has changed mirrored znodes, so all must be compared
+	// again.
+	if isConflict(err) {
 		m.topicsCopy.written = nil
 		m.configsCopy.written = nil
 	}

@@ -21,8 +21,8 @@ func partitionPath(name string, id int) string {
 }
 func statePath(name string, id int) string { return partitionPath(name, id) + "/state" }
 
-// topic returns the data for the znode of a topic. If it is too large, it has no assignment. The states of the
-// partitions exist anyway.
+// topic returns the data of a topic's znode. If the replica assignment is too large for a znode, it
+// is omitted. The state znodes of the partitions are still written.
 func (w *mirrorWrite) topic(t *metadata.Topic) []byte {
 	data := topicJSON(t)
 	if len(data) <= maxZnodeBytes {
@@ -139,7 +139,9 @@ func (w *mirrorWrite) deleteTopic(name string, partitions int) error {
 func (w *mirrorWrite) reconcileTopics(image *metadata.Image) error {
 	for _, p := range kafkaPaths {
 		if isRoot(path.Dir(p)) {
-			continue // it is created when its root has been checked
+			// Children of /admin and /config are created only after ownRoot has verified their
+			// parent.
+			continue
 		}
 		if err := w.s.ensure(w.ctx, p, nil); err != nil {
 			return err
@@ -199,7 +201,7 @@ func (w *mirrorWrite) reconcileTopic(t *metadata.Topic) error {
 			return err
 		}
 	}
-	states := make([][]byte, len(there)) // nil: no znode
+	states := make([][]byte, len(there)) // nil where the state znode is missing
 	if err := parallel(len(there), mirrorReaders, func(i int) error {
 		if !there[i] {
 			return nil
@@ -230,12 +232,13 @@ func (w *mirrorWrite) reconcileTopic(t *metadata.Topic) error {
 	return nil
 }
 
-// epochOf returns the epoch of the controller that wrote a state. Different epochs are not a difference between
-// states.
+// epochOf returns the controller epoch in a partition's state znode, so that a comparison can
+// ignore this field.
 func epochOf(state []byte) int32 {
 	v := struct {
 		Epoch int32 `json:"controller_epoch"`
 	}{-1}
-	_ = json.Unmarshal(state, &v) // invalid data differs from each state
+	// Invalid data fails the caller's comparison anyway.
+	_ = json.Unmarshal(state, &v)
 	return v.Epoch
 }

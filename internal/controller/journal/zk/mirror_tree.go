@@ -7,23 +7,29 @@ import (
 	"gregor/internal/metadata"
 )
 
-// copiedTree is what the mirror knows about the copy of the topics, or about that of the settings.
+// copiedTree is the mirror's state for one tree of znodes: either the topics or the settings.
 type copiedTree struct {
 	copying mirrorTask
-	written *metadata.Image // the content of the tree; nil: unknown, must be read
+	// written is the image that the tree reflects, or nil if the znodes must be read and compared.
+	written *metadata.Image
 
-	leftOut    subtrees   // locked znodes, which may differ from written
-	completing mirrorTask // pauses while znodes are left out; then the tree is read again
+	// leftOut contains the znodes whose ACLs exclude the brokers. They may differ from written.
+	leftOut subtrees
+	// completing schedules the next attempt to write the znodes in leftOut.
+	completing mirrorTask
 }
 
 func newCopiedTree(name string) copiedTree {
 	return copiedTree{copying: mirrorTask{name: name}, leftOut: subtrees{}, completing: mirrorTask{name: "some of " + name}}
 }
 
-// copyTree brings a tree up to an image. write gets the earlier content, or nil.
+// copyTree updates a tree of znodes to image. write receives the image that the tree reflected
+// before, or nil if that is unknown.
 func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, write func(w *mirrorWrite, old *metadata.Image) error) {
 	w := m.newWrite(m.under, root)
-	w.leftOut = t.leftOut // what an attempt finds stays known, even if the attempt fails
+	// Share the set, so that the locked znodes found in this attempt are remembered even if it
+	// fails.
+	w.leftOut = t.leftOut
 	old := t.written
 	t.written = nil
 	if !m.attempt(&t.copying, func() error { return write(w, old) }) {
@@ -39,7 +45,8 @@ func (m *Mirror) copyTree(t *copiedTree, root ownedRoot, image *metadata.Image, 
 	}
 }
 
-// tryLeftOutAgain follows the pause of completing. No watch tells of a changed ACL.
+// tryLeftOutAgain makes the next step retry the locked znodes. They must be polled, because no
+// watch reports a changed ACL.
 func (t *copiedTree) tryLeftOutAgain() {
 	t.completing.pauseEnds = nil
 	t.forget()

@@ -13,30 +13,43 @@ import (
 )
 
 const (
-	mirrorReaders = 4   // requests in flight; requests of the journal are sent in between
-	manyLocked    = 100 // items; see giveWay
+	// mirrorReaders limits the mirror's concurrent reads, to leave room for the requests of the
+	// log.
+	mirrorReaders = 4
+	// manyLocked is the number of locked znodes after which the mirror yields to pending
+	// announcements.
+	manyLocked = 100
 )
 
-// mirrorWrite writes the topics or the settings once. It groups operations into multis.
+// mirrorWrite is one attempt to write the topics or the settings to Kafka's znodes. It groups
+// operations into multis.
 type mirrorWrite struct {
 	m     *Mirror
 	f     *fence
 	s     *session
 	ctx   context.Context
 	batch opBatch
-	root  ownedRoot // above the znodes
+	// root is the top-level znode of the tree. It is verified before each multi.
+	root ownedRoot
 
-	versions  map[string]int32    // of the znodes that were read, and that tools write too
-	leftOut   subtrees            // locked znodes; nothing is written there
-	slowItems int                 // see giveWay
-	baselines map[string]mirrorOp // by the paths of entities; each is written together with its entity
+	// versions contains the versions of the znodes that were read, so that concurrent writes by
+	// tools are detected.
+	versions map[string]int32
+	// leftOut contains the znodes whose ACLs exclude the brokers. Writes to them are skipped.
+	leftOut subtrees
+	// slowItems counts the locked znodes that this attempt has found.
+	slowItems int
+	// baselines contains the pending baseline updates, by the path of the user or broker. Each
+	// update is sent in the same multi as the write of that znode.
+	baselines map[string]mirrorOp
 }
 
 func (m *Mirror) newWrite(f *fence, root ownedRoot) *mirrorWrite {
 	return &mirrorWrite{m: m, f: f, s: f.s, ctx: m.ctx, root: root, versions: map[string]int32{}, leftOut: subtrees{}, baselines: map[string]mirrorOp{}}
 }
 
-// version keeps a correction from erasing what a tool has written since the znode was read.
+// version returns the version at which the znode p was read, or anyVersion if it was not read. A
+// write with this version cannot erase a later change by a tool.
 func (w *mirrorWrite) version(p string) int32 {
 	if version, read := w.versions[p]; read {
 		return version
@@ -44,7 +57,8 @@ func (w *mirrorWrite) version(p string) int32 {
 	return anyVersion
 }
 
-// write adds an operation, after those for the baseline of its znode, which may check the version of that znode.
+// write queues an operation on the znode p together with the update of its baseline. The baseline
+// comes first, because its operations may check the old version of p.
 func (w *mirrorWrite) write(p string, op any, dataBytes int) error {
 	baseline := w.baselines[p]
 	delete(w.baselines, p)
@@ -71,7 +85,8 @@ func (w *mirrorWrite) send(batch []mirrorOp) error {
 	if len(batch) == 0 {
 		return nil
 	}
-	if err := w.root.verify(w.ctx, w.s); err != nil { // the users' keys must not go into a stranger's znodes
+	// Never write the users' keys below a /config that an unauthorized client has created.
+	if err := w.root.verify(w.ctx, w.s); err != nil {
 		return err
 	}
 	_, err := w.s.try(w.ctx, append(ops{w.f.check()}, joinOps(batch)...))
@@ -82,7 +97,9 @@ func (w *mirrorWrite) send(batch []mirrorOp) error {
 	if err := w.f.verify(w.ctx); err != nil {
 		return err
 	}
-	if half := len(batch) / 2; half > 0 { // ZooKeeper refuses a multi as a whole
+	// ZooKeeper refuses a multi as a whole, so bisect the batch to find the znode that causes the
+	// error.
+	if half := len(batch) / 2; half > 0 {
 		if err := w.send(batch[:half]); err != nil {
 			return err
 		}
@@ -91,7 +108,8 @@ func (w *mirrorWrite) send(batch []mirrorOp) error {
 	return w.skipRefused(batch[0].path, err)
 }
 
-// skipRefused lets the copy go on without a znode, if that is possible.
+// skipRefused handles a refused write of the znode p. It returns nil if the mirror can continue
+// with the other znodes.
 func (w *mirrorWrite) skipRefused(p string, refusal error) error {
 	switch {
 	case isStuck(refusal):
@@ -110,8 +128,9 @@ func (w *mirrorWrite) skipRefused(p string, refusal error) error {
 	return refusal
 }
 
-// giveWay follows each locked item, which has taken several requests. After many of them it ends the attempt if an announcement waits.
-// The next attempt skips these items, so the copy still comes to an end.
+// giveWay counts a locked znode, each of which costs several requests. After manyLocked such
+// znodes, it interrupts the attempt if an announcement is pending. The next attempt skips the known
+// locked znodes, so the mirror still makes progress.
 func (w *mirrorWrite) giveWay() error {
 	w.slowItems++
 	if w.slowItems > manyLocked && len(w.m.changes) > 0 {
@@ -120,7 +139,7 @@ func (w *mirrorWrite) giveWay() error {
 	return nil
 }
 
-// leaveOut stops copying the item to which a locked znode belongs.
+// leaveOut stops mirroring the topic, user, client or broker to which the locked znode p belongs.
 func (w *mirrorWrite) leaveOut(p string) error {
 	if err := w.s.distrust(w.ctx, p); err != nil {
 		return err

@@ -9,18 +9,22 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// Move is the state of `gregor migrate to-controllers`. While the head has one, the log is closed: no broker reads it or is elected.
+// Move is the state of `gregor migrate to-controllers`. While the head contains a Move, the log is
+// closed: no broker reads it or is elected.
 type Move struct {
 	// Voters is the controller.quorum.voters with which the quorum began.
 	Voters string `json:"voters"`
-	// Seeded are the voters that have got a copy of this log. A voter is listed before it can start.
+	// Seeded lists the voters that have received a copy of this log. A voter is listed before it
+	// can start.
 	Seeded []int32 `json:"seeded,omitempty"`
 
 	// Returning says that a rollback has begun.
 	Returning bool `json:"returning,omitempty"`
-	// Returned are the voters that can no longer start, and whose logs are no newer than this one.
+	// Returned lists the voters that have been rolled back: they can no longer start, and their
+	// logs are no newer than the log in ZooKeeper.
 	Returned []int32 `json:"returned,omitempty"`
-	// Quorum are the voters according to the newest log that has replaced this one; empty if none has.
+	// Quorum lists the voters according to the newest controller log that a rollback has copied to
+	// ZooKeeper. It is empty before the first such copy.
 	Quorum []int32 `json:"quorum,omitempty"`
 }
 
@@ -34,7 +38,8 @@ func (m *Move) Err() error {
 		"and a broker moves with gregor migrate to-controllers --execute --config FILE", m.Voters)
 }
 
-// refuseMoved returns an error if the log is closed. A head that cannot be read or parsed is reported by those who need it.
+// refuseMoved returns an error if the cluster has moved to a quorum of controllers. It ignores a
+// missing, unreadable or invalid head, which the readers of the log report.
 func (s *session) refuseMoved(ctx context.Context) error {
 	n, err := s.get(ctx, headPath)
 	if err != nil && !answered(err) {
@@ -46,15 +51,19 @@ func (s *session) refuseMoved(ctx context.Context) error {
 	return nil
 }
 
-// MoveStep is one change of the head by a move.
+// MoveStep is one atomic change of the log by `gregor migrate to-controllers`.
 type MoveStep struct {
-	Move     *Move             // nil opens the log
-	Snapshot *journal.Snapshot // replaces the whole log; nil keeps it
-	Epoch    int32             // the next leader gets a higher one
+	// Move is the new state of the migration. nil opens the log to the brokers again.
+	Move *Move
+	// Snapshot, if not nil, replaces the whole log.
+	Snapshot *journal.Snapshot
+	// Epoch is a lower bound: the next leader gets a higher epoch.
+	Epoch int32
 }
 
-// WriteMove takes a step, completely or not at all, and updates st. The error is ErrChanged if the head is no longer that of st.
-// Every election and every append changes the head, so none can come between a Read and the step that closes the log.
+// WriteMove applies step atomically, and updates st. It returns ErrChanged if the head has changed
+// since st was read. Every election and every append changes the head, so neither can go unnoticed
+// between Read and the step that closes the log.
 func (r *Rebuilder) WriteMove(ctx context.Context, st *Stored, step MoveStep) error {
 	s, err := r.c.live(ctx)
 	if err != nil {

@@ -24,7 +24,7 @@ func (s *session) get(ctx context.Context, p string) (znode, error) {
 	})
 }
 
-// getW is get with a watch on the data.
+// getW is like get, but also sets a watch on the data.
 func (s *session) getW(ctx context.Context, p string) (znode, error) {
 	return ask(ctx, s, func() (n znode, err error) {
 		n.data, n.stat, n.watch, err = s.conn.GetW(s.c.path(p))
@@ -32,7 +32,8 @@ func (s *session) getW(ctx context.Context, p string) (znode, error) {
 	})
 }
 
-// ask retries until there is an answer. It returns the result only when f cannot write to it any more.
+// ask calls f until ZooKeeper answers, and returns the result. Each attempt has its own variable,
+// because f may still be running after the session or ctx has ended.
 func ask[T any](ctx context.Context, s *session, f func() (T, error)) (result T, err error) {
 	err = s.retry(ctx, func() error {
 		var got T
@@ -83,7 +84,7 @@ func (s *session) children(ctx context.Context, p string) ([]string, error) {
 	})
 }
 
-// sync waits until the server of this session has all that other servers of its ensemble have confirmed.
+// sync waits until the server of this session has caught up with the leader of its ensemble.
 func (s *session) sync(ctx context.Context) error {
 	_, err := ask(ctx, s, func() (string, error) { return s.conn.Sync("/") })
 	return err
@@ -98,7 +99,7 @@ func childPaths(parent string, names []string) []string {
 	return paths
 }
 
-// childrenW is children with a watch on the list.
+// childrenW is like children, but also sets a watch on the list of children.
 func (s *session) childrenW(ctx context.Context, p string) ([]string, <-chan gozk.Event, error) {
 	type found struct {
 		names []string
@@ -125,7 +126,8 @@ func (s *session) ensure(ctx context.Context, p string, data []byte) error {
 		if errors.Is(err, gozk.ErrNodeExists) {
 			return nil
 		}
-		if errors.Is(err, gozk.ErrNoAuth) { // ZooKeeper checks the ACL of the parent first
+		// ZooKeeper checks the ACL of the parent first, so the znode may exist despite this error.
+		if errors.Is(err, gozk.ErrNoAuth) {
 			if stat, other := s.exists(ctx, p); stat != nil || errors.Is(other, gozk.ErrNoAuth) {
 				return nil
 			}

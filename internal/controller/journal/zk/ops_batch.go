@@ -6,11 +6,12 @@ const (
 	mirrorBytes = 256 << 10
 )
 
-// mirrorOp has the operations for one znode. They always go into the same multi.
+// mirrorOp contains the operations for one znode. They are always sent in the same multi.
 type mirrorOp struct {
-	path  string
-	ops   ops
-	bytes int // of their data
+	path string
+	ops  ops
+	// bytes is the size of the data that the operations write.
+	bytes int
 }
 
 // size returns approximately how many bytes the operations add to a multi.
@@ -18,8 +19,9 @@ func (o mirrorOp) size() int { return len(o.ops)*(len(o.path)+100) + o.bytes }
 
 // opBatch collects the operations for one multi.
 type opBatch struct {
-	ops   []mirrorOp
-	count int // of the operations in ops
+	ops []mirrorOp
+	// count is the total number of ZooKeeper operations in the batch.
+	count int
 	bytes int
 }
 

@@ -31,35 +31,41 @@ func isOrder(p string) bool {
 // Ask sends a request to the active controller, which is on this node, and waits for the answer.
 type Ask func(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 
-// maxAsked is how many topics or partitions one request has at most. The controller refuses a request that needs too many records.
+// maxAsked is the largest number of topics or partitions in one request to the controller, which
+// refuses a request that needs too many records.
 const maxAsked = 1000
 
-// orders carries out the orders of one kind under one fence.
+// orders executes one kind of request below /admin during one leadership of this node.
 type orders struct {
 	m          *Mirror
 	controller Ask
 	f          *fence
 	root       ownedRoot
-	trusted    bool     // only owners of the znodes can have written the orders, or zookeeper.set.acl is off
-	ignored    []string // orders that never count; see protection.leftOrders
-	invalid    int64    // the zxid of the last invalid list that was logged
+	// trusted is true if only authorized clients can have written the requests, or if
+	// zookeeper.set.acl is off.
+	trusted bool
+	// ignored lists the requests that must never be executed. See protection.leftOrders.
+	ignored []string
+	invalid int64 // the zxid of the last invalid list that was logged
 }
 
-// orderKind is what differs between deletions, elections and reassignments.
+// orderKind implements one kind of request below /admin: topic deletions, elections or
+// reassignments.
 type orderKind interface {
 	// watch sets a watch that a new order fires. The error is gozk.ErrNoNode if the parent of the orders is missing.
 	watch() (<-chan gozk.Event, error)
 	// carryOut reads the orders and carries them out. It may be repeated at any time, and must then do nothing twice.
 	carryOut() error
-	// isDue reports whether there is work of which the watch does not tell.
+	// isDue reports whether carryOut must run although the watch has not fired.
 	isDue() bool
 }
 
-// isDue is for the kinds whose orders are done at once.
+// isDue is the default implementation, for requests that finish within one call of carryOut.
 func (o *orders) isDue() bool { return false }
 
-// RunOrders starts to carry out the orders below /admin, for which the mirror needs a store. It stops when the mirror is closed. Each
-// kind has its own goroutine, so that an order which fails again and again holds up no other kind.
+// RunOrders starts executing the requests that tools write below /admin, until the mirror is
+// closed. The mirror must have a ConfigStore. Each kind of request has its own goroutine, so that a
+// request that keeps failing does not block the other kinds.
 func (m *Mirror) RunOrders(ask Ask) {
 	m.runOrders(ask, deleteTopicsPath, func(o *orders) orderKind { return &deleteOrders{orders: o} })
 	m.runOrders(ask, electPath, func(o *orders) orderKind { return &electOrders{orders: o} })
@@ -68,7 +74,7 @@ func (m *Mirror) RunOrders(ask Ask) {
 
 func (m *Mirror) runOrders(ask Ask, p string, newKind func(*orders) orderKind) {
 	led := m.e.signalLead()
-	wake.Up(led) // it may already be the leader
+	wake.Up(led) // this node may already be the leader
 	m.helpers.Go(func() {
 		for {
 			select {
@@ -87,8 +93,9 @@ func (m *Mirror) runOrders(ask Ask, p string, newKind func(*orders) orderKind) {
 // ordersCheck is how often the controller checks whether work is due, and whether it still leads.
 const ordersCheck = 500 * time.Millisecond
 
-// serve runs until this node is no longer the leader. It also reads the orders again without an error or an event: a watch on children
-// does not tell of their data, and ZooKeeper silently drops the watch on a znode that has become unreadable.
+// serve executes one kind of request until this node is no longer the leader. It polls in addition
+// to watching: a watch on children does not report changes of their data, and ZooKeeper silently
+// drops the watch on a znode that has become unreadable.
 func (o *orders) serve(p string, kind orderKind) {
 	defer o.m.e.c.noteResult(p, nil)
 	tick := time.NewTicker(ordersCheck)
@@ -123,7 +130,8 @@ func (o *orders) serve(p string, kind orderKind) {
 	}
 }
 
-// step carries out the orders once. It keeps a watch that has not fired, because the library cannot remove one.
+// step executes the pending requests once, and returns the watch to wait on. It reuses a watch that
+// has not fired, because the library cannot remove watches.
 func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Event, err error) {
 	o.root, err = o.f.s.ownRoot(o.m.ctx, adminPath)
 	if err != nil {
@@ -146,7 +154,8 @@ func (o *orders) step(kind orderKind, watch <-chan gozk.Event) (_ <-chan gozk.Ev
 	return watch, err
 }
 
-// ask passes orders that have been read to the controller.
+// ask sends req to the controller, after verifying that /admin was not replaced while the requests
+// were read from it.
 func (o *orders) ask(req kmsg.Request) (kmsg.Response, error) {
 	if err := o.root.verify(o.m.ctx, o.f.s); err != nil {
 		return nil, err
@@ -165,7 +174,8 @@ func (o *orders) checkTrust() error {
 	return err
 }
 
-// dropLeft is for a controller without zookeeper.set.acl in a protected cluster, where no protector removes the strangers' orders.
+// dropLeft removes the requests that remain from the time when /admin was open. It is needed if the
+// cluster is protected but this controller lacks zookeeper.set.acl, and so runs no protector.
 func (o *orders) dropLeft() error {
 	c := &aclChange{s: o.f.s, ctx: o.m.ctx, hasLog: true, replace: true}
 	st, err := c.resumeClosing()

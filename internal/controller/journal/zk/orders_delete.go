@@ -14,17 +14,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An order to delete a topic has only the topic's name. The order is read again after an error or an election, and by then a client may
-// have created another topic with that name, or restored the deleted one. So the controller first binds the order: it writes the result
-// of bindingOf into the znode. From then on, the order can delete no other topic.
+// boundPrefix starts the data of a deletion request that is bound to one specific topic.
+//
+// A znode below /admin/delete_topics contains only a topic's name. It is read again after an error
+// or an election, and by then a client may have created another topic with that name, or restored
+// the deleted topic. So the controller first writes the result of bindingOf into the znode. From
+// then on, the request can delete no other topic.
 const boundPrefix = "topic_id="
 
-// emptyDeletion is an order that has been carried out.
+// emptyDeletion is the data of a deletion request that has been executed.
 const emptyDeletion = boundPrefix + "none"
 
 func isBinding(data string) bool { return strings.HasPrefix(data, boundPrefix) }
 
-// bindingOf identifies a topic, which may be nil. The id alone would not do, because a topic returns from the trash with its id.
+// bindingOf returns a text that identifies the topic t, which may be nil. The id alone is not
+// enough, because a topic that is restored from the trash keeps its id.
 func bindingOf(t *metadata.Topic) string {
 	switch {
 	case t == nil:
@@ -41,9 +45,14 @@ type deleteOrders struct{ *orders }
 // deletion is an order below deleteTopicsPath.
 type deletion struct {
 	request
-	id      metadata.UUID // of the topic that has the name now; zero if there is none
-	current string        // the binding of that topic
-	stuck   error         // why the order cannot be bound
+	// id identifies the topic that currently has the requested name. It is zero if there is no such
+	// topic.
+	id metadata.UUID
+	// current is the result of bindingOf for the topic that currently has the requested name.
+	current string
+	// stuck is the error that kept the controller from writing the binding into the request's
+	// znode.
+	stuck error
 }
 
 func (o *deleteOrders) watch() (<-chan gozk.Event, error) {
@@ -81,14 +90,16 @@ func (o *deleteOrders) carryOut() error {
 	return failure
 }
 
-// bindAll finds the topics that orders mean.
+// bindAll binds each deletion request to the topic that currently has its name, unless the request
+// is bound already.
 func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 	stored, err := o.readStoredBindings(open)
 	if err != nil || len(open) == 0 {
 		return nil, err
 	}
 	deletions := make([]deletion, len(open))
-	// The mirror's image may be outdated right after an election. A write without records sees the newest one.
+	// The mirror's image may be stale right after an election. A write without records sees the
+	// newest image.
 	err = o.m.write(o.f, func(image *metadata.Image) []metadata.Record {
 		for i, r := range open {
 			topic := image.Topic(path.Base(r.path))
@@ -113,7 +124,8 @@ func (o *deleteOrders) bindAll(open []request) ([]deletion, error) {
 	return deletions, err
 }
 
-// bind writes a binding into the znode of an order, unless the znode has one. It then reads the order again.
+// bind writes binding into the znode of a deletion request, unless the request is bound already. It
+// then reads the request again.
 func (o *deleteOrders) bind(d *deletion, binding string) error {
 	if isBinding(d.data) {
 		return nil
@@ -133,7 +145,7 @@ func (o *deleteOrders) bind(d *deletion, binding string) error {
 	return err
 }
 
-// deleteTopics carries out bound orders, and starts to confirm them.
+// deleteTopics executes bound deletion requests, and schedules the removal of their znodes.
 func (o *deleteOrders) deleteTopics(deletions []deletion) error {
 	var requests []request
 	for _, d := range deletions {
@@ -149,7 +161,8 @@ func (o *deleteOrders) deleteTopics(deletions []deletion) error {
 	return cmp.Or(err, failure)
 }
 
-// askToDelete deletes topics by their ids. It returns an error if a later attempt could delete more of them.
+// askToDelete asks the controller to delete topics by their ids. It returns only errors that are
+// worth a retry, and logs permanent refusals.
 func (o *deleteOrders) askToDelete(deletions []deletion) error {
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Version = 6

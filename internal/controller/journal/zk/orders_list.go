@@ -21,11 +21,13 @@ type orderList struct {
 	Partitions []ordered `json:"partitions"`
 }
 
-// emptyList is an order for no partition.
+// emptyList is the data of a reassignment or election request without partitions. It marks the
+// request as finished.
 const emptyList = `{"version":1,"partitions":[]}`
 
-// watchList watches the znode of a list, or else its parent. A watch for the creation of the znode would not do: ZooKeeper drops such a
-// watch without an event if the controller may not read the new znode.
+// watchList watches the znode p or, if p is missing or unreadable, the children of /admin. A watch
+// for the creation of p would not do: ZooKeeper drops such a watch without an event if the
+// controller may not read the new znode.
 func (o *orders) watchList(p string) (<-chan gozk.Event, error) {
 	for {
 		n, err := o.f.s.getW(o.m.ctx, p)
@@ -63,9 +65,11 @@ func (o *orders) readList(p string) (n znode, list *orderList, err error) {
 	return n, list, nil
 }
 
-// finishList empties and confirms an order that was read as n.
+// finishList marks the request in the znode p, which was read as n, as finished, and schedules its
+// deletion.
 func (o *orders) finishList(p string, n znode) error {
-	if string(n.data) != emptyList { // each write fires the watch
+	// Do not write the same data again: each write fires the watch, which would cause a loop.
+	if string(n.data) != emptyList {
 		if err := o.m.emptyRequest(newRequest(o.f, p, n), emptyList); err != nil {
 			return err
 		}

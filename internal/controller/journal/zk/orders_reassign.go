@@ -15,7 +15,8 @@ import (
 // this znode is being reassigned.
 type reassignOrders struct {
 	*orders
-	started []ordered // and not yet removed from the znode
+	// started lists the reassignments that were sent to the controller and are still in the znode.
+	started []ordered
 }
 
 // key identifies a reassignment. Another target for the same partition is another reassignment.
@@ -44,11 +45,12 @@ func (o *reassignOrders) carryOut() error {
 	if len(left) == 0 {
 		err = o.finishList(reassignPath, n)
 	} else if len(left) < len(list.Partitions) {
-		data, _ := json.Marshal(orderList{1, left}) // numbers and strings
+		data, _ := json.Marshal(orderList{1, left}) // numbers and strings always encode
 		err = o.m.rewriteRequest(newRequest(o.f, reassignPath, n), data)
 	}
 	if err == nil {
-		o.started = left // the next order may repeat a reassignment that has finished
+		// Forget the finished reassignments, because a later request may repeat them.
+		o.started = left
 	}
 	return err
 }
@@ -94,7 +96,9 @@ func (o *reassignOrders) start(list []ordered) error {
 	return nil
 }
 
-// isReassigning is false if somebody has given the partition another target. If the order stayed, the next controller would undo that.
+// isReassigning reports whether the partition is still moving to the replicas in p. It returns
+// false if somebody has since chosen other replicas. The request must then leave the znode, or the
+// next controller would undo that choice.
 func isReassigning(image *metadata.Image, p ordered) bool {
 	if image == nil {
 		return true // no metadata yet

@@ -9,17 +9,20 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// bindingsPath has a child for each order to delete a topic that the controller can neither write nor replace. Such an order may wait
-// for days, and must not delete a newer topic when somebody frees it under another controller.
+// bindingsPath stores which topic a deletion request refers to, if the controller can neither write
+// nor replace the request's own znode. Such a request may stay for days. When its ACL is finally
+// repaired, perhaps under another controller, it must not delete a newer topic with the same name.
 const bindingsPath = ownPath + "/bindings"
 
 // storedBinding is the data of a znode below bindingsPath.
 type storedBinding struct {
-	Zxid    int64  `json:"zxid"` // of the order; 0 if its znode is unreadable
+	// Zxid identifies the last write to the request's znode. It is 0 if that znode was unreadable.
+	Zxid    int64  `json:"zxid"`
 	Binding string `json:"binding"`
 }
 
-// mayBelongTo is true in case of doubt. The binding of another order can only spare a topic.
+// mayBelongTo reports whether the binding may have been stored for the request r. In case of doubt
+// it returns true, which is safe: a wrong binding can only prevent a deletion.
 func (b storedBinding) mayBelongTo(r request) bool {
 	return b.Zxid == r.zxid || b.Zxid == 0 || !r.isReadable()
 }
@@ -54,9 +57,9 @@ func (o *deleteOrders) readStoredBindings(open []request) (map[string]string, er
 	return bindings, o.f.deleteAll(o.m.ctx, obsolete)
 }
 
-// storeBinding stores the binding of a stuck order.
+// storeBinding stores the binding of a deletion request whose own znode cannot be written.
 func (o *deleteOrders) storeBinding(r request, binding string) error {
-	data, _ := json.Marshal(storedBinding{r.zxid, binding}) // a number and a string
+	data, _ := json.Marshal(storedBinding{r.zxid, binding}) // numbers and strings always encode
 	s := o.f.s
 	for _, create := range (ops{s.create(bindingsPath, nil, 0), s.create(path.Join(bindingsPath, path.Base(r.path)), data, 0)}) {
 		if err := o.f.write(o.m.ctx, create); err != nil && !errors.Is(err, gozk.ErrNodeExists) {

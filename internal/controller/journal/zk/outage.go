@@ -13,10 +13,14 @@ import (
 	"gregor/internal/base/neterr"
 )
 
-// A server that has lost its data, or was restored from a backup, refuses the session of a client that has seen a later transaction.
-// It just closes the connection, as a server does that is starting or has no quorum. The word srvr tells them apart: it names the
-// server's last transaction. A new session would tell that too, but it is a transaction itself. Enough of them would bring the
-// server past what the brokers have seen, and so end the refusal that protects them.
+// A server that has lost its data, or was restored from a backup, refuses the session of a client
+// that has seen a later transaction. It simply closes the connection, just like a server that is
+// starting or has no quorum. The four-letter command srvr distinguishes these cases, because it
+// returns the server's last zxid.
+//
+// Opening a new session would reveal that zxid too, but is itself a transaction. Enough such probes
+// would advance the server past the zxid that the brokers have seen, and so end the refusal that
+// protects them.
 
 const (
 	// examineEvery is how often the servers are asked while they refuse the session.
@@ -29,7 +33,8 @@ func refusesSession(err error) bool {
 	return errors.Is(err, io.EOF) || neterr.IsReset(err)
 }
 
-// examine says why ZooKeeper is older than what the session has seen. It returns "" if that is not known, or if one server is not.
+// examine checks whether the servers refuse the session because they have lost transactions, and if
+// so returns an explanation. It returns "" if the cause is unknown, or if any server is up to date.
 func (c *Client) examine(s *session) (outdated string) {
 	seen := s.lastZxid.Load()
 	if seen == 0 || !s.dialer.wasRefused() {
@@ -48,7 +53,8 @@ func (c *Client) examine(s *session) (outdated string) {
 	return outdated
 }
 
-// lastTransaction asks a server with srvr, which ZooKeeper allows by default.
+// lastTransaction returns the last zxid of a server. It uses the command srvr, which ZooKeeper
+// allows by default.
 func (c *Client) lastTransaction(addr string) (zxid int64, err error) {
 	ctx, cancel := context.WithTimeout(c.ctx, minDial)
 	defer cancel()
@@ -88,7 +94,7 @@ func (c *Client) reportOutage(report health.Report) {
 	report(health.Problem{Kind: health.ZooKeeperUnreachable, Subject: c.o.Connect, Detail: s.whyAway(), Since: since})
 }
 
-// whyAway explains the last attempt to connect.
+// whyAway describes why the last attempt to connect has failed.
 func (s *session) whyAway() string {
 	err := s.dialer.failed()
 	switch {
@@ -100,7 +106,8 @@ func (s *session) whyAway() string {
 	return err.Error()
 }
 
-// noteResult keeps the problem of a task that is repeated until it succeeds. The end of a session or of the leadership is not a problem.
+// noteResult sets or clears the health problem of a task that is retried until it succeeds. The end
+// of a session or of the leadership does not count as a problem.
 func (c *Client) noteResult(task string, err error) {
 	if isDeposed(err) {
 		err = nil

@@ -14,9 +14,10 @@ import (
 	"gregor/internal/base/words"
 )
 
-// protectingPath exists from the first step of protecting an open cluster to the last, so that the work continues after a crash. Its
-// data is ordersRemoved when the orders from before the protection are removed. Each further line is the path of such an order that
-// cannot be removed yet. Older releases obey no order while there are such lines.
+// protectingPath exists while an open cluster is being protected, so that the work resumes after a
+// crash. Its first line is ordersRemoved once the requests that were written below the open /admin
+// are removed. Each further line is the path of such a request that cannot be removed yet. Older
+// releases execute no request below /admin while there are such lines.
 const (
 	protectingPath = ownPath + "/protecting"
 	ordersRemoved  = "the requests below /admin are removed"
@@ -28,8 +29,8 @@ var kafkaRoots = []string{
 	"/kafka-acl-extended-changes", "/feature", "/migration", "/latest_producer_id_block", "/isr_change_notification", "/log_dir_event_notification", "/brokers",
 }
 
-// kafkaChildren are Kafka's children of those znodes whose names other applications use too, such as /config/application. Without
-// a chroot, all other children are left alone.
+// kafkaChildren lists Kafka's children of the top-level znodes that other applications may share,
+// as in /config/application. Without a chroot, the ACLs of all other children are left alone.
 var kafkaChildren = map[string][]string{
 	adminPath:   {"delete_topics", "reassign_partitions", "preferred_replica_election"},
 	configsPath: {"topics", "clients", "users", "brokers", "ips", "changes", "client-metrics", "groups"},
@@ -38,20 +39,25 @@ var kafkaChildren = map[string][]string{
 	"/feature":  {}, "/migration": {}, controllerPath: {},
 }
 
-// aclRequests is how many requests an aclChange has in flight. Those of the journal are sent in between.
+// aclRequests limits the concurrent requests of an aclChange, to leave room for the requests of the
+// log.
 const aclRequests = 3
 
-// aclChange gives the znodes of a cluster their ACLs.
+// aclChange is one pass over the znodes of a cluster that protects or opens them.
 type aclChange struct {
-	s      *session
-	ctx    context.Context
-	owners []gozk.ACL // nil: open the znodes
-	// replace says that every ACL is replaced, because strangers may have put their own names into them. Otherwise only those that
-	// allow too much to everybody are, and what an operator has added stays.
+	s   *session
+	ctx context.Context
+	// owners are the identities that get full access. If owners is nil, the znodes are opened to
+	// everybody.
+	owners []gozk.ACL
+	// replace makes the pass replace every ACL, because unauthorized clients may have added their
+	// own identities. Otherwise only ACLs that grant too much to everybody are replaced, and an
+	// operator's additions stay.
 	replace bool
-	// replaceIn says the same for some trees only.
+	// replaceIn is like replace, but applies only to the given trees.
 	replaceIn subtrees
-	// hasLog says that the metadata is in the log. Kafka's znodes are only a copy then, and one that cannot be changed may be deleted.
+	// hasLog is true if the cluster has gregor's metadata log. Kafka's znodes are then only a copy,
+	// so a znode whose ACL cannot be changed may be deleted.
 	hasLog bool
 
 	mu sync.Mutex
@@ -61,25 +67,38 @@ type aclChange struct {
 // ACLResult says what has happened to the znodes of a cluster. Paths include the chroot.
 type ACLResult struct {
 	Changed int
-	Deleted []string // they kept the brokers out, or posed as a broker
-	Dropped []string // orders that anybody could have written
-	Locked  []string // their ACLs can be changed only by somebody else
+	// Deleted lists the znodes that were deleted because they excluded the brokers, or posed as a
+	// broker's registration.
+	Deleted []string
+	// Dropped lists the requests below /admin that were deleted because anybody could have written
+	// them.
+	Dropped []string
+	// Locked lists the znodes that this client has no permission to change.
+	Locked []string
 	// Neighbors are the znodes of other applications in ZooKeeper's root, for whose sake the root stays open.
 	Neighbors []string
 }
 
-// protection is how far the protection of a cluster is.
+// protection describes how far the znodes of a cluster have been protected with ACLs.
 type protection struct {
-	logOpen    bool // brokers without a login may be using the cluster
-	ordersOpen bool // strangers may have written orders that still exist
+	// logOpen is true if /gregor is open, so that brokers without a login may be using the cluster.
+	logOpen bool
+	// ordersOpen is true if existing requests below /admin may come from unauthorized clients.
+	ordersOpen bool
 	unfinished bool
-	closing    bool     // an owner has found the orders open, and has not removed them yet
-	leftOrders []string // they may be a stranger's, but cannot be removed
+	// closing is true if a broker or a tool has found /admin open, and has not yet removed the
+	// requests there.
+	closing bool
+	// leftOrders lists the requests that may come from unauthorized clients, but cannot be removed.
+	leftOrders []string
 }
 
-// readProtection reads the ACLs first, and protectingPath afterwards. protect creates that znode before it changes an ACL, and
-// changes its data after it has removed the orders. So if ordersOpen is false, all orders that are read later come from an owner,
-// except leftOrders.
+// readProtection reads how far the cluster is protected.
+//
+// It reads the ACLs first, and protectingPath afterwards. protect creates protectingPath before it
+// changes an ACL, and changes its data only after it has removed the requests below /admin. So if
+// ordersOpen is false, every request that is read later comes from an authorized client, except for
+// leftOrders.
 func (s *session) readProtection(ctx context.Context) (st protection, err error) {
 	for _, p := range []string{ownPath, adminPath, deleteTopicsPath} {
 		found, err := s.getACL(ctx, p)
@@ -117,7 +136,9 @@ func (c *aclChange) begin(st protection) error {
 			return err
 		}
 	}
-	if st.logOpen { // the changes of an open cluster count, even if it was protected once
+	// Changes that were announced while the whole cluster was open are valid. Forget any earlier
+	// protection of /config, so that they are not dropped.
+	if st.logOpen {
 		if _, err := c.s.removeTree(c.ctx, configsClosedPath); err != nil && !isStuck(err) {
 			return err
 		}
@@ -129,7 +150,8 @@ func (c *aclChange) begin(st protection) error {
 		return err
 	}
 	c.owners, c.replace = c.s.c.currentOwners(), true
-	return c.markOrdersOpen(st) // until now a stranger could create, change or delete the znode
+	// Write protectingPath again, because until now anybody could create, change or delete it.
+	return c.markOrdersOpen(st)
 }
 
 // finish records that the cluster is protected, unless the ACL of a znode could not be changed.
@@ -141,13 +163,14 @@ func (c *aclChange) finish() error {
 	return err
 }
 
-// walkAll changes all trees, those with secrets first.
+// walkAll sets the ACLs in all trees of the cluster, starting with the trees that contain secrets.
 func (c *aclChange) walkAll() error {
 	roots, err := c.roots()
 	if err != nil {
 		return err
 	}
-	if err := c.guardConfigs(); err != nil { // the walk would hide that the znodes were open
+	// Check /config before the walk, which would erase the evidence that it was open.
+	if err := c.guardConfigs(); err != nil {
 		return err
 	}
 	for _, root := range roots {
@@ -155,7 +178,8 @@ func (c *aclChange) walkAll() error {
 			return err
 		}
 	}
-	return c.guardConfigs() // notes that they are closed
+	// Record that /config is protected now.
+	return c.guardConfigs()
 }
 
 // guardConfigs calls keepConfigsClosed in a cluster that is being protected. It leaves locked znodes to the walk, which reports them.
@@ -170,7 +194,8 @@ func (c *aclChange) guardConfigs() error {
 	return err
 }
 
-// roots returns the trees of the cluster. Below a cluster of Apache Kafka, ownPath may be the chroot of another one.
+// roots returns the trees that belong to the cluster. For a cluster of Apache Kafka, it omits
+// /gregor if that znode may be the chroot of a separate gregor cluster.
 func (c *aclChange) roots() ([]string, error) {
 	roots := slices.Concat([]string{usersPath, brokerConfigsPath, adminPath}, kafkaRoots)
 	if !c.hasLog {
@@ -185,8 +210,9 @@ func (c *aclChange) roots() ([]string, error) {
 	return slices.Insert(roots, 0, ownPath), nil
 }
 
-// walk changes a znode and those below it. It lists the children of a znode after it has changed its ACL, so a stranger cannot add
-// or replace one that the walk misses.
+// walk sets the ACLs of root and all its descendants. It lists the children of a znode only after
+// changing the znode's ACL, so an unauthorized client cannot add or replace a child that the walk
+// misses.
 func (c *aclChange) walk(root string) error {
 	for level := []string{root}; len(level) > 0; {
 		below := make([][]string, len(level))
@@ -201,7 +227,7 @@ func (c *aclChange) walk(root string) error {
 	return nil
 }
 
-// visit changes one znode, and returns the paths of its children.
+// visit sets the ACL of one znode, and returns the paths of its children.
 func (c *aclChange) visit(p string) (children []string, err error) {
 	stat, err := c.change(p)
 	var names []string
@@ -233,14 +259,19 @@ func (c *aclChange) change(p string) (*gozk.Stat, error) {
 	}
 	if path.Dir(p) == brokerIDsPath {
 		if found.stat.EphemeralOwner != 0 {
-			return found.stat, nil // its ACL shows the setting of that broker
+			// Keep the ACL of a registration, because it shows whether that broker has
+			// zookeeper.set.acl.
+			return found.stat, nil
 		}
 		if c.hasLog && c.owners != nil {
-			return nil, c.removeOrReport(p) // it would keep the broker with that id from starting
+			// A persistent znode here would keep the broker with that id from starting.
+			return nil, c.removeOrReport(p)
 		}
 	}
 	if found.stat.EphemeralOwner != 0 && !isOrder(p) && c.mayRemove(p) {
-		return nil, c.removeOrReport(p) // it can have no children, and vanishes when its creator wants
+		// An ephemeral znode is unusable here: it can have no children, and vanishes with its
+		// creator's session.
+		return nil, c.removeOrReport(p)
 	}
 	want := aclFor(p, c.owners)
 	if sameACL(found.acl, want) || !c.replaces(p) && everybodyMay(found.acl)&^strangersMay(p) == 0 {
@@ -263,15 +294,20 @@ func (c *aclChange) set(p string, acl []gozk.ACL) (*gozk.Stat, error) {
 	return stat, err
 }
 
-// mayRemove reports whether a znode may be a stranger's, and the controller can write it again or does not need it.
+// mayRemove reports whether the znode p may be deleted: an unauthorized client may have created it,
+// and the controller can write it again or does not need it.
 func (c *aclChange) mayRemove(p string) bool {
 	dispensable := []string{adminPath + "/", configsPath + "/", topicsPath, brokerIDsPath + "/"}
 	return c.hasLog && c.replaces(p) && slices.ContainsFunc(dispensable, func(prefix string) bool { return strings.HasPrefix(p, prefix) })
 }
 
-// removeOrReport deletes a znode that cannot be protected, if it may. The permission to delete a znode is in the ACL of its parent.
+// removeOrReport handles a znode that cannot be protected. It deletes the znode if mayRemove allows
+// that, and otherwise adds it to Locked. The deletion can succeed because it depends only on the
+// ACL of the parent.
 func (c *aclChange) removeOrReport(p string) error {
-	if c.hasLog { // also before a deletion: Apache Kafka's tool would delete the credentials that the copy lacks
+	// Mark the znode as distrusted even if it is deleted below. Otherwise the next change by Apache
+	// Kafka's kafka-configs would delete the credentials that are missing from the znode.
+	if c.hasLog {
 		if err := c.s.distrust(c.ctx, p); err != nil {
 			return err
 		}
@@ -308,15 +344,17 @@ func (c *aclChange) lockedTrees() subtrees {
 
 func (c *aclChange) isLocked(p string) bool { return slices.Contains(c.Locked, c.s.c.path(p)) }
 
-// protectParent protects the znode above the cluster's, whose ACL says who may delete /controller.
+// protectParent protects the chroot or, without a chroot, the root of ZooKeeper. The ACL of that
+// znode decides who may delete /controller.
 //
-// A chroot belongs to the cluster. The root of ZooKeeper belongs to everybody: it keeps the permission to create, and is not changed
-// if other applications use it, or if somebody has already chosen its ACL.
+// A chroot belongs to the cluster, but the root is shared. So everybody keeps the permission to
+// create znodes in the root, and its ACL is not changed if other applications use it, or if
+// somebody has already restricted it.
 func (c *aclChange) protectParent() error {
 	found, err := c.s.getACL(c.ctx, "/")
 	switch {
 	case errors.Is(err, gozk.ErrNoAuth):
-		return nil // it is not open
+		return nil // an unreadable root is not open
 	case err != nil:
 		return err
 	case c.s.c.chroot != "":
@@ -336,7 +374,8 @@ func (c *aclChange) protectParent() error {
 	return nil
 }
 
-// openParent undoes protectParent, and what Apache Kafka's tool does to the root. own are the ids of this client.
+// openParent undoes protectParent, and also the protection of the root by Apache Kafka's
+// zookeeper-security-migration. own contains the identities of this client.
 func (c *aclChange) openParent(own []gozk.ACL) error {
 	found, err := c.s.getACL(c.ctx, "/")
 	if err == nil && !sameACL(found.acl, openACL) {
@@ -345,7 +384,7 @@ func (c *aclChange) openParent(own []gozk.ACL) error {
 		}
 	}
 	if errors.Is(err, gozk.ErrNoAuth) {
-		return nil // it belongs to ZooKeeper's operator
+		return nil // the root belongs to ZooKeeper's operator
 	}
 	return err
 }
@@ -367,7 +406,8 @@ func (c *aclChange) neighbors() (others []string, err error) {
 	return others, err
 }
 
-// removeTree deletes a znode and everything below it, and reports whether it existed. Each deletion depends on the checks.
+// removeTree deletes the znode p and all its descendants, and reports whether p existed. Each
+// deletion is a multi that includes the operations in checks.
 func (s *session) removeTree(ctx context.Context, p string, checks ...any) (existed bool, err error) {
 	remove := func() error { return s.multi(ctx, slices.Concat(checks, []any{s.delete(p, anyVersion)})) }
 	err = remove()

@@ -13,7 +13,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// runningBrokers has the ids under which ZooKeeper knows each running broker. They are nil if it has no zookeeper.set.acl=true.
+// runningBrokers maps the id of each running broker to its identities in ZooKeeper. The identities
+// are nil for a broker without zookeeper.set.acl=true.
 type runningBrokers map[int32][]gozk.ACL
 
 // readBrokers reads the ACLs of the registrations. A znode that no broker would have written does not count.
@@ -40,13 +41,14 @@ func (s *session) readBrokers(ctx context.Context) (runningBrokers, error) {
 	return running, nil
 }
 
-// withSetting returns the brokers that have zookeeper.set.acl=true, or those that do not, in order.
+// withSetting returns the sorted ids of the brokers whose zookeeper.set.acl equals set.
 func (r runningBrokers) withSetting(set bool) []int32 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r)), func(id int32) bool { return (r[id] != nil) != set })
 }
 
-// obstacle says why a running broker could be locked out if the client with the ids own protected the znodes, or returns "".
-// Any of the brokers may be the next to protect them, so all must have an id in common.
+// obstacle explains why a running broker could be locked out if a client with the identities in own
+// protected the znodes. It returns "" if there is no such risk. Any broker may be the next to set
+// the ACLs, so all brokers must share an identity.
 func (r runningBrokers) obstacle(own []gozk.ACL) string {
 	if without := r.withSetting(false); len(without) > 0 {
 		return fmt.Sprintf("%s without zookeeper.set.acl=true; set it there, with the same user or certificate name, and restart", brokersText(without, "runs", "run"))
@@ -83,7 +85,8 @@ func hasReplicas(image *metadata.Image, broker int32) bool {
 	return false
 }
 
-// brokersText begins a sentence about some brokers, with the verb for one or for several.
+// brokersText returns the start of a sentence, such as "broker 1 runs" or "brokers [1 2] run". one
+// and several are the singular and the plural of the verb.
 func brokersText(ids []int32, one, several string) string {
 	if len(ids) == 1 {
 		return fmt.Sprintf("broker %d %s", ids[0], one)

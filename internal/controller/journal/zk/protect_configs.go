@@ -8,19 +8,24 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// If an owner of a protected cluster opens configsPath to everybody, a stranger can announce a new user. Open znodes alone are no reason
-// to drop the announcements, because the first users of a cluster may wait in such znodes. So the owners note that they have seen the
-// znodes closed. An owner who finds them open after that closes them, and drops the announcements.
+// If an operator opens /config of a protected cluster to everybody, an unauthorized client can
+// announce a new user. But open znodes alone are no reason to drop announcements, because the first
+// users of a new cluster may be pending in open znodes. So brokers and tools record that they have
+// seen /config protected. If they later find it open, they protect it again, and drop the pending
+// announcements.
 const (
-	// configsClosedPath is that note. Its data is configsFoundOpen until the announcements are dropped, so that the work continues after a crash.
+	// configsClosedPath exists once /config has been seen protected. Its data is configsFoundOpen
+	// while announcements still have to be dropped, so that the work resumes after a crash.
 	configsClosedPath = ownPath + "/config-closed"
 	configsFoundOpen  = "the znodes were found open"
 )
 
-// changeParents are the znodes whose ACLs say who can make a change, or add to that of Apache Kafka's tool.
+// changeParents are the znodes whose ACLs decide who can announce a change, or can slip values into
+// a change by Apache Kafka's kafka-configs.
 var changeParents = []string{configsPath, changesPath, usersPath, brokerConfigsPath}
 
-// configsAreOpen reports whether everybody may change one of changeParents. A distrusted one has no part in a change.
+// configsAreOpen reports whether everybody may change one of changeParents. Distrusted znodes are
+// skipped, because their data is never applied.
 func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 	distrusted, err := s.readDistrusted(ctx)
 	if err != nil {
@@ -31,8 +36,9 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 			continue
 		}
 		found, err := s.getACL(ctx, p)
-		// An unreadable configsPath may let everybody replace changesPath. The others cannot hide a way to announce changes:
-		// an unreadable changesPath cannot be listed either.
+		// An unreadable configsPath is an error, because its ACL may let everybody replace
+		// changesPath. The other parents may be unreadable without risk: if changesPath is
+		// unreadable, no announcement can be listed or applied.
 		if errors.Is(err, gozk.ErrNoNode) || errors.Is(err, gozk.ErrNoAuth) && p != configsPath {
 			continue
 		}
@@ -46,8 +52,10 @@ func (s *session) configsAreOpen(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// readConfigsState returns the note, and whether the znodes were open while the note was so. The error is a conflict if another owner
-// has changed the note meanwhile. closeConfigsAgain writes the note before it changes an ACL, so no opening is missed or counted twice.
+// readConfigsState returns the znode at configsClosedPath, and whether /config was open at the same
+// time. It returns a conflict if another broker or tool changes that znode during the call.
+// closeConfigsAgain writes the znode before it changes any ACL, so no opening is missed or counted
+// twice.
 func (s *session) readConfigsState(ctx context.Context) (note znode, open bool, err error) {
 	note, err = s.find(ctx, configsClosedPath)
 	if err != nil {
@@ -64,8 +72,9 @@ func (s *session) readConfigsState(ctx context.Context) (note znode, open bool, 
 	return note, open, err
 }
 
-// keepConfigsClosed closes changeParents if somebody has opened them again. It returns the zxid of the last such closing, or 0. An
-// announcement can be trusted if it was created after that zxid, and before the call.
+// keepConfigsClosed protects changeParents again if somebody has opened them. It returns the zxid
+// at which they were last protected again, or 0. An announcement can be trusted if it was created
+// after that zxid, and before the call.
 func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err error) {
 	if !s.c.o.OwnZnodes || s.c.currentOwners() == nil {
 		return 0, nil
@@ -75,7 +84,9 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 		switch {
 		case err != nil: // a conflict is tried again
 		case note.stat == nil && open:
-			return 0, nil // the protector will close them for the first time
+			// The znodes were never protected. The protector will do that, and keeps the
+			// announcements.
+			return 0, nil
 		case note.stat == nil:
 			err = s.createOwn(ctx, configsClosedPath, nil)
 		case open || len(note.data) > 0:
@@ -97,8 +108,9 @@ func (s *session) keepConfigsClosed(ctx context.Context) (closingZxid int64, err
 
 var errClusterOpen = errors.New("the whole cluster has been opened")
 
-// closeConfigsAgain replaces the ACLs below configsPath, and drops what strangers may have written. Each drop checks the version of
-// the note: another owner may have been faster, and the announcements that have come since then count.
+// closeConfigsAgain replaces the ACLs below /config, and drops the data that unauthorized clients
+// may have written. note is the znode at configsClosedPath. Each drop checks its version, because
+// another broker or tool may have finished the same work, after which new announcements are valid.
 func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	owners, err := s.findOwners(ctx)
 	if err != nil {
@@ -119,7 +131,8 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 		return err
 	}
 	if c.isLocked(configsPath) || c.isLocked(changesPath) {
-		return c.lockedError() // a stranger can go on writing announcements, so none counts
+		// An unauthorized client may still be able to write announcements, so none may be applied.
+		return c.lockedError()
 	}
 	unchanged := s.check(configsClosedPath, version)
 	if err := s.withholdValues(ctx, unchanged); err != nil {
@@ -131,7 +144,9 @@ func (s *session) closeConfigsAgain(ctx context.Context, note znode) error {
 	}
 	for _, p := range childPaths(changesPath, names) {
 		_, err := s.removeTree(ctx, p, unchanged)
-		if err != nil && !isStuck(err) { // the controller ignores what stays, because it is older than the note
+		// An announcement that cannot be deleted is harmless: the controller ignores it, because it
+		// is older than the write of configsClosedPath below.
+		if err != nil && !isStuck(err) {
 			return fmt.Errorf("znode %s: %w", s.c.path(p), err)
 		}
 	}

@@ -17,27 +17,34 @@ import (
 const (
 	// protectAgain is how often a broker looks at a cluster that is not protected yet, besides when brokers come and go.
 	protectAgain = 30 * time.Second
-	// warnAgain is how often it repeats the same warning.
+	// warnAgain is the interval at which the protector repeats the same warning.
 	warnAgain = 10 * time.Minute
-	// absentBrokerWait is how long a broker without replicas is expected back. One that was taken out of service stays in the metadata.
+	// absentBrokerWait is how long the protection waits for a stopped broker without replicas. The
+	// wait is limited, because a decommissioned broker stays in the metadata.
 	absentBrokerWait = 5 * time.Minute
 	// startWait limits how long the start of a broker waits for work in ZooKeeper that continues in the background.
 	startWait = time.Second
 )
 
-// protector runs on each broker with zookeeper.set.acl=true. While its node leads, it protects the znodes as soon as that locks no
-// broker out. Until then it says why they are open.
+// protector runs on each broker with zookeeper.set.acl=true. While its node leads, it protects the
+// znodes as soon as no broker would be locked out. Until then, it logs why the znodes are still
+// open.
 type protector struct {
 	m       *Mirror
 	release func() // lets the start of the broker continue
 
-	brokers  <-chan gozk.Event // fires when a broker comes or goes; nil: not set
-	walked   *fence            // under which all znodes were checked
-	idle     time.Time         // since when nothing is in the way, while another node leads
+	brokers <-chan gozk.Event // fires when a broker comes or goes; nil: not set
+	// walked is the fence of the leadership in which all znodes were last checked.
+	walked *fence
+	// idle is the time since which the active controller, on another node, could have protected the
+	// znodes.
+	idle     time.Time
 	warning  string
 	warnedAt time.Time
 
-	replaced    *fence // under which all ACLs were replaced, except those of stillLocked
+	// replaced is the fence of the leadership in which all ACLs were replaced, except in
+	// stillLocked.
+	replaced    *fence
 	stillLocked subtrees
 
 	absent      []int32 // the brokers that do not run
@@ -82,7 +89,9 @@ func (p *protector) run(led <-chan struct{}) {
 		p.release()
 		var again <-chan time.Time
 		var foundOpen <-chan struct{}
-		if done || p.ordersAreClosed(s) { // orders that stay open would start a walk every few seconds
+		// Ignore the signal while /admin cannot be protected. Otherwise it would start a walk over
+		// all znodes every few seconds.
+		if done || p.ordersAreClosed(s) {
 			foundOpen = p.m.foundOpen
 		}
 		if !done {
@@ -112,7 +121,8 @@ const protectTask = "zookeeper.set.acl"
 
 const stillOpen = "the znodes are still open despite zookeeper.set.acl=true: everybody who reaches ZooKeeper can read the users' keys and change the metadata"
 
-// attempt does what is possible now, and reports whether nothing is left to do.
+// attempt protects the znodes as far as currently possible, and reports whether nothing is left to
+// do.
 func (p *protector) attempt(s *session) (done bool, err error) {
 	ctx, f := p.m.ctx, p.m.e.leading()
 	if p.brokers == nil {
@@ -146,7 +156,9 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 		if err := p.closeOrdersAgain(f, st); err != nil {
 			return false, err
 		}
-		st = protection{} // the owner may have opened other znodes too
+		// Continue with a normal check of all znodes, because more than /admin may have been
+		// opened.
+		st = protection{}
 	}
 	if !st.unfinished {
 		p.warnAboutOtherOwners(f.s.c.currentOwners(), running[p.m.e.o.NodeID])
@@ -154,8 +166,10 @@ func (p *protector) attempt(s *session) (done bool, err error) {
 	return p.protect(f, st)
 }
 
-// warnAboutOtherOwners names who else owns a protected cluster. The operator may want that, or a stranger has made the cluster look
-// protected. Brokers that share a user may have certificates with different names, and that of the first is in the ACL too.
+// warnAboutOtherOwners warns if the ACL of a protected cluster contains identities other than this
+// broker's. The operator may intend that, or an unauthorized client may have made the cluster look
+// protected. Other certificate names are tolerated if the brokers share a SASL user, because the
+// ACL also contains the certificate of the broker that wrote it.
 func (p *protector) warnAboutOtherOwners(owners, own []gozk.ACL) {
 	hasUser := slices.ContainsFunc(own, func(a gozk.ACL) bool { return a.Scheme == "sasl" })
 	others := slices.DeleteFunc(slices.Clone(owners), func(a gozk.ACL) bool {
@@ -218,7 +232,8 @@ func (p *protector) log(message, why string) {
 	p.m.log.Warn(message, "reason", why)
 }
 
-// protect protects an open cluster. In a protected one it looks for open znodes, which older releases and people create.
+// protect protects an open cluster. In a cluster that is protected already, it repairs the open
+// znodes that older releases or operators have created.
 func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true}
 	defer p.report(c)
@@ -226,7 +241,9 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	if st.ordersOpen || !st.unfinished {
 		p.replaced = nil
 	}
-	if p.replaced == f { // the identities that an operator has added since then stay
+	// If this leader has already replaced all ACLs, retry only the locked trees. Identities that an
+	// operator has since added elsewhere stay.
+	if p.replaced == f {
 		c.replaceIn = p.stillLocked
 	}
 	if st.unfinished && p.replaced != f {
@@ -234,7 +251,8 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	} else if err = f.s.readOwners(c.ctx); err == nil {
 		c.owners = f.s.c.currentOwners()
 	}
-	if err != nil || c.owners == nil { // the tool has just opened the cluster
+	// Without owners, zookeeper-security-migration has just opened the cluster.
+	if err != nil || c.owners == nil {
 		return false, err
 	}
 	if err := c.closeOrders(st); err != nil {
@@ -269,14 +287,16 @@ func (p *protector) protect(f *fence, st protection) (done bool, err error) {
 	return true, nil
 }
 
-// closeOrdersAgain protects adminPath, which an owner has opened. This controller has seen ownPath closed, so the owners stay the same.
+// closeOrdersAgain protects /admin after an operator has opened it. /gregor has stayed protected,
+// so the owners of the cluster do not change.
 func (p *protector) closeOrdersAgain(f *fence, st protection) error {
 	if err := f.s.readOwners(p.m.ctx); err != nil {
 		return err
 	}
 	c := &aclChange{s: f.s, ctx: p.m.ctx, owners: f.s.c.currentOwners(), hasLog: true, replace: true}
 	if c.owners == nil {
-		return errLost // the tool has just opened the cluster, and deposed the controller
+		// zookeeper-security-migration has just opened the cluster, and deposed the controller.
+		return errLost
 	}
 	defer p.report(c)
 	if err := c.markOrdersOpen(st); err != nil {
@@ -310,7 +330,9 @@ func (p *protector) report(c *aclChange) {
 		p.m.log.Warn("deleted znodes that somebody had closed to the brokers; the controller writes those again that it needs", "znodes", Examples(c.Deleted))
 	}
 	if c.Changed > 0 || len(c.Deleted) > 0 {
-		p.m.rewrite() // strangers may have written into the copy, which Apache Kafka's kafka-configs builds on
+		// Unauthorized clients may have changed the mirrored znodes, which Apache Kafka's
+		// kafka-configs reads.
+		p.m.rewrite()
 	}
 	if len(c.Neighbors) > 0 {
 		p.m.e.c.o.Problems.Set(health.DoubtfulSetting, "root of ZooKeeper", "it was left open for other applications, so everybody can delete /controller")

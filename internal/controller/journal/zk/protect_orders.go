@@ -11,7 +11,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// markOrdersOpen notes that the orders were found open. It replaces protectingPath in one step, so that a crash leaves that znode.
+// markOrdersOpen records in protectingPath that /admin was found open. It replaces that znode in
+// one multi, so that the znode exists even after a crash.
 func (c *aclChange) markOrdersOpen(st protection) error {
 	if !st.ordersOpen {
 		return nil
@@ -22,7 +23,7 @@ func (c *aclChange) markOrdersOpen(st protection) error {
 	return c.s.multi(c.ctx, ops{c.s.delete(protectingPath, anyVersion), c.s.create(protectingPath, nil, 0)})
 }
 
-// closeOrders protects adminPath if it is open, and removes the orders that strangers may have written.
+// closeOrders protects adminPath if it is open, and removes the orders that unauthorized clients may have written.
 func (c *aclChange) closeOrders(st protection) (err error) {
 	if !st.ordersOpen && len(st.leftOrders) == 0 {
 		return nil
@@ -39,7 +40,9 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 		return err
 	}
 	left, err := c.dropOrders(suspects)
-	if err != nil || c.isLocked(adminPath) || c.isLocked(deleteTopicsPath) { // a stranger can go on writing orders
+	// If a parent is still locked, unauthorized clients may keep writing requests, so the work is
+	// not recorded as done.
+	if err != nil || c.isLocked(adminPath) || c.isLocked(deleteTopicsPath) {
 		return err
 	}
 	if !st.ordersOpen && slices.Equal(left, suspects) {
@@ -47,13 +50,15 @@ func (c *aclChange) closeOrders(st protection) (err error) {
 	}
 	data := strings.Join(slices.Insert(left, 0, ordersRemoved), "\n")
 	if len(data) > maxZnodeBytes {
-		return nil // no order counts until there are fewer
+		// The list does not fit into a znode. No request is executed until the list is shorter.
+		return nil
 	}
 	return c.s.multi(c.ctx, ops{c.s.set(protectingPath, []byte(data), anyVersion)})
 }
 
-// resumeClosing is for those who do not protect the cluster any more. It goes on with what closeOrders had to leave, but closes no orders
-// that an operator has opened since. It returns the state before its work.
+// resumeClosing finishes an incomplete closeOrders, on behalf of a broker or a tool that does not
+// protect the cluster itself. It leaves /admin alone if an operator has opened it after a complete
+// closeOrders. It returns the state that it found at the start.
 func (c *aclChange) resumeClosing() (protection, error) {
 	st, err := c.s.readProtection(c.ctx)
 	if err != nil {
@@ -75,7 +80,8 @@ func (c *aclChange) warnOfDrops(log *slog.Logger) {
 	}
 }
 
-// closeParentsOfOrders returns the result of listOrders after the closing.
+// closeParentsOfOrders protects the tree below /admin, and then returns the paths of all requests
+// that may exist there.
 func (c *aclChange) closeParentsOfOrders() ([]string, error) {
 	if err := c.walk(adminPath); err != nil {
 		return nil, err
@@ -96,7 +102,8 @@ func (s *session) listOrders(ctx context.Context) ([]string, error) {
 	return append([]string{reassignPath, electPath}, childPaths(deleteTopicsPath, names)...), err
 }
 
-// dropOrders deletes orders, and returns those that are locked.
+// dropOrders deletes the requests at paths, and returns the paths that it has no permission to
+// delete.
 func (c *aclChange) dropOrders(paths []string) (left []string, err error) {
 	for _, p := range paths {
 		existed, err := c.s.removeTree(c.ctx, p)

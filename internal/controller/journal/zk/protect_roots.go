@@ -10,14 +10,16 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Everybody may create znodes directly below /. If an owner of a protected cluster without a chroot deletes adminPath or configsPath,
-// a stranger can create that znode again, fill it with requests, and give everything the owners' ACL. Only the zxid of the creation tells
-// the new znode from the old one. So that zxid is recorded below ownPath, where strangers cannot write.
-// These two znodes are called roots here, as in kafkaRoots.
+// Without a chroot, everybody may create znodes directly below /. So if an operator deletes /admin
+// or /config of a protected cluster, an unauthorized client can create that znode again, fill it
+// with requests, and give everything the expected ACL. Only the creation zxid distinguishes the new
+// znode from the original. That zxid is therefore recorded below /gregor, where unauthorized
+// clients cannot write. The two znodes are called roots here.
 
 func isRoot(p string) bool { return p == adminPath || p == configsPath }
 
-// ownedRoot is adminPath or configsPath, as the owners have recorded it. It is zero if there is nothing to check.
+// ownedRoot identifies the genuine /admin or /config by its creation zxid. The zero value means
+// that no check is needed.
 type ownedRoot struct {
 	path    string
 	created int64
@@ -26,7 +28,9 @@ type ownedRoot struct {
 // recordPath returns the znode that has the zxid of a root's creation.
 func recordPath(root string) string { return ownPath + "/created-" + path.Base(root) }
 
-// verify comes between reading below a root and acting on the result. A znode that was the same before and after was the same in between.
+// verify returns an error if the root has been replaced. Call it after reading below the root, and
+// before acting on the data. If the creation zxid is the same before and after the reads, they all
+// saw the genuine root.
 func (r ownedRoot) verify(ctx context.Context, s *session) error {
 	if r == (ownedRoot{}) {
 		return nil
@@ -38,7 +42,8 @@ func (r ownedRoot) verify(ctx context.Context, s *session) error {
 	return err
 }
 
-// createdZxid returns 0 for a znode that is missing or unreadable.
+// createdZxid returns the zxid at which the znode p was created, or 0 if p is missing or
+// unreadable.
 func (s *session) createdZxid(ctx context.Context, p string) (int64, error) {
 	stat, err := s.exists(ctx, p)
 	if stat != nil {
@@ -50,8 +55,9 @@ func (s *session) createdZxid(ctx context.Context, p string) (int64, error) {
 	return 0, err
 }
 
-// ownRoot makes sure that a root is the recorded one. Without a record it records the root as it is: the first users of a new cluster
-// wait there, and older releases record nothing.
+// ownRoot checks that /admin or /config has the recorded creation zxid, and otherwise reclaims the
+// znode. If no zxid is recorded yet, ownRoot trusts and records the current znode: the first users
+// of a new cluster are pending there, and older releases record nothing.
 func (s *session) ownRoot(ctx context.Context, root string) (ownedRoot, error) {
 	if s.c.chroot != "" || s.c.currentOwners() == nil {
 		return ownedRoot{}, nil
@@ -99,7 +105,8 @@ var (
 		"until a super user of ZooKeeper deletes it, or gives it to the brokers with setAcl -R")
 )
 
-// ensureAtStart is ensure, except that a stranger's root keeps no broker from starting. The controller reports such a root.
+// ensureAtStart is like ensure, but succeeds if an unauthorized client has replaced and locked
+// /admin or /config. That must not keep a broker from starting; the controller reports it later.
 func (s *session) ensureAtStart(ctx context.Context, p string) error {
 	err := s.ensure(ctx, p, nil)
 	root := path.Dir(p)
@@ -116,8 +123,9 @@ func (s *session) ensureAtStart(ctx context.Context, p string) error {
 	return s.ensure(ctx, p, nil)
 }
 
-// reclaimRoot closes a root to strangers, deletes Kafka's znodes below it, and records it. Each deletion checks the version of the
-// record: another owner may have been faster, and the requests that have come since then count.
+// reclaimRoot protects a replaced /admin or /config, deletes Kafka's znodes below it, and records
+// its creation zxid. Each deletion checks the version of record, because another broker or tool may
+// have finished the same work, after which new requests are valid.
 func (s *session) reclaimRoot(ctx context.Context, root string, record znode) error {
 	unchanged := s.check(recordPath(root), record.stat.Version)
 	owners, err := s.findOwners(ctx)
@@ -129,13 +137,16 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 	}
 	found, err := s.getACL(ctx, root)
 	if err == nil && root == configsPath && strconv.FormatInt(found.stat.Czxid, 10) == string(record.data) {
-		if _, err := s.keepConfigsClosed(ctx); err != nil { // it closes an open root without deleting the copy
+		// /config is still the genuine znode. keepConfigsClosed protects it without deleting the
+		// mirrored settings.
+		if _, err := s.keepConfigsClosed(ctx); err != nil {
 			return err
 		}
 		found, err = s.getACL(ctx, root)
 	}
 	if err == nil && isOpen(found.acl) && len(record.data) > 0 {
-		// Closing the root would hide that strangers could write there. So the next attempt must take it for a replaced one.
+		// Protecting the root now would erase the evidence that anybody could write there. Clear
+		// the recorded zxid first, so that the next attempt treats the root as replaced.
 		return s.multi(ctx, ops{s.set(recordPath(root), nil, record.stat.Version)})
 	}
 	var stat *gozk.Stat
@@ -143,7 +154,8 @@ func (s *session) reclaimRoot(ctx context.Context, root string, record znode) er
 		stat, err = s.setACL(ctx, root, aclFor(root, owners))
 	}
 	if errors.Is(err, gozk.ErrNoAuth) || err == nil && stat.EphemeralOwner != 0 {
-		return s.multi(ctx, ops{unchanged, s.delete(root, anyVersion)}) // the next attempt creates it
+		// Delete the unusable root. The next attempt creates it again.
+		return s.multi(ctx, ops{unchanged, s.delete(root, anyVersion)})
 	}
 	if err != nil {
 		return err

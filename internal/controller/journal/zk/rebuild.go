@@ -27,18 +27,22 @@ func OpenRebuilder(ctx context.Context, o Options) (*Rebuilder, error) {
 // Close ends the session.
 func (r *Rebuilder) Close() { r.c.Close() }
 
-// Stored is what ZooKeeper has besides the records of the metadata log.
+// Stored describes the state of a cluster in ZooKeeper, apart from the records of the metadata log.
 type Stored struct {
 	ClusterID string   // "" if there is none
 	Running   []string // the ids of the registered brokers and of the controller
-	Apache    bool     // Apache Kafka's znodes are there without ours, or a migration has not ended
-	End       int64
-	Epoch     int32
-	Damage    []string // what could not be read
-	Move      *Move    // nil if brokers may use the log
+	// Apache is true if the cluster belongs to Apache Kafka, or its migration to gregor is
+	// unfinished.
+	Apache bool
+	End    int64
+	Epoch  int32
+	// Damage describes the data that could not be read.
+	Damage []string
+	Move   *Move // nil if brokers may use the log
 
-	head        head
-	headZxid    int64 // of the head's last change; 0 if there is no head
+	head head
+	// headZxid identifies the last write of the head. It is 0 if there is no head.
+	headZxid    int64
 	headVersion int32
 }
 
@@ -68,7 +72,7 @@ func (r *Rebuilder) Read(ctx context.Context, load func(journal.Snapshot) error,
 // ErrChanged is returned if somebody else has written the log.
 var ErrChanged = errors.New("the metadata in ZooKeeper has changed since it was read; stop all brokers, and run the command again")
 
-// look reads everything but the records.
+// look reads the state of the cluster, without the records of the log.
 func (r *Rebuilder) look(ctx context.Context, s *session) (st Stored, err error) {
 	found := map[string]znode{}
 	for _, p := range []string{clusterIDPath, controllerPath, controllerEpochPath, ownPath, headPath} {
@@ -114,7 +118,8 @@ func (r *Rebuilder) look(ctx context.Context, s *session) (st Stored, err error)
 	return st, nil
 }
 
-// storedHandler gets the records of a log that is only read. No other method of the handler is called.
+// storedHandler adapts the callbacks of Rebuilder.Read to journal.Handler. Only Load and Commit are
+// ever called.
 type storedHandler struct {
 	journal.Handler
 	load   func(journal.Snapshot) error
@@ -132,13 +137,17 @@ func (h storedHandler) Commit(batches []journal.Batch) error {
 
 // Rebuilt is a metadata log that `gregor recover` has made.
 type Rebuilt struct {
-	ClusterID    string
-	Snapshot     journal.Snapshot // at an offset and an epoch above all that the old log has
-	GeneratedIDs int32            // how many broker ids ZooKeeper must not generate again
+	ClusterID string
+	// Snapshot must have a higher offset and epoch than any record of the old log.
+	Snapshot journal.Snapshot
+	// GeneratedIDs is the number of broker ids that have been generated, and must not be generated
+	// again.
+	GeneratedIDs int32
 }
 
-// Replace makes a snapshot the whole log, if ZooKeeper is still as Read has found it. Nothing counts until one multi writes the head,
-// the epoch and the cluster id. The controller deletes the old znodes after its next snapshot.
+// Replace replaces the whole log with a snapshot, provided that ZooKeeper is unchanged since Read
+// returned before. The replacement takes effect in one multi, which writes the head, the epoch and
+// the cluster id. The controller deletes the old znodes after its next snapshot.
 func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) error {
 	s, err := r.c.live(ctx)
 	if err != nil {
@@ -148,7 +157,8 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	if err != nil {
 		return err
 	}
-	// The fence was read first. So a broker that is elected after this look makes the multi fail.
+	// The version of the epoch was read before this check. So an election either shows up here, or
+	// makes the final multi fail.
 	now, err := r.look(ctx, s)
 	if err != nil {
 		return err
@@ -160,7 +170,8 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	if err != nil {
 		return err
 	}
-	if err := f.startEmptyBaselines(ctx, &h, now.ClusterID == next.ClusterID); err != nil && !isStuck(err) { // no lock may stop a recovery
+	// A znode with a wrong ACL must not stop a recovery.
+	if err := f.startEmptyBaselines(ctx, &h, now.ClusterID == next.ClusterID); err != nil && !isStuck(err) {
 		return fmt.Errorf("znode %s: %w", s.c.path(baselinesPath), err)
 	}
 	o := ops{s.set(controllerEpochPath, strconv.AppendInt(nil, int64(h.Epoch), 10), f.epochVersion)}
@@ -188,14 +199,16 @@ func (r *Rebuilder) Replace(ctx context.Context, before Stored, next Rebuilt) er
 	return err
 }
 
-// writeWholeLog stores a snapshot, and returns the head that would make it the whole log in place of the old one.
+// writeWholeLog stores the chunks of a snapshot, and returns a head whose log consists only of that
+// snapshot. The caller must still write the head.
 func (f *fence) writeWholeLog(ctx context.Context, old head, snap journal.Snapshot) (head, error) {
 	end := snap.LastOffset + 1
 	ref := &snapshotRef{Name: fmt.Sprintf("%019d-%010d-%s", end, snap.Epoch, randomID()), LastOffset: snap.LastOffset, Epoch: snap.Epoch, TimestampMs: snap.TimestampMs}
 	if err := f.writeChunks(ctx, ref, snap); err != nil {
 		return head{}, fmt.Errorf("znode %s: %w", f.s.c.path(snapshotPath(ref.Name)), err)
 	}
-	// The numbers of the znodes jump with the offsets, so that they are above those of every older log too.
+	// Number the new znodes from the end offset on, so that they also lie above the znodes of an
+	// older log whose head is lost.
 	last := max(end, old.Last)
 	return head{Epoch: snap.Epoch, Leader: -1, First: last + 1, Last: last, EndOffset: end, Snapshot: ref, BaselinesSince: old.BaselinesSince}, nil
 }
@@ -212,7 +225,9 @@ func (r *Rebuilder) prepareReplace(ctx context.Context, s *session, generatedIDs
 			return nil, fmt.Errorf("znode %s: %w", r.c.path(p), err)
 		}
 	}
-	for { // the version of the znode counts the generated ids
+	// The version of seqIDPath counts the generated broker ids, so write the znode until its
+	// version is high enough.
+	for {
 		stat, err := s.exists(ctx, seqIDPath)
 		if err == nil && stat != nil && stat.Version >= generatedIDs {
 			break

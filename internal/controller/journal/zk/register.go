@@ -39,7 +39,8 @@ type registration struct {
 	data []byte
 }
 
-// process is the data of processesPath/N. It has the directory of the newest process with a broker id.
+// process is the data of a broker's znode below processesPath. It identifies the log directory of
+// the newest process with that broker id.
 type process struct {
 	Version   int    `json:"version"`
 	Directory string `json:"directory"`
@@ -50,9 +51,12 @@ func joinHostPort(host string, port int) string { return net.JoinHostPort(host, 
 func brokerPath(id int32) string  { return path.Join(brokerIDsPath, strconv.Itoa(int(id))) }
 func processPath(id int32) string { return path.Join(processesPath, strconv.Itoa(int(id))) }
 
-// Register creates the znode of this broker in /brokers/ids, and creates it again in each later session. It replaces
-// the znode of a dead process of this broker. If the process that created it is running, the error is ErrInUse with
-// its address. If that is unknown, Register waits until ZooKeeper has ended the other session.
+// Register creates the znode of this broker in /brokers/ids, and creates it again in each later
+// session.
+//
+// If the znode exists and its process is dead, Register replaces it. If that process is running,
+// Register returns ErrInUse with its address. If neither can be proven, Register waits for the
+// other session to expire, and returns ErrInUse if it does not.
 func (c *Client) Register(ctx context.Context, info BrokerInfo) error {
 	r := &registration{info: info, data: brokerJSON(info, c.o.Now().UnixMilli())}
 	for {
@@ -73,7 +77,9 @@ func (c *Client) Register(ctx context.Context, info BrokerInfo) error {
 			return ErrClosed
 		}
 		c.regs = append(c.regs, r)
-		for _, e := range c.engines { // an engine may need this to know that a leader with this id is dead
+		// The registration proves that an earlier leader with this broker id is dead, so the
+		// engines may now take over.
+		for _, e := range c.engines {
 			e.Campaign()
 		}
 		c.wg.Go(func() { c.reregister(r, s) })
@@ -104,8 +110,8 @@ func (c *Client) reregister(r *registration, s *session) {
 		}
 		s = next
 		for {
-			// If another process has taken over the id, it keeps it. This broker registers again when that process
-			// has ended.
+			// If another process has taken over the broker id, do not displace it. This broker
+			// registers again when that process has ended.
 			err := c.register(c.ctx, s, r, 0)
 			c.noteResult(brokerPath(r.info.ID), err)
 			if err == nil {
@@ -127,8 +133,8 @@ func (c *Client) reregister(r *registration, s *session) {
 
 const registerAgain = 5 * time.Second
 
-// register creates the znode. patience is how long it waits for the end of another session if it is unknown whether
-// that process is running.
+// register creates the broker's znode in the session s. If another session owns the znode and its
+// process may be running, register waits up to timeout for that session to end.
 func (c *Client) register(ctx context.Context, s *session, r *registration, patience time.Duration) error {
 	p := brokerPath(r.info.ID)
 	if err := s.readOwners(ctx); err != nil {

@@ -8,13 +8,15 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// request is an announcement or an order, as a leader has read it. Its author may write another request into the znode at any time.
+// request is a znode below /admin or /config/changes, as the leader has read it. Its author may
+// write another request into the same znode at any time.
 type request struct {
 	under   *fence
 	path    string
 	data    string
 	created int64 // the zxid of the znode's creation
-	zxid    int64 // of the last write to the znode
+	// zxid identifies the last write to the znode. It is 0 if the znode is unreadable.
+	zxid int64
 }
 
 func newRequest(f *fence, p string, n znode) request {
@@ -30,7 +32,8 @@ func pathsOf(requests []request) (paths []string) {
 	return paths
 }
 
-// readRequest is find, except that a znode which the controller may not read counts as a request without data and zxid.
+// readRequest is like session.find, but returns a znode without data and zxid if the controller may
+// not read it.
 func (m *Mirror) readRequest(f *fence, p string) (znode, error) {
 	n, err := f.s.find(m.ctx, p)
 	if errors.Is(err, gozk.ErrNoAuth) {
@@ -39,7 +42,7 @@ func (m *Mirror) readRequest(f *fence, p string) (znode, error) {
 	return n, err
 }
 
-// readRequests returns those of some requests that exist, in the given order.
+// readRequests reads the requests at paths, in the given order. It skips missing znodes.
 func (m *Mirror) readRequests(f *fence, paths []string) (requests []request, err error) {
 	found := make([]znode, len(paths))
 	err = parallel(len(paths), window, func(i int) (err error) {
@@ -57,10 +60,12 @@ func (m *Mirror) readRequests(f *fence, paths []string) (requests []request, err
 	return requests, nil
 }
 
-// changeRequest writes to the znode of a request, unless the request is gone or another one has taken its place.
+// changeRequest applies the operations from change to the znode of r, unless the request has been
+// deleted or replaced since it was read.
 //
-// ZooKeeper can only check the version, which is the same for each new znode. So the zxid is compared before each attempt. That leaves
-// one round trip in which a znode that is deleted and created again is taken for the old one.
+// A multi can only check the version, which starts at 0 for each new znode. So the zxid is compared
+// before each attempt. That leaves one round trip in which a znode that is deleted and created
+// again is mistaken for the original.
 func (m *Mirror) changeRequest(r request, change func(s *session, version int32) ops) error {
 	f := r.under
 	err := f.s.retry(m.ctx, func() error {
@@ -91,8 +96,8 @@ func (m *Mirror) deleteRequest(r request) error {
 	return m.changeRequest(r, func(s *session, version int32) ops { return ops{s.delete(r.path, version)} })
 }
 
-// rewriteRequest gives a request other data. If the controller may not read or write the znode, it replaces the znode, for which only
-// the ACL of the parent counts.
+// rewriteRequest replaces the data of a request. If the controller may not read or write the znode,
+// it deletes the znode and creates it again, which needs only permissions on the parent.
 func (m *Mirror) rewriteRequest(r request, data []byte) error {
 	if r.isReadable() {
 		if err := m.setRequest(r, data); !errors.Is(err, gozk.ErrNoAuth) {
@@ -102,7 +107,8 @@ func (m *Mirror) rewriteRequest(r request, data []byte) error {
 	return m.changeRequest(r, func(s *session, version int32) ops { return ops{s.delete(r.path, version), s.create(r.path, data, 0)} })
 }
 
-// emptyRequest empties a request that has been carried out. If its ACL refuses that, the request is deleted at once.
+// emptyRequest marks an executed request as finished, by replacing its data with empty. If the ACL
+// forbids that write, the request is deleted at once.
 func (m *Mirror) emptyRequest(r request, empty string) error {
 	err := m.setRequest(r, []byte(empty))
 	if errors.Is(err, gozk.ErrNoAuth) {
@@ -111,7 +117,8 @@ func (m *Mirror) emptyRequest(r request, empty string) error {
 	return err
 }
 
-// isStuck reports whether an error concerns only one znode, so that the work on the others can go on.
+// isStuck reports whether err was caused by the ACL or the children of a single znode, so that work
+// on other znodes can continue.
 func isStuck(err error) bool {
 	return errors.Is(err, gozk.ErrNoAuth) || errors.Is(err, gozk.ErrNotEmpty)
 }

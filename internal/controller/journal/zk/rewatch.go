@@ -10,12 +10,14 @@ import (
 	"time"
 )
 
-// After a reconnect the library sets its watches again, and names the last zxid that it has seen: the server fires the watches that
-// missed a later change. But the library reads answers while it prepares that request, without a lock. One answer raises the zxid, and
+// After a reconnect the library sets its watches again, and sends the last zxid that it has seen,
+// so that the server fires the watches that missed a later change. But the library keeps reading
+// responses while it prepares that request, without a lock. If a response raises the zxid first,
 // the missed changes are never reported.
 //
-// So the library sees no zxid, and always names 0. Every watch on a znode that exists then fires after a reconnect, and its owner
-// reads the znode again. Only the handshake needs the real zxid: a server that has fallen behind must refuse the session.
+// The workaround is to hide all zxids from the library, so that it always sends 0. Every watch on
+// an existing znode then fires after a reconnect, and the watcher reads the znode again. Only the
+// handshake needs the real zxid, because a server that has fallen behind must refuse the session.
 
 // A handshake and an answer both start with the length (4 bytes), a number (4 bytes) and a zxid.
 const (
@@ -27,17 +29,21 @@ const (
 // zxidHider is a connection that takes the zxids out of the answers, and puts the last one into the handshake.
 type zxidHider struct {
 	net.Conn
-	last *atomic.Int64 // of the session
+	// last is the newest zxid of the session. All connections of the session share it.
+	last *atomic.Int64
 
-	handshakeWritten bool // the handshake is written
-	accepted         bool // its answer has begun; it has no zxid
+	handshakeWritten bool
+	// accepted is true once the header of the handshake response, which has no zxid, has been read.
+	accepted bool
 
 	header [zxidEnd]byte
-	unread []byte // of header
-	rest   int    // bytes of the current answer after the header
+	// unread is the part of header that Read has not returned yet.
+	unread []byte
+	rest   int // bytes of the current answer after the header
 }
 
-// Write gets one whole request.
+// Write sends p, which must be one whole request. It inserts the last zxid into the first request,
+// the handshake.
 func (h *zxidHider) Write(p []byte) (int, error) {
 	if !h.handshakeWritten {
 		h.handshakeWritten = true

@@ -11,8 +11,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// session is one session with ZooKeeper. It may use several connections of the library, one after the other. The
-// library would continue in a new session by itself. Here an expired session has ended, and all its requests fail.
+// session is one ZooKeeper session, which may span several connections. After an expiry, the
+// library would silently continue in a new session. This type prevents that: once the session has
+// ended, all its requests fail.
 type session struct {
 	c      *Client
 	conn   *gozk.Conn
@@ -21,11 +22,15 @@ type session struct {
 
 	// Client.mu guards the following fields.
 	connected bool
-	began     bool      // has an id
-	fresh     bool      // see refresh
-	since     time.Time // last change of connected
-	isOver    bool
-	outdated  string // see examine; "" while connected
+	// began is true once ZooKeeper has assigned a session id.
+	began bool
+	// fresh is true once refresh has synced the server with its ensemble.
+	fresh  bool
+	since  time.Time // last change of connected
+	isOver bool
+	// outdated explains that the servers have lost transactions, if examine has found that. It is
+	// "" while connected.
+	outdated string
 
 	lastZxid atomic.Int64 // see zxidHider
 }
@@ -74,7 +79,8 @@ func (c *Client) open() (s *session, ended chan struct{}, err error) {
 	ended = make(chan struct{})
 	c.wg.Go(func() {
 		defer close(ended)
-		for range events { // s.event has handled them
+		// Drain the channel. s.event has already handled each event.
+		for range events {
 		}
 	})
 	c.current = s
@@ -85,7 +91,8 @@ func (c *Client) open() (s *session, ended chan struct{}, err error) {
 // maxReply limits the size of a response: the names of a million znodes fit.
 const maxReply = 48 << 20
 
-// event handles an event. The library calls it in its goroutine before it does anything else.
+// event tracks the state of the session. The library calls event synchronously, before it
+// reconnects or sends further requests.
 func (s *session) event(ev gozk.Event) {
 	if ev.Type != gozk.EventSession {
 		return
@@ -207,9 +214,9 @@ func (c *Client) awaitOutage(s *session) bool {
 	}
 }
 
-// live returns the current session. It waits until there is one that has started and, as far as is known, not ended.
-// The session may be disconnected. Data read in it is at least as new as anything that was read before in an earlier
-// session or by another process, see refresh.
+// live waits until a session is established and not known to have ended, and returns it. The
+// session may be disconnected. A new session is synced first, so its reads are at least as new as
+// all reads before it began, by this process or any other.
 func (c *Client) live(ctx context.Context) (*session, error) {
 	for {
 		s, err := c.begun(ctx)
@@ -282,8 +289,8 @@ func (s *session) await(ctx context.Context) error {
 // id returns the id of the session, as used for the owner of ephemeral znodes.
 func (s *session) id() int64 { return s.conn.SessionID() }
 
-// libraryLog receives the log messages of the library. It repeats them each second while a server is unreachable, so
-// they are only logged at level DEBUG. setConnected and watch log the same facts once.
+// libraryLog logs the messages of the client library at level DEBUG, because the library repeats
+// them every second while a server is unreachable. setConnected and watch log the same facts once.
 type libraryLog struct{ log *slog.Logger }
 
 func (l libraryLog) Printf(format string, args ...any) {
@@ -314,8 +321,9 @@ func ended(err error) bool {
 	return errors.Is(err, errSessionOver) || errors.Is(err, ErrClosed) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// do sends one or several requests and waits for the answer. It returns at once when the session or ctx ends. In that
-// case f may still be running, and the caller must not read what it sets.
+// do runs f, which sends requests to ZooKeeper, and waits for its result. do returns at once when
+// the session or ctx ends. In that case f may still be running, and the caller must not read the
+// variables that f writes.
 func (s *session) do(ctx context.Context, f func() error) error {
 	select {
 	case s.c.slots <- struct{}{}:
@@ -381,8 +389,7 @@ func (s *session) retry(ctx context.Context, f func() error) error {
 	}
 }
 
-// ended reports whether the session has ended. It only uses fields that Client.mu guards, so it can be called with
-// Engine.mu locked.
+// ended reports whether the session has ended. It takes no lock, so the caller may hold Engine.mu.
 func (s *session) ended() bool {
 	select {
 	case <-s.over:

@@ -17,7 +17,8 @@ import (
 // snapshotBatchBytes is the approximate size of the batches in a snapshot.
 const snapshotBatchBytes = 64 << 10
 
-// Save implements journal.Journal. Only the leader stores snapshots, for all nodes. Others get ErrNotLeader.
+// Save implements journal.Journal. Only the leader stores snapshots, which all nodes share. On
+// other nodes Save returns ErrNotLeader.
 func (e *Engine) Save(ctx context.Context, snap journal.Snapshot) error {
 	var f *fence
 	needed := false
@@ -32,12 +33,20 @@ func (e *Engine) Save(ctx context.Context, snap journal.Snapshot) error {
 		Name:       fmt.Sprintf("%019d-%010d-%010d", snap.LastOffset+1, snap.Epoch, f.epoch),
 		LastOffset: snap.LastOffset, Epoch: snap.Epoch, TimestampMs: snap.TimestampMs,
 	}
-	if err := f.deleteWithChildren(ctx, snapshotPath(ref.Name)); err != nil { // left over from a failed attempt
+	// Remove any chunks that a failed attempt has left under this name. The head cannot refer to
+	// them, because isNeeded has found this snapshot to be newer than the head's.
+	if err := f.deleteWithChildren(ctx, snapshotPath(ref.Name)); err != nil {
 		return err
 	}
+	// The order is: write all chunks, switch the head, delete the old data. A crash before the
+	// switch leaves only unreferenced chunks, and a crash after it only unreferenced old znodes.
+	// The sweep after the next snapshot deletes both. At no point does the head refer to missing
+	// data.
 	if err := f.writeChunks(ctx, ref, snap); err != nil {
 		return errors.Join(err, f.deleteWithChildren(ctx, snapshotPath(ref.Name)))
 	}
+	// The chunks must stay if the switch returns an error: the head may have been written
+	// nevertheless.
 	if err := e.perform(ctx, func(context.Context) error { return e.useSnapshot(f, ref) }); err != nil {
 		return err
 	}
@@ -57,14 +66,16 @@ func (e *Engine) isNeeded(f *fence, snap journal.Snapshot) (bool, error) {
 	return true, nil
 }
 
-// useSnapshot makes a snapshot valid instead of the log before it.
+// useSnapshot writes a head in which the snapshot ref replaces the start of the log.
 func (e *Engine) useSnapshot(f *fence, ref *snapshotRef) error {
 	if e.leading() != f {
 		return journal.ErrNotLeader
 	}
 	h := e.head
 	h.Snapshot = ref
-	// A znode with batches from both before and after the end of the snapshot stays. Readers skip the earlier ones.
+	// The log must start at a batch boundary, and leave no gap after the snapshot. So a znode with
+	// batches from both sides of the snapshot's end stays, and readers skip the batches that the
+	// snapshot covers.
 	for _, p := range e.position.begins {
 		if p.offset <= ref.LastOffset+1 && p.entry > h.First {
 			h.First = p.entry
@@ -129,7 +140,10 @@ func (f *fence) writeChunks(ctx context.Context, ref *snapshotRef, snap journal.
 func (f *fence) writeChunk(ctx context.Context, op any) error {
 	err := f.write(ctx, op)
 	if errors.Is(err, gozk.ErrNodeExists) {
-		return nil // the answer was lost: only this leader writes snapshots of this epoch, and remove had deleted old ones
+		// An earlier attempt succeeded, but its response was lost. The znode cannot have other
+		// data: the snapshot's name is random or contains the writer's epoch, and Save deletes
+		// leftovers first.
+		return nil
 	}
 	return lostIfRefused(err)
 }
@@ -139,6 +153,8 @@ func (f *fence) writeChunk(ctx context.Context, op any) error {
 func (e *Engine) load(s *session, h head) (missed bool, err error) {
 	ref := *h.Snapshot
 	chunks := make([][]byte, ref.Chunks)
+	// Read all chunks before the handler sees any record. The leader may delete this snapshot at
+	// any time after storing a newer snapshot, and the handler must never load only a part.
 	err = parallel(len(chunks), window, func(i int) error {
 		n, err := s.get(e.ctx, chunkPath(ref.Name, i))
 		chunks[i] = n.data

@@ -8,9 +8,9 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// sweepBehind deletes the znodes after the last one of the head. They are parts of a batch that an earlier leader did
-// not finish. That leader can no longer continue, because its epoch is outdated. This must happen before new znodes
-// are written in their place.
+// sweepBehind deletes the znodes of the log whose numbers are above head.Last. They are chunks of a
+// batch that an earlier leader did not commit, and never can, because the election has fenced it. A
+// new leader must call sweepBehind before its first write, which reuses these numbers.
 func (e *Engine) sweepBehind(f *fence) error {
 	stat, err := f.s.exists(e.ctx, logPath)
 	if err != nil || stat == nil {
@@ -42,7 +42,9 @@ func missing(stat *gozk.Stat) error {
 	return nil
 }
 
-// sweepOld deletes the znodes of the log before the first one of the head, and all snapshots except that of the head.
+// sweepOld deletes the znodes of the log before head.First, and all snapshots to which the head
+// does not refer. A follower that is still reading them finds a znode missing, and starts again
+// from the new head.
 func (e *Engine) sweepOld(ctx context.Context, f *fence) error {
 	var h head
 	if err := e.perform(ctx, func(context.Context) error { h = e.head; return nil }); err != nil {

@@ -15,8 +15,8 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// Tool is the connection of a command line tool that works in ZooKeeper itself. The cluster may be ours or Apache Kafka's, or not
-// exist yet.
+// Tool is the connection of a command line tool that works directly in ZooKeeper. The cluster may
+// belong to gregor or to Apache Kafka, or may not exist yet.
 type Tool struct{ c *Client }
 
 // OpenTool connects to ZooKeeper and changes nothing. The caller must call Close.
@@ -67,7 +67,8 @@ func (t *Tool) Config(ctx context.Context, entity string) (values map[string]str
 	return values, err
 }
 
-// findDistrusted returns the distrusted znode that is p or above p, or "".
+// findDistrusted returns p or its closest ancestor that is marked as distrusted, or "" if there is
+// none.
 func (s *session) findDistrusted(ctx context.Context, p string) (string, error) {
 	distrusted, err := s.readDistrusted(ctx)
 	if errors.Is(err, gozk.ErrNoAuth) { // an operator may have given this tool access to configsPath alone
@@ -100,7 +101,7 @@ func (s *session) readConfig(ctx context.Context, p string) (znode, map[string]s
 func (t *Tool) CreatesOpenZnodes() bool { return t.c.currentOwners() == nil }
 
 // AlterConfig sets and deletes settings of an entity. check sees all its settings before and after the change, and may refuse it.
-// If a controller of this program runs, AlterConfig waits until it has applied the change.
+// If a controller of gregor runs, AlterConfig waits until it has applied the change.
 func (t *Tool) AlterConfig(ctx context.Context, entity string, set map[string]string, remove []string, check func(before, after map[string]string) error) error {
 	s, err := t.c.live(ctx)
 	if err != nil {
@@ -123,7 +124,8 @@ func (t *Tool) AlterConfig(ctx context.Context, entity string, set map[string]st
 	return nil
 }
 
-// SetScramCredential is AlterConfig for one credential. It does not wait for a controller.
+// SetScramCredential is like AlterConfig, but sets one credential, and does not wait for a
+// controller.
 func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCredentialRecord) error {
 	change := configChange{Version: changeVersion, Entity: "users/" + EntityName(r.Name), Set: map[string]string{scramNames[r.Mechanism]: scramText(r)}}
 	return t.c.inSession(ctx, func(s *session) error {
@@ -132,10 +134,11 @@ func (t *Tool) SetScramCredential(ctx context.Context, r *metadata.UserScramCred
 	})
 }
 
-// changeVersion is that of Kafka 3.9's announcements.
+// changeVersion is the format version of Kafka 3.9's znodes below /config/changes.
 const changeVersion = 2
 
-// ownConfigs takes configsPath back from strangers, or the controller would drop the next change. It returns what keepConfigsClosed returns.
+// ownConfigs protects /config again if it was replaced or opened. Otherwise the controller would
+// drop the tool's next change. It returns the result of keepConfigsClosed.
 func (s *session) ownConfigs(ctx context.Context) (closingZxid int64, err error) {
 	_, err = s.ownRoot(ctx, configsPath)
 	if err == nil {
@@ -148,9 +151,11 @@ func (s *session) ownConfigs(ctx context.Context) (closingZxid int64, err error)
 	return closingZxid, err
 }
 
-// announce writes the znode of an entity and the announcement in one step. It returns the path of the latter, and the result of ownConfigs.
+// announce atomically writes the znode of a user or a broker, and creates the announcement of the
+// change. It returns the path of the announcement, and the result of ownConfigs.
 func (s *session) announce(ctx context.Context, change configChange, check func(before, after map[string]string) error) (announcement string, closingZxid int64, err error) {
-	if err := s.refuseMoved(ctx); err != nil { // no controller would ever apply the change
+	// After a move to a quorum of controllers, nobody would apply the change.
+	if err := s.refuseMoved(ctx); err != nil {
 		return "", 0, err
 	}
 	for range maxConflicts {
@@ -174,7 +179,9 @@ func (s *session) announceOnce(ctx context.Context, change configChange, check f
 	var entityOp any
 	if distrusted == "" {
 		entityOp, err = s.prepareEntity(ctx, change, check)
-	} else { // no keys may go there, and the announcement has all that the controller needs
+	} else {
+		// Do not write secrets to a distrusted znode. The announcement alone contains the whole
+		// change.
 		entityOp = s.check(markerPath(distrusted), anyVersion)
 		err = checkWithoutZnode(change, check)
 	}
@@ -184,7 +191,7 @@ func (s *session) announceOnce(ctx context.Context, change configChange, check f
 	if err := s.ensure(ctx, changesPath, nil); err != nil {
 		return "", fmt.Errorf("znode %s: %w", s.c.path(changesPath), err)
 	}
-	data, _ := json.Marshal(change) // numbers and strings
+	data, _ := json.Marshal(change) // numbers and strings always encode
 	results, err := s.try(ctx, ops{entityOp, s.create(changePrefix, data, gozk.FlagSequence)})
 	if err != nil {
 		return "", fmt.Errorf("znode %s: %w", s.c.path(p), err)
@@ -220,7 +227,8 @@ func (s *session) prepareEntity(ctx context.Context, change configChange, check 
 	return s.set(p, configJSON(after), n.stat.Version), nil
 }
 
-// checkWithoutZnode checks a change of an entity whose settings are unknown. Those that it deletes may exist.
+// checkWithoutZnode validates a change when the current settings are unknown. It assumes that the
+// settings to be deleted exist.
 func checkWithoutZnode(change configChange, check func(before, after map[string]string) error) error {
 	before := map[string]string{}
 	for _, key := range change.Delete {
@@ -231,7 +239,8 @@ func checkWithoutZnode(change configChange, check func(before, after map[string]
 	return check(before, after)
 }
 
-// awaitApplied waits until an announcement is deleted, or there is no controller of this program that could do it.
+// awaitApplied waits until the controller has deleted an announcement, which confirms the change.
+// It returns early if no gregor controller is running.
 func (s *session) awaitApplied(ctx context.Context, announcement string) error {
 	if head, err := s.exists(ctx, headPath); err != nil || head == nil {
 		return err

@@ -26,11 +26,12 @@ func (t *Tool) MissingPaths(ctx context.Context) (missing []string, err error) {
 	return missing, err
 }
 
-// maxWalks is how often the tool goes through the znodes while it still finds some to change.
+// maxWalks limits the passes over all znodes in walkUntilUnchanged.
 const maxWalks = 5
 
-// SetACLs protects the znodes of a cluster for the user of this connection, or opens them. It refuses if running brokers would be
-// locked out, or would undo it. It can be repeated after a failure.
+// SetACLs protects the znodes of a cluster for the user of this connection or, if protect is false,
+// opens them. It refuses if running brokers would be locked out, or would undo the change. It can
+// be repeated after a failure.
 func (t *Tool) SetACLs(ctx context.Context, protect bool) (ACLResult, error) {
 	s, err := t.c.live(ctx)
 	if err != nil {
@@ -71,7 +72,9 @@ func (c *aclChange) protectByTool(running runningBrokers, own []gozk.ACL) error 
 		if err == nil {
 			err = c.closeOrders(st)
 		}
-		if err == nil { // also in a protected cluster, whose owners may have changed
+		// Force an election even if the cluster was protected before, because its owners may have
+		// changed.
+		if err == nil {
 			err = c.s.deposeController(c.ctx)
 		}
 		if err != nil {
@@ -116,7 +119,8 @@ func (c *aclChange) openByTool(running runningBrokers, own []gozk.ACL) error {
 	return c.walkUntilUnchanged()
 }
 
-// walkUntilUnchanged also finds the znodes that brokers have created during a walk.
+// walkUntilUnchanged repeats walkAll until a pass changes nothing, to catch the znodes that brokers
+// create during a pass.
 func (c *aclChange) walkUntilUnchanged() error {
 	for range maxWalks {
 		before := c.Changed
@@ -127,8 +131,10 @@ func (c *aclChange) walkUntilUnchanged() error {
 	return errors.New("somebody keeps creating znodes with other ACLs; see whether all brokers have the same zookeeper.set.acl, and try again")
 }
 
-// deposeController has the brokers elect a controller. A broker reads the ACL of ownPath when it is elected, after the version of
-// the epoch that all its writes check. So when this version has changed, no controller creates a znode with the former ACL.
+// deposeController fences the active controller and forces an election, so that a changed ACL of
+// /gregor takes effect. A candidate reads that ACL after the version of /controller_epoch, which
+// all its writes check. So once this function has changed the version, no controller creates a
+// znode with the former ACL.
 func (s *session) deposeController(ctx context.Context) error {
 	for {
 		epoch, err := s.find(ctx, controllerEpochPath)
@@ -150,7 +156,8 @@ func (s *session) deposeController(ctx context.Context) error {
 	}
 }
 
-// ownIDs returns the ids under which ZooKeeper knows this client: those that it puts into the ACL of a new znode.
+// ownIDs returns the identities under which this client is authenticated. It creates a temporary
+// znode, and reads which identities ZooKeeper has put into its ACL.
 func (s *session) ownIDs(ctx context.Context) ([]gozk.ACL, error) {
 	p := "/cluster/tool-" + s.c.id
 	_, err := ask(ctx, s, func() (string, error) { return s.conn.Create(s.c.path(p), nil, gozk.FlagEphemeral, creatorACL) })

@@ -10,11 +10,11 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// write writes appended batches, as many as fit into one multi: a group of batches, or a single large one. It returns
-// when the result is known. The error is errLost if this node no longer leads.
+// write commits the next group of appended batches: as many as fit into one znode, or a single
+// larger batch. It returns errLost if this node no longer leads.
 //
-// Only one group is written at a time. Batches that are appended meanwhile form the next group. So a slow ZooKeeper
-// leads to larger groups and not to longer waiting.
+// Only one group is written at a time. Batches that are appended meanwhile form the next group, so
+// a slow ZooKeeper leads to larger groups instead of a growing queue.
 func (e *Engine) write(f *fence) error {
 	group, data := e.nextGroup(f)
 	if len(group) == 0 {
@@ -24,14 +24,19 @@ func (e *Engine) write(f *fence) error {
 	first := h.Last + 1
 	h.Last += int64((len(data) + maxZnodeBytes - 1) / maxZnodeBytes)
 	h.EndOffset = group[len(group)-1].batch.LastOffset + 1
-	// All znodes except the last one are written before the head refers to them. If this leader stops here, the next
-	// one deletes them.
+	// A batch may be larger than a ZooKeeper request, but must be committed atomically. So all
+	// chunks except the last are written first, in any order. Readers never look beyond head.Last,
+	// and do not see them. If this leader dies here, its successor deletes them in sweepBehind.
+	// Each chunk is fenced, so a delayed chunk cannot appear after that sweep and take the place of
+	// the successor's data.
 	if err := parallel(int(h.Last-first), window, func(i int) error {
 		return e.writePart(f, first+int64(i), data[i*maxZnodeBytes:(i+1)*maxZnodeBytes])
 	}); err != nil {
 		return err
 	}
 	rest := data[(h.Last-first)*maxZnodeBytes:]
+	// This is the commit point: one multi creates the last chunk and advances the head. The handler
+	// learns of the batches only after ZooKeeper has confirmed that multi.
 	version, err := e.moveHead(f, h, ops{f.s.create(entryPath(h.Last), rest, 0)})
 	if err != nil {
 		return err
@@ -75,19 +80,21 @@ func (e *Engine) writePart(f *fence, entry int64, data []byte) error {
 	if errors.Is(err, gozk.ErrNodeExists) {
 		n, getErr := f.s.get(e.ctx, entryPath(entry))
 		if getErr == nil && bytes.Equal(n.data, data) {
-			return nil // the answer was lost
+			// An earlier attempt succeeded, but its response was lost.
+			return nil
 		}
 		return fmt.Errorf("%w: znode %s", errLost, e.c.path(entryPath(entry)))
 	}
 	return lostIfRefused(err)
 }
 
-// moveHead writes the head together with other operations, all or none, and returns the new version. After a broken
-// connection it retries with the same version. If the head has then already changed to the wanted value, the first
-// attempt had succeeded.
+// moveHead atomically writes the head together with the operations in o, and returns the new
+// version of the head. It returns errLost if this node no longer leads.
 func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	o = append(append(ops{f.check()}, o...), f.s.set(headPath, h.encode(), e.headVersion))
 	unknown := false
+	// A retry after a broken connection cannot apply the write twice, because every attempt checks
+	// the same version of the head.
 	err = f.s.retry(e.ctx, func() error {
 		results, err := f.s.try(e.ctx, o)
 		if err == nil {
@@ -100,6 +107,10 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	if err == nil || !unknown || !answered(err) {
 		return version, lostIfRefused(err)
 	}
+	// A retry was refused after an attempt with an unknown result, so it may have collided with
+	// that attempt. The head contains this process's id and epoch, so no other writer can produce
+	// the same bytes. If the head differs, the write may still have been committed before an
+	// election. This node then reads its batches from the log, like any follower.
 	n, getErr := f.s.get(e.ctx, headPath)
 	if getErr != nil {
 		return 0, e.explain(headPath, getErr)
@@ -111,7 +122,8 @@ func (e *Engine) moveHead(f *fence, h head, o ops) (version int32, err error) {
 	return 0, lostIfRefused(err)
 }
 
-// lostIfRefused translates an error that ZooKeeper returned for a leader's write.
+// lostIfRefused wraps a conflict in errLost, and returns other errors unchanged. A leader is the
+// only writer of the log, so a conflict means that it no longer leads.
 func lostIfRefused(err error) error {
 	if isConflict(err) {
 		return fmt.Errorf("%w (%w)", errLost, err)
