@@ -45,7 +45,7 @@ func (m *machine) createACLs(e env, req *kmsg.CreateACLsRequest) decision {
 	return decision{records: records, reply: resp}
 }
 
-// hasACL reports whether an ACL exists that differs from a valid one at most in its id.
+// hasACL reports whether an ACL exists that equals r except for its id. r must be valid.
 func (m *machine) hasACL(r *metadata.AccessControlEntryRecord) bool {
 	same := acl.Filter{
 		ResourceType: kmsg.ACLResourceType(r.ResourceType), ResourceName: &r.ResourceName, PatternType: kmsg.ACLResourcePatternType(r.PatternType),
@@ -54,7 +54,8 @@ func (m *machine) hasACL(r *metadata.AccessControlEntryRecord) bool {
 	return len(m.hard.acls.Select(&same)) > 0
 }
 
-// patternOf is the type of a pattern in a request. Version 0 has only literal ones.
+// patternOf returns the pattern type of an ACL request. Version 0 of these requests supports only
+// literal patterns.
 func patternOf(version int16, pattern kmsg.ACLResourcePatternType) kmsg.ACLResourcePatternType {
 	if version == 0 {
 		return kmsg.ACLResourcePatternTypeLiteral

@@ -37,8 +37,9 @@ func (m *machine) alterPartition(e env, req *kmsg.AlterPartitionRequest) decisio
 	return decision{records: records, splittable: true, reply: resp}
 }
 
-// alterISR decides about one partition. It may return a record and an error: if the change moves the leadership to
-// another broker, the old leader gets NEW_LEADER_ELECTED.
+// alterISR handles one partition of an AlterPartition request. It may return both a record and an
+// error: if the change moves the leadership to another broker, the old leader gets
+// NEW_LEADER_ELECTED.
 func (m *machine) alterISR(e env, req *kmsg.AlterPartitionRequest, topic *metadata.Topic, want *kmsg.AlterPartitionRequestTopicPartition, answer *kmsg.AlterPartitionResponseTopicPartition) (metadata.Record, *apiError) {
 	if topic == nil {
 		return nil, standardError(kerr.UnknownTopicID)
@@ -90,6 +91,8 @@ func (m *machine) checkISR(req *kmsg.AlterPartitionRequest, p *metadata.Partitio
 		return nil, standardError(kerr.FencedLeaderEpoch)
 	case req.BrokerID != p.Leader:
 		return nil, standardError(kerr.InvalidRequest)
+	// The request was built on an older ISR, or was delayed. Accepting it could bring back a
+	// replica that has since been removed, and that lacks the records committed after its removal.
 	case want.PartitionEpoch < p.PartitionEpoch:
 		return nil, standardError(kerr.InvalidUpdateVersion)
 	case !isSubset(isr, p.Replicas) || !slices.Contains(isr, p.Leader):
@@ -100,14 +103,20 @@ func (m *machine) checkISR(req *kmsg.AlterPartitionRequest, p *metadata.Partitio
 		return nil, standardError(kerr.InvalidRequest)
 	}
 	if slices.Equal(isr, p.ISR) && logreport.ProgressOf(want) != nil {
-		return isr, nil // nobody joins, and the leader may commit nothing until it has the answer
+		// The request only reports the leader's progress, and adds no replica. Skip the checks of
+		// the members, because the leader may be unable to commit records until this request
+		// succeeds.
+		return isr, nil
 	}
 	for _, member := range members {
 		if m.isHung(p, member.BrokerID) && !p.InISR(member.BrokerID) {
 			return nil, standardError(kerr.IneligibleReplica)
 		}
 		b := m.hard.image.Broker(member.BrokerID)
-		// A follower that restarted since the leader last heard from it may have lost records (KIP-903).
+		// A follower that has restarted since its last fetch may have lost records, so the leader's
+		// view of its log is valid only for the same broker epoch (KIP-903). A fenced broker must
+		// not join either: fencing has just removed it from all ISRs, and nothing would remove it
+		// again.
 		if b == nil || b.Fenced || b.ShuttingDown || !b.IsOnlineDir(p.Dir(member.BrokerID)) || member.BrokerEpoch != -1 && member.BrokerEpoch != b.Epoch {
 			return nil, standardError(kerr.IneligibleReplica)
 		}
@@ -115,7 +124,7 @@ func (m *machine) checkISR(req *kmsg.AlterPartitionRequest, p *metadata.Partitio
 	return isr, nil
 }
 
-// isSubset reports whether all members are in set and none occurs twice.
+// isSubset reports whether members is a non-empty subset of set without duplicates.
 func isSubset(members, set []int32) bool {
 	if len(members) == 0 {
 		return false

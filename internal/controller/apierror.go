@@ -15,7 +15,7 @@ type apiError struct {
 
 func (e *apiError) Error() string { return e.code.Message + ": " + e.text }
 
-// refuse returns an error with its own text.
+// refuse returns an API error with a formatted message.
 func refuse(code *kerr.Error, format string, args ...any) *apiError {
 	return &apiError{code, fmt.Sprintf(format, args...)}
 }

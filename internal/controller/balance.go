@@ -10,7 +10,8 @@ const maxElections = 1000
 // balanceState is the progress of one round of automatic elections. It is lost in a failover; the new controller
 // starts over.
 type balanceState struct {
-	dueMs     int64 // when the next round starts; 0: not decided yet
+	// dueMs is when the next round starts, or 0 before the first round is scheduled.
+	dueMs     int64
 	kind      election
 	remaining []metadata.UUID // topics that the round has not looked at yet
 	from      int32           // next partition of remaining[0]

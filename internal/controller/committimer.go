@@ -6,12 +6,14 @@ import (
 	"gregor/internal/base/timing"
 )
 
-// commitTimer measures the time from an append until it is committed and applied, for one append at a time.
+// commitTimer measures the time from an append until it is committed and applied. It samples one
+// append at a time.
 type commitTimer struct {
 	times  timing.Histogram
 	offset int64
 	epoch  int32
-	began  time.Time // zero: none is being measured
+	// began is the time of the sampled append, or zero if no append is being measured.
+	began time.Time
 }
 
 func (t *commitTimer) begin(offset int64, epoch int32, now time.Time) {

@@ -7,28 +7,32 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// A replica is known to be complete while it is in the ISR or an eligible leader replica. When none is, the partition is in recovery:
-// it has no leader until the replicas that may have more have reported their logs, and then the most complete one leads (KIP-966).
-// departures.go says which replicas those are.
+// A replica is known to be complete, that is to have all committed records, while it is in the ISR
+// or the ELR. If there is no such replica, the partition is in recovery. It has no leader until all
+// replicas that may have the newest records have reported their logs. The replica with the most
+// complete log is then elected (KIP-966). The departures (see departures.go) determine which
+// replicas must report.
 //
-// Kafka's records have no field for this. A partition in recovery has no leader, and one of these forms:
+// Kafka's records have no field for this state. A partition in recovery has no leader, and one of
+// these forms:
 //
 //	ISR  ELR  LastKnownELR  recovery state
-//	[]   []   [x]           any             x led last
-//	[x]  []   []            RECOVERING      the same, in a cluster without eligible leader replicas
-//	[]   []   []            any             nobody is known to have led last
+//	[]   []   [x]           any             x was the last leader
+//	[x]  []   []            RECOVERING      the same, in a cluster without the ELR feature
+//	[]   []   []            any             the last leader is unknown
 //
-// A controller of Apache Kafka, or an older one of gregor, elects x in the first two forms, as it always has.
+// A controller of Apache Kafka or of an older gregor release elects x in the first two forms.
 //
-// The last leader stays in the record only while the shortcuts of electByReports may rely on it: see markPossiblyIncomplete.
+// The last leader stays in the record only while electByReports may rely on its log. See
+// markPossiblyIncomplete.
 
 // logState is what the controller knows about the log of a replica.
 type logState int8
 
 const (
-	logNeverReported logState = iota // its broker sends no reports: Apache Kafka, or an older gregor
-	logNotReported                   // not yet
-	logUnreadable                    // it may exist, but cannot be opened
+	logNeverReported logState = iota // the broker runs Apache Kafka or an older gregor, and sends no reports
+	logNotReported                   // the broker has not reported the log yet
+	logUnreadable                    // the log may exist, but cannot be opened
 	logLost
 	logPresent
 )
@@ -38,19 +42,29 @@ type replicaLog struct {
 	state     logState
 	lastEpoch int32 // leader epoch of the last record, or -1
 	endOffset int64
-	holeEnd   int64 // records below it are missing, because the operator has removed segments; 0 if none are
-	graceOver bool  // see reports.graceLeftMs
-	filling   bool  // it is a new copy that may never have caught up: it replaces a lost log, or a reassignment adds it
+	// holeEnd is the end of a gap in the log where an operator has removed segments, or 0 if there
+	// is no gap.
+	holeEnd int64
+	// graceOver is true once this replica has waited long enough for other brokers to start. See
+	// reports.graceLeftMs.
+	graceOver bool
+	// filling is true for a new copy that may never have caught up. It replaces a lost log, or is
+	// being added by a reassignment.
+	filling bool
 
-	epochs [logreport.MaxEpochs]logreport.EpochStart // the latest ones that have records
+	// epochs contains the start offsets of the latest leader epochs with records, newest first.
+	epochs [logreport.MaxEpochs]logreport.EpochStart
 }
 
-// hasMoreThan reports whether a log is more complete than another one.
+// hasMoreThan reports whether l is more complete than other.
 //
-// A log with a record of epoch e has all records that the leader of e had before it, and that leader had everything that was
-// committed earlier. So a later epoch wins against a longer log, whose tail was not committed before e. A leader after e may
-// have committed that tail without a record of its own; the logs do not show that, but see isOverruled. A log whose records were all
-// deleted may not know its epoch; then only the offsets can be compared.
+// A log with a record of epoch e contains everything that the leader of e had before that record,
+// and that leader had all records committed earlier. So a later epoch wins against a longer log,
+// whose extra tail was not committed before e. There is one exception, which isOverruled handles: a
+// leader after e may have committed that tail without writing a record of its own.
+//
+// A log whose records were all deleted may have no known epoch. In that case only the offsets are
+// compared.
 func (l replicaLog) hasMoreThan(other replicaLog) bool {
 	if l.lastEpoch != other.lastEpoch && l.lastEpoch >= 0 && other.lastEpoch >= 0 {
 		return l.lastEpoch > other.lastEpoch
@@ -61,7 +75,8 @@ func (l replicaLog) hasMoreThan(other replicaLog) bool {
 	return l.endOffset > other.endOffset
 }
 
-// contradicts reports whether a log ends in a later epoch than another one, and is known not to continue it.
+// contradicts reports whether l ends in a later epoch than other, and other is known not to be a
+// prefix of l.
 func (l replicaLog) contradicts(other replicaLog) bool {
 	switch {
 	case other.lastEpoch < 0 || l.lastEpoch <= other.lastEpoch:
@@ -75,12 +90,13 @@ func (l replicaLog) contradicts(other replicaLog) bool {
 	return i >= 0 && l.epochs[i].Epoch != other.lastEpoch
 }
 
-// lacksRecordsOf reports whether the hole of a log may cover records that another one has.
+// lacksRecordsOf reports whether other may contain records that fall into the gap of l.
 func (l replicaLog) lacksRecordsOf(other replicaLog) bool {
 	return other.state == logPresent && other.endOffset > 0 && other.holeEnd < l.holeEnd
 }
 
-// hasDoubtfulISR reports whether the ISR only names the last leader of a partition in recovery.
+// hasDoubtfulISR reports whether the ISR of a leaderless partition merely records its last leader,
+// which may have lost records.
 func hasDoubtfulISR(p *metadata.Partition) bool {
 	return p.Leader == metadata.NoLeader && len(p.ISR) == 1 && p.RecoveryState == metadata.LeaderRecovering
 }
@@ -101,9 +117,9 @@ func lastLeader(p *metadata.Partition) int32 {
 	return none
 }
 
-// ForRecovery changes a record to say that the partition has no leader, and that no replica is known to be complete. The
-// controller then elects the most complete replica, when all have reported their logs. image is only asked for its features. The
-// caller sets the epochs.
+// ForRecovery changes r so that the partition has no leader, and no replica is known to have all
+// committed records. The controller then elects the most complete replica, once all replicas have
+// reported their logs. Only the feature levels of image are used. The caller must set the epochs.
 func ForRecovery(image *metadata.Image, r *metadata.PartitionRecord) {
 	r.Leader = metadata.NoLeader
 	r.LeaderRecoveryState = int8(metadata.LeaderRecovering)
@@ -114,7 +130,8 @@ func ForRecovery(image *metadata.Image, r *metadata.PartitionRecord) {
 	if len(r.Replicas) != 1 {
 		return
 	}
-	// A sole replica has led last. So it can also lead on a broker that sends no reports.
+	// A sole replica must have been the last leader. Recording that lets it be elected even if its
+	// broker sends no log reports.
 	if image.HasELR() {
 		r.LastKnownELR = slices.Clone(r.Replicas)
 	} else {
@@ -122,7 +139,8 @@ func ForRecovery(image *metadata.Image, r *metadata.PartitionRecord) {
 	}
 }
 
-// trustedLastLeader returns the last leader if it is still a replica and stays in the record, or none.
+// trustedLastLeader returns the last leader of the partition, or none if that broker is no longer a
+// replica or this change disqualifies it.
 func (c *partitionChange) trustedLastLeader() int32 {
 	last := lastLeader(c.old)
 	if last == c.notLast || !slices.Contains(c.replicas, last) {
@@ -131,17 +149,21 @@ func (c *partitionChange) trustedLastLeader() int32 {
 	return last
 }
 
-// isOverruled reports whether a log ends with records that the log of another candidate proves to be uncommitted.
+// isOverruled reports whether the log l of replica id ends with records that the log of another
+// candidate proves to be uncommitted.
 //
-// A replica that is not behind had all committed records. Where it has a record, another one at that offset was never committed, and
-// neither was anything after it, however late its epoch is. A log that only continues the other one is not overruled. Nor is one with
-// records that were not written before the last leader's epoch: then the metadata is older than the logs.
+// A replica that is not marked as behind had all committed records. If l has a different record at
+// one of its offsets, that record was never committed, and neither was the rest of l, however late
+// its epoch. l is not overruled if it merely extends the other log. Nor is it overruled if it ends
+// in or after the last leader's epoch, because then the metadata may be older than the logs.
 //
-// A log that is not known to be intact may be an old copy, with an uncommitted tail of its own. So it overrules only a replica that is
-// behind, and only in epochs after the last one in which that replica has helped to commit records. That is enough: records of an
-// earlier epoch are committed against a later one only while the replica with the later one is outside the ISR.
+// If the other log is not known to be intact, it may be an old copy with an uncommitted tail of its
+// own. It then overrules l only if replica id is behind, and the other log reaches the last epoch
+// in which replica id helped to commit records. That is enough, because records of an earlier epoch
+// can be committed in conflict with l only while replica id is outside the ISR.
 func (c *partitionChange) isOverruled(id int32, l replicaLog, candidate func(broker int32) bool) bool {
-	lastLedEpoch := c.old.LeaderEpoch - 1 // at most: the loss of the leader began a new epoch
+	// This is an upper bound, because losing the leader began a new epoch.
+	lastLedEpoch := c.old.LeaderEpoch - 1
 	if l.lastEpoch >= lastLedEpoch {
 		return false
 	}
@@ -158,25 +180,31 @@ func (c *partitionChange) isOverruled(id int32, l replicaLog, candidate func(bro
 	})
 }
 
-// electByReports returns the leader of a partition whose ISR and ELR have no replica that can lead, or none if it must wait.
+// electByReports chooses a leader from the reported logs, when no replica in the ISR or the ELR can
+// lead. It returns none if the partition must wait.
 func (c *partitionChange) electByReports() int32 {
+	// If a live replica is proven to have all committed records, the missing brokers are not
+	// needed. The most complete live log is at least as good.
 	for _, id := range c.replicas {
 		if c.canLead(id) && c.logOf(id).graceOver && c.isProvenComplete(id) {
 			return c.mostComplete(func(id int32) bool { return c.canLead(id) && c.logOf(id).holeEnd == 0 })
 		}
 	}
+	// Members of the ISR and the ELR have all committed records, and the other replicas may not.
+	// Wait for a member, unless the operator has unregistered them all.
 	if len(c.registered(c.isr))+len(c.registered(c.elr)) > 0 {
 		return none
 	}
 	if last := c.trustedLastLeader(); last != none && c.canLead(last) {
 		lastLog := c.logOf(last)
-		// Kafka's rule: the last leader has at least what consumers were able to read. It is all that is known if its broker
+		// Apply Kafka's rule, which elects the last leader. Nothing better is known if its broker
 		// sends no reports, and there is no choice if it is the only replica.
 		if lastLog.state == logNeverReported || len(c.replicas) == 1 {
 			return last
 		}
 		if lastLog.state == logPresent && lastLog.graceOver {
-			// The last leader has lost nothing (see markPossiblyIncomplete), so whoever has as much has all committed records.
+			// The last leader has lost nothing (see markPossiblyIncomplete), so any log that is at
+			// least as complete has all committed records.
 			return c.mostComplete(c.canLead)
 		}
 	}
@@ -188,24 +216,32 @@ func (c *partitionChange) registered(brokers []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return isUnregistered(c.image, c.old, id) })
 }
 
-// mayHaveAll reports whether a replica has a log without which no record was committed, or one that is as good.
+// mayHaveAll reports whether a replica may have all committed records: its log exists and no record
+// was committed without it, or the log is proven complete.
 func (c *partitionChange) mayHaveAll(id int32) bool {
 	return c.logOf(id).state == logPresent && !c.departureOf(id).Behind || c.isProvenComplete(id)
 }
 
-// standsInFor reports whether an election that has a log need not wait for a missing replica.
+// standsInFor reports whether the log l makes it unnecessary to wait for the replica missing.
 func (c *partitionChange) standsInFor(l replicaLog, missing int32) bool {
 	return l.graceOver && l.reaches(c.departureOf(missing))
 }
 
-// electMostComplete compares the logs when none is known to be complete. It returns none while a missing log may have more.
+// electMostComplete elects the replica with the most complete log, when no log is known to have all
+// committed records. It returns none while a missing log may have more records.
 func (c *partitionChange) electMostComplete() int32 {
 	if !slices.ContainsFunc(c.replicas, c.mayHaveAll) {
-		return none // the latest records are only on disks that are missing, and may only be unmounted
+		// The latest records exist only on missing disks. Wait, because those disks may merely be
+		// unmounted.
+		return none
 	}
 	best := c.mostComplete(anyReplica)
 	bestLog := c.logOf(best)
 	anyLost := false
+	// After a power failure, each replica may have lost a different part of its unsynced tail, and
+	// a committed record may survive on just one of them. Followers truncate to the new leader's
+	// log, so electing too early would remove that record. Wait for every log, unless bestLog
+	// already covers all committed records that it can contain.
 	for _, id := range c.replicas {
 		switch c.logOf(id).state {
 		case logLost:
@@ -215,14 +251,16 @@ func (c *partitionChange) electMostComplete() int32 {
 				return none
 			}
 		case logNeverReported:
-			// With the last leader's log the choice is at least as good as Kafka's.
+			// This report will never come. If the last leader's log is among the candidates, the
+			// choice is at least as good as Kafka's.
 			if c.logOf(c.trustedLastLeader()).state != logPresent && !bestLog.reaches(c.departureOf(id)) {
 				return none
 			}
 		}
 	}
 	if anyLost && bestLog.filling {
-		// The original of a copy that is still being made may be on the missing disk. Only a finished copy stands in for it.
+		// The best log is an unfinished copy, whose original may be on the missing disk. Elect only
+		// a finished copy that has at least as many records.
 		finished := c.mostComplete(func(id int32) bool { return !c.logOf(id).filling })
 		if finished == none || bestLog.hasMoreThan(c.logOf(finished)) {
 			return none
@@ -235,8 +273,8 @@ func (c *partitionChange) electMostComplete() int32 {
 	return best
 }
 
-// recordsAreSplit reports whether only a log with a hole has the latest records, and another one may have those of the hole. Each
-// choice loses some, so the operator must make it.
+// recordsAreSplit reports whether the log with the latest records has a gap, and another log may
+// contain the records of that gap. Either choice would lose records, so the operator must decide.
 func (c *partitionChange) recordsAreSplit() bool {
 	best := c.mostComplete(anyReplica)
 	if best == none {
@@ -248,8 +286,8 @@ func (c *partitionChange) recordsAreSplit() bool {
 
 func anyReplica(int32) bool { return true }
 
-// mostComplete returns the candidate that has reported the most complete log, or none. Among equal logs it takes the first one
-// that can lead.
+// mostComplete returns the candidate that has reported the most complete log, or none. Among equal
+// logs it prefers the first replica that can lead.
 func (c *partitionChange) mostComplete(candidate func(broker int32) bool) int32 {
 	best := none
 	var bestLog replicaLog
@@ -265,7 +303,8 @@ func (c *partitionChange) mostComplete(candidate func(broker int32) bool) int32 
 	return best
 }
 
-// lacksLiveReport reports whether a running broker has yet to report its log. That takes it only a moment.
+// lacksLiveReport reports whether a running broker has not reported its log yet. Such a report is
+// expected within moments.
 func (c *partitionChange) lacksLiveReport() bool {
 	return slices.ContainsFunc(c.replicas, func(id int32) bool { return c.logOf(id).state == logNotReported && c.canLead(id) })
 }
@@ -280,7 +319,8 @@ func (c *partitionChange) electLive() int32 {
 	if best != none && c.logOf(best).endOffset > 0 {
 		return best
 	}
-	for _, id := range c.replicas { // a log of unknown length is better than an empty one
+	// A log of unknown length is a better choice than an empty log.
+	for _, id := range c.replicas {
 		state := c.logOf(id).state
 		if (state == logNeverReported || state == logNotReported) && c.canLead(id) {
 			return id
@@ -289,7 +329,8 @@ func (c *partitionChange) electLive() int32 {
 	if best != none {
 		return best
 	}
-	// The records are given up. The broker creates an empty log when it sees that it leads.
+	// No live replica has a log, so the records are given up. The elected broker creates an empty
+	// log.
 	allLost := !slices.ContainsFunc(c.replicas, func(id int32) bool { return c.logOf(id).state != logLost })
 	for _, id := range c.replicas {
 		if l := c.logOf(id); l.state == logLost && c.isLive(id) && (forced || allLost || l.graceOver) {
@@ -299,30 +340,34 @@ func (c *partitionChange) electLive() int32 {
 	return none
 }
 
-// markPossiblyIncomplete takes a replica out of those that are known to be complete, because its broker registers after an unclean stop or without
-// the replica's directory.
+// markPossiblyIncomplete records that a replica may have lost committed records, because its broker
+// registers after an unclean shutdown or without the replica's directory.
 //
-// It also decides whether the replica stays in the record as the last leader. With that, it is elected although other replicas are
-// down. This is safe only if its log is intact. The decision is in the metadata log, so it holds after a failover. And a later
-// restart cannot undo it: a log that lost records in a power failure does not become intact by surviving a kill -9.
+// It also decides whether the replica stays recorded as the last leader, which can be elected while
+// other replicas are down. That is safe only if its log is intact. The decision is written to the
+// metadata log, so it survives a failover, and a later restart cannot undo it: a log that lost
+// records in a power failure does not become intact by surviving a kill -9.
 func (m *machine) markPossiblyIncomplete(c *partitionChange, start brokerStart) {
 	id := start.broker
 	c.unclean = id
 	switch hasDir := start.hasDir(c.old.Dir(id)); {
 	case !start.reports:
-		// Kafka's rule stays. If the replica is created again in another directory, assignDir takes it out of the record.
+		// Without log reports, Kafka's rule applies, and the last leader is elected again. If the
+		// broker creates the replica anew in another directory, assignDir disqualifies it.
 		c.staysInISR = hasDir
 	case !hasDir:
 		c.notLast = id
 	case len(c.replicas) == 1:
-		c.staysInISR = !c.isTiered() // the remote tier is a second replica, and may have more
+		// With tiered storage, the remote tier acts as a second replica, and may have more records.
+		c.staysInISR = !c.isTiered()
 	case !start.intact && !m.hasNonReportingReplica(c.old, id):
 		c.notLast = id
 	}
 }
 
-// hasNonReportingReplica reports whether another replica is on a broker that sends no reports. Only Kafka's rule gives such a partition a
-// leader, and that needs the last leader.
+// hasNonReportingReplica reports whether any replica other than except is on a broker that sends no
+// log reports. The logs of such a partition cannot all be compared, so its election needs to know
+// the last leader.
 func (m *machine) hasNonReportingReplica(p *metadata.Partition, except int32) bool {
 	return slices.ContainsFunc(p.Replicas, func(id int32) bool { return id != except && neverReports(m.hard.image.Broker(id)) })
 }

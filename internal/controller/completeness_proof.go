@@ -6,14 +6,17 @@ import (
 	"gregor/internal/metadata"
 )
 
-// vouchesFor reports whether the record of an election says that the new leader has all committed records. Followers then delete what
-// that leader lacks, instead of setting it aside (metadata/history.go).
+// vouchesFor reports whether an election may be marked with LeaderComplete, which asserts that the
+// new leader has all committed records. Followers then delete the records that this leader lacks,
+// instead of setting them aside (see metadata/history.go).
 //
-// Kafka's rules keep a replica in the ISR, or as the last leader, although it may have lost records. They apply to a sole replica, and
-// beside brokers that send no reports (markPossiblyIncomplete), so nothing is proven there.
+// Nothing can be asserted for a sole replica, or if a replica's broker sends no log reports. In
+// these cases Kafka's rules keep a replica in the ISR, or as the last leader, although it may have
+// lost records (see markPossiblyIncomplete).
 func (c *partitionChange) vouchesFor(leader int32, unclean bool) bool {
 	if leader == metadata.NoLeader || c.old.Leader != metadata.NoLeader && c.old.InISR(leader) {
-		return false // the record needs no mark
+		// No mark is needed without a leader, or for a direct handover within the ISR.
+		return false
 	}
 	sendsNoReports := func(id int32) bool { return c.logOf(id).state == logNeverReported }
 	if len(c.old.Replicas) == 1 || slices.ContainsFunc(c.old.Replicas, sendsNoReports) {
@@ -22,8 +25,9 @@ func (c *partitionChange) vouchesFor(leader int32, unclean bool) bool {
 	if !unclean {
 		return isKnownComplete(c.old, leader)
 	}
-	// The last leader has gone on without this replica, and may have taken records with acks=1 for hours. Without eligible leader
-	// replicas Apache Kafka waits for that leader, so its users do not expect to lose them.
+	// The last leader continued without this replica, and may have accepted records with acks=1 for
+	// hours. Without the ELR feature, Apache Kafka would wait for that leader, so users do not
+	// expect these records to be deleted.
 	if d, _ := c.old.Departure(leader); !c.hasELR && d.HasEnd() && !c.old.InISR(leader) {
 		return false
 	}

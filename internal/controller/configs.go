@@ -72,7 +72,8 @@ func (m *machine) incrementalAlterConfigs(e env, req *kmsg.IncrementalAlterConfi
 	return m.configsAltered(e, req, resp, req.ValidateOnly, records)
 }
 
-// configsAltered adds the records that a configuration change requires elsewhere.
+// configsAltered completes the decision for a configuration change, including its effects on
+// unclean elections and on the ELR.
 func (m *machine) configsAltered(e env, req kmsg.Request, resp kmsg.Response, validateOnly bool, records []metadata.Record) decision {
 	if validateOnly {
 		records = nil
@@ -85,7 +86,8 @@ func (m *machine) configsAltered(e env, req kmsg.Request, resp kmsg.Response, va
 	return decision{records: records, reply: resp}
 }
 
-// passOnBalancing keeps [config.ControllerBalancingKey] equal to what the file of the active controller says.
+// passOnBalancing publishes the balancing settings from the active controller's properties file to
+// the brokers, as [config.ControllerBalancingKey]. It returns no record if the value is unchanged.
 func (m *machine) passOnBalancing(e env) []metadata.Record {
 	want := e.config.BalancingForBrokers()
 	if want == m.hard.image.Config(metadata.BrokerConfig, "")[config.ControllerBalancingKey] {
@@ -133,9 +135,9 @@ func (m *machine) alterResource(e env, pending pendingSettings, resource metadat
 	return m.changeConfig(e, pending, resource, next, slices.Collect(maps.Keys(named)))
 }
 
-// changeConfig returns the records that change the configuration of a resource to next. named are the keys in the
-// request. Those of a broker are written even if the value is the same, so that the broker reloads files that they
-// point to (KAFKA-14136).
+// changeConfig returns the records that change the configuration of a resource to next. named lists
+// the keys in the request. For a broker, these keys are written even if their values are unchanged,
+// so that the broker reloads the files that they point to (KAFKA-14136).
 func (m *machine) changeConfig(e env, pending pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string) ([]metadata.Record, *apiError) {
 	old := m.hard.image.Config(resource.Kind, resource.Name)
 	if resource.Kind == metadata.TopicConfig {
@@ -263,8 +265,9 @@ func (m *machine) checkResource(e env, resource metadata.ConfigResource, next ma
 
 func sortedNames(configs map[string]string) []string { return slices.Sorted(maps.Keys(configs)) }
 
-// withoutListeners removes the settings that only the broker itself can check. The broker has done so before it sent
-// the request. Its listeners must match its own properties file, not that of this node.
+// withoutListeners removes the listener settings from a broker's configuration before the
+// controller validates it. They must match that broker's properties file, which the controller
+// cannot read. The broker has validated them before forwarding the request.
 func withoutListeners(broker string, props map[string]string) map[string]string {
 	if broker == "" {
 		return props

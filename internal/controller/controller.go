@@ -18,16 +18,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Caller says who sent a request.
+// Caller identifies the sender of a request.
 type Caller struct {
 	Principal  string
 	ClientID   string
 	ClientHost string
 	Listener   string
-	// Broker says that the request is the broker's own. It goes to the active controller without an Envelope, and is authorized as the
-	// broker's.
+	// Broker is true if the broker sends the request on its own behalf. The request then goes to
+	// the active controller without an Envelope, and is authorized with the broker's principal.
 	Broker bool
-	// IDInUse says of a registration that the registered process of this broker id is still connected, and is not the sender.
+	// IDInUse is set for a BrokerRegistration if another process is registered with the same broker
+	// id, and is still connected.
 	IDInUse bool
 }
 
@@ -43,7 +44,8 @@ type Options struct {
 	Logger    *slog.Logger
 	// Now measures durations, such as the sessions of brokers; nil: time.Now.
 	Now func() time.Time
-	// WallClock returns the time for timestamps, and may step at any moment; nil: Now.
+	// WallClock returns the time for timestamps, which may jump forward or backward. The default is
+	// Now.
 	WallClock func() time.Time
 	// Random returns a number in [0, n); nil: rand.IntN.
 	Random func(n int) int
@@ -65,7 +67,7 @@ type Controller struct {
 	o      Options
 	clock  clock.Clock
 	loader *loader
-	wake   chan struct{} // has room for one signal
+	wake   chan struct{} // wakes the goroutine; see wake.Up
 	done   chan struct{}
 	active chan struct{} // closed when this node first becomes the active controller
 	leader atomic.Int32
@@ -79,15 +81,19 @@ type Controller struct {
 	failed error
 
 	// Only the event loop uses the following fields.
-	machine   *machine // nil unless this node is the active controller
-	ticking   bool     // the machine existed after the last turn, so the timer runs
-	stopped   bool
-	tenure    tenure         // of the machine
-	waiting   []pendingReply // replies that wait for their records, ordered by offset
+	machine *machine // nil unless this node is the active controller
+	// ticking is true if the timer for the machine's ticks is running.
+	ticking bool
+	stopped bool
+	// tenure is the leadership for which the machine was created.
+	tenure tenure
+	// waiting contains the replies whose records are not committed yet, ordered by offset.
+	waiting   []pendingReply
 	postponed []postponed
 	committed int64 // last offset that the loader has applied
 	changed   int64 // last offset on which a reply may depend
-	tickAfter int64 // the machine gets no tick until the loader has this offset
+	// tickAfter pauses the machine's ticks until the loader has applied this offset.
+	tickAfter int64
 	commits   commitTimer
 }
 
@@ -149,7 +155,8 @@ func Open(ctx context.Context, o Options) (*Controller, error) {
 		go c.publishing.run()
 		go c.run()
 	}
-	o.Journal.Campaign() // a single voter leads at once; several that start together do not wait for the election timeout
+	// Campaign at once, so that a starting quorum does not wait for the election timeout.
+	o.Journal.Campaign()
 	return c, nil
 }
 
@@ -205,13 +212,16 @@ func (c *Controller) submit(e event) {
 	}
 }
 
-// Write appends the records that decide returns for the newest metadata, and waits until they are committed. It
-// is for changes that no request can express. decide runs in the event loop, and must not block or keep the image. The records
-// must be valid. Protected topics keep their retention, whatever the records say about brokers.
+// Write calls decide with the newest metadata, appends the returned records, and waits until they
+// are committed. It serves changes that no Kafka request can express. decide runs in the event
+// loop, and must not block or keep the image. The records must be valid. If they lower the brokers'
+// default retention, topics with deletion.protection keep their previous retention.
 //
-// The error is journal.ErrNotLeader if this node is not the active controller, or no longer.
+// Write returns journal.ErrNotLeader if this node is not the active controller, or loses that role
+// before the commit.
 func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []metadata.Record) error {
-	// A request and its reply stand for the change. Every failure is answered with another reply than this one.
+	// Use a placeholder request, so that the change waits for its commit like any request. Only a
+	// success is answered with written.
 	req, written := kmsg.NewPtrIncrementalAlterConfigsRequest(), kmsg.NewPtrIncrementalAlterConfigsResponse()
 	replied := make(chan kmsg.Response, 1)
 	e := event{req: req, done: func(resp kmsg.Response) { replied <- resp }}
@@ -227,7 +237,8 @@ func (c *Controller) Write(ctx context.Context, decide func(*metadata.Image) []m
 			e.done(nil)
 			return
 		}
-		c.decide(e, decision{records: records, splittable: true, reply: written}) // one batch, if they fit
+		// The records go into one batch if they fit.
+		c.decide(e, decision{records: records, splittable: true, reply: written})
 	}})
 	if !queued {
 		return journal.ErrClosed
@@ -254,15 +265,17 @@ func (c *Controller) Lost(broker int32, epoch int64) {
 	}})
 }
 
-// Active reports whether this node is the active controller. Another node may have taken over without this one
-// knowing yet.
+// Active reports whether this node believes that it is the active controller. Another node may
+// already have taken over.
 func (c *Controller) Active() bool { return c.leader.Load() == c.o.NodeID }
 
 // Committed returns the newest committed image that this node knows. Its broker may not have that image yet.
 func (c *Controller) Committed() *metadata.Image { return c.loader.image.Load() }
 
-// AddControllerPublisher is AddPublisher for a part that must be current while the broker hangs, such as the authorizer. p gets each
-// image before the controller does. So p must never wait for a disk or for another goroutine, and must not keep the delta.
+// AddControllerPublisher is like AddPublisher, but for a component that must stay current while the
+// broker hangs, such as the authorizer. p receives each image in the loader's goroutine, before any
+// reply is sent. So p must never wait for a disk or for another goroutine, and must not keep the
+// delta.
 func (c *Controller) AddControllerPublisher(ctx context.Context, p metadata.Publisher) error {
 	return c.loader.do(ctx, func() error { return subscribe(&c.loader.publishers, p, c.Committed()) })
 }

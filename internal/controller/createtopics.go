@@ -73,15 +73,19 @@ type topicBatch struct {
 	colliding map[string]string // collision keys of this request, see metadata.CollisionKey
 	records   []metadata.Record
 
-	byLowerCase map[string]string // the topics of this request, see checkCase
+	// byLowerCase maps the lower-case name of each topic in this request to its real name.
+	byLowerCase map[string]string
 
-	// The topics of a request mostly have the same settings, which cost more to check and to describe than a topic costs to create.
+	// The next three fields are a cache. The topics of a request usually have the same settings,
+	// and validating and describing the settings costs more than creating a topic.
 	valid       map[string]string // the last settings that were found valid
-	described   map[string]string // the settings that description is for
+	described   map[string]string // the settings from which description was built
 	description []kmsg.CreateTopicsResponseTopicConfig
 
-	restored       map[metadata.UUID]string // the topics of this request that get an old id
-	nextProducerID int64                    // what they have raised the next producer id to
+	// restored contains, by id, the topics of this request that are restored from tiered storage.
+	restored map[metadata.UUID]string
+	// nextProducerID is the value to which these restores have raised the next producer id.
+	nextProducerID int64
 }
 
 func (b *topicBatch) create(t *kmsg.CreateTopicsRequestTopic, result *kmsg.CreateTopicsResponseTopic) *apiError {
@@ -270,7 +274,7 @@ func allFenced(partition int32) *apiError {
 	return refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", partition)
 }
 
-// checkNewPartition is checkManual for a new partition, which must not be on a cordoned broker (KIP-1066).
+// checkNewPartition is like checkManual, but also refuses cordoned brokers (KIP-1066).
 func (m *machine) checkNewPartition(brokers []int32, replicas int) *apiError {
 	if err := m.checkManual(brokers, replicas); err != nil {
 		return err
@@ -278,7 +282,8 @@ func (m *machine) checkNewPartition(brokers []int32, replicas int) *apiError {
 	return m.checkNotCordoned(brokers)
 }
 
-// checkNotCordoned checks registered brokers that are to get a new replica.
+// checkNotCordoned refuses brokers whose log directories are all cordoned. The brokers must be
+// registered.
 func (m *machine) checkNotCordoned(brokers []int32) *apiError {
 	for _, id := range brokers {
 		if isCordoned(m.hard.image.Broker(id)) {
@@ -308,7 +313,8 @@ func (m *machine) checkManual(brokers []int32, replicas int) *apiError {
 	return nil
 }
 
-// newPartition returns a partition whose ISR are its active replicas. It returns false if none is active.
+// newPartition returns a new partition whose ISR consists of the replicas on active brokers. It
+// returns false if there is no such replica.
 func (m *machine) newPartition(replicas []int32) (*metadata.Partition, bool) {
 	p := &metadata.Partition{Replicas: slices.Clone(replicas), ISR: make([]int32, 0, len(replicas)), Dirs: make([]metadata.UUID, 0, len(replicas))}
 	for _, id := range replicas {

@@ -5,15 +5,20 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// maxProofAgeMs is how long one record shows that this controller is the active one. So the log grows no faster than that of an idle
-// Apache Kafka, however many brokers ask. A broker can miss only what a successor has committed within that time. Voters
-// elect a successor only after their election timeout, so half of that timeout counts if it is shorter.
+// maxProofAgeMs is how long proveMetadataEnd reuses one record as proof that this controller is
+// still active. With this reuse, the log grows no faster than in an idle Apache Kafka, however many
+// brokers ask. The price is that a broker could miss records that a successor commits within this
+// time. Voters elect a successor only after their election timeout, so the reuse is also limited to
+// half of that timeout.
 const maxProofAgeMs = 500
 
-// proveMetadataEnd answers a broker that asks in its heartbeat how far it must apply the metadata before it may delete by it.
+// proveMetadataEnd returns the offset that a broker must apply before it may consider its metadata
+// current, and delete data on that basis.
 //
-// A controller that is cut off, or was paused, may not know that it has been replaced. So it names a new record, which it adds to the
-// decision if needed. If that record is ever committed, then all records that were committed before the heartbeat precede it.
+// The controller's own end offset is not enough, because a controller that is cut off or was paused
+// may have been replaced without knowing it. So the result is the offset and epoch of a new record,
+// which is added to d if necessary. If that record is ever committed, it follows all records that
+// were committed before the broker asked.
 func (m *machine) proveMetadataEnd(e env, d *decision) logreport.MetadataEnd {
 	if len(d.records) == 0 && !e.isOnlyVoter && e.nowMs >= m.soft.proofDueMs {
 		m.soft.proofDueMs = e.nowMs + min(maxProofAgeMs, e.config.Int64("controller.quorum.election.timeout.ms")/2)

@@ -7,24 +7,31 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// This file keeps the metadata.Departures of a partition true. Elections rely on two statements:
+// A departure (metadata.Departure) describes a replica that has left the ISR. Elections rely on two
+// invariants, which this file maintains:
 //
-//  1. While a replica is not marked as behind, no record was committed without it. It had all committed records when it left the ISR. A
-//     leader that does not know of that still waits for it, and one that does commits nothing new until the mark is in the metadata log
-//     (storage/replica/isr_departures.go). For a leader that makes no such promise the mark is set at once.
-//  2. The records that were committed before a replica fell behind are below its end offset. That offset comes from a leader who
-//     already knew that the replica had left, so no commit that relied on the replica came later.
+//  1. While a replica is not marked as behind, no record was committed without it. The replica had
+//     all committed records when it left the ISR. A leader that has not yet seen the smaller ISR
+//     still waits for the replica. A leader that has seen it commits nothing new until the mark is
+//     in the metadata log. If the leader's broker does not follow this protocol, the mark is set at
+//     once.
+//  2. All records that were committed before a replica fell behind are below the end offset of its
+//     departure. That offset is reported by a leader that had already seen the smaller ISR, so no
+//     later commit relied on the replica.
 
-// departureNews is what an event says about replicas outside the ISR. The zero value says nothing.
+// departureNews is the information that an event provides about replicas outside the ISR. The zero
+// value provides none.
 type departureNews struct {
-	// progress comes with a leader's change of the ISR.
+	// progress is the end of the leader's log, as reported in its AlterPartition request.
 	progress *logreport.Progress
-	// planned says that replicas leave in a controlled shutdown. They are behind at once: the leader must not have to wait for a
-	// controller, which may be the node that stops.
+	// planned is true if replicas leave the ISR in a controlled shutdown. They are marked as behind
+	// at once. Otherwise the leader would have to ask the controller before its next commit, and
+	// the controller may be the node that is stopping.
 	planned bool
 	// edit is called for each departure, before the departures of replicas that may have lost records are updated.
 	edit func(*metadata.Departure)
-	// intact says that partitionChange.unclean has lost nothing as far as its broker can tell.
+	// intact is true if the broker in partitionChange.unclean reports that its log has lost nothing
+	// despite the unclean shutdown.
 	intact bool
 }
 
@@ -33,12 +40,15 @@ func neverInSync(broker int32) metadata.Departure {
 	return metadata.Departure{BrokerID: broker, Behind: true, LastEpoch: -1}
 }
 
-// isKnownComplete reports whether Kafka's own fields say that a replica has all committed records.
+// isKnownComplete reports whether the ISR or the ELR guarantees that a replica has all committed
+// records.
 func isKnownComplete(p *metadata.Partition, id int32) bool {
 	return p.InISR(id) && !hasDoubtfulISR(p) || slices.Contains(p.ELR, id)
 }
 
-// setDepartures puts the departures into the record, and reports whether one has changed. The ISR and the ELR must be final.
+// setDepartures adds to r the departures of the replicas outside the ISR, or of all replicas if
+// there is no leader. It reports whether any departure has changed. The ISR and the ELR must be
+// final.
 func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leader int32, unclean bool) (changed bool) {
 	if len(c.replicas) == 1 && (leader != metadata.NoLeader || !c.old.IsComingBack()) {
 		return false
@@ -57,11 +67,14 @@ func (c *partitionChange) setDepartures(r *metadata.PartitionChangeRecord, leade
 		if d.Behind || unclean || id == c.unclean && !c.news.intact {
 			d.Incarnation = metadata.ZeroUUID
 		}
-		if unclean { // the new leader may have other records at these offsets
+		// After an unclean election the end offset is meaningless, because the new leader may have
+		// different records below it.
+		if unclean {
 			d.EndOffset = -1
 		}
 		if slices.Contains(c.elr, id) || slices.Contains(c.isr, id) && c.recovery == metadata.LeaderRecovered {
-			// Kafka's fields say that it is complete. So a clean restart needs no record.
+			// The ISR or the ELR already guarantees that the replica is complete. Omit the
+			// incarnation, so that a clean restart needs no new record.
 			d.Incarnation, before.Incarnation = metadata.ZeroUUID, metadata.ZeroUUID
 		}
 		if stored, found := c.old.Departure(id); found {
@@ -82,7 +95,9 @@ func (c *partitionChange) departureOf(id int32) metadata.Departure {
 	case !c.old.IsReplica(id):
 		return neverInSync(id)
 	case !isKnownComplete(c.old, id):
-		// It has left under a controller that keeps no departures. In a recovery, it may have left only because it restarted.
+		// The replica left the ISR under a controller that records no departures, so assume that it
+		// is behind. The exception is a partition in recovery, where the replica may have left only
+		// because it restarted.
 		d.Behind = !inRecovery(c.old)
 	}
 	if b := c.image.Broker(id); b != nil && isKnownComplete(c.old, id) {
@@ -104,8 +119,9 @@ func (c *partitionChange) mayCommitWithout(id, leader int32) bool {
 	return c.news.planned && c.old.InISR(id) && len(c.isr) >= min(c.minISR, len(c.replicas))
 }
 
-// mayHaveCommittedWithout is mayCommitWithout for the time since the last record, in which min.insync.replicas may have been lowered.
-// A leader that tells its progress may have told it to a controller that keeps no departures.
+// mayHaveCommittedWithout is like mayCommitWithout, but looks back at the time since the
+// partition's last record. In that time, min.insync.replicas may have been lowered, or the leader
+// may have got its permission to commit from a controller that records no departures.
 func (c *partitionChange) mayHaveCommittedWithout(d metadata.Departure) bool {
 	switch {
 	case c.old.Leader == metadata.NoLeader:
@@ -122,8 +138,10 @@ func (c *partitionChange) tellsProgress(broker int32) bool {
 	return b != nil && b.Features[logreport.Feature].Max >= logreport.ProgressLevel
 }
 
-// noteProgress gives a departure its end offset. A replica that leaves only now gets none: until the leader has the answer, it still
-// commits records with that replica's help. An end is replaced if a later leader has less, because then it covered uncommitted records.
+// noteProgress sets the end offset of a departure to the log end that the leader has reported. A
+// replica that leaves the ISR in this very change gets no end offset, because the leader keeps
+// committing records with its help until the response arrives. An existing end offset is replaced
+// if a later leader has a shorter log, because the old offset then covered uncommitted records.
 func (c *partitionChange) noteProgress(d *metadata.Departure) {
 	p := c.news.progress
 	if p == nil || c.old.InISR(d.BrokerID) {
@@ -134,7 +152,8 @@ func (c *partitionChange) noteProgress(d *metadata.Departure) {
 	}
 }
 
-// editDeparture changes the departure of one replica, if it has one after the change.
+// editDeparture arranges for edit to be applied to the departure of a broker's replica, if the
+// replica has a departure after this change.
 func (c *partitionChange) editDeparture(broker int32, edit func(*metadata.Departure)) {
 	c.news.edit = func(d *metadata.Departure) {
 		if d.BrokerID == broker {
@@ -143,14 +162,17 @@ func (c *partitionChange) editDeparture(broker int32, edit func(*metadata.Depart
 	}
 }
 
-// isIntact reports whether a replica that is not behind has lost nothing since it left the ISR. A registration at a controller that
-// keeps no departures changes the incarnation, and so ends this.
+// isIntact reports whether a replica is not behind, and has lost no records since it left the ISR.
+// The departure must name the broker's current incarnation. So a restart under a controller that
+// records no departures makes the result false.
 func (c *partitionChange) isIntact(d metadata.Departure) bool {
 	b := c.image.Broker(d.BrokerID)
 	return b != nil && !d.Behind && !d.Incarnation.IsZero() && d.Incarnation == b.Incarnation
 }
 
-// noteRestart passes an intact log on to the next process of its broker.
+// noteRestart updates the departure of a replica whose broker has restarted. If the log has
+// survived intact, the departure gets the new incarnation id. Otherwise its incarnation id is
+// cleared.
 func (c *partitionChange) noteRestart(start brokerStart) {
 	c.news.intact = start.intact && start.hasDir(c.old.Dir(start.broker))
 	c.editDeparture(start.broker, func(d *metadata.Departure) {
@@ -162,10 +184,13 @@ func (c *partitionChange) noteRestart(start brokerStart) {
 	})
 }
 
-// reaches reports whether a log has all committed records below the end offset of a departure.
+// reaches reports whether l contains all committed records below the end offset of the departure d.
 //
-// A log with the same last epoch is a copy of the same log. So is one that ends in the epoch of the leader who named the offset, and
-// each later leader had all committed records. But an epoch between these two is one whose records that leader did not have.
+// Offsets are comparable only within the same history. l shares the history of the leader that
+// reported d if l ends in d.LastEpoch, the epoch of that leader's last record, or in d.LeaderEpoch,
+// that leader's own epoch. If l ends in a later epoch, it was copied from a later leader, which had
+// all committed records. But if l ends in an epoch between the two, it contains records that the
+// reporting leader never had, and its length proves nothing.
 func (l replicaLog) reaches(d metadata.Departure) bool {
 	switch {
 	case l.state != logPresent || l.holeEnd > 0 || !d.HasEnd():
@@ -188,8 +213,9 @@ func (c *partitionChange) isProvenComplete(id int32) bool {
 	})
 }
 
-// isUnregistered reports whether the operator has said that the broker of a replica will not return. A missing registration alone does
-// not say so: after a recovery of the metadata no broker has one.
+// isUnregistered reports whether the operator has unregistered the broker of a replica, and so
+// declared that it will not return. A missing registration alone does not prove that, because no
+// broker is registered after a recovery of the metadata.
 func isUnregistered(image *metadata.Image, p *metadata.Partition, broker int32) bool {
 	d, _ := p.Departure(broker)
 	return d.Unregistered && image.Broker(broker) == nil

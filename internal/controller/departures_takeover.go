@@ -7,13 +7,18 @@ import (
 	"gregor/internal/protocol/logreport"
 )
 
-// A controller that keeps no departures answers a leader's unchanged ISR without a record. The leader then commits without a replica
-// that is not marked as behind. So a controller that may follow such a one sets those marks before it decides anything else.
+// Controllers of Apache Kafka and of older releases record no departures. If a leader asks such a
+// controller for permission to commit without a replica, the request looks like an unchanged ISR,
+// and succeeds without a record. The replica is then behind without being marked. So if the
+// previous controller may have been of that kind, the new controller sets the missing marks before
+// it decides anything else.
 //
-// The registrations show that. Only an active controller can replace one, so that of the previous controller is still there, also if
-// its node has been upgraded since.
+// The features in the registrations show whether that is possible. Only an active controller can
+// replace a registration, so the previous controller's registration is still there, even if its
+// node has been upgraded since.
 
-// markMissedDepartures returns the records with which a controller begins.
+// markMissedDepartures returns the records that mark replicas as behind where a previous controller
+// may have failed to do so.
 func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	if allKeepDepartures(m.hard.image) {
 		return nil
@@ -26,7 +31,7 @@ func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 			}
 			at, _ := m.at(e, topic, int32(id))
 			if len(p.ISR) < min(at.minISR, len(p.Replicas)) {
-				continue // the leader has committed nothing
+				continue // below the minimum ISR, the leader commits nothing
 			}
 			c := m.changeOf(e, at)
 			c.news.edit = func(d *metadata.Departure) { d.Behind = true }
@@ -36,7 +41,8 @@ func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	return records
 }
 
-// allKeepDepartures also looks at the brokers, because on ZooKeeper those are the controllers.
+// allKeepDepartures reports whether every node that can have been the controller records
+// departures. It includes the brokers, because with ZooKeeper any broker can be the controller.
 func allKeepDepartures(image *metadata.Image) bool {
 	for c := range image.Controllers() {
 		if c.Features[logreport.Feature].Max < logreport.ProgressLevel {
@@ -48,5 +54,7 @@ func allKeepDepartures(image *metadata.Image) bool {
 			return false
 		}
 	}
-	return image.HasDirectories() // controllers of Apache Kafka register only from the same release on
+	// Apache Kafka's controllers register only since the release that added directory ids. With an
+	// older metadata.version, there may be unregistered controllers.
+	return image.HasDirectories()
 }

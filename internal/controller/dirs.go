@@ -103,11 +103,14 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 	}
 	c := m.changeOf(e, at)
 	wasLost := metadata.IsLostDir(at.p.Dir(b.ID))
-	online := b.IsOnlineDir(dir) && !metadata.IsLostDir(dir) // no broker sends UNASSIGNED, unless it means a loss
+	// A broker sends the id UNASSIGNED only to report a lost replica, so that id counts as lost
+	// too.
+	online := b.IsOnlineDir(dir) && !metadata.IsLostDir(dir)
 	switch {
 	case !online && at.p.InISR(b.ID): // directory offline or lost: remove the replica from the ISR
 		c = m.withoutReplica(e, at, b.ID)
-	case wasLost && online: // back online; it may be the only replica that can lead
+	// The lost replica is back online, and may be the only replica that can lead.
+	case wasLost && online:
 		canLead := c.canLead
 		c.canLead = func(id int32) bool { return canLead(id) || id == b.ID && m.hard.isActive(id) }
 	}
@@ -123,7 +126,9 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 	}
 	c.logReplaced = metadata.IsLostDir(dir) && !wasLost
 	if c.logReplaced && len(c.isr) > 0 {
-		c.unclean = b.ID // otherwise it would stay an eligible leader, and could not be copied again
+		// Remove the lost replica from the ELR too. As an eligible leader, it could not be replaced
+		// by a new copy.
+		c.unclean = b.ID
 	}
 	if r := c.record(); r != nil {
 		return r, nil
@@ -131,8 +136,8 @@ func (m *machine) assignDir(e env, b *metadata.Broker, dir, topicID metadata.UUI
 	return nil, nil
 }
 
-// defaultDir returns the log directory of a new replica, as far as the controller knows. A broker with one directory
-// has no choice. One with several reports its choice later (KIP-858).
+// defaultDir returns the log directory of a new replica if the broker has only one usable
+// directory. Otherwise it returns DirUnassigned, and the broker reports its choice later (KIP-858).
 func (m *machine) defaultDir(id int32) metadata.UUID {
 	b := m.hard.image.Broker(id)
 	if b == nil {

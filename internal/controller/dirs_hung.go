@@ -9,17 +9,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The replicas on a hung disk are treated like those of a fenced broker: they leave their ISRs and cannot be elected, but they have lost
-// nothing, and so become eligible leader replicas by the usual rules.
+// Replicas on a hung disk are treated like the replicas of a fenced broker: they leave their ISRs
+// and cannot be elected. They have lost nothing, so they join the ELR by the usual rules.
 //
-// Which disks hang is soft state, and each heartbeat repeats it. A controller that does not know it yet may elect such a replica. That
-// costs time until the next heartbeat, but no records. If the disk returns during a failover, the reports of the replicas lead to the
-// election.
+// The set of hung disks is soft state, which each heartbeat repeats. A new controller may elect
+// such a replica before it has received a heartbeat. That delays the partition until the next
+// heartbeat, but loses no records. If the disk recovers during a failover, the log reports of its
+// replicas trigger the election.
 
-// sickDisks are the directories that a broker's last heartbeat has named.
+// sickDisks contains the log directories that a broker's last heartbeat has reported as hung or
+// full.
 type sickDisks struct{ hung, full, exhausted []metadata.UUID }
 
-// noteHungDirs stores the hung and the full directories of a heartbeat, and reports whether the broker has any or had any until now.
+// noteHungDirs stores the hung and the full directories that a heartbeat reports. It returns true
+// if this heartbeat or the previous heartbeat reported any.
 func (m *machine) noteHungDirs(b *metadata.Broker, req *kmsg.BrokerHeartbeatRequest, resp *kmsg.BrokerHeartbeatResponse) bool {
 	hung := logreport.HungDirs(&req.UnknownTags)
 	if len(b.Dirs) > 0 {
@@ -54,8 +57,10 @@ func (m *machine) isFull(p *metadata.Partition, broker int32) bool {
 	return slices.Contains(m.soft.disks[broker].full, p.Dir(broker))
 }
 
-// blocksWrites reports whether a replica's disk is full, and the others in the ISR could take writes without it. Otherwise it stays,
-// because it still serves reads. A leader of Apache Kafka would take it back at once.
+// blocksWrites reports whether a replica should leave the ISR because its disk is full, and the
+// rest of the ISR could accept writes without it. In all other cases the replica stays, because it
+// still serves reads. It also stays if the ISR includes a broker of Apache Kafka, which as leader
+// would add it back at once.
 func (m *machine) blocksWrites(at partitionAt, broker int32) bool {
 	if !m.isFull(at.p, broker) {
 		return false
@@ -74,7 +79,8 @@ func (m *machine) blocksWrites(at partitionAt, broker int32) bool {
 	return able >= logreport.NeededBesideFull(at.topic.Name, at.minISR, exhausted)
 }
 
-// followHungDirs takes a broker's replicas on hung or full disks out of their ISRs, and elects the others where there is no leader.
+// followHungDirs removes a broker's replicas on hung or full disks from their ISRs. It also
+// attempts elections for the broker's leaderless partitions, because a disk may have recovered.
 func (m *machine) followHungDirs(e env, broker int32) (records []metadata.Record) {
 	for at := range m.partitions(e, m.hard.replicasOn[broker]) {
 		if at.p.Leader == metadata.NoLeader {
@@ -86,8 +92,9 @@ func (m *machine) followHungDirs(e env, broker int32) (records []metadata.Record
 		}
 		r := m.withoutReplica(e, at, broker).record()
 		if r.Leader == metadata.NoLeaderChange {
-			// In a new epoch the leader forgets that the follower has caught up. Otherwise it would commit nothing without it for
-			// replica.lag.time.max.ms, because the follower's broker is not fenced.
+			// Start a new leader epoch, so that the leader forgets that the follower had caught up.
+			// Otherwise the leader would keep waiting for the follower for replica.lag.time.max.ms,
+			// because the follower's broker is not fenced.
 			r.Leader = at.p.Leader
 		}
 		records = append(records, r)

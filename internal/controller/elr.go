@@ -8,13 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Eligible leader replicas (KIP-966) are only correct if all brokers use the same min.insync.replicas: a leader
-// acknowledges with its own value, the controller elects with another. So while the feature is enabled, the value is
-// set for the whole cluster, single brokers cannot have their own, and a change of the value clears the eligible
-// leader replicas.
+// The ELR (KIP-966) is correct only if leaders and the controller use the same min.insync.replicas.
+// A leader with a lower value would commit records while the controller assumes that it cannot, and
+// the ELR would lack these records. So while the feature is enabled, the default is set for the
+// whole cluster, single brokers cannot override it, and a change of the value clears the ELR.
 
-// minISRRecords returns the records that must accompany enabling the feature. They set the cluster-wide value, unless
-// there is one, and remove the values of single brokers.
+// minISRRecords returns the records that must accompany enabling the ELR feature. They set a
+// cluster-wide min.insync.replicas if it is missing, and remove the values of single brokers.
 func (m *machine) minISRRecords(e env) []metadata.Record {
 	var records []metadata.Record
 	image := m.hard.image
@@ -44,9 +44,9 @@ func (m *machine) checkMinISR(r *metadata.ConfigRecord) *apiError {
 	return nil
 }
 
-// clearELR returns the records that clear the eligible leader replicas after a change of min.insync.replicas.
-// Partitions without a leader get them back at once: nothing was acknowledged there since, and without them the
-// partition would be lost. (Apache Kafka clears these too, and leaves the partition to an unclean election.)
+// clearELR returns the records that clear the ELR after a change of min.insync.replicas. Leaderless
+// partitions keep their ELR: they have committed nothing since it was computed, and need it for a
+// clean election. (Apache Kafka clears their ELR too, and leaves them to an unclean election.)
 func (m *machine) clearELR(changes []metadata.Record) []metadata.Record {
 	if !m.hard.image.HasELR() {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SupportedFeatures returns the range of levels that this program supports, for each feature.
+// SupportedFeatures returns the range of levels that gregor supports, for each feature.
 func SupportedFeatures() map[string]metadata.VersionRange {
 	return map[string]metadata.VersionRange{
 		metadata.MetadataVersionFeature: {Min: metadata.MinMetadataVersion, Max: metadata.MaxMetadataVersion},
@@ -30,8 +30,8 @@ func BootstrapRecords() []metadata.Versioned {
 	return FeatureRecords(DefaultLevels(metadata.MaxMetadataVersion))
 }
 
-// DefaultLevels returns the levels of the features in a new cluster with this metadata.version. kraft.version is not among them: it
-// depends on how the voters are named.
+// DefaultLevels returns the feature levels of a new cluster with the given metadata.version. It
+// omits kraft.version, which depends on whether the voters are static or dynamic.
 func DefaultLevels(metadataVersion int16) map[string]int16 {
 	levels, supported := map[string]int16{metadata.MetadataVersionFeature: metadataVersion}, SupportedFeatures()
 	for _, f := range metadata.KafkaFeatures() {
@@ -56,8 +56,9 @@ func FeatureRecords(levels map[string]int16) []metadata.Versioned {
 	return records
 }
 
-// BootstrapFrom returns the first records of a cluster whose directories were formatted with records of their own: the storage tool
-// writes SCRAM users and levels of features. Levels that this program does not support are lowered, as those in a log are.
+// BootstrapFrom returns the first records of a new cluster, given the encoded records that
+// kafka-storage format has stored: SCRAM users and feature levels. Levels that gregor does not
+// support are lowered.
 func BootstrapFrom(values [][]byte) ([]metadata.Versioned, error) {
 	var records []metadata.Versioned
 	supported := SupportedFeatures()
@@ -98,8 +99,8 @@ func adoptLevel(supported map[string]metadata.VersionRange, name string, level i
 	return r.Max, nil
 }
 
-// adoptFeatures changes finalized levels that this program does not support. A log written by Apache Kafka may have
-// newer features, and no broker of this program could register while they are finalized.
+// adoptFeatures changes finalized levels that gregor does not support. A log written by Apache Kafka may have
+// newer features, and no broker of gregor could register while they are finalized.
 func (m *machine) adoptFeatures() ([]metadata.Record, error) {
 	var records []metadata.Record
 	supported, features := SupportedFeatures(), m.hard.image.Features()

@@ -32,6 +32,8 @@ func stateOf(b *metadata.Broker) brokerState {
 // brokerHeartbeat handles BrokerHeartbeat. It renews the session of the broker, which may also ask for another state.
 func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decision {
 	resp := req.ResponseKind().(*kmsg.BrokerHeartbeatResponse)
+	// A delayed heartbeat of an earlier process must neither renew the session of its successor nor
+	// unfence it. Each process has its own broker epoch.
 	b, err := m.checkEpoch(req.BrokerID, req.BrokerEpoch)
 	if err != nil {
 		resp.ErrorCode = err.errorCode()
@@ -65,10 +67,13 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 		}
 	}
 	records = append(records, m.dirsOffline(e, b, req.OfflineLogDirs)...)
-	if hungDirs && len(records) == 0 { // two changes of one partition must not be based on the same state
+	// All records of a decision are computed from the same state, so a second change of a partition
+	// would overwrite the first. These two steps therefore run only if there are no records yet.
+	// Otherwise they wait for the next heartbeat.
+	if hungDirs && len(records) == 0 {
 		records = m.followHungDirs(e, b.ID)
 	}
-	if len(records) == 0 { // a change of a partition must not be based on the state before another one
+	if len(records) == 0 {
 		records = m.replaceUnreachedLeaders(e, b.ID)
 	}
 	if next != stateMayStop {
@@ -78,7 +83,8 @@ func (m *machine) brokerHeartbeat(e env, req *kmsg.BrokerHeartbeatRequest) decis
 	resp.IsFenced = next == stateFenced || next == stateMayStop
 	resp.ShouldShutdown = next == stateMayStop
 	d := decision{records: records, splittable: true, reply: resp}
-	// On ZooKeeper, brokers write their own barrier, because the records of the proof would pile up in an outage.
+	// With ZooKeeper, brokers ask ZooKeeper itself where the log ends. The records of
+	// proveMetadataEnd would pile up during an outage.
 	if !resp.IsFenced && logreport.AsksForMetadataEnd(&req.UnknownTags) && !e.config.OnZooKeeper() {
 		logreport.SetMetadataEnd(&resp.UnknownTags, m.proveMetadataEnd(e, &d))
 	}
@@ -102,8 +108,9 @@ func (m *machine) nextState(b *metadata.Broker, now brokerState, req *kmsg.Broke
 		if req.WantShutdown {
 			return stateMayStop
 		}
-		// The broker has read its own registration from the log, and so everything before it. A broker that was
-		// shutting down must register again first: until then it cannot lead.
+		// The broker epoch is the offset of the registration. A broker that has applied this offset
+		// also knows that its previous process was removed from the ISRs, so it cannot act on an
+		// old leadership. A broker that was shutting down must register again before it can lead.
 		if !req.WantFence && !b.ShuttingDown && req.CurrentMetadataOffset >= b.Epoch {
 			return stateActive
 		}
@@ -120,7 +127,8 @@ func (m *machine) nextState(b *metadata.Broker, now brokerState, req *kmsg.Broke
 		if m.leads(b.ID) {
 			return now
 		}
-		// The other brokers must know the new leaders. Otherwise they would still fetch from this one.
+		// Wait until all active brokers know the new leaders. Otherwise they would keep fetching
+		// from the stopped broker.
 		if it := m.soft.sessions[b.ID]; it == nil || it.shutdownOffset <= m.soft.lowestOffset(m.hard) {
 			return stateMayStop
 		}
@@ -131,7 +139,16 @@ func (m *machine) nextState(b *metadata.Broker, now brokerState, req *kmsg.Broke
 // leads reports whether a broker leads any partition.
 func (m *machine) leads(id int32) bool { return m.hard.leading[id] > 0 }
 
-// fence removes a broker from all ISRs and leaderships.
+// fence returns the records that remove a broker from all ISRs and leaderships, and mark it as
+// fenced.
+//
+// Safety does not depend on the broker being dead. A replaced leader that still runs can commit only
+// records that its successor has fetched. To commit without the successor it would have to shrink
+// the ISR, which checkISR refuses, because its leader epoch is stale.
+//
+// The fencing record comes last, because the records may be committed in several batches. After a
+// failover in between, the broker is still unfenced, so the next controller lets its session expire
+// and finishes the work. In the opposite order, a fenced broker could stay leader forever.
 func (m *machine) fence(e env, b *metadata.Broker) []metadata.Record {
 	return append(m.withoutBroker(e, b.ID, departureNews{}), fenceRecord(b))
 }
@@ -140,7 +157,8 @@ func fenceRecord(b *metadata.Broker) metadata.Record {
 	return &metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: 1}
 }
 
-// unfence allows a broker to lead again. It becomes leader of partitions that have none, if it is eligible.
+// unfence returns the records that unfence a broker, and that elect it for leaderless partitions
+// where it is eligible.
 func (m *machine) unfence(e env, b *metadata.Broker) []metadata.Record {
 	records := []metadata.Record{&metadata.BrokerRegistrationChangeRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, Fenced: -1}}
 	m.soft.reports.noteUnfenced(b.ID, e.nowMs)
@@ -171,9 +189,9 @@ func (m *machine) withoutBroker(e env, broker int32, news departureNews) []metad
 	return records
 }
 
-// withoutPrevious does the same for the previous process of a broker that registers. After an unclean stop the broker may
-// have lost records that were not yet on disk, and without a directory it has lost all in there. Such a replica is no
-// longer an eligible leader either (KIP-966).
+// withoutPrevious removes a restarted broker from all ISRs and leaderships of its previous process.
+// After an unclean shutdown the broker may have lost records that were not yet on disk, and with a
+// missing directory it has lost whole logs. Such replicas are also removed from the ELR (KIP-966).
 func (m *machine) withoutPrevious(e env, start brokerStart) []metadata.Record {
 	var records []metadata.Record
 	id := start.broker

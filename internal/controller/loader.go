@@ -19,21 +19,22 @@ import (
 type loader struct {
 	log       *slog.Logger
 	clusterID string
-	onImage   func(*metadata.Delta, *metadata.Image) // called after the publishers; it takes over the delta
-	onLead    func(t tenure, image *metadata.Image, inTxn bool)
-	onFollow  func(epoch, leader int32)
-	onFail    func(error)
-	saver     saver
-	tenures   tenures
-	stepped   bool // no goroutine, see Controller.StepLoader
+	// onImage is called with each new image, after the publishers. It takes ownership of the delta.
+	onImage  func(*metadata.Delta, *metadata.Image)
+	onLead   func(t tenure, image *metadata.Image, inTxn bool)
+	onFollow func(epoch, leader int32)
+	onFail   func(error)
+	saver    saver
+	tenures  tenures
+	stepped  bool // no goroutine, see Controller.StepLoader
 
 	mu     sync.Mutex // guards queue and closed
-	queue  []any      // []journal.Batch, *metadata.Image, func()
+	queue  []any      // each item is a []journal.Batch or a func() error
 	closed bool
-	wake   chan struct{} // has room for one signal
+	wake   chan struct{} // wakes the goroutine; see wake.Up
 	done   chan struct{}
 
-	image      atomic.Pointer[metadata.Image] // the newest committed one
+	image      atomic.Pointer[metadata.Image] // the newest committed image
 	publishers []metadata.Publisher           // see AddControllerPublisher; used only by the loader's goroutine
 	delta      *metadata.Delta                // changes since image; nil if there are none
 	inTxn      bool                           // between BeginTransaction and EndTransaction; nothing is published then (KIP-868)
@@ -78,7 +79,9 @@ func (l *loader) Lead(epoch int32, nextOffset int64) {
 	t := l.tenures.begin(epoch, nextOffset)
 	l.enqueue(func() error {
 		image := l.image.Load()
-		if l.inTxn { // its records do not take effect before it ends
+		// The records of an open transaction are not in the image, but they occupy offsets. Advance
+		// the image's offset to the end of the log.
+		if l.inTxn {
 			image = metadata.NewDelta(image).Image(l.last.LastOffset, l.last.Epoch)
 		}
 		l.onLead(t, image, l.inTxn)
@@ -88,6 +91,8 @@ func (l *loader) Lead(epoch int32, nextOffset int64) {
 
 // Follow implements journal.Handler.
 func (l *loader) Follow(epoch int32, leader int32) {
+	// End the tenure now, not when the event loop hears of it, so that the old machine cannot
+	// append in between.
 	l.tenures.end()
 	l.enqueue(func() error { l.onFollow(epoch, leader); return nil })
 }
@@ -172,6 +177,8 @@ func (l *loader) work(queue []any) error {
 				}
 			}
 		case func() error:
+			// Publish the earlier batches first. A new leader's machine must start from an image
+			// with all committed records.
 			l.publish()
 			if err := item(); err != nil {
 				return err
@@ -196,7 +203,9 @@ func (l *loader) add(b journal.Batch) error {
 		records[i] = r
 	}
 	if slices.ContainsFunc(records, l.reusesTopicID) {
-		l.beginDelta() // before the batch, because a snapshot must not have half of one
+		// Publish before the batch, not in the middle, because an image may become a snapshot,
+		// which must not contain half a batch.
+		l.beginDelta()
 	}
 	for _, r := range records {
 		switch r.Record.(type) {
@@ -219,8 +228,9 @@ func (l *loader) add(b journal.Batch) error {
 	return nil
 }
 
-// reusesTopicID reports whether a record restores a topic that the delta has deleted. A delta has only one change for each id, and the
-// brokers would keep the old logs if they missed the deletion.
+// reusesTopicID reports whether r restores a topic that the current delta has deleted. A delta
+// holds only one change for each topic id, so the deletion must be published first. Otherwise the
+// brokers would miss it, and keep the old logs.
 func (l *loader) reusesTopicID(r metadata.Versioned) bool {
 	created, ok := r.Record.(*metadata.TopicRecord)
 	return ok && l.delta.Topic(created.TopicID) != nil

@@ -81,8 +81,10 @@ func (c *Controller) env() env {
 	}
 }
 
-// A series of fencings waits for the loader after this many records. Replies to heartbeats wait behind them, and their partitions are in
-// memory twice.
+// When many brokers are fenced in a row, the event loop waits for the loader after maxRecordsAhead
+// records, and checks again every catchUpPause. Without this limit, heartbeat replies would queue
+// behind all the records, and both the machine and the loader would hold a copy of every changed
+// partition.
 const (
 	maxRecordsAhead = 30_000
 	catchUpPause    = 5 * time.Millisecond
@@ -104,12 +106,15 @@ func (c *Controller) tick() time.Duration {
 		if c.machine != nil && c.machine.nextOffset()-c.machine.sharedAt > maxRecordsAhead {
 			c.tickAfter = c.machine.hard.image.Offset()
 		}
-		// Fencing a whole rack may take longer than a session. The heartbeats of the other brokers must count meanwhile.
+		// Fencing a whole rack may take longer than a session timeout. Yield to the queue, so that
+		// the heartbeats of healthy brokers are handled in time.
 		if c.hasEvents() {
 			return time.Nanosecond
 		}
 	}
-	c.ticking = false // the next machine needs a tick, even if the very next turn creates it
+	// Make sure that turn restarts the timer, even if a new machine is created in the very next
+	// turn.
+	c.ticking = false
 	return time.Hour
 }
 
@@ -119,8 +124,8 @@ func (c *Controller) hasEvents() bool {
 	return len(c.queue) > 0
 }
 
-// decide appends the records of a decision and lets the reply wait for them, unless they change nothing. A reply without
-// records may still depend on earlier decisions, so it waits for those.
+// decide appends the records of a decision, and sends or queues its reply. If the append fails,
+// c.machine is nil afterwards.
 func (c *Controller) decide(e event, d decision) {
 	for _, w := range append(d.warnings, c.machine.electionWarnings(d.records)...) {
 		c.o.Logger.Warn(w.message, w.attrs...)
@@ -132,7 +137,8 @@ func (c *Controller) decide(e event, d decision) {
 		}
 		refused, err := c.write(d.records[:n])
 		if err != nil {
-			// The machine's state has records that are not in the log, so the machine is dropped. The journal calls
+			// write has applied the records to the machine, but they are not in the log. Later
+			// decisions would build on them, so the machine must be discarded. The journal calls
 			// Follow or Fail next.
 			c.o.Logger.Error("cannot write to the metadata log; the request fails and clients retry it", "error", err)
 			if errors.Is(err, journal.ErrUnexpectedOffset) {
@@ -163,6 +169,14 @@ func (c *Controller) decide(e event, d decision) {
 		c.upgradeQuorum(e, d.reply)
 		return
 	}
+	// A reply waits until all changes so far are committed, not only its own records. The machine
+	// runs ahead of the committed log, so even a reply without records can reveal uncommitted
+	// state.
+	//
+	// For example, a leader shrinks its ISR, and then sends a request that changes nothing. The
+	// second reply contains the smaller ISR. If it were sent at once and the first record were lost
+	// in a failover, the leader would commit without a replica that the next controller still
+	// considers in sync.
 	if c.changed > c.committed {
 		c.waiting = append(c.waiting, pendingReply{c.changed, e, d.reply})
 	} else {
@@ -170,7 +184,9 @@ func (c *Controller) decide(e event, d decision) {
 	}
 }
 
-// write appends records as one batch. If it refuses them, neither the state nor the log has changed.
+// write applies records to the machine, and appends them to the log as one batch. If refused is not
+// nil, neither the machine nor the log has changed. If err is not nil, the caller must discard the
+// machine.
 func (c *Controller) write(records []metadata.Record) (refused *apiError, err error) {
 	offset := c.machine.nextOffset()
 	values := encode(c.machine.hard.image, records)
@@ -181,6 +197,9 @@ func (c *Controller) write(records []metadata.Record) (refused *apiError, err er
 	if size > journal.MaxBatchBytes {
 		return errTooManyRecords, nil
 	}
+	// Apply before appending. A record that cannot be applied must never reach the log, because
+	// every node would fail on it at every start. Applying now also lets the next decision build on
+	// these records without waiting for their commit.
 	if err := c.machine.apply(records, offset+int64(len(records))-1, c.tenure.epoch); err != nil {
 		return refuse(kerr.UnknownServerError, "%v", err), nil
 	}
@@ -201,11 +220,15 @@ func (c *Controller) noteCommitted(image *metadata.Image) {
 	c.releaseReplies(image.Offset())
 }
 
-// releaseReplies sends the replies that wait for offsets up to this one.
+// releaseReplies sends the replies whose records are committed, given that the log is committed up
+// to offset.
 func (c *Controller) releaseReplies(offset int64) {
 	c.committed = offset
 	c.commits.end(offset, c.tenure.epoch, c.o.Now())
 	n := 0
+	// Comparing offsets is enough. Another leader may commit different records at the same offsets,
+	// but the journal calls Follow before it delivers them. The loader keeps that order, so drop
+	// has emptied c.waiting by then.
 	for n < len(c.waiting) && c.waiting[n].offset <= offset {
 		c.renewSessions(c.waiting[n : n+1])
 		c.waiting[n].done(c.waiting[n].reply)
@@ -215,9 +238,10 @@ func (c *Controller) releaseReplies(offset int64) {
 	c.waiting = c.waiting[n:]
 }
 
-// renewSessions renews the sessions of the brokers whose accepted heartbeats are among some unsent replies. A broker need not send
-// the next heartbeat before it has the answer, so the time that a commit takes says nothing about that broker. A broker that has
-// died sends no further heartbeat, so it is fenced at most one commit later than otherwise.
+// renewSessions renews the sessions of the brokers whose accepted heartbeats are among the given
+// unsent replies. A broker need not send its next heartbeat before it has the reply, so a slow
+// commit must not count against its session. A dead broker sends no further heartbeat, so its
+// fencing is delayed by at most one commit.
 func (c *Controller) renewSessions(replies []pendingReply) {
 	for _, w := range replies {
 		resp, ok := w.reply.(*kmsg.BrokerHeartbeatResponse)
@@ -234,6 +258,8 @@ func (c *Controller) renewSessions(replies []pendingReply) {
 // except the records of an open transaction.
 func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 	c.drop()
+	// A machine that lacked committed records could reuse epochs and producer ids, or elect a
+	// replica that has left the ISR.
 	if image.Offset()+1 != t.nextOffset {
 		c.fail(fmt.Errorf("the metadata image ends at offset %d, but the next record gets offset %d", image.Offset(), t.nextOffset))
 		return
@@ -243,7 +269,9 @@ func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 		c.fail(err)
 		return
 	}
-	m.tenure = int64(t.epoch)<<32 | int64(t.number) // an epoch has one leader, but a change of the voters makes it lead anew
+	// The epoch alone is not unique, because a change of the voters starts a new tenure within the
+	// same epoch.
+	m.tenure = int64(t.epoch)<<32 | int64(t.number)
 	c.machine, c.tenure = m, t
 	c.changed = image.Offset()
 	c.leader.Store(c.o.NodeID)
@@ -253,7 +281,8 @@ func (c *Controller) lead(t tenure, image *metadata.Image, inTxn bool) {
 		c.fail(err)
 		return
 	}
-	if inTxn { // left open by the previous leader (KIP-868)
+	// Abort the metadata transaction that the previous leader has left open (KIP-868).
+	if inTxn {
 		records = append([]metadata.Record{&metadata.AbortTransactionRecord{Reason: new("Controller failover")}}, records...)
 	}
 	c.decide(event{}, decision{records: records})
@@ -282,7 +311,7 @@ func (c *Controller) becameActive() {
 }
 
 // firstRecords returns what a new leader writes first: the bootstrap records of a new cluster, or changes of features
-// that this program does not support.
+// that gregor does not support.
 func (c *Controller) firstRecords() ([]metadata.Record, error) {
 	if len(c.machine.hard.image.Features()) > 0 {
 		records, err := c.machine.adoptFeatures()
@@ -321,11 +350,17 @@ func (c *Controller) follow(leader int32) {
 	}
 }
 
-// drop discards the machine, and with it decisions that may not be committed.
+// drop discards the machine when this node stops being the active controller, and fails all pending
+// requests.
 func (c *Controller) drop() {
+	// This is the whole rollback. Uncommitted records have changed only the machine: the loader and
+	// the brokers see committed records alone, and no reply has revealed the rest. If this node
+	// leads again, lead builds a new machine from the committed image.
 	c.machine, c.tickAfter = nil, -1
 	c.leader.CompareAndSwap(c.o.NodeID, -1)
 	c.retryPostponed()
+	// The next leader may or may not commit the records of these requests. NOT_CONTROLLER promises
+	// neither, and makes the sender retry there.
 	waiting := c.waiting
 	c.waiting = nil
 	for _, w := range waiting {

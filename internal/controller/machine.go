@@ -15,30 +15,39 @@ const (
 	maxRecordsPerBatch   = 10000
 )
 
-// env is the input of the machine besides the event.
+// env contains the machine's inputs other than the event itself: time, settings and randomness.
 type env struct {
-	nowMs       int64          // by the monotonic clock, for sessions and timers; never stored or shown
-	wallAheadMs int64          // see wallMs
-	config      *config.Values // of this broker, with changes made at run time
+	// nowMs is the monotonic time, for sessions and timers. It is never stored or shown.
+	nowMs int64
+	// wallAheadMs is the difference between the wall clock and nowMs.
+	wallAheadMs int64
+	// config is this node's configuration, including dynamic changes.
+	config *config.Values
 	// kraftVersion is the feature level of the quorum. It is stored in the metadata log next to the records
 	// (KIP-853).
-	kraftVersion  int16
-	newUUID       func() metadata.UUID
-	random        func(n int) int // in [0, n)
-	hasAuthorizer bool            // without one there are no ACLs
+	kraftVersion int16
+	newUUID      func() metadata.UUID
+	random       func(n int) int // returns a number in [0, n)
+	// hasAuthorizer is true if an authorizer is configured. Otherwise ACL requests are refused.
+	hasAuthorizer bool
 	// hosts are the host names in the request that can be resolved.
 	hosts map[string]bool
-	// mayPostpone says that the request may wait for reports: see decision.awaitsReports.
+	// mayPostpone is true if the request may still wait for log reports. See
+	// decision.awaitsReports.
 	mayPostpone bool
-	// mayLackRecords says that a silent voter may have committed records that this controller lacks: see firstProducerID.
+	// mayLackRecords is true if a voter that has not been heard from may have committed records
+	// that this controller lacks. See firstProducerID.
 	mayLackRecords bool
-	epoch          int32 // in which this controller leads
-	isOnlyVoter    bool  // no other controller can be elected
-	// isStandby reports whether another controller is a voter that runs. It may wait for the disk, so it is only for rare cases.
+	// epoch is this controller's leader epoch in the metadata log.
+	epoch       int32
+	isOnlyVoter bool // no other controller can be elected
+	// isStandby reports whether the node id is a running voter other than this node. It may wait
+	// for the disk, so it must be called only for rare requests.
 	isStandby func(id int32) bool
 }
 
-// wallMs returns the time for timestamps that are stored or shown. It may step at any moment.
+// wallMs returns the wall-clock time, for timestamps that are stored or shown. It may jump forward
+// or backward.
 func (e env) wallMs() int64 { return e.nowMs + e.wallAheadMs }
 
 // decision is the result of an event.
@@ -57,15 +66,19 @@ type decision struct {
 	reply         kmsg.Response // nil if there was no request
 }
 
-// machine makes the decisions. A new one is created when this node becomes the active controller, and dropped when it
-// is not any longer.
+// machine is the controller's state machine. It is created when this node becomes the active
+// controller, and discarded when the node loses that role.
 type machine struct {
 	clusterID string
-	tenure    int64 // no other machine of the cluster has the same
-	hard      *hardState
-	soft      *softState
-	tokens    tokenIndex
-	sharedAt  int64 // the last offset at which hard had the topics of the committed image, see shareTopics
+	// tenure is a cluster-wide unique id of this machine. When it changes, brokers know that their
+	// log reports are lost.
+	tenure int64
+	hard   *hardState
+	soft   *softState
+	tokens tokenIndex
+	// sharedAt is the last offset at which the machine shared its topics with the committed image.
+	// See shareTopics.
+	sharedAt int64
 }
 
 func newMachine(clusterID string, image *metadata.Image, nowMs int64) (*machine, error) {
@@ -88,18 +101,20 @@ func (m *machine) apply(records []metadata.Record, lastOffset int64, epoch int32
 	return nil
 }
 
-// shareTopics takes the topics of a committed image in place of the machine's own, if that has exactly the same records. The loader and
-// the machine each apply every record, so the active controller would otherwise hold every partition twice.
+// shareTopics replaces the machine's topics with the topics of a committed image, if both reflect
+// exactly the same records. This saves memory: the loader and the machine each apply every record,
+// so the active controller would otherwise hold every partition twice.
 //
-// An epoch has one writer, so the same offset in the same epoch means the same records, and the indexes stay valid. If the journal drops
-// records of this machine, it says so before it commits others, and the machine is dropped first.
+// An epoch has one writer, so the same offset in the same epoch means the same records, and the
+// indexes stay valid. If the journal drops records of this machine, it calls Follow before it
+// commits other records, so the machine is discarded first.
 func (m *machine) shareTopics(committed *metadata.Image) {
 	if own := m.hard.image; committed.Offset() == own.Offset() && committed.Epoch() == own.Epoch() {
 		m.hard.image, m.sharedAt = own.WithTopicsOf(committed), own.Offset()
 	}
 }
 
-// request decides about a request.
+// request dispatches a request to its handler.
 func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
 	switch r := req.(type) {
 	case *kmsg.CreateTopicsRequest:
@@ -175,7 +190,8 @@ func (m *machine) tick(e env) (d decision, nextMs int64) {
 	if expiryMs <= 0 {
 		delete(m.soft.sessions, broker)
 		if b := m.hard.image.Broker(broker); b != nil && !b.Fenced {
-			// Fence one broker at a time: the next decision depends on the result of this one.
+			// Fence one broker per decision. The elections for the next broker must see the ISRs
+			// that this decision has changed.
 			return decision{records: m.fence(e, b), splittable: true}, 0
 		}
 		return decision{}, 0

@@ -19,7 +19,8 @@ type mutationQuota struct {
 	client  quota.Client
 	strict  bool // refuse changes above the quota; clients of older versions would not understand it
 	now     time.Time
-	wait    time.Duration // what the client is told to wait
+	// wait is the throttle time for the response.
+	wait time.Duration
 }
 
 // mutationQuota returns the quota for a request. strictSince is the first version whose clients know THROTTLING_QUOTA_EXCEEDED.
@@ -35,7 +36,8 @@ func (m *machine) mutationQuota(e env, from Caller, version, strictSince int16) 
 	}
 }
 
-// take counts partitions. An error refuses their topic.
+// take charges the quota for the partitions of one topic. If it returns an error, the change of
+// that topic must be refused.
 func (q *mutationQuota) take(partitions int) *apiError {
 	if q.buckets == nil {
 		return nil
@@ -48,7 +50,7 @@ func (q *mutationQuota) take(partitions int) *apiError {
 	return nil
 }
 
-// tell writes into the reply how long the client must wait.
+// tell sets the throttle time in the reply of d.
 func (q *mutationQuota) tell(d decision) decision {
 	if resp, ok := d.reply.(kmsg.SetThrottleResponse); ok && q.wait > 0 {
 		resp.SetThrottle(int32(q.wait.Milliseconds()))

@@ -60,7 +60,8 @@ const (
 	keyMinISR  = "min.insync.replicas"
 )
 
-// rules reads the settings from the newest image. e.config may be older.
+// rules returns the election settings of a topic. It prefers the dynamic settings in the machine's
+// image, because e.config may lag behind.
 func (m *machine) rules(e env, topic *metadata.Topic) rules {
 	r := rules{unclean: e.config.Bool(keyUnclean), minISR: e.config.Int(keyMinISR)}
 	if v, ok := m.setting(e, topic.Name, keyUnclean); ok {
@@ -74,8 +75,8 @@ func (m *machine) rules(e env, topic *metadata.Topic) rules {
 	return r
 }
 
-// setting returns a value set at run time for the topic, for this broker or for all brokers. false: use the value
-// from the properties file.
+// setting returns the dynamic value of a key for the topic, for this broker or for all brokers, in
+// that order. It returns false if there is none, so that the properties file applies.
 func (m *machine) setting(e env, topic, key string) (string, bool) {
 	image := m.hard.image
 	if v, ok := image.Config(metadata.TopicConfig, topic)[key]; ok {

@@ -16,21 +16,32 @@ const (
 	electPreferred
 	// electUnclean elects the most complete live replica if none in the ISR can lead. This may lose records.
 	electUnclean
-	// electForced is electUnclean on the operator's request. It waits for nobody.
+	// electForced is like electUnclean, but is requested by the operator, and does not wait for
+	// missing log reports.
 	electForced
 )
 
 // none means no broker.
 const none int32 = -1
 
-// partitionChange computes the record that changes a partition. The caller sets what it wants. The leader, the
-// eligible leader replicas and the epochs follow from that.
+// partitionChange computes the record that changes a partition. The caller obtains it from
+// changeOf, sets the target replicas or ISR, and calls record, which derives the leader, the ELR
+// and the epochs.
+//
+// The invariant is that every member of the ISR and of the ELR has all committed records. For the
+// ISR this holds because a leader commits a record only when the whole ISR has it, and stops
+// waiting for a replica only after its removal is committed in the metadata log. For the ELR, see
+// eligible. Electing from these two sets therefore loses no committed record.
+//
+// A replica that may have lost records in a crash must leave both sets; the field unclean does
+// that. The exception is the last member of an ISR in a cluster without the ELR feature, which
+// keepLastInISR handles.
 type partitionChange struct {
 	topic metadata.UUID
 	id    int32
 	old   *metadata.Partition
 
-	// The wanted state. changeOf sets it to the current state.
+	// The following fields are the target state. changeOf initializes them with the current state.
 	replicas, adding, removing []int32
 	isr                        []int32
 	recovery                   metadata.LeaderRecoveryState
@@ -38,22 +49,27 @@ type partitionChange struct {
 	unclean                    int32                            // a broker that may have lost records, or none
 	logReplaced                bool                             // a replica lost its log and gets a new one
 	notLast                    int32                            // a broker that must not count as the last leader, or none
-	// staysInISR says that the unclean broker stays as the last member of an ISR that cannot become empty, as in Kafka.
+	// staysInISR keeps the broker in the field unclean electable if it is the last member of the
+	// ISR, as Kafka does without the ELR feature.
 	staysInISR bool
 	news       departureNews
 
-	image      *metadata.Image
-	election   election
-	isLive     func(broker int32) bool // the broker may lead
-	canLead    func(broker int32) bool // and the directory of its replica is online
+	image    *metadata.Image
+	election election
+	// isLive reports whether a broker is active after this change.
+	isLive func(broker int32) bool
+	// canLead is like isLive, but also requires the replica's log directory to be usable.
+	canLead    func(broker int32) bool
 	logOf      func(broker int32) replicaLog
 	defaultDir func(broker int32) metadata.UUID
 	minISR     int
 	hasELR     bool // the cluster keeps eligible leader replicas (KIP-966)
-	hasDirs    bool // records have log directories
-	bumpEpoch  bool // removing a replica from the ISR increases the leader epoch, as before metadata.version 3.6
+	// hasDirs is true if the metadata.version stores the log directory of each replica (KIP-858).
+	hasDirs   bool
+	bumpEpoch bool // removing a replica from the ISR increases the leader epoch, as before metadata.version 3.6
 
-	elr []int32 // result
+	// elr is the new ELR, which record computes.
+	elr []int32
 }
 
 // changeOf starts a change of a partition with the rules of its topic.
@@ -84,32 +100,48 @@ func (c *partitionChange) appendTo(records []metadata.Record) []metadata.Record 
 func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	r := metadata.NewPartitionChangeRecord()
 	r.PartitionID, r.TopicID = c.id, c.topic
+	// Such an ISR only remembers the last leader, which may have lost records. Remove it, so that
+	// the election does not mistake it for an in-sync replica.
 	if hasDoubtfulISR(c.old) {
 		c.isr = difference(c.isr, c.old.ISR)
 	}
+	// The order matters. Completing a reassignment removes replicas, which must neither enter the
+	// ELR nor be elected. The ELR depends on the resulting ISR, and the election depends on both.
 	c.completeReassignment()
 	c.elr = c.eligible()
 
 	leader, unclean := c.elect()
+	// Setting r.Leader starts a new leader epoch, even if the broker stays the same. The new epoch
+	// fences the requests of the old leader, and makes followers check where their logs diverge.
 	if leader != c.old.Leader || unclean {
 		r.Leader = leader
 	}
 	switch {
-	case unclean: // the new leader's log becomes the correct one
+	// The new leader's log now defines the partition. Other replicas may have different records at
+	// the same offsets, so none may stay in the ISR or the ELR. They rejoin after they have
+	// truncated and caught up.
+	case unclean:
 		c.isr, c.elr = []int32{leader}, nil
 		c.recovery = metadata.LeaderRecovering
 		c.forgetLostDir(leader)
-	case slices.Contains(c.elr, leader): // it has all acknowledged records, so it alone is the new ISR
+	// A leader from the ELR has all committed records, and forms the new ISR alone. The other
+	// members of the ELR stay eligible as long as that ISR is too small to commit.
+	case slices.Contains(c.elr, leader):
 		c.isr, c.elr = []int32{leader}, without(c.elr, leader)
 		if c.minISR == 1 || !c.hasELR {
-			c.elr = nil // from now on it can acknowledge records alone
+			// The leader may now commit records that the rest of the ELR lacks.
+			c.elr = nil
 		}
 	}
 	if r.Leader == metadata.NoLeaderChange && !containsAll(c.replicas, c.old.Replicas) {
-		r.Leader = c.old.Leader // new leader epoch, so that a removed replica cannot continue to fetch
+		// Start a new leader epoch, so that a removed replica cannot continue to fetch.
+		r.Leader = c.old.Leader
 	}
 	if r.Leader == metadata.NoLeaderChange && c.logReplaced {
-		r.Leader = c.old.Leader // new leader epoch, so that earlier fetches of the replica do not count for its new log
+		// Start a new leader epoch, so that the leader forgets how far the replica had fetched.
+		// Otherwise it could add the replica to the ISR on the strength of a log that no longer
+		// exists.
+		r.Leader = c.old.Leader
 	}
 	if !slices.Equal(c.elr, c.old.ELR) {
 		r.EligibleLeaderReplicas = nonNil(c.elr)
@@ -128,7 +160,8 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	if c.recovery != c.old.RecoveryState {
 		r.LeaderRecoveryState = int8(c.recovery)
 	}
-	// A cancelled reassignment may make a replica the leader that was never in sync.
+	// A cancelled reassignment may put a replica that was never in sync into the ISR. Electing that
+	// replica is unclean too.
 	unclean = unclean || leader != metadata.NoLeader && c.recovery == metadata.LeaderRecovering && !isKnownComplete(c.old, leader)
 	r.LeaderComplete = c.vouchesFor(leader, unclean)
 	r.ComesBackShort = c.old.IsComingBack() && c.election == electForced && leader != metadata.NoLeader && leader != c.completeAfterTrash()
@@ -139,22 +172,30 @@ func (c *partitionChange) record() *metadata.PartitionChangeRecord {
 	return r
 }
 
-// keepLastInISR sets the ISR and the recovery state of a partition without a leader. Without eligible leader replicas,
-// the ISR keeps its last member: only that one is known to have all records. If it may have lost some, it stays as the
-// last leader, or not at all. See completeness.go for these forms.
+// keepLastInISR sets the ISR and the recovery state of a partition without a leader.
+//
+// Without the ELR feature, the ISR keeps its last member, because no other replica is known to have
+// all committed records. If that member may have lost records, it is either removed, or stays with
+// the state RECOVERING, which marks it as merely the last leader. See completeness.go for these
+// forms.
 func (c *partitionChange) keepLastInISR() {
 	doubtful := hasDoubtfulISR(c.old)
 	if len(c.isr) == 0 && (doubtful || !c.hasELR) {
 		c.isr = without(c.old.ISR, c.notLast)
 		doubtful = doubtful || slices.Contains(c.isr, c.unclean) && !c.staysInISR
-		// The leader has not said that it has all records of the remote tier.
+		// The leader of a tiered partition stopped before it had confirmed that its log covers the
+		// records in the remote tier.
 		doubtful = doubtful || c.old.RecoveryState == metadata.LeaderRecovering && c.isTiered()
 	}
 	switch {
 	case len(c.isr) == 0:
-	case doubtful, !containsAll(c.old.ISR, c.isr): // a cancelled reassignment may name a replica that was never in sync
+	// The second condition covers a cancelled reassignment, which may put a replica that was never
+	// in sync into the ISR.
+	case doubtful, !containsAll(c.old.ISR, c.isr):
 		c.recovery = metadata.LeaderRecovering
-	default: // it is complete, even if it once became leader by an unclean election
+	// The remaining member has all committed records, even if it once became leader in an unclean
+	// election.
+	default:
 		c.recovery = metadata.LeaderRecovered
 	}
 }
@@ -172,15 +213,21 @@ func (c *partitionChange) forgetLostDir(leader int32) {
 	}
 }
 
-// completeReassignment ends a reassignment when its new replicas are in the ISR. A replica that stays may be out of sync: each one
-// that leaves has a successor, so the ISR does not become smaller than it was without them. That does not hold if the partition
-// gets fewer replicas, also by dropping one that an earlier, unfinished reassignment has added. Then all that remain must be in the ISR.
+// completeReassignment ends a reassignment if enough of its target replicas are in the ISR.
 func (c *partitionChange) completeReassignment() {
 	if len(c.adding)+len(c.removing) == 0 {
 		return
 	}
 	isr := difference(c.isr, c.removing)
 	replicas := difference(c.replicas, c.removing)
+	// Removing the old replicas must not reduce the number of in-sync copies. If each removed
+	// replica has a replacement, it is enough that the replacements are in the ISR, and a replica
+	// that stays may be out of sync.
+	//
+	// If the partition ends up with fewer replicas, that argument fails: the removed replicas may
+	// be the only up-to-date copies besides the leader. All remaining replicas must then be in the
+	// ISR. The same applies when the target drops a replica that an earlier, unfinished
+	// reassignment has added.
 	needed := difference(c.adding, c.removing)
 	if len(needed) < len(c.removing) {
 		needed = replicas
@@ -191,10 +238,14 @@ func (c *partitionChange) completeReassignment() {
 	c.isr, c.replicas, c.adding, c.removing = isr, replicas, nil, nil
 }
 
-// eligible returns the eligible leader replicas (KIP-966): those that left the ISR when it was, or became, smaller
-// than min.insync.replicas. In that state no acks=all write is acknowledged, so they have all acknowledged records.
-// If the feature is disabled, only those are kept that are needed because the ISR is empty.
+// eligible returns the new ELR (KIP-966): the replicas that left the ISR when it was, or became,
+// smaller than min.insync.replicas. If the feature is disabled, an existing ELR is kept only while
+// the ISR is empty.
 func (c *partitionChange) eligible() []int32 {
+	// A replica has all committed records at the moment when it leaves the ISR. While the ISR is
+	// below the minimum, the leader does not advance the high watermark, so that stays true. Once
+	// the ISR reaches the minimum, commits resume without the replica. The ELR must therefore be
+	// cleared in the same record that expands the ISR.
 	if len(c.isr) >= min(c.minISR, len(c.replicas)) || len(c.isr) > 0 && !c.hasELR {
 		return nil
 	}
@@ -212,7 +263,8 @@ func (c *partitionChange) eligible() []int32 {
 	return elr
 }
 
-// elect returns the new leader, and whether it may lack records.
+// elect returns the new leader, or NoLeader. unclean is true if the leader comes from neither the
+// ISR nor the ELR.
 func (c *partitionChange) elect() (leader int32, unclean bool) {
 	if c.old.IsComingBack() {
 		return c.electAfterTrash()
@@ -228,6 +280,9 @@ func (c *partitionChange) elect() (leader int32, unclean bool) {
 			return id, false
 		}
 	}
+	// No replica that is guaranteed to have all committed records can lead. Try the reported logs
+	// first, which gives up no committed record that still exists on a replica. Only the topic's
+	// setting or the operator may then trade records for availability.
 	if id := c.electByReports(); id != none {
 		return id, true
 	}
@@ -249,7 +304,7 @@ func (c *partitionChange) isElectable(id int32) bool {
 func (c *partitionChange) setLastKnown(r *metadata.PartitionChangeRecord, leader int32) {
 	last := c.old.Leader
 	if last == metadata.NoLeader && len(c.old.ISR) == 1 {
-		last = c.old.ISR[0] // the partition lost its leader before the feature was enabled
+		last = c.old.ISR[0] // the partition lost its leader before the ELR feature was enabled
 	}
 	if last == c.notLast {
 		last = metadata.NoLeader

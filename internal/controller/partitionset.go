@@ -30,7 +30,8 @@ func (s partitionSet) set(topic metadata.UUID, id int32, in bool) {
 	}
 }
 
-// intersection returns the partitions that are in both sets. It visits the topics of the smaller one.
+// intersection returns the partitions that are in both sets. Its cost depends on the set with fewer
+// topics.
 func (s partitionSet) intersection(other partitionSet) partitionSet {
 	if len(other) < len(s) {
 		s, other = other, s

@@ -14,12 +14,16 @@ import (
 
 // placer places the replicas of new partitions.
 type placer struct {
-	stripes    *placement.Placer
-	cordoned   []int32 // the brokers that are left out because all their log directories are cordoned
-	hasBrokers bool    // any are not left out
+	stripes  *placement.Placer
+	cordoned []int32 // the brokers that are left out because all their log directories are cordoned
+	// hasBrokers is true if at least one broker can get new replicas.
+	hasBrokers bool
 
-	withStores *placer // for tiered topics, if some brokers have no store
-	storeless  []int32 // in such a placer: the brokers that it leaves out
+	// withStores is the placer for tiered topics. It is nil unless some brokers have no remote
+	// store.
+	withStores *placer
+	// storeless lists the brokers that this placer excludes because they have no remote store.
+	storeless []int32
 }
 
 func newPlacer(brokers []*metadata.Broker, random func(n int) int) *placer {
@@ -54,7 +58,8 @@ func (m *machine) placeableIDs() (ids []int32) {
 	return ids
 }
 
-// newPlacerWithStores returns nil if no broker lacks a store.
+// newPlacerWithStores returns a placer that uses only the brokers with a remote store for tiered
+// storage. It returns nil if no broker needs to be excluded.
 func newPlacerWithStores(brokers []*metadata.Broker, random func(n int) int) *placer {
 	var storeless []int32
 	for _, b := range brokers {
@@ -80,7 +85,8 @@ func (p *placer) forTopic(overrides map[string]string) *placer {
 
 const noStoreText = "A topic with " + config.TieredKey + "=true can have no replica on %s, where there is no store. Set " + config.StoreURLKey + " there."
 
-// checkStores refuses replicas of a tiered topic on a broker without a store, which could not start with them again.
+// checkStores refuses replicas of a tiered topic on a broker without a remote store. Such a broker
+// would fail at its next start.
 func (m *machine) checkStores(code *kerr.Error, overrides map[string]string, partitions ...*metadata.Partition) *apiError {
 	if !config.IsTiered(overrides) {
 		return nil

@@ -1,16 +1,18 @@
 package controller
 
-// maxPostponeMs is how long an unclean election waits for the reports of running brokers. They need a round trip after the partition
-// has lost its leader, and up to a second after a failover of the controller.
+// maxPostponeMs is how long a request for an unclean election waits for the log reports of running
+// brokers. The reports take one round trip after the partition has lost its leader, and up to a
+// second after a failover of the controller.
 const maxPostponeMs = 3000
 
-// postponed is a request that waits for reports.
+// postponed is a request that waits until brokers have reported their logs.
 type postponed struct {
 	event
 	untilMs int64
 }
 
-// decideRequest lets the machine decide about a request, or postpones it. After untilMs the machine must do without missing reports.
+// decideRequest passes a request to the machine, and postpones it if the machine is waiting for log
+// reports. untilMs is the deadline of that wait, or 0 for a new request.
 func (c *Controller) decideRequest(e event, untilMs int64) {
 	env := c.env()
 	env.hosts = e.hosts
@@ -26,7 +28,8 @@ func (c *Controller) decideRequest(e event, untilMs int64) {
 	c.decide(e, d)
 }
 
-// retryPostponed decides about the postponed requests again.
+// retryPostponed passes the postponed requests to the machine again, or refuses them if this node
+// is no longer active.
 func (c *Controller) retryPostponed() {
 	all := c.postponed
 	c.postponed = nil

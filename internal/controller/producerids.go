@@ -2,12 +2,16 @@ package controller
 
 import "gregor/internal/metadata"
 
-// firstProducerID returns where the next block of producer ids begins.
+// firstProducerID returns the start of the next block of producer ids.
 //
-// A voter that was restored from a backup can elect one that is behind, while the voter with the newest metadata is down. The new
-// leader cannot know which blocks were given out since. If it gave one out again, the records of a new producer would be acknowledged
-// and dropped as duplicates. So until all voters have followed it, a leader begins no block below the floor. The lost blocks were
-// counted up from 0 or from an earlier floor, so they lie below. A wrong clock only takes this protection away.
+// A voter that was restored from a backup can help elect a lagging voter while the voter with the
+// newest metadata is down. The new leader then does not know which blocks have been allocated. If
+// it allocated a block twice, the records of a new producer would be acknowledged, but dropped as
+// duplicates.
+//
+// So until all voters have followed this leader, a block starts at or above metadata.Floor, which
+// grows with the wall clock. The forgotten blocks were counted up from 0 or from an earlier floor,
+// so they lie below it. A wrong clock removes this protection, but does no other harm.
 func (m *machine) firstProducerID(e env) int64 {
 	next := m.hard.image.NextProducerID()
 	if !e.mayLackRecords {
@@ -16,7 +20,8 @@ func (m *machine) firstProducerID(e env) int64 {
 	return max(next, metadata.Floor(metadata.ProducerIDsPerSecond, e.wallMs()))
 }
 
-// mayLackRecords asks a journal that has voters whether all of them have followed this leader.
+// mayLackRecords reports whether some voter has not followed this leader yet, and so may have
+// records that the leader lacks. It is false for a journal without voters.
 func (c *Controller) mayLackRecords() bool {
 	quorum, ok := c.o.Journal.(interface{ MayLackRecords() bool })
 	return ok && quorum.MayLackRecords()

@@ -12,11 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A topic with deletion.protection=true loses no record to a request. What a topic does not set itself, each replica takes from its own
-// broker, whose file the controller cannot read. So brokers put those settings into their registration, and a change is judged for each
-// broker that has a replica.
+// No request may remove records from a topic with deletion.protection=true, or shorten its
+// retention. Each replica inherits the settings that the topic does not override from its own
+// broker, whose properties file the controller cannot read. So brokers include their retention
+// defaults in their registration, and the controller checks a change for each broker that has a
+// replica.
 
-// refuseProtected returns the error for a protected topic. reason continues the first sentence.
+// refuseProtected returns the error for a request that deletion.protection forbids. reason is a
+// clause such as "so it cannot be deleted".
 func refuseProtected(topic, reason string) *apiError {
 	return refuse(kerr.PolicyViolation, "%s", config.ProtectionRefusal(topic, reason))
 }
@@ -25,8 +28,8 @@ func (m *machine) isProtected(topic string) bool {
 	return config.IsProtected(m.hard.image.Config(metadata.TopicConfig, topic))
 }
 
-// checkProtectionIsHonoured refuses to turn the protection on while a node would ignore it. Any broker may come to lead the topic, and
-// any controller may become the active one.
+// checkProtectionIsHonoured refuses to enable deletion.protection while any registered node would
+// ignore it. Any broker may come to lead the topic, and any controller may become active.
 func (m *machine) checkProtectionIsHonoured() *apiError {
 	const text = "%s cannot be turned on: %s %d runs Apache Kafka or an older release, and would ignore it. Upgrade that node, or unregister it if it is gone."
 	for b := range m.hard.image.Brokers() {
@@ -42,8 +45,10 @@ func (m *machine) checkProtectionIsHonoured() *apiError {
 	return nil
 }
 
-// pendingSettings are the settings after the resources of a request that were accepted so far. Each resource is judged on top of those.
-// Otherwise one request could remove an override that equals the default, and lower that default, each of which is harmless alone.
+// pendingSettings overlays the image with the changes that have been accepted so far in one
+// request. Each further resource is checked against this combined view. Otherwise one request could
+// remove a topic's override that equals the default, and also lower that default, although each
+// change is harmless alone.
 type pendingSettings struct {
 	image    *metadata.Image
 	accepted map[metadata.ConfigResource]map[string]string
@@ -73,7 +78,8 @@ func (s pendingSettings) acceptRecord(r *metadata.ConfigRecord) {
 	}
 }
 
-// inherited returns what a broker gives the topics without overrides.
+// inherited returns the retention and cleanup policy that a topic without overrides has on a
+// broker.
 func (s pendingSettings) inherited(broker int32) config.Cleanup {
 	var file map[string]string
 	if b := s.image.Broker(broker); b != nil {
@@ -86,8 +92,9 @@ func (s pendingSettings) inheritedWith(broker int32, file map[string]string) con
 	return config.InheritedCleanup(s.of(metadata.BrokerConfig, strconv.Itoa(int(broker))), s.of(metadata.BrokerConfig, ""), file)
 }
 
-// acceptUnlessProtected adds a valid change to the pending settings, or refuses it. named are the keys in the request. The protection
-// that counts is the one before the request, so lifting it is always a step of its own.
+// acceptUnlessProtected adds a valid change to the pending settings, unless deletion.protection
+// forbids it. named lists the keys in the request. The protection is read from the state before the
+// request, so lifting it always takes a separate request.
 func (m *machine) acceptUnlessProtected(s pendingSettings, resource metadata.ConfigResource, next map[string]string, named []string) *apiError {
 	var err *apiError
 	switch {
@@ -120,7 +127,9 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 	for _, broker := range brokers {
 		defaults = append(defaults, s.inherited(broker))
 	}
-	if s.knowsNoFileOf(brokers) { // a setting without a pin had the shortest value, or did not count under the topic's policy
+	// The brokers' defaults are unknown, so also check against the shortest retention. Any
+	// inherited value that mattered and was longer has been pinned as a topic setting.
+	if s.knowsNoFileOf(brokers) {
 		defaults = append(defaults, config.ShortestCleanup())
 	}
 	for _, inherited := range defaults {
@@ -131,7 +140,9 @@ func (m *machine) checkProtectedOverrides(s pendingSettings, topic string, next 
 	return nil
 }
 
-// checkProtectedDefaults looks at the topics only for a broker whose cleanup changes, so a new throttle costs nothing for each topic.
+// checkProtectedDefaults refuses a change of broker settings that would shorten the retention of a
+// protected topic. It visits topics only if a broker's retention or cleanup policy changes, so
+// other changes, such as a new throttle, stay cheap.
 func (m *machine) checkProtectedDefaults(s pendingSettings, resource metadata.ConfigResource, next map[string]string) *apiError {
 	for b := range m.hard.image.Brokers() {
 		if resource.Name != "" && resource.Name != strconv.Itoa(int(b.ID)) {

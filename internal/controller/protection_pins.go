@@ -11,17 +11,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Any replica may come to lead, and all replicas drop what their leader drops. So no replica of a protected topic may inherit a default
-// that keeps less than the topic has kept so far. Before that could happen, the controller pins the present value: it makes it a setting
-// of the topic, which counts on every broker. It can happen when the protection begins, when replicas are added or moved, when a
-// broker registers with another file, and when kafka-configs --zookeeper has changed a default. In each case the pins come first in the
-// metadata log, so no broker sees the change without them.
+// Any replica may become the leader, and followers delete the records that their leader deletes. So
+// no replica of a topic with deletion.protection may inherit a broker default that shortens its
+// retention. To prevent that, the controller pins the current value: it writes the value as a
+// setting of the topic, which applies on every broker.
 //
-// Only registrations say what the files have. So all inherited values are pinned before the last such registration of a topic goes.
+// Pins may be needed when the protection is enabled, when replicas are added or moved, when a
+// broker registers with a changed properties file, and when kafka-configs --zookeeper changes a
+// default. In each case the pins come first in the metadata log, so no broker sees the change
+// without them.
 //
-// A topic whose brokers agree gets no pins, and so it still follows when their defaults are raised.
+// The controller knows the brokers' files only from their registrations. So all inherited values
+// are pinned before the last such registration among a topic's brokers is removed.
+//
+// A topic whose brokers all have the same defaults gets no pins, and so still benefits when the
+// defaults are raised.
 
-// brokersOf returns the brokers with a replica of some partitions.
+// brokersOf returns the brokers that have a replica of any of the partitions.
 func brokersOf(partitions []*metadata.Partition) (brokers []int32) {
 	for _, p := range partitions {
 		brokers = append(brokers, difference(p.Replicas, brokers)...)
@@ -29,7 +35,8 @@ func brokersOf(partitions []*metadata.Partition) (brokers []int32) {
 	return brokers
 }
 
-// cleanupsOn returns the different cleanups that a topic has on those of some brokers whose files are known.
+// cleanupsOn returns the distinct retention settings that a topic with these overrides has on the
+// given brokers. It skips brokers whose defaults are unknown.
 func (s pendingSettings) cleanupsOn(brokers []int32, overrides map[string]string) (all []config.Cleanup) {
 	for _, id := range brokers {
 		if s.lacksFileOf(id) {
@@ -51,7 +58,8 @@ func (s pendingSettings) knowsNoFileOf(brokers []int32) bool {
 	return len(s.cleanupsOn(brokers, nil)) == 0
 }
 
-// pins returns the settings with which the brokers in after keep all records of a topic that any in before keeps.
+// pins returns the settings that a topic needs so that each broker in after retains its records as
+// long as any broker in before.
 func (s pendingSettings) pins(topic string, overrides map[string]string, before, after []int32) (map[string]string, *apiError) {
 	for _, id := range difference(after, before) {
 		if b := s.image.Broker(id); b != nil && !b.HonoursProtection() {
@@ -66,8 +74,10 @@ func (s pendingSettings) pins(topic string, overrides map[string]string, before,
 	return pins, nil
 }
 
-// beginProtection adds the pins to the overrides of a topic if these turn the protection on. candidates are the brokers among which
-// the controller has placed a new topic. They count too, so that it does not depend on chance how long the topic keeps its records.
+// beginProtection does nothing unless overrides enables deletion.protection. In that case it adds
+// the retention settings that keep any replica from deleting records sooner than the others.
+// candidates are the brokers on which the controller could have placed a new topic. Their defaults
+// count too, so that the retention does not depend on the random placement.
 func (m *machine) beginProtection(s pendingSettings, topic string, overrides map[string]string, partitions []*metadata.Partition, candidates []int32) *apiError {
 	if !config.IsProtected(overrides) {
 		return nil
@@ -85,7 +95,8 @@ func (m *machine) beginProtection(s pendingSettings, topic string, overrides map
 	return err
 }
 
-// pinsForReplicas returns the records that must come before those which put replicas of a topic on some brokers.
+// pinsForReplicas returns the records that preserve the retention of a protected topic on the given
+// brokers. They must precede the records that place replicas there.
 func (m *machine) pinsForReplicas(topic string, brokers []int32) ([]metadata.Record, *apiError) {
 	if !m.isProtected(topic) {
 		return nil, nil
@@ -95,7 +106,9 @@ func (m *machine) pinsForReplicas(topic string, brokers []int32) ([]metadata.Rec
 	return topicConfigRecords(topic, pins), err
 }
 
-// pinsForRegistration returns the records that must come before a registration. A broker removes nothing until it has seen that.
+// pinsForRegistration returns the records that preserve the retention of protected topics if a
+// broker registers with shorter defaults. They must precede the registration, because a broker
+// starts deleting records once it has seen its registration.
 func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records []metadata.Record, warnings []warning) {
 	b := metadata.Broker{Features: map[string]metadata.VersionRange{}}
 	for _, f := range r.Features {
@@ -115,7 +128,8 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 		if !config.IsProtected(overrides) {
 			continue
 		}
-		// A start is not refused. Where the replicas disagree, what this broker had before wins.
+		// A conflict must not keep the broker from starting. Where the replicas disagree, this
+		// broker's previous value wins.
 		before := s.cleanupsOn(slices.Concat(self, brokersOf(topic.Partitions)), overrides)
 		pins, _ := config.Pins(before, []config.Cleanup{next.With(overrides)})
 		if len(pins) > 0 {
@@ -127,7 +141,9 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 	return records, warnings
 }
 
-// pinsForRollback pins all protected topics when a broker goes back to an older release. The last broker may register with an older controller.
+// pinsForRollback writes the inherited retention into all protected topics when a broker is
+// downgraded to a release without deletion.protection. This cannot wait for the last broker, which
+// may register with a controller that is already downgraded.
 func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	if m.newPendingSettings().knowsNoFileOf([]int32{broker}) {
 		return nil
@@ -138,7 +154,9 @@ func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	return records
 }
 
-// pinsForUnregistration returns the records that must come before a broker is unregistered.
+// pinsForUnregistration returns the records that preserve the retention of the protected topics
+// whose defaults are known only from this broker's registration. They must precede the
+// unregistration.
 func (m *machine) pinsForUnregistration(broker int32) (records []metadata.Record) {
 	s := m.newPendingSettings()
 	for _, topic := range m.sortedTopics(m.hard.replicasOn[broker]) {
@@ -149,7 +167,8 @@ func (m *machine) pinsForUnregistration(broker int32) (records []metadata.Record
 	return records
 }
 
-// PinsForAnyBroker returns the settings with which a protected topic keeps its records as it does in an image, whatever the defaults are.
+// PinsForAnyBroker returns the topic settings that preserve the current retention of a protected
+// topic, regardless of any broker's defaults.
 func PinsForAnyBroker(image *metadata.Image, topic *metadata.Topic) map[string]string {
 	overrides := image.Config(metadata.TopicConfig, topic.Name)
 	if !config.IsProtected(overrides) {
@@ -160,8 +179,9 @@ func PinsForAnyBroker(image *metadata.Image, topic *metadata.Topic) map[string]s
 	return pins
 }
 
-// pinsForDefaults returns the records that must come before some that change the settings of brokers. It is too late to refuse
-// those: kafka-configs --zookeeper reports success while the brokers are stopped.
+// pinsForDefaults returns the records that preserve the retention of protected topics when changes
+// alter the brokers' defaults. They must precede changes in the log. The changes cannot be refused,
+// because kafka-configs --zookeeper may have reported success while the brokers were stopped.
 func (m *machine) pinsForDefaults(changes []metadata.Record) (records []metadata.Record, warnings []warning) {
 	before := m.newPendingSettings()
 	after := m.newPendingSettings()

@@ -16,32 +16,37 @@ import (
 // so each may block for ever. Neither the loader nor the event loop waits for them. Changes that arrive meanwhile are combined into
 // one delta, so they take no more memory than an image does.
 type publishing struct {
-	now     func() time.Time
-	stepped bool          // no goroutine: the publishers run in the caller
-	wake    chan struct{} // has room for one signal
+	now func() time.Time
+	// stepped makes enqueue call the publishers directly, without a goroutine.
+	stepped bool
+	wake    chan struct{} // wakes the goroutine; see wake.Up
 	done    chan struct{}
 
-	image atomic.Pointer[metadata.Image] // the newest one that all publishers have
+	image atomic.Pointer[metadata.Image] // the newest image that all publishers have received
 	list  []metadata.Publisher           // used only by the goroutine
 
-	mu        sync.Mutex // guards what follows; not held while a publisher runs
-	queue     []publication
-	inUse     bool      // a publisher has been added
-	busySince time.Time // when the publishers were given the image that they work on; zero if there is none
+	mu    sync.Mutex // guards what follows; not held while a publisher runs
+	queue []publication
+	inUse bool // a publisher has been added
+	// busySince is when the publishers started on the current image, or zero if they are idle.
+	busySince time.Time
 	waiters   []*publicationWaiter
 	closed    bool
 }
 
-// publication is a change for all publishers, or a new publisher.
+// publication is an item in the publishing queue: either a change of the metadata, or a publisher
+// to add.
 type publication struct {
 	delta *metadata.Delta
 	image *metadata.Image
 
 	publisher metadata.Publisher
-	added     chan error // has room for the result
+	// added receives the result of adding the publisher. It must be buffered.
+	added chan error
 }
 
-// publicationWaiter waits until the publishers have an offset. Whoever takes it from the list calls then.
+// publicationWaiter waits until the publishers have received an offset. The goroutine that removes
+// the waiter from the list runs its callback, so the callback runs once.
 type publicationWaiter struct {
 	offset int64
 	limit  *time.Timer
@@ -54,7 +59,8 @@ func newPublishing(o Options, empty *metadata.Image) *publishing {
 	return p
 }
 
-// enqueue takes over the delta of a publication. It does not wait.
+// enqueue queues a publication, and takes ownership of its delta. It does not wait for the
+// publishers.
 func (p *publishing) enqueue(next publication) {
 	p.mu.Lock()
 	p.inUse = p.inUse || next.publisher != nil
@@ -109,7 +115,7 @@ func (p *publishing) drain() bool {
 	}
 }
 
-// release ends the wait of some waiters.
+// release removes the waiters for which isDue returns true, and runs their callbacks.
 func (p *publishing) release(isDue func(*publicationWaiter) bool) {
 	var due []*publicationWaiter
 	p.mu.Lock()
@@ -127,7 +133,7 @@ func (p *publishing) release(isDue func(*publicationWaiter) bool) {
 	}
 }
 
-// close drops what is not published yet, and waits for a publisher that runs.
+// close drops the unpublished changes, and waits for a running publisher to return.
 func (p *publishing) close() {
 	p.mu.Lock()
 	p.closed = true
@@ -159,14 +165,17 @@ func publishTo(list []metadata.Publisher, delta *metadata.Delta, image *metadata
 	}
 }
 
-// Image returns the newest image that all publishers have received. It stands still while one of them is blocked.
+// Image returns the newest image that all publishers have received. It does not advance while a
+// publisher is blocked.
 func (c *Controller) Image() *metadata.Image { return c.publishing.image.Load() }
 
 // AddPublisher subscribes a part of the broker to the metadata. Before AddPublisher returns, p gets one delta from the empty image to
 // the newest one; after that, every change. A publisher that blocks holds up the other such publishers, but not the controller.
 func (c *Controller) AddPublisher(ctx context.Context, p metadata.Publisher) error {
 	added := make(chan error, 1)
-	err := c.loader.do(ctx, func() error { // after the batches that the journal has passed on
+	// Go through the loader's queue, so that the first image includes all batches that the journal
+	// has delivered.
+	err := c.loader.do(ctx, func() error {
 		c.publishing.enqueue(publication{publisher: p, added: added})
 		return nil
 	})
@@ -183,8 +192,9 @@ func (c *Controller) AddPublisher(ctx context.Context, p metadata.Publisher) err
 	}
 }
 
-// AfterPublished calls then once, in any goroutine: when all publishers have what is committed now, after the limit, or at Close.
-// then must not block.
+// AfterPublished runs a callback once all publishers have received the currently committed
+// metadata, or when limit has passed, or at Close. The callback runs exactly once, in any
+// goroutine, and must not block.
 func (c *Controller) AfterPublished(limit time.Duration, then func()) {
 	p := c.publishing
 	w := &publicationWaiter{offset: c.Committed().Offset(), then: then}
@@ -202,13 +212,14 @@ func (c *Controller) AfterPublished(limit time.Duration, then func()) {
 	}
 }
 
-// AwaitPublished waits until all publishers have what is committed now. It is for the start, which may take as long as the disks do.
+// AwaitPublished waits until all publishers have received the currently committed metadata. It has
+// no timeout, because it is used at startup, which takes as long as the disks need.
 func (c *Controller) AwaitPublished(ctx context.Context) error {
 	const noLimit = 365 * 24 * time.Hour
 	return c.AwaitPublishedWithin(ctx, noLimit)
 }
 
-// AwaitPublishedWithin is AwaitPublished with a limit. To reach the limit is no error.
+// AwaitPublishedWithin is like AwaitPublished, but returns nil after limit at the latest.
 func (c *Controller) AwaitPublishedWithin(ctx context.Context, limit time.Duration) error {
 	published := make(chan struct{})
 	c.AfterPublished(limit, func() { close(published) })
@@ -220,7 +231,8 @@ func (c *Controller) AwaitPublishedWithin(ctx context.Context, limit time.Durati
 	}
 }
 
-// PublishingSince returns since when the publishers have been working on one image, or zero if they are idle.
+// PublishingSince returns when the publishers started on the current image, or zero if they are
+// idle.
 func (c *Controller) PublishingSince() time.Time {
 	c.publishing.mu.Lock()
 	defer c.publishing.mu.Unlock()

@@ -60,7 +60,8 @@ func (c *Controller) quorum(ctx context.Context, req kmsg.Request, done func(kms
 	return true
 }
 
-// isStandby implements env.isStandby. A registration does not tell, because it outlasts its controller.
+// isStandby reports whether the node id is another voter that has fetched recently. A controller's
+// registration cannot show that, because it stays after the controller has stopped.
 func (c *Controller) isStandby(id int32) bool {
 	q, ok := c.o.Journal.(journal.Quorum)
 	sinceMs := c.clock.Now().WallMs - c.o.Config.Load().Int64("broker.session.timeout.ms")

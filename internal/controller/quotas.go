@@ -17,7 +17,8 @@ const (
 	quotaIP       = "ip"
 )
 
-// The known quotas. A value above 0 means that the quota must be a whole number up to that value.
+// These maps list the valid quota keys. A value above 0 means that the quota must be a whole number
+// up to that value.
 var (
 	clientQuotaKeys = map[string]float64{"producer_byte_rate": math.MaxInt64, "consumer_byte_rate": math.MaxInt64, "request_percentage": 0, "controller_mutation_rate": 0}
 	ipQuotaKeys     = map[string]float64{"connection_creation_rate": math.MaxInt32}

@@ -9,9 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A reassignment (KIP-455) first gives a partition the old and the new replicas. When the new ones are in the
-// ISR, partitionChange removes the others. Usually an AlterPartition of the leader triggers that. The list of
-// replicas has the wanted ones in their order, followed by those to remove.
+// A reassignment (KIP-455) first gives a partition both the old and the new replicas. Once the new
+// replicas are in the ISR, usually after an AlterPartition request of the leader, partitionChange
+// removes the old replicas. Until then, the replica list contains the target replicas in their
+// order, followed by the replicas to remove.
 
 // alterReassignments handles AlterPartitionReassignments (KIP-455, KIP-860).
 func (m *machine) alterReassignments(e env, req *kmsg.AlterPartitionAssignmentsRequest) decision {
@@ -62,7 +63,8 @@ func (m *machine) reassign(e env, name string, want *kmsg.AlterPartitionAssignme
 	if err := m.checkManual(want.Replicas, -1); err != nil {
 		return nil, err
 	}
-	// A cordoned broker may keep a replica that it has, or the other replicas could not move before it is emptied.
+	// Check only the new replicas. A cordoned broker may keep its replica; otherwise the
+	// partition's other replicas could not move until that broker is emptied.
 	if err := m.checkNotCordoned(difference(want.Replicas, at.p.Replicas)); err != nil {
 		return nil, err
 	}
@@ -94,7 +96,8 @@ func (m *machine) cancelReassignment(e env, at partitionAt) (*partitionChange, *
 	if len(c.isr) > 0 || len(difference(at.p.ELR, at.p.Adding)) > 0 {
 		return c, nil
 	}
-	// Only replicas that the cancellation removes have all records.
+	// All in-sync and eligible replicas are among those that the cancellation removes, so it may
+	// lose records.
 	if !at.unclean {
 		return nil, refuse(kerr.InvalidReplicaAssignment, "Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", at.topic.Name, at.id)
 	}

@@ -12,7 +12,7 @@ func Refusal(req kmsg.Request, code *kerr.Error) kmsg.Response {
 	return failAll(req, standardError(code))
 }
 
-// RefusalText is Refusal with a text of its own, where the response has a place for one.
+// RefusalText is like Refusal, but uses text as the error message if the response has such a field.
 func RefusalText(req kmsg.Request, code *kerr.Error, text string) kmsg.Response {
 	return failAll(req, &apiError{code, text})
 }
@@ -86,8 +86,7 @@ func IsNotController(resp kmsg.Response) bool {
 				return first(t.Partitions, func(p kmsg.DescribeQuorumResponseTopicPartition) int16 { return p.ErrorCode })
 			})
 		}
-		// For requests about the quorum, the error is that its leader is another node, which is the active
-		// controller.
+		// For DescribeQuorum, a controller that is not active answers NOT_LEADER_OR_FOLLOWER.
 		if code == kerr.NotLeaderForPartition.Code {
 			return true
 		}

@@ -24,11 +24,22 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 	}
 	records, warnings := m.pinsForRegistration(record)
 	old := m.hard.image.Broker(req.BrokerID)
+	// The same process is retrying or updating its registration. It has lost nothing, so it keeps
+	// its epoch and its place in the ISRs.
 	if old != nil && old.Incarnation == record.IncarnationID {
 		if !record.Fenced {
 			m.soft.renew(req.BrokerID, e.nowMs, -1)
 		}
 	} else {
+		// This is a new process. It may have restarted within the session timeout, and so may still
+		// be in ISRs, although a power failure has cost it committed records. If it were elected,
+		// the followers would truncate these records too. So remove it from all ISRs, and discard
+		// its old log reports.
+		//
+		// The removals must precede the registration, because the records may be committed in
+		// several batches. After a failover in between, the old registration is still there, and
+		// the broker's retry takes this branch again. In the opposite order, the retry would look
+		// like the same process, and the remaining removals would never happen.
 		m.soft.reports.forget(req.BrokerID, m.hard.replicasOn[req.BrokerID])
 		records = append(records, m.withoutPrevious(e, m.startOf(old, req))...)
 		delete(m.soft.sessions, req.BrokerID)
@@ -39,20 +50,27 @@ func (m *machine) registerBroker(e env, from Caller, req *kmsg.BrokerRegistratio
 	return decision{records: append(records, m.keepSchemasCompacted(e, schemausage.ServedTopic(req))...), splittable: true, warnings: warnings, reply: resp}
 }
 
-// brokerStart is what a registration says about the logs of its broker.
+// brokerStart describes the state of a restarted broker's logs, according to its registration.
 type brokerStart struct {
 	broker      int32
 	incarnation metadata.UUID
-	clean       bool // the registered process has shut down cleanly
-	intact      bool // the logs have all that the registered process has written, although it may have been killed
-	reports     bool // the broker sends ReportLogs
-	// hasDir reports whether the broker has a directory. For one that is not known, it must have all that it had.
+	// clean is true if the previously registered process has shut down cleanly.
+	clean bool
+	// intact is true if the logs contain everything that the previously registered process wrote,
+	// even if it was killed.
+	intact  bool
+	reports bool // the broker sends ReportLogs
+	// hasDir reports whether the broker still has a log directory. If the directory of a replica is
+	// unknown, the broker must still have all its previous directories.
 	hasDir func(metadata.UUID) bool
 }
 
-// startOf compares a registration with the one before it, which may be nil.
+// startOf compares a registration request with the broker's previous registration, which may be
+// nil.
 func (m *machine) startOf(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) brokerStart {
 	s := brokerStart{broker: req.BrokerID, incarnation: req.IncarnationID}
+	// A clean shutdown counts only for the latest registration. An older epoch means that another
+	// process has run since, or that the disk was restored from a backup.
 	s.clean = old != nil && old.Epoch == req.PreviousBrokerEpoch
 	since := logreport.IntactSince(req)
 	s.intact = s.clean || old != nil && since >= 0 && since <= old.Epoch
@@ -74,6 +92,8 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 		return nil, refuse(kerr.InconsistentClusterID, "Expected cluster ID %s, but got cluster ID %s", m.clusterID, req.ClusterID)
 	}
 	old := m.hard.image.Broker(req.BrokerID)
+	// Two processes with one id could each acknowledge records that the other lacks. So a new
+	// process is refused while the old session is alive, unless the old process is provably dead.
 	if old != nil && old.Incarnation != metadata.UUID(req.IncarnationID) && m.hasSession(e, req.BrokerID) && (from.IDInUse || !holdsDirs(old, req)) {
 		return nil, refuse(kerr.DuplicateBrokerRegistration, "Another broker is registered with that broker id. If the broker was recently restarted this should self-resolve once the heartbeat manager expires the broker's session.")
 	}
@@ -103,9 +123,10 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 	return r, nil
 }
 
-// holdsDirs reports whether the new process has all log directories of the old one. A process locks its directories,
-// so the old one must have ended, even if its last heartbeat was recent. (Apache Kafka makes a broker that was killed
-// wait until its old session expires.) A copy of the directories has the same ids, so this proves nothing while the old
+// holdsDirs reports whether the registering process has all log directories of the old
+// registration. A process locks its directories, so the old process must have ended, even if its
+// last heartbeat was recent. (Apache Kafka makes a killed broker wait until its old session
+// expires.) A copy of the directories has the same ids, so this proves nothing while the old
 // process is still connected: see Caller.IDInUse.
 func holdsDirs(old *metadata.Broker, req *kmsg.BrokerRegistrationRequest) bool {
 	for _, dir := range old.Dirs {

@@ -6,11 +6,12 @@ import (
 	"gregor/internal/metadata"
 )
 
-// replicaIndex has for each broker the partitions of which it has a replica.
+// replicaIndex maps each broker to the partitions that have a replica on it.
 type replicaIndex map[int32]partitionSet
 
-// newReplicaIndex is most of the work of a failover. It fills one set after the other, so that each has its final size from the start, and
-// stays in the processor's cache meanwhile.
+// newReplicaIndex builds the index for an image, which is most of the work of a failover. It fills
+// one broker's set at a time, so that each set is allocated at its final size, and stays in the
+// processor's cache.
 func newReplicaIndex(image *metadata.Image) replicaIndex {
 	type replica struct{ topic, partition int32 } // topic is an index in topics
 	topics := make([]metadata.UUID, 0, image.NumTopics())
@@ -26,7 +27,8 @@ func newReplicaIndex(image *metadata.Image) replicaIndex {
 	x := replicaIndex{}
 	for broker, replicas := range byBroker {
 		set := make(partitionSet, min(len(replicas), len(topics)))
-		for _, r := range slices.Backward(replicas) { // the highest id gives a topic's bits their size
+		// Add the highest partition first, so that each topic's bit set is allocated only once.
+		for _, r := range slices.Backward(replicas) {
 			set.add(topics[r.topic], r.partition)
 		}
 		x[broker] = set

@@ -10,13 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// When the metadata is older than the logs, it has forgotten epochs and producer ids that appear in no log: clients and brokers that
-// are down may know them. So the new values are far above the reported ones.
+// If the metadata is older than the brokers' logs, it may also have forgotten leader epochs and
+// producer ids that appear in no reported log, but are known to clients or to stopped brokers. So
+// new values are set a wide margin above the reported values.
 const (
 	leaderEpochMargin = 1000
 	producerIDMargin  = metadata.ProducerIDMargin
 
-	// Higher values come only from damaged files. Following them would leave no room for later epochs and ids.
+	// Reported values above these limits can come only from damaged files. Accepting them would
+	// leave no room for later epochs and ids.
 	maxReportedEpoch      = math.MaxInt32 - 1<<24
 	maxReportedProducerID = 1 << 62
 )
@@ -49,7 +51,8 @@ func (r *reports) add(broker int32, next report) {
 		r.partitions.add(key.topic, key.index)
 	}
 	if old, ok := r.logs[key][broker]; ok && old.Log == next.Log && old.brokerEpoch == next.brokerEpoch {
-		return // a repetition does not begin the grace again
+		// A repeated report keeps its original time, so that the grace period does not restart.
+		return
 	}
 	r.logs[key][broker] = next
 }
@@ -61,9 +64,12 @@ func (r *reports) noteUnfenced(broker int32, nowMs int64) {
 	r.unfencedMs[broker] = nowMs
 }
 
-// graceLeftMs returns how much longer a reported replica waits for brokers that the election does not need. These may have records that
-// were not committed, or that the others have lost unnoticed. Brokers often start together, so they get one session timeout from the
-// moment at which this one was unfenced. If another controller has done that, the time counts from the report.
+// graceLeftMs returns the rest of the grace period, during which an electable replica waits for
+// brokers that the election does not strictly need. Those brokers may have uncommitted records, or
+// records that the other replicas have lost unnoticed.
+//
+// Brokers often start together, so the period lasts one session timeout from when the reporting
+// broker was unfenced. If an earlier controller unfenced it, the period starts with the report.
 func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 	sinceMs, ok := r.unfencedMs[broker]
 	if !ok {
@@ -72,7 +78,8 @@ func (r *reports) graceLeftMs(e env, broker int32, reported report) int64 {
 	return sinceMs + e.config.Int64("broker.session.timeout.ms") - e.nowMs
 }
 
-// forget removes the reports of a broker about its replicas. Those about former replicas end with its broker epoch.
+// forget removes a broker's reports about its current replicas. Its reports about former replicas
+// become invalid when its broker epoch changes.
 func (r *reports) forget(broker int32, replicas partitionSet) {
 	for topic, ids := range r.partitions.intersection(replicas) {
 		for id := range ids.all() {
@@ -92,12 +99,14 @@ func (r *reports) prune(image *metadata.Image) {
 	}
 }
 
-// neverReports reports whether a broker is registered as one that sends no reports.
+// neverReports reports whether b is a registered broker that does not support ReportLogs, such as a
+// broker of Apache Kafka.
 func neverReports(b *metadata.Broker) bool {
 	return b != nil && b.Features[logreport.Feature].Max < 1
 }
 
-// validReport returns the report of a replica if it still counts.
+// validReport returns a broker's report about its replica. It returns false unless the report is
+// from the current broker epoch and leader epoch, and the partition has no leader.
 func (m *machine) validReport(at partitionAt, broker int32) (report, bool) {
 	r, ok := m.soft.reports.logs[partitionID{at.topic.ID, at.id}][broker]
 	b := m.hard.image.Broker(broker)
@@ -124,13 +133,16 @@ func (m *machine) logOf(e env, at partitionAt, broker int32) replicaLog {
 		l.holeEnd = r.HoleEnd
 		l.epochs = r.Epochs
 	case r.State == logreport.Lost, metadata.IsLostDir(at.p.Dir(broker)):
-		// A broker declares a damaged replica lost only while another one has all records, so nobody waits for it.
+		// A broker declares a damaged replica lost only while another replica has all records, so
+		// elections need not wait for it.
 		l.state = logLost
 	}
 	return l
 }
 
-// reportLogs handles ReportLogs.
+// reportLogs handles ReportLogs, gregor's own request in which a broker describes its logs. It
+// elects the leaders that the reports make possible, and detects metadata that is older than the
+// logs.
 func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	resp := req.ResponseKind().(*logreport.Response)
 	resp.Tenure = m.tenure
@@ -167,7 +179,8 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	if req.NextProducerID > next || older.partitions.count > 0 {
 		older.nextProducerID = max(next, min(req.NextProducerID, maxReportedProducerID)) + producerIDMargin
 		if older.nextProducerID > next { // no overflow
-			// This comes first: no partition may get a leader while producer ids can repeat.
+			// This record comes first, because no partition may get a leader while producer ids can
+			// still be allocated twice.
 			raise := &metadata.ProducerIdsRecord{BrokerID: b.ID, BrokerEpoch: b.Epoch, NextProducerID: older.nextProducerID}
 			d.records = append([]metadata.Record{raise}, d.records...)
 		}
@@ -186,10 +199,13 @@ func (m *machine) reportedPartition(e env, broker int32, l logreport.Log) (parti
 	return at, ok && at.p.IsReplica(broker)
 }
 
-// afterReport returns the change that a report leads to. That a log is lost goes into the records, because the next controller may
-// unfence the broker before it has the report.
+// afterReport returns the partition change that results from a log report. Reports are soft state,
+// but two facts are written to the metadata log:
 //
-// So does the end of a complete log whose broker is stopping. If its disk never returns, that shows whether another replica has as much.
+//   - That a log is lost, because the next controller may unfence the broker before it has received
+//     the report.
+//   - The end of a complete log whose broker is shutting down. If its disk never returns, that end
+//     shows whether another replica has all records.
 func (m *machine) afterReport(e env, at partitionAt, b *metadata.Broker, l logreport.Log) *partitionChange {
 	if l.State == logreport.Lost {
 		c := m.withoutReplica(e, at, b.ID)
@@ -217,8 +233,9 @@ func (m *machine) aboveEpoch(at partitionAt, epoch int32) *metadata.PartitionRec
 	return r
 }
 
-// electReported elects the leaders that have become possible because time has passed, or a broker was fenced. It also returns in how
-// many milliseconds the next grace ends.
+// electReported runs the elections from reported logs that have become possible because time has
+// passed, or a broker was fenced. It also returns the milliseconds until the next grace period
+// ends.
 func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64) {
 	m.soft.reports.prune(m.hard.image)
 	nextMs = math.MaxInt64
@@ -233,9 +250,11 @@ func (m *machine) electReported(e env) (records []metadata.Record, nextMs int64)
 	return records, max(nextMs, int64(len(m.soft.reports.logs)/reportedPerMs))
 }
 
-// reportedPerMs limits how many partitions electReported visits for the sake of graces. The grace of each broker ends at another time, and
-// each call visits all partitions that wait.
+// reportedPerMs limits the rate of electReported to this many partitions per millisecond. Each call
+// visits all waiting partitions, and the grace period of each broker would otherwise cause a call
+// of its own.
 const reportedPerMs = 100
 
-// errReportsMissing stops an unclean election for a moment. Clients never see it: see decision.awaitsReports.
+// errReportsMissing postpones an unclean election until running brokers have reported their logs.
+// It is never sent to clients.
 var errReportsMissing = standardError(kerr.EligibleLeadersNotAvailable)

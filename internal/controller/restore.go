@@ -7,7 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// checkRestore returns how a new topic continues an old one whose records are in the remote tier, or nil if it does not.
+// checkRestore validates and returns the restore setting of a new topic, with which the topic
+// adopts the remote segments of an earlier topic. It returns nil for an ordinary topic.
 func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore, *apiError) {
 	text, restores := configs[metadata.RestoreKey]
 	if !restores {
@@ -34,8 +35,9 @@ func (b *topicBatch) checkRestore(configs map[string]string) (*metadata.Restore,
 	return &r, nil
 }
 
-// continueOld gives the partitions of a restored topic their first leader epoch, and keeps the ids of its old producers from new ones.
-// A new producer with such an id could have a batch dropped as a duplicate of an old one. It does the same for the ids of schemas.
+// continueOld prepares a topic that is restored from tiered storage. It sets the first leader epoch
+// of the partitions, and reserves the producer ids and schema ids that the old records use. If a
+// new producer got such an id, its batches could be dropped as duplicates.
 func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []*metadata.Partition, schemas []metadata.SchemaID) {
 	if b.restored == nil {
 		b.restored = map[metadata.UUID]string{}
@@ -53,16 +55,21 @@ func (b *topicBatch) continueOld(name string, r *metadata.Restore, partitions []
 	}
 	next := max(b.nextProducerID, b.hard.image.NextProducerID())
 	if r.ProducerID > next || len(skipped) > 0 {
-		b.nextProducerID = max(r.ProducerID, next+1) // each such record must raise it
+		// Every ProducerIdsRecord must raise the next producer id, even if it is written only for
+		// the schema ids.
+		b.nextProducerID = max(r.ProducerID, next+1)
 		b.records = append(b.records, &metadata.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: b.nextProducerID, HighestSchemas: skipped})
 	}
 }
 
-// applyRestoreChange checks the next settings of a topic against its restore, and takes the setting out of them if they end that.
+// applyRestoreChange validates a change of settings for a topic that may be in a restore from
+// tiered storage. If the change ends the restore, it removes the restore setting from next.
 //
-// A plain removal is refused, because a tool that replaces all settings of a topic makes one by accident. A partition that has not continued
-// after its remote records would then open at offset 0, its new segments would win against the old ones, and its deletion would delete both.
-// An end by hand is refused too, because the groups would then go on without their offsets.
+// Simply deleting that setting is refused, because a tool that replaces all settings does so by
+// accident. A partition whose log has not yet moved past its remote records would then start at
+// offset 0. Its new segments would hide the old segments, and deleting the topic would delete both.
+// Ending the restore by hand is refused too, because consumer groups would continue without their
+// restored offsets.
 func applyRestoreChange(old, next map[string]string) *apiError {
 	text, has := next[metadata.RestoreKey]
 	was, had := old[metadata.RestoreKey]
@@ -73,7 +80,8 @@ func applyRestoreChange(old, next map[string]string) *apiError {
 			"End the restore with gregor tiered restore --execute, or take it back by deleting the topic, which leaves its remote segments.",
 			metadata.RestoreKey, config.TieredKey)
 	case text == metadata.RestoreFinished || text == metadata.RestoreDone:
-		delete(next, metadata.RestoreKey) // also if the request is repeated
+		// A retried request also succeeds, although the restore has already ended.
+		delete(next, metadata.RestoreKey)
 	case has && (!had || text != was):
 		return refuse(kerr.InvalidConfig, "%s can only be set when a topic is created. Use gregor tiered restore.", metadata.RestoreKey)
 	}

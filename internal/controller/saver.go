@@ -23,14 +23,17 @@ type saver struct {
 	config  *config.Live
 	log     *slog.Logger
 	now     func() time.Time
-	stepped bool   // write before maybeSave returns
-	retry   func() // has the loader call maybeSave again
+	// stepped makes maybeSave write the snapshot synchronously.
+	stepped bool
+	// retry asks the loader to call maybeSave again.
+	retry func()
 
-	pause   time.Duration // after the last failure; guarded by busy
-	bytes   int64         // committed since the last snapshot started
-	last    time.Time     // when that was
+	// pause is the backoff after failed snapshots. Only the goroutine that has set busy uses it.
+	pause   time.Duration
+	bytes   int64     // size of the batches committed since the last snapshot started
+	last    time.Time // when the last snapshot started
 	busy    atomic.Bool
-	failure atomic.Pointer[error] // of the last snapshot
+	failure atomic.Pointer[error] // the error of the last snapshot, or nil
 	cancel  context.CancelFunc
 	ctx     context.Context
 	writes  sync.WaitGroup
@@ -73,7 +76,8 @@ func (s *saver) maybeSave(image *metadata.Image, timestampMs int64) {
 	})
 }
 
-// A snapshot that has failed is tried again after a pause. Each attempt may fill the disk for a moment, so they get rarer.
+// A failed snapshot is retried with exponential backoff, because each attempt may briefly fill the
+// disk.
 const (
 	minSavePause = 5 * time.Second
 	maxSavePause = 10 * time.Minute
@@ -84,7 +88,8 @@ func (s *saver) save(image *metadata.Image, timestampMs int64) {
 	err := s.journal.Save(s.ctx, snapshotOf(image, timestampMs))
 	if errors.Is(err, journal.ErrNotLeader) {
 		s.failure.Store(nil)
-		return // there is one snapshot for all nodes, written by the leader
+		// With ZooKeeper, all nodes share one snapshot, which only the leader writes.
+		return
 	}
 	if err != nil && s.ctx.Err() == nil {
 		if before := s.failure.Swap(&err); before == nil {

@@ -12,12 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// The topic _schemas is the only copy of the schemas. Without it no record that names one can be read, and new schemas get the old
-// ids. The functions here refuse the slips that lead to that, but only while brokers use the topic.
+// The topic _schemas is the only copy of the schemas. If it is lost, records that refer to a schema
+// become unreadable, and new schemas reuse old ids. The functions here refuse the operator mistakes
+// that would cause this, but only while brokers use the topic.
 
 const cleanupPolicyKey = "cleanup.policy"
 
-// guardSchemas refuses a change if the topic has the cluster's schemas. rule continues a sentence that begins with the topic.
+// guardSchemas returns an error if topic stores the cluster's schemas. rule follows the topic's
+// name in the message, as in "cannot be deleted".
 func (m *machine) guardSchemas(topic string, code *kerr.Error, rule string) *apiError {
 	use := schemausage.Of(m.hard.image, topic)
 	if use == nil {
@@ -38,7 +40,9 @@ func (m *machine) checkNewSchemasTopic(topic string, partitions int, overrides m
 	return nil
 }
 
-// checkSchemasCleanup lets a topic that was not compacted before keep its settings: gregor recover makes one that retains everything.
+// checkSchemasCleanup refuses changes of the retention or the cleanup policy of the schemas topic,
+// unless the result is cleanup.policy=compact. An uncompacted topic may keep its settings, because
+// gregor recover creates the topic with unlimited retention.
 func (m *machine) checkSchemasCleanup(topic string, old, next map[string]string) *apiError {
 	changes := func(key string) bool { return old[key] != next[key] }
 	if isOnlyCompacted(next) || !slices.ContainsFunc([]string{cleanupPolicyKey, "retention.ms", "retention.bytes"}, changes) {
@@ -47,13 +51,15 @@ func (m *machine) checkSchemasCleanup(topic string, old, next map[string]string)
 	return m.guardSchemas(topic, kerr.InvalidConfig, "must have cleanup.policy=compact")
 }
 
-// isOnlyCompacted ignores the default of the brokers, which can change without a request about the topic.
+// isOnlyCompacted reports whether overrides sets cleanup.policy=compact. It ignores the brokers'
+// default, which can change without a request about the topic.
 func isOnlyCompacted(overrides map[string]string) bool {
 	return strings.TrimSpace(overrides[cleanupPolicyKey]) == "compact"
 }
 
-// keepSchemasCompacted makes compaction a setting of the topic that a registering broker serves, if only a default gives it so far. It
-// never starts compaction: schema.registry.topic may name the wrong topic.
+// keepSchemasCompacted sets cleanup.policy=compact on the schemas topic of a registering broker, if
+// the topic so far only inherits that policy. It never enables compaction on an uncompacted topic,
+// because schema.registry.topic may name the wrong topic.
 func (m *machine) keepSchemasCompacted(e env, topic string) []metadata.Record {
 	_, isSet := m.hard.image.Config(metadata.TopicConfig, topic)[cleanupPolicyKey]
 	if isSet || m.hard.image.Topic(topic) == nil {
@@ -61,7 +67,8 @@ func (m *machine) keepSchemasCompacted(e env, topic string) []metadata.Record {
 	}
 	inherited := m.newPendingSettings().cleanupsOn(brokersOf(m.hard.image.Topic(topic).Partitions), nil)
 	compacted := !slices.ContainsFunc(inherited, func(c config.Cleanup) bool { return !isOnlyCompacted(c.Settings()) })
-	if len(inherited) == 0 { // older releases do not announce their files, which are taken to be like the controller's
+	// Older releases do not register their defaults, so assume that they equal the controller's.
+	if len(inherited) == 0 {
 		compacted = slices.Equal(e.config.List("log.cleanup.policy"), []string{"compact"}) && !m.isProtected(topic)
 	}
 	if !compacted {

@@ -16,16 +16,19 @@ type hardState struct {
 	replicasOn  replicaIndex
 	leading     map[int32]int     // broker -> number of partitions that it leads
 	leaderless  partitionSet      // partitions without a leader
-	imbalanced  partitionSet      // partitions whose leader is not the preferred one
+	imbalanced  partitionSet      // partitions whose leader is not the preferred replica
 	reassigning partitionSet      // partitions that are being reassigned
 	colliding   map[string]string // metadata.CollisionKey -> topic that uses it
 	spellings   spellings
 	dirOwner    map[metadata.UUID]int32
 	acls        *acl.Index
 
-	mutationLimits quota.Limits // the quotas controller_mutation_rate
-	placer         *placer      // for the brokers of image; nil until one is needed
-	trashRules     *trashRules  // likewise
+	mutationLimits quota.Limits // the clients' controller_mutation_rate quotas
+	// placer is built on demand, and reset to nil when a broker changes.
+	placer *placer
+	// trashRules is computed on demand, and reset to nil when a registration or the trash retention
+	// changes.
+	trashRules *trashRules
 }
 
 func newHardState(image *metadata.Image) (*hardState, error) {
@@ -109,7 +112,7 @@ func (h *hardState) updateIndexes(delta *metadata.Delta) {
 	}
 }
 
-// updatePartition updates the indexes for one partition. old is nil for a new one.
+// updatePartition updates the indexes for one partition. old is nil if the partition is new.
 func (h *hardState) updatePartition(topic metadata.UUID, id int32, old, next *metadata.Partition) {
 	if old != nil {
 		h.lead(old.Leader, -1)
@@ -144,21 +147,25 @@ func (h *hardState) isActive(id int32) bool {
 	return b != nil && !b.Fenced && !b.ShuttingDown
 }
 
-// softState is lost in a failover: the time of the last heartbeat of each broker. A new controller assumes that all
-// unfenced brokers have just sent one. So a broker that died during the failover is fenced up to one session timeout
-// later.
+// softState is the state that is not in the log, and is lost in a failover: heartbeats, log reports
+// and timers. A new controller assumes that all unfenced brokers have just sent a heartbeat. So a
+// broker that died during the failover is fenced up to one session timeout later.
 type softState struct {
 	sessions   map[int32]*session
 	lastTickMs int64
 	preferred  balanceState
 	unclean    balanceState
-	// tokensDueMs is when expired delegation tokens are removed next; 0: not decided yet.
+	// tokensDueMs is when expired delegation tokens are next removed, or 0 before the first check
+	// is scheduled.
 	tokensDueMs int64
 	mutations   quota.Buckets
 	reports     reports
-	disks       map[int32]sickDisks // by broker; see dirs_hung.go
-	warnAtMs    int64               // no warning about waiting partitions before this
-	proofDueMs  int64               // see proveMetadataEnd
+	// disks contains the hung and full log directories of each broker.
+	disks map[int32]sickDisks
+	// warnAtMs is the earliest time for the next warning about leaderless partitions.
+	warnAtMs int64
+	// proofDueMs is the time from which proveMetadataEnd must write a new record.
+	proofDueMs int64
 }
 
 type session struct {
@@ -208,8 +215,9 @@ func (s *softState) lowestOffset(h *hardState) int64 {
 	return lowest
 }
 
-// nextExpiry returns the broker with the oldest session, and in how many milliseconds that expires unless it is renewed. At 0 or less it
-// has expired. If no session is older than nowMs, the broker is -1.
+// nextExpiry returns the broker whose session expires first, and the milliseconds until then. inMs
+// is 0 or negative if the session has expired. broker is -1 if no session was last renewed before
+// nowMs.
 func (s *softState) nextExpiry(nowMs, sessionMs int64) (broker int32, inMs int64) {
 	broker, oldest := int32(-1), nowMs
 	for id, it := range s.sessions {

@@ -7,20 +7,27 @@ import (
 	"gregor/internal/controller/journal"
 )
 
-// A journal may let this node lead twice in one epoch, for example before and after a change of the voters. The event loop hears of that
-// late, and the journal cannot tell the batches of the old machine from those of the new one. They may build on batches that were dropped.
-// So Follow ends a tenure before it returns, and a machine appends only within its own.
+// A journal may let this node lead twice in one epoch, for example before and after a change of the
+// voters, and may drop uncommitted batches in between. The event loop learns of this late, so the
+// old machine could still append records that build on the dropped batches. The journal would
+// accept them, because the epoch is the same.
+//
+// To prevent that, each leadership gets a number. Follow invalidates the number before it returns,
+// and every append checks it under the same lock.
 
 // tenure is the time from a call of Lead to the next call of Follow.
 type tenure struct {
-	number     uint32
-	epoch      int32
-	nextOffset int64 // at its beginning
+	number uint32
+	epoch  int32
+	// nextOffset is the offset of the first record that is appended in this tenure.
+	nextOffset int64
 }
 
-// tenures knows which tenure may append.
+// tenures counts the leaderships of this node, so that only the machine of the current leadership
+// can append.
 type tenures struct {
-	mu    sync.Mutex // held during an append, which does not wait; taken before the locks of the journal
+	// mu is held during an append, which never blocks. It is locked before the journal's locks.
+	mu    sync.Mutex
 	ended uint32
 }
 
@@ -36,7 +43,7 @@ func (ts *tenures) end() {
 	ts.ended++
 }
 
-// within calls write unless a tenure has ended.
+// within calls write if t is still the current tenure, and otherwise returns journal.ErrNotLeader.
 func (ts *tenures) within(t tenure, write func() error) error {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()

@@ -12,13 +12,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// The topic __remote_log_metadata is the only list of the segments in the store. Kafka treats it as any other topic, so one slip
-// makes all remote records unreachable. The functions here refuse those slips.
+// The topic __remote_log_metadata is the only list of the segments in the remote store. Kafka
+// treats it like any other topic, so one operator mistake can make all remote records unreachable.
+// The functions here refuse such mistakes.
 
-// validateTopic checks the settings of a topic against the defaults of this node. Those of a tiered topic are also valid if they fit one
-// of its brokers. Any broker may be the controller on ZooKeeper, also one that compacts by default or has no store.
+// validateTopic validates the settings of a topic together with the defaults of this node. A tiered
+// topic is also accepted if its settings are valid with the defaults of one of its brokers. That
+// matters with ZooKeeper, where the controller may be a broker that compacts by default, or has no
+// remote store.
 func (m *machine) validateTopic(v *config.Values, name string, old, next map[string]string) error {
-	// Brokers with tiered storage create __remote_log_metadata, so a controller without a store knows from that topic that they have one.
+	// A dedicated controller need not have a remote store configured. If __remote_log_metadata
+	// exists, the brokers have tiered storage, because they create that topic.
 	if config.IsTiered(next) && !v.HasTiering() && !v.Roles().Broker && m.hard.image.Topic(ident.RemoteLogTopic) != nil {
 		v = v.WithTiering()
 	}
@@ -69,8 +73,8 @@ func checkRemoteLogGrowth(topic string) *apiError {
 	return refuse(kerr.InvalidPartitions, "%s cannot get more partitions: their number decides where brokers look for the remote segments of a topic.", topic)
 }
 
-// checkRemoteLogConfig refuses the changes of __remote_log_metadata's settings with which a broker of Apache Kafka would remove its
-// records. Our brokers never do.
+// checkRemoteLogConfig refuses settings for __remote_log_metadata that would make a broker of
+// Apache Kafka delete its records. gregor's brokers never delete them, whatever the settings are.
 func checkRemoteLogConfig(topic string, old, next map[string]string) *apiError {
 	if topic != ident.RemoteLogTopic {
 		return nil
@@ -88,7 +92,8 @@ func checkRemoteLogConfig(topic string, old, next map[string]string) *apiError {
 	return nil
 }
 
-// isTiered reports whether the remote tier may have records of the partition. A leader that is RECOVERING compares its log with them.
+// isTiered reports whether the partition's topic uses tiered storage. A RECOVERING leader of such a
+// partition compares its log with the remote segments.
 func (c *partitionChange) isTiered() bool {
 	topic := c.image.TopicByID(c.topic)
 	return topic != nil && config.IsTiered(c.image.Config(metadata.TopicConfig, topic.Name))

@@ -12,7 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// checkTokens refuses requests about delegation tokens where there are none.
+// checkTokens returns an error if delegation tokens are disabled, or not supported by the
+// metadata.version.
 func (m *machine) checkTokens(e env) *apiError {
 	switch {
 	case e.config.String(token.SecretKey) == "":
@@ -57,14 +58,15 @@ func (m *machine) createToken(e env, from Caller, req *kmsg.CreateDelegationToke
 	return decision{records: []metadata.Record{r}, reply: resp}
 }
 
-// principalFits reports whether the type and the name of a principal fit into the strings of a response. A login can
-// give a longer name, and so can a type that contains a colon.
+// principalFits reports whether the type and the name of a principal fit into the strings of a
+// response. An overlong name can come from a login, or from a requested type that contains a colon.
 func principalFits(principal string) bool {
 	kind, name, _ := strings.Cut(principal, ":")
 	return len(kind) <= maxText && len(name) <= maxText
 }
 
-// TokenOwner returns who will own a new token: the requester, unless the request names somebody.
+// TokenOwner returns the principal that will own a new token: the owner in the request, or else the
+// requester.
 func TokenOwner(requester string, req *kmsg.CreateDelegationTokenRequest) string {
 	if req.OwnerPrincipalName == nil || *req.OwnerPrincipalName == "" {
 		return requester
@@ -72,7 +74,7 @@ func TokenOwner(requester string, req *kmsg.CreateDelegationTokenRequest) string
 	return principal(req.OwnerPrincipalType, *req.OwnerPrincipalName)
 }
 
-// principal writes a principal as records have it. A missing type is that of users.
+// principal formats a principal as "Type:name". The default type is User.
 func principal(kind *string, name string) string {
 	if kind == nil {
 		return "User:" + name
@@ -121,7 +123,7 @@ func (m *machine) expireToken(e env, from Caller, req *kmsg.ExpireDelegationToke
 	return decision{records: []metadata.Record{expiringAt(r, resp.ExpiryTimestamp)}, reply: resp}
 }
 
-// tokenOf finds the token that the client wants to change. Only its owner and its renewers may.
+// tokenOf returns the token with the given HMAC, if the client is its owner or one of its renewers.
 func (m *machine) tokenOf(e env, from Caller, hmac []byte, mustBeValid bool) (*metadata.DelegationTokenRecord, *apiError) {
 	if err := m.checkTokens(e); err != nil {
 		return nil, err
@@ -166,10 +168,10 @@ func (m *machine) removeExpiredTokens(e env) (records []metadata.Record, nextMs 
 	return records, m.soft.tokensDueMs - e.nowMs
 }
 
-// tokenIndex finds delegation tokens by their HMAC, which the records do not have.
+// tokenIndex finds delegation tokens by their HMAC, which the metadata records do not store.
 type tokenIndex struct {
 	changed []string          // ids of tokens that were created or removed since byHMAC was updated
-	byHMAC  map[string]string // ids
+	byHMAC  map[string]string // maps an HMAC to its token id
 }
 
 func newTokenIndex(image *metadata.Image) tokenIndex {

@@ -21,7 +21,8 @@ func AnnounceCase(req *kmsg.BrokerRegistrationRequest, ignoresCase bool) {
 	}
 }
 
-// spellings has the names of topics with upper-case letters, by their lower-case form. The image finds all other topics by that form.
+// spellings maps a lower-case name to the topics with upper-case letters that have this name when
+// case is ignored. Topics in pure lower case are looked up in the image instead.
 type spellings map[string][]string
 
 func (s spellings) update(name string, created, deleted bool) {
@@ -40,8 +41,9 @@ func (s spellings) update(name string, created, deleted bool) {
 	}
 }
 
-// checkCase refuses a new topic whose directories a broker could not tell from those of another topic. Every registered broker counts,
-// because replicas move.
+// checkCase refuses a new topic whose name differs from another topic's only in case, if any
+// broker's file system ignores case. The two topics would share their directories there. Every
+// registered broker counts, because replicas can move.
 func (b *topicBatch) checkCase(name string) *apiError {
 	other := b.otherSpelling(name)
 	if other == "" {
@@ -56,7 +58,8 @@ func (b *topicBatch) checkCase(name string) *apiError {
 	return nil
 }
 
-// otherSpelling returns a topic that differs from a new one only in case, or "". Internal topics count before they are created.
+// otherSpelling returns a topic whose name differs from name only in case, or "". Internal topics
+// count even before they are created.
 func (b *topicBatch) otherSpelling(name string) string {
 	lower := strings.ToLower(name)
 	internal := []string{ident.MetadataTopic, ident.OffsetsTopic, ident.TransactionsTopic, ident.ShareStateTopic, ident.RemoteLogTopic}

@@ -12,10 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// removal returns the record that deletes a topic, into the trash if there is one.
+// removal returns the record that deletes a topic. If the trash is enabled, the record moves the
+// topic there.
 func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRecord, *apiError) {
 	r := &metadata.RemoveTopicRecord{TopicID: topic.ID}
-	_, isRestoring := d.hard.image.Restoring(topic.Name) // such a deletion only takes the restore back
+	// Deleting a topic during its restore from tiered storage only cancels the restore, and skips
+	// the trash.
+	_, isRestoring := d.hard.image.Restoring(topic.Name)
 	if d.trash.retentionMs == 0 || isRestoring || metadata.SkipsTrash(topic.Name) {
 		return r, nil
 	}
@@ -27,7 +30,9 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 			"release, which could remove the last copy of its records. Upgrade that broker, or unregister it if it is gone.", b.ID)
 	}
 	for c := range d.hard.image.Controllers() {
-		if !metadata.HasTrash(c.Features) && d.isStandby(c.ID) { // it may become the active one, with a snapshot that lacks the trash
+		// A standby controller without support for the trash may become active, with a snapshot
+		// that lacks the deleted topics.
+		if !metadata.HasTrash(c.Features) && d.isStandby(c.ID) {
 			return nil, refuse(kerr.PolicyViolation, "%s", metadata.TrashRefusal("controller", c.ID))
 		}
 	}
@@ -36,8 +41,9 @@ func (d *topicDeletion) removal(topic *metadata.Topic) (*metadata.RemoveTopicRec
 	return r, nil
 }
 
-// olderBroker returns a running broker that takes every deletion as final, or nil. It need not have a replica to do harm: it removes
-// remote segments and the positions of groups.
+// olderBroker returns a running broker that does not support the trash, or nil. Such a broker
+// treats every deletion as final. It does harm even without a replica, because it removes remote
+// segments and the offsets of groups.
 func (m *machine) olderBroker() *metadata.Broker {
 	for b := range m.hard.image.Brokers() {
 		if !b.Fenced && !metadata.HasTrash(b.Features) {
@@ -47,8 +53,10 @@ func (m *machine) olderBroker() *metadata.Broker {
 	return nil
 }
 
-// absentOlderBroker returns such a broker that is fenced and could destroy a last copy of a topic, or nil. It may only be cut off, and
-// then acts on the deletion when it returns. Other topics do not wait for it, because a dead broker may stay registered for ever.
+// absentOlderBroker returns a fenced broker that does not support the trash, and could destroy the
+// last copy of the topic's records, or nil. The broker may only be cut off, and would act on the
+// deletion when it returns. It does not block the deletion of other topics, because a dead broker
+// may stay registered forever.
 func (m *machine) absentOlderBroker(topic *metadata.Topic) *metadata.Broker {
 	isTiered := config.IsTiered(m.hard.image.Config(metadata.TopicConfig, topic.Name))
 	for b := range m.hard.image.Brokers() {
@@ -64,10 +72,13 @@ func expiryOf(deletedMs, retentionMs int64) int64 {
 	return deletedMs + min(retentionMs, math.MaxInt64-max(deletedMs, 0))
 }
 
-// trashRules is what the registrations and the settings of all nodes say about the trash.
+// trashRules is the retention of deleted topics, derived from the registrations and settings of all
+// nodes.
 type trashRules struct {
 	retentionMs int64
-	absentMs    int64 // the time of a topic that is in the trash already is never shortened below this
+	// absentMs is the longest retention that an unregistered node may have configured. The
+	// retention of a topic that is already in the trash is never shortened below it.
+	absentMs int64
 }
 
 func (m *machine) trashRules(e env) trashRules {
@@ -82,8 +93,9 @@ func (m *machine) trashRules(e env) trashRules {
 	return r
 }
 
-// retentionOfAbsentNodes returns the longest time that a node may want which is only unregistered, as after a recovery. Its file is
-// unknown, so that time has no limit unless the dynamic default overrides all files.
+// retentionOfAbsentNodes returns the longest trash retention that a currently unregistered node may
+// have, as after a recovery of the metadata. The properties file of such a node is unknown, so the
+// result is unlimited unless a dynamic default overrides all files.
 func (m *machine) retentionOfAbsentNodes() (longestMs int64) {
 	if m.hard.image.Config(metadata.BrokerConfig, "")[metadata.TrashRetentionKey] == "" {
 		return math.MaxInt64
@@ -106,8 +118,9 @@ func changesTrashRules(record metadata.Record) bool {
 	return false
 }
 
-// purge removes a topic from the trash. It writes the record also for one that this controller does not know, because brokers may: this
-// node may have loaded a snapshot without the trash.
+// purge removes a topic from the trash. It writes the record even if this controller does not know
+// the topic. The brokers may still keep it, while this node has loaded a snapshot without the
+// trash.
 func (d *topicDeletion) purge(id metadata.UUID) {
 	if topic := d.hard.image.TopicByID(id); topic != nil {
 		d.answer(nil, id, refuse(kerr.TopicAlreadyExists, "Topic '%s' is not in the trash. Somebody may have restored it.", topic.Name))
@@ -117,8 +130,9 @@ func (d *topicDeletion) purge(id metadata.UUID) {
 	d.answer(nil, id, nil)
 }
 
-// expireTrash removes the topics whose time is up, and passes a changed retention on to the others. It also returns in how many
-// milliseconds the next one expires.
+// expireTrash purges the expired topics from the trash, and updates the expiry of the remaining
+// topics if the retention has changed. It also returns the milliseconds until the next topic
+// expires.
 func (m *machine) expireTrash(e env) (records []metadata.Record, nextMs int64) {
 	nextMs = math.MaxInt64
 	topics := slices.Collect(m.hard.image.Trash())

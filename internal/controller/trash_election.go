@@ -6,8 +6,10 @@ import (
 	"gregor/internal/metadata"
 )
 
-// electAfterTrash returns the first leader of a restored partition, or NoLeader. unclean.leader.election.enable does not count here:
-// it puts the service of a running topic first, but whoever restores one wants its records. Only the operator gives them up.
+// electAfterTrash returns the first leader of a partition that is restored from the trash, or
+// NoLeader. It ignores unclean.leader.election.enable: that setting favors the availability of a
+// live topic, but the purpose of a restore is to get the records back. Only an election that the
+// operator forces may give them up.
 func (c *partitionChange) electAfterTrash() (leader int32, unclean bool) {
 	leader = c.completeAfterTrash()
 	if leader == none && c.election == electForced {
@@ -19,16 +21,19 @@ func (c *partitionChange) electAfterTrash() (leader int32, unclean bool) {
 	return leader, true
 }
 
-// awaitsTransactions reports whether a replica could not yet end the transactions that are open in its log.
+// awaitsTransactions reports whether a restored replica has yet to list the open transactions in
+// its log, or their outcome is still unknown.
 func (c *partitionChange) awaitsTransactions(broker int32) bool {
 	_, listed := c.old.Comeback.OpenOn(broker)
 	return !listed || c.old.Comeback.AwaitsTransactions(c.image.TopicByID(c.topic).Name, broker)
 }
 
-// completeAfterTrash returns a replica that has all records which were committed before the deletion, or none.
+// completeAfterTrash returns a replica that has all records that were committed before the topic
+// was deleted, or none.
 //
-// It waits for the running replicas that were in sync, because one of them has led, and may have more records with acks=1. It prefers them
-// to an equally long log that was behind, which may have missed a DeleteRecords.
+// It waits for the reports of all running replicas that were in sync, because the former leader is
+// among them, and may have additional records written with acks=1. It prefers these replicas to an
+// out-of-sync replica with an equally long log, which may have missed a DeleteRecords.
 func (c *partitionChange) completeAfterTrash() int32 {
 	wasInSync := func(id int32) bool { return c.canLead(id) && !c.departureOf(id).Behind }
 	if slices.ContainsFunc(c.replicas, func(id int32) bool { return wasInSync(id) && c.logOf(id).state == logNotReported }) {
@@ -39,9 +44,12 @@ func (c *partitionChange) completeAfterTrash() int32 {
 		return best
 	}
 	if slices.ContainsFunc(c.old.Departures, func(d metadata.Departure) bool { return !d.Behind && d.HasEnd() }) {
-		return none // no running replica has as much as was kept
+		// An in-sync replica has reported its log end after the deletion, and no running replica
+		// reaches that end.
+		return none
 	}
-	// The brokers have stopped before they could say what they keep, so this is the election after a power failure.
+	// The brokers stopped before they could report their log ends, so elect as after a power
+	// failure.
 	longest := c.electMostComplete()
 	if longest != none && best != none && !c.logOf(longest).hasMoreThan(c.logOf(best)) {
 		return best

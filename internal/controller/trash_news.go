@@ -12,8 +12,9 @@ func trashChange(c metadata.TrashChange) metadata.Record {
 	return &metadata.NoOpRecord{TrashChanges: []metadata.TrashChange{c}}
 }
 
-// transactionRecords returns the records for what a broker says about transactions. They are also written for topics that this controller
-// does not know, because the broker waits until its own metadata has the news.
+// transactionRecords returns the records that store a broker's report about transactions in deleted
+// topics. They are written even for topics that this controller does not know, because the broker
+// waits until the report appears in its own metadata.
 func transactionRecords(broker int32, news logreport.TrashNews) (records []metadata.Record) {
 	open := map[int32][]metadata.OpenTxn{}
 	for _, t := range news.Open {
@@ -35,7 +36,8 @@ func transactionRecords(broker int32, news logreport.TrashNews) (records []metad
 	return records
 }
 
-// noteTrashNews returns the records for what a broker says about the trash.
+// noteTrashNews returns the records that store a broker's report about its logs and transactions in
+// the trash.
 func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []metadata.Record {
 	records := transactionRecords(b.ID, news)
 	givenUp := map[partitionID]bool{}
@@ -64,11 +66,13 @@ func (m *machine) noteTrashNews(b *metadata.Broker, news logreport.TrashNews) []
 	return records
 }
 
-// departureAfter returns what is known about a replica in the trash after its broker's news. The end of a log is that of all committed
-// records only if the process that was in sync at the deletion names it. From then on the end is the proof, which outlasts any restart.
+// departureAfter returns the departure of a replica in the trash, updated with its broker's report
+// l. A reported log end is known to cover all committed records only if it comes from the same
+// process that was in sync at the deletion. Once stored, that end serves as proof across restarts.
 //
-// A complete log that is not found may be put back. So it keeps its end, and gets the leader epoch of the trash, which no replica has that
-// was behind at the deletion.
+// A complete log that is reported missing may be put back later. So it keeps its end, and is tagged
+// with the leader epoch of the deleted partition. That tag distinguishes it from replicas that were
+// already behind at the deletion.
 func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.TrashedLog) metadata.Departure {
 	switch {
 	case l.Fate == logreport.GivenUp:
@@ -83,7 +87,8 @@ func departureAfter(d metadata.Departure, b *metadata.Broker, l logreport.Trashe
 	return d
 }
 
-// hasRemains reports whether any record of a topic may be left after a broker has given some logs up.
+// hasRemains reports whether any records of a topic in the trash may still exist after a broker has
+// deleted the logs in givenUp.
 func hasRemains(t *metadata.TrashedTopic, broker int32, givenUp map[partitionID]bool) bool {
 	for index, p := range t.Partitions {
 		for _, d := range p.Departures {

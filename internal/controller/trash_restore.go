@@ -12,11 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// restoreFromTrash handles a CreateTopics whose only topic is to continue a deleted one.
+// restoreFromTrash handles a CreateTopics request that restores the deleted topic with the given
+// id.
 func (m *machine) restoreFromTrash(e env, req *kmsg.CreateTopicsRequest, id metadata.UUID) decision {
 	t := &req.Topics[0]
 	b := topicBatch{machine: m, env: e}
-	// A request may reach a second controller after the first one has carried it out.
+	// If the topic is already restored under this name, succeed: the request may be a retry after a
+	// failover.
 	if done := m.hard.image.TopicByID(id); done == nil || done.Comeback == nil || done.Name != t.Topic {
 		if err := b.bringBack(t, id); err != nil {
 			return decision{reply: failAll(req, err)}
@@ -98,8 +100,9 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 	return nil
 }
 
-// settingsAfterTrash returns the settings of a restored topic. Those that it had are not checked again unless the request changes some:
-// nothing that has happened to the cluster meanwhile may keep the records in the trash.
+// settingsAfterTrash returns the settings of a restored topic. The old settings are validated again
+// only if the request changes some, so that no change in the cluster since the deletion can block
+// the restore.
 func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *metadata.TrashedTopic) (map[string]string, *apiError) {
 	settings := old.SettingsAs(t.Topic)
 	if len(t.Configs) == 0 {
@@ -118,8 +121,9 @@ func (b *topicBatch) settingsAfterTrash(t *kmsg.CreateTopicsRequestTopic, old *m
 	return b.checkConfigs(&all)
 }
 
-// spareBrokers returns the brokers that may get a replica of a restored topic: those that keep its records as long as its own brokers do.
-// A tiered topic also needs the store.
+// spareBrokers returns the brokers that may get a new replica of a restored topic. They must retain
+// its records as long as its original brokers do and, for a tiered topic, must have the remote
+// store.
 func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]string) []*metadata.Broker {
 	defaults := m.newPendingSettings()
 	cleanups := map[config.Cleanup]bool{}
@@ -141,8 +145,9 @@ func (m *machine) spareBrokers(t *metadata.TrashedTopic, settings map[string]str
 	})
 }
 
-// withRegisteredBrokers replaces the replicas whose brokers have left the cluster, as far as there are others. A decommission does not
-// move the trash. turn spreads the new replicas.
+// withRegisteredBrokers returns p with the replicas of unregistered brokers replaced by spare
+// brokers, as far as there are enough. This is needed because decommissioning a broker does not
+// move topics in the trash. turn selects the first spare broker, to spread the new replicas.
 func (m *machine) withRegisteredBrokers(p *metadata.Partition, spare []*metadata.Broker, turn int) *metadata.Partition {
 	gone := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !isUnregistered(m.hard.image, p, id) })
 	if len(gone) == 0 {
@@ -168,7 +173,8 @@ func (m *machine) withRegisteredBrokers(p *metadata.Partition, spare []*metadata
 	return &next
 }
 
-// keepRemoteName lets the next settings of a topic have the same name in the remote tier. A tool that replaces all settings omits it.
+// keepRemoteName refuses a change of the topic's name in the remote tier, and copies that setting
+// to next. A tool that replaces all settings would otherwise drop it.
 func keepRemoteName(old, next map[string]string) *apiError {
 	was := old[metadata.RemoteNameKey]
 	if name, has := next[metadata.RemoteNameKey]; has && name != was {
@@ -180,7 +186,8 @@ func keepRemoteName(old, next map[string]string) *apiError {
 	return nil
 }
 
-// checkRemoteName checks the settings of a new topic. The name becomes a part of the keys of its objects.
+// checkRemoteName validates the name that a new topic has in the remote tier, because that name
+// becomes part of its object keys.
 func checkRemoteName(settings map[string]string) *apiError {
 	if name, has := settings[metadata.RemoteNameKey]; has && metadata.ValidateTopicName(name) != nil {
 		return refuse(kerr.InvalidConfig, "%s must be the name of a topic.", metadata.RemoteNameKey)

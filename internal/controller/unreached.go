@@ -6,18 +6,21 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A firewall or a wrong address may keep all followers from a leader whose heartbeats still arrive. That leader is never fenced, and with
-// min.insync.replicas=2 its partitions would refuse records for ever. So each heartbeat names the leaders to which its broker cannot
-// connect, and the controller gives a partition to its followers if they agree.
+// A firewall or a wrong address may cut all followers off from a leader whose heartbeats still
+// reach the controller. That leader is never fenced, and with min.insync.replicas=2 its partitions
+// would refuse writes forever. So each heartbeat lists the leaders to which its broker cannot
+// connect, and the controller elects a follower if the followers agree.
 //
-// The election is the one that fencing the leader would cause, so it loses no committed record. It may lose records with acks=1, so it must
-// not happen in vain, nor go round in circles:
+// The election is the same as if the leader were fenced, so it loses no committed record. It may
+// lose records written with acks=1, so these rules prevent useless or repeated elections:
 //
-//   - It takes two followers. One alone cannot tell on which side the fault is.
+//   - At least two followers must agree. With only one, the fault could be on either side.
 //   - A follower does not count if another broker cannot connect to that follower either.
-//   - The old leader does not become an eligible leader replica, so it counts again only after it has fetched from the new one.
+//   - The old leader does not join the ELR, so it can be elected again only after it has fetched
+//     from the new leader.
 
-// replaceUnreachedLeaders elects other leaders for the partitions of a broker whose heartbeat has just named some.
+// replaceUnreachedLeaders elects new leaders for the partitions whose leader the given follower
+// cannot reach, if enough other followers agree.
 func (m *machine) replaceUnreachedLeaders(e env, follower int32) (records []metadata.Record) {
 	session := m.soft.sessions[follower]
 	if session == nil || len(session.unreached) == 0 {

@@ -18,7 +18,7 @@ type warning struct {
 // namedPartitions is how many partitions a warning names.
 const namedPartitions = 5
 
-// someNames counts partitions, and has the names of the first ones.
+// someNames counts partitions for a warning, and stores the first few names.
 type someNames struct {
 	count int
 	names []string
@@ -35,7 +35,8 @@ func (s *someNames) attrs() []any {
 	return []any{"partitions", s.count, "such_as", strings.Join(s.names, ",")}
 }
 
-// olderMetadata is what one report has shown the metadata to lack.
+// olderMetadata collects, for a warning, the evidence in one ReportLogs request that the metadata
+// is older than the broker's logs.
 type olderMetadata struct {
 	partitions     someNames
 	nextProducerID int64
@@ -50,14 +51,16 @@ func (o *olderMetadata) warning(broker int32) warning {
 		append(o.partitions.attrs(), "broker", broker, "next_producer_id", o.nextProducerID)}
 }
 
-// Partitions wait a little in each restart of a cluster, which is not worth a warning.
+// The first warning about leaderless partitions is delayed, because a short wait is normal when a
+// cluster restarts.
 const (
 	firstWarningMs = 4_000
 	nextWarningMs  = 30_000
 )
 
-// waitWarnings says why partitions have no leader although some of their brokers run. It returns at most three warnings in
-// nextWarningMs. The reports must be pruned.
+// waitWarnings returns warnings that explain why partitions have no leader although some of their
+// brokers are running. It returns at most one warning for each cause every nextWarningMs. The
+// caller must have called reports.prune.
 func (m *machine) waitWarnings(e env) []warning {
 	if e.nowMs < m.soft.warnAtMs {
 		return nil
@@ -116,7 +119,8 @@ func (m *machine) waitWarnings(e env) []warning {
 	return warnings
 }
 
-// hasWaited reports whether a running broker has reported its replica a while ago.
+// hasWaited reports whether a running broker has reported its log of this partition at least
+// firstWarningMs ago.
 func (m *machine) hasWaited(e env, at partitionAt) bool {
 	return slices.ContainsFunc(at.p.Replicas, func(id int32) bool {
 		r, ok := m.validReport(at, id)
@@ -141,7 +145,9 @@ func (m *machine) awaitedBrokers(e env, at partitionAt) []int32 {
 			ids = append(ids, id)
 		}
 	}
-	if len(ids) == 0 && len(lost) < len(at.p.Replicas) { // the others are behind, or unfinished copies
+	// If the surviving logs are all behind or unfinished copies, the partition waits for the lost
+	// disks.
+	if len(ids) == 0 && len(lost) < len(at.p.Replicas) {
 		return lost
 	}
 	return ids
@@ -164,7 +170,9 @@ func (m *machine) electionWarnings(records []metadata.Record) []warning {
 		if p.ComesBackWith(r.Leader) {
 			continue
 		}
-		// One record takes the new replica of a move into the ISR, ends the move, and elects it. The old leader has found it in sync.
+		// A single record can add the target of a reassignment to the ISR, complete the
+		// reassignment, and elect the target. That election is clean, because the old leader has
+		// found the replica in sync.
 		if slices.Contains(p.Adding, r.Leader) && slices.Equal(r.Replicas, []int32{r.Leader}) {
 			continue
 		}

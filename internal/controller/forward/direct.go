@@ -9,15 +9,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Direct is the controller of this node for clients that ask it without a broker, as with --bootstrap-controller. Like a Forwarder,
-// it confirms a change when this node has put the change into effect.
+// Direct passes requests to the controller of this node, for clients that connect to it without a
+// broker, as with --bootstrap-controller. Like a Forwarder, it answers once the change is in effect
+// on this node.
 type Direct struct {
 	Local Controller
-	// AfterPublished is [controller.Controller.AfterPublished]. nil: the answer comes at the commit.
+	// AfterPublished is [controller.Controller.AfterPublished]. If it is nil, the response is sent
+	// as soon as the change is committed.
 	AfterPublished func(limit time.Duration, then func())
 }
 
-// directTimeout is twice the longest wait. It is short, because operators ask the controllers directly when a broker's disk hangs.
+// directTimeout caps the timeout of a direct request. The response waits for this node's broker for
+// at most half of it. It is short, because operators use direct requests when a broker's disk
+// hangs.
 const directTimeout = 8 * time.Second
 
 // Do implements Controller.
@@ -27,13 +31,15 @@ func (d Direct) Do(ctx context.Context, from controller.Caller, req kmsg.Request
 
 func (d Direct) doUntil(ctx context.Context, deadline time.Time, from controller.Caller, req kmsg.Request, done func(kmsg.Response)) {
 	d.Local.Do(ctx, from, req, func(resp kmsg.Response) {
-		// The other nodes, and whoever looks for the active controller, must not depend on the disks of this broker.
-		// A list of reassignments does wait: it tells a tool that a reassignment has ended.
+		// Requests from other nodes, and requests that look for the active controller, must not
+		// wait for the disks of this broker. ListPartitionReassignments does wait, because tools
+		// conclude from its response that a reassignment is in effect.
 		if d.AfterPublished == nil || own(req) || req.Key() == kmsg.DescribeQuorum.Int16() || controller.IsNotController(resp) {
 			done(resp)
 			return
 		}
-		// The change is made, so the client must get this answer, and not a timeout.
+		// The change is committed. Wait only half of the remaining time, so that the client gets
+		// this response instead of a timeout.
 		d.AfterPublished(time.Until(deadline)/2, func() { done(resp) })
 	})
 }

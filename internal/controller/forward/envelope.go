@@ -17,8 +17,8 @@ import (
 // clientID is the client id of the broker's requests to a controller.
 const clientID = "gregor-forwarder"
 
-// own reports whether brokers and controllers send a request for themselves. Such requests are sent as they are;
-// controllers refuse them in an Envelope.
+// own reports whether req is of a type that brokers and controllers send on their own behalf. Such
+// requests are sent without an Envelope, in which controllers would refuse them.
 func own(req kmsg.Request) bool {
 	switch req.(type) {
 	case *kmsg.BrokerRegistrationRequest, *kmsg.BrokerHeartbeatRequest, *kmsg.AlterPartitionRequest, *kmsg.AllocateProducerIDsRequest,
@@ -89,8 +89,8 @@ func appendCompact(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s)+1)), s...)
 }
 
-// hostAddress returns the four or sixteen bytes of "/127.0.0.1", or those of the loopback address for a request
-// without a client.
+// hostAddress converts a client address such as "/127.0.0.1" to its 4 or 16 bytes. It returns the
+// loopback address for a request without a client.
 func hostAddress(host string) []byte {
 	a, err := netip.ParseAddr(strings.TrimPrefix(host, "/"))
 	if err != nil {
@@ -99,8 +99,8 @@ func hostAddress(host string) []byte {
 	return a.Unmap().WithZone("").AsSlice()
 }
 
-// Sender returns the client of an Envelope. If it cannot be decoded, the error is a *kerr.Error, which is also the
-// answer of Kafka's controllers.
+// Sender returns the principal and the address of the client in an Envelope. If they cannot be
+// decoded, the error is the *kerr.Error that Kafka's controllers return.
 func Sender(e *kmsg.EnvelopeRequest) (principal, clientHost string, err error) {
 	addr, ok := netip.AddrFromSlice(e.ClientHostAddress)
 	if !ok {
@@ -121,7 +121,8 @@ func readPrincipal(b []byte) (string, bool) {
 		return "", false
 	}
 	name, b, ok := readCompact(b)
-	if !ok || len(b) < 2 { // authenticated by token, tags
+	// Two more fields must follow the name: the flag tokenAuthenticated, and the tags.
+	if !ok || len(b) < 2 {
 		return "", false
 	}
 	return kind + ":" + name, true

@@ -17,11 +17,15 @@ const (
 	// DefaultTimeout is how long a request waits for a controller to answer it (Kafka's request.timeout.ms).
 	DefaultTimeout = 30 * time.Second
 
-	retryAfter    = 20 * time.Millisecond  // pause before a refused request is sent again
-	leaderCheck   = 20 * time.Millisecond  // how often to check for a new leader while requests wait
-	appliedWithin = 4 * time.Second        // how long an answer waits for the metadata log; one slow disk delays that by 3 s
-	dialTimeout   = 3 * time.Second        // so that a dead address does not delay the connection to the next leader
-	redialAfter   = 100 * time.Millisecond // pause after a failed connection attempt
+	retryAfter  = 20 * time.Millisecond // pause before a refused request is sent again
+	leaderCheck = 20 * time.Millisecond // how often to check for a new leader while requests wait
+	// appliedWithin limits how long a response waits until this node has applied the change. One
+	// slow disk delays that by 3 s.
+	appliedWithin = 4 * time.Second
+	// dialTimeout is short, so that a dead address does not delay the connection to the next
+	// leader.
+	dialTimeout = 3 * time.Second
+	redialAfter = 100 * time.Millisecond // pause after a failed connection attempt
 )
 
 // Controller handles requests. done is called exactly once. A controller that is not active answers NOT_CONTROLLER.
@@ -37,15 +41,18 @@ type Options struct {
 	Leader func() int32
 	// Endpoint returns the address (host:port) of a node's controller listener.
 	Endpoint func(id int32) (addr string, ok bool)
-	// Applied returns up to which offset this node has applied the metadata log. After a change, the client gets its
-	// answer when this broker has the change, or a little later. nil: the client gets its answer at once.
+	// Applied returns the offset up to which this node has applied the metadata log. The response
+	// of a remote controller is held back, for a limited time, until this offset includes the
+	// change. If Applied is nil, the response is sent at once.
 	Applied func() int64
-	// AfterPublished does the same for the answers of Local, see [controller.Controller.AfterPublished]. It may be nil.
+	// AfterPublished, if not nil, holds back the responses of Local until this node has applied the
+	// change. See [controller.Controller.AfterPublished].
 	AfterPublished func(limit time.Duration, then func())
-	// ProcessEnded is called when nothing listens at the address of the active controller any more: its process has
-	// ended or has not started yet. It is for a metadata log whose members do not talk to each other. After a
-	// connection to the controller breaks, this is checked at once, even if no request waits. ProcessEnded must not
-	// block, and may be called again for the same node. nil: no check.
+	// ProcessEnded, if not nil, is called when the address of the active controller refuses
+	// connections, which means that its process is not running. This speeds up a failover with
+	// ZooKeeper, where the members of the metadata log do not talk to each other. The address is
+	// probed as soon as a connection to the controller breaks, even if no request is pending.
+	// ProcessEnded must not block, and may be called repeatedly for the same node.
 	ProcessEnded func(id int32)
 	Dial         peer.Dialer
 	Timeout      time.Duration // 0: DefaultTimeout
@@ -57,23 +64,26 @@ type Forwarder struct {
 	o      Options
 	ctx    context.Context
 	cancel context.CancelFunc
-	wake   chan struct{} // has room for one signal
+	wake   chan struct{} // wakes the goroutine; see wake.Up
 	wg     sync.WaitGroup
 
-	mu       sync.Mutex
-	closed   bool
-	calls    map[*call]struct{} // all unanswered calls
-	waiting  []*call            // calls that are not sent to any controller
-	link     *peer.Conn         // connection to the node linked, or nil
+	mu      sync.Mutex
+	closed  bool
+	calls   map[*call]struct{} // all unanswered calls
+	waiting []*call            // calls that wait to be sent, or sent again
+	// link is the connection to a remote controller, or nil. linked is that controller's node id.
+	link     *peer.Conn
 	linked   int32
 	dialing  int32              // node to which a connection is being opened; -1: none
 	giveUp   context.CancelFunc // cancels opening the connection
 	redialAt time.Time
-	missed   bool   // the connection to linked broke: check whether its process is running
-	logged   string // the last logged error, "" after a success
+	// missed is true if the connection to the controller broke, so that its address must be probed
+	// even without a pending request.
+	missed bool
+	logged string // the last logged error, "" after a success
 }
 
-// call is a request without an answer.
+// call is a request that has not been answered yet.
 type call struct {
 	ctx      context.Context
 	from     controller.Caller
@@ -118,7 +128,8 @@ func (f *Forwarder) Do(ctx context.Context, from controller.Caller, req kmsg.Req
 	if local {
 		f.ask(c)
 	}
-	f.signal() // a local call has a deadline too
+	// Wake the goroutine even for a local call, because it enforces the deadline.
+	f.signal()
 }
 
 // Close answers all waiting requests with NOT_CONTROLLER and waits for the goroutines.

@@ -15,8 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// run is the goroutine that sends waiting calls to the leader. While calls are pending it checks whether the leader
-// has changed: a call that waits for a former controller is sent to the new one.
+// run is the goroutine that sends waiting calls to the active controller. While calls are pending,
+// it polls for a change of the leader, so that calls to a former controller are sent again to its
+// successor.
 func (f *Forwarder) run() {
 	look := time.NewTicker(leaderCheck)
 	defer look.Stop()
@@ -40,7 +41,8 @@ func (f *Forwarder) run() {
 	}
 }
 
-// step does everything that is possible now, and reports whether any call is still pending.
+// step times out overdue calls, connects to the leader if necessary, and sends the calls that are
+// ready. It reports whether it must be called again.
 func (f *Forwarder) step() bool {
 	now, leader := time.Now(), f.o.Leader()
 	f.mu.Lock()
@@ -73,14 +75,17 @@ func (f *Forwarder) step() bool {
 		f.dialing, f.giveUp = leader, cancel
 		f.wg.Go(func() { f.dial(ctx, leader) })
 	} else if leader >= 0 && f.dialing >= 0 && f.dialing != leader {
-		f.giveUp() // the host may be dropping all packets
+		// Cancel the attempt to connect to the former leader, whose host may be dropping all
+		// packets.
+		f.giveUp()
 	}
 	link, busy := f.link, f.missed || len(f.calls) > 0
 	f.mu.Unlock()
 
 	if old != nil {
 		f.o.Logger.Debug("another node is the active controller", "leader", leader)
-		old.Abort() // retry handles its calls
+		// The calls in flight on this connection fail, and are then retried.
+		old.Abort()
 	}
 	for _, c := range late {
 		c.done(controller.Refusal(c.req, kerr.RequestTimedOut))
@@ -240,7 +245,8 @@ func (f *Forwarder) answered(conn *peer.Conn, c *call, resp kmsg.Response, err e
 		f.finish(c, controller.Refusal(c.req, refusal))
 	case errors.Is(err, peer.ErrBusy):
 		f.retry(c)
-	case err != nil && refusal == nil: // the connection has ended, or is closed now
+	// The connection has failed, or has delivered an invalid response.
+	case err != nil && refusal == nil:
 		f.stopUsing(conn)
 		f.retry(c)
 	case err != nil || controller.IsNotController(resp):
@@ -253,7 +259,8 @@ func (f *Forwarder) answered(conn *peer.Conn, c *call, resp kmsg.Response, err e
 	}
 }
 
-// leaderIsElsewhere reports whether the leader has another address than a connection. Another controller may have taken its old one.
+// leaderIsElsewhere reports whether the leader's current address differs from the address of conn.
+// Another controller may now be listening at the old address.
 func (f *Forwarder) leaderIsElsewhere(conn *peer.Conn) bool {
 	leader := f.o.Leader()
 	if leader < 0 {

@@ -1,5 +1,12 @@
-// Package placement chooses the brokers for new replicas like Kafka. The controller uses it for new partitions, and
-// kafka-reassign-partitions for its proposals.
+// Package placement chooses the brokers for new replicas in the same way as Kafka. The controller
+// uses it for new partitions, and kafka-reassign-partitions for its proposals.
+//
+// Replicas are placed round-robin, first over the racks and then over the brokers of each rack,
+// from a random start. The first replica is on an unfenced broker. Fenced brokers are used only if
+// a rack has no other brokers left. A partition never has two replicas on the same broker.
+//
+// The caller supplies the randomness, and must call Check before Place. A Placer is not safe for
+// concurrent use.
 package placement
 
 import (
@@ -8,10 +15,6 @@ import (
 	"fmt"
 	"slices"
 )
-
-// Replicas are placed in stripes: first over the racks, then over the brokers of a rack, from a random start. The
-// first replica is on a broker that is not fenced. Fenced brokers are used only if a rack has no others left. A
-// partition never has two replicas on the same broker.
 
 // Broker has the data of a broker that placement needs.
 type Broker struct {
@@ -66,13 +69,14 @@ func (r *rack) next(round int) (int32, bool) {
 
 // Placer places the replicas of partitions, one partition after the other.
 type Placer struct {
-	racks    []*rack
-	total    int
-	live     int
-	start    int // index of the rack where the next partition starts
-	round    int
-	used     int  // stripes since the last shuffle
-	isSorted bool // racks by name, and their brokers by id
+	racks []*rack
+	total int
+	live  int
+	start int // index of the rack where the next partition starts
+	round int
+	used  int // partitions placed since the last shuffle
+	// isSorted is true if the racks are sorted by name, and their brokers by id.
+	isSorted bool
 	random   func(n int) int
 }
 
@@ -99,7 +103,8 @@ func New(brokers []Broker, random func(n int) int) *Placer {
 	return p
 }
 
-// Restart makes the Placer as New has returned it, with another random start. It visits all brokers only if as many partitions were placed.
+// Restart resets the Placer to its initial state, with a new random start. It sorts the brokers
+// again only if Place has shuffled them, so it is usually much cheaper than New.
 func (p *Placer) Restart(random func(n int) int) {
 	if !p.isSorted {
 		p.sort()
@@ -143,7 +148,9 @@ func (p *Placer) Check(replicas int) error {
 // Check.
 func (p *Placer) Place(replicas int) []int32 {
 	if p.used == p.live && p.live > 1 {
-		p.shuffle() // all stripes have been used once
+		// Shuffle after as many partitions as there are unfenced brokers, so that the same replica
+		// sets do not repeat.
+		p.shuffle()
 	}
 	if p.start == len(p.racks) {
 		p.start = 0

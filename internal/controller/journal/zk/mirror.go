@@ -59,6 +59,7 @@ type Mirror struct {
 	pass mirrorPass
 
 	// Only the goroutine uses the following fields.
+
 	// under is the fence of the last step, or nil if this node did not lead.
 	under *fence
 	// applying is the task that writes announced changes to the metadata log.
