@@ -1,19 +1,21 @@
 package metalog
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"math"
 	"path/filepath"
 
+	"gregor/internal/base/jsonfile"
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 )
 
 // FormerVotersFile is in the directory of the metadata log, so that it is set aside with the log. Apache Kafka ignores it.
 const FormerVotersFile = "gregor-former-voters.json"
+
+const formerVotersVersion = 1
 
 // formerVoters is the content of that file.
 type formerVoters struct {
@@ -37,15 +39,11 @@ func WriteFormerVoters(fsys vfs.FS, logDir string, voters []journal.Voter) error
 		}
 		return fsys.SyncDir(logDir)
 	}
-	file := formerVoters{Version: 1}
+	file := formerVoters{Version: formerVotersVersion}
 	for _, v := range voters {
 		file.Voters = append(file.Voters, formerVoter{ID: v.ID, Endpoints: v.Endpoints})
 	}
-	text, err := json.Marshal(file)
-	if err != nil {
-		return err
-	}
-	return vfs.ReplaceFile(fsys, path, text, vfs.Synced)
+	return jsonfile.Write(fsys, path, file)
 }
 
 // ReadFormerVoters returns the voters that are still to be added again; none if there is no such file.
@@ -59,7 +57,7 @@ func ReadFormerVoters(fsys vfs.FS, logDir string) ([]journal.Voter, error) {
 		return nil, err
 	}
 	var file formerVoters
-	if err := json.Unmarshal(text, &file); err != nil {
+	if err := jsonfile.Decode(text, formerVotersVersion, &file); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	var voters []journal.Voter
