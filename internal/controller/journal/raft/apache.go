@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/base/health"
+	"gregor/internal/controller/journal"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	etcd "go.etcd.io/raft/v3"
@@ -164,7 +165,7 @@ func (e *eventLoop) learnEpoch(epoch int32) {
 }
 
 // directoryOf returns the directory id that the log has for a voter; zero if it has none.
-func (e *eventLoop) directoryOf(id int32) (dir [16]byte) {
+func (e *eventLoop) directoryOf(id int32) (dir journal.DirectoryID) {
 	if v := e.voters.Find(id); v != nil {
 		return v.DirectoryID
 	}

@@ -1,15 +1,18 @@
 package raft
 
-import "gregor/internal/controller/journal/raft/metalog"
+import (
+	"gregor/internal/base/backoff"
+	"gregor/internal/controller/journal/raft/metalog"
+)
 
 const asideForRecovery = "the controllers have a log that gregor recover has made"
 
 // aside makes a copy of a log before a leader's records replace some that cannot be rebuilt. If the disk has no room for it, the
 // node leaves its log as it is, and tries again later.
 type aside struct {
-	copied metalog.BatchID // the last batch of the log when it was copied
-	pause  int             // ticks after the last failure
-	left   int             // ticks until the next attempt
+	copied   metalog.BatchID // the last batch of the log when it was copied
+	failures int
+	left     int // ticks until the next attempt
 }
 
 // maxAsidePause limits the ticks between two attempts. Each may fill the disk for a moment, so they get rarer.
@@ -29,8 +32,8 @@ func (a *aside) ensure(o *Options, l *metalog.Log, why string) bool {
 	dir := o.logDir()
 	name, err := metalog.CopyAside(metalog.WithoutRetries(o.FS), dir)
 	if err != nil {
-		a.pause = min(max(2*a.pause, electionTicks), maxAsidePause)
-		a.left = a.pause
+		a.left = backoff.Doubled(electionTicks, maxAsidePause, a.failures)
+		a.failures++
 		o.Logger.Warn("cannot set a copy of the metadata log aside; this node keeps the log unchanged, and tries again", "directory", dir, "cause", why,
 			"error", err, "action", "if the disk is full, make room for a copy of the log in "+o.Dir)
 		return false

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
@@ -35,7 +36,8 @@ func (m *Member) AutoJoin(ctx context.Context) {
 	defer m.o.Problems.Clear(health.QuorumDegraded, notJoined)
 	var problem repeatedProblem
 	var due time.Time // of the next attempt
-	for pause := joinCheck; ctx.Err() == nil; clock.Sleep(ctx, joinCheck) {
+	pauses := backoff.Backoff{First: 2 * joinCheck, Max: longestJoinPause}
+	for ; ctx.Err() == nil; clock.Sleep(ctx, joinCheck) {
 		e, o := m.now()
 		if e != nil && e.await(ctx, e.isConfirmedVoter) == nil {
 			return
@@ -51,8 +53,7 @@ func (m *Member) AutoJoin(ctx context.Context) {
 		if problem.isDue() && ctx.Err() == nil {
 			o.o.Logger.Warn("this controller cannot add itself to the voters yet; it follows as an observer, and tries again", "error", err.Error())
 		}
-		pause = min(2*pause, longestJoinPause)
-		due = time.Now().Add(pause)
+		due = time.Now().Add(pauses.Next())
 	}
 }
 
@@ -105,7 +106,7 @@ func (e *Observer) askToJoin(ctx context.Context) error {
 	if answer.ErrorCode != 0 {
 		return refusedChange("add this controller", answer.ErrorCode, answer.ErrorMessage)
 	}
-	o.Logger.Info("this controller has added itself to the voters", "directory_id", directoryText(o.DirectoryID))
+	o.Logger.Info("this controller has added itself to the voters", "directory_id", ident.UUID(o.DirectoryID).String())
 	return nil
 }
 
@@ -114,7 +115,7 @@ func (e *Observer) askToJoin(ctx context.Context) error {
 func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old journal.Voter) error {
 	addr := old.Addr(e.o.Listener)
 	runs := fmt.Errorf("voter %d with directory id %s still runs at %s; stop that process if this one replaces it, or give this one its own node.id",
-		old.ID, directoryText(old.DirectoryID), addr)
+		old.ID, ident.UUID(old.DirectoryID), addr)
 	who, err := e.o.identify(ctx, addr)
 	switch {
 	case err != nil || who.apache:
@@ -156,7 +157,7 @@ func (e *Observer) removeOldVoter(ctx context.Context, leader *peer.Conn, old jo
 	answer := resp.(*kmsg.RemoveRaftVoterResponse)
 	switch answer.ErrorCode {
 	case 0:
-		e.o.Logger.Info("removed the voter that had this node id and another directory", "old_directory_id", directoryText(old.DirectoryID))
+		e.o.Logger.Info("removed the voter that had this node id and another directory", "old_directory_id", ident.UUID(old.DirectoryID).String())
 	case kerr.VoterNotFound.Code: // an earlier attempt has removed it
 	default:
 		return refusedChange("remove the voter with this node's old directory", answer.ErrorCode, answer.ErrorMessage)

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
+	"gregor/internal/protocol/ident"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -109,7 +110,7 @@ func (e *Engine) awaitCaughtUp(ctx context.Context, v journal.Voter, paused bool
 			return err
 		}
 		return fmt.Errorf("%w: node %d with directory id %s does not fetch up to offset %d: is it running, with controller.quorum.bootstrap.servers set?",
-			journal.ErrNotCaughtUp, v.ID, directoryText(v.DirectoryID), began.Committed)
+			journal.ErrNotCaughtUp, v.ID, ident.UUID(v.DirectoryID), began.Committed)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 )
 
 // A change of the voters counts as soon as it is in the leader's log, and the new voters must commit it. If they cannot, the
@@ -97,7 +98,7 @@ func (e *Engine) reach(ctx context.Context, v journal.Voter) (identity, error) {
 	}
 	if !e.o.isVoter(who, v) {
 		return who, fmt.Errorf("%w: the process at %s is not controller %d with directory id %s, but node %d of cluster %s with directory id %s; %s",
-			journal.ErrInvalidVoter, addr, v.ID, directoryText(v.DirectoryID), who.NodeID, who.ClusterID, directoryText(who.DirectoryID), advice)
+			journal.ErrInvalidVoter, addr, v.ID, ident.UUID(v.DirectoryID), who.NodeID, who.ClusterID, ident.UUID(who.DirectoryID), advice)
 	}
 	return who, nil
 }

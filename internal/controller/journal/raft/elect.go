@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
+	"gregor/internal/protocol/ident"
 
 	etcd "go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -145,11 +146,11 @@ func (e *eventLoop) removed(by int32) {
 			"so it follows as an observer; if it is not added by itself, remove the old voter and add this one")
 	}
 	if e.join != nil && e.voters.Version == 0 {
-		e.o.Logger.Warn("the other voters do not count this node as a voter; it follows as an observer", "by", by, "directory_id", directoryText(e.o.DirectoryID),
+		e.o.Logger.Warn("the other voters do not count this node as a voter; it follows as an observer", "by", by, "directory_id", ident.UUID(e.o.DirectoryID).String(),
 			"action", "after gregor recover it is added again by itself; if its disk was replaced, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)")
 	} else if e.join != nil {
 		e.o.Logger.Warn("the other voters know this node with another directory id, since its disk was replaced: remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller); until then it follows as an observer",
-			"by", by, "directory_id", directoryText(e.o.DirectoryID))
+			"by", by, "directory_id", ident.UUID(e.o.DirectoryID).String())
 	} else {
 		e.o.Logger.Info("this node is no longer a voter; it follows as an observer", "by", by, "epoch", e.quorum.LeaderEpoch)
 	}

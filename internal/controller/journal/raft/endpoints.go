@@ -13,6 +13,7 @@ import (
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -173,7 +174,7 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 	case !who.apache && e.o.isVoter(who, stored):
 		return nil, false, fmt.Errorf("%w: another process answers at %s as controller %d with directory id %s, so %s is a copy of its directory. "+
 			"To move the controller, stop it first and copy its directory afterwards. To add a controller, give this node another node.id and empty directories",
-			ErrVoterRuns, at.Addr(), stored.ID, directoryText(stored.DirectoryID), e.o.Dir)
+			ErrVoterRuns, at.Addr(), stored.ID, ident.UUID(stored.DirectoryID), e.o.Dir)
 	}
 	return own, true, nil
 }

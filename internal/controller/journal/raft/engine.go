@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,15 +64,9 @@ type Options struct {
 }
 
 func (o *Options) setDefaults() {
-	if o.SegmentBytes == 0 {
-		o.SegmentBytes = 1 << 30
-	}
-	if o.RetentionBytes == 0 {
-		o.RetentionBytes = 100 << 20
-	}
-	if o.RetentionMs == 0 {
-		o.RetentionMs = (7 * 24 * time.Hour).Milliseconds()
-	}
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, 1<<30)
+	o.RetentionBytes = cmp.Or(o.RetentionBytes, 100<<20)
+	o.RetentionMs = cmp.Or(o.RetentionMs, (7 * 24 * time.Hour).Milliseconds())
 	if o.FS == nil {
 		o.FS = vfs.OS{}
 	}
@@ -81,9 +76,7 @@ func (o *Options) setDefaults() {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if o.ElectionTimeout == 0 {
-		o.ElectionTimeout = time.Second
-	}
+	o.ElectionTimeout = cmp.Or(o.ElectionTimeout, time.Second)
 }
 
 // logDir returns the directory of the metadata log itself.
@@ -251,9 +244,8 @@ func (e *eventLoop) openRaft() (err error) {
 	}
 	e.warnOfOtherVoters()
 	if e.quorum.Observer {
-		next := e.quorum
-		next.Observer = false
-		if err := e.saveQuorum(next); err != nil {
+		e.quorum.Observer = false
+		if err := e.saveQuorum(); err != nil {
 			return err
 		}
 	}

@@ -246,7 +246,7 @@ func (e *eventLoop) refuse(m *pb.Message, why string) error {
 	return e.node.ForgetLeader()
 }
 
-func (e *Engine) warnOfRefusal(id int32, r *refusedLeader) {
+func (e *eventLoop) warnOfRefusal(id int32, r *refusedLeader) {
 	e.o.Logger.Warn("the leader has an older or another metadata log; this voter keeps its own, and takes no part", "leader", id, "epoch", r.term,
 		"cause", r.why, "directory", e.dir, "action", e.o.orBeginAnew(otherHistoryAction))
 }

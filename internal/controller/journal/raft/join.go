@@ -42,9 +42,8 @@ func (e *eventLoop) openJoining(found bool) error {
 	case e.quorum.Joining != nil:
 		e.join = &joining{epochs: map[int32]uint64{}}
 	case empty && e.o.NeverVoted:
-		next := e.quorum
-		next.NewVoter = true
-		return e.saveQuorum(next)
+		e.quorum.NewVoter = true
+		return e.saveQuorum()
 	case e.quorum.NewVoter:
 	case !empty && e.log.Lacks(e.o.Seen):
 		e.o.Logger.Warn("the metadata log lacks records that this node has used: it does not vote until it has caught up with a leader",
@@ -62,9 +61,8 @@ func (e *eventLoop) openJoining(found bool) error {
 
 func (e *eventLoop) startJoining() error {
 	e.join = &joining{epochs: map[int32]uint64{}}
-	next := e.quorum
-	next.Joining = new(int32)
-	return e.saveQuorum(next)
+	e.quorum.Joining = new(int32)
+	return e.saveQuorum()
 }
 
 // joinAgain starts to join because the leader knows that this voter acknowledged more than it has.
@@ -91,11 +89,8 @@ func (e *eventLoop) mayHandle(m *pb.Message) (bool, error) {
 		}
 		return false, nil
 	}
-	switch m.GetType() {
-	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap:
-		return true, nil
-	}
-	return false, nil
+	kind := m.GetType()
+	return kind == pb.MsgApp || kind == pb.MsgHeartbeat || kind == pb.MsgSnap, nil
 }
 
 // askEpochs asks the voters that have not answered yet.
@@ -168,17 +163,16 @@ func (e *eventLoop) beginEpoch(highest uint64) error {
 		return err
 	}
 	// Term and stage are stored in one file, before a message of the new epoch is sent.
-	next := e.quorum
-	next.LeaderEpoch, next.VotedID, next.LeaderID, next.Joining = int32(epoch), -1, -1, new(int32(epoch))
-	return e.saveQuorum(next)
+	e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = int32(epoch), -1, -1
+	e.quorum.Joining = new(int32(epoch))
+	return e.saveQuorum()
 }
 
 // afterJoining ends the second stage when this voter has an entry of a leader that was elected without it.
 func (e *eventLoop) afterJoining() error {
 	if e.quorum.NewVoter && e.leader >= 0 && e.log.LastEpoch() == e.quorum.LeaderEpoch {
-		next := e.quorum
-		next.NewVoter = false
-		if err := e.saveQuorum(next); err != nil {
+		e.quorum.NewVoter = false
+		if err := e.saveQuorum(); err != nil {
 			return err
 		}
 	}
@@ -186,9 +180,8 @@ func (e *eventLoop) afterJoining() error {
 		return nil
 	}
 	e.join = nil
-	next := e.quorum
-	next.Joining = nil
-	if err := e.saveQuorum(next); err != nil {
+	e.quorum.Joining = nil
+	if err := e.saveQuorum(); err != nil {
 		return err
 	}
 	e.o.Logger.Info("this node has caught up with the leader and votes again", "epoch", e.quorum.LeaderEpoch, "offset", e.log.EndOffset())

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/health"
 	"gregor/internal/base/neterr"
 	"gregor/internal/base/wake"
@@ -219,7 +220,7 @@ func (s *links) close() {
 
 func (l *link) run(ctx context.Context) {
 	e := l.s.e
-	redial := minRedial
+	redial := backoff.Backoff{First: minRedial, Max: maxRedial}
 	gone := false // PeerGone was called
 	for ctx.Err() == nil {
 		conn, err := l.find(ctx)
@@ -232,14 +233,11 @@ func (l *link) run(ctx context.Context) {
 			if lost := l.take(); len(lost) > 0 {
 				e.unreachable(l.id)
 			}
-			select {
-			case <-time.After(redial):
-			case <-ctx.Done():
-			}
-			redial = min(2*redial, maxRedial)
+			redial.Wait(ctx)
 			continue
 		}
-		redial, gone = minRedial, false
+		redial.Reset()
+		gone = false
 		l.mu.Lock()
 		l.conn, l.confirmed = conn.Conn, !conn.doubtful
 		l.mu.Unlock()
@@ -387,7 +385,11 @@ func (l *link) fetch(ctx context.Context, f *fetching) error {
 	}
 	defer conn.Close()
 	for {
-		data, size, err := fetchPart(ctx, conn, l.s.e.o.NodeID, f.offer.GetTerm(), f.c.ID(), f.pos)
+		resp, err := conn.Do(ctx, partRequest(l.s.e.o.NodeID, int32(f.offer.GetTerm()), f.c.ID(), f.pos))
+		if err != nil {
+			return err
+		}
+		data, size, err := partOf(resp.(*kmsg.FetchSnapshotResponse), f.pos)
 		if err != nil {
 			return err
 		}
@@ -395,15 +397,6 @@ func (l *link) fetch(ctx context.Context, f *fetching) error {
 			return err
 		}
 	}
-}
-
-// fetchPart asks for a part of a snapshot.
-func fetchPart(ctx context.Context, conn *peer.Conn, node int32, epoch uint64, id journal.SnapshotID, position int64) (data []byte, size int64, err error) {
-	resp, err := conn.Do(ctx, partRequest(node, int32(epoch), id, position))
-	if err != nil {
-		return nil, 0, err
-	}
-	return partOf(resp.(*kmsg.FetchSnapshotResponse), position)
 }
 
 // partRequest asks for a part of a snapshot (KIP-630).

@@ -205,7 +205,7 @@ func (e *eventLoop) step() error {
 	if err := e.saveLeadership(); err != nil {
 		return err
 	}
-	e.appended = (appended{})
+	e.appended = appended{}
 	if len(batches) > 0 {
 		e.unsaved = unsaved{rd.Entries[0].GetIndex(), batches}
 	}
@@ -250,36 +250,31 @@ func (e *eventLoop) saveHardState(rd etcd.Ready) error {
 	if rd.HardState.GetTerm() > metalog.MaxEpoch {
 		return fmt.Errorf("%w: epoch %d is over %d", journal.ErrCorrupt, rd.HardState.GetTerm(), metalog.MaxEpoch)
 	}
-	next := e.quorum
-	next.LeaderEpoch, next.VotedID = int32(rd.HardState.GetTerm()), nodeID(rd.HardState.GetVote())
-	next.LeaderID = e.leader
-	if len(e.voters.Voters) == 1 {
-		next.LeaderID = next.VotedID
-	}
-	if next.LeaderEpoch == e.quorum.LeaderEpoch && next.VotedID == e.quorum.VotedID {
+	epoch, vote := int32(rd.HardState.GetTerm()), nodeID(rd.HardState.GetVote())
+	if epoch == e.quorum.LeaderEpoch && vote == e.quorum.VotedID {
 		return nil
 	}
-	return e.saveQuorum(next)
+	e.quorum.LeaderEpoch, e.quorum.VotedID, e.quorum.LeaderID = epoch, vote, e.leader
+	if len(e.voters.Voters) == 1 {
+		e.quorum.LeaderID = vote
+	}
+	return e.saveQuorum()
 }
 
 // saveLeadership notes that this node has won its election. Apache Kafka would otherwise continue the election if it is started on
 // this directory, and could lead the same epoch a second time.
 func (e *eventLoop) saveLeadership() error {
-	next := e.quorum
-	if !e.isLeader || next.LeaderID == e.o.NodeID || uint64(next.LeaderEpoch) != e.node.BasicStatus().GetTerm() {
+	if !e.isLeader || e.quorum.LeaderID == e.o.NodeID || uint64(e.quorum.LeaderEpoch) != e.node.BasicStatus().GetTerm() {
 		return nil
 	}
-	next.LeaderID = e.o.NodeID
-	return e.saveQuorum(next)
+	e.quorum.LeaderID = e.o.NodeID
+	return e.saveQuorum()
 }
 
-func (e *eventLoop) saveQuorum(next metalog.QuorumState) error {
-	next.CurrentVoters = nil
-	for _, id := range e.voters.IDs() {
-		next.CurrentVoters = append(next.CurrentVoters, metalog.StateVoter{VoterID: id})
-	}
-	e.quorum = next
-	return next.Write(e.o.FS, e.dir)
+// saveQuorum writes e.quorum to the file quorum-state, and syncs it.
+func (e *eventLoop) saveQuorum() error {
+	e.quorum.CurrentVoters = metalog.StateVoters(e.voters.IDs())
+	return e.quorum.Write(e.o.FS, e.dir)
 }
 
 // batches returns the batches of new entries. It creates the batch for the empty entry that begins this node's term.
@@ -292,7 +287,7 @@ func (e *eventLoop) batches(rd etcd.Ready) ([]record.Batch, error) {
 	if c, ok := snapshotOf(rd.Snapshot); ok {
 		offset = c.End // the snapshot comes before the entries
 	} else {
-		offset = e.endBefore(entries[0].GetIndex())
+		offset = e.log.OffsetAfter(entries[0].GetIndex() - 1)
 	}
 	batches := make([]record.Batch, len(entries))
 	for i, entry := range entries {
@@ -342,14 +337,6 @@ func (e *eventLoop) configure(next metalog.VoterSet) {
 		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{step}})
 	}
 	e.config = next
-}
-
-// endBefore returns the offset where the batch with a Raft index begins.
-func (e *eventLoop) endBefore(index uint64) int64 {
-	if index > e.log.LastIndex() {
-		return e.log.EndOffset()
-	}
-	return e.log.At(index).Offset
 }
 
 func (e *eventLoop) handOver(entries []*pb.Entry) error {
@@ -412,10 +399,7 @@ func (e *eventLoop) resign() {
 }
 
 func (e *eventLoop) setStatus() {
-	committed := e.log.Snapshot().End
-	if e.applied >= e.log.FirstIndex() {
-		committed = e.log.At(e.applied).End()
-	}
+	committed := e.log.OffsetAfter(e.applied)
 	s := journal.Status{
 		Leader: e.shownLeader(), Epoch: e.quorum.LeaderEpoch, Voters: e.voters.IDs(),
 		StartOffset: e.log.StartOffset(), EndOffset: e.log.EndOffset(), Committed: committed, Snapshot: e.log.Snapshot().End,

@@ -135,7 +135,7 @@ func (m *Member) reopen(old journal.Journal, vote bool) (e *Engine, o *Observer,
 
 // Start implements journal.Journal.
 func (m *Member) Start(h journal.Handler) error {
-	m.relay.to = h
+	m.relay.Handler = h
 	m.mu.Lock()
 	m.started = true
 	m.mu.Unlock()
@@ -343,7 +343,7 @@ func (m *Member) ChangeVoters(ctx context.Context, change journal.VoterChange) e
 
 // relay passes events to the handler, without those that the previous journal has already passed on.
 type relay struct {
-	to  journal.Handler
+	journal.Handler
 	end int64 // offset after the last batch that was passed on
 }
 
@@ -352,7 +352,7 @@ func (r *relay) Load(s journal.Snapshot) error {
 		return nil
 	}
 	r.end = s.LastOffset + 1
-	return r.to.Load(s)
+	return r.Handler.Load(s)
 }
 
 func (r *relay) Commit(batches []journal.Batch) error {
@@ -363,9 +363,5 @@ func (r *relay) Commit(batches []journal.Batch) error {
 		return nil
 	}
 	r.end = batches[len(batches)-1].LastOffset + 1
-	return r.to.Commit(batches)
+	return r.Handler.Commit(batches)
 }
-
-func (r *relay) Lead(epoch int32, nextOffset int64) { r.to.Lead(epoch, nextOffset) }
-func (r *relay) Follow(epoch, leader int32)         { r.to.Follow(epoch, leader) }
-func (r *relay) Fail(err error)                     { r.to.Fail(err) }

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,15 +86,9 @@ var _ journal.Journal = (*Observer)(nil)
 // OpenObserver opens the log of an observer, or creates an empty one.
 func OpenObserver(o ObserverOptions) (*Observer, error) {
 	o.setDefaults()
-	if o.FetchWait == 0 {
-		o.FetchWait = 500 * time.Millisecond
-	}
-	if o.FetchLimit == 0 {
-		o.FetchLimit = 2 * time.Second
-	}
-	if o.Patience == 0 {
-		o.Patience = o.FetchLimit
-	}
+	o.FetchWait = cmp.Or(o.FetchWait, 500*time.Millisecond)
+	o.FetchLimit = cmp.Or(o.FetchLimit, 2*time.Second)
+	o.Patience = cmp.Or(o.Patience, o.FetchLimit)
 	e := &Observer{
 		o: o, dir: o.logDir(), wake: make(chan struct{}, 1), leader: -1,
 		learned: make(map[int32]journal.Endpoint), route: route{last: -1},

@@ -114,8 +114,7 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 			err = b.CheckCRC()
 		}
 		if err != nil || b.BaseOffset() >= probe.End || b.NextOffset() < probe.End {
-			e.logOnce("a controller sent an invalid answer", to, fmt.Errorf("%w: no valid batch with offset %d", errAnswer, probe.End-1))
-			e.lost(to)
+			e.abandon("a controller sent an invalid answer", to, fmt.Errorf("%w: no valid batch with offset %d", errAnswer, probe.End-1))
 			return nil
 		}
 		got = metalog.IDOfBatch(b)
@@ -256,8 +255,7 @@ func (e *Observer) olderEpoch(to target, leader, epoch int32) bool {
 func (e *Observer) startOver(to target, how string) error {
 	name := metalog.AsideName(e.dir) + "-stray"
 	if err := e.o.FS.Rename(e.dir, name); err != nil {
-		e.logOnce("cannot set the metadata log aside; this node keeps it unchanged, and tries again", to, err)
-		e.lost(to)
+		e.abandon("cannot set the metadata log aside; this node keeps it unchanged, and tries again", to, err)
 		return nil
 	}
 	if err := e.o.FS.SyncDir(filepath.Dir(e.dir)); err != nil {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -74,12 +73,10 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	}
 	switch {
 	case f.ErrorCode == kerr.InconsistentClusterID.Code:
-		e.logOnce("a controller belongs to another cluster than "+e.o.ClusterID+": correct its address in controller.quorum.voters or controller.quorum.bootstrap.servers", to, kerr.InconsistentClusterID)
-		e.lost(to)
+		e.abandon("a controller belongs to another cluster than "+e.o.ClusterID+": correct its address in controller.quorum.voters or controller.quorum.bootstrap.servers", to, kerr.InconsistentClusterID)
 		return nil
 	case f.ErrorCode != 0, len(f.Topics) != 1 || len(f.Topics[0].Partitions) != 1:
-		e.logOnce("a controller does not serve the metadata log", to, answerError(f.ErrorCode))
-		e.lost(to)
+		e.abandon("a controller does not serve the metadata log", to, answerError(f.ErrorCode))
 		return nil
 	}
 	p := &f.Topics[0].Partitions[0]
@@ -103,8 +100,7 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	case kerr.OffsetOutOfRange.Code:
 		return e.otherLog(to, fmt.Sprintf("it ends before offset %d", e.log.EndOffset()))
 	default:
-		e.logOnce("a controller does not serve the metadata log", to, answerError(p.ErrorCode))
-		e.lost(to)
+		e.abandon("a controller does not serve the metadata log", to, answerError(p.ErrorCode))
 		return nil
 	}
 	e.leads(to, p)
@@ -120,8 +116,7 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	}
 	batches, err := following(bytes.Clone(p.RecordBatches), e.log.EndOffset(), e.log.LastEpoch()) // the buffer is reused
 	if err != nil {
-		e.logOnce("a controller sent an invalid answer", to, err)
-		e.lost(to)
+		e.abandon("a controller sent an invalid answer", to, err)
 		return nil
 	}
 	if conn.IsApacheController() && e.o.added != nil && !e.lacksSeenRecords.Load() && e.isAdded(batches) {
@@ -229,8 +224,7 @@ func (e *Observer) startSnapshot(conn *peer.Conn, to target, c metalog.Checkpoin
 		return e.otherLog(to, differsAt(metalog.IDOfEnd(c.End, c.Epoch)))
 	}
 	if c.End <= e.log.EndOffset() || c.Epoch < e.log.LastEpoch() || c.Epoch > metalog.MaxEpoch {
-		e.logOnce("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.Name(), e.log.EndOffset()))
-		e.lost(to)
+		e.abandon("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.Name(), e.log.EndOffset()))
 		return nil
 	}
 	if e.log.IsRecovered(c) && !e.setAside(conn, asideForRecovery) {
@@ -240,13 +234,11 @@ func (e *Observer) startSnapshot(conn *peer.Conn, to target, c metalog.Checkpoin
 		return err
 	}
 	e.dropSnapshot()
-	f := &fetching{leader: to.id, c: c, path: filepath.Join(e.dir, fetchName(c))}
-	var err error
-	if f.file, err = e.o.FS.Create(f.path); err != nil {
+	f, err := startDownload(&e.o.Options, to.id, c)
+	if err != nil {
 		return err
 	}
 	e.fetch = f
-	e.o.Logger.Info("fetching a metadata snapshot from the leader", "leader", f.leader, "snapshot", c.Name())
 	e.ask()
 	return nil
 }
@@ -263,15 +255,13 @@ func (e *Observer) handlePart(conn *peer.Conn, to target, kresp kmsg.Response, e
 		data, size, err = partOf(kresp.(*kmsg.FetchSnapshotResponse), f.pos)
 	}
 	if err != nil {
-		e.logOnce("cannot fetch a metadata snapshot", to, err)
-		e.lost(to) // if the leader has a newer snapshot, its next answer names that
+		e.abandon("cannot fetch a metadata snapshot", to, err) // if the leader has a newer snapshot, its next answer names that
 		return nil
 	}
 	done, err := f.take(data, size)
 	switch {
 	case errors.Is(err, errBadMessage):
-		e.logOnce("cannot fetch a metadata snapshot", to, err)
-		e.lost(to)
+		e.abandon("cannot fetch a metadata snapshot", to, err)
 	case err != nil:
 		return err
 	case !done:

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"gregor/internal/base/backoff"
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/controller/journal"
 	"gregor/internal/network/peer"
@@ -157,14 +159,25 @@ func (e *Observer) noteSlow(to target, err error) {
 	}
 }
 
-// lost closes a connection, and looks for the leader.
-func (e *Observer) lost(to target) {
+// disconnect closes the current connection, and discards the state that belongs to it.
+func (e *Observer) disconnect() {
 	e.dropSnapshot()
 	e.endCheck()
 	if e.route.conn != nil {
 		e.route.conn.Abort()
 		e.route.conn = nil
 	}
+}
+
+// abandon logs why the observer leaves a controller, and looks for the leader again.
+func (e *Observer) abandon(why string, to target, err error) {
+	e.logOnce(why, to, err)
+	e.lost(to)
+}
+
+// lost closes a connection, and looks for the leader.
+func (e *Observer) lost(to target) {
+	e.disconnect()
 	delay := time.Duration(0)
 	if to.id >= 0 && to.id == e.leader {
 		if e.route.tried == 0 {
@@ -176,7 +189,7 @@ func (e *Observer) lost(to target) {
 	if e.route.tried > 1 {
 		// All controllers are asked in turn, at first quickly, then less often.
 		rounds := e.route.tried / max(len(e.candidates()), 1)
-		delay = min(minLook<<min(rounds, 10), maxLook)
+		delay = backoff.Doubled(minLook, maxLook, rounds)
 	}
 	e.later(delay, e.connect)
 }
@@ -188,25 +201,16 @@ func (e *Observer) later(d time.Duration, f func()) {
 		return
 	}
 	e.wg.Go(func() {
-		t := time.NewTimer(d)
-		defer t.Stop()
-		select {
-		case <-t.C:
+		if clock.Sleep(e.ctx, d) {
 			e.enqueue(func() error { f(); return nil })
-		case <-e.ctx.Done():
 		}
 	})
 }
 
 // redirect connects to the leader that a controller has named.
 func (e *Observer) redirect(epoch, leader int32) {
-	e.dropSnapshot()
-	e.endCheck()
+	e.disconnect()
 	from := e.route.to
-	if e.route.conn != nil {
-		e.route.conn.Abort()
-		e.route.conn = nil
-	}
 	if addr, ok := e.Address(leader); ok && addr == e.route.slow {
 		leader = -1 // the controller does not know yet that this leader hangs
 	}
@@ -256,8 +260,7 @@ func (e *Observer) ask() {
 	}
 	if e.fetch != nil {
 		req := partRequest(e.o.NodeID, e.epoch, e.fetch.c.ID(), e.fetch.pos)
-		clusterID := e.o.ClusterID
-		req.ClusterID = &clusterID
+		req.ClusterID = new(e.o.ClusterID)
 		req.Topics[0].Partitions[0].ReplicaDirectoryID = e.o.DirectoryID
 		conn.Send(req, func(resp kmsg.Response, err error) {
 			e.enqueue(func() error { return e.handlePart(conn, to, resp, err) })

@@ -85,8 +85,7 @@ func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopi
 	}
 	batches, err := following(p.RecordBatches, t.from.Offset, t.from.LastEpoch)
 	if err != nil {
-		e.logOnce("a controller sent an invalid answer", to, err)
-		e.lost(to)
+		e.abandon("a controller sent an invalid answer", to, err)
 		return nil
 	}
 	before := t.from.Offset
@@ -116,8 +115,7 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 	t, id := e.takeover, metalog.IDOfEnd(c.End, c.Epoch)
 	switch {
 	case c.End <= t.from.Offset && c.Epoch <= t.from.LastEpoch:
-		e.logOnce("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s for offset %d", errAnswer, c.Name(), t.from.Offset))
-		e.lost(to)
+		e.abandon("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s for offset %d", errAnswer, c.Name(), t.from.Offset))
 		return nil
 	case c.End <= t.from.Offset || c.Epoch < t.from.LastEpoch:
 		return e.otherLog(to, differsAt(id))

@@ -6,7 +6,7 @@ import (
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
-	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -76,7 +76,7 @@ func (e *Engine) Handle(r *MessageRequest) *MessageResponse {
 
 func (r *MessageResponse) fail(err error) {
 	r.ErrorCode, r.Text = kerr.UnknownServerError.Code, err.Error()
-	if code := (*kerr.Error)(nil); errors.As(err, &code) {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		r.ErrorCode = code.Code
 	}
 }
@@ -109,7 +109,7 @@ func checkAddressee(o *Options, r *MessageRequest) error {
 			kerr.InconsistentVoterSet, r.To, o.NodeID, r.From)
 	case r.ToDirectory != (journal.DirectoryID{}) && r.ToDirectory != o.DirectoryID:
 		return fmt.Errorf("%w: node %d looks for the voter %d with directory id %s, this one has %s: its disk was replaced, so unless it has controller.quorum.auto.join.enable=true, remove the old voter and add this one (kafka-metadata-quorum remove-controller, add-controller)",
-			kerr.InconsistentVoterSet, r.From, r.To, directoryText(r.ToDirectory), directoryText(o.DirectoryID))
+			kerr.InconsistentVoterSet, r.From, r.To, ident.UUID(r.ToDirectory), ident.UUID(o.DirectoryID))
 	case r.From == o.NodeID || r.From < 0:
 		return fmt.Errorf("%w: a message for node %d says that it comes from node %d", kerr.InconsistentVoterSet, r.To, r.From)
 	}
@@ -254,5 +254,3 @@ func (e *eventLoop) handle(m *pb.Message) error {
 	}
 	return nil
 }
-
-func directoryText(id journal.DirectoryID) string { return metadata.UUID(id).String() }

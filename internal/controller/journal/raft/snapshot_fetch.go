@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
@@ -31,6 +32,14 @@ type fetching struct {
 // fetchName is the temporary name of a leader's snapshot. openLog removes such files.
 func fetchName(c metalog.Checkpoint) string { return c.Name() + ".fetch.tmp" }
 
+// startDownload creates the temporary file for a leader's snapshot.
+func startDownload(o *Options, leader int32, c metalog.Checkpoint) (*fetching, error) {
+	o.Logger.Info("fetching a metadata snapshot from the leader", "leader", leader, "snapshot", c.Name())
+	path := filepath.Join(o.logDir(), fetchName(c))
+	file, err := o.FS.Create(path)
+	return &fetching{leader: leader, c: c, path: path, file: file}, err
+}
+
 // offer handles a leader's offer of a snapshot.
 func (e *eventLoop) offer(m *pb.Message) error {
 	if err := e.drain(); err != nil { // Raft must know everything that is synced
@@ -58,13 +67,12 @@ func (e *eventLoop) offer(m *pb.Message) error {
 		return nil // one at a time: an older snapshot helps too
 	}
 	e.dropFetch()
-	f := &fetching{leader: nodeID(m.GetFrom()), c: c, offer: m, path: filepath.Join(e.dir, fetchName(c))}
-	var err error
-	if f.file, err = e.o.FS.Create(f.path); err != nil {
+	f, err := startDownload(&e.o, nodeID(m.GetFrom()), c)
+	if err != nil {
 		return err
 	}
+	f.offer = m
 	e.fetch = f
-	e.o.Logger.Info("fetching a metadata snapshot from the leader", "leader", f.leader, "snapshot", c.Name())
 	if e.links != nil {
 		e.links.fetch(f)
 	}
@@ -87,11 +95,7 @@ func (e *eventLoop) stepOffer(m *pb.Message) error {
 	if e.config.Find(e.o.NodeID) == nil {
 		cs = pb.EnsureConfState(&pb.ConfState{Voters: cs.GetVoters()})
 		me := raftID(e.o.NodeID)
-		listed := false
-		for _, id := range cs.Voters {
-			listed = listed || id == me
-		}
-		if !listed {
+		if !slices.Contains(cs.Voters, me) {
 			cs.Learners = []uint64{me}
 		}
 		m.Snapshot.Metadata.ConfState = cs

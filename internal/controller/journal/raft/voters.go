@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
+	"gregor/internal/protocol/ident"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
@@ -47,7 +48,7 @@ func applyChange(s metalog.VoterSet, change journal.VoterChange) (metalog.VoterS
 	at := func(key journal.VoterKey) (int, error) {
 		i := slices.IndexFunc(next.Voters, func(v journal.Voter) bool { return v.ID == key.ID && v.DirectoryID == key.DirectoryID })
 		if i < 0 {
-			return i, fmt.Errorf("%w: %d with directory id %s", journal.ErrVoterNotFound, key.ID, directoryText(key.DirectoryID))
+			return i, fmt.Errorf("%w: %d with directory id %s", journal.ErrVoterNotFound, key.ID, ident.UUID(key.DirectoryID))
 		}
 		return i, nil
 	}
@@ -93,11 +94,7 @@ func sameEndpoints(a, b []journal.Endpoint) bool {
 // warnOfOtherVoters compares the configured voters with those of the last run. Nodes with different lists can elect two leaders. It is
 // no error: people may have changed the list on all nodes while they were stopped.
 func (e *eventLoop) warnOfOtherVoters() {
-	var before []int32
-	for _, v := range e.quorum.CurrentVoters {
-		before = append(before, v.VoterID)
-	}
-	slices.Sort(before)
+	before := e.quorum.VoterIDs()
 	if now := e.voters.IDs(); e.voters.Version == 0 && before != nil && !slices.Equal(before, now) {
 		e.o.Logger.Warn("controller.quorum.voters has changed: the cluster can split in two", "before", before, "now", now,
 			"action", "unless all controllers were stopped and have this list, stop this node and restore the old one; change voters with add-controller and remove-controller of gregor metadata-quorum")

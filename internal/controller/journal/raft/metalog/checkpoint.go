@@ -1,6 +1,7 @@
 package metalog
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -49,10 +50,7 @@ func checkpointsIn(files []fs.DirEntry) []Checkpoint {
 		}
 	}
 	slices.SortFunc(found, func(a, b Checkpoint) int {
-		if a.End != b.End {
-			return int(a.End - b.End)
-		}
-		return int(a.Epoch - b.Epoch)
+		return cmp.Or(cmp.Compare(a.End, b.End), cmp.Compare(a.Epoch, b.Epoch))
 	})
 	return found
 }

@@ -27,11 +27,17 @@ func LeaderChangeBatch(offset int64, epoch int32, timestampMs int64, leader int3
 // VotersBatch is the batch for a change of the voters (KIP-853). withVersion puts kraft.version before them.
 func VotersBatch(offset int64, epoch int32, timestampMs int64, set VoterSet, withVersion bool) record.Batch {
 	b := record.NewBuilder(record.BuilderOptions{BaseOffset: offset, LeaderEpoch: epoch, Control: true})
-	if withVersion {
-		b.Append(timestampMs, record.AppendControlKey(nil, record.ControlKRaftVersion), record.KRaftVersion{KRaftVersion: set.Version}.AppendTo(nil))
-	}
-	b.Append(timestampMs, record.AppendControlKey(nil, record.ControlKRaftVoters), set.record().AppendTo(nil))
+	set.appendRecords(b, timestampMs, withVersion)
 	return b.Build()
+}
+
+// appendRecords adds the set's control records to a batch of the log or of a snapshot.
+func (s VoterSet) appendRecords(b *record.Builder, timestampMs int64, withVersion bool) {
+	if withVersion {
+		version := record.KRaftVersion{KRaftVersion: s.Version}
+		b.Append(timestampMs, record.AppendControlKey(nil, record.ControlKRaftVersion), version.AppendTo(nil))
+	}
+	b.Append(timestampMs, record.AppendControlKey(nil, record.ControlKRaftVoters), s.record().AppendTo(nil))
 }
 
 // VotersAfter returns the voters after a batch of the log. ok is false if the batch does not change them.
@@ -68,6 +74,8 @@ type snapshotHeader struct {
 	lastContainedMs int64    // timestamp of the last record that the snapshot holds
 	raftIndex       uint64   // 0 if Apache Kafka wrote the snapshot
 	voters          VoterSet // of the records after the header; empty if there are none
+	// epoch is the epoch of the batch that contains the header. Only readCheckpointHeader sets it.
+	epoch int32
 }
 
 func (h snapshotHeader) append(b []byte) []byte {

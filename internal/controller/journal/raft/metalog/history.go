@@ -152,24 +152,18 @@ func (l *Log) OlderBatch(offset int64) record.Batch {
 	if base < 0 {
 		return nil
 	}
-	f, err := l.fs.Open(filepath.Join(l.dir, segmentName(base, ".log")))
+	s, err := openBatchFile(l.fs, filepath.Join(l.dir, segmentName(base, ".log")))
 	if err != nil {
 		return nil
 	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return nil
-	}
-	s := record.NewScanner(f, scanBytes)
-	defer s.Close()
-	for pos := l.indexedPosition(base, offset); pos < size; {
-		b, batchSize, err := s.Header(pos, size)
+	defer s.close()
+	for pos := l.indexedPosition(base, offset); pos < s.size; {
+		b, batchSize, err := s.Header(pos, s.size)
 		if err != nil || b.BaseOffset() > offset {
 			return nil
 		}
 		if b.NextOffset() > offset {
-			b, err = s.Batch(pos, size)
+			b, err = s.Batch(pos, s.size)
 			if err != nil || b.CheckCRC() != nil {
 				return nil
 			}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
-	"slices"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
@@ -72,13 +71,7 @@ func (i *inspection) run() error {
 			return err
 		}
 	}
-	var bases []int64
-	for _, f := range files {
-		if base, ok := parseSegmentName(f.Name()); ok {
-			bases = append(bases, base)
-		}
-	}
-	slices.Sort(bases)
+	bases := segmentsIn(files)
 	for len(bases) > 1 && bases[1] <= i.EndOffset {
 		bases = bases[1:]
 	}
@@ -96,10 +89,7 @@ func (i *inspection) readState() error {
 		return err
 	}
 	i.Used, i.ClusterID, i.Observer = state.LeaderEpoch > 0, state.ClusterID, state.Observer
-	for _, v := range state.CurrentVoters {
-		i.LastVoters = append(i.LastVoters, v.VoterID)
-	}
-	slices.Sort(i.LastVoters)
+	i.LastVoters = state.VoterIDs()
 	return nil
 }
 
@@ -116,22 +106,16 @@ func (i *inspection) readSnapshot(c Checkpoint) error {
 
 // readSegment reads up to the first batch that is invalid. Whether that is a torn write or damage is decided when the log is opened.
 func (i *inspection) readSegment(base int64) error {
-	f, err := i.fs.Open(filepath.Join(i.dir, segmentName(base, ".log")))
+	s, err := openBatchFile(i.fs, filepath.Join(i.dir, segmentName(base, ".log")))
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return err
-	}
-	i.Used = i.Used || size > 0
-	s := record.NewScanner(f, scanBytes)
-	defer s.Close()
-	for pos, next := int64(0), base; pos < size; {
-		b, length, err := s.Header(pos, size)
+	defer s.close()
+	i.Used = i.Used || s.size > 0
+	for pos, next := int64(0), base; pos < s.size; {
+		b, length, err := s.Header(pos, s.size)
 		if err == nil && b.IsControl() {
-			b, err = s.Batch(pos, size)
+			b, err = s.Batch(pos, s.size)
 		}
 		if err != nil && !record.IsBadBatch(err) && !errors.Is(err, record.ErrOldMagic) {
 			return err

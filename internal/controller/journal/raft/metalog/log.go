@@ -3,6 +3,7 @@ package metalog
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -146,10 +147,7 @@ func (l *Log) write(batches []record.Batch) error {
 	seg := l.active()
 	buf, pos := []byte(batches[0]), seg.size
 	if len(batches) > 1 {
-		buf = nil
-		for _, b := range batches {
-			buf = append(buf, b...)
-		}
+		buf = slices.Concat(batches...)
 	}
 	if err := seg.write(buf); err != nil {
 		return err
@@ -204,12 +202,8 @@ func (l *Log) enter(b record.Batch, size int, seg *segment, pos int64, keep bool
 func (l *Log) Release(through uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i := through; i >= l.first && len(l.entries) > 0; i-- {
-		if e := l.At(i); e.data == nil {
-			return
-		} else {
-			e.data = nil
-		}
+	for i := through; i >= l.first && len(l.entries) > 0 && l.At(i).data != nil; i-- {
+		l.At(i).data = nil
 	}
 }
 
@@ -225,9 +219,7 @@ func (l *Log) Truncate(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	cut := l.entries[n]
-	for k := len(l.changes); k > 0 && l.changes[k-1].index >= l.first+uint64(n); k-- {
-		l.changes = l.changes[:k-1]
-	}
+	l.changes = slices.DeleteFunc(l.changes, func(c votersAt) bool { return c.index >= l.first+uint64(n) })
 	l.entries = l.entries[:n]
 	for l.active() != cut.seg {
 		gone := l.active()
@@ -241,9 +233,7 @@ func (l *Log) Truncate(offset int64) error {
 		}
 		l.segments = l.segments[:len(l.segments)-1]
 	}
-	for k := len(l.epochs); k > 0 && l.epochs[k-1].offset >= offset; k-- {
-		l.epochs = l.epochs[:k-1]
-	}
+	l.epochs = slices.DeleteFunc(l.epochs, func(e epochStart) bool { return e.offset >= offset })
 	return cut.seg.cut(cut.pos)
 }
 
@@ -252,7 +242,7 @@ func (l *Log) rollIfFull(batches []record.Batch) error {
 	for _, b := range batches {
 		size += int64(len(b))
 	}
-	if size <= l.segmentBytes || l.active().size == 0 {
+	if size <= l.segmentBytes {
 		return nil
 	}
 	return l.roll()

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
+	"slices"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
@@ -72,4 +73,21 @@ func (s QuorumState) Write(fsys vfs.FS, dir string) error {
 		return err
 	}
 	return vfs.ReplaceFile(fsys, filepath.Join(dir, QuorumStateFile), text, vfs.Synced)
+}
+
+// VoterIDs returns the ids in CurrentVoters, in ascending order.
+func (s QuorumState) VoterIDs() (ids []int32) {
+	for _, v := range s.CurrentVoters {
+		ids = append(ids, v.VoterID)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// StateVoters converts node ids to a value for QuorumState.CurrentVoters.
+func StateVoters(ids []int32) (voters []StateVoter) {
+	for _, id := range ids {
+		voters = append(voters, StateVoter{id})
+	}
+	return voters
 }

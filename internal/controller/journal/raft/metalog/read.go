@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"sort"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
 	"gregor/internal/protocol/record"
 )
@@ -163,3 +164,35 @@ func (l *Log) ReadSnapshot(id journal.SnapshotID, position int64, maxBytes int) 
 
 // maxPartBytes limits an answer of ReadSnapshot.
 const maxPartBytes = 8 << 20
+
+// batchFile is a segment or snapshot that is open for a scan of its batches.
+type batchFile struct {
+	*record.Scanner
+	file vfs.File
+	size int64
+}
+
+func openBatchFile(fsys vfs.FS, path string) (*batchFile, error) {
+	file, err := fsys.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	size, err := file.Size()
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &batchFile{record.NewScanner(file, scanBytes), file, size}, nil
+}
+
+func (f *batchFile) close() {
+	f.Scanner.Close()
+	_ = f.file.Close() // The file was only read.
+}
+
+// readValid is like validBatch, but returns the whole batch. The next read overwrites the result.
+func (f *batchFile) readValid(pos int64) (record.Batch, error) {
+	if _, _, err := validBatch(f.Scanner, pos, f.size); err != nil {
+		return nil, err
+	}
+	return f.Batch(pos, f.size)
+}

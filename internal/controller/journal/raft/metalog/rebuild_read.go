@@ -37,12 +37,7 @@ func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, comm
 		}
 		r.Damage = append(r.Damage, err.Error())
 	}
-	var bases []int64
-	for _, f := range files {
-		if base, ok := parseSegmentName(f.Name()); ok {
-			bases = append(bases, base)
-		}
-	}
+	bases := segmentsIn(files)
 	for i, base := range bases {
 		r.reach(base, 0)
 		last := i == len(bases)-1
@@ -95,24 +90,15 @@ func (r *storedReader) readSnapshot(c Checkpoint, load func(journal.Snapshot) er
 
 // readSegment reads a segment up to its first invalid batch. A torn write at the end of the last segment is no error.
 func (r *storedReader) readSegment(base int64, last bool) error {
-	f, err := r.fs.Open(filepath.Join(r.dir, segmentName(base, ".log")))
+	s, err := openBatchFile(r.fs, filepath.Join(r.dir, segmentName(base, ".log")))
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return err
-	}
-	s := record.NewScanner(f, scanBytes)
-	defer s.Close()
-	for pos, end := int64(0), base; pos < size; {
-		b, n, err := validBatch(s, pos, size)
-		if errors.Is(err, ErrBadBatch) && last && isTorn(&segment{log: f, size: size}, pos, end) {
+	defer s.close()
+	for pos, end := int64(0), base; pos < s.size; {
+		b, err := s.readValid(pos)
+		if errors.Is(err, ErrBadBatch) && last && isTorn(&segment{log: s.file, size: s.size}, pos, end) {
 			return nil
-		}
-		if err == nil {
-			b, err = s.Batch(pos, size)
 		}
 		if err == nil && (b.BaseOffset() != end || b.LeaderEpoch() > MaxEpoch) {
 			err = fmt.Errorf("%w: it says offset %d and epoch %d", ErrBadBatch, b.BaseOffset(), b.LeaderEpoch())
@@ -121,9 +107,9 @@ func (r *storedReader) readSegment(base int64, last bool) error {
 			err = r.pass(b)
 		}
 		if err != nil {
-			return fmt.Errorf("%s at position %d, offset %d: %w", f.Name(), pos, end, err)
+			return fmt.Errorf("%s at position %d, offset %d: %w", s.file.Name(), pos, end, err)
 		}
-		pos, end = pos+n, b.NextOffset()
+		pos, end = pos+int64(len(b)), b.NextOffset()
 	}
 	return nil
 }
@@ -137,19 +123,14 @@ func isTorn(seg *segment, pos, offset int64) bool {
 	return err == nil && !damaged
 }
 
-func (r *storedReader) pass(raw record.Batch) (err error) {
-	b := journal.Batch{Offset: raw.BaseOffset(), LastOffset: raw.LastOffset(), Epoch: raw.LeaderEpoch(), TimestampMs: raw.MaxTimestamp(), SizeBytes: len(raw)}
+func (r *storedReader) pass(raw record.Batch) error {
+	b, err := decodeBatch(slices.Clone(raw)) // commit may keep the values.
+	if err != nil {
+		return err
+	}
 	if b.Offset >= r.snapshotEnd {
 		if r.voters, _, err = VotersAfter(raw, r.voters); err != nil {
 			return err
-		}
-	}
-	if !raw.IsControl() {
-		for rec, err := range raw.RecordsWithin(journal.MaxBatchBytes) {
-			if err != nil {
-				return err
-			}
-			b.Values = append(b.Values, slices.Clone(rec.Value))
 		}
 	}
 	r.reach(raw.NextOffset(), b.Epoch)

@@ -1,6 +1,7 @@
 package metalog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -33,25 +34,20 @@ func Open(fsys vfs.FS, dir string, segmentBytes int64, base VoterSet, logger *sl
 		return nil, err
 	}
 	l := &Log{fs: fsys, dir: dir, segmentBytes: segmentBytes, first: 1, base: base}
-	var bases []int64
 	for _, f := range files {
 		name := f.Name()
-		if base, ok := parseSegmentName(name); ok {
-			bases = append(bases, base)
-		}
 		if strings.HasSuffix(name, ".checkpoint.part") || strings.HasSuffix(name, ".checkpoint.deleted") || strings.HasSuffix(name, ".tmp") {
 			if err := fsys.Remove(filepath.Join(dir, name)); err != nil {
 				return nil, err
 			}
 		}
 	}
-	slices.Sort(bases)
 	if found := checkpointsIn(files); len(found) > 0 {
 		if err := l.adopt(found[len(found)-1]); err != nil {
 			return nil, err
 		}
 	}
-	if err := l.openSegments(bases, logger); err != nil {
+	if err := l.openSegments(segmentsIn(files), logger); err != nil {
 		l.Close()
 		return nil, err
 	}
@@ -68,10 +64,8 @@ func (l *Log) adopt(c Checkpoint) error {
 		l.base = header.voters
 		l.base.Offset = c.End - 1
 	}
-	c.Index = header.raftIndex
-	if c.Index == 0 {
-		c.Index = uint64(c.End) // written by Apache Kafka; see docs/decisions/0002-raft-index-and-offset.md
-	}
+	// Apache Kafka stores no Raft index; see docs/decisions/0002-raft-index-and-offset.md.
+	c.Index = cmp.Or(header.raftIndex, uint64(c.End))
 	if c.Index > 1<<62 || c.Epoch > MaxEpoch {
 		return fmt.Errorf("%w: %s: epoch %d, Raft index %d", journal.ErrCorrupt, filepath.Join(l.dir, c.Name()), c.Epoch, c.Index)
 	}

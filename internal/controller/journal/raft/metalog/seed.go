@@ -36,9 +36,7 @@ func Seed(fsys vfs.FS, dir string, s journal.Snapshot, epoch int32, voters []int
 		return err
 	}
 	state := QuorumState{LeaderID: -1, LeaderEpoch: max(epoch, c.Epoch), VotedID: -1}
-	for _, id := range voters {
-		state.CurrentVoters = append(state.CurrentVoters, StateVoter{VoterID: id})
-	}
+	state.CurrentVoters = StateVoters(voters)
 	if err := state.Write(fsys, part); err != nil {
 		return err
 	}

@@ -2,7 +2,9 @@ package metalog
 
 import (
 	"fmt"
+	"io/fs"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -28,6 +30,17 @@ func parseSegmentName(name string) (base int64, ok bool) {
 	}
 	base, err := strconv.ParseInt(digits, 10, 64)
 	return base, err == nil
+}
+
+// segmentsIn returns the base offsets of the segments among files, in ascending order.
+func segmentsIn(files []fs.DirEntry) (bases []int64) {
+	for _, f := range files {
+		if base, ok := parseSegmentName(f.Name()); ok {
+			bases = append(bases, base)
+		}
+	}
+	slices.Sort(bases)
+	return bases
 }
 
 // openSegment opens a segment and empties its indexes.
@@ -93,7 +106,7 @@ func (s *segment) close() {
 func removeSegment(fsys vfs.FS, dir string, base int64) error {
 	for _, suffix := range []string{".log", ".index", ".timeindex"} {
 		path := filepath.Join(dir, segmentName(base, suffix))
-		if _, err := fsys.Stat(path); err != nil {
+		if !vfs.Exists(fsys, path) {
 			continue
 		}
 		if err := fsys.Remove(path); err != nil {

@@ -22,51 +22,42 @@ const snapshotBatchBytes = 64 << 10
 // WriteCheckpoint writes a snapshot under a temporary name, syncs it and renames it. voters are those at that offset; they are
 // written if they come from the log (KIP-853).
 func WriteCheckpoint(fsys vfs.FS, dir string, c Checkpoint, voters VoterSet, s journal.Snapshot, nowMs int64) error {
-	fsys = WithoutRetries(fsys)
-	final := filepath.Join(dir, c.Name())
-	part := final + ".part"
-	f, err := fsys.Create(part)
-	if err != nil {
-		return err
-	}
-	w := checkpointWriter{file: f, epoch: c.Epoch, nowMs: nowMs}
-	err = w.write(snapshotHeader{lastContainedMs: s.TimestampMs, raftIndex: c.Index, voters: voters}, s.Values)
-	if err == nil {
-		err = f.Sync()
-	}
-	closeErr := f.Close()
-	if err == nil {
-		err = closeErr
-	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("%s: %w", part, err), fsys.Remove(part))
-	}
-	if err := fsys.Rename(part, final); err != nil {
-		return err
-	}
-	return fsys.SyncDir(dir)
+	w := checkpointWriter{epoch: c.Epoch, nowMs: nowMs, values: s.Values}
+	w.header = snapshotHeader{lastContainedMs: s.TimestampMs, raftIndex: c.Index, voters: voters}
+	return w.writeFile(WithoutRetries(fsys), filepath.Join(dir, c.Name()), vfs.AtomicOptions{Suffix: ".part"})
 }
 
 type checkpointWriter struct {
-	file   vfs.File
-	pos    int64
+	header snapshotHeader
+	values iter.Seq2[[]byte, error]
+	file   *vfs.AtomicFile
 	offset int64
 	epoch  int32
 	nowMs  int64
 }
 
-func (w *checkpointWriter) write(header snapshotHeader, values iter.Seq2[[]byte, error]) error {
+func (w *checkpointWriter) writeFile(fsys vfs.FS, path string, o vfs.AtomicOptions) (err error) {
+	if w.file, err = vfs.CreateAtomic(fsys, path, o); err != nil {
+		return err
+	}
+	defer w.file.Abort()
+	if err := w.writeBatches(); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return w.file.Commit()
+}
+
+func (w *checkpointWriter) writeBatches() error {
 	head := record.NewBuilder(w.options(true))
-	head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlSnapshotHeader), header.append(nil))
-	if set := header.voters; set.Version > 0 {
-		head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlKRaftVersion), record.KRaftVersion{KRaftVersion: set.Version}.AppendTo(nil))
-		head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlKRaftVoters), set.record().AppendTo(nil))
+	head.Append(w.nowMs, record.AppendControlKey(nil, record.ControlSnapshotHeader), w.header.append(nil))
+	if set := w.header.voters; set.Version > 0 {
+		set.appendRecords(head, w.nowMs, true)
 	}
 	if err := w.flush(head); err != nil {
 		return err
 	}
 	b := record.NewBuilder(w.options(false))
-	for value, err := range values {
+	for value, err := range w.values {
 		if err != nil {
 			return err
 		}
@@ -95,31 +86,23 @@ func (w *checkpointWriter) flush(b *record.Builder) error {
 		return nil
 	}
 	w.offset += int64(b.Count())
-	batch := b.BuildShared()
-	_, err := w.file.WriteAt(batch, w.pos)
-	w.pos += int64(len(batch))
+	_, err := w.file.Write(b.BuildShared())
 	return err
 }
 
 // readCheckpointHeader reads the first batch of a snapshot: its header, and the voters at that offset.
 func readCheckpointHeader(fsys vfs.FS, path string) (h snapshotHeader, err error) {
-	f, err := fsys.Open(path)
+	s, err := openBatchFile(fsys, path)
 	if err != nil {
 		return h, err
 	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return h, err
-	}
-	s := record.NewScanner(f, scanBytes)
-	defer s.Close()
-	b, _, err := validBatch(s, 0, size)
+	defer s.close()
+	b, _, err := validBatch(s.Scanner, 0, s.size)
 	if err == nil && !b.IsControl() {
 		err = errors.New("no control batch")
 	}
 	if err == nil {
-		b, err = s.Batch(0, size)
+		b, err = s.Batch(0, s.size)
 	}
 	if err != nil {
 		return h, fmt.Errorf("%w: %s at position 0: %v", journal.ErrCorrupt, path, err)
@@ -137,6 +120,7 @@ func readCheckpointHeader(fsys vfs.FS, path string) (h snapshotHeader, err error
 	if first {
 		return h, fmt.Errorf("%w: %s begins with an empty batch", journal.ErrCorrupt, path)
 	}
+	h.epoch = b.LeaderEpoch()
 	return h, nil
 }
 
@@ -159,56 +143,46 @@ func (h *snapshotHeader) read(r record.Record, first bool) error {
 // readCheckpoint returns the values of a snapshot, and an error if the file is damaged or has no footer.
 func readCheckpoint(fsys vfs.FS, path string) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
-		stopped, err := walkCheckpoint(fsys, path, func(v []byte) bool { return yield(v, nil) })
-		if err != nil && !stopped {
+		err := walkCheckpoint(fsys, path, func(v []byte) bool { return yield(v, nil) })
+		if err != nil {
 			yield(nil, err)
 		}
 	}
 }
 
-func walkCheckpoint(fsys vfs.FS, path string, visit func([]byte) bool) (stopped bool, err error) {
-	f, err := fsys.Open(path)
+func walkCheckpoint(fsys vfs.FS, path string, visit func([]byte) bool) error {
+	s, err := openBatchFile(fsys, path)
 	if err != nil {
-		return false, err
+		return err
 	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return false, err
-	}
-	s := record.NewScanner(f, scanBytes)
-	defer s.Close()
+	defer s.close()
 	footer := false
-	for pos := int64(0); pos < size; {
-		_, _, err := validBatch(s, pos, size)
-		var b record.Batch
-		if err == nil {
-			b, err = s.Batch(pos, size)
-		}
+	for pos := int64(0); pos < s.size; {
+		b, err := s.readValid(pos)
 		if err != nil && !errors.Is(err, ErrBadBatch) && !errors.Is(err, io.ErrUnexpectedEOF) {
-			return false, err
+			return err
 		}
 		if err != nil {
-			return false, fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, path, pos, err)
+			return fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, path, pos, err)
 		}
 		b = slices.Clone(b) // visit may keep the values
 		for r, err := range b.Records() {
 			if err != nil {
-				return false, fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, path, pos, err)
+				return fmt.Errorf("%w: %s at position %d: %v", journal.ErrCorrupt, path, pos, err)
 			}
 			if b.IsControl() {
 				_, kind, _ := record.ParseControlKey(r.Key)
 				footer = kind == record.ControlSnapshotFooter
 			} else if !visit(r.Value) {
-				return true, nil
+				return nil
 			}
 		}
 		pos += int64(len(b))
 	}
 	if !footer {
-		return false, fmt.Errorf("%w: %s ends without a snapshot footer", journal.ErrCorrupt, path)
+		return fmt.Errorf("%w: %s ends without a snapshot footer", journal.ErrCorrupt, path)
 	}
-	return false, nil
+	return nil
 }
 
 // VerifyCheckpoint reads a whole snapshot file, and returns an error if it is damaged or incomplete.
@@ -218,8 +192,7 @@ func VerifyCheckpoint(fsys vfs.FS, path string) (index uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	_, err = walkCheckpoint(fsys, path, func([]byte) bool { return true })
-	return header.raftIndex, err
+	return header.raftIndex, walkCheckpoint(fsys, path, func([]byte) bool { return true })
 }
 
 // LoadSnapshot passes the newest snapshot to the handler. It skips the snapshot at offset 0, whose
