@@ -110,8 +110,8 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 			NeverVoted:      q.o.Member.Plan().NeverVoted,
 			Seen:            q.o.Member.Seen(),
 		},
-		FetchLimit: v.Millis("controller.quorum.fetch.timeout.ms"),
-		Patience:   patienceWithLeader(v),
+		FetchTimeout:    v.Millis("controller.quorum.fetch.timeout.ms"),
+		ResponseTimeout: patienceWithLeader(v),
 	}
 	if !q.alone() {
 		o.Bootstrap = q.o.Member.Quorum().Bootstrap
@@ -124,12 +124,12 @@ func (q *quorum) raftOptions() raft.ObserverOptions {
 
 // self is what the journal needs to know of this node.
 func (q *quorum) self() raft.Self {
-	self := raft.Self{Identity: q.o.Member.Hello, Witnesses: q.o.Member.Witnesses, BeginAnew: q.o.Member.BeginAnew()}
+	self := raft.Self{Identity: q.o.Member.Hello, Witnesses: q.o.Member.Witnesses, ResetAdvice: q.o.Member.BeginAnew()}
 	for _, l := range q.o.Listeners.AdvertisedController() {
 		self.Endpoints = append(self.Endpoints, journal.Endpoint{Name: l.Name, Host: l.Host, Port: uint16(l.Port)})
 	}
 	if ls, err := q.o.Live.Load().Listeners(); err == nil { // it was checked at the start
-		self.Given = ls.ControllerIsGiven
+		self.Advertised = ls.ControllerIsGiven
 	}
 	return self
 }

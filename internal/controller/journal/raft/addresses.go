@@ -16,21 +16,21 @@ import (
 //
 // The stored address is always tried first. So a copy of a voter that runs elsewhere gets no messages while the voter answers.
 type voterAddresses struct {
-	voter     journal.Voter
-	stored    string   // in the log, or in controller.quorum.voters if the log names no voters
-	announced string   // in the voter's last message
-	named     string   // in controller.quorum.voters
-	unnamed   []string // controller.quorum.bootstrap.servers, which does not say who is where
+	voter      journal.Voter
+	stored     string   // in the log, or in controller.quorum.voters if the log names no voters
+	announced  string   // in the voter's last message
+	configured string   // in controller.quorum.voters
+	bootstrap  []string // controller.quorum.bootstrap.servers, which does not say who is where
 }
 
-func (e *Engine) whereaboutsOf(v journal.Voter) voterAddresses {
+func (e *Engine) addressesOf(v journal.Voter) voterAddresses {
 	at := voterAddresses{voter: v, stored: v.Addr(e.o.Listener)}
 	if named := configured(&e.o).Find(v.ID); named != nil {
-		at.named = named.Addr(e.o.Listener)
+		at.configured = named.Addr(e.o.Listener)
 	}
 	for _, addr := range e.o.Self.bootstrap {
 		if addr != e.o.Self.addr(e.o.Listener) {
-			at.unnamed = append(at.unnamed, addr)
+			at.bootstrap = append(at.bootstrap, addr)
 		}
 	}
 	return at
@@ -42,7 +42,7 @@ func (w voterAddresses) alternatives() (list []string) {
 	if w.voter.DirectoryID == (journal.DirectoryID{}) {
 		return nil
 	}
-	for _, addr := range append([]string{w.announced, w.named}, w.unnamed...) {
+	for _, addr := range append([]string{w.announced, w.configured}, w.bootstrap...) {
 		if addr != "" && addr != w.stored && !slices.Contains(list, addr) {
 			list = append(list, addr)
 		}
@@ -80,8 +80,8 @@ func (l *link) address() (addr string, ok bool) {
 // voterConn is a connection of a link.
 type voterConn struct {
 	*peer.Conn
-	stored   string // the voter's stored address when the connection was opened
-	doubtful bool   // the process has not confirmed that it is the voter
+	stored      string // the voter's stored address when the connection was opened
+	unconfirmed bool   // the process has not confirmed that it is the voter
 }
 
 // find connects to the voter: at its stored address, or else at the next alternative. If a process at the stored address does
@@ -93,7 +93,7 @@ func (l *link) find(ctx context.Context) (voterConn, error) {
 	at := l.at
 	l.mu.Unlock()
 	first, err := e.o.dial(ctx, at.stored)
-	if err == nil && (at.voter.DirectoryID == journal.DirectoryID{} || first.IsApacheController() || e.confirms(ctx, first, at.voter)) {
+	if err == nil && (at.voter.DirectoryID == journal.DirectoryID{} || first.IsApacheController() || e.confirmVoter(ctx, first, at.voter)) {
 		return voterConn{Conn: first, stored: at.stored}, nil
 	}
 	if conn := l.tryAlternative(ctx); conn != nil {
@@ -107,7 +107,7 @@ func (l *link) find(ctx context.Context) (voterConn, error) {
 		first.Close()
 		err = first.Err() // a node that is starting closes the connection
 	}
-	return voterConn{Conn: first, stored: at.stored, doubtful: true}, err
+	return voterConn{Conn: first, stored: at.stored, unconfirmed: true}, err
 }
 
 // tryAlternative tries one address, so that the stored one is soon tried again. It returns nil if the voter is not there.
@@ -125,9 +125,9 @@ func (l *link) tryAlternative(ctx context.Context) *peer.Conn {
 	if err != nil {
 		return nil
 	}
-	found := addr == at.announced || addr == at.named // Apache Kafka cannot be asked, but refuses requests for another voter
+	found := addr == at.announced || addr == at.configured // Apache Kafka cannot be asked, but refuses requests for another voter
 	if !conn.IsApacheController() {
-		found = l.s.e.confirms(ctx, conn, at.voter)
+		found = l.s.e.confirmVoter(ctx, conn, at.voter)
 	}
 	if !found {
 		conn.Close()
@@ -151,9 +151,9 @@ func (s *links) isConnected(addr string) bool {
 	return false
 }
 
-// confirms reports whether the process at the other end is a voter. It sends a request without messages, which only the
+// confirmVoter reports whether the process at the other end is a voter. It sends a request without messages, which only the
 // addressee accepts. The request also tells that voter where this one is.
-func (e *Engine) confirms(ctx context.Context, conn *peer.Conn, v journal.Voter) bool {
+func (e *Engine) confirmVoter(ctx context.Context, conn *peer.Conn, v journal.Voter) bool {
 	ctx, cancel := context.WithTimeout(ctx, e.o.connectTimeout())
 	defer cancel()
 	resp, err := conn.Do(ctx, e.emptyRequest(v))
@@ -201,7 +201,7 @@ func (e *Observer) Address(id int32) (string, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	stored := ""
-	if v := (metalog.VoterSet{Voters: e.known}).Find(id); v != nil {
+	if v := (metalog.VoterSet{Voters: e.voters}).Find(id); v != nil {
 		stored = v.Addr(e.o.Listener)
 	}
 	if learned, ok := e.learned[id]; ok && (stored == "" || e.status.KRaftVersion > 0) {
@@ -214,7 +214,7 @@ func (e *Observer) Address(id int32) (string, bool) {
 func (e *Observer) forget(to target) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.learned[to.id].Addr() == to.addr && (metalog.VoterSet{Voters: e.known}).Find(to.id) != nil {
+	if e.learned[to.id].Addr() == to.addr && (metalog.VoterSet{Voters: e.voters}).Find(to.id) != nil {
 		delete(e.learned, to.id)
 	}
 }

@@ -60,8 +60,8 @@ func (e *Engine) RunsApache(id int32) bool {
 	return e.shared.runsApache[id] && e.shared.voters.Find(id) != nil
 }
 
-// setProgram records which program a newly connected voter runs.
-func (e *Engine) setProgram(id int32, apache bool) {
+// setRunsApache records which program a newly connected voter runs.
+func (e *Engine) setRunsApache(id int32, apache bool) {
 	e.enqueue(func(loop *eventLoop) error {
 		p := loop.apacheVoter(id)
 		if apache == (p != nil) {
@@ -92,8 +92,8 @@ func (e *eventLoop) tickApache() {
 	}
 }
 
-// attendApache answers the fetches that have waited, and sends the next requests. It runs when everything is synced.
-func (e *eventLoop) attendApache() error {
+// serveApache answers the fetches that have waited, and sends the next requests. It runs when everything is synced.
+func (e *eventLoop) serveApache() error {
 	for _, p := range e.apache {
 		if err := e.answerFetch(p, false); err != nil {
 			return err
@@ -106,7 +106,7 @@ func (e *eventLoop) attendApache() error {
 			}
 		case e.guard.refused[p.id] != nil: // the offset of a fetch would acknowledge its batches
 		case s.Lead == raftID(p.id) || s.Lead == 0: // without a leader, the answers show who leads
-			e.pull(p)
+			e.fetchFromApache(p)
 		}
 	}
 	return nil
@@ -130,14 +130,14 @@ type call struct {
 }
 
 // call sends a request, and handles the answer on the engine's goroutine.
-func (e *eventLoop) call(p *apacheVoter, req kmsg.Request, handle func(answer) error) {
+func (e *eventLoop) call(p *apacheVoter, req kmsg.Request, handle func(apacheResponse) error) {
 	c := call{p.id, req, func(resp kmsg.Response, err error) {
 		e.enqueue(func(*eventLoop) error {
-			a := answerOf(resp, err)
-			if a.isMistake() {
+			a := parseApacheResponse(resp, err)
+			if a.isUnexpected() {
 				e.failures.Note(health.QuorumDegraded, fmt.Sprintf("voter %d refuses requests", p.id), a.err.Error())
 			}
-			if a.isMistake() && p.logged != a.err {
+			if a.isUnexpected() && p.logged != a.err {
 				p.logged = a.err
 				e.o.Logger.Error("a voter that runs Apache Kafka refuses a request of this node; see its log", "voter", p.id, "request", kmsg.NameForKey(req.Key()), "error", a.err)
 			}

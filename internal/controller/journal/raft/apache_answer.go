@@ -27,7 +27,7 @@ func (e *Engine) AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Respon
 }
 
 func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) error {
-	q, refused := questionOf(&e.o, req)
+	q, refused := parseApacheRequest(&e.o, req)
 	if _, vote := req.(*kmsg.VoteRequest); refused == nil && (e.asking() || vote && e.join != nil) {
 		refused = kerr.BrokerNotAvailable
 	}
@@ -63,15 +63,15 @@ func (e *eventLoop) answerApache(req kmsg.Request, reply func(kmsg.Response)) er
 	if err == nil {
 		a := e.answerIn(q.epoch)
 		a.granted = granted
-		reply(a.to(req))
+		reply(a.responseTo(req))
 	}
 	return err
 }
 
 // answerIn returns the answer to a voter in an epoch. It names no other node as the leader: Apache Kafka stops if it is told that it
 // leads itself, which this node may still believe after that voter's restart.
-func (e *eventLoop) answerIn(epoch int32) answer {
-	a := answer{epoch: max(e.quorum.LeaderEpoch, e.log.LastEpoch()), leader: -1, read: journal.LogRead{HighWatermark: -1, StartOffset: -1}}
+func (e *eventLoop) answerIn(epoch int32) apacheResponse {
+	a := apacheResponse{epoch: max(e.quorum.LeaderEpoch, e.log.LastEpoch()), leader: -1, read: journal.LogRead{HighWatermark: -1, StartOffset: -1}}
 	if e.isLeader {
 		a.leader = e.o.NodeID
 	}
@@ -105,7 +105,7 @@ func (e *eventLoop) vote(v kmsg.VoteRequestTopicPartition) (granted bool, err er
 }
 
 // epochBegins follows a new leader.
-func (e *eventLoop) epochBegins(q question, r *kmsg.BeginQuorumEpochRequest) error {
+func (e *eventLoop) epochBegins(q apacheRequest, r *kmsg.BeginQuorumEpochRequest) error {
 	leader := journal.Voter{ID: q.from}
 	for _, at := range r.LeaderEndpoints {
 		leader.Endpoints = append(leader.Endpoints, journal.Endpoint{Name: at.Name, Host: at.Host, Port: at.Port})
@@ -118,7 +118,7 @@ func (e *eventLoop) epochBegins(q question, r *kmsg.BeginQuorumEpochRequest) err
 }
 
 // epochEnds starts an election because the leader resigns; at once if this node is its first choice.
-func (e *eventLoop) epochEnds(q question, end kmsg.EndQuorumEpochRequestTopicPartition) error {
+func (e *eventLoop) epochEnds(q apacheRequest, end kmsg.EndQuorumEpochRequestTopicPartition) error {
 	if lead := e.node.BasicStatus().Lead; lead != 0 && lead != raftID(q.from) {
 		return nil
 	}
@@ -134,7 +134,7 @@ func (e *eventLoop) epochEnds(q question, end kmsg.EndQuorumEpochRequestTopicPar
 	if first == e.o.NodeID {
 		return e.handleUnnumbered(e.message(pb.MsgTimeoutNow, q.from, q.epoch))
 	}
-	e.quick = quickElection{left: 2 * electionTicks, of: electionTicks / 2} // if that voter does not win soon
+	e.quick = quickElection{left: 2 * electionTicks, candidates: electionTicks / 2} // if that voter does not win soon
 	return nil
 }
 
@@ -149,7 +149,7 @@ type waitingFetch struct {
 const fetchTicks = 3
 
 // serveFetch takes the position of a fetch as an acknowledgement. attendApache answers it.
-func (e *eventLoop) serveFetch(q question, req *kmsg.FetchRequest, reply func(kmsg.Response)) error {
+func (e *eventLoop) serveFetch(q apacheRequest, req *kmsg.FetchRequest, reply func(kmsg.Response)) error {
 	p, from := e.apacheVoter(q.from), req.Topics[0].Partitions[0]
 	if p == nil {
 		reply(refusal(req, kerr.BrokerNotAvailable))
@@ -200,6 +200,6 @@ func (e *eventLoop) answerFetch(p *apacheVoter, now bool) (err error) {
 		}
 	}
 	p.waiting = nil
-	w.reply(a.to(w.req))
+	w.reply(a.responseTo(w.req))
 	return nil
 }

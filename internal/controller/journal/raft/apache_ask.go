@@ -30,7 +30,7 @@ func (e *eventLoop) askForVote(p *apacheVoter, m *pb.Message, at Offsets) {
 	}
 	req := &kmsg.VoteRequest{ClusterID: new(e.o.ClusterID), VoterID: p.id}
 	req.Topics = []kmsg.VoteRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.VoteRequestTopicPartition{v}}}
-	e.call(p, req, func(a answer) error {
+	e.call(p, req, func(a apacheResponse) error {
 		switch {
 		case a.err == nil && a.granted, v.PreVote && errors.Is(a.err, peer.ErrUnsupported) && e.join == nil && e.quick.left == 0:
 			// A voter that knows no pre-vote cannot object. The election then waits for its timeout, as in Kafka 3.
@@ -53,7 +53,7 @@ func (e *eventLoop) announce(p *apacheVoter) {
 		req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.BeginQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
 	}
 	p.busy = true
-	e.call(p, req, func(a answer) error {
+	e.call(p, req, func(a apacheResponse) error {
 		p.busy, p.paused = false, true
 		if a.err == nil && a.epoch == b.LeaderEpoch {
 			return e.handle(e.message(pb.MsgHeartbeatResp, p.id, a.epoch)) // it runs, and may be busy with a snapshot
@@ -73,12 +73,12 @@ func (e *eventLoop) endEpoch(successor *apacheVoter, epoch int32) {
 		for _, at := range e.ownEndpoints(e.voters) {
 			req.LeaderEndpoints = append(req.LeaderEndpoints, kmsg.EndQuorumEpochRequestLeaderEndpoint{Name: at.Name, Host: at.Host, Port: at.Port})
 		}
-		e.call(p, req, func(answer) error { return nil })
+		e.call(p, req, func(apacheResponse) error { return nil })
 	}
 }
 
-// pull fetches from a voter that leads, or may lead. The offset acknowledges the log before it, so that must be synced.
-func (e *eventLoop) pull(p *apacheVoter) {
+// fetchFromApache fetches from a voter that leads, or may lead. The offset acknowledges the log before it, so that must be synced.
+func (e *eventLoop) fetchFromApache(p *apacheVoter) {
 	epoch := int32(e.node.BasicStatus().GetTerm())
 	if p.fromEpoch != epoch {
 		p.fromEpoch, p.from = epoch, e.log.EndOffset()
@@ -88,18 +88,18 @@ func (e *eventLoop) pull(p *apacheVoter) {
 	req := fetchRequest(&e.o, epoch, from, e.o.ElectionTimeout/4) // an answer is also the leader's heartbeat
 	req.Topics[0].Partitions[0].HighWatermark = e.log.OffsetAfter(e.applied)
 	p.busy = true
-	e.call(p, req, func(a answer) error {
+	e.call(p, req, func(a apacheResponse) error {
 		p.busy, p.paused = false, a.epoch <= epoch
 		if a.err != nil || a.epoch != epoch || epoch == 0 {
 			e.learnEpoch(a.epoch)
 			return nil
 		}
-		return e.pulled(p, epoch, from, a.read)
+		return e.handleApacheFetch(p, epoch, from, a.read)
 	})
 }
 
-// pulled handles a leader's answer to a fetch.
-func (e *eventLoop) pulled(p *apacheVoter, epoch int32, from journal.FetchPosition, read journal.LogRead) error {
+// handleApacheFetch handles a leader's answer to a fetch.
+func (e *eventLoop) handleApacheFetch(p *apacheVoter, epoch int32, from journal.FetchPosition, read journal.LogRead) error {
 	if d := read.Diverging; d != nil && d.Offset < e.committedEnd() && uint64(epoch) == e.node.BasicStatus().GetTerm() {
 		return e.refuse(e.message(pb.MsgHeartbeat, p.id, epoch), fmt.Sprintf("it lacks the committed records from offset %d on", d.Offset))
 	}
@@ -126,7 +126,7 @@ func (e *eventLoop) pulled(p *apacheVoter, epoch int32, from journal.FetchPositi
 		}
 		return e.handleUnnumbered(m)
 	}
-	batches, err := following(read.Records, from.Offset, from.LastEpoch)
+	batches, err := batchesAfter(read.Records, from.Offset, from.LastEpoch)
 	if err != nil || len(batches) > 0 && batches[len(batches)-1].LeaderEpoch() > epoch {
 		e.failures.Note(health.QuorumDegraded, fmt.Sprintf("leader %d", p.id), "it runs Apache Kafka, and sends invalid metadata records")
 		if p.logged != errAnswer {

@@ -20,15 +20,15 @@ func amongApache(t testing.TB) *Stepped {
 	if err := e.Receive(encoded(t, 0, 1, app)); err != nil {
 		t.Fatal(err)
 	}
-	e.setProgram(0, true)
-	e.setProgram(2, true)
+	e.setRunsApache(0, true)
+	e.setRunsApache(2, true)
 	e.Step()
 	return e
 }
 
-func askStepped(e *Stepped, req kmsg.Request) (a answer) {
+func askStepped(e *Stepped, req kmsg.Request) (a apacheResponse) {
 	e.enqueue(func(loop *eventLoop) error {
-		return loop.answerApache(req, func(r kmsg.Response) { a = answerOf(r, nil) })
+		return loop.answerApache(req, func(r kmsg.Response) { a = parseApacheResponse(r, nil) })
 	})
 	e.Step()
 	return a
@@ -73,7 +73,7 @@ func TestLeadsApache(t *testing.T) {
 	e.Step()
 	for _, c := range e.calls {
 		if kmsg.Key(c.req.Key()) == kmsg.Vote {
-			c.done(answer{epoch: 3, granted: true}.to(c.req), nil)
+			c.done(apacheResponse{epoch: 3, granted: true}.responseTo(c.req), nil)
 		}
 	}
 	e.Step()

@@ -11,22 +11,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// question is what the four requests of Apache Kafka's voters have in common.
-type question struct {
+// apacheRequest is what the four requests of Apache Kafka's voters have in common.
+type apacheRequest struct {
 	from, epoch                int32
 	fromDirectory, toDirectory journal.DirectoryID // zero if the request does not have it
 }
 
-// questionOf checks that a request is about the metadata log, and meant for this node.
-func questionOf(o *Options, req kmsg.Request) (question, *kerr.Error) {
-	q, to := question{from: -1}, int32(-1)
+// parseApacheRequest checks that a request is about the metadata log, and meant for this node.
+func parseApacheRequest(o *Options, req kmsg.Request) (apacheRequest, *kerr.Error) {
+	q, to := apacheRequest{from: -1}, int32(-1)
 	var cluster *string
 	switch r := req.(type) {
 	case *kmsg.VoteRequest:
 		cluster, to = r.ClusterID, r.VoterID
 		if len(r.Topics) == 1 && r.Topics[0].Topic == ident.MetadataTopic && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
-			q = question{p.CandidateID, p.CandidateEpoch, p.CandidateDirectoryID, p.VoterDirectoryID}
+			q = apacheRequest{p.CandidateID, p.CandidateEpoch, p.CandidateDirectoryID, p.VoterDirectoryID}
 			if p.LastOffset < 0 || p.LastOffsetEpoch < 0 || p.LastOffsetEpoch > q.epoch || p.LastOffsetEpoch == q.epoch && !p.PreVote {
 				return q, kerr.InvalidRequest
 			}
@@ -35,19 +35,19 @@ func questionOf(o *Options, req kmsg.Request) (question, *kerr.Error) {
 		cluster, to = r.ClusterID, r.VoterID
 		if len(r.Topics) == 1 && r.Topics[0].Topic == ident.MetadataTopic && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
-			q = question{from: p.LeaderID, epoch: p.LeaderEpoch, toDirectory: p.VoterDirectoryID}
+			q = apacheRequest{from: p.LeaderID, epoch: p.LeaderEpoch, toDirectory: p.VoterDirectoryID}
 		}
 	case *kmsg.EndQuorumEpochRequest:
 		cluster = r.ClusterID
 		if len(r.Topics) == 1 && r.Topics[0].Topic == ident.MetadataTopic && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
-			q = question{from: p.LeaderID, epoch: p.LeaderEpoch}
+			q = apacheRequest{from: p.LeaderID, epoch: p.LeaderEpoch}
 		}
 	case *kmsg.FetchRequest:
 		cluster = r.ClusterID
 		if len(r.Topics) == 1 && r.Topics[0].TopicID == topicID && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
-			q = question{from: max(r.ReplicaID, r.ReplicaState.ID), epoch: p.CurrentLeaderEpoch, fromDirectory: p.ReplicaDirectoryID}
+			q = apacheRequest{from: max(r.ReplicaID, r.ReplicaState.ID), epoch: p.CurrentLeaderEpoch, fromDirectory: p.ReplicaDirectoryID}
 			if p.FetchOffset < 0 || p.LastFetchedEpoch < 0 {
 				return q, kerr.InvalidRequest
 			}
@@ -80,16 +80,16 @@ func refusal(req kmsg.Request, err *kerr.Error) kmsg.Response {
 	return resp
 }
 
-// answer is what the four responses have in common.
-type answer struct {
+// apacheResponse is what the four responses have in common.
+type apacheResponse struct {
 	err           error
 	epoch, leader int32           // -1 if the response does not have it
 	granted       bool            // Vote
 	read          journal.LogRead // Fetch
 }
 
-// isMistake reports whether the other voter has refused the request for a reason that elections do not explain.
-func (a answer) isMistake() bool {
+// isUnexpected reports whether the other voter has refused the request for a reason that elections do not explain.
+func (a apacheResponse) isUnexpected() bool {
 	switch a.err {
 	case kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.NotLeaderForPartition, kerr.BrokerNotAvailable:
 		return false
@@ -98,9 +98,9 @@ func (a answer) isMistake() bool {
 	return refused
 }
 
-// answerOf reads a response.
-func answerOf(resp kmsg.Response, err error) answer {
-	none := answer{err: err, epoch: -1, leader: -1}
+// parseApacheResponse reads a response.
+func parseApacheResponse(resp kmsg.Response, err error) apacheResponse {
+	none := apacheResponse{err: err, epoch: -1, leader: -1}
 	if err != nil {
 		return none
 	}
@@ -110,19 +110,19 @@ func answerOf(resp kmsg.Response, err error) answer {
 		whole = r.ErrorCode
 		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
-			a = answer{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.LeaderEpoch, leader: p.LeaderID, granted: p.VoteGranted}
+			a = apacheResponse{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.LeaderEpoch, leader: p.LeaderID, granted: p.VoteGranted}
 		}
 	case *kmsg.BeginQuorumEpochResponse:
 		whole = r.ErrorCode
 		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
-			a = answer{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.LeaderEpoch, leader: p.LeaderID}
+			a = apacheResponse{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.LeaderEpoch, leader: p.LeaderID}
 		}
 	case *kmsg.FetchResponse:
 		whole = r.ErrorCode
 		if len(r.Topics) == 1 && len(r.Topics[0].Partitions) == 1 {
 			p := r.Topics[0].Partitions[0]
-			a = answer{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.CurrentLeader.LeaderEpoch, leader: p.CurrentLeader.LeaderID}
+			a = apacheResponse{err: kerr.ErrorForCode(p.ErrorCode), epoch: p.CurrentLeader.LeaderEpoch, leader: p.CurrentLeader.LeaderID}
 			a.read = journal.LogRead{Records: p.RecordBatches, HighWatermark: p.HighWatermark}
 			if d := p.DivergingEpoch; d.EndOffset >= 0 {
 				a.read.Diverging = &journal.EpochEnd{Epoch: d.Epoch, Offset: d.EndOffset}
@@ -138,8 +138,8 @@ func answerOf(resp kmsg.Response, err error) answer {
 	return a
 }
 
-// to writes the answer as the response to a request.
-func (a answer) to(req kmsg.Request) kmsg.Response {
+// responseTo writes the answer as the response to a request.
+func (a apacheResponse) responseTo(req kmsg.Request) kmsg.Response {
 	var code int16
 	if err, ok := errors.AsType[*kerr.Error](a.err); ok {
 		code = err.Code

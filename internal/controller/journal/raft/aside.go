@@ -7,9 +7,9 @@ import (
 
 const asideForRecovery = "the controllers have a log that gregor recover has made"
 
-// aside makes a copy of a log before a leader's records replace some that cannot be rebuilt. If the disk has no room for it, the
+// asideCopier makes a copy of a log before a leader's records replace some that cannot be rebuilt. If the disk has no room for it, the
 // node leaves its log as it is, and tries again later.
-type aside struct {
+type asideCopier struct {
 	copied   metalog.BatchID // the last batch of the log when it was copied
 	failures int
 	left     int // ticks until the next attempt
@@ -18,10 +18,10 @@ type aside struct {
 // maxAsidePause limits the ticks between two attempts. Each may fill the disk for a moment, so they get rarer.
 const maxAsidePause = 60 * electionTicks
 
-func (a *aside) tick() { a.left = max(a.left-1, 0) }
+func (a *asideCopier) tick() { a.left = max(a.left-1, 0) }
 
 // ensure reports whether there is a copy of the log as it is now.
-func (a *aside) ensure(o *Options, l *metalog.Log, why string) bool {
+func (a *asideCopier) ensure(o *Options, l *metalog.Log, why string) bool {
 	last := l.IDAt(l.EndOffset())
 	if last.End == 0 || last == a.copied {
 		return true
@@ -38,7 +38,7 @@ func (a *aside) ensure(o *Options, l *metalog.Log, why string) bool {
 			"error", err, "action", "if the disk is full, make room for a copy of the log in "+o.Dir)
 		return false
 	}
-	*a = aside{copied: last}
+	*a = asideCopier{copied: last}
 	metalog.ReportAside(o.FS, o.Logger, name, why)
 	return true
 }

@@ -34,11 +34,11 @@ const (
 // A process joins only once. Apache Kafka keeps trying, and so undoes remove-controller unless the controller was stopped first.
 func (m *Member) AutoJoin(ctx context.Context) {
 	defer m.o.Problems.Clear(health.QuorumDegraded, notJoined)
-	var problem repeatedProblem
+	var problem warningLimiter
 	var due time.Time // of the next attempt
 	pauses := backoff.Backoff{First: 2 * joinCheck, Max: longestJoinPause}
 	for ; ctx.Err() == nil; clock.Sleep(ctx, joinCheck) {
-		e, o := m.now()
+		e, o := m.current()
 		if e != nil && e.await(ctx, e.isConfirmedVoter) == nil {
 			return
 		}
@@ -75,7 +75,7 @@ var errStaticQuorum = errors.New("the voters are fixed in controller.quorum.vote
 // in its log may be outdated until then.
 func (e *Observer) askToJoin(ctx context.Context) error {
 	e.mu.Lock()
-	status, set := e.status, metalog.VoterSet{Voters: e.known}
+	status, set := e.status, metalog.VoterSet{Voters: e.voters}
 	e.mu.Unlock()
 	addr, hasAddress := e.Address(status.Leader)
 	if !isCurrent(status) || !hasAddress || e.lacksSeenRecords.Load() || set.Has(e.o.NodeID, e.o.DirectoryID) {
@@ -142,7 +142,7 @@ func (e *Observer) checkVoterIsGone(ctx context.Context, leader *peer.Conn, old 
 	for _, v := range quorum.CurrentVoters {
 		heardMs[v.ReplicaID] = v.LastFetchTimestamp
 	}
-	if heardMs[quorum.LeaderID]-heardMs[old.ID] < e.o.FetchLimit.Milliseconds() {
+	if heardMs[quorum.LeaderID]-heardMs[old.ID] < e.o.FetchTimeout.Milliseconds() {
 		return runs
 	}
 	return nil

@@ -138,7 +138,7 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	if change.Update != nil && e.voters.Version == 0 {
 		return 0, nil // Apache Kafka's voters report to every leader, but the configuration names the voters
 	}
-	current, err := e.inLog(change.Remove)
+	current, err := e.votersForLog(change.Remove)
 	if err != nil {
 		return 0, err
 	}
@@ -156,8 +156,8 @@ func (e *eventLoop) proposeChange(change journal.VoterChange) (uint64, error) {
 	if e.voters.Version > 0 && sameVoters(e.voters, next) {
 		return 0, nil
 	}
-	e.resign()
-	index, err := e.write(next)
+	e.revokeLead()
+	index, err := e.proposeVoters(next)
 	if err == nil {
 		e.o.Logger.Info("changing the voters", "from", e.voters.IDs(), "to", next.IDs(), "offset", e.tail, "epoch", e.quorum.LeaderEpoch)
 	}
@@ -176,12 +176,12 @@ func (e *eventLoop) recordVersion() bool {
 		// It may be this batch, which is not in the log yet. The next step asks again.
 		return true
 	}
-	_, err := e.write(e.voters)
+	_, err := e.proposeVoters(e.voters)
 	return err == nil
 }
 
-// write proposes a set of voters after all appended batches.
-func (e *eventLoop) write(next metalog.VoterSet) (uint64, error) {
+// proposeVoters proposes a set of voters after all appended batches.
+func (e *eventLoop) proposeVoters(next metalog.VoterSet) (uint64, error) {
 	b := metalog.VotersBatch(e.tail, e.quorum.LeaderEpoch, e.o.Now().UnixMilli(), next, !e.log.HasVersion())
 	data, err := proto.Marshal(&pb.ConfChangeV2{Context: b})
 	if err != nil {
@@ -200,9 +200,9 @@ func (e *eventLoop) write(next metalog.VoterSet) (uint64, error) {
 	return index, nil
 }
 
-// inLog returns the voters as the log names them, with directory ids and endpoints. The configuration does not have all of
+// votersForLog returns the voters as the log names them, with directory ids and endpoints. The configuration does not have all of
 // these. A voter that is being removed needs neither, because it is not written: it may have died before this node was elected.
-func (e *eventLoop) inLog(removed *journal.VoterKey) (metalog.VoterSet, error) {
+func (e *eventLoop) votersForLog(removed *journal.VoterKey) (metalog.VoterSet, error) {
 	if e.voters.Version > 0 {
 		return e.voters, nil
 	}

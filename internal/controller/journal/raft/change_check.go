@@ -24,7 +24,7 @@ func (e *Engine) checkChange(ctx context.Context, change journal.VoterChange) er
 	e.shared.mu.Unlock()
 	switch {
 	case change.Add != nil:
-		_, err := e.reach(ctx, *change.Add)
+		_, err := e.identifyVoter(ctx, *change.Add)
 		if err != nil {
 			return err
 		}
@@ -73,7 +73,7 @@ func (e *Engine) checkMove(ctx context.Context, before, after journal.Voter) err
 	if old == after.Addr(e.o.Listener) {
 		return nil
 	}
-	mover, err := e.reach(ctx, after)
+	mover, err := e.identifyVoter(ctx, after)
 	if err != nil || mover.apache {
 		return err
 	}
@@ -88,8 +88,8 @@ func (e *Engine) checkMove(ctx context.Context, before, after journal.Voter) err
 	return nil
 }
 
-// reach returns an error unless a voter answers at the endpoint that this node would use.
-func (e *Engine) reach(ctx context.Context, v journal.Voter) (identity, error) {
+// identifyVoter returns an error unless a voter answers at the endpoint that this node would use.
+func (e *Engine) identifyVoter(ctx context.Context, v journal.Voter) (identity, error) {
 	const advice = "correct the controller listener in advertised.listeners of that controller"
 	addr := v.Addr(e.o.Listener)
 	who, err := e.o.identify(ctx, addr)

@@ -106,7 +106,7 @@ func TestOnlyARequestMakesAnObserverAVoter(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.Handle(&MessageRequest{From: 1, To: addedVoter.ID, ToDirectory: addedVoter.DirectoryID, Messages: [][]byte{data}})
-		_, observer := m.now()
+		_, observer := m.current()
 		if got, want := observer != nil, kind == pb.MsgPreVoteResp; got != want {
 			t.Fatalf("after %s the node is an observer: got %v, want %v", kind, got, want)
 		}

@@ -18,10 +18,10 @@ import (
 // has its own tick, so that they seldom split the votes, and the next voter tries if the log of the first is too old. If it is
 // started by mistake, it does no harm: a pre-vote does not disturb a leader that the others hear from.
 type quickElection struct {
-	left int // ticks
-	turn int // ticks since it began
-	rank int // of this node among the voters that may lead
-	of   int
+	left       int // ticks
+	turn       int // ticks since it began
+	rank       int // candidates this node among the voters that may lead
+	candidates int
 }
 
 // Campaign implements journal.Journal.
@@ -59,7 +59,7 @@ func (e *eventLoop) electSoon(gone int32) {
 	if rank < 0 {
 		return
 	}
-	e.quick = quickElection{left: 2 * electionTicks, rank: rank, of: len(ids)}
+	e.quick = quickElection{left: 2 * electionTicks, rank: rank, candidates: len(ids)}
 	if rank == 0 {
 		e.campaign()
 	}
@@ -81,7 +81,7 @@ func (e *eventLoop) tickQuickElection() {
 	h.turn++
 	if e.node.BasicStatus().Lead != 0 {
 		h.left = 0
-	} else if h.turn%h.of == h.rank {
+	} else if h.turn%h.candidates == h.rank {
 		e.campaign()
 	}
 }
@@ -119,9 +119,9 @@ func (e *Engine) peerUp(id int32) {
 	})
 }
 
-// leftOutBy reports that another voter has a committed change of the voters, at an offset, that does not contain this node. A
+// reportRemoval reports that another voter has a committed change of the voters, at an offset, that does not contain this node. A
 // newer change in this log may contain it again.
-func (e *Engine) leftOutBy(id int32, offset int64) {
+func (e *Engine) reportRemoval(id int32, offset int64) {
 	e.enqueue(func(loop *eventLoop) error {
 		if loop.voters.Has(e.o.NodeID, e.o.DirectoryID) && offset < loop.committedEnd() {
 			return nil // this log would have that change, so the other node has another history: it was formatted as a quorum of its own
@@ -130,13 +130,13 @@ func (e *Engine) leftOutBy(id int32, offset int64) {
 			e.shared.mu.Lock()
 			e.shared.removalEnd = max(e.shared.removalEnd, offset+1)
 			e.shared.mu.Unlock()
-			loop.removed(id)
+			loop.noteRemoved(id)
 		}
 		return nil
 	})
 }
 
-func (e *eventLoop) removed(by int32) {
+func (e *eventLoop) noteRemoved(by int32) {
 	if e.wasRemoved {
 		return
 	}
@@ -184,18 +184,18 @@ func (e *eventLoop) tick() error {
 		// The leader that added this node may have stepped down before this node had the change, and may need its vote to lead
 		// again. An observer drops the request that makes it an engine, and the next one comes up to two election timeouts
 		// later. So the node waits longer than that before it is an observer again; otherwise it would drop every request.
-		e.silent++
-		if e.silent > 3*electionTicks {
+		e.silentTicks++
+		if e.silentTicks > 3*electionTicks {
 			e.checkRemoval()
 		}
-		if e.silent > electionTicks {
+		if e.silentTicks > electionTicks {
 			return e.node.ForgetLeader()
 		}
 		return nil
 	}
 	if e.awaitsLog() {
-		e.silent++
-		if e.silent > electionTicks {
+		e.silentTicks++
+		if e.silentTicks > electionTicks {
 			return e.node.ForgetLeader() // Raft's ticks would start an election
 		}
 		return nil
@@ -234,7 +234,7 @@ func (e *eventLoop) transfer() bool {
 	e.o.Logger.Info("transferring the leadership of the metadata log", "to", nodeID(best), "epoch", e.quorum.LeaderEpoch)
 	e.node.TransferLeader(best)
 	if e.handlerLeads {
-		e.resign()
+		e.revokeLead()
 	}
 	return true
 }

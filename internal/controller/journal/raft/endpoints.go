@@ -22,11 +22,11 @@ import (
 // Self is what the node around the journal knows. With the zero value a voter leaves its endpoints in the log as they are, and as
 // a leader it does not look at the nodes that a change of the voters is about.
 type Self struct {
-	Endpoints []journal.Endpoint   // of all controller listeners, in the order of controller.listener.names
-	Given     bool                 // advertised.listeners has the first one; otherwise it follows from listeners
-	Identity  func() peer.Identity // what this process answers to Hello
-	Witnesses func() []Witness     // must not block
-	BeginAnew string               // how to get an empty cluster, for warnings
+	Endpoints   []journal.Endpoint   // of all controller listeners, in the order of controller.listener.names
+	Advertised  bool                 // advertised.listeners has the first one; otherwise it follows from listeners
+	Identity    func() peer.Identity // what this process answers to Hello
+	Witnesses   func() []Witness     // must not block
+	ResetAdvice string               // how to get an empty cluster, for warnings
 
 	bootstrap []string // controller.quorum.bootstrap.servers
 }
@@ -69,7 +69,7 @@ func (e *Engine) view() quorumView {
 // keepEndpoints asks the leader to store this voter's endpoints whenever the log has others (UpdateRaftVoter, KIP-853).
 func (s *links) keepEndpoints(ctx context.Context) {
 	e := s.e
-	var problem repeatedProblem
+	var problem warningLimiter
 	for len(e.o.Self.Endpoints) > 0 {
 		e.shared.mu.Lock()
 		view, set := e.view(), e.shared.voters
@@ -89,7 +89,7 @@ func (s *links) keepEndpoints(ctx context.Context) {
 				return
 			}
 		default:
-			problem = repeatedProblem{}
+			problem = warningLimiter{}
 			if e.await(ctx, func() bool { return e.view() != view }) != nil {
 				return
 			}
@@ -165,10 +165,10 @@ func (e *Engine) chooseEndpoints(ctx context.Context, stored journal.Voter) (own
 	}
 	switch {
 	case err != nil:
-		return own, e.o.Self.Given, ctx.Err()
+		return own, e.o.Self.Advertised, ctx.Err()
 	case who.Process == e.o.Self.Identity().Process:
 		isOtherListener := slices.ContainsFunc(own[1:], func(o journal.Endpoint) bool { return o.Port == at.Port })
-		if !e.o.Self.Given && !isOtherListener {
+		if !e.o.Self.Advertised && !isOtherListener {
 			own[0].Host, own[0].Port = at.Host, at.Port
 		}
 	case !who.apache && e.o.isVoter(who, stored):
@@ -213,10 +213,10 @@ func (s *links) request(ctx context.Context, to int32, req kmsg.Request) (kmsg.R
 	return conn.Do(ctx, req)
 }
 
-// repeatedProblem limits the warnings of a loop that retries: the first comes after some seconds, and later ones each minute.
-type repeatedProblem struct{ due time.Time }
+// warningLimiter limits the warnings of a loop that retries: the first comes after some seconds, and later ones each minute.
+type warningLimiter struct{ due time.Time }
 
-func (p *repeatedProblem) isDue() bool {
+func (p *warningLimiter) isDue() bool {
 	now := time.Now()
 	if p.due.IsZero() {
 		p.due = now.Add(5 * time.Second)

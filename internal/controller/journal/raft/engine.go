@@ -341,7 +341,7 @@ func (e *eventLoop) propose(b record.Batch, turn uint64) {
 	if err := e.node.Propose(b); err != nil {
 		// It has just lost leadership, or is transferring it. Later batches must not take the place of this one.
 		e.o.Logger.Warn("dropped a batch of the metadata log: this node no longer leads", "offset", b.BaseOffset(), "error", err)
-		e.resign()
+		e.revokeLead()
 		return
 	}
 	e.tail = b.NextOffset()
@@ -379,7 +379,7 @@ func (e *Engine) Save(ctx context.Context, s journal.Snapshot) error {
 func (e *Engine) Status() journal.Status {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
-	return e.shared.stall.correct(e.shared.status)
+	return e.shared.stall.adjust(e.shared.status)
 }
 
 // Close implements journal.Journal.

@@ -22,14 +22,14 @@ type guard struct {
 	// uncertain is the end of the log at the start, if nothing tells how much of that is committed; otherwise 0. Records before it
 	// are set aside before they are replaced.
 	uncertain int64
-	aside     aside
+	aside     asideCopier
 	ticks     int // since the start
 
-	leader  followedLeader
-	named   int32 // the leader that the handler knows
-	told    int64 // Status.LeaderCommitted
-	refused map[int32]*refusedLeader
-	reports map[int32]voterReport
+	leader          followedLeader
+	handlerLeader   int32 // the leader that the handler knows
+	leaderCommitted int64 // Status.LeaderCommitted
+	refused         map[int32]*refusedLeader
+	reports         map[int32]voterReport
 
 	allHeardTicks int // for which no voter has been silent, see witness.go
 
@@ -74,7 +74,7 @@ func (e *eventLoop) openGuard() error {
 			ErrOlderLog, e.dir, l.EndOffset(), seen.Offset, seen.Epoch)
 	}
 	e.guard = guard{
-		seen: seen, committed: l.ProvenEnd(seen), named: -1, told: -1,
+		seen: seen, committed: l.ProvenEnd(seen), handlerLeader: -1, leaderCommitted: -1,
 		refused: map[int32]*refusedLeader{}, reports: map[int32]voterReport{},
 	}
 	// Seen is stored in the background, so after a recovery it may still name a batch of a history that the recovery has replaced.
@@ -107,7 +107,7 @@ func (e *eventLoop) requiredEnd() int64 {
 // and then it could elect one. So it gives the voter with the records time to win. That time is limited, because the other voter may
 // be the wrong one, and must not keep the rest from electing a leader.
 func (e *eventLoop) reportedEnd() (end int64) {
-	if e.guard.ticks >= deferTicks || e.guard.told >= 0 {
+	if e.guard.ticks >= deferTicks || e.guard.leaderCommitted >= 0 {
 		return 0
 	}
 	for _, r := range e.guard.reports {
@@ -248,7 +248,7 @@ func (e *eventLoop) refuse(m *pb.Message, why string) error {
 
 func (e *eventLoop) warnOfRefusal(id int32, r *refusedLeader) {
 	e.o.Logger.Warn("the leader has an older or another metadata log; this voter keeps its own, and takes no part", "leader", id, "epoch", r.term,
-		"cause", r.why, "directory", e.dir, "action", e.o.orBeginAnew(otherHistoryAction))
+		"cause", r.why, "directory", e.dir, "action", e.o.withResetAdvice(otherHistoryAction))
 }
 
 // tickGuard ends refusals whose leaders are gone, and repeats the warning for the others.
@@ -293,8 +293,8 @@ func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 	}
 }
 
-// shownLeader returns the leader for the handler and the status. A broker must not register with a leader of another history.
-func (e *eventLoop) shownLeader() int32 {
+// visibleLeader returns the leader for the handler and the status. A broker must not register with a leader of another history.
+func (e *eventLoop) visibleLeader() int32 {
 	l := e.guard.leader
 	if e.isLeader || e.requiredEnd() == 0 || l.confirmed && l.term == uint64(e.quorum.LeaderEpoch) {
 		return e.leader
@@ -308,20 +308,20 @@ func (e *eventLoop) leaderCommitted() int64 {
 	l := e.guard.leader
 	if !e.isLeader {
 		if !l.confirmed || l.term != uint64(e.quorum.LeaderEpoch) {
-			return e.guard.told
+			return e.guard.leaderCommitted
 		}
 		end, ownEpoch = l.committed, l.ownEpoch
 	}
 	if ownEpoch || end > 0 && end >= e.log.Snapshot().End && e.log.IDAt(end).Epoch == e.quorum.LeaderEpoch {
-		e.guard.told = max(e.guard.told, end)
+		e.guard.leaderCommitted = max(e.guard.leaderCommitted, end)
 	}
-	return e.guard.told
+	return e.guard.leaderCommitted
 }
 
-// showLeader publishes what messages have shown about the leader although they gave Raft no work.
-func (e *eventLoop) showLeader() {
-	if !e.isLeader && e.shownLeader() != e.guard.named {
-		e.resign()
+// publishLeader publishes what messages have shown about the leader although they gave Raft no work.
+func (e *eventLoop) publishLeader() {
+	if !e.isLeader && e.visibleLeader() != e.guard.handlerLeader {
+		e.revokeLead()
 	} else if e.leaderCommitted() != e.shared.status.LeaderCommitted {
 		e.setStatus()
 	}

@@ -165,7 +165,7 @@ func (s *scene) deliver(sent *MessageRequest) {
 	}
 	if to := s.voters[r.To]; to.e != nil && (s.drop == nil || !s.drop(&r, &m)) {
 		if resp := to.e.Handle(&r); resp.VotersOffset >= 0 {
-			s.voters[r.From].e.leftOutBy(r.To, resp.VotersOffset)
+			s.voters[r.From].e.reportRemoval(r.To, resp.VotersOffset)
 		}
 	}
 }

@@ -85,7 +85,7 @@ func (e *eventLoop) mayHandle(m *pb.Message) (bool, error) {
 	if e.asking() {
 		if from := nodeID(m.GetFrom()); m.GetType() == pb.MsgPreVoteResp && e.voters.Find(from) != nil {
 			e.join.epochs[from] = m.GetTerm()
-			return false, e.haveEpochs()
+			return false, e.finishAsking()
 		}
 		return false, nil
 	}
@@ -135,11 +135,11 @@ func (e *eventLoop) tickJoining() error {
 			return err
 		}
 	}
-	return e.haveEpochs()
+	return e.finishAsking()
 }
 
-// haveEpochs ends the first stage if enough voters have answered.
-func (e *eventLoop) haveEpochs() error {
+// finishAsking ends the first stage if enough voters have answered.
+func (e *eventLoop) finishAsking() error {
 	others := len(e.voters.Voters) - 1
 	majority := len(e.voters.Voters)/2 + 1
 	if n := len(e.join.epochs); n < others && (n < majority || e.join.ticks < askTicks) {
@@ -168,8 +168,8 @@ func (e *eventLoop) beginEpoch(highest uint64) error {
 	return e.saveQuorum()
 }
 
-// afterJoining ends the second stage when this voter has an entry of a leader that was elected without it.
-func (e *eventLoop) afterJoining() error {
+// finishJoining ends the second stage when this voter has an entry of a leader that was elected without it.
+func (e *eventLoop) finishJoining() error {
 	if e.quorum.NewVoter && e.leader >= 0 && e.log.LastEpoch() == e.quorum.LeaderEpoch {
 		e.quorum.NewVoter = false
 		if err := e.saveQuorum(); err != nil {

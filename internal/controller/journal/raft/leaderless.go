@@ -9,8 +9,8 @@ type leaderless struct {
 }
 
 const (
-	// hopelessTicks is how long a voter waits before it says that too many voters are joining.
-	hopelessTicks = 3 * electionTicks
+	// noMajorityTicks is how long a voter waits before it says that too many voters are joining.
+	noMajorityTicks = 3 * electionTicks
 	// leaderlessTicks is the same for any other lack of a leader.
 	leaderlessTicks = 10 * electionTicks
 )
@@ -29,11 +29,11 @@ func (e *eventLoop) tickLeaderless() {
 	joining := e.joiningVoters()
 	hopeless := 2*(len(e.voters.Voters)-len(joining)) <= len(e.voters.Voters)
 	switch {
-	case hopeless && ticks >= hopelessTicks && ticks >= e.leaderless.next:
+	case hopeless && ticks >= noMajorityTicks && ticks >= e.leaderless.next:
 		e.leaderless.next = ticks + reminderTicks
 		e.o.Logger.Warn("no leader can be elected: too many voters have lost their metadata log, and do not vote", "voters", e.voters.IDs(),
 			"joining", joining, "with_log", e.votersWithLog(),
-			"action", e.o.orBeginAnew("put their directories back; if those are gone, stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log"))
+			"action", e.o.withResetAdvice("put their directories back; if those are gone, stop all controllers and run gregor recover --config FILE on the voter that has the newest metadata log"))
 	case !hopeless && ticks%reminderTicks == leaderlessTicks:
 		e.o.Logger.Warn("waiting for a leader of the metadata log; a majority of the voters must run, and have their logs", "voters", e.voters.IDs(),
 			"joining", joining, "with_log", e.votersWithLog(),

@@ -48,14 +48,14 @@ type link struct {
 	cancel context.CancelFunc
 	wake   chan struct{} // has room for one signal
 
-	mu        sync.Mutex
-	at        voterAddresses
-	turn      int        // of the addresses that are tried when the first one fails
-	conn      *peer.Conn // the last one, which may be closed
-	confirmed bool       // the process at its other end is the voter
-	queue     []*MessageRequest
-	size      int
-	text      string // last error that was logged
+	mu           sync.Mutex
+	at           voterAddresses
+	turn         int        // of the addresses that are tried when the first one fails
+	conn         *peer.Conn // the last one, which may be closed
+	confirmed    bool       // the process at its other end is the voter
+	queue        []*MessageRequest
+	size         int
+	lastResponse string // last error that was logged
 }
 
 const (
@@ -135,7 +135,7 @@ func (e *eventLoop) connect() {
 		if len(v.Endpoints) == 0 {
 			continue
 		}
-		at := e.whereaboutsOf(v)
+		at := e.addressesOf(v)
 		if l := s.to[v.ID]; l != nil {
 			l.move(at)
 			continue
@@ -239,9 +239,9 @@ func (l *link) run(ctx context.Context) {
 		redial.Reset()
 		gone = false
 		l.mu.Lock()
-		l.conn, l.confirmed = conn.Conn, !conn.doubtful
+		l.conn, l.confirmed = conn.Conn, !conn.unconfirmed
 		l.mu.Unlock()
-		e.setProgram(l.id, conn.IsApacheController())
+		e.setRunsApache(l.id, conn.IsApacheController())
 		e.peerUp(l.id)
 		l.serve(ctx, conn)
 		conn.Close()
@@ -271,7 +271,7 @@ func (o *Options) peerOptions(addr string) peer.Options {
 // serve sends what is queued until the connection ends.
 func (l *link) serve(ctx context.Context, conn voterConn) {
 	var lookAgain <-chan time.Time
-	if conn.doubtful {
+	if conn.unconfirmed {
 		lookAgain = time.After(maxRedial)
 	}
 	for {
@@ -290,7 +290,7 @@ func (l *link) serve(ctx context.Context, conn voterConn) {
 		if moved {
 			return
 		}
-		for _, r := range joined(l.take()) {
+		for _, r := range coalesce(l.take()) {
 			if !conn.IsApacheController() { // it may have been queued before that was known
 				conn.Send(r, l.answered)
 			}
@@ -298,8 +298,8 @@ func (l *link) serve(ctx context.Context, conn voterConn) {
 	}
 }
 
-// joined combines requests to the same voter, up to what a receiver accepts at once.
-func joined(queue []*MessageRequest) (requests []*MessageRequest) {
+// coalesce combines requests to the same voter, up to what a receiver accepts at once.
+func coalesce(queue []*MessageRequest) (requests []*MessageRequest) {
 	const maxBytes = 1 << 20
 	size := 0
 	for _, r := range queue {
@@ -322,11 +322,11 @@ func (l *link) answered(resp kmsg.Response, err error) {
 	}
 	r := resp.(*MessageResponse)
 	if r.VotersOffset >= 0 {
-		l.s.e.leftOutBy(l.id, r.VotersOffset)
+		l.s.e.reportRemoval(l.id, r.VotersOffset)
 	}
 	l.mu.Lock()
-	repeated := r.Text == l.text
-	l.text = r.Text
+	repeated := r.Text == l.lastResponse
+	l.lastResponse = r.Text
 	l.mu.Unlock()
 	if r.ErrorCode == 0 || r.ErrorCode == kerr.BrokerNotAvailable.Code {
 		if !repeated {
@@ -348,7 +348,7 @@ func (l *link) answered(resp kmsg.Response, err error) {
 func (l *link) rejection() string { return fmt.Sprintf("voter %d rejects messages", l.id) }
 
 // fetch fetches a snapshot from the leader on a connection of its own.
-func (s *links) fetch(f *fetching) {
+func (s *links) fetch(f *download) {
 	s.mu.Lock()
 	l, closed := s.to[f.leader], s.closed
 	s.mu.Unlock()
@@ -377,7 +377,7 @@ func (s *links) stopFetch() {
 	}
 }
 
-func (l *link) fetch(ctx context.Context, f *fetching) error {
+func (l *link) fetch(ctx context.Context, f *download) error {
 	addr, _ := l.address() // a node that does not lead refuses the request
 	conn, err := l.s.e.o.dial(ctx, addr)
 	if err != nil {
@@ -393,7 +393,7 @@ func (l *link) fetch(ctx context.Context, f *fetching) error {
 		if err != nil {
 			return err
 		}
-		if done, err := f.take(data, size); done || err != nil {
+		if done, err := f.writePart(data, size); done || err != nil {
 			return err
 		}
 	}

@@ -49,8 +49,8 @@ type eventLoop struct {
 	handlerLeads bool
 	// tail is the offset of the next batch to propose. It is valid while handlerLeads is true.
 	tail int64
-	// term is the LeaderChange batch of the last epoch that this node led.
-	term record.Batch
+	// leaderChange is the LeaderChange batch of the last epoch that this node led.
+	leaderChange record.Batch
 	// replicas stores the progress of the other voters, as this node saw it while leading.
 	replicas map[int32]*replica
 
@@ -58,15 +58,15 @@ type eventLoop struct {
 	join       *joining // join is nil unless this voter is joining.
 	guard      guard
 	leaderless leaderless
-	// silent counts the ticks without a message from a leader while this node may not campaign.
-	silent int
+	// silentTicks counts the ticks without a message from a leader while this node may not campaign.
+	silentTicks int
 
 	// fetch is the running download of a leader's snapshot, or nil.
-	fetch *fetching
+	fetch *download
 	// fetched is a downloaded snapshot that still has its temporary name, or nil.
 	fetched *metalog.Checkpoint
-	// offered counts the ticks since this leader last repeated its snapshot offers.
-	offered int
+	// offerTicks counts the ticks since this leader last repeated its snapshot offers.
+	offerTicks int
 
 	watch *stallWatch // watch is nil for a Stepped engine.
 	probe diskProbe
@@ -157,8 +157,8 @@ func (e *eventLoop) work(queue []func(*eventLoop) error) (err error) {
 	if err := e.drain(); err != nil {
 		return err
 	}
-	e.showLeader()
-	return e.attendApache()
+	e.publishLeader()
+	return e.serveApache()
 }
 
 // drain runs step until Raft has no more work.
@@ -198,7 +198,7 @@ func (e *eventLoop) step() error {
 	if rd.SoftState != nil {
 		e.leader, e.isLeader = nodeID(rd.Lead), rd.RaftState == etcd.StateLeader
 	}
-	batches, err := e.batches(rd)
+	batches, err := e.batchesToStore(rd)
 	if err != nil {
 		return err
 	}
@@ -227,18 +227,18 @@ func (e *eventLoop) step() error {
 		return err
 	}
 	if e.handlerLeads && (!e.isLeader || e.quorum.LeaderEpoch != e.shared.status.Epoch) || !e.isLeader && e.leader != led {
-		e.resign()
+		e.revokeLead()
 	}
-	if err := e.handOver(rd.CommittedEntries); err != nil {
+	if err := e.applyCommitted(rd.CommittedEntries); err != nil {
 		return err
 	}
 	e.node.Advance(rd)
 	e.setStatus()
-	e.takeLead()
+	e.grantLead()
 	if led == e.o.NodeID && !e.isLeader && e.isOnlyVoter() {
 		e.enqueue((*eventLoop).campaignAlone)
 	}
-	return e.afterJoining()
+	return e.finishJoining()
 }
 
 // saveHardState writes quorum-state if term or vote have changed. The commit index is not stored: after a restart the leader of
@@ -277,8 +277,8 @@ func (e *eventLoop) saveQuorum() error {
 	return e.quorum.Write(e.o.FS, e.dir)
 }
 
-// batches returns the batches of new entries. It creates the batch for the empty entry that begins this node's term.
-func (e *eventLoop) batches(rd etcd.Ready) ([]record.Batch, error) {
+// batchesToStore returns the batches of new entries. It creates the batch for the empty entry that begins this node's term.
+func (e *eventLoop) batchesToStore(rd etcd.Ready) ([]record.Batch, error) {
 	entries := rd.Entries
 	if len(entries) == 0 {
 		return nil, nil
@@ -293,10 +293,10 @@ func (e *eventLoop) batches(rd etcd.Ready) ([]record.Batch, error) {
 	for i, entry := range entries {
 		b, err := batchOf(entry)
 		if err == nil && len(b) == 0 {
-			if e.term == nil || e.term.LeaderEpoch() != int32(entry.GetTerm()) {
-				e.term = metalog.LeaderChangeBatch(offset, int32(entry.GetTerm()), e.o.Now().UnixMilli(), e.o.NodeID, e.voters.IDs())
+			if e.leaderChange == nil || e.leaderChange.LeaderEpoch() != int32(entry.GetTerm()) {
+				e.leaderChange = metalog.LeaderChangeBatch(offset, int32(entry.GetTerm()), e.o.Now().UnixMilli(), e.o.NodeID, e.voters.IDs())
 			}
-			b = e.term
+			b = e.leaderChange
 		}
 		if err == nil && b.BaseOffset() != offset {
 			err = fmt.Errorf("offset %d, the log ends at %d: the logs of the voters do not begin with the same records", b.BaseOffset(), offset)
@@ -318,13 +318,13 @@ func (e *eventLoop) store(batches []record.Batch) error {
 	if err := e.log.Append(batches); err != nil {
 		return err
 	}
-	e.followVoters()
+	e.adoptVoters()
 	return nil
 }
 
-// followVoters gives Raft the voters of the newest change in the log. If the log has none, Raft keeps the old ones: this node
+// adoptVoters gives Raft the voters of the newest change in the log. If the log has none, Raft keeps the old ones: this node
 // is not one of them, and the library needs at least one.
-func (e *eventLoop) followVoters() {
+func (e *eventLoop) adoptVoters() {
 	e.voters = e.log.Voters()
 	if len(e.voters.Voters) > 0 {
 		e.configure(e.voters)
@@ -339,7 +339,7 @@ func (e *eventLoop) configure(next metalog.VoterSet) {
 	e.config = next
 }
 
-func (e *eventLoop) handOver(entries []*pb.Entry) error {
+func (e *eventLoop) applyCommitted(entries []*pb.Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
@@ -363,9 +363,9 @@ func (e *eventLoop) handOver(entries []*pb.Entry) error {
 	return e.handler.Commit(batches)
 }
 
-// takeLead tells the handler that it leads, when the first batch of its own epoch is committed and no other batch is open: then
+// grantLead tells the handler that it leads, when the first batch of its own epoch is committed and no other batch is open: then
 // the whole log is committed. During a transfer of leadership the handler may not write.
-func (e *eventLoop) takeLead() {
+func (e *eventLoop) grantLead() {
 	if !e.isLeader || e.handlerLeads || e.applied != e.log.LastIndex() || e.log.LastEpoch() != e.quorum.LeaderEpoch || e.node.BasicStatus().LeadTransferee != 0 {
 		return
 	}
@@ -382,26 +382,26 @@ func (e *eventLoop) takeLead() {
 	e.handler.Lead(epoch, next)
 }
 
-// resign tells the handler that it may not write.
-func (e *eventLoop) resign() {
+// revokeLead tells the handler that it may not write.
+func (e *eventLoop) revokeLead() {
 	e.handlerLeads = false
 	e.shared.mu.Lock()
 	e.shared.mayAppend = false
 	e.shared.leadChanges++
 	e.shared.mu.Unlock()
 	e.setStatus()
-	leader := e.shownLeader()
+	leader := e.visibleLeader()
 	if e.isLeader {
 		leader = -1 // it transfers leadership, or changes the voters
 	}
-	e.guard.named = leader
+	e.guard.handlerLeader = leader
 	e.handler.Follow(e.quorum.LeaderEpoch, leader)
 }
 
 func (e *eventLoop) setStatus() {
 	committed := e.log.OffsetAfter(e.applied)
 	s := journal.Status{
-		Leader: e.shownLeader(), Epoch: e.quorum.LeaderEpoch, Voters: e.voters.IDs(),
+		Leader: e.visibleLeader(), Epoch: e.quorum.LeaderEpoch, Voters: e.voters.IDs(),
 		StartOffset: e.log.StartOffset(), EndOffset: e.log.EndOffset(), Committed: committed, Snapshot: e.log.Snapshot().End,
 		KRaftVersion: e.voters.Version, Vote: e.quorum.VotedID, LeaderCommitted: e.leaderCommitted(), Votes: e.votes(committed),
 	}

@@ -65,8 +65,8 @@ func OpenMember(o ObserverOptions) (*Member, error) {
 	return m, nil
 }
 
-// now returns the current engine or observer; both are nil during a change.
-func (m *Member) now() (*Engine, *Observer) {
+// current returns the current engine or observer; both are nil during a change.
+func (m *Member) current() (*Engine, *Observer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.engine, m.observer
@@ -74,7 +74,7 @@ func (m *Member) now() (*Engine, *Observer) {
 
 // journal returns the current engine or observer, or nil during a change.
 func (m *Member) journal() journal.Journal {
-	if e, o := m.now(); e != nil {
+	if e, o := m.current(); e != nil {
 		return e
 	} else if o != nil {
 		return o
@@ -144,7 +144,7 @@ func (m *Member) Start(h journal.Handler) error {
 
 // Append implements journal.Journal.
 func (m *Member) Append(epoch int32, offset, timestampMs int64, values [][]byte) error {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		return e.Append(epoch, offset, timestampMs, values)
 	}
 	return fmt.Errorf("%w: at epoch %d: this node does not vote", journal.ErrNotLeader, epoch)
@@ -152,14 +152,14 @@ func (m *Member) Append(epoch int32, offset, timestampMs int64, values [][]byte)
 
 // Campaign implements journal.Journal.
 func (m *Member) Campaign() {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		e.Campaign()
 	}
 }
 
 // Resign implements journal.Journal.
 func (m *Member) Resign(ctx context.Context) error {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		return e.Resign(ctx)
 	}
 	return nil
@@ -221,7 +221,7 @@ const doesNotVote = "does not vote"
 // Handle handles messages of a voter. If this node is an observer, they mean that it is a voter now: the change is committed
 // only after this node has it, so it cannot fetch it.
 func (m *Member) Handle(r *MessageRequest) *MessageResponse {
-	e, o := m.now()
+	e, o := m.current()
 	if e != nil {
 		return e.Handle(r)
 	}
@@ -243,16 +243,16 @@ func (m *Member) Handle(r *MessageRequest) *MessageResponse {
 
 // RunsApache reports whether another voter runs Apache Kafka. Then its fetches are for AnswerApache.
 func (m *Member) RunsApache(id int32) bool {
-	e, _ := m.now()
+	e, _ := m.current()
 	return e != nil && e.RunsApache(id)
 }
 
 // AnswerApache answers a voter that runs Apache Kafka, see [Engine.AnswerApache].
 func (m *Member) AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Response {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		return e.AnswerApache(ctx, req)
 	}
-	if q, err := questionOf(&m.o.Options, req); err == nil && q.toDirectory == m.o.DirectoryID {
+	if q, err := parseApacheRequest(&m.o.Options, req); err == nil && q.toDirectory == m.o.DirectoryID {
 		m.change(true) // as in Handle
 	}
 	return refusal(req, kerr.BrokerNotAvailable)
@@ -260,31 +260,31 @@ func (m *Member) AnswerApache(ctx context.Context, req kmsg.Request) kmsg.Respon
 
 // PeerGone reports that a voter's process has ended.
 func (m *Member) PeerGone(id int32) {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		e.PeerGone(id)
 	}
 }
 
 // Describe implements journal.Quorum.
 func (m *Member) Describe() journal.QuorumState {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		return e.Describe()
 	}
 	s := m.Status()
 	q := journal.QuorumState{Leader: s.Leader, Epoch: s.Epoch, HighWatermark: s.Committed}
 	for _, v := range m.Voters() {
-		q.Voters = append(q.Voters, unknown(v))
+		q.Voters = append(q.Voters, unknownProgress(v))
 	}
 	return q
 }
 
-func unknown(v journal.Voter) journal.ReplicaState {
+func unknownProgress(v journal.Voter) journal.ReplicaState {
 	return journal.ReplicaState{ID: v.ID, DirectoryID: v.DirectoryID, LogEndOffset: -1, LastFetchMs: -1, LastCaughtUpMs: -1}
 }
 
 // Voters implements journal.Quorum.
 func (m *Member) Voters() []journal.Voter {
-	if e, o := m.now(); e != nil {
+	if e, o := m.current(); e != nil {
 		return e.Voters()
 	} else if o != nil {
 		return o.Voters()
@@ -294,7 +294,7 @@ func (m *Member) Voters() []journal.Voter {
 
 // Address returns host:port at which this node reaches a controller.
 func (m *Member) Address(id int32) (string, bool) {
-	if e, o := m.now(); e != nil {
+	if e, o := m.current(); e != nil {
 		return e.Address(id)
 	} else if o != nil {
 		return o.Address(id)
@@ -304,7 +304,7 @@ func (m *Member) Address(id int32) (string, bool) {
 
 // ReadLog implements journal.Quorum. An observer refuses it.
 func (m *Member) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogRead, error) {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		return e.ReadLog(from, maxBytes)
 	}
 	return journal.LogRead{}, fmt.Errorf("%w: this node does not vote", journal.ErrNotLeader)
@@ -312,7 +312,7 @@ func (m *Member) ReadLog(from journal.FetchPosition, maxBytes int) (journal.LogR
 
 // ReadSnapshot implements journal.Quorum.
 func (m *Member) ReadSnapshot(id journal.SnapshotID, position int64, maxBytes int) ([]byte, int64, error) {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		return e.ReadSnapshot(id, position, maxBytes)
 	}
 	return nil, 0, fmt.Errorf("%w: this node does not vote", journal.ErrSnapshotNotFound)
@@ -320,7 +320,7 @@ func (m *Member) ReadSnapshot(id journal.SnapshotID, position int64, maxBytes in
 
 // WaitCommitted implements journal.Quorum.
 func (m *Member) WaitCommitted(ctx context.Context, above int64) error {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		return e.WaitCommitted(ctx, above)
 	}
 	return fmt.Errorf("%w: this node does not vote", journal.ErrNotLeader)
@@ -328,14 +328,14 @@ func (m *Member) WaitCommitted(ctx context.Context, above int64) error {
 
 // ObserverFetched implements journal.Quorum.
 func (m *Member) ObserverFetched(id int32, dir journal.DirectoryID, offset, nowMs int64) {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		e.ObserverFetched(id, dir, offset, nowMs)
 	}
 }
 
 // ChangeVoters implements journal.Quorum.
 func (m *Member) ChangeVoters(ctx context.Context, change journal.VoterChange) error {
-	if e, _ := m.now(); e != nil {
+	if e, _ := m.current(); e != nil {
 		return e.ChangeVoters(ctx, change)
 	}
 	return fmt.Errorf("%w: this node does not vote", journal.ErrNotLeader)

@@ -108,7 +108,7 @@ func TestQuorumGrowsAndShrinks(t *testing.T) {
 	}
 	first.has(t, at) // as an observer
 	kit.Eventually(t, func() error {
-		if e, o := first.e.(*Member).now(); e != nil || o == nil {
+		if e, o := first.e.(*Member).current(); e != nil || o == nil {
 			return errors.New("who was removed is not an observer")
 		}
 		return nil

@@ -20,14 +20,14 @@ import (
 
 // ObserverOptions are the options of OpenObserver.
 type ObserverOptions struct {
-	Options             // Joining has no meaning
-	Bootstrap  []string // "host:port" of controllers (controller.quorum.bootstrap.servers), beside Voters
-	FetchWait  time.Duration
-	committed  int64         // after a change from voter to observer: the known committed offset
-	removalEnd int64         // the same: where the change ends that has removed this node; 0 if that is not known
-	added      func()        // called when the log of an Apache Kafka leader names this node as a voter
-	FetchLimit time.Duration // a voter that is silent for longer has stopped (controller.quorum.fetch.timeout.ms); 0: two seconds
-	Patience   time.Duration // longest time without an answer of the leader, beyond FetchWait; 0: FetchLimit
+	Options                  // Joining has no meaning
+	Bootstrap       []string // "host:port" of controllers (controller.quorum.bootstrap.servers), beside Voters
+	FetchWait       time.Duration
+	committed       int64         // after a change from voter to observer: the known committed offset
+	removalEnd      int64         // the same: where the change ends that has removed this node; 0 if that is not known
+	added           func()        // called when the log of an Apache Kafka leader names this node as a voter
+	FetchTimeout    time.Duration // a voter that is silent for longer has stopped (controller.quorum.fetch.timeout.ms); 0: two seconds
+	ResponseTimeout time.Duration // longest time without an answer of the leader, beyond FetchWait; 0: FetchLimit
 }
 
 // Observer is a node's part of the metadata log when it does not vote. Like Apache Kafka's brokers it fetches committed records
@@ -49,7 +49,7 @@ type Observer struct {
 	mu      sync.Mutex // guards what follows
 	queue   []task
 	status  journal.Status
-	known   []journal.Voter
+	voters  []journal.Voter
 	learned map[int32]journal.Endpoint // addresses of controllers that are not in a set of voters
 	closed  bool                       // accepts no more tasks
 	failed  error
@@ -67,10 +67,10 @@ type Observer struct {
 	epoch   int32
 	applied uint64 // Raft index of the last batch that was handed over
 	route   route
-	fetch   *fetching // a snapshot on its way
+	fetch   *download // a snapshot on its way
 
 	check    leaderCheck
-	aside    aside
+	aside    asideCopier
 	takeover *takeover // nil if the whole log is known to be committed
 }
 
@@ -87,8 +87,8 @@ var _ journal.Journal = (*Observer)(nil)
 func OpenObserver(o ObserverOptions) (*Observer, error) {
 	o.setDefaults()
 	o.FetchWait = cmp.Or(o.FetchWait, 500*time.Millisecond)
-	o.FetchLimit = cmp.Or(o.FetchLimit, 2*time.Second)
-	o.Patience = cmp.Or(o.Patience, o.FetchLimit)
+	o.FetchTimeout = cmp.Or(o.FetchTimeout, 2*time.Second)
+	o.ResponseTimeout = cmp.Or(o.ResponseTimeout, o.FetchTimeout)
 	e := &Observer{
 		o: o, dir: o.logDir(), wake: make(chan struct{}, 1), leader: -1,
 		learned: make(map[int32]journal.Endpoint), route: route{last: -1},
@@ -106,7 +106,7 @@ func OpenObserver(o ObserverOptions) (*Observer, error) {
 		return nil, err
 	}
 	e.lacksSeenRecords.Store(e.log.Lacks(o.Seen))
-	e.check = leaderCheck{seen: o.Seen, told: -1, withheld: e.lacksSeenRecords.Load() && e.log.EndOffset() > 0}
+	e.check = leaderCheck{seen: o.Seen, leaderCommitted: -1, withheld: e.lacksSeenRecords.Load() && e.log.EndOffset() > 0}
 	e.applied, e.epoch = e.log.FirstIndex()-1, e.lowestEpoch()
 	e.setStatus()
 	return e, nil
@@ -184,7 +184,7 @@ func (e *Observer) begin() error {
 		if err := e.log.LoadSnapshot(e.handler); err != nil {
 			return err
 		}
-		if err := e.handOver(); err != nil {
+		if err := e.applyCommitted(); err != nil {
 			return err
 		}
 	}
@@ -193,16 +193,16 @@ func (e *Observer) begin() error {
 	return nil
 }
 
-// maxHandOver limits the bytes that the handler gets in one call.
-const maxHandOver = 16 << 20
+// maxApplyBytes limits the bytes that the handler gets in one call.
+const maxApplyBytes = 16 << 20
 
-// handOver passes new committed batches of the log to the handler.
-func (e *Observer) handOver() error {
+// applyCommitted passes new committed batches of the log to the handler.
+func (e *Observer) applyCommitted() error {
 	last := e.log.IndexUpTo(e.committedEnd())
 	for e.applied < last {
 		var batches []journal.Batch
 		index := e.applied
-		for size := 0; index < last && size < maxHandOver; {
+		for size := 0; index < last && size < maxApplyBytes; {
 			index++
 			b, err := e.log.At(index).Decode(nil)
 			if err != nil {
@@ -226,15 +226,15 @@ func (e *Observer) handOver() error {
 
 func (e *Observer) setStatus() {
 	s := journal.Status{
-		Leader: e.shownLeader(), Epoch: e.epoch, Voters: e.log.Voters().IDs(),
+		Leader: e.visibleLeader(), Epoch: e.epoch, Voters: e.log.Voters().IDs(),
 		StartOffset: e.log.StartOffset(), EndOffset: e.log.EndOffset(), Committed: e.committedEnd(), Snapshot: e.log.Snapshot().End,
-		KRaftVersion: e.log.Voters().Version, LeaderCommitted: e.check.told,
+		KRaftVersion: e.log.Voters().Version, LeaderCommitted: e.check.leaderCommitted,
 	}
 	if e.check.withheld {
 		s.Committed = 0
 	}
 	e.mu.Lock()
-	e.status, e.known = s, e.log.Voters().Voters
+	e.status, e.voters = s, e.log.Voters().Voters
 	e.mu.Unlock()
 }
 
@@ -245,7 +245,7 @@ func (e *Observer) follow(epoch, leader int32) {
 	}
 	e.epoch, e.leader = epoch, leader
 	e.setStatus()
-	e.handler.Follow(epoch, e.shownLeader())
+	e.handler.Follow(epoch, e.visibleLeader())
 }
 
 // Append implements journal.Journal: an observer never leads.
@@ -301,7 +301,7 @@ func (e *Observer) Status() journal.Status {
 func (e *Observer) Voters() []journal.Voter {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	voters := slices.Clone(e.known)
+	voters := slices.Clone(e.voters)
 	for id, endpoint := range e.learned {
 		i := slices.IndexFunc(voters, func(v journal.Voter) bool { return v.ID == id })
 		if i < 0 {
@@ -368,7 +368,7 @@ func (e *Observer) do(ctx context.Context, f func() error) error {
 func (e *Observer) peerOptions(addr string) peer.Options {
 	return peer.Options{
 		Addr: addr, ClientID: e.o.ClientID, Dial: e.o.Dial, Logger: e.o.Logger,
-		MaxResponseBytes: 64 << 20, Timeout: e.o.FetchWait + e.o.Patience,
+		MaxResponseBytes: 64 << 20, Timeout: e.o.FetchWait + e.o.ResponseTimeout,
 	}
 }
 

@@ -22,9 +22,9 @@ import (
 // batches. So a log that lacks Seen is withheld from the handler until a leader has confirmed it, and is set aside if the leader does
 // not.
 type leaderCheck struct {
-	seen     journal.Mark // the newest batch with records that is known to be committed
-	withheld bool
-	told     int64 // Status.LeaderCommitted
+	seen            journal.Mark // the newest batch with records that is known to be committed
+	withheld        bool
+	leaderCommitted int64 // Status.LeaderCommitted
 
 	// About the current connection.
 	probes  []metalog.BatchID // that the leader must still show
@@ -43,8 +43,8 @@ type leaderCheck struct {
 }
 
 const (
-	checkPatience = 2 * time.Second  // before the first warning that the observer waits
-	checkRepeat   = 30 * time.Second // between warnings
+	firstReminder    = 2 * time.Second  // before the first warning that the observer waits
+	reminderInterval = 30 * time.Second // between warnings
 	// behindAnswers is how often a leader must be behind before a warning says so. A leader that was just deposed is also behind for a moment.
 	behindAnswers = 3
 )
@@ -99,13 +99,13 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 	var got metalog.BatchID
 	switch {
 	case p.DivergingEpoch.EndOffset >= 0:
-		return e.otherLog(to, lacksMark(journal.Mark{Offset: probe.End - 1, Epoch: probe.Epoch}))
+		return e.handleOtherHistory(to, lacksMark(journal.Mark{Offset: probe.End - 1, Epoch: probe.Epoch}))
 	case p.SnapshotID.EndOffset >= 0:
 		got = metalog.IDOfEnd(p.SnapshotID.EndOffset, p.SnapshotID.Epoch)
 		// A snapshot proves little. It must not clear a history whose batches have differed until retention removed them.
 		if c.differs != "" && !c.hasSeen && got.End > probe.End && (e.epoch == c.differsIn || got.Epoch == c.differsIn) {
 			e.warnOfSnapshot()
-			e.distrust(to)
+			e.rejectLeader(to)
 			return nil
 		}
 	case len(p.RecordBatches) > 0:
@@ -119,17 +119,17 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		}
 		got = metalog.IDOfBatch(b)
 	case p.HighWatermark < 0:
-		e.askLater(conn, minLook) // a new leader does not know yet what is committed
+		e.sendFetchLater(conn, minRetryPause) // a new leader does not know yet what is committed
 		return nil
 	case c.withheld && c.hasSeen:
 		return e.startOver(to, fmt.Sprintf("it ends before offset %d", probe.End))
 	default:
 		c.behind++
-		e.distrust(to)
+		e.rejectLeader(to)
 		return nil
 	}
 	if got.Excludes(probe) {
-		return e.otherLog(to, differsAt(probe))
+		return e.handleOtherHistory(to, differsAt(probe))
 	}
 	c.probes = c.probes[1:]
 	if c.withheld && !c.hasSeen {
@@ -141,21 +141,21 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 		c.shared = true
 	}
 	if len(c.probes) == 0 && e.takeover == nil {
-		if err := e.pass(p.HighWatermark); err != nil {
+		if err := e.acceptLeader(p.HighWatermark); err != nil {
 			return err
 		}
 	}
-	e.ask()
+	e.sendFetch()
 	return nil
 }
 
-// pass accepts the leader on the current connection, which has told a high watermark, or -1.
-func (e *Observer) pass(highWatermark int64) error {
+// acceptLeader accepts the leader on the current connection, which has told a high watermark, or -1.
+func (e *Observer) acceptLeader(highWatermark int64) error {
 	c := &e.check
 	// Before it has committed a batch of its own epoch, an early version of gregor tells a high watermark that may be too low. All
 	// others tell -1.
 	if highWatermark > e.log.EndOffset() || e.log.LastEpoch() == e.epoch {
-		c.told = max(c.told, highWatermark)
+		c.leaderCommitted = max(c.leaderCommitted, highWatermark)
 	}
 	if c.passed {
 		e.setStatus()
@@ -165,14 +165,14 @@ func (e *Observer) pass(highWatermark int64) error {
 		e.o.Logger.Info("a leader has the metadata log of this node again", "leader", e.leader, "epoch", e.epoch)
 	}
 	withheld := c.withheld
-	*c = leaderCheck{seen: c.seen, told: c.told, passed: true, round: c.round + 1}
+	*c = leaderCheck{seen: c.seen, leaderCommitted: c.leaderCommitted, passed: true, round: c.round + 1}
 	e.reachedLeader()
 	if withheld {
 		if err := e.log.LoadSnapshot(e.handler); err != nil {
 			return err
 		}
 	}
-	if err := e.handOver(); err != nil {
+	if err := e.applyCommitted(); err != nil {
 		return err
 	}
 	e.handler.Follow(e.epoch, e.leader)
@@ -188,8 +188,8 @@ func (e *Observer) endCheck() {
 	}
 }
 
-// otherLog handles a leader whose log cannot be in one history with this node's.
-func (e *Observer) otherLog(to target, how string) error {
+// handleOtherHistory handles a leader whose log cannot be in one history with this node's.
+func (e *Observer) handleOtherHistory(to target, how string) error {
 	if e.check.withheld && e.check.hasSeen {
 		return e.startOver(to, how)
 	}
@@ -198,7 +198,7 @@ func (e *Observer) otherLog(to target, how string) error {
 	}
 	e.check.differs, e.check.differsIn = how, e.epoch
 	e.noteCheck()
-	e.distrust(to)
+	e.rejectLeader(to)
 	return nil
 }
 
@@ -220,22 +220,22 @@ func (e *Observer) warnOfSnapshot() {
 
 func (e *Observer) waitAction() string {
 	if e.takeover != nil {
-		return "if this node was a voter, start it with its previous process.roles and controller.quorum.voters; " + e.o.orBeginAnew(otherHistoryAction)
+		return "if this node was a voter, start it with its previous process.roles and controller.quorum.voters; " + e.o.withResetAdvice(otherHistoryAction)
 	}
-	return e.o.orBeginAnew(otherHistoryAction)
+	return e.o.withResetAdvice(otherHistoryAction)
 }
 
-// distrust leaves a leader, and forgets its epoch: the right controllers may have a lower one.
-func (e *Observer) distrust(to target) {
+// rejectLeader leaves a leader, and forgets its epoch: the right controllers may have a lower one.
+func (e *Observer) rejectLeader(to target) {
 	e.endCheck()
 	e.epoch, e.leader = e.lowestEpoch(), -1
 	e.setStatus()
-	e.lost(to)
+	e.reconnect(to)
 }
 
-// olderEpoch handles a controller that knows a leader of an older epoch than this node has asked for. It reports whether it has
+// retryInOlderEpoch handles a controller that knows a leader of an older epoch than this node has asked for. It reports whether it has
 // asked that controller again.
-func (e *Observer) olderEpoch(to target, leader, epoch int32) bool {
+func (e *Observer) retryInOlderEpoch(to target, leader, epoch int32) bool {
 	if leader < 0 || to.id >= 0 && leader != to.id || epoch >= e.epoch {
 		return false
 	}
@@ -247,7 +247,7 @@ func (e *Observer) olderEpoch(to target, leader, epoch int32) bool {
 	e.endCheck()
 	e.epoch, e.leader = epoch, -1
 	e.beginCheck()
-	e.ask()
+	e.sendFetch()
 	return true
 }
 
@@ -271,10 +271,10 @@ func (e *Observer) startOver(to target, how string) error {
 	if err := e.markObserver(); err != nil {
 		return err
 	}
-	if err := e.pass(-1); err != nil {
+	if err := e.acceptLeader(-1); err != nil {
 		return err
 	}
-	e.ask()
+	e.sendFetch()
 	return nil
 }
 
@@ -290,7 +290,7 @@ func (e *Observer) startReminding() {
 }
 
 func (e *Observer) remind(round, times int) {
-	pauses := [...]time.Duration{checkPatience, 4 * checkPatience, checkRepeat}
+	pauses := [...]time.Duration{firstReminder, 4 * firstReminder, reminderInterval}
 	e.later(pauses[min(times, len(pauses)-1)], func() {
 		c := &e.check
 		if c.round != round {
@@ -306,7 +306,7 @@ func (e *Observer) remind(round, times int) {
 				"directory", e.dir, "end", e.log.EndOffset(), "epoch", e.lowestEpoch(), "action", e.waitAction())
 		case c.withheld:
 			e.o.Logger.Warn("the metadata log lacks records that this node has used; waiting for a leader that has them", "directory", e.dir,
-				"end", e.log.EndOffset(), "used_offset", c.seen.Offset, "action", "start the controllers; "+e.o.orBeginAnew(otherHistoryAction))
+				"end", e.log.EndOffset(), "used_offset", c.seen.Offset, "action", "start the controllers; "+e.o.withResetAdvice(otherHistoryAction))
 		case e.takeover != nil:
 			e.o.Logger.Warn("waiting for a leader that confirms this node's metadata log; the node does not vote, and keeps the log unchanged",
 				"directory", e.dir, "end", e.log.EndOffset(), "confirmed", e.takeover.from.Offset, "leader", e.leader,

@@ -263,11 +263,11 @@ func TestRemovedVoterIgnoresItsOldQuorum(t *testing.T) {
 	_, leader := write(t, nodes, "a")
 	p := without(nodes, leader)[0]
 	m := p.e.(*Member)
-	e, _ := m.now()
-	e.leftOutBy(leader.o.NodeID, 1<<20)
+	e, _ := m.current()
+	e.reportRemoval(leader.o.NodeID, 1<<20)
 	var o *Observer
 	kit.Until(t, "it is an observer", func() bool {
-		_, o = m.now()
+		_, o = m.current()
 		return o != nil
 	})
 	for _, value := range []string{"b", "c"} {
@@ -275,7 +275,7 @@ func TestRemovedVoterIgnoresItsOldQuorum(t *testing.T) {
 		p.has(t, at)
 	}
 	m.Handle(&MessageRequest{ClusterID: "c", From: leader.o.NodeID, To: p.o.NodeID, ToDirectory: p.o.DirectoryID})
-	if _, now := m.now(); now != o {
+	if _, now := m.current(); now != o {
 		t.Error("it has become a voter again")
 	}
 }
@@ -339,7 +339,7 @@ func TestObserverAsksASlowLeaderAgain(t *testing.T) {
 			to := w.e.route.to
 			w.e.noteSlow(to, peer.ErrTimeout)
 			w.e.route.next = i
-			w.e.lost(to)
+			w.e.reconnect(to)
 			return nil
 		})
 		if err != nil {

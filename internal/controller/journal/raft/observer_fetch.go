@@ -68,7 +68,7 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	if err != nil {
 		e.logOnce("lost the connection to a controller", to, err)
 		e.noteSlow(to, err)
-		e.lost(to)
+		e.reconnect(to)
 		return nil
 	}
 	switch {
@@ -89,32 +89,32 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 	case kerr.NotLeaderForPartition.Code, kerr.FencedLeaderEpoch.Code, kerr.UnknownLeaderEpoch.Code:
 		if p.CurrentLeader.LeaderID == to.id && to.id >= 0 && p.ErrorCode == kerr.FencedLeaderEpoch.Code && p.CurrentLeader.LeaderEpoch > e.epoch {
 			e.follow(p.CurrentLeader.LeaderEpoch, to.id) // it leads in a later epoch
-			e.ask()
+			e.sendFetch()
 			return nil
 		}
-		if p.ErrorCode == kerr.UnknownLeaderEpoch.Code && e.olderEpoch(to, p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch) {
+		if p.ErrorCode == kerr.UnknownLeaderEpoch.Code && e.retryInOlderEpoch(to, p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch) {
 			return nil
 		}
 		e.redirect(p.CurrentLeader.LeaderEpoch, p.CurrentLeader.LeaderID)
 		return nil
 	case kerr.OffsetOutOfRange.Code:
-		return e.otherLog(to, fmt.Sprintf("it ends before offset %d", e.log.EndOffset()))
+		return e.handleOtherHistory(to, fmt.Sprintf("it ends before offset %d", e.log.EndOffset()))
 	default:
 		e.abandon("a controller does not serve the metadata log", to, answerError(p.ErrorCode))
 		return nil
 	}
-	e.leads(to, p)
+	e.noteLeader(to, p)
 	switch {
 	case len(e.check.probes) > 0:
 		return e.handleProbe(conn, to, p)
 	case p.DivergingEpoch.EndOffset >= 0:
-		return e.otherLog(to, fmt.Sprintf("it lacks the records of this node from offset %d on", p.DivergingEpoch.EndOffset))
+		return e.handleOtherHistory(to, fmt.Sprintf("it lacks the records of this node from offset %d on", p.DivergingEpoch.EndOffset))
 	case e.takeover != nil:
 		return e.compare(conn, to, p)
 	case p.SnapshotID.EndOffset >= 0:
 		return e.startSnapshot(conn, to, metalog.Checkpoint{End: p.SnapshotID.EndOffset, Epoch: p.SnapshotID.Epoch}, p.HighWatermark)
 	}
-	batches, err := following(bytes.Clone(p.RecordBatches), e.log.EndOffset(), e.log.LastEpoch()) // the buffer is reused
+	batches, err := batchesAfter(bytes.Clone(p.RecordBatches), e.log.EndOffset(), e.log.LastEpoch()) // the buffer is reused
 	if err != nil {
 		e.abandon("a controller sent an invalid answer", to, err)
 		return nil
@@ -128,34 +128,34 @@ func (e *Observer) handleFetch(conn *peer.Conn, to target, f *peer.Fetched, err 
 			return err
 		}
 	}
-	if err := e.pass(p.HighWatermark); err != nil {
+	if err := e.acceptLeader(p.HighWatermark); err != nil {
 		return err
 	}
-	if err := e.handOver(); err != nil {
+	if err := e.applyCommitted(); err != nil {
 		return err
 	}
 	if err := e.returnToVoters(p.HighWatermark); err != nil {
 		return err
 	}
 	if len(batches) == 0 && len(p.RecordBatches) > 0 {
-		e.askLater(conn, minLook) // the records are not yet committed
+		e.sendFetchLater(conn, minRetryPause) // the records are not yet committed
 		return nil
 	}
-	e.ask()
+	e.sendFetch()
 	return nil
 }
 
-// askLater sends the next fetch after a pause, unless the connection is lost meanwhile.
-func (e *Observer) askLater(conn *peer.Conn, pause time.Duration) {
+// sendFetchLater sends the next fetch after a pause, unless the connection is lost meanwhile.
+func (e *Observer) sendFetchLater(conn *peer.Conn, pause time.Duration) {
 	e.later(pause, func() {
 		if conn == e.route.conn {
-			e.ask()
+			e.sendFetch()
 		}
 	})
 }
 
-// leads stores that a controller answers as the leader.
-func (e *Observer) leads(to target, p *kmsg.FetchResponseTopicPartition) {
+// noteLeader stores that a controller answers as the leader.
+func (e *Observer) noteLeader(to target, p *kmsg.FetchResponseTopicPartition) {
 	leader, epoch := p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch
 	if leader < 0 {
 		leader, epoch = to.id, e.epoch
@@ -185,8 +185,8 @@ func (e *Observer) isAdded(next []record.Batch) bool {
 	return v != nil && v.DirectoryID == e.o.DirectoryID
 }
 
-// following returns the batches of an answer that follow a log with this end and last epoch.
-func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
+// batchesAfter returns the batches of an answer that follow a log with this end and last epoch.
+func batchesAfter(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 	var batches []record.Batch
 	for rest := records; len(rest) > 0; {
 		b, next, err := record.Next(rest)
@@ -221,7 +221,7 @@ func following(records []byte, end int64, epoch int32) ([]record.Batch, error) {
 // startSnapshot starts to fetch a snapshot of the leader, whose log begins after the end of this one (KIP-630).
 func (e *Observer) startSnapshot(conn *peer.Conn, to target, c metalog.Checkpoint, highWatermark int64) error {
 	if c.End <= e.log.EndOffset() && c.Epoch > e.log.LastEpoch() {
-		return e.otherLog(to, differsAt(metalog.IDOfEnd(c.End, c.Epoch)))
+		return e.handleOtherHistory(to, differsAt(metalog.IDOfEnd(c.End, c.Epoch)))
 	}
 	if c.End <= e.log.EndOffset() || c.Epoch < e.log.LastEpoch() || c.Epoch > metalog.MaxEpoch {
 		e.abandon("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s, the log ends at %d", errAnswer, c.Name(), e.log.EndOffset()))
@@ -230,7 +230,7 @@ func (e *Observer) startSnapshot(conn *peer.Conn, to target, c metalog.Checkpoin
 	if e.log.IsRecovered(c) && !e.setAside(conn, asideForRecovery) {
 		return nil
 	}
-	if err := e.pass(highWatermark); err != nil {
+	if err := e.acceptLeader(highWatermark); err != nil {
 		return err
 	}
 	e.dropSnapshot()
@@ -239,7 +239,7 @@ func (e *Observer) startSnapshot(conn *peer.Conn, to target, c metalog.Checkpoin
 		return err
 	}
 	e.fetch = f
-	e.ask()
+	e.sendFetch()
 	return nil
 }
 
@@ -258,22 +258,22 @@ func (e *Observer) handlePart(conn *peer.Conn, to target, kresp kmsg.Response, e
 		e.abandon("cannot fetch a metadata snapshot", to, err) // if the leader has a newer snapshot, its next answer names that
 		return nil
 	}
-	done, err := f.take(data, size)
+	done, err := f.writePart(data, size)
 	switch {
 	case errors.Is(err, errBadMessage):
 		e.abandon("cannot fetch a metadata snapshot", to, err)
 	case err != nil:
 		return err
 	case !done:
-		e.ask()
+		e.sendFetch()
 	default:
-		return e.takeSnapshot(to)
+		return e.installSnapshot(to)
 	}
 	return nil
 }
 
-// takeSnapshot replaces the log with a complete snapshot.
-func (e *Observer) takeSnapshot(to target) error {
+// installSnapshot replaces the log with a complete snapshot.
+func (e *Observer) installSnapshot(to target) error {
 	f := e.fetch
 	e.fetch = nil
 	if err := f.file.Close(); err != nil {
@@ -286,7 +286,7 @@ func (e *Observer) takeSnapshot(to target) error {
 		if err := e.o.FS.Remove(f.path); err != nil {
 			return err
 		}
-		e.lost(to)
+		e.reconnect(to)
 		return nil
 	}
 	if err != nil {
@@ -304,7 +304,7 @@ func (e *Observer) takeSnapshot(to target) error {
 	if err := e.log.Clean(e.o.RetentionBytes, e.o.RetentionMs, e.o.Now().UnixMilli()); err != nil {
 		return err
 	}
-	e.ask()
+	e.sendFetch()
 	return nil
 }
 

@@ -39,8 +39,8 @@ type target struct {
 
 const (
 	observerDialTimeout = 2 * time.Second
-	minLook             = 20 * time.Millisecond // between two attempts
-	maxLook             = 500 * time.Millisecond
+	minRetryPause       = 20 * time.Millisecond // between two attempts
+	maxRetryPause       = 500 * time.Millisecond
 	maxAvoidance        = 2 * time.Second // of a slow controller
 	maxLogged           = 100
 )
@@ -51,7 +51,7 @@ func (e *Observer) connect() {
 	to, ok := e.nextTarget()
 	if !ok {
 		e.logOnce("no controller is known; set controller.quorum.bootstrap.servers or controller.quorum.voters", target{}, nil)
-		e.later(maxLook, e.connect)
+		e.later(maxRetryPause, e.connect)
 		return
 	}
 	e.route.to = to
@@ -142,12 +142,12 @@ func (e *Observer) connected(to target, conn *peer.Conn, err error) error {
 		e.logOnce("cannot connect to a controller", to, err)
 		e.noteSlow(to, err)
 		e.forget(to)
-		e.lost(to)
+		e.reconnect(to)
 		return nil
 	}
 	e.route.conn = conn
 	e.beginCheck()
-	e.ask()
+	e.sendFetch()
 	return nil
 }
 
@@ -172,11 +172,11 @@ func (e *Observer) disconnect() {
 // abandon logs why the observer leaves a controller, and looks for the leader again.
 func (e *Observer) abandon(why string, to target, err error) {
 	e.logOnce(why, to, err)
-	e.lost(to)
+	e.reconnect(to)
 }
 
-// lost closes a connection, and looks for the leader.
-func (e *Observer) lost(to target) {
+// reconnect closes a connection, and looks for the leader.
+func (e *Observer) reconnect(to target) {
 	e.disconnect()
 	delay := time.Duration(0)
 	if to.id >= 0 && to.id == e.leader {
@@ -189,7 +189,7 @@ func (e *Observer) lost(to target) {
 	if e.route.tried > 1 {
 		// All controllers are asked in turn, at first quickly, then less often.
 		rounds := e.route.tried / max(len(e.candidates()), 1)
-		delay = backoff.Doubled(minLook, maxLook, rounds)
+		delay = backoff.Doubled(minRetryPause, maxRetryPause, rounds)
 	}
 	e.later(delay, e.connect)
 }
@@ -218,7 +218,7 @@ func (e *Observer) redirect(epoch, leader int32) {
 		e.follow(epoch, leader)
 		e.route.tried++
 		if e.route.tried > 8 { // two controllers name each other
-			e.later(minLook, e.connect)
+			e.later(minRetryPause, e.connect)
 			return
 		}
 		e.connect()
@@ -227,7 +227,7 @@ func (e *Observer) redirect(epoch, leader int32) {
 	if epoch > e.epoch || from.id >= 0 && from.id == e.leader {
 		e.follow(max(epoch, e.epoch), -1)
 	}
-	e.lost(from)
+	e.reconnect(from)
 }
 
 // logOnce logs a failure to reach a leader, once. It is the cause of a problem until a leader answers.
@@ -252,8 +252,8 @@ func (e *Observer) logOnce(what string, to target, err error) {
 	}
 }
 
-// ask sends the next fetch, of the log or of a snapshot.
-func (e *Observer) ask() {
+// sendFetch sends the next fetch, of the log or of a snapshot.
+func (e *Observer) sendFetch() {
 	conn, to := e.route.conn, e.route.to
 	if conn == nil {
 		return // the connection was lost meanwhile

@@ -14,7 +14,7 @@ func TestObserverSoonAsksASlowControllerAgainDespiteLongPauses(t *testing.T) {
 		e.noteSlow(target{1, "leader:9093"}, context.DeadlineExceeded)
 		began := time.Now()
 		for e.route.slow != "" {
-			<-time.After(maxLook)
+			<-time.After(maxRetryPause)
 			e.route.countAttempt(3)
 		}
 		if took := time.Since(began); took != maxAvoidance {

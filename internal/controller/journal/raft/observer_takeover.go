@@ -69,8 +69,8 @@ func (e *Observer) committedEnd() int64 {
 	return e.log.EndOffset()
 }
 
-// shownLeader returns the leader for the handler and the status.
-func (e *Observer) shownLeader() int32 {
+// visibleLeader returns the leader for the handler and the status.
+func (e *Observer) visibleLeader() int32 {
 	if !e.check.passed {
 		return -1
 	}
@@ -83,7 +83,7 @@ func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopi
 	if p.SnapshotID.EndOffset >= 0 {
 		return e.compareSnapshot(conn, to, metalog.Checkpoint{End: p.SnapshotID.EndOffset, Epoch: p.SnapshotID.Epoch})
 	}
-	batches, err := following(p.RecordBatches, t.from.Offset, t.from.LastEpoch)
+	batches, err := batchesAfter(p.RecordBatches, t.from.Offset, t.from.LastEpoch)
 	if err != nil {
 		e.abandon("a controller sent an invalid answer", to, err)
 		return nil
@@ -103,9 +103,9 @@ func (e *Observer) compare(conn *peer.Conn, to target, p *kmsg.FetchResponseTopi
 	case t.from.Offset >= e.log.EndOffset():
 		return e.endTakeover(conn, p.HighWatermark)
 	case t.from.Offset > before:
-		e.ask()
+		e.sendFetch()
 	default:
-		e.askLater(conn, comparePause)
+		e.sendFetchLater(conn, comparePause)
 	}
 	return nil
 }
@@ -118,10 +118,10 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 		e.abandon("a controller offers a snapshot that is older than the log", to, fmt.Errorf("%w: %s for offset %d", errAnswer, c.Name(), t.from.Offset))
 		return nil
 	case c.End <= t.from.Offset || c.Epoch < t.from.LastEpoch:
-		return e.otherLog(to, differsAt(id))
+		return e.handleOtherHistory(to, differsAt(id))
 	case c.End <= e.log.EndOffset() && !e.log.IDAt(c.End).Excludes(id):
 		t.from, e.check.shared = journal.FetchPosition{Offset: c.End, LastEpoch: c.Epoch}, false // the batches before it cannot be compared
-		e.ask()
+		e.sendFetch()
 		return nil
 	case c.End <= e.log.EndOffset():
 		return e.replaceEnd(conn, to, id)
@@ -135,7 +135,7 @@ func (e *Observer) compareSnapshot(conn *peer.Conn, to target, c metalog.Checkpo
 // leader of a later epoch does that, and never with a batch of the same epoch.
 func (e *Observer) replaceEnd(conn *peer.Conn, to target, b metalog.BatchID) error {
 	if e.epoch <= e.log.LastEpoch() || e.log.Contradicts(b, e.ownCommitted()) {
-		return e.otherLog(to, differsAt(b))
+		return e.handleOtherHistory(to, differsAt(b))
 	}
 	return e.endTakeover(conn, -1)
 }
@@ -160,10 +160,10 @@ func (e *Observer) endTakeover(conn *peer.Conn, highWatermark int64) error {
 	}
 	e.takeover = nil
 	e.o.Logger.Info("a leader has confirmed the metadata log; this node follows as an observer", "leader", e.leader, "end", e.log.EndOffset())
-	if err := e.pass(highWatermark); err != nil {
+	if err := e.acceptLeader(highWatermark); err != nil {
 		return err
 	}
-	e.ask()
+	e.sendFetch()
 	return nil
 }
 
@@ -172,7 +172,7 @@ func (e *Observer) setAside(conn *peer.Conn, why string) bool {
 	if e.aside.ensure(&e.o.Options, e.log, why) {
 		return true
 	}
-	e.askLater(conn, time.Duration(e.aside.left)*time.Second/electionTicks)
+	e.sendFetchLater(conn, time.Duration(e.aside.left)*time.Second/electionTicks)
 	e.aside.left = 0
 	return false
 }

@@ -389,7 +389,7 @@ func TestObserverOfLeaderThatHangs(t *testing.T) {
 	_, next := write(t, rest, "b")
 	began := time.Now()
 	w.until(t, []string{"a", "b"})
-	kit.AtMost(t, "finding the new leader", time.Since(began), w.e.o.FetchWait+w.e.o.FetchLimit+time.Second)
+	kit.AtMost(t, "finding the new leader", time.Since(began), w.e.o.FetchWait+w.e.o.FetchTimeout+time.Second)
 	if s := w.e.Status(); s.Leader != next.o.NodeID {
 		t.Errorf("it follows %d, not %d", s.Leader, next.o.NodeID)
 	}

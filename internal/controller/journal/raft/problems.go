@@ -107,12 +107,12 @@ const otherHistoryAction = "if controllers were formatted again or restored from
 	"if those are gone, stop all controllers and run gregor recover --config FILE on the one with the newest metadata log, " +
 	"with --from for the log directories of other nodes"
 
-// orBeginAnew adds to an advice how to get an empty cluster.
-func (o *Options) orBeginAnew(action string) string {
-	if o.Self.BeginAnew == "" {
+// withResetAdvice adds to an advice how to get an empty cluster.
+func (o *Options) withResetAdvice(action string) string {
+	if o.Self.ResetAdvice == "" {
 		return action
 	}
-	return action + "; " + o.Self.BeginAnew
+	return action + "; " + o.Self.ResetAdvice
 }
 
 // differsAt says where a leader's log differs from this node's, for a message.

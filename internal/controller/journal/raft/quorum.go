@@ -24,8 +24,8 @@ type replica struct {
 // observerMs is how long a silent observer is still listed, as in Kafka.
 const observerMs = 5 * 60 * 1000
 
-// heard stores that a voter follows this leader.
-func (e *eventLoop) heard(m *pb.Message) {
+// noteProgress stores that a voter follows this leader.
+func (e *eventLoop) noteProgress(m *pb.Message) {
 	if !e.isLeader || m.GetTerm() != uint64(e.quorum.LeaderEpoch) || m.GetType() != pb.MsgAppResp && m.GetType() != pb.MsgHeartbeatResp {
 		return
 	}
@@ -52,7 +52,7 @@ func (e *Engine) Describe() journal.QuorumState {
 		s := e.Status()
 		q = journal.QuorumState{Leader: -1, Epoch: s.Epoch, HighWatermark: s.Committed}
 		for _, v := range e.Voters() {
-			q.Voters = append(q.Voters, unknown(v))
+			q.Voters = append(q.Voters, unknownProgress(v))
 		}
 	}
 	return q
@@ -72,7 +72,7 @@ func (e *eventLoop) describe() journal.QuorumState {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
 	for _, v := range e.voters.Voters {
-		r := unknown(v)
+		r := unknownProgress(v)
 		if v.DirectoryID == (journal.DirectoryID{}) {
 			r.DirectoryID = e.shared.directoryIDs[v.ID]
 		}

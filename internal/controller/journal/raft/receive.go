@@ -18,7 +18,7 @@ import (
 // Receive accepts messages of another voter. An error says why they are not for this node, and wraps the code for the sender.
 // Stale messages are dropped without an error. Receive does not wait, and may be called on any goroutine.
 func (e *Engine) Receive(r *MessageRequest) error {
-	if err := e.check(r); err != nil {
+	if err := e.checkRequest(r); err != nil {
 		return err
 	}
 	otherDisk := e.fromOtherDisk(r)
@@ -41,7 +41,7 @@ func (e *Engine) Receive(r *MessageRequest) error {
 	}
 	e.shared.mu.Lock()
 	full := e.shared.inboxBytes > 0 && e.shared.inboxBytes+size > maxInboxBytes || !e.shared.stall.since.IsZero() && len(e.shared.queue) > maxStalledQueue
-	e.shared.stall.hear(r.From, messages)
+	e.shared.stall.noteLeader(r.From, messages)
 	if !full {
 		e.shared.inboxBytes += size
 		e.shared.directoryIDs[r.From] = r.FromDirectory
@@ -67,7 +67,7 @@ func (e *Engine) Receive(r *MessageRequest) error {
 
 // Handle is Receive with the answer as a response.
 func (e *Engine) Handle(r *MessageRequest) *MessageResponse {
-	resp := &MessageResponse{Version: r.Version, VotersOffset: e.leftOut(r.From, r.FromDirectory)}
+	resp := &MessageResponse{Version: r.Version, VotersOffset: e.removalOffset(r.From, r.FromDirectory)}
 	if err := e.Receive(r); err != nil {
 		resp.fail(err)
 	}
@@ -81,8 +81,8 @@ func (r *MessageResponse) fail(err error) {
 	}
 }
 
-// check refuses messages from or for another cluster, node or disk.
-func (e *Engine) check(r *MessageRequest) error {
+// checkRequest refuses messages from or for another cluster, node or disk.
+func (e *Engine) checkRequest(r *MessageRequest) error {
 	if err := checkAddressee(&e.o, r); err != nil {
 		return err
 	}
@@ -125,9 +125,9 @@ func (e *Engine) fromOtherDisk(r *MessageRequest) bool {
 	return v != nil && v.DirectoryID != (journal.DirectoryID{}) && r.FromDirectory != v.DirectoryID
 }
 
-// leftOut returns the offset of the committed change of the voters that does not contain a node with its disk; -1 if there is
+// removalOffset returns the offset of the committed change of the voters that does not contain a node with its disk; -1 if there is
 // none.
-func (e *Engine) leftOut(id int32, dir journal.DirectoryID) int64 {
+func (e *Engine) removalOffset(id int32, dir journal.DirectoryID) int64 {
 	e.shared.mu.Lock()
 	defer e.shared.mu.Unlock()
 	v := e.shared.voters.Find(id)
@@ -234,16 +234,16 @@ func (e *eventLoop) handle(m *pb.Message) error {
 			return nil // a follower cannot have more than this leader
 		}
 	case pb.MsgSnap:
-		return e.offer(m)
+		return e.handleOffer(m)
 	case pb.MsgTimeoutNow:
 		if e.voters.Find(e.o.NodeID) == nil {
 			return nil
 		}
 	}
 	if t := m.GetType(); t == pb.MsgApp || t == pb.MsgHeartbeat {
-		e.silent = 0
+		e.silentTicks = 0
 	}
-	e.heard(m)
+	e.noteProgress(m)
 	e.yield(m)
 	if err := e.node.Step(m); err != nil {
 		e.o.Logger.Debug("dropped a message of another voter", "type", m.GetType(), "from", nodeID(m.GetFrom()), "error", err)

@@ -49,10 +49,10 @@ func (e *eventLoop) isRemovedAt(offset int64) bool {
 // sends nothing to a voter that it has removed, so the node asks the others whether its removal is committed.
 func (e *eventLoop) checkRemoval() {
 	if !e.removalPending() {
-		e.removed(-1)
+		e.noteRemoved(-1)
 		return
 	}
-	if e.silent%electionTicks == 0 {
+	if e.silentTicks%electionTicks == 0 {
 		e.askWhetherLeftOut()
 	}
 }
@@ -69,7 +69,7 @@ func (e *eventLoop) askWhetherLeftOut() {
 		}
 		conn.Send(e.emptyRequest(v), func(resp kmsg.Response, err error) {
 			if r, ok := resp.(*MessageResponse); ok && err == nil && r.VotersOffset >= 0 {
-				e.leftOutBy(v.ID, r.VotersOffset)
+				e.reportRemoval(v.ID, r.VotersOffset)
 			}
 		})
 	}

@@ -27,7 +27,7 @@ func (p *voterProcess) appendRemoval(t *testing.T) {
 }
 
 func (p *voterProcess) votes() bool {
-	e, _ := p.e.(*Member).now()
+	e, _ := p.e.(*Member).current()
 	return e != nil
 }
 
@@ -51,7 +51,7 @@ func TestUncommittedRemovalDropsNoVoter(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer m.Close()
-	if e, _ := m.now(); e == nil {
+	if e, _ := m.current(); e == nil {
 		t.Fatal("the voter starts as an observer")
 	}
 	kit.Must(t, m.Close())
@@ -61,7 +61,7 @@ func TestUncommittedRemovalDropsNoVoter(t *testing.T) {
 	if err := e.Start(new(keeper)); err != nil {
 		t.Fatal(err)
 	}
-	e.leftOutBy(0, 0) // a voter whose set is older than the removal
+	e.reportRemoval(0, 0) // a voter whose set is older than the removal
 	for range 10 * electionTicks {
 		e.Tick()
 		e.Step()

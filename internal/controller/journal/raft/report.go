@@ -123,7 +123,7 @@ func (e *eventLoop) noteReport(m *pb.Message, r *Report) {
 		next.hasLog, next.joining = r.has(reportsLog), r.has(reportsJoining)
 	}
 	isEmpty := next.joining || r != nil && !next.hasLog
-	if isEmpty && e.guard.told < 0 && !e.guard.seen.IsZero() {
+	if isEmpty && e.guard.leaderCommitted < 0 && !e.guard.seen.IsZero() {
 		e.sawEmptyVoter.Store(true)
 	}
 	e.guard.reports[from] = next
@@ -148,7 +148,7 @@ func (e *eventLoop) reportFor(m *pb.Message, at Offsets) *Report {
 		if end, epoch, _ := e.endOf(s.GetCommit()); uint64(epoch) == s.GetTerm() {
 			r.HighWatermark = end
 		}
-		r.Lacks = e.lackedOf(nodeID(m.GetTo()), s.GetTerm())
+		r.Lacks = e.missingMark(nodeID(m.GetTo()), s.GetTerm())
 	}
 	return r
 }
@@ -169,9 +169,9 @@ func (e *eventLoop) describeBatch(r *Report, index uint64, end int64) {
 	}
 }
 
-// lackedOf returns the committed batch of a voter if this leader does not have it. The voter cannot find that out by itself if the
+// missingMark returns the committed batch of a voter if this leader does not have it. The voter cannot find that out by itself if the
 // leader has a snapshot in place of the batch. The search may read a file, so it is made only for voters that do not follow yet.
-func (e *eventLoop) lackedOf(id int32, term uint64) journal.Mark {
+func (e *eventLoop) missingMark(id int32, term uint64) journal.Mark {
 	r := e.guard.reports[id]
 	if r.checkedIn != term && !r.committed.IsZero() && !e.replicatesTo(id) {
 		r.checkedIn, r.lacking = term, e.log.Lacks(r.committed)

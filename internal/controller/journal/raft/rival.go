@@ -13,7 +13,7 @@ import (
 
 var (
 	errTwoLeaders = errors.New("the cluster has two leaders")
-	errGivesWay   = fmt.Errorf("this node stops, because %w", errTwoLeaders)
+	errRivalWins  = fmt.Errorf("this node stops, because %w", errTwoLeaders)
 )
 
 // TwoLeadersAdvice says what to do about two quorums of one cluster. logDir is this node's metadata log.
@@ -35,7 +35,7 @@ func (e *Engine) checkRival(who identity) error {
 	err := errTwoLeaders
 	wins := who.SeenEpoch >= metalog.RecoveryEpochGap && (len(who.Quorum) > 1 || who.NodeID < e.o.NodeID)
 	if wins && len(e.Voters()) == 1 {
-		err = errGivesWay
+		err = errRivalWins
 	}
 	return fmt.Errorf("%w: this node was recovered, but node %d leads a quorum of its own, with the voters %v; %s", err, who.NodeID, who.Quorum, TwoLeadersAdvice(e.dir))
 }

@@ -82,7 +82,7 @@ func (e *eventLoop) fillEmpty(m *pb.Message) (meant bool, err error) {
 		if len(entry.GetData()) > 0 {
 			continue
 		}
-		b := e.term
+		b := e.leaderChange
 		if b == nil || b.LeaderEpoch() != int32(entry.GetTerm()) {
 			i := entry.GetIndex()
 			if i < e.log.FirstIndex() || i > e.log.LastIndex() || uint64(e.log.At(i).Epoch) != entry.GetTerm() {

@@ -60,8 +60,8 @@ func (n *simNode) chooseProgram() {
 func (n *simNode) meet() {
 	for _, other := range n.w.nodes {
 		if n.w.migration != nil && other != n && other.e != nil {
-			n.e.setProgram(other.id, n.apache || other.apache)
-			other.e.setProgram(n.id, n.apache || other.apache)
+			n.e.setRunsApache(other.id, n.apache || other.apache)
+			other.e.setRunsApache(n.id, n.apache || other.apache)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func (n *simNode) postCalls() {
 		}
 		w.migration.events = append(w.migration.events, event{w.now + 70 + w.rnd.IntN(100), func() { end(nil, peer.ErrTimeout) }})
 		reply := func(resp kmsg.Response) {
-			a := answerOf(resp, nil)
+			a := parseApacheResponse(resp, nil)
 			for what, is := range map[string]bool{
 				kmsg.NameForKey(resp.Key()): true, "granted": a.granted, "records": len(a.read.Records) > 0, "diverging": a.read.Diverging != nil, "snapshot": a.read.Snapshot != nil,
 			} {

@@ -19,8 +19,8 @@ import (
 // The voter fetches the file like an observer (FetchSnapshot, KIP-630), under a temporary name, and then passes the message to
 // Raft as if it had just come. The leader repeats the offer, so a failed fetch needs no report.
 
-// fetching is a running fetch of a snapshot. It is a state machine: it returns the next request, and takes the answers.
-type fetching struct {
+// download is a running fetch of a snapshot. It is a state machine: it returns the next request, and takes the answers.
+type download struct {
 	leader int32
 	c      metalog.Checkpoint
 	offer  *pb.Message
@@ -33,15 +33,15 @@ type fetching struct {
 func fetchName(c metalog.Checkpoint) string { return c.Name() + ".fetch.tmp" }
 
 // startDownload creates the temporary file for a leader's snapshot.
-func startDownload(o *Options, leader int32, c metalog.Checkpoint) (*fetching, error) {
+func startDownload(o *Options, leader int32, c metalog.Checkpoint) (*download, error) {
 	o.Logger.Info("fetching a metadata snapshot from the leader", "leader", leader, "snapshot", c.Name())
 	path := filepath.Join(o.logDir(), fetchName(c))
 	file, err := o.FS.Create(path)
-	return &fetching{leader: leader, c: c, path: path, file: file}, err
+	return &download{leader: leader, c: c, path: path, file: file}, err
 }
 
-// offer handles a leader's offer of a snapshot.
-func (e *eventLoop) offer(m *pb.Message) error {
+// handleOffer handles a leader's offer of a snapshot.
+func (e *eventLoop) handleOffer(m *pb.Message) error {
 	if err := e.drain(); err != nil { // Raft must know everything that is synced
 		return err
 	}
@@ -106,8 +106,8 @@ func (e *eventLoop) stepOffer(m *pb.Message) error {
 	return e.drain() // the next message needs the new indexes
 }
 
-// take writes a part to the file.
-func (f *fetching) take(data []byte, sizeBytes int64) (done bool, err error) {
+// writePart writes a part to the file.
+func (f *download) writePart(data []byte, sizeBytes int64) (done bool, err error) {
 	if len(data) == 0 || f.pos+int64(len(data)) > sizeBytes {
 		return false, fmt.Errorf("%w: %d bytes at position %d of %d", errBadMessage, len(data), f.pos, sizeBytes)
 	}
@@ -122,7 +122,7 @@ func (f *fetching) take(data []byte, sizeBytes int64) (done bool, err error) {
 }
 
 // endFetch uses a complete file, or discards the file after an error: the leader's next offer starts again.
-func (e *eventLoop) endFetch(f *fetching, err error) error {
+func (e *eventLoop) endFetch(f *download, err error) error {
 	if e.fetch != f {
 		return nil
 	}
@@ -185,11 +185,11 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 	if e.config.Find(e.o.NodeID) == nil {
 		e.node.ApplyConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{{Type: new(pb.ConfChangeRemoveNode), NodeId: new(raftID(e.o.NodeID))}}})
 	}
-	e.followVoters()
+	e.adoptVoters()
 	e.applied, e.guard.uncertain = c.Index, 0
 	e.o.Logger.Info("loaded a metadata snapshot from the leader", "snapshot", c.Name(), "index", c.Index)
 	if e.handlerLeads {
-		e.resign()
+		e.revokeLead()
 	}
 	return e.log.LoadSnapshot(e.handler)
 }
@@ -197,11 +197,11 @@ func (e *eventLoop) install(s *pb.Snapshot) error {
 // offerAgain makes Raft repeat the offer of a snapshot to voters that have not confirmed it: the offer may be lost, or the
 // fetch may have failed. A running fetch continues.
 func (e *eventLoop) offerAgain() {
-	e.offered++
-	if e.offered < electionTicks || !e.isLeader {
+	e.offerTicks++
+	if e.offerTicks < electionTicks || !e.isLeader {
 		return
 	}
-	e.offered = 0
+	e.offerTicks = 0
 	var waiting []uint64
 	e.node.WithProgress(func(id uint64, _ etcd.ProgressType, p tracker.Progress) {
 		if p.State == tracker.StateSnapshot {

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// giveWayTimeouts is after how many election timeouts a stalled leader gives way although it has heard of no other.
-	giveWayTimeouts = 5
+	// stepDownTimeouts is after how many election timeouts a stalled leader gives way although it has heard of no other.
+	stepDownTimeouts = 5
 	// maxStalledQueue limits the messages that a stalled voter keeps. Raft repeats the dropped ones.
 	maxStalledQueue = 1000
 	// probeInterval is how often a voter tries its disk, and how long the disk may take for that.
@@ -45,7 +45,7 @@ func (w *stallWatch) run(work func() error) error {
 	w.mu.Lock()
 	w.began = time.Now()
 	if w.timer == nil {
-		w.timer = time.AfterFunc(w.period, w.look)
+		w.timer = time.AfterFunc(w.period, w.check)
 	} else {
 		w.timer.Reset(w.period)
 	}
@@ -61,7 +61,7 @@ func (w *stallWatch) run(work func() error) error {
 	return err
 }
 
-func (w *stallWatch) look() {
+func (w *stallWatch) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.began.IsZero() || time.Since(w.began) < w.period {
@@ -75,13 +75,13 @@ func (w *stallWatch) look() {
 // voterStall is what a voter knows without its goroutine. Engine.mu guards it.
 type voterStall struct {
 	since       time.Time // zero: the goroutine works
-	gaveWay     bool      // the status names a leader that must not be shown any more
+	hidesLeader bool      // the status names a leader that must not be shown any more
 	heardEpoch  int32     // the latest in which a leader has sent a message
 	heardLeader int32
 }
 
-// hear notes the leader that has sent some messages.
-func (s *voterStall) hear(from int32, messages []*pb.Message) {
+// noteLeader notes the leader that has sent some messages.
+func (s *voterStall) noteLeader(from int32, messages []*pb.Message) {
 	for _, m := range messages {
 		if t := m.GetType(); (t == pb.MsgHeartbeat || t == pb.MsgApp) && int32(m.GetTerm()) >= s.heardEpoch {
 			s.heardEpoch, s.heardLeader = int32(m.GetTerm()), from
@@ -89,13 +89,13 @@ func (s *voterStall) hear(from int32, messages []*pb.Message) {
 	}
 }
 
-// correct returns the status that a voter shows in place of the goroutine's last one.
-func (s *voterStall) correct(status journal.Status) journal.Status {
+// adjust returns the status that a voter shows in place of the goroutine's last one.
+func (s *voterStall) adjust(status journal.Status) journal.Status {
 	if s.since.IsZero() {
 		return status
 	}
 	replaced := s.heardEpoch > status.Epoch && len(status.Voters) > 1
-	if s.gaveWay || replaced {
+	if s.hidesLeader || replaced {
 		status.Leader = -1
 	}
 	status.Votes = false
@@ -115,10 +115,10 @@ func (e *Engine) noteStall(since time.Time) {
 	e.shared.mu.Lock()
 	status, s := e.shared.status, &e.shared.stall
 	leads := status.Leader == e.o.NodeID
-	outdated := s.heardEpoch > status.Epoch || leads && time.Since(since) >= giveWayTimeouts*e.o.ElectionTimeout
-	givesWay := !since.IsZero() && outdated && len(status.Voters) > 1
-	isNew := givesWay && !s.gaveWay
-	s.since, s.gaveWay = since, givesWay
+	outdated := s.heardEpoch > status.Epoch || leads && time.Since(since) >= stepDownTimeouts*e.o.ElectionTimeout
+	hidesLeader := !since.IsZero() && outdated && len(status.Voters) > 1
+	isNew := hidesLeader && !s.hidesLeader
+	s.since, s.hidesLeader = since, hidesLeader
 	e.shared.mu.Unlock()
 	if !isNew || !leads {
 		return
@@ -126,7 +126,7 @@ func (e *Engine) noteStall(since time.Time) {
 	e.o.Logger.Info("this node gives up the leadership of the metadata log, because it waits for its disk", "directory", e.dir, "epoch", status.Epoch)
 	e.handler.Follow(status.Epoch, -1)
 	e.enqueue(func(loop *eventLoop) error {
-		loop.resign()
+		loop.revokeLead()
 		return nil
 	})
 }

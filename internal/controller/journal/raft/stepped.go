@@ -69,7 +69,7 @@ func (e *Stepped) TakePart(id journal.SnapshotID, position int64, data []byte, s
 	}
 	done := false
 	if err == nil {
-		done, err = f.take(data, sizeBytes)
+		done, err = f.writePart(data, sizeBytes)
 	}
 	if done || err != nil {
 		e.enqueue(func(loop *eventLoop) error { return loop.endFetch(f, err) })

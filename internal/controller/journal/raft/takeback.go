@@ -25,7 +25,7 @@ func (s *links) takeBack(ctx context.Context) {
 		e.problems.Set(health.QuorumDegraded, metalog.FormerVotersFile, err.Error())
 		e.o.Logger.Warn("cannot read the list of former voters; they are not added to the quorum again", "error", err.Error(), "action", "start each of them, and "+byHand)
 	}
-	problems := map[int32]*repeatedProblem{}
+	problems := map[int32]*warningLimiter{}
 	for len(left) > 0 && clock.Sleep(ctx, updatePause) {
 		e.shared.mu.Lock()
 		status, set := e.shared.status, e.shared.voters
@@ -49,7 +49,7 @@ func (s *links) takeBack(ctx context.Context) {
 		}
 		for _, v := range left {
 			err := s.addFormerVoter(ctx, status.Leader, v)
-			if errors.Is(err, errGivesWay) {
+			if errors.Is(err, errRivalWins) {
 				e.enqueue(func(*eventLoop) error { return err })
 				return
 			}
@@ -62,7 +62,7 @@ func (s *links) takeBack(ctx context.Context) {
 				break
 			}
 			if problems[v.ID] == nil {
-				problems[v.ID] = new(repeatedProblem)
+				problems[v.ID] = new(warningLimiter)
 			}
 			if problems[v.ID].isDue() && ctx.Err() == nil {
 				e.o.Logger.Warn("a former voter has not come back since the recovery", "voter", v.ID, "error", err.Error(),

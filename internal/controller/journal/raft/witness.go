@@ -30,7 +30,7 @@ const ListenForCallers = 700 * time.Millisecond
 
 // heedsWitnesses reports whether witnesses can keep this voter from electing a leader.
 func (e *eventLoop) heedsWitnesses() bool {
-	return e.o.Self.Witnesses != nil && e.guard.told < 0 && e.guard.allHeardTicks < deferTicks && e.log.HasMetadata()
+	return e.o.Self.Witnesses != nil && e.guard.leaderCommitted < 0 && e.guard.allHeardTicks < deferTicks && e.log.HasMetadata()
 }
 
 // hasHeardAllVoters reports whether no other voter is silent.
@@ -84,12 +84,12 @@ func (e *eventLoop) tickWitnesses() {
 		e.guard.allHeardTicks++
 		return
 	}
-	if e.leaderless.ticks%reminderTicks != hopelessTicks {
+	if e.leaderless.ticks%reminderTicks != noMajorityTicks {
 		return
 	}
 	if w, found := e.witnessAgainst(e.log.LastEpoch(), e.log.EndOffset()); found {
 		e.o.Logger.Warn("another node has seen committed metadata that this voter lacks; waiting for a voter that has it", "node", w.NodeID,
-			"offset", w.Seen.Offset, "epoch", w.Seen.Epoch, "end", e.log.EndOffset(), "action", "start all voters, or stop that node if it is left over from an earlier cluster; "+e.o.orBeginAnew(otherHistoryAction))
+			"offset", w.Seen.Offset, "epoch", w.Seen.Epoch, "end", e.log.EndOffset(), "action", "start all voters, or stop that node if it is left over from an earlier cluster; "+e.o.withResetAdvice(otherHistoryAction))
 	}
 }
 
@@ -109,7 +109,7 @@ func (e *eventLoop) noteFollower(r *replica) {
 // lacks, if the leader was elected with the vote of a restored voter and there was no witness. A voter that was empty at that
 // election follows any leader, and so proves nothing.
 func (m *Member) MayLackRecords() bool {
-	e, _ := m.now()
+	e, _ := m.current()
 	if e == nil {
 		return true
 	}

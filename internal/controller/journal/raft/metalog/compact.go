@@ -64,7 +64,7 @@ func (l *Log) Replace(path string, c Checkpoint) error {
 		return err
 	}
 	l.snapshot, l.first = c, c.Index+1 // the file has the index of another node
-	return l.restart()
+	return l.resetToSnapshot()
 }
 
 // Clean removes the oldest snapshots, and the log before the oldest remaining one, while they exceed the retention

@@ -159,7 +159,7 @@ func (l *Log) write(batches []record.Batch) error {
 		if b.BaseOffset() != l.EndOffset() {
 			return fmt.Errorf("batch at offset %d at the end of a log that ends at %d", b.BaseOffset(), l.EndOffset())
 		}
-		if err := l.enter(b, len(b), seg, pos, true); err != nil {
+		if err := l.addEntry(b, len(b), seg, pos, true); err != nil {
 			return err
 		}
 		pos += int64(len(b))
@@ -167,9 +167,9 @@ func (l *Log) write(batches []record.Batch) error {
 	return nil
 }
 
-// enter adds a written batch to the table, the indexes and the epochs. keep says that it is new. Otherwise b may be the header
+// addEntry adds a written batch to the table, the indexes and the epochs. keep says that it is new. Otherwise b may be the header
 // alone, unless it is a control batch.
-func (l *Log) enter(b record.Batch, size int, seg *segment, pos int64, keep bool) error {
+func (l *Log) addEntry(b record.Batch, size int, seg *segment, pos int64, keep bool) error {
 	e := Entry{
 		Epoch: b.LeaderEpoch(), Offset: b.BaseOffset(), records: b.LastOffsetDelta() + 1,
 		seg: seg, pos: pos, Size: int32(size),

@@ -31,7 +31,7 @@ func readEntries(entries []Entry) ([]byte, error) {
 			n++
 		}
 		batches = append(batches, make([]byte, size)...)
-		if err := readOfSegment(entries[:n], batches[len(batches)-size:]); err != nil {
+		if err := readFromSegment(entries[:n], batches[len(batches)-size:]); err != nil {
 			return nil, err
 		}
 		entries = entries[n:]
@@ -39,8 +39,8 @@ func readEntries(entries []Entry) ([]byte, error) {
 	return batches, nil
 }
 
-// readOfSegment fills buf with consecutive entries of one segment, and checks each.
-func readOfSegment(entries []Entry, buf []byte) error {
+// readFromSegment fills buf with consecutive entries of one segment, and checks each.
+func readFromSegment(entries []Entry, buf []byte) error {
 	file := entries[0].seg.log
 	if _, err := file.ReadAt(buf, entries[0].pos); err != nil {
 		return fmt.Errorf("%s at position %d: %w", file.Name(), entries[0].pos, err)

@@ -30,7 +30,7 @@ func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, comm
 	}
 	r := storedReader{fs: fsys, dir: dir, commit: commit}
 	for _, c := range slices.Backward(checkpointsIn(files)) {
-		r.reach(c.End, c.Epoch)
+		r.notePosition(c.End, c.Epoch)
 		err := r.readSnapshot(c, load)
 		if err == nil {
 			break
@@ -39,7 +39,7 @@ func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, comm
 	}
 	bases := segmentsIn(files)
 	for i, base := range bases {
-		r.reach(base, 0)
+		r.notePosition(base, 0)
 		last := i == len(bases)-1
 		err := r.readSegment(base, last)
 		if err != nil && (last || bases[i+1] > r.snapshotEnd) {
@@ -50,7 +50,7 @@ func ReadStored(fsys vfs.FS, dir string, load func(journal.Snapshot) error, comm
 	if err != nil {
 		r.Damage = append(r.Damage, err.Error())
 	}
-	r.reach(0, state.LeaderEpoch)
+	r.notePosition(0, state.LeaderEpoch)
 	r.Voters, r.IsCommitted = r.voters.Voters, state.Observer
 	r.IsJoining = state.Joining != nil
 	if len(r.Voters) == 0 {
@@ -70,7 +70,7 @@ type storedReader struct {
 	voters      VoterSet
 }
 
-func (r *storedReader) reach(end int64, epoch int32) {
+func (r *storedReader) notePosition(end int64, epoch int32) {
 	r.End, r.Epoch = max(r.End, end), max(r.Epoch, epoch)
 }
 
@@ -104,7 +104,7 @@ func (r *storedReader) readSegment(base int64, last bool) error {
 			err = fmt.Errorf("%w: it says offset %d and epoch %d", ErrBadBatch, b.BaseOffset(), b.LeaderEpoch())
 		}
 		if err == nil {
-			err = r.pass(b)
+			err = r.deliver(b)
 		}
 		if err != nil {
 			return fmt.Errorf("%s at position %d, offset %d: %w", s.file.Name(), pos, end, err)
@@ -123,7 +123,7 @@ func isTorn(seg *segment, pos, offset int64) bool {
 	return err == nil && !damaged
 }
 
-func (r *storedReader) pass(raw record.Batch) error {
+func (r *storedReader) deliver(raw record.Batch) error {
 	b, err := decodeBatch(slices.Clone(raw)) // commit may keep the values.
 	if err != nil {
 		return err
@@ -133,7 +133,7 @@ func (r *storedReader) pass(raw record.Batch) error {
 			return err
 		}
 	}
-	r.reach(raw.NextOffset(), b.Epoch)
+	r.notePosition(raw.NextOffset(), b.Epoch)
 	r.commit(b)
 	return nil
 }

@@ -102,13 +102,13 @@ func (l *Log) openSegments(bases []int64, logger *slog.Logger) error {
 			}
 			ReportAside(l.fs, logger, name, fmt.Sprintf("%v: %s", err, l.snapshot.Name()))
 			l.old = append(l.old, bases[i+1:]...)
-			return l.restart()
+			return l.resetToSnapshot()
 		} else if err != nil {
 			return err
 		}
 	}
 	if end < l.snapshot.End {
-		return l.restart()
+		return l.resetToSnapshot()
 	}
 	if err := l.syncLastWrite(); err != nil {
 		return err
@@ -141,9 +141,9 @@ func (l *Log) lastWrite() int64 {
 	return max(0, l.active().size-WriteBytes-batch)
 }
 
-// restart starts an empty log at the end of the newest snapshot: there was no log, or all of it is before the snapshot, or it
+// resetToSnapshot starts an empty log at the end of the newest snapshot: there was no log, or all of it is before the snapshot, or it
 // belongs to another history. It removes the segments from the last to the first, so that a crash leaves no gap.
-func (l *Log) restart() error {
+func (l *Log) resetToSnapshot() error {
 	for _, s := range l.segments {
 		s.close()
 		l.old = append(l.old, s.base)
@@ -195,7 +195,7 @@ func (l *Log) scan(seg *segment, last bool, logger *slog.Logger) (end int64, err
 		}
 		end = b.NextOffset()
 		if b.BaseOffset() >= l.snapshot.End {
-			err = l.enter(b, int(size), seg, pos, false)
+			err = l.addEntry(b, int(size), seg, pos, false)
 		} else {
 			err = seg.index.Add(b, int(size), pos)
 		}
