@@ -15,8 +15,7 @@
 //   - No append or truncation of one role happens after the next role has begun.
 //   - A missing log is not an empty log. It is replaced only to be filled from another leader, or
 //     after an unclean election.
-//   - A follower deletes diverging records only if they are proven to be uncommitted. Otherwise it
-//     sets them aside.
+//   - A follower that truncates possibly committed records sets them aside.
 //   - After the first image, code that serves several log directories never waits without limit for
 //     one disk.
 //

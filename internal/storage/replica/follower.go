@@ -75,7 +75,7 @@ func (f *follower) hold() (l *log.Log, release func(), err error) {
 }
 
 // Position returns where the next fetch begins. A log from before Kafka 0.11 has no leader epochs,
-// and cannot be compared with the leader's log, so Position first sets aside its records above the
+// and cannot be compared with the leader's log, so Position first truncates it to the
 // high watermark.
 func (f *follower) Position() (fetcher.Position, error) {
 	l, release, err := f.hold()
@@ -252,9 +252,9 @@ func (f *follower) truncate(l *log.Log, to int64) error {
 		level("truncating the log where it differs from the leader's", "topic", f.p.topic, "partition", f.p.index, "to", to, "log_end", end, "high_watermark", hw,
 			"leader", f.leader, "leader_epoch", f.epoch)
 	}
-	// Delete the records only if they are proven never to have been committed. After an unclean
-	// election they may be the last copy of acknowledged records, so in every other case they are
-	// set aside for the operator.
+	// Delete the records outright only if they are proven never to have been committed. After an unclean
+	// election they may be the last copy of acknowledged records, so in every other case the log
+	// sets them aside if its own state shows that they may be committed.
 	if f.neverCommitted(l, to) {
 		return l.TruncateTo(to)
 	}

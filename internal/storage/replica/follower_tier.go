@@ -157,8 +157,7 @@ var errTierGivenUp = errors.New("the leader has remote records, but the topic's 
 // replaceLog drops the local records, and continues the log after a remote segment. The leader has
 // found no divergence, so the dropped records should be in the remote tier or below the leader's
 // log start. They are set aside if the remote tier lacks some of them, for example because segments
-// of the leader were removed before they were copied. Records after a hole are always set aside,
-// because they were not compared.
+// of the leader were removed before they were copied. Records after a hole are set aside too, because they were not compared.
 //
 // The remote segment may end with records that an unclean election has lost. The next fetch carries
 // their epoch, so the leader reports a divergence, which shortenRemotePart handles.

@@ -18,8 +18,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// proposals sends all ISR changes of this broker to the controller. One request is in flight at a time; the next one contains
-// all changes since. It has no goroutine: new proposals, answers and Manager.Tick trigger the next step.
+// proposals sends the ISR changes of all leaders on this broker to the controller. One request is
+// in flight at a time, and later changes wait for the next request. There is no goroutine: new
+// proposals, responses and Manager.Tick trigger the sending.
 type proposals struct {
 	manager *Manager
 	ctx     context.Context
@@ -36,13 +37,13 @@ func (p *Partition) key() ident.TopicIDPartition {
 	return ident.TopicIDPartition{TopicID: p.id, Partition: p.index}
 }
 
-// The pauses after a request that failed as a whole.
+// The shortest and the longest backoff before a failed AlterPartition request is retried.
 const (
 	minAlterPause = 20 * time.Millisecond
 	maxAlterPause = time.Second
 )
 
-// submit queues a proposal and sends it if nothing is under way.
+// submit queues a proposal, and sends it at once if possible.
 func (ps *proposals) submit(pr *proposal) {
 	ps.mu.Lock()
 	ps.waiting = append(ps.waiting, pr)
@@ -64,7 +65,8 @@ func (ps *proposals) release() {
 	ps.send()
 }
 
-// send sends all waiting proposals, unless a request is in flight or it must wait.
+// send sends the queued proposals, unless a request is in flight, requests are held, or a backoff
+// is running.
 func (ps *proposals) send() {
 	ps.mu.Lock()
 	if ps.asked != nil || ps.held > 0 || len(ps.waiting) == 0 || ps.manager.now().Before(ps.until) {
@@ -115,12 +117,14 @@ func (ps *proposals) send() {
 	ps.manager.o.Alter(ps.ctx, req, ps.answered)
 }
 
-// isrSubject is the subject of the problem that changes of ISRs are rejected.
+// isrSubject is the subject of the health problem that is reported when AlterPartition requests
+// fail.
 const isrSubject = "ISR"
 
 var errPartitionsRejected = errors.New("the answer has an error for them, or leaves them out")
 
-// answered handles the controller's answer.
+// answered handles the controller's response. A proposal without a definite result is sent again
+// and never dropped, because the controller may have applied it.
 func (ps *proposals) answered(resp *kmsg.AlterPartitionResponse, err error) {
 	ps.mu.Lock()
 	asked := ps.asked
@@ -177,7 +181,9 @@ func (ps *proposals) conclude(pr *proposal, answer *kmsg.AlterPartitionResponseT
 	case kerr.OperationNotAttempted, kerr.IneligibleReplica:
 		pr.ld.refused(pr)
 	case kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.FencedLeaderEpoch, kerr.InvalidUpdateVersion, kerr.InvalidRequest, kerr.NewLeaderElected:
-		// This broker's metadata is stale. The proposal may be valid, and counts until the metadata comes.
+		// This broker's metadata is stale, possibly because an earlier attempt succeeded and its
+		// response was lost. Keep ld.proposed, so that the high watermark waits for both ISRs until
+		// the metadata arrives.
 	default:
 		return true
 	}

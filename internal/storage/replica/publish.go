@@ -10,11 +10,13 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// Publish applies a change of the metadata: it deletes, creates and leads partitions. It leaves whatever needs a disk to the workers of
-// that disk, and waits for them at most for Options.Patience. So whoever sees the new image finds the partitions, unless their disk is
-// behind. Those answer ErrNotLeader meanwhile.
+// Publish applies a metadata change: it deletes and creates replicas, and changes their roles. Work
+// that needs a disk runs in that disk's workers, and Publish waits for them for at most
+// Options.Patience. After Publish returns, the replicas match the image, except on a slow disk.
+// Requests for a replica whose change is delayed get ErrNotLeader.
 //
-// The first call waits for all disks: the controller must learn which logs are lost before this broker may lead.
+// The first call waits for all disks, because the controller must learn which logs are lost before
+// this broker may lead.
 func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
@@ -22,9 +24,10 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	patience := m.o.Patience
 	if first {
 		patience = 0
-		m.setRates() // NewManager may have read them before the broker had caught up with the metadata
+		// NewManager may have read the rates before the broker had caught up with the metadata.
+		m.setRates()
 	}
-	m.proposals.hold() // one request for all partitions
+	m.proposals.hold() // Batch the ISR changes of all partitions into one request.
 	defer m.proposals.release()
 	m.placements.hold()
 	defer m.placements.release()
@@ -33,9 +36,12 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 		m.noteStart(steps)
 		m.trash.catchUp(image)
 	}
-	dirMayBeMissing := m.o.Dirs.DirMayBeMissing() // reviewLosses ends that
+	dirMayBeMissing := m.o.Dirs.DirMayBeMissing() // Read this before reviewLosses clears it.
 	r := &round{then: m.reviewLosses}
-	m.addRemovals(r, removed, image, delta.FromSnapshot()) // before new logs of the same names are made
+	// Queue the removals first. One delta can delete a topic and create another topic with the same
+	// name, and the jobs for a name run in order. In the opposite order, the removal would delete
+	// the new topic's log.
+	m.addRemovals(r, removed, image, delta.FromSnapshot())
 	m.configure(r, delta, image)
 	m.addSteps(r, steps, first)
 	if !m.workers.run(r, patience) {
@@ -56,10 +62,10 @@ func (m *Manager) Publish(delta *metadata.Delta, image *metadata.Image) {
 	}
 }
 
-// step is a replica that gets the role in the metadata, or is removed.
+// step is the change that a metadata delta requires of one replica: a new role, or its removal.
 type step struct {
 	p  *Partition
-	to *metadata.Partition // nil for a removal
+	to *metadata.Partition // to is the partition's new metadata, or nil for a removal.
 }
 
 // prepare brings the lists of replicas up to date, and returns the replicas that have changed.
@@ -132,7 +138,8 @@ func (m *Manager) deleteTopic(mt *metadata.Topic) (removed []*step) {
 	return removed
 }
 
-// addRemovals adds one job for each disk, because a deletion writes the checkpoints.
+// addRemovals adds the jobs that delete the logs of removed replicas, or move them to the trash.
+// The replicas of a disk share a job, because each deletion rewrites the checkpoint files.
 func (m *Manager) addRemovals(r *round, removed []*step, image *metadata.Image, fromSnapshot bool) {
 	var trashed, others []*step
 	for _, s := range removed {
@@ -165,7 +172,7 @@ func (m *Manager) addSteps(r *round, steps []*step, first bool) {
 	var due, mayBeLost []*step
 	for _, s := range steps {
 		if s.p.stepQueued.Swap(true) {
-			continue // that job will take the newest metadata
+			continue // The job that is already queued will read the newest metadata.
 		}
 		due = append(due, s)
 		m.planDisk(s)
@@ -181,7 +188,9 @@ func (m *Manager) addSteps(r *round, steps []*step, first bool) {
 	}
 }
 
-// planDisk finds the disk of a replica without a log. One that must wait for the deletion of its namesake depends on that disk anyway.
+// planDisk chooses the log directory of a replica that has no log yet. If the replica must wait for
+// the deletion of an older log with the same name, it prefers that log's disk, on which it depends
+// anyway.
 func (m *Manager) planDisk(s *step) {
 	known := s.p.disk.Load()
 	if s.p.log.Load() != nil {
@@ -191,13 +200,18 @@ func (m *Manager) planDisk(s *step) {
 	if wanted.IsReserved() {
 		wanted = cmp.Or(m.preferred.of(s.p.name()), m.workers.awaitedDir(s.p.name()))
 	}
-	s.p.disk.CompareAndSwap(known, m.diskWith(m.o.Dirs.Plan(s.p.name(), wanted))) // unless a worker has just given it a log
+	// The swap fails if a worker has just given the replica a log, and with it the actual
+	// directory.
+	s.p.disk.CompareAndSwap(known, m.diskWith(m.o.Dirs.Plan(s.p.name(), wanted)))
 }
 
-// takeStep gives a replica its log and its role. It takes the newest metadata, as all holders of lockReplica do, so a role never goes
-// back to an older state. Skipping states is safe: a single delta may contain many changes too.
+// takeStep gives a replica its log and its role. Like every holder of lockReplica, it reads the
+// newest metadata, so a role never goes back to an older state. Skipping intermediate states is
+// safe, because a single delta can also contain many changes.
 func (m *Manager) takeStep(p *Partition) {
 	defer m.o.Dirs.Unplan(p.name())
+	// Clear the flag before reading the metadata. A concurrent Publish then either is visible to
+	// the read, or queues another job.
 	p.stepQueued.Store(false)
 	mp := m.metadataOf(p)
 	if mp == nil {
@@ -209,13 +223,16 @@ func (m *Manager) takeStep(p *Partition) {
 	m.place(p, mp)
 	p.become(m, mp)
 	p.begun.Store(true)
-	m.logFailed(p, p.log.Load()) // DirsFailed may have come before the replica had its log
+	// The directory may have failed, and DirsFailed may have run, before the replica had its log.
+	m.logFailed(p, p.log.Load())
 	m.resumeMove(p)
 }
 
 // metadataOf returns the newest metadata of a replica, or nil if the replica is being removed.
 func (m *Manager) metadataOf(p *Partition) *metadata.Partition {
-	// The image is loaded first. If it has brought the partition back to this broker, an earlier Publish has marked p.
+	// Load the image before p.removed. If the partition was moved away and this image assigns it
+	// here again, it belongs to a new Partition value, and an earlier Publish has already marked p
+	// as removed.
 	t := m.current.Load().TopicByID(p.id)
 	if t == nil || int(p.index) >= len(t.Partitions) || p.removed.Load() {
 		return nil

@@ -5,11 +5,11 @@ import "time"
 // quota measures a rate over the samples of a sliding window, as Kafka's quotas do, and compares it with a limit. The caller
 // passes the time. The zero quota has no limit.
 type quota struct {
-	limit   float64 // bytes per second, if set
+	limit   float64 // limit is in bytes per second, and applies only if set is true.
 	set     bool
-	width   time.Duration // of a sample
-	samples []quotaSample // a ring: as many as the window has
-	at      int           // the current one
+	width   time.Duration // width is the duration of one sample.
+	samples []quotaSample // samples is a ring buffer that covers the window.
+	at      int           // at is the index of the current sample.
 }
 
 type quotaSample struct {
@@ -17,7 +17,7 @@ type quotaSample struct {
 	sum   float64
 }
 
-// newQuota has a window of n samples. Kafka's defaults are 11 of one second.
+// newQuota returns a quota whose window has n samples. Kafka's default is 11 samples of one second.
 func newQuota(n int, width time.Duration) quota {
 	return quota{width: width, samples: make([]quotaSample, max(n, 2))}
 }
@@ -71,7 +71,7 @@ func (q *quota) wait(now time.Time) time.Duration {
 	}
 	window := q.width * time.Duration(len(q.samples))
 	low, high := time.Duration(0), window
-	for high-low > time.Millisecond { // the rate falls as time passes
+	for high-low > time.Millisecond { // Binary search works because the rate falls as time passes.
 		if mid := (low + high) / 2; q.exceeded(now.Add(mid)) {
 			low = mid
 		} else {

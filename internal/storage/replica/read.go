@@ -11,12 +11,15 @@ import (
 
 // ReadOptions are the arguments of a read.
 type ReadOptions struct {
-	Offset           int64
-	MaxBytes         int   // of this partition
-	AtLeastOne       bool  // a first batch larger than MaxBytes is returned whole
-	LeaderEpoch      int32 // the caller's, or NoEpoch
-	LastFetchedEpoch int32 // of the record before Offset, or NoEpoch (KIP-595)
-	Committed        bool  // isolation level read_committed: up to the last stable offset
+	Offset      int64
+	MaxBytes    int   // MaxBytes limits the records returned for this partition.
+	AtLeastOne  bool  // AtLeastOne returns the first batch even if it exceeds MaxBytes.
+	LeaderEpoch int32 // LeaderEpoch is the epoch that the reader expects, or NoEpoch.
+	// LastFetchedEpoch is the leader epoch of the reader's record before Offset, or NoEpoch
+	// (KIP-595).
+	LastFetchedEpoch int32
+	// Committed selects read_committed, which reads only up to the last stable offset.
+	Committed bool
 	// Replica is set if a follower reads: then it reads up to the end of the log, and the leader learns its position.
 	Replica *ReplicaRead
 	// Client is set for a client that may read from a follower, and so may be sent to one (Fetch from version 11, KIP-392).
@@ -26,35 +29,43 @@ type ReadOptions struct {
 // ClientRead is a client that can read from any replica.
 type ClientRead struct {
 	Rack     string // client.rack; empty if it has none
-	Listener string // the listener of its connection
+	Listener string // Listener names the listener that the client is connected to.
 }
 
-// ReplicaRead is the follower that reads.
+// ReplicaRead describes the follower that has sent a fetch.
 type ReplicaRead struct {
 	ID             int32
-	BrokerEpoch    int64         // -1: unknown (Fetch before version 15)
+	BrokerEpoch    int64         // BrokerEpoch is -1 before Fetch version 15.
 	LogStartOffset int64         // where the follower's log starts; -1: unknown
 	Dir            metadata.UUID // the log directory of the follower's log; zero: unknown
-	Connection     uint64        // of the request; connections that were opened later have higher numbers
-	Again          bool          // the position is known: this read ends a long poll
+	// Connection numbers the connection of the request. A connection that was opened later has a
+	// higher number.
+	Connection uint64
+	// Again is set for the repeated read at the end of a long poll. The first read has already
+	// recorded the follower's position.
+	Again bool
 }
 
 // ReadResult is the result of a read. The offsets are set if there is no error.
 type ReadResult struct {
-	Slice            log.Slice // the caller closes it
+	Slice            log.Slice // The caller must close Slice.
 	HighWatermark    int64
 	LastStableOffset int64
 	LogStartOffset   int64
-	Diverging        *EpochEnd        // then Slice is empty
-	Aborted          []log.AbortedTxn // aborted transactions in Slice, for read_committed
-	Preferred        *int32           // the replica that the client should read from; then Slice is empty
+	// Diverging is set, and Slice is empty, if the reader's log has diverged from this log.
+	Diverging *EpochEnd
+	// Aborted lists the aborted transactions in Slice, for read_committed.
+	Aborted []log.AbortedTxn
+	// Preferred is set, and Slice is empty, if the client should read from that replica instead.
+	Preferred *int32
 	// Pending is set if the records are on their way from the remote tier; then Slice is empty. The waiters of the partition are not
 	// woken when they arrive.
 	Pending log.Pending
-	// Remote says that the offset is below the local start, so that Available and IsReadable say nothing about it. It is also set with
-	// an error.
+	// Remote is set, even with an error, if the offset is below the local log start. Available and
+	// IsReadable cannot predict the result of such a read.
 	Remote bool
-	// MovedBack says that the leader now has a lower position for the follower that has read. It is also set with an error.
+	// MovedBack is set, even with an error, if this read has lowered the follower's position as the
+	// leader knows it.
 	MovedBack bool
 }
 
@@ -64,8 +75,9 @@ type EpochEnd struct {
 	EndOffset int64
 }
 
-// Read returns whole batches, from the one that holds Offset. It never waits for the remote tier. Below the local start a client gets
-// what is at hand, or Pending, or ErrTierUnavailable. A follower gets ErrMovedToTier, with the offsets of the result set.
+// Read returns whole batches, starting with the batch that contains Offset. It never waits for the
+// remote tier. Below the local log start, a client gets cached records, Pending or
+// ErrTierUnavailable, and a follower gets ErrMovedToTier with the offsets of the result set.
 func (p *Partition) Read(o ReadOptions) (ReadResult, error) {
 	res, err := p.read(&o)
 	if err != nil && p.awaitSwitch(err) {
@@ -87,23 +99,26 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 	if err := ld.checkReadable(o.Replica != nil); err != nil {
 		return ReadResult{}, err
 	}
-	// The start is read first. If DeleteRecords moves it meanwhile, the offset looks valid here, and the read below returns the
-	// error.
 	if o.Replica != nil {
 		// This check comes first: a replica that may not fetch gets no other information.
 		if err := ld.mayFetch(o.Replica, o.LeaderEpoch); err != nil {
 			return ReadResult{}, err
 		}
 	}
-	startInDoubt := ld.log.load().StartInDoubt() // before the start, which changes first
+	// Load the flag before the start offset. The log corrects the offset first and clears the flag
+	// afterwards, so a cleared flag guarantees a correct offset.
+	startInDoubt := ld.log.load().StartInDoubt()
 	res := ReadResult{LogStartOffset: ld.log.StartOffset(), LastStableOffset: ld.log.LastStableOffset(), HighWatermark: ld.log.HighWatermark()}
 	res.LastStableOffset = min(res.LastStableOffset, res.HighWatermark)
 	if startInDoubt {
 		if o.Offset < res.LogStartOffset {
 			return ReadResult{}, p.startInDoubt()
 		}
-		res.LogStartOffset = 0 // followers would take it over
+		res.LogStartOffset = 0 // Followers must not adopt a start offset that may be too high.
 	}
+	// Check for divergence before recording a follower's position. A diverged follower has other
+	// records below its fetch offset, and counting that offset would commit records that the
+	// follower lacks.
 	if o.LastFetchedEpoch != NoEpoch {
 		if d, err := ld.diverging(o.Offset, o.LastFetchedEpoch); err != nil || d != nil {
 			res.Diverging = d
@@ -111,6 +126,8 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 		}
 	}
 	end := ld.log.EndOffset()
+	// If DeleteRecords has just raised the start, the offset passes this check, and the read of the
+	// log returns the error.
 	if o.Offset < res.LogStartOffset || o.Offset > end {
 		return res, p.outOfRange(o.Offset, res.LogStartOffset, end)
 	}
@@ -131,7 +148,7 @@ func (p *Partition) read(o *ReadOptions) (ReadResult, error) {
 			if err != nil {
 				return res, err
 			}
-			res.HighWatermark = ld.log.HighWatermark() // this fetch may have raised it
+			res.HighWatermark = ld.log.HighWatermark() // This fetch may have raised the high watermark.
 		}
 		limit = end
 	case o.Committed:
@@ -170,8 +187,9 @@ func (p *Partition) outOfRange(offset, start, end int64) error {
 	return fmt.Errorf("%w: %s-%d: %d, log has %d to %d", log.ErrOffsetOutOfRange, p.topic, p.index, offset, start, end)
 }
 
-// Available estimates how many bytes a Read would return. It reads no file. Remote records count as more than anybody waits for,
-// although a Read may return Pending for them.
+// Available estimates how many bytes a Read would return, without reading a file. For an offset in
+// the remote tier it returns a value that satisfies any minimum size, although a Read may return
+// Pending.
 func (p *Partition) Available(o *ReadOptions) int64 {
 	l, limit := p.readable(o)
 	if o.Offset >= limit {
@@ -183,7 +201,8 @@ func (p *Partition) Available(o *ReadOptions) int64 {
 	return l.BytesFrom(o.Offset, limit)
 }
 
-// Measure is [log.Gauge.Measure] for a Read. A follower that is throttled can read nothing.
+// Measure returns how many bytes are available to a Read, using [log.Gauge.Measure]. It returns 0
+// for a throttled follower.
 func (p *Partition) Measure(g *log.Gauge, o *ReadOptions, mayBlock bool) (bytes int64, ok bool) {
 	if ld := p.role.Load().leader; o.Replica != nil && ld != nil && ld.throttlesRead(o.Replica.ID) {
 		return 0, true

@@ -39,14 +39,16 @@ func (ld *leader) preferredReplica(c *ClientRead, offset int64) *int32 {
 
 func (m *Manager) sendsToNearest() bool { return m.o.Nearest != nil && m.o.Nearest() }
 
-// reviewNearest wakes the clients after a change that may give them a preferred replica: of the ISR, a follower's position or a broker.
+// reviewNearest wakes the waiting clients after a change that may give them a preferred read
+// replica, such as a change of the ISR or of a follower's position.
 func (p *Partition) reviewNearest() {
 	if p.manager.sendsToNearest() {
 		p.wakeClients()
 	}
 }
 
-// reviewNearest calls reviewNearest for all partitions.
+// reviewNearest wakes the waiting clients of all partitions, because a broker that has returned may
+// be their preferred read replica.
 func (m *Manager) reviewNearest() {
 	if m.sendsToNearest() {
 		m.All((*Partition).wakeClients)
@@ -64,8 +66,9 @@ func isNear(b *metadata.Broker, c *ClientRead) bool {
 	return ok
 }
 
-// following returns the log of a follower that a client may read; nil if this broker does not follow, or if the client must ask
-// the leader. A follower with a full disk gets no records, and some clients stay with a former leader for as long as it answers.
+// following returns the log if this replica is a follower that may serve the client, and otherwise
+// nil. A follower with a full disk serves no clients: it receives no new records, and some clients
+// keep reading from a former leader for as long as it answers.
 func (p *Partition) following(o *ReadOptions) *log.Log {
 	if r := p.role.Load(); o.Client == nil || r.follower == nil || r.follower.staysOut || r.gone || r.offline || p.diskHangs() {
 		return nil

@@ -8,35 +8,38 @@ import (
 	"gregor/internal/metadata"
 )
 
-// remoteReplica is the state of a follower, as its fetches show it. The leader's mutex guards it.
+// remoteReplica is the leader's view of a follower, as learned from its fetches. leader.mu guards
+// it.
 //
-// A fetch says something about one copy of the log only. Another copy may lack all records. So the leader discards the state
-// when the copy may have changed:
+// A fetch proves something about only one copy of the log, and another copy on the same broker may
+// be empty. So the leader must stop trusting a position whenever the copy may have changed:
 //
-// - A restarted process has another broker epoch, and may have lost records that were not on disk (KIP-903).
-//
-// - A log in another directory is another copy: the disk was replaced, or the replica was moved.
-//
-// - A damaged copy is reported as lost and created again, perhaps in the same directory. The controller then raises the leader
-// epoch, so a late fetch of the old copy is refused. See also [remoteReplica.lose].
-//
-// - A replica that is reassigned away is removed. The controller then raises the leader epoch too, so this also works if the
-// leader learns of a reassignment away and back at the same time.
+//   - A restarted process may have lost unsynced records. It has a new broker epoch (KIP-903).
+//   - A log in another directory is another copy, because the disk was replaced or the replica was
+//     moved.
+//   - A damaged log is reported as lost and created again, perhaps in the same directory. The
+//     controller then raises the leader epoch, so a late fetch of the old copy is refused.
+//   - A replica that is reassigned away is deleted. The controller raises the leader epoch for that
+//     too, so the position is dropped even if one delta moves the replica away and back.
 type remoteReplica struct {
-	endOffset   int64         // -1 until it has fetched
-	startOffset int64         // -1 until it is known
-	brokerEpoch int64         // of the process that fetches; noBrokerEpoch until it has fetched
+	endOffset   int64         // endOffset is the last fetch offset, or -1 before the first fetch.
+	startOffset int64         // startOffset is the follower's log start offset, or -1 if unknown.
+	brokerEpoch int64         // brokerEpoch comes from the last fetch, or is noBrokerEpoch.
 	dir         metadata.UUID // log directory of the follower's log; zero if unknown
-	connection  uint64        // the latest one on which it has sent a position
-	lost        bool          // the metadata says that the copy is lost
+	connection  uint64        // connection is the newest connection that has carried a position.
+	lost        bool          // lost is set if the metadata marks the follower's log as lost.
 
-	lastFetch    time.Time // when it fetched last
-	lastEnd      int64     // the leader's log end then
-	lastCaughtUp time.Time // last time when it had all records of the leader; zero: never
-	refusedUntil time.Time // not proposed before this time: the controller has refused it
+	lastFetch    time.Time // lastFetch is the time of the last fetch.
+	lastEnd      int64     // lastEnd is the leader's log end offset at lastFetch.
+	lastCaughtUp time.Time // lastCaughtUp is when the follower last had all records, or zero.
+	// refusedUntil is when the follower may be proposed for the ISR again after the controller has
+	// refused it.
+	refusedUntil time.Time
 }
 
-// Special values of a broker epoch. Followers with Fetch before version 15 send none, and are not checked.
+// Special broker epochs. noBrokerEpoch marks a follower that has not fetched yet.
+// unknownBrokerEpoch marks a follower whose Fetch version, below 15, carries no epoch, so that the
+// epoch cannot be checked.
 const (
 	noBrokerEpoch      int64 = -2
 	unknownBrokerEpoch int64 = -1
@@ -65,8 +68,8 @@ func (r *remoteReplica) fetched(offset, end int64, now time.Time) {
 	r.lastFetch = now
 }
 
-// lose discards the follower's position: its log is lost, and the next one begins empty. Only a fetch can show that it has
-// records.
+// lose discards the position of a follower whose log is lost. The replacement log starts empty, and
+// only a new fetch can prove that it has records.
 func (r *remoteReplica) lose() {
 	r.endOffset, r.lastEnd, r.lastCaughtUp = -1, -1, time.Time{}
 }
@@ -78,8 +81,9 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// admit returns an error if a follower may not fetch. It must be assigned, and no newer process of its broker may be known
-// (KIP-903): the log may have lost records since. ld.mu is held.
+// admit returns the state of the fetching follower, or an error if it may not fetch. The broker
+// must be a replica of the partition, and the fetch must come from its newest known process
+// (KIP-903), because a restart may have lost records that a late fetch still claims. ld.mu is held.
 func (ld *leader) admit(f *ReplicaRead, epoch int32) (*remoteReplica, error) {
 	r := ld.remote[f.ID]
 	if r == nil {
@@ -102,7 +106,7 @@ func (ld *leader) admit(f *ReplicaRead, epoch int32) (*remoteReplica, error) {
 	return r, nil
 }
 
-// mayFetch is admit without the mutex.
+// mayFetch is like admit, but locks ld.mu itself.
 func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()
@@ -110,12 +114,13 @@ func (ld *leader) mayFetch(f *ReplicaRead, epoch int32) error {
 	return err
 }
 
-// ErrOldConnection refuses a fetch that would raise a follower's position, although the follower has sent a position on a later
-// connection. Such a fetch is usually late, and the follower may have truncated its log since. A correction afterwards would not
-// do: the high watermark rises at once, over records that the follower lacks.
+// ErrOldConnection refuses a fetch that would raise a follower's position, if the follower has
+// already sent a position on a newer connection. Such a fetch was usually delayed, and the follower
+// may have truncated its log since. Correcting the position later would be too late, because the
+// high watermark rises at once, past records that the follower lacks.
 //
-// The caller closes the connection. If the follower still uses it, because the partition has moved to another of its fetchers, it
-// then opens a new one, whose positions count.
+// The caller must close the connection. If the follower still uses it, because the partition has
+// moved to another fetcher, the follower reconnects, and its positions are accepted again.
 var ErrOldConnection = fmt.Errorf("%w: the follower fetches on a newer connection", ErrNotLeader)
 
 // fetched updates the position of a follower, which has all records below offset. It raises the high watermark, answers
@@ -153,8 +158,9 @@ func (ld *leader) fetched(f *ReplicaRead, epoch int32, offset, end int64) (moved
 	return movedBack, nil
 }
 
-// eligible reports whether a follower may be in the ISR: its broker is alive and not shutting down, it is the process that
-// fetches, and it still has the log of those fetches. ld.mu is held.
+// eligible reports whether a follower may join the ISR. Its broker must be unfenced and not
+// shutting down, the last fetch must come from the registered process, and the log of that fetch
+// must still exist. ld.mu is held.
 func (ld *leader) eligible(id int32, r *remoteReplica) bool {
 	b := ld.p.manager.broker(id)
 	return b != nil && !b.Fenced && !b.ShuttingDown && ld.hasLog(b, r) && (r.brokerEpoch == unknownBrokerEpoch || r.brokerEpoch == b.Epoch)
@@ -171,7 +177,8 @@ func (ld *leader) assign(mp *metadata.Partition) {
 		if r == nil {
 			r = newRemoteReplica()
 			if slices.Contains(mp.ISR, id) {
-				r.lastCaughtUp = now // it has the allowed lag to send a fetch
+				// Give a member of the ISR the full lag time to send its first fetch.
+				r.lastCaughtUp = now
 			}
 			ld.remote[id] = r
 		}

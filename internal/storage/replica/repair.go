@@ -18,31 +18,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A damaged range of a log is overwritten with the records of another in-sync replica. The request is like that of a consumer
-// that may read from followers (KIP-392), so a leader can also ask a follower, and gets only committed records. Neither the
-// high watermark nor the ISR changes. If that fails, the remote tier may have a copy: see repair_tier.go.
+// A damaged range of a log is overwritten with the records of another in-sync replica. The repair
+// fetches like a consumer that may read from followers (KIP-392). So a leader can also ask a
+// follower, only committed records are returned, and neither the high watermark nor the ISR
+// changes. If no replica can help, the remote tier may have a copy.
 //
-// If no other replica has matching records, for example after a compaction, the whole replica is copied again. Before that it
-// must leave the ISR and the leadership: the controller is told that its log directory is lost (KIP-858), but only while
-// another replica is in sync. Otherwise the log continues to serve the intact records.
+// If no other replica has matching records, for example after a compaction, the whole replica is
+// copied again. It must first leave the ISR and give up the leadership, so the broker reports its
+// log directory as lost (KIP-858). The broker does so only while another replica is in sync.
+// Otherwise the log keeps serving its intact records.
 
 // repairs is the state of the goroutine that repairs logs, which runs while something is damaged.
 type repairs struct {
 	mu         sync.Mutex
 	running    bool
 	inProgress map[ident.TopicIDPartition]*repairState
-	broken     map[*Partition]struct{} // replicas with a damaged log that could not be opened: see repair_closed.go
-	closed     map[*Partition]struct{} // replicas whose logs could not be opened because of a temporary error: see retry.go
+	// broken contains the replicas whose logs could not be opened because they are damaged.
+	broken map[*Partition]struct{}
+	// closed contains the replicas whose logs could not be opened because of a temporary error.
+	closed map[*Partition]struct{}
 }
 
 type repairState struct {
 	lastLogged     string    // the last error that was logged
-	until          time.Time // not before
-	leaving        bool      // the controller was told that the replica is lost
-	repairedRanges int       // repaired ranges of a log that could not be opened
+	until          time.Time // until is the earliest time of the next attempt.
+	leaving        bool      // leaving is set once the log has been reported as lost.
+	repairedRanges int       // repairedRanges counts the repairs of a log that is not open.
 }
 
-// logOnce logs an error unless it was the last one.
+// logOnce logs a failed repair, unless the previous attempt failed with the same error.
 func (r *repairState) logOnce(m *Manager, p *Partition, d log.Damage, err error) {
 	if text := err.Error(); text != r.lastLogged {
 		r.lastLogged = text
@@ -51,15 +55,15 @@ func (r *repairState) logOnce(m *Manager, p *Partition, d log.Damage, err error)
 }
 
 const (
-	repairBytes   = 1 << 20  // size of the first request
-	maxRepair     = 64 << 20 // for a larger range the whole replica is copied
+	repairBytes   = 1 << 20  // repairBytes is the size of a repair's first fetch.
+	maxRepair     = 64 << 20 // maxRepair is the largest range that is repaired in place.
 	repairPause   = time.Second
 	repairTimeout = 30 * time.Second
 
 	remoteRepairWaitMs = 2000
 )
 
-// startRepairs starts the goroutine if something is damaged.
+// startRepairs starts the repair goroutine if a log is damaged or must be reopened.
 func (m *Manager) startRepairs() {
 	if m.o.Inline {
 		return
@@ -85,7 +89,8 @@ func (m *Manager) repair() {
 	m.repairs.mu.Unlock()
 }
 
-// repairStep does one step for everything that is damaged, and reports whether there was something.
+// repairStep makes one attempt for each log that is damaged or must be reopened, and reports
+// whether there was any such log.
 func (m *Manager) repairStep(ctx context.Context) (more bool) {
 	closed := m.toOpen()
 	for _, p := range closed {
@@ -172,8 +177,9 @@ func (m *Manager) sources(p *Partition) (ids []int32, mp *metadata.Partition) {
 	return ids, mp
 }
 
-// repairDamage asks one replica after the other for records that fill writes over the range. The error wraps log.ErrNoFit if no
-// answer matches.
+// repairDamage fetches the damaged range from each source in turn, and passes the records to fill,
+// until a repair succeeds. The error wraps log.ErrNoFit if the records of a source do not fit the
+// range.
 func (m *Manager) repairDamage(ctx context.Context, p *Partition, d log.Damage, fill func(records []byte) (more bool, err error)) error {
 	ids, mp := m.sources(p)
 	if len(ids) == 0 {
@@ -207,7 +213,7 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 			return err
 		}
 		whole := wholeBatches(got)
-		if len(whole) == 0 && next < highWatermark && bytes < maxRepair { // the next batch is larger
+		if len(whole) == 0 && next < highWatermark && bytes < maxRepair { // The next batch is larger than the fetch size.
 			bytes *= 2
 			continue
 		}
@@ -216,7 +222,8 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 		if err != nil || !more {
 			return err
 		}
-		// An answer also ends at the end of a segment of the other replica.
+		// A response ends at a segment boundary of the other replica, so a short response does not
+		// mean that no records follow.
 		next = endOf(whole, next)
 		if len(whole) == 0 || next >= highWatermark {
 			return fmt.Errorf("%w: only %d bytes from offset %d on", errShort, len(records), d.Offset)
@@ -225,8 +232,8 @@ func (m *Manager) repairFrom(ctx context.Context, broker int32, p *Partition, d 
 	return fmt.Errorf("%w: more than %d bytes", log.ErrNoFit, maxRepair)
 }
 
-// errShort: the records of another replica match, but do not reach the end of the range. It may get more, or not match after
-// all.
+// errShort means that the committed records of another replica fit so far, but end before the
+// damaged range does. A later attempt may get more records.
 var errShort = errors.New("not enough records are committed")
 
 // endOf returns the offset after the last of some batches.
@@ -241,7 +248,8 @@ func endOf(batches []byte, offset int64) int64 {
 	return offset
 }
 
-// askRange reads records of a partition from another broker, as a client, with the high watermark there.
+// askRange fetches records from another broker as a consumer would, and also returns that broker's
+// high watermark.
 func askRange(ctx context.Context, remote fetcher.Conn, p *Partition, offset int64, bytes int32) (records []byte, highWatermark int64, err error) {
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID, req.ReplicaState.ID = -1, -1
@@ -317,7 +325,8 @@ func (m *Manager) leave(p *Partition, r *repairState) {
 	defer m.lockReplica(p)()
 	r.leaving = true
 	p.leaving.Store(true)
-	if now := p.role.Load(); now.follower != nil { // it must not come back into the ISR by its fetches
+	// Stop fetching, or the leader would add the replica to the ISR again.
+	if now := p.role.Load(); now.follower != nil {
 		p.resign(m, &role{leaderID: now.leaderID, leaderEpoch: now.leaderEpoch, offline: true})
 		p.wakeClients()
 	}
@@ -329,8 +338,11 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	defer m.lockReplica(p)()
 	ids, mp := m.sources(p)
 	if mp == nil || p.log.Load() != l || p.role.Load().gone || !metadata.IsLostDir(mp.Dir(m.o.NodeID)) {
-		return // not yet: first the leader must learn that this replica has lost its log
+		return // Wait until the metadata shows the loss, so that the leader learns of it.
 	}
+	// Replace the log only if another replica is complete and this replica cannot be elected. Check
+	// that again here, because the other replicas may have failed since giveUp, and the damaged log
+	// would then be the best copy.
 	switch whole, needed := m.hasOtherCompleteReplica(ids, mp), m.isLeaderOrElectable(mp); {
 	case whole && !needed:
 		m.recreate(p, mp)
@@ -340,10 +352,12 @@ func (m *Manager) copyAgain(p *Partition, l *log.Log) {
 	}
 }
 
-// recreate replaces a replica's log with an empty one, which is then filled by fetches. The replica is locked.
+// recreate replaces a replica's log with an empty log, which fetches then fill. The caller holds
+// lockReplica.
 //
-// The old log is deleted if it has followed the leader, which then has all its records. A log that could not be opened was never
-// compared with the leader's, and may have records that an election has lost. It is set aside.
+// The old log is deleted if it has followed the leader, because the leader then has all its
+// records. A log that was never compared with the leader's log may contain records that an election
+// has lost, so it is set aside.
 func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 	old := p.log.Load()
 	m.offline(p)
@@ -372,7 +386,7 @@ func (m *Manager) recreate(p *Partition, mp *metadata.Partition) {
 	m.backInService(p, mp)
 }
 
-// backInService gives a replica its role again. The replica is locked.
+// backInService gives a replica its role again after a repair. The caller holds lockReplica.
 func (m *Manager) backInService(p *Partition, mp *metadata.Partition) {
 	p.leaving.Store(false)
 	m.place(p, mp)

@@ -10,16 +10,18 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// A log with damage that the start found is not opened, and its replica is offline. If another replica has all records, the
-// controller is told that this one is lost, so that it is not elected and does not count. Then the file is repaired, and the
-// log is opened and follows. If no other replica has matching records, the whole replica is copied again. While no other
-// replica has all records, this one stays offline and unchanged: it may have the only copy of some records.
+// If damage is found at startup, the log is not opened, and its replica is offline. If another
+// replica is complete, the broker reports the damaged replica as lost, so that it cannot be
+// elected. Then the file is repaired, the log is opened, and the replica follows. If no other
+// replica has matching records, the whole replica is copied again. While no other replica is
+// complete, the damaged replica stays offline and unchanged, because it may hold the only copy of
+// some records.
 
 // maxRepairedRanges is how many ranges of a log are repaired before the whole replica is copied instead. Each repair needs
 // another recovery of the log.
 const maxRepairedRanges = 32
 
-// noteBroken adds a replica with a damaged log.
+// noteBroken schedules the repair of a log that could not be opened because it is damaged.
 func (m *Manager) noteBroken(p *Partition, cause error) {
 	if !errors.Is(cause, log.ErrCorrupt) {
 		return

@@ -7,8 +7,9 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// repairFromTier overwrites a damaged range with the records of its copy in the remote tier. The copy was checked when it was made, and
-// may be the only other one of a partition with one replica.
+// repairFromTier overwrites a damaged range with the same records from the remote tier. They were
+// verified when they were uploaded, and are the only other copy if the partition has a single
+// replica.
 func (m *Manager) repairFromTier(ctx context.Context, p *Partition, l *log.Log, d log.Damage) error {
 	ctx, cancel := context.WithTimeout(ctx, repairTimeout)
 	defer cancel()
@@ -36,7 +37,8 @@ func (m *Manager) repairFromTier(ctx context.Context, p *Partition, l *log.Log, 
 	return fmt.Errorf("%w: more than %d bytes", log.ErrNoFit, maxRepair)
 }
 
-// copiedRecords waits for the next batches from an offset on. It returns none at the end of the copies.
+// copiedRecords reads the next batches from the remote tier, and waits for the download. It returns
+// nil if offset has not been copied to the tier.
 func (m *Manager) copiedRecords(ctx context.Context, l *log.Log, offset int64) ([]byte, error) {
 	for offset < l.Copied() {
 		got, err := m.o.Tier.Read(l, log.RemoteRead{Offset: offset, Limit: l.Copied(), MaxBytes: repairBytes, AtLeastOne: true})

@@ -14,29 +14,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// reports tells the active controller how complete the logs of partitions without a leader are, so that it can elect the most
-// complete replica. One request is in flight at a time. It has no goroutine: answers and Manager.Tick trigger the next step.
+// reports informs the active controller how complete the logs of leaderless partitions are, so that
+// it can elect the most complete replica. One request is in flight at a time. There is no
+// goroutine: responses and Manager.Tick trigger the sending.
 //
-// The controller keeps the reports in memory, for one broker epoch. So while there are any, a request goes out in each
-// reportInterval, if only to learn whether another controller has taken over. Then all are sent again.
+// The controller keeps reports only in memory, and only for one broker epoch. So while any report
+// exists, a request is sent every reportInterval to learn whether another controller has taken
+// over. In that case all reports are sent again.
 type reports struct {
-	mu     sync.Mutex
-	logs   map[*Partition]logreport.Log
-	unsent map[*Partition]struct{} // of logs: those that the controller has not acknowledged
-	// nextProducerID is what the controller must still be told, or 0.
+	mu   sync.Mutex
+	logs map[*Partition]logreport.Log
+	// unsent contains the keys of logs whose reports the controller has not acknowledged.
+	unsent map[*Partition]struct{}
+	// nextProducerID is the value to which the controller must raise its next producer id, or 0 if
+	// nothing needs to be sent.
 	nextProducerID int64
 
-	brokerEpoch int64 // of the last request
-	tenure      int64 // of the last answer
+	brokerEpoch int64 // brokerEpoch is the broker epoch of the last request.
+	tenure      int64 // tenure identifies the controller term of the last response.
 	asked       bool
-	askAt       time.Time // of the next request, if it has nothing new or follows an error
-	err         error     // of the last request
+	askAt       time.Time // askAt is the time of the next periodic request or retry.
+	err         error     // err is the result of the last request.
 	known       []chan<- error
 }
 
 const (
-	reportInterval = 400 * time.Millisecond // less than tickInterval, so that each tick asks
-	maxReports     = 10000                  // in one request
+	// reportInterval is shorter than tickInterval, so that every tick sends a request.
+	reportInterval = 400 * time.Millisecond
+	// maxReports limits the number of logs in one request.
+	maxReports = 10000
 )
 
 // set stores the report of a replica. It returns true if nothing was waiting to be sent before.
@@ -70,7 +76,7 @@ func (r *reports) sendAgain() {
 	}
 }
 
-// hasNews reports whether the controller lacks something. mu is held.
+// hasNews reports whether anything remains to be sent to the controller. mu is held.
 func (r *reports) hasNews() bool { return len(r.unsent) > 0 || r.nextProducerID > 0 }
 
 // sendReports sends the next request, if one is due.
@@ -135,7 +141,8 @@ func (r *reports) answered(req *logreport.Request, sent []*Partition, resp *logr
 	r.err = err
 	switch {
 	case errors.Is(err, kerr.UnsupportedVersion):
-		// The controller is one of Apache Kafka, or an older gregor. The next one may want the reports.
+		// The controller runs Apache Kafka or an older gregor. Keep the reports, because the next
+		// controller may accept them.
 		r.tell(nil)
 	case errors.Is(err, kerr.StaleBrokerEpoch):
 		r.tell(fmt.Errorf("reporting the logs to the controller: %w", err))
@@ -155,7 +162,7 @@ func (r *reports) answered(req *logreport.Request, sent []*Partition, resp *logr
 	}
 }
 
-// tell ends the waits of AwaitKnown. mu is held.
+// tell delivers a result to all waiting callers of AwaitKnown. mu is held.
 func (r *reports) tell(err error) {
 	for _, c := range r.known {
 		c <- err
@@ -163,12 +170,15 @@ func (r *reports) tell(err error) {
 	r.known = nil
 }
 
-// AwaitKnown waits until the active controller knows what it must know before this broker may lead: which logs are lost, which are
-// newer than the metadata, and which producer ids are in use. Call it after the first Publish, and before the broker asks to be
-// unfenced or for producer ids. seenNextProducerID is the highest next producer id that the broker has seen in any metadata, or 0.
+// AwaitKnown waits until the active controller has the facts that it needs before this broker may
+// lead: which logs are lost, which logs are newer than the metadata, and which producer ids are in
+// use. Call it after the first Publish, and before the broker asks to be unfenced or requests
+// producer ids. seenNextProducerID is the highest next producer id that the broker has seen in any
+// metadata, or 0.
 //
-// It returns at once if there is nothing to tell, and soon if the controller does not take reports. The error is that of ctx, or
-// wraps kerr.StaleBrokerEpoch: then the broker must register again.
+// AwaitKnown returns nil if there is nothing to report, or if the controller does not support
+// reports. An error wraps either ctx.Err() or kerr.StaleBrokerEpoch, after which the broker must
+// register again.
 func (m *Manager) AwaitKnown(ctx context.Context, seenNextProducerID int64) error {
 	select {
 	case err := <-m.Known(seenNextProducerID):
@@ -178,7 +188,7 @@ func (m *Manager) AwaitKnown(ctx context.Context, seenNextProducerID int64) erro
 	}
 }
 
-// Known is AwaitKnown for a caller that must not wait. The channel gets the result.
+// Known is like AwaitKnown, but returns a channel that receives the result.
 func (m *Manager) Known(seenNextProducerID int64) <-chan error {
 	result := make(chan error, 1)
 	if m.o.ReportLogs == nil {

@@ -5,12 +5,14 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// A lost replica gets an empty log as soon as the metadata says that another broker leads. But after a power failure that leader may
-// be dead too, and come back without its disk as well. If the empty log then counted as a log, it would be the most complete one, and
-// the partition would begin again although both disks may only be unmounted.
+// A lost replica gets an empty log as soon as the metadata names another leader. But after a power
+// failure that leader may be dead too, and may also return without its disk. If the empty log were
+// reported as a normal log, it would win the election, and the partition would restart empty
+// although both disks may only be unmounted.
 //
-// So a new log counts as lost until a leader has answered a fetch, and the metadata keeps its old directory until then, which says the
-// same after a restart. After that it is reported as unfinished until it has reached the leader's high watermark.
+// So the new log is reported as lost until a leader has answered a fetch. Until then the metadata
+// also keeps the old directory, so that the loss is still known after a restart. Afterwards the log
+// is reported as unfinished until it has reached the leader's high watermark.
 
 // The values of Partition.refill.
 const (
@@ -19,7 +21,8 @@ const (
 	refillRunning
 )
 
-// awaitsLeader reports whether a log replaces a lost one, and no leader has answered yet. The replica is locked.
+// awaitsLeader updates p.refill, and reports whether l replaces a lost log and no leader has
+// answered a fetch yet. The caller holds lockReplica.
 func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition) bool {
 	replaces := l.EndOffset() == 0 && !isOriginal(p, mp, l) && (metadata.IsLostDir(mp.Dir(m.o.NodeID)) || m.inAbsentDir(mp))
 	switch {
@@ -32,8 +35,10 @@ func (m *Manager) awaitsLeader(p *Partition, l *log.Log, mp *metadata.Partition)
 	return p.refill.Load() == refillUnanswered
 }
 
-// noteAnswer is called for each answer of the leader that has no error. A diverging epoch counts too: it may be the last answer until
-// new records arrive, and min.insync.replicas may refuse those until this replica has joined the ISR.
+// noteAnswer records that the leader has answered a fetch without an error, so that a replacement
+// log no longer counts as lost. A response with a diverging epoch counts too. It may be the last
+// response until new records arrive, and min.insync.replicas may block new records until this
+// replica has joined the ISR.
 func (p *Partition) noteAnswer(l *log.Log) {
 	if p.refill.CompareAndSwap(refillUnanswered, refillRunning) {
 		m := p.manager
@@ -42,7 +47,8 @@ func (p *Partition) noteAnswer(l *log.Log) {
 	}
 }
 
-// noteAppended is noteAnswer for a leader that has all records of this log, after the records of its answer were appended.
+// noteAppended is like noteAnswer, but also ends the refill once the log has reached the leader's
+// high watermark. Call it after appending the records of a response without a diverging epoch.
 func (p *Partition) noteAppended(l *log.Log, highWatermark int64) {
 	if p.refill.Load() == refillNone {
 		return

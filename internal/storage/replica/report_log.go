@@ -17,7 +17,9 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 	l := p.log.Load()
 	if mp.IsComingBack() {
 		m.trash.listTransactions(l, mp)
-		m.reports.forget(p) // the change may have ended the wait for a transaction, and a report makes the controller look
+		// Force a new report. The metadata change may have decided a transaction that the election
+		// waits for, and a report makes the controller check again.
+		m.reports.forget(p)
 	}
 	needed := mp.Leader == metadata.NoLeader && (l == nil || mp.IsComingBack() || !m.leadsWhenUnfenced(mp))
 	if !needed && !isAhead(l, mp) {
@@ -29,8 +31,9 @@ func (m *Manager) noteForReport(p *Partition, mp *metadata.Partition) {
 	}
 }
 
-// leadsWhenUnfenced reports whether the controller elects this replica without a report: it is the only one, and the metadata names
-// it as complete or as the last leader. So a single broker sends nothing when it starts or stops.
+// leadsWhenUnfenced reports whether the controller will elect this replica without a report,
+// because it is the partition's only replica and the metadata lists it as complete or as the last
+// leader. A single-broker cluster therefore sends no reports when it starts or stops.
 func (m *Manager) leadsWhenUnfenced(mp *metadata.Partition) bool {
 	self := m.broker(m.o.NodeID)
 	inactive := self != nil && (self.Fenced || self.ShuttingDown)
@@ -82,12 +85,14 @@ func latestEpochs(l *log.Log, end int64) [logreport.MaxEpochs]logreport.EpochSta
 	return latest
 }
 
-// maxProducerIDGap is how far above the known ids a producer id in a log may be, and still count as one that a controller has given
-// out. A client can write any id. It must not be able to use up all of them.
+// maxProducerIDGap is how far a producer id in a log may lie above the known ids, and still be
+// treated as allocated by a controller. A client can write any id, and must not be able to exhaust
+// the id space that way.
 const maxProducerIDGap = 1 << 36
 
-// unknownProducerIDs returns the id after the highest one that is in use although the metadata has not given it out, or 0. If
-// such an id were given out again, the records of its new producer would be taken for duplicates.
+// unknownProducerIDs returns the successor of the highest producer id that is in use but not
+// allocated in the metadata, or 0 if there is no such id. If that id were allocated again, the new
+// producer's records would be dropped as duplicates.
 func (m *Manager) unknownProducerIDs(seenNext int64) int64 {
 	image := m.current.Load()
 	if image == nil {

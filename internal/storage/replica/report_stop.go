@@ -15,9 +15,10 @@ const (
 	lastReportsPoll    = 2 * time.Millisecond
 )
 
-// AwaitLastReports waits until the controller knows the ends of the logs that a controlled shutdown has left without a leader. If this
-// broker's disk never returns, they tell whether another replica has all records. Without them such a partition waits for the operator,
-// so they are not worth a long wait.
+// AwaitLastReports waits briefly until the controller knows the log ends of the partitions that a
+// controlled shutdown has left without a leader. If this broker's disk never returns, the reports
+// show whether another replica has all records. A missing report loses no data, and only makes the
+// partition wait for the operator.
 func (m *Manager) AwaitLastReports(ctx context.Context) {
 	if m.o.ReportLogs == nil {
 		return
@@ -44,7 +45,8 @@ func (m *Manager) owesLastReport(p *Partition) bool {
 	return mp.Leader == m.o.NodeID || mp.Leader == metadata.NoLeader && m.reports.isOwed(p)
 }
 
-// isOwed reports whether a controller that takes reports has yet to acknowledge that of a replica.
+// isOwed reports whether the controller supports reports, and has not yet acknowledged a report for
+// the replica.
 func (r *reports) isOwed(p *Partition) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

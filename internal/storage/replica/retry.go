@@ -9,9 +9,10 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// A replica can be offline although its disk works: the disk was full, or no descriptor was free, when its log was created,
-// opened or truncated. Such a log is opened again, once a second, until that succeeds. If the first try fails and another
-// replica is in sync, that one leads meanwhile.
+// A replica can be offline although its disk works, because the disk was full or no file descriptor
+// was free when the log was created, opened or truncated. Opening the log is then retried once a
+// second. If the first retry fails and another replica is in sync, the leadership moves to that
+// replica.
 
 // openLater schedules another try to open a replica's log.
 func (m *Manager) openLater(p *Partition) {
@@ -41,11 +42,13 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 	if !now || ctx.Err() != nil {
 		return
 	}
-	if p.role.Load().gone { // the log of its name may belong to the next topic
+	// A log with this name may now belong to a newer topic.
+	if p.role.Load().gone {
 		m.forgetClosed(p)
 		return
 	}
-	if m.o.Dirs.Broken(p.topic, p.index) != nil { // otherwise there is no log yet
+	// If the log is not broken, it has not been created yet, and there is nothing to reopen.
+	if m.o.Dirs.Broken(p.topic, p.index) != nil {
 		if _, err := m.o.Dirs.Reopen(p.topic, p.index); err != nil {
 			if errors.Is(err, log.ErrCorrupt) {
 				m.forgetClosed(p)
@@ -65,7 +68,7 @@ func (m *Manager) openAgain(ctx context.Context, p *Partition) {
 	}
 }
 
-// takeBack gives a replica its log and its role.
+// takeBack tries to give an offline replica its log and its role again.
 func (m *Manager) takeBack(p *Partition) error {
 	defer m.lockReplica(p)()
 	_, mp := m.sources(p)
@@ -75,7 +78,9 @@ func (m *Manager) takeBack(p *Partition) error {
 	}
 	defer m.reviewLosses()
 	l, err := m.findLog(p, mp)
-	if errors.Is(err, ErrLogLost) { // it waits for a change of the partition, and the controller must know
+	// Retrying cannot find a lost log. Report the loss to the controller, and wait for a change of
+	// the partition.
+	if errors.Is(err, ErrLogLost) {
 		m.forgetClosed(p)
 		p.become(m, mp)
 		return nil
@@ -93,7 +98,8 @@ func (m *Manager) takeBack(p *Partition) error {
 	return nil
 }
 
-// stillOffline makes another replica the leader, if one has all acknowledged records.
+// stillOffline handles a failed attempt to open a log. If another replica has all acknowledged
+// records, it reports this replica as lost, so that the controller moves the leadership.
 func (m *Manager) stillOffline(p *Partition, r *repairState, cause error) {
 	p.noteOffline(cause)
 	if text := cause.Error(); text != r.lastLogged && !errors.Is(cause, log.ErrNoSpace) {

@@ -8,10 +8,8 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// This file decides by the metadata which records need not be set aside, and which need not stay so.
-
-// deleteIfDeleted deletes the logs of topics that are known to be deleted, and returns the other names. A log that is not open becomes
-// a stray log first, and the review removes it.
+// deleteIfDeleted deletes the open logs of topics whose deletion the metadata records, and returns
+// the remaining names. A log that is not open is deleted later, by the review of stray logs.
 func (m *Manager) deleteIfDeleted(names ...log.Name) (others []log.Name, err error) {
 	image := m.current.Load()
 	var deleted []log.Name
@@ -28,7 +26,8 @@ func (m *Manager) deleteIfDeleted(names ...log.Name) (others []log.Name, err err
 	return others, m.o.Dirs.Delete(deleted...)
 }
 
-// reviewSetAside has the log directories remove what the metadata gives up. It does not wait.
+// reviewSetAside starts a background review that deletes the stray logs and set-aside records that
+// the metadata shows to be unnecessary.
 func (m *Manager) reviewSetAside() { m.o.Dirs.ReviewSetAside(m.asideRule) }
 
 // asideRule implements [log.AsideRules].
@@ -42,8 +41,11 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 		return rule
 	}
 	rule.Copies = m.o.Tier
-	// A log is a prefix of the log of the leader that wrote its last record. If all elections since then were clean, the present leader
-	// has what was committed of it. This broker's replica must also have been removed since: restored metadata may only lack it.
+	// The log of a reassigned replica is redundant if its last epoch lies between MovedFrom and
+	// MovedTo. A log is a prefix of the log of the leader that wrote its last record. If all
+	// elections since then were clean, the current leader has all its committed records. The
+	// metadata must also record a later removal of this broker's replica, because restored metadata
+	// may simply not know of the replica.
 	if mp := t.Partitions[partition]; mp.Leader != metadata.NoLeader && !mp.IsReplica(m.o.NodeID) {
 		rule.MovedFrom = max(mp.CleanSince(), 0)
 		rule.MovedTo = mp.RemovalEpoch(m.o.NodeID)
@@ -55,8 +57,10 @@ func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRu
 	return rule
 }
 
-// configForExpiry returns the settings that a replica of the topic has on this broker. Without one it returns nil, unless the topic has
-// a retention and a cleanup policy of its own, or the image shows that the brokers of the partition have the same defaults as this one.
+// configForExpiry returns the settings by which set-aside records of a topic expire, or nil if they
+// are not known for sure. If this broker has a replica of the topic, that replica's settings apply.
+// Otherwise the topic must override both retention and cleanup policy, or the partition's brokers
+// must share this broker's defaults.
 func (m *Manager) configForExpiry(t *metadata.Topic, partition int32, image *metadata.Image) *TopicConfig {
 	for index, mp := range t.Partitions {
 		if !mp.IsReplica(m.o.NodeID) {
@@ -79,11 +83,14 @@ func (m *Manager) configForExpiry(t *metadata.Topic, partition int32, image *met
 	return &c
 }
 
-// neverCommitted reports whether the records from an offset on, which the leader lacks, are proven never to have been committed.
+// neverCommitted reports whether the records from offset onwards, which the leader lacks, are
+// proven never to have been committed.
 //
-// A record is committed in its own leader epoch or in a later one, and each clean election after that passes it on. So if all elections
-// since the epoch of the first record were clean, the leader would have every committed one. The log overrules the metadata: a leader
-// that lacks records below the high watermark, or records of its own epoch, has lost them in a way that no controller has seen.
+// A record is committed in its own leader epoch or in a later epoch, and every later clean election
+// preserves it. So if all elections since the first record's epoch were clean, the leader has every
+// committed record. Evidence in the log overrules the metadata: a leader that lacks records below
+// the high watermark, or records of its own epoch, has lost them in a way that no controller has
+// seen.
 func (f *follower) neverCommitted(l *log.Log, offset int64) bool {
 	epoch := l.EpochForOffset(offset)
 	return offset >= l.HighWatermark() && epoch >= max(f.cleanSince, 0) && l.LatestEpoch() < f.epoch

@@ -11,20 +11,24 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// stalls finds reassignments that make no progress. A copy makes progress when it is closer to its leader than ever before. Growth
-// alone proves nothing: with a throttle below the producers' rate it grows for ever.
+// stalls detects reassignments that make no progress. A new replica makes progress when its lag is
+// lower than ever before. A growing log proves nothing, because with a throttle below the produce
+// rate the log grows without ever catching up.
 //
-// The copies to one broker share its throttle, so one of them may stand still for long. They have stalled when none gets closer.
+// The new replicas on one broker share its throttle, so a single replica may stand still for long.
+// They count as stalled only when none of them makes progress.
 type stalls struct {
 	mu      sync.Mutex
-	targets map[int32]*target // by broker
-	sampled time.Time         // only Tick uses it
+	targets map[int32]*target // targets is keyed by broker id.
+	sampled time.Time         // sampled is the time of the last sample. Only Tick accesses it.
 }
 
-// sampleInterval is well below the patience of [health.MoveStalled].
+// sampleInterval is how often the lags are measured. It is well below the delay after which
+// [health.MoveStalled] is shown.
 const sampleInterval = 10 * time.Second
 
-// target is a broker that must catch up before reassignments of partitions that this broker leads can finish.
+// target is a broker that receives reassigned replicas from this leader, with their lags and the
+// time of their last progress.
 type target struct {
 	copies     map[ident.TopicIDPartition]copyLag
 	progressed time.Time
@@ -98,7 +102,7 @@ func (s *stalls) update(lags map[int32][]copyLag, now time.Time) {
 			}
 			t.copies[c.partition.key()] = c
 		}
-		if remaining < len(before.copies) { // one is complete
+		if remaining < len(before.copies) { // A replica has finished catching up.
 			t.progressed = now
 		}
 		targets[id] = t
@@ -106,7 +110,8 @@ func (s *stalls) update(lags map[int32][]copyLag, now time.Time) {
 	s.targets = targets
 }
 
-// ReportMoves names each copy with the time of the last progress. Package health shows only those whose last progress is too long ago.
+// ReportMoves reports every replica that a reassignment waits for, with the time of its last
+// progress. Package health shows the problem only if that time is too long ago.
 func (m *Manager) ReportMoves(report health.Report) {
 	s := &m.stalls
 	s.mu.Lock()

@@ -149,7 +149,7 @@ func (m *Manager) serveEpochs(req *kmsg.OffsetForLeaderEpochRequest) *kmsg.Offse
 	return resp
 }
 
-// servedCode returns the error codes, as package broker does for real requests.
+// servedCode maps an error to Kafka's error code, as package broker does for real requests.
 func servedCode(err error) int16 {
 	if err == nil {
 		return 0

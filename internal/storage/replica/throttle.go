@@ -12,7 +12,7 @@ import (
 // leader.replication.throttled.replicas or follower.replication.throttled.replicas for this broker.
 type Throttled struct {
 	All        bool
-	Partitions []int32 // ascending
+	Partitions []int32 // Partitions is sorted.
 }
 
 // ParseThrottled parses a list of partition:broker, or "*". It ignores entries for other brokers.
@@ -43,11 +43,17 @@ func (t *Throttled) has(partition int32) bool {
 
 // Rates are the limits of replication in bytes per second, each for the whole broker.
 type Rates struct {
-	Leader, Follower int64 // leader. and follower.replication.throttled.rate
+	// Leader and Follower are leader.replication.throttled.rate and
+	// follower.replication.throttled.rate.
+	Leader, Follower int64
 	MoveDirs         int64 // replica.alter.log.dirs.io.max.bytes.per.second
 
-	Samples, DirSamples         int           // replication. and alter.log.dirs.replication.quota.window.num
-	SampleWidth, DirSampleWidth time.Duration // ...quota.window.size.seconds
+	// Samples is replication.quota.window.num, and DirSamples is the same setting for moves between
+	// log directories.
+	Samples, DirSamples int
+	// SampleWidth is replication.quota.window.size.seconds, and DirSampleWidth is the same setting
+	// for moves between log directories.
+	SampleWidth, DirSampleWidth time.Duration
 }
 
 // DefaultRates returns Kafka's default: no limit.
@@ -139,7 +145,8 @@ func (ld *leader) countSent(bytes int) {
 	}
 }
 
-// maxThrottlePause is a follower's longest pause, so that it notices a higher limit.
+// maxThrottlePause caps the pause of a throttled follower or move, so that a raised limit soon
+// takes effect.
 const maxThrottlePause = time.Second
 
 // throttled returns how long a lagging follower must not fetch.

@@ -11,10 +11,11 @@ import (
 	"gregor/internal/metadata"
 )
 
-// tickInterval is how often followers outside of the ISR are checked, in addition to their own fetches.
+// tickInterval is the longest time between two calls of Manager.Tick.
 const tickInterval = 500 * time.Millisecond
 
-// ticker is the goroutine of a Manager for everything that depends on time. The fetchers have their own.
+// ticker holds the goroutine that calls Manager.Tick, and tracks the Manager's other background
+// goroutines for Close.
 type ticker struct {
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -22,7 +23,7 @@ type ticker struct {
 	wg     sync.WaitGroup
 
 	mu     sync.Mutex
-	shrunk time.Time // last check for lagging followers
+	shrunk time.Time // shrunk is the time of the last check for lagging followers.
 	closed bool
 }
 
@@ -80,8 +81,9 @@ func (m *Manager) Close() {
 	m.ticker.wg.Wait()
 }
 
-// Tick does everything that depends on time: lagging followers leave the ISR, others return, and failed changes of ISRs are
-// sent again. It returns when it must be called again. Only the owner of an Inline manager calls it.
+// Tick does the periodic work: it shrinks and expands ISRs, retries requests to the controller, and
+// starts repairs. It returns the time until the next call is due. A Manager calls Tick itself
+// unless it is Inline.
 func (m *Manager) Tick() time.Duration {
 	now := m.now()
 	t := &m.ticker
@@ -101,7 +103,7 @@ func (m *Manager) Tick() time.Duration {
 	}
 	m.reviewWatched()
 	m.sampleCopies(now)
-	m.proposals.release() // sends the proposals
+	m.proposals.release()
 	m.placements.send()
 	m.fetchers.CheckBrokerEpoch()
 	m.sendReports()
@@ -121,21 +123,23 @@ func (m *Manager) Tick() time.Duration {
 	return wait
 }
 
-// watchedLeaders are the leaders with followers outside of the ISR. If all those are fenced, time changes nothing, and the leader is left
-// out until a broker returns or the topic's settings change: see watchAgain.
+// watchedLeaders is the set of leaders that Tick reviews, because they have followers outside the
+// ISR. A leader whose missing followers are all fenced is dropped from the set, until a broker
+// returns or the topic's settings change.
 type watchedLeaders struct {
 	mu      sync.Mutex
 	leaders map[*leader]struct{}
 }
 
-// watch adds a leader with followers outside of the ISR. ld.mu may be held.
+// watch adds a leader to the set that Tick reviews. ld.mu may be held.
 func (m *Manager) watch(ld *leader) {
 	m.watched.mu.Lock()
 	defer m.watched.mu.Unlock()
 	m.watched.leaders[ld] = struct{}{}
 }
 
-// watchAgain adds the leader of a partition, if this broker leads it and followers are missing.
+// watchAgain makes Tick review a partition again, if this broker leads it and some follower is
+// outside the ISR.
 func (m *Manager) watchAgain(p *Partition) {
 	ld := p.role.Load().leader
 	if ld == nil {
@@ -148,18 +152,20 @@ func (m *Manager) watchAgain(p *Partition) {
 	}
 }
 
-// reviewWatched checks whether missing followers can return to the ISR. Their own fetches may have come before the broker was
-// unfenced, or during another change of the ISR, and a follower without new records does not fetch.
+// reviewWatched checks whether followers outside the ISR can rejoin. Checking at each fetch is not
+// enough: the last fetch may have arrived while the broker was fenced or another ISR change was in
+// flight, and incremental fetches omit idle partitions.
 func (m *Manager) reviewWatched() {
 	m.watched.mu.Lock()
 	list := slices.Collect(maps.Keys(m.watched.leaders))
 	m.watched.mu.Unlock()
-	if m.o.Inline { // the same order in every run
+	if m.o.Inline { // Simulations need a repeatable order.
 		slices.SortFunc(list, func(a, b *leader) int { return a.p.compare(b.p) })
 	}
 	now := m.now()
 	for _, ld := range list {
-		// It is removed first: if the ISR shrinks during the review, the leader is added again.
+		// Remove the leader before the review. Removing it afterwards could undo a concurrent call
+		// of watch.
 		m.watched.mu.Lock()
 		delete(m.watched.leaders, ld)
 		m.watched.mu.Unlock()

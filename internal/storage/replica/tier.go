@@ -11,21 +11,26 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// Tier is the remote tier of the logs (KIP-405): it has the records between the start of a log and its local start.
+// Tier is the remote tier (KIP-405), which stores the records between a log's start offset and its
+// local start offset.
 type Tier interface {
-	// Read returns remote records, or says that they are on their way. It never waits.
+	// Read returns remote records, or a pending download. It never blocks.
 	Read(l *log.Log, q log.RemoteRead) (log.RemoteRecords, error)
-	// OffsetForTimestamp returns the first record below the local start with a timestamp at or after the given one; offset -1 if
-	// there is none. If ctx has ended, it asks the store nothing, and fails unless it knows that all those records are older.
+	// OffsetForTimestamp returns the first record below the local log start whose timestamp is at
+	// least the given timestamp, or offset -1. If ctx has already ended, it sends no request to the
+	// store, and succeeds only if all remote records are known to be older.
 	OffsetForTimestamp(ctx context.Context, l *log.Log, timestamp int64) (offset, found int64, epoch int32, err error)
-	// StateAt returns the state after the finished segment that has an offset in a leader epoch. The caller sets Start. The records
-	// of l count only for LacksBelow. It returns ErrCopyLost if the segment is missing or damaged.
+	// StateAt returns the log state at the end of the fully copied segment that contains offset in
+	// the given leader epoch. The caller sets Start. The records of l are used only to compute
+	// LacksBelow. StateAt returns ErrCopyLost if the segment is missing or damaged.
 	StateAt(ctx context.Context, l *log.Log, offset int64, epoch int32) (log.RemoteState, error)
-	// LostEnd looks at the copies of the records between two offsets, which have the given leader epochs. It returns the offset after
-	// the last record whose copy is lost; 0 if there is none.
+	// LostEnd checks that the store contains the records in [from, end), which have the given
+	// leader epochs. It returns the offset after the last record whose copy is lost, or 0 if no
+	// copy is lost.
 	LostEnd(ctx context.Context, l *log.Log, epochs []log.EpochStart, from, end int64) (int64, error)
 	log.RemoteCopies
-	// Newest returns the newest record of any lineage that is known to be copied; offset -1 if there is none. It never waits.
+	// Newest returns the newest record that any leader is known to have copied, even a record that
+	// an unclean election has since dropped, or offset -1. It never blocks.
 	Newest(topic string, id metadata.UUID, index int32) (offset int64, epoch int32, err error)
 }
 
@@ -44,14 +49,16 @@ func isRemote(l *log.Log, offset int64) bool {
 	return offset < l.LocalStartOffset() && offset >= l.StartOffset()
 }
 
-// tieredReplicas are the replicas that Manager.Tiered lists. Its mutex is a leaf.
+// tieredReplicas is the set of replicas that Manager.Tiered returns. No other lock is taken while
+// mu is held.
 type tieredReplicas struct {
 	mu  sync.Mutex
 	set map[*Partition]struct{}
 }
 
-// Tiered returns the replicas that involve tiered storage, by name: their topics have it, or give up their remote records, or
-// their logs have a remote part. A replica in the list may have no log.
+// Tiered returns the replicas that involve tiered storage, sorted by name. These are the replicas
+// whose topics enable tiering or delete their remote records, or whose logs have a remote part. A
+// returned replica may have no log.
 func (m *Manager) Tiered() []*Partition {
 	m.tiered.mu.Lock()
 	list := slices.Collect(maps.Keys(m.tiered.set))
@@ -73,7 +80,8 @@ func (p *Partition) isTiered() bool {
 	return l != nil && l.HasRemotePart()
 }
 
-// noteTiered is called after a change of the replica's role, settings or log.
+// noteTiered updates the set of tiered replicas, and calls OnTiered. Call it after each change of
+// the replica's role, settings or log.
 func (p *Partition) noteTiered() {
 	m := p.manager
 	m.tiered.mu.Lock()
@@ -93,6 +101,6 @@ func (p *Partition) noteTiered() {
 // RaiseStart raises the log start for the retention of remote records, if this broker still leads in an epoch. The followers learn of
 // it with their next fetch. The error is log.ErrOffsetOutOfRange for an offset above the high watermark.
 func (p *Partition) RaiseStart(offset int64, leaderEpoch int32) error {
-	_, err := p.raiseStart(max(offset, 0), leaderEpoch) // for the log, -1 would stand for all records
+	_, err := p.raiseStart(max(offset, 0), leaderEpoch) // The log would interpret -1 as "delete all records".
 	return err
 }

@@ -28,7 +28,9 @@ func (p *Partition) readRemote(l *log.Log, o *ReadOptions, limit int64, res *Rea
 		res.Pending = got.Pending
 		return nil
 	}
-	// Only the log says what is out of range. A consumer that gets that error resets its position, and skips or repeats records.
+	// Only the log's start offset decides whether an offset is out of range, never an error of the
+	// tier. A consumer that gets OFFSET_OUT_OF_RANGE resets its position, and skips or repeats
+	// records.
 	res.LogStartOffset = l.StartOffset()
 	if o.Offset < res.LogStartOffset {
 		return p.outOfRange(o.Offset, res.LogStartOffset, l.EndOffset())
@@ -42,7 +44,7 @@ func (p *Partition) tierFailed(cause error) error {
 	return fmt.Errorf("%w: %s: %s", ErrTierUnavailable, p.subject(), cause.Error())
 }
 
-// ReadWaiting is Read for a caller that may wait for remote records. Its result has no Pending.
+// ReadWaiting is like Read, but waits for remote records instead of returning Pending.
 func (p *Partition) ReadWaiting(ctx context.Context, o ReadOptions) (ReadResult, error) {
 	for {
 		res, err := p.Read(o)
@@ -55,7 +57,8 @@ func (p *Partition) ReadWaiting(ctx context.Context, o ReadOptions) (ReadResult,
 	}
 }
 
-// ListOffsetWaiting is ListOffset for a caller that may wait for the remote tier. It never returns ErrNeedsTier.
+// ListOffsetWaiting is like ListOffset, but waits for the remote tier instead of returning
+// ErrNeedsTier.
 func (p *Partition) ListOffsetWaiting(ctx context.Context, timestamp int64, isolation Isolation, epoch int32) (OffsetInfo, error) {
 	return p.listOffsetWith(timestamp, isolation, epoch, func(l *log.Log, timestamp int64) (OffsetInfo, error) {
 		return p.searchRemote(ctx, l, timestamp)
@@ -65,8 +68,9 @@ func (p *Partition) ListOffsetWaiting(ctx context.Context, timestamp int64, isol
 // remoteSearch looks for a time in the remote part of a log.
 type remoteSearch func(l *log.Log, timestamp int64) (OffsetInfo, error)
 
-// searchWithoutStore is the remoteSearch of a caller that must not wait. It succeeds for a time after all remote records, so that
-// consumers of local records do not queue behind searches for which the store hangs.
+// searchWithoutStore is a remoteSearch that sends no request to the object store. It succeeds only
+// for a time after all remote records. Lookups of recent times therefore keep working while the
+// store hangs.
 func (p *Partition) searchWithoutStore(l *log.Log, timestamp int64) (OffsetInfo, error) {
 	ended, end := context.WithCancel(context.Background())
 	end()
@@ -93,10 +97,11 @@ func (p *Partition) searchRemote(ctx context.Context, l *log.Log, timestamp int6
 	return noOffset, p.tierFailed(err)
 }
 
-// searchTime returns the first record of a log with a timestamp at or after the given one.
+// searchTime returns the first record of a log whose timestamp is at least the given timestamp.
 //
-// A remote record wins, but the local ones are searched first. Local retention moves records from the local part to the remote one, so
-// in this order each record is in at least one of the two searches.
+// A remote match takes precedence, but the local records are searched first. Local retention only
+// moves records from the local part to the remote part, so in this order no record can escape both
+// searches.
 func searchTime(l *log.Log, timestamp int64, remote remoteSearch) (OffsetInfo, error) {
 	var local OffsetInfo
 	var localErr error

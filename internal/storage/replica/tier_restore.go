@@ -2,13 +2,16 @@ package replica
 
 import "fmt"
 
-// A topic that is restored from the remote tier is created empty, with TopicConfig.Restoring. The leader of each partition then
-// continues after the last remote segment (tier_resume.go), and its followers start there like any new replica.
+// A topic that is restored from the remote tier is created empty, with TopicConfig.Restoring set.
+// Each leader then moves its log end past the last remote segment, and its followers start from
+// there like any new replica.
 //
-// Clients also wait until each follower in the ISR has continued, because the restore ends when all leaders answer them. Producers wait
-// until the restore has ended.
+// Readers are refused until every follower in the ISR has also moved past the remote records,
+// because the restore is declared complete when all leaders answer reads. Producers are refused
+// until the restore is complete.
 
-// checkReadable returns ErrNotLeader, after which a client tries again, until the followers have continued.
+// checkReadable returns the retriable ErrNotLeader to clients while the topic is being restored,
+// until all in-sync followers have moved their logs past the remote records.
 func (ld *leader) checkReadable(fromFollower bool) error {
 	if fromFollower || !ld.p.config.Load().Restoring || ld.followersContinued() {
 		return nil
@@ -28,7 +31,8 @@ func (p *Partition) beingRestored() error {
 	return fmt.Errorf("%w: %s is being restored from the remote tier", ErrNotLeader, p.subject())
 }
 
-// followersContinued reports whether no follower in the ISR is below the local start.
+// followersContinued reports whether every follower in the ISR has reached the leader's local log
+// start.
 func (ld *leader) followersContinued() bool {
 	ld.mu.Lock()
 	defer ld.mu.Unlock()

@@ -9,18 +9,23 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// The remote tier counts as a replica (decision 42). A leader whose log may lack copied records serves nobody until package resume has
-// compared the two. Otherwise producers would get offsets that remote records have, and followers would truncate those records.
+// The remote tier counts as a replica (decision 42). A leader whose log may lack records that the
+// tier contains serves no requests until package resume has compared the two. Otherwise producers
+// would be assigned offsets that remote records already have, and followers would truncate those
+// records.
 //
-// The wait outlasts crashes, because the metadata says RECOVERING (KIP-704) until the leader's first proposal, and a leader that waits
-// makes none. Nobody joins its ISR either, so no clean election can pass the partition on.
+// The wait survives crashes, because the metadata marks the leader as RECOVERING (KIP-704) until
+// its first ISR proposal, and a waiting leader makes no proposal. For the same reason no follower
+// joins the ISR, so no clean election can bypass the wait.
 
-// Wait says why a leader waits for the remote tier.
+// Wait describes a leader that serves no requests until its log has been compared with the remote
+// tier.
 type Wait struct {
 	Epoch int32
 	Since time.Time
 	Sole  bool // the partition has no other replica
-	// Restore says that the topic was restored, and that this log has not taken up its remote records. They begin at RestoreStart or later.
+	// Restore is set if the topic was restored from the remote tier, and this log has not adopted
+	// the remote records yet. The records begin at RestoreStart or later.
 	Restore      bool
 	RestoreStart int64
 }
@@ -31,7 +36,8 @@ func (p *Partition) hasTier() bool {
 	return p.manager.o.Tier != nil && c != nil && c.Tiering.Enabled
 }
 
-// waitFor returns what a new leader must wait for, or nil.
+// waitFor returns a Wait if a new leader must first be compared with the remote tier, and otherwise
+// nil.
 func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *Wait {
 	restoring := p.config.Load().Restoring
 	if !p.hasTier() && !restoring {
@@ -39,13 +45,15 @@ func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *Wait {
 	}
 	w := &Wait{Epoch: mp.LeaderEpoch, Since: p.manager.now(), Sole: len(mp.Replicas) == 1}
 	isEmpty := l.EndOffset() == 0
-	// If a leader has written since the last election that could lose records, the comparison was made then.
+	// If the log has a record from after the last unclean election, the leader that wrote the
+	// record has already made the comparison.
 	isProven := max(l.EpochForOffset(l.EndOffset()-1), 0) >= mp.CleanSince()
 	mayLack := mp.RecoveryState == metadata.LeaderRecovering && !isProven || isEmpty && l.StartInDoubt()
 	if mayLack && !restoring {
 		return w
 	}
-	// The setting of the restore is not enough, because an operator can remove it too early.
+	// Check topic.Restored too, because an operator can remove the restore setting from the topic
+	// too early.
 	image := p.manager.current.Load()
 	topic := image.TopicByID(p.id)
 	if (restoring || topic != nil && topic.Restored) && (isEmpty || lacksMarkers(l)) {
@@ -57,12 +65,14 @@ func (p *Partition) waitFor(l *log.Log, mp *metadata.Partition) *Wait {
 	return nil
 }
 
-// lacksMarkers reports whether a log has continued after remote records, but has not ended their transactions.
+// lacksMarkers reports whether transactions that began in the remote part of the log are still
+// open.
 func lacksMarkers(l *log.Log) bool {
 	return l.HasRemotePart() && len(l.OpenTransactionsBelow(l.LocalStartOffset())) > 0
 }
 
-// Waits returns nil unless this broker leads the partition, and serves nothing until Resume is called.
+// Waits returns the reason why this leader serves no requests until Resume is called. It returns
+// nil if the replica is not a waiting leader.
 func (p *Partition) Waits() *Wait { return p.role.Load().waits() }
 
 func (r *role) waits() *Wait {
@@ -72,7 +82,8 @@ func (r *role) waits() *Wait {
 	return r.leader.wait.Load()
 }
 
-// Resume ends the wait of the leader of an epoch. It does nothing if that leader does not wait.
+// Resume applies the result of the comparison with the remote tier, and lets the leader serve
+// requests. It does nothing unless the leader of leaderEpoch is waiting.
 func (p *Partition) Resume(how log.Resumption, leaderEpoch int32) error {
 	_, err := OnDisk(p, func() (none struct{}, err error) {
 		ld, err := p.resume(how, leaderEpoch)
@@ -87,7 +98,8 @@ func (p *Partition) Resume(how log.Resumption, leaderEpoch int32) error {
 	return err
 }
 
-// resume returns the leader if its wait has ended. After a crash at any step the log is valid, and the next leader epoch waits again.
+// resume does the disk work of Resume, and returns the leader if it has ended the wait. After a
+// crash at any step the log is valid, and the next leader waits again.
 func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, error) {
 	p.lockRole()
 	defer p.roleMu.Unlock()
@@ -125,7 +137,8 @@ func (p *Partition) resume(how log.Resumption, leaderEpoch int32) (*leader, erro
 	return ld, nil
 }
 
-// Continuation returns nil unless this broker leads the partition, and has ended a wait in this leader epoch.
+// Continuation returns the result of the comparison with the remote tier, or nil unless this broker
+// leads and was resumed in this leader epoch.
 func (p *Partition) Continuation() *log.Continuation {
 	if ld := p.role.Load().leader; ld != nil {
 		return ld.continued.Load()
@@ -133,7 +146,8 @@ func (p *Partition) Continuation() *log.Continuation {
 	return nil
 }
 
-// replaceLog lets the log go on after remote records. Its own records from keepFrom on are set aside.
+// replaceLog makes the log continue after the remote records. Its local records from keepFrom
+// onwards are set aside.
 func (ld *leader) replaceLog(l *log.Log, state log.RemoteState, keepFrom int64) error {
 	if n := len(state.Epochs); n > 0 && state.Epochs[n-1].Epoch >= ld.epoch {
 		return fmt.Errorf("the remote records of %s have leader epoch %d, and the partition is only at %d",
@@ -148,13 +162,14 @@ func (ld *leader) replaceLog(l *log.Log, state log.RemoteState, keepFrom int64) 
 		return err
 	}
 	ld.mu.Lock()
-	ld.start = state.End // no request reads it while the leader waits
+	ld.start = state.End // No request reads ld.start while the leader waits.
 	ld.mu.Unlock()
 	return l.AssignEpoch(ld.epoch, state.End)
 }
 
-// endTransactions writes the markers that were lost. A segment is copied only after all its transactions have ended, so no coordinator
-// sends them again. If the outcome is unknown, only an abort never shows records that must stay hidden.
+// endTransactions writes the markers that were lost with the end of the log. A segment is copied
+// only after all its transactions have ended, so no coordinator will send these markers again. A
+// transaction with an unknown outcome is aborted, because a commit could expose aborted records.
 func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []log.CutTransaction, err error) {
 	end := l.EndOffset()
 	for _, producer := range l.OpenTransactionsBelow(how.DecidedBelow) {
@@ -164,7 +179,8 @@ func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []log.Cut
 			CoordinatorEpoch: max(producer.CoordinatorEpoch, 0),
 			Commit:           slices.Contains(how.Committed, producer.ProducerID),
 		}
-		// The line comes first, because nothing names the transaction after a crash behind its marker.
+		// Log before writing the marker. After a crash between the two steps, the transaction would
+		// otherwise be cut without any warning.
 		ld.p.manager.logger.Warn("a transaction was cut, because the end of its log is lost; if it is committed, consumers may get only a part of it",
 			"topic", ld.p.topic, "partition", ld.p.index, "producer_id", producer.ProducerID, "producer_epoch", producer.ProducerEpoch,
 			"first_offset", producer.CurrentTxnStartOffset, "lost_from", end, "committed", marker.Commit)
@@ -176,10 +192,12 @@ func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []log.Cut
 	return cut, nil
 }
 
-// ReportRemoteEpoch tells the controller that the remote tier has records of an epoch that a waiting leader has not passed. The
-// controller then raises the leader epoch and the producer ids, as for a log that is newer than the metadata.
+// ReportRemoteEpoch reports to the controller that the remote tier has records whose leader epoch
+// is not below the waiting leader's epoch. The controller then raises the leader epoch and the
+// producer ids, as it does for a log that is newer than the metadata.
 func (p *Partition) ReportRemoteEpoch(remote, leaderEpoch int32) {
-	p.roleMu.RLock() // so the report of the next role replaces this one
+	// The lock keeps this report from overwriting the report of the next role.
+	p.roleMu.RLock()
 	defer p.roleMu.RUnlock()
 	m := p.manager
 	if w := p.Waits(); w == nil || w.Epoch != leaderEpoch || m.o.ReportLogs == nil {
@@ -192,7 +210,8 @@ func (p *Partition) ReportRemoteEpoch(remote, leaderEpoch int32) {
 	}
 }
 
-// SettleStart is [log.Log.SettleStart], unless the replica has got another log.
+// SettleStart calls [log.Log.SettleStart] on l. It returns ErrStorage if l is no longer the
+// replica's log.
 func (p *Partition) SettleStart(l *log.Log, examined, start int64, earlier []log.EpochStart) error {
 	_, err := OnDisk(p, func() (none struct{}, err error) {
 		p.roleMu.RLock()
@@ -207,7 +226,8 @@ func (p *Partition) SettleStart(l *log.Log, examined, start int64, earlier []log
 	return err
 }
 
-// startInDoubt is the answer to whoever would take a doubtful start for the truth. Clients and followers try again.
+// startInDoubt returns the retriable error for a request that depends on the log start offset,
+// while that offset has not been checked against the remote tier.
 func (p *Partition) startInDoubt() error {
 	return fmt.Errorf("%w: %s: the start of the log has not been compared with the remote tier yet", ErrTierUnavailable, p.subject())
 }

@@ -2,12 +2,14 @@ package replica
 
 import "sync/atomic"
 
-// Traffic counts what clients and followers have done with one topic at this broker. The handlers of their requests add to it.
+// Traffic counts the produce and fetch traffic of one topic on this broker. The request handlers
+// update it.
 type Traffic struct {
 	Produces, RecordsIn, BytesIn, FailedProduces      atomic.Int64
 	Fetches, BytesOut, ReplicatedBytes, FailedFetches atomic.Int64
 
-	UnregisteredRecords atomic.Int64 // that schema validation has refused
+	// UnregisteredRecords counts the records that schema validation has refused.
+	UnregisteredRecords atomic.Int64
 }
 
 // Traffic returns the counters of the partition's topic.

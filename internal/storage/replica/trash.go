@@ -10,20 +10,23 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// trash keeps the logs of deleted topics that can still be restored, and tells the controller what has become of them. News that is
-// lost with the process costs no record: the first election after a restore looks at the logs themselves.
+// trash keeps the logs of deleted topics that can still be restored, and reports their state to the
+// controller. Unsent reports are lost in a crash. That loses no records, because the first election
+// after a restore examines the logs themselves.
 type trash struct {
 	manager *Manager
 
-	mu     sync.Mutex // a leaf
+	mu     sync.Mutex // No other lock is taken while mu is held.
 	unsent []logNews
 	asked  bool
-	purged map[metadata.UUID]bool // topics whose end this broker has seen, and the metadata does not remember
+	// purged contains the topics that this process saw leave the trash for good, and whose deletion
+	// the metadata does not record.
+	purged map[metadata.UUID]bool
 }
 
 type logNews struct {
 	logreport.TrashedLog
-	open []metadata.OpenTxn // with logreport.Listed
+	open []metadata.OpenTxn // open lists the open transactions if Fate is logreport.Listed.
 }
 
 // Deleted implements [log.Trash].
@@ -46,8 +49,8 @@ func (t *trash) tell(image *metadata.Image, news logreport.TrashedLog) {
 	}
 }
 
-// listTransactions tells the controller which transactions are open in a log that takes no more records, unless it knows that. l and mp
-// may be nil.
+// listTransactions reports the open transactions of a deleted topic's log to the controller, unless
+// the metadata already lists them. l and mp may be nil.
 func (t *trash) listTransactions(l *log.Log, mp *metadata.Partition) {
 	if l == nil || mp == nil || !mp.IsReplica(t.manager.o.NodeID) {
 		return
@@ -75,7 +78,8 @@ func (t *trash) queue(mp *metadata.Partition, news logNews) {
 	t.manager.wake()
 }
 
-// send sends the news in its order, one request at a time. After an error the next tick repeats it.
+// send sends the queued reports in order, one request at a time. After an error the next tick
+// retries.
 func (t *trash) send() {
 	t.mu.Lock()
 	if t.asked || len(t.unsent) == 0 {
@@ -104,7 +108,8 @@ func (t *trash) send() {
 	})
 }
 
-// keep ends the replicas of topics that image has in the trash, and sets their logs aside.
+// keep ends the replicas of deleted topics that can still be restored, and moves their logs to the
+// trash.
 func (t *trash) keep(image *metadata.Image, removed []*step) {
 	m := t.manager
 	reports := make([]logreport.Log, len(removed))
@@ -128,8 +133,9 @@ func (t *trash) keep(image *metadata.Image, removed []*step) {
 	}
 }
 
-// moveIn sets logs aside. One that stays in its place after an error is found there by a restore, and by the next start. But a disk
-// without room for even a note needs the space.
+// moveIn moves logs to the trash. After an error a log stays in place, where a restore or the next
+// start finds it. But if the disk is too full even for the move, the logs are deleted to free
+// space.
 func (t *trash) moveIn(names ...log.Name) {
 	m := t.manager
 	err := m.o.Dirs.MoveToTrash(names...)
@@ -158,8 +164,9 @@ func (t *trash) giveUp(names []log.Name) error {
 	return m.o.Dirs.Delete(doomed...)
 }
 
-// catchUp is called with the first metadata, before any replica gets its log. It sets aside the logs of the topics that were deleted
-// while this broker was away, also if they have come back under another name.
+// catchUp moves to the trash the logs of topics that were deleted while this broker was down,
+// including topics that have since been restored under another name. It runs for the first image,
+// before any replica opens its log.
 func (t *trash) catchUp(image *metadata.Image) {
 	var names []log.Name
 	for l := range t.manager.o.Dirs.All() {
@@ -173,8 +180,9 @@ func (t *trash) catchUp(image *metadata.Image) {
 	t.manager.o.Dirs.SetTrash(t)
 }
 
-// reportStart tells the controller of the logs that the start has not found, unless they may be on a disk that is away, and of those that
-// have been put back.
+// reportStart reports to the controller which logs of topics in the trash are missing at startup,
+// and which have reappeared. A log is not reported as missing if it may be on an absent or offline
+// disk.
 func (t *trash) reportStart(image *metadata.Image, dirMayBeMissing bool) {
 	m := t.manager
 	hasAllDirs := len(m.o.Dirs.Offline()) == 0 && !dirMayBeMissing

@@ -18,7 +18,8 @@ type Verification struct {
 	Partitions      []ident.TopicPartition
 }
 
-// ErrNotVerified: the coordinator refused. The error wraps the coordinator's error, or that of the connection.
+// ErrNotVerified means that the transaction coordinator refused a verification, or could not be
+// reached. It is joined with the cause.
 var ErrNotVerified = errors.New("not verified by the transaction coordinator")
 
 // Opening is a batch that may be the first one of its producer's transaction in a partition.
@@ -26,11 +27,13 @@ type Opening struct {
 	Partition     *Partition
 	ProducerID    int64
 	ProducerEpoch int16
-	Sequence      int32 // of its first record; -1 if it has none
+	Sequence      int32 // Sequence is the batch's base sequence, or -1.
 
-	// Append is called once, with the guard for the append or with an error: at once if no verification is needed, otherwise on
-	// any goroutine after the coordinator's answer. For one producer and partition, the calls have the order of the calls of
-	// Verify, and do not overlap. Errors: log.ErrInvalidProducerEpoch, ErrNotVerified, those of Partition.Append.
+	// Append is called once, with the guard for the append or with an error. If no verification is
+	// needed, the call is immediate. Otherwise it comes on any goroutine after the coordinator has
+	// answered. For one producer and partition, the calls are made in the order of the Verify
+	// calls, and do not overlap. The error is log.ErrInvalidProducerEpoch, ErrNotVerified, or an
+	// error of Partition.Append.
 	Append func(guard log.Guard, err error)
 }
 
@@ -85,8 +88,10 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	})
 }
 
-// holdBehind is holdOpening while earlier queues wait for their question to the coordinator. If the disk hangs, it refuses those and
-// takes them from the list. Otherwise the producer's retries for healthy disks would join them, and wait too.
+// holdBehind is like holdOpening, but protects the earlier queues of the same request, whose
+// verification has not been sent yet. If this partition's disk hangs, it fails the earlier queues
+// and clears the list. Otherwise the producer's retries for partitions on healthy disks would join
+// those queues, and hang too.
 func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err error) {
 	returned := make(chan struct{})
 	ended := o.Partition.awaitDisk(func() {
@@ -95,7 +100,7 @@ func (o *Opening) holdBehind(earlier *[]*heldQueue, add bool) (q *heldQueue, err
 	})
 	if !ended {
 		for _, other := range *earlier {
-			go other.answered(errDiskHung) // it may be on the same disk
+			go other.answered(errDiskHung) // Use a goroutine, because other may be on the hung disk.
 		}
 		*earlier = nil
 	}
@@ -114,8 +119,9 @@ type heldKey struct {
 	epoch      int16
 }
 
-// heldQueue holds the batches of one producer epoch in the order of arrival. Later ones would be out of sequence before the
-// first.
+// heldQueue holds the batches of one producer epoch that wait for a verification, in order of
+// arrival. A later batch must not overtake the first batch, or its sequence number would be out of
+// order.
 type heldQueue struct {
 	p       *Partition
 	key     heldKey
@@ -146,8 +152,9 @@ func (p *Partition) hold(o *Opening, add bool) (*heldQueue, error) {
 		return nil, err
 	}
 	if q := p.held.queues[key]; q != nil && (guard == q.guard || guard == 0) {
-		// With 0 the transaction is open now, and the earlier batches are still being written. Another guard belongs to the
-		// producer's next transaction in the same epoch: the waiting batches belong to one that has ended.
+		// Guard 0 means that the transaction is now open, but the queued batches are still being
+		// written, so this batch must follow them. A different guard would belong to the producer's
+		// next transaction in the same epoch, and gets a new queue.
 		q.waiting = append(q.waiting, o.Append)
 		p.held.mu.Unlock()
 		return nil, nil

@@ -5,39 +5,40 @@ import (
 	"sync"
 )
 
-// Waiter is a long poll or a fetch session. Wake is called after every change that can give another result to a Read that has found
-// neither records nor an error: of the high watermark, the last stable offset, the log start, the role, or the replica that a client
-// should read from. Sessions rely on that: they do not read such a partition again until it wakes them.
+// Waiter is a long poll or a fetch session. Wake is called after every change that can alter the
+// result of a Read that returned neither records nor an error. That includes changes of the high
+// watermark, the last stable offset, the log start, the role and the preferred read replica.
+// Sessions rely on this, and do not read an idle partition again until it wakes them.
 //
-// Wake runs on the goroutine that made the change, with no lock of the leader or the log held. It must return soon and must not read:
-// it starts a goroutine for that.
+// Wake runs on the goroutine that made the change, with no lock of the leader or the log held. It
+// must not block, and must leave any reading to another goroutine.
 type Waiter interface{ Wake(p *Partition) }
 
 // Watch is the registration of a Waiter with one partition. The waiter provides its memory, so that waiting allocates nothing. It must
 // not be copied until it is stopped, and only one goroutine at a time may use it.
 type Watch struct {
-	partition *Partition // nil: it is not registered
+	partition *Partition // partition is nil while the Watch is not registered.
 	waiter    Waiter
 	next      *Watch
-	from      **Watch // the pointer that leads here
+	from      **Watch // from is the list head or next field that points to this Watch.
 }
 
-// waiters are those who wait for changes of one partition.
+// waiters holds the linked lists of Waiters that are registered with one partition.
 type waiters struct {
 	mu      sync.Mutex // also guards the links of the watches
 	count   int
 	clients *Watch
-	// followers wait for the log's end too.
+	// followers are also woken by appends that are not committed yet.
 	followers *Watch
-	// onCommitted tells a coordinator the high watermark, also if nobody fetches.
+	// onCommitted notifies a coordinator of each new high watermark.
 	onCommitted func(highWatermark int64)
 }
 
-// AddWaiter registers w until watch is stopped, or is used for another partition. The caller must check the partition again after that,
-// to miss no change.
+// AddWaiter registers w until watch is stopped or reused for another partition. The caller must
+// check the partition again after registering, so that it misses no change.
 func (p *Partition) AddWaiter(watch *Watch, w Waiter) { watch.start(p, &p.waiters.clients, w) }
 
-// AddFollower is AddWaiter for a follower, which every append wakes too.
+// AddFollower is like AddWaiter, but every append also wakes w.
 func (p *Partition) AddFollower(watch *Watch, w Waiter) { watch.start(p, &p.waiters.followers, w) }
 
 func (w *Watch) start(p *Partition, list **Watch, waiter Waiter) {
@@ -78,7 +79,7 @@ func (p *Partition) Waiters() int {
 	return p.waiters.count
 }
 
-// appended wakes the followers: there are new records, though not committed.
+// appended wakes the waiting followers after an append that has not moved the high watermark.
 func (p *Partition) appended() { p.wake(&p.waiters.followers) }
 
 // wakeClients wakes the waiters that are not followers.
@@ -96,7 +97,9 @@ func (p *Partition) advanced() {
 	f := p.waiters.onCommitted
 	p.waiters.mu.Unlock()
 	if f != nil {
-		if ld := p.role.Load().leader; ld != nil { // a follower's high watermark says nothing about this coordinator's appends
+		// Only a leader notifies the coordinator. A follower's high watermark may cover other
+		// records than the coordinator appended.
+		if ld := p.role.Load().leader; ld != nil {
 			f(ld.highWatermark())
 		}
 	}

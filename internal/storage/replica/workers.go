@@ -9,20 +9,24 @@ import (
 	"gregor/internal/storage/log"
 )
 
-// workers do the part of a change of the metadata that may wait for a disk. Each log directory has its own.
+// workers runs the parts of a metadata change that may wait for a disk. Each log directory has its
+// own goroutines.
 //
-// The jobs for one name of a log run one at a time, in the order in which they were added. That is all the order that replicas need, also
-// when a topic is deleted and another one takes its name. A job takes no worker until its turn has come.
+// Jobs for the same log name run one at a time, in the order in which they were added. Replicas
+// need no other ordering, even when a topic is deleted and a new topic reuses its name. A job
+// occupies no goroutine while it waits for earlier jobs.
 type workers struct {
 	manager *Manager
 
-	mu    sync.Mutex
-	last  map[log.Name]*job // the newest unfinished job for each folded name
+	mu sync.Mutex
+	// last maps each case-folded log name to its newest unfinished job.
+	last  map[log.Name]*job
 	lanes map[laneKey]*lane
 }
 
-// laneKey names a queue. A change of the role has another one than work with files, so that a failover does not wait while a slow disk
-// creates a large topic.
+// laneKey identifies a job queue. Each disk has one queue for jobs that create or delete files, and
+// one for plain role changes, so that a failover does not wait while a slow disk creates a large
+// topic.
 type laneKey struct {
 	dir   metadata.UUID
 	files bool
@@ -30,8 +34,8 @@ type laneKey struct {
 
 type lane struct {
 	ready   []*job
-	running int // workers
-	overdue int // unfinished jobs that nobody waits for any more
+	running int // running counts the lane's worker goroutines.
+	overdue int // overdue counts the unfinished jobs that workers.run no longer waits for.
 }
 
 // workersPerLane is how many jobs run at the same time. They mostly wait for the disk, which syncs many files almost as fast as one.
@@ -41,21 +45,21 @@ type job struct {
 	names []log.Name
 	lane  laneKey
 	do    func()
-	round *round // nil for lockReplica, whose caller is the worker
+	round *round // round is nil for the placeholder job of lockReplica.
 
-	before   int    // unfinished jobs that must run first
-	after    []*job // those that wait for this one
+	before   int    // before counts the unfinished jobs that must run first.
+	after    []*job // after lists the jobs that wait for this job.
 	overdue  bool
 	finished bool
 }
 
-// round is the jobs of one change.
+// round is the set of disk jobs that one change of the metadata or the settings causes.
 type round struct {
 	jobs []*job
 	then func() // runs after the last job; may be nil
 
 	unfinished int
-	awaited    int           // unfinished and not overdue
+	awaited    int           // awaited counts the unfinished jobs that are not overdue.
 	done       chan struct{} // closed when no job is awaited any more
 }
 
@@ -67,8 +71,9 @@ func (r *round) add(lane laneKey, do func(), names ...log.Name) {
 	r.jobs = append(r.jobs, j)
 }
 
-// run starts the jobs of a round, and reports whether all have ended. It waits for them at most for patience, or without limit if that is
-// 0. It does not wait for a disk that hangs or has overdue jobs, so such a disk delays one round, and not each of them.
+// run starts the jobs of a round, waits for them, and reports whether all have ended. A timeout of
+// 0 means no limit. With a timeout, run does not wait for a disk that hangs or still has overdue
+// jobs, so a slow disk delays only one round.
 func (w *workers) run(r *round, patience time.Duration) (ended bool) {
 	if w.manager.o.Inline || len(r.jobs) == 0 {
 		for _, j := range r.jobs {
@@ -136,7 +141,7 @@ func (w *workers) laneOf(j *job) *lane {
 	return w.lanes[j.lane]
 }
 
-// queue puts a job behind the others for its names. mu is held.
+// queue orders a job after the unfinished jobs that share a log name with it. mu is held.
 func (w *workers) queue(j *job) {
 	for _, name := range j.names {
 		if earlier := w.last[name]; earlier != nil && earlier != j {
@@ -164,13 +169,14 @@ func (w *workers) startIfReady(j *job) {
 	}
 	l.running++
 	if work := func() { w.work(l) }; !w.manager.ticker.run(work) {
-		go work() // after Close it only discards the jobs
+		go work() // After Close, work only discards the jobs.
 	}
 }
 
 func (w *workers) work(l *lane) {
 	for j := w.next(l); j != nil; j = w.next(l) {
-		open := w.manager.ticker.ctx.Err() == nil // the next start does the rest
+		// Skip the jobs after Close. The next start applies the whole metadata anyway.
+		open := w.manager.ticker.ctx.Err() == nil
 		if open {
 			j.do()
 		}
@@ -198,7 +204,8 @@ func (w *workers) next(l *lane) *job {
 	return j
 }
 
-// finish lets the next jobs run, and reports whether a job was the last of its round, and the last that is awaited.
+// finish releases the jobs that waited for j. It reports whether j was the last job of its round,
+// and whether it was the last job that run waits for.
 func (w *workers) finish(j *job) (last, lastAwaited bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -235,12 +242,15 @@ func (w *workers) awaitedDir(name log.Name) metadata.UUID {
 	return metadata.UUID{}
 }
 
-// lockReplica waits for the jobs of a replica, and keeps later ones waiting until unlock. Whoever changes the log or the role of a replica
-// is such a job, or holds this lock.
+// lockReplica waits for the queued jobs of a replica, and blocks later jobs until unlock is called.
+// Code that opens or removes a replica's log, or gives it a role from the metadata, must hold this
+// lock. A running job holds it implicitly.
 func (m *Manager) lockReplica(p *Partition) (unlock func()) {
 	turn := make(chan struct{})
 	j := &job{names: []log.Name{p.name().Folded()}, lane: laneKey{dir: p.dir()}, do: func() { close(turn) }}
-	m.publishing.Lock() // the jobs for the current image come first, and the first Publish has found all losses
+	// Wait for a running Publish, so that the jobs for the current image are queued first, and so
+	// that the first Publish has found all lost logs.
+	m.publishing.Lock()
 	m.workers.mu.Lock()
 	m.workers.queue(j)
 	m.workers.mu.Unlock()
