@@ -12,27 +12,36 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// If the leader does not have a follower's position, or has it in the remote tier only, the fetcher asks it these questions in turn:
+// If a follower's fetch offset is out of the leader's range, or exists only in the remote tier, the
+// fetcher finds a new position by asking the leader these questions in order:
 //
-//	fetchAskEnd      Where does the log end? A longer log is truncated, and that is all.
-//	fetchAskStart    Where does it start? Without tiering the follower continues there, and that is all.
-//	fetchAskPending  What is the first offset that is not copied? Only for an empty log, with Config.FromLastTiered.
-//	fetchAskLocal    Where do its local records begin? The follower continues at the higher of the two.
-//	fetchAskEpoch    In which leader epoch is the record before that offset? Offset and epoch name a remote segment.
+//   - fetchAskEnd asks for the log end offset. If the follower's log is longer, it is truncated,
+//     and fetching resumes.
+//   - fetchAskStart asks for the log start offset. Without tiering, the follower resumes from that
+//     offset.
+//   - fetchAskPending asks for the first offset that is not tiered yet. Only an empty log with
+//     Config.FromLastTiered asks this.
+//   - fetchAskLocal asks for the local log start offset. The follower resumes from the higher of
+//     this and the previous answer.
+//   - fetchAskEpoch asks for the leader epoch of the record before that offset. The offset and the
+//     epoch identify a remote segment.
 //
-// Then the partition is in fetchAwaitsTier until follower_tier.go has replaced its log. After an error it pauses, fetches, and begins
-// again. All questions name the leader epoch, so the answers describe one log. Its starts may rise in between, but the next fetch shows
-// that.
+// The partition then stays in fetchAwaitsTier until Follower.StartAfterTier has replaced its log.
+// After an error it pauses, fetches, and starts over. Every question carries the leader epoch, so
+// all answers describe the same log. The leader's start offsets may rise between two answers, which
+// the next fetch reveals.
 
-// isAsking reports whether a partition waits for an answer to one of the questions.
+// isAsking reports whether a partition in this state waits for a ListOffsets or
+// OffsetForLeaderEpoch response.
 func (s fetchState) isAsking() bool { return s >= fetchAskEnd && s <= fetchAskEpoch }
 
-// timestamp returns the argument of ListOffsets for a question.
+// timestamp returns the special ListOffsets timestamp that a partition in this state asks for.
 func (s fetchState) timestamp() int64 {
 	const latest, earliest, earliestLocal, earliestPendingUpload = -1, -2, -4, -6
 	switch s {
 	case fetchAskStart:
-		// Not the local start: a replica whose log starts there would delete the remote records below it when it leads.
+		// Ask for the log start and not the local log start. A replica whose log began at the local
+		// start would delete the remote records below it when it becomes the leader.
 		return earliest
 	case fetchAskPending:
 		return earliestPendingUpload
@@ -42,19 +51,20 @@ func (s fetchState) timestamp() int64 {
 	return latest
 }
 
-// askNext queues a question.
+// askNext queues a partition for an offset or epoch lookup at the leader.
 func (m *Machine) askNext(fp *followedPartition, question fetchState) {
 	fp.state = question
 	m.asking = append(m.asking, fp)
 }
 
-// hasOpenQuestion reports whether a request of ask is in flight.
+// hasOpenQuestion reports whether a ListOffsets or OffsetForLeaderEpoch request is in flight.
 func (m *Machine) hasOpenQuestion() bool {
 	return slices.ContainsFunc(m.sent, func(s sentRequest) bool { return s.asked != nil })
 }
 
-// ask returns a request for all partitions with the same question as the one that has waited longest. One such request is in flight at
-// a time.
+// ask returns the next ListOffsets or OffsetForLeaderEpoch request, or nil. The request covers the
+// partition that has waited longest, and all partitions that need the same lookup. Only one such
+// request is in flight at a time.
 func (m *Machine) ask() kmsg.Request {
 	if len(m.asking) == 0 || m.hasOpenQuestion() {
 		return nil
@@ -115,7 +125,8 @@ func (m *Machine) offsetsRequest(asked []*followedPartition, timestamp int64) km
 	return req
 }
 
-// epochsRequest asks for each partition where the epoch before that of its first wanted record ends.
+// epochsRequest asks the leader, for each partition, for the end offset of the epoch before
+// tierStart.Epoch.
 func (m *Machine) epochsRequest(asked []*followedPartition) kmsg.Request {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.ReplicaID = m.o.NodeID
@@ -134,7 +145,7 @@ func (m *Machine) epochsRequest(asked []*followedPartition) kmsg.Request {
 	return req
 }
 
-// leaderAnswer is the answer to a question for one partition.
+// leaderAnswer is one partition's entry in a ListOffsets or OffsetForLeaderEpoch response.
 type leaderAnswer struct {
 	topic     string
 	partition int32
@@ -163,7 +174,8 @@ func epochAnswers(r *kmsg.OffsetForLeaderEpochResponse) []leaderAnswer {
 	return answers
 }
 
-// answered handles the answers to a request of ask.
+// answered handles a ListOffsets or OffsetForLeaderEpoch response. A partition that the response
+// omits fails.
 func (m *Machine) answered(s *sentRequest, answers []leaderAnswer, now time.Time) {
 	open := make(map[ident.TopicIDPartition]*followedPartition, len(s.asked))
 	for _, fp := range s.asked {
@@ -191,7 +203,8 @@ func (m *Machine) answered(s *sentRequest, answers []leaderAnswer, now time.Time
 func (m *Machine) answeredPartition(fp *followedPartition, a leaderAnswer, now time.Time) error {
 	switch {
 	case fp.state == fetchAskPending && (errors.Is(a.err, kerr.UnsupportedVersion) || a.err == nil && a.offset <= fp.tierStart.LogStart):
-		// The leader is older than Kafka 4.2, or has just been elected, or has copied nothing. Its local start is always right.
+		// The leader is older than Kafka 4.2, has just been elected, or has tiered nothing yet.
+		// Fall back to its local log start, which is always a valid place to begin.
 		m.askNext(fp, fetchAskLocal)
 		return nil
 	case a.err != nil:
@@ -246,7 +259,8 @@ func (m *Machine) learnedStart(fp *followedPartition, start int64, now time.Time
 	return nil
 }
 
-// continueAtStart goes on without the remote tier.
+// continueAtStart resumes fetching at or above the leader's log start, without reading state from
+// the remote tier.
 func (m *Machine) continueAtStart(fp *followedPartition, now time.Time) error {
 	if err := fp.f.RestartAtLeaderStart(fp.tierStart.LogStart); err != nil {
 		return err
@@ -255,7 +269,8 @@ func (m *Machine) continueAtStart(fp *followedPartition, now time.Time) error {
 	return nil
 }
 
-// learnedFirstWanted handles the offset from which the follower wants the leader's records, with its leader epoch.
+// learnedFirstWanted handles the answer that names the first offset to fetch, and the leader epoch
+// of that offset.
 func (m *Machine) learnedFirstWanted(fp *followedPartition, a leaderAnswer, now time.Time) error {
 	switch {
 	case a.offset <= fp.Offset && fp.movedToTier:
@@ -276,8 +291,8 @@ func (m *Machine) learnedFirstWanted(fp *followedPartition, a leaderAnswer, now 
 	return nil
 }
 
-// learnedEpoch handles the end of the previous leader epoch. If the first wanted record is the first of its epoch, the record before it
-// is in that previous one.
+// learnedEpoch determines the epoch of the record just before tierStart.Offset. That record belongs
+// to the previous epoch if the previous epoch extends up to the offset.
 func (m *Machine) learnedEpoch(fp *followedPartition, previous leaderAnswer) {
 	if previous.offset >= fp.tierStart.Offset {
 		fp.tierStart.Epoch = previous.epoch

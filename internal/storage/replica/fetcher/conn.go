@@ -27,7 +27,9 @@ type peerConn struct{ *peer.Conn }
 
 func (c peerConn) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
 	if wait := IdleWait(req); wait > 0 && c.RenewsWithin(wait) {
-		SetIdleWait(req, 0) // the login would wait behind this poll, and the next fetch behind the login
+		// The connection must soon reauthenticate. The login would wait behind an extended poll,
+		// and the next fetch would wait behind the login.
+		SetIdleWait(req, 0)
 	}
 	c.Conn.SendFetch(req, func(f *peer.Fetched, err error) {
 		if err != nil {

@@ -9,16 +9,22 @@ import (
 	"gregor/internal/base/tagged"
 )
 
-// Each pair of brokers has a long poll, so empty responses cost a cluster the square of its size. A follower that has nothing to tell
-// therefore allows its leader an idle wait: to keep the poll beyond its maximum wait for as long as nothing changes in its partitions.
-// The permission is a tagged field, which Apache Kafka and older versions skip. Nothing is delayed by it:
+// Each pair of brokers keeps a long poll open, so the cost of empty responses grows with the square
+// of the cluster size. A follower without changes therefore grants its leader an idle wait:
+// permission to hold the poll beyond its maximum wait while nothing changes in its partitions. The
+// permission is a tagged field, which Apache Kafka and older versions of gregor ignore. The idle
+// wait delays nothing:
 //
-//   - The leader answers at the first change, also if that is only a high watermark or a log start.
-//   - A follower with news sends a second fetch, which ends the first: for a partition that comes or goes, and for a new broker epoch.
-//   - Other requests would wait behind the poll. But questions (ask.go) arise only from responses, and none is outstanding when
-//     the poll is sent. A connection that must soon log in again withdraws the permission.
-//   - The follower stays in the ISR, because its lag counts from the next append, not from its last fetch (leader.lagFrom).
-//   - TCP's probes notice a lost machine (peer.NoticeLoss), and the socket timeout a leader that hangs.
+//   - The leader responds at the first change, even if only a high watermark or a log start has
+//     moved.
+//   - When a partition is added or removed, or the broker epoch changes, the follower sends a
+//     second fetch, which ends the poll.
+//   - Offset lookups would wait behind the poll. But only responses cause them, and no response is
+//     outstanding when the poll is sent.
+//   - A connection that must soon reauthenticate withdraws the permission.
+//   - The follower stays in the ISR, because the leader measures its lag from the next append, and
+//     not from its last fetch.
+//   - TCP keepalive detects a lost machine, and the socket timeout detects a leader that hangs.
 
 // idleWaitTag is the tagged field of a Fetch request with the idle wait: a uint16 of milliseconds.
 const idleWaitTag = 26494

@@ -14,38 +14,40 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// loop runs one fetcher over a connection, in a goroutine that sleeps until something happens. The connection's goroutine
-// handles ordinary responses itself and sends the next fetch: a switch between the two threads would delay requests with
-// acks=all.
+// loop runs one Machine over a connection. Its goroutine handles connecting, timers and changes of
+// the partitions. Ordinary responses are handled directly on the connection's goroutine, which also
+// sends the next fetch, because a goroutine switch would add latency to requests with acks=all.
 type loop struct {
 	o       *Options
 	machine *Machine
 	woken   chan struct{}
 
-	connectingSince atomic.Pointer[time.Time] // nil while it has a connection, or needs none
+	// connectingSince is the time of the first attempt to connect. It is nil while the loop is
+	// connected or needs no connection.
+	connectingSince atomic.Pointer[time.Time]
 
 	mu             sync.Mutex
 	pendingChanges []followChange
 	responses      []fetchReply
 	continued      []tierResult
 
-	driving    sync.Mutex // guards the machine and what follows
+	driving    sync.Mutex // driving guards machine and the fields below.
 	conn       Conn
-	generation int       // of the connection
-	connectAt  time.Time // not before
+	generation int       // generation counts connections, to detect stale responses.
+	connectAt  time.Time // connectAt is the earliest time to connect again.
 	failures   int
-	reported   bool      // the failures are among the manager's
-	next       time.Time // when the goroutine continues without an event; zero: never
+	reported   bool      // reported is set while Options.Failures lists a failure of this loop.
+	next       time.Time // next is when the goroutine's timer fires, or zero if it need not.
 	connErr    error     // why the connection must be closed
 }
 
-// followChange is a change of the metadata for a fetcher.
+// followChange is a queued call of Pool.Add, if follow is set, or of Pool.Remove.
 type followChange struct {
 	f      Follower
 	follow bool
 }
 
-// tierResult is the end of an attempt to continue after remote records.
+// tierResult is the result of Follower.StartAfterTier.
 type tierResult struct {
 	fp  *followedPartition
 	err error
@@ -55,7 +57,7 @@ type tierResult struct {
 type fetchReply struct {
 	generation int
 	resp       kmsg.Response
-	release    func() // may be nil
+	release    func() // release frees the response's buffer, and may be nil.
 	err        error
 }
 
@@ -148,7 +150,8 @@ func (l *loop) run() {
 	}
 }
 
-// applyChanges applies the changes of the metadata, and the results of the remote tier.
+// applyChanges passes the added and removed followers, and the results of StartAfterTier, to the
+// Machine.
 func (l *loop) applyChanges() {
 	l.mu.Lock()
 	changes := l.pendingChanges
@@ -169,7 +172,7 @@ func (l *loop) applyChanges() {
 	}
 }
 
-// drain handles changes and responses.
+// drain handles all queued changes and responses. driving is held.
 func (l *loop) drain() {
 	l.applyChanges()
 	l.mu.Lock()
@@ -265,15 +268,17 @@ func (l *loop) pause(cause error) {
 	l.reported = true
 	l.o.Failures.Note(health.ReplicationFailed, l.subject(), cause.Error())
 	l.connectAt = l.o.Clock().Add(pause)
-	if l.failures == 3 && l.o.Context.Err() == nil { // if the leader has just failed, there is soon another one
+	// Warn only at the third failure, because a leader that has just failed is usually replaced
+	// before then.
+	if l.failures == 3 && l.o.Context.Err() == nil {
 		l.o.Logger.Warn("cannot fetch from the leader; trying again", "leader", l.machine.broker, "error", cause.Error(), "retry_in", pause)
 	}
 }
 
-// subject names the leader in a problem.
+// subject returns the name under which connection failures appear in the health report.
 func (l *loop) subject() string { return fmt.Sprint("from broker ", l.machine.broker) }
 
-// clearFailure ends the problem of a connection that works again, or is no longer needed.
+// clearFailure removes the health problem of a connection that works again, or is no longer needed.
 func (l *loop) clearFailure() {
 	if l.reported {
 		l.reported = false
@@ -281,7 +286,8 @@ func (l *loop) clearFailure() {
 	}
 }
 
-// disconnect closes the connection. After an error, the next connection waits.
+// disconnect closes the connection, if there is one. If cause is not nil, the next attempt to
+// connect waits for a backoff.
 func (l *loop) disconnect(cause error) {
 	if l.conn == nil {
 		return

@@ -13,84 +13,90 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Machine fetches from one broker for all partitions that it leads, or for a share of them. It is a state machine without
-// goroutine, connection or clock. The caller takes requests from next, sends them in that order, and passes on the responses in
-// the same order.
+// Machine is the state machine that fetches a set of partitions from one leader. It has no
+// connection and reads no clock. The caller gets requests from Next, sends them in that order, and
+// passes the responses to Received in the same order.
 //
-// It uses fetch sessions (KIP-227): a request names only partitions whose position changed, so hundreds of idle ones cost
-// nothing. During a long poll, a change sends a second request; our leaders then end the first one at once. A partition that
-// fails pauses alone.
+// It uses fetch sessions (KIP-227), so a request lists only the partitions whose position has
+// changed. If something changes during a long poll, the Machine sends a second request, which makes
+// a gregor leader answer the first request at once.
 type Machine struct {
 	o      *Options
 	broker int32
-	// startAfterTier has the log of a partition replaced as its tierStart says. The caller passes the result to continued.
+	// startAfterTier calls Follower.StartAfterTier for a partition. The loop passes the result to
+	// continued.
 	startAfterTier func(*followedPartition)
-	// leaderLacksTiering says that the broker runs a version without tiered storage: see old_leader.go.
+	// leaderLacksTiering is set if the leader runs a version of gregor without tiered storage.
 	leaderLacksTiering bool
 
-	parts   map[ident.TopicIDPartition]*followedPartition
-	byName  map[ident.TopicPartition]*followedPartition // for responses that name topics
-	changed []*followedPartition                        // for the next request
-	forget  []*followedPartition                        // to remove from the session
-	paused  pauseHeap
-	asking  []*followedPartition // the leader does not have their position: see ask.go
+	parts map[ident.TopicIDPartition]*followedPartition
+	// byName indexes parts for responses that carry topic names instead of ids.
+	byName map[ident.TopicPartition]*followedPartition
+	// changed lists the partitions whose positions the next fetch must carry.
+	changed []*followedPartition
+	// forget lists the partitions that the next fetch removes from the session.
+	forget []*followedPartition
+	paused pauseHeap
+	// asking lists the partitions that wait to send an offset or epoch lookup.
+	asking []*followedPartition
 
-	session     int32 // 0: none
-	epoch       int32 // of the next request
-	brokerEpoch int64 // in the last fetch
+	session     int32 // session is the id of the fetch session, or 0.
+	epoch       int32 // epoch is the session epoch of the next fetch.
+	brokerEpoch int64 // brokerEpoch is the broker epoch that the last fetch carried.
 	sequence    uint64
 	sent        []sentRequest
 
-	lastFailure   string // what was logged last, and when
+	lastFailure   string // lastFailure is the error that was logged last, at lastFailureAt.
 	lastFailureAt time.Time
 }
 
 // sentRequest is a request without a response yet.
 type sentRequest struct {
 	sequence uint64
-	full     bool                 // began a session
-	session  int32                // that it belongs to
-	asked    []*followedPartition // of a request of ask
-	question fetchState           // what they have asked
+	full     bool                 // full is set for a fetch that opens a session.
+	session  int32                // session is the session id that the fetch carried.
+	asked    []*followedPartition // asked lists the partitions of a lookup. It is nil for a fetch.
+	question fetchState           // question is the kind of the lookup.
 }
 
-// followedPartition is a partition of a fetcher. Each leader epoch has a new one.
+// followedPartition is the fetch state of one Follower.
 type followedPartition struct {
 	f           Follower
 	key         ident.TopicIDPartition
 	name        ident.TopicPartition
 	leaderEpoch int32
 
-	state     fetchState
-	Position        // as the leader knows it, or will know it
-	leaderHW  int64 // the leader's high watermark; MaxInt64 until it is known
+	state fetchState
+	// Position is the position that was sent to the leader last, or that the next fetch will send.
+	Position
+	leaderHW  int64 // leaderHW is the leader's high watermark, or UnknownHighWatermark.
 	inSession bool
-	queued    bool   // in changed
-	sequence  uint64 // of the request with the position
+	queued    bool   // queued is set while the partition is in Machine.changed.
+	sequence  uint64 // sequence identifies the request that carried Position.
 
-	movedToTier bool      // the leader has said that the position is in the remote tier
-	tierStart   TierStart // as far as the leader has answered
+	movedToTier bool      // movedToTier is set after OFFSET_MOVED_TO_TIERED_STORAGE.
+	tierStart   TierStart // tierStart collects the results of the lookups so far.
 
 	failures int
-	until    time.Time // of a pause
-	at       int       // in the heap of pauses
+	until    time.Time // until is the end of the current pause.
+	at       int       // at is the index in Machine.paused, or -1.
 }
 
 type fetchState int8
 
 const (
 	fetchReady      fetchState = iota
-	fetchPaused                // not fetched until a time
+	fetchPaused                // waits for the end of a backoff, throttle or sync
 	fetchAskEnd                // waits for the leader's log end
 	fetchAskStart              // waits for the leader's log start
 	fetchAskPending            // waits for the leader's first offset that is not copied to the remote tier
 	fetchAskLocal              // waits for the leader's local start
-	fetchAskEpoch              // waits for the leader epoch of the record before one of these two
-	fetchAwaitsTier            // waits for the state after a remote segment
+	fetchAskEpoch              // waits for the epoch of the record before the new position
+	fetchAwaitsTier            // waits for Follower.StartAfterTier
 	fetchStopped               // not fetched in this leader epoch any more
 )
 
-// initialFetchEpoch begins a session, and stands for a request outside of one.
+// initialFetchEpoch is the session epoch of a full fetch, which asks the leader for a new session.
 const initialFetchEpoch int32 = 0
 
 func newMachine(o *Options, broker int32) *Machine {
@@ -102,10 +108,10 @@ func newMachine(o *Options, broker int32) *Machine {
 	}
 }
 
-// add starts to follow a partition. It replaces one of an older leader epoch.
+// add starts to fetch for a follower. It replaces an earlier follower of the same partition.
 func (m *Machine) add(f Follower, now time.Time) {
 	if !f.IsCurrent() {
-		return // its successor may have come first
+		return // A stale follower must not replace a newer follower that was added first.
 	}
 	a := f.Assignment()
 	if old := m.parts[a.ID]; old != nil {
@@ -139,7 +145,7 @@ func (m *Machine) keyOf(topic string, partition int32) ident.TopicIDPartition {
 	return ident.TopicIDPartition{}
 }
 
-// leave removes a partition from the session and from the pauses.
+// leave removes a partition from the fetch session and from the heap of paused partitions.
 func (m *Machine) leave(fp *followedPartition) {
 	if fp.at >= 0 {
 		heap.Remove(&m.paused, fp.at)
@@ -150,7 +156,8 @@ func (m *Machine) leave(fp *followedPartition) {
 	}
 }
 
-// locate reads the partition's position, and adds it to the next request.
+// locate reads the follower's position, and queues it for the next fetch. It pauses the partition
+// instead if the follower asks for a delay.
 func (m *Machine) locate(fp *followedPartition, now time.Time) {
 	at, err := fp.f.Position()
 	if err != nil {
@@ -173,7 +180,7 @@ func (m *Machine) locate(fp *followedPartition, now time.Time) {
 // and requests with acks=all wait for this fetch.
 const minFetchPause = 10 * time.Millisecond
 
-// fail pauses a partition, longer after each failure in a row. The others continue.
+// fail pauses a failed partition with exponential backoff, or stops it if a retry cannot help.
 func (m *Machine) fail(fp *followedPartition, err error, now time.Time) {
 	cause := m.o.Classify(err)
 	switch cause {
@@ -194,14 +201,14 @@ func (m *Machine) fail(fp *followedPartition, err error, now time.Time) {
 	m.o.Failures.Note(health.ReplicationFailed, fp.name.String(), fmt.Sprintf("from broker %d at offset %d: %v", m.broker, fp.Offset, err))
 	m.pauseFor(fp, now.Add(pause))
 	if cause == DiskFull {
-		return // a full disk is logged once for all its logs
+		return // A full disk is logged once for the directory, and not for each replica.
 	}
 	if fp.failures > quietFailures || cause != Transient && !isLeaderChange(err) {
 		m.logFailure(fp, err, now, pause)
 	}
 }
 
-// forgetFailures is called when a partition was fetched, or is no longer fetched.
+// forgetFailures resets a partition's backoff, and clears its health problem.
 func (m *Machine) forgetFailures(fp *followedPartition) {
 	if fp.failures > 0 {
 		fp.failures = 0
@@ -209,7 +216,7 @@ func (m *Machine) forgetFailures(fp *followedPartition) {
 	}
 }
 
-// pauseFor pauses a partition.
+// pauseFor takes a partition out of the fetch session until the given time.
 func (m *Machine) pauseFor(fp *followedPartition, until time.Time) {
 	m.leave(fp)
 	fp.state, fp.until = fetchPaused, until

@@ -9,10 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A version of gregor without tiered storage lets every log start at its first local segment. If an operator starts such a version by
-// mistake and it leads, it announces that as the log start. A follower that took this start over would delete the remote segments below
-// it when it leads next. So a tiered log takes the records of such a leader, but never its start. A start that is too low only shows
-// deleted records until another broker leads.
+// A version of gregor without tiered storage starts every log at its first local segment. If an
+// operator runs such a version by mistake and it becomes a leader, it announces that offset as the
+// log start. A follower that adopted the offset would delete the remote segments below it when it
+// next leads. So a tiered log accepts the records of such a leader, but never its log start. At
+// worst the start stays too low, and deleted records remain visible until another broker leads.
 
 var errLeaderLacksTiering = errors.New("the topic has tiered storage, but its leader runs a version of gregor without it; " +
 	"start the current version on that broker")
@@ -34,7 +35,8 @@ func (m *Machine) distrustsStart(fp *followedPartition, leaderStart int64) bool 
 	return m.leaderLacksTiering && leaderStart > fp.Start && fp.f.IsTiered()
 }
 
-// keepOwnStart replaces a log start that cannot be trusted in the answer for a partition.
+// keepOwnStart overwrites an untrusted log start offset in a response with the follower's own log
+// start.
 func (m *Machine) keepOwnStart(fp *followedPartition, answer *kmsg.FetchResponseTopicPartition) {
 	if m.distrustsStart(fp, answer.LogStartOffset) {
 		answer.LogStartOffset = fp.Start

@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxFetchesInFlight is how many fetches of one session are in flight: a long poll, and one with the changes since.
+// maxFetchesInFlight limits the outstanding fetches of a session to a long poll and a second fetch
+// with later changes.
 const maxFetchesInFlight = 2
 
 // Next returns the next request, or nil if a response or the end of a pause must come first.
@@ -53,7 +54,7 @@ func (m *Machine) fetch() kmsg.Request {
 		return nil
 	}
 	if m.session == 0 && len(m.changed) == 0 {
-		return nil // without a session there is nothing to fetch
+		return nil // There is no session, and no partition to open a session with.
 	}
 	if m.session != 0 && len(m.changed) == 0 && m.idle() {
 		return nil
@@ -63,8 +64,9 @@ func (m *Machine) fetch() kmsg.Request {
 	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = m.o.NodeID, m.o.NodeID, brokerEpoch
 	m.brokerEpoch = brokerEpoch
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = int32(c.Wait.Milliseconds()), c.MinBytes, c.MaxBytes
-	// Answers come in order, so the next question would wait for the end of a long poll, while the leader's local start moves on. The
-	// fetcher cannot spin: this fetch is answered only after the open question.
+	// Do not long-poll while a lookup is in flight. Responses come in order, so the partition's
+	// next lookup would wait behind the poll, while the leader's local log start moves on. This
+	// causes no busy loop, because this fetch is answered only after the lookup.
 	if m.hasOpenQuestion() {
 		req.MaxWaitMillis = 0
 	}
@@ -98,7 +100,8 @@ func (m *Machine) fetch() kmsg.Request {
 	return req
 }
 
-// idle reports whether the session has no partition. Then a request would end the session.
+// idle reports whether no partition is left in the session, so that another fetch would close the
+// session.
 func (m *Machine) idle() bool {
 	for _, fp := range m.parts {
 		if fp.inSession {
@@ -108,12 +111,12 @@ func (m *Machine) idle() bool {
 	return true
 }
 
-// forgetIn adds the partitions that left the session and did not return.
+// forgetIn lists the partitions that have left the session in the request's forgotten topics.
 func (m *Machine) forgetIn(req *kmsg.FetchRequest) {
 	at := make(map[ident.UUID]int)
 	for _, fp := range m.forget {
 		if now := m.parts[fp.key]; now != nil && now.inSession {
-			continue // in the session again, with a newer leader epoch or after a pause
+			continue // The partition has rejoined the session, after a pause or in a newer epoch.
 		}
 		i, ok := at[fp.key.TopicID]
 		if !ok {
@@ -135,7 +138,7 @@ func nextFetchEpoch(e int32) int32 {
 	return e + 1
 }
 
-// pauseHeap is a heap by the end of the pauses.
+// pauseHeap is a min-heap of paused partitions, ordered by the end of the pause.
 type pauseHeap []*followedPartition
 
 func (h pauseHeap) Len() int           { return len(h) }

@@ -44,7 +44,7 @@ func (m *Machine) Received(resp kmsg.Response, now time.Time) error {
 
 func (m *Machine) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) error {
 	if !s.full && s.session != m.session {
-		return nil // of an earlier session
+		return nil // The response belongs to an earlier session.
 	}
 	switch err := kerr.ErrorForCode(r.ErrorCode); err {
 	case nil:
@@ -64,19 +64,24 @@ func (m *Machine) fetched(s *sentRequest, r *kmsg.FetchResponse, now time.Time) 
 	written := m.writeInParallel(s, r)
 	m.each(s, r, func(fp *followedPartition, p *kmsg.FetchResponseTopicPartition) {
 		if err, ok := written[fp]; ok {
-			delete(written, fp) // listed twice: the second one is stale
+			delete(written, fp) // Use the result only once, even if the partition is listed twice.
 			m.appended(fp, p, err, now)
 			return
 		}
 		m.fetchedPartition(fp, p, now)
 	})
 	if s.full && m.session == 0 {
-		m.restart() // the leader offers no session: each request names everything
+		m.restart() // The leader has opened no session, so every fetch must list all partitions.
 	}
 	return nil
 }
 
-// each calls do with the partitions of a response that match the current position. Answers to older positions are stale.
+// each calls do for every partition in a response that answers the partition's current position.
+//
+// Two fetches can be in flight, so the second response may answer a position that the first
+// response has already advanced or truncated. Applying it would append records twice, or truncate
+// by an outdated comparison. So a partition is skipped if its position is still queued, or was sent
+// in a later request than s.
 func (m *Machine) each(s *sentRequest, r *kmsg.FetchResponse, do func(*followedPartition, *kmsg.FetchResponseTopicPartition)) {
 	for i := range r.Topics {
 		t := &r.Topics[i]
@@ -133,7 +138,8 @@ func (m *Machine) writeInParallel(s *sentRequest, r *kmsg.FetchResponse) map[*fo
 	return written
 }
 
-// sessionStarted stores the session that a full request has started. Later changes are in the next request.
+// sessionStarted stores the session id from the response to a full fetch. The id is 0 if the leader
+// has opened no session.
 func (m *Machine) sessionStarted(session int32) {
 	m.session = session
 	m.epoch = initialFetchEpoch
@@ -166,7 +172,7 @@ func (m *Machine) fetchedPartition(fp *followedPartition, p *kmsg.FetchResponseT
 	}
 }
 
-// appended continues after the append of a partition's records.
+// appended handles the result of AppendFetched, and queues the new position if it may have changed.
 func (m *Machine) appended(fp *followedPartition, p *kmsg.FetchResponseTopicPartition, err error, now time.Time) {
 	if err != nil {
 		m.fail(fp, err, now)
