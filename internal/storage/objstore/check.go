@@ -16,7 +16,7 @@ const (
 	MaxSmallBytes = 64 << 20
 )
 
-// CheckKey returns an error that wraps ErrRefused if no store takes a key.
+// CheckKey returns an error that wraps ErrRefused if key is not a valid object key.
 func CheckKey(key string) error {
 	if key == "" || len(key) > MaxKeyBytes {
 		return fmt.Errorf("%w: a key must have 1 to %d bytes, and this one has %d", ErrRefused, MaxKeyBytes, len(key))
@@ -24,7 +24,8 @@ func CheckKey(key string) error {
 	if !utf8.ValidString(key) || strings.ContainsRune(key, 0) {
 		return fmt.Errorf("%w: the key %q is not text", ErrRefused, key)
 	}
-	// File systems and some proxies resolve such parts, so the key could name an object outside of its prefix.
+	// File systems and some proxies resolve "." and "..", so such a key could name an object
+	// outside its prefix.
 	for part := range strings.SplitSeq(key, "/") {
 		if part == "." || part == ".." {
 			return fmt.Errorf("%w: the key %q has the part %q", ErrRefused, key, part)
@@ -53,9 +54,9 @@ func ReadSmall(body io.Reader) ([]byte, error) {
 	return content, nil
 }
 
-// Sized returns a reader for the body of Put. It ends with io.EOF only if the body does so after exactly size bytes, or after any
-// number if size is -1. Any other error of the body is wrapped, so that io.ErrUnexpectedEOF from it cannot be taken for the result of
-// io.ReadFull at the end.
+// Sized wraps the body of a Put, and fails unless the body has exactly size bytes. A size of -1
+// allows any length. Errors of the body other than io.EOF are wrapped, so that a caller of
+// io.ReadFull cannot mistake the body's io.ErrUnexpectedEOF for a normal end.
 func Sized(body io.Reader, size int64) io.Reader {
 	return &sizedReader{body: body, size: size}
 }
@@ -78,7 +79,9 @@ func (r *sizedReader) Read(p []byte) (int, error) {
 	case err != nil && err != io.EOF:
 		r.err = fmt.Errorf("reading what is to be stored: %w", err)
 	case r.size >= 0 && r.read > r.size:
-		n -= int(r.read - r.size) // so that the error is next for a caller that reads exactly size bytes
+		// Drop the excess bytes, so that a caller that reads exactly size bytes gets the error
+		// next.
+		n -= int(r.read - r.size)
 		r.err = fmt.Errorf("the object has more than the %d bytes that were announced", r.size)
 	case err == io.EOF && r.read < r.size:
 		r.err = fmt.Errorf("the object ends after %d of the %d bytes that were announced", r.read, r.size)

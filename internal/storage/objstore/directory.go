@@ -28,17 +28,19 @@ const (
 	copyBytes = 256 << 10
 )
 
-// directory has a file for each object, whose path below the root is the key. Several processes may share it, also over NFS.
+// directory is a Store that keeps each object in a file, whose path below the root is the key.
+// Several processes may share the directory, even over NFS.
 type directory struct {
 	fs       vfs.FS
 	root     string
-	calls    chan struct{} // has an entry for each call that is in the file system
-	buffers  sync.Pool     // of *[copyBytes]byte
-	seenLock atomic.Bool   // the root has had the lock file
+	calls    chan struct{} // calls is a semaphore that limits concurrent file system calls.
+	buffers  sync.Pool     // buffers holds values of type *[copyBytes]byte.
+	seenLock atomic.Bool   // seenLock is set once the lock file has been seen in the root.
 }
 
-// OpenDirectory returns the store in a directory, without touching it. The store never creates its root: one that is missing is most
-// likely on a file system that is not mounted, and objects that were written there would be hidden by the next mount.
+// OpenDirectory returns a Store in the directory root, without accessing it. The store never
+// creates its root. A missing root most likely means that a file system is not mounted, and the
+// next mount would hide any objects written meanwhile.
 func OpenDirectory(fsys vfs.FS, root string) (Store, error) {
 	if root == "" {
 		return nil, errors.New("the store has no directory")
@@ -50,7 +52,8 @@ func (d *directory) String() string { return "the directory " + d.root }
 
 func (d *directory) Close() error { return nil }
 
-// pathOf returns the file of a key. Each file has one key only, and none is outside the root.
+// pathOf returns the file path of a key. It refuses keys that would lead outside the root, or name
+// the same file as another key.
 func (d *directory) pathOf(key string) (string, error) {
 	if err := CheckKey(key); err != nil {
 		return "", err
@@ -64,8 +67,8 @@ func (d *directory) pathOf(key string) (string, error) {
 
 func isOwnFile(key string) bool { return key == lockName || strings.Contains(key, uploadInfix) }
 
-// checkRoot fails if the root is missing, or has been replaced by the empty directory that lies under a mount. Without it, every object
-// would seem to be lost, and every deletion would seem to succeed.
+// checkRoot fails if the root is missing, or has become an empty mount point. Without this check,
+// every object would seem lost after an unmount, and every deletion would seem to succeed.
 func (d *directory) checkRoot() error {
 	seen := d.seenLock.Load()
 	_, err := d.fs.Stat(filepath.Join(d.root, lockName))
@@ -91,13 +94,15 @@ func (d *directory) checkRoot() error {
 	return nil
 }
 
-// isMissing tells whether an error says that a path does not exist, which includes that a file is where it has a directory.
+// isMissing reports whether err means that a path does not exist, including the case that a parent
+// in the path is a file.
 func isMissing(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
-// start runs work on a goroutine of its own, and returns the channel for its result. A call to a network file system can hang for ever
-// and cannot be interrupted, so a caller whose context ends leaves it behind.
+// start runs work on a new goroutine, and returns a channel for its result. A call to a network
+// file system can hang forever and cannot be interrupted, so the caller must be able to stop
+// waiting when its context ends.
 func (d *directory) start(ctx context.Context, work func() error) <-chan error {
 	result := make(chan error, 1)
 	if ctx.Err() != nil {
@@ -127,7 +132,8 @@ func await(ctx context.Context, result <-chan error) error {
 	}
 }
 
-// call runs work after the check of the root, and waits for it. What work has written may be read only if call returns nil.
+// call checks the root, runs work, and waits for it. After an error work may still be running, so
+// the caller must not read the variables that work sets.
 func (d *directory) call(ctx context.Context, work func() error) error {
 	return await(ctx, d.start(ctx, func() error {
 		if err := d.checkRoot(); err != nil {
@@ -137,7 +143,7 @@ func (d *directory) call(ctx context.Context, work func() error) error {
 	}))
 }
 
-// copy is io.Copy with a large buffer that is used again.
+// copy is like io.Copy, but uses a large pooled buffer.
 func (d *directory) copy(sink io.Writer, source io.Reader) (int64, error) {
 	buffer, ok := d.buffers.Get().(*[copyBytes]byte)
 	if !ok {
@@ -147,7 +153,8 @@ func (d *directory) copy(sink io.Writer, source io.Reader) (int64, error) {
 	return io.CopyBuffer(sink, source, buffer[:])
 }
 
-// explain adds to an error what was being done, and marks the errors that only an operator can end.
+// explain adds the action and the key to an error. It wraps ErrRefused around errors that only an
+// operator can fix.
 func (d *directory) explain(action, key string, err error) error {
 	if err == nil {
 		return nil

@@ -122,7 +122,8 @@ func (d *directory) ListAfter(ctx context.Context, prefix, after string) iter.Se
 // walk visits the files whose keys begin with prefix, in the order of their keys, until visit returns false. It begins at the root and
 // follows only names that it has read, so no prefix leads out of the root.
 func (d *directory) walk(ctx context.Context, prefix string, visit func(Object) bool) error {
-	// The entry that comes next is the last one. The key of a directory ends with '/', and that of the root is empty.
+	// The top of the stack is the next entry in key order. A directory's key ends with '/', and the
+	// root's key is empty.
 	stack := []Object{{}}
 	for len(stack) > 0 {
 		next := stack[len(stack)-1]
@@ -169,7 +170,7 @@ func (d *directory) readDir(dirKey, prefix string) ([]Object, error) {
 		}
 		info, err := d.fs.Stat(filepath.Join(dir, entry.Name()))
 		switch {
-		case isMissing(err): // it has been deleted meanwhile
+		case isMissing(err): // The entry was deleted after ReadDir.
 		case err != nil:
 			return nil, err
 		case info.IsDir():

@@ -19,7 +19,8 @@ const (
 	// lockRetry is how often Swap tries to take the lock, and lockTimeout for how long.
 	lockRetry   = 5 * time.Millisecond
 	lockTimeout = 30 * time.Second
-	// createTries is how often a file is created in a directory that others remove when it is empty.
+	// createTries limits the attempts to create a file whose empty parent directory is being
+	// removed concurrently.
 	createTries = 10
 )
 
@@ -44,7 +45,7 @@ func (d *directory) Put(ctx context.Context, key string, body io.Reader, size in
 	return d.explain("writing", key, await(ctx, result))
 }
 
-// prepareRoot checks the root before a write, and gives it the lock file.
+// prepareRoot checks the root before a write, and creates the lock file if it does not exist.
 func (d *directory) prepareRoot() error {
 	if err := d.checkRoot(); err != nil {
 		return err
@@ -92,7 +93,9 @@ func (d *directory) write(ctx context.Context, path string, content io.Reader) e
 		d.removeEmpty(filepath.Dir(path))
 		return err
 	}
-	// All directories up to the root are synced, and not only those that this call has created: whoever created them may not have done so yet.
+	// Sync every directory up to the root, and not only the directories that this call has created.
+	// A concurrent writer may have created a parent and not synced it yet, and a power failure
+	// would lose the object with that parent.
 	for dir := filepath.Dir(path); ; dir = filepath.Dir(dir) {
 		// A directory is only missing if the object has been deleted already.
 		err := d.fs.SyncDir(dir)
@@ -113,7 +116,8 @@ func (d *directory) create(path string) (vfs.File, error) {
 		if err == nil {
 			file, err = d.fs.Create(path)
 		}
-		// MkdirAll says that a directory exists if one caller creates it and another removes it while MkdirAll looks.
+		// MkdirAll can fail with ErrExist if the directory is created and removed again
+		// concurrently.
 		raced := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist)
 		if !raced || try == createTries {
 			return file, err
@@ -121,10 +125,11 @@ func (d *directory) create(path string) (vfs.File, error) {
 	}
 }
 
-// removeEmpty removes a directory and those above it as far as they are empty, but never the root.
+// removeEmpty removes dir and its parents for as long as they are empty. It never removes the root.
 func (d *directory) removeEmpty(dir string) {
 	for ; dir != d.root; dir = filepath.Dir(dir) {
-		// Remove would also take a symbolic link to a directory that has files, so the type is read from the parent.
+		// Check the entry's type first, because Remove would also delete a symbolic link to a
+		// directory.
 		if !d.isEmptyDirectory(dir) || d.fs.Remove(dir) != nil {
 			return
 		}
@@ -163,7 +168,8 @@ func (d *directory) Delete(ctx context.Context, keys ...string) error {
 	return d.explain("deleting", keys[0], d.call(ctx, func() error { return d.remove(ctx, paths) }))
 }
 
-// remove deletes files for good: one that came back after a power failure would never be deleted again.
+// remove deletes files and syncs their directories. A file that reappeared after a power failure
+// would never be deleted again.
 func (d *directory) remove(ctx context.Context, paths []string) error {
 	dirs := map[string]bool{}
 	for _, path := range paths {
@@ -234,7 +240,8 @@ func (d *directory) lock(ctx context.Context) (vfs.Lock, error) {
 	}
 }
 
-// AbortUploads goes by the time of a file's last write, which is not before the start of its upload.
+// AbortUploads removes the temporary files that were last written before the given time. Their
+// uploads began even earlier.
 func (d *directory) AbortUploads(ctx context.Context, prefix string, before time.Time) (int, error) {
 	var paths []string
 	err := d.walk(ctx, prefix, func(file Object) bool {

@@ -1,12 +1,16 @@
-// Package objstore stores objects under keys. It knows nothing of Kafka. Package s3 has the store for S3, and package storetest the
-// test that every store passes.
+// Package objstore defines [Store], the interface to an object store, and implements it on a
+// directory. It knows nothing about Kafka. Package s3 implements Store on S3. Package storetest
+// contains an in-memory Store, and the tests that every Store must pass.
 //
-//	store.go            the interface, and its errors
-//	check.go            the checks of keys, ranges and bodies that all stores share
-//	short_lived.go      marks writes that should not get a cheap storage class
-//	directory.go        a directory as a store: its root, and calls that may hang
-//	directory_read.go   reading and listing files
-//	directory_write.go  writing and deleting files
-//	memory.go           a store in memory, for tests
-//	memory_faults.go    its faults, its latency and its counts
+// Callers delete their local data because of what a Store answers, so every Store guarantees the
+// following:
+//
+//   - An object is visible completely or not at all, and is durable when Put returns nil.
+//   - ErrNotFound, the end of a listing and the end of a body come only from the store itself. A
+//     broken connection, a proxy's error page or a file system that has been unmounted gives
+//     another error.
+//   - A call returns soon after its context ends, even if the store hangs.
+//
+// A write or deletion that has failed may still have taken effect, or may take effect later.
+// Callers must tolerate that, and must retry long outages themselves.
 package objstore

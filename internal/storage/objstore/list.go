@@ -10,15 +10,17 @@ import (
 )
 
 const (
-	// listTries is how often a listing may fail at the same key.
+	// listTries limits the consecutive failures of a listing that makes no progress.
 	listTries      = 5
-	firstListPause = 50 * time.Millisecond // it doubles
+	firstListPause = 50 * time.Millisecond
 )
 
-// List yields the objects whose keys begin with prefix, in the order of their keys. An error is the last thing that it yields.
+// List yields the objects whose keys begin with prefix, in key order. It stops after yielding an
+// error.
 //
-// A listing that breaks off goes on after its last key. A caller could only begin again, and a long listing would then never end in a
-// store that fails now and then. An error before the first object is left to the caller.
+// List resumes an interrupted listing after the last key. A caller could only restart from the
+// beginning, so a long listing might never finish in a store that fails now and then. An error
+// before the first object is not retried.
 func List(ctx context.Context, store Store, prefix string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		last := ""

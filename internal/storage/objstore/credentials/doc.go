@@ -1,12 +1,10 @@
-// Package credentials finds the keys that sign requests to S3, in the places and in the order of Amazon's SDK for Java, and renews them
-// before they expire.
+// Package credentials finds the keys that sign requests to S3, and renews them before they expire.
+// It searches the same sources, in the same order, as Amazon's SDK for Java.
 //
-// It does not use the providers of minio-go. Those read the environment of the process, ask the instance's metadata service although
-// AWS_EC2_METADATA_DISABLED forbids it, and end with anonymous requests when they find nothing.
+// A [Provider] never switches to another source on its own: the first source that is configured is
+// used even if it fails, and a source that has delivered keys is kept.
 //
-//	options.go   what can be set, and the classes of the SDK
-//	provider.go  the keys in use, and their renewal
-//	sources.go   the order of the sources; the environment and Aiven's file
-//	profile.go   ~/.aws/credentials and ~/.aws/config
-//	services.go  web identity, the role of a container, the role of an instance
+// The providers of minio-go are not used, because they read the process's environment, contact the
+// instance metadata service even if AWS_EC2_METADATA_DISABLED forbids it, and fall back to
+// anonymous requests.
 package credentials

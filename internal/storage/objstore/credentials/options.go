@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Source is a place that has keys.
+// Source identifies where credentials come from.
 type Source int
 
 // The sources. Default takes the first of the following six that is set up.
@@ -34,13 +34,19 @@ type Options struct {
 	Property func(key string) (value string, ok bool)
 }
 
-// Surroundings are what the sources may use.
+// Surroundings gives the credential sources access to the environment and the network.
 type Surroundings struct {
-	// Getenv reads the environment. If it is nil, nothing of the machine is used: no variable, no profile and no role.
+	// Getenv reads an environment variable. If it is nil, no environment variable, profile,
+	// container role or instance role is used.
 	Getenv func(name string) string
-	Region string            // of the token service, unless the environment has one; it may be empty
-	Remote http.RoundTripper // the way to the token service
-	Local  http.RoundTripper // the way to the services of the container and the instance, which is never through a proxy
+	// Region is the region of the token service (STS), unless the environment names a region. It
+	// may be empty.
+	Region string
+	// Remote is the transport to the token service.
+	Remote http.RoundTripper
+	// Local is the transport to the container agent and the instance metadata service. It must not
+	// use a proxy.
+	Local http.RoundTripper
 }
 
 // SourceOfClass returns the source that stands for a provider class of Amazon's SDK for Java.

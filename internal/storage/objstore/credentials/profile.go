@@ -36,7 +36,8 @@ func (s *sources) fromProfile(ctx context.Context) (Keys, error) {
 	return keys, err
 }
 
-// readProfile returns the values of a profile. Those in the file for credentials win over those in the file for settings.
+// readProfile returns the values of a profile. The credentials file takes precedence over the
+// config file.
 func (s *sources) readProfile(name string) (map[string]string, error) {
 	files := []struct {
 		variable, base string

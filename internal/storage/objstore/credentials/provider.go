@@ -9,16 +9,18 @@ import (
 )
 
 const (
-	// rereadInterval is how long keys without an end are used before their source is read again.
+	// rereadInterval is how long keys without an expiry time are used before their source is read
+	// again.
 	rereadInterval = 10 * time.Second
-	// renewalMargin is how long before their end keys are renewed. An instance has its next keys five minutes before.
+	// renewalMargin is how long before their expiry keys are renewed. EC2 provides new keys five
+	// minutes before the expiry.
 	renewalMargin = 4 * time.Minute
-	// shortestInterval is the least time between two questions to a source.
+	// shortestInterval is the minimum time between two requests to a source.
 	shortestInterval = time.Second
 	fetchTimeout     = 10 * time.Second
 )
 
-// ErrUnusable marks the errors that last until somebody changes the set-up.
+// ErrUnusable marks errors that persist until the configuration is changed.
 var ErrUnusable = errors.New("no usable credentials")
 
 func unusable(format string, args ...any) error {
@@ -28,33 +30,34 @@ func unusable(format string, args ...any) error {
 // Keys sign requests. They are empty only for the source Anonymous.
 type Keys struct {
 	Access, Secret, Token string
-	Expires               time.Time // zero if no end is known
-	Origin                string    // completes "the keys from ..."
+	Expires               time.Time // Expires is zero if the keys have no known expiry time.
+	Origin                string    // Origin names the source in messages, such as "the environment".
 }
 
-// String leaves the secrets out.
+// String describes the origin of the keys, without any secret.
 func (k Keys) String() string { return "the keys from " + k.Origin }
 
-// SameAs tells whether two sets of keys sign alike.
+// SameAs reports whether both values contain the same access key, secret key and token.
 func (k Keys) SameAs(other Keys) bool {
 	return k.Access == other.Access && k.Secret == other.Secret && k.Token == other.Token
 }
 
-// Provider has the current keys. It only asks their source when they are needed, and one question at a time.
+// Provider caches the current keys. It fetches keys from their source only on demand, with at most
+// one fetch in flight.
 type Provider struct {
 	sources sources
-	ctx     context.Context // ends with Close
+	ctx     context.Context // ctx is cancelled by Close.
 	cancel  context.CancelFunc
 
 	mu       sync.Mutex
 	keys     *Keys         // nil until the source has answered once
-	err      error         // of the last question
-	asked    time.Time     // when the last question ended
-	renewAt  time.Time     // when to ask next
-	fetching chan struct{} // closed when the open question ends; nil if there is none
+	err      error         // err is the result of the last fetch.
+	asked    time.Time     // asked is when the last fetch ended.
+	renewAt  time.Time     // renewAt is when the next fetch is due.
+	fetching chan struct{} // fetching is closed when the running fetch ends, and nil if none runs.
 }
 
-// New checks the options. It reads no file and asks no service.
+// New validates the options and returns a Provider. It reads no file and sends no request.
 func New(o Options, around Surroundings) (*Provider, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -63,7 +66,8 @@ func New(o Options, around Surroundings) (*Provider, error) {
 	return &Provider{sources: sources{Options: o, Surroundings: around}, ctx: ctx, cancel: cancel}, nil
 }
 
-// Get returns the keys. While they are valid it never waits: their renewal runs beside it, and may fail until they expire.
+// Get returns the current keys. It does not block while they are valid: the renewal runs in the
+// background, and its failures are ignored until the keys expire.
 func (p *Provider) Get(ctx context.Context) (Keys, error) {
 	p.mu.Lock()
 	if !time.Now().Before(p.renewAt) {
@@ -78,7 +82,8 @@ func (p *Provider) Get(ctx context.Context) (Keys, error) {
 	return p.await(ctx, fetching)
 }
 
-// Renew asks the source at once, because the store has rejected keys. It returns the same keys if there are no others.
+// Renew fetches keys from the source ahead of schedule, after the store has rejected the current
+// keys. The result may be the same keys.
 func (p *Provider) Renew(ctx context.Context) (Keys, error) {
 	p.mu.Lock()
 	if time.Since(p.asked) >= shortestInterval {
@@ -89,7 +94,7 @@ func (p *Provider) Renew(ctx context.Context) (Keys, error) {
 	return p.await(ctx, fetching)
 }
 
-// Close ends an open question. It does not wait for one that hangs in a file system.
+// Close cancels a running fetch, and does not wait for it.
 func (p *Provider) Close() { p.cancel() }
 
 func (p *Provider) await(ctx context.Context, fetching <-chan struct{}) (Keys, error) {

@@ -16,10 +16,12 @@ import (
 	"time"
 )
 
-// instanceTimeout limits each request to the metadata service, which nobody answers outside of a cloud.
+// instanceTimeout limits each request to the instance metadata service. It is short, because
+// outside a cloud the requests get no response.
 const instanceTimeout = 2 * time.Second
 
-// roleKeys is the answer of each of the services.
+// roleKeys is the response of the token service (XML), or of the container agent or instance
+// metadata service (JSON).
 type roleKeys struct {
 	Access  string    `json:"AccessKeyId" xml:"AssumeRoleWithWebIdentityResult>Credentials>AccessKeyId"`
 	Secret  string    `json:"SecretAccessKey" xml:"AssumeRoleWithWebIdentityResult>Credentials>SecretAccessKey"`
@@ -49,7 +51,8 @@ func (e *statusError) Is(target error) bool {
 	return target == ErrUnusable && e.status < 500 && e.status != http.StatusTooManyRequests
 }
 
-// ask sends one request. It follows no redirect, which would take a token elsewhere.
+// ask sends one HTTP request, and returns the response body. It follows no redirect, which could
+// leak a token to another host.
 func ask(ctx context.Context, way http.RoundTripper, method, address string, header http.Header, body string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, address, strings.NewReader(body))
 	if err != nil {
@@ -155,7 +158,7 @@ func (s *sources) fromContainer(ctx context.Context) (Keys, error) {
 	return decodeKeys(answer, json.Unmarshal, "the role of the container")
 }
 
-// isContainerAgent tells whether a token may be sent to an address.
+// isContainerAgent reports whether the container's authorization token may be sent to address.
 func isContainerAgent(address string) bool {
 	parsed, err := url.Parse(address)
 	if err != nil {
@@ -213,8 +216,9 @@ func (s *sources) metadataService() string {
 	return "http://169.254.169.254"
 }
 
-// instanceSession returns the header for requests to the metadata service. It is empty for one that has no sessions (IMDSv1), or whose
-// answer to this request does not reach a container.
+// instanceSession returns the IMDSv2 token header for requests to the metadata service. It falls
+// back to an empty header (IMDSv1) if the service issues no tokens, or if the token response does
+// not reach this container.
 func (s *sources) instanceSession(ctx context.Context, service string) (http.Header, error) {
 	header := http.Header{"X-Aws-Ec2-Metadata-Token-Ttl-Seconds": {"60"}}
 	token, err := s.askInstance(ctx, http.MethodPut, service+"/latest/api/token", header)
@@ -229,8 +233,9 @@ func (s *sources) instanceSession(ctx context.Context, service string) (http.Hea
 	return nil, err
 }
 
-// instanceError explains a failure of the metadata service. Unless it was asked for or has answered before, the likely cause is that
-// this is no instance, and that the keys were forgotten.
+// instanceError wraps a failure of the metadata service. Unless the instance role was chosen
+// explicitly or has worked before, the source counts as not set up: this machine is probably no EC2
+// instance, and the operator has forgotten to configure keys.
 func (s *sources) instanceError(service string, err error) error {
 	err = fmt.Errorf("the metadata service at %s gives no role of an instance: %w", service, err)
 	if cmp.Or(s.Source, s.found) == Instance {

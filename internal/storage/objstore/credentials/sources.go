@@ -13,7 +13,7 @@ import (
 // maxTextBytes limits a file with keys or a token, and the answer of a service.
 const maxTextBytes = 1 << 20
 
-// errNotSetUp means that nothing points to a source, so that the next one may be tried.
+// errNotSetUp means that a source is not configured, so that the next source may be tried.
 var errNotSetUp = errors.New("not set up")
 
 func notSetUp(format string, args ...any) error {
@@ -28,8 +28,8 @@ func (e *notSetUpError) Unwrap() error { return errNotSetUp }
 type sources struct {
 	Options
 	Surroundings
-	// found is the source that Default has led to. It is kept, so that a file which is missing for a moment does not make a running
-	// broker take the role of its instance.
+	// found is the source in which the default search has found keys. Later fetches use only this
+	// source, so that a briefly missing file does not switch a running broker to the instance role.
 	found Source
 }
 
@@ -48,8 +48,8 @@ func (s *sources) property(key string) string {
 	return strings.TrimSpace(value)
 }
 
-// fetch asks for the keys. A source that is set up and fails ends the search: the next one would be another identity than the operator
-// has chosen.
+// fetch returns the keys of the first source that is configured. If that source fails, the search
+// ends, because the next source could yield an identity that the operator has not chosen.
 func (s *sources) fetch(ctx context.Context) (Keys, error) {
 	if s.AccessKey != "" {
 		return Keys{Access: s.AccessKey, Secret: s.SecretKey, Token: s.SessionToken, Origin: "the settings"}, nil
@@ -70,7 +70,8 @@ func (s *sources) fetch(ctx context.Context) (Keys, error) {
 		if !errors.Is(err, errNotSetUp) {
 			return keys, err
 		}
-		// Few use system properties, so they are only named if they were asked for.
+		// System properties are rarely used, so the error mentions them only if they are the chosen
+		// source.
 		if source != SystemProperties || len(order) == 1 {
 			reasons = append(reasons, err.Error())
 		}
@@ -98,7 +99,7 @@ func (s *sources) from(ctx context.Context, source Source) (Keys, error) {
 	return Keys{}, unusable("the source %d is not known", source)
 }
 
-// named reads keys that have three names.
+// named looks up the access key, the secret key and the session token under the given names.
 func named(value func(name string) string, origin, access, secret, token string) (Keys, error) {
 	keys := Keys{Access: value(access), Secret: value(secret), Token: value(token), Origin: origin}
 	switch {

@@ -15,11 +15,12 @@ import (
 
 const (
 	regionHeader = "X-Amz-Bucket-Region"
-	// maxPrologBytes is how far the first element of a listing is looked for.
+	// maxPrologBytes limits how much of a listing is searched for its root XML element.
 	maxPrologBytes = 64 << 10
 )
 
-// errRedirected is not repeated at once, because the same address would answer the same. It may pass by itself later.
+// errRedirected reports a redirect that is not followed. The request is not retried at once,
+// because it would be redirected again, but the error counts as transient.
 var errRedirected = errors.New("the store redirects the request")
 
 // answerCheck handles the answers that minio-go would misread.
@@ -48,12 +49,13 @@ func (a answerCheck) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// checkRedirect lets a redirect to another region pass, which Amazon sends for a new bucket. No other one is followed: records and
-// session tokens go only to the endpoint that the operator has named.
+// checkRedirect accepts a redirect to another region, which Amazon sends for a new bucket. It
+// refuses redirects to any other address, so that records and session tokens go only to the
+// configured endpoint.
 func (a answerCheck) checkRedirect(response *http.Response) error {
 	target, err := response.Location()
 	if err != nil {
-		return nil // it names no other address, so the same one is tried again
+		return nil // Without a Location header, the request is retried at the same address.
 	}
 	if response.Header.Get(regionHeader) == "" {
 		response.Header.Set(regionHeader, s3utils.GetRegionFromURL(withoutBucket(*target)))
@@ -65,13 +67,14 @@ func (a answerCheck) checkRedirect(response *http.Response) error {
 	return fmt.Errorf("%w to %.200q; if that lasts, and the server is your store, make it the endpoint", errRedirected, target.Scheme+"://"+target.Host)
 }
 
-// withoutBucket turns the address of a bucket at Amazon into that of its endpoint.
+// withoutBucket removes the bucket name from the host of an Amazon S3 URL.
 func withoutBucket(address url.URL) url.URL {
 	address.Host = address.Host[strings.LastIndex(address.Host, ".s3")+1:]
 	return address
 }
 
-// checkListing looks at the first element of a listing. minio-go takes any XML document for a complete listing without objects.
+// checkListing verifies the root element of a listing response, because minio-go would parse any
+// other XML document as a complete, empty listing.
 func checkListing(response *http.Response) error {
 	var prolog bytes.Buffer
 	body := response.Body

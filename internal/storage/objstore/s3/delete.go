@@ -30,8 +30,8 @@ func (s *store) Delete(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// deleteTogether deletes objects with one request, if the server can do that. It returns the keys whose deletion the server has not
-// confirmed; with an error there is at least one.
+// deleteTogether deletes objects with one bulk request, if the server supports that. It returns the
+// keys whose deletion the server has not confirmed. After an error that list is never empty.
 func (s *store) deleteTogether(ctx context.Context, keys []string) ([]string, error) {
 	if len(keys) == 1 || s.noBulkDelete.Load() {
 		return keys, nil

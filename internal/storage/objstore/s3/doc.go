@@ -1,13 +1,13 @@
-// Package s3 is the store for Amazon S3 and the servers that are compatible with it. minio-go builds and signs single requests. Retries,
-// deadlines, the parts of an upload and the credentials are decided here.
+// Package s3 implements objstore.Store on Amazon S3 and compatible servers. minio-go only builds
+// and signs single requests. This package controls retries, timeouts, multipart uploads and
+// credentials.
 //
-//	options.go    what can be set, and its checks
-//	store.go      the store, and the tries of one request
-//	transport.go  connections, TLS, and the watch for requests that stall
-//	answers.go    redirects, and listings that are none
-//	errors.go     what an answer means, and what to do about it
-//	read.go       Get, Load and List
-//	upload.go     Put, in one request or in parts, and unfinished uploads
-//	swap.go       conditional writes, also where the server has none
-//	delete.go     Delete
+// Responses are checked before they are believed, because a proxy or a wrong endpoint can answer
+// 200 or 404 to anything. A write must return an ETag, a listing must be a listing document, a
+// download must cover the requested range, and only S3's own NoSuchKey means that an object is
+// missing.
+//
+// Compatible servers differ. The store detects at run time whether a server lacks bulk deletion or
+// conditional writes, and falls back to simpler requests. Without conditional writes, Swap is not
+// atomic (see objstore.LacksConditions).
 package s3

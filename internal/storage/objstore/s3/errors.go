@@ -13,7 +13,7 @@ import (
 	"gregor/internal/storage/objstore/credentials"
 )
 
-// answerError is an answer of the store, in a sentence.
+// answerError is an S3 error response with an explanation for the operator.
 type answerError struct {
 	answer minio.ErrorResponse
 	text   string
@@ -26,15 +26,16 @@ func (e *answerError) Is(target error) bool {
 	return target == objstore.ErrArchived && e.answer.Code == "InvalidObjectState"
 }
 
-// answerOf returns the answer of the store that an error stands for; the zero value if there was none.
+// answerOf returns the S3 error response that err wraps, or the zero value.
 func answerOf(err error) minio.ErrorResponse {
 	var answer minio.ErrorResponse
 	errors.As(err, &answer)
 	return answer
 }
 
-// isNoSuchKey tells whether the store itself says that an object does not exist. minio-go gives the same code to any page with the
-// status 404, but that of a proxy or a wrong endpoint says nothing about the object.
+// isNoSuchKey reports whether S3 itself has answered that an object does not exist. minio-go
+// assigns the same code to any response with status 404, but a 404 from a proxy or a wrong endpoint
+// proves nothing about the object.
 func isNoSuchKey(answer minio.ErrorResponse) bool {
 	return answer.Code == "NoSuchKey" && isFromS3(answer)
 }
@@ -43,7 +44,7 @@ func isFromS3(answer minio.ErrorResponse) bool {
 	return answer.XMLName.Local == "Error" || answer.RequestID != ""
 }
 
-// isUnsupported tells whether the server lacks a feature that the request has used.
+// isUnsupported reports whether the server lacks a feature that the request has used.
 func isUnsupported(answer minio.ErrorResponse) bool {
 	return answer.StatusCode == http.StatusNotImplemented || answer.Code == "NotImplemented"
 }
@@ -64,7 +65,7 @@ func namesOtherRegion(answer minio.ErrorResponse, region string) bool {
 	return false
 }
 
-// isLasting tells whether the same request would fail in the same way.
+// isLasting reports whether a retry of the request would fail in the same way.
 func isLasting(err error) bool {
 	var certificate *tls.CertificateVerificationError
 	var notTLS tls.RecordHeaderError
@@ -88,13 +89,15 @@ func isLasting(err error) bool {
 	return answer.StatusCode >= 300 && answer.StatusCode < 500 || answer.StatusCode == http.StatusNotImplemented
 }
 
-// explain turns the error of a try into one of package objstore, which names the cause. c is nil if there were no credentials.
+// explain converts the error of one attempt into an objstore error that names the likely cause. c
+// is nil if no credentials were available.
 func explain(err error, c *client) error {
 	answer := answerOf(err)
 	if isNoSuchKey(answer) {
 		return objstore.ErrNotFound
 	}
-	// An upload that somebody has aborted is not repeated, but the next one may succeed.
+	// An aborted multipart upload cannot be continued, but a new upload may succeed, so
+	// NoSuchUpload is no refusal.
 	refused := isLasting(err) && answer.Code != "NoSuchUpload" && !errors.Is(err, objstore.ErrRefused)
 	if answer.Code != "" || answer.StatusCode != 0 {
 		err = &answerError{answer: answer, text: explainAnswer(answer, c)}
@@ -151,7 +154,7 @@ func causeOf(answer minio.ErrorResponse, c *client) string {
 }
 
 func explainConnection(err error) error {
-	// The URL only repeats the bucket and the key.
+	// Drop the URL from the error, because it only repeats the bucket and the key.
 	var failed *url.Error
 	if errors.As(err, &failed) {
 		err = failed.Err

@@ -36,15 +36,18 @@ type Addressing int
 const (
 	Automatic   Addressing = iota // VirtualHost for Amazon, Google and Aliyun, else PathStyle
 	PathStyle                     // https://host/bucket/key
-	VirtualHost                   // https://bucket.host/key, if that can be the name of a host
+	VirtualHost                   // https://bucket.host/key, if the bucket name is valid in a host name
 )
 
 // Options describe a bucket. Only Bucket is needed.
 type Options struct {
 	Bucket string
-	// Endpoint is a URL without a path. If it is empty, AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL counts, or else Amazon's address.
+	// Endpoint is a URL without a path. It defaults to AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or
+	// Amazon's endpoint, in that order.
 	Endpoint string
-	// Region, if it is empty, begins as AWS_REGION, AWS_DEFAULT_REGION or us-east-1, and then follows what the store says of the bucket.
+	// Region is the bucket's region. If it is empty, the store starts with the endpoint's region,
+	// AWS_REGION, AWS_DEFAULT_REGION or us-east-1, and switches when a response names another
+	// region.
 	Region     string
 	Addressing Addressing
 
@@ -52,25 +55,30 @@ type Options struct {
 	// Getenv reads the environment, as os.Getenv does. If it is nil, no variable, no profile and no role of the machine is used.
 	Getenv func(name string) string
 
-	// CAFile has the only authorities to trust, as PEM. If it is empty, AWS_CA_BUNDLE counts, or else the authorities of the system.
+	// CAFile is a PEM file with the only certificate authorities to trust. It defaults to
+	// AWS_CA_BUNDLE. Without either, the system's authorities are trusted.
 	CAFile string
-	// Handshake, if it is not nil, makes the connections over TLS for which there is no such file.
+	// Handshake, if not nil, performs the TLS handshakes when no CA file is configured.
 	Handshake proxy.Handshake
-	// SkipCertificateCheck trusts any certificate of the store. That of a token service is still checked.
+	// SkipCertificateCheck accepts any certificate from the store. The certificate of the token
+	// service is still verified.
 	SkipCertificateCheck bool
-	Proxy                *proxy.Routes // nil reaches every host directly
+	Proxy                *proxy.Routes // If Proxy is nil, all connections are direct.
 
-	// StorageClass is for the objects of Put. Those of Swap are small and change often, so they get the bucket's default.
+	// StorageClass applies to objects written with Put. Objects written with Swap are small and
+	// change often, so they get the bucket's default class.
 	StorageClass string
 	// PartBytes is the size of the parts of an upload; 0 is DefaultPartBytes. Each part is sent with its MD5, which the store checks.
 	PartBytes int64
-	// UploadBytes limits the memory for parts, of all uploads together; 0 is 128 MiB. One part always has room.
+	// UploadBytes limits the memory that all uploads together use for parts, but always allows one
+	// part. The default is 128 MiB.
 	UploadBytes int64
 
-	// CallTimeout limits one request with all of its tries, and AttemptTimeout one try; 0 is no limit. For Get they end with the header
-	// of the answer.
+	// CallTimeout limits a request including its retries, and AttemptTimeout limits one attempt.
+	// Zero means no limit. For Get, both apply only until the response header arrives.
 	CallTimeout, AttemptTimeout time.Duration
-	// StallTimeout ends a try or a body that makes no progress; 0 is 30 s.
+	// StallTimeout aborts an attempt or a download that makes no progress for this long. The
+	// default is 30 s.
 	StallTimeout time.Duration
 }
 
@@ -94,7 +102,7 @@ func (o *Options) complete() error {
 	o.UploadBytes = cmp.Or(o.UploadBytes, defaultUploadBytes)
 	o.StallTimeout = cmp.Or(o.StallTimeout, defaultStallTimeout)
 	if o.StorageClass == "STANDARD" {
-		o.StorageClass = "" // some servers refuse the header
+		o.StorageClass = "" // STANDARD is the default, and some servers refuse the header.
 	}
 	if err := s3utils.CheckValidBucketName(o.Bucket); err != nil {
 		return fmt.Errorf("%.80q is not a valid bucket name: it needs 3 to 63 letters, digits, dots and hyphens", o.Bucket)
@@ -113,7 +121,8 @@ func (o *Options) complete() error {
 	return nil
 }
 
-// parseEndpoint quotes no part of the text that could be a password.
+// parseEndpoint parses and validates the endpoint URL. Its errors quote no part of the URL that
+// could be a password.
 func parseEndpoint(text string) (*url.URL, error) {
 	endpoint, err := url.Parse(text)
 	switch {
@@ -128,8 +137,10 @@ func parseEndpoint(text string) (*url.URL, error) {
 	return &url.URL{Scheme: endpoint.Scheme, Host: endpoint.Host}, nil
 }
 
-// lookup returns where requests name the bucket. Amazon's SDK also uses the path where the host cannot have the name, so the settings
-// of Aiven's plugin may ask for VirtualHost there. A certificate for *.host does not cover a bucket with dots.
+// lookup chooses between path-style and virtual-host addressing. Like Amazon's SDK, it overrides
+// VirtualHost if the bucket name cannot be part of the host name, so that settings written for
+// Aiven's plugin keep working. That includes a name with dots over HTTPS, which a certificate for
+// *.host does not cover.
 func (o *Options) lookup(endpoint *url.URL) minio.BucketLookupType {
 	isLabel := s3utils.CheckValidBucketNameStrict(o.Bucket) == nil
 	lacksCertificate := endpoint.Scheme == "https" && strings.Contains(o.Bucket, ".")

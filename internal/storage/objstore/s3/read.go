@@ -26,7 +26,7 @@ func (s *store) Get(ctx context.Context, key string, offset, length int64) (io.R
 	}
 	var options minio.GetObjectOptions
 	switch {
-	case length >= 0: // HTTP has no empty range
+	case length >= 0: // HTTP has no empty range, so ask for at least one byte.
 		options.Set("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+max(length-1, 0)))
 	case offset > 0:
 		options.Set("Range", fmt.Sprintf("bytes=%d-", offset))
@@ -57,8 +57,9 @@ func (s *store) Get(ctx context.Context, key string, offset, length int64) (io.R
 	return body, nil
 }
 
-// readError describes the failure to open an object. A store answers 403 for a missing object unless the user may list the whole
-// bucket, and many policies allow that only below a prefix. A listing then tells the two apart.
+// readError describes a failure to open an object. S3 answers 403 for a missing object unless the
+// user may list the whole bucket, and many policies allow listing only below a prefix. So after a
+// 403, readError lists the key to find out whether the object is missing.
 func (s *store) readError(ctx context.Context, key string, err error) error {
 	if answer := answerOf(err); answer.Code == "AccessDenied" && isFromS3(answer) {
 		_, listErr := objstore.Find(ctx, s, key)
@@ -98,7 +99,7 @@ type download struct {
 	store   *store
 	key     string
 	body    io.ReadCloser
-	left    int64 // -1 if it is not known
+	left    int64 // left is the number of bytes still to read, or -1 if unknown.
 	release func()
 }
 
@@ -177,7 +178,8 @@ func (s *store) ListAfter(ctx context.Context, prefix, after string) iter.Seq2[o
 	}
 }
 
-// listPage returns keysPerRequest objects after a key, or all that are left. It goes on where a server sends shorter pages.
+// listPage returns the next keysPerRequest objects after a key, or fewer at the end of the listing.
+// If the server sends shorter pages, listPage makes several requests.
 func (s *store) listPage(ctx context.Context, prefix, after string) ([]objstore.Object, error) {
 	var page []objstore.Object
 	options := minio.ListObjectsOptions{Prefix: prefix, StartAfter: after, Recursive: true, MaxKeys: keysPerRequest, FetchOwner: new(false)}

@@ -20,9 +20,10 @@ import (
 )
 
 const (
-	// maxTries is how often a request is sent. Callers retry by themselves, with longer pauses, and report what lasts.
+	// maxTries limits the attempts of one request. It is low, because callers retry with longer
+	// pauses, and report persistent failures.
 	maxTries = 4
-	// firstPause comes after the first try, and doubles after each further one.
+	// firstPause is the backoff after the first failed attempt.
 	firstPause = 100 * time.Millisecond
 )
 
@@ -33,21 +34,21 @@ type store struct {
 	endpoint    *url.URL
 	transports  transports
 	credentials *credentials.Provider
-	parts       chan struct{} // has an entry for each part of an upload that is in memory
+	parts       chan struct{} // parts is a semaphore that limits the upload parts in memory.
 
-	ctx        context.Context // ends with Close
+	ctx        context.Context // ctx is cancelled by Close.
 	cancel     context.CancelCauseFunc
 	background sync.WaitGroup
 
-	// What the server has turned out to lack.
+	// The following fields record which features the server has turned out to support.
 	conditions   atomic.Int32 // one of the conditions* constants
 	noBulkDelete atomic.Bool
-	bareETags    atomic.Bool // If-Match has last worked without quotes
-	hasMatched   atomic.Bool // If-Match has worked at all
+	bareETags    atomic.Bool // bareETags is set if If-Match last worked with an unquoted ETag.
+	hasMatched   atomic.Bool // hasMatched is set once a write with If-Match has succeeded.
 
 	mu     sync.Mutex
 	region string
-	client *client // the last one that was used
+	client *client // client is cached until the keys or the region change.
 }
 
 // client signs with one set of keys for one region.
@@ -98,7 +99,7 @@ func newStore(o Options, ways transports) (*store, error) {
 
 func (s *store) String() string { return fmt.Sprintf("the bucket %s at %s", s.o.Bucket, s.endpoint) }
 
-// Close ends all requests and bodies.
+// Close cancels all running requests and downloads.
 func (s *store) Close() error {
 	s.mu.Lock()
 	s.cancel(errClosed)
@@ -126,24 +127,26 @@ func (s *store) clientFor(keys credentials.Keys) (*client, error) {
 	if err != nil {
 		return nil, err
 	}
-	// minio-go replaces the host of any endpoint at Amazon. Firewalls and VPC endpoints are set up for the names that Amazon's own
-	// clients use, but a network with only IPv6 needs the other ones.
+	// minio-go rewrites every Amazon endpoint to its dual-stack host name by default. Firewalls and
+	// VPC endpoints expect the plain names, so use dual-stack only if the endpoint asks for it, as
+	// it must in an IPv6-only network.
 	core.SetS3EnableDualstack(strings.Contains(s.endpoint.Host, ".dualstack."))
 	s.client = &client{Core: core, keys: keys, region: s.region}
 	return s.client, nil
 }
 
-// request is one try. It must be safe to repeat.
+// request performs one attempt of an S3 request. It must be safe to repeat.
 type request func(ctx context.Context, c *client) error
 
-// call sends a request until it succeeds, fails for a lasting reason, or has had its tries.
+// call retries a request until it succeeds, fails permanently, or has been sent maxTries times.
 func (s *store) call(ctx context.Context, send request) error {
 	release, err := s.open(ctx, send)
 	release()
 	return err
 }
 
-// open is call for a request whose answer is read later. The context of the try that has succeeded lasts until release is called.
+// open is like call, but keeps the context of the successful attempt alive until release is called,
+// so that the caller can read the response body.
 func (s *store) open(ctx context.Context, send request) (release func(), err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(s.ctx, func() { cancel(errClosed) })
@@ -197,7 +200,8 @@ func (s *store) try(ctx context.Context, send request) (*client, error) {
 	return c, err
 }
 
-// cancelAfter ends a context after a time, unless that is 0 or stop is called first.
+// cancelAfter calls cancel after the timeout, unless stop is called first. A timeout of 0 disables
+// it.
 func cancelAfter(timeout time.Duration, cancel context.CancelCauseFunc, what string) (stop func()) {
 	if timeout == 0 {
 		return func() {}
@@ -206,7 +210,8 @@ func cancelAfter(timeout time.Duration, cancel context.CancelCauseFunc, what str
 	return func() { timer.Stop() }
 }
 
-// mayPassNextTime tells whether another try makes sense. It gets new keys or moves to the bucket's region if the answer asks for that.
+// mayPassNextTime reports whether a failed request should be retried. If the response calls for it,
+// it first renews the keys or switches to the bucket's region.
 func (s *store) mayPassNextTime(ctx context.Context, err error, c *client) bool {
 	if c == nil {
 		return !isLasting(err)
@@ -225,7 +230,7 @@ func (s *store) mayPassNextTime(ctx context.Context, err error, c *client) bool 
 	return !isLasting(err) && !errors.Is(err, errRedirected)
 }
 
-// describe adds to an error what was being done.
+// describe adds the action, the key and the bucket to an error.
 func (s *store) describe(action, key string, err error) error {
 	if err == nil {
 		return nil

@@ -17,13 +17,14 @@ import (
 const (
 	conditionsUnknown int32 = iota
 	conditionsEnforced
-	conditionsMissing // it refuses them or, worse, ignores them
+	conditionsMissing // The server refuses or ignores conditional writes.
 )
 
 const (
-	// settleTime is how long a writer waits for a rival's write, where the server has no conditions.
+	// settleTime is how long Swap waits for a competing write to arrive, on a server without
+	// conditional writes.
 	settleTime = 2 * time.Second
-	// impossibleVersion is the ETag of no object.
+	// impossibleVersion is an ETag that matches no object.
 	impossibleVersion = "00000000000000000000000000000000"
 )
 
@@ -34,15 +35,17 @@ func (s *store) Swap(ctx context.Context, key string, content []byte, version st
 	return s.describe("writing", key, s.swap(ctx, key, bytes.Clone(content), version))
 }
 
-// LacksConditions is for [objstore.LacksConditions].
+// LacksConditions reports whether the server has turned out not to enforce conditional writes.
 func (s *store) LacksConditions() bool { return s.conditions.Load() == conditionsMissing }
 
-// swap is atomic if the server enforces conditions. The first call finds that out: it compares the version itself, and then writes
-// under a condition that cannot hold. A server that stores the object anyway has done what was wanted, and is not trusted again.
+// swap is atomic if the server enforces conditional writes. The first call probes for that: it
+// compares the version itself, and then writes with a condition that cannot hold. If the server
+// stores the object anyway, no harm is done, and its conditions are never relied on again.
 //
-// Without conditions, swap compares, writes, waits, and reads the object back. Of two rivals that have both passed the comparison, only
-// the later one then finds its content, unless its write took longer than settleTime. In that case both succeed, and the earlier one
-// learns of it with its next Load.
+// Without conditional writes, swap compares, writes, waits for settleTime, and reads the object
+// back. If two writers both pass the comparison, only the later writer reads its own content back.
+// But if the later write takes longer than settleTime, both succeed, and the earlier writer notices
+// only at its next Load.
 func (s *store) swap(ctx context.Context, key string, content []byte, version string) error {
 	if s.conditions.Load() == conditionsEnforced {
 		return s.swapAtomically(ctx, key, content, version)
@@ -60,7 +63,8 @@ func (s *store) swap(ctx context.Context, key string, content []byte, version st
 			s.conditions.Store(conditionsMissing)
 			return s.confirmLater(ctx, key, content)
 		case version == "" && answerOf(err).Code == "AccessDenied":
-			// The server may say that of any missing object. It has not ignored the condition, at least.
+			// Some servers answer AccessDenied for any missing object. The condition was at least
+			// not ignored.
 			return s.swapAtomically(ctx, key, content, version)
 		case !isUnsupported(answerOf(err)):
 			return err
@@ -73,7 +77,7 @@ func (s *store) swap(ctx context.Context, key string, content []byte, version st
 	return s.confirmLater(ctx, key, content)
 }
 
-// compare returns ErrChanged unless an object has a version.
+// compare returns ErrChanged unless the object has the given version.
 func (s *store) compare(ctx context.Context, key, version string) error {
 	_, current, err := s.Load(ctx, key)
 	if err != nil && !errors.Is(err, objstore.ErrNotFound) {
@@ -85,7 +89,8 @@ func (s *store) compare(ctx context.Context, key, version string) error {
 	return nil
 }
 
-// swapAtomically is for a server that refuses a wrong condition. It may turn out to refuse a right one too, and then has no conditions.
+// swapAtomically swaps with a conditional write. If the server turns out to refuse even a correct
+// condition, it falls back to the swap without conditions.
 func (s *store) swapAtomically(ctx context.Context, key string, content []byte, version string) (err error) {
 	if version == "" {
 		err = s.putIf(ctx, key, content, version, false)
@@ -101,7 +106,8 @@ func (s *store) swapAtomically(ctx context.Context, key string, content []byte, 
 
 var errNoMatch = errors.New("the store refuses If-Match with the ETag that it reports, with and without quotes")
 
-// replace tries both forms of If-Match. HTTP wants the ETag in quotes, but some releases of Ceph compare those too.
+// replace overwrites an object with If-Match, trying the ETag both with and without quotes. HTTP
+// requires the quotes, but some releases of Ceph treat them as part of the ETag.
 func (s *store) replace(ctx context.Context, key string, content []byte, version string) error {
 	known := s.bareETags.Load()
 	for _, bare := range []bool{known, !known} {
@@ -120,7 +126,8 @@ func (s *store) replace(ctx context.Context, key string, content []byte, version
 	return errNoMatch
 }
 
-// putIf writes an object under the condition that it has a version.
+// putIf writes an object on the condition that it has the given version. If bare is set, the ETag
+// is sent without quotes.
 func (s *store) putIf(ctx context.Context, key string, content []byte, version string, bare bool) error {
 	var options minio.PutObjectOptions
 	if version == "" {
@@ -129,7 +136,8 @@ func (s *store) putIf(ctx context.Context, key string, content []byte, version s
 		options.SetMatchETag(version)
 	}
 	if bare {
-		// minio-go has no option for this, and signs the header. Header shares its values with the options.
+		// minio-go cannot send an unquoted ETag, and the header cannot be changed after signing.
+		// Header returns slices that alias the options, so overwrite the value through them.
 		options.Header()["If-Match"][0] = version
 	}
 	put := s.putRequest(key, content, options)
@@ -144,7 +152,8 @@ func (s *store) putIf(ctx context.Context, key string, content []byte, version s
 	if tries == 1 || version == impossibleVersion {
 		return objstore.ErrChanged
 	}
-	// The writer that came first may be an earlier try, whose answer was lost.
+	// The condition may have failed because an earlier attempt of this call succeeded, and its
+	// response was lost.
 	return s.confirm(ctx, key, content)
 }
 
@@ -155,7 +164,7 @@ func (s *store) confirmLater(ctx context.Context, key string, content []byte) er
 	return s.confirm(ctx, key, content)
 }
 
-// confirm returns ErrChanged unless an object has a content.
+// confirm returns ErrChanged unless the object has the given content.
 func (s *store) confirm(ctx context.Context, key string, content []byte) error {
 	stored, _, err := s.Load(ctx, key)
 	if errors.Is(err, objstore.ErrNotFound) || err == nil && !bytes.Equal(stored, content) {

@@ -21,11 +21,12 @@ const (
 	idleTimeout        = 15 * time.Second
 	maxIdleConnections = 128
 	maxCAFileBytes     = 16 << 20
-	// minDownloadBytes must arrive within each StallTimeout, so that a download which trickles ends like one that stands still.
+	// minDownloadBytes is how much of a download must arrive within each StallTimeout. A slower
+	// download counts as stalled.
 	minDownloadBytes = 4 << 10
 )
 
-// transports are the ways to the store and to the services that have credentials.
+// transports holds the HTTP transports to the store and to the credential services.
 type transports struct {
 	store, tokenService, local *http.Transport
 }
@@ -75,8 +76,9 @@ func handshake(roots *x509.CertPool, skipCheck bool) proxy.Handshake {
 	}
 }
 
-// stallWatch ends a request that waits too long for the store: to take its body, to answer, or to send the body of the answer. The time
-// in which the caller does not read does not count.
+// stallWatch is a RoundTripper that cancels a request if the store stops reading the request body,
+// does not respond, or stops sending the response body. Time in which the caller does not read the
+// response is not counted.
 type stallWatch struct {
 	next    http.RoundTripper
 	timeout time.Duration
@@ -100,7 +102,8 @@ func (w *stallWatch) RoundTrip(request *http.Request) (*http.Response, error) {
 		cancel(nil)
 		return nil, err
 	}
-	// While it joins the parts of an upload, S3 sends single spaces.
+	// One byte counts as progress, except in downloads, because S3 sends single spaces while it
+	// completes a multipart upload.
 	body := &receivedBody{body: response.Body, ctx: ctx, cancel: cancel, timer: sent.timer, timeout: w.timeout, minBytes: 1}
 	if request.Method == http.MethodGet {
 		body.minBytes = minDownloadBytes
@@ -131,7 +134,7 @@ type receivedBody struct {
 	timeout  time.Duration
 	minBytes int
 
-	// Since minBytes had last arrived:
+	// waited and bytes measure the reads since the last time that minBytes had arrived.
 	waited time.Duration
 	bytes  int
 }

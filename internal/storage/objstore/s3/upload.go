@@ -23,16 +23,18 @@ const (
 	maxParts = 10_000
 	// partsAtOnce is how many parts of one upload are read or sent at the same time.
 	partsAtOnce = 4
-	// smallBytes is the size below which an object does not wait for the memory of a part, so that a manifest is not behind all segments.
+	// smallBytes is the size below which an upload bypasses the memory limit for parts, so that a
+	// small manifest does not queue behind large segments.
 	smallBytes   = 256 << 10
 	abortTimeout = 10 * time.Second
 )
 
-// errNoETag keeps a server that answers 200 to anything from passing for a store.
+// errNoETag detects a server that answers 200 to any request, and is no S3 store.
 var errNoETag = fmt.Errorf("%w: the answer has no ETag, so it is not an S3 response; check the endpoint", objstore.ErrRefused)
 
-// Put holds each part in memory while it is sent. So a try can be repeated, the store can check the part against its MD5, and nothing
-// is completed before the body has ended as it should.
+// Put uploads an object, and buffers each part in memory. The buffer allows retries and an MD5
+// check by the store, and ensures that the object is not completed before the body has ended
+// without an error.
 func (s *store) Put(ctx context.Context, key string, body io.Reader, size int64) error {
 	if err := objstore.CheckKey(key); err != nil {
 		return err
@@ -72,8 +74,9 @@ func (s *store) put(ctx context.Context, key string, body io.Reader, size int64)
 	return s.call(ctx, s.putRequest(key, content, options))
 }
 
-// readPart takes one of the places for parts in memory, which the caller gives back unless there is an error. A body on a hung disk
-// keeps its place only until ctx ends, because the other uploads need the places.
+// readPart acquires a slot in s.parts, and reads the next part. On success the caller must release
+// the slot. If the read hangs, the slot is released when ctx ends, so that other uploads can
+// continue.
 func (s *store) readPart(ctx context.Context, source *partReader) (content []byte, last bool, err error) {
 	if err := acquire(ctx, s.parts); err != nil {
 		return nil, false, err
@@ -89,7 +92,7 @@ func (s *store) readPart(ctx context.Context, source *partReader) (content []byt
 	return content, last, err
 }
 
-// putRequest stores an object with one request.
+// putRequest returns a request that stores an object with a single PUT.
 func (s *store) putRequest(key string, content []byte, options minio.PutObjectOptions) request {
 	// The signature covers the header with the MD5, so a second hash would add nothing.
 	options.DisableContentSha256 = true
@@ -120,11 +123,11 @@ func acquire(ctx context.Context, slots chan<- struct{}) error {
 // partReader cuts a body into parts.
 type partReader struct {
 	body      *bufio.Reader
-	left      int64 // negative if it is not known
+	left      int64 // left is the number of unread bytes, or negative if unknown.
 	partBytes int64
 }
 
-// next reads a part, and tells whether the body has ended with it.
+// next reads a part, and reports whether it is the last part.
 func (r *partReader) next() (content []byte, last bool, err error) {
 	size := r.partBytes
 	if r.left >= 0 {
@@ -142,7 +145,8 @@ func (r *partReader) next() (content []byte, last bool, err error) {
 	return content, false, err
 }
 
-// putInParts takes over the entry in s.parts for the first part.
+// putInParts performs a multipart upload. It releases the slot in s.parts that the caller has
+// acquired for the first part.
 func (s *store) putInParts(ctx context.Context, key string, first []byte, source *partReader) error {
 	var id string
 	err := s.call(ctx, func(ctx context.Context, c *client) (err error) {
@@ -169,8 +173,9 @@ func (s *store) putInParts(ctx context.Context, key string, first []byte, source
 	return err
 }
 
-// sendParts reads the next part while those before it are sent. Uploads cannot block each other: one that waits for memory only holds
-// parts that are being sent.
+// sendParts uploads all parts, and reads each part while the earlier parts are being sent. Uploads
+// cannot deadlock on memory, because a waiting upload holds slots only for parts that are already
+// being sent.
 func (s *store) sendParts(ctx context.Context, key, id string, content []byte, source *partReader) ([]minio.CompletePart, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -226,8 +231,8 @@ func (s *store) sendPart(ctx context.Context, key, id string, number int, conten
 	return etag, err
 }
 
-// abortLater removes the parts of an upload that has failed. Its caller does not wait, because the store may hang. What is left over
-// is found by AbortUploads.
+// abortLater aborts a failed multipart upload in the background, because the store may hang. If
+// that fails too, AbortUploads removes the parts later.
 func (s *store) abortLater(key, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -270,7 +275,8 @@ func (s *store) abortUploads(ctx context.Context, prefix string, before time.Tim
 		}
 		for _, upload := range page.Uploads {
 			old, err := s.beganBefore(ctx, upload, before)
-			// The prefix is checked here too: the rest of the bucket belongs to others.
+			// Do not rely on the server to filter by prefix, because uploads outside the prefix
+			// belong to other applications.
 			if err == nil && old && strings.HasPrefix(upload.Key, prefix) {
 				err = s.abort(ctx, upload.Key, upload.UploadID)
 				aborted++
@@ -287,7 +293,8 @@ func (s *store) abortUploads(ctx context.Context, prefix string, before time.Tim
 	}
 }
 
-// beganBefore tells whether an upload is known to have begun before a time. SeaweedFS does not say when; there its first part tells.
+// beganBefore reports whether an upload is known to have begun before the given time. SeaweedFS
+// reports no start time, so the time of the first part is used instead.
 func (s *store) beganBefore(ctx context.Context, upload minio.ObjectMultipartInfo, before time.Time) (bool, error) {
 	if !upload.Initiated.IsZero() {
 		return upload.Initiated.Before(before), nil

@@ -14,8 +14,9 @@ import (
 	"gregor/internal/storage/objstore"
 )
 
-// Memory is a objstore.Store for tests. It has the limits of S3, and makes a request wherever S3 needs one. It only waits on timers and
-// contexts, so it works on a simulated clock.
+// Memory is an in-memory objstore.Store with fault injection. It has the limits of S3, and counts a
+// request wherever S3 would need one. It waits only on timers and channels, so it works with a
+// simulated clock.
 type Memory struct {
 	bucket *memoryBucket
 
@@ -29,14 +30,14 @@ type Memory struct {
 type memoryBucket struct {
 	mu       sync.Mutex
 	objects  map[string]memoryObject
-	uploads  []objstore.Object // that have failed after they began
+	uploads  []objstore.Object // uploads lists the interrupted uploads.
 	pageSize int
 	counts   map[Op]int
 	read     int64
 }
 
 type memoryObject struct {
-	content  []byte // never changed in place
+	content  []byte // content is never modified in place.
 	modified time.Time
 }
 
@@ -45,10 +46,12 @@ func NewMemory() *Memory {
 	return &Memory{bucket: &memoryBucket{objects: map[string]memoryObject{}, counts: map[Op]int{}, pageSize: 1000}}
 }
 
-// Client returns another way to the same objects and counts, with faults and a latency of its own.
+// Client returns another Memory that shares the objects and request counts, but has its own faults
+// and latency.
 func (m *Memory) Client() *Memory { return &Memory{bucket: m.bucket} }
 
-// Keys returns the keys that begin with prefix, in order. Like Bytes, SetBytes and Remove, it is no request and has no faults.
+// Keys returns the sorted keys that begin with prefix. Like Bytes, SetBytes and Remove, it bypasses
+// the faults and the request counts.
 func (m *Memory) Keys(prefix string) []string {
 	var keys []string
 	for _, object := range m.bucket.after(prefix, "") {

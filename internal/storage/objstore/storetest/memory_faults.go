@@ -10,7 +10,7 @@ import (
 	"gregor/internal/base/clock"
 )
 
-// Errors of the faults of a Memory.
+// The errors that injected faults return.
 var (
 	ErrDown       = errors.New("the store cannot be reached (injected)")
 	ErrThrottled  = errors.New("the store answers 503 SlowDown (injected)")
@@ -35,32 +35,34 @@ const (
 // Request is a request to a Memory.
 type Request struct {
 	Op             Op
-	Key            string   // the prefix of a listing; the first key of a deletion
-	Keys           []string // of a deletion
+	Key            string   // Key is the object's key, a listing's prefix, or a deletion's first key.
+	Keys           []string // Keys lists all keys of a deletion.
 	Offset, Length int64
 }
 
-// Fault is what goes wrong with one request. With the zero value nothing does.
+// Fault describes how one request fails. The zero value lets the request succeed.
 type Fault struct {
-	Delay time.Duration   // passes before anything else happens
+	Delay time.Duration   // the request first sleeps for this long
 	Until <-chan struct{} // if not nil, the request then waits until this is closed
 	Hang  bool            // the request waits until its context ends
 	Err   error           // the request fails, and has no effect
 
 	// LoseAnswer lets the request have its effect, and then fail with ErrAnswerLost.
 	LoseAnswer bool
-	// Late, with LoseAnswer, has a write or a deletion take effect only so long after it has failed.
+	// Late, together with LoseAnswer, delays the effect of a write or deletion until this long
+	// after the request has failed.
 	Late time.Duration
-	// Cut ends the request in the middle, with ErrCut. A body has its first half, a Put leaves an unfinished upload, and a Delete removes
-	// the second half of its keys.
+	// Cut interrupts the request with ErrCut. A read returns the first half of the body, a Put
+	// leaves an unfinished upload, and a Delete removes only the second half of its keys.
 	Cut bool
 	// Corrupt inverts one byte of a body: the one at CorruptAt, modulo the length. The stored object stays intact.
 	Corrupt   bool
 	CorruptAt int
 }
 
-// SetFaults has a function decide about each request; nil ends that. The function is called without a lock on the goroutine of the
-// request, before the request has any effect. So it may wait, and use the store.
+// SetFaults installs a function that chooses the Fault for each request, or removes it if faults is
+// nil. The function runs on the request's goroutine without a lock, before the request takes
+// effect, so it may block and may use the store.
 func (m *Memory) SetFaults(faults func(Request) Fault) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -74,7 +76,7 @@ func (m *Memory) SetDown(err error) {
 	m.down = err
 }
 
-// SetLatency adds a time to every request.
+// SetLatency delays every request by the given duration.
 func (m *Memory) SetLatency(latency time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -88,7 +90,8 @@ func (m *Memory) SetPageSize(keys int) {
 	m.bucket.pageSize = keys
 }
 
-// Count returns the number of requests of some kinds, or of all kinds if none is named. Those that failed count too.
+// Count returns the number of requests of the given kinds, or of all kinds if none is given. Failed
+// requests are included.
 func (m *Memory) Count(ops ...Op) int {
 	m.bucket.mu.Lock()
 	defer m.bucket.mu.Unlock()
@@ -118,7 +121,8 @@ func (m *Memory) Unfinished() int {
 	return len(m.bucket.uploads)
 }
 
-// begin counts a request, and lets the part of its fault happen that comes before its effect.
+// begin counts a request, chooses its fault, and applies the delays and errors that precede the
+// request's effect.
 func (m *Memory) begin(ctx context.Context, request Request) (Fault, error) {
 	if ctx.Err() != nil {
 		return Fault{}, context.Cause(ctx)
@@ -155,7 +159,7 @@ func (m *Memory) begin(ctx context.Context, request Request) (Fault, error) {
 	return fault, fault.Err
 }
 
-// apply lets a write or a deletion have its effect, and returns what the caller learns of it.
+// apply performs a write or deletion, and returns the result that the caller sees under this fault.
 func (f Fault) apply(effect func() error) error {
 	if !f.LoseAnswer {
 		return effect()
@@ -168,7 +172,8 @@ func (f Fault) apply(effect func() error) error {
 	return ErrAnswerLost
 }
 
-// damage returns what arrives of a body, and the error that follows it.
+// damage returns the bytes of a body that the caller receives under this fault, and the error that
+// ends them.
 func (f Fault) damage(content []byte) ([]byte, error) {
 	if f.Corrupt && len(content) > 0 {
 		content = bytes.Clone(content)

@@ -1,4 +1,5 @@
-// Package storetest has the test that every objstore.Store passes.
+// Package storetest helps to test object stores and their users. [Run] is the conformance test that
+// every objstore.Store must pass, and [Memory] is a Store with fault injection.
 package storetest
 
 import (
@@ -72,7 +73,7 @@ func Keys(ctx context.Context, store objstore.Store, prefix string) ([]string, e
 	return keys, nil
 }
 
-// suite is one case. The keys in its methods are below its prefix.
+// suite runs one test case. Its methods prepend the case's prefix to every key.
 type suite struct {
 	t          *testing.T
 	ctx        context.Context
@@ -273,7 +274,7 @@ func (s suite) rivals() {
 	}
 }
 
-// each makes every call that takes a key.
+// each calls every Store method that takes a key, and expects the given error.
 func (s suite) each(ctx context.Context, key string, want error) {
 	s.t.Helper()
 	_, err := s.store.Get(ctx, key, 0, -1)
