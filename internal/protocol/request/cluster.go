@@ -3,6 +3,7 @@ package request
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"gregor/internal/base/health"
 	"gregor/internal/protocol/ident"
@@ -10,6 +11,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// APIVersions returns the requests and features that a node supports. software and version identify the
+// client to the node (KIP-511).
+func APIVersions(ctx context.Context, node kmsg.Requestor, software, version string,
+	errorOf ErrorFunc,
+) (*kmsg.ApiVersionsResponse, error) {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName = software
+	req.ClientSoftwareVersion = version
+	resp, err := req.RequestWith(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	return resp, errorOf(resp.ErrorCode, nil)
+}
+
+// Supports reports whether resp lists a request in the given version or a later version.
+func Supports(resp *kmsg.ApiVersionsResponse, key kmsg.Key, version int16) bool {
+	return slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return k.ApiKey == key.Int16() && k.MaxVersion >= version
+	})
+}
 
 // ClusterOptions selects the contents of a DescribeCluster response. The zero value requests the
 // unfenced brokers.

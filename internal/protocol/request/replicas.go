@@ -18,6 +18,15 @@ func NewDescribeLogDirs(partitions ...ident.TopicPartition) *kmsg.DescribeLogDir
 	return req
 }
 
+// NewDescribeProducers builds a request for the active producers of the given partitions.
+func NewDescribeProducers(partitions ...ident.TopicPartition) *kmsg.DescribeProducersRequest {
+	req := kmsg.NewPtrDescribeProducersRequest()
+	ident.ByTopic(partitions, func(topic string, numbers []int32) {
+		req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: numbers})
+	})
+	return req
+}
+
 // These are the election types of ElectLeaders (KIP-460).
 const (
 	PreferredElection int8 = 0
@@ -52,7 +61,8 @@ func NewReassign(replicas map[ident.TopicPartition][]int32, timeoutMs int32) *km
 }
 
 // Reassign sends req, and returns a result for each partition in the response, which is nil if the
-// controller accepted the change. err reports a failure of the whole request.
+// controller accepted the change. err reports a failure of the whole request. results is nil only if
+// no response arrived.
 func Reassign(ctx context.Context, to kmsg.Requestor, req *kmsg.AlterPartitionAssignmentsRequest,
 	errorOf ErrorFunc,
 ) (results map[ident.TopicPartition]error, err error) {

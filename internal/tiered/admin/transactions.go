@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered"
 
@@ -39,8 +40,7 @@ func (c Client) EndOpen(ctx context.Context, p tiered.Partition, below int64, co
 type activeProducer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
 
 func (c Client) producers(ctx context.Context, leader int32, p tiered.Partition) ([]activeProducer, error) {
-	req := kmsg.NewPtrDescribeProducersRequest()
-	req.Topics = []kmsg.DescribeProducersRequestTopic{{Topic: p.Topic, Partitions: []int32{p.Index}}}
+	req := request.NewDescribeProducers(ident.TopicPartition{Topic: p.Topic, Partition: p.Index})
 	resp, err := req.RequestWith(ctx, c.to(leader))
 	if err != nil {
 		return nil, err
