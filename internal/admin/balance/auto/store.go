@@ -11,8 +11,8 @@ import (
 	"gregor/internal/admin/balance/auto/policy"
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -61,24 +61,16 @@ func storedReplacements(image *metadata.Image) map[int32]int {
 func (w *worker) store(broker int32, key, value string) error {
 	ctx, cancel := context.WithTimeout(w.ctx, askTimeout)
 	defer cancel()
-	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
+	edit := request.DeleteConfig(key)
 	if value != "" {
-		change.Op = kmsg.IncrementalAlterConfigOpSet
-		change.Value = &value
+		edit = request.SetConfig(key, value)
 	}
-	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
-	resource.ResourceType = kmsg.ConfigResourceTypeBroker
-	resource.Configs = append(resource.Configs, change)
+	name := ""
 	if broker != run.AnyBroker {
-		resource.ResourceName = strconv.Itoa(int(broker))
+		name = strconv.Itoa(int(broker))
 	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, resource)
-	resp, err := req.RequestWith(ctx, w.client(broker))
-	if err == nil && len(resp.Resources) > 0 {
-		err = kerr.ErrorForCode(resp.Resources[0].ErrorCode)
-	}
-	if err != nil {
+	req := request.NewAlterConfigs(kmsg.ConfigResourceTypeBroker, request.ConfigEdits{name: {edit}})
+	if err := request.AlterConfigs(ctx, w.client(broker), req, request.CodeOnly); err != nil {
 		return fmt.Errorf("cannot set %s of broker %d: %w", key, broker, err)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -79,9 +80,7 @@ func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {
 		}
 		w.checked[b.ID] = b.Epoch
 	}
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // nil would ask for all partitions
-	resp, err := req.RequestWith(ctx, w.client(b.ID))
+	resp, err := request.NewDescribeLogDirs().RequestWith(ctx, w.client(b.ID))
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -99,26 +98,18 @@ func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {
 
 // isEnabledAt asks a broker whether it has the mode on.
 func (w *worker) isEnabledAt(ctx context.Context, id int32) (bool, error) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id)), ConfigNames: []string{EnableKey},
-	}}
-	resp, err := req.RequestWith(ctx, w.client(id))
-	if err == nil && len(resp.Resources) > 0 {
-		err = kerr.ErrorForCode(resp.Resources[0].ErrorCode)
-	}
+	req := request.NewDescribeBrokerConfigs(id, EnableKey)
+	configs, err := request.DescribeConfigs(ctx, w.client(id), req, request.CodeOnly)
 	if err != nil {
 		return false, fmt.Errorf("asking for its settings: %w", err)
 	}
-	for _, r := range resp.Resources {
-		for _, setting := range r.Configs {
-			switch {
-			case setting.Name != EnableKey || setting.Value == nil: // a broker hides the value of a setting that it does not know
-			case setting.Source == kmsg.ConfigSourceDefaultConfig:
-				return w.o.Live.Load().BalancingOfController(EnableKey) == true, nil
-			default:
-				return strings.EqualFold(strings.TrimSpace(*setting.Value), "true"), nil
-			}
+	for _, setting := range configs {
+		switch {
+		case setting.Name != EnableKey || setting.Value == nil: // a broker hides the value of a setting that it does not know
+		case setting.Source == kmsg.ConfigSourceDefaultConfig:
+			return w.o.Live.Load().BalancingOfController(EnableKey) == true, nil
+		default:
+			return strings.EqualFold(strings.TrimSpace(*setting.Value), "true"), nil
 		}
 	}
 	return false, errOtherProgram

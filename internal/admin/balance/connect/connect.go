@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -112,7 +114,7 @@ func firstToAnswer(ctx context.Context, brokers []*kgo.Broker) (*kgo.Broker, err
 	answers := make(chan answer, len(brokers))
 	for _, broker := range brokers {
 		go func() { // ends with the request, at the latest when the client is closed
-			_, err := broker.Request(ctx, onlyBrokers())
+			_, err := broker.Request(ctx, request.NewMetadata())
 			answers <- answer{broker, err}
 		}()
 	}
@@ -180,13 +182,7 @@ func controllerError(resp kmsg.Response) int16 {
 func refreshAddresses(ctx context.Context, kafka *kgo.Client) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	_, _ = kafka.Request(ctx, onlyBrokers()) // if it fails, the old addresses stay
-}
-
-func onlyBrokers() *kmsg.MetadataRequest {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{} // nil would be all
-	return req
+	_, _ = kafka.Request(ctx, request.NewMetadata()) // if it fails, the old addresses stay
 }
 
 func isTimeout(err error) bool {

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/tagged"
 	"gregor/internal/config"
+	"gregor/internal/protocol/request"
 	"gregor/internal/tiered/setup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,8 +29,7 @@ type Broker struct {
 
 // Ask returns the request to which a broker adds its description with Tell.
 func Ask() *kmsg.DescribeLogDirsRequest {
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // nil would ask for all partitions
+	req := request.NewDescribeLogDirs()
 	req.UnknownTags.Set(brokerTag, nil)
 	return req
 }

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/config"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -29,27 +30,21 @@ const (
 // ErrNoCordon says that the cluster is too old for a cordon.
 var ErrNoCordon = errors.New(cordonKey + " needs metadata.version 4.3 or later")
 
-type change = kmsg.IncrementalAlterConfigsRequestResourceConfig
-
 // settings are those of one broker, by name.
 type settings map[string]kmsg.DescribeConfigsResponseResourceConfig
 
 func readSettings(ctx context.Context, broker kmsg.Requestor, id int32) (settings, error) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
+	req := request.NewDescribeBrokerConfigs(id)
 	req.IncludeSynonyms = true
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(id))}}
-	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, broker, req)
+	configs, err := request.DescribeConfigs(ctx, withTimeout(broker), req, needing("DescribeConfigs"))
 	if err != nil {
 		return nil, err
 	}
-	if len(resp.Resources) != 1 {
-		return nil, errIncomplete
-	}
 	s := settings{}
-	for _, c := range resp.Resources[0].Configs {
+	for _, c := range configs {
 		s[c.Name] = c
 	}
-	return s, answer("DescribeConfigs", resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	return s, nil
 }
 
 func (s settings) value(name string) string {
@@ -106,13 +101,13 @@ func markOf(dir string) string {
 }
 
 // cordoning returns the changes that cordon dirs; none if they are cordoned.
-func (s settings) cordoning(dirs []string) (changes []change) {
+func (s settings) cordoning(dirs []string) (changes []request.ConfigEdit) {
 	next := s.cordoned()
 	onlyOurs := len(s.marked(next)) == len(next)
 	for _, dir := range dirs {
 		if !slices.Contains(next, dir) {
 			next = append(next, dir)
-			changes = append(changes, change{Name: markOf(dir), Op: kmsg.IncrementalAlterConfigOpSet, Value: new("true")})
+			changes = append(changes, request.SetConfig(markOf(dir), "true"))
 		}
 	}
 	if len(changes) == 0 {
@@ -126,10 +121,10 @@ func (s settings) cordoning(dirs []string) (changes []change) {
 }
 
 // uncordoning returns the changes that uncordon dirs; none if they are neither cordoned nor marked.
-func (s settings) uncordoning(dirs []string) (changes []change) {
+func (s settings) uncordoning(dirs []string) (changes []request.ConfigEdit) {
 	for _, dir := range dirs {
 		if s.isMarked(dir) {
-			changes = append(changes, change{Name: markOf(dir), Op: kmsg.IncrementalAlterConfigOpDelete})
+			changes = append(changes, request.DeleteConfig(markOf(dir)))
 		}
 	}
 	next := slices.DeleteFunc(s.cordoned(), func(dir string) bool { return slices.Contains(dirs, dir) })
@@ -140,28 +135,28 @@ func (s settings) uncordoning(dirs []string) (changes []change) {
 }
 
 // forgetting returns the changes that remove the cordon and the mark of a directory that has left log.dirs; none if it has neither.
-func (s settings) forgetting(dir string) []change {
+func (s settings) forgetting(dir string) []request.ConfigEdit {
 	entries := entriesFor(s.cordoned(), dir)
 	if len(entries) == 0 {
 		return s.uncordoning([]string{dir})
 	}
 	// Apache Kafka shows no mark while it does not apply the settings.
-	unmark := change{Name: markOf(entries[0]), Op: kmsg.IncrementalAlterConfigOpDelete}
-	return []change{unmark, s.cordonOf(s.cordoned())}
+	unmark := request.DeleteConfig(markOf(entries[0]))
+	return []request.ConfigEdit{unmark, s.cordonOf(s.cordoned())}
 }
 
 // cordonOf returns the change after which exactly dirs are cordoned. It leaves out those that are no longer in log.dirs, because a
 // broker refuses them.
-func (s settings) cordonOf(dirs []string) change {
+func (s settings) cordonOf(dirs []string) request.ConfigEdit {
 	dirs = s.inLogDirs(dirs)
 	if slices.Equal(dirs, s.inLogDirs(s.cordonedInFile())) {
-		return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}
+		return request.DeleteConfig(cordonKey)
 	}
 	return setCordon(config.JoinDirs(dirs...))
 }
 
-func setCordon(value string) change {
-	return change{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value}
+func setCordon(value string) request.ConfigEdit {
+	return request.SetConfig(cordonKey, value)
 }
 
 // inLogDirs returns those of dirs that are in log.dirs, in its order.
@@ -175,24 +170,12 @@ func (s settings) marked(dirs []string) []string {
 }
 
 // alter changes the dynamic settings of a broker.
-func alter(ctx context.Context, broker kmsg.Requestor, id int32, changes []change) error {
+func alter(ctx context.Context, broker kmsg.Requestor, id int32, changes []request.ConfigEdit) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker,
-		ResourceName: strconv.Itoa(int(id)),
-		Configs:      changes,
-	}}
-	resp, err := ask[*kmsg.IncrementalAlterConfigsResponse](ctx, broker, req)
-	if err != nil {
-		return err
-	}
-	if len(resp.Resources) != 1 {
-		return errIncomplete
-	}
-	return answer("AlterConfigs", resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	req := request.NewAlterConfigs(kmsg.ConfigResourceTypeBroker, request.ConfigEdits{strconv.Itoa(int(id)): changes})
+	return request.AlterConfigs(ctx, withTimeout(broker), req, needing("AlterConfigs"))
 }
 
 // cordon cordons one entry of a broker's log.dirs, or all of them for "". It reports whether that has changed anything.
@@ -215,13 +198,13 @@ func CanCordon(features map[string]int16) bool { return features["metadata.versi
 // Cordon keeps new replicas away from a running broker. broker is the way to that broker itself. Unlike Execute it sets no marks, so
 // ForgetCordon can delete all of it later.
 func Cordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
-	return alter(ctx, broker, id, []change{setCordon(allDirs)})
+	return alter(ctx, broker, id, []request.ConfigEdit{setCordon(allDirs)})
 }
 
 // ForgetCordon deletes the cordon of a broker that has stopped, so that a later broker with its id is not cordoned. A controller
 // accepts that. A broker of gregor does if Execute has set the whole cordon, and then also deletes the marks.
 func ForgetCordon(ctx context.Context, to kmsg.Requestor, id int32) error {
-	return alter(ctx, to, id, []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}})
+	return alter(ctx, to, id, []request.ConfigEdit{request.DeleteConfig(cordonKey)})
 }
 
 // forgetCordon is ForgetCordon through the first running broker that answers.
@@ -234,7 +217,7 @@ func (m *members) forgetCordon(ctx context.Context, client run.Client, id int32)
 		}
 		errs = append(errs, err)
 	}
-	return cmp.Or(errors.Join(errs...), errIncomplete)
+	return cmp.Or(errors.Join(errs...), request.ErrIncomplete)
 }
 
 // Uncordon lets a running broker take replicas again if all its directories are cordoned by a dynamic setting, whoever has set that.
@@ -246,7 +229,7 @@ func Uncordon(ctx context.Context, broker kmsg.Requestor, id int32) error {
 	}
 	changes := s.uncordoning(s.marked(s.logDirs()))
 	if len(changes) == 0 {
-		changes = []change{{Name: cordonKey, Op: kmsg.IncrementalAlterConfigOpDelete}}
+		changes = []request.ConfigEdit{request.DeleteConfig(cordonKey)}
 	}
 	return alter(ctx, broker, id, changes)
 }

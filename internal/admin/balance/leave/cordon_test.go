@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -18,7 +20,7 @@ func describe(inFile string, dynamic map[string]string) settings {
 	return s
 }
 
-func apply(dynamic map[string]string, changes []change) {
+func apply(dynamic map[string]string, changes []request.ConfigEdit) {
 	for _, c := range changes {
 		if c.Op == kmsg.IncrementalAlterConfigOpDelete {
 			delete(dynamic, c.Name)

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/config"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -92,7 +93,7 @@ func (d *directory) advice() []string {
 
 // countLogs returns the number of logs in a directory that is online, with the copies that are being made.
 func (d *directory) countLogs(ctx context.Context, client run.Client) (n int, err error) {
-	resp, err := ask[*kmsg.DescribeLogDirsResponse](ctx, client(d.broker), kmsg.NewPtrDescribeLogDirsRequest())
+	resp, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(ctx, withTimeout(client(d.broker)))
 	if err != nil {
 		return 0, err
 	}
@@ -105,7 +106,7 @@ func (d *directory) countLogs(ctx context.Context, client run.Client) (n int, er
 		}
 		return n, answer("Describe", dir.ErrorCode, nil)
 	}
-	return 0, cmp.Or(answer("Describe", resp.ErrorCode, nil), errIncomplete)
+	return 0, cmp.Or(answer("Describe", resp.ErrorCode, nil), request.ErrIncomplete)
 }
 
 // forgetDirectory removes the cordon of a directory that has left log.dirs. A later disk at the same path would get no replicas.

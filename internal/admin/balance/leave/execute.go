@@ -9,8 +9,7 @@ import (
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/run"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"gregor/internal/protocol/request"
 )
 
 // maxRounds limits how often the replicas are moved away, for a broker that keeps getting new ones.
@@ -222,8 +221,8 @@ func (d *decommission) replicasLeft(ctx context.Context) (left int, err error) {
 			left, err = d.dir.countLogs(ctx, d.client)
 			return err
 		}
-		// The answer may be too large for the timeout of ask.
-		resp, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, d.client(run.AnyBroker))
+		// The answer may be too large to arrive within requestTimeout.
+		resp, err := request.AllMetadata(ctx, d.client(run.AnyBroker))
 		if err != nil {
 			return err
 		}

@@ -1,14 +1,13 @@
 package leave
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"math"
 	"slices"
 
 	"gregor/internal/admin/balance/run"
-	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -59,10 +58,7 @@ func awaitMembers(ctx context.Context, client run.Client, t timing) (m *members,
 }
 
 func (m *members) readVersions(ctx context.Context, to kmsg.Requestor) error {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName = "gregor-decommission"
-	req.ClientSoftwareVersion = "1"
-	resp, err := ask[*kmsg.ApiVersionsResponse](ctx, to, req)
+	resp, err := request.APIVersions(ctx, withTimeout(to), "gregor-decommission", "1", needing("Describe"))
 	if err != nil {
 		return err
 	}
@@ -72,14 +68,12 @@ func (m *members) readVersions(ctx context.Context, to kmsg.Requestor) error {
 	for _, f := range resp.FinalizedFeatures {
 		m.features[f.Name] = f.MaxVersionLevel
 	}
-	return answer("Describe", resp.ErrorCode, nil)
+	return nil
 }
 
 func (m *members) readBrokers(ctx context.Context, to kmsg.Requestor) error {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers = m.listsFenced()
-	req.IncludeClusterAuthorizedOperations = true
-	resp, err := ask[*kmsg.DescribeClusterResponse](ctx, to, req)
+	o := request.ClusterOptions{Fenced: m.listsFenced(), Operations: true}
+	resp, err := request.DescribeCluster(ctx, withTimeout(to), o, needing("Describe"))
 	if err != nil {
 		return err
 	}
@@ -87,20 +81,14 @@ func (m *members) readBrokers(ctx context.Context, to kmsg.Requestor) error {
 		m.nodes[b.NodeID] = member{registered: true, serves: !b.IsFenced}
 	}
 	m.operations = resp.ClusterAuthorizedOperations
-	return answer("Describe", resp.ErrorCode, resp.ErrorMessage)
+	return nil
 }
 
 func (m *members) readQuorum(ctx context.Context, to kmsg.Requestor) error {
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	resp, err := ask[*kmsg.DescribeQuorumResponse](ctx, to, req)
+	quorum, err := request.DescribeQuorum(ctx, withTimeout(to), needing("Describe"))
 	if err != nil {
 		return err
 	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return cmp.Or(answer("Describe", resp.ErrorCode, resp.ErrorMessage), errIncomplete)
-	}
-	quorum := resp.Topics[0].Partitions[0]
 	m.leader = quorum.LeaderID
 	for _, o := range quorum.Observers {
 		n := m.nodes[o.ReplicaID]
@@ -117,11 +105,10 @@ func (m *members) readQuorum(ctx context.Context, to kmsg.Requestor) error {
 		m.nodes[v.ReplicaID] = n
 		m.nowMs = max(m.nowMs, v.LastFetchTimestamp) // the leader reports the present for itself
 	}
-	err = answer("Describe", quorum.ErrorCode, quorum.ErrorMessage)
-	if err == nil && !m.nodes[m.leader].votes {
-		return errIncomplete // the quorum is between two leaders
+	if !m.nodes[m.leader].votes {
+		return request.ErrIncomplete // the quorum is between two leaders
 	}
-	return err
+	return nil
 }
 
 func (m *members) offers(key kmsg.Key) bool {

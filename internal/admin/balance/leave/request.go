@@ -22,11 +22,12 @@ const (
 	previewPatience = 15 * time.Second
 )
 
-var errIncomplete = errors.New("the answer is incomplete")
+// withTimeout returns a requestor that gives up on a broker that does not respond within requestTimeout.
+func withTimeout(to kmsg.Requestor) kmsg.Requestor { return request.WithTimeout(to, requestTimeout) }
 
-// ask sends a request, and gives up on a broker that does not answer.
-func ask[Response kmsg.Response](ctx context.Context, to kmsg.Requestor, req kmsg.Request) (Response, error) {
-	return request.Send[Response](ctx, to, requestTimeout, req)
+// needing returns the conversion of error codes for a request that needs permission for an operation on the cluster.
+func needing(operation string) request.ErrorFunc {
+	return func(code int16, message *string) error { return answer(operation, code, message) }
 }
 
 // answer returns the error of a response. operation is the permission on the cluster that the request needs.

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -57,7 +58,7 @@ func (t timing) checkTrash(ctx context.Context, client run.Client, nodes []int32
 			}
 			return nil
 		}
-		cluster, err := ask[*kmsg.MetadataResponse](ctx, client(run.AnyBroker), &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
+		cluster, err := request.Metadata(ctx, withTimeout(client(run.AnyBroker)))
 		if err != nil {
 			return err
 		}

@@ -113,7 +113,7 @@ func (d *decommission) findRunning(ctx context.Context) (m *members, running []i
 }
 
 func (d *decommission) answers(ctx context.Context, id int32) bool {
-	_, err := ask[*kmsg.DescribeClusterResponse](ctx, d.client(id), kmsg.NewPtrDescribeClusterRequest())
+	_, err := kmsg.NewPtrDescribeClusterRequest().RequestWith(ctx, withTimeout(d.client(id)))
 	return err == nil
 }
 
@@ -170,7 +170,7 @@ func (d *decommission) unregister(ctx context.Context, m *members, id int32, p *
 
 // Unregister removes the registration of a broker, and reports whether there was one. The caller has seen that it has no replicas.
 func Unregister(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err error) {
-	resp, err := ask[*kmsg.UnregisterBrokerResponse](ctx, to, &kmsg.UnregisterBrokerRequest{BrokerID: id})
+	resp, err := (&kmsg.UnregisterBrokerRequest{BrokerID: id}).RequestWith(ctx, withTimeout(to))
 	if err != nil || resp.ErrorCode == kerr.BrokerIDNotRegistered.Code {
 		return false, err
 	}
@@ -180,7 +180,7 @@ func Unregister(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err
 // unregisterController removes the registration of a controller (KIP-1312), which would limit upgrades of features. An older
 // metadata.version cannot.
 func unregisterController(ctx context.Context, to kmsg.Requestor, id int32) (was bool, err error) {
-	resp, err := ask[*kmsg.UnregisterControllerResponse](ctx, to, &kmsg.UnregisterControllerRequest{ControllerID: id})
+	resp, err := (&kmsg.UnregisterControllerRequest{ControllerID: id}).RequestWith(ctx, withTimeout(to))
 	if err != nil || resp.ErrorCode == kerr.ControllerIDNotRegistered.Code || resp.ErrorCode == kerr.UnsupportedVersion.Code {
 		return false, err
 	}

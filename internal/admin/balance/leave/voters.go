@@ -147,7 +147,7 @@ func removeVoter(ctx context.Context, to kmsg.Requestor, id int32, directory [16
 	req := kmsg.NewPtrRemoveRaftVoterRequest()
 	req.VoterID = id
 	req.VoterDirectoryID = directory
-	resp, err := ask[*kmsg.RemoveRaftVoterResponse](ctx, to, req)
+	resp, err := req.RequestWith(ctx, withTimeout(to))
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 )
 
 // pick returns the next moves of a queue, in its order, and the rest. At most parallel moves copy at a time. The throttle is for each
@@ -80,7 +81,7 @@ func replicasOf(p *plan.Partition) []int32 {
 
 // differences compares two looks at a cluster. moved has the replicas that the run has given to partitions in between. It returns the
 // partitions that somebody else has reassigned, and whether anything but the run's moves and the sizes has changed.
-func differences(before, after *plan.Cluster, moved map[partition][]int32) (reassigned []partition, changed bool) {
+func differences(before, after *plan.Cluster, moved map[ident.TopicPartition][]int32) (reassigned []ident.TopicPartition, changed bool) {
 	sameDir := func(a, b plan.Dir) bool {
 		return a.Path == b.Path && a.Cordoned == b.Cordoned && a.Offline == b.Offline
 	}
@@ -96,7 +97,7 @@ func differences(before, after *plan.Cluster, moved map[partition][]int32) (reas
 		}
 		changed = changed || len(old.Partitions) != len(topic.Partitions)
 		for i := range min(len(old.Partitions), len(topic.Partitions)) {
-			name := partition{topic.Name, int32(i)}
+			name := ident.TopicPartition{Topic: topic.Name, Partition: int32(i)}
 			expected, ours := moved[name]
 			if !ours {
 				expected = replicasOf(&old.Partitions[i])
@@ -148,36 +149,36 @@ func dependsOn(g plan.Goal, topic string, brokers []int32) bool {
 
 // withPinned returns the cluster so that a plan leaves some partitions alone, unless the goal depends on them. Somebody has just
 // chosen their places, and evenness is no reason to overrule that.
-func withPinned(c *plan.Cluster, pinned map[partition]bool, g plan.Goal) *plan.Cluster {
+func withPinned(c *plan.Cluster, pinned map[ident.TopicPartition]bool, g plan.Goal) *plan.Cluster {
 	result := &plan.Cluster{Brokers: c.Brokers, Topics: slices.Clone(c.Topics)}
 	cloned := map[string]bool{}
 	for name := range pinned {
-		topic := findTopic(result, name.topic)
-		if topic == nil || int(name.number) >= len(topic.Partitions) {
+		topic := findTopic(result, name.Topic)
+		if topic == nil || int(name.Partition) >= len(topic.Partitions) {
 			continue
 		}
-		if dependsOn(g, name.topic, replicasOf(&topic.Partitions[name.number])) {
+		if dependsOn(g, name.Topic, replicasOf(&topic.Partitions[name.Partition])) {
 			continue
 		}
-		if !cloned[name.topic] {
+		if !cloned[name.Topic] {
 			topic.Partitions = slices.Clone(topic.Partitions)
-			cloned[name.topic] = true
+			cloned[name.Topic] = true
 		}
-		topic.Partitions[name.number].Moving = true
+		topic.Partitions[name.Partition].Moving = true
 	}
 	return result
 }
 
 // electionsDue returns the partitions that lack their preferred leader, among those that the goal is about or that were moved. ready
 // are those whose preferred leader is in sync.
-func electionsDue(c *plan.Cluster, g plan.Goal, moved map[partition][]int32) (ready, waiting []partition) {
+func electionsDue(c *plan.Cluster, g plan.Goal, moved map[ident.TopicPartition][]int32) (ready, waiting []ident.TopicPartition) {
 	for _, topic := range c.Topics {
 		covered := coversTopic(g, topic.Name)
 		for i, p := range topic.Partitions {
 			if p.Moving || len(p.Replicas) == 0 || p.Replicas[0].Broker == p.Leader {
 				continue
 			}
-			name := partition{topic.Name, int32(i)}
+			name := ident.TopicPartition{Topic: topic.Name, Partition: int32(i)}
 			preferred := p.Replicas[0]
 			wanted := moved[name] != nil || covered && (g.Even || slices.Contains(g.Fill, preferred.Broker))
 			switch {

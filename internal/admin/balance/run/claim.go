@@ -51,7 +51,7 @@ func (k *marker) read(ctx context.Context) (*marks, error) {
 
 // write edits the settings of all brokers, and waits until the broker that answers our questions shows that. Brokers apply the
 // controller's changes in order, so that broker then knows all that had happened before the call.
-func (k *marker) write(ctx context.Context, edits ...edit) error {
+func (k *marker) write(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return sleep(ctx, time.Second)
 	}
@@ -66,10 +66,10 @@ func (k *marker) write(ctx context.Context, edits ...edit) error {
 	return k.await(ctx, AnyBroker, catchUpPatience, func(m *marks) bool { return slices.Contains(m.stamps, k.stamp) })
 }
 
-func (k *marker) removeStamps() []edit {
-	var edits []edit
+func (k *marker) removeStamps() []request.ConfigEdit {
+	var edits []request.ConfigEdit
 	for _, name := range k.stale {
-		edits = append(edits, remove(name))
+		edits = append(edits, request.DeleteConfig(name))
 	}
 	return edits
 }
@@ -87,11 +87,11 @@ func (k *marker) await(ctx context.Context, broker int32, patience time.Duration
 
 // acquire claims the cluster. seen are the marks before that. It reports whether it has displaced a run that may be alive.
 func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err error) {
-	var edits []edit
+	var edits []request.ConfigEdit
 	for _, other := range seen.claims {
 		k.claim.generation = max(k.claim.generation, other.generation+1)
 		if k.claim.displaces(other) {
-			edits = append(edits, remove(other.name()))
+			edits = append(edits, request.DeleteConfig(other.name()))
 		}
 	}
 	displaced = len(edits) > 0
@@ -129,12 +129,12 @@ func (k *marker) acquire(ctx context.Context, seen *marks) (displaced bool, err 
 
 // removeRemains removes the stamps and claims of earlier runs.
 func (k *marker) removeRemains(ctx context.Context, stamps []stamp, claims []claim) error {
-	var edits []edit
+	var edits []request.ConfigEdit
 	for _, s := range stamps {
-		edits = append(edits, remove(s.name()))
+		edits = append(edits, request.DeleteConfig(s.name()))
 	}
 	for _, c := range claims {
-		edits = append(edits, remove(c.name()))
+		edits = append(edits, request.DeleteConfig(c.name()))
 	}
 	if len(edits) == 0 {
 		return nil
@@ -166,22 +166,22 @@ func (k *marker) hold(ctx context.Context) (*marks, error) {
 	if m.claims[0] != k.claim {
 		return nil, ErrBusy
 	}
-	var refusals []edit
+	var refusals []request.ConfigEdit
 	for _, later := range m.claims[1:] {
 		if later.role == cancelling {
 			return nil, ErrCancelled
 		}
-		refusals = append(refusals, remove(later.name()))
+		refusals = append(refusals, request.DeleteConfig(later.name()))
 	}
 	return m, k.client.editBroker(ctx, allBrokers, refusals)
 }
 
 // release gives up the claim, together with other edits.
-func (k *marker) release(ctx context.Context, edits ...edit) error {
+func (k *marker) release(ctx context.Context, edits ...request.ConfigEdit) error {
 	if k.off {
 		return nil
 	}
-	return k.client.editBroker(ctx, allBrokers, slices.Concat(edits, k.removeStamps(), []edit{remove(k.claim.name())}))
+	return k.client.editBroker(ctx, allBrokers, slices.Concat(edits, k.removeStamps(), []request.ConfigEdit{request.DeleteConfig(k.claim.name())}))
 }
 
 // awaitRelease gives the brokers a moment to learn of the release, so that whoever asks one of them next finds the end of the run.

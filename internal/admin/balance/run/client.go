@@ -32,13 +32,17 @@ const (
 	batchSize = 1000
 )
 
-// send sends a request to a broker, and returns its response.
-func send[Response kmsg.Response](ctx context.Context, client Client, broker int32, req kmsg.Request) (Response, error) {
-	timeout := oneBrokerTimeout
+// to returns the requestor for a broker, with a timeout for each request.
+func (c Client) to(broker int32) kmsg.Requestor {
 	if broker == AnyBroker {
-		timeout = anyBrokerTimeout
+		return request.WithTimeout(c(broker), anyBrokerTimeout)
 	}
-	return request.Send[Response](ctx, client(broker), timeout, req)
+	return request.WithTimeout(c(broker), oneBrokerTimeout)
+}
+
+// needing returns the conversion of error codes for a request that needs permission for an operation on the cluster.
+func needing(operation string) request.ErrorFunc {
+	return func(code int16, message *string) error { return answer(code, message, Denied{Operation: operation}) }
 }
 
 // answer turns an error code into an error. needs is the permission that the request needs.

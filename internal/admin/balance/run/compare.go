@@ -59,7 +59,7 @@ func (c Client) compareBrokers(ctx context.Context, topics map[string]differ.Top
 
 // describeBroker learns as much about a broker as its program and the user's permissions allow.
 func (c Client) describeBroker(ctx context.Context, broker int32, topics map[string]differ.Topic) (differ.Broker, error) {
-	resp, err := send[*kmsg.DescribeLogDirsResponse](ctx, c, broker, differ.Ask())
+	resp, err := differ.Ask().RequestWith(ctx, c.to(broker))
 	if err != nil {
 		return differ.Broker{}, err
 	}
@@ -80,7 +80,8 @@ func (c Client) describeBroker(ctx context.Context, broker int32, topics map[str
 
 // describeAt returns an error unless a broker answers all questions.
 func (c Client) describeAt(ctx context.Context, broker int32, questions ...kmsg.DescribeConfigsRequestResource) ([]kmsg.DescribeConfigsResponseResource, error) {
-	resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, broker, &kmsg.DescribeConfigsRequest{Resources: questions})
+	req := kmsg.DescribeConfigsRequest{Resources: questions}
+	resp, err := req.RequestWith(ctx, c.to(broker))
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +130,7 @@ func (c *comparison) objection(topic string, from int32, targets ...int32) strin
 
 // source returns the broker whose settings a move must preserve: the leader, or if that is a new replica by now, an old one that runs.
 func (m *move) source(f *facts) int32 {
-	leader := f.partitions[m.partition].leader
+	leader := f.partitions[m.TopicPartition].leader
 	i := slices.IndexFunc(m.from, func(id int32) bool { return f.up[id] })
 	if i < 0 || slices.Contains(m.from, leader) {
 		return leader
@@ -164,11 +165,11 @@ func (c Client) compareFor(ctx context.Context, moves []*move, f *facts) (*compa
 func (r *runner) takeBackHarmful(ctx context.Context, f *facts) error {
 	var harmful []*move
 	for _, m := range r.running {
-		harm := f.settings.harm(m.topic, m.source(f), m.gainers()...)
+		harm := f.settings.harm(m.Topic, m.source(f), m.gainers()...)
 		if harm == "" || !m.unclearSince.IsZero() {
 			continue
 		}
-		r.sayOnce("The move of %s is given up, because %s", m.partition, harm)
+		r.sayOnce("The move of %s is given up, because %s", m.TopicPartition, harm)
 		r.planner.disturbed = true
 		harmful = append(harmful, m)
 	}
@@ -180,10 +181,10 @@ func (r *runner) mayElect(m *move, f *facts) bool {
 	if f.settings == nil {
 		return false // the run is ending
 	}
-	if harm := f.settings.harm(m.topic, m.source(f), m.adding()...); harm != "" {
-		r.note("Act now: the move of %s is complete, but settings have changed meanwhile, and %s", m.partition, harm)
+	if harm := f.settings.harm(m.Topic, m.source(f), m.adding()...); harm != "" {
+		r.note("Act now: the move of %s is complete, but settings have changed meanwhile, and %s", m.TopicPartition, harm)
 	}
-	return f.settings.objection(m.topic, m.source(f), m.to[0]) == ""
+	return f.settings.objection(m.Topic, m.source(f), m.to[0]) == ""
 }
 
 // uncomparedWarnings is about the brokers of a plan that do not tell all that matters for their moves.

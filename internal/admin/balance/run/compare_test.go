@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -63,7 +64,7 @@ func TestBrokerWithAShorterRetentionIsNotElected(t *testing.T) {
 				f.brokers[3]["log.retention.ms"] = "1000"
 			})
 			begin(f.client, goal, slow()).end(t, nil).wantSaid(t, "log.retention.ms=1000")
-			f.each(func(name partition, p *fakePartition) {
+			f.each(func(name ident.TopicPartition, p *fakePartition) {
 				if p.leader == 3 {
 					t.Errorf("%+v: broker 3 leads %s", goal, name)
 				}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 )
 
@@ -130,7 +131,7 @@ func (r *runner) noteWhatStays() {
 }
 
 // someOf names the first of some partitions, and counts the others.
-func someOf(partitions []partition) string {
+func someOf(partitions []ident.TopicPartition) string {
 	switch len(partitions) {
 	case 1:
 		return partitions[0].String()
@@ -140,10 +141,10 @@ func someOf(partitions []partition) string {
 	return fmt.Sprintf("%s and %d more partitions", partitions[0], len(partitions)-1)
 }
 
-func partitionsOf(moves []*move) []partition {
-	partitions := make([]partition, len(moves))
+func partitionsOf(moves []*move) []ident.TopicPartition {
+	partitions := make([]ident.TopicPartition, len(moves))
 	for i, m := range moves {
-		partitions[i] = m.partition
+		partitions[i] = m.TopicPartition
 	}
 	return partitions
 }

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 )
 
 func TestMarkOfAMoveIsReadBackWhateverItsTopicIsCalled(t *testing.T) {
 	for _, topic := range []string{"t", "a.b.c", "x.0.from-1.to-2", ".x..", "-1"} {
-		m := &move{partition: partition{topic, 7}, from: []int32{0, 2}, to: []int32{1000, 2}, followerEntries: []int32{1000}}
+		m := &move{TopicPartition: ident.TopicPartition{Topic: topic, Partition: 7}, from: []int32{0, 2}, to: []int32{1000, 2}, followerEntries: []int32{1000}}
 		got := parseMarks(settings{m.markName(): ""}).moves
-		if len(got) != 1 || got[0].partition != m.partition || !slices.Equal(got[0].to, m.to) || !slices.Equal(got[0].followerEntries, m.followerEntries) {
+		if len(got) != 1 || got[0].TopicPartition != m.TopicPartition || !slices.Equal(got[0].to, m.to) || !slices.Equal(got[0].followerEntries, m.followerEntries) {
 			t.Errorf("%s is read as %+v", m.markName(), got)
 		}
 	}
@@ -49,7 +50,7 @@ func FuzzMarkThatIsTakenCanBeRemoved(f *testing.F) {
 }
 
 func TestMoveBeginsOnlyIfItStillFitsAndCannotShrinkTheISR(t *testing.T) {
-	name := partition{"t", 0}
+	name := ident.TopicPartition{Topic: "t", Partition: 0}
 	for _, c := range []struct {
 		to     []int32
 		change func(*facts, *partitionState)
@@ -67,16 +68,16 @@ func TestMoveBeginsOnlyIfItStillFitsAndCannotShrinkTheISR(t *testing.T) {
 		{[]int32{1, 2, 4}, func(f *facts, _ *partitionState) { f.disks[4].dirs[0].Free = 99 }, "full"},
 	} {
 		state := partitionState{topicID: [16]byte{1}, leader: 1, replicas: []int32{1, 2, 3}, isr: []int32{1, 2, 3}}
-		m := &move{partition: name, topicID: state.topicID, from: state.replicas, to: c.to}
+		m := &move{TopicPartition: name, topicID: state.topicID, from: state.replicas, to: c.to}
 		f := &facts{
-			reassignments: map[partition]reassignment{},
+			reassignments: map[ident.TopicPartition]reassignment{},
 			disks: map[int32]*disks{
-				1: {logs: map[partition]storedLog{name: {bytes: 100}}},
+				1: {logs: map[ident.TopicPartition]storedLog{name: {bytes: 100}}},
 				4: {dirs: []plan.Dir{{Free: 100}}},
 			},
 		}
 		c.change(f, &state)
-		f.partitions = map[partition]partitionState{name: state}
+		f.partitions = map[ident.TopicPartition]partitionState{name: state}
 		got := m.objection(f)
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("to %v with %+v: the objection is %q, want %q", c.to, state, got, c.want)
@@ -87,13 +88,13 @@ func TestMoveBeginsOnlyIfItStillFitsAndCannotShrinkTheISR(t *testing.T) {
 func TestThrottleListFitsIntoASettingWithAnyParallel(t *testing.T) {
 	var queue []*move
 	for i := range int32(5000) {
-		m := &move{partition: partition{"t", 10_000 + i}, from: []int32{1001, 1002, 1003}, to: []int32{1001, 1004 + i%2, 1006 + i%2}}
+		m := &move{TopicPartition: ident.TopicPartition{Topic: "t", Partition: 10_000 + i}, from: []int32{1001, 1002, 1003}, to: []int32{1001, 1004 + i%2, 1006 + i%2}}
 		m.chooseEntries(nil, nil)
 		queue = append(queue, m)
 	}
 	up := map[int32]bool{1004: true, 1005: true, 1006: true, 1007: true}
 	next, _ := pick(queue, nil, Options{Parallel: len(queue)}.withDefaults().Parallel, up)
-	list := addEntries(next, map[string]settings{"t": {}})["t"][0].value
+	list := *addEntries(next, map[string]settings{"t": {}})["t"][0].Value
 	if len(list) > math.MaxInt16 {
 		t.Errorf("the list of %d moves has %d bytes", len(next), len(list))
 	}
@@ -102,14 +103,14 @@ func TestThrottleListFitsIntoASettingWithAnyParallel(t *testing.T) {
 func TestOneBrokerDoesNotGetAllPlacesOfARun(t *testing.T) {
 	var queue []*move
 	for i := range int32(30) {
-		queue = append(queue, &move{partition: partition{"t", i}, from: []int32{1}, to: []int32{2 + i/10}})
+		queue = append(queue, &move{TopicPartition: ident.TopicPartition{Topic: "t", Partition: i}, from: []int32{1}, to: []int32{2 + i/10}})
 	}
 	next, rest := pick(queue, nil, 10, map[int32]bool{2: true, 4: true})
 	var got []int32
 	for _, m := range next {
-		got = append(got, m.number)
+		got = append(got, m.Partition)
 	}
-	if !slices.Equal(got, []int32{0, 1, 2, 3, 4, 20, 21, 22, 23, 24}) || len(rest) != 20 || rest[0].number != 5 {
+	if !slices.Equal(got, []int32{0, 1, 2, 3, 4, 20, 21, 22, 23, 24}) || len(rest) != 20 || rest[0].Partition != 5 {
 		t.Errorf("got the partitions %v and %d more, want five for each of the two brokers that are up", got, len(rest))
 	}
 }

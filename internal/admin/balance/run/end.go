@@ -156,11 +156,11 @@ func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 		if err != nil {
 			return err
 		}
-		running, reassigning := f.reassignments[m.partition]
+		running, reassigning := f.reassignments[m.TopicPartition]
 		switch {
 		case !reassigning || !sameBrokers(running.to, m.to):
 		case m.canBeTakenBack(f):
-			changes = append(changes, change{partition: m.partition})
+			changes = append(changes, change{TopicPartition: m.TopicPartition})
 		default:
 			r.abandon(m, "its old replicas are not all in sync")
 		}
@@ -175,17 +175,17 @@ func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 	var failure error
 	var oldOrders []change
 	for _, m := range moves {
-		err, asked := refused[m.partition]
+		err, asked := refused[m.TopicPartition]
 		switch {
 		case !asked:
 		case err == nil:
 			stopped[m] = true
-			r.planner.moved[m.partition] = m.from
-			oldOrders = append(oldOrders, change{m.partition, m.from})
+			r.planner.moved[m.TopicPartition] = m.from
+			oldOrders = append(oldOrders, change{m.TopicPartition, m.from})
 		case errors.Is(err, kerr.InvalidReplicaAssignment):
 			r.abandon(m, "only its new replicas have all records")
 		case !errors.Is(err, kerr.NoReassignmentInProgress) && !errors.Is(err, kerr.UnknownTopicOrPartition):
-			failure = fmt.Errorf("cannot take back the move of %s: %w", m.partition, err)
+			failure = fmt.Errorf("cannot take back the move of %s: %w", m.TopicPartition, err)
 			m.confirmed = false
 			continue
 		}
@@ -204,12 +204,12 @@ func (r *runner) takeBack(ctx context.Context, moves []*move) error {
 // is asked for the directory that the replica is in.
 func (r *runner) stopBetweenDirs(ctx context.Context, m *move, f *facts) (stopped bool, err error) {
 	for _, broker := range m.betweenDirs {
-		if !f.hasFuture(broker, m.partition) {
+		if !f.hasFuture(broker, m.TopicPartition) {
 			continue
 		}
 		d := f.disks[broker]
-		present := d.dirs[d.logs[m.partition].dir].Path
-		err := r.client.chooseDir(ctx, m.partition, plan.Place{Broker: broker, Dir: present})
+		present := d.dirs[d.logs[m.TopicPartition].dir].Path
+		err := r.client.chooseDir(ctx, m.TopicPartition, plan.Place{Broker: broker, Dir: present})
 		switch {
 		case err == nil:
 			stopped = true
@@ -223,8 +223,8 @@ func (r *runner) stopBetweenDirs(ctx context.Context, m *move, f *facts) (stoppe
 }
 
 func (r *runner) abandon(m *move, reason string) {
-	r.planner.abandoned[m.partition] = reason
-	r.note("The move of %s cannot be taken back, because %s. It goes on by itself, without a throttle.", m.partition, reason)
+	r.planner.abandoned[m.TopicPartition] = reason
+	r.note("The move of %s cannot be taken back, because %s. It goes on by itself, without a throttle.", m.TopicPartition, reason)
 }
 
 // cleanUp removes the rates, the marks and the claim of a run that has no move left.
@@ -264,7 +264,7 @@ func (r *runner) cleanUp(ctx context.Context) error {
 		return err
 	}
 	for _, name := range sortedKeys(r.marked) {
-		edits = append(edits, remove(name))
+		edits = append(edits, request.DeleteConfig(name))
 	}
 	err = r.marker.release(ctx, edits...)
 	if err == nil {
@@ -275,7 +275,7 @@ func (r *runner) cleanUp(ctx context.Context) error {
 
 // forgetUnregistered returns the edits that remove the rate marks of brokers that have left the cluster. Those of brokers that are
 // only down stay for the next run.
-func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down []int32) ([]edit, error) {
+func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down []int32) ([]request.ConfigEdit, error) {
 	if len(down) == 0 {
 		return nil, nil
 	}
@@ -283,7 +283,7 @@ func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down
 	if err != nil {
 		return nil, err
 	}
-	var edits []edit
+	var edits []request.ConfigEdit
 	for _, mark := range marked {
 		registered := slices.ContainsFunc(cluster.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.NodeID == mark.broker })
 		switch {
@@ -291,7 +291,7 @@ func (r *runner) forgetUnregistered(ctx context.Context, marked []rateMark, down
 		case registered || cluster.Version < 2:
 			r.note("Broker %d is down, so its throttled rates cannot be set back. When it is up, the next run or --cancel does that.", mark.broker)
 		default:
-			edits = append(edits, remove(mark.name()))
+			edits = append(edits, request.DeleteConfig(mark.name()))
 		}
 	}
 	return edits, nil

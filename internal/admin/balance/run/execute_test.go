@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -153,7 +154,7 @@ func TestReplicationFactorGoesUpAndDown(t *testing.T) {
 		for _, factor := range []int{4, 2} {
 			begin(f.client, plan.Goal{Topics: []string{"t"}, ReplicationFactor: factor}, slow()).end(t, nil)
 			f.wantRemains()
-			f.each(func(name partition, p *fakePartition) {
+			f.each(func(name ident.TopicPartition, p *fakePartition) {
 				if len(p.replicas) != factor || len(p.isr) != factor {
 					t.Errorf("%s has %v in sync of %v, want %d", name, p.isr, p.replicas, factor)
 				}
@@ -179,7 +180,7 @@ func TestDirectoryIsEmptiedThrottledAndThatCanBeCancelled(t *testing.T) {
 
 		begin(f.client, goal, slow()).end(t, nil)
 		f.wantRemains()
-		f.each(func(name partition, p *fakePartition) {
+		f.each(func(name ident.TopicPartition, p *fakePartition) {
 			if p.dir[1] != 1 || f.unthrottled > 0 {
 				t.Errorf("%s is in directory %d, and %d bytes were not throttled", name, p.dir[1], f.unthrottled)
 			}
@@ -402,7 +403,7 @@ func TestRunStopsWhenAnotherToolCancelsOneOfItsMoves(t *testing.T) {
 		f := newFake(t, 4, 6, 100*mib)
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(3 * time.Second)
-		f.change(func() { f.reassign(f.partition("t", f.reassigning()[0].number), nil) })
+		f.change(func() { f.reassign(f.partition("t", f.reassigning()[0].Partition), nil) })
 		j.end(t, ErrCancelled).wantSaid(t, "is back on its old brokers")
 		f.wantReplicas(4, 0)
 		f.wantRemains()
@@ -423,25 +424,25 @@ func TestMoveThatSomebodyReplacesIsLeftToThemWithTheirThrottle(t *testing.T) {
 		f := newFake(t, 5, 9, 100*mib)
 		j := begin(f.client, plan.Goal{Even: true}, Options{Throttle: 10 * mib, Parallel: 1})
 		time.Sleep(3 * time.Second)
-		var name partition
+		var name ident.TopicPartition
 		var theirs []int32
 		f.change(func() {
 			name = f.reassigning()[0]
-			p := f.partition("t", name.number)
+			p := f.partition("t", name.Partition)
 			target := 9 - p.adding[0]
 			theirs = []int32{target, 1, 2}
 			f.reassign(p, theirs)
-			f.topics["t"].settings = settings{leaderList: entry(name.number, p.leader), followerList: entry(name.number, target)}
+			f.topics["t"].settings = settings{leaderList: entry(name.Partition, p.leader), followerList: entry(name.Partition, target)}
 		})
 		time.Sleep(5 * time.Second)
 		f.change(func() {
-			p := f.partition("t", name.number)
+			p := f.partition("t", name.Partition)
 			if f.limit(name, p.leader, leaderList, leaderRate) == noRate {
 				t.Errorf("their move has lost its throttle: %v", f.topics["t"].settings)
 			}
 		})
 		j.end(t, nil).wantSaid(t, "somebody else has moved it")
-		if got := f.partition("t", name.number).replicas; !slices.Equal(got, theirs) {
+		if got := f.partition("t", name.Partition).replicas; !slices.Equal(got, theirs) {
 			t.Errorf("%s has the replicas %v, want %v", name, got, theirs)
 		}
 	})
@@ -508,7 +509,7 @@ func TestTargetThatDiesIsReplacedAndKeepsNoThrottle(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		var dead int32
 		f.change(func() {
-			dead = f.partition("t", f.reassigning()[0].number).adding[0]
+			dead = f.partition("t", f.reassigning()[0].Partition).adding[0]
 			f.kill(dead)
 		})
 		j.end(t, nil).wantSaid(t, "It is given up", "new plan")
@@ -709,7 +710,7 @@ func TestLooksDuringARunAskOnlyAboutWhatMoves(t *testing.T) {
 // withProducers returns a cluster to each of whose partitions so many bytes are written in a second.
 func withProducers(t *testing.T, partitions int, rate int64) *fake {
 	f := newFake(t, 4, partitions, 100*mib)
-	f.prepare(func() { f.each(func(_ partition, p *fakePartition) { p.writeRate = rate }) })
+	f.prepare(func() { f.each(func(_ ident.TopicPartition, p *fakePartition) { p.writeRate = rate }) })
 	return f
 }
 

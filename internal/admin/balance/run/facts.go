@@ -4,14 +4,16 @@ import (
 	"fmt"
 	"slices"
 
+	"gregor/internal/protocol/ident"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // facts are what one look has shown about the partitions of some moves.
 type facts struct {
 	up            map[int32]bool
-	reassignments map[partition]reassignment // all of the cluster
-	partitions    map[partition]partitionState
+	reassignments map[ident.TopicPartition]reassignment // all of the cluster
+	partitions    map[ident.TopicPartition]partitionState
 	disks         map[int32]*disks // of the brokers that were asked and have answered
 	settings      *comparison      // nil unless moves may begin or leaders be elected after this look
 	// current says that partitions is no older than reassignments. Otherwise it may be, because a broker follows the controller.
@@ -25,20 +27,20 @@ type partitionState struct {
 	replicas, isr []int32
 }
 
-func newFacts(moves []*move, reassignments map[partition]reassignment, metadata *kmsg.MetadataResponse) *facts {
+func newFacts(moves []*move, reassignments map[ident.TopicPartition]reassignment, metadata *kmsg.MetadataResponse) *facts {
 	f := &facts{
 		up:            brokersUp(metadata),
 		reassignments: reassignments,
-		partitions:    map[partition]partitionState{},
+		partitions:    map[ident.TopicPartition]partitionState{},
 		disks:         map[int32]*disks{},
 	}
-	wanted := map[partition]bool{}
+	wanted := map[ident.TopicPartition]bool{}
 	for _, m := range moves {
-		wanted[m.partition] = true
+		wanted[m.TopicPartition] = true
 	}
 	for _, t := range metadata.Topics {
 		for _, p := range t.Partitions {
-			name := partition{*t.Topic, p.Partition}
+			name := ident.TopicPartition{Topic: *t.Topic, Partition: p.Partition}
 			if wanted[name] {
 				f.partitions[name] = partitionState{topicID: t.TopicID, leader: p.Leader, replicas: p.Replicas, isr: p.ISR}
 			}
@@ -48,10 +50,10 @@ func newFacts(moves []*move, reassignments map[partition]reassignment, metadata 
 }
 
 // logsOfInterest returns for each broker that is up the partitions of which it sends or receives a copy.
-func (f *facts) logsOfInterest(moves []*move) map[int32][]partition {
-	wanted := map[int32][]partition{}
+func (f *facts) logsOfInterest(moves []*move) map[int32][]ident.TopicPartition {
+	wanted := map[int32][]ident.TopicPartition{}
 	for _, m := range moves {
-		state, exists := f.partitions[m.partition]
+		state, exists := f.partitions[m.TopicPartition]
 		brokers := m.receivers()
 		if !exists || len(brokers) == 0 {
 			continue
@@ -61,7 +63,7 @@ func (f *facts) logsOfInterest(moves []*move) map[int32][]partition {
 		}
 		for _, broker := range brokers {
 			if f.up[broker] {
-				wanted[broker] = append(wanted[broker], m.partition)
+				wanted[broker] = append(wanted[broker], m.TopicPartition)
 			}
 		}
 	}
@@ -69,7 +71,7 @@ func (f *facts) logsOfInterest(moves []*move) map[int32][]partition {
 }
 
 // size returns the bytes of a replica, or 0 if they are not known.
-func (f *facts) size(broker int32, p partition) int64 {
+func (f *facts) size(broker int32, p ident.TopicPartition) int64 {
 	if f.disks[broker] == nil {
 		return 0
 	}
@@ -86,12 +88,12 @@ func (f *facts) silence(broker int32) string {
 
 // isMoving reports whether the partition of a move is still on its way, to whatever place.
 func (f *facts) isMoving(m *move) bool {
-	_, reassigning := f.reassignments[m.partition]
-	return reassigning || slices.ContainsFunc(m.betweenDirs, func(broker int32) bool { return f.hasFuture(broker, m.partition) })
+	_, reassigning := f.reassignments[m.TopicPartition]
+	return reassigning || slices.ContainsFunc(m.betweenDirs, func(broker int32) bool { return f.hasFuture(broker, m.TopicPartition) })
 }
 
 // hasFuture reports whether a broker copies its replica to another directory.
-func (f *facts) hasFuture(broker int32, p partition) bool {
+func (f *facts) hasFuture(broker int32, p ident.TopicPartition) bool {
 	if f.disks[broker] == nil {
 		return false
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -154,10 +155,10 @@ func (f *fake) partition(topic string, number int32) *fakePartition {
 	return f.topics[topic].partitions[number]
 }
 
-func (f *fake) each(do func(name partition, p *fakePartition)) {
+func (f *fake) each(do func(name ident.TopicPartition, p *fakePartition)) {
 	for _, topic := range sortedKeys(f.topics) {
 		for i, p := range f.topics[topic].partitions {
-			do(partition{topic, int32(i)}, p)
+			do(ident.TopicPartition{Topic: topic, Partition: int32(i)}, p)
 		}
 	}
 }
@@ -178,9 +179,9 @@ func (f *fake) rate(broker int32, kind rateKind) int64 {
 }
 
 // limit returns the rate at which a broker may send or receive a partition, or noRate.
-func (f *fake) limit(name partition, broker int32, list string, kind rateKind) int64 {
-	entries := splitList(f.topics[name.topic].settings[list])
-	if !slices.Contains(entries, everyReplica) && !slices.Contains(entries, entry(name.number, broker)) {
+func (f *fake) limit(name ident.TopicPartition, broker int32, list string, kind rateKind) int64 {
+	entries := splitList(f.topics[name.Topic].settings[list])
+	if !slices.Contains(entries, everyReplica) && !slices.Contains(entries, entry(name.Partition, broker)) {
 		return noRate
 	}
 	return f.rate(broker, kind)
@@ -191,12 +192,12 @@ func (f *fake) catchUp() {
 	const stepsPerSecond = int64(time.Second / fakeStep)
 	for ; time.Since(f.now) >= fakeStep; f.now = f.now.Add(fakeStep) {
 		sharing := map[int32]int64{}
-		f.each(func(_ partition, p *fakePartition) {
+		f.each(func(_ ident.TopicPartition, p *fakePartition) {
 			for _, id := range without(p.adding, p.isr) {
 				sharing[id]++
 			}
 		})
-		f.each(func(name partition, p *fakePartition) {
+		f.each(func(name ident.TopicPartition, p *fakePartition) {
 			p.bytes += p.writeRate / stepsPerSecond
 			for _, id := range without(p.adding, p.isr) {
 				if !f.up[id] || p.leader < 0 || p.stuck != "" {
@@ -279,7 +280,7 @@ func (f *fake) reassign(p *fakePartition, to []int32) {
 
 func (f *fake) kill(broker int32) {
 	f.up[broker] = false
-	f.each(func(_ partition, p *fakePartition) {
+	f.each(func(_ ident.TopicPartition, p *fakePartition) {
 		p.isr = without(p.isr, []int32{broker})
 		p.keepLeader()
 	})
@@ -287,7 +288,7 @@ func (f *fake) kill(broker int32) {
 
 func (f *fake) revive(broker int32) {
 	f.up[broker] = true
-	f.each(func(_ partition, p *fakePartition) {
+	f.each(func(_ ident.TopicPartition, p *fakePartition) {
 		if slices.Contains(without(p.replicas, p.adding), broker) {
 			p.isr = append(slices.Clone(p.isr), broker)
 			f.complete(p)
@@ -374,7 +375,7 @@ func (f *fake) describeCluster() kmsg.Response {
 		resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: id, IsFenced: !up})
 	}
 	failures := health.Tally{Kind: health.ReplicationFailed}
-	f.each(func(name partition, p *fakePartition) {
+	f.each(func(name ident.TopicPartition, p *fakePartition) {
 		if p.stuck != "" && p.isReassigning() {
 			failures.Examples = append(failures.Examples, health.Example{Subject: name.String(), Detail: p.stuck})
 		}
@@ -431,12 +432,12 @@ func (f *fake) describeACLs() kmsg.Response {
 
 func (f *fake) listReassignments() kmsg.Response {
 	resp := &kmsg.ListPartitionReassignmentsResponse{}
-	f.each(func(name partition, p *fakePartition) {
+	f.each(func(name ident.TopicPartition, p *fakePartition) {
 		if p.isReassigning() {
 			resp.Topics = append(resp.Topics, kmsg.ListPartitionReassignmentsResponseTopic{
-				Topic: name.topic,
+				Topic: name.Topic,
 				Partitions: []kmsg.ListPartitionReassignmentsResponseTopicPartition{
-					{Partition: name.number, Replicas: p.replicas, AddingReplicas: p.adding, RemovingReplicas: p.removing},
+					{Partition: name.Partition, Replicas: p.replicas, AddingReplicas: p.adding, RemovingReplicas: p.removing},
 				},
 			})
 		}
@@ -450,13 +451,13 @@ func (f *fake) describeLogDirs(broker int32) kmsg.Response {
 		cordoned := f.cordons[fmt.Sprint(broker, path)]
 		resp.Dirs = append(resp.Dirs, kmsg.DescribeLogDirsResponseDir{Dir: path, TotalBytes: -1, UsableBytes: -1, IsCordoned: cordoned})
 	}
-	add := func(dir int, name partition, bytes int64, isFuture bool) {
+	add := func(dir int, name ident.TopicPartition, bytes int64, isFuture bool) {
 		resp.Dirs[dir].Topics = append(resp.Dirs[dir].Topics, kmsg.DescribeLogDirsResponseDirTopic{
-			Topic:      name.topic,
-			Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Partition: name.number, Size: bytes, IsFuture: isFuture}},
+			Topic:      name.Topic,
+			Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Partition: name.Partition, Size: bytes, IsFuture: isFuture}},
 		})
 	}
-	f.each(func(name partition, p *fakePartition) {
+	f.each(func(name ident.TopicPartition, p *fakePartition) {
 		switch {
 		case slices.Contains(without(p.adding, p.isr), broker):
 			add(p.dir[broker], name, p.copied[broker], false)
@@ -626,9 +627,9 @@ func (f *fake) elect(req *kmsg.ElectLeadersRequest) kmsg.Response {
 }
 
 // reassigning returns the partitions that are being reassigned.
-func (f *fake) reassigning() []partition {
-	var names []partition
-	f.each(func(name partition, p *fakePartition) {
+func (f *fake) reassigning() []ident.TopicPartition {
+	var names []ident.TopicPartition
+	f.each(func(name ident.TopicPartition, p *fakePartition) {
 		if p.isReassigning() {
 			names = append(names, name)
 		}
@@ -650,7 +651,7 @@ func (f *fake) remains() []string {
 				lines = append(lines, topic+" "+name+"="+value)
 			}
 		}
-		f.each(func(name partition, p *fakePartition) {
+		f.each(func(name ident.TopicPartition, p *fakePartition) {
 			if p.isReassigning() || len(p.futures) > 0 {
 				lines = append(lines, name.String()+" moves")
 			}
@@ -675,7 +676,7 @@ func (f *fake) wantReplicas(broker int32, want int) {
 	f.t.Helper()
 	got := 0
 	f.change(func() {
-		f.each(func(_ partition, p *fakePartition) {
+		f.each(func(_ ident.TopicPartition, p *fakePartition) {
 			if slices.Contains(p.replicas, broker) {
 				got++
 			}
@@ -691,7 +692,7 @@ func (f *fake) wantDone(remains ...string) {
 	f.t.Helper()
 	f.wantReplicas(3, 0)
 	f.wantRemains(remains...)
-	f.each(func(name partition, p *fakePartition) {
+	f.each(func(name ident.TopicPartition, p *fakePartition) {
 		if p.leader != p.replicas[0] || len(p.replicas) != 3 {
 			f.t.Errorf("%s has the leader %d and the replicas %v", name, p.leader, p.replicas)
 		}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"gregor/internal/protocol/ident"
 )
 
 // unclearPatience is how long a run waits for a broker to show the end of a move, before it makes sure that the broker is current.
@@ -122,7 +124,7 @@ func (r *runner) followBrokers(f *facts, now time.Time) {
 
 // settle retires the moves that are over. It returns the partitions that can get their preferred leader now, and an error if
 // somebody has taken a move back.
-func (r *runner) settle(f *facts, now time.Time) (elections []partition, cancelled error) {
+func (r *runner) settle(f *facts, now time.Time) (elections []ident.TopicPartition, cancelled error) {
 	for _, m := range slices.Clone(r.running) {
 		result := m.outcome(f)
 		if result == unclear {
@@ -135,23 +137,23 @@ func (r *runner) settle(f *facts, now time.Time) (elections []partition, cancell
 			continue
 		}
 		r.retire(m)
-		state := f.partitions[m.partition]
+		state := f.partitions[m.TopicPartition]
 		switch {
 		case result == complete:
 			r.count(m, now)
 			if r.mayElect(m, f) && state.leader != m.to[0] && slices.Contains(state.isr, m.to[0]) {
-				elections = append(elections, m.partition)
+				elections = append(elections, m.TopicPartition)
 			}
 		case result == undone:
-			cancelled = fmt.Errorf("%w: %s is back on its old brokers", ErrCancelled, m.partition)
+			cancelled = fmt.Errorf("%w: %s is back on its old brokers", ErrCancelled, m.TopicPartition)
 		case m.adopted && !m.confirmed:
 		case result == notBegun:
 			r.planner.fail(m, now, "the request does not reach the controller")
 		case state.replicas == nil || !m.isOfTopic(state):
-			r.sayOnce("Topic %s was deleted. Its moves are dropped.", m.topic)
+			r.sayOnce("Topic %s was deleted. Its moves are dropped.", m.Topic)
 			r.planner.disturbed = true
 		default:
-			r.say("The move of %s has not ended as planned: somebody else has moved it, or a directory has failed.", m.partition)
+			r.say("The move of %s has not ended as planned: somebody else has moved it, or a directory has failed.", m.TopicPartition)
 			r.planner.fail(m, now, "it does not end up on the planned brokers or directories")
 		}
 	}
@@ -160,7 +162,7 @@ func (r *runner) settle(f *facts, now time.Time) (elections []partition, cancell
 
 // count adds a complete move to the result, unless an earlier run has seen it to its end.
 func (r *runner) count(m *move, now time.Time) {
-	r.planner.moved[m.partition] = m.to
+	r.planner.moved[m.TopicPartition] = m.to
 	if m.adopted && !m.confirmed {
 		return
 	}
@@ -173,7 +175,7 @@ func (r *runner) count(m *move, now time.Time) {
 // followAwaited forgets the moves of others that have ended.
 func (r *runner) followAwaited(f *facts) {
 	r.awaited = slices.DeleteFunc(r.awaited, func(m *move) bool {
-		ours := slices.ContainsFunc(r.running, func(own *move) bool { return own.partition == m.partition })
+		ours := slices.ContainsFunc(r.running, func(own *move) bool { return own.TopicPartition == m.TopicPartition })
 		return ours || !f.isMoving(m)
 	})
 	if len(r.awaited) == 0 {
@@ -208,14 +210,14 @@ func (r *runner) followCopies(ctx context.Context, f *facts, now time.Time) erro
 			continue
 		}
 		m.hinderedSince = cmp.Or(m.hinderedSince, now)
-		r.waiting = fmt.Sprintf("%s: %s", m.partition, obstacle)
+		r.waiting = fmt.Sprintf("%s: %s", m.TopicPartition, obstacle)
 		if now.Sub(m.hinderedSince) >= r.o.Patience {
 			overdue = append(overdue, m)
 		}
 	}
 	r.pace.record(now)
 	for _, m := range overdue {
-		r.say("The move of %s has waited for %v, because %s. It is given up.", m.partition, r.o.Patience, m.obstacle(f))
+		r.say("The move of %s has waited for %v, because %s. It is given up.", m.TopicPartition, r.o.Patience, m.obstacle(f))
 		r.planner.fail(m, m.hinderedSince, m.obstacle(f))
 	}
 	err := r.takeBack(ctx, overdue)
@@ -301,9 +303,9 @@ func (r *runner) unthrottleAgain(ctx context.Context) error {
 }
 
 // atRest leaves out the moves whose partitions are being reassigned. Somebody else may need the same entries for that.
-func atRest(moves []*move, reassignments map[partition]reassignment) []*move {
+func atRest(moves []*move, reassignments map[ident.TopicPartition]reassignment) []*move {
 	return slices.DeleteFunc(slices.Clone(moves), func(m *move) bool {
-		_, reassigning := reassignments[m.partition]
+		_, reassigning := reassignments[m.TopicPartition]
 		return reassigning
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 )
 
@@ -200,12 +201,12 @@ func (l *limiter) addEntries(ctx context.Context, moves []*move) error {
 	if l.throttle == 0 || len(moves) == 0 {
 		return nil
 	}
-	return l.editLists(ctx, moves, func(lists map[string]settings) map[string][]edit { return addEntries(moves, lists) })
+	return l.editLists(ctx, moves, func(lists map[string]settings) request.ConfigEdits { return addEntries(moves, lists) })
 }
 
 // removeEntries takes the entries of ended moves out of the lists of their topics.
-func (l *limiter) removeEntries(ctx context.Context, ended, running []*move, reassignments map[partition]reassignment) error {
-	return l.editLists(ctx, ended, func(lists map[string]settings) map[string][]edit {
+func (l *limiter) removeEntries(ctx context.Context, ended, running []*move, reassignments map[ident.TopicPartition]reassignment) error {
+	return l.editLists(ctx, ended, func(lists map[string]settings) request.ConfigEdits {
 		return removeEntries(ended, running, lists, reassignments)
 	})
 }
@@ -215,7 +216,7 @@ func (l *limiter) removeEntries(ctx context.Context, ended, running []*move, rea
 // decide must see the run's own last edit. Otherwise it could miss an entry and leave it behind, or delete a list that has just
 // got one. So editLists waits until the broker shows an edit. If it does not, because somebody else has changed the list too or the
 // request has failed, the next call first makes sure that the broker is current.
-func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[string]settings) map[string][]edit) error {
+func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[string]settings) request.ConfigEdits) error {
 	if len(moves) == 0 {
 		return nil
 	}
@@ -226,7 +227,7 @@ func (l *limiter) editLists(ctx context.Context, moves []*move, decide func(map[
 		}
 		l.listsUnsure = false
 	}
-	read := func() (map[string][]edit, error) {
+	read := func() (request.ConfigEdits, error) {
 		lists, err := l.client.topicSettings(ctx, topicsOf(moves), leaderList, followerList)
 		return decide(lists), err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/admin/balance/differ"
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -131,7 +132,7 @@ func (c Client) observe(ctx context.Context, moves []*move) (*facts, error) {
 }
 
 // observeAfter is observe for a caller that has read the reassignments.
-func (c Client) observeAfter(ctx context.Context, reassignments map[partition]reassignment, moves []*move) (*facts, error) {
+func (c Client) observeAfter(ctx context.Context, reassignments map[ident.TopicPartition]reassignment, moves []*move) (*facts, error) {
 	metadata, err := c.someTopics(ctx, topicsOf(moves))
 	if err != nil {
 		return nil, err

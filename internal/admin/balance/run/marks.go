@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/protocol/ident"
 )
 
 // A mark is a dynamic setting of all brokers that no broker uses. Its name holds all that it says, because brokers show the names of
@@ -82,8 +84,8 @@ func (r rateMark) name() string {
 func (m *move) markName() string {
 	return strings.Join([]string{
 		markPrefix + "move",
-		m.topic,
-		strconv.Itoa(int(m.number)),
+		m.Topic,
+		strconv.Itoa(int(m.Partition)),
 		formatBrokers("from", m.from),
 		formatBrokers("to", m.to),
 		formatBrokers("dirs", m.betweenDirs),
@@ -148,7 +150,7 @@ func parseMove(fields []string) *move {
 	topic := strings.Join(fields[:len(fields)-6], ".")
 	fields = fields[len(fields)-6:]
 	m := &move{
-		partition:       partition{topic, int32(number(fields[0]))},
+		TopicPartition:  ident.TopicPartition{Topic: topic, Partition: int32(number(fields[0]))},
 		from:            parseBrokers(fields[1]),
 		to:              parseBrokers(fields[2]),
 		betweenDirs:     parseBrokers(fields[3]),

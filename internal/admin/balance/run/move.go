@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 )
 
 // move is the change of one partition, from its plan to its end.
 type move struct {
-	partition
+	ident.TopicPartition
 	topicID  [16]byte // zero if it is not known
 	from, to []int32
 	// betweenDirs are the brokers whose replica goes to another of their directories.
@@ -37,9 +38,9 @@ type move struct {
 // newMove prepares a move of a plan for a cluster.
 func newMove(planned plan.Move, c *plan.Cluster) *move {
 	m := &move{
-		partition: partition{planned.Topic, planned.Partition},
-		from:      brokersOf(planned.From),
-		to:        brokersOf(planned.To),
+		TopicPartition: ident.TopicPartition{Topic: planned.Topic, Partition: planned.Partition},
+		from:           brokersOf(planned.From),
+		to:             brokersOf(planned.To),
 	}
 	if topic := findTopic(c, planned.Topic); topic != nil {
 		m.topicID = topic.ID
@@ -70,7 +71,7 @@ func brokersOf(places []plan.Place) []int32 {
 func topicsOf(moves []*move) []string {
 	topics := map[string]bool{}
 	for _, m := range moves {
-		topics[m.topic] = true
+		topics[m.Topic] = true
 	}
 	return sortedKeys(topics)
 }
@@ -90,10 +91,10 @@ func (m *move) adding() []int32 {
 func (m *move) receivers() []int32 { return append(m.adding(), m.betweenDirs...) }
 
 // key is the same for the same move of different plans.
-func (m *move) key() string { return fmt.Sprint(m.partition, m.to, m.places) }
+func (m *move) key() string { return fmt.Sprint(m.TopicPartition, m.to, m.places) }
 
 func (m *move) public(ours bool) Move {
-	return Move{Topic: m.topic, Partition: m.number, From: m.from, To: m.to, Bytes: m.total, Copied: m.total - m.remaining(), Ours: ours}
+	return Move{Topic: m.Topic, Partition: m.Partition, From: m.from, To: m.to, Bytes: m.total, Copied: m.total - m.remaining(), Ours: ours}
 }
 
 // outcome is what has become of a move.
@@ -110,8 +111,8 @@ const (
 
 // outcome decides what has become of a move that was requested.
 func (m *move) outcome(f *facts) outcome {
-	state, exists := f.partitions[m.partition]
-	r, reassigning := f.reassignments[m.partition]
+	state, exists := f.partitions[m.TopicPartition]
+	r, reassigning := f.reassignments[m.TopicPartition]
 	switch {
 	case !exists && reassigning && !f.current:
 		return unclear
@@ -156,10 +157,10 @@ func (m *move) outcomeOfDirs(f *facts) outcome {
 			}
 			continue
 		}
-		if _, copying := d.futures[m.partition]; copying {
+		if _, copying := d.futures[m.TopicPartition]; copying {
 			return underWay
 		}
-		log, stored := d.logs[m.partition]
+		log, stored := d.logs[m.TopicPartition]
 		if m.adopted || stored && slices.Contains(m.places, plan.Place{Broker: broker, Dir: d.dirs[log.dir].Path}) {
 			continue
 		}
@@ -173,8 +174,8 @@ func (m *move) outcomeOfDirs(f *facts) outcome {
 // A move that begins cannot shrink the ISR. The controller removes the old replicas only when all new ones are in sync, and at
 // least as many are added as removed. If the number of replicas is lowered, all that stay must be in sync already.
 func (m *move) objection(f *facts) string {
-	state, exists := f.partitions[m.partition]
-	r, reassigning := f.reassignments[m.partition]
+	state, exists := f.partitions[m.TopicPartition]
+	r, reassigning := f.reassignments[m.TopicPartition]
 	switch {
 	case !exists || !m.isOfTopic(state):
 		return "its topic was deleted"
@@ -203,7 +204,7 @@ func (m *move) objectionOf(broker int32, f *facts) string {
 		return f.silence(broker)
 	}
 	chosen := slices.IndexFunc(m.places, func(p plan.Place) bool { return p.Broker == broker })
-	bytes := f.size(f.partitions[m.partition].leader, m.partition)
+	bytes := f.size(f.partitions[m.TopicPartition].leader, m.TopicPartition)
 	for _, dir := range d.dirs {
 		allowed := chosen < 0 || m.places[chosen].Dir == dir.Path
 		if allowed && !dir.Offline && !dir.Cordoned && (dir.Free == plan.Unknown || dir.Free >= bytes) {
@@ -215,7 +216,7 @@ func (m *move) objectionOf(broker int32, f *facts) string {
 
 // obstacle says what a move under way waits for, other than copying; "" if nothing.
 func (m *move) obstacle(f *facts) string {
-	state := f.partitions[m.partition]
+	state := f.partitions[m.TopicPartition]
 	for _, broker := range m.receivers() {
 		if f.disks[broker] == nil {
 			return f.silence(broker)
@@ -228,7 +229,7 @@ func (m *move) obstacle(f *facts) string {
 		return f.silence(state.leader)
 	}
 	// Some versions complete a reassignment only when the replicas that stay are in sync too.
-	_, reassigning := f.reassignments[m.partition]
+	_, reassigning := f.reassignments[m.TopicPartition]
 	behind := without(m.to, state.isr)
 	if reassigning && len(behind) > 0 && containsAll(state.isr, m.adding()) {
 		return fmt.Sprintf("its replica on broker %d is not in sync", behind[0])
@@ -239,7 +240,7 @@ func (m *move) obstacle(f *facts) string {
 // canBeTakenBack reports whether a reassignment can be cancelled without harm. That removes its new replicas, also from the ISR.
 // If an old replica has dropped out meanwhile, a new one may have taken its place there, and acks=all may depend on it.
 func (m *move) canBeTakenBack(f *facts) bool {
-	isr := f.partitions[m.partition].isr
+	isr := f.partitions[m.TopicPartition].isr
 	rest := without(isr, m.adding())
 	return len(rest) > 0 && len(rest) >= min(len(isr), m.inSyncBefore)
 }

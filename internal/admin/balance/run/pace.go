@@ -23,21 +23,21 @@ func (a *amount) remaining() int64 { return max(a.total-a.copied, 0) }
 
 // measure returns the size that the copies of a move must reach, and the size that they have.
 func (m *move) measure(f *facts) (total, copied int64) {
-	state := f.partitions[m.partition]
-	original := f.size(state.leader, m.partition)
+	state := f.partitions[m.TopicPartition]
+	original := f.size(state.leader, m.TopicPartition)
 	for _, broker := range m.adding() {
 		total += original
 		if slices.Contains(state.isr, broker) {
 			copied += original
 		} else {
-			copied += f.size(broker, m.partition)
+			copied += f.size(broker, m.TopicPartition)
 		}
 	}
 	for _, broker := range m.betweenDirs {
-		own := f.size(broker, m.partition)
+		own := f.size(broker, m.TopicPartition)
 		total += own
-		if f.hasFuture(broker, m.partition) {
-			copied += f.disks[broker].futures[m.partition].bytes
+		if f.hasFuture(broker, m.TopicPartition) {
+			copied += f.disks[broker].futures[m.TopicPartition].bytes
 		} else {
 			copied += own
 		}

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/base/words"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -64,10 +65,10 @@ func Check(ctx context.Context, client Client, p *plan.Plan, o Options) error {
 	need(kmsg.ACLOperationDescribeConfigs, toDescribeConfigs)
 	need(kmsg.ACLOperationAlterConfigs, toAlterConfigs)
 
-	edits := map[string][]edit{}
+	edits := request.ConfigEdits{}
 	for _, m := range p.Moves {
 		if !containsAll(brokersOf(m.From), brokersOf(m.To)) {
-			edits[m.Topic] = []edit{set(leaderList, "0:0"), set(followerList, "0:0")}
+			edits[m.Topic] = []request.ConfigEdit{request.SetConfig(leaderList, "0:0"), request.SetConfig(followerList, "0:0")}
 		}
 	}
 	return errors.Join(append(missing, client.editTopics(ctx, edits, true))...)
@@ -106,7 +107,7 @@ func (c Client) topicsDeniedToSome(ctx context.Context) ([]string, error) {
 	req.ResourcePatternType = kmsg.ACLResourcePatternTypeAny
 	req.Operation = kmsg.ACLOperationAny
 	req.PermissionType = kmsg.ACLPermissionTypeDeny
-	resp, err := send[*kmsg.DescribeACLsResponse](ctx, c, AnyBroker, req)
+	resp, err := req.RequestWith(ctx, c.to(AnyBroker))
 	if err != nil {
 		return nil, err
 	}

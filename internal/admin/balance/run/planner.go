@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 )
 
 const (
@@ -25,10 +26,10 @@ type planner struct {
 	notes    []string      // of the last plan for the whole goal
 	withheld string        // likewise
 
-	moved     map[partition][]int32 // the replicas that the run has left each partition with
-	pinned    map[partition]bool    // others have reassigned them during the run
-	failed    map[string]failure    // by the key of the move
-	abandoned map[partition]string  // moves that could neither end nor be taken back, and why
+	moved     map[ident.TopicPartition][]int32 // the replicas that the run has left each partition with
+	pinned    map[ident.TopicPartition]bool    // others have reassigned them during the run
+	failed    map[string]failure               // by the key of the move
+	abandoned map[ident.TopicPartition]string  // moves that could neither end nor be taken back, and why
 	// disturbed says that a move of the last plan was not carried out.
 	disturbed bool
 	// notBefore is the earliest time for the next plan.
@@ -45,10 +46,10 @@ type failure struct {
 func newPlanner(goal plan.Goal) *planner {
 	return &planner{
 		goal:      goal,
-		moved:     map[partition][]int32{},
-		pinned:    map[partition]bool{},
+		moved:     map[ident.TopicPartition][]int32{},
+		pinned:    map[ident.TopicPartition]bool{},
 		failed:    map[string]failure{},
-		abandoned: map[partition]string{},
+		abandoned: map[ident.TopicPartition]string{},
 	}
 }
 
@@ -101,14 +102,14 @@ func (p *planner) queue(next *plan.Plan, now time.Time, patience time.Duration) 
 	for _, planned := range next.Moves {
 		m := newMove(planned, p.cluster)
 		if len(m.to) != len(m.from) && len(m.to) != p.goal.ReplicationFactor {
-			return nil, false, fmt.Errorf("the plan would change the number of replicas of %s from %d to %d", m.partition, len(m.from), len(m.to))
+			return nil, false, fmt.Errorf("the plan would change the number of replicas of %s from %d to %d", m.TopicPartition, len(m.from), len(m.to))
 		}
 		var earlier failure
 		if len(p.failed) > 0 {
 			earlier = p.failed[m.key()]
 		}
 		if earlier.reason != "" && now.Sub(earlier.since) >= patience {
-			err = fmt.Errorf("%w: %s cannot be moved, because %s", ErrStalled, m.partition, earlier.reason)
+			err = fmt.Errorf("%w: %s cannot be moved, because %s", ErrStalled, m.TopicPartition, earlier.reason)
 			continue
 		}
 		isNew = isNew || earlier.reason == ""
@@ -121,7 +122,7 @@ func (p *planner) queue(next *plan.Plan, now time.Time, patience time.Duration) 
 		p.plans++
 	}
 	if p.plans > maxPlans {
-		return nil, false, fmt.Errorf("%w: after %d plans there are still replicas to move, such as those of %s", ErrStalled, maxPlans, moves[0].partition)
+		return nil, false, fmt.Errorf("%w: after %d plans there are still replicas to move, such as those of %s", ErrStalled, maxPlans, moves[0].TopicPartition)
 	}
 	p.disturbed = err != nil
 	return moves, isNew, nil
@@ -131,11 +132,11 @@ func (p *planner) queue(next *plan.Plan, now time.Time, patience time.Duration) 
 func (p *planner) awaited(underWay []*move) ([]*move, error) {
 	var moves []*move
 	for _, m := range underWay {
-		if !dependsOn(p.goal, m.topic, slices.Concat(m.from, m.to, m.betweenDirs)) {
+		if !dependsOn(p.goal, m.Topic, slices.Concat(m.from, m.to, m.betweenDirs)) {
 			continue
 		}
-		if reason := p.abandoned[m.partition]; reason != "" {
-			return nil, fmt.Errorf("%w: the move of %s cannot end, because %s", ErrStalled, m.partition, reason)
+		if reason := p.abandoned[m.TopicPartition]; reason != "" {
+			return nil, fmt.Errorf("%w: the move of %s cannot end, because %s", ErrStalled, m.TopicPartition, reason)
 		}
 		moves = append(moves, m)
 	}

@@ -3,72 +3,37 @@ package run
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// partition names a partition.
-type partition struct {
-	topic  string
-	number int32
-}
-
-func (p partition) String() string { return fmt.Sprintf("%s-%d", p.topic, p.number) }
-
-func comparePartitions(a, b partition) int {
-	return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.number, b.number))
-}
-
-// byTopic calls each for the topics of some partitions, in the order of their names.
-func byTopic(partitions []partition, each func(topic string, numbers []int32)) {
-	numbers := map[string][]int32{}
-	for _, p := range partitions {
-		numbers[p.topic] = append(numbers[p.topic], p.number)
-	}
-	for _, topic := range sortedKeys(numbers) {
-		each(topic, numbers[topic])
-	}
-}
-
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
 // describeCluster returns the registered brokers. Before version 2 of the response it lacks those that are down.
 func (c Client) describeCluster(ctx context.Context, broker int32) (*kmsg.DescribeClusterResponse, error) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers = true
-	req.IncludeClusterAuthorizedOperations = true
-	resp, err := send[*kmsg.DescribeClusterResponse](ctx, c, broker, req)
-	if err != nil {
-		return nil, err
-	}
-	return resp, answer(resp.ErrorCode, resp.ErrorMessage, Denied{Operation: toDescribe})
+	o := request.ClusterOptions{Fenced: true, Operations: true}
+	return request.DescribeCluster(ctx, c.to(broker), o, needing(toDescribe))
 }
 
 // allTopics asks for the brokers that are up, and for all topics that the user may see.
 func (c Client) allTopics(ctx context.Context) (*kmsg.MetadataResponse, error) {
-	return c.metadata(ctx, nil)
+	return existingTopics(request.AllMetadata(ctx, c.to(AnyBroker)))
 }
 
 // someTopics asks for the brokers that are up, and for the topics of these names that exist.
 func (c Client) someTopics(ctx context.Context, names []string) (*kmsg.MetadataResponse, error) {
-	topics := make([]kmsg.MetadataRequestTopic, len(names))
-	for i := range names {
-		topics[i].Topic = &names[i]
-	}
-	return c.metadata(ctx, topics)
+	return existingTopics(request.Metadata(ctx, c.to(AnyBroker), names...))
 }
 
-func (c Client) metadata(ctx context.Context, topics []kmsg.MetadataRequestTopic) (*kmsg.MetadataResponse, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = topics
-	req.AllowAutoTopicCreation = false
-	resp, err := send[*kmsg.MetadataResponse](ctx, c, AnyBroker, req)
+// existingTopics removes the topics that do not exist from a response. Any other error of a topic is returned.
+func existingTopics(resp *kmsg.MetadataResponse, err error) (*kmsg.MetadataResponse, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -88,30 +53,20 @@ func (c Client) metadata(ctx context.Context, topics []kmsg.MetadataRequestTopic
 type reassignment struct{ from, to []int32 }
 
 // reassignments returns all running reassignments. The answer is the controller's, so it is never stale.
-func (c Client) reassignments(ctx context.Context) (map[partition]reassignment, error) {
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.TimeoutMillis = controllerTimeoutMs
-	resp, err := send[*kmsg.ListPartitionReassignmentsResponse](ctx, c, AnyBroker, req)
-	if err != nil {
-		return nil, err
+func (c Client) reassignments(ctx context.Context) (map[ident.TopicPartition]reassignment, error) {
+	listed, err := request.ListReassignments(ctx, c.to(AnyBroker), controllerTimeoutMs, needing(toDescribe))
+	running := map[ident.TopicPartition]reassignment{}
+	for name, p := range listed {
+		running[name] = reassignment{from: without(p.Replicas, p.AddingReplicas), to: without(p.Replicas, p.RemovingReplicas)}
 	}
-	running := map[partition]reassignment{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			running[partition{t.Topic, p.Partition}] = reassignment{
-				from: without(p.Replicas, p.AddingReplicas),
-				to:   without(p.Replicas, p.RemovingReplicas),
-			}
-		}
-	}
-	return running, answer(resp.ErrorCode, resp.ErrorMessage, Denied{Operation: toDescribe})
+	return running, err
 }
 
 // disks is what a broker says about its log directories.
 type disks struct {
 	dirs    []plan.Dir // by path
-	logs    map[partition]storedLog
-	futures map[partition]storedLog // copies on their way to another directory
+	logs    map[ident.TopicPartition]storedLog
+	futures map[ident.TopicPartition]storedLog // copies on their way to another directory
 }
 
 // storedLog is the log of a replica.
@@ -121,17 +76,17 @@ type storedLog struct {
 }
 
 // disks asks a broker for its log directories with the logs of some partitions, or of all if only is nil.
-func (c Client) disks(ctx context.Context, broker int32, only []partition) (*disks, error) {
-	req := kmsg.NewPtrDescribeLogDirsRequest()
-	byTopic(only, func(topic string, numbers []int32) {
-		req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: numbers})
-	})
-	resp, err := send[*kmsg.DescribeLogDirsResponse](ctx, c, broker, req)
+func (c Client) disks(ctx context.Context, broker int32, only []ident.TopicPartition) (*disks, error) {
+	req := request.NewDescribeLogDirs(only...)
+	if only == nil {
+		req.Topics = nil
+	}
+	resp, err := req.RequestWith(ctx, c.to(broker))
 	if err != nil {
 		return nil, err
 	}
 	slices.SortFunc(resp.Dirs, func(a, b kmsg.DescribeLogDirsResponseDir) int { return cmp.Compare(a.Dir, b.Dir) })
-	d := &disks{logs: map[partition]storedLog{}, futures: map[partition]storedLog{}}
+	d := &disks{logs: map[ident.TopicPartition]storedLog{}, futures: map[ident.TopicPartition]storedLog{}}
 	for i, dir := range resp.Dirs {
 		d.dirs = append(d.dirs, plan.Dir{
 			Path:     dir.Dir,
@@ -146,7 +101,7 @@ func (c Client) disks(ctx context.Context, broker int32, only []partition) (*dis
 				if p.IsFuture {
 					logs = d.futures
 				}
-				logs[partition{t.Topic, p.Partition}] = storedLog{dir: int16(i), bytes: max(p.Size, 0)}
+				logs[ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = storedLog{dir: int16(i), bytes: max(p.Size, 0)}
 			}
 		}
 	}
@@ -155,49 +110,36 @@ func (c Client) disks(ctx context.Context, broker int32, only []partition) (*dis
 
 // change asks for the replicas of a partition. nil takes its reassignment back.
 type change struct {
-	partition
+	ident.TopicPartition
 	replicas []int32
 }
 
 // reassign starts or takes back reassignments, and returns the errors of single partitions. Unless anyFactor is set, a controller of
 // Kafka 4.1 or later refuses to change the number of replicas.
-func (c Client) reassign(ctx context.Context, changes []change, anyFactor bool) (map[partition]error, error) {
-	refused := map[partition]error{}
+func (c Client) reassign(ctx context.Context, changes []change, anyFactor bool) (map[ident.TopicPartition]error, error) {
+	refused := map[ident.TopicPartition]error{}
 	for batch := range slices.Chunk(changes, batchSize) {
-		req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-		req.TimeoutMillis = controllerTimeoutMs
-		req.AllowReplicationFactorChange = anyFactor
-		partitions := map[string][]kmsg.AlterPartitionAssignmentsRequestTopicPartition{}
+		replicas := map[ident.TopicPartition][]int32{}
 		for _, one := range batch {
-			wanted := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: one.number, Replicas: one.replicas}
-			partitions[one.topic] = append(partitions[one.topic], wanted)
+			replicas[one.TopicPartition] = one.replicas
 		}
-		for _, topic := range sortedKeys(partitions) {
-			req.Topics = append(req.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic, Partitions: partitions[topic]})
-		}
-		resp, err := send[*kmsg.AlterPartitionAssignmentsResponse](ctx, c, AnyBroker, req)
+		req := request.NewReassign(replicas, controllerTimeoutMs)
+		req.AllowReplicationFactorChange = anyFactor
+		results, err := request.Reassign(ctx, c.to(AnyBroker), req, needing(toAlter))
 		if err != nil {
 			return nil, err
 		}
-		err = answer(resp.ErrorCode, resp.ErrorMessage, Denied{Operation: toAlter})
-		if err != nil {
-			return nil, err
-		}
-		for _, t := range resp.Topics {
-			for _, p := range t.Partitions {
-				refused[partition{t.Topic, p.Partition}] = answer(p.ErrorCode, p.ErrorMessage, Denied{Operation: toAlter})
-			}
-		}
+		maps.Copy(refused, results)
 	}
 	return refused, nil
 }
 
 // chooseDir moves a replica to a directory of its broker. If the broker has no such replica yet, it will create it there.
-func (c Client) chooseDir(ctx context.Context, p partition, place plan.Place) error {
+func (c Client) chooseDir(ctx context.Context, p ident.TopicPartition, place plan.Place) error {
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
-	topic := kmsg.AlterReplicaLogDirsRequestDirTopic{Topic: p.topic, Partitions: []int32{p.number}}
+	topic := kmsg.AlterReplicaLogDirsRequestDirTopic{Topic: p.Topic, Partitions: []int32{p.Partition}}
 	req.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: place.Dir, Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{topic}}}
-	resp, err := send[*kmsg.AlterReplicaLogDirsResponse](ctx, c, place.Broker, req)
+	resp, err := req.RequestWith(ctx, c.to(place.Broker))
 	if err != nil {
 		return err
 	}
@@ -213,15 +155,11 @@ func (c Client) chooseDir(ctx context.Context, p partition, place plan.Place) er
 
 // elect gives partitions their preferred leaders, and returns how many have got a new one. The controller leaves a partition as it is
 // if that replica is not in sync.
-func (c Client) elect(ctx context.Context, partitions []partition) (int, error) {
+func (c Client) elect(ctx context.Context, partitions []ident.TopicPartition) (int, error) {
 	elected := 0
 	for batch := range slices.Chunk(partitions, batchSize) {
-		req := kmsg.NewPtrElectLeadersRequest()
-		req.TimeoutMillis = controllerTimeoutMs
-		byTopic(batch, func(topic string, numbers []int32) {
-			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: topic, Partitions: numbers})
-		})
-		resp, err := send[*kmsg.ElectLeadersResponse](ctx, c, AnyBroker, req)
+		req := request.NewElectLeaders(request.PreferredElection, batch, controllerTimeoutMs)
+		resp, err := req.RequestWith(ctx, c.to(AnyBroker))
 		if err != nil {
 			return elected, err
 		}

@@ -39,14 +39,14 @@ func Running(ctx context.Context, client Client) ([]Move, error) {
 	marked := parseMarks(found.shared).moves
 	var running []Move
 	for _, m := range moves {
-		_, reassigning := reassignments[m.partition]
+		_, reassigning := reassignments[m.TopicPartition]
 		if !reassigning {
-			m.from = f.partitions[m.partition].replicas
+			m.from = f.partitions[m.TopicPartition].replicas
 			m.to = m.from
 		}
 		m.total, m.copied = m.measure(f)
 		ours := slices.ContainsFunc(marked, func(mark *move) bool {
-			return mark.partition == m.partition && sameBrokers(mark.to, m.to) && (reassigning || overlap(mark.betweenDirs, m.betweenDirs))
+			return mark.TopicPartition == m.TopicPartition && sameBrokers(mark.to, m.to) && (reassigning || overlap(mark.betweenDirs, m.betweenDirs))
 		})
 		running = append(running, m.public(ours))
 	}

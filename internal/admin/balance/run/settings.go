@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -16,19 +18,6 @@ const allBrokers int32 = -1
 
 // settings are values by their names. A value that the broker hides is empty.
 type settings map[string]string
-
-// edit is a change of one setting.
-type edit struct {
-	op    kmsg.IncrementalAlterConfigOp
-	name  string
-	value string
-}
-
-func set(name, value string) edit {
-	return edit{op: kmsg.IncrementalAlterConfigOpSet, name: name, value: value}
-}
-
-func remove(name string) edit { return edit{op: kmsg.IncrementalAlterConfigOpDelete, name: name} }
 
 func resourceName(broker int32) string {
 	if broker == allBrokers {
@@ -60,15 +49,8 @@ func settingsIn(r kmsg.DescribeConfigsResponseResource) settings {
 // describeTopics calls use with some settings of each of the topics that exists.
 func (c Client) describeTopics(ctx context.Context, topics, names []string, use func(kmsg.DescribeConfigsResponseResource)) error {
 	for batch := range slices.Chunk(topics, batchSize) {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		for _, topic := range batch {
-			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic,
-				ResourceName: topic,
-				ConfigNames:  names,
-			})
-		}
-		resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, AnyBroker, req)
+		req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeTopic, batch, names...)
+		resp, err := req.RequestWith(ctx, c.to(AnyBroker))
 		if err != nil {
 			return err
 		}
@@ -95,19 +77,15 @@ type layers struct {
 
 // brokerSettings asks a broker for its settings, or any broker for those of allBrokers.
 func (c Client) brokerSettings(ctx context.Context, broker int32) (layers, error) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker}}
+	req := request.NewDescribeConfigs(kmsg.ConfigResourceTypeBroker, []string{resourceName(allBrokers)})
 	target := AnyBroker
 	if broker != allBrokers {
 		target = broker
 		req.IncludeSynonyms = true
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeBroker,
-			ResourceName: resourceName(broker),
-			ConfigNames:  []string{leaderRate.setting(), followerRate.setting(), dirsRate.setting()},
-		})
+		rates := request.NewDescribeBrokerConfigs(broker, leaderRate.setting(), followerRate.setting(), dirsRate.setting())
+		req.Resources = append(req.Resources, rates.Resources...)
 	}
-	resp, err := send[*kmsg.DescribeConfigsResponse](ctx, c, target, req)
+	resp, err := req.RequestWith(ctx, c.to(target))
 	if err != nil {
 		return layers{}, err
 	}
@@ -150,14 +128,13 @@ func valueOf(setting kmsg.DescribeConfigsResponseResourceConfig) string {
 }
 
 // editTopics changes the settings of those topics that exist. With onlyCheck it changes nothing, but fails as it would.
-func (c Client) editTopics(ctx context.Context, edits map[string][]edit, onlyCheck bool) error {
-	for batch := range slices.Chunk(sortedKeys(edits), batchSize) {
-		req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-		req.ValidateOnly = onlyCheck
-		for _, topic := range batch {
-			req.Resources = append(req.Resources, resourceOf(kmsg.ConfigResourceTypeTopic, topic, edits[topic]))
-		}
-		resp, err := send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, AnyBroker, req)
+func (c Client) editTopics(ctx context.Context, edits request.ConfigEdits, onlyCheck bool) error {
+	all := request.NewAlterConfigs(kmsg.ConfigResourceTypeTopic, edits)
+	all.ValidateOnly = onlyCheck
+	for batch := range slices.Chunk(all.Resources, batchSize) {
+		req := *all
+		req.Resources = batch
+		resp, err := req.RequestWith(ctx, c.to(AnyBroker))
 		if err != nil {
 			return err
 		}
@@ -172,7 +149,7 @@ func (c Client) editTopics(ctx context.Context, edits map[string][]edit, onlyChe
 }
 
 // editBroker changes the settings of a broker, or of allBrokers, all at once. A broker takes its own only from itself.
-func (c Client) editBroker(ctx context.Context, broker int32, edits []edit) error {
+func (c Client) editBroker(ctx context.Context, broker int32, edits []request.ConfigEdit) error {
 	if len(edits) == 0 {
 		return nil
 	}
@@ -180,31 +157,13 @@ func (c Client) editBroker(ctx context.Context, broker int32, edits []edit) erro
 	if broker == allBrokers {
 		target = AnyBroker
 	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, resourceOf(kmsg.ConfigResourceTypeBroker, resourceName(broker), edits))
-	resp, err := send[*kmsg.IncrementalAlterConfigsResponse](ctx, c, target, req)
-	if err != nil {
-		return err
-	}
-	for _, r := range resp.Resources {
-		err := answer(r.ErrorCode, r.ErrorMessage, Denied{Operation: toAlterConfigs})
-		if err != nil {
+	req := request.NewAlterConfigs(kmsg.ConfigResourceTypeBroker, request.ConfigEdits{resourceName(broker): edits})
+	return request.AlterConfigs(ctx, c.to(target), req, func(code int16, message *string) error {
+		if err := answer(code, message, Denied{Operation: toAlterConfigs}); err != nil {
 			return fmt.Errorf("cannot change the settings of %s: %w", brokerName(broker), err)
 		}
-	}
-	return nil
-}
-
-func resourceOf(kind kmsg.ConfigResourceType, name string, edits []edit) kmsg.IncrementalAlterConfigsRequestResource {
-	r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
-	for _, e := range edits {
-		config := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: e.name, Op: e.op}
-		if e.op != kmsg.IncrementalAlterConfigOpDelete {
-			config.Value = &e.value
-		}
-		r.Configs = append(r.Configs, config)
-	}
-	return r
+		return nil
+	})
 }
 
 func brokerName(broker int32) string {

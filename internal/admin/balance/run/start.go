@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -93,19 +94,19 @@ func (r *runner) mark(ctx context.Context, next, later []*move) error {
 	}
 	added := map[string]*move{}
 	for _, m := range fresh {
-		m.chooseEntries(lists[m.topic], earlier)
+		m.chooseEntries(lists[m.Topic], earlier)
 		added[m.markName()] = m
 	}
 	obsolete := r.obsoleteMarks(slices.Concat(next, later, r.running, r.ended))
 	obsolete = slices.DeleteFunc(obsolete, func(name string) bool { return added[name] != nil })
 
-	var edits []edit
+	var edits []request.ConfigEdit
 	for _, name := range sortedKeys(added) {
 		edits = append(edits, setMark(name))
 		r.marked[name] = added[name]
 	}
 	for _, name := range obsolete {
-		edits = append(edits, remove(name))
+		edits = append(edits, request.DeleteConfig(name))
 	}
 	err = r.marker.write(ctx, edits...)
 	if err != nil {
@@ -135,19 +136,19 @@ func (r *runner) obsoleteMarks(needed []*move) []string {
 func (r *runner) admit(moves []*move, f *facts) []*move {
 	var admitted []*move
 	for _, m := range moves {
-		if f.settings.harm(m.topic, m.source(f), m.gainers()...) != "" {
+		if f.settings.harm(m.Topic, m.source(f), m.gainers()...) != "" {
 			r.planner.disturbed = true // the next plan names the setting, or has the move again if that was corrected
 			continue
 		}
-		reason := cmp.Or(m.objection(f), f.settings.objection(m.topic, m.source(f), m.gainers()...))
-		if slices.ContainsFunc(r.running, func(other *move) bool { return other.partition == m.partition }) {
+		reason := cmp.Or(m.objection(f), f.settings.objection(m.Topic, m.source(f), m.gainers()...))
+		if slices.ContainsFunc(r.running, func(other *move) bool { return other.TopicPartition == m.TopicPartition }) {
 			reason = "an earlier run is still moving it"
 		}
 		if reason != "" {
 			r.planner.fail(m, time.Now(), reason)
 			continue
 		}
-		m.inSyncBefore = len(f.partitions[m.partition].isr)
+		m.inSyncBefore = len(f.partitions[m.TopicPartition].isr)
 		if len(m.receivers()) > 0 {
 			m.total, _ = m.measure(f)
 		}
@@ -163,7 +164,7 @@ func (r *runner) chooseDirs(ctx context.Context, moves []*move) ([]*move, error)
 	for _, m := range moves {
 		var err error
 		for _, place := range m.places {
-			err = r.client.chooseDir(ctx, m.partition, place)
+			err = r.client.chooseDir(ctx, m.TopicPartition, place)
 			if err != nil {
 				err = fmt.Errorf("broker %d does not take it into %s: %w", place.Broker, place.Dir, err)
 				break
@@ -193,7 +194,7 @@ func (r *runner) reassign(ctx context.Context, moves []*move) error {
 			}
 			group = append(group, m)
 			if !slices.Equal(m.from, m.to) {
-				changes = append(changes, change{m.partition, m.to})
+				changes = append(changes, change{m.TopicPartition, m.to})
 			}
 		}
 		refused, err := r.client.reassign(ctx, changes, anyFactor)
@@ -202,17 +203,17 @@ func (r *runner) reassign(ctx context.Context, moves []*move) error {
 		}
 		var failure error
 		for _, m := range group {
-			err := refused[m.partition]
+			err := refused[m.TopicPartition]
 			switch {
 			case err == nil:
 				m.confirmed = true
 			case errors.Is(err, kerr.PolicyViolation): // it is about this topic, so the other moves go on
-				r.unfinished = &plan.Refusal{Reason: fmt.Sprintf("The controller refuses to move %s: %v", m.partition, err)}
+				r.unfinished = &plan.Refusal{Reason: fmt.Sprintf("The controller refuses to move %s: %v", m.TopicPartition, err)}
 				r.retire(m)
 			case isOutdated(err):
 				r.giveUp(m, time.Now(), "the controller refuses: "+err.Error())
 			default:
-				failure = fmt.Errorf("cannot reassign %s: %w", m.partition, err)
+				failure = fmt.Errorf("cannot reassign %s: %w", m.TopicPartition, err)
 			}
 		}
 		if failure != nil {

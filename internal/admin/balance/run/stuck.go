@@ -9,8 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"gregor/internal/protocol/request"
 )
 
 // movesPerPlace limits the running moves, with those that are stuck, to a multiple of Options.Parallel. All of them copy at once when
@@ -48,7 +47,7 @@ func postponeAlike(queue, stuck []*move) {
 	receivers := map[int32]bool{}
 	allTiered := true
 	for _, m := range stuck {
-		topics[m.topic] = true
+		topics[m.Topic] = true
 		senders[m.from[0]] = true
 		for _, id := range m.receivers() {
 			receivers[id] = true
@@ -57,7 +56,7 @@ func postponeAlike(queue, stuck []*move) {
 	}
 	for _, m := range queue {
 		sharesReceiver := slices.ContainsFunc(m.receivers(), func(id int32) bool { return receivers[id] })
-		for weight, shares := range []bool{senders[m.from[0]], sharesReceiver, topics[m.topic], allTiered && m.tiered} {
+		for weight, shares := range []bool{senders[m.from[0]], sharesReceiver, topics[m.Topic], allTiered && m.tiered} {
 			if shares {
 				m.likeStuck += 1 << weight
 			}
@@ -86,7 +85,7 @@ func (r *runner) giveUpStalled(ctx context.Context, hopeless []*move, cause erro
 // stallCause says in sentences why moves are stuck although no throttle holds them back.
 func (r *runner) stallCause(ctx context.Context, stuck []*move, f *facts) string {
 	cause := cmp.Or(r.client.reportedCause(ctx, stuck, f), "The logs of the brokers that get the copies may say why.")
-	tiered := slices.DeleteFunc(slices.Clone(stuck), func(m *move) bool { return !f.settings.topics[m.topic].IsTiered() })
+	tiered := slices.DeleteFunc(slices.Clone(stuck), func(m *move) bool { return !f.settings.topics[m.Topic].IsTiered() })
 	if len(tiered) == 0 {
 		return cause
 	}
@@ -98,19 +97,11 @@ func (r *runner) stallCause(ctx context.Context, stuck []*move, f *facts) string
 func (c Client) reportedCause(ctx context.Context, moves []*move, f *facts) string {
 	subjects := map[string]bool{}
 	for _, m := range moves {
-		subjects[m.partition.String()] = true
-		subjects[fmt.Sprint("from broker ", f.partitions[m.partition].leader)] = true
+		subjects[m.TopicPartition.String()] = true
+		subjects[fmt.Sprint("from broker ", f.partitions[m.TopicPartition].leader)] = true
 	}
 	problems := map[int32][]health.Tally{}
-	ask := func(broker int32) (*health.Answer, error) {
-		req := kmsg.NewPtrDescribeClusterRequest()
-		health.Ask(&req.UnknownTags)
-		resp, err := send[*kmsg.DescribeClusterResponse](ctx, c, broker, req)
-		if err != nil {
-			return nil, err
-		}
-		return health.AnswerIn(&resp.UnknownTags)
-	}
+	ask := func(broker int32) (*health.Answer, error) { return request.Problems(ctx, c.to(broker), health.Ask) }
 	askEach(sortedKeys(f.logsOfInterest(moves)), ask, func(broker int32, a *health.Answer, _ error) {
 		if a != nil {
 			problems[broker] = a.Problems

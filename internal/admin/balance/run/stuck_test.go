@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/test/kit"
 )
 
@@ -55,7 +56,7 @@ func TestStuckMovesEndWhenTheirCauseDoes(t *testing.T) {
 		before := f.remains()
 		j := begin(f.client, emptyThird, slow())
 		time.Sleep(DefaultPatience)
-		f.change(func() { f.each(func(_ partition, p *fakePartition) { p.stuck = "" }) })
+		f.change(func() { f.each(func(_ ident.TopicPartition, p *fakePartition) { p.stuck = "" }) })
 		j.end(t, nil)
 		f.wantDone(before...)
 	})

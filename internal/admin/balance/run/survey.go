@@ -14,7 +14,7 @@ import (
 type survey struct {
 	registered    []kmsg.DescribeClusterResponseBroker
 	metadata      *kmsg.MetadataResponse
-	reassignments map[partition]reassignment
+	reassignments map[ident.TopicPartition]reassignment
 	disks         map[int32]*disks // of the brokers that are up
 	minISR        map[string]int   // by topic
 	settings      *comparison
@@ -29,8 +29,8 @@ func (s *survey) unlistedTopics() []string {
 	unlisted := map[string]bool{}
 	for _, d := range s.disks {
 		for p := range d.logs {
-			if !listed[p.topic] {
-				unlisted[p.topic] = true
+			if !listed[p.Topic] {
+				unlisted[p.Topic] = true
 			}
 		}
 	}
@@ -101,7 +101,7 @@ func (s *survey) cluster() *plan.Cluster {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			if p.Partition >= 0 && int(p.Partition) < len(topic.Partitions) {
-				topic.Partitions[p.Partition] = s.partition(partition{topic.Name, p.Partition}, p)
+				topic.Partitions[p.Partition] = s.partition(ident.TopicPartition{Topic: topic.Name, Partition: p.Partition}, p)
 			}
 		}
 		c.Topics = append(c.Topics, topic)
@@ -110,7 +110,7 @@ func (s *survey) cluster() *plan.Cluster {
 	return c
 }
 
-func (s *survey) partition(name partition, state *kmsg.MetadataResponseTopicPartition) plan.Partition {
+func (s *survey) partition(name ident.TopicPartition, state *kmsg.MetadataResponseTopicPartition) plan.Partition {
 	p := plan.Partition{Leader: max(state.Leader, plan.Unknown)}
 	replicas := state.Replicas
 	r, reassigning := s.reassignments[name]
@@ -142,15 +142,15 @@ func (s *survey) partition(name partition, state *kmsg.MetadataResponseTopicPart
 }
 
 // movesUnderWay returns the reassignments and the moves between directories, whoever has started them, by topic and partition.
-func movesUnderWay(reassignments map[partition]reassignment, all map[int32]*disks) []*move {
-	byName := map[partition]*move{}
+func movesUnderWay(reassignments map[ident.TopicPartition]reassignment, all map[int32]*disks) []*move {
+	byName := map[ident.TopicPartition]*move{}
 	for name, r := range reassignments {
-		byName[name] = &move{partition: name, from: r.from, to: r.to}
+		byName[name] = &move{TopicPartition: name, from: r.from, to: r.to}
 	}
 	for _, broker := range sortedKeys(all) {
 		for name := range all[broker].futures {
 			if byName[name] == nil {
-				byName[name] = &move{partition: name}
+				byName[name] = &move{TopicPartition: name}
 			}
 			byName[name].betweenDirs = append(byName[name].betweenDirs, broker)
 		}
@@ -159,6 +159,6 @@ func movesUnderWay(reassignments map[partition]reassignment, all map[int32]*disk
 	for _, m := range byName {
 		moves = append(moves, m)
 	}
-	slices.SortFunc(moves, func(a, b *move) int { return comparePartitions(a.partition, b.partition) })
+	slices.SortFunc(moves, func(a, b *move) int { return ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition) })
 	return moves
 }

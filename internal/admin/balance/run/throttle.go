@@ -6,6 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -28,7 +31,7 @@ func splitList(list string) []string {
 func entriesOf(moves []*move, topic, list string) []string {
 	var entries []string
 	for _, m := range moves {
-		if m.topic != topic {
+		if m.Topic != topic {
 			continue
 		}
 		brokers := m.leaderEntries
@@ -36,7 +39,7 @@ func entriesOf(moves []*move, topic, list string) []string {
 			brokers = m.followerEntries
 		}
 		for _, broker := range brokers {
-			entries = append(entries, entry(m.number, broker))
+			entries = append(entries, entry(m.Partition, broker))
 		}
 	}
 	return entries
@@ -53,22 +56,23 @@ func (m *move) chooseEntries(lists settings, marked []*move) {
 		return
 	}
 	missing := func(list string, brokers []int32) []int32 {
-		theirs := withoutEntries(splitList(lists[list]), entriesOf(marked, m.topic, list))
-		return slices.DeleteFunc(brokers, func(broker int32) bool { return slices.Contains(theirs, entry(m.number, broker)) })
+		theirs := withoutEntries(splitList(lists[list]), entriesOf(marked, m.Topic, list))
+		return slices.DeleteFunc(brokers, func(broker int32) bool { return slices.Contains(theirs, entry(m.Partition, broker)) })
 	}
 	m.leaderEntries = missing(leaderList, slices.Concat(m.from, m.adding()))
 	m.followerEntries = missing(followerList, m.adding())
 }
 
 // addEntries returns the edits that put the entries of moves into the lists of their topics.
-func addEntries(moves []*move, topics map[string]settings) map[string][]edit {
-	edits := map[string][]edit{}
+func addEntries(moves []*move, topics map[string]settings) request.ConfigEdits {
+	edits := request.ConfigEdits{}
 	for topic, lists := range topics {
 		for _, list := range []string{leaderList, followerList} {
 			present := splitList(lists[list])
 			missing := withoutEntries(entriesOf(moves, topic, list), present)
 			if len(missing) > 0 && !slices.Contains(present, everyReplica) {
-				edits[topic] = append(edits[topic], edit{kmsg.IncrementalAlterConfigOpAppend, list, strings.Join(missing, ",")})
+				edit := request.ConfigEdit{Name: list, Op: kmsg.IncrementalAlterConfigOpAppend, Value: new(strings.Join(missing, ","))}
+				edits[topic] = append(edits[topic], edit)
 			}
 		}
 	}
@@ -77,8 +81,8 @@ func addEntries(moves []*move, topics map[string]settings) map[string][]edit {
 
 // removeEntries returns the edits that take the entries of ended moves out of the lists. topics must be from after the last edit.
 // A list that becomes empty is deleted, so that the topic has no such setting any more.
-func removeEntries(ended, running []*move, topics map[string]settings, reassignments map[partition]reassignment) map[string][]edit {
-	edits := map[string][]edit{}
+func removeEntries(ended, running []*move, topics map[string]settings, reassignments map[ident.TopicPartition]reassignment) request.ConfigEdits {
+	edits := request.ConfigEdits{}
 	for topic, lists := range topics {
 		shared := sharedEntries(ended, topic, lists, reassignments)
 		for _, list := range []string{leaderList, followerList} {
@@ -90,13 +94,14 @@ func removeEntries(ended, running []*move, topics map[string]settings, reassignm
 			switch {
 			case isSet && len(present) == 0 && len(obsolete) > 0 && len(needed) == 0:
 				// A subtraction has emptied the list: it came late, or a broker that was behind showed more entries than were left.
-				edits[topic] = append(edits[topic], remove(list))
+				edits[topic] = append(edits[topic], request.DeleteConfig(list))
 			case len(rest) == len(present):
 			case len(rest) == 0:
-				edits[topic] = append(edits[topic], remove(list))
+				edits[topic] = append(edits[topic], request.DeleteConfig(list))
 			default:
 				found := withoutEntries(present, rest)
-				edits[topic] = append(edits[topic], edit{kmsg.IncrementalAlterConfigOpSubtract, list, strings.Join(found, ",")})
+				edit := request.ConfigEdit{Name: list, Op: kmsg.IncrementalAlterConfigOpSubtract, Value: new(strings.Join(found, ","))}
+				edits[topic] = append(edits[topic], edit)
 			}
 		}
 	}
@@ -106,20 +111,20 @@ func removeEntries(ended, running []*move, topics map[string]settings, reassignm
 // sharedEntries returns, for each list, the entries that somebody else needs who has replaced one of our moves with a throttled
 // reassignment. It is throttled if its new replicas have entries, and those of the partition are not just ours. That person's tool
 // removes them.
-func sharedEntries(ended []*move, topic string, lists settings, reassignments map[partition]reassignment) map[string][]string {
+func sharedEntries(ended []*move, topic string, lists settings, reassignments map[ident.TopicPartition]reassignment) map[string][]string {
 	var theirs []*move
 	present := splitList(lists[followerList])
 	for _, m := range ended {
-		r, reassigning := reassignments[m.partition]
+		r, reassigning := reassignments[m.TopicPartition]
 		if !reassigning || sameBrokers(r.to, m.to) {
 			continue
 		}
 		adding := without(r.to, r.from)
 		listed := slices.DeleteFunc(slices.Concat(adding, without(m.followerEntries, adding)), func(broker int32) bool {
-			return !slices.Contains(present, entry(m.number, broker))
+			return !slices.Contains(present, entry(m.Partition, broker))
 		})
 		if overlap(listed, adding) && !sameBrokers(listed, m.followerEntries) {
-			theirs = append(theirs, &move{partition: m.partition, leaderEntries: r.from, followerEntries: adding})
+			theirs = append(theirs, &move{TopicPartition: m.TopicPartition, leaderEntries: r.from, followerEntries: adding})
 		}
 	}
 	return map[string][]string{
@@ -154,9 +159,9 @@ const noRate int64 = -1
 
 // rateChange is the way from a rate to the wanted one. Its edits are made in the order of the fields, or all at once.
 type rateChange struct {
-	newMarks []edit
-	rates    []edit
-	oldMarks []edit
+	newMarks []request.ConfigEdit
+	rates    []request.ConfigEdit
+	oldMarks []request.ConfigEdit
 	// lower is the operator's own rate if that is below the wanted one, else noRate.
 	lower int64
 }
@@ -210,21 +215,21 @@ func changeRate(broker int32, kind rateKind, found layers, marked []rateMark, li
 	}
 	mark := rateMark{broker: broker, kind: kind, earlier: operators, set: wanted}
 	if wanted != operators && !slices.Contains(marked, mark) {
-		c.newMarks = []edit{setMark(mark.name())}
+		c.newMarks = []request.ConfigEdit{setMark(mark.name())}
 	}
 	switch wanted {
 	case present:
 	case noRate:
-		c.rates = []edit{remove(kind.setting())}
+		c.rates = []request.ConfigEdit{request.DeleteConfig(kind.setting())}
 	default:
-		c.rates = []edit{set(kind.setting(), strconv.FormatInt(wanted, 10))}
+		c.rates = []request.ConfigEdit{request.SetConfig(kind.setting(), strconv.FormatInt(wanted, 10))}
 	}
 	for _, r := range marked {
 		if wanted == operators || r != mark {
-			c.oldMarks = append(c.oldMarks, remove(r.name()))
+			c.oldMarks = append(c.oldMarks, request.DeleteConfig(r.name()))
 		}
 	}
 	return c
 }
 
-func setMark(name string) edit { return set(name, "true") }
+func setMark(name string) request.ConfigEdit { return request.SetConfig(name, "true") }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"gregor/internal/admin/balance/plan"
+	"gregor/internal/protocol/ident"
 )
 
 // Warnings returns sentences about what clients will notice while a plan is carried out, and about what could not be checked. Execute
@@ -18,7 +19,7 @@ func Warnings(c *plan.Cluster, p *plan.Plan) []string {
 // the start of its move, so until it has caught up the partition has too few. Only a lower min.insync.replicas avoids that. A run
 // does not lower it: after a crash the topic would stay less protected than its owner thinks.
 func minISRWarnings(c *plan.Cluster, p *plan.Plan) []string {
-	var affected []partition
+	var affected []ident.TopicPartition
 	var first plan.Move
 	for _, m := range p.Moves {
 		topic := findTopic(c, m.Topic)
@@ -28,7 +29,7 @@ func minISRWarnings(c *plan.Cluster, p *plan.Plan) []string {
 		if affected == nil {
 			first = m
 		}
-		affected = append(affected, partition{m.Topic, m.Partition})
+		affected = append(affected, ident.TopicPartition{Topic: m.Topic, Partition: m.Partition})
 	}
 	if affected == nil {
 		return nil
