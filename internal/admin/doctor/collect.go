@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -121,7 +123,7 @@ func (c *collector) bootstrap(ctx context.Context, seeds []string) (first *conne
 	for _, seed := range seeds {
 		attempts = append(attempts, &attempt{conn: c.connect(seed)})
 	}
-	inParallel(attempts, func(a *attempt) { a.resp, a.err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, a.conn) })
+	inParallel(attempts, func(a *attempt) { a.resp, a.err = request.AllMetadata(ctx, a.conn) })
 	for i, a := range attempts {
 		if a.err != nil {
 			c.failedSeeds = append(c.failedSeeds, seeds[i])
@@ -149,9 +151,7 @@ func (c *collector) bootstrap(ctx context.Context, seeds []string) (first *conne
 
 // probe finds out whether the advertised address leads to this cluster.
 func (v *visit) probe(ctx context.Context) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{} // nil would ask for all
-	resp, err := req.RequestWith(ctx, v.conn)
+	resp, err := request.Metadata(ctx, v.conn)
 	if err == nil && resp.ClusterID != nil && *resp.ClusterID != v.facts.ClusterID {
 		v.broker.foreign = true
 		err = fmt.Errorf("a broker of another cluster, %q, answers there", *resp.ClusterID)

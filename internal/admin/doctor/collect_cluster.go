@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -63,10 +64,8 @@ func (c *collector) addBroker(id int32, host string, port int32, rack *string) *
 
 // describeCluster adds the fenced brokers, which Metadata leaves out (KIP-1073).
 func (c *collector) describeCluster(ctx context.Context, conn *connection) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers, req.IncludeClusterAuthorizedOperations = true, true
-	resp, err := req.RequestWith(ctx, conn)
-	if c.missed("", err, checkFenced) || c.missed("", kerr.ErrorForCode(resp.ErrorCode), checkFenced) {
+	resp, err := request.DescribeCluster(ctx, conn, request.ClusterOptions{Fenced: true, Operations: true}, request.CodeOnly)
+	if c.missed("", err, checkFenced) {
 		return
 	}
 	if resp.Version < 2 {
@@ -88,18 +87,7 @@ func (c *collector) describeQuorum(ctx context.Context, conn *connection) error 
 	if conn.failed != nil {
 		return conn.failed
 	}
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	resp, err := req.RequestWith(ctx, conn)
-	var p kmsg.DescribeQuorumResponseTopicPartition
-	switch {
-	case err != nil:
-	case len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0:
-		err = cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errIncomplete)
-	default:
-		p = resp.Topics[0].Partitions[0]
-		err = kerr.ErrorForCode(cmp.Or(resp.ErrorCode, p.ErrorCode))
-	}
+	p, err := request.DescribeQuorum(ctx, conn, request.CodeOnly)
 	// The broker holds the request while it looks for an active controller.
 	if errors.Is(err, errSilent) || errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotController) || errors.Is(err, kerr.NotLeaderForPartition) {
 		c.facts.Quorum = &quorum{Leader: -1}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,7 +20,7 @@ func (v *visit) logDirs(ctx context.Context, s *sample) error {
 		return err
 	}
 	if len(resp.Dirs) == 0 {
-		return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), errIncomplete)
+		return cmp.Or(kerr.ErrorForCode(resp.ErrorCode), request.ErrIncomplete)
 	}
 	unlisted := false
 	s.tieredBytes = map[ident.TopicPartition]int64{}

@@ -6,13 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // endOffsets reads last stable offsets: a group that waits for an open transaction is not stuck.
 func (v *visit) endOffsets(ctx context.Context) error {
-	ends, err := v.listOffsets(ctx, v.facts.ledBy(v.broker), latestOffset, readCommitted, checkGroups)
+	ends, err := v.listOffsets(ctx, v.facts.ledBy(v.broker), request.Latest, readCommitted, checkGroups)
 	v.broker.ends = ends
 	return err
 }
@@ -61,7 +63,7 @@ func (v *visit) committedOffsets(ctx context.Context, s *sample, names []string)
 	}
 	resp, err := req.RequestWith(ctx, v.conn)
 	if err != nil || len(resp.Groups) < len(names) {
-		return cmp.Or(err, errIncomplete)
+		return cmp.Or(err, request.ErrIncomplete)
 	}
 	byID := map[[16]byte]string{} // version 10 has ids instead of names
 	for _, t := range v.facts.Topics {
@@ -89,7 +91,7 @@ func (v *visit) shareOffsets(ctx context.Context, s *sample, names []string) err
 	}
 	resp, err := req.RequestWith(ctx, v.conn)
 	if err != nil || len(resp.Groups) < len(names) {
-		return cmp.Or(err, errIncomplete)
+		return cmp.Or(err, request.ErrIncomplete)
 	}
 	for _, r := range resp.Groups {
 		if v.answered(s, r.GroupID, r.ErrorCode) == nil {

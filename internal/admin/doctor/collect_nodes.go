@@ -8,10 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/base/health"
+	"gregor/internal/protocol/request"
 )
 
 // lastTry limits the question to an address that has failed before.
@@ -19,18 +17,9 @@ const lastTry = 2 * time.Second
 
 // askNodes asks a node for its own problems, and for those of the controllers and of the nodes that wait for them.
 func askNodes(ctx context.Context, conn *connection) ([]health.Node, error) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	health.AskForNodes(&req.UnknownTags)
-	resp, err := req.RequestWith(ctx, conn)
-	if err != nil {
+	answer, err := request.Problems(ctx, conn, health.AskForNodes)
+	if err != nil || answer == nil {
 		return nil, err
-	}
-	answer, err := health.AnswerIn(&resp.UnknownTags)
-	switch {
-	case err != nil || answer == nil:
-		return nil, err
-	case answer.Denied:
-		return nil, kerr.ClusterAuthorizationFailed
 	}
 	return answer.Nodes, nil
 }

@@ -2,24 +2,19 @@ package doctor
 
 import (
 	"context"
-	"strconv"
 	"strings"
+
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func (v *visit) brokerSettings(ctx context.Context) error {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(v.broker.ID))}}
-	resp, err := req.RequestWith(ctx, v.conn)
-	if err != nil {
-		return err
+	configs, err := request.DescribeConfigs(ctx, v.conn, request.NewDescribeBrokerConfigs(v.broker.ID), request.CodeOnly)
+	if err == nil {
+		v.broker.settings = readSettings(configs)
 	}
-	if len(resp.Resources) == 0 {
-		return errIncomplete
-	}
-	v.broker.settings, err = readSettings(resp.Resources[0])
 	return err
 }
 
@@ -27,36 +22,34 @@ func (c *collector) topicSettings(ctx context.Context, conn *connection) error {
 	if len(c.facts.Topics) == 0 {
 		return nil
 	}
-	req := kmsg.NewPtrDescribeConfigsRequest()
+	var names []string
 	waiting := map[string]*topic{}
 	for _, t := range c.facts.Topics {
 		waiting[t.Name] = t
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name})
+		names = append(names, t.Name)
 	}
-	resp, err := req.RequestWith(ctx, conn)
+	resp, err := request.NewDescribeConfigs(kmsg.ConfigResourceTypeTopic, names).RequestWith(ctx, conn)
 	if err != nil {
 		return err
 	}
 	for _, r := range resp.Resources {
 		if t := waiting[r.ResourceName]; t != nil {
 			delete(waiting, t.Name)
-			t.settings, err = readSettings(r)
-			c.missed(named("topic", t.Name), err, checkMinISR, checkSettings, inBundle)
+			if !c.missed(named("topic", t.Name), kerr.ErrorForCode(r.ErrorCode), checkMinISR, checkSettings, inBundle) {
+				t.settings = readSettings(r.Configs)
+			}
 		}
 	}
 	if len(waiting) > 0 {
-		return errIncomplete
+		return request.ErrIncomplete
 	}
 	return nil
 }
 
 // readSettings drops secrets as they arrive, so that no output can have them.
-func readSettings(r kmsg.DescribeConfigsResponseResource) (settings, error) {
-	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-		return nil, err
-	}
+func readSettings(configs []request.Config) settings {
 	s := settings{}
-	for _, c := range r.Configs {
+	for _, c := range configs {
 		switch {
 		case c.IsSensitive && c.Source != kmsg.ConfigSourceDefaultConfig:
 			s[c.Name] = hidden
@@ -67,7 +60,7 @@ func readSettings(r kmsg.DescribeConfigsResponseResource) (settings, error) {
 			s[c.Name] = *c.Value
 		}
 	}
-	return s, nil
+	return s
 }
 
 const hidden = "[hidden]"

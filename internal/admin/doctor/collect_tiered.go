@@ -6,16 +6,9 @@ import (
 	"slices"
 
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-)
-
-// The timestamps of ListOffsets that stand for places in a log.
-const (
-	latestOffset     = -1
-	localStartOffset = -4
-	notCopiedOffset  = -6
 )
 
 // tieredLog is what the leader of a tiered partition says about its log.
@@ -32,15 +25,15 @@ func (t *topic) tiered() bool { return t.settings["remote.storage.enable"] == "t
 // they are in order although the log moves on.
 func (v *visit) tieredLogs(ctx context.Context) error {
 	led := slices.DeleteFunc(v.facts.ledBy(v.broker), func(p ident.TopicPartition) bool { return !v.facts.topic(p.Topic).tiered() })
-	starts, err := v.listOffsets(ctx, led, localStartOffset, readUncommitted, checkTiered)
+	starts, err := v.listOffsets(ctx, led, request.EarliestLocal, readUncommitted, checkTiered)
 	if err != nil {
 		return err
 	}
-	notCopied, err := v.listOffsets(ctx, led, notCopiedOffset, readUncommitted, checkTiered)
+	notCopied, err := v.listOffsets(ctx, led, request.EarliestPendingUpload, readUncommitted, checkTiered)
 	if err != nil {
 		return err
 	}
-	ends, err := v.listOffsets(ctx, led, latestOffset, readUncommitted, checkTiered)
+	ends, err := v.listOffsets(ctx, led, request.Latest, readUncommitted, checkTiered)
 	if err != nil {
 		return err
 	}
@@ -70,29 +63,16 @@ func (v *visit) listOffsets(ctx context.Context, led []ident.TopicPartition, tim
 	if len(led) == 0 {
 		return nil, nil
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1
+	req := request.NewListOffsets(timestamp, led...)
 	req.IsolationLevel = isolation
-	ident.ByTopic(led, func(topic string, partitions []int32) {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
-		for _, id := range partitions {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition = id
-			p.Timestamp = timestamp
-			t.Partitions = append(t.Partitions, p)
-		}
-		req.Topics = append(req.Topics, t)
-	})
-	resp, err := req.RequestWith(ctx, v.conn)
+	listed, err := request.ListOffsets(ctx, v.conn, req)
 	if err != nil {
 		return nil, err
 	}
 	offsets := map[ident.TopicPartition]int64{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if !v.missed(named("topic", t.Topic), kerr.ErrorForCode(p.ErrorCode), check) {
-				offsets[at(t.Topic, p.Partition)] = p.Offset
-			}
+	for _, p := range ident.SortedPartitions(listed) {
+		if !v.missed(named("topic", p.Topic), kerr.ErrorForCode(listed[p].ErrorCode), check) {
+			offsets[p] = listed[p].Offset
 		}
 	}
 	return offsets, nil

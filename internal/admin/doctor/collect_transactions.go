@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,16 +12,13 @@ import (
 
 // openTransactions asks the partitions that the broker leads (KIP-664).
 func (v *visit) openTransactions(ctx context.Context, s *sample) error {
-	req := kmsg.NewPtrDescribeProducersRequest()
-	ident.ByTopic(v.facts.ledBy(v.broker), func(topic string, partitions []int32) {
-		req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: partitions})
-	})
+	req := request.NewDescribeProducers(v.facts.ledBy(v.broker)...)
 	if len(req.Topics) == 0 {
 		return nil
 	}
 	resp, err := req.RequestWith(ctx, v.conn)
 	if err != nil || len(resp.Topics) < len(req.Topics) {
-		return cmp.Or(err, errIncomplete)
+		return cmp.Or(err, request.ErrIncomplete)
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {

@@ -12,8 +12,7 @@ import (
 )
 
 var (
-	errSilent     = errors.New("no answer within --timeout-ms")
-	errIncomplete = errors.New("the answer is incomplete")
+	errSilent = errors.New("no answer within --timeout-ms")
 )
 
 // connection sends requests to one address, one at a time. It never retries or asks another broker, which would hide what

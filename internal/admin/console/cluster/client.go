@@ -9,13 +9,14 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/admin/balance/connect"
+	"gregor/internal/admin/balance/run"
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
-
-	"gregor/internal/admin/balance/connect"
-	"gregor/internal/admin/balance/run"
 )
 
 // brokerPatience is how long one of many brokers may hold up a page.
@@ -75,29 +76,24 @@ func (c *Client) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, 
 }
 
 // At is one broker, for requests that may be repeated.
-func (c *Client) At(id int32) kmsg.Requestor { return requestor{c.kafka.Broker(int(id)), id} }
-
-type requestor struct {
-	broker *kgo.Broker
-	id     int32
-}
-
-func (r requestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	resp, err := r.broker.RetriableRequest(ctx, req)
-	if err != nil {
-		return nil, fmt.Errorf("broker %d does not answer: %w", r.id, err)
-	}
-	return resp, nil
+func (c *Client) At(id int32) kmsg.Requestor {
+	return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		resp, err := c.kafka.Broker(int(id)).RetriableRequest(ctx, req)
+		if err != nil {
+			return nil, fmt.Errorf("broker %d does not answer: %w", id, err)
+		}
+		return resp, nil
+	})
 }
 
 // AskAll sends a request to each of some brokers, and returns the responses of those that answer in time.
-func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, request func(id int32) kmsg.Request) (map[int32]R, error) {
+func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, build func(id int32) kmsg.Request) (map[int32]R, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerPatience)
 	defer cancel()
 	responses, errs := make([]kmsg.Response, len(ids)), make([]error, len(ids))
 	var wg sync.WaitGroup
 	for i, id := range ids {
-		wg.Go(func() { responses[i], errs[i] = c.At(id).Request(ctx, request(id)) })
+		wg.Go(func() { responses[i], errs[i] = c.At(id).Request(ctx, build(id)) })
 	}
 	wg.Wait()
 	answered := map[int32]R{}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"gregor/internal/protocol/request"
 )
 
 const (
@@ -75,7 +77,7 @@ func (s *State) continueFrom(before *State, all []*Partition) {
 }
 
 func (c *Client) sampleEnds(ctx context.Context, s *State, all []*Partition) {
-	ends := c.Offsets(ctx, s, all, Latest)
+	ends := c.Offsets(ctx, s, all, request.Latest)
 	s.at = time.Now()
 	for _, p := range all {
 		p.observe(mark{ends.Of(p), s.at})

@@ -5,15 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-)
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
-// The timestamps that stand for places in a partition.
-const (
-	Latest        = -1
-	Earliest      = -2
-	EarliestLocal = -4
-	NotCopied     = -6 // to the remote store; the offset is -1 in a topic without tiered storage
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Offsets has an offset for some partitions of one state.
@@ -27,14 +22,11 @@ func (o Offsets) Of(p *Partition) int64 {
 	return -1
 }
 
-// byLeader sorts partitions by leader and topic. ids are the leaders that are up.
-func (s *State) byLeader(partitions []*Partition) (ids []int32, led map[int32]map[string][]int32) {
-	led = map[int32]map[string][]int32{}
+// byLeader groups partitions by their leader. ids are the leaders that are up.
+func (s *State) byLeader(partitions []*Partition) (ids []int32, led map[int32][]ident.TopicPartition) {
+	led = map[int32][]ident.TopicPartition{}
 	for _, p := range partitions {
-		if led[p.Leader] == nil {
-			led[p.Leader] = map[string][]int32{}
-		}
-		led[p.Leader][p.Topic.Name] = append(led[p.Leader][p.Topic.Name], p.Partition)
+		led[p.Leader] = append(led[p.Leader], ident.TopicPartition{Topic: p.Topic.Name, Partition: p.Partition})
 	}
 	return slices.DeleteFunc(s.Up(), func(id int32) bool { return led[id] == nil }), led
 }
@@ -43,15 +35,7 @@ func (s *State) byLeader(partitions []*Partition) (ids []int32, led map[int32]ma
 func (c *Client) Offsets(ctx context.Context, s *State, partitions []*Partition, timestampMs int64) Offsets {
 	ids, led := s.byLeader(partitions)
 	responses, _ := AskAll[*kmsg.ListOffsetsResponse](ctx, c, ids, func(id int32) kmsg.Request {
-		req := kmsg.NewPtrListOffsetsRequest()
-		for name, indexes := range led[id] {
-			t := kmsg.ListOffsetsRequestTopic{Topic: name}
-			for _, i := range indexes {
-				t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: i, CurrentLeaderEpoch: -1, Timestamp: timestampMs})
-			}
-			req.Topics = append(req.Topics, t)
-		}
-		return req
+		return request.NewListOffsets(timestampMs, led[id]...)
 	})
 	offsets := make(Offsets, len(partitions))
 	for _, resp := range responses {
@@ -71,7 +55,7 @@ func (c *Client) Offsets(ctx context.Context, s *State, partitions []*Partition,
 // storage, and leaves out the partitions whose leader does not tell.
 func (c *Client) CopyLags(ctx context.Context, s *State, t *Topic) Offsets {
 	lags := Offsets{}
-	for p, offset := range c.Offsets(ctx, s, t.Partitions, NotCopied) {
+	for p, offset := range c.Offsets(ctx, s, t.Partitions, request.EarliestPendingUpload) {
 		if p != nil && offset >= 0 && p.End >= 0 {
 			lags[p] = max(p.End-offset, 0)
 		}
@@ -84,11 +68,7 @@ func (c *Client) CopyLags(ctx context.Context, s *State, t *Topic) Offsets {
 func (c *Client) Producers(ctx context.Context, s *State, partitions []*Partition, since time.Time) map[int64][]*Partition {
 	ids, led := s.byLeader(partitions)
 	responses, _ := AskAll[*kmsg.DescribeProducersResponse](ctx, c, ids, func(id int32) kmsg.Request {
-		req := new(kmsg.DescribeProducersRequest)
-		for name, indexes := range led[id] {
-			req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: name, Partitions: indexes})
-		}
-		return req
+		return request.NewDescribeProducers(led[id]...)
 	})
 	producers := map[int64][]*Partition{}
 	for _, resp := range responses {

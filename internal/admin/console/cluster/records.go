@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -76,11 +77,9 @@ func (s *Scan) Read(ctx context.Context, p *Partition, offset, end int64, visit 
 }
 
 func (s *Scan) fetch(ctx context.Context, p *Partition, offset int64) ([]byte, error) {
-	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = p.Partition, offset, fetchBytes
-	req := kmsg.NewPtrFetchRequest()
-	req.ReplicaID = -1
-	req.Topics = []kmsg.FetchRequestTopic{{Topic: p.Topic.Name, TopicID: p.Topic.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
+	wanted := request.FetchFrom(p.Partition, request.NoEpoch, offset, fetchBytes)
+	req := request.NewFetch(request.Topic{Name: p.Topic.Name, ID: p.Topic.ID}, fetchBytes, wanted)
+	// request.Fetch would wait out a throttle, but a page should report it at once.
 	resp, err := req.RequestWith(ctx, s.client.At(p.Leader))
 	if err != nil {
 		return nil, err

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -152,7 +154,7 @@ func (c *Client) State(ctx context.Context, quick bool) (*State, error) {
 }
 
 func (c *Client) readBrokers(ctx context.Context, s *State) error {
-	resp, err := (&kmsg.DescribeClusterRequest{EndpointType: 1, IncludeFencedBrokers: true, IncludeClusterAuthorizedOperations: true}).RequestWith(ctx, c)
+	resp, err := request.DescribeCluster(ctx, c, request.ClusterOptions{Fenced: true, Operations: true}, Refusal)
 	if err != nil {
 		return err
 	}
@@ -162,7 +164,7 @@ func (c *Client) readBrokers(ctx context.Context, s *State) error {
 		s.Brokers = append(s.Brokers, Broker{DescribeClusterResponseBroker: b, Down: b.IsFenced})
 	}
 	slices.SortFunc(s.Brokers, func(a, b Broker) int { return cmp.Compare(a.NodeID, b.NodeID) })
-	return Refusal(resp.ErrorCode, resp.ErrorMessage)
+	return nil
 }
 
 func (c *Client) readTopics(ctx context.Context, s *State) error {

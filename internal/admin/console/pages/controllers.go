@@ -10,7 +10,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
-	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -29,18 +29,8 @@ func controllers(ctx context.Context, r *Request, p *view.Page) error {
 }
 
 func quorum(ctx context.Context, r *Request) (s view.Section, err error) {
-	req := kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{
-		{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}},
-	}}
-	resp, err := req.RequestWith(ctx, r.Kafka)
+	q, err := request.DescribeQuorum(ctx, r.Kafka, cluster.Refusal)
 	if err != nil {
-		return s, err
-	}
-	if err := cluster.Refusal(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return s, err
-	}
-	q := resp.Topics[0].Partitions[0]
-	if err := cluster.Refusal(q.ErrorCode, q.ErrorMessage); err != nil {
 		return s, err
 	}
 	s.Facts = []view.Fact{

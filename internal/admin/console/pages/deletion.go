@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/base/words"
 	"gregor/internal/config"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // deletion takes the records from starts up to places out of some partitions of a topic.
@@ -73,7 +74,7 @@ func planDeletion(ctx context.Context, r *Request) (d deletion, err error) {
 	if d.partitions, err = partitionsOf(t, r.queried("partition")); err != nil {
 		return d, err
 	}
-	d.starts = r.Kafka.Offsets(ctx, r.state, d.partitions, cluster.Earliest)
+	d.starts = r.Kafka.Offsets(ctx, r.state, d.partitions, request.Earliest)
 	d.places, d.ends, err = locate(ctx, r, d.partitions, r.Query.Get("before"))
 	return d, err
 }

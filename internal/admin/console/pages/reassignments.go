@@ -5,14 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // move is a partition on its way to other brokers.
@@ -27,22 +28,14 @@ type replica struct {
 }
 
 func reassignments(ctx context.Context, r *Request, p *view.Page) error {
-	resp, err := (&kmsg.ListPartitionReassignmentsRequest{TimeoutMillis: changeTimeoutMs}).RequestWith(ctx, r.Kafka)
+	running, err := request.ListReassignments(ctx, r.Kafka, changeTimeoutMs, cluster.Refusal)
 	if err != nil {
 		return err
 	}
-	if err := cluster.Refusal(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return err
-	}
 	var moves []move
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			moves = append(moves, move{p, t.Topic})
-		}
+	for _, tp := range ident.SortedPartitions(running) {
+		moves = append(moves, move{running[tp], tp.Topic})
 	}
-	slices.SortFunc(moves, func(a, b move) int {
-		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.Partition, b.Partition))
-	})
 	sizes, err := replicaSizes(ctx, r, moves)
 	table := view.Paged(r.Query, "reassignments", "Topic, Partition, Replicas, Adding, Removing, Size, Copied", moves, func(m move) view.Row {
 		var whole, copied int64
@@ -108,22 +101,10 @@ func assignReplicas(ctx context.Context, r *Request, replicas []int32) error {
 	if err != nil {
 		return err
 	}
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.TimeoutMillis = changeTimeoutMs
-	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{
-		{Topic: r.field("topic"), Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: index, Replicas: replicas}}},
-	}
-	resp, err := req.RequestWith(ctx, r.Kafka)
-	if err != nil {
-		return err
-	}
-	err = cluster.Refusal(resp.ErrorCode, resp.ErrorMessage)
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			err = cmp.Or(err, cluster.Refusal(p.ErrorCode, p.ErrorMessage))
-		}
-	}
-	return err
+	p := ident.TopicPartition{Topic: r.field("topic"), Partition: index}
+	req := request.NewReassign(map[ident.TopicPartition][]int32{p: replicas}, changeTimeoutMs)
+	results, err := request.Reassign(ctx, r.Kafka, req, cluster.Refusal)
+	return cmp.Or(err, results[p])
 }
 
 func electPreferred(ctx context.Context, r *Request) error {

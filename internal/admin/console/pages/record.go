@@ -11,6 +11,7 @@ import (
 	"gregor/internal/admin/console/codec"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 )
 
 func oneRecord(ctx context.Context, r *Request, page *view.Page) error {
@@ -26,7 +27,7 @@ func oneRecord(ctx context.Context, r *Request, page *view.Page) error {
 	if err != nil {
 		return err
 	}
-	end := r.Kafka.Offsets(ctx, r.state, []*cluster.Partition{p}, cluster.Latest).Of(p)
+	end := r.Kafka.Offsets(ctx, r.state, []*cluster.Partition{p}, request.Latest).Of(p)
 	if end < 0 {
 		return invalid("%s", silent(p))
 	}

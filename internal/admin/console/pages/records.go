@@ -10,6 +10,7 @@ import (
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 )
 
 const shownRecords = 25
@@ -46,13 +47,13 @@ func records(ctx context.Context, r *Request, p *view.Page) error {
 // locate finds a place in each partition, and its end. where is oldest, newest (or "the end"), offset or time. A place outside of a partition
 // becomes its nearest end. Partitions that do not answer are left out.
 func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, where string) (places, ends cluster.Offsets, err error) {
-	timestamp, least := int64(cluster.Earliest), int64(0)
+	timestamp, least := int64(request.Earliest), int64(0)
 	switch where {
 	case "oldest", "newest", "the end":
 		if at := r.Query.Get("at"); at != "" {
 			err = invalid("%q does not go with %s; choose offset or time, or clear it", at, where)
 		} else if where != "oldest" {
-			timestamp = cluster.Latest
+			timestamp = request.Latest
 		}
 	case "offset":
 		least, err = number[int64]("the offset", r.Query.Get("at"))
@@ -64,7 +65,7 @@ func locate(ctx context.Context, r *Request, partitions []*cluster.Partition, wh
 	if err != nil {
 		return nil, nil, err
 	}
-	ends = r.Kafka.Offsets(ctx, r.state, partitions, cluster.Latest)
+	ends = r.Kafka.Offsets(ctx, r.state, partitions, request.Latest)
 	places = r.Kafka.Offsets(ctx, r.state, partitions, timestamp)
 	for p, offset := range places {
 		switch end := ends.Of(p); {

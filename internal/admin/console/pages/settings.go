@@ -10,11 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/config"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // settings is a kind of thing that has settings.
@@ -55,18 +56,13 @@ func (s settings) describe(ctx context.Context, r *Request, name string) ([]sett
 	if err != nil {
 		return nil, err
 	}
-	req := kmsg.DescribeConfigsRequest{
-		Resources:       []kmsg.DescribeConfigsRequestResource{{ResourceType: kind, ResourceName: name}},
-		IncludeSynonyms: true, IncludeDocumentation: true,
-	}
-	resp, err := req.RequestWith(ctx, at)
-	if err != nil {
-		return nil, err
-	}
-	described := resp.Resources[0]
+	req := request.NewDescribeConfigs(kind, []string{name})
+	req.IncludeSynonyms = true
+	req.IncludeDocumentation = true
+	configs, err := request.DescribeConfigs(ctx, at, req, cluster.Refusal)
 	rank := map[kmsg.ConfigSource]int{kmsg.ConfigSourceStaticBrokerConfig: 1, kmsg.ConfigSourceDefaultConfig: 2}
-	slices.SortFunc(described.Configs, func(a, b setting) int { return cmp.Or(rank[a.Source]-rank[b.Source], cmp.Compare(a.Name, b.Name)) })
-	return described.Configs, cluster.Refusal(described.ErrorCode, described.ErrorMessage)
+	slices.SortFunc(configs, func(a, b setting) int { return cmp.Or(rank[a.Source]-rank[b.Source], cmp.Compare(a.Name, b.Name)) })
+	return configs, err
 }
 
 func (s settings) show(ctx context.Context, r *Request, p *view.Page) (err error) {
@@ -174,9 +170,9 @@ func (s settings) confirmChange(ctx context.Context, r *Request, key string, val
 }
 
 func (s settings) alter(ctx context.Context, r *Request) error {
-	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: r.Query.Get("key"), Op: kmsg.IncrementalAlterConfigOpDelete}
+	change := request.DeleteConfig(r.Query.Get("key"))
 	if r.field("action") == "set" {
-		change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, new(r.field("value"))
+		change = request.SetConfig(change.Name, r.field("value"))
 	}
 	kind, at, err := s.resource(r, r.name())
 	if err == nil {
@@ -185,14 +181,8 @@ func (s settings) alter(ctx context.Context, r *Request) error {
 	if err != nil {
 		return err
 	}
-	req := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{
-		{ResourceType: kind, ResourceName: r.name(), Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change}},
-	}}
-	resp, err := req.RequestWith(ctx, at)
-	if err != nil {
-		return err
-	}
-	return cluster.Refusal(resp.Resources[0].ErrorCode, resp.Resources[0].ErrorMessage)
+	req := request.NewAlterConfigs(kind, request.ConfigEdits{r.name(): {change}})
+	return request.AlterConfigs(ctx, at, req, cluster.Refusal)
 }
 
 func source(s kmsg.ConfigSource) view.Cell {

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/protocol/record"
+	"gregor/internal/protocol/request"
 )
 
 const (
@@ -52,7 +53,7 @@ func (t *tail) step(ctx context.Context, r *Request, partitions []*cluster.Parti
 			due = append(due, p)
 		}
 	}
-	starts, scan := r.Kafka.Offsets(ctx, r.state, due, cluster.Earliest), r.Kafka.NewScan()
+	starts, scan := r.Kafka.Offsets(ctx, r.state, due, request.Earliest), r.Kafka.NewScan()
 	for _, p := range due {
 		if scan.Spent() {
 			break

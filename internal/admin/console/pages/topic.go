@@ -7,10 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // topic finds a topic, also one that is newer than the state.
@@ -69,8 +70,8 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 	if len(lags) > 0 {
 		columns += ", First local offset, Copy lag"
 	}
-	starts := r.Kafka.Offsets(ctx, r.state, t.Partitions, cluster.Earliest)
-	localStarts := r.Kafka.Offsets(ctx, r.state, slices.Collect(maps.Keys(lags)), cluster.EarliestLocal)
+	starts := r.Kafka.Offsets(ctx, r.state, t.Partitions, request.Earliest)
+	localStarts := r.Kafka.Offsets(ctx, r.state, slices.Collect(maps.Keys(lags)), request.EarliestLocal)
 	table := view.Paged(r.Query, "partitions", columns, t.Partitions,
 		func(p *cluster.Partition) view.Row {
 			row := append(replicaCells(p), offsetCell(starts.Of(p)), offsetCell(p.End), rateCell(p.Rate, p.Active))

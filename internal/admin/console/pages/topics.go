@@ -6,11 +6,13 @@ import (
 	"math"
 	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"time"
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func topicName(t *cluster.Topic) string { return t.Name }
@@ -95,28 +97,23 @@ func topics(ctx context.Context, r *Request, p *view.Page) error {
 	return nil
 }
 
-func createTopic(ctx context.Context, r *Request) (err error) {
-	t := kmsg.CreateTopicsRequestTopic{Topic: r.field("name")}
-	if t.NumPartitions, err = optionalNumber[int32]("the number of partitions", r.field("partitions")); err != nil {
+func createTopic(ctx context.Context, r *Request) error {
+	partitions, err := optionalNumber[int32]("the number of partitions", r.field("partitions"))
+	if err != nil {
 		return err
 	}
-	if t.ReplicationFactor, err = optionalNumber[int16]("the replication factor", r.field("replicas")); err != nil {
+	replicas, err := optionalNumber[int16]("the replication factor", r.field("replicas"))
+	if err != nil {
 		return err
 	}
 	settings, err := typedSettings(r)
 	if err != nil {
 		return err
 	}
-	for key, value := range settings {
-		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
-	}
-	req := kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: changeTimeoutMs}
-	resp, err := req.RequestWith(ctx, r.Kafka)
-	if err != nil {
-		return err
-	}
+	t := request.NewTopic(r.field("name"), partitions, replicas, settings)
 	r.next = view.URL("/topic", "name", t.Topic)
-	return cluster.Refusal(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+	_, err = request.CreateTopic(ctx, r.Kafka, request.NewCreateTopic(t, changeTimeoutMs*time.Millisecond), cluster.Refusal)
+	return err
 }
 
 // typedSettings reads the field that has a setting on each line.
