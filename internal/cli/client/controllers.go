@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -73,14 +74,7 @@ func (c *Cluster) Describe(ctx context.Context, fenced bool) (*kmsg.DescribeClus
 	if c.Direct {
 		return describeControllers(ctx, c.Seeds)
 	}
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.EndpointType = endpointBroker
-	req.IncludeFencedBrokers = fenced
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	return resp, tool.Answer(resp.ErrorCode, resp.ErrorMessage)
+	return request.DescribeCluster(ctx, c, request.ClusterOptions{Fenced: fenced}, tool.Answer)
 }
 
 // Nodes returns the brokers, or the controllers with --bootstrap-controller. Unlike Describe it works with brokers of any age.
@@ -113,28 +107,16 @@ func (c *Cluster) AskNode(ctx context.Context, node kgo.BrokerMetadata, req kmsg
 	return client.SeedBrokers()[0].Request(ctx, req)
 }
 
-// What DescribeCluster asks for (KIP-919).
-const (
-	endpointBroker     = 1
-	endpointController = 2
-)
-
 // describeControllers asks the addresses given, one after the other, for the controllers and which of them is active.
 func describeControllers(ctx context.Context, seeds *kgo.Client) (*kmsg.DescribeClusterResponse, error) {
 	var last error
 	for _, seed := range seeds.SeedBrokers() {
-		req := kmsg.NewPtrDescribeClusterRequest()
-		req.EndpointType = endpointController
-		raw, err := seed.Request(ctx, req) // the dialer retries
-		if err != nil {
-			last = err
-			continue
-		}
-		resp := raw.(*kmsg.DescribeClusterResponse)
-		last = tool.Answer(resp.ErrorCode, resp.ErrorMessage)
-		if last == nil {
+		// One attempt for each seed is enough, because the dialer retries.
+		resp, err := request.DescribeCluster(ctx, seed, request.ClusterOptions{Controllers: true}, tool.Answer)
+		if err == nil {
 			return resp, nil
 		}
+		last = err
 		if errors.Is(last, kerr.MismatchedEndpointType) {
 			return nil, fmt.Errorf("--bootstrap-controller names a broker's listener, not a controller's: %w. Use --bootstrap-server for brokers; the controllers' addresses are in controller.quorum.voters or controller.quorum.bootstrap.servers", last)
 		}

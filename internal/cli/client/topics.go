@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -22,8 +24,7 @@ func ParseTopicID(text string) ([16]byte, error) {
 
 // AllTopics asks for every topic, sorted by name.
 func AllTopics(ctx context.Context, c kmsg.Requestor) ([]kmsg.MetadataResponseTopic, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	resp, err := req.RequestWith(ctx, c)
+	resp, err := request.AllMetadata(ctx, c)
 	if err != nil {
 		return nil, err
 	}

@@ -10,8 +10,8 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/request"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -93,14 +93,11 @@ func brokerVersions(ctx context.Context, c *client.Cluster) ([]brokerAPIs, error
 }
 
 func askVersions(ctx context.Context, c *client.Cluster, node kgo.BrokerMetadata) ([]apiVersion, error) {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", tool.KafkaVersion
-	raw, err := c.AskNode(ctx, node, req)
+	to := request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+		return c.AskNode(ctx, node, req)
+	})
+	resp, err := request.APIVersions(ctx, to, "gregor", tool.KafkaVersion, request.CodeOnly)
 	if err != nil {
-		return nil, err
-	}
-	resp := raw.(*kmsg.ApiVersionsResponse)
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return nil, err
 	}
 	var versions []apiVersion

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -217,13 +218,8 @@ type featureState struct {
 }
 
 func printFeatures(ctx context.Context, c *client.Cluster, asJSON bool) error {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", tool.KafkaVersion
-	resp, err := req.RequestWith(ctx, c)
+	resp, err := request.APIVersions(ctx, c, "gregor", tool.KafkaVersion, tool.Answer)
 	if err != nil {
-		return err
-	}
-	if err := tool.Answer(resp.ErrorCode, nil); err != nil {
 		return err
 	}
 	features := []featureState{}

@@ -12,7 +12,7 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -80,26 +80,14 @@ type quorumReplica struct {
 }
 
 func readQuorum(ctx context.Context, c *client.Cluster) (*quorumState, error) {
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}}}
-	resp, err := req.RequestWith(ctx, c)
+	q, err := request.DescribeQuorum(ctx, c, tool.Answer)
 	if err != nil && strings.Contains(err.Error(), "broker is too old") { // the client's word for an API that is not advertised
 		return nil, errors.New("The node does not support DESCRIBE_QUORUM: its cluster's metadata is in ZooKeeper, where there is no quorum of controllers")
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := tool.Answer(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return nil, err
-	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, errors.New("the cluster's answer does not describe the metadata log")
-	}
-	p := resp.Topics[0].Partitions[0]
-	if err := tool.Answer(p.ErrorCode, p.ErrorMessage); err != nil {
-		return nil, err
-	}
-	return newQuorumState(p, resp.Nodes)
+	return newQuorumState(q.DescribeQuorumResponseTopicPartition, q.Nodes)
 }
 
 func newQuorumState(p kmsg.DescribeQuorumResponseTopicPartition, nodes []kmsg.DescribeQuorumResponseNode) (*quorumState, error) {

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/auth/sasl"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -139,17 +140,14 @@ var resourceTypes = map[string]kmsg.ConfigResourceType{
 }
 
 func (c *configsClient) alterResource(ctx context.Context, e configEntity, change configChange) error {
-	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = resourceTypes[e.kind], e.name
+	var edits []request.ConfigEdit
 	for _, add := range change.add {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: add.key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &add.value})
+		edits = append(edits, request.SetConfig(add.key, add.value))
 	}
 	for _, key := range change.delete {
-		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
+		edits = append(edits, request.DeleteConfig(key))
 	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, resource)
-	answers, err := c.ask(ctx, req)
+	answers, err := c.ask(ctx, request.NewAlterConfigs(resourceTypes[e.kind], request.ConfigEdits{e.name: edits}))
 	if err != nil {
 		return err
 	}

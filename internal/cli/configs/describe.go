@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/cli/groups"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -141,10 +142,8 @@ func (c *configsClient) exists(ctx context.Context, e configEntity) (bool, error
 }
 
 func (c *configsClient) describeEntity(ctx context.Context, kind, name string, all bool) (describedEntity, error) {
-	resource := kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = resourceTypes[kind], name
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources, req.IncludeSynonyms = append(req.Resources, resource), true
+	req := request.NewDescribeConfigs(resourceTypes[kind], []string{name})
+	req.IncludeSynonyms = true
 	d := describedEntity{Type: kind, Name: name, Configs: []describedConfig{}}
 	answers, err := c.ask(ctx, req)
 	if err != nil {

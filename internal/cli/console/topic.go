@@ -6,14 +6,15 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/neterr"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // maxClosing is how long a broker may close new connections before this is no restart, but a listener with other security settings.
@@ -24,9 +25,8 @@ const maxClosing = time.Second
 func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, io tool.IO) (partitions int, err error) {
 	warned, closingSince := false, time.Time{}
 	for {
-		req := kmsg.NewPtrMetadataRequest()
+		req := request.NewMetadata(topic)
 		req.AllowAutoTopicCreation = create
-		req.Topics = []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr(topic)}}
 		resp, err := req.RequestWith(ctx, cl)
 		if ctx.Err() != nil {
 			return 0, ctx.Err()
@@ -54,10 +54,8 @@ func awaitTopic(ctx context.Context, cl *kgo.Client, topic string, create bool, 
 			warned = true
 			fmt.Fprintf(io.Err, "WARN Topic %s is not available yet: %s Trying again.\n", topic, whyNotAvailable(err))
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, 100*time.Millisecond) {
 			return 0, ctx.Err()
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,7 +31,7 @@ func (c *groupsClient) applicationMembers(ctx context.Context, group string) (ap
 		return members, err
 	}
 	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, c.kafka)
-	if err != nil || !hasStreamsGroups(versions) {
+	if err != nil || !request.Supports(versions, kmsg.StreamsGroupDescribe, 0) {
 		return members, err
 	}
 	streams, err := c.describeStreamsGroup(ctx, group, false)
@@ -42,15 +43,6 @@ func (c *groupsClient) applicationMembers(ctx context.Context, group string) (ap
 		members.list = append(members.list, groupMember{MemberID: m.MemberID, ClientID: m.ClientID, Host: m.Host})
 	}
 	return members, err
-}
-
-func hasStreamsGroups(versions *kmsg.ApiVersionsResponse) bool {
-	for _, api := range versions.ApiKeys {
-		if api.ApiKey == kmsg.StreamsGroupDescribe.Int16() {
-			return true
-		}
-	}
-	return false
 }
 
 func (a applicationMembers) activeError() error {

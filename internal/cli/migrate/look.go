@@ -15,8 +15,8 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -27,8 +27,7 @@ const (
 )
 
 var (
-	errZooKeeper  = errors.New("the metadata of this cluster is in ZooKeeper; use gregor migrate zookeeper")
-	errIncomplete = errors.New("the answer is incomplete")
+	errZooKeeper = errors.New("the metadata of this cluster is in ZooKeeper; use gregor migrate zookeeper")
 )
 
 // nodes asks single nodes, without retries and caches: they would hide that a node has stopped.
@@ -122,19 +121,7 @@ func (n *nodes) lookFrom(ctx context.Context, a address) (*cluster, error) {
 }
 
 func versions(ctx context.Context, a address) (*kmsg.ApiVersionsResponse, error) {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = peer.SoftwareName, tool.KafkaVersion
-	resp, err := req.RequestWith(ctx, a)
-	if err != nil {
-		return nil, err
-	}
-	return resp, kerr.ErrorForCode(resp.ErrorCode)
-}
-
-func offers(resp *kmsg.ApiVersionsResponse, key kmsg.Key, version int16) bool {
-	return slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
-		return k.ApiKey == int16(key) && k.MaxVersion >= version
-	})
+	return request.APIVersions(ctx, a, peer.SoftwareName, tool.KafkaVersion, request.CodeOnly)
 }
 
 // identify asks each node what it runs.
@@ -153,9 +140,9 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 			case m.silent != nil:
 			case peer.HasGregorTag(resp):
 				m.Program = gregor
-			case offers(resp, kmsg.DescribeQuorum, 2) && offers(resp, kmsg.CreateDelegationToken, 0):
+			case request.Supports(resp, kmsg.DescribeQuorum, 2) && request.Supports(resp, kmsg.CreateDelegationToken, 0):
 				m.Program = apache // 3.9 or later; gregor's first release had no tokens
-			case offers(resp, kmsg.DescribeQuorum, 0):
+			case request.Supports(resp, kmsg.DescribeQuorum, 0):
 				m.Program = tooOld
 			default:
 				m.silent = errors.New("it is starting")
@@ -170,7 +157,7 @@ func (c *cluster) readFeatures(ctx context.Context, a address) error {
 	if err != nil {
 		return err
 	}
-	if !offers(resp, kmsg.DescribeQuorum, 0) {
+	if !request.Supports(resp, kmsg.DescribeQuorum, 0) {
 		return errZooKeeper
 	}
 	for _, f := range resp.FinalizedFeatures {
@@ -190,9 +177,7 @@ func (c *cluster) add(id int32) *member {
 }
 
 func (c *cluster) readBrokers(ctx context.Context, a address) error {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers = true
-	resp, err := req.RequestWith(ctx, a)
+	resp, err := request.DescribeCluster(ctx, a, request.ClusterOptions{Fenced: true}, tool.Answer)
 	if err != nil {
 		return err
 	}
@@ -201,21 +186,13 @@ func (c *cluster) readBrokers(ctx context.Context, a address) error {
 		m := c.add(b.NodeID)
 		m.Address, m.Registered, m.serves = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), true, !b.IsFenced
 	}
-	return tool.Answer(resp.ErrorCode, resp.ErrorMessage)
+	return nil
 }
 
 func (c *cluster) readPartitions(ctx context.Context, a address) error {
-	list := kmsg.NewPtrListPartitionReassignmentsRequest()
-	list.TimeoutMillis = int32(answerTimeout.Milliseconds())
-	moves, err := list.RequestWith(ctx, a)
+	moving, err := request.ListReassignments(ctx, a, int32(answerTimeout.Milliseconds()), tool.Answer)
 	if err != nil {
 		return err
-	}
-	moving := map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
-	for _, t := range moves.Topics {
-		for _, p := range t.Partitions {
-			moving[ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p
-		}
 	}
 	topics, err := client.AllTopics(ctx, a)
 	if err != nil {
@@ -237,20 +214,14 @@ func (c *cluster) readPartitions(ctx context.Context, a address) error {
 		}
 	}
 	slices.SortFunc(c.partitions, func(a, b partition) int { return ident.TopicPartition.Compare(a.TopicPartition, b.TopicPartition) })
-	return tool.Answer(moves.ErrorCode, moves.ErrorMessage)
+	return nil
 }
 
 func (c *cluster) readVoters(ctx context.Context, a address) error {
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	resp, err := req.RequestWith(ctx, a)
+	q, err := request.DescribeQuorum(ctx, a, tool.Answer)
 	if err != nil {
 		return err
 	}
-	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return cmp.Or(tool.Answer(resp.ErrorCode, resp.ErrorMessage), errIncomplete)
-	}
-	q := resp.Topics[0].Partitions[0]
 	c.leader = q.LeaderID
 	var nowMs int64 // by the leader's clock
 	for _, v := range q.CurrentVoters {
@@ -260,7 +231,7 @@ func (c *cluster) readVoters(ctx context.Context, a address) error {
 		m := c.add(v.ReplicaID)
 		m.Voter, m.behind = true, nowMs-v.LastCaughtUpTimestamp > behindMs
 	}
-	for _, v := range resp.Nodes {
+	for _, v := range q.Nodes {
 		if len(v.Listeners) == 0 {
 			continue
 		}
@@ -270,5 +241,5 @@ func (c *cluster) readVoters(ctx context.Context, a address) error {
 			m.Address = m.controllerAddress
 		}
 	}
-	return tool.Answer(q.ErrorCode, q.ErrorMessage)
+	return nil
 }

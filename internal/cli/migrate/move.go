@@ -13,6 +13,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -112,19 +113,13 @@ func cancelMoves(ctx context.Context, broker kmsg.Requestor, partitions []ident.
 	if len(partitions) == 0 {
 		return nil
 	}
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	ident.ByTopic(partitions, func(topic string, numbers []int32) {
-		t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
-		for _, number := range numbers {
-			t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: number})
-		}
-		req.Topics = append(req.Topics, t)
-	})
-	resp, err := req.RequestWith(ctx, broker)
-	if err != nil {
-		return err
+	const timeoutMs = 60_000
+	replicas := map[ident.TopicPartition][]int32{}
+	for _, p := range partitions {
+		replicas[p] = nil
 	}
-	return tool.Answer(resp.ErrorCode, resp.ErrorMessage)
+	_, err := request.Reassign(ctx, broker, request.NewReassign(replicas, timeoutMs), tool.Answer)
+	return err
 }
 
 func (g *guide) sayProgress(p run.Progress, leaving []int32) {

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"gregor/internal/cli/server"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -35,13 +35,13 @@ func (r resource) value(name string) string {
 
 // settings reads those of all topics, and of all nodes that answer.
 func (n *nodes) settings(ctx context.Context, c *cluster) (all []resource, err error) {
-	describe := func(a address, kind string, what ...kmsg.DescribeConfigsRequestResource) error {
-		resp, err := (&kmsg.DescribeConfigsRequest{Resources: what}).RequestWith(ctx, a)
-		if err != nil {
-			return fmt.Errorf("cannot read the settings of %s %s: %w", kind, what[0].ResourceName, err)
+	describe := func(a address, kind string, req *kmsg.DescribeConfigsRequest) error {
+		resp, err := req.RequestWith(ctx, a)
+		if err == nil && len(resp.Resources) != len(req.Resources) {
+			err = request.ErrIncomplete
 		}
-		if len(resp.Resources) != len(what) {
-			return fmt.Errorf("cannot read the settings of %s %s: %w", kind, what[0].ResourceName, errIncomplete)
+		if err != nil {
+			return fmt.Errorf("cannot read the settings of %s %s: %w", kind, req.Resources[0].ResourceName, err)
 		}
 		for _, r := range resp.Resources {
 			found := resource{name: kind + " " + r.ResourceName, configs: r.Configs}
@@ -57,21 +57,20 @@ func (n *nodes) settings(ctx context.Context, c *cluster) (all []resource, err e
 	}
 	for _, m := range c.nodes {
 		if m.Program == gregor || m.Program == apache {
-			what := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(m.ID))}
-			if err := describe(n.member(m), "node", what); err != nil {
+			if err := describe(n.member(m), "node", request.NewDescribeBrokerConfigs(m.ID)); err != nil {
 				return nil, err
 			}
 			all[len(all)-1].node = m.ID
 		}
 	}
-	var topics []kmsg.DescribeConfigsRequestResource
+	var topics []string
 	for _, p := range c.partitions {
 		if p.Partition == 0 {
-			topics = append(topics, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: p.Topic})
+			topics = append(topics, p.Topic)
 		}
 	}
 	for part := range slices.Chunk(topics, 500) {
-		if err := describe(n.broker(), "topic", part...); err != nil {
+		if err := describe(n.broker(), "topic", request.NewDescribeConfigs(kmsg.ConfigResourceTypeTopic, part)); err != nil {
 			return nil, err
 		}
 	}

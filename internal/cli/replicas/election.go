@@ -12,6 +12,7 @@ import (
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,8 +47,6 @@ func buildLeaderElection(flags *tool.Flags) tool.Action {
 	return f.run
 }
 
-const electUnclean = 1 // as in the request; preferred is 0
-
 func (f *electionFlags) check() (kind string, err error) {
 	var missing []string
 	for _, g := range []*tool.Flag{f.connection.Bootstrap, f.kind} {
@@ -76,11 +75,6 @@ func (f *electionFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	req := kmsg.NewPtrElectLeadersRequest()
-	req.TimeoutMillis = tool.RequestTimeoutMs
-	if kind == "UNCLEAN" {
-		req.ElectionType = electUnclean
-	}
 	var chosen []ident.TopicPartition
 	switch {
 	case f.topic.Seen():
@@ -89,11 +83,14 @@ func (f *electionFlags) run(ctx context.Context, io tool.IO) error {
 		if chosen, err = electionPartitions(f.file_.Value()); err != nil {
 			return err
 		}
-		req.Topics = []kmsg.ElectLeadersRequestTopic{} // null would mean all
 	}
-	ident.ByTopic(chosen, func(topic string, ids []int32) {
-		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: topic, Partitions: ids})
-	})
+	req := request.NewElectLeaders(request.PreferredElection, chosen, tool.RequestTimeoutMs)
+	if kind == "UNCLEAN" {
+		req.ElectionType = request.UncleanElection
+	}
+	if !f.topic.Seen() && !f.file_.Seen() {
+		req.Topics = nil // A null list selects all partitions.
+	}
 	ctx, client, done, err := f.connection.Dial(ctx, io)
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,7 +26,7 @@ type executeOptions struct {
 
 // execute starts a plan that was checked.
 func (c *reassigner) execute(ctx context.Context, plan *reassignment, o executeOptions) error {
-	running, err := c.running(ctx, nil)
+	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer)
 	if err != nil {
 		return err
 	}
@@ -101,17 +103,9 @@ func (c *reassigner) knownBrokers(ctx context.Context, proposed assignment) erro
 // canKeepFactor refuses when the cluster is too old to obey --disallow-replication-factor-change (KIP-860): it would
 // change the number of replicas after all.
 func (c *reassigner) canKeepFactor(ctx context.Context) error {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "gregor", tool.KafkaVersion
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
+	resp, err := request.APIVersions(ctx, c, "gregor", tool.KafkaVersion, tool.Answer)
+	if err != nil || request.Supports(resp, kmsg.AlterPartitionAssignments, 1) {
 		return err
-	}
-	key := kmsg.NewPtrAlterPartitionAssignmentsRequest().Key()
-	for _, k := range resp.ApiKeys {
-		if k.ApiKey == key && k.MaxVersion >= 1 {
-			return nil
-		}
 	}
 	return errors.New("the cluster is too old for --disallow-replication-factor-change")
 }
@@ -137,59 +131,19 @@ func (c *reassigner) assignmentOfPartitions(ctx context.Context, plan *reassignm
 	return current, nil
 }
 
-// running are the reassignments that are under way, of these partitions or, with nil, of all.
-func (c *reassigner) running(ctx context.Context, of []ident.TopicPartition) (map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition, error) {
-	found := map[ident.TopicPartition]kmsg.ListPartitionReassignmentsResponseTopicPartition{}
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.TimeoutMillis = tool.RequestTimeoutMs
-	if of != nil {
-		req.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{} // null would mean all
-	}
-	ident.ByTopic(of, func(topic string, ids []int32) {
-		req.Topics = append(req.Topics, kmsg.ListPartitionReassignmentsRequestTopic{Topic: topic, Partitions: ids})
-	})
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
-		return nil, err
-	}
-	if err := tool.Answer(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return nil, err
-	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			found[ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p
-		}
-	}
-	return found, nil
-}
-
 // alterReassignments sets the replicas of partitions; a null list of replicas cancels. The errors are by partition.
 func (c *reassigner) alterReassignments(ctx context.Context, to assignment, keepFactor bool) (map[ident.TopicPartition]error, error) {
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.TimeoutMillis, req.AllowReplicationFactorChange = tool.RequestTimeoutMs, !keepFactor
-	ident.ByTopic(ident.SortedPartitions(to), func(topic string, ids []int32) {
-		t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
-		for _, id := range ids {
-			t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: id, Replicas: to[ident.TopicPartition{Topic: topic, Partition: id}]})
-		}
-		req.Topics = append(req.Topics, t)
-	})
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
+	req := request.NewReassign(to, tool.RequestTimeoutMs)
+	req.AllowReplicationFactorChange = !keepFactor
+	results, err := request.Reassign(ctx, c, req, tool.Answer)
+	if results == nil {
 		return nil, err
 	}
+	// Kafka's tool reports the error code of the whole response once for each partition.
 	failed := map[ident.TopicPartition]error{}
-	if err := tool.Answer(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		for tp := range to {
+	for tp := range to {
+		if err := cmp.Or(err, results[tp]); err != nil {
 			failed[tp] = err
-		}
-		return failed, nil
-	}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if err := tool.Answer(p.ErrorCode, p.ErrorMessage); err != nil {
-				failed[ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = err
-			}
 		}
 	}
 	return failed, nil

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/controller/placement"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -149,11 +150,7 @@ func (c *reassigner) assignmentOf(ctx context.Context, topics []string) (assignm
 	if len(topics) == 0 {
 		return current, nil
 	}
-	req := kmsg.NewPtrMetadataRequest()
-	for i := range topics {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topics[i]})
-	}
-	resp, err := req.RequestWith(ctx, c)
+	resp, err := request.Metadata(ctx, c, topics...)
 	if err != nil {
 		return nil, err
 	}

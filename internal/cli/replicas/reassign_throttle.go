@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -64,48 +65,21 @@ func throttledReplicas(moves map[ident.TopicPartition]partitionMove) (leaders, f
 	return leaders, followers
 }
 
-// throttleSetting is one setting that is set, or removed if value is nil.
-type throttleSetting struct {
-	name  string
-	value *string
-}
-
 // alterConfigs changes the settings of topics and brokers. Brokers take their own only from themselves.
-func (c *reassigner) alterConfigs(ctx context.Context, kind kmsg.ConfigResourceType, changes map[string][]throttleSetting) error {
+func (c *reassigner) alterConfigs(ctx context.Context, kind kmsg.ConfigResourceType, changes request.ConfigEdits) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	for _, name := range slices.Sorted(maps.Keys(changes)) {
-		r := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kind, ResourceName: name}
-		for _, change := range changes[name] {
-			op := kmsg.IncrementalAlterConfigOpSet
-			if change.value == nil {
-				op = kmsg.IncrementalAlterConfigOpDelete
-			}
-			r.Configs = append(r.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: change.name, Op: op, Value: change.value})
-		}
-		req.Resources = append(req.Resources, r)
-	}
-	resp, err := req.RequestWith(ctx, c)
-	if err != nil {
-		return err
-	}
-	for _, r := range resp.Resources {
-		if err := tool.Answer(r.ErrorCode, r.ErrorMessage); err != nil {
-			return err
-		}
-	}
-	return nil
+	return request.AlterConfigs(ctx, c, request.NewAlterConfigs(kind, changes), tool.Answer)
 }
 
 // throttle limits the moves before they begin: which replicas first, how fast afterwards.
 func (c *reassigner) throttle(ctx context.Context, moves map[ident.TopicPartition]partitionMove, bytesPerSecond int64) error {
 	leaders, followers := throttledReplicas(moves)
-	changes := map[string][]throttleSetting{}
+	changes := request.ConfigEdits{}
 	for topic := range leaders {
 		from, to := leaders[topic], followers[topic]
-		changes[topic] = []throttleSetting{{topicThrottles[0], &from}, {topicThrottles[1], &to}}
+		changes[topic] = []request.ConfigEdit{request.SetConfig(topicThrottles[0], from), request.SetConfig(topicThrottles[1], to)}
 	}
 	if err := c.alterConfigs(ctx, kmsg.ConfigResourceTypeTopic, changes); err != nil {
 		return err
@@ -137,18 +111,16 @@ func (c *reassigner) throttleDirs(ctx context.Context, moves map[topicReplica]st
 }
 
 func (c *reassigner) limitBrokers(ctx context.Context, brokers map[int32]bool, keys []string, bytesPerSecond int64) error {
-	value := strconv.FormatInt(bytesPerSecond, 10)
-	return c.eachBroker(ctx, brokers, func() (changes []throttleSetting) {
-		for _, key := range keys {
-			changes = append(changes, throttleSetting{key, &value})
-		}
-		return changes
-	})
+	var edits []request.ConfigEdit
+	for _, key := range keys {
+		edits = append(edits, request.SetConfig(key, strconv.FormatInt(bytesPerSecond, 10)))
+	}
+	return c.eachBroker(ctx, brokers, edits)
 }
 
 // eachBroker changes the same settings of several brokers. One that is down has nothing to throttle, and its settings
 // can only be changed when it is back.
-func (c *reassigner) eachBroker(ctx context.Context, brokers map[int32]bool, what func() []throttleSetting) error {
+func (c *reassigner) eachBroker(ctx context.Context, brokers map[int32]bool, edits []request.ConfigEdit) error {
 	up := slices.Sorted(maps.Keys(brokers))
 	if !c.Direct {
 		live, err := c.BrokerIDs(ctx)
@@ -163,9 +135,9 @@ func (c *reassigner) eachBroker(ctx context.Context, brokers map[int32]bool, wha
 			return down
 		})
 	}
-	changes := map[string][]throttleSetting{}
+	changes := request.ConfigEdits{}
 	for _, id := range up {
-		changes[strconv.Itoa(int(id))] = what()
+		changes[strconv.Itoa(int(id))] = edits
 	}
 	return c.alterConfigs(ctx, kmsg.ConfigResourceTypeBroker, changes)
 }
@@ -186,19 +158,19 @@ func (c *reassigner) clearThrottles(ctx context.Context, plan *reassignment) err
 			brokers[id] = true
 		}
 	}
-	remove := func(keys []string) (changes []throttleSetting) {
+	remove := func(keys []string) (changes []request.ConfigEdit) {
 		for _, key := range keys {
-			changes = append(changes, throttleSetting{name: key})
+			changes = append(changes, request.DeleteConfig(key))
 		}
 		return changes
 	}
 	c.say("Clearing broker-level throttles on broker%s %s", tool.Plural(len(brokers)), tool.Join(slices.Sorted(maps.Keys(brokers)), ","))
-	if err := c.eachBroker(ctx, brokers, func() []throttleSetting { return remove(brokerThrottles) }); err != nil {
+	if err := c.eachBroker(ctx, brokers, remove(brokerThrottles)); err != nil {
 		return err
 	}
 	topics := plan.topics()
 	c.say("Clearing topic-level throttles on topic%s %s", tool.Plural(len(topics)), strings.Join(topics, ","))
-	changes := map[string][]throttleSetting{}
+	changes := request.ConfigEdits{}
 	for _, topic := range topics {
 		changes[topic] = remove(topicThrottles)
 	}

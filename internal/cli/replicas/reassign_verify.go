@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 )
 
 // partitionState is how far the reassignment of a partition has come, and its form with --output json.
@@ -79,7 +80,7 @@ func (c *reassigner) verify(ctx context.Context, plan *reassignment, preserve bo
 }
 
 func (c *reassigner) partitionStates(ctx context.Context, plan *reassignment) (states []partitionState, anyRunning bool, err error) {
-	running, err := c.running(ctx, nil)
+	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer)
 	if err != nil {
 		return nil, false, err
 	}
@@ -118,17 +119,19 @@ func (c *reassigner) knownPartitions(ctx context.Context, plan *reassignment) (a
 
 // cancel cancels the reassignments of a plan that are still running.
 func (c *reassigner) cancel(ctx context.Context, plan *reassignment, preserve bool) error {
-	running, err := c.running(ctx, append([]ident.TopicPartition{}, plan.names()...))
+	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer)
 	if err != nil {
 		return err
 	}
-	if len(running) == 0 {
-		fmt.Fprintln(c.IO.Out, "None of the specified partition reassignments are active.")
-	} else {
-		cancelled := assignment{}
-		for tp := range running {
+	cancelled := assignment{}
+	for _, tp := range plan.names() {
+		if _, isRunning := running[tp]; isRunning {
 			cancelled[tp] = nil
 		}
+	}
+	if len(cancelled) == 0 {
+		fmt.Fprintln(c.IO.Out, "None of the specified partition reassignments are active.")
+	} else {
 		failed, err := c.alterReassignments(ctx, cancelled, false)
 		if err != nil {
 			return err
@@ -136,7 +139,7 @@ func (c *reassigner) cancel(ctx context.Context, plan *reassignment, preserve bo
 		if len(failed) > 0 {
 			return plainError{fmt.Sprintf("Error cancelling partition reassignment%s for:\n%s", tool.Plural(len(failed)), partitionErrors(failed))}
 		}
-		fmt.Fprintf(c.IO.Out, "Successfully cancelled partition reassignment%s for: %s\n", tool.Plural(len(running)), tool.Join(ident.SortedPartitions(running), ","))
+		fmt.Fprintf(c.IO.Out, "Successfully cancelled partition reassignment%s for: %s\n", tool.Plural(len(cancelled)), tool.Join(ident.SortedPartitions(cancelled), ","))
 	}
 	moves, err := c.moveStates(ctx, plan.moves)
 	if err != nil {
@@ -180,7 +183,7 @@ func (r runningReassignment) String() string {
 
 // list prints the running reassignments.
 func (c *reassigner) list(ctx context.Context) error {
-	running, err := c.running(ctx, nil)
+	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,8 @@ import (
 	"gregor/internal/base/javahash"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -197,11 +199,7 @@ func (c topicsClient) describeTopics(ctx context.Context, names []string, size *
 }
 
 func (c topicsClient) describeByMetadata(ctx context.Context, names []string) ([]topicDescription, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	for i := range names {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &names[i]})
-	}
-	resp, err := req.RequestWith(ctx, c)
+	resp, err := request.Metadata(ctx, c, names...)
 	if err != nil {
 		return nil, err
 	}
@@ -245,13 +243,11 @@ func leaderID(id int32) *int32 {
 
 // addConfigs asks for the settings that are not built-in defaults.
 func (c topicsClient) addConfigs(ctx context.Context, topics []topicDescription) error {
-	req := kmsg.NewPtrDescribeConfigsRequest()
+	var names []string
 	for _, t := range topics {
-		r := kmsg.NewDescribeConfigsRequestResource()
-		r.ResourceType, r.ResourceName = kmsg.ConfigResourceTypeTopic, t.Topic
-		req.Resources = append(req.Resources, r)
+		names = append(names, t.Topic)
 	}
-	resp, err := req.RequestWith(ctx, c)
+	resp, err := request.NewDescribeConfigs(kmsg.ConfigResourceTypeTopic, names).RequestWith(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -284,40 +280,18 @@ func (c topicsClient) addConfigs(ctx context.Context, topics []topicDescription)
 // addReassignments asks which replicas are being added and removed; an old broker, or one that does not allow the
 // question, cannot say.
 func (c topicsClient) addReassignments(ctx context.Context, topics []topicDescription) error {
-	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.TimeoutMillis = tool.RequestTimeoutMs
-	for _, t := range topics {
-		r := kmsg.NewListPartitionReassignmentsRequestTopic()
-		r.Topic = t.Topic
-		for _, p := range t.Partitions {
-			r.Partitions = append(r.Partitions, p.Partition)
-		}
-		req.Topics = append(req.Topics, r)
-	}
-	resp, err := req.RequestWith(ctx, c)
+	running, err := request.ListReassignments(ctx, c, tool.RequestTimeoutMs, tool.Answer)
 	if err != nil {
-		if tool.TooOld(err) {
+		if tool.TooOld(err) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 			return nil
 		}
 		return err
 	}
-	if err := tool.Answer(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		if errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
-			return nil
-		}
-		return err
-	}
-	for _, r := range resp.Topics {
-		for i := range topics {
-			if topics[i].Topic != r.Topic {
-				continue
-			}
-			for _, moving := range r.Partitions {
-				for j := range topics[i].Partitions {
-					if p := &topics[i].Partitions[j]; p.Partition == moving.Partition {
-						p.moving, p.Adding, p.Removing = true, moving.AddingReplicas, moving.RemovingReplicas
-					}
-				}
+	for _, t := range topics {
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			if move, ok := running[ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}]; ok {
+				p.moving, p.Adding, p.Removing = true, move.AddingReplicas, move.RemovingReplicas
 			}
 		}
 	}
@@ -326,9 +300,7 @@ func (c topicsClient) addReassignments(ctx context.Context, topics []topicDescri
 }
 
 func (c topicsClient) liveBrokers(ctx context.Context) (map[int32]bool, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{}
-	resp, err := req.RequestWith(ctx, c)
+	resp, err := request.Metadata(ctx, c)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -172,23 +173,15 @@ func (f *offsetsFlags) list(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1
+	var partitions []ident.TopicPartition
 	for _, t := range all {
 		if f.excludeInternal.Seen() && (t.IsInternal || ident.IsInternal(*t.Topic)) {
 			continue
 		}
-		rt := kmsg.NewListOffsetsRequestTopic()
-		rt.Topic = *t.Topic
 		for _, p := range t.Partitions {
-			if slices.ContainsFunc(rules, func(r partitionRule) bool { return r.match(rt.Topic, p.Partition) }) {
-				rp := kmsg.NewListOffsetsRequestTopicPartition()
-				rp.Partition, rp.Timestamp, rp.CurrentLeaderEpoch = p.Partition, at, -1
-				rt.Partitions = append(rt.Partitions, rp)
+			if slices.ContainsFunc(rules, func(r partitionRule) bool { return r.match(*t.Topic, p.Partition) }) {
+				partitions = append(partitions, ident.TopicPartition{Topic: *t.Topic, Partition: p.Partition})
 			}
-		}
-		if len(rt.Partitions) > 0 {
-			req.Topics = append(req.Topics, rt)
 		}
 	}
 	for _, r := range rules {
@@ -196,10 +189,10 @@ func (f *offsetsFlags) list(ctx context.Context, io tool.IO) error {
 			return err
 		}
 	}
-	if len(req.Topics) == 0 {
+	if len(partitions) == 0 {
 		return errors.New("Could not match any topic-partitions with the specified filters") //nolint:staticcheck // Kafka's words
 	}
-	return f.print(ctx, cl, req, io)
+	return f.print(ctx, cl, request.NewListOffsets(at, partitions...), io)
 }
 
 // foundOffset is one line of the answer, and its form with --output json.

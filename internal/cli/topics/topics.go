@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -57,8 +59,7 @@ type topicsClient struct {
 
 func (f *options) runCreate(ctx context.Context, c topicsClient) error {
 	name := f.topic.Value()
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = name, -1, -1
+	t := request.NewTopic(name, -1, -1, nil)
 	var err error
 	if t.Configs, err = topicConfigs(f.config.Values()); err != nil {
 		return err
@@ -87,21 +88,12 @@ func (f *options) runCreate(ctx context.Context, c topicsClient) error {
 		}
 		t.NumPartitions = int32(f.partitions.Int())
 	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis = tool.RequestTimeoutMs
-	req.Topics = append(req.Topics, t)
-	resp, err := req.RequestWith(ctx, c)
+	_, err = request.CreateTopic(ctx, c, request.NewCreateTopic(t, tool.RequestTimeoutMs*time.Millisecond), tool.Answer)
+	if errors.Is(err, kerr.TopicAlreadyExists) && f.ifNotExists.Seen() {
+		return nil
+	}
 	if err != nil {
 		return err
-	}
-	for _, t := range resp.Topics {
-		err := tool.Answer(t.ErrorCode, t.ErrorMessage)
-		if errors.Is(err, kerr.TopicAlreadyExists) && f.ifNotExists.Seen() {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
 	}
 	fmt.Fprintf(c.io.Out, "Created topic %s.\n", name)
 	return nil

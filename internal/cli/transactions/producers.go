@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -53,17 +54,7 @@ func (f *options) producersOf(ctx context.Context, p ident.TopicPartition) ([]ac
 
 // producersOfAll is producersOf for several partitions; the first that fails is the error.
 func (f *options) producersOfAll(ctx context.Context, partitions []ident.TopicPartition) (map[ident.TopicPartition][]activeProducer, error) {
-	req := kmsg.NewPtrDescribeProducersRequest()
-	for _, p := range partitions {
-		i := slices.IndexFunc(req.Topics, func(t kmsg.DescribeProducersRequestTopic) bool { return t.Topic == p.Topic })
-		if i < 0 {
-			topic := kmsg.NewDescribeProducersRequestTopic()
-			topic.Topic = p.Topic
-			req.Topics = append(req.Topics, topic)
-			i = len(req.Topics) - 1
-		}
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p.Partition)
-	}
+	req := request.NewDescribeProducers(partitions...)
 	var responses []*kmsg.DescribeProducersResponse
 	if f.broker.Seen() {
 		resp, err := req.RequestWith(ctx, f.client.Broker(f.broker.Int()))
@@ -202,11 +193,9 @@ func (f *options) partitionsToSearch(ctx context.Context) ([]ident.TopicPartitio
 	if f.topic.Seen() && f.partition.Seen() {
 		return []ident.TopicPartition{{Topic: f.topic.Value(), Partition: int32(f.partition.Int())}}, nil
 	}
-	req := kmsg.NewPtrMetadataRequest() // all topics
-	if f.topic.Seen() {
-		topic := kmsg.NewMetadataRequestTopic()
-		topic.Topic = kmsg.StringPtr(f.topic.Value())
-		req.Topics = append(req.Topics, topic)
+	req := request.NewMetadata(f.topic.Value())
+	if !f.topic.Seen() {
+		req.Topics = nil // A null list selects all topics.
 	}
 	resp, err := req.RequestWith(ctx, f.client)
 	if err != nil {

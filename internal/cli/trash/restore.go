@@ -12,9 +12,9 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // leaderPatience is how long the command waits for the leaders of a restored topic.
@@ -113,8 +113,7 @@ func (s *session) finish(ctx context.Context, t trash.Topic, r trash.Request) er
 func (s *session) reportFewerReplicas(ctx context.Context, t trash.Topic, name string) {
 	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
 	defer cancel()
-	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}}
-	resp, err := req.RequestWith(ctx, s.cluster)
+	resp, err := request.Metadata(ctx, s.cluster, name)
 	if err != nil || len(resp.Topics) != 1 || resp.Topics[0].ErrorCode != 0 {
 		return
 	}

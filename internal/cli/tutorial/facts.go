@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // clusterFacts is a cluster as it stands, as far as one topic and one group go.
@@ -94,14 +95,11 @@ func askFacts(ctx context.Context, cl *kgo.Client, topic, group string) (cluster
 // askMetadata asks who serves, who the controller is, and for the topic's partitions. It does not take what the client
 // remembers.
 func (f *clusterFacts) askMetadata(ctx context.Context, cl *kgo.Client) error {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{}
+	var topics []string
 	if f.topic != "" {
-		topic := kmsg.NewMetadataRequestTopic()
-		topic.Topic = kmsg.StringPtr(f.topic)
-		req.Topics = append(req.Topics, topic)
+		topics = []string{f.topic}
 	}
-	resp, err := req.RequestWith(ctx, cl)
+	resp, err := request.Metadata(ctx, cl, topics...)
 	if err != nil {
 		return err
 	}

@@ -11,10 +11,9 @@ import (
 
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
-	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // clusterStatus is what the status line says.
@@ -94,8 +93,7 @@ func watchCluster(ctx context.Context, l *layout, show func(clusterStatus)) {
 
 func askStatus(ctx context.Context, cl *kgo.Client, of int) clusterStatus {
 	s := clusterStatus{controller: -1, of: of}
-	req := kmsg.NewPtrMetadataRequest() // all topics
-	resp, err := req.RequestWith(ctx, cl)
+	resp, err := request.AllMetadata(ctx, cl)
 	if err != nil {
 		return s
 	}
@@ -116,13 +114,8 @@ func askStatus(ctx context.Context, cl *kgo.Client, of int) clusterStatus {
 			}
 		}
 	}
-	quorum := kmsg.NewPtrDescribeQuorumRequest()
-	topic := kmsg.NewDescribeQuorumRequestTopic()
-	topic.Topic = ident.MetadataTopic
-	topic.Partitions = append(topic.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
-	quorum.Topics = append(quorum.Topics, topic)
-	if resp, err := quorum.RequestWith(ctx, cl); err == nil && len(resp.Topics) > 0 && len(resp.Topics[0].Partitions) > 0 {
-		s.controller = resp.Topics[0].Partitions[0].LeaderID
+	if quorum, err := request.DescribeQuorum(ctx, cl, request.ErrorOf); err == nil {
+		s.controller = quorum.LeaderID
 	}
 	return s
 }

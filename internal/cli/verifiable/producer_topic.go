@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"gregor/internal/cli/client"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // watchTopic asks for a topic until ctx ends. It closes the channel when the topic exists, or when asking again is useless.
@@ -33,8 +33,7 @@ func watchTopic(ctx context.Context, cl *kgo.Client, topic string, warnings io.W
 }
 
 func isTopicSettled(ctx context.Context, cl *kgo.Client, topic string) bool {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	req := request.NewMetadata(topic)
 	req.AllowAutoTopicCreation = true
 	resp, err := req.RequestWith(ctx, cl)
 	if err == nil && len(resp.Topics) > 0 {
