@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"sync"
 
+	"gregor/internal/base/health"
+	"gregor/internal/protocol/request"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"gregor/internal/base/health"
 )
 
 // producerIDs assigns producer ids from blocks that the controller allocates to this broker. It requests the next block
@@ -116,8 +117,7 @@ func (p *producerIDs) allocated(start int64, n int32, err error) {
 
 // allocateProducerIDs requests a block from the controller (KIP-730).
 func (b *Broker) allocateProducerIDs(ctx context.Context, done func(start int64, n int32, err error)) {
-	req := kmsg.NewPtrAllocateProducerIDsRequest()
-	req.BrokerID, req.BrokerEpoch = b.nodeID, -1
+	req := request.NewAllocateProducerIDs(b.nodeID, -1)
 	if self := b.image().Broker(b.nodeID); self != nil {
 		req.BrokerEpoch = self.Epoch
 	}

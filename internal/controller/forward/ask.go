@@ -5,29 +5,14 @@ import (
 	"fmt"
 
 	"gregor/internal/controller"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Ask sends a request of this node itself to a controller and waits for the answer.
 func Ask[R kmsg.Response](ctx context.Context, c Controller, req kmsg.Request) (R, error) {
-	return askAs[R](ctx, c, controller.Caller{Principal: "User:ANONYMOUS", ClientID: "broker"}, req)
-}
-
-func askAs[R kmsg.Response](ctx context.Context, c Controller, from controller.Caller, req kmsg.Request) (R, error) {
-	answer := make(chan kmsg.Response, 1)
-	c.Do(ctx, from, req, func(resp kmsg.Response) { answer <- resp })
-	select {
-	case resp := <-answer:
-		r, ok := resp.(R)
-		if !ok {
-			return r, fmt.Errorf("the controller answered %T", resp)
-		}
-		return r, nil
-	case <-ctx.Done():
-		var none R
-		return none, ctx.Err()
-	}
+	return request.Await(ctx, func(done func(R, error)) { Send(ctx, c, req, done) })
 }
 
 // Send sends a request of this node itself to a controller. done is called once with the answer.

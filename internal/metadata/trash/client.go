@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -67,7 +66,7 @@ type Request struct {
 
 // Restore brings a topic back. Its partitions get their leaders a moment later. It needs Alter on the cluster, and may be repeated.
 func Restore(ctx context.Context, to kmsg.Requestor, r Request) error {
-	topic := kmsg.CreateTopicsRequestTopic{Topic: r.Name, NumPartitions: 0, ReplicationFactor: -1}
+	topic := request.NewTopic(r.Name, 0, -1, r.Settings)
 	topic.UnknownTags.Set(trashTag, r.ID[:])
 	if r.AcceptLoss {
 		topic.UnknownTags.Set(acceptLossTag, nil)
@@ -75,11 +74,8 @@ func Restore(ctx context.Context, to kmsg.Requestor, r Request) error {
 	if r.EndWait {
 		topic.UnknownTags.Set(endWaitTag, nil)
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.Settings)) {
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(r.Settings[name])})
-	}
-	req := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, ValidateOnly: r.ValidateOnly, TimeoutMillis: int32(timeout.Milliseconds())}
-	req.Version = req.MaxVersion()
+	req := request.NewCreateTopic(topic, timeout)
+	req.ValidateOnly = r.ValidateOnly
 	resp, err := req.RequestWith(ctx, to)
 	switch {
 	case err != nil && r.ValidateOnly:

@@ -19,13 +19,13 @@ func AwaitLeaders(ctx context.Context, to kmsg.Requestor, t Topic, r Request, pa
 	return request.Retry(ctx, patience, func() error {
 		if r.AcceptLoss && len(t.Incomplete) > 0 {
 			elect := kmsg.NewPtrElectLeadersRequest()
-			elect.ElectionType = 1 // unclean
+			elect.ElectionType = request.UncleanElection
 			elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: r.Name, Partitions: t.Incomplete}}
 			if _, err := request.Send[*kmsg.ElectLeadersResponse](ctx, to, timeout, elect); err != nil {
 				return err
 			}
 		}
-		resp, err := request.Send[*kmsg.MetadataResponse](ctx, to, timeout, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &r.Name}}})
+		resp, err := request.Metadata(ctx, request.WithTimeout(to, timeout), r.Name)
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"gregor/internal/controller/forward"
 	"gregor/internal/metadata"
 	"gregor/internal/node/membership"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,7 +16,7 @@ import (
 // WriteBarrier takes a block of producer ids, and leaves it unused. Every controller lets a broker do so, and answers only when it has
 // committed the record. The next producer id never decreases, so an image that has passed the block has all earlier records.
 func (q *quorum) WriteBarrier(ctx context.Context, brokerEpoch int64) (membership.Barrier, error) {
-	req := &kmsg.AllocateProducerIDsRequest{BrokerID: q.o.Member.ID().NodeID, BrokerEpoch: brokerEpoch}
+	req := request.NewAllocateProducerIDs(q.o.Member.ID().NodeID, brokerEpoch)
 	resp, err := forward.Ask[*kmsg.AllocateProducerIDsResponse](ctx, q.forwarder, req)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -59,16 +59,11 @@ var errApacheWithoutMetadata = errors.New("a controller of Apache Kafka that has
 
 // apacheIdentity is what a controller of Apache Kafka tells, which does not know Hello. Its node id and its clock are missing.
 func apacheIdentity(ctx context.Context, c *peer.Conn) (peer.Identity, error) {
-	const controllers = 2 // KIP-919
-	resp, err := c.Do(ctx, &kmsg.DescribeClusterRequest{EndpointType: controllers})
-	if err != nil {
-		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), err)
-	}
-	r := resp.(*kmsg.DescribeClusterResponse)
-	if r.ErrorCode == kerr.UnsupportedVersion.Code {
+	r, err := request.DescribeCluster(ctx, request.Func(c.Do), request.ClusterOptions{Controllers: true}, request.CodeOnly)
+	if errors.Is(err, kerr.UnsupportedVersion) {
 		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), errApacheWithoutMetadata)
 	}
-	if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+	if err != nil {
 		return peer.Identity{}, fmt.Errorf("%s: %w", c.Addr(), err)
 	}
 	return peer.Identity{ClusterID: r.ClusterID, NodeID: noNodeID, Controller: true, HasLog: true}, nil

@@ -13,6 +13,8 @@ import (
 	"gregor/internal/base/tagged"
 	"gregor/internal/base/words"
 	"gregor/internal/network/peer"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -148,7 +150,7 @@ func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
 	add(&plan.Next, "A replica that comes back follows the new leader, and sets aside the committed records that the leader lacks.")
 	o.adviseOnCatalog(plan, electable)
 	warnOfCutTransactions(plan, electable)
-	warnOfUnknownResults(ctx, plan, askedBroker{o.Ask, via}, electable)
+	warnOfUnknownResults(ctx, plan, o.Ask.to(via), electable)
 	plan.execute = func(ctx context.Context, w io.Writer) error {
 		if err := o.elect(ctx, via, electable, w); err != nil {
 			return err
@@ -161,9 +163,8 @@ func PrepareElections(ctx context.Context, o ElectionOptions) (*Plan, error) {
 func (o ElectionOptions) metadata(ctx context.Context) (via string, cluster *kmsg.MetadataResponse, err error) {
 	err = errors.New("no address of a broker is given")
 	for _, addr := range o.Bootstrap {
-		var resp kmsg.Response
-		if resp, err = o.Ask(ctx, addr, kmsg.NewPtrMetadataRequest()); err == nil {
-			return addr, resp.(*kmsg.MetadataResponse), nil
+		if cluster, err = request.AllMetadata(ctx, o.Ask.to(addr)); err == nil {
+			return addr, cluster, nil
 		}
 	}
 	return "", nil, err
@@ -199,16 +200,9 @@ func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions 
 	return partitions, nil
 }
 
-// The timestamps with which ListOffsets asks for the ends of a log, and for the last record in the remote store.
-const (
-	latest       = -1
-	earliest     = -2
-	latestTiered = -5
-)
-
 // askForLogs asks a running broker where its replicas of the partitions end, and their copies in the remote store.
 func (o ElectionOptions) askForLogs(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless) error {
-	err := o.listOffsets(ctx, b, partitions, latest, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+	err := o.listOffsets(ctx, b, partitions, request.Latest, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
 		switch answer.ErrorCode {
 		case 0:
 			r.state, r.epoch, r.end = logPresent, answer.LeaderEpoch, answer.Offset
@@ -237,39 +231,24 @@ func (o ElectionOptions) listOffsets(ctx context.Context, b kmsg.MetadataRespons
 	take func(*leaderless, *replica, kmsg.ListOffsetsResponseTopicPartition),
 ) error {
 	const debuggingReplica = -2 // such a client may ask a replica that does not lead
-	type key struct {
-		topic string
-		id    int32
-	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = debuggingReplica
-	asked := map[key]*leaderless{}
+	asked := map[ident.TopicPartition]*leaderless{}
 	for _, p := range partitions {
-		if p.replicaOn(b.NodeID) == nil {
-			continue
+		if p.replicaOn(b.NodeID) != nil {
+			asked[ident.TopicPartition{Topic: p.topic, Partition: p.id}] = p
 		}
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
-			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.topic})
-		}
-		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{Partition: p.id, CurrentLeaderEpoch: -1, Timestamp: timestamp, MaxNumOffsets: 1})
-		asked[key{p.topic, p.id}] = p
 	}
 	if len(asked) == 0 {
 		return nil
 	}
-	resp, err := o.Ask(ctx, addrOf(b.Host, uint16(b.Port)), req)
-	if err != nil {
-		return err
-	}
-	for _, t := range resp.(*kmsg.ListOffsetsResponse).Topics {
-		for _, answer := range t.Partitions {
-			if p := asked[key{t.Topic, answer.Partition}]; p != nil {
-				take(p, p.replicaOn(b.NodeID), answer)
-			}
+	req := request.NewListOffsets(timestamp, ident.SortedPartitions(asked)...)
+	req.ReplicaID = debuggingReplica
+	listed, err := request.ListOffsets(ctx, o.Ask.to(addrOf(b.Host, uint16(b.Port))), req)
+	for _, name := range ident.SortedPartitions(listed) {
+		if p := asked[name]; p != nil {
+			take(p, p.replicaOn(b.NodeID), listed[name])
 		}
 	}
-	return nil
+	return err
 }
 
 func (p *leaderless) replicaOn(broker int32) *replica {
@@ -339,21 +318,14 @@ func describeDivergence(plan *Plan, p *leaderless, w *replica) {
 }
 
 func (o ElectionOptions) elect(ctx context.Context, via string, partitions []*leaderless, w io.Writer) error {
-	const unclean = 1
-	req := kmsg.NewPtrElectLeadersRequest()
-	req.ElectionType, req.TimeoutMillis = unclean, 20_000
+	var names []ident.TopicPartition
 	for _, p := range partitions {
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.topic {
-			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: p.topic})
-		}
-		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, p.id)
+		names = append(names, ident.TopicPartition{Topic: p.topic, Partition: p.id})
 	}
-	raw, err := o.Ask(ctx, via, req)
+	resp, err := request.NewElectLeaders(request.UncleanElection, names, 20_000).RequestWith(ctx, o.Ask.to(via))
 	if err != nil {
 		return fmt.Errorf("the elections may or may not have been done: %w", err)
 	}
-	resp := raw.(*kmsg.ElectLeadersResponse)
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return fmt.Errorf("the cluster has refused the elections: %w", err)
 	}

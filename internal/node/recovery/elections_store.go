@@ -12,6 +12,7 @@ import (
 	"gregor/internal/base/tagged"
 	"gregor/internal/base/words"
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,7 +47,7 @@ const (
 
 // askForCopies asks a running broker what the store has of its replicas.
 func (o ElectionOptions) askForCopies(ctx context.Context, b kmsg.MetadataResponseBroker, partitions []*leaderless) error {
-	return o.listOffsets(ctx, b, partitions, latestTiered, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+	return o.listOffsets(ctx, b, partitions, request.LatestTiered, func(_ *leaderless, r *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
 		switch answer.ErrorCode {
 		case 0:
 			r.store = storeCopy{storeKnown, answer.LeaderEpoch, answer.Offset + 1}
@@ -123,7 +124,7 @@ func (o ElectionOptions) awaitContinuations(ctx context.Context, brokers []kmsg.
 		for _, b := range brokers {
 			serves := map[*leaderless]bool{}
 			// Only a leader that serves tells its start. A broker that does not answer is asked again.
-			_ = o.listOffsets(ctx, b, waiting, earliest, func(p *leaderless, _ *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
+			_ = o.listOffsets(ctx, b, waiting, request.Earliest, func(p *leaderless, _ *replica, answer kmsg.ListOffsetsResponseTopicPartition) {
 				serves[p] = answer.ErrorCode == 0
 				if serves[p] && !reportContinuation(w, p, answer) {
 					short = append(short, p.String())

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
 	"gregor/test/kit"
 
@@ -37,7 +38,7 @@ func (c *fakeCluster) ask(_ context.Context, addr string, req kmsg.Request) (kms
 			return nil, errors.New("timed out")
 		}
 		own := c.logs[int32(addr[len(addr)-1]-'0')]
-		if req.Topics[0].Partitions[0].Timestamp == latestTiered {
+		if req.Topics[0].Partitions[0].Timestamp == request.LatestTiered {
 			own.ErrorCode = kerr.NotLeaderForPartition.Code // the topic has no tiered storage
 		}
 		return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Topic: "orders", Partitions: []kmsg.ListOffsetsResponseTopicPartition{own}}}}, nil

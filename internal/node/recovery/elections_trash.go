@@ -6,19 +6,14 @@ import (
 	"slices"
 
 	"gregor/internal/metadata/trash"
+	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// askedBroker is a kmsg.Requestor for one broker.
-type askedBroker struct {
-	ask  Ask
-	addr string
-}
-
-// Request implements kmsg.Requestor.
-func (b askedBroker) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	return b.ask(ctx, b.addr, req)
+// to returns a requestor for the broker at addr.
+func (ask Ask) to(addr string) request.Func {
+	return func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) { return ask(ctx, addr, req) }
 }
 
 // warnOfUnknownResults names the partitions that come back from the trash and wait for transactions. An election ends that wait too.

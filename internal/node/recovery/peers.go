@@ -18,10 +18,7 @@ import (
 	"gregor/internal/network/listeners"
 	"gregor/internal/network/peer"
 	"gregor/internal/node/recovery/rebuild"
-	"gregor/internal/protocol/ident"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"gregor/internal/protocol/request"
 )
 
 const (
@@ -208,14 +205,11 @@ func (q *question) ask(ctx context.Context) error {
 	}
 	defer c.Close()
 	if c.IsApacheController() { // it does not know Hello
-		const controllers = 2
-		resp, err := c.Do(ctx, &kmsg.DescribeClusterRequest{EndpointType: controllers})
-		if err != nil {
-			return err
+		cluster, err := request.DescribeCluster(ctx, request.Func(c.Do), request.ClusterOptions{Controllers: true}, request.CodeOnly)
+		if cluster != nil {
+			q.who, q.leader = peer.Identity{ClusterID: cluster.ClusterID, HasLog: true}, cluster.ControllerID
 		}
-		cluster := resp.(*kmsg.DescribeClusterResponse)
-		q.who, q.leader = peer.Identity{ClusterID: cluster.ClusterID, HasLog: true}, cluster.ControllerID
-		return kerr.ErrorForCode(cluster.ErrorCode)
+		return err
 	}
 	resp, err := c.Do(ctx, &peer.HelloRequest{From: peer.Identity{NodeID: noNodeID}})
 	if err != nil {
@@ -223,24 +217,10 @@ func (q *question) ask(ctx context.Context) error {
 	}
 	q.who = resp.(*peer.HelloResponse).Identity
 	if q.who.Controller && q.who.HasLog {
-		q.leader = leaderAt(ctx, c)
-	}
-	return nil
-}
-
-// leaderAt returns the id of a controller if it leads the quorum, and noNodeID otherwise.
-func leaderAt(ctx context.Context, c *peer.Conn) int32 {
-	topic := kmsg.DescribeQuorumRequestTopic{Topic: ident.MetadataTopic, Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}
-	resp, err := c.Do(ctx, &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{topic}})
-	if err != nil {
-		return noNodeID
-	}
-	for _, t := range resp.(*kmsg.DescribeQuorumResponse).Topics {
-		for _, p := range t.Partitions {
-			if p.ErrorCode == 0 {
-				return p.LeaderID
-			}
+		// Only the leader of the quorum responds without an error.
+		if quorum, err := request.DescribeQuorum(ctx, request.Func(c.Do), request.CodeOnly); err == nil {
+			q.leader = quorum.LeaderID
 		}
 	}
-	return noNodeID
+	return nil
 }
