@@ -2,12 +2,14 @@ package objstore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,13 +81,11 @@ func (d *directory) write(ctx context.Context, path string, content io.Reader) e
 	if err == nil {
 		err = file.Sync()
 	}
+	// Check ctx between the sync and the rename, which vfs.CreateAtomic cannot do. The sync may have
+	// hung until after the caller gave up, and a late rename could replace a newer object.
 	closeErr := file.Close()
-	switch {
-	case ctx.Err() != nil:
-		err = context.Cause(ctx)
-	case err == nil && closeErr != nil:
-		err = closeErr
-	case err == nil:
+	err = cmp.Or(context.Cause(ctx), err, closeErr)
+	if err == nil {
 		err = d.fs.Rename(upload, path)
 	}
 	if err != nil {
@@ -142,15 +142,8 @@ func (d *directory) isEmptyDirectory(dir string) bool {
 		return false
 	}
 	siblings, err := d.fs.ReadDir(filepath.Dir(dir))
-	if err != nil {
-		return false
-	}
-	for _, sibling := range siblings {
-		if sibling.Name() == filepath.Base(dir) {
-			return sibling.IsDir()
-		}
-	}
-	return false
+	isDir := func(entry fs.DirEntry) bool { return entry.Name() == filepath.Base(dir) && entry.IsDir() }
+	return err == nil && slices.ContainsFunc(siblings, isDir)
 }
 
 func (d *directory) Delete(ctx context.Context, keys ...string) error {

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"time"
 
-	"gregor/internal/base/clock"
+	"gregor/internal/base/backoff"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 func List(ctx context.Context, store Store, prefix string) iter.Seq2[Object, error] {
 	return func(yield func(Object, error) bool) {
 		last := ""
-		failures := 0
+		pauses := backoff.Backoff{First: firstListPause, Max: time.Second}
 		for {
 			var failure error
 			for object, err := range store.ListAfter(ctx, prefix, last) {
@@ -36,14 +36,13 @@ func List(ctx context.Context, store Store, prefix string) iter.Seq2[Object, err
 					return
 				}
 				last = object.Key
-				failures = 0
+				pauses.Reset()
 			}
 			if failure == nil {
 				return
 			}
-			failures++
-			isFinal := last == "" || failures == listTries || errors.Is(failure, ErrRefused)
-			if isFinal || !clock.Sleep(ctx, firstListPause<<(failures-1)) {
+			isFinal := last == "" || pauses.Failures() == listTries-1 || errors.Is(failure, ErrRefused)
+			if isFinal || !pauses.Wait(ctx) {
 				yield(Object{}, failure)
 				return
 			}

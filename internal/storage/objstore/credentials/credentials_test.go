@@ -74,7 +74,7 @@ func start(t *testing.T, o Options, c *cloud, env, files variables) (p *Provider
 	maps.Copy(all, env)
 	getenv := func(name string) string { return strings.ReplaceAll(all[name], "~", home) }
 	o.File = strings.ReplaceAll(o.File, "~", home)
-	p, err := New(o, Surroundings{Getenv: getenv, Remote: c, Local: c})
+	p, err := New(o, Host{Getenv: getenv, Remote: c, Local: c})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -254,7 +254,7 @@ func TestOptionsThatContradictEachOtherAreRefused(t *testing.T) {
 		{AccessKey: "a"}, {SessionToken: "t"}, {AccessKey: "a", SecretKey: "s", File: "f"},
 		{AccessKey: "a", SecretKey: "s", Source: Instance}, {File: "f", Source: Profile},
 	} {
-		if _, err := New(o, Surroundings{}); err == nil {
+		if _, err := New(o, Host{}); err == nil {
 			t.Errorf("%+v was accepted", o)
 		}
 	}

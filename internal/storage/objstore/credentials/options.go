@@ -34,8 +34,8 @@ type Options struct {
 	Property func(key string) (value string, ok bool)
 }
 
-// Surroundings gives the credential sources access to the environment and the network.
-type Surroundings struct {
+// Host gives the credential sources access to the environment and the network.
+type Host struct {
 	// Getenv reads an environment variable. If it is nil, no environment variable, profile,
 	// container role or instance role is used.
 	Getenv func(name string) string

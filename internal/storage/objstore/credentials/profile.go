@@ -29,7 +29,7 @@ func (s *sources) fromProfile(ctx context.Context) (Keys, error) {
 		}
 	}
 	value := func(key string) string { return values[key] }
-	keys, err := named(value, fmt.Sprintf("the profile %q", name), "aws_access_key_id", "aws_secret_access_key", "aws_session_token")
+	keys, err := lookUpKeys(value, fmt.Sprintf("the profile %q", name), "aws_access_key_id", "aws_secret_access_key", "aws_session_token")
 	if errors.Is(err, errNotSetUp) && s.env("AWS_PROFILE") != "" {
 		return Keys{}, unusable("%v, which AWS_PROFILE names", err)
 	}

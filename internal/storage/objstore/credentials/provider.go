@@ -58,12 +58,12 @@ type Provider struct {
 }
 
 // New validates the options and returns a Provider. It reads no file and sends no request.
-func New(o Options, around Surroundings) (*Provider, error) {
+func New(o Options, host Host) (*Provider, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Provider{sources: sources{Options: o, Surroundings: around}, ctx: ctx, cancel: cancel}, nil
+	return &Provider{sources: sources{Options: o, Host: host}, ctx: ctx, cancel: cancel}, nil
 }
 
 // Get returns the current keys. It does not block while they are valid: the renewal runs in the

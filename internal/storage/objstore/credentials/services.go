@@ -53,13 +53,13 @@ func (e *statusError) Is(target error) bool {
 
 // ask sends one HTTP request, and returns the response body. It follows no redirect, which could
 // leak a token to another host.
-func ask(ctx context.Context, way http.RoundTripper, method, address string, header http.Header, body string) ([]byte, error) {
+func ask(ctx context.Context, transport http.RoundTripper, method, address string, header http.Header, body string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, address, strings.NewReader(body))
 	if err != nil {
 		return nil, unusable("%w", err)
 	}
 	request.Header = header
-	response, err := way.RoundTrip(request)
+	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func (e *notSetUpError) Unwrap() error { return errNotSetUp }
 
 type sources struct {
 	Options
-	Surroundings
+	Host
 	// found is the source in which the default search has found keys. Later fetches use only this
 	// source, so that a briefly missing file does not switch a running broker to the instance role.
 	found Source
@@ -82,9 +82,9 @@ func (s *sources) fetch(ctx context.Context) (Keys, error) {
 func (s *sources) from(ctx context.Context, source Source) (Keys, error) {
 	switch source {
 	case SystemProperties:
-		return named(s.property, "Java's system properties", "aws.accessKeyId", "aws.secretAccessKey", "aws.sessionToken")
+		return lookUpKeys(s.property, "Java's system properties", "aws.accessKeyId", "aws.secretAccessKey", "aws.sessionToken")
 	case Environment:
-		return named(s.env, "the environment", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
+		return lookUpKeys(s.env, "the environment", "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN")
 	case WebIdentity:
 		return s.fromWebIdentity(ctx)
 	case Profile:
@@ -99,8 +99,8 @@ func (s *sources) from(ctx context.Context, source Source) (Keys, error) {
 	return Keys{}, unusable("the source %d is not known", source)
 }
 
-// named looks up the access key, the secret key and the session token under the given names.
-func named(value func(name string) string, origin, access, secret, token string) (Keys, error) {
+// lookUpKeys looks up the access key, the secret key and the session token under the given names.
+func lookUpKeys(value func(name string) string, origin, access, secret, token string) (Keys, error) {
 	keys := Keys{Access: value(access), Secret: value(secret), Token: value(token), Origin: origin}
 	switch {
 	case keys.Access == "" && keys.Secret == "":
@@ -124,7 +124,7 @@ func (s *sources) fromFile() (Keys, error) {
 	value := func(key string) string {
 		return strings.TrimSpace(cmp.Or(values["rsm.config.storage."+key], values[key]))
 	}
-	keys, err := named(value, "the file "+s.File, "aws.access.key.id", "aws.secret.access.key", "aws.session.token")
+	keys, err := lookUpKeys(value, "the file "+s.File, "aws.access.key.id", "aws.secret.access.key", "aws.session.token")
 	if errors.Is(err, errNotSetUp) {
 		return Keys{}, unusable("%v", err)
 	}

@@ -17,7 +17,7 @@ func (s *store) Delete(ctx context.Context, keys ...string) error {
 		}
 	}
 	for batch := range slices.Chunk(keys, keysPerRequest) {
-		left, err := s.deleteTogether(ctx, batch)
+		left, err := s.deleteBulk(ctx, batch)
 		if err != nil {
 			return s.describe("deleting", left[0], err)
 		}
@@ -30,9 +30,9 @@ func (s *store) Delete(ctx context.Context, keys ...string) error {
 	return nil
 }
 
-// deleteTogether deletes objects with one bulk request, if the server supports that. It returns the
+// deleteBulk deletes objects with one bulk request, if the server supports that. It returns the
 // keys whose deletion the server has not confirmed. After an error that list is never empty.
-func (s *store) deleteTogether(ctx context.Context, keys []string) ([]string, error) {
+func (s *store) deleteBulk(ctx context.Context, keys []string) ([]string, error) {
 	if len(keys) == 1 || s.noBulkDelete.Load() {
 		return keys, nil
 	}

@@ -65,8 +65,8 @@ func namesOtherRegion(answer minio.ErrorResponse, region string) bool {
 	return false
 }
 
-// isLasting reports whether a retry of the request would fail in the same way.
-func isLasting(err error) bool {
+// isPermanent reports whether a retry of the request would fail in the same way.
+func isPermanent(err error) bool {
 	var certificate *tls.CertificateVerificationError
 	var notTLS tls.RecordHeaderError
 	if errors.As(err, &certificate) || errors.As(err, &notTLS) || errors.Is(err, http.ErrSchemeMismatch) {
@@ -98,7 +98,7 @@ func explain(err error, c *client) error {
 	}
 	// An aborted multipart upload cannot be continued, but a new upload may succeed, so
 	// NoSuchUpload is no refusal.
-	refused := isLasting(err) && answer.Code != "NoSuchUpload" && !errors.Is(err, objstore.ErrRefused)
+	refused := isPermanent(err) && answer.Code != "NoSuchUpload" && !errors.Is(err, objstore.ErrRefused)
 	if answer.Code != "" || answer.StatusCode != 0 {
 		err = &answerError{answer: answer, text: explainAnswer(answer, c)}
 	} else {
@@ -111,17 +111,17 @@ func explain(err error, c *client) error {
 }
 
 func explainAnswer(answer minio.ErrorResponse, c *client) string {
-	said := fmt.Sprintf("it answers %d %.64s: %.200q", answer.StatusCode, url.PathEscape(answer.Code), answer.Message)
+	text := fmt.Sprintf("it answers %d %.64s: %.200q", answer.StatusCode, url.PathEscape(answer.Code), answer.Message)
 	if !isFromS3(answer) {
-		said = fmt.Sprintf("it answers %d %s", answer.StatusCode, http.StatusText(answer.StatusCode))
+		text = fmt.Sprintf("it answers %d %s", answer.StatusCode, http.StatusText(answer.StatusCode))
 	}
 	if answer.StatusCode == 0 {
-		said = fmt.Sprintf("it answers %.64s: %.200q", url.PathEscape(answer.Code), answer.Message)
+		text = fmt.Sprintf("it answers %.64s: %.200q", url.PathEscape(answer.Code), answer.Message)
 	}
 	if cause := causeOf(answer, c); cause != "" {
-		return fmt.Sprintf("%s (%s)", cause, said)
+		return fmt.Sprintf("%s (%s)", cause, text)
 	}
-	return said
+	return text
 }
 
 func causeOf(answer minio.ErrorResponse, c *client) string {

@@ -51,14 +51,14 @@ func startMock(t *testing.T, o Options) (*store, *mock) {
 		o.Credentials = credentials.Options{AccessKey: "access", SecretKey: "very-secret"}
 	}
 	kit.Must(t, o.complete())
-	ways, err := newTransports(o)
+	transport, err := newTransports(o)
 	kit.Must(t, err)
 	listener := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
-	ways.store.DialContext = listener.dial
-	ways.store.DialTLSContext = listener.dial
+	transport.store.DialContext = listener.dial
+	transport.store.DialTLSContext = listener.dial
 	server := &http.Server{Handler: m}
 	go server.Serve(listener)
-	s, err := newStore(o, ways)
+	s, err := newStore(o, transport)
 	kit.Must(t, err)
 	t.Cleanup(func() {
 		s.Close()

@@ -14,7 +14,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	signing "github.com/minio/minio-go/v7/pkg/credentials"
 
-	"gregor/internal/base/clock"
+	"gregor/internal/base/backoff"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/credentials"
 )
@@ -63,18 +63,18 @@ func New(o Options) (objstore.Store, error) {
 	if err := o.complete(); err != nil {
 		return nil, err
 	}
-	ways, err := newTransports(o)
+	transport, err := newTransports(o)
 	if err != nil {
 		return nil, err
 	}
-	s, err := newStore(o, ways)
+	s, err := newStore(o, transport)
 	if err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-func newStore(o Options, ways transports) (*store, error) {
+func newStore(o Options, transport transports) (*store, error) {
 	endpoint, err := parseEndpoint(o.Endpoint)
 	if err != nil {
 		return nil, err
@@ -83,13 +83,13 @@ func newStore(o Options, ways transports) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &store{o: o, endpoint: endpoint, transports: ways, region: region}
+	s := &store{o: o, endpoint: endpoint, transports: transport, region: region}
 	s.parts = make(chan struct{}, max(o.UploadBytes/o.PartBytes, 1))
 	if _, err := s.clientFor(credentials.Keys{}); err != nil {
 		return nil, fmt.Errorf("the endpoint %s: %w", endpoint, err)
 	}
-	around := credentials.Surroundings{Getenv: o.Getenv, Region: o.Region, Remote: ways.tokenService, Local: ways.local}
-	s.credentials, err = credentials.New(o.Credentials, around)
+	host := credentials.Host{Getenv: o.Getenv, Region: o.Region, Remote: transport.tokenService, Local: transport.local}
+	s.credentials, err = credentials.New(o.Credentials, host)
 	if err != nil {
 		return nil, err
 	}
@@ -160,6 +160,7 @@ func (s *store) open(ctx context.Context, send request) (release func(), err err
 	defer cancelAfter(s.o.CallTimeout, cancel, "the request with all of its tries")()
 
 	var failure error
+	pauses := backoff.Backoff{First: firstPause, Max: time.Second, Jitter: 0.5, Random: rand.Float64}
 	for try := 1; ctx.Err() == nil; try++ {
 		c, err := s.try(ctx, send)
 		if err == nil {
@@ -169,11 +170,10 @@ func (s *store) open(ctx context.Context, send request) (release func(), err err
 			break
 		}
 		failure = explain(err, c)
-		if try == maxTries || !s.mayPassNextTime(ctx, err, c) {
+		if try == maxTries || !s.shouldRetry(ctx, err, c) {
 			return release, failure
 		}
-		pause := firstPause << (try - 1)
-		clock.Sleep(ctx, pause/2+rand.N(pause))
+		pauses.Wait(ctx)
 	}
 	if failure != nil {
 		return release, fmt.Errorf("%w; before that: %v", context.Cause(ctx), failure)
@@ -210,11 +210,11 @@ func cancelAfter(timeout time.Duration, cancel context.CancelCauseFunc, what str
 	return func() { timer.Stop() }
 }
 
-// mayPassNextTime reports whether a failed request should be retried. If the response calls for it,
+// shouldRetry reports whether a failed request should be retried. If the response calls for it,
 // it first renews the keys or switches to the bucket's region.
-func (s *store) mayPassNextTime(ctx context.Context, err error, c *client) bool {
+func (s *store) shouldRetry(ctx context.Context, err error, c *client) bool {
 	if c == nil {
-		return !isLasting(err)
+		return !isPermanent(err)
 	}
 	answer := answerOf(err)
 	if namesOtherRegion(answer, c.region) && s.o.Region == "" {
@@ -227,7 +227,7 @@ func (s *store) mayPassNextTime(ctx context.Context, err error, c *client) bool 
 		keys, err := s.credentials.Renew(ctx)
 		return err == nil && !keys.SameAs(c.keys)
 	}
-	return !isLasting(err) && !errors.Is(err, errRedirected)
+	return !isPermanent(err) && !errors.Is(err, errRedirected)
 }
 
 // describe adds the action, the key and the bucket to an error.

@@ -57,16 +57,16 @@ func newTransports(o Options) (transports, error) {
 	if o.SkipCertificateCheck {
 		toStore = handshake(nil, true)
 	}
-	ways := transports{
+	transport := transports{
 		store:        routes.Transport(dialer, toStore),
 		tokenService: routes.Transport(dialer, checked),
 		local:        direct.Transport(dialer, checked),
 	}
-	ways.store.DisableKeepAlives = false
-	ways.store.DisableCompression = true
-	ways.store.MaxIdleConnsPerHost = maxIdleConnections
-	ways.store.IdleConnTimeout = idleTimeout
-	return ways, nil
+	transport.store.DisableKeepAlives = false
+	transport.store.DisableCompression = true
+	transport.store.MaxIdleConnsPerHost = maxIdleConnections
+	transport.store.IdleConnTimeout = idleTimeout
+	return transport, nil
 }
 
 func handshake(roots *x509.CertPool, skipCheck bool) proxy.Handshake {

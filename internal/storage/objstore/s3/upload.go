@@ -81,9 +81,9 @@ func (s *store) readPart(ctx context.Context, source *partReader) (content []byt
 	if err := acquire(ctx, s.parts); err != nil {
 		return nil, false, err
 	}
-	keepPlace := context.AfterFunc(ctx, func() { <-s.parts })
+	keepSlot := context.AfterFunc(ctx, func() { <-s.parts })
 	content, last, err = source.next()
-	if !keepPlace() {
+	if !keepSlot() {
 		return nil, false, context.Cause(ctx)
 	}
 	if err != nil {

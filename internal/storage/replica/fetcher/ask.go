@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/request"
 )
 
 // If a follower's fetch offset is out of the leader's range, or exists only in the remote tier, the
@@ -37,18 +38,17 @@ func (s fetchState) isAsking() bool { return s >= fetchAskEnd && s <= fetchAskEp
 
 // timestamp returns the special ListOffsets timestamp that a partition in this state asks for.
 func (s fetchState) timestamp() int64 {
-	const latest, earliest, earliestLocal, earliestPendingUpload = -1, -2, -4, -6
 	switch s {
 	case fetchAskStart:
 		// Ask for the log start and not the local log start. A replica whose log began at the local
 		// start would delete the remote records below it when it becomes the leader.
-		return earliest
+		return request.Earliest
 	case fetchAskPending:
-		return earliestPendingUpload
+		return request.EarliestPendingUpload
 	case fetchAskLocal:
-		return earliestLocal
+		return request.EarliestLocal
 	}
-	return latest
+	return request.Latest
 }
 
 // askNext queues a partition for an offset or epoch lookup at the leader.
@@ -237,7 +237,7 @@ func (m *Machine) learnedEnd(fp *followedPartition, end int64, now time.Time) er
 	case err != nil:
 		return err
 	case truncated:
-		m.locate(fp, now)
+		m.queuePosition(fp, now)
 	default:
 		m.askNext(fp, fetchAskStart)
 	}
@@ -265,7 +265,7 @@ func (m *Machine) continueAtStart(fp *followedPartition, now time.Time) error {
 	if err := fp.f.RestartAtLeaderStart(fp.tierStart.LogStart); err != nil {
 		return err
 	}
-	m.locate(fp, now)
+	m.queuePosition(fp, now)
 	return nil
 }
 
@@ -313,6 +313,6 @@ func (m *Machine) continued(fp *followedPartition, err error, now time.Time) {
 		m.fail(fp, err, now)
 	default:
 		m.forgetFailures(fp)
-		m.locate(fp, now)
+		m.queuePosition(fp, now)
 	}
 }

@@ -123,7 +123,7 @@ func (m *Machine) add(f Follower, now time.Time) {
 	fp := &followedPartition{f: f, key: a.ID, name: a.Name, leaderEpoch: a.LeaderEpoch, at: -1, leaderHW: UnknownHighWatermark}
 	m.parts[fp.key] = fp
 	m.byName[fp.name] = fp
-	m.locate(fp, now)
+	m.queuePosition(fp, now)
 }
 
 // remove stops following a partition, if it is followed.
@@ -156,9 +156,9 @@ func (m *Machine) leave(fp *followedPartition) {
 	}
 }
 
-// locate reads the follower's position, and queues it for the next fetch. It pauses the partition
+// queuePosition reads the follower's position, and queues it for the next fetch. It pauses the partition
 // instead if the follower asks for a delay.
-func (m *Machine) locate(fp *followedPartition, now time.Time) {
+func (m *Machine) queuePosition(fp *followedPartition, now time.Time) {
 	at, err := fp.f.Position()
 	if err != nil {
 		m.fail(fp, err, now)
@@ -166,7 +166,7 @@ func (m *Machine) locate(fp *followedPartition, now time.Time) {
 	}
 	fp.Position = at
 	if pause := fp.f.FetchDelay(at.Offset, fp.leaderHW); pause > 0 {
-		m.pauseFor(fp, now.Add(pause))
+		m.pauseUntil(fp, now.Add(pause))
 		return
 	}
 	fp.state = fetchReady
@@ -188,7 +188,7 @@ func (m *Machine) fail(fp *followedPartition, err error, now time.Time) {
 		m.stop(fp)
 		return
 	case DiskHung:
-		m.pauseFor(fp, now.Add(m.o.Config().Backoff))
+		m.pauseUntil(fp, now.Add(m.o.Config().Backoff))
 		return
 	case DirOffline:
 		m.stop(fp)
@@ -199,7 +199,7 @@ func (m *Machine) fail(fp *followedPartition, err error, now time.Time) {
 	pause := backoff.Doubled(minFetchPause, m.o.Config().Backoff, fp.failures)
 	fp.failures++
 	m.o.Failures.Note(health.ReplicationFailed, fp.name.String(), fmt.Sprintf("from broker %d at offset %d: %v", m.broker, fp.Offset, err))
-	m.pauseFor(fp, now.Add(pause))
+	m.pauseUntil(fp, now.Add(pause))
 	if cause == DiskFull {
 		return // A full disk is logged once for the directory, and not for each replica.
 	}
@@ -216,8 +216,8 @@ func (m *Machine) forgetFailures(fp *followedPartition) {
 	}
 }
 
-// pauseFor takes a partition out of the fetch session until the given time.
-func (m *Machine) pauseFor(fp *followedPartition, until time.Time) {
+// pauseUntil takes a partition out of the fetch session until the given time.
+func (m *Machine) pauseUntil(fp *followedPartition, until time.Time) {
 	m.leave(fp)
 	fp.state, fp.until = fetchPaused, until
 	heap.Push(&m.paused, fp)
@@ -241,14 +241,9 @@ func (m *Machine) logFailure(fp *followedPartition, err error, now time.Time, pa
 
 // isLeaderChange reports whether a change of leaders can explain an error from the leader.
 func isLeaderChange(err error) bool {
-	for _, e := range []error{
-		kerr.NotLeaderForPartition, kerr.UnknownLeaderEpoch, kerr.FencedLeaderEpoch, kerr.UnknownTopicID, kerr.UnknownTopicOrPartition,
-	} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
+	code, _ := errors.AsType[*kerr.Error](err)
+	return code == kerr.NotLeaderForPartition || code == kerr.UnknownLeaderEpoch || code == kerr.FencedLeaderEpoch ||
+		code == kerr.UnknownTopicID || code == kerr.UnknownTopicOrPartition
 }
 
 // stop ends the fetches of a partition in this leader epoch.

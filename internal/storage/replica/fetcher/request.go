@@ -27,7 +27,7 @@ func (m *Machine) Next(now time.Time) kmsg.Request {
 func (m *Machine) resume(now time.Time) {
 	for len(m.paused) > 0 && !m.paused[0].until.After(now) {
 		fp := heap.Pop(&m.paused).(*followedPartition)
-		m.locate(fp, now)
+		m.queuePosition(fp, now)
 	}
 }
 
@@ -143,8 +143,17 @@ type pauseHeap []*followedPartition
 
 func (h pauseHeap) Len() int           { return len(h) }
 func (h pauseHeap) Less(i, j int) bool { return h[i].until.Before(h[j].until) }
-func (h pauseHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i]; h[i].at, h[j].at = i, j }
-func (h *pauseHeap) Push(x any)        { fp := x.(*followedPartition); fp.at = len(*h); *h = append(*h, fp) }
+func (h pauseHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].at, h[j].at = i, j
+}
+
+func (h *pauseHeap) Push(x any) {
+	fp := x.(*followedPartition)
+	fp.at = len(*h)
+	*h = append(*h, fp)
+}
+
 func (h *pauseHeap) Pop() any {
 	old := *h
 	fp := old[len(old)-1]

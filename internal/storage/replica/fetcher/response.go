@@ -163,7 +163,7 @@ func (m *Machine) fetchedPartition(fp *followedPartition, p *kmsg.FetchResponseT
 			return
 		}
 		offset, lastEpoch := fp.Offset, fp.LastEpoch
-		m.locate(fp, now)
+		m.queuePosition(fp, now)
 		if fp.state == fetchReady && fp.Offset == offset && fp.LastEpoch == lastEpoch {
 			m.fail(fp, fmt.Errorf("%w: the leader's log ends epoch %d at offset %d, which changes nothing here", errProtocol, p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset), now)
 		}
@@ -181,6 +181,6 @@ func (m *Machine) appended(fp *followedPartition, p *kmsg.FetchResponseTopicPart
 	m.forgetFailures(fp)
 	fp.leaderHW = p.HighWatermark
 	if len(p.RecordBatches) > 0 || p.LogStartOffset > fp.Start || fp.InHole {
-		m.locate(fp, now)
+		m.queuePosition(fp, now)
 	}
 }
