@@ -1,6 +1,7 @@
 package log
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -151,5 +152,24 @@ func TestSetAsideIsListedAndRemoved(t *testing.T) {
 	}
 	if n, _, _ := SetAsideSize(f.disk, "/b", nil); n != 0 || d.Restore(topicT, idOfT) != nil || d.Get("t", 0) != nil {
 		t.Errorf("%d directories are left, or the removed log has come back", n)
+	}
+}
+
+// Every release that has written the note has written version 0.
+func TestStrayLogComesBackOnlyIfItsNoteHasAKnownVersion(t *testing.T) {
+	for version, want := range []bool{true, false} {
+		f := newSteppedFixture(t)
+		d := f.open()
+		strayWithoutFirstRecord(f, d)
+		f.close(d)
+		note := fmt.Appendf(nil, `{"version": %d, "topic": "t", "partition": 0, "reason": "stray",
+			"comesBack": true, "logStartOffset": 1, "recoveryPoint": 3, "highWatermark": 3}`, version)
+		f.must(vfs.WriteFile(f.disk, "/b/"+f.setAside("/b")[0].Name+"/"+setAsideFile, note, vfs.Synced))
+		d = f.open()
+		f.must(d.Restore(topicT, idOfT))
+		served, kept := d.Get("t", 0) != nil, len(f.setAside("/b")) == 1
+		if served != want || kept == want {
+			t.Errorf("version %d: served=%v and set aside=%v, want %v and %v", version, served, kept, want, !want)
+		}
 	}
 }

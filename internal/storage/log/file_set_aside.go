@@ -1,9 +1,9 @@
 package log
 
 import (
-	"encoding/json"
 	"path/filepath"
 
+	"gregor/internal/base/jsonfile"
 	"gregor/internal/base/vfs"
 )
 
@@ -33,11 +33,7 @@ const reasonStray = "the metadata does not place this log on this broker"
 
 // write stores the note in a directory, durably.
 func (n asideNote) write(fsys vfs.FS, dir string) error {
-	b, err := json.MarshalIndent(n, "", "  ")
-	if err != nil {
-		return err
-	}
-	return vfs.ReplaceFile(fsys, filepath.Join(dir, setAsideFile), append(b, '\n'), vfs.Synced)
+	return jsonfile.Write(fsys, filepath.Join(dir, setAsideFile), n)
 }
 
 // readAsideNote reads the note of a directory named -stray. Without one the directory is a stray log. With a damaged one it
@@ -54,7 +50,7 @@ func readAsideNote(fsys vfs.FS, dir string) (asideNote, error) {
 		return n, err
 	}
 	read := n
-	if err := json.Unmarshal(b, &read); err != nil {
+	if err := jsonfile.Decode(b, 0, &read); err != nil {
 		n.Reason, n.ComesBack = "unknown: "+setAsideFile+" is damaged", false
 		return n, nil
 	}
