@@ -7,7 +7,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/test/kit"
@@ -105,7 +105,7 @@ func segmentRecords(t *testing.T, p tiered.Partition, target int32) []*kgo.Recor
 		first := i * offsetsEach
 		segment := tiered.Segment{
 			Partition: p, ID: ident.NewUUID(), First: first, Last: first + offsetsEach - 1, MaxTimestamp: nowMs + i, Size: 1 << 30,
-			Epochs: []log.EpochStart{{Epoch: int32(i / 100), Start: first}},
+			Epochs: []logfile.EpochStart{{Epoch: int32(i / 100), Start: first}},
 			State:  tiered.CopyStarted, Broker: 1, EventMs: nowMs + i,
 		}
 		add(catalog.EncodeAdd(segment))

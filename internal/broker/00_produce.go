@@ -12,6 +12,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -107,7 +108,7 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 		p.shared = true
 		p.openings = append(p.openings, replica.Opening{
 			Partition: part, ProducerID: batch.ProducerID(), ProducerEpoch: batch.ProducerEpoch(), Sequence: batch.BaseSequence(),
-			Append: func(guard log.Guard, err error) {
+			Append: func(guard producer.Guard, err error) {
 				if err != nil {
 					p.fail(t, in, out, notVerified(err, p.Version))
 				} else {
@@ -124,7 +125,7 @@ func (p *produceState) append(t *kmsg.ProduceRequestTopic, in *kmsg.ProduceReque
 }
 
 // write appends the batch.
-func (w producedBatch) write(guard log.Guard) {
+func (w producedBatch) write(guard producer.Guard) {
 	p := w.request
 	if err := p.gaps().check(p.key(w.topic, w.in), w.batch); err != nil {
 		p.fail(w.topic, w.in, w.out, err)

@@ -7,7 +7,7 @@ import (
 
 	"gregor/internal/coordinator/group"
 	"gregor/internal/network/server"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -71,7 +71,7 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 		fail(kerr.InvalidGroupID.Code)
 		return
 	}
-	commit := func(guard log.Guard) {
+	commit := func(guard producer.Guard) {
 		b.groups.TxnOffsetCommit(groupCaller(r), req, uint64(guard), func(answer *kmsg.TxnOffsetCommitResponse, err error) {
 			if err != nil {
 				fail(b.errorCode("TxnOffsetCommit", err))
@@ -94,7 +94,7 @@ func (b *Broker) txnOffsetCommit(_ context.Context, r *server.Request) {
 	}
 	b.replicas.Verify(req.TransactionalID, r.Version >= 5, []replica.Opening{{
 		Partition: part, ProducerID: req.ProducerID, ProducerEpoch: req.ProducerEpoch, Sequence: -1,
-		Append: func(guard log.Guard, err error) {
+		Append: func(guard producer.Guard, err error) {
 			if err != nil {
 				fail(b.offsetsNotVerified(err, r.Version))
 				return

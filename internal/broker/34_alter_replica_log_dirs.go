@@ -9,7 +9,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -50,7 +50,7 @@ func (b *Broker) alterReplicaLogDirs(_ context.Context, r *server.Request) {
 }
 
 // logDir returns the log directory with this path.
-func (b *Broker) logDir(path string) (log.Dir, *kerr.Error) {
+func (b *Broker) logDir(path string) (logdirs.Dir, *kerr.Error) {
 	for _, d := range b.dirs.Dirs() {
 		if samePath(d.Path, path) {
 			if d.Err != nil {
@@ -62,7 +62,7 @@ func (b *Broker) logDir(path string) (log.Dir, *kerr.Error) {
 			return d, nil
 		}
 	}
-	return log.Dir{}, kerr.LogDirNotFound
+	return logdirs.Dir{}, kerr.LogDirNotFound
 }
 
 func samePath(a, b string) bool {
@@ -71,7 +71,7 @@ func samePath(a, b string) bool {
 	return xerr == nil && yerr == nil && filepath.IsAbs(b) && x == y
 }
 
-func (b *Broker) moveReplica(topic string, partition int32, dir log.Dir) int16 {
+func (b *Broker) moveReplica(topic string, partition int32, dir logdirs.Dir) int16 {
 	if topic == ident.MetadataTopic || partition < 0 {
 		return kerr.UnknownTopicOrPartition.Code
 	}

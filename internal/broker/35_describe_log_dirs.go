@@ -8,6 +8,7 @@ import (
 	"gregor/internal/metadata/trash"
 	"gregor/internal/network/server"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -69,7 +70,7 @@ func (b *Broker) logsOf(partitions map[partitionKey]bool) (logs []*log.Log) {
 	return logs
 }
 
-func describeDir(d log.Dir, topics map[string][]kmsg.DescribeLogDirsResponseDirTopicPartition) kmsg.DescribeLogDirsResponseDir {
+func describeDir(d logdirs.Dir, topics map[string][]kmsg.DescribeLogDirsResponseDirTopicPartition) kmsg.DescribeLogDirsResponseDir {
 	m := kmsg.NewDescribeLogDirsResponseDir()
 	m.Dir, m.TotalBytes, m.UsableBytes, m.IsCordoned = d.Path, d.Total, d.Free, d.Cordoned
 	if d.Err != nil || d.Hung {

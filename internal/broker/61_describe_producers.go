@@ -6,7 +6,7 @@ import (
 
 	"gregor/internal/broker/protocol"
 	"gregor/internal/network/server"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,7 +39,7 @@ func (b *Broker) partitionProducers(topic string, partition int32) kmsg.Describe
 	out := kmsg.NewDescribeProducersResponseTopicPartition()
 	out.Partition = partition
 	part, err := b.replicas.Partition(topic, partition)
-	var states []log.ProducerState
+	var states []producer.State
 	if err == nil {
 		states, err = part.Producers()
 	}
@@ -50,7 +50,7 @@ func (b *Broker) partitionProducers(topic string, partition int32) kmsg.Describe
 		}
 		return out
 	}
-	slices.SortFunc(states, func(a, b log.ProducerState) int { return int(min(max(a.ProducerID-b.ProducerID, -1), 1)) })
+	slices.SortFunc(states, func(a, b producer.State) int { return int(min(max(a.ProducerID-b.ProducerID, -1), 1)) })
 	for _, s := range states {
 		p := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 		p.ProducerID, p.ProducerEpoch = s.ProducerID, int32(s.ProducerEpoch)

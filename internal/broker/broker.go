@@ -21,7 +21,7 @@ import (
 	"gregor/internal/coordinator/txn"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,7 +37,7 @@ type Options struct {
 	Image      func() *metadata.Image
 	Controller Controller
 	Replicas   *replica.Manager
-	Dirs       *log.Dirs
+	Dirs       *logdirs.Dirs
 	Loggers    Loggers // nil: log levels cannot be changed while the broker runs
 	Groups     *group.Service
 	Txns       *txn.Service
@@ -78,7 +78,7 @@ type Options struct {
 type Broker struct {
 	node
 	replicas *replica.Manager
-	dirs     *log.Dirs
+	dirs     *logdirs.Dirs
 	groups   *group.Service
 	txns     *txn.Service
 	shares   *share.Manager
@@ -143,7 +143,7 @@ func New(o Options) *Broker {
 	b.keysFor = b.offeredKeys
 	b.server = server.New(server.Options{
 		Config: o.Config, APIs: b.table, Ready: o.Ready, Logger: b.log,
-		MaxConnections: log.MaxConnections, // leaves file descriptors for the logs
+		MaxConnections: logdirs.MaxConnections, // leaves file descriptors for the logs
 		NewState:       func() any { return new(connState) },
 		Login:          (&logins{n: &b.node, shared: o.Logins}).of,
 		Authorize:      b.beforeHandler(),

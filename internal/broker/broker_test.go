@@ -20,6 +20,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
@@ -68,7 +69,7 @@ func startNode(t testing.TB, node int32, props map[string]string, replication fu
 	}
 	tb := &testBroker{t: t, live: config.NewLive(values), logged: &kit.Buffer{}, ctl: &testController{next: 1000}}
 	logger := slog.New(slog.NewTextHandler(tb.logged, nil))
-	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{t.TempDir()}, ClusterID: ident.NewUUID().String(), NodeID: node})
+	dirs, err := logdirs.Open(logdirs.Options{Paths: []string{t.TempDir()}, ClusterID: ident.NewUUID().String(), NodeID: node})
 	if err != nil {
 		t.Fatal(err)
 	}

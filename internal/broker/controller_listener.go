@@ -15,7 +15,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 	"gregor/internal/network/server"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 )
 
 // ControllerOptions configures a ControllerListener. All fields but AfterPublished, Private, Loggers, Dial, Logins, Logger and Now are
@@ -77,7 +77,7 @@ func NewController(o ControllerOptions) *ControllerListener {
 	l.apiKeys = apiKeysOf(l.table)
 	l.enveloped = l.table
 	l.server = server.New(server.Options{
-		Config: o.Config, APIs: l.table, MaxConnections: log.MaxConnections, Login: (&logins{n: &l.node, shared: o.Logins}).of, Authorize: l.beforeHandler(),
+		Config: o.Config, APIs: l.table, MaxConnections: logdirs.MaxConnections, Login: (&logins{n: &l.node, shared: o.Logins}).of, Authorize: l.beforeHandler(),
 		OnLogin: l.onLogin(),
 		Quota:   workQuota{l.quotas.worked, l.now}, Logger: l.log,
 	})

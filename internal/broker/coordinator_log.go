@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/coordinator"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 	"gregor/internal/storage/replica"
 )
 
@@ -16,7 +17,7 @@ func CoordinatorLog(p *replica.Partition) coordinator.Log { return coordinatorLo
 type coordinatorLog struct{ replica.CoordinatorLog }
 
 func (c coordinatorLog) AppendTransactional(leaderEpoch int32, batch []byte, guard uint64) (int64, error) {
-	last, err := c.AppendGuarded(leaderEpoch, batch, log.Guard(guard))
+	last, err := c.AppendGuarded(leaderEpoch, batch, producer.Guard(guard))
 	return last, refusedProducer(err)
 }
 

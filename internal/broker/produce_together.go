@@ -5,6 +5,7 @@ import (
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logio"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -92,7 +93,7 @@ func (t *postponedAppends) writeJoined() bool {
 	}
 	info, err := first.part.AppendGuarded(t.joined, first.request.Acks, replica.NoEpoch, log.Client, 0)
 	// After an error of the disk the batches may be in the log, so they must not be written again.
-	if info.Duplicate || err != nil && !log.Retriable(err) && !errors.Is(err, log.ErrDirOffline) {
+	if info.Duplicate || err != nil && !logio.Retriable(err) && !errors.Is(err, log.ErrDirOffline) {
 		return false
 	}
 	for _, w := range t.same {

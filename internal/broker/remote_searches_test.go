@@ -11,6 +11,7 @@ import (
 	"gregor/internal/broker/protocol"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
@@ -136,7 +137,7 @@ func startTiered(t *testing.T, tier replica.Tier, props map[string]string) *test
 			t.Fatal(err)
 		}
 		state.End = 100
-		state.Epochs = []log.EpochStart{{Epoch: 0, Start: 0}}
+		state.Epochs = []logfile.EpochStart{{Epoch: 0, Start: 0}}
 		if err := part.Log().ContinueAfter(state); err != nil {
 			t.Fatal(err)
 		}

@@ -11,6 +11,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/producer"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
@@ -145,7 +147,7 @@ func (p *pipeline) serve() (sequence int32, err error) {
 	if err = p.gaps.check(partitionKey{}, b); err == nil {
 		if p.rnd.IntN(100) < p.refuse {
 			err = retriable[p.rnd.IntN(len(retriable))]
-		} else if _, err = p.l.AppendGuarded(b, 0, log.Client, log.Unverified); err == nil {
+		} else if _, err = p.l.AppendGuarded(b, 0, log.Client, producer.Unverified); err == nil {
 			p.gaps.noteWritten(partitionKey{}, b)
 			return sequence, nil
 		}
@@ -184,7 +186,7 @@ func TestPipelinedProducers(t *testing.T) {
 	for name, send := range map[string]func(*pipeline){"librdkafka": (*pipeline).drains, "java": (*pipeline).oneByOne} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range kit.Seeds(kit.Size(25, 200)) {
-				dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/d"}, ClusterID: "c", NodeID: 1, FS: vfstest.NewMem(nil), Stepped: true})
+				dirs, err := logdirs.Open(logdirs.Options{Paths: []string{"/d"}, ClusterID: "c", NodeID: 1, FS: vfstest.NewMem(nil), Stepped: true})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -17,7 +17,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
 	"gregor/internal/node/membership"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -79,7 +79,7 @@ func TestOtherClustersVoter(t *testing.T) {
 	id := c.nodes[0].ClusterID()
 	c.stop(3)
 	dir := filepath.Join(c.dir, "formatted")
-	if err := log.Format(vfs.OS{}, dir, "another-cluster", 3); err != nil {
+	if err := logfile.Format(vfs.OS{}, dir, "another-cluster", 3); err != nil {
 		t.Fatal(err)
 	}
 	c.refused(3, []string{"log.dirs=" + dir}, "another-cluster", id)

@@ -13,13 +13,14 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/settings"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logfile"
 )
 
 // storage is the directories of a node.
 type storage struct {
-	locked        *log.LockedDirs // nil if this node is not a broker
-	dirs          *log.Dirs       // read after opened is closed; nil if they could not be opened, or if this node is not a broker
+	locked        *logdirs.Locked // nil if this node is not a broker
+	dirs          *logdirs.Dirs   // read after opened is closed; nil if they could not be opened, or if this node is not a broker
 	metadata      io.Closer       // the lock of the metadata directory; nil unless metadata.log.dir is separate from log.dirs
 	opened        chan struct{}
 	reportFailure atomic.Pointer[func()] // see watchDirs
@@ -56,7 +57,7 @@ func (n *Node) lockDirs(v *config.Values) error {
 	if v.OnZooKeeper() {
 		metadataDir = ""
 	}
-	n.storage.locked, err = log.LockDirs(log.DirsOptions{
+	n.storage.locked, err = logdirs.Lock(logdirs.Options{
 		FS:                      vfs.Without(n.hooks.disk(vfs.Timed{Synced: n.storage.syncs.Add}), n.storage.leftOut),
 		Paths:                   v.LogDirs(),
 		MetadataDir:             metadataDir,
@@ -73,7 +74,7 @@ func (n *Node) lockDirs(v *config.Values) error {
 		CheckpointInterval:      v.Millis("log.flush.offset.checkpoint.interval.ms"),
 		StartCheckpointInterval: v.Millis("log.flush.start.offset.checkpoint.interval.ms"),
 		HighWatermarkInterval:   v.Millis("replica.high.watermark.checkpoint.interval.ms"),
-		Cleaner:                 func() log.CleanerConfig { return settings.Cleaner(n.live.Load()) },
+		Cleaner:                 func() logdirs.CleanerConfig { return settings.Cleaner(n.live.Load()) },
 		Cordoned:                func() []string { return n.live.Load().CordonedLogDirs() },
 		Ballast:                 8 << 20,
 		Reserve:                 func() int64 { return n.live.Load().Int64("log.dirs.reserved.bytes") },
@@ -102,13 +103,13 @@ func (n *Node) lockMetadataDir(v *config.Values) error {
 	if err := n.disk.MkdirAll(v.MetadataDir()); err != nil {
 		return membership.ExplainDir(err, "metadata.log.dir")
 	}
-	lock, err := n.disk.Lock(log.LockPath(v.MetadataDir()))
+	lock, err := n.disk.Lock(logfile.LockPath(v.MetadataDir()))
 	if err != nil {
 		return membership.ExplainDir(err, "metadata.log.dir")
 	}
 	n.storage.metadata = lock
-	if directories, bytes, _ := log.SetAsideSize(n.disk, v.MetadataDir(), nil); directories > 0 { // the journal reports an error
-		n.log.Warn("set-aside data found; it is kept but not served", "dir", v.MetadataDir(), "bytes", bytes, "remove_with", log.RemoveSetAsideCommand)
+	if directories, bytes, _ := logfile.SetAsideSize(n.disk, v.MetadataDir(), nil); directories > 0 { // the journal reports an error
+		n.log.Warn("set-aside data found; it is kept but not served", "dir", v.MetadataDir(), "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
 	}
 	return nil
 }
@@ -116,13 +117,13 @@ func (n *Node) lockMetadataDir(v *config.Values) error {
 // openLogs formats the empty log directories, removes the markers of a clean shutdown, and recovers and loads the logs.
 func (n *Node) openLogs(plan membership.Plan) (err error) {
 	defer close(n.storage.opened)
-	n.storage.dirs, err = n.storage.locked.Open(log.OpenOptions{DirectoryIDs: plan.DirectoryIDs, Unclean: plan.Unclean, DirMissing: plan.DirMissing})
+	n.storage.dirs, err = n.storage.locked.Open(logdirs.OpenOptions{DirectoryIDs: plan.DirectoryIDs, Unclean: plan.Unclean, DirMissing: plan.DirMissing})
 	return membership.ExplainDir(err, "log.dirs")
 }
 
 // dirOffline is called when a log directory has failed. The node continues with the others. If the directory held the
 // metadata log, the controller stops the node.
-func (n *Node) dirOffline(d log.Dir, err error) {
+func (n *Node) dirOffline(d logdirs.Dir, err error) {
 	<-n.storage.opened
 	n.log.Error("log directory is offline", "dir", d.Path, "error", err.Error())
 	if report := n.storage.reportFailure.Load(); report != nil {

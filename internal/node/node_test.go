@@ -21,7 +21,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/network/listeners"
 	"gregor/internal/node/membership"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -131,7 +131,7 @@ func TestSecondStartIsRefused(t *testing.T) {
 		t.Errorf("start with the same port: %v", err)
 	}
 	_, err = start(t, dir)
-	if !errors.Is(err, log.ErrLocked) || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "this process") {
+	if !errors.Is(err, logdirs.ErrLocked) || !strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "this process") {
 		t.Errorf("start with the same directory: %v", err)
 	}
 	// The first node still works.

@@ -2,13 +2,13 @@ package node
 
 import (
 	"gregor/internal/registry/service"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 )
 
 // configureRegistry checks the settings of the schema registry. It opens nothing.
 func (n *Node) configureRegistry() (err error) {
 	n.registry, err = service.New(service.Options{
-		Live: n.live, Listeners: n.listeners, Listen: n.openPort, Descriptors: log.MaxConnections(),
+		Live: n.live, Listeners: n.listeners, Listen: n.openPort, Descriptors: logdirs.MaxConnections(),
 		Audit: n.audit, Problems: &n.problems, Logger: n.logs.Part("registry"), Denials: n.logs.Denials(),
 	})
 	return err

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/health"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // setAside is the stray or set-aside data of one log or metadata directory.
@@ -33,7 +33,7 @@ func (n *Node) workingDirs() []string {
 func (n *Node) findSetAside() (found []setAside) {
 	inTrash := func(id [16]byte) bool { return n.Image().Trashed(id) != nil }
 	for _, path := range n.workingDirs() {
-		directories, bytes, _ := log.SetAsideSize(n.disk, path, inTrash) // a write will report an error
+		directories, bytes, _ := logfile.SetAsideSize(n.disk, path, inTrash) // a write will report an error
 		if directories > 0 {
 			found = append(found, setAside{path, directories, bytes})
 		}

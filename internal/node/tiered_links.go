@@ -10,6 +10,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -61,7 +62,7 @@ func (t *tiering) StateAt(ctx context.Context, l *log.Log, offset int64, epoch i
 }
 
 // LostEnd implements [replica.Tier].
-func (t *tiering) LostEnd(ctx context.Context, l *log.Log, epochs []log.EpochStart, from, end int64) (int64, error) {
+func (t *tiering) LostEnd(ctx context.Context, l *log.Log, epochs []logfile.EpochStart, from, end int64) (int64, error) {
 	p := t.running()
 	if p == nil {
 		return 0, errTieringNotStarted

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered/owner"
 )
 
@@ -28,7 +28,7 @@ func (n *Node) ownProcess() owner.Process {
 		found := make(chan []vfs.Origin, 1)
 		go func() {
 			itself, _ = vfs.OriginOf(n.disk, dir) // without it, all directories of this machine count as one place
-			found <- log.Origins(n.disk, dir)
+			found <- logfile.Origins(n.disk, dir)
 		}()
 		select {
 		case origins := <-found:

@@ -21,7 +21,7 @@ import (
 	"gregor/internal/controller/forward"
 	"gregor/internal/network/peer"
 	"gregor/internal/node/membership"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/zookeeper"
 	"gregor/test/kit"
 
@@ -186,7 +186,7 @@ func TestThreeBrokersOnZooKeeper(t *testing.T) {
 		t.Error("eligible leader replicas are enabled")
 	}
 	for _, n := range nodes {
-		meta, err := log.ReadMetaProperties(vfs.OS{}, n.Config().LogDirs()[0])
+		meta, err := logfile.ReadMetaProperties(vfs.OS{}, n.Config().LogDirs()[0])
 		if err != nil || meta.Version != 0 || meta.NodeID != n.NodeID() || meta.ClusterID != nodes[0].ClusterID() {
 			t.Errorf("meta.properties: %+v %v", meta, err)
 		}
@@ -247,7 +247,7 @@ func TestDirectoryOfAnotherZooKeeper(t *testing.T) {
 	dir := t.TempDir()
 	first := run(t, dir, z.connect(), "broker.id=0")
 	stop(t, first)
-	before, err := os.ReadFile(log.MetaPropertiesPath(dir))
+	before, err := os.ReadFile(logfile.MetaPropertiesPath(dir))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -264,7 +264,7 @@ func TestDirectoryOfAnotherZooKeeper(t *testing.T) {
 	if !errors.Is(err, membership.ErrIdentity) || !strings.Contains(err.Error(), other.ClusterID()) || !strings.Contains(err.Error(), "correct zookeeper.connect") {
 		t.Errorf("another cluster: %v", err)
 	}
-	if after, err := os.ReadFile(log.MetaPropertiesPath(dir)); err != nil || string(after) != string(before) {
+	if after, err := os.ReadFile(logfile.MetaPropertiesPath(dir)); err != nil || string(after) != string(before) {
 		t.Errorf("meta.properties was %s and is %s, %v", before, after, err)
 	}
 }

@@ -1,6 +1,6 @@
 package tiered
 
-import "gregor/internal/storage/log"
+import "gregor/internal/storage/log/logfile"
 
 // Log is a log as its readers see it: [log.Log].
 type Log interface {
@@ -11,9 +11,9 @@ type Log interface {
 	StartOffset() int64
 	LocalStartOffset() int64
 	EndOffset() int64
-	Epochs() []log.EpochStart
+	Epochs() []logfile.EpochStart
 	// LocalAborted returns the aborted transactions that have records between two offsets, and whose markers are in local segments.
-	LocalAborted(from, end int64) ([]log.AbortedTxn, error)
+	LocalAborted(from, end int64) ([]logfile.AbortedTxn, error)
 }
 
 // PartitionOf returns the partition of a log.

@@ -5,7 +5,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // MetadataTopic records which segments the store has.
@@ -39,12 +39,12 @@ const (
 type Segment struct {
 	Partition     Partition
 	ID            metadata.UUID
-	First, Last   int64            // offsets, both included
-	MaxTimestamp  int64            // the largest of its records
-	Size          int64            // of its records, before compression and encryption
-	Epochs        []log.EpochStart // of its records, ascending; never changed in place
-	TxnIndexEmpty bool             // it is known to have no aborted transaction
-	Custom        []byte           // custom metadata of the storage plugin; nil if there is none
+	First, Last   int64                // offsets, both included
+	MaxTimestamp  int64                // the largest of its records
+	Size          int64                // of its records, before compression and encryption
+	Epochs        []logfile.EpochStart // of its records, ascending; never changed in place
+	TxnIndexEmpty bool                 // it is known to have no aborted transaction
+	Custom        []byte               // custom metadata of the storage plugin; nil if there is none
 
 	State   State
 	Broker  int32 // who has set the state

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/controller/journal/raft"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/logreport"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
 	"gregor/internal/storage/replica/fetcher"
 
@@ -47,7 +47,7 @@ type process struct {
 	run    int // which process of its node
 	engine *raft.Stepped
 	ctrl   *controller.Controller
-	dirs   *log.Dirs
+	dirs   *logdirs.Dirs
 	repl   *replica.Manager
 	reg    *registration
 	fetch  *replication
@@ -243,7 +243,7 @@ func (p *process) open() (err error) {
 	if err != nil {
 		return err
 	}
-	if p.dirs, err = log.OpenDirs(log.DirsOptions{
+	if p.dirs, err = logdirs.Open(logdirs.Options{
 		Paths: []string{dataDir}, ClusterID: clusterID, NodeID: n.id, Stepped: true,
 		Clock: n.now, FS: n.disk, Logger: logger, HighWatermarkInterval: time.Second, CheckpointInterval: 3 * time.Second,
 		Config: defaults.Log,

@@ -13,6 +13,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,7 +39,7 @@ type fixture struct {
 
 // newFixture makes the topic with these replicas, which are all in sync.
 func newFixture(t *testing.T, partitions int32, replicas []int32, options replica.Options) *fixture {
-	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/data"}, ClusterID: ident.NewUUID().String(), NodeID: 1, FS: vfstest.NewMem(time.Now)})
+	dirs, err := logdirs.Open(logdirs.Options{Paths: []string{"/data"}, ClusterID: ident.NewUUID().String(), NodeID: 1, FS: vfstest.NewMem(time.Now)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"gregor/internal/broker/protocol"
 	"gregor/internal/protocol/wire"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -135,7 +136,7 @@ func (c *Call) fail(p *part, answer *wire.FetchPartition, err error) {
 	answer.ErrorCode = kafkaError.Code
 }
 
-func abortedTransactions(txns []log.AbortedTxn) []wire.AbortedTransaction {
+func abortedTransactions(txns []logfile.AbortedTxn) []wire.AbortedTransaction {
 	out := make([]wire.AbortedTransaction, len(txns))
 	for i, t := range txns {
 		out[i] = wire.AbortedTransaction{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset}

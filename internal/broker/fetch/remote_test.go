@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 )
@@ -100,7 +101,7 @@ func withTier(t *testing.T, replicas []int32, test func(*fixture, *testTier)) {
 				t.Fatal(err)
 			}
 			state.End = localStart
-			state.Epochs = []log.EpochStart{{Epoch: 1, Start: 0}}
+			state.Epochs = []logfile.EpochStart{{Epoch: 1, Start: 0}}
 			if err := l.ContinueAfter(state); err != nil {
 				t.Fatal(err)
 			}

@@ -6,6 +6,8 @@ import (
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 	"gregor/internal/storage/replica"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -54,7 +56,7 @@ var kafkaErrors = []struct {
 	{err: log.ErrCorrupt, kafka: kerr.CorruptMessage},
 	{err: record.ErrCorrupt, kafka: kerr.CorruptMessage},
 	{err: record.ErrTruncated, kafka: kerr.CorruptMessage},
-	{err: log.ErrNotFound, kafka: kerr.UnknownTopicOrPartition},
+	{err: logfile.ErrNotFound, kafka: kerr.UnknownTopicOrPartition},
 	{err: context.DeadlineExceeded, kafka: kerr.RequestTimedOut},
 }
 
@@ -71,7 +73,7 @@ func KafkaError(err error) (kafka *kerr.Error, withText bool) {
 			return known.kafka, known.withText
 		}
 	}
-	if log.Retriable(err) { // a full disk, no file descriptors or no memory: clients retry after KAFKA_STORAGE_ERROR
+	if logio.Retriable(err) { // a full disk, no file descriptors or no memory: clients retry after KAFKA_STORAGE_ERROR
 		return kerr.KafkaStorageError, false
 	}
 	return kerr.UnknownServerError, false

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,7 +56,7 @@ func (f *quorumFlags) voterToAdd() (*quorumVoter, error) {
 	if dir == "" {
 		return nil, errors.New("Neither metadata.log.dir nor log.dirs were found. Is this a valid controller configuration file?")
 	}
-	meta, err := log.ReadMetaProperties(vfs.OS{}, config.DecodeDir(dir))
+	meta, err := logfile.ReadMetaProperties(vfs.OS{}, config.DecodeDir(dir))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("Unable to read meta.properties from %s: %w", dir, err)

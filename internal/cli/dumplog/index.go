@@ -12,11 +12,7 @@ import (
 	"strings"
 
 	"gregor/internal/protocol/record"
-)
-
-const (
-	offsetEntrySize = 8  // offset minus the segment's start, position; four bytes each
-	timeEntrySize   = 12 // timestamp, eight bytes; offset minus the segment's start, four
+	"gregor/internal/storage/log/logfile"
 )
 
 // offsetIndex is the content of an .index file. Trailing bytes that do not fill an entry are ignored.
@@ -33,11 +29,11 @@ func readOffsetIndex(file string) (x offsetIndex, err error) {
 	return x, err
 }
 
-func (x offsetIndex) entries() int { return len(x.b) / offsetEntrySize }
+func (x offsetIndex) entries() int { return len(x.b) / logfile.OffsetEntrySize }
 
 func (x offsetIndex) entry(i int) (offset, position int64) {
-	e := x.b[i*offsetEntrySize:]
-	return x.base + int64(binary.BigEndian.Uint32(e)), int64(binary.BigEndian.Uint32(e[4:]))
+	e := logfile.DecodeOffsetEntry(x.b[i*logfile.OffsetEntrySize:])
+	return x.base + int64(uint32(e.Offset)), int64(uint32(e.Position))
 }
 
 // lookup is the position of the last entry that is not behind offset.
@@ -58,8 +54,8 @@ func (x offsetIndex) sanityCheck(file string) error {
 			return fmt.Errorf("Corrupt index found, index file (%s) has non-zero size but the last offset is %d which is less than the base offset %d", file, last, x.base) //nolint:staticcheck // Kafka's words
 		}
 	}
-	if len(x.b)%offsetEntrySize != 0 {
-		return fmt.Errorf("Index file %s is corrupt, found %d bytes which is neither positive nor a multiple of %d", file, len(x.b), offsetEntrySize) //nolint:staticcheck // Kafka's words
+	if len(x.b)%logfile.OffsetEntrySize != 0 {
+		return fmt.Errorf("Index file %s is corrupt, found %d bytes which is neither positive nor a multiple of %d", file, len(x.b), logfile.OffsetEntrySize) //nolint:staticcheck // Kafka's words
 	}
 	return nil
 }
@@ -138,10 +134,10 @@ func (d *dumper) dumpTimeIndex(file string) error {
 		return err
 	}
 	entry := func(i int) (timestamp, offset int64) {
-		e := b[i*timeEntrySize:]
-		return int64(binary.BigEndian.Uint64(e)), base + int64(binary.BigEndian.Uint32(e[8:]))
+		e := logfile.DecodeTimeEntry(b[i*logfile.TimeEntrySize:])
+		return e.TimestampMs, base + int64(uint32(e.Offset))
 	}
-	entries := len(b) / timeEntrySize
+	entries := len(b) / logfile.TimeEntrySize
 	if d.sanityOnly {
 		if entries > 0 {
 			first, _ := entry(0)
@@ -149,8 +145,8 @@ func (d *dumper) dumpTimeIndex(file string) error {
 				return fmt.Errorf("Corrupt time index found, time index file (%s) has non-zero size but the last timestamp is %d which is less than the first timestamp %d", file, last, first) //nolint:staticcheck // Kafka's words
 			}
 		}
-		if len(b)%timeEntrySize != 0 {
-			return fmt.Errorf("Time index file %s is corrupt, found %d bytes which is neither positive nor a multiple of %d", file, len(b), timeEntrySize) //nolint:staticcheck // Kafka's words
+		if len(b)%logfile.TimeEntrySize != 0 {
+			return fmt.Errorf("Time index file %s is corrupt, found %d bytes which is neither positive nor a multiple of %d", file, len(b), logfile.TimeEntrySize) //nolint:staticcheck // Kafka's words
 		}
 		d.print.title(file + " passed sanity check.")
 		return nil
@@ -227,14 +223,15 @@ func (d *dumper) dumpTransactions(file string) error {
 	if err != nil {
 		return err
 	}
-	const size = 34
-	for ; len(b) >= size; b = b[size:] {
-		i64 := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
-		version := int16(binary.BigEndian.Uint16(b))
+	for ; len(b) >= logfile.AbortedTxnSize; b = b[logfile.AbortedTxnSize:] {
+		txn, version := logfile.DecodeAbortedTxn(b)
 		if version != 0 {
 			return fmt.Errorf("aborted transaction of version %d: only version 0 is known", version)
 		}
-		d.print.entry([]dumpedField{{"version", version}, {"producerId", i64(2)}, {"firstOffset", i64(10)}, {"lastOffset", i64(18)}, {"lastStableOffset", i64(26)}})
+		d.print.entry([]dumpedField{
+			{"version", version}, {"producerId", txn.ProducerID}, {"firstOffset", txn.FirstOffset},
+			{"lastOffset", txn.LastOffset}, {"lastStableOffset", txn.LastStableOffset},
+		})
 	}
 	if len(b) > 0 {
 		return fmt.Errorf("%d bytes after the last aborted transaction", len(b))
@@ -256,14 +253,14 @@ func (d *dumper) dumpProducers(file string) error {
 }
 
 func (d *dumper) dumpSnapshot(b []byte) error {
-	const head, size = 10, 46 // version, checksum, count; one producer
+	const head, size = logfile.SnapshotHeaderSize, logfile.SnapshotEntrySize
 	if len(b) < head {
 		return fmt.Errorf("a producer snapshot has at least %d bytes, not %d", head, len(b))
 	}
 	if version := int16(binary.BigEndian.Uint16(b)); version != 1 && version != 2 {
 		return fmt.Errorf("Snapshot contained an unknown file version %d", version) //nolint:staticcheck // Kafka's words
 	}
-	stored, computed := binary.BigEndian.Uint32(b[2:]), crc32.Checksum(b[6:], crc32.MakeTable(crc32.Castagnoli))
+	stored, computed := binary.BigEndian.Uint32(b[2:]), crc32.Checksum(b[6:], logfile.Castagnoli)
 	if stored != computed {
 		return fmt.Errorf("Snapshot is corrupt (CRC is no longer valid). Stored crc: %d. Computed crc: %d", stored, computed) //nolint:staticcheck // Kafka's words
 	}
@@ -273,24 +270,22 @@ func (d *dumper) dumpSnapshot(b []byte) error {
 		return fmt.Errorf("%d producers in %d bytes", count, len(b))
 	}
 	for ; len(b) > 0; b = b[size:] {
-		i64 := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
-		i32 := func(at int) int32 { return int32(binary.BigEndian.Uint32(b[at:])) }
-		epoch, sequence, lastOffset, delta, timestamp := int16(binary.BigEndian.Uint16(b[8:])), i32(10), i64(14), i32(22), i64(26)
+		e := logfile.DecodeSnapshotEntry(b)
 		firstTxn := optionalLong{}
-		if at := i64(38); at >= 0 {
-			firstTxn = optionalLong{&at}
+		if e.TxnFirstOffset >= 0 {
+			firstTxn = optionalLong{&e.TxnFirstOffset}
 		}
 		fields := []dumpedField{
-			{"producerId", i64(0)}, {"producerEpoch", epoch}, {"coordinatorEpoch", i32(34)},
-			{"currentTxnFirstOffset", firstTxn}, {"lastTimestamp", timestamp},
+			{"producerId", e.ProducerID}, {"producerEpoch", e.Epoch}, {"coordinatorEpoch", e.CoordinatorEpoch},
+			{"currentTxnFirstOffset", firstTxn}, {"lastTimestamp", e.TimestampMs},
 		}
-		if lastOffset >= 0 {
-			first := sequence - delta
+		if e.LastOffset >= 0 {
+			first := e.LastSequence - e.OffsetDelta
 			if first < 0 { // sequence numbers wrap from 2^31-1 to 0
-				first = int32(int64(sequence) - int64(delta) + math.MaxInt32 + 1)
+				first = int32(int64(e.LastSequence) - int64(e.OffsetDelta) + math.MaxInt32 + 1)
 			}
-			fields = append(fields, dumpedField{"firstSequence", first}, dumpedField{"lastSequence", sequence},
-				dumpedField{"lastOffset", lastOffset}, dumpedField{"offsetDelta", delta}, dumpedField{"timestamp", timestamp})
+			fields = append(fields, dumpedField{"firstSequence", first}, dumpedField{"lastSequence", e.LastSequence},
+				dumpedField{"lastOffset", e.LastOffset}, dumpedField{"offsetDelta", e.OffsetDelta}, dumpedField{"timestamp", e.TimestampMs})
 		}
 		d.print.entry(fields)
 	}

@@ -13,7 +13,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 )
 
 func CheckCommand() tool.Command {
@@ -89,9 +89,9 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 	}
 	began := time.Now()
 	findings := []checkFinding{}
-	var sum log.Checked
+	var sum logdirs.Checked
 	for _, dir := range dirs {
-		one, err := log.Check(ctx, vfs.OS{}, dir, f.workers.Int(), func(found log.Finding) {
+		one, err := logdirs.Check(ctx, vfs.OS{}, dir, f.workers.Int(), func(found logdirs.Finding) {
 			findings = append(findings, checkFinding{found.Severity.String(), found.Topic, found.Partition, found.File, found.Position, found.Offset, found.Problem})
 		})
 		var locked *vfs.LockedError
@@ -113,7 +113,7 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 	} else {
 		err = printCheck(io, findings, sum, time.Since(began))
 	}
-	if err == nil && slices.ContainsFunc(findings, func(c checkFinding) bool { return c.Severity == log.Lost.String() }) {
+	if err == nil && slices.ContainsFunc(findings, func(c checkFinding) bool { return c.Severity == logdirs.Lost.String() }) {
 		return tool.Exit(1)
 	}
 	return err
@@ -121,12 +121,12 @@ func (f *checkFlags) run(ctx context.Context, io tool.IO) error {
 
 // advice says what follows from a severity.
 var advice = []struct{ severity, text string }{
-	{log.Lost.String(), "Damaged records are not served: the broker repairs them from another replica in sync, or answers KAFKA_STORAGE_ERROR for them; if it took the replica offline when it started, and another replica is intact, delete the partition's directory here, and the broker copies that replica."},
-	{log.Cut.String(), "A crash can leave a torn tail; the next start cuts it off."},
-	{log.Remade.String(), "Files marked as remade are derived from the records; the broker rebuilds them."},
+	{logdirs.Lost.String(), "Damaged records are not served: the broker repairs them from another replica in sync, or answers KAFKA_STORAGE_ERROR for them; if it took the replica offline when it started, and another replica is intact, delete the partition's directory here, and the broker copies that replica."},
+	{logdirs.Cut.String(), "A crash can leave a torn tail; the next start cuts it off."},
+	{logdirs.Remade.String(), "Files marked as remade are derived from the records; the broker rebuilds them."},
 }
 
-func printCheck(io tool.IO, findings []checkFinding, sum log.Checked, took time.Duration) error {
+func printCheck(io tool.IO, findings []checkFinding, sum logdirs.Checked, took time.Duration) error {
 	for _, c := range findings {
 		fmt.Fprintln(io.Out, c)
 	}

@@ -13,12 +13,14 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/producer"
 )
 
 func TestCheck(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
-	fill := func(leave bool) *log.Dirs {
-		d, err := log.OpenDirs(log.DirsOptions{Paths: []string{dir}, ClusterID: "c", NodeID: 1, FS: vfs.OS{}, Logger: slog.New(slog.DiscardHandler)})
+	fill := func(leave bool) *logdirs.Dirs {
+		d, err := logdirs.Open(logdirs.Options{Paths: []string{dir}, ClusterID: "c", NodeID: 1, FS: vfs.OS{}, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,7 +34,7 @@ func TestCheck(t *testing.T) {
 		for range 3 {
 			b := record.NewBuilder(record.BuilderOptions{})
 			b.Append(1, nil, []byte("value"))
-			if _, err := l.AppendGuarded(b.Build(), 0, log.Client, log.Unverified); err != nil {
+			if _, err := l.AppendGuarded(b.Build(), 0, log.Client, producer.Unverified); err != nil {
 				t.Fatal(err)
 			}
 		}

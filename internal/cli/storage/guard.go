@@ -12,7 +12,7 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/node/membership"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // metadataLog is the directory of the metadata log.
@@ -38,7 +38,7 @@ func useOf(dir string) (u use, err error) {
 		return u, err
 	}
 	for _, e := range entries {
-		_, _, isPartition := log.ParsePartitionDirName(e.Name())
+		_, _, isPartition := logfile.ParsePartitionDirName(e.Name())
 		switch {
 		case e.Name() == metadataLog:
 			used, err := hasRecords(filepath.Join(dir, metadataLog))

@@ -11,7 +11,7 @@ import (
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/node/membership"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 const guardedID = "T3BlcmF0b3JDaGVja3MwMQ"
@@ -41,9 +41,9 @@ func twoDisks(t *testing.T, files ...string) (file, a, b string) {
 	return file, a, b
 }
 
-func metaOf(t *testing.T, dir string) *log.MetaProperties {
+func metaOf(t *testing.T, dir string) *logfile.MetaProperties {
 	t.Helper()
-	m, err := log.ReadMetaProperties(vfs.OS{}, dir)
+	m, err := logfile.ReadMetaProperties(vfs.OS{}, dir)
 	if err != nil {
 		t.Fatal(err)
 	}

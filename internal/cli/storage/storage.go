@@ -20,7 +20,7 @@ import (
 	"gregor/internal/node/format"
 	"gregor/internal/node/membership"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 func run(_ context.Context, args []string, io tool.IO) int {
@@ -98,7 +98,7 @@ type NewCluster struct {
 // FormatEmpty formats those directories of a node that are empty. Those with meta.properties must belong to this cluster and
 // node. The start of the node decides about the others.
 func FormatEmpty(v *config.Values, c NewCluster, io tool.IO) error {
-	formatted, err := log.ReadMetaProperties(vfs.OS{}, v.MetadataDir())
+	formatted, err := logfile.ReadMetaProperties(vfs.OS{}, v.MetadataDir())
 	if err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	var empty []string
 	restored := map[string]membership.ID{} // directories that remember their ids
 	for _, dir := range v.Directories() {
-		m, err := log.ReadMetaProperties(vfs.OS{}, dir)
+		m, err := logfile.ReadMetaProperties(vfs.OS{}, dir)
 		switch {
 		case err != nil:
 			return err
@@ -166,9 +166,9 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 			}
 			empty = append(empty, dir)
 		case m.ClusterID != f.clusterID && m.ClusterID != "":
-			return fmt.Errorf("Invalid cluster.id in: %s. Expected %s, but read %s", log.MetaPropertiesPath(dir), f.clusterID, m.ClusterID)
+			return fmt.Errorf("Invalid cluster.id in: %s. Expected %s, but read %s", logfile.MetaPropertiesPath(dir), f.clusterID, m.ClusterID)
 		case m.NodeID >= 0 && m.NodeID != nodeID:
-			return fmt.Errorf("Invalid node.id in: %s. Expected %d, but read %d", log.MetaPropertiesPath(dir), nodeID, m.NodeID)
+			return fmt.Errorf("Invalid node.id in: %s. Expected %d, but read %d", logfile.MetaPropertiesPath(dir), nodeID, m.NodeID)
 		case !f.ignoreFormatted:
 			return fmt.Errorf("Log directory %s is already formatted. Use --ignore-formatted to ignore this directory and format the others.", dir)
 		}
@@ -185,7 +185,7 @@ func storageFormat(v *config.Values, f options, io tool.IO) error {
 	for _, dir := range empty {
 		if id, ok := restored[dir]; ok {
 			fmt.Fprintf(io.Out, "Restoring meta.properties in %s, with its directory id %s.\n", dir, id)
-			if err := log.FormatAs(vfs.OS{}, dir, f.clusterID, nodeID, id); err != nil {
+			if err := logfile.FormatAs(vfs.OS{}, dir, f.clusterID, nodeID, id); err != nil {
 				return fmt.Errorf("Error while writing meta.properties file %s: %w", dir, err)
 			}
 			continue
@@ -249,7 +249,7 @@ func storageInfo(v *config.Values, asJSON bool, io tool.IO) int {
 // inspect looks at the directories without changing them.
 func inspect(v *config.Values) storageState {
 	s := storageState{Directories: []string{}, Problems: []string{}}
-	var first *log.MetaProperties
+	var first *logfile.MetaProperties
 	dirs := slices.Sorted(slices.Values(v.Directories()))
 	for _, dir := range dirs {
 		info, err := os.Stat(dir)
@@ -265,7 +265,7 @@ func inspect(v *config.Values) storageState {
 			continue
 		}
 		s.Directories = append(s.Directories, dir)
-		m, err := log.ReadMetaProperties(vfs.OS{}, dir)
+		m, err := logfile.ReadMetaProperties(vfs.OS{}, dir)
 		switch {
 		case err != nil:
 			s.Problems = append(s.Problems, err.Error())

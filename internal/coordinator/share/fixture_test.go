@@ -19,6 +19,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
 
@@ -117,7 +118,7 @@ func (f *fixture) openReplicas() {
 		}
 		return nil
 	}}
-	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/data"}, ClusterID: cluster, NodeID: here, FS: disk})
+	dirs, err := logdirs.Open(logdirs.Options{Paths: []string{"/data"}, ClusterID: cluster, NodeID: here, FS: disk})
 	f.must(err)
 	f.t.Cleanup(func() { dirs.Close() })
 	f.image.Store(metadata.NewImage(cluster))

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/coordinator/share/flight"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica"
 )
 
@@ -169,8 +170,8 @@ func (p *partition) scan(g *flight.Grant, res *replica.ReadResult, offset int64)
 	return extents, nil
 }
 
-func isAborted(b record.Batch, aborted []log.AbortedTxn) bool {
-	return b.IsTransactional() && slices.ContainsFunc(aborted, func(t log.AbortedTxn) bool {
+func isAborted(b record.Batch, aborted []logfile.AbortedTxn) bool {
+	return b.IsTransactional() && slices.ContainsFunc(aborted, func(t logfile.AbortedTxn) bool {
 		return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.BaseOffset() && b.BaseOffset() < t.LastOffset
 	})
 }

@@ -20,7 +20,7 @@ import (
 	"gregor/internal/network/peer"
 	"gregor/internal/network/server"
 	"gregor/internal/node/membership"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -34,7 +34,7 @@ type Plane interface {
 	// wait for a leader, except in a quorum of this node alone.
 	Open(ctx context.Context) error
 	// LogsOpened says that the broker has accepted the metadata, and has opened its log directories.
-	LogsOpened(ctx context.Context, dirs *log.Dirs) error
+	LogsOpened(ctx context.Context, dirs *logdirs.Dirs) error
 	// NewBroker creates the server of a broker, with what it must serve for the controller.
 	NewBroker(o broker.Options) *broker.Broker
 	// AdmitBroker does what must be done before the broker registers with the active controller.

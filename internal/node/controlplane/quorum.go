@@ -13,7 +13,7 @@ import (
 	"gregor/internal/controller/journal/raft"
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -58,7 +58,7 @@ func (q *quorum) Open(ctx context.Context) error {
 }
 
 // LogsOpened has nothing to do: a broker's directory already has a copy of the metadata log.
-func (q *quorum) LogsOpened(context.Context, *log.Dirs) error { return nil }
+func (q *quorum) LogsOpened(context.Context, *logdirs.Dirs) error { return nil }
 
 // openMember opens the log of a controller, which may be a voter.
 func (q *quorum) openMember(ctx context.Context) error {

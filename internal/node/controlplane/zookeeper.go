@@ -13,7 +13,7 @@ import (
 	"gregor/internal/controller/forward"
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -109,7 +109,7 @@ func (z *zooKeeper) Open(ctx context.Context) error {
 }
 
 // LogsOpened lets the broker take part in elections, and keep a copy of the metadata.
-func (z *zooKeeper) LogsOpened(ctx context.Context, dirs *log.Dirs) error {
+func (z *zooKeeper) LogsOpened(ctx context.Context, dirs *logdirs.Dirs) error {
 	z.directory = lockedDirectory(dirs)
 	z.engine.Activate(z.directory)
 	return z.controller.AddControllerPublisher(ctx, z.o.Member.KeepMetadataCopy())
@@ -129,7 +129,7 @@ func BootstrapOnZooKeeper() (records []metadata.Versioned) {
 
 // lockedDirectory returns the id of a log directory that this process has locked. An older process that registered
 // with the same directory must be dead.
-func lockedDirectory(dirs *log.Dirs) string {
+func lockedDirectory(dirs *logdirs.Dirs) string {
 	for _, d := range dirs.Dirs() {
 		if d.Err == nil && d.ID != [16]byte{} {
 			return metadata.UUID(d.ID).String()

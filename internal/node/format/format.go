@@ -14,7 +14,7 @@ import (
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // InitialVoter is one of the first controllers of a quorum that keeps its voters in the metadata log (KIP-853).
@@ -31,7 +31,7 @@ type InitialVoter struct {
 // records of [FirstRecords].
 func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int32, voters []InitialVoter, first [][]byte) error {
 	if dir != v.MetadataDir() || len(voters) == 0 && len(first) == 0 {
-		return log.Format(disk, dir, clusterID, nodeID)
+		return logfile.Format(disk, dir, clusterID, nodeID)
 	}
 	var list []journal.Voter
 	var own [16]byte
@@ -50,9 +50,9 @@ func Directory(disk vfs.FS, v *config.Values, dir, clusterID string, nodeID int3
 		return err
 	}
 	if len(voters) == 0 {
-		return log.Format(disk, dir, clusterID, nodeID)
+		return logfile.Format(disk, dir, clusterID, nodeID)
 	}
-	return log.FormatAs(disk, dir, clusterID, nodeID, own) // last: the directory counts as formatted once meta.properties exists
+	return logfile.FormatAs(disk, dir, clusterID, nodeID, own) // last: the directory counts as formatted once meta.properties exists
 }
 
 // otherEndpoints returns the node's controller listeners except one.

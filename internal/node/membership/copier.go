@@ -12,7 +12,8 @@ import (
 	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logfile"
 )
 
 // copyPauseFactor keeps a large copy of the metadata from taking more than a twentieth of the disks' time.
@@ -99,7 +100,7 @@ func (c *copier) write() {
 	ctx, cancel := context.WithTimeout(context.Background(), dirPatience+time.Duration(image.NumPartitions())*copyTimePerPartition)
 	defer cancel()
 	dirs := c.k.onlineLogDirs()
-	errs := c.writers.writeAll(ctx, dirs, func(d log.Dir) error { return c.writeIn(d.Path, image) })
+	errs := c.writers.writeAll(ctx, dirs, func(d logdirs.Dir) error { return c.writeIn(d.Path, image) })
 	for i, d := range dirs {
 		err := errs[i]
 		o.Problems.Track(health.NodeStateNotStored, filepath.Join(d.Path, MetadataCopyFile), err)
@@ -120,7 +121,7 @@ func (c *copier) writeIn(dir string, image *metadata.Image) error {
 	}
 	if aside != "" {
 		o.Logger.Warn("set a copy of the metadata log aside", "copy", aside, "cause", "ZooKeeper has metadata that gregor recover has made",
-			"action", "if the cluster has all its topics, remove the copy with "+log.RemoveSetAsideCommand+"; otherwise stop the brokers, and give it to "+recoverCommand+" with --from")
+			"action", "if the cluster has all its topics, remove the copy with "+logfile.RemoveSetAsideCommand+"; otherwise stop the brokers, and give it to "+recoverCommand+" with --from")
 	}
 	return WriteMetadataCopy(o.Disk, dir, image, o.Now().UnixMilli())
 }

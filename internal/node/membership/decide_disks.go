@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/controller/journal/raft/metalog"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // claim is what one file says about the node that its directory belongs to.
@@ -22,7 +23,7 @@ type claim struct {
 func (disks Disks) claims() (claims []claim) {
 	for i, d := range disks {
 		if d.Meta != nil {
-			claims = append(claims, claim{&disks[i], log.MetaPropertiesPath(d.Path), d.Meta.ClusterID, d.Meta.NodeID})
+			claims = append(claims, claim{&disks[i], logfile.MetaPropertiesPath(d.Path), d.Meta.ClusterID, d.Meta.NodeID})
 		}
 	}
 	for i, d := range disks {
@@ -48,7 +49,7 @@ func (d *Directory) rewritten() bool {
 // undoRewrite is the advice for a directory that is rewritten.
 func undoRewrite(d *Directory) string {
 	return fmt.Sprintf("%s was changed since the last start: delete that file, and the node writes it again with its old ids, cluster %s and node.id=%d",
-		log.MetaPropertiesPath(d.Path), d.Memory.ClusterID, d.Memory.NodeID)
+		logfile.MetaPropertiesPath(d.Path), d.Memory.ClusterID, d.Memory.NodeID)
 }
 
 // Any other directory that cannot be read is only offline, as if it had failed while the broker ran.
@@ -72,9 +73,9 @@ func neededDirectoryUnreadable(s *situation) *Finding {
 
 func otherKindOfCluster(s *situation) *Finding {
 	for _, d := range s.Disks {
-		meta, file := d.Meta, log.MetaPropertiesPath(d.Path)
+		meta, file := d.Meta, logfile.MetaPropertiesPath(d.Path)
 		if meta == nil && d.Memory != nil {
-			meta, file = &log.MetaProperties{Version: 1}, filepath.Join(d.Path, MemoryFile)
+			meta, file = &logfile.MetaProperties{Version: 1}, filepath.Join(d.Path, MemoryFile)
 			if d.Memory.ZooKeeper {
 				meta.Version = 0
 			}

@@ -17,7 +17,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/network/peer"
 	"gregor/internal/protocol/logreport"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -86,7 +86,7 @@ func in(path string, edit func(*Directory)) change {
 
 func formatted(f *Facts) {
 	for path, id := range map[string]ID{"/a": idA, "/b": idB} {
-		meta := &log.MetaProperties{Version: 1, ClusterID: "ours", NodeID: 1, DirectoryID: id}
+		meta := &logfile.MetaProperties{Version: 1, ClusterID: "ours", NodeID: 1, DirectoryID: id}
 		if f.Settings.ZooKeeper != nil {
 			meta.Version = 0
 		}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 )
 
 // dirPatience is how long a write to all directories waits for the slowest.
@@ -19,7 +19,7 @@ type dirWriters map[string]chan struct{}
 
 // writeAll calls write for all directories in parallel, and returns their errors when all have finished or ctx has ended. A write that
 // has begun goes on by itself. The next one for that directory waits for it, so older content never replaces newer.
-func (w dirWriters) writeAll(ctx context.Context, dirs []log.Dir, write func(log.Dir) error) []error {
+func (w dirWriters) writeAll(ctx context.Context, dirs []logdirs.Dir, write func(logdirs.Dir) error) []error {
 	type result struct {
 		index int
 		err   error

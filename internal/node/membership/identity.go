@@ -9,7 +9,7 @@ import (
 	"gregor/internal/base/holder"
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 )
 
 var (
@@ -66,5 +66,5 @@ func ExplainDir(err error, setting string) error {
 	default:
 		return err
 	}
-	return fmt.Errorf("%w: %s is held by %s; stop it, or use another directory in %s", log.ErrLocked, filepath.Dir(locked.Path), holder.OfLock(locked.PID), setting)
+	return fmt.Errorf("%w: %s is held by %s; stop it, or use another directory in %s", logdirs.ErrLocked, filepath.Dir(locked.Path), holder.OfLock(locked.PID), setting)
 }

@@ -9,7 +9,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 func values(t *testing.T, props map[string]string) *config.Values {
@@ -24,11 +24,11 @@ func values(t *testing.T, props map[string]string) *config.Values {
 func TestIdentity(t *testing.T) {
 	empty := t.TempDir()
 	formatted := filepath.Join(t.TempDir(), "a")
-	if err := log.Format(vfs.OS{}, formatted, "cluster-a", 7); err != nil {
+	if err := logfile.Format(vfs.OS{}, formatted, "cluster-a", 7); err != nil {
 		t.Fatal(err)
 	}
 	other := filepath.Join(t.TempDir(), "b")
-	if err := log.Format(vfs.OS{}, other, "cluster-b", 7); err != nil {
+	if err := logfile.Format(vfs.OS{}, other, "cluster-b", 7); err != nil {
 		t.Fatal(err)
 	}
 	legacy := t.TempDir()

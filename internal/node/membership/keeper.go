@@ -15,7 +15,8 @@ import (
 	"gregor/internal/base/wake"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logfile"
 )
 
 const (
@@ -35,8 +36,8 @@ type keeper struct {
 	m *Member
 
 	// These are set during the start, before the goroutine runs.
-	metadataDir log.Dir          // the path is "" on ZooKeeper
-	logDirs     func() []log.Dir // nil until the logs are open, and on a node that is not a broker
+	metadataDir logdirs.Dir          // the path is "" on ZooKeeper
+	logDirs     func() []logdirs.Dir // nil until the logs are open, and on a node that is not a broker
 	image       func() *metadata.Image
 	copier      *copier // nil unless the metadata is in ZooKeeper
 	started     bool
@@ -59,7 +60,7 @@ func newKeeper(m *Member) *keeper {
 	return k
 }
 
-func (k *keeper) useMetadataDir(path string, id ID) { k.metadataDir = log.Dir{Path: path, ID: id} }
+func (k *keeper) useMetadataDir(path string, id ID) { k.metadataDir = logdirs.Dir{Path: path, ID: id} }
 
 // keepOldVoters stores the voters that wrote the metadata log, before Raft replaces them in quorum-state by a list that may never
 // elect a leader. All else stays as it was, because the start may yet be refused.
@@ -185,7 +186,7 @@ func (k *keeper) close() {
 	}
 	for _, d := range k.m.facts.Disks {
 		if d.ForLogs && d.LockedBy > 0 {
-			_ = vfs.RestoreOwner(k.m.o.Disk, log.LockPath(d.Path), d.LockedBy) // the next start may then only warn where it would refuse
+			_ = vfs.RestoreOwner(k.m.o.Disk, logfile.LockPath(d.Path), d.LockedBy) // the next start may then only warn where it would refuse
 		}
 	}
 }
@@ -197,16 +198,16 @@ func (k *keeper) change(f func(*Memory)) {
 }
 
 // onlineLogDirs returns the log directories that can be written to.
-func (k *keeper) onlineLogDirs() []log.Dir {
+func (k *keeper) onlineLogDirs() []logdirs.Dir {
 	if k.logDirs == nil {
 		return nil
 	}
-	return slices.DeleteFunc(k.logDirs(), func(d log.Dir) bool { return d.Err != nil })
+	return slices.DeleteFunc(k.logDirs(), func(d logdirs.Dir) bool { return d.Err != nil })
 }
 
-func (k *keeper) dirs() []log.Dir {
+func (k *keeper) dirs() []logdirs.Dir {
 	dirs := k.onlineLogDirs()
-	isMetadataDir := func(d log.Dir) bool { return filepath.Clean(d.Path) == filepath.Clean(k.metadataDir.Path) }
+	isMetadataDir := func(d logdirs.Dir) bool { return filepath.Clean(d.Path) == filepath.Clean(k.metadataDir.Path) }
 	if k.metadataDir.Path != "" && !slices.ContainsFunc(dirs, isMetadataDir) {
 		dirs = append(dirs, k.metadataDir)
 	}
@@ -232,7 +233,7 @@ func (k *keeper) writeUntil(ctx context.Context) (failed []string) {
 	next.Sequence++
 	k.change(func(m *Memory) { m.Sequence = next.Sequence })
 	k.written = next
-	errs := k.writers.writeAll(ctx, dirs, func(d log.Dir) error {
+	errs := k.writers.writeAll(ctx, dirs, func(d logdirs.Dir) error {
 		own := next
 		own.DirectoryID = d.ID
 		return WriteMemory(k.m.o.Disk, d.Path, &own)
@@ -260,7 +261,7 @@ func (k *keeper) report(dir string, err error) {
 }
 
 // refresh brings the memory up to date, and returns a copy.
-func (k *keeper) refresh(dirs []log.Dir) Memory {
+func (k *keeper) refresh(dirs []logdirs.Dir) Memory {
 	status, latest, image := (*k.m.journal.Load()).Status(), k.m.history.latest(), k.image()
 	voters := k.votersOf(status.Voters)
 	k.mu.Lock()
@@ -284,7 +285,7 @@ func (k *keeper) refresh(dirs []log.Dir) Memory {
 		m.Directories[i].MetadataLog = m.Directories[i].ID == k.metadataDir.ID
 	}
 	if i := slices.IndexFunc(m.Directories, func(known KnownDirectory) bool {
-		return !slices.ContainsFunc(dirs, func(d log.Dir) bool { return d.ID == known.ID })
+		return !slices.ContainsFunc(dirs, func(d logdirs.Dir) bool { return d.ID == known.ID })
 	}); i >= 0 && len(m.Directories) > len(dirs)+maxKnownDirectories {
 		m.Directories = slices.Delete(m.Directories, i, i+1)
 	}

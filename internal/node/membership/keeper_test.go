@@ -9,7 +9,8 @@ import (
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -31,11 +32,11 @@ func startKeeper(t *testing.T, disk vfs.FS) *keeper {
 		facts: Facts{Disks: surveyOf(t, disk)}, history: newHistory(),
 	}
 	m.journal.Store(new(journal.Journal(idleJournal{})))
-	lock, err := disk.Lock(log.LockPath("/a"))
+	lock, err := disk.Lock(logfile.LockPath("/a"))
 	kit.Must(t, err)
 	kit.Must(t, lock.Close())
 	k := newKeeper(m)
-	k.logDirs = func() []log.Dir { return []log.Dir{{Path: "/a", ID: idA}} }
+	k.logDirs = func() []logdirs.Dir { return []logdirs.Dir{{Path: "/a", ID: idA}} }
 	k.image = func() *metadata.Image { return imageOf(0) }
 	return k
 }
@@ -44,7 +45,7 @@ func startKeeper(t *testing.T, disk vfs.FS) *keeper {
 func killedBroker(t *testing.T) *vfstest.Mem {
 	t.Helper()
 	disk := vfstest.NewMem(time.Now)
-	kit.Must(t, log.FormatAs(disk, "/a", "ours", 1, idA))
+	kit.Must(t, logfile.FormatAs(disk, "/a", "ours", 1, idA))
 	k := startKeeper(t, disk)
 	k.registering(lastRun.Incarnation)
 	k.registered(lastRun)

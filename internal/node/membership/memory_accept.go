@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"gregor/internal/base/vfs"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // AcceptOlderCopy lets the next start of a broker serve these directories, although the cluster has known a later copy of them.
@@ -16,7 +16,7 @@ func AcceptOlderCopy(fsys vfs.FS, dirs []string) error {
 			return err
 		}
 		if m == nil {
-			meta, err := log.ReadMetaProperties(fsys, dir)
+			meta, err := logfile.ReadMetaProperties(fsys, dir)
 			if err != nil {
 				return err
 			}

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/network/listeners"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,7 +22,7 @@ import (
 type RegistrationOptions struct {
 	To    forward.Controller // the way to the active controller
 	Image func() *metadata.Image
-	Dirs  *log.Dirs
+	Dirs  *logdirs.Dirs
 	// BrokerAddr returns the address where a registered broker listens for other brokers.
 	BrokerAddr func(id int32) (string, error)
 	// LostZooKeeper reports whether the broker no longer receives metadata, and so must be fenced.
@@ -71,7 +71,7 @@ func (m *Member) NewRegistration(o RegistrationOptions) *Registration {
 // not a broker.
 func (m *Member) HeartbeatNow() { wake.Up(m.heartbeatSoon) }
 
-func (m *Member) registrationRequest(dirs *log.Dirs, announced []string) *kmsg.BrokerRegistrationRequest {
+func (m *Member) registrationRequest(dirs *logdirs.Dirs, announced []string) *kmsg.BrokerRegistrationRequest {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.SetVersion(4)
 	req.BrokerID, req.ClusterID = m.id.NodeID, m.id.ClusterID
@@ -121,7 +121,7 @@ func (m *Member) idInUse(ctx context.Context, brokerAddr func(id int32) (string,
 	return inUseAt(m.id.NodeID, addr).err()
 }
 
-func offlineDirs(dirs *log.Dirs) (ids [][16]byte) {
+func offlineDirs(dirs *logdirs.Dirs) (ids [][16]byte) {
 	for _, id := range dirs.Offline() {
 		if id != [16]byte{} {
 			ids = append(ids, id)

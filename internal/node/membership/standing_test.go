@@ -16,7 +16,7 @@ import (
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/wire"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -120,7 +120,7 @@ func TestHungDirectoryDoesNotKeepTheMemoryFromTheOthers(t *testing.T) {
 			<-resume
 			return errors.New("too late")
 		}})
-		k.logDirs = func() []log.Dir { return []log.Dir{{Path: "/hung", ID: ID{9}}, {Path: "/a", ID: idA}} }
+		k.logDirs = func() []logdirs.Dir { return []logdirs.Dir{{Path: "/hung", ID: ID{9}}, {Path: "/a", ID: idA}} }
 		for next := range int64(3) {
 			k.change(func(m *Memory) { m.NextProducerID = next })
 			failed := k.write()

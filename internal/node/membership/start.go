@@ -12,7 +12,8 @@ import (
 	"gregor/internal/network/peer"
 	"gregor/internal/node/format"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logfile"
 )
 
 // This file gathers the facts of a start, and does what Decide says.
@@ -127,13 +128,13 @@ func (m *Member) DirsLocked() error {
 		return nil
 	}
 	dir := m.o.Live.Load().MetadataDir()
-	meta, err := log.ReadMetaProperties(m.o.Disk, dir)
+	meta, err := logfile.ReadMetaProperties(m.o.Disk, dir)
 	if err == nil && meta == nil {
 		meta, err = m.formatMetadataDir(dir)
 	}
 	if err == nil && meta.DirectoryID == [16]byte{} { // Apache Kafka before 3.7 wrote none
 		meta.DirectoryID = ident.NewUUID()
-		err = log.FormatAs(m.o.Disk, dir, m.id.ClusterID, m.id.NodeID, meta.DirectoryID)
+		err = logfile.FormatAs(m.o.Disk, dir, m.id.ClusterID, m.id.NodeID, meta.DirectoryID)
 	}
 	if err != nil {
 		return ExplainDir(err, "metadata.log.dir")
@@ -147,7 +148,7 @@ func (m *Member) DirsLocked() error {
 	return nil
 }
 
-func (m *Member) formatMetadataDir(dir string) (*log.MetaProperties, error) {
+func (m *Member) formatMetadataDir(dir string) (*logfile.MetaProperties, error) {
 	var err error
 	if m.plan.Standalone {
 		at := m.o.Listeners.AdvertisedController()[0]
@@ -155,13 +156,13 @@ func (m *Member) formatMetadataDir(dir string) (*log.MetaProperties, error) {
 		err = format.Directory(m.o.Disk, m.o.Live.Load(), dir, m.id.ClusterID, m.id.NodeID, []format.InitialVoter{self}, nil)
 		m.o.Logger.Info("started a new cluster, because controller.quorum.bootstrap.servers names only this node", "cluster_id", m.id.ClusterID)
 	} else {
-		err = log.FormatAs(m.o.Disk, dir, m.id.ClusterID, m.id.NodeID, m.plan.DirectoryIDs[newSituation(m.facts).own.Path])
+		err = logfile.FormatAs(m.o.Disk, dir, m.id.ClusterID, m.id.NodeID, m.plan.DirectoryIDs[newSituation(m.facts).own.Path])
 	}
 	if err != nil {
 		return nil, err
 	}
 	m.formatUnusedDirs()
-	return log.ReadMetaProperties(m.o.Disk, dir)
+	return logfile.ReadMetaProperties(m.o.Disk, dir)
 }
 
 // formatUnusedDirs formats the other entries of log.dirs at the first start of a node that is only a controller. It does not use them,
@@ -176,7 +177,7 @@ func (m *Member) formatUnusedDirs() {
 		if d.ForMetadata || !d.isEmpty() {
 			continue
 		}
-		if err := log.Format(m.o.Disk, d.Path, m.id.ClusterID, m.id.NodeID); err != nil {
+		if err := logfile.Format(m.o.Disk, d.Path, m.id.ClusterID, m.id.NodeID); err != nil {
 			m.o.Logger.Warn("cannot format a directory of log.dirs; this controller does not need it, but Apache Kafka would", "dir", d.Path, "error", err.Error())
 		}
 	}
@@ -262,7 +263,7 @@ func (m *Member) watchControllers() {
 }
 
 // LogsOpened says that a broker has opened its log directories. From now on they remember what it sees.
-func (m *Member) LogsOpened(dirs *log.Dirs) {
+func (m *Member) LogsOpened(dirs *logdirs.Dirs) {
 	m.keeper.logDirs = dirs.Dirs
 	m.keeper.start()
 	m.watchFounding()

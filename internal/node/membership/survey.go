@@ -11,7 +11,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller/journal"
 	"gregor/internal/controller/journal/raft/metalog"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Disks is what the directories of a node hold: those of log.dirs in their order, and then metadata.log.dir if it is another one.
@@ -24,8 +24,8 @@ type Directory struct {
 	ForMetadata bool  // the settings put the metadata log here
 	Err         error // why it cannot be read; the fields below are then empty
 
-	Meta      *log.MetaProperties // nil if there is none
-	Memory    *Memory             // nil if there is none, or if it is damaged
+	Meta      *logfile.MetaProperties // nil if there is none
+	Memory    *Memory                 // nil if there is none, or if it is damaged
 	MemoryErr error
 
 	Topics      []string // of its partitions, sorted; without those that are deleted or set aside
@@ -64,7 +64,7 @@ func (disks Disks) changed(fsys vfs.FS, metadataID [16]byte) string {
 		if !d.ForLogs || d.Err != nil {
 			continue
 		}
-		now, err := log.ReadMetaProperties(fsys, d.Path)
+		now, err := logfile.ReadMetaProperties(fsys, d.Path)
 		switch {
 		case err != nil: // the directory goes offline when the logs are opened
 		case d.ForMetadata:
@@ -90,7 +90,7 @@ func (d Directory) with(fsys vfs.FS, read func(*Directory, vfs.FS) error) Direct
 }
 
 func (d *Directory) readFiles(fsys vfs.FS) (err error) {
-	if d.Meta, err = log.ReadMetaProperties(fsys, d.Path); err != nil {
+	if d.Meta, err = logfile.ReadMetaProperties(fsys, d.Path); err != nil {
 		return err
 	}
 	entries, err := fsys.ReadDir(d.Path)
@@ -102,8 +102,8 @@ func (d *Directory) readFiles(fsys vfs.FS) (err error) {
 	}
 	d.Memory, d.MemoryErr = ReadMemory(fsys, d.Path)
 	d.Topics = topicsIn(fsys, d.Path, entries)
-	d.LockedBy = vfs.ReadOwner(fsys, log.LockPath(d.Path)).PID
-	d.CleanStopEpoch, d.CleanStop, err = log.ReadCleanShutdown(fsys, d.Path)
+	d.LockedBy = vfs.ReadOwner(fsys, logfile.LockPath(d.Path)).PID
+	d.CleanStopEpoch, d.CleanStop, err = logfile.ReadCleanShutdown(fsys, d.Path)
 	return err
 }
 
@@ -117,7 +117,7 @@ func (d *Directory) readMetadataLog(fsys vfs.FS, seen journal.Mark) (err error) 
 func topicsIn(fsys vfs.FS, dir string, entries []fs.DirEntry) (topics []string) {
 	isPartition := false
 	for _, e := range entries {
-		topic, _, ok := log.ParsePartitionDirName(e.Name())
+		topic, _, ok := logfile.ParsePartitionDirName(e.Name())
 		if !ok || e.Type().IsRegular() || e.Name() == metalog.TopicDir {
 			continue
 		}

@@ -8,13 +8,13 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
 func TestSurveyFindsPartitionsAndCreatesNothing(t *testing.T) {
 	disk := vfstest.NewMem(time.Now)
-	kit.Must(t, log.Format(disk, "/used", "ours", 1))
+	kit.Must(t, logfile.Format(disk, "/used", "ours", 1))
 	for path, text := range map[string]string{
 		"/used/orders-0/00000000000000000000.log": "", "/used/orders-1/x": "", "/used/gone-0.00-delete/x": "",
 		"/used/.kafka_cleanshutdown": `{"version":0,"brokerEpoch":7}`, "/used/.lock": "42\nboot\n", "/used/" + MemoryFile: "{",

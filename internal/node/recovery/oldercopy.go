@@ -14,6 +14,7 @@ import (
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // prepareOlderCopy plans to accept directories that were replaced by an older copy of themselves, and reports whether there are any.
@@ -75,7 +76,7 @@ func (r *recovery) onlyReplicas(d *rebuild.Directory, current *rebuild.Copy) (lo
 				}
 				loss = fmt.Sprintf("the records from offset %d on, if there were any", l.EndOffset)
 				if isTiered && !l.Stray {
-					tiered = append(tiered, filepath.Join(d.Path, log.PartitionDirName(l.Topic, l.Partition)))
+					tiered = append(tiered, filepath.Join(d.Path, logfile.PartitionDirName(l.Topic, l.Partition)))
 				}
 			}
 			if isTiered {

@@ -23,7 +23,7 @@ import (
 	"gregor/internal/node/recovery/rebuild"
 	"gregor/internal/node/settings"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Options say on which node a recovery runs, and from what.
@@ -168,7 +168,7 @@ const asideReason = "gregor recover has replaced this metadata"
 func (r *recovery) addLastSteps() {
 	add(&r.plan.Next, "A partition waits until all its brokers have started. If one never will, or a disk is gone for good, run: gregor recover --bootstrap-server HOST:PORT")
 	add(&r.plan.Next, "Check topics, settings, ACLs, users and quotas, and restore what is listed as lost.")
-	add(&r.plan.Next, "When all is well, remove on each node what was set aside: %s", log.RemoveSetAsideCommand)
+	add(&r.plan.Next, "When all is well, remove on each node what was set aside: %s", logfile.RemoveSetAsideCommand)
 }
 
 // locked calls change while this process holds the locks of the node's directories. It refuses if a node has used them since
@@ -186,10 +186,10 @@ func (r *recovery) locked(create string, change func() error) error {
 		}
 	}()
 	for _, dir := range r.Config.Directories() {
-		if _, err := r.FS.Stat(log.LockPath(dir)); err != nil && filepath.Clean(dir) != filepath.Clean(create) {
+		if _, err := r.FS.Stat(logfile.LockPath(dir)); err != nil && filepath.Clean(dir) != filepath.Clean(create) {
 			continue
 		}
-		lock, err := r.FS.Lock(log.LockPath(dir))
+		lock, err := r.FS.Lock(logfile.LockPath(dir))
 		if err != nil {
 			return explainLock(dir, err)
 		}

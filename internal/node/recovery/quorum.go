@@ -19,7 +19,7 @@ import (
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // prepareQuorum plans a new metadata log on this controller, which is then the only voter.
@@ -72,7 +72,7 @@ func (r *recovery) ownVoter(dir string) (self journal.Voter, isFormatted bool) {
 	for _, d := range r.own {
 		if d.Path == dir && !d.ID.IsZero() && !slices.Contains(r.foreign, d) {
 			self.DirectoryID = d.ID
-			meta, _ := log.ReadMetaProperties(r.FS, dir) // it was read before
+			meta, _ := logfile.ReadMetaProperties(r.FS, dir) // it was read before
 			isFormatted = meta != nil && meta.DirectoryID == d.ID && meta.ClusterID == r.clusterID
 		}
 	}
@@ -175,7 +175,7 @@ func (r *recovery) describeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatt
 	}
 	add(&p.Steps, "Write the new metadata to %s, with node %d as the only voter.", logDir, r.nodeID)
 	if !isFormatted {
-		add(&p.Steps, "Write %s for node %d of cluster %s.", log.MetaPropertiesPath(dir), r.nodeID, r.clusterID)
+		add(&p.Steps, "Write %s for node %d of cluster %s.", logfile.MetaPropertiesPath(dir), r.nodeID, r.clusterID)
 	}
 	for _, d := range r.own {
 		if d.Path != dir && !slices.Contains(r.foreign, d) && exists(r.FS, filepath.Join(d.Path, metalog.TopicDir)) {
@@ -227,7 +227,7 @@ func (r *recovery) writeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatted 
 	if isFormatted {
 		return nil
 	}
-	return log.FormatAs(r.FS, dir, r.clusterID, r.nodeID, rebuilt.Voter.DirectoryID)
+	return logfile.FormatAs(r.FS, dir, r.clusterID, r.nodeID, rebuilt.Voter.DirectoryID)
 }
 
 // leaveOtherCluster makes the directories of a cluster without topics empty ones. Its metadata may still have users and ACLs, so it
@@ -235,10 +235,10 @@ func (r *recovery) writeQuorum(dir string, rebuilt metalog.Rebuilt, isFormatted 
 func (r *recovery) leaveOtherCluster() error {
 	for _, d := range r.foreign {
 		if logDir := filepath.Join(d.Path, metalog.TopicDir); exists(r.FS, logDir) {
-			if err := log.FormatAs(r.FS, logDir, d.ClusterID, d.NodeID, d.ID); err != nil {
+			if err := logfile.FormatAs(r.FS, logDir, d.ClusterID, d.NodeID, d.ID); err != nil {
 				return err
 			}
-			if err := log.WriteSetAsideReason(r.FS, logDir, asideReason); err != nil {
+			if err := logfile.WriteSetAsideReason(r.FS, logDir, asideReason); err != nil {
 				return err
 			}
 			if err := r.FS.Rename(logDir, asidePath(d.Path)); err != nil {

@@ -27,7 +27,7 @@ import (
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
 	"gregor/internal/protocol/record"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -110,7 +110,7 @@ func (d disk) partition(dir string) {
 
 // node writes the directory of a node that has the topic orders.
 func (d disk) node(dir, clusterID string, id int32) {
-	kit.Must(d.t, log.Format(d, dir, clusterID, id))
+	kit.Must(d.t, logfile.Format(d, dir, clusterID, id))
 	d.write(dir+"/.lock", []byte("1\n\n"))
 	d.metadataLog(dir+"/"+metalog.TopicDir, orders(1, 1, 2)...)
 	d.partition(dir + "/orders-0")
@@ -176,7 +176,7 @@ func TestACrashLeavesTheOldMetadataOrTheNewAndTheNextRunEnds(t *testing.T) {
 		"a surviving voter": func(d disk) { d.node("/1", ownCluster, 1) },
 		"an empty disk":     func(disk) {},
 		"a cluster of its own": func(d disk) {
-			kit.Must(t, log.Format(d, "/1", otherCluster, 1))
+			kit.Must(t, logfile.Format(d, "/1", otherCluster, 1))
 			d.metadataLog("/1/" + metalog.TopicDir)
 		},
 	} {
@@ -212,7 +212,7 @@ func TestACrashLeavesTheOldMetadataOrTheNewAndTheNextRunEnds(t *testing.T) {
 // expectUsable checks the directory of node 1 after a crash, and after another recovery. old is the segment that it had before.
 func (d disk) expectUsable(old string, wasDone bool) {
 	t := d.t
-	if meta, _ := log.ReadMetaProperties(d, "/1"); meta != nil && meta.ClusterID == ownCluster {
+	if meta, _ := logfile.ReadMetaProperties(d, "/1"); meta != nil && meta.ClusterID == ownCluster {
 		c := d.ownLog()
 		isNew := c.Image.Offset() > 1e8
 		if c.Image.Topic("orders") == nil || len(c.Damage) > 0 || isNew != (len(c.Voters) == 1) || isNew && len(c.FormerVoters) != 2 {
@@ -223,7 +223,7 @@ func (d disk) expectUsable(old string, wasDone bool) {
 		t.Errorf("the second run returned %v; the first was done: %v", err, wasDone)
 		return
 	}
-	meta, err := log.ReadMetaProperties(d, "/1")
+	meta, err := logfile.ReadMetaProperties(d, "/1")
 	kit.Must(t, err)
 	m, err := raft.OpenMember(raft.ObserverOptions{Options: raft.Options{FS: d.Mem, Dir: "/1", NodeID: 1, DirectoryID: meta.DirectoryID, Dial: d.options().Dial}})
 	kit.Must(t, err)
@@ -295,7 +295,7 @@ func TestRefusalsSayWhyAndChangeNothing(t *testing.T) {
 
 func TestAClusterWithoutTopicsIsRecoveredOnlyIfABrokerWasSeen(t *testing.T) {
 	d := newDisk(t)
-	kit.Must(t, log.Format(d, "/1", ownCluster, 1))
+	kit.Must(t, logfile.Format(d, "/1", ownCluster, 1))
 	onlyController := d.options()
 	var err error
 	onlyController.Config, err = onlyController.Config.Set(map[string]string{"process.roles": "controller", "listeners": "CONTROLLER://127.0.0.1:11"})
@@ -310,11 +310,11 @@ func TestAClusterWithoutTopicsIsRecoveredOnlyIfABrokerWasSeen(t *testing.T) {
 
 func TestUsersOfAFormatStepSurviveARecoveryWithoutMetadata(t *testing.T) {
 	d := newDisk(t)
-	kit.Must(t, log.Format(d, "/1", ownCluster, 1))
+	kit.Must(t, logfile.Format(d, "/1", ownCluster, 1))
 	first, err := format.FirstRecords(metadata.MaxMetadataVersion, nil, []*metadata.UserScramCredentialRecord{{Name: "admin", Mechanism: 1}})
 	kit.Must(t, err)
 	kit.Must(t, metalog.Format(d, "/1", nil, first, 0))
-	kit.Must(t, log.Format(d, "/2", ownCluster, 2))
+	kit.Must(t, logfile.Format(d, "/2", ownCluster, 2))
 	d.partition("/2/orders-0")
 	kit.Must(t, recoverWith(t.Context(), d.options("/2")))
 	if image := d.ownLog().Image; image.ScramCredential(1, "admin") == nil || image.Topic("orders") == nil {
@@ -458,7 +458,7 @@ func TestRemovalKeepsWhatTheClusterMayNeed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDisk(t)
-			kit.Must(t, log.Format(d, "/1", ownCluster, 1))
+			kit.Must(t, logfile.Format(d, "/1", ownCluster, 1))
 			_, err := d.Lock("/1/.lock")
 			kit.Must(t, err)
 			d.partition(stray)
@@ -485,7 +485,7 @@ func TestRemovalKeepsAStrayLogThatARecoveryHasNotSeen(t *testing.T) {
 	const stray = "/1/orders-0.00000000000000000000000000000001-stray"
 	for name, records := range map[string][]metadata.Record{"the topic is on another broker": orders(2, 2), "the topic is unknown": nil} {
 		d := newDisk(t)
-		kit.Must(t, log.Format(d, "/1", ownCluster, 1))
+		kit.Must(t, logfile.Format(d, "/1", ownCluster, 1))
 		d.metadataLog("/1/"+metalog.TopicDir, records...)
 		kit.Must(t, recoverWith(t.Context(), d.options()))
 		own := d.ownLog().Image
@@ -539,9 +539,9 @@ func TestThePlanNamesASourceThatWouldLeadBesideThisNode(t *testing.T) {
 // The controller was formatted again, and the brokers are of a version that remembers nothing.
 func TestACopyThatLacksTopicsOfTheDirectoriesMayLackACLs(t *testing.T) {
 	d := newDisk(t)
-	kit.Must(t, log.Format(d, "/1", ownCluster, 1))
+	kit.Must(t, logfile.Format(d, "/1", ownCluster, 1))
 	d.metadataLog("/1/" + metalog.TopicDir)
-	kit.Must(t, log.Format(d, "/2", ownCluster, 2))
+	kit.Must(t, logfile.Format(d, "/2", ownCluster, 2))
 	d.partition("/2/orders-0")
 	o := d.options("/2")
 	var err error

@@ -13,12 +13,12 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // aside is a directory that was set aside.
 type aside struct {
-	log.SetAside
+	logfile.SetAside
 	dir  string
 	copy *rebuild.Copy // of a metadata log of this cluster
 	err  error         // why that log cannot be read
@@ -66,7 +66,7 @@ func PrepareRemoval(o Options) (*Plan, error) {
 	add(&p.Steps, "That frees %s.", rebuild.Bytes(bytes))
 	p.execute = func(_ context.Context, w io.Writer) error {
 		for _, a := range doomed {
-			if err := log.RemoveSetAside(o.FS, a.dir, a.Name); errors.Is(err, log.ErrNotFound) {
+			if err := logfile.RemoveSetAside(o.FS, a.dir, a.Name); errors.Is(err, logfile.ErrNotFound) {
 				fmt.Fprintf(w, "%s is gone already, or is served again.\n", a.path())
 			} else if err != nil {
 				return err
@@ -79,7 +79,7 @@ func PrepareRemoval(o Options) (*Plan, error) {
 
 func (r *removal) readDirectories(o Options) error {
 	for _, dir := range o.Config.Directories() {
-		list, err := log.ListSetAside(r.fs, dir)
+		list, err := logfile.ListSetAside(r.fs, dir)
 		if err != nil {
 			return err
 		}
@@ -90,7 +90,7 @@ func (r *removal) readDirectories(o Options) error {
 		r.own, r.nodeID = append(r.own, d), max(r.nodeID, d.NodeID)
 		for _, a := range list {
 			entry := aside{SetAside: a, dir: dir}
-			if meta, _ := log.ReadMetaProperties(r.fs, entry.path()); a.MetadataLog && (meta == nil || meta.ClusterID == d.ClusterID) {
+			if meta, _ := logfile.ReadMetaProperties(r.fs, entry.path()); a.MetadataLog && (meta == nil || meta.ClusterID == d.ClusterID) {
 				entry.copy, entry.err = loadMetadataLog(r.fs, entry.path(), rebuild.SetAsideLog, d.ClusterID)
 			}
 			r.all = append(r.all, entry)
@@ -181,7 +181,7 @@ func (r *removal) whyNeeded(a aside) string {
 // isFromBeforeRecovery reports whether a stray log has taken no part in its partition since a recovery raised the leader epoch. A
 // replica that is moved away has been copied first. One that a recovery has left out has not.
 func (r *removal) isFromBeforeRecovery(a aside, p *metadata.Partition) bool {
-	in, err := log.Inspect(r.fs, a.path())
+	in, err := logfile.Inspect(r.fs, a.path())
 	return err != nil || rebuild.IsRecovered(r.current.Image) && int64(in.LatestEpoch)+metalog.RecoveryEpochGap <= int64(p.LeaderEpoch)
 }
 

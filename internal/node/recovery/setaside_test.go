@@ -7,7 +7,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 func TestARemovalDoesNotCallADamagedLogEmpty(t *testing.T) {
@@ -20,7 +20,7 @@ func TestARemovalDoesNotCallADamagedLogEmpty(t *testing.T) {
 		if err := vfs.WriteFile(disk, dir+"/00000000000000000000.log", []byte(segment), vfs.Unsynced); err != nil {
 			t.Fatal(err)
 		}
-		list, err := log.ListSetAside(disk, "/data")
+		list, err := logfile.ListSetAside(disk, "/data")
 		if err != nil || len(list) != 1 {
 			t.Fatalf("set aside are %+v, with the error %v; want one log", list, err)
 		}

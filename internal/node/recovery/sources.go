@@ -20,7 +20,7 @@ import (
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // sources reads directories and files, and has what they say. It changes nothing.
@@ -119,7 +119,7 @@ func (s *sources) readPath(path string) error {
 		return fmt.Errorf("--from: %w", err)
 	}
 	if isMetadataLog(path, entries) {
-		if err := vfs.CheckUnlocked(s.fs, log.LockPath(filepath.Dir(path))); err != nil {
+		if err := vfs.CheckUnlocked(s.fs, logfile.LockPath(filepath.Dir(path))); err != nil {
 			return explainLock(filepath.Dir(path), err)
 		}
 		return s.readMetadataLog(path, rebuild.OtherLog, s.around(path))
@@ -162,7 +162,7 @@ func (s *sources) readLogDir(path string, logKind rebuild.Kind) (*rebuild.Direct
 	if err != nil {
 		return nil, err
 	}
-	if err := vfs.CheckUnlocked(s.fs, log.LockPath(path)); err != nil {
+	if err := vfs.CheckUnlocked(s.fs, logfile.LockPath(path)); err != nil {
 		return nil, explainLock(path, err)
 	}
 	d, err := s.identify(path)
@@ -172,7 +172,7 @@ func (s *sources) readLogDir(path string, logKind rebuild.Kind) (*rebuild.Direct
 	copies := len(s.Copies)
 	for _, e := range entries {
 		name := filepath.Join(path, e.Name())
-		topic, partition, isPartition := log.ParsePartitionDirName(e.Name())
+		topic, partition, isPartition := logfile.ParsePartitionDirName(e.Name())
 		switch {
 		case e.Name() == metalog.TopicDir:
 			err = s.readMetadataLog(name, logKind, d)
@@ -198,7 +198,7 @@ func (s *sources) readLogDir(path string, logKind rebuild.Kind) (*rebuild.Direct
 // identify reads meta.properties and the memory of a directory.
 func (s *sources) identify(path string) (*rebuild.Directory, error) {
 	d := &rebuild.Directory{Path: path, NodeID: noNodeID}
-	meta, err := log.ReadMetaProperties(s.fs, path)
+	meta, err := logfile.ReadMetaProperties(s.fs, path)
 	if err != nil {
 		return nil, err
 	}
@@ -216,14 +216,14 @@ func (s *sources) identify(path string) (*rebuild.Directory, error) {
 	}
 	if m != nil && (meta.ClusterID != "" && meta.ClusterID != m.ClusterID || meta.NodeID != noNodeID && meta.NodeID != m.NodeID) {
 		return nil, fmt.Errorf("%s says node %d of cluster %s, but the directory was last used by node %d of cluster %s; delete that file, and the old ids count again",
-			log.MetaPropertiesPath(path), meta.NodeID, meta.ClusterID, m.NodeID, m.ClusterID)
+			logfile.MetaPropertiesPath(path), meta.NodeID, meta.ClusterID, m.NodeID, m.ClusterID)
 	}
 	d.ClusterID, d.NodeID, d.ZooKeeper = cmp.Or(meta.ClusterID, d.ClusterID), max(meta.NodeID, d.NodeID), meta.Version == 0
 	d.ID = cmp.Or(meta.DirectoryID, d.ID)
 	if d.ID.IsZero() { // the epochs of Apache Kafka on ZooKeeper are no offsets
 		return d, nil
 	}
-	epoch, _, err := log.ReadCleanShutdown(s.fs, path)
+	epoch, _, err := logfile.ReadCleanShutdown(s.fs, path)
 	d.BrokerEpoch = max(d.BrokerEpoch, epoch)
 	return d, err
 }
@@ -267,7 +267,7 @@ func (s *sources) addRemoteLogTopic(v *config.Values) error {
 }
 
 func (s *sources) readReplica(d *rebuild.Directory, path string, r rebuild.Replica) error {
-	in, err := log.Inspect(s.fs, path)
+	in, err := logfile.Inspect(s.fs, path)
 	if err != nil {
 		return fmt.Errorf("cannot read a partition: %w", err)
 	}
@@ -284,7 +284,7 @@ func (s *sources) readReplica(d *rebuild.Directory, path string, r rebuild.Repli
 
 // readSetAside reads the stray logs of a directory, and the metadata logs that were set aside there.
 func (s *sources) readSetAside(d *rebuild.Directory) error {
-	list, err := log.ListSetAside(s.fs, d.Path)
+	list, err := logfile.ListSetAside(s.fs, d.Path)
 	for _, a := range list {
 		path := filepath.Join(d.Path, a.Name)
 		switch {
@@ -307,7 +307,7 @@ func (s *sources) readMetadataLog(path string, kind rebuild.Kind, d *rebuild.Dir
 	}
 	s.read[path] = true
 	clusterID := d.ClusterID
-	if meta, _ := log.ReadMetaProperties(s.fs, path); meta != nil {
+	if meta, _ := logfile.ReadMetaProperties(s.fs, path); meta != nil {
 		clusterID = meta.ClusterID
 	}
 	c, err := loadMetadataLog(s.fs, path, kind, clusterID)

@@ -14,7 +14,7 @@ import (
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/node/controlplane"
 	"gregor/internal/node/recovery/rebuild"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // maxGeneratedIDs limits how often the counter of generated broker ids is raised. A higher id was not generated.
@@ -160,7 +160,7 @@ func (r *recovery) saveAside(dir string, c *rebuild.Copy) error {
 		return err
 	}
 	if c.ClusterID != "" {
-		if err := log.Format(r.FS, part, c.ClusterID, max(r.nodeID, 0)); err != nil {
+		if err := logfile.Format(r.FS, part, c.ClusterID, max(r.nodeID, 0)); err != nil {
 			return err
 		}
 	}
@@ -170,5 +170,5 @@ func (r *recovery) saveAside(dir string, c *rebuild.Copy) error {
 	if err := r.FS.SyncDir(dir); err != nil {
 		return err
 	}
-	return log.WriteSetAsideReason(r.FS, aside, asideReason)
+	return logfile.WriteSetAsideReason(r.FS, aside, asideReason)
 }

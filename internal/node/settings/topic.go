@@ -6,6 +6,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
 )
 
@@ -94,8 +95,8 @@ func keepForGood(c *log.Config) {
 }
 
 // Cleaner returns the settings of the log cleaner.
-func Cleaner(v *config.Values) log.CleanerConfig {
-	return log.CleanerConfig{
+func Cleaner(v *config.Values) logdirs.CleanerConfig {
+	return logdirs.CleanerConfig{
 		Disabled:       !v.Bool("log.cleaner.enable"),
 		Threads:        v.Int("log.cleaner.threads"),
 		DedupeBytes:    v.Int64("log.cleaner.dedupe.buffer.size"),

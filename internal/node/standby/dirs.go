@@ -13,14 +13,14 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/node/membership"
 	"gregor/internal/protocol/record"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // usedByApache reports whether Apache Kafka may have been the last to use a directory. On ZooKeeper it usually writes no
 // directory id, and it never writes into the lock file.
 func usedByApache(disk vfs.FS, dirs []string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool {
-		m, err := log.ReadMetaProperties(disk, dir)
+		m, err := logfile.ReadMetaProperties(disk, dir)
 		if err != nil || m == nil {
 			return false
 		}
@@ -68,7 +68,7 @@ func CheckDirs(disk vfs.FS, v *config.Values, clusterID string) (problems []erro
 		return []error{fmt.Errorf("%w: log.dirs belongs to cluster %s, but ZooKeeper holds cluster %s; correct log.dirs or zookeeper.connect", membership.ErrIdentity, id.ClusterID, clusterID)}
 	}
 	for _, dir := range v.LogDirs() {
-		meta, err := disk.Reopen(log.MetaPropertiesPath(dir))
+		meta, err := disk.Reopen(logfile.MetaPropertiesPath(dir))
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%w; run gregor on the machine of Apache Kafka's broker, as its user and with its log.dirs", err))
 			continue

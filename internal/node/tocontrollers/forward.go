@@ -16,7 +16,7 @@ import (
 	"gregor/internal/controller/journal/zk"
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery/rebuild"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // planForward plans the move. Its order makes it safe:
@@ -125,7 +125,7 @@ func (s *survey) checkNode(n *node, quorum voters) error {
 // checkMetadataDir refuses a metadata.log.dir of another node. On ZooKeeper that setting has no effect, so nothing has checked it yet.
 func (s *survey) checkMetadataDir(n *node) error {
 	dir := n.settings.MetadataDir()
-	meta, err := log.ReadMetaProperties(s.o.FS, dir)
+	meta, err := logfile.ReadMetaProperties(s.o.FS, dir)
 	if err != nil {
 		return err
 	}
@@ -173,9 +173,9 @@ func (s *survey) planNewFile(n *node, quorum voters) error {
 func (s *survey) seed(ctx context.Context, n *node, quorum voters) error {
 	dir := n.settings.MetadataDir()
 	isSeparate := !slices.ContainsFunc(n.dirs, func(d *rebuild.Directory) bool { return filepath.Clean(d.Path) == filepath.Clean(dir) })
-	meta, err := log.ReadMetaProperties(s.o.FS, dir)
+	meta, err := logfile.ReadMetaProperties(s.o.FS, dir)
 	if err == nil && meta == nil && isSeparate {
-		err = log.Format(s.o.FS, dir, s.stored.ClusterID, n.id)
+		err = logfile.Format(s.o.FS, dir, s.stored.ClusterID, n.id)
 	}
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 	"gregor/internal/node/membership"
 	"gregor/internal/node/recovery"
 	"gregor/internal/node/recovery/rebuild"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // maxFileBytes is far more than a properties file has.
@@ -94,7 +94,7 @@ func (n *node) readDirectories(fsys vfs.FS) error {
 
 // checkOwner refuses another user than the broker's, such as root, because the broker could not write to the new files.
 func checkOwner(fsys vfs.FS, dir string) error {
-	path := log.LockPath(dir)
+	path := logfile.LockPath(dir)
 	if info, err := fsys.Stat(path); err == nil {
 		if uid, isOther := otherOwner(info); isOther {
 			return fmt.Errorf("%s belongs to user %d; run the command as the user that runs the broker, for example with sudo -u '#%[2]d'", path, uid)
@@ -142,8 +142,8 @@ func (n *node) switchTo(fsys vfs.FS, s side) error {
 		if err != nil && !errors.Is(err, membership.ErrDamagedMemory) { // a node starts without a damaged memory
 			return err
 		}
-		meta := log.MetaProperties{Version: int(s), ClusterID: d.ClusterID, NodeID: n.id, DirectoryID: d.ID}
-		if err := log.WriteMetaProperties(fsys, d.Path, meta); err != nil {
+		meta := logfile.MetaProperties{Version: int(s), ClusterID: d.ClusterID, NodeID: n.id, DirectoryID: d.ID}
+		if err := logfile.WriteMetaProperties(fsys, d.Path, meta); err != nil {
 			return err
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"gregor/internal/network/peer"
 	"gregor/internal/node/controlplane"
 	"gregor/internal/node/membership"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Options say which brokers move, and how.
@@ -164,7 +164,7 @@ func (m *Migration) lock(n *node) error {
 		if m.locks[d.Path] != nil {
 			continue
 		}
-		lock, err := m.o.FS.Lock(log.LockPath(d.Path))
+		lock, err := m.o.FS.Lock(logfile.LockPath(d.Path))
 		if err != nil {
 			return membership.ExplainDir(err, "log.dirs")
 		}

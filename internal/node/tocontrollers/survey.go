@@ -16,7 +16,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/node/recovery"
 	"gregor/internal/node/recovery/rebuild"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // survey is the state from which one plan is made. The steps of that plan keep stored up to date.
@@ -127,7 +127,7 @@ func (s *survey) willChange(n *node) error {
 			continue
 		}
 		var locked *vfs.LockedError
-		if err := vfs.CheckUnlocked(s.o.FS, log.LockPath(d.Path)); errors.As(err, &locked) {
+		if err := vfs.CheckUnlocked(s.o.FS, logfile.LockPath(d.Path)); errors.As(err, &locked) {
 			s.noteRunning(fmt.Sprint(n.id))
 		} else if err != nil {
 			return err

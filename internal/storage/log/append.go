@@ -3,9 +3,10 @@ package log
 import (
 	"fmt"
 	"math"
-	"slices"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/producer"
 )
 
 // AppendGuarded appends batches as the partition's leader: it gives them the next offsets and the leader epoch, in place, and
@@ -20,26 +21,27 @@ import (
 // Errors: those of record.ValidateProduced, ErrTooLarge, ErrTooLargeForSegment, the producer errors (ErrOutOfOrderSequence,
 // ErrInvalidProducerEpoch, ...), ErrInvalidTxnState if the guard is no longer valid, ErrNoSpace, ErrDirOffline, ErrClosed. After
 // an error nothing was appended, except after ErrDirOffline, when that is not known.
-func (l *Log) AppendGuarded(records []byte, leaderEpoch int32, origin Origin, guard Guard) (AppendInfo, error) {
-	return l.appendLeader(records, leaderEpoch, appendOptions{origin: origin, guard: guard})
+func (l *Log) AppendGuarded(records []byte, leaderEpoch int32, origin Origin, guard producer.Guard) (AppendInfo, error) {
+	return l.appendLeader(records, leaderEpoch, origin, nil, producer.AppendOptions{Guard: guard})
 }
 
 // AppendAt is AppendGuarded for batches of a client that must get a certain offset. The error is ErrUnexpectedOffset if the log ends
 // elsewhere.
 func (l *Log) AppendAt(records []byte, leaderEpoch int32, offset int64) (AppendInfo, error) {
-	return l.appendLeader(records, leaderEpoch, appendOptions{origin: Client, at: &offset})
+	return l.appendLeader(records, leaderEpoch, Client, &offset, producer.AppendOptions{})
 }
 
-func (l *Log) appendLeader(records []byte, leaderEpoch int32, t appendOptions) (AppendInfo, error) {
+// appendLeader implements the appends of a leader. If at is not nil, the log must end at *at.
+func (l *Log) appendLeader(records []byte, leaderEpoch int32, origin Origin, at *int64, t producer.AppendOptions) (AppendInfo, error) {
 	cfg := l.config.Load()
 	nowMs := l.now().UnixMilli()
-	origin := t.origin
+	t.FromClient, t.Replicated = origin == Client, origin == Replication
 	if err := l.hasRoom(records, origin); err != nil {
 		return AppendInfo{}, err
 	}
 	records, err := l.prepare(records, cfg, origin, nowMs)
 	if err == nil {
-		err = l.active().mayOpen()
+		err = l.active().awaitDescriptor()
 	}
 	if err != nil {
 		return AppendInfo{}, err
@@ -50,9 +52,9 @@ func (l *Log) appendLeader(records []byte, leaderEpoch int32, t appendOptions) (
 		l.mu.Unlock()
 		return AppendInfo{}, err
 	}
-	if end := l.next; t.at != nil && *t.at != end {
+	if end := l.next; at != nil && *at != end {
 		l.mu.Unlock()
-		return AppendInfo{}, fmt.Errorf("%w: the batch is for offset %d, but the log ends at %d", ErrUnexpectedOffset, *t.at, end)
+		return AppendInfo{}, fmt.Errorf("%w: the batch is for offset %d, but the log ends at %d", ErrUnexpectedOffset, *at, end)
 	}
 	stamped := cfg.LogAppendTime
 	cfg = l.config.Load()
@@ -143,7 +145,7 @@ func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, erro
 		return AppendInfo{FirstOffset: -1, LastOffset: -1, LogAppendTimeMs: -1, MaxTimestampMs: -1, LogStartOffset: l.StartOffset()}, nil
 	}
 
-	if err := l.active().mayOpen(); err != nil {
+	if err := l.active().awaitDescriptor(); err != nil {
 		return AppendInfo{}, err
 	}
 	l.mu.Lock()
@@ -156,7 +158,7 @@ func (l *Log) AppendFetched(records []byte, leaderEpoch int32) (AppendInfo, erro
 		return AppendInfo{}, fmt.Errorf("%w: batches from offset %d, the log %s ends at %d", ErrUnexpectedOffset, first, l.dir, l.next)
 	}
 	info, cfg := AppendInfo{FirstOffset: first, LogAppendTimeMs: -1}, l.config.Load()
-	err := l.write(records, &info, cfg, appendOptions{origin: Replication}, l.now().UnixMilli())
+	err := l.write(records, &info, cfg, producer.AppendOptions{Replicated: true}, l.now().UnixMilli())
 	l.mu.Unlock()
 	if err != nil {
 		return AppendInfo{}, err
@@ -188,23 +190,23 @@ func (l *Log) appendInParts(records []byte, leaderEpoch int32) (AppendInfo, erro
 }
 
 // findDuplicate returns the earlier batch if a client's only batch repeats one of the last batches of its producer. mu is held.
-func (l *Log) findDuplicate(records []byte, origin Origin) (producerBatch, bool) {
+func (l *Log) findDuplicate(records []byte, origin Origin) (producer.Batch, bool) {
 	if origin != Client {
-		return producerBatch{}, false
+		return producer.Batch{}, false
 	}
 	b, _, err := record.Next(records)
 	if err != nil || !b.HasProducerID() {
-		return producerBatch{}, false
+		return producer.Batch{}, false
 	}
-	return l.producers.duplicate(b)
+	return l.producers.Duplicate(b)
 }
 
 // answerDuplicate returns the offsets of the first time, once those records are as durable as the caller expects.
-func (l *Log) answerDuplicate(info AppendInfo, dup producerBatch, cfg *Config) (AppendInfo, error) {
-	info.FirstOffset, info.LastOffset = dup.lastOffset-int64(dup.offsetDelta), dup.lastOffset
-	info.MaxTimestampMs, info.Duplicate = dup.timestampMs, true
+func (l *Log) answerDuplicate(info AppendInfo, dup producer.Batch, cfg *Config) (AppendInfo, error) {
+	info.FirstOffset, info.LastOffset = dup.LastOffset-int64(dup.OffsetDelta), dup.LastOffset
+	info.MaxTimestampMs, info.Duplicate = dup.TimestampMs, true
 	if cfg.LogAppendTime {
-		info.LogAppendTimeMs = dup.timestampMs
+		info.LogAppendTimeMs = dup.TimestampMs
 	}
 	return l.finishLeader(info, cfg)
 }
@@ -231,7 +233,7 @@ func (l *Log) finish(info AppendInfo, cfg *Config) (AppendInfo, error) {
 }
 
 // write appends batches that have their offsets. mu is held.
-func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t appendOptions, nowMs int64) error {
+func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t producer.AppendOptions, nowMs int64) error {
 	if len(records) > cfg.SegmentBytes {
 		return fmt.Errorf("%w: %d bytes, segment.bytes is %d", ErrTooLargeForSegment, len(records), cfg.SegmentBytes)
 	}
@@ -280,12 +282,10 @@ func (l *Log) write(records []byte, info *AppendInfo, cfg *Config, t appendOptio
 	for rest := records; len(rest) > 0; {
 		var b record.Batch
 		b, rest, _ = record.Next(rest)
-		s.note(b, len(b), position, cfg.IndexIntervalBytes)
+		s.indexBatch(b, len(b), position, cfg.IndexIntervalBytes)
 		position += int64(len(b))
 	}
-	err = l.producers.commit(l.next, func(txn completedTxn, lastStableOffset int64) error {
-		return l.indexAborted(s, txn, lastStableOffset)
-	})
+	err = l.producers.Commit(func(txn logfile.AbortedTxn) error { return l.indexAborted(s, txn) })
 	if err != nil {
 		// The batches are written, but readers of committed records could not tell which records were aborted.
 		l.Fail(err)
@@ -311,27 +311,27 @@ func (l *Log) publishWritten() {
 // readyForAborted loads the transaction index before an append that aborts a transaction, so that indexAborted cannot fail
 // afterwards.
 func (l *Log) readyForAborted(s *segment) error {
-	if !slices.ContainsFunc(l.producers.completed, func(txn completedTxn) bool { return txn.aborted }) {
+	if !l.producers.AbortsPending() {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.useSavedChecksum()
-	return s.txn.ready(l.fs, s.path(txnIndexSuffix), s.base)
+	return s.txn.ready(l.fs, s.path(logfile.TxnIndexSuffix), s.base)
 }
 
-func (l *Log) indexAborted(s *segment, txn completedTxn, lastStableOffset int64) error {
+func (l *Log) indexAborted(s *segment, txn logfile.AbortedTxn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.txn.list) == 0 {
 		l.flush.dirty.Store(true)
 	}
-	return s.txn.add(l.fs, s.path(txnIndexSuffix), s.base, txn.indexEntry(lastStableOffset))
+	return s.txn.add(l.fs, s.path(logfile.TxnIndexSuffix), s.base, txn)
 }
 
 // checkBatches checks the producers, and collects the offsets and timestamps. mu is held.
-func (l *Log) checkBatches(records []byte, info *AppendInfo, t appendOptions) error {
-	l.producers.begin()
+func (l *Log) checkBatches(records []byte, info *AppendInfo, t producer.AppendOptions) error {
+	l.producers.Begin()
 	info.MaxTimestampMs = -1
 	for rest := records; len(rest) > 0; info.Batches++ {
 		var b record.Batch
@@ -342,28 +342,12 @@ func (l *Log) checkBatches(records []byte, info *AppendInfo, t appendOptions) er
 		info.LastOffset = b.LastOffset()
 		info.MaxTimestampMs = max(info.MaxTimestampMs, b.MaxTimestamp())
 		if b.HasProducerID() {
-			mark, err := markerOf(b)
-			if err != nil {
-				return err
-			}
-			if err := l.producers.check(b, mark, t, b.BaseOffset()); err != nil {
+			if err := l.producers.Check(b, t); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
-}
-
-// markerOf returns the marker of a control batch, or nil for a batch of data.
-func markerOf(b record.Batch) (*marker, error) {
-	if !b.IsControl() {
-		return nil, nil
-	}
-	m, ok, err := readMarker(b)
-	if err != nil || !ok {
-		return nil, err
-	}
-	return &m, nil
 }
 
 // assignEpochs stores the leader epochs of written records, before anybody can read them. mu is held.

@@ -84,3 +84,27 @@ func (c *Config) codec() record.Codec {
 	}
 	return codec
 }
+
+// hasRoom returns an error if the log's directory refuses batches of an origin. It takes markers: no segment with an open transaction
+// is copied or compacted, and a marker counts only when the followers have it.
+func (l *Log) hasRoom(batches []byte, origin Origin) error {
+	if l.o.Room == nil {
+		return nil
+	}
+	err := l.o.Room(len(batches), origin)
+	if err != nil && origin != Client && areMarkers(batches) {
+		return nil
+	}
+	return err
+}
+
+func areMarkers(batches []byte) bool {
+	for len(batches) > 0 {
+		b, rest, err := record.Next(batches)
+		if err != nil || !b.IsControl() {
+			return false
+		}
+		batches = rest
+	}
+	return true
+}

@@ -4,10 +4,9 @@ import (
 	"fmt"
 	"io"
 	"testing"
-	"time"
 
 	"gregor/internal/base/vfs"
-	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logtest"
 )
 
 func benchLog(b *testing.B, change func(*Config)) *Log {
@@ -19,16 +18,8 @@ func benchLog(b *testing.B, change func(*Config)) *Log {
 	if err != nil {
 		b.Fatal(err)
 	}
-	b.Cleanup(func() { l.Delete() })
+	b.Cleanup(func() { l.Maintenance().Abandon() })
 	return l
-}
-
-func benchBatch(records, size int) record.Batch {
-	bb := record.NewBuilder(record.BuilderOptions{})
-	for range records {
-		bb.Append(time.Now().UnixMilli(), nil, make([]byte, size))
-	}
-	return bb.Build()
 }
 
 // BenchmarkAppend appends one batch at a time to a file. It restarts the log at 4 GB.
@@ -36,7 +27,7 @@ func BenchmarkAppend(b *testing.B) {
 	for _, c := range []struct{ records, size int }{{1, 100}, {10, 100}, {128, 1024}} {
 		b.Run(fmt.Sprintf("%dx%d", c.records, c.size), func(b *testing.B) {
 			l := benchLog(b, nil)
-			batch := benchBatch(c.records, c.size)
+			batch := logtest.BenchBatch(c.records, c.size)
 			b.SetBytes(int64(len(batch)))
 			b.ReportAllocs()
 			for b.Loop() {
@@ -63,7 +54,7 @@ func BenchmarkAppendFlushed(b *testing.B) {
 			l := benchLog(b, func(c *Config) { c.FlushMessages = 1 })
 			b.SetParallelism(appenders)
 			b.RunParallel(func(pb *testing.PB) {
-				batch := benchBatch(1, 100)
+				batch := logtest.BenchBatch(1, 100)
 				for pb.Next() {
 					batch.SetBaseOffset(0) // the append before gave it another
 					if _, err := l.AppendLeader(batch, 0, Client); err != nil {
@@ -80,7 +71,7 @@ func BenchmarkAppendFlushed(b *testing.B) {
 func BenchmarkRead(b *testing.B) {
 	for _, size := range []int{100, 16 << 10} {
 		l := benchLog(b, nil)
-		batch := benchBatch(1, size)
+		batch := logtest.BenchBatch(1, size)
 		const n = 20000
 		for range n {
 			batch.SetBaseOffset(0) // the append before gave it another
@@ -112,7 +103,7 @@ func BenchmarkSend(b *testing.B) {
 	for _, way := range []string{"sendfile", "copy"} {
 		b.Run(way, func(b *testing.B) {
 			l := benchLog(b, nil)
-			batch := benchBatch(128, 1024)
+			batch := logtest.BenchBatch(128, 1024)
 			for range 64 {
 				batch.SetBaseOffset(0) // the append before gave it another
 				if _, err := l.AppendLeader(batch, 0, Client); err != nil {
@@ -150,7 +141,7 @@ func BenchmarkOpen(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			batch := benchBatch(16, 1024)
+			batch := logtest.BenchBatch(16, 1024)
 			for l.Size() < 256<<20 {
 				batch.SetBaseOffset(0) // the append before gave it another
 				if _, err := l.AppendLeader(batch, 0, Client); err != nil {

@@ -9,18 +9,20 @@ import (
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log/cleaner"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // This file decides which part of a log to compact, and compacts it.
 //
-// A log has a clean part, where each key occurs once, and a dirty part, which begins at compaction.upTo. A cleaning builds a
+// A log has a clean part, where each key occurs once, and a dirty part, which begins at compactedTo. A cleaning builds a
 // map of the keys in the dirty part, as many as fit, and copies the segments from the log's start to the end of the map without
 // the superseded records. It reads only sealed segments and holds no lock, so appends and reads continue. cleanSwap then
 // replaces the segments with the copies.
 
-// dirtiness says what a cleaning of a log would do.
-type dirtiness struct {
-	from, to  int64 // the dirty part that may be cleaned
+// Dirtiness says what a cleaning of a log would do.
+type Dirtiness struct {
+	from, To  int64 // the dirty part that may be cleaned
 	clean     int64 // bytes before it
 	cleanable int64 // bytes in it
 	overdue   bool  // it has records older than max.compaction.lag.ms
@@ -28,25 +30,40 @@ type dirtiness struct {
 	truncations int // of the log when it was looked at
 }
 
-func (d dirtiness) ratio() float64 {
+func (d Dirtiness) Ratio() float64 {
 	if d.cleanable == 0 {
 		return 0
 	}
 	return float64(d.cleanable) / float64(d.clean+d.cleanable)
 }
 
-// due reports whether the log should be cleaned.
-func (d dirtiness) due(cfg *Config) bool {
-	return d.cleanable > 0 && (d.overdue || d.ratio() > cfg.MinCleanableRatio)
+// Due reports whether the log should be cleaned.
+func (d Dirtiness) Due(cfg *Config) bool {
+	return d.cleanable > 0 && (d.overdue || d.Ratio() > cfg.MinCleanableRatio)
+}
+
+// Dirtiness returns the part of the log that Clean could compact now. The error is
+// ErrCleanStopped if the log changed during the call, or if it has a remote part: compaction would
+// remove the tombstones of remote records.
+func (l Maintenance) Dirtiness(now time.Time) (Dirtiness, error) {
+	if l.HasRemotePart() {
+		return Dirtiness{}, ErrCleanStopped
+	}
+	seen := l.revision()
+	dirt, err := l.dirtiness(l.Config(), now)
+	if err != nil && (errors.Is(err, errGone) || l.rewrittenSince(seen)) {
+		err = ErrCleanStopped
+	}
+	return dirt, err
 }
 
 // dirtiness measures the dirty part of the log. If the configuration has a lag, it reads the timestamps of the segments.
-func (l *Log) dirtiness(cfg *Config, now time.Time) (d dirtiness, err error) {
+func (l *Log) dirtiness(cfg *Config, now time.Time) (d Dirtiness, err error) {
 	l.mu.Lock()
 	list := *l.segments.Load()
 	d.truncations = l.truncations
 	l.mu.Unlock()
-	d.from = l.compaction.upTo.Load()
+	d.from = l.compactedTo.Load()
 	if start := l.start.Load(); d.from < start || d.from > l.end.Load() {
 		d.from = start
 	}
@@ -66,7 +83,7 @@ func (l *Log) dirtiness(cfg *Config, now time.Time) (d dirtiness, err error) {
 			}
 		}
 	}
-	d.to = list[last].base
+	d.To = list[last].base
 	for i, s := range list[:last] {
 		if i < first {
 			d.clean += s.size.Load()
@@ -74,7 +91,7 @@ func (l *Log) dirtiness(cfg *Config, now time.Time) (d dirtiness, err error) {
 			d.cleanable += s.size.Load()
 		}
 	}
-	if d.to <= d.from || l.hole.Load() != nil {
+	if d.To <= d.from || l.hole.Load() != nil {
 		d.cleanable = 0
 	}
 	if lag := cfg.MaxCompactionLagMs; d.cleanable > 0 && lag > 0 && lag <= now.UnixMilli() {
@@ -107,7 +124,7 @@ func (s *segment) firstTimestamp() (int64, error) {
 		return 0, err
 	}
 	defer f.release()
-	w := record.NewScanner(f, lookChunk)
+	w := record.NewScanner(f, logfile.LookupChunk)
 	defer w.Close()
 	b, _, err := w.Header(0, s.size.Load())
 	if err != nil {
@@ -116,40 +133,40 @@ func (s *segment) firstTimestamp() (int64, error) {
 	return b.MaxTimestamp(), nil
 }
 
-// cleanOptions are the limits of a cleaning.
-type cleanOptions struct {
-	mapBytes   int64 // for the offset map
-	loadFactor float64
-	chunk      int               // bytes that are written at once
-	throttle   *cleaner.Throttle // nil: none
+// CleanOptions are the limits of a cleaning.
+type CleanOptions struct {
+	MapBytes   int64 // for the offset map
+	LoadFactor float64
+	Chunk      int               // bytes that are written at once
+	Throttle   *cleaner.Throttle // nil: none
 }
 
-// cleanResult is the result of a cleaning.
-type cleanResult struct {
-	from, to    int64 // the dirty part that is clean now
-	bytesBefore int64 // of the segments that were copied
-	bytesAfter  int64
-	mapBytes    int64
+// CleanResult is the result of a cleaning.
+type CleanResult struct {
+	From, To    int64 // the dirty part that is clean now
+	BytesBefore int64 // of the segments that were copied
+	BytesAfter  int64
+	MapBytes    int64
 	cleaner.Stats
 }
 
 var (
-	// errCleanStopped: the log was truncated or closed during the cleaning. The groups that were finished stay compacted.
-	errCleanStopped = errors.New("log changed during its compaction")
+	// ErrCleanStopped: the log was truncated or closed during the cleaning. The groups that were finished stay compacted.
+	ErrCleanStopped = errors.New("log changed during its compaction")
 
 	// errMapTooSmall: the offset map has no room for the keys of one batch.
 	errMapTooSmall = errors.New("the offset map is too small for the keys of one batch; raise log.cleaner.dedupe.buffer.size")
 )
 
-// clean compacts the log up to d.to, or as far as the keys fit the offset map. Errors: errCleanStopped, that of ctx,
+// Clean compacts the log up to d.to, or as far as the keys fit the offset map. Errors: errCleanStopped, that of ctx,
 // ErrNoSpace, ErrDirOffline; ErrCorrupt if a segment cannot be read, which then stays as it is.
-func (l *Log) clean(ctx context.Context, d dirtiness, o cleanOptions) (cleanResult, error) {
-	c := cleaning{l: l, ctx: ctx, o: o, cfg: l.config.Load(), now: l.now(), done: cleanResult{from: d.from, to: d.from}}
+func (l Maintenance) Clean(ctx context.Context, d Dirtiness, o CleanOptions) (CleanResult, error) {
+	c := cleaning{l: l.Log, ctx: ctx, o: o, cfg: l.config.Load(), now: l.now(), done: CleanResult{From: d.from, To: d.from}}
 	l.mu.Lock()
 	c.truncations = l.truncations
 	err := l.usable()
 	if err == nil && (c.truncations != d.truncations || c.cfg.provisional) {
-		err = errCleanStopped
+		err = ErrCleanStopped
 	}
 	l.mu.Unlock()
 	if err != nil {
@@ -158,9 +175,10 @@ func (l *Log) clean(ctx context.Context, d dirtiness, o cleanOptions) (cleanResu
 	err = c.run(d)
 	switch {
 	case err == nil:
-	case errors.Is(err, errGone), errors.Is(err, errCleanStopped), c.stopped():
-		err = errCleanStopped
-	case retriable(err) != nil || isDiskFailure(err):
+		l.saveSuccessors()
+	case errors.Is(err, errGone), errors.Is(err, ErrCleanStopped), c.stopped():
+		err = ErrCleanStopped
+	case logio.Retriable(err) || logio.IsDiskFailure(err):
 		err = l.writeFailed(err)
 	}
 	return c.done, err
@@ -170,11 +188,11 @@ func (l *Log) clean(ctx context.Context, d dirtiness, o cleanOptions) (cleanResu
 type cleaning struct {
 	l           *Log
 	ctx         context.Context
-	o           cleanOptions
+	o           CleanOptions
 	cfg         *Config
 	now         time.Time
 	truncations int
-	done        cleanResult
+	done        CleanResult
 }
 
 // stopped reports whether the log has changed, so that the data that was read may be wrong.
@@ -184,13 +202,13 @@ func (c *cleaning) stopped() bool {
 	return c.l.closed || c.l.truncations != c.truncations || c.l.Err() != nil
 }
 
-func (c *cleaning) run(d dirtiness) error {
+func (c *cleaning) run(d Dirtiness) error {
 	// The record that supersedes another one must be on disk before the other one is removed. The two may lie in different
 	// groups.
-	if err := c.l.Flush(d.to); err != nil {
+	if err := c.l.Flush(d.To); err != nil {
 		return err
 	}
-	keys, err := c.keys(d.from, d.to)
+	keys, err := c.keys(d.from, d.To)
 	if err != nil {
 		return err
 	}
@@ -198,7 +216,7 @@ func (c *cleaning) run(d dirtiness) error {
 	if end <= d.from {
 		return fmt.Errorf("%w: %s at offset %d", errMapTooSmall, c.l.dir, d.from)
 	}
-	c.done.mapBytes = keys.Bytes()
+	c.done.MapBytes = keys.Bytes()
 	f := &cleaner.Filter{Map: keys, Transactions: cleaner.NewTransactions(), NowMs: c.now.UnixMilli(),
 		DeleteRetentionMs: c.cfg.DeleteRetentionMs}
 	defer func() { c.done.Stats = f.Stats }()
@@ -207,14 +225,14 @@ func (c *cleaning) run(d dirtiness) error {
 			return err
 		}
 	}
-	c.done.to = end
-	c.l.compaction.upTo.Store(end)
+	c.done.To = end
+	c.l.compactedTo.Store(end)
 	return nil
 }
 
 // keys builds the map of the dirty part.
 func (c *cleaning) keys(from, to int64) (*cleaner.OffsetMap, error) {
-	keys := cleaner.NewOffsetMap(to-from, c.o.mapBytes, c.o.loadFactor)
+	keys := cleaner.NewOffsetMap(to-from, c.o.MapBytes, c.o.LoadFactor)
 	txns := cleaner.NewTransactions()
 	list := *c.l.segments.Load()
 	aborted, err := c.l.abortedIn(list, from, to, true)
@@ -260,7 +278,7 @@ func (c *cleaning) addKeys(keys *cleaner.OffsetMap, txns *cleaner.Transactions, 
 	return full, err
 }
 
-func abortedForCleaner(list []AbortedTxn) []cleaner.Aborted {
+func abortedForCleaner(list []logfile.AbortedTxn) []cleaner.Aborted {
 	out := make([]cleaner.Aborted, len(list))
 	for i, t := range list {
 		out[i] = cleaner.Aborted(t)
@@ -282,7 +300,7 @@ func (c *cleaning) groups(end int64) [][]*segment {
 		next := list[i+1].base
 		bytes := s.size.Load()
 		n := s.indexEntries()
-		if len(group) > 0 && (size+bytes > int64(c.cfg.SegmentBytes) || (entries+n)*timeEntrySize > int64(c.cfg.SegmentIndexBytes) || !group[0].fits(next-1)) {
+		if len(group) > 0 && (size+bytes > int64(c.cfg.SegmentBytes) || (entries+n)*logfile.TimeEntrySize > int64(c.cfg.SegmentIndexBytes) || !group[0].fits(next-1)) {
 			groups = append(groups, group)
 			group, size, entries = nil, 0, 0
 		}
@@ -301,7 +319,26 @@ func (s *segment) indexEntries() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.loaded {
-		return int64(max(len(s.idx.entries), len(s.tidx.entries)))
+		return int64(max(len(s.idx.Entries), len(s.tidx.Entries)))
 	}
 	return s.size.Load()/int64(max(s.interval, 1)) + 1
+}
+
+// CleanConditions is what an operator or a repair changes to let a compaction succeed.
+type CleanConditions struct {
+	start       int64 // offset
+	firstBase   int64 // of the first segment, which may be deleted long after the start has moved
+	truncations int
+	repairs     int64
+}
+
+func (l Maintenance) CleanConditions() CleanConditions {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return CleanConditions{
+		start:       l.StartOffset(),
+		firstBase:   (*l.segments.Load())[0].base,
+		truncations: l.truncations,
+		repairs:     l.damage.repairs.Load(),
+	}
 }

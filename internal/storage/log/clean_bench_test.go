@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log/cleaner"
+	"gregor/internal/storage/log/logtest"
 )
 
 // BenchmarkCompaction cleans logs in files. Each key has two records, far apart.
@@ -26,7 +27,7 @@ func BenchmarkCompaction(b *testing.B) {
 				b.StopTimer()
 				l, dirt := dirtyLog(b, c.records, c.bytes, c.codec)
 				b.StartTimer()
-				done, err := l.clean(b.Context(), dirt, cleanOptions{mapBytes: 128 << 20, loadFactor: 0.9, chunk: 512 << 10})
+				done, err := l.Maintenance().Clean(b.Context(), dirt, CleanOptions{MapBytes: 128 << 20, LoadFactor: 0.9, Chunk: 512 << 10})
 				b.StopTimer()
 				if err := errors.Join(err, l.Close(), os.RemoveAll(l.Dir())); err != nil || done.KeptRecords != int64(c.records/2) {
 					b.Fatal(done, err)
@@ -36,7 +37,7 @@ func BenchmarkCompaction(b *testing.B) {
 	}
 }
 
-func dirtyLog(b *testing.B, records, bytes int, codec record.Codec) (*Log, dirtiness) {
+func dirtyLog(b *testing.B, records, bytes int, codec record.Codec) (*Log, Dirtiness) {
 	cfg := DefaultConfig()
 	cfg.SegmentBytes, cfg.CleanupCompact = 64<<20, true
 	l, err := Open(Options{Dir: b.TempDir() + "/t-0", Topic: "t", Config: cfg})
@@ -49,7 +50,7 @@ func dirtyLog(b *testing.B, records, bytes int, codec record.Codec) (*Log, dirti
 		batch := record.NewBuilder(record.BuilderOptions{Codec: codec})
 		for _, key := range part {
 			binary.BigEndian.PutUint64(value[random.IntN(bytes-8):], random.Uint64())
-			batch.Append(testEpochMs, fmt.Append(nil, "key-", key/2), value)
+			batch.Append(logtest.EpochMs, fmt.Append(nil, "key-", key/2), value)
 		}
 		if _, err := l.AppendLeader(batch.Build(), 0, Coordinator); err != nil {
 			b.Fatal(err)

@@ -8,6 +8,8 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log/cleaner"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // throttleChunk is how many bytes the cleaner reads before it checks the rate limit and whether to stop.
@@ -15,19 +17,12 @@ const throttleChunk = 64 << 10
 
 // walk calls do with each checked batch of a sealed segment that ends at or after an offset. An error of do ends it.
 func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) error {
-	s.mu.Lock()
-	err := s.load()
-	var f *segmentFile
-	if err == nil {
-		f, err = s.acquireLocked()
-	}
-	position := s.idx.lookup(from - s.base)
-	s.mu.Unlock()
+	f, position, err := s.acquireAt(from)
 	if err != nil {
 		return err
 	}
 	defer f.release()
-	w := record.NewScanner(f, scanChunk)
+	w := record.NewScanner(f, logfile.ScanChunk)
 	defer w.Close()
 	unpaid := 0
 	for limit := s.size.Load(); position < limit; {
@@ -57,13 +52,13 @@ func (c *cleaning) walk(s *segment, from int64, do func(record.Batch) error) err
 }
 
 // waitForThrottle waits until n more bytes are within the rate limit. Error: that of the context.
-func (c *cleaning) waitForThrottle(n int) error { return c.o.throttle.Wait(c.ctx, n) }
+func (c *cleaning) waitForThrottle(n int) error { return c.o.Throttle.Wait(c.ctx, n) }
 
 // group copies a group of segments, and replaces the segments with the copy. If retention deleted one of them meanwhile, the
 // group stays as it is.
 func (c *cleaning) group(group []*segment, f *cleaner.Filter) error {
 	if c.stopped() {
-		return errCleanStopped
+		return ErrCleanStopped
 	}
 	w, err := c.create(group[0].base)
 	if err != nil {
@@ -91,8 +86,8 @@ func (c *cleaning) group(group []*segment, f *cleaner.Filter) error {
 	if err != nil || !done {
 		return err
 	}
-	c.done.bytesBefore += before
-	c.done.bytesAfter += w.s.written
+	c.done.BytesBefore += before
+	c.done.BytesAfter += w.s.written
 	return nil
 }
 
@@ -126,13 +121,9 @@ var errNotOfLog = errors.New("segment was deleted during its compaction")
 func (l *Log) activeProducers() map[int64]cleaner.Producer {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	m := make(map[int64]cleaner.Producer, len(l.producers.byID))
-	for id, p := range l.producers.byID {
-		last := cleaner.Producer{Epoch: p.epoch, LastOffset: -1}
-		if p.n > 0 {
-			last.LastOffset = p.batches[p.n-1].lastOffset
-		}
-		m[id] = last
+	m := make(map[int64]cleaner.Producer, l.producers.Len())
+	for p := range l.producers.All {
+		m[p.ProducerID] = cleaner.Producer{Epoch: p.Epoch, LastOffset: p.LastOffset}
 	}
 	return m
 }
@@ -150,9 +141,9 @@ type cleanWriter struct {
 }
 
 func (c *cleaning) create(base int64) (*cleanWriter, error) {
-	s := newSegment(c.l.fs, c.l.o.files, c.l.dir, base, c.cfg)
+	s := newSegment(c.l.fs, c.l.o.Files, c.l.dir, base, c.cfg)
 	s.swapping.Store(swapCleaned)
-	f, err := c.l.fs.Create(s.path(logSuffix))
+	f, err := c.l.fs.Create(s.path(logfile.LogSuffix))
 	if err != nil {
 		return nil, err
 	}
@@ -164,15 +155,15 @@ func (c *cleaning) create(base int64) (*cleanWriter, error) {
 func (w *cleanWriter) add(b record.Batch) error {
 	position := w.at + int64(len(w.buf))
 	if position+int64(len(b)) > math.MaxInt32 {
-		return fmt.Errorf("%w: after compaction, segment %d of %s would have more than %d bytes", errBroken, w.s.base, w.c.l.dir, math.MaxInt32)
+		return fmt.Errorf("%w: after compaction, segment %d of %s would have more than %d bytes", ErrBroken, w.s.base, w.c.l.dir, math.MaxInt32)
 	}
 	if position == 0 {
 		w.s.firstTs = b.MaxTimestamp()
 	}
-	w.s.note(b, len(b), position, w.s.interval)
+	w.s.indexBatch(b, len(b), position, w.s.interval)
 	w.buf = append(w.buf, b...)
 	w.next = b.NextOffset()
-	if len(w.buf) < w.c.o.chunk {
+	if len(w.buf) < w.c.o.Chunk {
 		return nil
 	}
 	return w.flush()
@@ -211,18 +202,18 @@ func (w *cleanWriter) finish(aborted []cleaner.Aborted) error {
 	s.written = w.at
 	s.size.Store(w.at)
 	s.flushed = true
-	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
+	s.tidx.Add(s.MaxTs.TimestampMs, s.MaxTs.Offset)
 	if err := s.writeIndexes(true); err != nil {
 		return err
 	}
 	var list []byte
 	for _, a := range aborted {
-		t := AbortedTxn(a)
+		t := logfile.AbortedTxn(a)
 		s.txn.list = append(s.txn.list, t)
 		list = t.AppendTo(list)
 	}
 	if len(list) > 0 {
-		if err := vfs.WriteFile(s.fs, s.path(txnIndexSuffix), list, vfs.Synced); err != nil {
+		if err := vfs.WriteFile(s.fs, s.path(logfile.TxnIndexSuffix), list, vfs.Synced); err != nil {
 			return err
 		}
 	}
@@ -242,8 +233,8 @@ func (w *cleanWriter) abandon() {
 	s := w.s
 	remove := func(state int32) (err error) {
 		s.swapping.Store(state)
-		for _, suffix := range [...]string{indexSuffix, timeIndexSuffix, txnIndexSuffix, logSuffix} {
-			err = errors.Join(err, removeFile(s.fs, s.path(suffix)))
+		for _, suffix := range [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix, logfile.LogSuffix} {
+			err = errors.Join(err, logio.RemoveFile(s.fs, s.path(suffix)))
 		}
 		return err
 	}

@@ -7,6 +7,9 @@ import (
 
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
 
 // openCompacted opens a log whose policy is compaction.
@@ -30,26 +33,26 @@ func sealAndCommit(t *testing.T, l *Log) {
 // When a compaction has ended, each file of the new segment is on disk, also the index of aborted transactions.
 func TestCompactedSegmentSurvivesPowerFailure(t *testing.T) {
 	f, l := openCompacted(t)
-	f.append(l, keyedBatch(1, 0, 0, true, record.None, keyed{key: "a", value: "aborted"}))
+	f.append(l, logtest.KeyedBatch(1, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "aborted"}))
 	if _, err := l.AppendMarker(Marker{ProducerID: 1}, 0); err != nil {
 		t.Fatal(err)
 	}
-	f.append(l, batch("old", "new"))
+	f.append(l, logtest.Batch("old", "new"))
 	sealAndCommit(t, l)
-	if err := new(keyedLog).compactNow(l, smallMap); err != nil {
+	if err := compactNow(new(logtest.KeyedLog), l, smallMap); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := values(l, 2); err != nil || len(got) != 1 {
+	if got, err := logtest.Values(l, 2); err != nil || len(got) != 1 {
 		t.Fatalf("after the compaction the log has %v with error %v, want only the new value", got, err)
 	}
 	after := f.fs.(*vfstest.Mem).Crash(nil)
-	for _, suffix := range []string{logSuffix, timeIndexSuffix, txnIndexSuffix} {
-		path := segmentPath(l.Dir(), 0, suffix)
-		want, err := readFile(f.fs, path)
+	for _, suffix := range []string{logfile.LogSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {
+		path := logfile.SegmentPath(l.Dir(), 0, suffix)
+		want, err := logio.ReadFile(f.fs, path)
 		if err != nil || len(want) == 0 {
 			t.Fatalf("%s has %d bytes and error %v before the power fails, want content", path, len(want), err)
 		}
-		if got, err := readFile(after, path); err != nil || !bytes.Equal(got, want) {
+		if got, err := logio.ReadFile(after, path); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s is %x with error %v, want %x", path, got, err, want)
 		}
 	}
@@ -58,16 +61,31 @@ func TestCompactedSegmentSurvivesPowerFailure(t *testing.T) {
 // Compaction refuses a batch in which only a value is damaged. Otherwise it would write that value with a valid checksum.
 func TestCompactionRefusesDamagedValue(t *testing.T) {
 	f, l := openCompacted(t)
-	f.append(l, batch("old", "new"))
+	f.append(l, logtest.Batch("old", "new"))
 	sealAndCommit(t, l)
-	path := segmentPath(l.Dir(), 0, logSuffix)
-	content, err := readFile(f.fs, path)
+	path := logfile.SegmentPath(l.Dir(), 0, logfile.LogSuffix)
+	content, err := logio.ReadFile(f.fs, path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	flip(t, f.fs, path, int64(bytes.LastIndex(content, []byte("new"))), 0)
-	if err := new(keyedLog).compactNow(l, smallMap); !errors.Is(err, ErrCorrupt) {
-		got, _ := values(l, 0)
+	logtest.Flip(t, f.fs, path, int64(bytes.LastIndex(content, []byte("new"))), 0)
+	if err := compactNow(new(logtest.KeyedLog), l, smallMap); !errors.Is(err, ErrCorrupt) {
+		got, _ := logtest.Values(l, 0)
 		t.Errorf("the compaction ends with error %v and leaves %v, want %v", err, got, ErrCorrupt)
+	}
+}
+
+func TestOffsetMapHasOneEntryForARepeatedKey(t *testing.T) {
+	f := newFixture(t)
+	l := f.open()
+	for range 3 {
+		f.append(l, logtest.Batch("a", "b"))
+		check(t, l.Roll())
+	}
+	c := &cleaning{l: l, ctx: t.Context(), o: smallMap, cfg: l.Config(), now: l.now()}
+	keys, err := c.keys(0, l.EndOffset())
+	check(t, err)
+	if keys.Len() != 1 {
+		t.Errorf("the map has %d keys, want 1", keys.Len())
 	}
 }

@@ -2,6 +2,8 @@ package log
 
 import (
 	"slices"
+
+	"gregor/internal/storage/log/logfile"
 )
 
 // States of a segment that replaces others, which decide the names of its files.
@@ -32,7 +34,7 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 	l.mu.Lock()
 	err = l.usable()
 	if err == nil && l.truncations != truncations {
-		err = errCleanStopped
+		err = ErrCleanStopped
 	}
 	at := indexOfAll(*l.segments.Load(), old)
 	l.mu.Unlock()
@@ -40,11 +42,11 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 		return false, err
 	}
 
-	suffixes := [...]string{indexSuffix, timeIndexSuffix, txnIndexSuffix, logSuffix}
+	suffixes := [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix, logfile.LogSuffix}
 	hasTxnIndex := len(s.txn.list) > 0 // a sweep may release the list once the segment is in the log
 	rename := func(from, to int32, suffixes ...string) error {
 		for _, suffix := range suffixes {
-			if suffix == txnIndexSuffix && !hasTxnIndex {
+			if suffix == logfile.TxnIndexSuffix && !hasTxnIndex {
 				continue
 			}
 			s.swapping.Store(from)
@@ -87,7 +89,7 @@ func (l *Log) cleanSwap(old []*segment, s *segment, truncations int) (done bool,
 		return true, l.swapFailed(err)
 	}
 	for _, step := range []func() error{
-		func() error { return rename(swapAll, swapIndexes, logSuffix) },
+		func() error { return rename(swapAll, swapIndexes, logfile.LogSuffix) },
 		func() error { return rename(swapIndexes, swapDone, suffixes[:3]...) },
 	} {
 		s.mu.Lock()

@@ -2,13 +2,14 @@ package log
 
 import (
 	"fmt"
-	"path/filepath"
+
+	"gregor/internal/storage/log/logio"
 )
 
 // Close flushes and closes the log. If it returns nil, the next Open may set CleanShutdown. After a temporary error
 // (ErrNoSpace, ErrTooManyFiles, ErrBusy) the log may still be open.
 func (l *Log) Close() error {
-	l.flush.idle()
+	l.flush.awaitIdle()
 	l.structure.Lock()
 	defer l.structure.Unlock()
 	l.mu.Lock()
@@ -26,14 +27,14 @@ func (l *Log) Close() error {
 		l.slog.Warn("cannot write a file; the next start may show deleted records again", "dir", l.dir, "error", err)
 	}
 	l.saveTxnChecksums(*l.segments.Load()...)
-	if !l.pending() {
+	if !l.needsFlush() {
 		l.closed = true
 		l.mu.Unlock()
 		l.retireAll()
 		return nil
 	}
-	err := retryBriefly(l.sealForClose)
-	if retriable(err) != nil {
+	err := logio.RetryBriefly(l.sealForClose)
+	if logio.Retriable(err) {
 		l.mu.Unlock()
 		return fmt.Errorf("closing log %s: %w", l.dir, l.writeFailed(err))
 	}
@@ -41,7 +42,7 @@ func (l *Log) Close() error {
 	l.closed = true
 	l.mu.Unlock()
 	if err == nil {
-		err = retryBriefly(func() error { return l.flushTo(l.next, true) })
+		err = logio.RetryBriefly(func() error { return l.flushTo(l.next, true) })
 	}
 	l.retireAll()
 	if err != nil {
@@ -71,13 +72,13 @@ func (l *Log) needsLastSnapshot() bool {
 	s := l.active()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	short := l.Segments() == 1 && s.loaded && len(s.idx.entries) == 0
-	return !short || s.producers || len(l.producers.byID) > 0 || len(l.snapshots) > 0
+	short := l.Segments() == 1 && s.loaded && len(s.idx.Entries) == 0
+	return !short || s.hasProducers || l.producers.Len() > 0 || len(l.snapshots) > 0
 }
 
-// pending reports whether a flush has anything to do. It has nothing to do for a log that was opened or created but not written
+// needsFlush reports whether a flush has anything to do. It has nothing to do for a log that was opened or created but not written
 // to. mu is held.
-func (l *Log) pending() bool {
+func (l *Log) needsFlush() bool {
 	f := &l.flush
 	for _, s := range *l.segments.Load() {
 		if s.appending || s.dirtyIndex {
@@ -94,26 +95,8 @@ func (l *Log) retireAll() {
 	}
 }
 
-// Delete closes the log and deletes its directory. The directory is renamed at once, and removed after file.delete.delay.ms.
-func (l *Log) Delete() error {
-	retired := newRetiredPath(filepath.Dir(l.o.Dir), Name{l.o.Topic, l.o.Partition}, deleteDirSuffix)
-	err := l.moveAway(retired)
-	if err == nil {
-		err = l.writeFailed(l.fs.SyncDir(filepath.Dir(retired)))
-	}
-	if err != nil {
-		return err
-	}
-	l.later(func() {
-		if err := l.fs.RemoveAll(retired); err != nil {
-			l.slog.Warn("cannot remove the directory of a deleted partition", "dir", retired, "error", err)
-		}
-	})
-	return nil
-}
-
-// moveAway closes the log without a flush, and renames its directory. The caller syncs the directory above.
-func (l *Log) moveAway(to string) error {
+// MoveAway closes the log without a flush, and renames its directory. The caller syncs the directory above.
+func (l Maintenance) MoveAway(to string) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
 	// A running flush would not find the files, and would take the whole directory offline; or it would sync the files of a new
@@ -125,14 +108,14 @@ func (l *Log) moveAway(to string) error {
 		l.closed = true
 		l.retireAll()
 	}
-	if err := l.fs.Rename(l.o.Dir, to); err != nil && !isNotExist(err) {
+	if err := l.fs.Rename(l.o.Dir, to); err != nil && !logio.IsNotExist(err) {
 		return l.writeFailed(err)
 	}
 	return nil
 }
 
-// abandon closes a log without writing anything.
-func (l *Log) abandon() {
+// Abandon closes a log without writing anything.
+func (l Maintenance) Abandon() {
 	l.structure.Lock()
 	defer l.structure.Unlock()
 	l.flush.stop(fmt.Errorf("%w: %s", ErrClosed, l.dir))

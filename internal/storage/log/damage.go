@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // ErrDamaged: records are damaged on disk (KAFKA_STORAGE_ERROR: clients ask again, another replica or after the repair;
@@ -68,16 +69,16 @@ type inspection struct {
 
 // run checks the batches from a position up to another one. It returns where it stopped: if bad is set, at the bad batch, with
 // the offset that was expected there.
-func (n *inspection) run(from, to int64, pay func(int) error) (reached, offset int64, bad, err error) {
+func (n *inspection) run(from, to int64, throttle func(int) error) (reached, offset int64, bad, err error) {
 	n.reset()
-	return n.advance(from, to, pay)
+	return n.advance(from, to, throttle)
 }
 
 // reset forgets the last batches.
 func (n *inspection) reset() { n.before, n.epoch, n.earlier = -1, -1, -1 }
 
 // advance is run for batches that follow those of the last call.
-func (n *inspection) advance(from, to int64, pay func(int) error) (reached, offset int64, bad, err error) {
+func (n *inspection) advance(from, to int64, throttle func(int) error) (reached, offset int64, bad, err error) {
 	pos := from
 	for pos < to {
 		b, size, err := n.batchAt(pos)
@@ -102,8 +103,8 @@ func (n *inspection) advance(from, to int64, pay func(int) error) (reached, offs
 		}
 		n.next, n.epoch, n.earlier = b.NextOffset(), b.LeaderEpoch(), n.epoch
 		pos += size
-		if pay != nil {
-			if err := pay(int(size)); err != nil {
+		if throttle != nil {
+			if err := throttle(int(size)); err != nil {
 				return pos, n.next, nil, err
 			}
 		}
@@ -175,7 +176,7 @@ func (l *Log) topOf(s *segment) (int64, error) {
 
 // inspect prepares a check of a segment's batches. next is the lowest offset that the first one may have.
 func (l *Log) inspect(s *segment, f vfs.File, size, top, next int64) *inspection {
-	return &inspection{w: record.NewScanner(f, scanChunk), s: s, base: s.base, size: size, top: top, epochs: l.epochs, next: next}
+	return &inspection{w: record.NewScanner(f, logfile.ScanChunk), s: s, base: s.base, size: size, top: top, epochs: l.epochs, next: next}
 }
 
 // findDamage checks the batches from lo to size, and notes the first damage. lo must be the start of a batch whose offset is at
@@ -196,7 +197,7 @@ func (l *Log) findDamage(s *segment, f vfs.File, seen revision, size, lo, first 
 		if l.rewrittenSince(seen) {
 			return errReadAgain
 		}
-		s.checked(lo, reached)
+		s.markVerified(lo, reached)
 		if bad == nil {
 			return l.rebuildIndexes(s)
 		}
@@ -212,7 +213,7 @@ func (l *Log) findDamage(s *segment, f vfs.File, seen revision, size, lo, first 
 
 // damagedAt notes new damage. pos is the position of the first bad batch. Error: as for findDamage.
 func (l *Log) damagedAt(s *segment, f vfs.File, seen revision, size, top, pos, offset int64, cause error) error {
-	d := &Damage{Topic: l.o.Topic, Partition: l.o.Partition, File: s.path(logSuffix), Position: pos, Offset: offset, Cause: cause, segment: s.base, top: top}
+	d := &Damage{Topic: l.o.Topic, Partition: l.o.Partition, File: s.path(logfile.LogSuffix), Position: pos, Offset: offset, Cause: cause, segment: s.base, top: top}
 	var err error
 	if d.End, d.EndOffset, err = nextIntact(f, pos, size, offset, s.base, top); err != nil {
 		return err
@@ -220,7 +221,7 @@ func (l *Log) damagedAt(s *segment, f vfs.File, seen revision, size, top, pos, o
 	if err := l.addDamage(s, d, seen); err != nil {
 		return err
 	}
-	l.rememberDamage()
+	l.Maintenance().RememberDamage()
 	l.slog.Error("damaged records found; they are not served until they are repaired from another replica", "file", d.File,
 		"position", d.Position, "bytes", d.End-d.Position, "offset", d.Offset, "end_offset", d.EndOffset, "cause", d.Cause)
 	if l.o.Damaged != nil {
@@ -237,7 +238,7 @@ func nextIntact(f io.ReaderAt, pos, size, offset, base, top int64) (end, endOffs
 		if n, err := record.SizeOf(head); err == nil && n >= record.HeaderSize && pos+n < size {
 			next := make([]byte, record.HeaderSize)
 			if k, _ := f.ReadAt(next, pos+n); k == len(next) {
-				at, first, found, err := findBatch(f, pos+n, min(size, pos+n+sizeOr0(next)), offset, base)
+				at, first, found, err := logfile.FindBatch(f, pos+n, min(size, pos+n+sizeOr0(next)), offset, base)
 				if found && at == pos+n && first < top || err != nil {
 					return at, first, err
 				}
@@ -245,7 +246,7 @@ func nextIntact(f io.ReaderAt, pos, size, offset, base, top int64) (end, endOffs
 		}
 	}
 	for from := pos + 1; ; {
-		at, first, found, err := findBatch(f, from, size, offset, base)
+		at, first, found, err := logfile.FindBatch(f, from, size, offset, base)
 		if !found || err != nil {
 			return size, top, err
 		}
@@ -274,7 +275,7 @@ func (l *Log) rebuildIndexes(s *segment) error {
 	if s.gone {
 		return errGone
 	}
-	l.slog.Warn("rebuilding an index that does not match its segment", "file", s.path(indexSuffix))
+	l.slog.Warn("rebuilding an index that does not match its segment", "file", s.path(logfile.IndexSuffix))
 	s.loaded = false
 	l.totals.Store(nil) // the largest timestamp may have been wrong
 	if err := s.rebuild(); err != nil {
@@ -300,4 +301,12 @@ func (l *Log) Damages() (all []Damage) {
 		}
 	}
 	return all
+}
+
+// DamageOf returns the damaged range in an error of a log or a read; false if it has none.
+func DamageOf(err error) (Damage, bool) {
+	if d, ok := errors.AsType[*Damage](err); ok {
+		return *d, true
+	}
+	return Damage{}, false
 }

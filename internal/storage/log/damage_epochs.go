@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // leader-epoch-checkpoint repeats the leader epochs of the batches, without a checksum. If it is missing or damaged, it is
@@ -51,7 +52,7 @@ func (l *Log) recoverEpochs(list []*segment, lost bool, last lastWritten) error 
 
 // epochsOf reads the leader epochs from the batches below an offset, without those that end before the log start. The
 // epochs of the remote part stay as they are.
-func (l *Log) epochsOf(list []*segment, end int64) (found []epochEntry, err error) {
+func (l *Log) epochsOf(list []*segment, end int64) (found []logfile.EpochStart, err error) {
 	if l.remote.possible.Load() {
 		found = before(l.epochs.entries(), list[0].base)
 	}
@@ -71,8 +72,8 @@ func (l *Log) epochsOf(list []*segment, end int64) (found []epochEntry, err erro
 // checkpoint. So a checkpoint that is higher than the first epoch's start is damaged, and would delete records. Or it has
 // overtaken saveFollowedStart; then the leader tells the start again.
 func (l *Log) startAfter(checkpointed, base int64) int64 {
-	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].start && checkpointed > base {
-		start := max(known[0].start, base)
+	if known := l.epochs.entries(); len(known) > 0 && checkpointed > known[0].Start && checkpointed > base {
+		start := max(known[0].Start, base)
 		l.slog.Warn("log start offset in the checkpoint is too high; keeping the records below it", "dir", l.dir, "checkpoint", checkpointed, "start", start)
 		return start
 	}
@@ -86,15 +87,15 @@ func (l *Log) compareEpochs() error {
 	list, known, end := *l.segments.Load(), l.epochs.entries(), l.end.Load()
 	fit := true
 	for i, e := range known {
-		before, at, err := epochsAround(list, e.start, end)
+		before, at, err := epochsAround(list, e.Start, end)
 		if record.IsBadBatch(err) || err != nil && l.rewrittenSince(seen) {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		deleted := i == 0 && e.start <= l.start.Load() // the batches before it
-		fit = fit && (before < e.epoch || deleted) && (at < 0 || at >= e.epoch)
+		deleted := i == 0 && e.Start <= l.start.Load() // the batches before it
+		fit = fit && (before < e.Epoch || deleted) && (at < 0 || at >= e.Epoch)
 	}
 	if fit {
 		l.epochs.compared.Store(true)
@@ -112,8 +113,8 @@ func (l *Log) compareEpochs() error {
 	if err != nil {
 		return err
 	}
-	if latest := l.epochs.entries(); len(latest) > 0 && latest[len(latest)-1].start >= l.next { // a new epoch without records
-		found = withEpoch(found, latest[len(latest)-1].epoch, latest[len(latest)-1].start)
+	if latest := l.epochs.entries(); len(latest) > 0 && latest[len(latest)-1].Start >= l.next { // a new epoch without records
+		found = withEpoch(found, latest[len(latest)-1].Epoch, latest[len(latest)-1].Start)
 	}
 	l.slog.Warn("leader epochs do not match the records; rebuilding them", "dir", l.dir, "epochs", fmt.Sprint(known), "records", fmt.Sprint(found))
 	if err := l.epochs.store(found); err != nil {
@@ -127,38 +128,18 @@ func (l *Log) compareEpochs() error {
 // it; -1 if there is none.
 func epochsAround(list []*segment, offset, end int64) (before, at int32, err error) {
 	before, at = -1, -1
-	for i := max(floor(list, offset-1), 0); i < len(list) && at < 0; i++ {
-		s := list[i]
-		size := s.size.Load()
-		s.mu.Lock()
-		err := s.load()
-		pos := s.idx.lookup(offset - 1 - s.base)
-		var f *segmentFile
-		if err == nil {
-			f, err = s.acquireLocked()
-		}
-		s.mu.Unlock()
-		if err != nil {
-			return before, at, err
-		}
-		w := record.NewScanner(f, lookChunk)
-		for pos < size && at < 0 {
-			b, bytes, herr := w.Header(pos, size)
-			if err = herr; err != nil || b.BaseOffset() >= end {
-				break
-			}
-			if b.BaseOffset() >= offset {
+	for i := max(floor(list, offset-1), 0); i < len(list) && at < 0 && err == nil; i++ {
+		_, err = list[i].headersNear(offset-1, list[i].size.Load(), func(b record.Batch) bool {
+			switch {
+			case b.BaseOffset() >= end:
+				return false
+			case b.BaseOffset() >= offset:
 				at = b.LeaderEpoch()
-				break
+				return false
 			}
 			before = b.LeaderEpoch()
-			pos += bytes
-		}
-		w.Close()
-		f.release()
-		if err != nil {
-			return before, at, err
-		}
+			return true
+		})
 	}
-	return before, at, nil
+	return before, at, err
 }

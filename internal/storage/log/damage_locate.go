@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // locatedError is an error of the recovery, with the damaged range that caused it.
@@ -51,20 +52,20 @@ func (l *Log) firstDamage(s *segment, top int64) (*Damage, error) {
 		return nil, err
 	}
 	defer f.release()
-	n := &inspection{w: record.NewScanner(f, scanChunk), base: s.base, size: s.size.Load(), top: top, next: s.base}
+	n := &inspection{w: record.NewScanner(f, logfile.ScanChunk), base: s.base, size: s.size.Load(), top: top, next: s.base}
 	reached, offset, bad, err := n.run(0, n.size, nil)
 	n.w.Close()
 	if err != nil || bad == nil {
 		return nil, err
 	}
-	d := &Damage{Topic: l.o.Topic, Partition: l.o.Partition, File: s.path(logSuffix), Position: reached, Offset: offset, Cause: bad, segment: s.base, top: top}
+	d := &Damage{Topic: l.o.Topic, Partition: l.o.Partition, File: s.path(logfile.LogSuffix), Position: reached, Offset: offset, Cause: bad, segment: s.base, top: top}
 	d.End, d.EndOffset, err = nextIntact(f, reached, n.size, offset, s.base, top)
 	return d, err
 }
 
-// repairClosedFile writes another replica's batches over a damaged range of a log that is not open, see Log.Repair. If nothing
+// RepairClosedFile writes another replica's batches over a damaged range of a log that is not open, see Log.Repair. If nothing
 // intact follows the range, it truncates the file instead.
-func repairClosedFile(fsys vfs.FS, d Damage, records []byte) (more bool, err error) {
+func RepairClosedFile(fsys vfs.FS, d Damage, records []byte) (more bool, err error) {
 	f, err := fsys.Reopen(d.File)
 	if err != nil {
 		return false, err
@@ -80,7 +81,7 @@ func repairClosedFile(fsys vfs.FS, d Damage, records []byte) (more bool, err err
 	if err != nil {
 		return false, err
 	}
-	n := &inspection{w: record.NewScanner(f, scanChunk), base: d.segment, size: size, top: d.top, next: d.Offset, epoch: -1}
+	n := &inspection{w: record.NewScanner(f, logfile.ScanChunk), base: d.segment, size: size, top: d.top, next: d.Offset, epoch: -1}
 	defer n.w.Close()
 	fill, err := n.fill(d.Position, records)
 	if err != nil || fill < 0 {

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // A start does not read old segments, so it would forget their damage until a consumer or the scrub reads them. Therefore the
@@ -30,10 +32,10 @@ type damageState struct {
 
 // loadSuspects reads the file of damaged segments. names are the files in the log's directory.
 func (l *Log) loadSuspects(names []fs.DirEntry) error {
-	if !hasFile(names, damagedFile) {
+	if !hasFile(names, logfile.DamagedFile) {
 		return nil
 	}
-	b, err := readFile(l.fs, filepath.Join(l.dir, damagedFile))
+	b, err := logio.ReadFile(l.fs, filepath.Join(l.dir, logfile.DamagedFile))
 	if err != nil {
 		return err
 	}
@@ -63,8 +65,8 @@ func (l *Log) suspectSegments() (list []*segment) {
 	return list
 }
 
-// rememberDamage brings the file of damaged segments up to date.
-func (l *Log) rememberDamage() {
+// RememberDamage brings the file of damaged segments up to date.
+func (l Maintenance) RememberDamage() {
 	if l.o.Damaged == nil { // only the logs of Dirs are read again
 		return
 	}
@@ -85,7 +87,7 @@ func (l *Log) rememberDamage() {
 	if slices.Equal(bases, l.damage.written) {
 		return
 	}
-	path := filepath.Join(l.dir, damagedFile)
+	path := filepath.Join(l.dir, logfile.DamagedFile)
 	if err := writeDamagedFile(l.fs, path, bases); err != nil {
 		l.slog.Warn("cannot write a file; after a restart the damage is unknown until the records are read again", "file", path, "error", err)
 		return
@@ -95,7 +97,7 @@ func (l *Log) rememberDamage() {
 
 func writeDamagedFile(fsys vfs.FS, path string, bases []int64) error {
 	if len(bases) == 0 {
-		return removeFile(fsys, path)
+		return logio.RemoveFile(fsys, path)
 	}
 	var text []byte
 	for _, base := range bases {
@@ -107,24 +109,6 @@ func writeDamagedFile(fsys vfs.FS, path string, bases []int64) error {
 // clearSuspects is called when all suspect segments have been read.
 func (l *Log) clearSuspects() {
 	if l.damage.suspects.Swap(nil) != nil {
-		l.rememberDamage()
+		l.Maintenance().RememberDamage()
 	}
-}
-
-// recheckDamage reads the suspect segments of logs that have just been opened, in the background and at full speed. After an error
-// they stay suspect until the scrub has read them.
-func (d *Dirs) recheckDamage(logs ...*Log) {
-	logs = slices.DeleteFunc(logs, func(l *Log) bool { return l == nil || l.damage.suspects.Load() == nil })
-	if len(logs) == 0 {
-		return
-	}
-	d.background.run(func() {
-		for _, l := range logs {
-			err := l.scrubSegments(l.suspectSegments(), func(int) error { return d.background.ctx.Err() })
-			if err == nil {
-				l.clearSuspects()
-			}
-			d.logScrubFailure(l, err)
-		}
-	})
 }

@@ -60,8 +60,8 @@ func (l *Log) Repair(d Damage, records []byte) (more bool, err error) {
 		return false, l.writeFailed(err)
 	}
 	l.repaired(s, d.Position, d.Position+fill)
-	if l.o.repaired != nil {
-		l.o.repaired.Add(1)
+	if l.o.Repaired != nil {
+		l.o.Repaired.Add(1)
 	}
 	l.slog.Warn("damaged records repaired", "file", d.File, "position", d.Position, "bytes", fill, "offset", d.Offset, "cause", d.Cause)
 	return false, nil

@@ -1,18 +1,43 @@
 package log
 
 import (
+	"context"
 	"errors"
-	"maps"
-	"slices"
 )
 
-// scrubSegments checks all batches of some segments, and notes their damage. pay is called for each batch, and may end the work.
-func (l *Log) scrubSegments(list []*segment, pay func(int) error) error {
+// Scrub verifies the segments from the one that contains the offset from, and records their damage.
+// It passes the work for each segment to run, so that the caller can save its progress or give up
+// on a hung disk. throttle is called with the size of each batch. An error of either ends the scrub.
+func (l Maintenance) Scrub(from int64, run func(base int64, read func() error) error, throttle func(int) error) error {
+	list := *l.segments.Load()
+	first := max(floor(list, from), 0)
+	for i := first; i < len(list); i++ {
+		if err := run(list[i].base, func() error { return l.scrubSegments(list[i:i+1], throttle) }); err != nil {
+			return err
+		}
+	}
+	if first == 0 {
+		l.clearSuspects()
+	}
+	return nil
+}
+
+// RecheckSuspects verifies, at full speed, the segments in which an earlier process found damage.
+func (l Maintenance) RecheckSuspects(ctx context.Context) error {
+	err := l.scrubSegments(l.suspectSegments(), func(int) error { return ctx.Err() })
+	if err == nil {
+		l.clearSuspects()
+	}
+	return err
+}
+
+// scrubSegments checks all batches of some segments, and notes their damage. throttle is called for each batch, and may end the work.
+func (l *Log) scrubSegments(list []*segment, throttle func(int) error) error {
 	if err := l.Err(); err != nil {
 		return err
 	}
 	for _, s := range list {
-		err := l.scrubSegment(s, pay)
+		err := l.scrubSegment(s, throttle)
 		if err != nil && !errors.Is(err, errGone) {
 			return l.writeFailed(err)
 		}
@@ -20,7 +45,7 @@ func (l *Log) scrubSegments(list []*segment, pay func(int) error) error {
 	return nil
 }
 
-func (l *Log) scrubSegment(s *segment, pay func(int) error) error {
+func (l *Log) scrubSegment(s *segment, throttle func(int) error) error {
 	s.mu.Lock()
 	f, err := s.acquireUnused()
 	s.mu.Unlock()
@@ -40,12 +65,12 @@ func (l *Log) scrubSegment(s *segment, pay func(int) error) error {
 			return err
 		}
 		n := l.inspect(s, f, size, top, first)
-		reached, offset, bad, err := n.run(lo, size, pay)
+		reached, offset, bad, err := n.run(lo, size, throttle)
 		n.w.Close()
 		if err != nil {
 			return err
 		}
-		s.checked(lo, reached)
+		s.markVerified(lo, reached)
 		if bad == nil {
 			return nil
 		}
@@ -59,48 +84,5 @@ func (l *Log) scrubSegment(s *segment, pay func(int) error) error {
 		} else if n.before >= 0 { // the log has changed, so the batch is read again, with the one before it
 			lo, first = n.before, n.beforeEnd
 		}
-	}
-}
-
-func (d *Dirs) noteDamaged(l *Log) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.damaged == nil {
-		d.damaged = map[*Log]struct{}{}
-	}
-	d.damaged[l] = struct{}{}
-}
-
-// Damaged lists the logs with known damage.
-func (d *Dirs) Damaged() (list []*Log) {
-	d.mu.Lock()
-	noted := slices.Collect(maps.Keys(d.damaged))
-	d.mu.Unlock()
-	for _, l := range noted {
-		d.mu.Lock()
-		if d.logs[partitionKey{l.Topic(), l.Partition()}].l != l {
-			delete(d.damaged, l)
-			l = nil
-		}
-		d.mu.Unlock()
-		switch {
-		case l == nil:
-		case len(l.Damages()) > 0:
-			list = append(list, l)
-		default:
-			d.forgetDamaged(l)
-		}
-	}
-	return list
-}
-
-// forgetDamaged removes a log without damage from the list. If new damage is found at the same time, the log is added again.
-func (d *Dirs) forgetDamaged(l *Log) {
-	l.rememberDamage()
-	d.mu.Lock()
-	delete(d.damaged, l)
-	d.mu.Unlock()
-	if len(l.Damages()) > 0 {
-		d.noteDamaged(l)
 	}
 }

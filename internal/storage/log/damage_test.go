@@ -4,15 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
@@ -46,21 +49,6 @@ func damagedLog(t *testing.T, n int, damage func(fs vfs.FS, path string)) *Log {
 	}
 	t.Cleanup(func() { l.Close() })
 	return l
-}
-
-func flip(t testing.TB, fsys vfs.FS, path string, at int64, bit int) {
-	t.Helper()
-	if err := updateFile(fsys, path, func(f vfs.File) error {
-		var b [1]byte
-		if _, err := f.ReadAt(b[:], at); err != nil {
-			return err
-		}
-		b[0] ^= 1 << bit
-		_, err := f.WriteAt(b[:], at)
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // readAll reads a log from an offset on, over the damaged ranges, and gives the bytes of each batch by its offset.
@@ -113,7 +101,9 @@ func TestDamageIsNotServed(t *testing.T) {
 		size := s.size.Load()
 		for at := int64(0); at < size; at += 1 + rnd.Int64N(40) {
 			bit := rnd.IntN(8)
-			l := damagedLog(t, n, func(fsys vfs.FS, dir string) { flip(t, fsys, segmentPath(dir, s.base, logSuffix), at, bit) })
+			l := damagedLog(t, n, func(fsys vfs.FS, dir string) {
+				logtest.Flip(t, fsys, logfile.SegmentPath(dir, s.base, logfile.LogSuffix), at, bit)
+			})
 			for _, maxBytes := range []int{1, 300, 1 << 20} {
 				got, damages := readAll(t, l, maxBytes)
 				if len(damages) != 1 || len(got) < n-3 {
@@ -165,7 +155,9 @@ func repairFrom(t *testing.T, l, other *Log) {
 
 // TestRepairRefusesOthers: batches that are not those of the damaged range change nothing.
 func TestRepairRefusesOthers(t *testing.T) {
-	l := damagedLog(t, 20, func(fsys vfs.FS, dir string) { flip(t, fsys, segmentPath(dir, 0, logSuffix), 300, 3) })
+	l := damagedLog(t, 20, func(fsys vfs.FS, dir string) {
+		logtest.Flip(t, fsys, logfile.SegmentPath(dir, 0, logfile.LogSuffix), 300, 3)
+	})
 	other := damagedLog(t, 3, func(vfs.FS, string) {})
 	readAll(t, l, 100)
 	list := l.Damages()
@@ -187,69 +179,39 @@ func TestRepairRefusesOthers(t *testing.T) {
 	}
 }
 
-// TestDamagedDoesNotWaitForABusySegment: a segment is locked while its index is read, and the disk may hang.
-func TestDamagedDoesNotWaitForABusySegment(t *testing.T) {
-	f := newDirsFixture(t)
-	d := f.open()
-	defer f.close(d)
-	l := f.create(d, "t", 0)
-	put(t, l, "x")
+func TestDamageIsListedWithoutWaitingForABusySegment(t *testing.T) {
+	f := newFixture(t)
+	f.opts.Damaged = func(*Log) {}
+	l := f.open()
+	f.append(l, logtest.Batch("x"))
 	l.damage.found.Store(true)
-	d.noteDamaged(l)
 	s := l.active()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(d.Damaged()) > 0 || len(d.damaged) > 0 {
-		t.Error("a log without damage is listed")
+	l.Maintenance().RememberDamage()
+	if got := l.Damages(); len(got) > 0 {
+		t.Errorf("got the damage %v, want none", got)
 	}
 }
 
-// TestScrubFinds: the pass over everything finds damage that nobody reads, tells of the log, and takes only the directory
-// offline that cannot be read, while everything else goes on.
-func TestScrubFinds(t *testing.T) {
-	f := newDirsFixture(t)
-	failing := ""
-	fault := &vfs.Fault{FS: f.disk, Hook: func(op vfs.Op, name string) error {
-		if failing != "" && op == vfs.OpRead && strings.HasPrefix(name, failing) {
-			return syscall.EIO
+func TestTemporaryErrorWhileAnIndexIsRebuiltIsNoDamage(t *testing.T) {
+	f := newFixture(t)
+	var fault error
+	f.opts.FS = &vfs.Fault{FS: f.fs, Hook: func(op vfs.Op, name string) error {
+		if op == vfs.OpRead && strings.HasSuffix(name, logfile.LogSuffix) {
+			return fault
 		}
 		return nil
 	}}
-	f.o.FS = fault
-	told := make(chan Dir, 1)
-	f.o.Offline = func(d Dir, err error) { told <- d }
-	d := f.open()
-	for p := range int32(4) {
-		l := f.create(d, "t", p)
-		for i := range 10 {
-			put(t, l, fmt.Sprint("value ", i))
-		}
+	l := f.open()
+	f.append(l, logtest.Batch("a"))
+	check(t, l.Roll())
+	fault = syscall.ENOMEM
+	if err := l.rebuildIndexes((*l.segments.Load())[0]); !logio.Retriable(err) || errors.Is(err, ErrCorrupt) {
+		t.Errorf("got %v, want a temporary error", err)
 	}
-	f.close(d)
-	d = f.open()
-	a, b := d.Get("t", 0), d.Get("t", 1)
-	f.close(d)
-	flip(t, f.disk, segmentPath(a.Dir(), 0, logSuffix), 200, 2)
-	d = f.open()
-	defer d.Close()
-	d.scrub(t.Context(), func(int) error { return nil })
-	if list := d.Damaged(); len(list) != 1 || list[0].Partition() != 0 {
-		t.Fatalf("%d logs are damaged", len(list))
-	}
-	if got := d.Get("t", 0).Damages(); len(got) != 1 || got[0].Topic != "t" || got[0].Partition != 0 || got[0].Offset > 3 || got[0].Position > 200 {
-		t.Fatalf("%+v", got)
-	}
-	failing = filepath.Dir(b.Dir())
-	d.scrub(t.Context(), func(int) error { return nil })
-	if dir := <-told; dir.Path != failing {
-		t.Fatal(dir.Path)
-	}
-	for p := range int32(4) {
-		l := d.Get("t", p)
-		b := batchAt(time.Now().UnixMilli(), "more")
-		_, err := l.AppendLeader(b, 0, Client)
-		if broken := filepath.Dir(l.Dir()) == failing; broken != errors.Is(err, ErrDirOffline) || !broken && err != nil {
-			t.Errorf("partition %d: %v", p, err)
-		}
-	}
+	fault = nil
+	f.expect(l, 0, "0:a")
+	check(t, l.Err())
+	l.Maintenance().ReportProblems(l.now(), func(p health.Problem) { t.Errorf("got the problem %v, want none", p) })
 }

@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"sync/atomic"
@@ -48,8 +49,8 @@ func (s *segment) trustedTo(from int64) int64 {
 	return to
 }
 
-// checked adds a range to the checked ones. When all bytes are checked, the list is not needed any more.
-func (s *segment) checked(from, to int64) {
+// markVerified adds a range to the checked ones. When all bytes are checked, the list is not needed any more.
+func (s *segment) markVerified(from, to int64) {
 	own := s.trust.from.Load()
 	to = min(to, own)
 	if from >= to {
@@ -65,7 +66,7 @@ func (s *segment) checked(from, to int64) {
 		}
 		return touches
 	})
-	at, _ := slices.BinarySearchFunc(t.spans, from, func(p span, from int64) int { return int(min(max(p.from-from, -1), 1)) })
+	at, _ := slices.BinarySearchFunc(t.spans, from, func(p span, from int64) int { return cmp.Compare(p.from, from) })
 	t.spans = slices.Insert(t.spans, at, span{from, to})
 	if len(t.spans) > maxSpans {
 		t.spans = slices.Delete(t.spans, 1, 2) // it is checked again with the next read

@@ -11,6 +11,9 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/producer"
 )
 
 // A transaction index repeats, without a checksum, what the markers in the segment say. If it is wrong, consumers of committed
@@ -20,7 +23,7 @@ import (
 var errUnverified = errors.New("the transaction index is not verified")
 
 // verifiedAborted is aborted, but returns errUnverified if the index must be compared with the batches first.
-func (s *segment) verifiedAborted(dst []AbortedTxn, from, to int64, transactional bool) (_ []AbortedTxn, done bool, err error) {
+func (s *segment) verifiedAborted(dst []logfile.AbortedTxn, from, to int64, transactional bool) (_ []logfile.AbortedTxn, done bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	err = s.loadTxns()
@@ -37,10 +40,10 @@ func (s *segment) verifiedAborted(dst []AbortedTxn, from, to int64, transactiona
 // verifyTxnsIfWorthwhile notes how many bytes a reader has searched because the index of a segment is not verified. When that adds up
 // to a quarter of what the verification reads, it is started in the background.
 func (l *Log) verifyTxnsIfWorthwhile(s *segment, searchedBytes int64) {
-	if s.searchedBytes.Add(searchedBytes) < s.size.Load()/4 || l.o.inTurn == nil || s.verifyQueued.Swap(true) {
+	if s.searchedBytes.Add(searchedBytes) < s.size.Load()/4 || l.o.InTurn == nil || s.verifyQueued.Swap(true) {
 		return
 	}
-	l.o.inTurn(func(ctx context.Context) {
+	l.o.InTurn(func(ctx context.Context) {
 		list := *l.segments.Load()
 		if i := floor(list, s.base); i >= 0 && list[i] == s {
 			if err := l.verifyTxns(ctx, list, i); err != nil {
@@ -94,7 +97,7 @@ func (l *Log) verifyTxns(ctx context.Context, list []*segment, i int) error {
 }
 
 // acceptTxnsWith lets the index count as verified if it can be read, and has the markers of some aborted transactions.
-func (s *segment) acceptTxnsWith(txns []AbortedTxn) bool {
+func (s *segment) acceptTxnsWith(txns []logfile.AbortedTxn) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.loadTxns() != nil {
@@ -110,20 +113,22 @@ func (s *segment) acceptTxnsWith(txns []AbortedTxn) bool {
 	return true
 }
 
-func compareMarker(txn AbortedTxn, offset int64) int { return cmp.Compare(txn.LastOffset, offset) }
+func compareMarker(txn logfile.AbortedTxn, offset int64) int {
+	return cmp.Compare(txn.LastOffset, offset)
+}
 
 // txnsOf finds the aborted transactions whose markers lie in the last of some segments, below an offset. With errRemoteProducersLost
 // it returns what the local batches say.
-func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots []int64) (txns []AbortedTxn, err error) {
+func (l *Log) txnsOf(ctx context.Context, list []*segment, end int64, snapshots []int64) (txns []logfile.AbortedTxn, err error) {
 	s := list[len(list)-1]
 	ps, from, err := l.producersAtOrBefore(s.base, list[0].base, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) {
 		return nil, err
 	}
 	for _, before := range list[max(floor(list, from), 0):] {
-		replay := replayer(ps, before, func(txn completedTxn, lso int64) error {
-			if before == s && txn.lastOffset < end {
-				txns = append(txns, txn.indexEntry(lso))
+		replay := replayer(ps, before, func(txn logfile.AbortedTxn) error {
+			if before == s && txn.LastOffset < end {
+				txns = append(txns, txn)
 			}
 			return nil
 		})
@@ -150,7 +155,7 @@ func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *rec
 		return err
 	}
 	defer f.release()
-	w := record.NewScanner(f, scanChunk)
+	w := record.NewScanner(f, logfile.ScanChunk)
 	defer w.Close()
 	s.mu.Lock()
 	lo, _, next, _ := s.trust.window(s.base, from, size)
@@ -164,7 +169,7 @@ func (l *Log) walkChecked(s *segment, from int64, do func(b record.Batch, w *rec
 			err = fmt.Errorf("%w: position %d: offset %d, expected from %d to below %d", ErrCorrupt, pos, b.BaseOffset(), next, top)
 		}
 		if record.IsBadBatch(err) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return l.damageFrom(s, lo, corrupt(s.path(logSuffix), "%v", err))
+			return l.damageFrom(s, lo, logio.Corruptf(s.path(logfile.LogSuffix), "%v", err))
 		}
 		if err != nil {
 			return err
@@ -200,22 +205,22 @@ var errRemoteProducersLost = errors.New("no producer snapshot has the state afte
 
 // producersAtOrBefore returns the state in the last intact snapshot at or below an offset, and the offset of that state. Without
 // such a snapshot it is the empty state at first. If the log has a remote part, that state comes with errRemoteProducersLost.
-func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producers, int64, error) {
-	ps := new(producers)
+func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*producer.Table, int64, error) {
+	ps := new(producer.Table)
 	for _, at := range slices.Backward(snapshots) {
 		if at > offset || at > first && l.mayBePlaceholder(at) {
 			continue
 		}
 		entries, err := l.readSnapshot(at)
 		if err == nil {
-			ps.restore(entries, at, math.MinInt64)
+			ps.Restore(entries, math.MinInt64)
 			return ps, at, nil
 		}
-		if !errors.Is(err, ErrCorrupt) && !isNotExist(err) {
+		if !errors.Is(err, ErrCorrupt) && !logio.IsNotExist(err) {
 			return nil, 0, err
 		}
 	}
-	ps.reset(first)
+	ps.Reset()
 	if l.HasRemotePart() {
 		return ps, first, errRemoteProducersLost
 	}
@@ -223,13 +228,13 @@ func (l *Log) producersAtOrBefore(offset, first int64, snapshots []int64) (*prod
 }
 
 // replaceTxns replaces the entries below an offset if they differ from the transactions that were found. mu is held.
-func (l *Log) replaceTxns(s *segment, txns []AbortedTxn, end int64) error {
+func (l *Log) replaceTxns(s *segment, txns []logfile.AbortedTxn, end int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.gone {
 		return errGone
 	}
-	path := s.path(txnIndexSuffix)
+	path := s.path(logfile.TxnIndexSuffix)
 	x := &s.txn
 	err := x.load(l.fs, path, s.base)
 	if err != nil && !errors.Is(err, ErrCorrupt) {
@@ -242,7 +247,7 @@ func (l *Log) replaceTxns(s *segment, txns []AbortedTxn, end int64) error {
 	if i := floor(list, s.base); i+1 < len(list) {
 		segmentEnd = list[i+1].base
 	}
-	appended := slices.DeleteFunc(slices.Clone(x.list[n:]), func(txn AbortedTxn) bool {
+	appended := slices.DeleteFunc(slices.Clone(x.list[n:]), func(txn logfile.AbortedTxn) bool {
 		return txn.LastOffset < end || txn.LastOffset >= segmentEnd
 	})
 	txns = append(txns, appended...)
@@ -257,25 +262,20 @@ func (l *Log) replaceTxns(s *segment, txns []AbortedTxn, end int64) error {
 
 // replace writes the whole file. If the disk is full, it is written later, as in add.
 func (x *txnIndex) replace(fsys vfs.FS, path string) error {
-	x.behind = 0
+	x.unwritten = 0
 	if len(x.list) == 0 {
-		return removeFile(fsys, path)
+		return logio.RemoveFile(fsys, path)
 	}
-	err := vfs.ReplaceFile(fsys, path, encodeTxnIndex(x.list), vfs.Synced)
-	if retriable(err) != nil {
-		x.behind, x.dirty = len(x.list), true
+	err := vfs.ReplaceFile(fsys, path, logfile.EncodeTxnIndex(x.list), vfs.Synced)
+	if logio.Retriable(err) {
+		x.unwritten, x.dirty = len(x.list), true
 		return nil
 	}
 	return err
 }
 
-// replayInto applies the batches of a segment between two offsets to the producers.
-func (l *Log) replayInto(ps *producers, s *segment, limit, from, end int64, aborted func(completedTxn, int64) error) error {
-	return walkBatches(s, limit, from, end, replayer(ps, s, aborted))
-}
-
 // replayer returns a function for walkBatches that applies the batches of a segment to the producers.
-func replayer(ps *producers, s *segment, aborted func(completedTxn, int64) error) func(record.Batch, *record.Scanner, int64, int64) error {
+func replayer(ps *producer.Table, s *segment, aborted func(logfile.AbortedTxn) error) func(record.Batch, *record.Scanner, int64, int64) error {
 	return func(b record.Batch, w *record.Scanner, pos, limit int64) (err error) {
 		if !b.HasProducerID() {
 			return nil
@@ -288,9 +288,11 @@ func replayer(ps *producers, s *segment, aborted func(completedTxn, int64) error
 				return corruptBatch(s, err)
 			}
 		}
-		if err := ps.replay(b, aborted); err != nil {
+		if err := ps.Replay(b, aborted); err != nil {
 			return corruptBatch(s, err)
 		}
 		return nil
 	}
 }
+
+func ignoreAborted(logfile.AbortedTxn) error { return nil }

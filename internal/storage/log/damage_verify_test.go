@@ -6,7 +6,8 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
-	"gregor/test/kit"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 )
 
 func scrubAll(l *Log) error {
@@ -28,7 +29,7 @@ func TestNoReaderTakesATruncationForDamage(t *testing.T) {
 			return err
 		},
 		"search by time": func(l *Log) error {
-			_, _, _, err := l.OffsetForTimestamp(testEpochMs)
+			_, _, _, err := l.OffsetForTimestamp(logtest.EpochMs)
 			return err
 		},
 	}
@@ -54,10 +55,10 @@ func truncateDuringRead(t *testing.T, read func(*Log) error, access, refill int)
 		x.write(1, 10_000)
 	}
 	x.end(1, false)
-	x.restart(true, txnChecksumFile)
+	x.restart(true, logfile.TxnChecksumFile)
 	s := x.l.active()
 	x.opts.FS.(*vfs.Fault).Hook = func(op vfs.Op, name string) error {
-		if op != vfs.OpRead || !strings.HasSuffix(name, logSuffix) || access == 0 || !s.mu.TryLock() {
+		if op != vfs.OpRead || !strings.HasSuffix(name, logfile.LogSuffix) || access == 0 || !s.mu.TryLock() {
 			return nil
 		}
 		s.mu.Unlock()
@@ -96,7 +97,7 @@ func TestSizeFromInsideATruncationProvesNoDamage(t *testing.T) {
 	f, err := s.acquire()
 	x.check(err)
 	defer f.release()
-	expectError(t, x.l.findDamage(s, f, seen, size, 0, 0), errReadAgain)
+	logtest.ExpectError(t, x.l.findDamage(s, f, seen, size, 0, 0), errReadAgain)
 	if size <= s.size.Load() || len(x.l.Damages()) > 0 {
 		t.Errorf("with the old size %d the damage is %v, want none", size, x.l.Damages())
 	}
@@ -104,7 +105,9 @@ func TestSizeFromInsideATruncationProvesNoDamage(t *testing.T) {
 
 func TestScrubDoesNotBelieveBytesFromBeforeARepair(t *testing.T) {
 	whole := damagedLog(t, 10, func(vfs.FS, string) {})
-	l := damagedLog(t, 10, func(fsys vfs.FS, dir string) { flip(t, fsys, segmentPath(dir, 0, logSuffix), 300, 3) })
+	l := damagedLog(t, 10, func(fsys vfs.FS, dir string) {
+		logtest.Flip(t, fsys, logfile.SegmentPath(dir, 0, logfile.LogSuffix), 300, 3)
+	})
 	if _, found := readAll(t, l, 100); len(found) != 1 {
 		t.Fatalf("the damage is %v, want one range", found)
 	}
@@ -120,13 +123,13 @@ func TestScrubDoesNotBelieveBytesFromBeforeARepair(t *testing.T) {
 func TestVerificationKeepsDamageOnlyWhileItIsThere(t *testing.T) {
 	const path = "/d/t-0/00000000000000000000.log"
 	for at := int64(150); at < 300; at++ { // every byte of a batch
-		l := damagedLog(t, 30, func(fsys vfs.FS, _ string) { flip(t, fsys, path, at, 7) })
+		l := damagedLog(t, 30, func(fsys vfs.FS, _ string) { logtest.Flip(t, fsys, path, at, 7) })
 		readAll(t, l, 1000)
 		l.VerifyDamage()
 		if len(l.Damages()) != 1 {
 			t.Fatalf("with a flipped bit at %d the damage is %v, want one range", at, l.Damages())
 		}
-		flip(t, l.fs, path, at, 7)
+		logtest.Flip(t, l.fs, path, at, 7)
 		l.VerifyDamage()
 		if got, damages := readAll(t, l, 1000); len(got) != 30 {
 			t.Fatalf("byte %d is right again, but %d of 30 batches are served: %v", at, len(got), damages)
@@ -136,36 +139,13 @@ func TestVerificationKeepsDamageOnlyWhileItIsThere(t *testing.T) {
 
 func TestRecordsAfterATruncationInsideDamageAreServed(t *testing.T) {
 	x := newTxnLog(t)
-	size := int64(len(batch("old")))
+	size := int64(len(logtest.Batch("old")))
 	for i := range int64(3) {
-		x.append(x.l, batch("old"))
-		flip(t, x.fs, x.l.active().path(logSuffix), (i+1)*size-2, 0)
+		x.append(x.l, logtest.Batch("old"))
+		logtest.Flip(t, x.fs, x.l.active().path(logfile.LogSuffix), (i+1)*size-2, 0)
 	}
 	x.check(scrubAll(x.l))
 	x.check(x.l.TruncateTo(1))
-	x.append(x.l, batch("new"))
+	x.append(x.l, logtest.Batch("new"))
 	x.expect(x.l, 1, "1:new")
-}
-
-func TestStoredMarkOfAnIntactSegmentIsDropped(t *testing.T) {
-	f := newDirsFixture(t)
-	d := f.open()
-	l := f.create(d, "t", 0)
-	put(t, l, "x")
-	f.close(d)
-	mark := l.Dir() + "/" + damagedFile
-	if err := writeDamagedFile(f.disk, mark, []int64{0}); err != nil {
-		t.Fatal(err)
-	}
-	d = f.open()
-	if got, err := values(d.Get("t", 0), 0); len(got) != 1 {
-		t.Errorf("got %v and the error %v, want the record", got, err)
-	}
-	kit.Eventually(t, func() error {
-		if exists(f.disk, mark) {
-			return fmt.Errorf("%s is still there", mark)
-		}
-		return nil
-	})
-	f.close(d)
 }

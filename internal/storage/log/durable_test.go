@@ -6,6 +6,9 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
 
 // Each test here cuts the power when an operation has returned, and finds its result on the disk.
@@ -13,32 +16,12 @@ import (
 // A directory that was formatted still has its cluster, node and id after a power failure.
 func TestFormatSurvivesPowerFailure(t *testing.T) {
 	disk := vfstest.NewMem(nil)
-	want := MetaProperties{Version: 1, ClusterID: "cluster-1", NodeID: 4, DirectoryID: [16]byte{1, 2, 3}}
-	if err := FormatAs(disk, "/var/data", want.ClusterID, want.NodeID, want.DirectoryID); err != nil {
+	want := logfile.MetaProperties{Version: 1, ClusterID: "cluster-1", NodeID: 4, DirectoryID: [16]byte{1, 2, 3}}
+	if err := logfile.FormatAs(disk, "/var/data", want.ClusterID, want.NodeID, want.DirectoryID); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := ReadMetaProperties(disk.Crash(nil), "/var/data"); err != nil || got == nil || *got != want {
+	if got, err := logfile.ReadMetaProperties(disk.Crash(nil), "/var/data"); err != nil || got == nil || *got != want {
 		t.Errorf("meta.properties is %+v with error %v, want %+v", got, err, want)
-	}
-}
-
-// A deleted log does not come back after a power failure.
-func TestDeletionSurvivesPowerFailure(t *testing.T) {
-	f := newDirsFixture(t)
-	f.o.Stepped = true // nothing syncs in the background
-	d := f.open()
-	put(t, f.create(d, "t", 0), "v")
-	f.close(d)
-	d = f.open()
-	defer f.close(d)
-	if err := d.Delete(Name{"t", 0}); err != nil {
-		t.Fatal(err)
-	}
-	f.o.FS = f.disk.Crash(nil)
-	after := f.open()
-	defer f.close(after)
-	if l := after.Get("t", 0); l != nil {
-		t.Errorf("the log is back in %s with %d records, want it deleted", l.Dir(), l.EndOffset())
 	}
 }
 
@@ -49,8 +32,8 @@ func TestRepairSurvivesPowerFailure(t *testing.T) {
 	var disk *vfstest.Mem
 	l := damagedLog(t, batches, func(fsys vfs.FS, dir string) {
 		disk = fsys.(*vfstest.Mem)
-		flip(t, disk, segmentPath(dir, 0, logSuffix), record.HeaderSize+5, 0)
-		if err := syncFile(disk, segmentPath(dir, 0, logSuffix)); err != nil {
+		logtest.Flip(t, disk, logfile.SegmentPath(dir, 0, logfile.LogSuffix), record.HeaderSize+5, 0)
+		if err := logio.SyncFile(disk, logfile.SegmentPath(dir, 0, logfile.LogSuffix)); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -58,7 +41,7 @@ func TestRepairSurvivesPowerFailure(t *testing.T) {
 		t.Fatalf("the log has the damages %v, want one", damages)
 	}
 	repairFrom(t, l, whole)
-	content, err := readFile(disk.Crash(nil), segmentPath(l.Dir(), 0, logSuffix))
+	content, err := logio.ReadFile(disk.Crash(nil), logfile.SegmentPath(l.Dir(), 0, logfile.LogSuffix))
 	if err != nil {
 		t.Fatal(err)
 	}

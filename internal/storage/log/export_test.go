@@ -1,35 +1,10 @@
 package log
 
-import "errors"
+import "gregor/internal/storage/log/producer"
 
 // AppendLeader is AppendGuarded of batches that need no verification.
 func (l *Log) AppendLeader(records []byte, leaderEpoch int32, origin Origin) (AppendInfo, error) {
-	return l.AppendGuarded(records, leaderEpoch, origin, Unverified)
-}
-
-// AbortedTxns lists the aborted transactions that a consumer of committed records needs to know of when it reads the
-// offsets from to to (exclusive).
-func (l *Log) AbortedTxns(from, to int64) ([]AbortedTxn, error) {
-	for {
-		txns, err := l.abortedIn(*l.segments.Load(), from, to, true)
-		if !errors.Is(err, errGone) {
-			return txns, err
-		}
-		if err := l.gone(); err != nil {
-			return nil, err
-		}
-	}
-}
-
-// Uncleanable lists the logs that the cleaner has given up.
-func (d *Dirs) Uncleanable() []Name {
-	var list []Name
-	for l := range d.All() {
-		if f := l.compaction.failure.Load(); f != nil && f.retryAtMs == 0 {
-			list = append(list, Name{l.Topic(), l.Partition()})
-		}
-	}
-	return list
+	return l.AppendGuarded(records, leaderEpoch, origin, producer.Unverified)
 }
 
 // Roll starts a new segment at the end of the log, unless the active one is empty.
@@ -45,3 +20,17 @@ func (l *Log) Roll() error {
 	_, err := l.roll(l.next, l.config.Load())
 	return l.writeFailed(err)
 }
+
+// CountOpenFiles returns the number of open segment files of all logs of the node.
+func (l *Log) CountOpenFiles() int64 { return l.o.Files.n.Load() }
+
+// HasOpenFile reports whether the file of the active segment is open.
+func (l *Log) HasOpenFile() bool {
+	s := l.active()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.file != nil
+}
+
+// RemoveAllSnapshots deletes the producer snapshots.
+func (l *Log) RemoveAllSnapshots() error { return l.removeSnapshots(func(int64) bool { return true }) }

@@ -10,6 +10,9 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
@@ -26,15 +29,15 @@ func TestFullDisk(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.RetentionMs = -1
-	f.opts.Config.SegmentBytes = 5 * len(batch("0"))
+	f.opts.Config.SegmentBytes = 5 * len(logtest.Batch("0"))
 	l := f.open()
 	for i := range 10 {
-		f.append(l, producerBatchOf(3, 0, int32(i), fmt.Sprint(i)))
+		f.append(l, logtest.ProducerBatch(3, 0, int32(i), fmt.Sprint(i)))
 	}
 	disk.SetLimit(disk.Used() + 30) // half a batch
 	for range 3 {
-		_, err := l.AppendLeader(producerBatchOf(3, 0, 10, "x"), 0, Client)
-		expectError(t, err, ErrNoSpace)
+		_, err := l.AppendLeader(logtest.ProducerBatch(3, 0, 10, "x"), 0, Client)
+		logtest.ExpectError(t, err, ErrNoSpace)
 	}
 	if l.Err() != nil || l.EndOffset() != 10 {
 		t.Fatal(l.Err(), l.EndOffset())
@@ -48,7 +51,7 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(n, err)
 	}
 	for i := range 3 { // there is room for as many as were deleted
-		f.append(l, producerBatchOf(3, 0, int32(10+i), "x"))
+		f.append(l, logtest.ProducerBatch(3, 0, int32(10+i), "x"))
 	}
 	f.expect(l, 9, "9:9", "10:x", "11:x", "12:x")
 	l = f.open()
@@ -64,30 +67,30 @@ func TestDiskFailure(t *testing.T) {
 			var told error
 			f.opts.Failed = func(_ *Log, err error) { told = err }
 			l := f.open()
-			f.append(l, batch("a"))
+			f.append(l, logtest.Batch("a"))
 			fault.Hook = func(o vfs.Op, name string) error {
 				if o == op && !strings.HasSuffix(name, vfs.TmpSuffix) {
 					return syscall.EIO
 				}
 				return nil
 			}
-			_, err := l.AppendLeader(batch("b"), 0, Client)
+			_, err := l.AppendLeader(logtest.Batch("b"), 0, Client)
 			if err == nil {
 				err = l.Roll()
 			}
 			if err == nil {
 				err = l.Flush(2)
 			}
-			expectError(t, err, ErrDirOffline)
-			expectError(t, err, syscall.EIO)
+			logtest.ExpectError(t, err, ErrDirOffline)
+			logtest.ExpectError(t, err, syscall.EIO)
 			if !errors.Is(told, syscall.EIO) {
 				t.Fatal(told)
 			}
 			fault.Hook = func(vfs.Op, string) error { return nil }
-			_, err = l.AppendLeader(batch("c"), 0, Client)
-			expectError(t, err, ErrDirOffline)
-			expectError(t, l.Flush(1), ErrDirOffline)
-			expectError(t, l.Close(), ErrDirOffline)
+			_, err = l.AppendLeader(logtest.Batch("c"), 0, Client)
+			logtest.ExpectError(t, err, ErrDirOffline)
+			logtest.ExpectError(t, l.Flush(1), ErrDirOffline)
+			logtest.ExpectError(t, l.Close(), ErrDirOffline)
 		})
 	}
 }
@@ -101,7 +104,7 @@ func TestGroupCommit(t *testing.T) {
 		l := f.open()
 		syncs, gate := 0, make(chan struct{})
 		fault.Hook = func(op vfs.Op, name string) error {
-			if op == vfs.OpSync && strings.HasSuffix(name, logSuffix) {
+			if op == vfs.OpSync && strings.HasSuffix(name, logfile.LogSuffix) {
 				syncs++
 				<-gate
 			}
@@ -109,7 +112,7 @@ func TestGroupCommit(t *testing.T) {
 		}
 		acked := make(chan int64, 20)
 		put := func() {
-			info, err := l.AppendLeader(batch("x"), 0, Client)
+			info, err := l.AppendLeader(logtest.Batch("x"), 0, Client)
 			if err != nil {
 				t.Error(err)
 			}
@@ -145,11 +148,11 @@ func TestFlushBeforeAcknowledge(t *testing.T) {
 	f := newFixture(t)
 	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
-	f.opts.Config.SegmentBytes = 3 * len(batch("0"))
+	f.opts.Config.SegmentBytes = 3 * len(logtest.Batch("0"))
 	l := f.open()
 	var want []string
 	for i := range 8 {
-		f.append(l, batch(fmt.Sprint(i)))
+		f.append(l, logtest.Batch(fmt.Sprint(i)))
 		want = append(want, fmt.Sprintf("%d:%d", i, i))
 		f.expect(l, 0, want...)
 		after := &fixture{t: t, clock: f.clock, opts: f.opts}
@@ -166,11 +169,11 @@ func TestTruncatedDuringFlush(t *testing.T) {
 		fault := f.faulty()
 		l := f.open()
 		for range 5 {
-			f.append(l, batch("x"))
+			f.append(l, logtest.Batch("x"))
 		}
 		gate, first := make(chan struct{}), true
 		fault.Hook = func(op vfs.Op, name string) error {
-			if op == vfs.OpSync && strings.HasSuffix(name, logSuffix) && first {
+			if op == vfs.OpSync && strings.HasSuffix(name, logfile.LogSuffix) && first {
 				first = false
 				<-gate
 			}
@@ -200,17 +203,17 @@ func TestFailedSyncDoesNotPass(t *testing.T) {
 	var told error
 	f.opts.Failed = func(_ *Log, err error) { told = err }
 	l := f.open()
-	f.append(l, batch("a"))
+	f.append(l, logtest.Batch("a"))
 	fault.Hook = func(op vfs.Op, name string) error {
-		if op == vfs.OpSync && strings.HasSuffix(name, logSuffix) {
+		if op == vfs.OpSync && strings.HasSuffix(name, logfile.LogSuffix) {
 			return syscall.ENOSPC
 		}
 		return nil
 	}
-	expectError(t, l.Flush(1), ErrDirOffline)
+	logtest.ExpectError(t, l.Flush(1), ErrDirOffline)
 	fault.Hook = func(vfs.Op, string) error { return nil }
-	expectError(t, l.Flush(1), ErrDirOffline)
-	if !isDiskFailure(told) {
+	logtest.ExpectError(t, l.Flush(1), ErrDirOffline)
+	if !logio.IsDiskFailure(told) {
 		t.Errorf("its directory stays in use after %v", told)
 	}
 }

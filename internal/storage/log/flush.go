@@ -8,6 +8,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // flusher is the state of a log's group commit. One goroutine syncs; the others wait, and the next sync serves all of them.
@@ -17,11 +20,12 @@ type flusher struct {
 	lastMs       atomic.Int64 // when the last flush ended
 	dirty        atomic.Bool  // files were created or removed since the last sync of the directory
 	neverFlushed atomic.Bool  // the log's directory itself may not be on disk
-	idNotedAt    int64        // see newIDs.note; 0 if no append must wait for that. Log.mu guards it.
-	mu           sync.Mutex
-	cond         sync.Cond
-	running      bool
-	err          error // why the log can no longer be flushed
+	// syncID is the result of Options.NoteID, or nil once it has succeeded. Log.mu guards it.
+	syncID  func() error
+	mu      sync.Mutex
+	cond    sync.Cond
+	running bool
+	err     error // why the log can no longer be flushed
 
 	removal atomic.Pointer[chan struct{}] // see flush_removal.go
 
@@ -152,7 +156,7 @@ func (l *Log) flushPending() {
 		f.took = min(f.ended.Sub(began), gatherLimit)
 		if err == nil {
 			(*f.onFlushed.Load())()
-		} else if retriable(err) != nil {
+		} else if logio.Retriable(err) {
 			l.Fail(err) // clients wait, and another replica may lead
 		}
 	}
@@ -160,7 +164,7 @@ func (l *Log) flushPending() {
 
 // flushAcknowledged is Flush for records that a client waits for: it repeats temporary errors for a while.
 func (l *Log) flushAcknowledged(upTo int64) error {
-	return retryBriefly(func() error { return l.Flush(upTo) })
+	return logio.RetryBriefly(func() error { return l.Flush(upTo) })
 }
 
 // FlushPending waits until the leader's Pending appends are on disk, or can no longer get there. The caller prevents new ones
@@ -174,8 +178,8 @@ func (l *Log) FlushPending() {
 	}
 }
 
-// idle waits until the goroutine of flushSoon has ended.
-func (f *flusher) idle() {
+// awaitIdle waits until the goroutine of flushSoon has ended.
+func (f *flusher) awaitIdle() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for f.flushing {
@@ -188,7 +192,7 @@ func (f *flusher) idle() {
 var errFlushAgain = errors.New("changed during a flush")
 
 // FlushIfDue flushes if the last flush is longer ago than flush.ms.
-func (l *Log) FlushIfDue(now time.Time) error {
+func (l Maintenance) FlushIfDue(now time.Time) error {
 	ms := l.config.Load().FlushMs
 	if ms == math.MaxInt64 || l.EndOffset() <= l.RecoveryPoint() {
 		return nil
@@ -231,7 +235,7 @@ func (l *Log) syncNames() (err error) {
 		}
 	}()
 	if neverFlushed {
-		if err := syncFileIfThere(l.fs, filepath.Join(l.dir, partitionMetadataFile)); err != nil {
+		if err := logio.SyncFileIfThere(l.fs, filepath.Join(l.dir, logfile.PartitionMetadataFile)); err != nil {
 			return err
 		}
 	}
@@ -243,12 +247,12 @@ func (l *Log) syncNames() (err error) {
 
 // syncID makes the topic id of a log that was never flushed survive a power failure. mu is held.
 func (l *Log) syncID() error {
-	if l.flush.idNotedAt == 0 || !l.flush.neverFlushed.Load() {
+	if l.flush.syncID == nil || !l.flush.neverFlushed.Load() {
 		return nil
 	}
-	err := l.o.newIDs.sync(l.fs, filepath.Dir(l.dir), l.flush.idNotedAt)
+	err := l.flush.syncID()
 	if err == nil {
-		l.flush.idNotedAt = 0
+		l.flush.syncID = nil
 	}
 	return err
 }
@@ -256,10 +260,10 @@ func (l *Log) syncID() error {
 // syncFailed takes the log offline after a failed fsync, see syncError. If the fsync could not start, for example without a
 // free descriptor, the next flush does it.
 func (l *Log) syncFailed(err error) error {
-	if retriable(err) != nil {
+	if logio.Retriable(err) {
 		return l.writeFailed(err)
 	}
-	if !mayConcernOneLog(err) {
+	if !logio.MayConcernOneLog(err) {
 		l.slog.Error("flush failed; the log directory goes offline", "dir", l.dir, "error", err)
 	}
 	l.Fail(fmt.Errorf("flushing %s: %w", filepath.Base(l.dir), err))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
@@ -13,7 +14,7 @@ func TestBacklogOfSegmentsIsSyncedTogether(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		const segments, syncTime = 500, 10 * time.Millisecond
 		f := newFixture(t)
-		f.opts.Config.SegmentBytes = len(batch("a"))
+		f.opts.Config.SegmentBytes = len(logtest.Batch("a"))
 		f.opts.FS = &vfs.Fault{FS: f.fs, Hook: func(op vfs.Op, _ string) error {
 			if op == vfs.OpSync {
 				time.Sleep(syncTime)
@@ -22,7 +23,7 @@ func TestBacklogOfSegmentsIsSyncedTogether(t *testing.T) {
 		}}
 		l := f.open()
 		for range segments {
-			if _, err := l.AppendLeader(batch("a"), 0, Client); err != nil {
+			if _, err := l.AppendLeader(logtest.Batch("a"), 0, Client); err != nil {
 				t.Fatal(err)
 			}
 		}

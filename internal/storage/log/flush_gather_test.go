@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
@@ -18,7 +20,7 @@ func TestGather(t *testing.T) {
 		f.opts.Config.FlushMessages = 1
 		syncs, began := 0, time.Time{}
 		f.faulty().Hook = func(op vfs.Op, name string) error {
-			if op == vfs.OpSync && strings.HasSuffix(name, logSuffix) {
+			if op == vfs.OpSync && strings.HasSuffix(name, logfile.LogSuffix) {
 				syncs, began = syncs+1, time.Now()
 				<-time.After(took)
 			}
@@ -29,7 +31,7 @@ func TestGather(t *testing.T) {
 		put := func(n int) {
 			t.Helper()
 			for range n {
-				if info, err := l.AppendLeader(batch("x"), 0, Client); err != nil || !info.Pending {
+				if info, err := l.AppendLeader(logtest.Batch("x"), 0, Client); err != nil || !info.Pending {
 					t.Fatalf("%+v, %v", info, err)
 				}
 			}

@@ -5,17 +5,19 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 )
 
 // Readers and retention do not wait for the fsync of an index, and the flush does not bring back files that were deleted meanwhile.
 func TestSegmentIsUsedWhileItsIndexIsSynced(t *testing.T) {
 	f := newFixture(t)
-	f.opts.Config.SegmentBytes, f.opts.Config.RetentionBytes = len(batch("a")), 1
+	f.opts.Config.SegmentBytes, f.opts.Config.RetentionBytes = len(logtest.Batch("a")), 1
 	var l *Log
 	var first *segment
 	deleted := 0
 	f.opts.FS = &vfs.Fault{FS: f.fs, Hook: func(op vfs.Op, name string) (err error) {
-		if first == nil || op != vfs.OpSync || !strings.HasSuffix(name, indexSuffix) || deleted > 0 {
+		if first == nil || op != vfs.OpSync || !strings.HasSuffix(name, logfile.IndexSuffix) || deleted > 0 {
 			return nil
 		}
 		if !first.mu.TryLock() {
@@ -28,7 +30,7 @@ func TestSegmentIsUsedWhileItsIndexIsSynced(t *testing.T) {
 	}}
 	l = f.open()
 	for _, value := range []string{"a", "b"} {
-		if _, err := l.AppendLeader(batch(value), 0, Client); err != nil {
+		if _, err := l.AppendLeader(logtest.Batch(value), 0, Client); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -37,7 +39,7 @@ func TestSegmentIsUsedWhileItsIndexIsSynced(t *testing.T) {
 	if err := l.Flush(1); err != nil || deleted != 1 {
 		t.Fatalf("%v, %d segments were deleted", err, deleted)
 	}
-	if exists(f.fs, first.path(timeIndexSuffix)) {
+	if vfs.Exists(f.fs, first.path(logfile.TimeIndexSuffix)) {
 		t.Error("the deleted segment has a time index")
 	}
 }

@@ -2,12 +2,10 @@ package log
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"path/filepath"
-	"slices"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // syncInPieces writes the rolled segments below an offset to the disk without holding up other syncs, see vfs.Piecewise. It moves no
@@ -18,7 +16,7 @@ func (l *Log) syncInPieces(ctx context.Context, upTo int64) error {
 		end := list[i+1].base
 		wanted := func() bool { return ctx.Err() == nil && l.RecoveryPoint() < end }
 		if err := list[i].syncInPieces(wanted); err != nil {
-			return l.syncFailed(&syncError{err})
+			return l.syncFailed(logio.SyncFailure(err))
 		}
 	}
 	return nil
@@ -45,7 +43,7 @@ func (s *segment) syncPiece(position int64) (more bool, err error) {
 		return false, nil // the flush deals with that
 	}
 	defer f.release()
-	err = vfs.InPieces(s.fs).SyncPiece(s.path(logSuffix), position)
+	err = vfs.InPieces(s.fs).SyncPiece(s.path(logfile.LogSuffix), position)
 	return err == nil, err
 }
 
@@ -58,27 +56,14 @@ func (s *segment) removeInPieces(paths []string) {
 	}
 }
 
-// removeLargeSegments begins the removal of a deleted partition's directory. RemoveAll does the rest, and reports errors.
-func removeLargeSegments(fsys vfs.FS, dir string) {
-	names, _ := fsys.ReadDir(dir)
-	if !slices.ContainsFunc(names, isLargeSegment) {
-		return
+// FlushRolled does the work that the log has requested through Options.Flusher.
+func (l Maintenance) FlushRolled(ctx context.Context, offset int64) error {
+	if offset == onlyNames {
+		return l.syncFirstNameEarly()
 	}
-	// Like RemoveAll, this removes a symbolic link and leaves its target alone. Only a real directory is refused as not empty.
-	if err := fsys.Remove(dir); !errors.Is(err, fs.ErrExist) {
-		return
+	defer l.saveSuccessors()
+	if err := l.syncInPieces(ctx, offset); err != nil {
+		return err
 	}
-	for _, e := range names {
-		if isLargeSegment(e) {
-			_ = vfs.InPieces(fsys).RemoveInPieces(filepath.Join(dir, e.Name()))
-		}
-	}
-}
-
-func isLargeSegment(e fs.DirEntry) bool {
-	if filepath.Ext(e.Name()) != logSuffix {
-		return false
-	}
-	info, err := e.Info()
-	return err == nil && info.Size() > vfs.RemovalBytes
+	return l.Flush(offset)
 }

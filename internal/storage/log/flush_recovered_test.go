@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log/logtest"
 )
 
 // What a process that was killed had written and not flushed is read again after its restart, and acknowledged to a
@@ -11,7 +12,7 @@ import (
 func TestFlushRecovered(t *testing.T) {
 	f := newFixture(t)
 	mem := f.fs.(*vfstest.Mem)
-	f.append(f.open(), batch("a"))
+	f.append(f.open(), logtest.Batch("a"))
 	for _, dir := range []string{"/", "/data", "/data/t-0"} {
 		if err := mem.SyncDir(dir); err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -22,7 +23,7 @@ func TestFlushDoesNotPassASegmentThatRetentionIsRemoving(t *testing.T) {
 		l.SetHighWatermark(2)
 		gate := make(chan struct{})
 		disk.Hook = func(op vfs.Op, name string) error {
-			if op == vfs.OpRename && strings.Contains(name, logSuffix) {
+			if op == vfs.OpRename && strings.Contains(name, logfile.LogSuffix) {
 				<-gate
 			}
 			return nil

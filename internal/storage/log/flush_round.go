@@ -1,15 +1,19 @@
 package log
 
-import "slices"
+import (
+	"slices"
+
+	"gregor/internal/storage/log/logio"
+)
 
 // flushRound is the work of one flush.
 type flushRound struct {
-	list      []*segment
-	spans     []flushSpan
-	snapshots []int64 // of producers, ascending
-	next      int64   // records below this offset are on disk afterwards
-	whole     bool    // it covers the whole log
-	gen       int     // truncations before it
+	list        []*segment
+	spans       []flushSpan
+	snapshots   []int64 // of producers, ascending
+	next        int64   // records below this offset are on disk afterwards
+	whole       bool    // it covers the whole log
+	truncations int     // truncations before it
 }
 
 // flushSpan is the part of a segment that is synced.
@@ -31,7 +35,7 @@ func (sp flushSpan) sync() error {
 func (l *Log) flushRound(upTo int64, closing bool) *flushRound {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	r := &flushRound{list: *l.segments.Load(), next: l.next, whole: true, gen: l.truncations}
+	r := &flushRound{list: *l.segments.Load(), next: l.next, whole: true, truncations: l.truncations}
 	n := floor(r.list, upTo-1) + 1 // 0 if retention was faster
 	empty := r.list[0].base == l.next
 	if n < len(r.list) && !empty && !closing {
@@ -61,7 +65,7 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 	}
 	err = l.epochs.save()
 	saved = err == nil
-	if !saved && retriable(l.writeFailed(err)) == nil {
+	if !saved && logio.AsRetriable(l.writeFailed(err)) == nil {
 		return false, err
 	}
 	if l.flush.neverFlushed.Load() || l.flush.dirty.Load() {
@@ -74,7 +78,7 @@ func (r *flushRound) sync(l *Log) (saved bool, err error) {
 func (r *flushRound) publish(l *Log, saved bool) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if r.gen != l.truncations || r.whole && r.list[len(r.list)-1] != l.active() {
+	if r.truncations != l.truncations || r.whole && r.list[len(r.list)-1] != l.active() {
 		return errFlushAgain
 	}
 	l.unsyncedSnapshots = slices.DeleteFunc(l.unsyncedSnapshots, func(offset int64) bool {
@@ -100,4 +104,31 @@ func (r *flushRound) publish(l *Log, saved bool) error {
 		l.flush.lastMs.Store(l.now().UnixMilli())
 	}
 	return nil
+}
+
+// A log with tiny segments can roll faster than one goroutine syncs their files. A disk syncs many files almost as fast as one.
+const (
+	backlogSegments = 100
+	backlogSyncs    = 32 // at the same time
+)
+
+// syncEach syncs the files of a flush: in order, unless the flush has a backlog.
+func syncEach[T any](files []T, sync func(T) error) (err error) {
+	if len(files) < backlogSegments {
+		for _, file := range files {
+			if err := sync(file); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	errs := make([]error, len(files))
+	logio.Parallel(len(files), backlogSyncs, func(i int) { errs[i] = sync(files[i]) })
+	// A temporary error must not hide a failed fsync: the flush would be repeated, and the system reports lost pages only once.
+	for _, next := range errs {
+		if next != nil && (err == nil || logio.Retriable(err)) {
+			err = next
+		}
+	}
+	return err
 }

@@ -5,15 +5,16 @@ import (
 	"math"
 	"testing"
 	"testing/synctest"
-	"time"
 
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
 // TestSettingsChangeDuringFlush changes settings while an append waits for the disk, and appends on: what is read is always
 // what was appended from the asked offset on, before the flush ends, after it, and after a restart.
 func TestSettingsChangeDuringFlush(t *testing.T) {
-	size := len(batch("six six"))
+	size := len(logtest.Batch("six six"))
 	for name, change := range map[string]func(c *Config){
 		"flush.messages is taken back":                   func(c *Config) { c.FlushMessages = math.MaxInt64 },
 		"flush.messages is taken back and segments roll": func(c *Config) { c.FlushMessages, c.SegmentBytes = math.MaxInt64, size },
@@ -30,14 +31,14 @@ func TestSettingsChangeDuringFlush(t *testing.T) {
 				var want []string
 				put := func(v string) {
 					t.Helper()
-					if _, err := l.AppendLeader(batch(v), 0, Client); err != nil {
+					if _, err := l.AppendLeader(logtest.Batch(v), 0, Client); err != nil {
 						t.Fatal(err)
 					}
 					want = append(want, fmt.Sprintf("%d:%s", len(want), v))
 				}
 				check := func(when string, all bool) {
 					t.Helper()
-					got, err := values(l, 0)
+					got, err := logtest.Values(l, 0)
 					if err != nil || len(got) > len(want) || fmt.Sprint(got) != fmt.Sprint(want[:len(got)]) || all && len(got) < len(want) {
 						t.Errorf("%s: read %v, appended %v: %v", when, got, want, err)
 					}
@@ -65,23 +66,10 @@ func TestSettingsChangeDuringFlush(t *testing.T) {
 				f.opts.CleanShutdown = true
 				l = f.open()
 				check("after a restart", true)
-				if info, err := f.fs.Stat(segmentPath(f.opts.Dir, 0, logSuffix)); err != nil || info.Size() > int64(4*size+20) {
+				if info, err := f.fs.Stat(logfile.SegmentPath(f.opts.Dir, 0, logfile.LogSuffix)); err != nil || info.Size() > int64(4*size+20) {
 					t.Errorf("the first segment has %d bytes: %v", info.Size(), err)
 				}
 			})
 		})
-	}
-}
-
-func TestFlushIsDueAfterTheClockWasSetBack(t *testing.T) {
-	f := newSteppedFixture(t)
-	l := f.committed(f.open(), "/a", 0, "a")
-	c := DefaultConfig()
-	c.FlushMs = time.Hour.Milliseconds()
-	l.SetConfig(c)
-	for want, now := range []time.Time{time.Now(), time.Now().Add(-time.Minute)} {
-		if err := l.FlushIfDue(now); err != nil || l.RecoveryPoint() != int64(want) {
-			t.Errorf("flushed up to %d, %v; want %d", l.RecoveryPoint(), err, want)
-		}
 	}
 }

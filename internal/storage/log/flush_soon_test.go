@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
@@ -15,7 +17,7 @@ import (
 func (f *fixture) gated() (gate chan error) {
 	gate = make(chan error)
 	f.faulty().Hook = func(op vfs.Op, name string) error {
-		if op == vfs.OpSync && strings.HasSuffix(name, logSuffix) {
+		if op == vfs.OpSync && strings.HasSuffix(name, logfile.LogSuffix) {
 			return <-gate
 		}
 		return nil
@@ -34,7 +36,7 @@ func TestAppendsDoNotWaitForTheDisk(t *testing.T) {
 		l.OnFlushed(func() { told = append(told, l.EndOffset()) })
 		put := func() {
 			t.Helper()
-			info, err := l.AppendLeader(batch("x"), 0, Client)
+			info, err := l.AppendLeader(logtest.Batch("x"), 0, Client)
 			if err != nil || !info.Pending {
 				t.Fatalf("%+v, %v", info, err)
 			}
@@ -89,7 +91,7 @@ func TestPendingIsCutOff(t *testing.T) {
 		l := f.open()
 		l.OnFlushed(func() {})
 		for range 5 {
-			if _, err := l.AppendLeader(batch("x"), 0, Client); err != nil {
+			if _, err := l.AppendLeader(logtest.Batch("x"), 0, Client); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -112,12 +114,12 @@ func TestPendingWhenTheDiskFails(t *testing.T) {
 		gate := f.gated()
 		l := f.open()
 		l.OnFlushed(func() { t.Error("told of a flush that failed") })
-		if _, err := l.AppendLeader(batch("x"), 0, Client); err != nil {
+		if _, err := l.AppendLeader(logtest.Batch("x"), 0, Client); err != nil {
 			t.Fatal(err)
 		}
 		gate <- syscall.EIO
 		l.FlushPending()
-		if _, err := l.AppendLeader(batch("x"), 0, Client); !errors.Is(err, ErrDirOffline) {
+		if _, err := l.AppendLeader(logtest.Batch("x"), 0, Client); !errors.Is(err, ErrDirOffline) {
 			t.Fatal(err)
 		}
 		if l.EndOffset() != 0 {

@@ -6,9 +6,11 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
+	"gregor/internal/storage/log/producer"
 )
 
 // seedFiles adds the files that Apache Kafka wrote, and broken ones.
@@ -34,141 +36,19 @@ func seedFiles(f *testing.F, pattern string) {
 	f.Add(make([]byte, 24))
 }
 
-func FuzzOffsetIndex(f *testing.F) {
-	seedFiles(f, "*/*.index")
-	f.Fuzz(func(t *testing.T, b []byte) {
-		x, err := decodeOffsetIndex("x", b, 1<<30)
-		if err != nil {
-			return
-		}
-		// What follows the entries is zeros.
-		again := x.encode(nil, 0)
-		if !bytes.HasPrefix(b, again) || len(bytes.Trim(b[len(again):], "\x00")) != 0 {
-			t.Fatalf("%x encodes as %x", b, again)
-		}
-		for i, e := range x.entries {
-			if p := x.lookup(int64(e.offset)); p != int64(e.position) {
-				t.Fatalf("entry %d (%v): position %d", i, e, p)
-			}
-		}
-	})
-}
-
-func FuzzTimeIndex(f *testing.F) {
-	seedFiles(f, "*/*.timeindex")
-	f.Fuzz(func(t *testing.T, b []byte) {
-		x, err := decodeTimeIndex("x", b)
-		if err != nil {
-			return
-		}
-		again := x.encode(nil, 0)
-		if !bytes.HasPrefix(b, again) || len(bytes.Trim(b[len(again):], "\x00")) != 0 {
-			t.Fatalf("%x encodes as %x", b, again)
-		}
-	})
-}
-
-func FuzzTxnIndex(f *testing.F) {
-	seedFiles(f, "*/*.txnindex")
-	f.Fuzz(func(t *testing.T, b []byte) {
-		list, err := decodeTxnIndex("x", b, 0)
-		if err != nil {
-			return
-		}
-		var again []byte
-		for _, e := range list {
-			again = e.AppendTo(again)
-		}
-		if !bytes.Equal(b, again) {
-			t.Fatalf("%x encodes as %x", b, again)
-		}
-	})
-}
-
 func FuzzSnapshot(f *testing.F) {
 	seedFiles(f, "*/*.snapshot")
 	f.Fuzz(func(t *testing.T, b []byte) {
-		entries, err := decodeSnapshot("x", b)
+		entries, err := logfile.DecodeSnapshot("x", b)
 		if err != nil {
 			return
 		}
-		if again := encodeSnapshot(entries); !bytes.Equal(b, again) {
+		if again := logfile.EncodeSnapshot(entries); !bytes.Equal(b, again) {
 			t.Fatalf("%x encodes as %x", b, again)
 		}
-		var ps producers
-		ps.restore(entries, 0, -1)
-		ps.snapshot()
-	})
-}
-
-func FuzzOffsetCheckpoint(f *testing.F) {
-	seedFiles(f, "*checkpoint")
-	f.Fuzz(func(t *testing.T, b []byte) {
-		c, err := decodeOffsetCheckpoint("x", b)
-		if err != nil {
-			return
-		}
-		again, err := decodeOffsetCheckpoint("x", c.encode())
-		if err != nil || len(again) != len(c) {
-			t.Fatalf("%v, %v", again, err)
-		}
-		for k, v := range c {
-			if again[k] != v {
-				t.Fatalf("%v: %d, %d", k, v, again[k])
-			}
-		}
-	})
-}
-
-func FuzzEpochCheckpoint(f *testing.F) {
-	seedFiles(f, "*/leader-epoch-checkpoint")
-	f.Fuzz(func(t *testing.T, b []byte) {
-		list, err := decodeEpochCheckpoint("x", b)
-		if err != nil {
-			return
-		}
-		again, err := decodeEpochCheckpoint("x", encodeEpochCheckpoint(list))
-		if err != nil || !slices.Equal(list, again) {
-			t.Fatalf("%v, %v; %v", list, again, err)
-		}
-	})
-}
-
-func FuzzMetaProperties(f *testing.F) {
-	seedFiles(f, "meta.properties")
-	f.Add([]byte("#\nversion=0\nbroker.id=3\n"))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		m, err := decodeMetaProperties("x", b)
-		if err != nil || m.NodeID < 0 {
-			return
-		}
-		again, err := decodeMetaProperties("x", m.encode(time.UnixMilli(0)))
-		if err != nil || again != m {
-			t.Fatalf("%+v, %+v, %v", m, again, err)
-		}
-	})
-}
-
-func FuzzPartitionMetadata(f *testing.F) {
-	seedFiles(f, "*/partition.metadata")
-	f.Fuzz(func(t *testing.T, b []byte) {
-		id, err := decodePartitionMetadata("x", b)
-		if err != nil {
-			return
-		}
-		if again, err := decodePartitionMetadata("x", encodePartitionMetadata(id)); err != nil || again != id {
-			t.Fatalf("%x, %x, %v", id, again, err)
-		}
-	})
-}
-
-func FuzzCleanShutdown(f *testing.F) {
-	seedFiles(f, ".kafka_cleanshutdown")
-	f.Fuzz(func(t *testing.T, b []byte) {
-		c := decodeCleanShutdown(b)
-		if again := decodeCleanShutdown(c.encode()); again != c {
-			t.Fatalf("%+v, %+v", c, again)
-		}
+		var ps producer.Table
+		ps.Restore(entries, -1)
+		ps.Snapshot()
 	})
 }
 
@@ -204,7 +84,7 @@ func FuzzSegment(f *testing.F) {
 				t.Fatal(err)
 			}
 		}
-		if _, err := l.AppendLeader(batch("x"), 1<<30, Client); err != nil {
+		if _, err := l.AppendLeader(logtest.Batch("x"), 1<<30, Client); err != nil {
 			t.Fatal(err)
 		}
 	})

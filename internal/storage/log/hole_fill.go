@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/producer"
 )
 
 // A follower fills the missing ranges of its log one after the other. It appends the leader's batches to a patch: a log of its own,
@@ -54,7 +57,7 @@ func (l *Log) NextMissing() (offset int64, lastEpoch int32, found bool) {
 func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
-	if err := l.gone(); err != nil || l.hole.Load() == nil || len(records) == 0 {
+	if err := l.checkUsable(); err != nil || l.hole.Load() == nil || len(records) == 0 {
 		return err
 	}
 	missing, err := l.rangeToFetch()
@@ -78,7 +81,7 @@ func (l *Log) FillHole(records []byte, leaderEpoch int32) error {
 		defer l.discardPatch()
 		err = l.installPatch(missing)
 	}
-	if isNoSpace(err) {
+	if logio.IsNoSpace(err) {
 		l.postponePatch()
 	}
 	return err
@@ -118,7 +121,7 @@ func (l *Log) rangeToFetch() (Hole, error) {
 	if i < 0 || list[i].base != missing.To {
 		return missing, fmt.Errorf("%w: the segment after the missing records is gone too", ErrNoFit)
 	}
-	for i < len(list)-1 && list[i].base < l.compaction.upTo.Load() {
+	for i < len(list)-1 && list[i].base < l.compactedTo.Load() {
 		i++
 	}
 	missing.To = list[i].base
@@ -144,7 +147,7 @@ func (l *Log) batchesFor(missing Hole, records []byte, leaderEpoch int32) (bytes
 			return bytes, false, nil
 		case b.BaseOffset() >= missing.To:
 			return bytes, true, nil
-		case b.NextOffset() > missing.To, known >= 0 && b.LeaderEpoch() != known, known < 0 && len(epochs) > 0 && b.LeaderEpoch() > epochs[0].epoch:
+		case b.NextOffset() > missing.To, known >= 0 && b.LeaderEpoch() != known, known < 0 && len(epochs) > 0 && b.LeaderEpoch() > epochs[0].Epoch:
 			return 0, false, fmt.Errorf("%w: this log had no batch of leader epoch %d at offset %d", ErrNoFit, b.LeaderEpoch(), b.BaseOffset())
 		case followsRemotePart && b.IsTransactional():
 			return 0, false, fmt.Errorf("%w: %w", ErrNoFit, errRemoteProducersLost)
@@ -171,10 +174,10 @@ func (l *Log) beginPatch(from, first int64) error {
 	cfg.Tiering = Tiering{}
 	cfg.FlushMessages = math.MaxInt64
 	cfg.Preallocate = false
-	dir := newRetiredPath(filepath.Dir(l.dir), Name{l.o.Topic, l.o.Partition}, deleteDirSuffix)
+	dir := logfile.NewRetiredPath(filepath.Dir(l.dir), l.Name(), logfile.DeleteDirSuffix)
 	patch, err := Open(Options{
 		Dir: dir, Topic: l.o.Topic, Partition: l.o.Partition, TopicID: l.id, LogStartOffset: from,
-		Config: cfg, Clock: l.now, FS: l.fs, Room: l.o.Room, files: l.o.files,
+		Config: cfg, Clock: l.now, FS: l.fs, Room: l.o.Room, Files: l.o.Files,
 		Failed: func(_ *Log, cause error) { l.Fail(cause) },
 	})
 	if err != nil {
@@ -187,12 +190,12 @@ func (l *Log) beginPatch(from, first int64) error {
 }
 
 // producersBefore returns the state of the producers at the beginning of a missing range.
-func (l *Log) producersBefore(offset int64) (*producers, error) {
+func (l *Log) producersBefore(offset int64) (*producer.Table, error) {
 	list := *l.segments.Load()
 	list = list[:floor(list, offset)+1]
 	if len(list) == 0 || offset <= l.StartOffset() {
-		ps := new(producers)
-		ps.reset(offset)
+		ps := new(producer.Table)
+		ps.Reset()
 		return ps, nil
 	}
 	l.mu.Lock()
@@ -202,9 +205,9 @@ func (l *Log) producersBefore(offset int64) (*producers, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries, err := decodeSnapshot(l.dir, b)
-	ps := new(producers)
-	ps.restore(entries, offset, math.MinInt64)
+	entries, err := logfile.DecodeSnapshot(l.dir, b)
+	ps := new(producer.Table)
+	ps.Restore(entries, math.MinInt64)
 	return ps, err
 }
 
@@ -231,7 +234,7 @@ func (l *Log) appendToPatch(records []byte) error {
 func (l *Log) discardPatch() {
 	if patch := l.refill.patch; patch != nil {
 		l.refill.patch = nil
-		patch.abandon()
+		patch.Maintenance().Abandon()
 		l.removePatchDir(patch.dir)
 	}
 }
@@ -259,7 +262,7 @@ func (l *Log) LeaveMissingToTier(offset int64) (done bool, err error) {
 	l.structure.Lock()
 	defer l.structure.Unlock()
 	h, found := l.Hole()
-	if err := l.gone(); err != nil || !found || offset <= h.From || !l.remote.confirmed.Load() {
+	if err := l.checkUsable(); err != nil || !found || offset <= h.From || !l.remote.confirmed.Load() {
 		return false, err
 	}
 	// Only the first range: the leader has compared the records before that one with its own.

@@ -2,7 +2,11 @@ package log
 
 import (
 	"fmt"
+	"math"
 	"slices"
+
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // installPatch moves the segments of a complete patch into the log. structure is held.
@@ -48,15 +52,15 @@ func (l *Log) installPatch(missing Hole) error {
 // rebuilt their indexes without the missing records, and then consumers would get aborted records.
 func (l *Log) compareOpenTxns(patch *Log, end int64) error {
 	entries, err := l.readSnapshot(end)
-	if retriable(err) != nil {
+	if logio.Retriable(err) {
 		return l.writeFailed(err)
 	}
-	for _, txn := range patch.producers.ongoing {
-		isKnown := func(e snapshotEntry) bool {
-			return e.producerID == txn.producerID && e.txnFirstOffset >= 0 && e.txnFirstOffset <= txn.firstOffset
+	for _, txn := range patch.producers.OpenBelow(math.MaxInt64) {
+		isKnown := func(e logfile.SnapshotEntry) bool {
+			return e.ProducerID == txn.ProducerID && e.TxnFirstOffset >= 0 && e.TxnFirstOffset <= txn.CurrentTxnStartOffset
 		}
 		if !slices.ContainsFunc(entries, isKnown) {
-			return fmt.Errorf("%w: the later segments do not know of the transaction at offset %d", ErrNoFit, txn.firstOffset)
+			return fmt.Errorf("%w: the later segments do not know of the transaction at offset %d", ErrNoFit, txn.CurrentTxnStartOffset)
 		}
 	}
 	return nil
@@ -66,30 +70,30 @@ func (l *Log) compareOpenTxns(patch *Log, end int64) error {
 func (l *Log) prepareForPatch(patch *Log, from int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.compaction.upTo.Load() > from {
-		l.compaction.upTo.Store(from)
+	if l.compactedTo.Load() > from {
+		l.compactedTo.Store(from)
 	}
 	if err := l.o.Lowered(l); err != nil {
 		return err
 	}
 	merged := patch.epochs.entries()
 	for _, e := range l.epochs.entries() {
-		merged = withEpoch(merged, e.epoch, e.start)
+		merged = withEpoch(merged, e.Epoch, e.Start)
 	}
 	return l.epochs.store(epochsFrom(merged, min(from, l.start.Load())))
 }
 
 // moveIn moves the files of a segment of the patch into the log's directory, durably.
 func (l *Log) moveIn(s *segment) error {
-	for _, suffix := range [...]string{indexSuffix, timeIndexSuffix, txnIndexSuffix, snapshotSuffix} {
-		if err := l.fs.Rename(s.path(suffix), segmentPath(l.dir, s.base, suffix)); err != nil && !isNotExist(err) {
+	for _, suffix := range [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix, logfile.SnapshotSuffix} {
+		if err := l.fs.Rename(s.path(suffix), logfile.SegmentPath(l.dir, s.base, suffix)); err != nil && !logio.IsNotExist(err) {
 			return err
 		}
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return err
 	}
-	if err := l.fs.Rename(s.path(logSuffix), segmentPath(l.dir, s.base, logSuffix)); err != nil {
+	if err := l.fs.Rename(s.path(logfile.LogSuffix), logfile.SegmentPath(l.dir, s.base, logfile.LogSuffix)); err != nil {
 		return err
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil {
@@ -104,7 +108,7 @@ func (l *Log) publishPatch(patch *Log, from int64) {
 	defer l.mu.Unlock()
 	var added []*segment
 	for _, moved := range *patch.segments.Load() {
-		s := newSegment(l.fs, l.o.files, l.dir, moved.base, l.Config())
+		s := newSegment(l.fs, l.o.Files, l.dir, moved.base, l.Config())
 		s.written = moved.written
 		s.size.Store(moved.written)
 		s.trust.from.Store(moved.written)

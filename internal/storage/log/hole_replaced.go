@@ -6,6 +6,8 @@ import (
 	"sort"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // A patch also replaces the compacted segments after a missing range, see rangeToFetch. They may be the last copy: a leader that has lost
@@ -40,7 +42,7 @@ func (l *Log) copiesAmong(others []*segment) (bases []int64, err error) {
 	type run struct{ from, to int64 }
 	var runs []run
 	for _, s := range *l.segments.Load() {
-		_, err := eachHeaderOf(l.fs, s.path(logSuffix), func(b record.Batch) error {
+		_, err := logfile.EachHeaderOf(l.fs, s.path(logfile.LogSuffix), func(b record.Batch) error {
 			if len(runs) == 0 || runs[len(runs)-1].to != b.BaseOffset() {
 				runs = append(runs, run{from: b.BaseOffset()})
 			}
@@ -53,7 +55,7 @@ func (l *Log) copiesAmong(others []*segment) (bases []int64, err error) {
 	}
 	for _, s := range others {
 		hasAll := true
-		whole, err := eachHeaderOf(l.fs, s.path(logSuffix), func(b record.Batch) error {
+		whole, err := logfile.EachHeaderOf(l.fs, s.path(logfile.LogSuffix), func(b record.Batch) error {
 			i := sort.Search(len(runs), func(i int) bool { return runs[i].to >= b.NextOffset() })
 			hasAll = hasAll && i < len(runs) && runs[i].from <= b.BaseOffset()
 			return nil
@@ -73,7 +75,7 @@ func (l *Log) widenHole(aside asideDir, from, to int) error {
 	l.mu.Lock() // a review must not find the directory empty, see awaitTruncation
 	defer l.mu.Unlock()
 	list := *l.segments.Load()
-	note := asideNote{
+	note := logfile.AsideNote{
 		Reason:         "these compacted segments followed removed ones, and were replaced with the leader's records",
 		LogStartOffset: l.start.Load(),
 		HighWatermark:  l.highWatermark.Load(),
@@ -107,15 +109,15 @@ func (r replacedSegments) removeCopied() {
 	}
 	l, path := r.aside.l, r.aside.path
 	if len(r.copied) == r.count {
-		if doomed, err := retireSetAside(l.fs, filepath.Dir(path), filepath.Base(path)); err == nil {
+		if doomed, err := logfile.RetireSetAside(l.fs, filepath.Dir(path), filepath.Base(path)); err == nil {
 			l.removePatchDir(doomed)
 		}
 		return
 	}
 	for _, base := range r.copied {
-		_ = removeFile(l.fs, segmentPath(path, base, logSuffix))
+		_ = logio.RemoveFile(l.fs, logfile.SegmentPath(path, base, logfile.LogSuffix))
 	}
 	_ = l.fs.SyncDir(path)
 	l.slog.Warn("compacted segments set aside: the leader has compacted or lost some of their records",
-		"dir", path, "remove_with", RemoveSetAsideCommand)
+		"dir", path, "remove_with", logfile.RemoveSetAsideCommand)
 }

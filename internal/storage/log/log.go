@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math"
@@ -12,7 +13,11 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/producer"
 )
 
 // Log is the log of one partition. See Open.
@@ -34,9 +39,9 @@ type Log struct {
 	start         atomic.Int64
 	end           atomic.Int64
 	highWatermark atomic.Int64
-	unconfirmed   atomic.Int64                 // the records below it may be committed, whatever the high watermark says; see truncate_keep.go
-	unstable      atomic.Int64                 // first unstable offset, MaxInt64 if none
-	unreplicated  atomic.Pointer[unstableTxns] // nil unless the marker of an ended transaction may be above the high watermark
+	unconfirmed   atomic.Int64                          // the records below it may be committed, whatever the high watermark says; see truncate_keep.go
+	unstable      atomic.Int64                          // first unstable offset, MaxInt64 if none
+	unreplicated  atomic.Pointer[producer.UnstableTxns] // nil unless the marker of an ended transaction may be above the high watermark
 	failed        atomic.Pointer[error]
 	onStartMoved  atomic.Pointer[func()] // see OnStartMoved
 
@@ -45,13 +50,11 @@ type Log struct {
 	mu        sync.Mutex
 	next      int64 // offset after the last written record; end follows, with flush.messages=1 only after the fsync
 	epochs    *epochs
-	producers producers
+	producers producer.Table
 	snapshots []int64 // offsets of the snapshot files, ascending
 	closed    bool
 	cut       bool // the start has removed a torn write or records after a gap, or has found a hole
 	recovered bool // by this start, and syncRecovered must sync it
-
-	checkpointed [checkpointKinds]int64 // offsets in the checkpoints; guarded by logDir.checkpoints
 
 	unsyncedSnapshots []int64 // taken since the last flush, and still .tmp
 	truncations       int     // number of truncations, for running flushes
@@ -59,11 +62,13 @@ type Log struct {
 
 	oldestSnapshots []int64 // the first two when the log was opened; see mayBePlaceholder
 
-	totals     atomic.Pointer[sealedTotals]
-	hole       atomic.Pointer[Hole] // see recover_removed.go
-	gap        atomic.Pointer[gap]  // at the end of the log, after a truncation
-	flush      flusher
-	compaction cleanState
+	totals atomic.Pointer[sealedTotals]
+	hole   atomic.Pointer[Hole] // see recover_removed.go
+	gap    atomic.Pointer[gap]  // at the end of the log, after a truncation
+	flush  flusher
+	// compactedTo is the offset below which the log is compacted, or -1 if it never was.
+	compactedTo atomic.Int64
+
 	retention  retentionState
 	damage     damageState
 	remote     remotePart
@@ -77,28 +82,19 @@ type Log struct {
 // flushed records, or records before intact ones, are damaged; ErrInconsistent if the directory belongs to another topic; those
 // of the file system.
 func Open(o Options) (*Log, error) {
-	if o.Config == nil {
-		o.Config = DefaultConfig().Provisional()
-	}
+	o.Config = cmp.Or(o.Config, DefaultConfig().Provisional())
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
-	if o.FS == nil {
-		o.FS = vfs.OS{}
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.ProducerExpirationMs == 0 {
-		o.ProducerExpirationMs = 24 * 3600 * 1000
-	}
+	o.FS = cmp.Or[vfs.FS](o.FS, vfs.OS{})
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	o.ProducerExpirationMs = cmp.Or(o.ProducerExpirationMs, 24*3600*1000)
 	l := &Log{o: o, fs: o.FS, dir: o.Dir, now: o.Clock,
 		slog: o.Logger.With("topic", o.Topic, "partition", o.Partition)}
 	l.flush.init()
-	l.checkpointed = [checkpointKinds]int64{-1, -1, -1, -1}
 	l.config.Store(o.Config)
 	l.unstable.Store(math.MaxInt64)
-	l.compaction.upTo.Store(-1)
+	l.compactedTo.Store(-1)
 	l.remote.copied.Store(-1)
 	err := l.load()
 	if err == nil {
@@ -116,11 +112,19 @@ func Open(o Options) (*Log, error) {
 		}
 		return nil, fmt.Errorf("opening log %s: %w", o.Dir, err)
 	}
-	if o.newIDs != nil && l.flush.neverFlushed.Load() && l.id != [16]byte{} {
-		l.flush.idNotedAt = o.newIDs.note(l.dir, l.id)
+	if o.NoteID != nil && l.flush.neverFlushed.Load() && l.id != [16]byte{} {
+		l.flush.syncID = o.NoteID(l.id)
+	}
+	if o.CompactedTo != nil {
+		l.compactedTo.Store(min(*o.CompactedTo, l.EndOffset()))
 	}
 	l.SetConfig(o.Config)
 	return l, nil
+}
+
+// Name returns the topic and the partition of the log.
+func (l *Log) Name() ident.TopicPartition {
+	return ident.TopicPartition{Topic: l.Topic(), Partition: l.o.Partition}
 }
 
 // Topic is the topic's name.
@@ -148,13 +152,13 @@ func (l *Log) AssignTopicID(id [16]byte) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, partitionMetadataFile), encodePartitionMetadata(id), vfs.Synced)
+	err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, logfile.PartitionMetadataFile), logfile.EncodePartitionMetadata(id), vfs.Synced)
 	if err != nil {
 		return l.writeFailed(err)
 	}
 	l.id = id
-	if l.o.gotIdentity != nil {
-		l.o.gotIdentity()
+	if l.o.GotIdentity != nil {
+		l.o.GotIdentity()
 	}
 	return nil
 }
@@ -168,8 +172,8 @@ func (l *Log) Config() *Config { return l.config.Load() }
 // SetConfig replaces the configuration. The caller must not change c afterwards. If it switches tiered storage off, with
 // remote.log.delete.on.disable, the log starts at its local start when SetConfig returns.
 func (l *Log) SetConfig(c *Config) {
-	if c.FlushMs != math.MaxInt64 && l.o.flushMs != nil {
-		l.o.flushMs.Store(true)
+	if c.FlushMs != math.MaxInt64 && l.o.AnyFlushMs != nil {
+		l.o.AnyFlushMs.Store(true)
 	}
 	if !c.provisional && !c.Tiering.Enabled {
 		l.remote.doubted.Store(false)
@@ -213,7 +217,7 @@ func (l *Log) LastStableOffset() int64 {
 	// The order matters: a transaction that starts between the two loads starts above the high watermark.
 	hw := l.highWatermark.Load()
 	if txns := l.unreplicated.Load(); txns != nil {
-		return min(hw, txns.firstAt(hw))
+		return min(hw, txns.FirstAt(hw))
 	}
 	return min(hw, l.unstable.Load())
 }
@@ -232,7 +236,7 @@ func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 	}
 	// The holder of mu may wait for a hung disk, and the callers serve other disks too. Readers do not need this tidying up.
 	if l.unreplicated.Load() != nil && l.mu.TryLock() {
-		l.producers.replicated(l.highWatermark.Load())
+		l.producers.MarkReplicated(l.highWatermark.Load())
 		l.publishTxns()
 		l.mu.Unlock()
 	}
@@ -242,8 +246,8 @@ func (l *Log) SetHighWatermark(offset int64) (moved bool) {
 // publishTxns updates the first unstable offset for readers. mu is held.
 func (l *Log) publishTxns() {
 	// A transaction may have begun with records that were deleted since.
-	l.unstable.Store(max(l.producers.firstUnstable(), l.start.Load()))
-	l.unreplicated.Store(l.producers.unstableTxns(l.start.Load()))
+	l.unstable.Store(max(l.producers.FirstUnstable(), l.start.Load()))
+	l.unreplicated.Store(l.producers.UnstableTxns(l.start.Load()))
 }
 
 // Size is the bytes of all segments.
@@ -259,29 +263,22 @@ func (l *Log) Segments() int { return len(*l.segments.Load()) }
 // RecoveryPoint is the offset below which everything is on disk.
 func (l *Log) RecoveryPoint() int64 { return l.flush.point.Load() }
 
-// offsets returns the offsets that a start needs from the checkpoints.
-func (l *Log) offsets() (offsets [checkpointKinds]int64) {
-	offsets[recoveryPointCheckpoint], offsets[highWatermarkCheckpoint] = l.RecoveryPoint(), l.HighWatermark()
-	offsets[logStartCheckpoint], offsets[cleanerCheckpoint] = l.StartOffset(), l.compaction.upTo.Load()
-	return offsets
-}
-
 // Producers lists the producers the log knows of, by id.
-func (l *Log) Producers() []ProducerState {
+func (l *Log) Producers() []producer.State {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.producers.list()
+	return l.producers.List()
 }
 
 // ExpireProducers forgets the producers idle for longer than producer.id.expiration.ms, unless the configuration is
 // provisional.
-func (l *Log) ExpireProducers() {
+func (l Maintenance) ExpireProducers() {
 	if l.config.Load().provisional {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.producers.expire(l.now().UnixMilli() - l.o.ProducerExpirationMs)
+	l.producers.Expire(l.now().UnixMilli() - l.o.ProducerExpirationMs)
 }
 
 // LatestEpoch is the epoch of the last records; -1 if unknown.
@@ -334,7 +331,7 @@ func (l *Log) usable() error {
 // can open it again.
 func (l *Log) Fail(cause error) {
 	err := fmt.Errorf("%w: %s: %w", ErrDirOffline, filepath.Dir(l.o.Dir), cause)
-	if !isDiskFailure(cause) || mayConcernOneLog(cause) {
+	if !logio.IsDiskFailure(cause) || logio.MayConcernOneLog(cause) {
 		err = fmt.Errorf("%w: %s: %w", errOutOfService, l.o.Dir, cause)
 	}
 	if l.failed.CompareAndSwap(nil, &err) {
@@ -351,14 +348,14 @@ func (l *Log) writeFailed(err error) error {
 	if err == nil {
 		return nil
 	}
-	if again := retriable(err); again != nil {
-		if isNoSpace(err) && l.o.Full != nil {
+	if again := logio.AsRetriable(err); again != nil {
+		if logio.IsNoSpace(err) && l.o.Full != nil {
 			l.o.Full(l, err)
 		}
 		return again
 	}
-	if isDiskFailure(err) {
-		if !mayConcernOneLog(err) {
+	if logio.IsDiskFailure(err) {
+		if !logio.MayConcernOneLog(err) {
 			l.slog.Error("write failed; the log directory goes offline", "dir", l.dir, "error", err)
 		}
 		l.Fail(err)
@@ -392,8 +389,8 @@ func floor(list []*segment, offset int64) int {
 	return sort.Search(len(list), func(i int) bool { return list[i].base > offset }) - 1
 }
 
-// later runs a removal after file.delete.delay.ms.
-func (l *Log) later(remove func()) {
+// afterDeleteDelay runs a removal after file.delete.delay.ms.
+func (l *Log) afterDeleteDelay(remove func()) {
 	if l.o.Later == nil {
 		remove()
 		return
@@ -402,7 +399,8 @@ func (l *Log) later(remove func()) {
 }
 
 // SaveIndexes writes new index entries to the files, so that Kafka's tools see them while the log is in use.
-func (l *Log) SaveIndexes() error {
+func (l Maintenance) SaveIndexes() error {
+	l.saveSuccessors()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.usable() != nil {
@@ -411,48 +409,9 @@ func (l *Log) SaveIndexes() error {
 	return l.writeFailed(l.active().saveIndexes())
 }
 
-// Sweep releases memory and descriptors of segments that were not used since the last sweep. It flushes the active segment
-// before it closes the file: the system reports write errors only to those who have the file open.
-func (l *Log) Sweep() error {
-	f, idle := l.sweepSealed()
-	if !idle {
-		return nil
-	}
-	if err := l.Flush(l.EndOffset()); err != nil {
-		return err
-	}
-	f.close(false)
-	return nil
-}
+// Watchdog returns the watchdog of the log's disk, or nil.
+func (l *Log) Watchdog() *vfs.Watchdog { return l.o.Watchdog }
 
-// idleFile is the open file of an active segment that was not used since the last sweep.
-type idleFile struct {
-	l       *Log
-	s       *segment
-	written int64
-}
-
-// sweepSealed sweeps all segments except the active one, and returns that one if it is idle.
-func (l *Log) sweepSealed() (idleFile, bool) {
-	list := *l.segments.Load()
-	for _, s := range list[:len(list)-1] {
-		s.sweep()
-	}
-	active := list[len(list)-1]
-	if !active.idle() {
-		return idleFile{}, false
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return idleFile{l, active, active.written}, true
-}
-
-// close closes the file, unless it has records that are not on disk. synced says that all records were synced that it had when
-// it was found idle.
-func (f idleFile) close(synced bool) {
-	f.l.mu.Lock()
-	defer f.l.mu.Unlock()
-	if synced && f.s.written == f.written || f.l.flush.point.Load() >= f.l.next {
-		f.s.rest()
-	}
-}
+// MovedIn reports whether somebody has put this log into its log directory while the broker was down. It is false if that cannot be
+// told, as after a power failure.
+func (l *Log) MovedIn() bool { return l.o.MovedIn }

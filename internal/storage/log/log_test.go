@@ -2,36 +2,29 @@ package log
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"math"
 	"testing"
-	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
-
-const testEpochMs = 1_700_000_000_000
-
-// testClock is a clock that a test moves.
-type testClock struct{ ms int64 }
-
-func (c *testClock) now() time.Time { return time.UnixMilli(c.ms) }
 
 // fixture opens logs in one file system.
 type fixture struct {
 	t     testing.TB
 	fs    vfs.FS
-	clock *testClock
+	clock *logtest.Clock
 	opts  Options
 }
 
 func newFixture(t testing.TB) *fixture {
-	clock := &testClock{testEpochMs}
-	fsys := vfstest.NewMem(clock.now)
-	return &fixture{t: t, fs: fsys, clock: clock, opts: Options{Dir: "/data/t-0", Topic: "t", Config: DefaultConfig(), Clock: clock.now, FS: fsys}}
+	clock := &logtest.Clock{Ms: logtest.EpochMs}
+	fsys := vfstest.NewMem(clock.Now)
+	return &fixture{t: t, fs: fsys, clock: clock, opts: Options{Dir: "/data/t-0", Topic: "t", Config: DefaultConfig(), Clock: clock.Now, FS: fsys}}
 }
 
 func (f *fixture) open() *Log {
@@ -43,34 +36,6 @@ func (f *fixture) open() *Log {
 	return l
 }
 
-// batch makes a batch with one record for each value.
-func batch(values ...string) record.Batch { return batchAt(testEpochMs, values...) }
-
-func batchAt(ts int64, values ...string) record.Batch {
-	b := record.NewBuilder(record.BuilderOptions{})
-	for _, v := range values {
-		b.Append(ts, []byte("k"), []byte(v))
-	}
-	return b.Build()
-}
-
-// producerBatchOf makes a batch of an idempotent producer.
-func producerBatchOf(id int64, epoch int16, sequence int32, values ...string) record.Batch {
-	b := record.NewBuilder(record.BuilderOptions{Producer: &record.Producer{ID: id, Epoch: epoch, BaseSequence: sequence}})
-	for _, v := range values {
-		b.Append(testEpochMs, nil, []byte(v))
-	}
-	return b.Build()
-}
-
-func txnBatch(id int64, epoch int16, sequence int32, values ...string) record.Batch {
-	b := record.NewBuilder(record.BuilderOptions{Transactional: true, Producer: &record.Producer{ID: id, Epoch: epoch, BaseSequence: sequence}})
-	for _, v := range values {
-		b.Append(testEpochMs, nil, []byte(v))
-	}
-	return b.Build()
-}
-
 func (f *fixture) append(l *Log, b record.Batch) AppendInfo {
 	f.t.Helper()
 	info, err := l.AppendLeader(b, 0, Client)
@@ -80,49 +45,9 @@ func (f *fixture) append(l *Log, b record.Batch) AppendInfo {
 	return info
 }
 
-// values reads a log from an offset to its end, as "offset:value".
-func values(l *Log, from int64) ([]string, error) { return valuesTo(l, from, math.MaxInt64) }
-
-func valuesTo(l *Log, from, limit int64) ([]string, error) {
-	var got []string
-	for from < min(limit, l.EndOffset()) {
-		s, err := l.Read(from, limit, 200, true)
-		if err != nil {
-			return got, err
-		}
-		if s.Len() == 0 {
-			return got, nil
-		}
-		buf, err := s.Bytes()
-		s.Close()
-		if err != nil {
-			return got, err
-		}
-		for len(buf) > 0 {
-			var b record.Batch
-			if b, buf, err = record.Next(buf); err != nil {
-				return got, err
-			}
-			if err := b.CheckCRC(); err != nil {
-				return got, err
-			}
-			for r, err := range b.Records() {
-				if err != nil {
-					return got, err
-				}
-				if r.Offset >= from {
-					got = append(got, fmt.Sprintf("%d:%s", r.Offset, r.Value))
-				}
-			}
-			from = b.NextOffset()
-		}
-	}
-	return got, nil
-}
-
 func (f *fixture) expect(l *Log, from int64, want ...string) {
 	f.t.Helper()
-	got, err := values(l, from)
+	got, err := logtest.Values(l, from)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -131,26 +56,19 @@ func (f *fixture) expect(l *Log, from int64, want ...string) {
 	}
 }
 
-func expectError(t testing.TB, err, want error) {
-	t.Helper()
-	if !errors.Is(err, want) {
-		t.Fatalf("got error %v, want %v", err, want)
-	}
-}
-
 func TestAppendAndRead(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	f.append(l, batch("a", "b"))
-	info := f.append(l, batch("c"))
-	if info.FirstOffset != 2 || info.LastOffset != 2 || info.Batches != 1 || info.LogAppendTimeMs != -1 || info.MaxTimestampMs != testEpochMs {
+	f.append(l, logtest.Batch("a", "b"))
+	info := f.append(l, logtest.Batch("c"))
+	if info.FirstOffset != 2 || info.LastOffset != 2 || info.Batches != 1 || info.LogAppendTimeMs != -1 || info.MaxTimestampMs != logtest.EpochMs {
 		t.Fatalf("%+v", info)
 	}
 	f.expect(l, 0, "0:a", "1:b", "2:c")
 	f.expect(l, 1, "1:b", "2:c")
 	f.expect(l, 3)
 	_, err := l.Read(4, 10, 100, true)
-	expectError(t, err, ErrOffsetOutOfRange)
+	logtest.ExpectError(t, err, ErrOffsetOutOfRange)
 	if l.EndOffset() != 3 || l.LatestEpoch() != 0 || l.HighWatermark() != 0 {
 		t.Fatal(l.EndOffset(), l.LatestEpoch(), l.HighWatermark())
 	}
@@ -160,7 +78,7 @@ func TestAppendAndRead(t *testing.T) {
 	f.opts.CleanShutdown = true
 	l = f.open()
 	f.expect(l, 0, "0:a", "1:b", "2:c")
-	f.append(l, batch("d"))
+	f.append(l, logtest.Batch("d"))
 	f.expect(l, 0, "0:a", "1:b", "2:c", "3:d")
 }
 
@@ -168,9 +86,9 @@ func TestReadLimits(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.IndexIntervalBytes = 1
 	l := f.open()
-	size := len(batch("x"))
+	size := len(logtest.Batch("x"))
 	for i := range 10 {
-		f.append(l, batch(fmt.Sprint(i)))
+		f.append(l, logtest.Batch(fmt.Sprint(i)))
 	}
 	read := func(offset, limit int64, maxBytes int, atLeastOne bool) string {
 		t.Helper()
@@ -215,12 +133,12 @@ func TestSegmentsRollAndReopen(t *testing.T) {
 	for _, clean := range []bool{true, false} {
 		t.Run(fmt.Sprint("clean=", clean), func(t *testing.T) {
 			f := newFixture(t)
-			f.opts.Config.SegmentBytes = 3 * len(batch("0"))
+			f.opts.Config.SegmentBytes = 3 * len(logtest.Batch("0"))
 			f.opts.Config.IndexIntervalBytes = 1
 			l := f.open()
 			var want []string
 			for i := range 10 {
-				f.append(l, batch(fmt.Sprint(i)))
+				f.append(l, logtest.Batch(fmt.Sprint(i)))
 				want = append(want, fmt.Sprintf("%d:%d", i, i))
 			}
 			if l.Segments() != 4 {
@@ -236,10 +154,10 @@ func TestSegmentsRollAndReopen(t *testing.T) {
 			l = f.open()
 			f.expect(l, 0, want...)
 			f.expect(l, 5, want[5:]...)
-			f.append(l, batch("x"))
+			f.append(l, logtest.Batch("x"))
 			f.expect(l, 9, "9:9", "10:x")
-			b, err := readFile(f.fs, "/data/t-0/00000000000000000003.index")
-			if err != nil || !bytes.Equal(b, []byte{0, 0, 0, 1, 0, 0, 0, byte(len(batch("0"))), 0, 0, 0, 2, 0, 0, 0, byte(2 * len(batch("0")))}) {
+			b, err := logio.ReadFile(f.fs, "/data/t-0/00000000000000000003.index")
+			if err != nil || !bytes.Equal(b, []byte{0, 0, 0, 1, 0, 0, 0, byte(len(logtest.Batch("0"))), 0, 0, 0, 2, 0, 0, 0, byte(2 * len(logtest.Batch("0")))}) {
 				t.Fatal(b, err)
 			}
 		})

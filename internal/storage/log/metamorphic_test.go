@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
@@ -19,7 +20,7 @@ type manner struct {
 
 // play does the operations of a seed in a manner, and gives what the log says in the end, with the last committed value of
 // each key.
-func (by manner) play(t *testing.T, seed uint64, operations int) (fileState, map[string]string) {
+func (by manner) play(t *testing.T, seed uint64, operations int) (logtest.FileState, map[string]string) {
 	t.Helper()
 	f := newFixture(t)
 	cfg := f.opts.Config
@@ -36,16 +37,16 @@ func (by manner) play(t *testing.T, seed uint64, operations int) (fileState, map
 		o := &f.opts
 		o.CleanShutdown, o.SameBoot = clean, true
 		o.RecoveryPoint, o.LogStartOffset, o.HighWatermark = l.RecoveryPoint(), l.StartOffset(), l.HighWatermark()
-		upTo := l.compaction.upTo.Load()
+		upTo := l.compactedTo.Load()
 		l = f.open()
-		l.compaction.upTo.Store(upTo)
+		l.compactedTo.Store(upTo)
 	}
 	rnd := rand.New(rand.NewPCG(seed, 11))
 	sequence := map[int64]int32{}
 	epoch := int32(0)
-	m := &keyedLog{} // for compactNow
+	m := &logtest.KeyedLog{} // for compactNow
 	for n := range operations {
-		f.clock.ms += 500
+		f.clock.Ms += 500
 		switch k := rnd.IntN(20); {
 		case k == 0 && epoch < 6:
 			epoch++
@@ -63,7 +64,7 @@ func (by manner) play(t *testing.T, seed uint64, operations int) (fileState, map
 			}
 			records := 1 + rnd.IntN(3)
 			for i := range records {
-				b.Append(f.clock.ms, fmt.Append(nil, "k", rnd.IntN(6)), fmt.Append(nil, "v", n, " ", i))
+				b.Append(f.clock.Ms, fmt.Append(nil, "k", rnd.IntN(6)), fmt.Append(nil, "v", n, " ", i))
 			}
 			sequence[id] += int32(records)
 			_, err := l.AppendLeader(b.Build(), epoch, Coordinator)
@@ -75,11 +76,11 @@ func (by manner) play(t *testing.T, seed uint64, operations int) (fileState, map
 		}
 		every := func(of int) bool { return of > 0 && n%of == of-1 }
 		if every(by.compact) {
-			check(t, m.compactNow(l, smallMap))
+			check(t, compactNow(m, l, smallMap))
 		}
 		if every(by.sweep) {
-			check(t, l.Sweep())
-			check(t, l.Sweep())
+			check(t, l.Maintenance().Sweep())
+			check(t, l.Maintenance().Sweep())
 		}
 		if every(by.kill) {
 			reopen(false)
@@ -88,13 +89,13 @@ func (by manner) play(t *testing.T, seed uint64, operations int) (fileState, map
 			reopen(true)
 		}
 	}
-	s, err := stateOf(l)
+	s, err := logtest.StateOf(l)
 	check(t, err)
 	last := map[string]string{}
-	seen, err := readKeyed(l, true, 300)
+	seen, err := logtest.ReadKeyed(l, true, 300)
 	check(t, err)
 	for _, r := range seen {
-		last[r.key] = fmt.Sprint(r.value, " at ", r.offset)
+		last[r.Key] = fmt.Sprint(r.Value, " at ", r.Offset)
 	}
 	check(t, l.Close())
 	return s, last
@@ -127,20 +128,20 @@ func TestSameReads(t *testing.T) {
 	}
 	for seed := range kit.Seeds(kit.Size(2, 6)) {
 		want, wantLast := plain.play(t, seed, 120)
-		if len(want.records) < 60 || want.aborted == "[]" || len(wantLast) < 4 {
-			t.Fatalf("seed %d says too little: %d batches, %s", seed, len(want.records), want.aborted)
+		if len(want.Records) < 60 || want.Aborted == "[]" || len(wantLast) < 4 {
+			t.Fatalf("seed %d says too little: %d batches, %s", seed, len(want.Records), want.Aborted)
 		}
 		for _, by := range manners {
 			got, last := by.play(t, seed, 120)
 			if by.compact > 0 {
 				// Which records are left is not the same, which of them count is.
-				if got.end != want.end || got.stable != want.stable || got.producers != want.producers || !maps.Equal(last, wantLast) {
-					t.Errorf("seed %d, %s: end %d, stable %d, producers %s\n%v\nplain %d, %d, %s\n%v", seed, by.name, got.end, got.stable, got.producers, last,
-						want.end, want.stable, want.producers, wantLast)
+				if got.End != want.End || got.Stable != want.Stable || got.Producers != want.Producers || !maps.Equal(last, wantLast) {
+					t.Errorf("seed %d, %s: end %d, stable %d, producers %s\n%v\nplain %d, %d, %s\n%v", seed, by.name, got.End, got.Stable, got.Producers, last,
+						want.End, want.Stable, want.Producers, wantLast)
 				}
 				continue
 			}
-			if text := want.differs(got); text != "" {
+			if text := want.Differs(got); text != "" {
 				t.Errorf("seed %d, %s: %s", seed, by.name, text)
 			}
 		}

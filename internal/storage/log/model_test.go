@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/base/vfs/vfstest"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 
 	"pgregory.net/rapid"
@@ -56,7 +57,7 @@ func TestModel(t *testing.T) {
 			"new epoch":  func(*rapid.T) { m.epoch++ },
 			"roll":       func(rt *rapid.T) { kit.Must(rt, l.Roll()) },
 			"flush":      func(rt *rapid.T) { kit.Must(rt, l.Flush(l.EndOffset())) },
-			"sweep":      func(*rapid.T) { l.Sweep(); l.Sweep() },
+			"sweep":      func(*rapid.T) { l.Maintenance().Sweep(); l.Maintenance().Sweep() },
 			"replicated": func(*rapid.T) { l.SetHighWatermark(l.EndOffset()) },
 			"delete records": func(rt *rapid.T) {
 				to := rapid.Int64Range(l.StartOffset(), max(l.StartOffset(), l.HighWatermark())).Draw(rt, "to")
@@ -112,7 +113,7 @@ func compare(rt *rapid.T, l *Log, m *model) {
 		from = rapid.Int64Range(m.start, m.end-1).Draw(rt, "from")
 	}
 	limit := rapid.Int64Range(from, m.end+1).Draw(rt, "limit")
-	got, err := valuesTo(l, from, limit)
+	got, err := logtest.ValuesTo(l, from, limit)
 	if err != nil {
 		rt.Fatal(err)
 	}

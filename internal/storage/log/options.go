@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Origin says where appended records come from, and so which checks they need.
@@ -35,6 +36,8 @@ type Options struct {
 	HighWatermark  int64 // from the checkpoint; limited to the range from log start to log end
 	CleanShutdown  bool  // the log was closed: no recovery is needed
 
+	// CompactedTo is the log's entry in the cleaner's checkpoint, or nil if there is none.
+	CompactedTo *int64
 	// SameBoot says that the machine has not lost power since the log was written. Then a damaged batch before the end of the
 	// log cannot come from the crash, and the log is not opened. Otherwise the log is truncated at the first damaged batch
 	// after the recovery point, as in Apache Kafka: after a power failure, later writes may be on disk without earlier ones.
@@ -75,29 +78,31 @@ type Options struct {
 	// Damaged is called each time that damaged records are found; may be nil. It must return at once.
 	Damaged func(l *Log)
 
-	unconfirmed bool // the high watermark is not to be trusted although the log was closed
-	mustExist   bool // Open returns errNoLog if the directory is missing
-	movedIn     bool // see Log.MovedIn
-	hadRecords  bool // Open returns errNoLog if there are no segments
+	Unconfirmed bool // the high watermark is not to be trusted although the log was closed
+	MustExist   bool // Open returns errNoLog if the directory is missing
+	MovedIn     bool // see Log.MovedIn
+	HadRecords  bool // Open returns errNoLog if there are no segments
 
-	startCheckpointed bool // the checkpoint has a line for LogStartOffset, even if that is 0
-	foreign           bool // this program has never used the log directory
+	StartCheckpointed bool // the checkpoint has a line for LogStartOffset, even if that is 0
+	Foreign           bool // this program has never used the log directory
 
-	atStop          segmentList // the segments at the last stop, if they are known
-	epochsShowStart bool        // also after a crash, see recover_removed.go
+	AtStop          logfile.SegmentList // the segments at the last stop, if they are known
+	EpochsShowStart bool                // also after a crash, see recover_removed.go
 
-	foundLoss     func()           // see dirHistory.noteChanged; may be nil
-	gotIdentity   func()           // it has a new partition.metadata, see logIdentity; may be nil
-	epochsOverdue func(change int) // see Dirs.countOverdueEpochs; may be nil
+	FoundLoss     func()           // see dirHistory.noteChanged; may be nil
+	GotIdentity   func()           // it has a new partition.metadata, see logIdentity; may be nil
+	EpochsOverdue func(change int) // see Dirs.countOverdueEpochs; may be nil
 
-	watchdog *vfs.Watchdog // may be nil
-	newIDs   *newIDs       // of the log directory; may be nil
+	Watchdog *vfs.Watchdog // may be nil
+	// NoteID is called for a log that was never flushed. The log calls sync before its first append,
+	// to make its topic id durable. NoteID may be nil.
+	NoteID func(topicID [16]byte) (sync func() error)
 
-	inTurn func(work func(context.Context)) // see background.inTurn; nil: there is no background
+	InTurn func(work func(context.Context)) // see background.inTurn; nil: there is no background
 
-	files    *openFiles    // of all logs of a node; nil: not counted
-	flushMs  *atomic.Bool  // the same; set when a log gets a flush.ms
-	repaired *atomic.Int64 // the same, for damaged ranges
+	Files      *OpenFiles    // of all logs of a node; nil: not counted
+	AnyFlushMs *atomic.Bool  // the same; set when a log gets a flush.ms
+	Repaired   *atomic.Int64 // the same, for damaged ranges
 }
 
 // keptAllWrites reports whether damage cannot come from a crash.
@@ -112,14 +117,4 @@ type AppendInfo struct {
 	Batches                 int
 	Duplicate               bool // nothing was written: the producer repeated one of its last five batches
 	Pending                 bool // not yet on disk: see Log.OnFlushed
-}
-
-// ProducerState is the state of one producer, for DescribeProducers.
-type ProducerState struct {
-	ProducerID            int64
-	ProducerEpoch         int16
-	LastSequence          int32 // -1 if none
-	LastTimestampMs       int64
-	CoordinatorEpoch      int32 // -1 if none
-	CurrentTxnStartOffset int64 // -1 if no transaction is open
 }

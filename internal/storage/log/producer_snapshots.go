@@ -8,6 +8,8 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // A producer snapshot is written when a segment is rolled, at the base offset of the new segment. It is named
@@ -18,17 +20,17 @@ import (
 // takeSnapshot writes the producers' state at an offset, unless there is a snapshot at or after it. The next flush syncs it. mu
 // is held.
 func (l *Log) takeSnapshot(offset int64) error {
-	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && len(l.producers.byID) == 0 {
+	if n := len(l.snapshots); n > 0 && l.snapshots[n-1] >= offset || offset <= l.start.Load() && n == 0 && l.producers.Len() == 0 {
 		return nil
 	}
 	// After lateSync.begin the records are on disk, so the file may have its name at once. Its checksum shows if a crash tears it.
-	final := syncsLater(l.fs)
-	path := segmentPath(l.dir, offset, snapshotSuffix)
+	final := logio.SyncsLater(l.fs)
+	path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
 	if !final {
 		path += vfs.TmpSuffix
 	}
-	if err := vfs.WriteFile(l.fs, path, encodeSnapshot(l.producers.snapshot()), vfs.Unsynced); err != nil {
-		removeFile(l.fs, path)
+	if err := vfs.WriteFile(l.fs, path, logfile.EncodeSnapshot(l.producers.Snapshot()), vfs.Unsynced); err != nil {
+		logio.RemoveFile(l.fs, path)
 		return err
 	}
 	l.snapshots = append(l.snapshots, offset)
@@ -40,8 +42,8 @@ func (l *Log) takeSnapshot(offset int64) error {
 
 // takeSnapshotAgain is takeSnapshot during recovery. An existing file with the same content stays, see lostBefore.
 func (l *Log) takeSnapshotAgain(offset int64) error {
-	old, err := readFile(l.fs, segmentPath(l.dir, offset, snapshotSuffix))
-	if err == nil && bytes.Equal(old, encodeSnapshot(l.producers.snapshot())) {
+	old, err := logio.ReadFile(l.fs, logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix))
+	if err == nil && bytes.Equal(old, logfile.EncodeSnapshot(l.producers.Snapshot())) {
 		l.snapshots = append(l.snapshots, offset)
 		return nil
 	}
@@ -58,12 +60,12 @@ func (l *Log) keepSnapshots(offsets []int64) error {
 		return err
 	}
 	return syncEach(offsets, func(offset int64) error {
-		path := segmentPath(l.dir, offset, snapshotSuffix)
-		err := syncFileIfThere(l.fs, path+vfs.TmpSuffix)
+		path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
+		err := logio.SyncFileIfThere(l.fs, path+vfs.TmpSuffix)
 		if err == nil {
 			err = l.fs.Rename(path+vfs.TmpSuffix, path)
 		}
-		if err != nil && !isNotExist(err) {
+		if err != nil && !logio.IsNotExist(err) {
 			return err
 		}
 		l.flush.dirty.Store(true)
@@ -84,16 +86,16 @@ func (l *Log) addSnapshot(offset int64) {
 }
 
 // readSnapshot reads the snapshot at an offset, renamed or not. Error: ErrCorrupt.
-func (l *Log) readSnapshot(offset int64) ([]snapshotEntry, error) {
-	path := segmentPath(l.dir, offset, snapshotSuffix)
-	b, err := readFile(l.fs, path+vfs.TmpSuffix)
-	if isNotExist(err) {
-		b, err = readFile(l.fs, path)
+func (l *Log) readSnapshot(offset int64) ([]logfile.SnapshotEntry, error) {
+	path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
+	b, err := logio.ReadFile(l.fs, path+vfs.TmpSuffix)
+	if logio.IsNotExist(err) {
+		b, err = logio.ReadFile(l.fs, path)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return decodeSnapshot(path, b)
+	return logfile.DecodeSnapshot(path, b)
 }
 
 // mayBePlaceholder reports whether the snapshot at an offset may lack open transactions although it is intact. If Apache Kafka finds
@@ -129,7 +131,7 @@ func (s *segment) hasTransactionalBatch() bool {
 	}
 	defer f.release()
 	size := s.size.Load()
-	reached, err := eachHeader(f, lookChunk, 0, size, func(b record.Batch) bool { return !b.IsTransactional() })
+	reached, err := logfile.EachHeader(f, logfile.LookupChunk, 0, size, func(b record.Batch) bool { return !b.IsTransactional() })
 	return reached < size && !record.IsBadBatch(err)
 }
 
@@ -155,9 +157,9 @@ func (l *Log) forgetSnapshots(which func(offset int64) bool) (removed []int64) {
 // removeSnapshotFiles deletes snapshots under both names, .tmp first, because a flush may be about to rename it.
 func (l *Log) removeSnapshotFiles(offsets []int64) error {
 	for _, offset := range offsets {
-		path := segmentPath(l.dir, offset, snapshotSuffix)
+		path := logfile.SegmentPath(l.dir, offset, logfile.SnapshotSuffix)
 		for _, name := range [...]string{path + vfs.TmpSuffix, path} {
-			if err := removeFile(l.fs, name); err != nil {
+			if err := logio.RemoveFile(l.fs, name); err != nil {
 				return err
 			}
 		}
@@ -177,13 +179,13 @@ func (l *Log) restoreSnapshot(end int64) (int64, error) {
 		}
 		if i < 0 {
 			from := max(l.start.Load(), (*l.segments.Load())[0].base)
-			l.producers.reset(min(from, end))
+			l.producers.Reset()
 			return min(from, end), nil
 		}
 		offset := l.snapshots[i]
 		entries, err := l.readSnapshot(offset)
 		if err == nil {
-			l.producers.restore(entries, offset, expired)
+			l.producers.Restore(entries, expired)
 			return offset, nil
 		}
 		if !errors.Is(err, ErrCorrupt) {

@@ -7,13 +7,16 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
+	"gregor/internal/storage/log/producer"
 )
 
 func TestIdempotentProducer(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	try := func(epoch int16, sequence int32, values ...string) (AppendInfo, error) {
-		return l.AppendLeader(producerBatchOf(5, epoch, sequence, values...), 0, Client)
+		return l.AppendLeader(logtest.ProducerBatch(5, epoch, sequence, values...), 0, Client)
 	}
 	ok := func(epoch int16, sequence int32, values ...string) AppendInfo {
 		t.Helper()
@@ -38,17 +41,17 @@ func TestIdempotentProducer(t *testing.T) {
 	}
 	for _, sequence := range []int32{0, 2, 12, 13, 15, 16} { // too old, or a gap, or one half of a batch
 		_, err := try(0, sequence, "x")
-		expectError(t, err, ErrOutOfOrderSequence)
+		logtest.ExpectError(t, err, ErrOutOfOrderSequence)
 	}
 	_, err := try(1, 14, "x") // a new epoch starts at 0
-	expectError(t, err, ErrOutOfOrderSequence)
+	logtest.ExpectError(t, err, ErrOutOfOrderSequence)
 	ok(1, 0, "new")
 	_, err = try(0, 14, "x")
-	expectError(t, err, ErrInvalidProducerEpoch)
+	logtest.ExpectError(t, err, ErrInvalidProducerEpoch)
 	if info := ok(1, 0, "new"); !info.Duplicate || info.FirstOffset != 14 {
 		t.Fatalf("%+v", info)
 	}
-	if got := l.Producers(); len(got) != 1 || got[0] != (ProducerState{5, 1, 0, testEpochMs, -1, -1}) {
+	if got := l.Producers(); len(got) != 1 || got[0] != (producer.State{ProducerID: 5, ProducerEpoch: 1, LastSequence: 0, LastTimestampMs: logtest.EpochMs, CoordinatorEpoch: -1, CurrentTxnStartOffset: -1}) {
 		t.Fatalf("%+v", got)
 	}
 }
@@ -57,11 +60,11 @@ func TestSequenceWrapsAround(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	// Nothing is known of the producer, so it may start anywhere.
-	f.append(l, producerBatchOf(5, 0, math.MaxInt32-1, "a", "b", "c")) // MaxInt32-1, MaxInt32, 0
-	_, err := l.AppendLeader(producerBatchOf(5, 0, 0, "x"), 0, Client)
-	expectError(t, err, ErrOutOfOrderSequence)
-	f.append(l, producerBatchOf(5, 0, 1, "d"))
-	if info := f.append(l, producerBatchOf(5, 0, math.MaxInt32-1, "a", "b", "c")); !info.Duplicate || info.FirstOffset != 0 {
+	f.append(l, logtest.ProducerBatch(5, 0, math.MaxInt32-1, "a", "b", "c")) // MaxInt32-1, MaxInt32, 0
+	_, err := l.AppendLeader(logtest.ProducerBatch(5, 0, 0, "x"), 0, Client)
+	logtest.ExpectError(t, err, ErrOutOfOrderSequence)
+	f.append(l, logtest.ProducerBatch(5, 0, 1, "d"))
+	if info := f.append(l, logtest.ProducerBatch(5, 0, math.MaxInt32-1, "a", "b", "c")); !info.Duplicate || info.FirstOffset != 0 {
 		t.Fatalf("%+v", info)
 	}
 }
@@ -77,14 +80,14 @@ func TestProducersSurvive(t *testing.T) {
 			f := newFixture(t)
 			l := f.open()
 			for i := range int32(8) {
-				f.append(l, producerBatchOf(5, 3, i, "x"))
+				f.append(l, logtest.ProducerBatch(5, 3, i, "x"))
 				if i == 4 {
 					if err := l.Roll(); err != nil {
 						t.Fatal(err)
 					}
 				}
 			}
-			f.append(l, producerBatchOf(6, 0, 0, "y"))
+			f.append(l, logtest.ProducerBatch(6, 0, 0, "y"))
 			want := l.Producers()
 			if c.clean {
 				if err := l.Close(); err != nil {
@@ -101,12 +104,12 @@ func TestProducersSurvive(t *testing.T) {
 			if got := l.Producers(); fmt.Sprint(got) != fmt.Sprint(want) {
 				t.Fatalf("got %+v, want %+v", got, want)
 			}
-			_, err := l.AppendLeader(producerBatchOf(5, 3, 9, "x"), 0, Client)
-			expectError(t, err, ErrOutOfOrderSequence)
-			if info := f.append(l, producerBatchOf(5, 3, 7, "x")); !info.Duplicate || info.FirstOffset != 7 {
+			_, err := l.AppendLeader(logtest.ProducerBatch(5, 3, 9, "x"), 0, Client)
+			logtest.ExpectError(t, err, ErrOutOfOrderSequence)
+			if info := f.append(l, logtest.ProducerBatch(5, 3, 7, "x")); !info.Duplicate || info.FirstOffset != 7 {
 				t.Fatalf("%+v", info)
 			}
-			f.append(l, producerBatchOf(5, 3, 8, "x"))
+			f.append(l, logtest.ProducerBatch(5, 3, 8, "x"))
 		})
 	}
 }
@@ -115,15 +118,15 @@ func TestProducersExpire(t *testing.T) {
 	f := newFixture(t)
 	f.opts.ProducerExpirationMs = 1000
 	l := f.open()
-	f.append(l, producerBatchOf(5, 0, 0, "x"))
-	f.append(l, txnBatch(6, 0, 0, "x"))
-	f.clock.ms += 999
-	l.ExpireProducers()
+	f.append(l, logtest.ProducerBatch(5, 0, 0, "x"))
+	f.append(l, logtest.TxnBatch(6, 0, 0, "x"))
+	f.clock.Ms += 999
+	l.Maintenance().ExpireProducers()
 	if n := len(l.Producers()); n != 2 {
 		t.Fatal(n)
 	}
-	f.clock.ms++
-	l.ExpireProducers()
+	f.clock.Ms++
+	l.Maintenance().ExpireProducers()
 	// A producer with an open transaction stays.
 	if got := l.Producers(); len(got) != 1 || got[0].ProducerID != 6 {
 		t.Fatalf("%+v", got)
@@ -134,7 +137,7 @@ func TestTransactions(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	end := func(id int64, commit bool, coordinatorEpoch int32) error {
-		_, err := l.AppendLeader(record.EndTxnBatch(id, 0, commit, coordinatorEpoch, testEpochMs), 0, Coordinator)
+		_, err := l.AppendLeader(record.EndTxnBatch(id, 0, commit, coordinatorEpoch, logtest.EpochMs), 0, Coordinator)
 		return err
 	}
 	expectLSO := func(want int64) {
@@ -143,14 +146,14 @@ func TestTransactions(t *testing.T) {
 			t.Fatalf("LSO %d, want %d", got, want)
 		}
 	}
-	f.append(l, batch("plain"))         // 0
-	f.append(l, txnBatch(1, 0, 0, "a")) // 1
-	f.append(l, txnBatch(2, 0, 0, "b")) // 2
-	f.append(l, txnBatch(1, 0, 1, "c")) // 3
+	f.append(l, logtest.Batch("plain"))         // 0
+	f.append(l, logtest.TxnBatch(1, 0, 0, "a")) // 1
+	f.append(l, logtest.TxnBatch(2, 0, 0, "b")) // 2
+	f.append(l, logtest.TxnBatch(1, 0, 1, "c")) // 3
 	l.SetHighWatermark(4)
 	expectLSO(1)
-	_, err := l.AppendLeader(producerBatchOf(1, 0, 2, "outside"), 0, Client)
-	expectError(t, err, ErrInvalidTxnState)
+	_, err := l.AppendLeader(logtest.ProducerBatch(1, 0, 2, "outside"), 0, Client)
+	logtest.ExpectError(t, err, ErrInvalidTxnState)
 	if err := end(1, false, 3); err != nil { // 4
 		t.Fatal(err)
 	}
@@ -163,10 +166,10 @@ func TestTransactions(t *testing.T) {
 	}
 	l.SetHighWatermark(6)
 	expectLSO(6)
-	expectError(t, end(2, true, 2), ErrCoordinatorFenced)
+	logtest.ExpectError(t, end(2, true, 2), ErrCoordinatorFenced)
 
-	f.append(l, txnBatch(2, 0, 1, "d"))      // 6
-	if err := end(2, false, 3); err != nil { // 7
+	f.append(l, logtest.TxnBatch(2, 0, 1, "d")) // 6
+	if err := end(2, false, 3); err != nil {    // 7
 		t.Fatal(err)
 	}
 	l.SetHighWatermark(8)
@@ -178,7 +181,7 @@ func TestTransactions(t *testing.T) {
 		}{
 			{0, 8, "[{1 1 4 2} {2 6 7 8}]"}, {0, 2, "[{1 1 4 2}]"}, {5, 8, "[{2 6 7 8}]"}, {0, 1, "[]"}, {8, 9, "[]"},
 		} {
-			got, err := l.AbortedTxns(c.from, c.to)
+			got, err := l.LocalAborted(c.from, c.to)
 			if err != nil || fmt.Sprint(got) != c.want {
 				t.Errorf("%d to %d: %v, %v; want %s", c.from, c.to, got, err, c.want)
 			}
@@ -191,7 +194,7 @@ func TestTransactions(t *testing.T) {
 	f.opts.CleanShutdown = true
 	check(f.open())
 	f.opts.CleanShutdown = false // the index is built again
-	if err := removeFile(f.fs, "/data/t-0/00000000000000000000.txnindex"); err != nil {
+	if err := logio.RemoveFile(f.fs, "/data/t-0/00000000000000000000.txnindex"); err != nil {
 		t.Fatal(err)
 	}
 	l = f.open()
@@ -203,8 +206,29 @@ func TestTransactions(t *testing.T) {
 	if err := l.TruncateTo(7); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := l.AbortedTxns(0, 9); err != nil || fmt.Sprint(got) != "[{1 1 4 2}]" {
+	if got, err := l.LocalAborted(0, 9); err != nil || fmt.Sprint(got) != "[{1 1 4 2}]" {
 		t.Fatal(got, err)
 	}
 	expectLSO(6)
+}
+
+// A leader moves the high watermark in work for all disks, while an append may hold the log's mutex.
+func TestHighWatermarkAndLastStableOffsetMoveWhileTheLogIsLocked(t *testing.T) {
+	f := newFixture(t)
+	l := f.open()
+	f.append(l, logtest.TxnBatch(1, 0, 0, "0"))
+	f.append(l, logtest.TxnBatch(2, 0, 0, "1"))
+	for _, id := range []int64{1, 2} {
+		_, err := l.AppendMarker(Marker{ProducerID: id, Commit: true}, 0)
+		check(t, err)
+	}
+	f.append(l, logtest.Batch("4"))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for highWatermark, want := range []int64{0, 0, 0, 1, 4, 5} {
+		l.SetHighWatermark(int64(highWatermark))
+		if got := l.LastStableOffset(); got != want {
+			t.Errorf("at the high watermark %d the last stable offset is %d, want %d", highWatermark, got, want)
+		}
+	}
 }

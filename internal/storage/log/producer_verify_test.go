@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"math"
 	"testing"
+
+	"gregor/internal/storage/log/logtest"
+	"gregor/internal/storage/log/producer"
 )
 
 func (f *fixture) marker(l *Log, m Marker) (AppendInfo, error) {
@@ -11,7 +14,7 @@ func (f *fixture) marker(l *Log, m Marker) (AppendInfo, error) {
 	return l.AppendMarker(m, 0)
 }
 
-func (f *fixture) guard(l *Log, id int64, epoch int16, sequence int32) Guard {
+func (f *fixture) guard(l *Log, id int64, epoch int16, sequence int32) producer.Guard {
 	f.t.Helper()
 	g, err := l.StartVerification(id, epoch, sequence, false)
 	if err != nil {
@@ -23,8 +26,8 @@ func (f *fixture) guard(l *Log, id int64, epoch int16, sequence int32) Guard {
 func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	try := func(g Guard, epoch int16, sequence int32) error {
-		_, err := l.AppendGuarded(txnBatch(1, epoch, sequence, "x"), 0, Client, g)
+	try := func(g producer.Guard, epoch int16, sequence int32) error {
+		_, err := l.AppendGuarded(logtest.TxnBatch(1, epoch, sequence, "x"), 0, Client, g)
 		return err
 	}
 	ok := func(err error) {
@@ -33,13 +36,13 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	expectError(t, try(0, 0, 0), ErrInvalidTxnState)
+	logtest.ExpectError(t, try(0, 0, 0), ErrInvalidTxnState)
 	g := f.guard(l, 1, 0, 0)
 	if g == 0 || f.guard(l, 1, 0, 0) != g {
 		t.Fatalf("guard %d, then %d", g, f.guard(l, 1, 0, 0))
 	}
-	expectError(t, try(g+1, 0, 0), ErrInvalidTxnState)
-	expectError(t, try(0, 0, 0), ErrInvalidTxnState)
+	logtest.ExpectError(t, try(g+1, 0, 0), ErrInvalidTxnState)
+	logtest.ExpectError(t, try(0, 0, 0), ErrInvalidTxnState)
 	ok(try(g, 0, 0))
 
 	// Open: no guard is needed, nor given.
@@ -51,17 +54,17 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 	// Ended: the old guard is worth nothing, even for one who asks again (the stale answer of a coordinator).
 	_, err := f.marker(l, Marker{ProducerID: 1, Commit: true})
 	ok(err)
-	expectError(t, try(g, 0, 2), ErrInvalidTxnState)
+	logtest.ExpectError(t, try(g, 0, 2), ErrInvalidTxnState)
 	again := f.guard(l, 1, 0, 2)
 	if again == g {
 		t.Fatal("the same guard for two transactions")
 	}
-	expectError(t, try(g, 0, 2), ErrInvalidTxnState)
+	logtest.ExpectError(t, try(g, 0, 2), ErrInvalidTxnState)
 
 	// An abort of the transaction that waits takes its guard, though nothing was written: the produce comes too late.
 	_, err = f.marker(l, Marker{ProducerID: 1})
 	ok(err)
-	expectError(t, try(again, 0, 2), ErrInvalidTxnState)
+	logtest.ExpectError(t, try(again, 0, 2), ErrInvalidTxnState)
 	if l.LastStableOffset() != l.HighWatermark() || l.Producers()[0].CurrentTxnStartOffset != -1 {
 		t.Fatalf("a transaction hangs: %+v", l.Producers())
 	}
@@ -72,11 +75,11 @@ func TestFirstAppendOfATransactionNeedsItsGuard(t *testing.T) {
 	if g == 0 {
 		t.Fatal("no guard for a new epoch")
 	}
-	expectError(t, try(0, 1, 0), ErrInvalidTxnState)
+	logtest.ExpectError(t, try(0, 1, 0), ErrInvalidTxnState)
 	ok(try(g, 1, 0))
 	_, err = l.StartVerification(1, 0, 3, false)
-	expectError(t, err, ErrInvalidProducerEpoch)
-	expectError(t, try(0, 0, 3), ErrInvalidProducerEpoch)
+	logtest.ExpectError(t, err, ErrInvalidProducerEpoch)
+	logtest.ExpectError(t, try(0, 0, 3), ErrInvalidProducerEpoch)
 }
 
 func TestHeldBatchesAreNotOvertaken(t *testing.T) {
@@ -86,12 +89,12 @@ func TestHeldBatchesAreNotOvertaken(t *testing.T) {
 	if f.guard(l, 1, 0, 2) != g {
 		t.Fatal("another guard")
 	}
-	_, err := l.AppendGuarded(txnBatch(1, 0, 3, "second"), 0, Client, g)
-	expectError(t, err, ErrOutOfOrderSequence)
-	if _, err := l.AppendGuarded(txnBatch(1, 0, 2, "first"), 0, Client, g); err != nil {
+	_, err := l.AppendGuarded(logtest.TxnBatch(1, 0, 3, "second"), 0, Client, g)
+	logtest.ExpectError(t, err, ErrOutOfOrderSequence)
+	if _, err := l.AppendGuarded(logtest.TxnBatch(1, 0, 2, "first"), 0, Client, g); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.AppendGuarded(txnBatch(1, 0, 3, "second"), 0, Client, 0); err != nil {
+	if _, err := l.AppendGuarded(logtest.TxnBatch(1, 0, 3, "second"), 0, Client, 0); err != nil {
 		t.Fatal(err)
 	}
 
@@ -100,12 +103,12 @@ func TestHeldBatchesAreNotOvertaken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = l.AppendGuarded(txnBatch(2, 0, 1, "x"), 0, Client, g)
-	expectError(t, err, ErrOutOfOrderSequence)
+	_, err = l.AppendGuarded(logtest.TxnBatch(2, 0, 1, "x"), 0, Client, g)
+	logtest.ExpectError(t, err, ErrOutOfOrderSequence)
 	if _, err = l.StartVerification(2, 0, 0, true); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.AppendGuarded(txnBatch(2, 0, 0, "x"), 0, Client, g); err != nil {
+	if _, err := l.AppendGuarded(logtest.TxnBatch(2, 0, 0, "x"), 0, Client, g); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -115,15 +118,15 @@ func TestVerificationExpires(t *testing.T) {
 	f.opts.ProducerExpirationMs = 1000
 	l := f.open()
 	g := f.guard(l, 1, 0, 0)
-	f.clock.ms += 999
-	l.ExpireProducers()
+	f.clock.Ms += 999
+	l.Maintenance().ExpireProducers()
 	if f.guard(l, 1, 0, 0) != g {
 		t.Fatal("expired early")
 	}
-	f.clock.ms++
-	l.ExpireProducers()
-	_, err := l.AppendGuarded(txnBatch(1, 0, 0, "x"), 0, Client, g)
-	expectError(t, err, ErrInvalidTxnState)
+	f.clock.Ms++
+	l.Maintenance().ExpireProducers()
+	_, err := l.AppendGuarded(logtest.TxnBatch(1, 0, 0, "x"), 0, Client, g)
+	logtest.ExpectError(t, err, ErrInvalidTxnState)
 }
 
 // TestMarkersOfTransactionsVersion2 end a transaction with an epoch above its own.
@@ -134,28 +137,28 @@ func TestMarkersOfTransactionsVersion2(t *testing.T) {
 		_, err := f.marker(l, Marker{ProducerID: 1, ProducerEpoch: epoch, Commit: true, CoordinatorEpoch: coordinator, TransactionVersion: version})
 		return err
 	}
-	f.append(l, txnBatch(1, 4, 0, "x"))
-	expectError(t, mark(4, 2, 0), ErrInvalidProducerEpoch) // a late one of the transaction before
-	expectError(t, mark(3, 2, 0), ErrInvalidProducerEpoch)
-	expectError(t, mark(3, 1, 0), ErrInvalidProducerEpoch)
+	f.append(l, logtest.TxnBatch(1, 4, 0, "x"))
+	logtest.ExpectError(t, mark(4, 2, 0), ErrInvalidProducerEpoch) // a late one of the transaction before
+	logtest.ExpectError(t, mark(3, 2, 0), ErrInvalidProducerEpoch)
+	logtest.ExpectError(t, mark(3, 1, 0), ErrInvalidProducerEpoch)
 	if err := mark(5, 2, 7); err != nil {
 		t.Fatal(err)
 	}
-	_, err := l.AppendLeader(txnBatch(1, 4, 1, "late"), 0, Client)
-	expectError(t, err, ErrInvalidProducerEpoch)
+	_, err := l.AppendLeader(logtest.TxnBatch(1, 4, 1, "late"), 0, Client)
+	logtest.ExpectError(t, err, ErrInvalidProducerEpoch)
 	if err := mark(5, 2, 7); err != nil { // again: the first answer was lost
 		t.Fatal(err)
 	}
-	expectError(t, mark(5, 2, 6), ErrCoordinatorFenced)
-	f.append(l, txnBatch(1, 5, 0, "next")) // the epoch that the marker brought, from sequence 0
-	if err := mark(5, 1, 7); err != nil {  // version 1 keeps the epoch
+	logtest.ExpectError(t, mark(5, 2, 6), ErrCoordinatorFenced)
+	f.append(l, logtest.TxnBatch(1, 5, 0, "next")) // the epoch that the marker brought, from sequence 0
+	if err := mark(5, 1, 7); err != nil {          // version 1 keeps the epoch
 		t.Fatal(err)
 	}
-	f.append(l, txnBatch(1, math.MaxInt16, 0, "last epoch"))
+	f.append(l, logtest.TxnBatch(1, math.MaxInt16, 0, "last epoch"))
 	if err := mark(math.MaxInt16, 2, 7); err != nil {
 		t.Fatal(err)
 	}
-	if got := fmt.Sprint(l.Producers()); got != fmt.Sprintf("[{1 32767 0 %d 7 -1}]", int64(testEpochMs)) {
+	if got := fmt.Sprint(l.Producers()); got != fmt.Sprintf("[{1 32767 0 %d 7 -1}]", int64(logtest.EpochMs)) {
 		t.Fatal(got)
 	}
 }
@@ -168,7 +171,7 @@ func TestReadCommittedListsTheRange(t *testing.T) {
 	f.opts.Config = &c
 	l := f.open()
 	for i := range int32(50) { // batch at 2i, marker at 2i+1
-		f.append(l, txnBatch(1, 0, i, "x"))
+		f.append(l, logtest.TxnBatch(1, 0, i, "x"))
 		if _, err := f.marker(l, Marker{ProducerID: 1, Commit: i%2 == 0}); err != nil {
 			t.Fatal(err)
 		}
@@ -204,8 +207,8 @@ func TestReadCommittedListsTheRange(t *testing.T) {
 func TestStableOffsetNotBelowTheStart(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	f.append(l, txnBatch(1, 0, 0, "a"))
-	f.append(l, batch("b"))
+	f.append(l, logtest.TxnBatch(1, 0, 0, "a"))
+	f.append(l, logtest.Batch("b"))
 	l.SetHighWatermark(2)
 	if got := l.LastStableOffset(); got != 0 {
 		t.Fatal(got)
@@ -229,8 +232,8 @@ func TestMarkerOfTheTransactionBeforeLeavesTheGuard(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	write := func(epoch int16, g Guard) error {
-		_, err := l.AppendGuarded(txnBatch(1, epoch, 0, "x"), 0, Client, g)
+	write := func(epoch int16, g producer.Guard) error {
+		_, err := l.AppendGuarded(logtest.TxnBatch(1, epoch, 0, "x"), 0, Client, g)
 		return err
 	}
 	if err := write(0, f.guard(l, 1, 0, 0)); err != nil {

@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // Read returns batches as a range of one segment file: whole batches, from the one that holds offset, below the exclusive
@@ -23,11 +25,11 @@ func (l *Log) Read(offset, limit int64, maxBytes int, atLeastOne bool) (Slice, e
 // ReadCommitted is Read for a consumer of committed records, with the last stable offset as limit. It also lists the aborted
 // transactions in the range, whose records the consumer must skip. Both come from the same segments, even if these are
 // compacted meanwhile.
-func (l *Log) ReadCommitted(offset, limit int64, maxBytes int, atLeastOne bool) (Slice, []AbortedTxn, error) {
+func (l *Log) ReadCommitted(offset, limit int64, maxBytes int, atLeastOne bool) (Slice, []logfile.AbortedTxn, error) {
 	return l.read(offset, limit, maxBytes, atLeastOne, true)
 }
 
-func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool) (Slice, []AbortedTxn, error) {
+func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool) (Slice, []logfile.AbortedTxn, error) {
 	looks := 0
 	for {
 		seen := l.revision()
@@ -45,7 +47,7 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 			return Slice{}, nil, ErrNotLocal
 		}
 		var slice Slice
-		err := list[max(floor(list, offset), 0)].mayOpen()
+		err := list[max(floor(list, offset), 0)].awaitDescriptor()
 		if err == nil {
 			slice, err = l.readSegments(list, offset, limit, maxBytes, atLeastOne)
 		}
@@ -54,9 +56,9 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 			if looks < maxReadAgain {
 				continue
 			}
-			err = corrupt(l.dir, "offset %d: the records or their index change while they are read", offset)
+			err = logio.Corruptf(l.dir, "offset %d: the records or their index change while they are read", offset)
 		}
-		var txns []AbortedTxn
+		var txns []logfile.AbortedTxn
 		if err == nil && committed && slice.n > 0 {
 			if txns, err = l.abortedForRead(list, max(offset, slice.start), min(limit, slice.bound)); err != nil {
 				slice.Close()
@@ -74,7 +76,7 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 			return slice, txns, nil
 		case errors.Is(err, errGone):
 			// Retention or compaction removed the segment after the list was loaded, or the log is closed.
-			if err := l.gone(); err != nil {
+			if err := l.checkUsable(); err != nil {
 				return Slice{}, nil, err
 			}
 		case l.rewrittenSince(seen):
@@ -88,8 +90,8 @@ func (l *Log) read(offset, limit int64, maxBytes int, atLeastOne, committed bool
 // maxReadAgain limits how often a read starts again because it found new damage or wrong indexes.
 const maxReadAgain = 100
 
-// gone returns an error if a segment is gone because the log is closed. Otherwise the list of segments has changed.
-func (l *Log) gone() error {
+// checkUsable returns an error if a segment is gone because the log is closed. Otherwise the list of segments has changed.
+func (l *Log) checkUsable() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.usable()
@@ -137,15 +139,15 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 		}
 	}
 	var from int64
-	var entry offsetEntry
+	var entry logfile.OffsetEntry
 	var indexed bool
 	known, isKnown := s.recent.at(offset-s.base, hi)
 	isKnown = isKnown && int64(known.position) >= lo
 	if isKnown {
 		from = int64(known.position)
 	} else if s.loaded {
-		entry, indexed = s.idx.entry(offset - s.base)
-		from = int64(entry.position)
+		entry, indexed = s.idx.Entry(offset - s.base)
+		from = int64(entry.Position)
 	}
 	if from < lo {
 		from, indexed = lo, false
@@ -158,7 +160,7 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 	cuts := f.cuts.Load()
 	s.mu.Unlock()
 
-	w := record.NewScanner(f, lookChunk)
+	w := record.NewScanner(f, logfile.LookupChunk)
 	r := rangeSearch{s: s, w: w, size: hi, offset: offset, limit: limit, below: below, maxBytes: int64(maxBytes), atLeastOne: atLeastOne}
 	r.entry, r.indexed = entry, indexed
 	r.lastHeader = from
@@ -168,7 +170,7 @@ func (l *Log) readSegment(s *segment, offset, limit int64, below bool, maxBytes 
 	}
 	var slice Slice
 	if isKnown {
-		slice, err = r.rest(from, int64(known.size), s.base+int64(known.first), s.base+int64(known.last)+1)
+		slice, err = r.findLast(from, int64(known.size), s.base+int64(known.first), s.base+int64(known.last)+1)
 	} else {
 		slice, err = r.find(from)
 	}
@@ -197,7 +199,7 @@ type rangeSearch struct {
 	below         bool // all of the segment lies below limit
 	maxBytes      int64
 	atLeastOne    bool
-	entry         offsetEntry // of the first batch of the search, if indexed
+	entry         logfile.OffsetEntry // of the first batch of the search, if indexed
 	indexed       bool
 	reach         int64 // the search has read up to this position
 	lastHeader    int64 // position of the last header that it has read
@@ -217,7 +219,7 @@ func (r *rangeSearch) find(start int64) (Slice, error) {
 			return Slice{}, err
 		}
 		if r.indexed {
-			if b.LastOffset() != r.s.base+int64(r.entry.offset) {
+			if b.LastOffset() != r.s.base+int64(r.entry.Offset) {
 				return Slice{}, errBadIndex
 			}
 			r.indexed = false
@@ -226,11 +228,11 @@ func (r *rangeSearch) find(start int64) (Slice, error) {
 			break
 		}
 	}
-	return r.rest(start, bytes, b.BaseOffset(), b.NextOffset())
+	return r.findLast(start, bytes, b.BaseOffset(), b.NextOffset())
 }
 
-// rest searches for the last batch. The arguments describe the first one: position, size, base offset and next offset.
-func (r *rangeSearch) rest(start, bytes, base, next int64) (Slice, error) {
+// findLast searches for the last batch. The arguments describe the first one: position, size, base offset and next offset.
+func (r *rangeSearch) findLast(start, bytes, base, next int64) (Slice, error) {
 	if next > r.limit {
 		return Slice{}, nil
 	}
@@ -255,7 +257,7 @@ func (r *rangeSearch) bound(position int64) int64 {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
 	if r.s.loaded {
-		if offset, ok := r.s.idx.ceiling(position); ok {
+		if offset, ok := r.s.idx.Ceiling(position); ok {
 			return min(r.limit, r.s.base+int64(offset))
 		}
 	}
@@ -276,9 +278,9 @@ func (r *rangeSearch) end(start, end int64) (int64, error) {
 			stop = end
 		}
 	} else if r.s.loaded {
-		near := r.s.idx.floor(stop)
+		near := r.s.idx.Floor(stop)
 		if !r.below {
-			near = min(near, r.s.idx.lookup(r.limit-r.s.base))
+			near = min(near, r.s.idx.Lookup(r.limit-r.s.base))
 		}
 		end = max(end, near)
 	}
@@ -304,7 +306,7 @@ func (r *rangeSearch) header(pos int64) (record.Batch, int64, error) {
 	b, bytes, err := r.w.Header(pos, r.size)
 	r.reach = max(r.reach, pos+max(bytes, 1))
 	if err != nil && (record.IsBadBatch(err) || errors.Is(err, io.ErrUnexpectedEOF)) {
-		err = corrupt(r.s.path(logSuffix), "%v", err)
+		err = logio.Corruptf(r.s.path(logfile.LogSuffix), "%v", err)
 	}
 	return b, bytes, err
 }
@@ -375,7 +377,7 @@ func (s *segment) bytesBetween(offset, limit, next int64) int64 {
 			return exact
 		}
 		if s.loaded {
-			return s.idx.lookup(offset - s.base)
+			return s.idx.Lookup(offset - s.base)
 		}
 		return size * (offset - s.base) / max(next-s.base, 1)
 	}

@@ -8,11 +8,14 @@ import (
 	"sort"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/producer"
 )
 
 // abortedForRead lists the aborted transactions for the batches of one segment in [from, to). Where an index is not verified, it
 // looks for the markers instead. It waits for the verification only if they are far away. Error: *undecidedError.
-func (l *Log) abortedForRead(list []*segment, from, to int64) ([]AbortedTxn, error) {
+func (l *Log) abortedForRead(list []*segment, from, to int64) ([]logfile.AbortedTxn, error) {
 	transactional := list[max(floor(list, from), 0)].trust.transactional.Load()
 	var unverified *segment
 	txns, err := l.indexedAborts(list, from, to, transactional, func(i int) error {
@@ -48,17 +51,18 @@ type undecidedError struct {
 }
 
 func (e *undecidedError) Error() string { return e.damage.Error() }
+
 func (e *undecidedError) Unwrap() error { return e.damage }
 
 // abortedIn lists the aborted transactions that a reader of [from, to) needs to know, and verifies the indexes that it uses.
 // transactional says that the range may have transactional records. Without such records an empty index needs no verification.
-func (l *Log) abortedIn(list []*segment, from, to int64, transactional bool) ([]AbortedTxn, error) {
+func (l *Log) abortedIn(list []*segment, from, to int64, transactional bool) ([]logfile.AbortedTxn, error) {
 	return l.indexedAborts(list, from, to, transactional, func(i int) error { return l.verifyTxns(context.Background(), list, i) })
 }
 
 // indexedAborts is abortedIn, but calls verify for each segment whose index needs it.
-func (l *Log) indexedAborts(list []*segment, from, to int64, transactional bool, verify func(i int) error) ([]AbortedTxn, error) {
-	var txns []AbortedTxn
+func (l *Log) indexedAborts(list []*segment, from, to int64, transactional bool, verify func(i int) error) ([]logfile.AbortedTxn, error) {
+	var txns []logfile.AbortedTxn
 	for i := l.nextWithMarkers(list, max(floor(list, from), 0), to); i < len(list); i = l.nextWithMarkers(list, i+1, to) {
 		more, done, err := list[i].verifiedAborted(txns, from, to, transactional)
 		if errors.Is(err, errUnverified) {
@@ -114,13 +118,13 @@ func (l *Log) openAtBase(s *segment, below int64) (firstOffsets []int64, known b
 	open := s.openTxns.Load()
 	if open == nil {
 		entries, err := l.readSnapshot(s.base)
-		if err != nil && !isNotExist(err) && !errors.Is(err, ErrCorrupt) {
+		if err != nil && !logio.IsNotExist(err) && !errors.Is(err, ErrCorrupt) {
 			return nil, false // the next try may succeed
 		}
 		open = &openTxns{known: err == nil && (len(entries) > 0 || !l.mayBePlaceholder(s.base))}
 		for _, e := range entries {
-			if e.txnFirstOffset >= 0 {
-				open.firstOffsets = append(open.firstOffsets, e.txnFirstOffset)
+			if e.TxnFirstOffset >= 0 {
+				open.firstOffsets = append(open.firstOffsets, e.TxnFirstOffset)
 			}
 		}
 		slices.Sort(open.firstOffsets)
@@ -143,19 +147,19 @@ var (
 type markerSearch struct {
 	from, to       int64
 	maxBytesBeyond int64
-	producers      producers
-	aborted        []AbortedTxn
+	producers      producer.Table
+	aborted        []logfile.AbortedTxn
 	bytes          int64 // that were read
 	bytesBeyond    int64 // those of them after the range
 }
 
 // run searches. Errors: errMarkersFar, and those of reading.
 func (m *markerSearch) run(l *Log, list []*segment) error {
-	m.producers.reset(m.from)
+	m.producers.Reset()
 	for _, s := range list[max(floor(list, m.from), 0):] {
 		replay := replayer(&m.producers, s, m.noteAborted)
 		err := l.walkChecked(s, m.from, func(b record.Batch, w *record.Scanner, pos, limit int64) error {
-			if err := m.goOnWith(b.BaseOffset(), sizeOr0(b)); err != nil {
+			if err := m.advance(b.BaseOffset(), sizeOr0(b)); err != nil {
 				return err
 			}
 			return replay(b, w, pos, limit)
@@ -171,24 +175,21 @@ func (m *markerSearch) run(l *Log, list []*segment) error {
 }
 
 // endAt returns the result of a search that damage has stopped.
-func (m *markerSearch) endAt(d *Damage) ([]AbortedTxn, error) {
-	undecided := d.Offset
-	if open := m.producers.ongoing; len(open) > 0 {
-		undecided = min(undecided, open[0].firstOffset)
-	}
+func (m *markerSearch) endAt(d *Damage) ([]logfile.AbortedTxn, error) {
+	undecided := min(d.Offset, m.producers.FirstOpen())
 	if undecided < m.to {
 		return nil, &undecidedError{damage: d, from: undecided}
 	}
 	return m.aborted, nil
 }
 
-// goOnWith counts a batch, and returns an error if the search ends before it.
-func (m *markerSearch) goOnWith(offset, bytes int64) error {
+// advance counts a batch, and returns an error if the search ends before it.
+func (m *markerSearch) advance(offset, bytes int64) error {
 	m.bytes += bytes
 	if offset < m.to {
 		return nil
 	}
-	if open := m.producers.ongoing; len(open) == 0 || open[0].firstOffset >= m.to {
+	if m.producers.FirstOpen() >= m.to {
 		return errMarkersFound
 	}
 	m.bytesBeyond += bytes
@@ -198,9 +199,9 @@ func (m *markerSearch) goOnWith(offset, bytes int64) error {
 	return nil
 }
 
-func (m *markerSearch) noteAborted(txn completedTxn, lastStableOffset int64) error {
-	if txn.firstOffset < m.to {
-		m.aborted = append(m.aborted, txn.indexEntry(lastStableOffset))
+func (m *markerSearch) noteAborted(txn logfile.AbortedTxn) error {
+	if txn.FirstOffset < m.to {
+		m.aborted = append(m.aborted, txn)
 	}
 	return nil
 }

@@ -5,31 +5,34 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
 
 func TestNoAbortedRecordIsServedBesideDamage(t *testing.T) {
-	for _, lost := range [][]string{{txnIndexSuffix}, {txnIndexSuffix, txnChecksumFile, snapshotSuffix}} {
+	for _, lost := range [][]string{{logfile.TxnIndexSuffix}, {logfile.TxnIndexSuffix, logfile.TxnChecksumFile, logfile.SnapshotSuffix}} {
 		x := newTxnLog(t)
 		x.write(2, 1)
 		x.end(2, true)
 		decidedBytes := x.l.Size()
 		undecided := x.write(1, 1)
-		x.append(x.l, batch("damaged"))
+		x.append(x.l, logtest.Batch("damaged"))
 		damagedEnd := x.l.Size()
 		x.end(1, false)
 		later := x.write(1, 1)
 		x.end(1, false)
 		x.restart(true, lost...)
 		x.restart(true)
-		flip(t, x.fs, x.l.active().path(logSuffix), damagedEnd-2, 0)
+		logtest.Flip(t, x.fs, x.l.active().path(logfile.LogSuffix), damagedEnd-2, 0)
 
 		_, _, err := x.l.ReadCommitted(undecided, x.l.EndOffset(), 1, true)
-		expectError(t, err, ErrDamaged)
+		logtest.ExpectError(t, err, ErrDamaged)
 		if len(x.l.Damages()) != 1 {
 			t.Errorf("the damage is %v, want one range for the repair", x.l.Damages())
 		}
 		_, err = x.l.LocalAborted(0, later) // as the cleaner asks
-		expectError(t, err, ErrDamaged)
+		logtest.ExpectError(t, err, ErrDamaged)
 		slice, _, err := x.l.ReadCommitted(0, x.l.EndOffset(), 1<<20, true)
 		x.check(err)
 		if int64(slice.Len()) != decidedBytes {
@@ -49,9 +52,9 @@ func TestRecoveryDoesNotBelieveEmptySnapshotsOfApacheKafka(t *testing.T) {
 	x.end(1, false)
 	x.restart(true)
 	for _, offset := range x.l.snapshots {
-		x.check(vfs.WriteFile(x.fs, segmentPath(x.opts.Dir, offset, snapshotSuffix), encodeSnapshot(nil), vfs.Unsynced))
+		x.check(vfs.WriteFile(x.fs, logfile.SegmentPath(x.opts.Dir, offset, logfile.SnapshotSuffix), logfile.EncodeSnapshot(nil), vfs.Unsynced))
 	}
-	x.restart(false, txnChecksumFile)
+	x.restart(false, logfile.TxnChecksumFile)
 	if got := x.l.LastStableOffset(); got != 1 {
 		t.Errorf("the last stable offset is %d, although a transaction is open at 1", got)
 	}
@@ -66,13 +69,13 @@ func TestChecksumOfAnotherSegmentOfTheSameSizeHidesNoAbort(t *testing.T) {
 	x.write(1, 1)
 	x.end(1, true)
 	x.restart(true)
-	path := filepath.Join(x.opts.Dir, txnChecksumFile)
-	stale, err := readFile(x.fs, path)
+	path := filepath.Join(x.opts.Dir, logfile.TxnChecksumFile)
+	stale, err := logio.ReadFile(x.fs, path)
 	x.check(err)
 	x.check(x.l.TruncateTo(1))
 	x.end(1, false)
 	x.restart(true)
 	x.check(vfs.WriteFile(x.fs, path, stale, vfs.Unsynced))
-	x.restart(true, txnIndexSuffix)
+	x.restart(true, logfile.TxnIndexSuffix)
 	x.expectCommitted()
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
@@ -34,7 +36,7 @@ func newTxnLog(t *testing.T) *txnLog {
 		return nil
 	}}
 	x.l = x.open()
-	t.Cleanup(func() { x.l.abandon() })
+	t.Cleanup(func() { x.l.Maintenance().Abandon() })
 	return x
 }
 
@@ -46,7 +48,7 @@ func (x *txnLog) check(err error) {
 }
 
 func (x *txnLog) write(producer int64, bytes int) (offset int64) {
-	info, err := x.l.AppendLeader(txnBatch(producer, 0, 0, strings.Repeat("x", bytes)), 0, Coordinator)
+	info, err := x.l.AppendLeader(logtest.TxnBatch(producer, 0, 0, strings.Repeat("x", bytes)), 0, Coordinator)
 	x.check(err)
 	return info.FirstOffset
 }
@@ -63,7 +65,7 @@ func (x *txnLog) restart(clean bool, lost ...string) {
 	if clean {
 		x.check(x.l.Close())
 	}
-	x.l.abandon()
+	x.l.Maintenance().Abandon()
 	names, err := x.fs.ReadDir(x.opts.Dir)
 	x.check(err)
 	for _, e := range names {
@@ -83,15 +85,15 @@ func (x *txnLog) expectAborted(offset int64, maxReads int) {
 	slice, txns, err := x.l.ReadCommitted(offset, x.l.LastStableOffset(), 1, true)
 	x.check(err)
 	slice.Close()
-	if len(txns) != 1 || txns[0].FirstOffset > offset || x.reads[logSuffix] > maxReads {
-		x.t.Fatalf("offset %d: got %v after %d reads, want its transaction after at most %d", offset, txns, x.reads[logSuffix], maxReads)
+	if len(txns) != 1 || txns[0].FirstOffset > offset || x.reads[logfile.LogSuffix] > maxReads {
+		x.t.Fatalf("offset %d: got %v after %d reads, want its transaction after at most %d", offset, txns, x.reads[logfile.LogSuffix], maxReads)
 	}
 }
 
 func TestFirstCommittedReadDoesNotReadALongTransaction(t *testing.T) {
 	x := newTxnLog(t)
 	for range 40 {
-		x.write(1, scanChunk)
+		x.write(1, logfile.ScanChunk)
 	}
 	x.end(1, false)
 	x.restart(true)
@@ -99,7 +101,7 @@ func TestFirstCommittedReadDoesNotReadALongTransaction(t *testing.T) {
 
 	// The index stays verified in a run that only appends, and through a roll and a kill.
 	x.restart(true)
-	x.append(x.l, batch("plain"))
+	x.append(x.l, logtest.Batch("plain"))
 	x.restart(true)
 	x.write(1, 1)
 	x.end(1, false)
@@ -111,12 +113,12 @@ func TestFirstCommittedReadDoesNotReadALongTransaction(t *testing.T) {
 func TestIndexWithoutAChecksumIsVerifiedOutsideTheRead(t *testing.T) {
 	x := newTxnLog(t)
 	var queued []func(context.Context)
-	x.opts.inTurn = func(work func(context.Context)) { queued = append(queued, work) }
+	x.opts.InTurn = func(work func(context.Context)) { queued = append(queued, work) }
 	for range 40 {
-		x.write(1, scanChunk)
+		x.write(1, logfile.ScanChunk)
 		x.end(1, false)
 	}
-	x.restart(true, txnChecksumFile, txnIndexSuffix)
+	x.restart(true, logfile.TxnChecksumFile, logfile.TxnIndexSuffix)
 	for offset := int64(0); offset < 40; offset += 2 {
 		clear(x.reads)
 		x.expectAborted(offset, 25)
@@ -138,7 +140,7 @@ func TestLostIndexIsRebuiltForAMarkerThatIsFarAway(t *testing.T) {
 		x.write(1, 1_000_000)
 	}
 	x.end(1, false)
-	x.restart(true, txnIndexSuffix)
+	x.restart(true, logfile.TxnIndexSuffix)
 	x.expectAborted(0, 1000)
 }
 
@@ -155,13 +157,13 @@ func TestCommittedReadVisitsOnlyTheSegmentsOfItsMarkers(t *testing.T) {
 	}
 	x.restart(true)
 	x.expectAborted(0, 10)
-	if x.opened[txnIndexSuffix] > 2 || x.opened[snapshotSuffix] > 10 {
+	if x.opened[logfile.TxnIndexSuffix] > 2 || x.opened[logfile.SnapshotSuffix] > 10 {
 		t.Errorf("the read has opened %v, want at most 2 transaction indexes and 10 snapshots", x.opened)
 	}
 }
 
 func TestCommittedRecordsAreTheSameWhateverIsLost(t *testing.T) {
-	losses := [][]string{nil, {txnChecksumFile}, {txnIndexSuffix}, {snapshotSuffix}, {"1" + snapshotSuffix, "2" + snapshotSuffix, "3" + txnIndexSuffix}}
+	losses := [][]string{nil, {logfile.TxnChecksumFile}, {logfile.TxnIndexSuffix}, {logfile.SnapshotSuffix}, {"1" + logfile.SnapshotSuffix, "2" + logfile.SnapshotSuffix, "3" + logfile.TxnIndexSuffix}}
 	for round := range kit.Size(10, 2000) {
 		rnd := rand.New(rand.NewPCG(kit.Seed(), uint64(round)))
 		x := newTxnLog(t)
@@ -189,9 +191,9 @@ func TestCommittedRecordsAreTheSameWhateverIsLost(t *testing.T) {
 		}
 		slices.Sort(want)
 		x.restart(round%2 == 0, losses[round%len(losses)]...)
-		seen, err := readKeyed(x.l, true, rnd.IntN(400))
+		seen, err := logtest.ReadKeyed(x.l, true, rnd.IntN(400))
 		x.check(err)
-		if !slices.EqualFunc(seen, want, func(r keyed, offset int64) bool { return r.offset == offset }) {
+		if !slices.EqualFunc(seen, want, func(r logtest.Keyed, offset int64) bool { return r.Offset == offset }) {
 			t.Fatalf("seed %d, round %d: got %v, want the offsets %v", kit.Seed(), round, seen, want)
 		}
 	}
@@ -200,13 +202,13 @@ func TestCommittedRecordsAreTheSameWhateverIsLost(t *testing.T) {
 func TestSizeAndTimeNeedNoVisitToEverySegment(t *testing.T) {
 	x := newTxnLog(t)
 	for _, ms := range []int64{1, 2, 3, 9, 4, 9, 5} {
-		x.append(x.l, batchAt(testEpochMs+ms, "v"))
+		x.append(x.l, logtest.BatchAt(logtest.EpochMs+ms, "v"))
 		x.check(x.l.Roll())
 	}
-	size := int64(len(batch("v")))
+	size := int64(len(logtest.Batch("v")))
 	expect := func() {
 		t.Helper()
-		byTime, _, _, err := x.l.OffsetForTimestamp(testEpochMs + 4)
+		byTime, _, _, err := x.l.OffsetForTimestamp(logtest.EpochMs + 4)
 		x.check(err)
 		latest, _, _, err := x.l.MaxTimestampOffset()
 		x.check(err)
@@ -230,7 +232,7 @@ func TestSizeAndTimeNeedNoVisitToEverySegment(t *testing.T) {
 
 func TestFollowerAppendsTransactionsOfManyProducersAtOnce(t *testing.T) {
 	leader, follower := newTxnLog(t), newTxnLog(t)
-	const producers = 2 * fewPending
+	const producers = 64 // enough for the producer table to index its pending entries with a map
 	for p := range int64(producers) {
 		leader.write(p, 1)
 	}
@@ -255,9 +257,9 @@ func TestFollowerAppendsTransactionsOfManyProducersAtOnce(t *testing.T) {
 // expectCommitted checks the offsets that a consumer of committed records gets.
 func (x *txnLog) expectCommitted(want ...int64) {
 	x.t.Helper()
-	seen, err := readKeyed(x.l, true, 1)
+	seen, err := logtest.ReadKeyed(x.l, true, 1)
 	x.check(err)
-	if !slices.EqualFunc(seen, want, func(r keyed, offset int64) bool { return r.offset == offset }) {
+	if !slices.EqualFunc(seen, want, func(r logtest.Keyed, offset int64) bool { return r.Offset == offset }) {
 		x.t.Errorf("got %v, want the offsets %v", seen, want)
 	}
 }
@@ -272,9 +274,9 @@ func TestEmptySnapshotsOfApacheKafkaHideNoAbort(t *testing.T) {
 	x.end(2, false)
 	x.restart(true)
 	for _, offset := range x.l.snapshots {
-		x.check(vfs.WriteFile(x.fs, segmentPath(x.opts.Dir, offset, snapshotSuffix), encodeSnapshot(nil), vfs.Unsynced))
+		x.check(vfs.WriteFile(x.fs, logfile.SegmentPath(x.opts.Dir, offset, logfile.SnapshotSuffix), logfile.EncodeSnapshot(nil), vfs.Unsynced))
 	}
-	x.restart(true, txnChecksumFile)
+	x.restart(true, logfile.TxnChecksumFile)
 	x.expectCommitted()
 	_, err := x.l.LocalAborted(0, 4) // verifies the indexes
 	x.check(err)
@@ -291,15 +293,15 @@ func TestDamagedOffsetOfAMarkerHidesNoAbort(t *testing.T) {
 			committed := x.write(1, 1)
 			x.end(1, true)
 			x.check(x.l.Roll())
-			x.restart(true, txnChecksumFile)
-			path := segmentPath(x.opts.Dir, 1, logSuffix)
-			flip(t, x.fs, path, 0, bit)
+			x.restart(true, logfile.TxnChecksumFile)
+			path := logfile.SegmentPath(x.opts.Dir, 1, logfile.LogSuffix)
+			logtest.Flip(t, x.fs, path, 0, bit)
 			_, _, err := x.l.ReadCommitted(0, 4, 1, true)
-			expectError(t, err, ErrDamaged)
+			logtest.ExpectError(t, err, ErrDamaged)
 			_, err = x.l.LocalAborted(0, 4) // verifies the indexes
-			expectError(t, err, ErrDamaged)
+			logtest.ExpectError(t, err, ErrDamaged)
 
-			flip(t, x.fs, path, 0, bit) // as a repair does
+			logtest.Flip(t, x.fs, path, 0, bit) // as a repair does
 			x.restart(true)
 			x.expectCommitted(committed)
 		})

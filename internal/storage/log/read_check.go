@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // errBadIndex: an index entry points to another batch.
@@ -45,7 +47,7 @@ func (c *readCheck) upTo(to int64) error {
 	case err != nil:
 		return err
 	case bad != nil:
-		return corrupt(c.s.path(logSuffix), "%v", bad)
+		return logio.Corruptf(c.s.path(logfile.LogSuffix), "%v", bad)
 	case reached != to:
 		return errBadIndex
 	}
@@ -71,7 +73,7 @@ func (c *readCheck) begin(trustedTo int64) error {
 func (c *readCheck) finish(to int64) error {
 	err := c.upTo(to)
 	if err == nil && c.inspection != nil {
-		c.s.checked(c.from, to)
+		c.s.markVerified(c.from, to)
 	}
 	return err
 }

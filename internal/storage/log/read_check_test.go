@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 )
 
 // orderFS notes how much of a log's only segment is read, and in which order.
@@ -23,7 +25,7 @@ type orderFile struct {
 
 func (o *orderFS) Reopen(name string) (vfs.File, error) {
 	f, err := o.FS.Reopen(name)
-	if err != nil || !strings.HasSuffix(name, logSuffix) {
+	if err != nil || !strings.HasSuffix(name, logfile.LogSuffix) {
 		return f, err
 	}
 	return orderFile{f, o}, nil
@@ -44,7 +46,7 @@ func uncheckedLog(t *testing.T, batches, valueBytes int) (*Log, *orderFS) {
 	l := f.open()
 	value := strings.Repeat("x", valueBytes)
 	for range batches {
-		f.append(l, batch(value))
+		f.append(l, logtest.Batch(value))
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
@@ -93,7 +95,7 @@ func TestDamageRightAfterCheckedBatchesIsFound(t *testing.T) {
 	for field, at := range map[string]int64{"offset": 7, "epoch": 15, "value": 70_000} {
 		l, disk := uncheckedLog(t, 4, 80_000)
 		batchBytes := l.active().size.Load() / 4
-		flip(t, disk.FS, l.active().path(logSuffix), batchBytes+at, 0)
+		logtest.Flip(t, disk.FS, l.active().path(logfile.LogSuffix), batchBytes+at, 0)
 		for _, maxBytes := range []int{1, 1 << 20} {
 			s, err := l.Read(0, 4, maxBytes, true)
 			if err != nil || int64(s.Len()) != batchBytes {

@@ -49,27 +49,11 @@ func (k *knownPosition) find(s *segment, offset int64, mayBlock bool) (position 
 	}
 	if !ok && mayBlock {
 		var err error
-		position, err = s.searchPosition(offset)
+		position, err = s.headersNear(offset, s.size.Load(), func(b record.Batch) bool { return b.LastOffset() < offset })
 		ok = err == nil
 	}
 	if ok {
 		k.Store(relative<<32 | position)
 	}
 	return position, ok
-}
-
-// searchPosition reads in the file where the published batches below an offset end.
-func (s *segment) searchPosition(offset int64) (int64, error) {
-	s.mu.Lock()
-	err := s.load()
-	s.mu.Unlock()
-	if err != nil {
-		return 0, err
-	}
-	f, err := s.acquire()
-	if err != nil {
-		return 0, err
-	}
-	defer f.release()
-	return eachHeader(f, lookChunk, s.positionNear(offset), s.size.Load(), func(b record.Batch) bool { return b.LastOffset() < offset })
 }

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logtest"
 )
 
 // socketPair is the two ends of a TCP connection.
@@ -50,7 +51,7 @@ func TestSliceToSocket(t *testing.T) {
 		values[i] = string(bytes.Repeat([]byte{byte('a' + i%26)}, 4096))
 	}
 	for range 16 {
-		f.append(l, batch(values...))
+		f.append(l, logtest.Batch(values...))
 	}
 	var wg sync.WaitGroup
 	for i := range 4 {
@@ -88,8 +89,8 @@ func TestSliceToSocket(t *testing.T) {
 
 func TestSliceOfTruncatedLog(t *testing.T) {
 	f, l := diskLog(t)
-	f.append(l, batch("a"))
-	f.append(l, batch("b"))
+	f.append(l, logtest.Batch("a"))
+	f.append(l, logtest.Batch("b"))
 	s, err := l.Read(0, 2, 1000, true)
 	if err != nil {
 		t.Fatal(err)
@@ -100,7 +101,7 @@ func TestSliceOfTruncatedLog(t *testing.T) {
 	}
 	from, _ := socketPair(t)
 	for _, w := range []io.Writer{from, io.Discard} {
-		if n, err := s.WriteTo(w); !errors.Is(err, io.ErrUnexpectedEOF) || n != int64(len(batch("a"))) {
+		if n, err := s.WriteTo(w); !errors.Is(err, io.ErrUnexpectedEOF) || n != int64(len(logtest.Batch("a"))) {
 			t.Fatal(n, err)
 		}
 	}
@@ -111,7 +112,7 @@ func TestSliceOfTruncatedLog(t *testing.T) {
 
 func TestSliceToClosedSocket(t *testing.T) {
 	f, l := diskLog(t)
-	f.append(l, batch(string(make([]byte, 900_000))))
+	f.append(l, logtest.Batch(string(make([]byte, 900_000))))
 	s, err := l.Read(0, 1, 1000, true)
 	if err != nil {
 		t.Fatal(err)
@@ -178,10 +179,13 @@ func (c *countingFS) count(f vfs.File, err error) (vfs.File, error) {
 	return &countedFile{f, c}, nil
 }
 
-func (c *countingFS) Open(name string) (vfs.File, error)      { return c.count(c.FS.Open(name)) }
+func (c *countingFS) Open(name string) (vfs.File, error) { return c.count(c.FS.Open(name)) }
+
 func (c *countingFS) OpenWrite(name string) (vfs.File, error) { return c.count(c.FS.OpenWrite(name)) }
-func (c *countingFS) Reopen(name string) (vfs.File, error)    { return c.count(c.FS.Reopen(name)) }
-func (c *countingFS) Create(name string) (vfs.File, error)    { return c.count(c.FS.Create(name)) }
+
+func (c *countingFS) Reopen(name string) (vfs.File, error) { return c.count(c.FS.Reopen(name)) }
+
+func (c *countingFS) Create(name string) (vfs.File, error) { return c.count(c.FS.Create(name)) }
 
 func (f *countedFile) Close() error {
 	f.fs.open[f.Name()]--
@@ -195,8 +199,8 @@ func TestReadDuringPublication(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	defer l.Close()
-	f.append(l, batch("a"))
-	f.append(l, batch("b"))
+	f.append(l, logtest.Batch("a"))
+	f.append(l, logtest.Batch("b"))
 	l.end.Store(1)
 	s, err := l.Read(0, 1, 1<<20, true)
 	if err != nil {
@@ -254,7 +258,7 @@ func TestConcurrentReaders(t *testing.T) {
 		})
 	}
 	for range n {
-		f.append(l, batch("some value"))
+		f.append(l, logtest.Batch("some value"))
 	}
 	wg.Wait()
 }
@@ -264,7 +268,7 @@ func TestConcurrentReaders(t *testing.T) {
 // already, the follower stores none of the newer epoch.
 func TestSlowResponse(t *testing.T) {
 	f, old := diskLog(t)
-	common, one, two := batch("common"), batch("old-1"), batch("old-2")
+	common, one, two := logtest.Batch("common"), logtest.Batch("old-1"), logtest.Batch("old-2")
 	for _, b := range []record.Batch{common, one, two} {
 		if _, err := old.AppendLeader(b, 5, Client); err != nil {
 			t.Fatal(err)
@@ -287,7 +291,7 @@ func TestSlowResponse(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, v := range []string{"new-1", "new-2"} {
-		b := batch(v)
+		b := logtest.Batch(v)
 		if _, err := next.AppendLeader(b, 6, Client); err != nil {
 			t.Fatal(err)
 		}
@@ -330,7 +334,7 @@ func TestSlowResponse(t *testing.T) {
 func TestSlowResponseOfIdleSegment(t *testing.T) {
 	l := newFixture(t).open()
 	for _, v := range []string{"common", "old"} {
-		if _, err := l.AppendLeader(batch(v), 5, Client); err != nil {
+		if _, err := l.AppendLeader(logtest.Batch(v), 5, Client); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -340,17 +344,17 @@ func TestSlowResponseOfIdleSegment(t *testing.T) {
 	}
 	defer s.Close()
 	for range 2 {
-		if err := l.Sweep(); err != nil {
+		if err := l.Maintenance().Sweep(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if err := l.TruncateTo(1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.AppendLeader(batch("new"), 6, Client); err != nil {
+	if _, err := l.AppendLeader(logtest.Batch("new"), 6, Client); err != nil {
 		t.Fatal(err)
 	}
-	if n, err := s.WriteTo(io.Discard); !errors.Is(err, io.ErrUnexpectedEOF) || n != int64(len(batch("common"))) {
+	if n, err := s.WriteTo(io.Discard); !errors.Is(err, io.ErrUnexpectedEOF) || n != int64(len(logtest.Batch("common"))) {
 		t.Errorf("%d bytes of a response of %d were sent: %v", n, s.Len(), err)
 	}
 }

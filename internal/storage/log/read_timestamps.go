@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // timestampOffset is the result of a search by time; -1 in all fields if nothing was found.
@@ -96,7 +98,7 @@ func (l *Log) search(do func(totals *sealedTotals) (timestampOffset, error)) (ti
 		case err == nil:
 			return found, nil
 		case errors.Is(err, errGone):
-			if err := l.gone(); err != nil {
+			if err := l.checkUsable(); err != nil {
 				return notFound, err
 			}
 		case l.rewrittenSince(seen):
@@ -117,19 +119,19 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 	size := s.size.Load()
 	// Up to the entry's offset no record is later than its timestamp. So the search may start there if that timestamp is below
 	// ts.
-	entry := s.tidx.entry(ts - 1)
-	near := max(int64(entry.offset), from-s.base)
-	position, own := s.idx.lookup(near), s.trust.from.Load()
-	from0 := s.idx.lookup(int64(entry.offset) - 1)
+	entry := s.tidx.Entry(ts - 1)
+	near := max(int64(entry.Offset), from-s.base)
+	position, own := s.idx.Lookup(near), s.trust.from.Load()
+	from0 := s.idx.Lookup(int64(entry.Offset) - 1)
 	f, err := s.acquireLocked()
 	s.mu.Unlock()
 	if err != nil {
 		return notFound, err
 	}
 	defer f.release()
-	w := record.NewScanner(f, lookChunk)
+	w := record.NewScanner(f, logfile.LookupChunk)
 	defer w.Close()
-	if entry.timestampMs >= 0 && !s.hasTimestamp(w, from0, size, entry) {
+	if entry.TimestampMs >= 0 && !s.hasTimestamp(w, from0, size, entry) {
 		return notFound, l.findDamage(s, f, seen, size, 0, s.base)
 	}
 	for position < size {
@@ -166,14 +168,14 @@ func (l *Log) firstAtOrAfter(s *segment, ts, from, end int64) (timestampOffset, 
 }
 
 // hasTimestamp reports whether a time index entry matches a batch at or after a position.
-func (s *segment) hasTimestamp(w *record.Scanner, pos, size int64, e timeEntry) bool {
+func (s *segment) hasTimestamp(w *record.Scanner, pos, size int64, e logfile.TimeEntry) bool {
 	for pos < size {
 		b, bytes, err := w.Header(pos, size)
-		if err != nil || b.LastOffset() > s.base+int64(e.offset) {
+		if err != nil || b.LastOffset() > s.base+int64(e.Offset) {
 			return false
 		}
-		if b.LastOffset() == s.base+int64(e.offset) {
-			return b.MaxTimestamp() == e.timestampMs
+		if b.LastOffset() == s.base+int64(e.Offset) {
+			return b.MaxTimestamp() == e.TimestampMs
 		}
 		pos += bytes
 	}
@@ -182,7 +184,7 @@ func (s *segment) hasTimestamp(w *record.Scanner, pos, size int64, e timeEntry) 
 
 func corruptBatch(s *segment, err error) error {
 	if record.IsBadBatch(err) {
-		return corrupt(s.path(logSuffix), "%v", err)
+		return logio.Corruptf(s.path(logfile.LogSuffix), "%v", err)
 	}
 	return err
 }

@@ -9,6 +9,8 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // recover prepares a loaded log for use. After a clean shutdown it checks only the end of the last segment. After a crash it
@@ -24,8 +26,8 @@ func (l *Log) recover(list []*segment, lostEpochs bool) error {
 	if n := len(list); n > 0 {
 		l.segments.Store(&list)
 	}
-	if len(list) == 0 && l.o.hadRecords {
-		return errNoLog
+	if len(list) == 0 && l.o.HadRecords {
+		return ErrNoLog
 	}
 	if len(list) == 0 {
 		return l.startEmpty(l.o.LogStartOffset)
@@ -81,23 +83,22 @@ func (l *Log) dropBelowStart(list []*segment) error {
 // setAsideAtStart moves whole segments out of a log that is being opened.
 func (l *Log) setAsideAtStart(list []*segment, reason string) error {
 	aside := l.newAsideDir()
-	if err := aside.create(asideNote{Reason: reason}, list); err != nil {
+	if err := aside.create(logfile.AsideNote{Reason: reason}, list); err != nil {
 		aside.discard()
 		return err
 	}
-	l.slog.Warn("log set aside; it is kept but not served", "dir", aside.path, "reason", reason, "remove_with", RemoveSetAsideCommand)
+	l.slog.Warn("log set aside; it is kept but not served", "dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
 	return aside.take(list)
 }
 
 // startEmpty starts a log without records.
 func (l *Log) startEmpty(offset int64) error {
-	s, err := createSegment(l.fs, l.o.files, l.dir, offset, l.config.Load(), l.now())
+	s, err := createSegment(l.fs, l.o.Files, l.dir, offset, l.config.Load(), l.now())
 	if err != nil {
 		return err
 	}
-	s.jitterMs = jitter(l.config.Load())
 	l.segments.Store(&[]*segment{s})
-	l.producers.reset(offset)
+	l.producers.Reset()
 	if err := l.removeSnapshots(func(int64) bool { return true }); err != nil {
 		return err
 	}
@@ -135,10 +136,10 @@ func (l *Log) findEnd(s *segment) (next int64, last lastWritten, err error) {
 		return 0, last, err
 	}
 	defer f.release()
-	w := record.NewScanner(f, scanChunk)
+	w := record.NewScanner(f, logfile.ScanChunk)
 	defer w.Close()
-	if n := len(s.idx.entries); n > 0 {
-		pos = int64(s.idx.entries[n-1].position)
+	if n := len(s.idx.Entries); n > 0 {
+		pos = int64(s.idx.Entries[n-1].Position)
 	}
 	indexed := pos
 	for pos < size {
@@ -147,16 +148,16 @@ func (l *Log) findEnd(s *segment) (next int64, last lastWritten, err error) {
 			return 0, last, err
 		}
 		if b.BaseOffset() < next || !s.fits(b.LastOffset()) {
-			return 0, last, corrupt(s.path(logSuffix), "position %d: offset %d after offset %d", pos, b.BaseOffset(), next-1)
+			return 0, last, logio.Corruptf(s.path(logfile.LogSuffix), "position %d: offset %d after offset %d", pos, b.BaseOffset(), next-1)
 		}
 		next, last = b.NextOffset(), lastWritten{b.BaseOffset(), b.LeaderEpoch()}
-		s.producers = s.producers || b.HasProducerID()
+		s.hasProducers = s.hasProducers || b.HasProducerID()
 		if pos == 0 {
 			s.firstTs = b.MaxTimestamp()
 		}
 		pos += bytes
 	}
-	s.sinceIndex = int(size - indexed)
+	s.SinceIndex = int(size - indexed)
 	if s.firstTs < 0 && size > 0 {
 		if b, _, err := w.Header(0, size); err == nil {
 			s.firstTs = b.MaxTimestamp()
@@ -168,7 +169,7 @@ func (l *Log) findEnd(s *segment) (next int64, last lastWritten, err error) {
 // loadClean loads the producers from the snapshot of the shutdown, or from an earlier one and the records after it.
 func (l *Log) loadClean(list []*segment) error {
 	if !l.needsLastSnapshot() {
-		l.producers.reset(l.next)
+		l.producers.Reset()
 		return nil
 	}
 	if n := len(l.snapshots); l.next > l.LocalStartOffset() && (n == 0 || l.snapshots[n-1] < l.next) {
@@ -226,14 +227,14 @@ func (l *Log) lostBefore(s *segment, next int64) (bool, error) {
 		return false, nil
 	}
 	_, err := l.readSnapshot(s.base)
-	if isNotExist(err) || errors.Is(err, ErrCorrupt) {
+	if logio.IsNotExist(err) || errors.Is(err, ErrCorrupt) {
 		return true, nil
 	}
 	return false, err
 }
 
-// dropBehind removes the segments after lost records.
-func (r *recovery) dropBehind() error {
+// dropLater removes the segments after lost records.
+func (r *recovery) dropLater() error {
 	l := r.l
 	l.slog.Warn("removing segments after a gap: a power failure lost unflushed records before them",
 		"dir", l.dir, "segments", len(r.later), "end_offset", r.next)
@@ -261,7 +262,7 @@ type recovery struct {
 	later []*segment
 	cut   int64 // bytes removed from the end
 	epoch int32 // of the last batch; epochs never decrease
-	txns  []AbortedTxn
+	txns  []logfile.AbortedTxn
 }
 
 func (r *recovery) run() error {
@@ -275,10 +276,10 @@ func (r *recovery) run() error {
 	defer f.release()
 	r.next = max(r.next, s.base)
 	if r.next > s.base {
-		return corrupt(s.path(logSuffix), "the segment starts at offset %d, the one before reaches to %d", s.base, r.next-1)
+		return logio.Corruptf(s.path(logfile.LogSuffix), "the segment starts at offset %d, the one before reaches to %d", s.base, r.next-1)
 	}
-	s.idx, s.tidx, s.maxTs, s.sinceIndex, s.firstTs = offsetIndex{}, timeIndex{}, timeEntry{timestampMs: -1}, 0, -1
-	w := record.NewScanner(f, scanChunk)
+	s.idx, s.tidx, s.MaxTs, s.SinceIndex, s.firstTs = logfile.OffsetIndex{}, logfile.TimeIndex{}, logfile.TimeEntry{TimestampMs: -1}, 0, -1
+	w := record.NewScanner(f, logfile.ScanChunk)
 	defer w.Close()
 	pos, size := int64(0), s.size.Load()
 	flushed := int64(0) // the position of the recovery point
@@ -310,10 +311,10 @@ func (r *recovery) run() error {
 		if err := r.apply(b); err != nil {
 			return err
 		}
-		s.producers = s.producers || b.HasProducerID()
+		s.hasProducers = s.hasProducers || b.HasProducerID()
 		r.epoch = max(r.epoch, b.LeaderEpoch())
 		l.epochs.found(b.LeaderEpoch(), b.BaseOffset())
-		s.noteLocked(b, int(bytes), pos, l.config.Load().IndexIntervalBytes)
+		s.indexBatchLocked(b, int(bytes), pos, l.config.Load().IndexIntervalBytes)
 		if pos == 0 {
 			s.firstTs = b.MaxTimestamp()
 		}
@@ -330,7 +331,7 @@ func (r *recovery) run() error {
 		}
 	}
 	if lost && len(r.later) > 0 {
-		if err := r.dropBehind(); err != nil {
+		if err := r.dropLater(); err != nil {
 			return err
 		}
 	}
@@ -359,16 +360,16 @@ func (r *recovery) follows(b record.Batch, pos int64) error {
 	e := b.LeaderEpoch()
 	switch {
 	case b.BaseOffset() < r.next || b.LastOffsetDelta() < 0 || !r.s.fits(b.LastOffset()):
-		return corrupt(r.s.path(logSuffix), "position %d: offsets %d to %d after offset %d", pos, b.BaseOffset(), b.LastOffset(), r.next-1)
+		return logio.Corruptf(r.s.path(logfile.LogSuffix), "position %d: offsets %d to %d after offset %d", pos, b.BaseOffset(), b.LastOffset(), r.next-1)
 	case e >= 0 && e < r.epoch:
-		return corrupt(r.s.path(logSuffix), "position %d, offset %d: leader epoch %d after epoch %d", pos, b.BaseOffset(), e, r.epoch)
+		return logio.Corruptf(r.s.path(logfile.LogSuffix), "position %d, offset %d: leader epoch %d after epoch %d", pos, b.BaseOffset(), e, r.epoch)
 	}
 	return nil
 }
 
 func (r *recovery) apply(b record.Batch) error {
-	return r.l.producers.replay(b, func(txn completedTxn, lso int64) error {
-		r.txns = append(r.txns, txn.indexEntry(lso))
+	return r.l.producers.Replay(b, func(txn logfile.AbortedTxn) error {
+		r.txns = append(r.txns, txn)
 		return nil
 	})
 }
@@ -380,30 +381,24 @@ func (r *recovery) save(size int64) error {
 	s.size.Store(size)
 	s.trust.from.Store(0) // all of it was checked
 	s.loaded, s.dirtyIndex = true, size > 0 || r.cut > 0
-	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
+	s.tidx.Add(s.MaxTs.TimestampMs, s.MaxTs.Offset)
 	err := s.writeIndexes(false)
-	if err != nil && !isNoSpace(err) { // a full disk has no room for them; they stay in memory, and are written later
+	if err != nil && !logio.IsNoSpace(err) { // a full disk has no room for them; they stay in memory, and are written later
 		return err
 	}
-	path := s.path(txnIndexSuffix)
+	path := s.path(logfile.TxnIndexSuffix)
 	s.txn = txnIndex{list: r.txns, loaded: true, verified: true, dirty: len(r.txns) > 0}
 	if len(r.txns) == 0 {
-		if err := removeFile(l.fs, path); err != nil {
+		if err := logio.RemoveFile(l.fs, path); err != nil {
 			return err
 		}
-	} else {
-		var b []byte
-		for _, t := range r.txns {
-			b = t.AppendTo(b)
-		}
-		if err := vfs.WriteFile(l.fs, path, b, vfs.Unsynced); err != nil {
-			return err
-		}
+	} else if err := vfs.WriteFile(l.fs, path, logfile.EncodeTxnIndex(r.txns), vfs.Unsynced); err != nil {
+		return err
 	}
 	if len(r.later) == 0 {
 		return nil
 	}
-	if err := l.takeSnapshotAgain(r.later[0].base); err != nil && !isNoSpace(err) {
+	if err := l.takeSnapshotAgain(r.later[0].base); err != nil && !logio.IsNoSpace(err) {
 		return err
 	}
 	return nil
@@ -437,7 +432,7 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	}
 	l.segments.Store(&list)
 	l.highWatermark.Store(min(max(l.o.HighWatermark, l.LocalStartOffset()), l.next))
-	if !clean || l.o.unconfirmed {
+	if !clean || l.o.Unconfirmed {
 		l.unconfirmed.Store(l.next)
 	}
 	l.end.Store(l.next)
@@ -447,8 +442,7 @@ func (l *Log) enterService(list []*segment, clean bool) error {
 	l.recovered = !clean && !empty && l.needsSync()
 	l.flush.lastMs.Store(l.now().UnixMilli())
 	l.saveTxnChecksums(list[:len(list)-1]...)
-	l.producers.end = l.next
-	l.producers.replicated(l.highWatermark.Load())
+	l.producers.MarkReplicated(l.highWatermark.Load())
 	l.publishTxns()
 	return nil
 }
@@ -460,4 +454,12 @@ func (l *Log) dropStraySnapshots(list []*segment) error {
 		belongs := i < len(list) && list[i].base == offset
 		return !belongs && offset != l.next
 	})
+}
+
+// noteCut is called when a log that is being opened lacks records, before its files are changed.
+func (l *Log) noteCut() {
+	l.cut = true
+	if l.o.FoundLoss != nil {
+		l.o.FoundLoss()
+	}
 }

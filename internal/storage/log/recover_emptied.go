@@ -1,8 +1,10 @@
 package log
 
 import (
-	"encoding/binary"
 	"slices"
+
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // An operator may also free space by emptying the file of a segment. A compaction leaves empty segments too, but then the time index is
@@ -11,7 +13,7 @@ import (
 // withoutEmptied takes the emptied segments out of a log that is being opened, and returns their base offsets.
 func (l *Log) withoutEmptied(list []*segment) (kept []*segment, emptied []int64) {
 	for i, s := range list {
-		if l.o.mustExist && s.written == 0 && i+1 < len(list) && s.hasTimeEntry() && l.wasOnDisk(s.base, list[i+1]) {
+		if l.o.MustExist && s.written == 0 && i+1 < len(list) && s.hasTimeEntry() && l.wasOnDisk(s.base, list[i+1]) {
 			emptied = append(emptied, s.base)
 		}
 	}
@@ -19,8 +21,8 @@ func (l *Log) withoutEmptied(list []*segment) (kept []*segment, emptied []int64)
 }
 
 func (s *segment) hasTimeEntry() bool {
-	var entry [timeEntrySize]byte
-	return s.readLastEntry(timeIndexSuffix, entry[:]) && int64(binary.BigEndian.Uint64(entry[:])) > 0
+	var entry [logfile.TimeEntrySize]byte
+	return s.readLastEntry(logfile.TimeIndexSuffix, entry[:]) && logfile.DecodeTimeEntry(entry[:]).TimestampMs > 0
 }
 
 // wasOnDisk reports whether no power failure explains that the records from an offset up to a segment are missing.
@@ -32,8 +34,8 @@ func (l *Log) wasOnDisk(from int64, next *segment) bool {
 // removeEmptied removes the files of emptied segments, when the loss is noted elsewhere or lies below the log start.
 func (l *Log) removeEmptied(bases []int64) error {
 	for _, base := range bases {
-		for _, suffix := range [...]string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {
-			if err := removeFile(l.fs, segmentPath(l.dir, base, suffix)); err != nil {
+		for _, suffix := range [...]string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {
+			if err := logio.RemoveFile(l.fs, logfile.SegmentPath(l.dir, base, suffix)); err != nil {
 				return err
 			}
 			if err := l.fs.SyncDir(l.dir); err != nil { // an empty file that came back without its index would count as compacted

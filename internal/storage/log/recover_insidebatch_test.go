@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 )
 
 // TestOpenTransactionAcrossTheLogStart: a log start inside a batch, and no snapshot behind it, as a power failure may leave
@@ -11,7 +13,7 @@ import (
 func TestOpenTransactionAcrossTheLogStart(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	b := keyedBatch(1, 0, 0, true, record.None, keyed{key: "a", value: "1"}, keyed{key: "b", value: "2"})
+	b := logtest.KeyedBatch(1, 0, 0, true, record.None, logtest.Keyed{Key: "a", Value: "1"}, logtest.Keyed{Key: "b", Value: "2"})
 	if _, err := l.AppendLeader(b, 0, Coordinator); err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +27,7 @@ func TestOpenTransactionAcrossTheLogStart(t *testing.T) {
 	if err := l.Flush(2); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.fs.Remove(segmentPath(l.dir, 2, snapshotSuffix)); err != nil {
+	if err := f.fs.Remove(logfile.SegmentPath(l.dir, 2, logfile.SnapshotSuffix)); err != nil {
 		t.Fatal(err)
 	}
 	f.opts.RecoveryPoint, f.opts.LogStartOffset, f.opts.HighWatermark = 2, 1, 2

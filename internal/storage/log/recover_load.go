@@ -1,6 +1,7 @@
 package log
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -8,15 +9,18 @@ import (
 	"strings"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // load reads the directory, and recovers the log after a crash.
 func (l *Log) load() error {
 	names, err := l.fs.ReadDir(l.dir)
 	switch {
-	case isNotExist(err) && l.o.mustExist:
-		return errNoLog
-	case isNotExist(err):
+	case logio.IsNotExist(err) && l.o.MustExist:
+		return ErrNoLog
+	case logio.IsNotExist(err):
 		return l.create()
 	case err != nil:
 		return err
@@ -71,23 +75,23 @@ func (l *Log) load() error {
 // takeNote removes the note of a log that has come back, or that a crash kept from being set aside. In the second case the
 // checkpoints may have forgotten its start.
 func (l *Log) takeNote(names []fs.DirEntry) error {
-	if !hasFile(names, setAsideFile) {
+	if !hasFile(names, logfile.SetAsideFile) {
 		return nil
 	}
-	note, err := readAsideNote(l.fs, l.dir)
+	note, err := logfile.ReadAsideNote(l.fs, l.dir)
 	if err != nil {
 		return err
 	}
 	if l.o.RecoveryPoint == 0 {
 		l.o.LogStartOffset = max(l.o.LogStartOffset, note.LogStartOffset)
 	}
-	return removeFile(l.fs, filepath.Join(l.dir, setAsideFile))
+	return logio.RemoveFile(l.fs, filepath.Join(l.dir, logfile.SetAsideFile))
 }
 
 // create creates a new log. It syncs nothing: the first flush does that before it reports anything as being on disk. Until then
 // a power failure may leave no log, or an empty one.
 func (l *Log) create() error {
-	if err := makeDir(l.fs, filepath.Dir(l.dir)); err != nil {
+	if err := vfs.MakeDir(l.fs, filepath.Dir(l.dir)); err != nil {
 		return err
 	}
 	if err := l.fs.MkdirAll(l.dir); err != nil {
@@ -96,7 +100,7 @@ func (l *Log) create() error {
 	l.flush.neverFlushed.Store(true)
 	l.id = l.o.TopicID
 	if l.id != [16]byte{} {
-		if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, partitionMetadataFile), encodePartitionMetadata(l.id), vfs.Unsynced); err != nil {
+		if err := vfs.WriteFile(l.fs, filepath.Join(l.dir, logfile.PartitionMetadataFile), logfile.EncodePartitionMetadata(l.id), vfs.Unsynced); err != nil {
 			return err
 		}
 	}
@@ -107,25 +111,25 @@ func (l *Log) create() error {
 
 // loadTopicID compares partition.metadata with the topic id in the options, and writes the file if it is missing.
 func (l *Log) loadTopicID() error {
-	path := filepath.Join(l.dir, partitionMetadataFile)
-	b, err := readFile(l.fs, path)
+	path := filepath.Join(l.dir, logfile.PartitionMetadataFile)
+	b, err := logio.ReadFile(l.fs, path)
 	var zero [16]byte
-	id, derr := decodePartitionMetadata(path, b)
+	id, derr := logfile.DecodePartitionMetadata(path, b)
 	if err == nil && derr != nil && l.o.RecoveryPoint == 0 {
 		// The log was never flushed, so neither was this file.
 		l.slog.Warn("partition.metadata was lost in a power failure; writing it again", "dir", l.dir, "error", derr)
-		if err := removeFile(l.fs, path); err != nil {
+		if err := logio.RemoveFile(l.fs, path); err != nil {
 			return err
 		}
 		err = fs.ErrNotExist
 	}
 	switch {
-	case isNotExist(err):
+	case logio.IsNotExist(err):
 		l.id = l.o.TopicID
 		if l.id == zero {
 			return nil
 		}
-		return vfs.ReplaceFile(l.fs, path, encodePartitionMetadata(l.id), vfs.Synced)
+		return vfs.ReplaceFile(l.fs, path, logfile.EncodePartitionMetadata(l.id), vfs.Synced)
 	case err != nil:
 		return err
 	case derr != nil:
@@ -133,7 +137,7 @@ func (l *Log) loadTopicID() error {
 	}
 	l.id = id
 	if l.o.TopicID != zero && l.o.TopicID != l.id {
-		return fmt.Errorf("%w: %s holds topic id %s, but topic %s has %s", ErrInconsistent, l.dir, formatID(l.id), l.o.Topic, formatID(l.o.TopicID))
+		return fmt.Errorf("%w: %s holds topic id %s, but topic %s has %s", logfile.ErrInconsistent, l.dir, ident.UUID(l.id).String(), l.o.Topic, ident.UUID(l.o.TopicID).String())
 	}
 	return nil
 }
@@ -141,7 +145,7 @@ func (l *Log) loadTopicID() error {
 // isUnfinished reports whether a file is one for finishSwap.
 func isUnfinished(e fs.DirEntry) bool {
 	switch filepath.Ext(e.Name()) {
-	case deletedSuffix, vfs.TmpSuffix, cleanedSuffix, swapSuffix:
+	case logfile.DeletedSuffix, vfs.TmpSuffix, logfile.CleanedSuffix, logfile.SwapSuffix:
 		return true
 	}
 	return false
@@ -157,19 +161,19 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 		name := e.Name()
 		switch {
 		case e.IsDir():
-		case strings.HasSuffix(name, ".checkpoint"+deletedSuffix): // a snapshot of the metadata log; its journal removes it
-		case strings.HasSuffix(name, deletedSuffix):
+		case strings.HasSuffix(name, ".checkpoint"+logfile.DeletedSuffix): // a snapshot of the metadata log; its journal removes it
+		case strings.HasSuffix(name, logfile.DeletedSuffix):
 			leftovers = append(leftovers, name)
 		case strings.HasSuffix(name, vfs.TmpSuffix):
-			if err := removeFile(l.fs, filepath.Join(l.dir, name)); err != nil {
+			if err := logio.RemoveFile(l.fs, filepath.Join(l.dir, name)); err != nil {
 				return err
 			}
-		case strings.HasSuffix(name, cleanedSuffix):
-			if base, _, ok := parseSegmentName(name); ok && (minCleaned < 0 || base < minCleaned) {
+		case strings.HasSuffix(name, logfile.CleanedSuffix):
+			if base, _, ok := logfile.ParseSegmentName(name); ok && (minCleaned < 0 || base < minCleaned) {
 				minCleaned = base
 			}
 			cleaned = append(cleaned, name)
-		case strings.HasSuffix(name, swapSuffix):
+		case strings.HasSuffix(name, logfile.SwapSuffix):
 			swaps = append(swaps, name)
 		}
 	}
@@ -180,7 +184,7 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 	// The .cleaned files are removed last: without them the others would be used.
 	kept := swaps[:0]
 	for _, name := range swaps {
-		if base, _, ok := parseSegmentName(name); ok && minCleaned >= 0 && base >= minCleaned {
+		if base, _, ok := logfile.ParseSegmentName(name); ok && minCleaned >= 0 && base >= minCleaned {
 			undone = append(undone, name)
 			continue
 		}
@@ -191,7 +195,7 @@ func (l *Log) finishSwap(names []fs.DirEntry) error {
 			continue
 		}
 		for _, name := range list {
-			if err := removeFile(l.fs, filepath.Join(l.dir, name)); err != nil {
+			if err := logio.RemoveFile(l.fs, filepath.Join(l.dir, name)); err != nil {
 				return err
 			}
 		}
@@ -211,16 +215,16 @@ func (l *Log) swapIn(swaps []string, names []fs.DirEntry) error {
 	from, to := int64(-1), int64(-1)
 	var logs, indexes []string
 	for _, name := range swaps {
-		base, suffix, ok := parseSegmentName(strings.TrimSuffix(name, swapSuffix))
+		base, suffix, ok := logfile.ParseSegmentName(strings.TrimSuffix(name, logfile.SwapSuffix))
 		switch {
-		case !ok || !isSegmentSuffix(suffix):
+		case !ok || !logfile.IsSegmentSuffix(suffix):
 			continue
-		case suffix != logSuffix:
+		case suffix != logfile.LogSuffix:
 			indexes = append(indexes, name)
 			continue
 		}
 		logs = append(logs, name)
-		next, _, err := lastBatchOf(l.fs, filepath.Join(l.dir, name))
+		next, _, err := logfile.LastBatchOf(l.fs, filepath.Join(l.dir, name))
 		if err != nil {
 			return err
 		}
@@ -230,8 +234,8 @@ func (l *Log) swapIn(swaps []string, names []fs.DirEntry) error {
 		to = max(to, next, base+1)
 	}
 	for _, e := range names {
-		if base, suffix, ok := parseSegmentName(e.Name()); ok && isSegmentSuffix(suffix) && base >= from && base < to {
-			if err := removeFile(l.fs, filepath.Join(l.dir, e.Name())); err != nil {
+		if base, suffix, ok := logfile.ParseSegmentName(e.Name()); ok && logfile.IsSegmentSuffix(suffix) && base >= from && base < to {
+			if err := logio.RemoveFile(l.fs, filepath.Join(l.dir, e.Name())); err != nil {
 				return err
 			}
 		}
@@ -242,7 +246,7 @@ func (l *Log) swapIn(swaps []string, names []fs.DirEntry) error {
 		}
 		for _, name := range list {
 			path := filepath.Join(l.dir, name)
-			if err := l.fs.Rename(path, strings.TrimSuffix(path, swapSuffix)); err != nil {
+			if err := l.fs.Rename(path, strings.TrimSuffix(path, logfile.SwapSuffix)); err != nil {
 				return err
 			}
 		}
@@ -251,52 +255,44 @@ func (l *Log) swapIn(swaps []string, names []fs.DirEntry) error {
 	return l.fs.SyncDir(l.dir)
 }
 
-func isSegmentSuffix(suffix string) bool {
-	switch suffix {
-	case logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix:
-		return true
-	}
-	return false
-}
-
 // listSegments lists the segments and snapshots, and removes indexes without a segment.
 func (l *Log) listSegments(names []fs.DirEntry) ([]*segment, error) {
 	var list []*segment
 	bases := map[int64]bool{}
 	for _, e := range names {
-		base, suffix, ok := parseSegmentName(e.Name())
+		base, suffix, ok := logfile.ParseSegmentName(e.Name())
 		if !ok || e.IsDir() {
 			continue
 		}
 		switch suffix {
-		case logSuffix:
+		case logfile.LogSuffix:
 			info, err := e.Info()
-			if isNotExist(err) {
+			if logio.IsNotExist(err) {
 				continue
 			}
 			if err != nil {
 				return nil, err
 			}
-			s := newSegment(l.fs, l.o.files, l.dir, base, l.o.Config)
+			s := newSegment(l.fs, l.o.Files, l.dir, base, l.o.Config)
 			s.written = info.Size()
 			s.size.Store(info.Size())
 			s.trust.from.Store(info.Size())
 			s.createdMs = info.ModTime().UnixMilli()
 			list = append(list, s)
 			bases[base] = true
-		case snapshotSuffix:
+		case logfile.SnapshotSuffix:
 			l.snapshots = append(l.snapshots, base)
 		}
 	}
 	for _, e := range names {
-		base, suffix, ok := parseSegmentName(e.Name())
-		if ok && suffix != logSuffix && isSegmentSuffix(suffix) && !bases[base] {
-			if err := removeFile(l.fs, filepath.Join(l.dir, e.Name())); err != nil {
+		base, suffix, ok := logfile.ParseSegmentName(e.Name())
+		if ok && suffix != logfile.LogSuffix && logfile.IsSegmentSuffix(suffix) && !bases[base] {
+			if err := logio.RemoveFile(l.fs, filepath.Join(l.dir, e.Name())); err != nil {
 				return nil, err
 			}
 		}
 	}
-	slices.SortFunc(list, func(a, b *segment) int { return int(min(max(a.base-b.base, -1), 1)) })
+	slices.SortFunc(list, func(a, b *segment) int { return cmp.Compare(a.base, b.base) })
 	slices.Sort(l.snapshots)
 	l.oldestSnapshots = slices.Clone(l.snapshots[:min(2, len(l.snapshots))])
 	return list, nil

@@ -6,6 +6,9 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 )
 
 // TestRecoveryMemory recovers a segment of large batches, the last of which is torn, within a few megabytes of memory.
@@ -16,7 +19,7 @@ func TestRecoveryMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := batch(strings.Repeat("v", 24<<20))
+	b := logtest.Batch(strings.Repeat("v", 24<<20))
 	for range 3 {
 		if _, err := l.AppendLeader(b, 0, Coordinator); err != nil {
 			t.Fatal(err)
@@ -26,7 +29,7 @@ func TestRecoveryMemory(t *testing.T) {
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Truncate(segmentPath(o.Dir, 0, logSuffix), size-100); err != nil {
+	if err := os.Truncate(logfile.SegmentPath(o.Dir, 0, logfile.LogSuffix), size-100); err != nil {
 		t.Fatal(err)
 	}
 

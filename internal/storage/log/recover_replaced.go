@@ -1,11 +1,11 @@
 package log
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Compaction merges several segments into one with the name of the first. If a log is copied before and after that to the same place,
@@ -31,13 +31,13 @@ func (l *Log) setAsideReplaced(list []*segment) ([]*segment, error) {
 	}
 	reason := fmt.Sprintf("a compaction has replaced these %d segments; the log was probably copied over an older copy", len(replaced))
 	aside := l.newAsideDir()
-	if err := aside.create(asideNote{Reason: reason}, replaced); err != nil {
+	if err := aside.create(logfile.AsideNote{Reason: reason}, replaced); err != nil {
 		aside.discard()
 		return nil, err
 	}
-	l.slog.Info("segments of an older copy set aside; the log has their records", "dir", aside.path, "reason", reason, "remove_with", RemoveSetAsideCommand)
+	l.slog.Info("segments of an older copy set aside; the log has their records", "dir", aside.path, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
 	// An older version may have run with them, and listed them at its stop. They are not missing.
-	l.o.atStop.bases = slices.DeleteFunc(slices.Clone(l.o.atStop.bases), func(base int64) bool {
+	l.o.AtStop.Bases = slices.DeleteFunc(slices.Clone(l.o.AtStop.Bases), func(base int64) bool {
 		return slices.ContainsFunc(replaced, func(s *segment) bool { return s.base == base })
 	})
 	if err := aside.take(replaced); err != nil {
@@ -52,9 +52,8 @@ func (l *Log) mayReplace(s, next *segment) bool {
 	if suspects := l.damage.suspects.Load(); suspects != nil && slices.Contains(*suspects, s.base) {
 		return true
 	}
-	if len(l.o.atStop.bases) > 0 {
-		_, listed := slices.BinarySearch(l.o.atStop.bases, next.base)
-		return !listed
+	if len(l.o.AtStop.Bases) > 0 {
+		return !l.o.AtStop.Contains(next.base)
 	}
 	return s.createdMs >= next.createdMs
 }
@@ -84,12 +83,12 @@ func (l *Log) countReplaced(s *segment, later []*segment) int {
 // surveyOverlap checks all batches, whose offsets must be below top. It counts those from an offset on, and reports whether records
 // are missing between their offsets.
 func (s *segment) surveyOverlap(offset, top int64) (beyond int, compacted, intact bool) {
-	f, err := s.fs.Open(s.path(logSuffix))
+	f, err := s.fs.Open(s.path(logfile.LogSuffix))
 	if err != nil {
 		return 0, false, false
 	}
 	defer f.Close()
-	n := &inspection{w: record.NewScanner(f, scanChunk), base: s.base, size: s.written, top: top, next: s.base}
+	n := &inspection{w: record.NewScanner(f, logfile.ScanChunk), base: s.base, size: s.written, top: top, next: s.base}
 	defer n.w.Close()
 	_, _, bad, err := n.run(0, n.size, func(int) error {
 		b, _, err := n.w.Header(n.before, n.size)
@@ -106,6 +105,6 @@ func (s *segment) surveyOverlap(offset, top int64) (beyond int, compacted, intac
 }
 
 func (s *segment) timeIndexEndsAt(offset int64) bool {
-	var entry [timeEntrySize]byte
-	return s.readLastEntry(timeIndexSuffix, entry[:]) && s.base+int64(binary.BigEndian.Uint32(entry[8:])) == offset
+	var entry [logfile.TimeEntrySize]byte
+	return s.readLastEntry(logfile.TimeIndexSuffix, entry[:]) && s.base+int64(logfile.DecodeTimeEntry(entry[:]).Offset) == offset
 }

@@ -7,16 +7,19 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
 
 // copyTo copies the files of the log over those of a directory, and removes none.
 func (x *txnLog) copyTo(dir string) {
-	x.clock.ms += 1000
+	x.clock.Ms += 1000
 	x.check(x.fs.MkdirAll(dir))
 	names, err := x.fs.ReadDir(x.opts.Dir)
 	x.check(err)
 	for _, e := range names {
-		b, err := readFile(x.fs, filepath.Join(x.opts.Dir, e.Name()))
+		b, err := logio.ReadFile(x.fs, filepath.Join(x.opts.Dir, e.Name()))
 		x.check(err)
 		x.check(vfs.WriteFile(x.fs, filepath.Join(dir, e.Name()), b, vfs.Synced))
 	}
@@ -29,7 +32,7 @@ func TestLogCopiedBeforeAndAfterACompactionIsWhole(t *testing.T) {
 			x := newTxnLog(t)
 			x.opts.Config.CleanupCompact, x.opts.Config.CleanupDelete = true, false
 			for i := range 12 {
-				x.append(x.l, keyedBatch(0, 0, 0, false, record.None, keyed{key: fmt.Sprint(i % 8), value: "v"}))
+				x.append(x.l, logtest.KeyedBatch(0, 0, 0, false, record.None, logtest.Keyed{Key: fmt.Sprint(i % 8), Value: "v"}))
 				if i%3 == 2 {
 					sealAndCommit(t, x.l)
 				}
@@ -37,8 +40,8 @@ func TestLogCopiedBeforeAndAfterACompactionIsWhole(t *testing.T) {
 					x.copyTo("/copy/t-0")
 				}
 			}
-			x.check(new(keyedLog).compactNow(x.l, smallMap))
-			want, err := values(x.l, 0)
+			x.check(compactNow(new(logtest.KeyedLog), x.l, smallMap))
+			want, err := logtest.Values(x.l, 0)
 			x.check(err)
 			x.restart(true)
 			x.copyTo("/copy/t-0")
@@ -46,7 +49,7 @@ func TestLogCopiedBeforeAndAfterACompactionIsWhole(t *testing.T) {
 			x.opts.Dir = "/copy/t-0"
 			switch stop {
 			case "clean, with a list":
-				x.opts.atStop = segmentList{bases: []int64{0, 12}}
+				x.opts.AtStop = logfile.SegmentList{Bases: []int64{0, 12}}
 			case "killed":
 				x.opts.CleanShutdown, x.opts.RecoveryPoint = false, 0
 			}
@@ -64,12 +67,12 @@ func TestLogCopiedBeforeAndAfterACompactionIsWhole(t *testing.T) {
 func TestFlippedOffsetReplacesNoSegment(t *testing.T) {
 	x := newTxnLog(t)
 	for range 4 {
-		x.append(x.l, batch("v"))
+		x.append(x.l, logtest.Batch("v"))
 		x.check(x.l.Roll())
 	}
-	flip(t, x.fs, segmentPath(x.opts.Dir, 0, logSuffix), 7, 1)
+	logtest.Flip(t, x.fs, logfile.SegmentPath(x.opts.Dir, 0, logfile.LogSuffix), 7, 1)
 	x.restart(true)
 	x.expect(x.l, 1, "1:v", "2:v", "3:v")
-	_, err := values(x.l, 0)
-	expectError(t, err, ErrDamaged)
+	_, err := logtest.Values(x.l, 0)
+	logtest.ExpectError(t, err, ErrDamaged)
 }

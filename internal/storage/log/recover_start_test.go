@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
@@ -18,9 +19,9 @@ func TestDeletedUnflushedThenKillThenPower(t *testing.T) {
 			f.opts.CleanShutdown, f.opts.SameBoot, f.opts.RecoveryPoint, f.opts.LogStartOffset = false, sameBoot, l.RecoveryPoint(), l.StartOffset()
 			l = f.open()
 		}
-		f.append(l, batch("flushed"))
+		f.append(l, logtest.Batch("flushed"))
 		err := l.Flush(1)
-		f.append(l, batch("not flushed"))
+		f.append(l, logtest.Batch("not flushed"))
 		if seed%2 == 0 {
 			err = errors.Join(err, l.Roll())
 		}
@@ -29,7 +30,7 @@ func TestDeletedUnflushedThenKillThenPower(t *testing.T) {
 		_, errDelete := l.DeleteOldSegments()
 		reopen(true)
 		if seed%4 < 2 {
-			f.append(l, batch("kept"))
+			f.append(l, logtest.Batch("kept"))
 			err = errors.Join(err, l.Flush(3))
 		}
 		if err := errors.Join(err, errStart, errDelete); err != nil {

@@ -11,28 +11,14 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
-
-// flip changes one byte of a file.
-func (f *fixture) flip(path string, at int64) {
-	f.t.Helper()
-	err := updateFile(f.fs, path, func(file vfs.File) error {
-		var b [1]byte
-		if _, err := file.ReadAt(b[:], at); err != nil {
-			return err
-		}
-		b[0] ^= 0x55
-		_, err := file.WriteAt(b[:], at)
-		return err
-	})
-	if err != nil {
-		f.t.Fatal(err)
-	}
-}
 
 // TestDamage flips one byte of a log of ten batches in two segments, and opens it as after a kill, or a power failure.
 func TestDamage(t *testing.T) {
-	size := int64(len(batch("0")))
+	size := int64(len(logtest.Batch("0")))
 	const first, second = "/data/t-0/00000000000000000000.log", "/data/t-0/00000000000000000005.log"
 	for _, c := range []struct {
 		name          string
@@ -70,16 +56,16 @@ func TestDamage(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				f.append(l, batch(fmt.Sprint(i)))
+				f.append(l, logtest.Batch(fmt.Sprint(i)))
 			}
 			if err := l.Flush(min(c.recoveryPoint, 5)); err != nil {
 				t.Fatal(err)
 			}
-			f.flip(c.path, c.at)
+			logtest.FlipByte(t, f.fs, c.path, c.at)
 			f.opts.RecoveryPoint, f.opts.SameBoot = c.recoveryPoint, c.sameBoot
 			l, err := Open(f.opts)
 			if c.end < 0 {
-				expectError(t, err, ErrCorrupt)
+				logtest.ExpectError(t, err, ErrCorrupt)
 				if d, found := DamageOf(err); !found || d.File != c.path || c.at < d.Position || c.at >= d.End {
 					t.Errorf("the damage is found at %+v", d)
 				}
@@ -100,7 +86,7 @@ func TestDamage(t *testing.T) {
 			if l.EndOffset() != c.end {
 				t.Fatalf("end %d, want %d", l.EndOffset(), c.end)
 			}
-			f.append(l, batch("after"))
+			f.append(l, logtest.Batch("after"))
 			f.expect(l, c.end, fmt.Sprint(c.end, ":after"))
 		})
 	}
@@ -108,7 +94,7 @@ func TestDamage(t *testing.T) {
 
 // TestIndexesAreRebuilt loses or damages the index files of a sealed segment.
 func TestIndexesAreRebuilt(t *testing.T) {
-	for _, suffix := range []string{indexSuffix, timeIndexSuffix} {
+	for _, suffix := range []string{logfile.IndexSuffix, logfile.TimeIndexSuffix} {
 		for _, damage := range []string{"missing", "nonsense", "odd size", "longer than the segment"} {
 			t.Run(suffix+" "+damage, func(t *testing.T) {
 				f := newFixture(t)
@@ -117,8 +103,8 @@ func TestIndexesAreRebuilt(t *testing.T) {
 				if err := l.Close(); err != nil {
 					t.Fatal(err)
 				}
-				path := segmentPath("/data/t-0", 2, suffix)
-				good, err := readFile(f.fs, path)
+				path := logfile.SegmentPath("/data/t-0", 2, suffix)
+				good, err := logio.ReadFile(f.fs, path)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -135,11 +121,11 @@ func TestIndexesAreRebuilt(t *testing.T) {
 				f.opts.CleanShutdown = true
 				l = f.open()
 				f.expect(l, 3, "3:3", "4:4", "5:5")
-				if offset, _, _, err := l.OffsetForTimestamp(testEpochMs + 60_000); err != nil || offset != 2 {
+				if offset, _, _, err := l.OffsetForTimestamp(logtest.EpochMs + 60_000); err != nil || offset != 2 {
 					t.Fatal(offset, err)
 				}
-				if damage != "longer than the segment" || suffix == indexSuffix {
-					if again, err := readFile(f.fs, path); err != nil || string(again) != string(good) {
+				if damage != "longer than the segment" || suffix == logfile.IndexSuffix {
+					if again, err := logio.ReadFile(f.fs, path); err != nil || string(again) != string(good) {
 						t.Fatalf("%x, %v; want %x", again, err, good)
 					}
 				}
@@ -186,7 +172,7 @@ func TestInterruptedCompaction(t *testing.T) {
 		t.Fatal(err)
 	}
 	// Segments 0 and 2 were cleaned into one, which kept offset 3 only.
-	kept := batch("3")
+	kept := logtest.Batch("3")
 	kept.SetBaseOffset(3)
 	kept.SetLeaderEpoch(0)
 	if err := vfs.WriteFile(f.fs, "/data/t-0/00000000000000000000.log.swap", kept, vfs.Synced); err != nil {
@@ -204,7 +190,7 @@ func TestPartitionMetadata(t *testing.T) {
 	if err := f.open().Close(); err != nil {
 		t.Fatal(err)
 	}
-	b, err := readFile(f.fs, "/data/t-0/partition.metadata")
+	b, err := logio.ReadFile(f.fs, "/data/t-0/partition.metadata")
 	if err != nil || string(b) != "version: 0\ntopic_id: AQIDAAAAAAAAAAAAAAAAAA" {
 		t.Fatalf("%q %v", b, err)
 	}
@@ -214,7 +200,7 @@ func TestPartitionMetadata(t *testing.T) {
 	}
 	f.opts.TopicID = [16]byte{4}
 	_, err = Open(f.opts)
-	expectError(t, err, ErrInconsistent)
+	logtest.ExpectError(t, err, logfile.ErrInconsistent)
 }
 
 // A message of an old format is refused and left as it is, even one that is shorter than a batch's header; what a torn
@@ -225,7 +211,7 @@ func TestOldFormatIsNotATornTail(t *testing.T) {
 	old = binary.BigEndian.AppendUint32(old, uint32(4+len(body)))
 	old = binary.BigEndian.AppendUint32(old, crc32.ChecksumIEEE(body))
 	old = append(old, body...)
-	torn := append(bytes.Clone(batch("a")[:16]), make([]byte, 200)...)
+	torn := append(bytes.Clone(logtest.Batch("a")[:16]), make([]byte, 200)...)
 
 	for name, c := range map[string]struct {
 		content []byte
@@ -241,7 +227,7 @@ func TestOldFormatIsNotATornTail(t *testing.T) {
 			if err := f.fs.MkdirAll(f.opts.Dir); err != nil {
 				t.Fatal(err)
 			}
-			path := segmentPath(f.opts.Dir, 0, logSuffix)
+			path := logfile.SegmentPath(f.opts.Dir, 0, logfile.LogSuffix)
 			if err := vfs.WriteFile(f.fs, path, c.content, vfs.Synced); err != nil {
 				t.Fatal(err)
 			}
@@ -252,7 +238,7 @@ func TestOldFormatIsNotATornTail(t *testing.T) {
 			if l != nil && err == nil {
 				defer l.Close()
 			}
-			left, err := readFile(f.fs, path)
+			left, err := logio.ReadFile(f.fs, path)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -2,12 +2,12 @@ package log
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
-	"math"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // offlineAdvice is the end of the error for a log that is not opened.
@@ -15,19 +15,19 @@ const offlineAdvice = "; the replica stays offline until it is repaired from ano
 
 // tornTail decides whether a damaged batch is a torn write, which is removed, or damage, which is an error.
 func (r *recovery) tornTail(f io.ReaderAt, pos, size int64, cause error) error {
-	path := r.s.path(logSuffix)
+	path := r.s.path(logfile.LogSuffix)
 	if r.next < r.l.o.RecoveryPoint {
-		return corrupt(path, "position %d, offset %d: data flushed before the crash is damaged: %v", pos, r.next, cause)
+		return logio.Corruptf(path, "position %d, offset %d: data flushed before the crash is damaged: %v", pos, r.next, cause)
 	}
-	what, found, err := r.intactBehind(f, pos, size)
+	what, found, err := r.intactAfter(f, pos, size)
 	if err != nil {
 		return err
 	}
 	if found && r.l.o.keptAllWrites() {
-		return corrupt(path, "position %d, offset %d: %v; %s, so this is damage and not a torn write", pos, r.next, cause, what)
+		return logio.Corruptf(path, "position %d, offset %d: %v; %s, so this is damage and not a torn write", pos, r.next, cause, what)
 	}
 	r.cut = size - pos
-	if !found && zeroed(f, pos, size) {
+	if !found && logfile.IsZeroed(f, pos, size) {
 		return nil // zeroAhead, or preallocate
 	}
 	r.l.noteCut()
@@ -51,9 +51,9 @@ func (r *recovery) lostHead(b record.Batch, pos int64) bool {
 	return !r.l.o.keptAllWrites() && r.next >= r.l.o.RecoveryPoint && b.BaseOffset() < r.next && lost <= 16 && bytes.Equal(b[:lost], zeros[:lost])
 }
 
-// intactBehind looks for intact batches behind a damaged one.
-func (r *recovery) intactBehind(f io.ReaderAt, pos, size int64) (what string, found bool, err error) {
-	at, offset, found, err := findBatch(f, pos+1, size, r.next, r.s.base)
+// intactAfter looks for intact batches behind a damaged one.
+func (r *recovery) intactAfter(f io.ReaderAt, pos, size int64) (what string, found bool, err error) {
+	at, offset, found, err := logfile.FindBatch(f, pos+1, size, r.next, r.s.base)
 	if found || err != nil {
 		return fmt.Sprintf("intact records follow from offset %d at position %d", offset, at), found, err
 	}
@@ -62,7 +62,7 @@ func (r *recovery) intactBehind(f io.ReaderAt, pos, size int64) (what string, fo
 			continue
 		}
 		if blank, err := r.hasNoIntactBatch(s); err != nil || !blank {
-			return fmt.Sprintf("a later segment %s holds records", s.path(logSuffix)), err == nil, err
+			return fmt.Sprintf("a later segment %s holds records", s.path(logfile.LogSuffix)), err == nil, err
 		}
 	}
 	return "", false, nil
@@ -75,30 +75,6 @@ func (r *recovery) hasNoIntactBatch(s *segment) (bool, error) {
 		return false, err
 	}
 	defer f.release()
-	_, _, found, err := findBatch(f, 0, s.size.Load(), r.next, s.base)
+	_, _, found, err := logfile.FindBatch(f, 0, s.size.Load(), r.next, s.base)
 	return !found, err
-}
-
-// zeroed reports whether a range contains only zeros.
-func zeroed(f io.ReaderAt, from, to int64) bool {
-	buf := make([]byte, min(to-from, int64(len(zeros))))
-	for from < to {
-		n, err := f.ReadAt(buf[:min(int64(len(buf)), to-from)], from)
-		if n == 0 || err != nil && !errors.Is(err, io.EOF) || !bytes.Equal(buf[:n], zeros[:n]) {
-			return false
-		}
-		from += int64(n)
-	}
-	return true
-}
-
-// findBatch looks for an intact batch anywhere from a position on that may be one of a segment: it has at least an offset.
-func findBatch(f io.ReaderAt, from, size, minOffset, base int64) (at, offset int64, found bool, err error) {
-	s := record.NewScanner(f, scanChunk)
-	defer s.Close()
-	at, found, err = s.Find(from, size, func(b record.Batch) bool {
-		offset = b.BaseOffset()
-		return offset >= minOffset && offset-base <= math.MaxInt32
-	})
-	return at, offset, found, err
 }

@@ -3,6 +3,8 @@ package log
 import (
 	"context"
 	"io"
+
+	"gregor/internal/storage/log/logfile"
 )
 
 // Tiering holds the settings of a topic for tiered storage. The zero value is a topic without it.
@@ -15,12 +17,6 @@ type Tiering struct {
 	LocalRetentionBytes int64 // local.retention.bytes, or retention.bytes if that is -2; -1 is no limit
 	CopyLagMs           int64 // remote.copy.lag.ms, as the topic has it
 	CopyLagBytes        int64 // remote.copy.lag.bytes, as the topic has it
-}
-
-// EpochStart says that the records from Start on were appended in a leader epoch, up to the start of the next epoch.
-type EpochStart struct {
-	Epoch int32
-	Start int64
 }
 
 // SealedSegment describes a segment that takes no more records.
@@ -44,7 +40,7 @@ type SegmentIndexes struct {
 type SegmentCopy struct {
 	SealedSegment
 	Indexes SegmentIndexes
-	Epochs  []EpochStart // of the records in the segment; the first one starts at Base, or at the log start if that is higher
+	Epochs  []logfile.EpochStart // of the records in the segment; the first one starts at Base, or at the log start if that is higher
 	// Committed has the producers whose transactions are open at End, and are known to have been committed later.
 	Committed []int64
 	// LaterEpochs are the leader epochs that the log has begun at End or later, ascending.
@@ -56,11 +52,11 @@ type SegmentCopy struct {
 
 // RemoteState is what a replica needs to continue after records that only the remote tier has.
 type RemoteState struct {
-	Start     int64        // the log start
-	End       int64        // the offset after the last remote record, where the local records begin
-	Epochs    []EpochStart // of the records below End
-	Producers []byte       // the producer snapshot at End
-	Committed []int64      // the producers whose transactions are open at End, and are known to have been committed later
+	Start     int64                // the log start
+	End       int64                // the offset after the last remote record, where the local records begin
+	Epochs    []logfile.EpochStart // of the records below End
+	Producers []byte               // the producer snapshot at End
+	Committed []int64              // the producers whose transactions are open at End, and are known to have been committed later
 
 	// LacksBelow is for the replica that drops its records: the remote tier lacks the one before this offset, and has all of its later
 	// ones. It is 0 if the remote tier lacks none.
@@ -90,7 +86,7 @@ type RemoteRead struct {
 // RemoteRecords is the answer to a RemoteRead.
 type RemoteRecords struct {
 	Slice   Slice // the caller closes it
-	Aborted []AbortedTxn
+	Aborted []logfile.AbortedTxn
 	Pending Pending // not nil: the records are on their way, and Slice is empty
 }
 

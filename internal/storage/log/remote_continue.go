@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // ContinueAfter empties the log, and continues after records that only the remote tier has. The log then starts at state.Start,
@@ -46,34 +48,34 @@ func (l *Log) RemoteState() (RemoteState, error) {
 	return RemoteState{
 		Start:     min(l.start.Load(), base),
 		End:       base,
-		Epochs:    epochStarts(before(l.epochs.entries(), base)),
-		Producers: encodeSnapshot(ps.snapshot()),
+		Epochs:    slices.Clone(before(l.epochs.entries(), base)),
+		Producers: logfile.EncodeSnapshot(ps.Snapshot()),
 	}, nil
 }
 
 // decode checks the state, and returns its leader epochs from Start to End, and its producers.
-func (state RemoteState) decode(dir string) ([]epochEntry, []snapshotEntry, error) {
+func (state RemoteState) decode(dir string) ([]logfile.EpochStart, []logfile.SnapshotEntry, error) {
 	name := fmt.Sprintf("the remote state for %s at offset %d", dir, state.End)
 	if state.Start < 0 || state.Start > state.End {
-		return nil, nil, corrupt(name, "the log cannot start at %d", state.Start)
+		return nil, nil, logio.Corruptf(name, "the log cannot start at %d", state.Start)
 	}
-	var epochs []epochEntry
+	var epochs []logfile.EpochStart
 	for i, e := range state.Epochs {
-		if e.Epoch < 0 || e.Start < 0 || i > 0 && (e.Epoch <= epochs[i-1].epoch || e.Start < epochs[i-1].start) {
-			return nil, nil, corrupt(name, "the leader epochs %v do not ascend", state.Epochs)
+		if e.Epoch < 0 || e.Start < 0 || i > 0 && (e.Epoch <= epochs[i-1].Epoch || e.Start < epochs[i-1].Start) {
+			return nil, nil, logio.Corruptf(name, "the leader epochs %v do not ascend", state.Epochs)
 		}
-		epochs = append(epochs, epochEntry{epoch: e.Epoch, start: e.Start})
+		epochs = append(epochs, e)
 	}
 	if state.Start == state.End && state.Producers == nil {
 		return nil, nil, nil
 	}
-	producers, err := decodeSnapshot(name, state.Producers)
+	producers, err := logfile.DecodeSnapshot(name, state.Producers)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, p := range producers {
-		if p.lastOffset >= state.End || p.txnFirstOffset >= state.End {
-			return nil, nil, corrupt(name, "the producer snapshot is of a later offset: %v", p)
+		if p.LastOffset >= state.End || p.TxnFirstOffset >= state.End {
+			return nil, nil, logio.Corruptf(name, "the producer snapshot is of a later offset: %v", p)
 		}
 	}
 	return before(epochsFrom(epochs, state.Start), state.End), producers, nil
@@ -88,7 +90,7 @@ func (state RemoteState) decode(dir string) ([]epochEntry, []snapshotEntry, erro
 //     and the next start discards the files of step 3.
 //  3. The leader epochs, the producer snapshot and the note with the new start are written and synced.
 //  4. The new segment is created. Only now does the log end at state.End, and all that belongs to it is on disk.
-func (l *Log) replaceAll(state RemoteState, epochs []epochEntry, producers []snapshotEntry, drop func([]*segment) error) error {
+func (l *Log) replaceAll(state RemoteState, epochs []logfile.EpochStart, producers []logfile.SnapshotEntry, drop func([]*segment) error) error {
 	if err := l.lowerPoint(0); err != nil {
 		return l.truncationNotBegun(err)
 	}
@@ -101,14 +103,13 @@ func (l *Log) replaceAll(state RemoteState, epochs []epochEntry, producers []sna
 		return l.truncateFailed(err)
 	}
 	cfg := l.config.Load()
-	s, err := createSegment(l.fs, l.o.files, l.dir, state.End, cfg, l.now())
+	s, err := createSegment(l.fs, l.o.Files, l.dir, state.End, cfg, l.now())
 	if err != nil {
 		return l.truncateFailed(err)
 	}
-	s.jitterMs = jitter(cfg)
 	l.start.Store(state.Start)
 	l.setSegments([]*segment{s})
-	l.producers.restore(producers, state.End, math.MinInt64)
+	l.producers.Restore(producers, math.MinInt64)
 	l.publishTxns()
 	l.next = state.End
 	l.truncations++
@@ -145,12 +146,12 @@ func (l *Log) removeAll(drop func([]*segment) error) error {
 }
 
 // storeRemoteState writes what a log needs before its first segment. mu is held.
-func (l *Log) storeRemoteState(state RemoteState, epochs []epochEntry) error {
+func (l *Log) storeRemoteState(state RemoteState, epochs []logfile.EpochStart) error {
 	if err := l.epochs.store(epochs); err != nil {
 		return err
 	}
 	if state.Producers != nil {
-		err := vfs.ReplaceFile(l.fs, segmentPath(l.dir, state.End, snapshotSuffix), state.Producers, vfs.Synced)
+		err := vfs.ReplaceFile(l.fs, logfile.SegmentPath(l.dir, state.End, logfile.SnapshotSuffix), state.Producers, vfs.Synced)
 		if err != nil {
 			return err
 		}
@@ -172,4 +173,32 @@ func (l *Log) storeRemoteState(state RemoteState, epochs []epochEntry) error {
 		}
 	}
 	return l.syncNames()
+}
+
+// Before returns the state at a lower offset, for a remote segment whose last records an unclean election has lost. The offset must not
+// be below Start.
+//
+// A snapshot has only the last batch of each producer. So a producer with a lost batch is forgotten, like one that has expired, unless
+// its open transaction began before the offset: that still limits the last stable offset.
+func (state RemoteState) Before(offset int64) (RemoteState, error) {
+	producers, err := logfile.DecodeSnapshot("the producer snapshot of a remote segment", state.Producers)
+	if err != nil {
+		return RemoteState{}, err
+	}
+	var kept []logfile.SnapshotEntry
+	for _, p := range producers {
+		switch {
+		case p.LastOffset < offset && p.TxnFirstOffset < offset:
+			kept = append(kept, p)
+		case p.TxnFirstOffset >= 0 && p.TxnFirstOffset < offset:
+			p.LastOffset = -1
+			p.LastSequence = -1
+			p.OffsetDelta = 0
+			kept = append(kept, p)
+		}
+	}
+	state.End = offset
+	state.Epochs = slices.DeleteFunc(slices.Clone(state.Epochs), func(e logfile.EpochStart) bool { return e.Start >= offset })
+	state.Producers = logfile.EncodeSnapshot(kept)
+	return state, nil
 }

@@ -9,6 +9,9 @@ import (
 	"slices"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/producer"
 )
 
 // SealedSegments lists the sealed segments that have offsets at or above from, ascending. It reads the index of each, so a caller
@@ -25,7 +28,7 @@ func (l *Log) FirstSealedSegments(from int64, limit int) ([]SealedSegment, error
 		if !errors.Is(err, errGone) {
 			return sealed, l.writeFailed(err)
 		}
-		if err := l.gone(); err != nil {
+		if err := l.checkUsable(); err != nil {
 			return nil, err
 		}
 	}
@@ -45,21 +48,21 @@ func (l *Log) describeSealed(list []*segment, from int64, limit int) ([]SealedSe
 
 func (l *Log) describe(s *segment, end int64) (SealedSegment, error) {
 	timestampMs, err := l.ageTimestamp(s)
-	if isNotExist(err) {
+	if logio.IsNotExist(err) {
 		// A file that retention has just renamed is no failure of the disk.
 		if _, gone := l.topOf(s); gone != nil {
 			err = gone
 		}
 	}
 	if errors.Is(err, ErrCorrupt) {
-		err = l.damageBehind(s, err)
+		err = l.explainCorruption(s, err)
 	}
 	return SealedSegment{Base: s.base, End: end, Size: s.size.Load(), MaxTimestamp: timestampMs}, err
 }
 
-// damageBehind is called when a sealed segment does not fit its indexes, or these cannot be built. It returns the damage of the
+// explainCorruption is called when a sealed segment does not fit its indexes, or these cannot be built. It returns the damage of the
 // records, which is now noted for the repair. Without damage it rebuilds the indexes, and returns cause.
-func (l *Log) damageBehind(s *segment, cause error) error {
+func (l *Log) explainCorruption(s *segment, cause error) error {
 	if errors.Is(cause, ErrDamaged) {
 		return cause
 	}
@@ -102,7 +105,7 @@ func (l *Log) OpenSegment(base int64) (*SegmentCopy, error) {
 
 // segmentGone returns the error for a segment that is not, or no longer, in the log.
 func (l *Log) segmentGone(base int64) error {
-	if err := l.gone(); err != nil {
+	if err := l.checkUsable(); err != nil {
 		return err
 	}
 	return fmt.Errorf("%w: %s has no sealed and committed segment at %d", ErrOffsetOutOfRange, l.o.Dir, base)
@@ -140,13 +143,13 @@ func (l *Log) openSegment(base int64) (*SegmentCopy, error) {
 	}
 	c := &SegmentCopy{SealedSegment: sealed}
 	for _, e := range epochs {
-		if e.start >= sealed.End {
-			c.LaterEpochs = append(c.LaterEpochs, e.epoch)
+		if e.Start >= sealed.End {
+			c.LaterEpochs = append(c.LaterEpochs, e.Epoch)
 		}
 	}
 	epochs = before(epochs, sealed.End)
-	c.Epochs = epochStarts(epochsFrom(epochs, base))
-	c.Indexes.Epochs = encodeEpochCheckpoint(epochs)
+	c.Epochs = slices.Clone(epochsFrom(epochs, base))
+	c.Indexes.Epochs = logfile.EncodeEpochCheckpoint(epochs)
 	c.Indexes.Producers, err = l.snapshotAfter(list[:i+1], sealed.End, snapshots)
 	if err != nil && !errors.Is(err, errRemoteProducersLost) { // waiting would not bring them back
 		return nil, err
@@ -185,13 +188,13 @@ func (l *Log) snapshotAfter(list []*segment, end int64, snapshots []int64) ([]by
 	}
 	if from < end {
 		for _, s := range list[max(floor(list, from), 0):] {
-			err := l.walkChecked(s, from, replayer(ps, s, func(completedTxn, int64) error { return nil }))
+			err := l.walkChecked(s, from, replayer(ps, s, ignoreAborted))
 			if err != nil {
 				return nil, err
 			}
 		}
 	}
-	return encodeSnapshot(ps.snapshot()), err
+	return logfile.EncodeSnapshot(ps.Snapshot()), err
 }
 
 // checkAheadBytes is how many bytes checkedRecords checks at a time, rounded up to whole batches.
@@ -203,7 +206,7 @@ type checkedRecords struct {
 	l      *Log
 	s      *segment
 	sealed SealedSegment
-	epochs []epochEntry
+	epochs []logfile.EpochStart
 	seen   revision // of the log when the segment was opened
 
 	file     Slice // all of the segment
@@ -214,8 +217,8 @@ type checkedRecords struct {
 	// What is known after the checked batches.
 	next           int64
 	maxTimestampMs int64
-	offsets        []offsetEntry // the entries that are still to be compared
-	times          []timeEntry
+	offsets        []logfile.OffsetEntry // the entries that are still to be compared
+	times          []logfile.TimeEntry
 }
 
 // open opens the file, and encodes the indexes that the segment has in memory.
@@ -229,7 +232,7 @@ func (r *checkedRecords) open(indexes *SegmentIndexes) error {
 	if len(s.trust.damaged) > 0 {
 		return s.trust.damaged[0]
 	}
-	if err := s.txn.load(s.fs, s.path(txnIndexSuffix), s.base); err != nil {
+	if err := s.txn.load(s.fs, s.path(logfile.TxnIndexSuffix), s.base); err != nil {
 		return err
 	}
 	f, err := s.acquireLocked()
@@ -237,10 +240,10 @@ func (r *checkedRecords) open(indexes *SegmentIndexes) error {
 		return err
 	}
 	r.file = Slice{file: f, cuts: f.cuts.Load(), n: int(r.sealed.Size)}
-	r.offsets = slices.Clone(s.idx.entries)
-	r.times = slices.Clone(s.tidx.entries)
-	indexes.Offsets = s.idx.encode([]byte{}, 0)
-	indexes.Times = s.tidx.encode([]byte{}, 0)
+	r.offsets = slices.Clone(s.idx.Entries)
+	r.times = slices.Clone(s.tidx.Entries)
+	indexes.Offsets = s.idx.Encode([]byte{}, 0)
+	indexes.Times = s.tidx.Encode([]byte{}, 0)
 	for _, txn := range s.txn.list {
 		indexes.Transactions = txn.AppendTo(indexes.Transactions)
 	}
@@ -304,7 +307,7 @@ func (r *checkedRecords) checkAhead() error {
 	})
 	switch {
 	case errors.Is(wrong, errBadIndex):
-		return r.l.damageBehind(r.s, fmt.Errorf("%s: %w; it was rebuilt", r.s.path(logSuffix), wrong))
+		return r.l.explainCorruption(r.s, fmt.Errorf("%s: %w; it was rebuilt", r.s.path(logfile.LogSuffix), wrong))
 	case wrong != nil:
 		return r.damaged(n.before, n.beforeEnd, wrong)
 	case bad != nil:
@@ -323,15 +326,15 @@ func (r *checkedRecords) compare(b record.Batch, position, end int64) error {
 		return fmt.Errorf("%w: leader epoch %d at offset %d, which was written in %d", ErrCorrupt, b.LeaderEpoch(), b.BaseOffset(), known)
 	}
 	last := int32(b.LastOffset() - r.s.base)
-	if len(r.offsets) > 0 && int64(r.offsets[0].position) < end {
-		if r.offsets[0] != (offsetEntry{offset: last, position: int32(position)}) {
+	if len(r.offsets) > 0 && int64(r.offsets[0].Position) < end {
+		if r.offsets[0] != (logfile.OffsetEntry{Offset: last, Position: int32(position)}) {
 			return errBadIndex
 		}
 		r.offsets = r.offsets[1:]
 	}
 	r.maxTimestampMs = max(r.maxTimestampMs, b.MaxTimestamp())
-	for len(r.times) > 0 && r.times[0].offset <= last {
-		if r.times[0].timestampMs != r.maxTimestampMs {
+	for len(r.times) > 0 && r.times[0].Offset <= last {
+		if r.times[0].TimestampMs != r.maxTimestampMs {
 			return errBadIndex
 		}
 		r.times = r.times[1:]
@@ -360,4 +363,31 @@ func (r *checkedRecords) Close() error {
 	r.file.Close()
 	r.err = fmt.Errorf("%w: the copy of segment %d of %s", ErrClosed, r.s.base, r.l.o.Dir)
 	return nil
+}
+
+// committedAfter returns the producers whose transactions are open in the snapshot at end, and have been committed since. Below the
+// last stable offset every transaction has its marker, so one that is not aborted is committed. In doubt it returns none: the copy
+// must not wait for a later segment that is damaged.
+func (l *Log) committedAfter(end int64, snapshot []byte) []int64 {
+	producers, err := producer.ParseStates(l.o.Dir, snapshot)
+	open := slices.DeleteFunc(producers, func(p producer.State) bool { return p.CurrentTxnStartOffset < 0 })
+	seen := l.revision()
+	if err != nil || len(open) == 0 || l.LastStableOffset() < end {
+		return nil
+	}
+	aborted, err := l.LocalAborted(end-1, end)
+	if err != nil || l.rewrittenSince(seen) || l.LocalStartOffset() >= end {
+		return nil
+	}
+	isAborted := map[int64]bool{}
+	for _, txn := range aborted {
+		isAborted[txn.ProducerID] = true
+	}
+	var committed []int64
+	for _, p := range open {
+		if !isAborted[p.ProducerID] {
+			committed = append(committed, p.ProducerID)
+		}
+	}
+	return committed
 }

@@ -1,4 +1,4 @@
-package log
+package log_test
 
 import (
 	"bytes"
@@ -8,65 +8,69 @@ import (
 	"testing"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
 
 func TestCopyOfASegmentHasWhatKafkasFilesHave(t *testing.T) {
 	n := newTieredNode(t).fill()
 	n.stop()
 	files := map[string][]byte{}
-	for _, suffix := range []string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {
-		files[suffix], _ = readFile(n.disk, segmentPath(tieredDir, 6, suffix))
+	for _, suffix := range []string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {
+		files[suffix], _ = logio.ReadFile(n.disk, logfile.SegmentPath(tieredDir, 6, suffix))
 	}
-	files[snapshotSuffix], _ = readFile(n.disk, segmentPath(tieredDir, 8, snapshotSuffix))
+	files[logfile.SnapshotSuffix], _ = logio.ReadFile(n.disk, logfile.SegmentPath(tieredDir, 8, logfile.SnapshotSuffix))
 	// All of these can be rebuilt.
-	n.remove(segmentPath(tieredDir, 8, snapshotSuffix), segmentPath(tieredDir, 6, txnIndexSuffix), segmentPath(tieredDir, 6, indexSuffix))
-	flip(t, n.disk, segmentPath(tieredDir, 6, snapshotSuffix), 20, 1)
+	n.remove(logfile.SegmentPath(tieredDir, 8, logfile.SnapshotSuffix), logfile.SegmentPath(tieredDir, 6, logfile.TxnIndexSuffix), logfile.SegmentPath(tieredDir, 6, logfile.IndexSuffix))
+	logtest.Flip(t, n.disk, logfile.SegmentPath(tieredDir, 6, logfile.SnapshotSuffix), 20, 1)
 	n.start()
 
 	c, records, err := copyOf(n.l, 6)
 	n.must(err)
 	x := c.Indexes
 	for suffix, got := range map[string][]byte{
-		logSuffix: records, indexSuffix: x.Offsets, timeIndexSuffix: x.Times, txnIndexSuffix: x.Transactions, snapshotSuffix: x.Producers,
+		logfile.LogSuffix: records, logfile.IndexSuffix: x.Offsets, logfile.TimeIndexSuffix: x.Times, logfile.TxnIndexSuffix: x.Transactions, logfile.SnapshotSuffix: x.Producers,
 	} {
 		if len(got) == 0 || !bytes.Equal(got, files[suffix]) {
 			t.Errorf("%s: got %x, want %x", suffix, got, files[suffix])
 		}
 	}
-	if want := (SealedSegment{Base: 6, End: 8, Size: int64(len(records)), MaxTimestamp: testEpochMs + 6}); c.SealedSegment != want {
+	if want := (log.SealedSegment{Base: 6, End: 8, Size: int64(len(records)), MaxTimestamp: logtest.EpochMs + 6}); c.SealedSegment != want {
 		t.Errorf("got %+v, want %+v", c.SealedSegment, want)
 	}
-	epochs, err := ParseEpochs("x", x.Epochs)
+	epochs, err := logfile.DecodeEpochCheckpoint("x", x.Epochs)
 	if got := fmt.Sprint(c.Epochs, epochs, err); got != "[{3 6}] [{0 0} {1 2} {2 4} {3 6}] <nil>" {
 		t.Errorf("the epochs of the segment and of the log are %s", got)
 	}
 
-	offsets, err := ParseOffsetIndex("x", x.Offsets, 6, c.Size)
+	offsets, err := log.ParseOffsetIndex("x", x.Offsets, 6, c.Size)
 	n.must(err)
 	if b := record.Batch(records[offsets.Position(7):]); b.BaseOffset() != 7 || offsets.Position(6) != 0 {
 		t.Errorf("the index leads to offset %d for 7, and to position %d for 6", b.BaseOffset(), offsets.Position(6))
 	}
-	times, err := ParseTimeIndex("x", x.Times, 6)
+	times, err := log.ParseTimeIndex("x", x.Times, 6)
 	n.must(err)
 	first, _, err := record.Next(records)
 	n.must(err)
-	if offset, _, epoch, err := SearchBatch(first, testEpochMs+1, times.Offset(testEpochMs+1)); offset != 6 || epoch != 3 {
+	if offset, _, epoch, err := log.SearchBatch(first, logtest.EpochMs+1, times.Offset(logtest.EpochMs+1)); offset != 6 || epoch != 3 {
 		t.Errorf("the search by time finds offset %d in epoch %d, %v", offset, epoch, err)
 	}
-	index, err := ParseAborted("x", x.Transactions, 6)
+	index, err := logfile.DecodeTxnIndex("x", x.Transactions, 6)
 	n.must(err)
-	if txns, _ := AppendAborted(nil, index, 2, 4); len(txns) != 1 {
+	if txns, _ := log.AppendAborted(nil, index, 2, 4); len(txns) != 1 {
 		t.Errorf("the aborted transactions are %v", txns)
 	}
 }
 
 func TestOnlySealedAndCommittedSegmentsAreCopied(t *testing.T) {
 	n := newTieredNode(t).fill()
-	_, err := n.l.AppendLeader(batch("11"), 5, Client)
+	_, err := n.l.AppendLeader(logtest.Batch("11"), 5, log.Client)
 	n.must(err)
 	n.must(n.l.Roll())
 	for _, base := range []int64{-1, 3, 10, 12} {
-		if _, err := n.l.OpenSegment(base); !errors.Is(err, ErrOffsetOutOfRange) {
+		if _, err := n.l.OpenSegment(base); !errors.Is(err, log.ErrOffsetOutOfRange) {
 			t.Errorf("segment %d: got %v, want ErrOffsetOutOfRange", base, err)
 		}
 	}
@@ -77,23 +81,23 @@ func TestCopyFailsWithAnyFlippedBitOrHasTheRightBytes(t *testing.T) {
 	want, wantRecords, err := copyOf(origin.l, 4)
 	origin.must(err)
 	origin.stop()
-	for suffix, size := range map[string]int{logSuffix: len(wantRecords), indexSuffix: len(want.Indexes.Offsets), timeIndexSuffix: len(want.Indexes.Times)} {
+	for suffix, size := range map[string]int{logfile.LogSuffix: len(wantRecords), logfile.IndexSuffix: len(want.Indexes.Offsets), logfile.TimeIndexSuffix: len(want.Indexes.Times)} {
 		for at := range size {
 			n := &tieredNode{t: t, clock: origin.clock, disk: origin.disk.Crash(nil)}
-			flip(t, n.disk, segmentPath(tieredDir, 4, suffix), int64(at), 0)
+			logtest.Flip(t, n.disk, logfile.SegmentPath(tieredDir, 4, suffix), int64(at), 0)
 			n.start()
 			c, records, err := copyOf(n.l, 4)
-			if err != nil && suffix != logSuffix {
+			if err != nil && suffix != logfile.LogSuffix {
 				c, records, err = copyOf(n.l, 4) // with the rebuilt indexes
 			}
 			switch {
-			case suffix == logSuffix && err == nil && fmt.Sprint(c.Epochs) == "[{2 4} {3 5}]":
+			case suffix == logfile.LogSuffix && err == nil && fmt.Sprint(c.Epochs) == "[{2 4} {3 5}]":
 				// The last batch names the next epoch. Nothing shows whether it or the file of the epochs is right.
-			case suffix == logSuffix && (!errors.Is(err, ErrCorrupt) || len(n.l.Damages()) == 0):
+			case suffix == logfile.LogSuffix && (!errors.Is(err, log.ErrCorrupt) || len(n.l.Damages()) == 0):
 				t.Errorf("byte %d of the records: got %v and the damage %v, want damage that can be repaired", at, err, n.l.Damages())
-			case suffix != logSuffix && (err != nil || !bytes.Equal(records, wantRecords) || c.MaxTimestamp != want.MaxTimestamp):
+			case suffix != logfile.LogSuffix && (err != nil || !bytes.Equal(records, wantRecords) || c.MaxTimestamp != want.MaxTimestamp):
 				t.Errorf("byte %d of %s: got %v, want the records", at, suffix, err)
-			case suffix != logSuffix && !(bytes.Equal(c.Indexes.Offsets, want.Indexes.Offsets) && bytes.Equal(c.Indexes.Times, want.Indexes.Times)):
+			case suffix != logfile.LogSuffix && !(bytes.Equal(c.Indexes.Offsets, want.Indexes.Offsets) && bytes.Equal(c.Indexes.Times, want.Indexes.Times)):
 				t.Errorf("byte %d of %s: the copy has other indexes", at, suffix)
 			}
 			n.stop()
@@ -109,18 +113,18 @@ func TestCopyFailsAfterATruncation(t *testing.T) {
 	_, err = c.Records.Read(make([]byte, 10))
 	n.must(err)
 	n.must(n.l.TruncateTo(9))
-	_, err = n.l.AppendLeader(batchAt(testEpochMs, "x"), 6, Client)
+	_, err = n.l.AppendLeader(logtest.BatchAt(logtest.EpochMs, "x"), 6, log.Client)
 	n.must(err)
-	if _, err := io.ReadAll(c.Records); !errors.Is(err, ErrOffsetOutOfRange) || len(n.l.Damages()) > 0 {
+	if _, err := io.ReadAll(c.Records); !errors.Is(err, log.ErrOffsetOutOfRange) || len(n.l.Damages()) > 0 {
 		t.Fatalf("got %v and the damage %v, want ErrOffsetOutOfRange", err, n.l.Damages())
 	}
 }
 
 func TestSliceInMemoryIsReleasedOnce(t *testing.T) {
-	b := batch("a")
+	b := logtest.Batch("a")
 	b.SetBaseOffset(42)
 	released := 0
-	slice := SliceOf(b, func() { released++ })
+	slice := log.SliceOf(b, func() { released++ })
 	var written bytes.Buffer
 	_, err := slice.WriteTo(&written)
 	copied, copyErr := slice.Bytes()
@@ -129,7 +133,7 @@ func TestSliceInMemoryIsReleasedOnce(t *testing.T) {
 	}
 	slice.Close()
 	slice.Close()
-	SliceOf(nil, func() { released++ })
+	log.SliceOf(nil, func() { released++ })
 	if released != 2 {
 		t.Fatalf("%d releases, want 2", released)
 	}

@@ -1,4 +1,4 @@
-package log
+package log_test
 
 import (
 	"math/rand/v2"
@@ -53,7 +53,7 @@ func TestPowerFailureDuringLocalRetentionKeepsStartEpochsAndProducers(t *testing
 		"never flushed":     func(*tieredNode) {},
 		"flushed":           func(n *tieredNode) { n.settle() },
 		"for a second time": func(n *tieredNode) { n.moveToRemote(2).settle() },
-		"without snapshots": func(n *tieredNode) { n.must(n.settle().l.removeSnapshots(func(int64) bool { return true })) },
+		"without snapshots": func(n *tieredNode) { n.must(n.settle().l.RemoveAllSnapshots()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newTieredNode(t).fill()

@@ -1,6 +1,10 @@
 package log
 
-import "fmt"
+import (
+	"fmt"
+
+	"gregor/internal/storage/log/logfile"
+)
 
 // The files of a log cannot always tell where it starts. Then the log says so, and the catalog of the remote segments decides.
 //
@@ -33,13 +37,13 @@ func (l *Log) doubtLoadedStart() {
 }
 
 // rememberKafkaStart is called before the note is applied.
-func (l *Log) rememberKafkaStart(note remoteNote) {
-	start := note.overruled
-	if l.o.startCheckpointed {
+func (l *Log) rememberKafkaStart(note logfile.RemoteNote) {
+	start := note.Overruled
+	if l.o.StartCheckpointed {
 		start = max(start, l.o.LogStartOffset)
 	}
 	if epochs := l.epochs.entries(); len(epochs) > 0 {
-		start = max(start, epochs[0].start)
+		start = max(start, epochs[0].Start)
 	}
 	l.remote.overruled.Store(start)
 }
@@ -58,7 +62,7 @@ func (l *Log) DoubtStart() error {
 
 // SettleStart ends what StartInDoubt and OverruledStart report. examined is the start that the caller has seen, and start is the right
 // one. A lower start needs the leader epochs of the records in between. It fails if the start has changed meanwhile.
-func (l *Log) SettleStart(examined, start int64, earlier []EpochStart) error {
+func (l *Log) SettleStart(examined, start int64, earlier []logfile.EpochStart) error {
 	l.structure.Lock()
 	defer l.structure.Unlock()
 	l.mu.Lock()
@@ -82,14 +86,14 @@ func (l *Log) SettleStart(examined, start int64, earlier []EpochStart) error {
 }
 
 // lowerStart stores the epochs first: until the note is written, a crash leaves the start in doubt. mu is held.
-func (l *Log) lowerStart(start int64, earlier []EpochStart) error {
-	var epochs []epochEntry
+func (l *Log) lowerStart(start int64, earlier []logfile.EpochStart) error {
+	var epochs []logfile.EpochStart
 	for _, e := range earlier {
 		epochs = withEpoch(epochs, e.Epoch, e.Start)
 	}
 	epochs = before(epochsFrom(epochs, start), l.StartOffset())
 	if own := l.epochs.entries(); len(own) > 0 {
-		epochs = joinEpochs(before(epochs, own[0].start), own)
+		epochs = joinEpochs(before(epochs, own[0].Start), own)
 	}
 	if err := l.epochs.store(epochs); err != nil {
 		return err

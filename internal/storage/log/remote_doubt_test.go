@@ -1,19 +1,20 @@
-package log
+package log_test
 
 import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
 )
 
 // unawareNode has a log from offset 8 on, as a version without tiered storage makes it. It returns the epochs of all records too.
-func unawareNode(t *testing.T) (*tieredNode, []EpochStart) {
+func unawareNode(t *testing.T) (*tieredNode, []logfile.EpochStart) {
 	n := newTieredNode(t).fill().moveToRemote(8)
 	epochs := n.l.Epochs()
 	n.stop()
-	n.remove(tieredDir+"/"+remoteNoteFile, "/a/"+segmentListFile)
-	n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte("0\n1\nt 0 8\n"), vfs.Synced))
-	n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
+	n.remove(tieredDir+"/"+logfile.RemoteNoteFile, "/a/"+logfile.SegmentListFile)
+	n.must(vfs.WriteFile(n.disk, "/a/"+logfile.LogStartCheckpointFile, []byte("0\n1\nt 0 8\n"), vfs.Synced))
+	n.must(vfs.WriteFile(n.disk, tieredDir+"/"+logfile.EpochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
 	n.start()
 	n.l.SetConfig(tieredConfig())
 	return n, epochs
@@ -64,7 +65,7 @@ func TestLogInThePlaceOfALostOneStaysInDoubt(t *testing.T) {
 func TestOverruledStartOutlastsRestarts(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(8)
 	n.stop()
-	n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
+	n.must(vfs.WriteFile(n.disk, tieredDir+"/"+logfile.EpochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
 	for restart, want := range []int64{8, 8, 0} {
 		n.start()
 		n.l.SetConfig(tieredConfig())

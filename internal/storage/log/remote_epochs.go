@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
 )
 
 // A follower learns the leader epochs from the batches that it fetches. After a compaction it sees an epoch begin later than its leader
@@ -26,7 +27,7 @@ func (l *Log) NextBatchOffset(from int64) (int64, error) {
 // AdoptEpochs takes over the leader epochs of another replica for the offsets without records, from an offset up to the next batch.
 // theirEnd is where the other's epochs end. It does nothing unless both have the same epoch at that batch, which proves that they
 // have one history up to there. No local record gets another epoch.
-func (l *Log) AdoptEpochs(from int64, theirs []EpochStart, theirEnd int64) (changed bool, err error) {
+func (l *Log) AdoptEpochs(from int64, theirs []logfile.EpochStart, theirEnd int64) (changed bool, err error) {
 	seen := l.revision()
 	next, err := l.NextBatchOffset(from)
 	if next <= from || next >= theirEnd {
@@ -38,17 +39,13 @@ func (l *Log) AdoptEpochs(from int64, theirs []EpochStart, theirEnd int64) (chan
 	if err := l.usable(); err != nil || hasHole || l.revision() != seen || from < l.start.Load() {
 		return false, err
 	}
-	var other []epochEntry
-	for _, e := range theirs {
-		other = append(other, epochEntry{e.Epoch, e.Start})
-	}
 	ours := l.epochs.entries()
-	if epochAt(other, next) != epochAt(ours, next) || epochAt(other, from) < epochAt(ours, from-1) {
+	if epochAt(theirs, next) != epochAt(ours, next) || epochAt(theirs, from) < epochAt(ours, from-1) {
 		return false, nil
 	}
 	merged := before(ours, from)
-	for _, e := range slices.Concat(before(epochsFrom(other, from), next), epochsFrom(ours, next)) {
-		merged = withEpoch(merged, e.epoch, e.start)
+	for _, e := range slices.Concat(before(epochsFrom(theirs, from), next), epochsFrom(ours, next)) {
+		merged = withEpoch(merged, e.Epoch, e.Start)
 	}
 	l.epochs.publish(merged)
 	return !slices.Equal(merged, ours), l.writeFailed(l.trySaveEpochs())

@@ -1,4 +1,4 @@
-package log
+package log_test
 
 import (
 	"errors"
@@ -11,6 +11,11 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
 
 const tieredDir = "/a/t-0"
@@ -18,34 +23,35 @@ const tieredDir = "/a/t-0"
 // tieredNode is a broker with tiered storage and one log, whose background work a test does itself.
 type tieredNode struct {
 	t     *testing.T
-	clock *testClock
+	clock *logtest.Clock
 	disk  *vfstest.Mem
 	hook  func(op vfs.Op, name string) error // nil: no fault
 	plain bool                               // the broker has no tiered storage
-	d     *Dirs
-	l     *Log
+	d     *logdirs.Dirs
+	l     *log.Log
 }
 
 // tieredConfig keeps no local record that is copied.
-func tieredConfig(change ...func(*Config)) *Config {
-	cfg := DefaultConfig()
+func tieredConfig(change ...func(*log.Config)) *log.Config {
+	cfg := log.DefaultConfig()
 	cfg.IndexIntervalBytes = 1
 	cfg.SegmentIndexBytes = 1200
-	cfg.Tiering = Tiering{Enabled: true, LocalRetentionMs: -1, LocalRetentionBytes: 1}
+	cfg.Tiering = log.Tiering{Enabled: true, LocalRetentionMs: -1, LocalRetentionBytes: 1}
 	for _, do := range change {
 		do(cfg)
 	}
 	return cfg
 }
 
-func switchedOff(cfg *Config)  { cfg.Tiering = Tiering{DeleteOnDisable: true} }
-func settingsLost(cfg *Config) { cfg.Tiering = Tiering{} }
+func switchedOff(cfg *log.Config) { cfg.Tiering = log.Tiering{DeleteOnDisable: true} }
+
+func settingsLost(cfg *log.Config) { cfg.Tiering = log.Tiering{} }
 
 func newTieredNode(t *testing.T) *tieredNode {
-	clock := &testClock{testEpochMs}
-	n := &tieredNode{t: t, clock: clock, disk: vfstest.NewMem(clock.now)}
+	clock := &logtest.Clock{Ms: logtest.EpochMs}
+	n := &tieredNode{t: t, clock: clock, disk: vfstest.NewMem(clock.Now)}
 	n.start()
-	l, err := n.d.Create("t", [16]byte{1}, 0, n.d.dirs[0].id, tieredConfig())
+	l, err := n.d.Create("t", [16]byte{1}, 0, n.d.Dirs()[0].ID, tieredConfig())
 	n.must(err)
 	n.l = l
 	return n
@@ -67,7 +73,7 @@ func (n *tieredNode) start() {
 		}
 		return n.hook(op, name)
 	}}
-	d, err := OpenDirs(DirsOptions{Paths: []string{"/a", "/b"}, ClusterID: "c", NodeID: 1, FS: fsys, Clock: n.clock.now,
+	d, err := logdirs.Open(logdirs.Options{Paths: []string{"/a", "/b"}, ClusterID: "c", NodeID: 1, FS: fsys, Clock: n.clock.Now,
 		Logger: slog.New(slog.DiscardHandler), Config: tieredConfig(settingsLost), Stepped: true, Tiered: !n.plain})
 	n.must(err)
 	n.must(d.Broken("t", 0))
@@ -90,13 +96,13 @@ func (n *tieredNode) losePower(disk *vfstest.Mem) {
 func (n *tieredNode) remove(paths ...string) {
 	n.t.Helper()
 	for _, path := range paths {
-		n.must(removeFile(n.disk, path))
+		n.must(logio.RemoveFile(n.disk, path))
 	}
 }
 
 // becomeKafkas removes the files that Apache Kafka does not write.
 func (n *tieredNode) becomeKafkas() {
-	n.remove(tieredDir+"/"+remoteNoteFile, "/a/"+segmentListFile, "/a/"+runFileName, LockPath("/a"))
+	n.remove(tieredDir+"/"+logfile.RemoteNoteFile, "/a/"+logfile.SegmentListFile, "/a/"+logfile.RunFileName, logfile.LockPath("/a"))
 }
 
 // fill writes five sealed segments of two offsets, each in the leader epoch of its number, and the offset 10. Producer 7 begins a
@@ -108,13 +114,13 @@ func (n *tieredNode) fill() *tieredNode {
 		var err error
 		switch offset {
 		case 1:
-			_, err = n.l.AppendLeader(txnBatch(7, 0, 0, "1"), epoch, Client)
+			_, err = n.l.AppendLeader(logtest.TxnBatch(7, 0, 0, "1"), epoch, log.Client)
 		case 3:
-			_, err = n.l.AppendLeader(txnBatch(8, 0, 0, "3"), epoch, Client)
+			_, err = n.l.AppendLeader(logtest.TxnBatch(8, 0, 0, "3"), epoch, log.Client)
 		case 7:
-			_, err = n.l.AppendMarker(Marker{ProducerID: 8}, epoch)
+			_, err = n.l.AppendMarker(log.Marker{ProducerID: 8}, epoch)
 		default:
-			_, err = n.l.AppendLeader(batchAt(testEpochMs+int64(offset), fmt.Sprint(offset)), epoch, Client)
+			_, err = n.l.AppendLeader(logtest.BatchAt(logtest.EpochMs+int64(offset), fmt.Sprint(offset)), epoch, log.Client)
 		}
 		n.must(err)
 		if offset%2 == 1 {
@@ -137,9 +143,9 @@ func (n *tieredNode) moveToRemote(end int64) *tieredNode {
 }
 
 // seenNow is a look at all copies.
-func (n *tieredNode) seenNow() SeenCopies {
+func (n *tieredNode) seenNow() log.SeenCopies {
 	end := n.l.Copied()
-	return SeenCopies{End: end, LastEpoch: n.l.epochs.forOffset(end - 1), Until: time.Now().Add(time.Hour)}
+	return log.SeenCopies{End: end, LastEpoch: n.l.EpochForOffset(end - 1), Until: time.Now().Add(time.Hour)}
 }
 
 func (n *tieredNode) retain() {
@@ -173,7 +179,7 @@ func (n *tieredNode) wantOpenTransaction() {
 // wantNoGap checks that every offset from the local start on can be read.
 func (n *tieredNode) wantNoGap() {
 	n.t.Helper()
-	got, err := values(n.l, n.l.LocalStartOffset())
+	got, err := logtest.Values(n.l, n.l.LocalStartOffset())
 	n.must(err)
 	if int64(len(got)) != n.l.EndOffset()-n.l.LocalStartOffset() {
 		n.t.Fatalf("from %d to %d the log has %q", n.l.LocalStartOffset(), n.l.EndOffset(), got)
@@ -186,7 +192,7 @@ func (n *tieredNode) has(kind health.Kind) (found bool) {
 }
 
 // copyOf reads a whole segment.
-func copyOf(l *Log, base int64) (*SegmentCopy, []byte, error) {
+func copyOf(l *log.Log, base int64) (*log.SegmentCopy, []byte, error) {
 	c, err := l.OpenSegment(base)
 	if err != nil {
 		return nil, nil, err

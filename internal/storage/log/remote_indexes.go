@@ -1,6 +1,9 @@
 package log
 
-import "gregor/internal/protocol/record"
+import (
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+)
 
 // This file reads the indexes of a remote segment, which are bytes and not files. name says in errors where the bytes are from.
 // All errors are ErrCorrupt.
@@ -8,32 +11,32 @@ import "gregor/internal/protocol/record"
 // OffsetIndex is the offset index of a segment. It is immutable.
 type OffsetIndex struct {
 	base  int64
-	index offsetIndex
+	index logfile.OffsetIndex
 }
 
 // ParseOffsetIndex decodes the offset index of a segment with a base offset and a size.
 func ParseOffsetIndex(name string, b []byte, base, sizeBytes int64) (OffsetIndex, error) {
-	index, err := decodeOffsetIndex(name, b, sizeBytes)
+	index, err := logfile.DecodeOffsetIndex(name, b, sizeBytes)
 	return OffsetIndex{base: base, index: index}, err
 }
 
 // Position returns the position of a batch at or before the one that holds an offset.
-func (x OffsetIndex) Position(offset int64) int64 { return x.index.lookup(offset - x.base) }
+func (x OffsetIndex) Position(offset int64) int64 { return x.index.Lookup(offset - x.base) }
 
 // After returns the first indexed batch that begins at or after a position: the offset for which Position returns it, and where it
 // begins.
 func (x OffsetIndex) After(position int64) (offset, begin int64, ok bool) {
-	relative, ok := x.index.ceiling(position)
-	return x.base + int64(relative), x.index.lookup(int64(relative)), ok
+	relative, ok := x.index.Ceiling(position)
+	return x.base + int64(relative), x.index.Lookup(int64(relative)), ok
 }
 
 // Thinned returns an index with at most n of the entries, which takes less memory.
 func (x OffsetIndex) Thinned(n int) OffsetIndex {
-	entries := x.index.entries
+	entries := x.index.Entries
 	thinned := OffsetIndex{base: x.base}
 	step := len(entries)/n + 1
 	for i := 0; i < len(entries); i += step {
-		thinned.index.entries = append(thinned.index.entries, entries[i])
+		thinned.index.Entries = append(thinned.index.Entries, entries[i])
 	}
 	return thinned
 }
@@ -41,53 +44,42 @@ func (x OffsetIndex) Thinned(n int) OffsetIndex {
 // TimeIndex is the time index of a segment. It is immutable.
 type TimeIndex struct {
 	base  int64
-	index timeIndex
+	index logfile.TimeIndex
 }
 
 // ParseTimeIndex decodes the time index of a segment with a base offset.
 func ParseTimeIndex(name string, b []byte, base int64) (TimeIndex, error) {
-	index, err := decodeTimeIndex(name, b)
+	index, err := logfile.DecodeTimeIndex(name, b)
 	return TimeIndex{base: base, index: index}, err
 }
 
 // Offset returns where a search for a timestamp may begin: all records of the segment below that offset are older.
 func (x TimeIndex) Offset(timestampMs int64) int64 {
-	return x.base + int64(x.index.entry(timestampMs-1).offset)
+	return x.base + int64(x.index.Entry(timestampMs-1).Offset)
 }
 
 // Thinned returns an index with at most n entries, which takes less memory. Each has the offset of the entry before it. Entries
 // ascend, so a search then begins early enough even if one timestamp or offset is wrong.
 func (x TimeIndex) Thinned(n int) TimeIndex {
-	entries := x.index.entries
+	entries := x.index.Entries
 	thinned := TimeIndex{base: x.base}
 	step := len(entries)/n + 1
 	for i := 1; i < len(entries); i += step {
-		thinned.index.entries = append(thinned.index.entries, timeEntry{entries[i].timestampMs, entries[i-1].offset})
+		thinned.index.Entries = append(thinned.index.Entries, logfile.TimeEntry{TimestampMs: entries[i].TimestampMs, Offset: entries[i-1].Offset})
 	}
 	return thinned
 }
 
-// ParseAborted decodes the transaction index of a segment with a base offset.
-func ParseAborted(name string, b []byte, base int64) ([]AbortedTxn, error) {
-	return decodeTxnIndex(name, b, base)
-}
-
 // AppendAborted appends the entries of a transaction index that a reader of the offsets from from to below end needs. done says
 // that no later segment can have another.
-func AppendAborted(dst, index []AbortedTxn, from, end int64) (_ []AbortedTxn, done bool) {
+func AppendAborted(dst, index []logfile.AbortedTxn, from, end int64) (_ []logfile.AbortedTxn, done bool) {
 	x := txnIndex{list: index}
 	return x.overlapping(dst, from, end)
 }
 
-// ParseEpochs decodes a leader-epoch-checkpoint.
-func ParseEpochs(name string, b []byte) ([]EpochStart, error) {
-	list, err := decodeEpochCheckpoint(name, b)
-	return epochStarts(list), err
-}
-
 // CheckProducers checks a producer snapshot.
 func CheckProducers(name string, b []byte) error {
-	_, err := decodeSnapshot(name, b)
+	_, err := logfile.DecodeSnapshot(name, b)
 	return err
 }
 
@@ -99,13 +91,4 @@ func SearchBatch(b record.Batch, timestampMs, from int64) (offset, foundMs int64
 		found, err = firstInBatch(b, timestampMs, from)
 	}
 	return found.offset, found.timestampMs, found.epoch, err
-}
-
-// epochStarts converts leader epochs for callers.
-func epochStarts(list []epochEntry) []EpochStart {
-	starts := make([]EpochStart, len(list))
-	for i, e := range list {
-		starts[i] = EpochStart{Epoch: e.epoch, Start: e.start}
-	}
-	return starts
 }

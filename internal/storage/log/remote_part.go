@@ -2,8 +2,11 @@ package log
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
+
+	"gregor/internal/storage/log/logfile"
 )
 
 // remotePart is what a log knows of its records in the remote tier.
@@ -38,17 +41,17 @@ func (l *Log) LocalStartOffset() int64 {
 }
 
 // Epochs returns the leader epochs from the log start on, ascending. The last one may have no records yet.
-func (l *Log) Epochs() []EpochStart { return epochStarts(l.epochs.entries()) }
+func (l *Log) Epochs() []logfile.EpochStart { return slices.Clone(l.epochs.entries()) }
 
 // LocalAborted returns the aborted transactions that have records from from to below end, and whose markers are in local segments.
-func (l *Log) LocalAborted(from, end int64) ([]AbortedTxn, error) {
+func (l *Log) LocalAborted(from, end int64) ([]logfile.AbortedTxn, error) {
 	for {
 		seen := l.revision()
 		txns, err := l.abortedIn(*l.segments.Load(), from, end, true)
 		if err == nil || !errors.Is(err, errGone) && !l.rewrittenSince(seen) {
 			return txns, l.writeFailed(err)
 		}
-		if err := l.gone(); err != nil {
+		if err := l.checkUsable(); err != nil {
 			return nil, err
 		}
 	}

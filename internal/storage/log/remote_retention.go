@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // Local retention has two steps, because a check of the retention must not wait for the store. DeleteOldSegments only notes which
@@ -52,7 +54,7 @@ func (l *Log) deleteTiered(seen SeenCopies) (int, error) {
 		return 0, l.writeFailed(l.trySaveRemoteNote())
 	}
 	// A full disk does not stop the deletion that frees it.
-	if err := l.secureBoundaries(list[:n+1]); err != nil && !isNoSpace(err) {
+	if err := l.secureBoundaries(list[:n+1]); err != nil && !logio.IsNoSpace(err) {
 		return 0, err
 	}
 	snapshots, taken := l.takeTiered(cfg, n, seen)
@@ -75,7 +77,7 @@ func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 		return 0, err
 	}
 	// Only the current settings may give up the remote part.
-	if err := l.followTiering(l.config.Load()); err != nil && retriable(err) == nil {
+	if err := l.followTiering(l.config.Load()); err != nil && !logio.Retriable(err) {
 		return 0, l.writeFailed(err)
 	}
 	n, err := l.countDeletable(l.retentionOf(cfg))
@@ -84,7 +86,7 @@ func (l *Log) countTiered(cfg *Config, seen SeenCopies) (int, error) {
 	}
 	// While earlier segments wait for their copy, a roll would only make small segments.
 	if sealed := l.Segments() - 1; n > sealed && l.countDispensable(cfg, l.Copied()) == sealed {
-		if _, err := l.roll(l.next, cfg); err != nil && !(isNoSpace(err) && sealed > 0) {
+		if _, err := l.roll(l.next, cfg); err != nil && !(logio.IsNoSpace(err) && sealed > 0) {
 			return 0, l.writeFailed(err)
 		}
 	}
@@ -139,7 +141,7 @@ func (l *Log) secureSnapshot(list []*segment, end int64) error {
 		}
 	}
 	_, err := l.readSnapshot(end)
-	if !isNotExist(err) && !errors.Is(err, ErrCorrupt) {
+	if !logio.IsNotExist(err) && !errors.Is(err, ErrCorrupt) {
 		return err
 	}
 	b, err := l.snapshotAfter(list, end, snapshots)
@@ -149,7 +151,7 @@ func (l *Log) secureSnapshot(list []*segment, end int64) error {
 	if err != nil {
 		return err
 	}
-	if err := vfs.ReplaceFile(l.fs, segmentPath(l.dir, end, snapshotSuffix), b, vfs.Synced); err != nil {
+	if err := vfs.ReplaceFile(l.fs, logfile.SegmentPath(l.dir, end, logfile.SnapshotSuffix), b, vfs.Synced); err != nil {
 		return err
 	}
 	l.mu.Lock()

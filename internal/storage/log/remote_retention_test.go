@@ -1,4 +1,4 @@
-package log
+package log_test
 
 import (
 	"errors"
@@ -8,11 +8,14 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 )
 
 func TestLocalRetentionDeletesOnlyWhatIsCopied(t *testing.T) {
 	n := newTieredNode(t).fill()
-	n.l.SetConfig(tieredConfig(func(cfg *Config) { cfg.RetentionBytes = 1 }))
+	n.l.SetConfig(tieredConfig(func(cfg *log.Config) { cfg.RetentionBytes = 1 }))
 	n.retain()
 	n.wantStarts(0, 0)
 
@@ -25,7 +28,7 @@ func TestLocalRetentionDeletesOnlyWhatIsCopied(t *testing.T) {
 	n.retain()
 	n.wantStarts(0, 4)
 	n.wantEpochs(filledEpochs)
-	if _, err := n.l.Read(3, 11, 1000, true); !errors.Is(err, ErrNotLocal) {
+	if _, err := n.l.Read(3, 11, 1000, true); !errors.Is(err, log.ErrNotLocal) {
 		t.Errorf("reading below the local start: got %v, want ErrNotLocal", err)
 	}
 	if txns, err := n.l.LocalAborted(0, 4); len(txns) != 1 || txns[0].FirstOffset != 3 {
@@ -36,14 +39,14 @@ func TestLocalRetentionDeletesOnlyWhatIsCopied(t *testing.T) {
 	n.must(err)
 	n.retain()
 	n.wantStarts(7, 7)
-	if _, err := n.l.Read(3, 11, 1000, true); !errors.Is(err, ErrOffsetOutOfRange) || n.l.Segments() != 3 {
+	if _, err := n.l.Read(3, 11, 1000, true); !errors.Is(err, log.ErrOffsetOutOfRange) || n.l.Segments() != 3 {
 		t.Errorf("below the log start: got %v and %d segments, want ErrOffsetOutOfRange and 3", err, n.l.Segments())
 	}
 }
 
 func TestLocalRetentionRollsAnOverdueSegmentOnceTheOthersAreCopied(t *testing.T) {
 	n := newTieredNode(t).fill()
-	n.l.SetConfig(tieredConfig(func(cfg *Config) {
+	n.l.SetConfig(tieredConfig(func(cfg *log.Config) {
 		cfg.CleanupDelete = false
 		cfg.Tiering.LocalRetentionBytes = -1
 		cfg.Tiering.LocalRetentionMs = 1000
@@ -52,7 +55,7 @@ func TestLocalRetentionRollsAnOverdueSegmentOnceTheOthersAreCopied(t *testing.T)
 	n.retain()
 	n.wantStarts(0, 0)
 
-	n.clock.ms += 2000
+	n.clock.Ms += 2000
 	n.retain()
 	if n.l.Segments() != 2 {
 		t.Fatalf("%d segments, want 2", n.l.Segments())
@@ -72,13 +75,13 @@ func TestLocalRetentionRollsAnOverdueSegmentOnceTheOthersAreCopied(t *testing.T)
 
 func TestWithoutCopyingTheTotalRetentionGoesFromTheStartOfTheLog(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
-	cfg := tieredConfig(func(cfg *Config) { cfg.Tiering.CopyDisabled = true })
+	cfg := tieredConfig(func(cfg *log.Config) { cfg.Tiering.CopyDisabled = true })
 	n.l.SetConfig(cfg)
 	n.l.SetCopied(6, 2)
 	n.retain()
 	n.wantStarts(0, 4)
 
-	n.clock.ms += cfg.RetentionMs + 9
+	n.clock.Ms += cfg.RetentionMs + 9
 	n.retain()
 	n.wantStarts(0, 4) // the remote records may be younger
 
@@ -130,7 +133,7 @@ func TestAbortOfRemoteRecordsOutlastsLostSnapshots(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
 	n.stop()
 	for offset := int64(4); offset <= 11; offset++ {
-		n.remove(segmentPath(tieredDir, offset, snapshotSuffix))
+		n.remove(logfile.SegmentPath(tieredDir, offset, logfile.SnapshotSuffix))
 	}
 	n.start()
 	n.l.SetConfig(tieredConfig())
@@ -145,9 +148,9 @@ func TestAbortOfRemoteRecordsOutlastsLostSnapshots(t *testing.T) {
 
 func TestLostTransactionIndexIsRebuiltWithoutSnapshots(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(2)
-	n.must(n.settle().l.removeSnapshots(func(int64) bool { return true }))
+	n.must(n.settle().l.RemoveAllSnapshots())
 	n.stop()
-	n.remove(segmentPath(tieredDir, 6, txnIndexSuffix))
+	n.remove(logfile.SegmentPath(tieredDir, 6, logfile.TxnIndexSuffix))
 	n.start()
 	aborted, err := n.l.LocalAborted(3, 4)
 	if len(aborted) != 1 || aborted[0].FirstOffset != 3 {
@@ -158,12 +161,11 @@ func TestLostTransactionIndexIsRebuiltWithoutSnapshots(t *testing.T) {
 // A change of the broker's log.cleanup.policy gives a topic both, although its own settings cannot.
 func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
-	_, err := n.l.AppendMarker(Marker{ProducerID: 7}, 5)
+	_, err := n.l.AppendMarker(log.Marker{ProducerID: 7}, 5)
 	n.must(err)
 	n.l.SetHighWatermark(12)
-	n.l.SetConfig(tieredConfig(func(cfg *Config) { cfg.CleanupCompact = true }))
-	pool := cleanerPool{d: n.d}
-	if _, due := pool.measure(n.l, CleanerConfig{}, n.clock.now()); due {
+	n.l.SetConfig(tieredConfig(func(cfg *log.Config) { cfg.CleanupCompact = true }))
+	if dirt, _ := n.l.Maintenance().Dirtiness(n.clock.Now()); dirt.Due(n.l.Config()) {
 		t.Error("compaction may remove the tombstones of remote records")
 	}
 	if !n.has(health.TieringMismatch) {
@@ -173,17 +175,17 @@ func TestLogWithARemotePartIsNotCompacted(t *testing.T) {
 
 // Local retention syncs files between its decision and the deletion, and holds no lock that keeps the settings.
 func TestLocalRetentionFollowsAChangeWhileItRuns(t *testing.T) {
-	for name, change := range map[string]func(*Log){
-		"of the settings": func(l *Log) {
-			l.SetConfig(tieredConfig(func(cfg *Config) { cfg.Tiering.LocalRetentionBytes = -1 }))
+	for name, change := range map[string]func(*log.Log){
+		"of the settings": func(l *log.Log) {
+			l.SetConfig(tieredConfig(func(cfg *log.Config) { cfg.Tiering.LocalRetentionBytes = -1 }))
 		},
-		"of the copies": func(l *Log) { l.SetCopied(0, -1) },
+		"of the copies": func(l *log.Log) { l.SetCopied(0, -1) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newTieredNode(t).fill().settle()
 			n.l.SetCopied(4, 1)
 			n.hook = func(_ vfs.Op, name string) error {
-				if name == segmentPath(tieredDir, 4, snapshotSuffix) {
+				if name == logfile.SegmentPath(tieredDir, 4, logfile.SnapshotSuffix) {
 					change(n.l)
 				}
 				return nil
@@ -198,7 +200,7 @@ func TestLocalRetentionNeedsAFreshLookAtItsOwnRecords(t *testing.T) {
 	n := newTieredNode(t).fill()
 	n.l.SetCopied(8, 3)
 	later := time.Now().Add(time.Hour)
-	for _, seen := range []SeenCopies{{}, {End: 8, LastEpoch: 3, Until: time.Now().Add(-time.Second)}, {End: 8, LastEpoch: 2, Until: later}} {
+	for _, seen := range []log.SeenCopies{{}, {End: 8, LastEpoch: 3, Until: time.Now().Add(-time.Second)}, {End: 8, LastEpoch: 2, Until: later}} {
 		_, err := n.l.DeleteSeen(seen)
 		n.must(err)
 		n.wantStarts(0, 0)
@@ -206,24 +208,24 @@ func TestLocalRetentionNeedsAFreshLookAtItsOwnRecords(t *testing.T) {
 	if got := n.l.DueEnd(); got != 8 {
 		t.Errorf("the segments below %d are due, want 8", got)
 	}
-	_, err := n.l.DeleteSeen(SeenCopies{End: 5, LastEpoch: 2, Until: later})
+	_, err := n.l.DeleteSeen(log.SeenCopies{End: 5, LastEpoch: 2, Until: later})
 	n.must(err)
 	n.wantStarts(0, 4)
 }
 
 func TestTimestampInTheFutureDoesNotStopLocalRetention(t *testing.T) {
 	n := newTieredNode(t)
-	n.l.SetConfig(tieredConfig(func(cfg *Config) {
-		cfg.Tiering = Tiering{Enabled: true, LocalRetentionMs: 1000, LocalRetentionBytes: -1}
+	n.l.SetConfig(tieredConfig(func(cfg *log.Config) {
+		cfg.Tiering = log.Tiering{Enabled: true, LocalRetentionMs: 1000, LocalRetentionBytes: -1}
 	}))
-	_, err := n.l.AppendLeader(batchAt(testEpochMs+3_000_000, "early"), 0, Client)
+	_, err := n.l.AppendLeader(logtest.BatchAt(logtest.EpochMs+3_000_000, "early"), 0, log.Client)
 	n.must(err)
 	n.must(n.l.Roll())
 	n.l.SetHighWatermark(1)
 	n.l.SetCopied(1, 0)
 	n.retain()
 	n.wantStarts(0, 0)
-	n.clock.ms += 1001
+	n.clock.Ms += 1001
 	n.retain()
 	n.wantStarts(0, 1)
 }
@@ -234,16 +236,16 @@ func TestIdleSegmentIsRolledByTheClockAlsoAfterARestart(t *testing.T) {
 		restart bool
 	}{{0, false}, {-3_000_000, false}, {3_000_000, false}, {0, true}, {3_000_000, true}} {
 		n := newTieredNode(t)
-		n.clock.ms += 5000 // the time of an empty segment does not count
-		_, err := n.l.AppendLeader(batchAt(n.clock.ms+c.aheadMs, "only"), 0, Client)
+		n.clock.Ms += 5000 // the time of an empty segment does not count
+		_, err := n.l.AppendLeader(logtest.BatchAt(n.clock.Ms+c.aheadMs, "only"), 0, log.Client)
 		n.must(err)
 		if c.restart {
 			n.stop()
 			n.start()
 		}
-		n.l.SetConfig(tieredConfig(func(cfg *Config) { cfg.SegmentMs = 1000 }))
+		n.l.SetConfig(tieredConfig(func(cfg *log.Config) { cfg.SegmentMs = 1000 }))
 		for i, want := range []int{1, 2, 2, 2} {
-			n.clock.ms += 600
+			n.clock.Ms += 600
 			n.must(n.l.RollIfOld())
 			if got := n.l.Segments(); got != want {
 				t.Errorf("%+v: after %d ms the log has %d segments, want %d", c, 600*(i+1), got, want)
@@ -254,8 +256,8 @@ func TestIdleSegmentIsRolledByTheClockAlsoAfterARestart(t *testing.T) {
 
 func TestUncopiedSegmentsDoNotExpireRightAfterTheTrash(t *testing.T) {
 	n := newTieredNode(t).fill()
-	cfg := tieredConfig(func(cfg *Config) { cfg.RetentionMs = 1000 })
-	nowMs := n.clock.ms + 5000
+	cfg := tieredConfig(func(cfg *log.Config) { cfg.RetentionMs = 1000 })
+	nowMs := n.clock.Ms + 5000
 	if got := n.l.ExpiredEnd(cfg, 0, nowMs); got != 10 {
 		t.Errorf("the records below %d have expired, want 10", got)
 	}

@@ -3,18 +3,20 @@ package log
 import (
 	"slices"
 	"testing"
+
+	"gregor/internal/storage/log/logfile"
 )
 
 func TestStateBeforeAnOffsetKnowsNothingOfLaterRecords(t *testing.T) {
-	earlier := snapshotEntry{producerID: 1, lastSequence: 4, lastOffset: 9, txnFirstOffset: -1}
-	later := snapshotEntry{producerID: 2, lastSequence: 4, lastOffset: 10, txnFirstOffset: -1}
-	laterTransaction := snapshotEntry{producerID: 3, lastSequence: 4, lastOffset: 12, txnFirstOffset: 10}
-	openTransaction := snapshotEntry{producerID: 4, lastSequence: 4, lastOffset: 15, offsetDelta: 1, txnFirstOffset: 8}
+	earlier := logfile.SnapshotEntry{ProducerID: 1, LastSequence: 4, LastOffset: 9, TxnFirstOffset: -1}
+	later := logfile.SnapshotEntry{ProducerID: 2, LastSequence: 4, LastOffset: 10, TxnFirstOffset: -1}
+	laterTransaction := logfile.SnapshotEntry{ProducerID: 3, LastSequence: 4, LastOffset: 12, TxnFirstOffset: 10}
+	openTransaction := logfile.SnapshotEntry{ProducerID: 4, LastSequence: 4, LastOffset: 15, OffsetDelta: 1, TxnFirstOffset: 8}
 	state := RemoteState{
 		Start:     2,
 		End:       20,
-		Epochs:    []EpochStart{{0, 2}, {1, 7}, {2, 10}},
-		Producers: encodeSnapshot([]snapshotEntry{earlier, later, laterTransaction, openTransaction}),
+		Epochs:    []logfile.EpochStart{{Epoch: 0, Start: 2}, {Epoch: 1, Start: 7}, {Epoch: 2, Start: 10}},
+		Producers: logfile.EncodeSnapshot([]logfile.SnapshotEntry{earlier, later, laterTransaction, openTransaction}),
 	}
 	shortened, err := state.Before(10)
 	if err != nil {
@@ -27,7 +29,7 @@ func TestStateBeforeAnOffsetKnowsNothingOfLaterRecords(t *testing.T) {
 	if shortened.Start != 2 || shortened.End != 10 || !slices.Equal(shortened.Epochs, state.Epochs[:2]) {
 		t.Errorf("got the offsets %d to %d and the epochs %v, want 2 to 10 and %v", shortened.Start, shortened.End, shortened.Epochs, state.Epochs[:2])
 	}
-	want := []snapshotEntry{earlier, {producerID: 4, lastSequence: -1, lastOffset: -1, txnFirstOffset: 8}}
+	want := []logfile.SnapshotEntry{earlier, {ProducerID: 4, LastSequence: -1, LastOffset: -1, TxnFirstOffset: 8}}
 	if !slices.Equal(producers, want) {
 		t.Errorf("got the producers %v, want %v", producers, want)
 	}

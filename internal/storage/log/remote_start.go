@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // The leader deletes the remote segments below its log start, and the followers take that start over. So a start that is too high
@@ -25,9 +27,9 @@ import (
 // loadRemotePart finds out whether a log that is being opened may have a remote part. If so, it sets the log start and the leader
 // epochs of that part. names are the files in the directory.
 func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
-	noted := hasFile(names, remoteNoteFile)
+	noted := hasFile(names, logfile.RemoteNoteFile)
 	switch {
-	case len(list) == 0 && noted && !l.o.hadRecords: // replaceAll was interrupted
+	case len(list) == 0 && noted && !l.o.HadRecords: // replaceAll was interrupted
 		return l.removeRemoteNote()
 	case len(list) == 0:
 		return nil
@@ -35,21 +37,21 @@ func (l *Log) loadRemotePart(list []*segment, names []fs.DirEntry) error {
 		l.suspectRemotePart(list[0].base)
 		return nil
 	}
-	path := filepath.Join(l.dir, remoteNoteFile)
-	b, err := readFile(l.fs, path)
-	var note remoteNote
+	path := filepath.Join(l.dir, logfile.RemoteNoteFile)
+	b, err := logio.ReadFile(l.fs, path)
+	var note logfile.RemoteNote
 	if err == nil {
-		note, err = decodeRemoteNote(path, b)
+		note, err = logfile.DecodeRemoteNote(path, b)
 	}
 	if errors.Is(err, ErrCorrupt) {
 		l.slog.Warn("ignoring a damaged note on the remote part of a log; the log start comes from the checkpoints", "error", err)
-		note = remoteNote{start: l.startInKafkaFiles(), base: -1, confirmed: true}
+		note = logfile.RemoteNote{Start: l.startInKafkaFiles(), Base: -1, Confirmed: true}
 	} else if err != nil {
 		return err
 	}
 	l.remote.noted = b
 	l.remote.possible.Store(true)
-	l.remote.confirmed.Store(note.confirmed)
+	l.remote.confirmed.Store(note.Confirmed)
 	l.rememberKafkaStart(note)
 	l.applyRemoteNote(note, list[0].base)
 	return nil
@@ -63,21 +65,21 @@ func (l *Log) startInKafkaFiles() int64 {
 	switch {
 	case len(epochs) == 0:
 		return l.o.LogStartOffset
-	case !l.o.CleanShutdown, !l.o.startCheckpointed && l.o.LogStartOffset == 0:
-		return epochs[0].start
+	case !l.o.CleanShutdown, !l.o.StartCheckpointed && l.o.LogStartOffset == 0:
+		return epochs[0].Start
 	}
-	return min(l.o.LogStartOffset, epochs[0].start)
+	return min(l.o.LogStartOffset, epochs[0].Start)
 }
 
 // suspectRemotePart is loadRemotePart for a directory without a note. base is that of the first segment.
 func (l *Log) suspectRemotePart(base int64) {
 	start := l.startInKafkaFiles()
-	if start >= base || len(l.o.atStop.bases) > 0 { // a stop that lists the segments leaves a note too
+	if start >= base || len(l.o.AtStop.Bases) > 0 { // a stop that lists the segments leaves a note too
 		return
 	}
 	// Kafka's checkpoint has a start below the first segment only for tiered storage, or after a crash.
-	checkpointed := l.o.startCheckpointed && l.o.LogStartOffset < base
-	if !l.o.Tiered && !(checkpointed && (l.o.CleanShutdown || l.o.foreign)) {
+	checkpointed := l.o.StartCheckpointed && l.o.LogStartOffset < base
+	if !l.o.Tiered && !(checkpointed && (l.o.CleanShutdown || l.o.Foreign)) {
 		return
 	}
 	l.remote.possible.Store(true)
@@ -95,35 +97,35 @@ func (l *Log) trySaveSuspicion() error {
 }
 
 // applyRemoteNote sets the log start, and the leader epochs below base, which is that of the first segment.
-func (l *Log) applyRemoteNote(note remoteNote, base int64) {
+func (l *Log) applyRemoteNote(note logfile.RemoteNote, base int64) {
 	if l.mayHaveRunWithoutTiering(note, base) {
 		l.undoRaisedStart(note, base)
 		return
 	}
 	epochs := l.epochs.entries()
-	start := note.start
+	start := note.Start
 	switch {
 	case len(epochs) == 0:
-	case note.base < base: // Apache Kafka has run since the note was written, or the disk was full
-		start = min(max(start, l.startInKafkaFiles()), epochs[0].start)
-	case note.base > base: // a deletion was interrupted, or Apache Kafka has truncated the log
-		start = min(max(start, l.o.LogStartOffset), epochs[0].start)
-	case epochs[0].start == base:
+	case note.Base < base: // Apache Kafka has run since the note was written, or the disk was full
+		start = min(max(start, l.startInKafkaFiles()), epochs[0].Start)
+	case note.Base > base: // a deletion was interrupted, or Apache Kafka has truncated the log
+		start = min(max(start, l.o.LogStartOffset), epochs[0].Start)
+	case epochs[0].Start == base:
 		// Epochs that begin with the first segment prove no deletion. If Apache Kafka has deleted all remote segments, the catalog
 		// says so, and the leader raises the start again.
 	default: // Kafka's two files have no checksums, so a higher start than the note's needs both
-		start = max(start, min(l.o.LogStartOffset, epochs[0].start))
+		start = max(start, min(l.o.LogStartOffset, epochs[0].Start))
 	}
 	l.start.Store(start)
 
 	// The note is written before segments are deleted, so after a crash its base may be higher.
-	covered := len(epochs) > 0 && epochs[0].start <= start
-	if len(note.epochs) == 0 || note.base < base || note.base > base && covered {
+	covered := len(epochs) > 0 && epochs[0].Start <= start
+	if len(note.Epochs) == 0 || note.Base < base || note.Base > base && covered {
 		return
 	}
-	merged := before(note.epochs, base)
+	merged := before(note.Epochs, base)
 	for _, e := range epochsFrom(epochs, base) {
-		if len(merged) == 0 || e.epoch > merged[len(merged)-1].epoch {
+		if len(merged) == 0 || e.Epoch > merged[len(merged)-1].Epoch {
 			merged = append(merged, e)
 		}
 	}
@@ -144,7 +146,7 @@ func (l *Log) saveRemoteNote() error {
 // note then. Until that, the old note or suspectRemotePart gives a start that is not higher.
 func (l *Log) trySaveRemoteNote() error {
 	err := l.saveRemoteNote()
-	if retriable(err) != nil {
+	if logio.Retriable(err) {
 		return nil
 	}
 	return err
@@ -160,7 +162,7 @@ func (l *Log) refreshRemoteNote() error {
 	if noted == nil {
 		return nil
 	}
-	if note, err := decodeRemoteNote(remoteNoteFile, noted); err == nil && (note.start < l.start.Load() || note.overruled < l.OverruledStart()) {
+	if note, err := logfile.DecodeRemoteNote(logfile.RemoteNoteFile, noted); err == nil && (note.Start < l.start.Load() || note.Overruled < l.OverruledStart()) {
 		return l.trySaveRemoteNote()
 	}
 	return nil
@@ -178,13 +180,13 @@ func (l *Log) lowerRemoteNote() error {
 
 // writeRemoteNote writes the note unless the file has that content. noting is held.
 func (l *Log) writeRemoteNote(start, base int64) error {
-	note := remoteNote{start: start, base: base, confirmed: l.remote.confirmed.Load() && !l.StartInDoubt(), epochs: l.epochs.entries()}
-	note.overruled = l.OverruledStart()
-	b := note.encode()
+	note := logfile.RemoteNote{Start: start, Base: base, Confirmed: l.remote.confirmed.Load() && !l.StartInDoubt(), Epochs: l.epochs.entries()}
+	note.Overruled = l.OverruledStart()
+	b := note.Encode()
 	if bytes.Equal(b, l.remote.noted) {
 		return nil
 	}
-	if err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, remoteNoteFile), b, vfs.Synced); err != nil {
+	if err := vfs.ReplaceFile(l.fs, filepath.Join(l.dir, logfile.RemoteNoteFile), b, vfs.Synced); err != nil {
 		return err
 	}
 	l.remote.noted = b
@@ -192,7 +194,7 @@ func (l *Log) writeRemoteNote(start, base int64) error {
 }
 
 func (l *Log) removeRemoteNote() error {
-	if err := removeFile(l.fs, filepath.Join(l.dir, remoteNoteFile)); err != nil {
+	if err := logio.RemoveFile(l.fs, filepath.Join(l.dir, logfile.RemoteNoteFile)); err != nil {
 		return err
 	}
 	return l.fs.SyncDir(l.dir)

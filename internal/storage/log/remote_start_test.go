@@ -1,4 +1,4 @@
-package log
+package log_test
 
 import (
 	"errors"
@@ -6,12 +6,17 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
 
 func TestRestartKeepsTheRemotePartWhateverFileIsLost(t *testing.T) {
-	const checkpoint = "/a/" + logStartCheckpointFile
-	const epochs = tieredDir + "/" + epochCheckpointFile
-	const note = tieredDir + "/" + remoteNoteFile
+	const checkpoint = "/a/" + logfile.LogStartCheckpointFile
+	const epochs = tieredDir + "/" + logfile.EpochCheckpointFile
+	const note = tieredDir + "/" + logfile.RemoteNoteFile
 	write := func(path, text string) func(*tieredNode) {
 		return func(n *tieredNode) { n.must(vfs.WriteFile(n.disk, path, []byte(text), vfs.Synced)) }
 	}
@@ -24,7 +29,7 @@ func TestRestartKeepsTheRemotePartWhateverFileIsLost(t *testing.T) {
 		"epochs start too high":        write(epochs, "0\n3\n3 7\n4 8\n5 10\n"),
 		"epochs unreadable":            write(epochs, "x"),
 		"note unreadable":              write(note, "x"),
-		"note with a flipped bit":      func(n *tieredNode) { flip(n.t, n.disk, note, 11, 2) },
+		"note with a flipped bit":      func(n *tieredNode) { logtest.Flip(n.t, n.disk, note, 11, 2) },
 		"broker without tiering":       func(n *tieredNode) { n.plain = true },
 		"Kafka's":                      func(n *tieredNode) { n.becomeKafkas() },
 		"Kafka's, no checkpoint":       func(n *tieredNode) { n.becomeKafkas(); n.remove(checkpoint) },
@@ -69,7 +74,7 @@ func TestKafkasDirectoryWithoutCheckpointAndEpochsStartsAtZero(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(8)
 	n.stop()
 	n.becomeKafkas()
-	n.remove("/a/"+logStartCheckpointFile, tieredDir+"/"+epochCheckpointFile)
+	n.remove("/a/"+logfile.LogStartCheckpointFile, tieredDir+"/"+logfile.EpochCheckpointFile)
 	n.start()
 	n.l.SetConfig(tieredConfig())
 	n.wantStarts(0, 8)
@@ -91,17 +96,17 @@ func TestCheckpointHasTheStartOfEveryTieredLogForKafka(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(8)
 	n.must(n.l.SetStartOffset(8))
 	n.stop()
-	got, err := readFile(n.disk, "/a/"+logStartCheckpointFile)
+	got, err := logio.ReadFile(n.disk, "/a/"+logfile.LogStartCheckpointFile)
 	if string(got) != "0\n1\nt 0 8\n" {
 		t.Fatalf("the checkpoint is %q, %v", got, err)
 	}
 }
 
 func TestLogWithoutTieringGetsNoRemotePartFromACrash(t *testing.T) {
-	small := func(cfg *Config) { cfg.RetentionBytes = 200 }
+	small := func(cfg *log.Config) { cfg.RetentionBytes = 200 }
 	for name, c := range map[string]struct {
-		start int64   // in the checkpoint
-		then  *Config // after the crash
+		start int64       // in the checkpoint
+		then  *log.Config // after the crash
 	}{
 		"an old start in the checkpoint": {1, tieredConfig(settingsLost)},
 		"tiering is switched on":         {0, tieredConfig()},
@@ -117,7 +122,7 @@ func TestLogWithoutTieringGetsNoRemotePartFromACrash(t *testing.T) {
 			n.start()
 			n.l.SetConfig(c.then)
 			n.wantStarts(8, 8)
-			if exists(n.disk, tieredDir+"/"+remoteNoteFile) {
+			if vfs.Exists(n.disk, tieredDir+"/"+logfile.RemoteNoteFile) {
 				t.Error("the log has a note")
 			}
 		})
@@ -132,7 +137,7 @@ func TestLostSettingsKeepEverythingUntilTheyDecide(t *testing.T) {
 			n.becomeKafkas()
 		}
 		n.start()
-		n.l.SetConfig(tieredConfig(settingsLost, func(cfg *Config) { cfg.RetentionBytes = 1 }))
+		n.l.SetConfig(tieredConfig(settingsLost, func(cfg *log.Config) { cfg.RetentionBytes = 1 }))
 		n.retain()
 		n.wantStarts(0, 4)
 		if !n.has(health.TieringMismatch) {
@@ -142,7 +147,7 @@ func TestLostSettingsKeepEverythingUntilTheyDecide(t *testing.T) {
 		n.wantStarts(0, 4)
 		n.l.SetConfig(tieredConfig(switchedOff))
 		n.wantStarts(4, 4)
-		if n.has(health.TieringMismatch) || exists(n.disk, tieredDir+"/"+remoteNoteFile) {
+		if n.has(health.TieringMismatch) || vfs.Exists(n.disk, tieredDir+"/"+logfile.RemoteNoteFile) {
 			t.Error("the problem or the note outlasts the remote part")
 		}
 	}
@@ -160,12 +165,12 @@ func TestSegmentsRemovedByHandDoNotRaiseTheStart(t *testing.T) {
 			n := newTieredNode(t).fill()
 			learn(n)
 			n.stop()
-			n.remove(segmentPath(tieredDir, 0, logSuffix), segmentPath(tieredDir, 2, logSuffix))
+			n.remove(logfile.SegmentPath(tieredDir, 0, logfile.LogSuffix), logfile.SegmentPath(tieredDir, 2, logfile.LogSuffix))
 			for range 2 {
 				n.start()
 				n.l.SetConfig(tieredConfig())
 				n.wantStarts(0, 4)
-				if h, _ := n.l.Hole(); h != (Hole{0, 4}) {
+				if h, _ := n.l.Hole(); h != (log.Hole{0, 4}) {
 					t.Fatalf("the hole is %v", h)
 				}
 				n.stop()
@@ -181,7 +186,7 @@ func TestTruncationToTheLocalStartKeepsTheRemotePart(t *testing.T) {
 	if n.l.Copied() != 6 {
 		t.Errorf("copied up to %d, want 6", n.l.Copied())
 	}
-	aside, err := ListSetAside(n.disk, "/a")
+	aside, err := logfile.ListSetAside(n.disk, "/a")
 	if len(aside) != 1 || aside[0].StartOffset != 6 || aside[0].EndOffset != 11 {
 		t.Errorf("set aside: %+v, %v", aside, err)
 	}
@@ -197,7 +202,7 @@ func TestStrayLogComesBackWithItsRemotePart(t *testing.T) {
 	n.must(n.d.MarkStray("t", 0))
 	n.stop()
 	n.start()
-	n.must(n.d.Restore(Name{"t", 0}, [16]byte{1}))
+	n.must(n.d.Restore(ident.TopicPartition{Topic: "t", Partition: 0}, [16]byte{1}))
 	n.l = n.d.Get("t", 0)
 	n.wantStarts(0, 8)
 	n.wantEpochs(filledEpochs)
@@ -205,7 +210,7 @@ func TestStrayLogComesBackWithItsRemotePart(t *testing.T) {
 
 func TestMoveBetweenDirectoriesKeepsTheRemotePart(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(10)
-	future, err := n.d.CreateFuture("t", 0, n.d.dirs[1].id)
+	future, err := n.d.CreateFuture("t", 0, n.d.Dirs()[1].ID)
 	n.must(err)
 	slice, err := n.l.Read(10, 11, 1000, true)
 	n.must(err)
@@ -216,7 +221,7 @@ func TestMoveBetweenDirectoriesKeepsTheRemotePart(t *testing.T) {
 	n.must(future.TruncateFullyAndStartAt(10))
 	_, err = future.AppendFollower(last)
 	n.must(err)
-	if _, err := n.d.Promote("t", 0); !errors.Is(err, ErrUnexpectedOffset) {
+	if _, err := n.d.Promote("t", 0); !errors.Is(err, log.ErrUnexpectedOffset) {
 		t.Fatalf("a copy without the remote part: got %v, want ErrUnexpectedOffset", err)
 	}
 
@@ -234,18 +239,18 @@ func TestMoveBetweenDirectoriesKeepsTheRemotePart(t *testing.T) {
 
 func TestContinueAfterRefusesAWrongState(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(8)
-	for name, spoil := range map[string]func(*RemoteState){
-		"start above the end":  func(s *RemoteState) { s.Start = 9 },
-		"epochs that descend":  func(s *RemoteState) { s.Epochs[1].Epoch = 9 },
-		"no snapshot":          func(s *RemoteState) { s.Producers = nil },
-		"damaged snapshot":     func(s *RemoteState) { s.Producers[20] ^= 1 },
-		"snapshot from later":  func(s *RemoteState) { s.End = 1 },
-		"start below offset 0": func(s *RemoteState) { s.Start = -1 },
+	for name, spoil := range map[string]func(*log.RemoteState){
+		"start above the end":  func(s *log.RemoteState) { s.Start = 9 },
+		"epochs that descend":  func(s *log.RemoteState) { s.Epochs[1].Epoch = 9 },
+		"no snapshot":          func(s *log.RemoteState) { s.Producers = nil },
+		"damaged snapshot":     func(s *log.RemoteState) { s.Producers[20] ^= 1 },
+		"snapshot from later":  func(s *log.RemoteState) { s.End = 1 },
+		"start below offset 0": func(s *log.RemoteState) { s.Start = -1 },
 	} {
 		state, err := n.l.RemoteState()
 		n.must(err)
 		spoil(&state)
-		if err := n.l.ContinueAfter(state); !errors.Is(err, ErrCorrupt) || n.l.EndOffset() != 11 {
+		if err := n.l.ContinueAfter(state); !errors.Is(err, log.ErrCorrupt) || n.l.EndOffset() != 11 {
 			t.Errorf("%s: got %v and the end %d, want ErrCorrupt and 11", name, err, n.l.EndOffset())
 		}
 	}
@@ -261,12 +266,12 @@ func TestCrashAfterTheStartHasRisenLeavesNoGapBeforeTheEpochs(t *testing.T) {
 			n.l.SetConfig(tieredConfig())
 		}, 4, 4},
 		"retention while it was off": {func(n *tieredNode) {
-			n.l.SetConfig(tieredConfig(switchedOff, func(cfg *Config) { cfg.RetentionBytes = 200 }))
+			n.l.SetConfig(tieredConfig(switchedOff, func(cfg *log.Config) { cfg.RetentionBytes = 200 }))
 			n.retain()
 		}, 8, 8},
 		"by Apache Kafka": {func(n *tieredNode) {
 			n.must(n.l.SetStartOffset(3))
-			n.remove(tieredDir + "/" + remoteNoteFile)
+			n.remove(tieredDir + "/" + logfile.RemoteNoteFile)
 		}, 3, 4},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -287,8 +292,8 @@ func TestStartOfAnOlderVersionGivesUpNoRemoteRecords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := newTieredNode(t).fill().moveToRemote(8)
 			n.stop()
-			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte(checkpoint), vfs.Synced))
-			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
+			n.must(vfs.WriteFile(n.disk, "/a/"+logfile.LogStartCheckpointFile, []byte(checkpoint), vfs.Synced))
+			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+logfile.EpochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
 			n.start()
 			n.wantStarts(0, 8)
 			n.wantEpochs(filledEpochs)
@@ -310,12 +315,12 @@ func TestStartThatAnOlderVersionHasTakenFromItsLeaderGivesUpNoRemoteRecords(t *t
 			}
 			n.l.SetCopied(8, 3)
 			n.stop()
-			n.remove("/a/" + segmentListFile)
+			n.remove("/a/" + logfile.SegmentListFile)
 			for base := c.before; base < c.after; base += 2 {
-				n.remove(segmentPath(tieredDir, base, logSuffix))
+				n.remove(logfile.SegmentPath(tieredDir, base, logfile.LogSuffix))
 			}
-			n.must(vfs.WriteFile(n.disk, "/a/"+logStartCheckpointFile, []byte("0\n1\nt 0 8\n"), vfs.Synced))
-			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+epochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
+			n.must(vfs.WriteFile(n.disk, "/a/"+logfile.LogStartCheckpointFile, []byte("0\n1\nt 0 8\n"), vfs.Synced))
+			n.must(vfs.WriteFile(n.disk, tieredDir+"/"+logfile.EpochCheckpointFile, []byte("0\n2\n4 8\n5 10\n"), vfs.Synced))
 			for range 2 {
 				n.start()
 				n.l.SetConfig(tieredConfig())
@@ -351,8 +356,8 @@ func TestRecordsThatWereDeletedOnAFullDiskStayDeleted(t *testing.T) {
 
 // keepNote returns a function that puts the present note back, as if another program had made the changes in between.
 func (n *tieredNode) keepNote() (putBack func()) {
-	path := tieredDir + "/" + remoteNoteFile
-	note, err := readFile(n.disk, path)
+	path := tieredDir + "/" + logfile.RemoteNoteFile
+	note, err := logio.ReadFile(n.disk, path)
 	n.must(err)
 	return func() { n.must(vfs.WriteFile(n.disk, path, note, vfs.Synced)) }
 }
@@ -379,7 +384,7 @@ func TestEpochThatTheNoteLacksIsReadFromTheRecords(t *testing.T) {
 	n := newTieredNode(t).fill().moveToRemote(4)
 	putBack := n.keepNote()
 	for _, epoch := range []int32{6, 7} {
-		_, err := n.l.AppendLeader(batchAt(testEpochMs, "x"), epoch, Client)
+		_, err := n.l.AppendLeader(logtest.BatchAt(logtest.EpochMs, "x"), epoch, log.Client)
 		n.must(err)
 	}
 	n.must(n.l.SetStartOffset(12))

@@ -2,8 +2,13 @@ package log
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
+
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // DeleteRecordsBefore raises the log start, so that records below an offset are no longer served; -1 stands for the high
@@ -60,14 +65,14 @@ func (l *Log) FollowStart(offset int64) error {
 	return nil
 }
 
-// saveFollowedStart writes the leader epochs after FollowStart, unless the first segment tells the start. Appends do not wait for it.
-func (l *Log) saveFollowedStart() error {
+// SaveFollowedStart writes the leader epochs after FollowStart, unless the first segment tells the start. Appends do not wait for it.
+func (l Maintenance) SaveFollowedStart() error {
 	if l.checkpointedStart() < 0 || !l.epochs.followed.Swap(false) {
 		return nil
 	}
 	l.structure.Lock() // the directory stays where it is
 	defer l.structure.Unlock()
-	if err := l.gone(); err != nil {
+	if err := l.checkUsable(); err != nil {
 		return err
 	}
 	err := l.epochs.save()
@@ -113,7 +118,7 @@ func (l *Log) moveStart(offset int64) bool {
 			break
 		}
 	}
-	l.producers.replicated(offset)
+	l.producers.MarkReplicated(offset)
 	l.publishTxns()
 	return true
 }
@@ -122,14 +127,16 @@ func (l *Log) moveStart(offset int64) bool {
 // below the log start, but no record at or above the high watermark. It returns how many. If all are deleted, an empty one
 // remains. It deletes nothing while the configuration is provisional. With tiered storage, local retention applies instead, and the
 // log start stays: see DeleteSeen.
-func (l *Log) DeleteOldSegments() (int, error) { return l.deleteInSteps(context.Background()) }
+func (l *Log) DeleteOldSegments() (int, error) {
+	return l.Maintenance().DeleteInSteps(context.Background())
+}
 
 // deletionStep is how many segments are deleted while the structure is held. Each takes a sync, so after a change of the retention
 // a slow disk may need minutes. A truncation, the deletion of the topic and a stop of the broker must not wait for that.
 const deletionStep = 16
 
-// deleteInSteps is DeleteOldSegments, but leaves the rest when ctx ends.
-func (l *Log) deleteInSteps(ctx context.Context) (deleted int, err error) {
+// DeleteInSteps is DeleteOldSegments, but leaves the rest when ctx ends.
+func (l Maintenance) DeleteInSteps(ctx context.Context) (deleted int, err error) {
 	for {
 		n, err := l.deleteOld(SeenCopies{})
 		deleted += n
@@ -137,6 +144,21 @@ func (l *Log) deleteInSteps(ctx context.Context) (deleted int, err error) {
 			return deleted, err
 		}
 	}
+}
+
+// CheckRetention is like DeleteInSteps, but also records for ReportProblems whether the deletion
+// failed or is blocked by a timestamp in the future. A closed or offline log is not an error.
+func (l Maintenance) CheckRetention(ctx context.Context) error {
+	_, err := l.DeleteInSteps(ctx)
+	if !strings.HasSuffix(l.Dir(), logfile.FutureDirSuffix) {
+		l.reviewTimestamps()
+	}
+	if err == nil || errors.Is(err, ErrDirOffline) || errors.Is(err, ErrClosed) {
+		l.retention.failure.Store(nil)
+		return nil
+	}
+	l.retention.failure.Store(new(err))
+	return err
 }
 
 // deleteOld deletes at most deletionStep segments.
@@ -211,7 +233,7 @@ func (l *Log) takeDeletable(onlySynced bool, limit int) (old []*segment, snapsho
 	if n == len(list) {
 		_, err := l.roll(l.next, cfg)
 		switch {
-		case isNoSpace(err) && n > 1:
+		case logio.IsNoSpace(err) && n > 1:
 			n-- // what can be freed without a new file
 		case err != nil:
 			return nil, nil, l.writeFailed(err)
@@ -306,7 +328,7 @@ func (l *Log) ageTimestamp(s *segment) (int64, error) {
 }
 
 func (l *Log) fileTimestamp(s *segment) (int64, error) {
-	info, err := l.fs.Stat(s.path(logSuffix))
+	info, err := l.fs.Stat(s.path(logfile.LogSuffix))
 	if err != nil {
 		return 0, err
 	}

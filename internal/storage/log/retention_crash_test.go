@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -87,7 +88,7 @@ func TestFlushDoesNotWaitForTheDeletionOfSyncedSegments(t *testing.T) {
 		l := f.withDeletedRecords(6, 8)
 		gate := make(chan struct{})
 		disk.Hook = func(op vfs.Op, name string) error {
-			if op == vfs.OpRename && strings.Contains(name, logSuffix) {
+			if op == vfs.OpRename && strings.Contains(name, logfile.LogSuffix) {
 				<-gate
 			}
 			return nil

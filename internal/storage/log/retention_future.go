@@ -87,7 +87,7 @@ func (l *Log) findFutureSegment() *futureSegment {
 	}
 	if _, waits := l.waitMs(cfg, true); waits {
 		if dirt, err := l.dirtiness(cfg, l.now()); err == nil {
-			return l.futureAt(dirt.to, true)
+			return l.futureAt(dirt.To, true)
 		}
 	}
 	return nil

@@ -22,7 +22,7 @@ func TestALongDeletionCanBeInterrupted(t *testing.T) {
 		interrupt()
 		return nil
 	}
-	if n, err := l.deleteInSteps(ctx); n != deletionStep || err != nil {
+	if n, err := l.Maintenance().DeleteInSteps(ctx); n != deletionStep || err != nil {
 		t.Errorf("%d segments were deleted with the error %v, want only the %d of one step", n, err, deletionStep)
 	}
 	if _, err := l.DeleteOldSegments(); l.Segments() != 1 || err != nil {

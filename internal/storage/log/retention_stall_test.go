@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 	"gregor/test/kit"
 )
 
@@ -41,7 +43,7 @@ func TestAppendsDoNotWaitForRetention(t *testing.T) {
 		}
 		appended := make(chan bool, 1)
 		go func() {
-			f.append(l, batchAt(f.clock.ms, "beside"))
+			f.append(l, logtest.BatchAt(f.clock.Ms, "beside"))
 			appended <- true
 		}()
 		synctest.Wait()
@@ -66,7 +68,7 @@ func TestFlushLeavesTheActiveSegmentAlone(t *testing.T) {
 	l := f.rolled(3)
 	var synced []string
 	disk.Hook = func(op vfs.Op, name string) error {
-		if op == vfs.OpSync && strings.HasSuffix(name, logSuffix) {
+		if op == vfs.OpSync && strings.HasSuffix(name, logfile.LogSuffix) {
 			synced = append(synced, name[strings.LastIndexByte(name, '/')+1:])
 		}
 		return nil
@@ -88,6 +90,6 @@ func TestFlushLeavesTheActiveSegmentAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	flush(6, 6, "00000000000000000004.log")
-	f.append(l, batchAt(f.clock.ms, "6"))
+	f.append(l, logtest.BatchAt(f.clock.Ms, "6"))
 	flush(7, 7, "00000000000000000006.log")
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 )
 
 // rolled makes a log with segments of two records each, a minute apart.
@@ -12,20 +14,20 @@ func (f *fixture) rolled(segments int) *Log {
 	l := f.open()
 	for i := range segments {
 		for j := range 2 {
-			f.append(l, batchAt(f.clock.ms, fmt.Sprint(2*i+j)))
+			f.append(l, logtest.BatchAt(f.clock.Ms, fmt.Sprint(2*i+j)))
 		}
 		if i < segments-1 {
 			if err := l.Roll(); err != nil {
 				f.t.Fatal(err)
 			}
 		}
-		f.clock.ms += 60_000
+		f.clock.Ms += 60_000
 	}
 	return l
 }
 
 func TestRetention(t *testing.T) {
-	size := int64(2 * len(batch("0")))
+	size := int64(2 * len(logtest.Batch("0")))
 	for _, c := range []struct {
 		name          string
 		bytes, ms, hw int64
@@ -63,10 +65,10 @@ func TestRetention(t *testing.T) {
 			}
 			if c.start > 0 {
 				_, err := l.Read(c.start-1, 10, 100, true)
-				expectError(t, err, ErrOffsetOutOfRange)
+				logtest.ExpectError(t, err, ErrOffsetOutOfRange)
 			}
-			f.append(l, batchAt(f.clock.ms, "more"))
-			if got, err := values(l, c.start); err != nil || int64(len(got)) != 11-c.start {
+			f.append(l, logtest.BatchAt(f.clock.Ms, "more"))
+			if got, err := logtest.Values(l, c.start); err != nil || int64(len(got)) != 11-c.start {
 				t.Fatal(got, err)
 			}
 			f.opts.CleanShutdown = false
@@ -84,7 +86,7 @@ func TestDeleteRecords(t *testing.T) {
 	l := f.rolled(5)
 	l.SetHighWatermark(9)
 	_, err := l.DeleteRecordsBefore(10)
-	expectError(t, err, ErrOffsetOutOfRange)
+	logtest.ExpectError(t, err, ErrOffsetOutOfRange)
 	if start, err := l.DeleteRecordsBefore(5); err != nil || start != 5 || l.Segments() != 5 {
 		t.Fatal(start, err)
 	}
@@ -92,7 +94,7 @@ func TestDeleteRecords(t *testing.T) {
 		t.Fatal(start, err)
 	}
 	_, err = l.Read(4, 9, 100, true)
-	expectError(t, err, ErrOffsetOutOfRange)
+	logtest.ExpectError(t, err, ErrOffsetOutOfRange)
 	f.expect(l, 5, "5:5", "6:6", "7:7", "8:8", "9:9")
 	if offset, _, _, err := l.OffsetForTimestamp(0); err != nil || offset != 5 {
 		t.Fatal(offset, err)
@@ -115,7 +117,7 @@ func TestDeleteRecords(t *testing.T) {
 		t.Fatal(l.StartOffset(), l.EndOffset())
 	}
 	// The segments were removed by hand: the log goes on where it is known to have been.
-	if err := vfs.WriteFile(f.fs, "/data/t-0/"+epochCheckpointFile, encodeEpochCheckpoint([]epochEntry{{0, 20}}), vfs.Synced); err != nil {
+	if err := vfs.WriteFile(f.fs, "/data/t-0/"+logfile.EpochCheckpointFile, logfile.EncodeEpochCheckpoint([]logfile.EpochStart{{Epoch: 0, Start: 20}}), vfs.Synced); err != nil {
 		t.Fatal(err)
 	}
 	l = f.open()
@@ -137,7 +139,7 @@ func TestReadersKeepDeletedFiles(t *testing.T) {
 	if _, err := l.DeleteOldSegments(); err != nil {
 		t.Fatal(err)
 	}
-	if b, err := s.Bytes(); err != nil || len(b) != 2*len(batch("0")) {
+	if b, err := s.Bytes(); err != nil || len(b) != 2*len(logtest.Batch("0")) {
 		t.Fatal(len(b), err)
 	}
 	s.Close()
@@ -146,7 +148,7 @@ func TestReadersKeepDeletedFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, e := range names {
-		if base, _, ok := parseSegmentName(e.Name()); ok && base != 4 {
+		if base, _, ok := logfile.ParseSegmentName(e.Name()); ok && base != 4 {
 			t.Error(e.Name())
 		}
 	}
@@ -156,15 +158,15 @@ func TestRollByTime(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.SegmentMs = 1000
 	l := f.open()
-	f.append(l, batchAt(f.clock.ms, "a"))
-	f.append(l, batchAt(f.clock.ms+1000, "b"))
-	f.append(l, batchAt(f.clock.ms+1001, "c")) // by the timestamps, whatever the clock says
+	f.append(l, logtest.BatchAt(f.clock.Ms, "a"))
+	f.append(l, logtest.BatchAt(f.clock.Ms+1000, "b"))
+	f.append(l, logtest.BatchAt(f.clock.Ms+1001, "c")) // by the timestamps, whatever the clock says
 	if l.Segments() != 2 {
 		t.Fatal(l.Segments())
 	}
-	f.append(l, batchAt(-1, "d"))
-	f.clock.ms += 1001
-	f.append(l, batchAt(-1, "e")) // without timestamps by the clock
+	f.append(l, logtest.BatchAt(-1, "d"))
+	f.clock.Ms += 1001
+	f.append(l, logtest.BatchAt(-1, "e")) // without timestamps by the clock
 	if l.Segments() != 3 {
 		t.Fatal(l.Segments())
 	}
@@ -172,10 +174,10 @@ func TestRollByTime(t *testing.T) {
 
 func TestRollByFullIndex(t *testing.T) {
 	f := newFixture(t)
-	f.opts.Config.IndexIntervalBytes, f.opts.Config.SegmentIndexBytes = 0, 5*timeEntrySize
+	f.opts.Config.IndexIntervalBytes, f.opts.Config.SegmentIndexBytes = 0, 5*logfile.TimeEntrySize
 	l := f.open()
 	for i := range 6 {
-		f.append(l, batchAt(f.clock.ms+int64(i), fmt.Sprint(i)))
+		f.append(l, logtest.BatchAt(f.clock.Ms+int64(i), fmt.Sprint(i)))
 	}
 	// One entry of the time index is kept for the end of the segment, and the first batch has no entry.
 	if l.Segments() != 2 || (*l.segments.Load())[1].base != 5 {

@@ -9,11 +9,8 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
-)
-
-const (
-	scanChunk = 64 << 10 // for reading a whole file
-	lookChunk = 4 << 10  // for finding a place that the index says is near
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // errGone: the segment was deleted. The reader must load the list of segments again.
@@ -26,7 +23,7 @@ var errGone = errors.New("segment deleted")
 // the first read of an index or the opening of the file.
 type segment struct {
 	fs       vfs.FS
-	files    *openFiles
+	files    *OpenFiles
 	dir      string
 	base     int64
 	interval int // index.interval.bytes, for rebuilding the index
@@ -54,23 +51,23 @@ type segment struct {
 	swept      bool  // the indexes were released, but maxTs is still right
 	dirtyIndex bool  // the index files are not synced
 	seals      int32 // how often it was sealed
-	idx        offsetIndex
-	tidx       timeIndex
+	idx        logfile.OffsetIndex
+	tidx       logfile.TimeIndex
 	txn        txnIndex
 	lastBatch  headerSum // see lastBatchSum
 	recent     *recent
-	indexProgress
+	logfile.IndexProgress
 
 	// For the active segment, under the log's mutex.
-	createdMs int64
-	firstTs   int64 // largest timestamp of the first append; -1 if none
-	begunMs   int64 // the clock at the first append; 0 if an earlier process has made that
-	jitterMs  int64
-	flushed   bool  // sealed, and synced with its indexes
-	appending bool  // see beginAppends; until it is sealed
-	producers bool  // a batch that was appended, or read by the start, has a producer id
-	tooLong   bool  // the file may be longer than its records: it was preallocated, or truncated without a sync
-	zeroedTo  int64 // end of the zeros after the records, if there are any; see zeroAhead
+	createdMs    int64
+	firstTs      int64 // largest timestamp of the first append; -1 if none
+	begunMs      int64 // the clock at the first append; 0 if an earlier process has made that
+	jitterMs     int64
+	flushed      bool  // sealed, and synced with its indexes
+	appending    bool  // see beginAppends; until it is sealed
+	hasProducers bool  // a batch that was appended, or read by the start, has a producer id
+	tooLong      bool  // the file may be longer than its records: it was preallocated, or truncated without a sync
+	zeroedTo     int64 // end of the zeros after the records, if there are any; see zeroAhead
 
 	savedSuccessor int64 // what the file of successors says; guarded by Log.structure
 }
@@ -79,7 +76,7 @@ type segment struct {
 type segmentFile struct {
 	vfs.File
 	refs  atomic.Int32
-	files *openFiles
+	files *OpenFiles
 
 	cuts atomic.Int32 // truncations since it was opened
 	kept atomic.Int64 // bytes below this position survived all of them
@@ -101,18 +98,18 @@ func (f *segmentFile) release() {
 	}
 }
 
-func newSegment(fsys vfs.FS, files *openFiles, dir string, base int64, cfg *Config) *segment {
+func newSegment(fsys vfs.FS, files *OpenFiles, dir string, base int64, cfg *Config) *segment {
 	return &segment{fs: fsys, files: files, dir: dir, base: base, interval: cfg.IndexIntervalBytes,
-		indexProgress: indexProgress{maxTs: timeEntry{timestampMs: -1}}, firstTs: -1}
+		IndexProgress: logfile.IndexProgress{MaxTs: logfile.TimeEntry{TimestampMs: -1}}, firstTs: -1}
 }
 
 func (s *segment) path(suffix string) string {
-	path := segmentPath(s.dir, s.base, suffix)
+	path := logfile.SegmentPath(s.dir, s.base, suffix)
 	switch state := s.swapping.Load(); {
 	case state == swapCleaned:
-		return path + cleanedSuffix
-	case state == swapAll, state == swapIndexes && suffix != logSuffix:
-		return path + swapSuffix
+		return path + logfile.CleanedSuffix
+	case state == swapAll, state == swapIndexes && suffix != logfile.LogSuffix:
+		return path + logfile.SwapSuffix
 	}
 	return path
 }
@@ -135,7 +132,7 @@ func (s *segment) acquireUnused() (*segmentFile, error) {
 		return nil, errGone
 	}
 	if s.file == nil {
-		f, err := s.fs.Reopen(s.path(logSuffix))
+		f, err := s.fs.Reopen(s.path(logfile.LogSuffix))
 		if err != nil {
 			return nil, s.files.failed(err)
 		}
@@ -157,7 +154,7 @@ func (s *segment) retire() {
 	defer s.mu.Unlock()
 	s.gone = true
 	s.closeFile()
-	s.idx, s.tidx, s.recent = offsetIndex{}, timeIndex{}, nil
+	s.idx, s.tidx, s.recent = logfile.OffsetIndex{}, logfile.TimeIndex{}, nil
 }
 
 func (s *segment) closeFile() {
@@ -184,7 +181,7 @@ func (s *segment) sweep() {
 	}
 	s.closeIdle()
 	if s.loaded {
-		s.loaded, s.idx, s.tidx = false, offsetIndex{}, timeIndex{}
+		s.loaded, s.idx, s.tidx = false, logfile.OffsetIndex{}, logfile.TimeIndex{}
 		s.swept = !s.trust.holes
 	}
 	s.forgetChecked()
@@ -201,8 +198,8 @@ func (s *segment) idle() bool {
 	return idle
 }
 
-// rest closes the file of an active segment, unless it was used after the call of idle.
-func (s *segment) rest() {
+// closeIfUnused closes the file of an active segment, unless it was used after the call of idle.
+func (s *segment) closeIfUnused() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.used {
@@ -211,32 +208,30 @@ func (s *segment) rest() {
 }
 
 // createSegment creates the files of an active segment.
-func createSegment(fsys vfs.FS, files *openFiles, dir string, base int64, cfg *Config, now time.Time) (*segment, error) {
+func createSegment(fsys vfs.FS, files *OpenFiles, dir string, base int64, cfg *Config, now time.Time) (*segment, error) {
 	s := newSegment(fsys, files, dir, base, cfg)
-	f, err := fsys.Create(s.path(logSuffix))
+	f, err := fsys.Create(s.path(logfile.LogSuffix))
 	if err != nil {
 		return nil, files.failed(err)
 	}
 	if cfg.Preallocate {
 		if err := f.Truncate(int64(cfg.SegmentBytes)); err != nil {
 			f.Close()
-			return nil, errors.Join(err, removeFile(fsys, s.path(logSuffix)))
+			return nil, errors.Join(err, logio.RemoveFile(fsys, s.path(logfile.LogSuffix)))
 		}
 	}
 	s.keepOpen(f)
 	s.loaded, s.txn.loaded, s.txn.verified, s.used = true, true, true, true
 	s.createdMs = now.UnixMilli()
+	s.jitterMs = jitter(cfg)
 	s.tooLong = cfg.Preallocate
 	// A crash can leave a transaction index without its segment.
-	err = removeFile(fsys, s.path(txnIndexSuffix))
+	err = logio.RemoveFile(fsys, s.path(logfile.TxnIndexSuffix))
 	if err == nil {
 		err = s.writeIndexes(false)
 	}
 	if err != nil {
-		s.retire()
-		for _, suffix := range [...]string{logSuffix, indexSuffix, timeIndexSuffix} {
-			removeFile(fsys, s.path(suffix))
-		}
+		s.markDeletedNow()
 		return nil, err
 	}
 	return s, nil
@@ -249,7 +244,7 @@ func (s *segment) seal() error {
 	if !s.loaded {
 		return nil
 	}
-	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
+	s.tidx.Add(s.MaxTs.TimestampMs, s.MaxTs.Offset)
 	s.seals++
 	s.dirtyIndex, s.appending, s.recent = true, false, nil
 	return s.writeIndexes(false)
@@ -264,7 +259,7 @@ func (s *segment) sync(sealed bool) error {
 	defer s.mu.Unlock()
 	for s.dirtyIndex {
 		seals := s.seals
-		for _, suffix := range [...]string{indexSuffix, timeIndexSuffix} {
+		for _, suffix := range [...]string{logfile.IndexSuffix, logfile.TimeIndexSuffix} {
 			if err := s.syncIndex(suffix); err != nil {
 				return err
 			}
@@ -274,11 +269,11 @@ func (s *segment) sync(sealed bool) error {
 	if s.gone {
 		return errGone
 	}
-	return s.txn.sync(s.fs, s.path(txnIndexSuffix))
+	return s.txn.sync(s.fs, s.path(logfile.TxnIndexSuffix))
 }
 
 func (s *segment) syncRecords() error {
-	if syncsLater(s.fs) {
+	if logio.SyncsLater(s.fs) {
 		return nil // without opening the file
 	}
 	s.mu.Lock()
@@ -288,7 +283,7 @@ func (s *segment) syncRecords() error {
 		return err
 	}
 	defer f.release()
-	return syncOpen(f)
+	return logio.SyncOpen(f)
 }
 
 // syncIndex syncs an index file. mu is held, except during the fsync: on a busy disk readers and retention would wait for long.
@@ -296,21 +291,21 @@ func (s *segment) syncIndex(suffix string) error {
 	if s.gone {
 		return errGone
 	}
-	if syncsLater(s.fs) {
+	if logio.SyncsLater(s.fs) {
 		return nil
 	}
-	return updateFile(s.fs, s.path(suffix), func(f vfs.File) error {
+	return logio.UpdateFile(s.fs, s.path(suffix), func(f vfs.File) error {
 		s.mu.Unlock()
 		defer s.mu.Lock()
-		return syncOpen(f)
+		return logio.SyncOpen(f)
 	})
 }
 
-// note updates the largest timestamp and the indexes after a batch was written at a position.
-func (s *segment) note(b record.Batch, size int, position int64, interval int) {
+// indexBatch updates the largest timestamp and the indexes after a batch was written at a position.
+func (s *segment) indexBatch(b record.Batch, size int, position int64, interval int) {
 	s.mu.Lock()
-	s.noteLocked(b, size, position, interval)
-	s.producers = s.producers || b.HasProducerID()
+	s.indexBatchLocked(b, size, position, interval)
+	s.hasProducers = s.hasProducers || b.HasProducerID()
 	if s.recent == nil {
 		s.recent = new(recent)
 	}
@@ -318,13 +313,13 @@ func (s *segment) note(b record.Batch, size int, position int64, interval int) {
 	s.mu.Unlock()
 }
 
-func (s *segment) noteLocked(b record.Batch, size int, position int64, interval int) {
+func (s *segment) indexBatchLocked(b record.Batch, size int, position int64, interval int) {
 	if b.IsTransactional() {
 		s.trust.transactional.Store(true)
 	}
-	if last, due := s.count(b, size, s.base, interval); due {
-		s.idx.add(last, int32(position))
-		s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
+	if last, due := s.Count(b, size, s.base, interval); due {
+		s.idx.Add(last, int32(position))
+		s.tidx.Add(s.MaxTs.TimestampMs, s.MaxTs.Offset)
 	}
 }
 
@@ -354,25 +349,52 @@ func (s *segment) truncate(position, offset int64, now time.Time) error {
 	err = f.Truncate(position)
 	if err == nil {
 		// Without a sync, a power failure could bring the old records back before new ones.
-		err = syncOpen(f)
+		err = logio.SyncOpen(f)
 	}
 	if err != nil {
 		return err
 	}
 	s.written, s.zeroedTo, s.flushed, s.recent = position, 0, false, nil
 	s.trust.cut(position, offset)
-	s.idx.truncateTo(offset - s.base)
-	s.tidx.truncateTo(offset - s.base)
-	if err := s.txn.truncateTo(s.fs, s.path(txnIndexSuffix), s.base, offset); err != nil {
+	s.idx.TruncateTo(offset - s.base)
+	s.tidx.TruncateTo(offset - s.base)
+	if err := s.txn.truncateTo(s.fs, s.path(logfile.TxnIndexSuffix), s.base, offset); err != nil {
 		return err
 	}
 	if position == 0 {
 		s.createdMs, s.firstTs = now.UnixMilli(), -1
 	}
-	s.sinceIndex = 0
+	s.SinceIndex = 0
 	if err := s.findMaxTimestamp(f, position); err != nil {
 		return err
 	}
-	s.idx.written, s.tidx.written = 0, 0
+	s.idx.Written, s.tidx.Written = 0, 0
 	return s.prepareIndexes()
 }
+
+// acquireAt loads the indexes and acquires the file. It also returns the position of a batch at or
+// before offset, from which the caller can scan.
+func (s *segment) acquireAt(offset int64) (f *segmentFile, position int64, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.load(); err != nil {
+		return nil, 0, err
+	}
+	f, err = s.acquireLocked()
+	return f, s.idx.Lookup(offset - s.base), err
+}
+
+// headersNear calls do with the batch headers from the last index entry at or before offset up to
+// the position limit, until do returns false. It returns the position at which it stopped.
+func (s *segment) headersNear(offset, limit int64, do func(record.Batch) bool) (int64, error) {
+	f, position, err := s.acquireAt(offset)
+	if err != nil {
+		return 0, err
+	}
+	defer f.release()
+	return logfile.EachHeader(f, logfile.LookupChunk, position, limit, do)
+}
+
+// writtenBytes returns the size of all batches, including those that readers cannot see yet.
+// Log.mu must be held.
+func (s *segment) writtenBytes() int64 { return max(s.written, s.size.Load()) }

@@ -1,6 +1,11 @@
 package log
 
-import "path/filepath"
+import (
+	"path/filepath"
+
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
 
 // A deleted segment's file must not become the next segment, though its blocks are on the disk already. The old batches would lie
 // behind the end of the new ones, with right checksums. After a crash Kafka's recovery, and ours, would take them for records. And readers may still have the file open.
@@ -20,7 +25,7 @@ func (l *Log) dropSegments(list []*segment) error {
 		removes = append(removes, remove)
 	}
 	l.flush.dirty.Store(true)
-	l.later(func() {
+	l.afterDeleteDelay(func() {
 		for _, remove := range removes {
 			remove()
 		}
@@ -35,8 +40,8 @@ func (l *Log) dropOldest(list []*segment) error {
 		if err := l.dropSegments(list[i : i+1]); err != nil {
 			return err
 		}
-		err := retryBriefly(func() error { return l.fs.SyncDir(l.dir) })
-		if retriable(err) != nil {
+		err := logio.RetryBriefly(func() error { return l.fs.SyncDir(l.dir) })
+		if logio.Retriable(err) {
 			return l.dropSegments(list[i+1:]) // if they stayed, the next deletion would leave a hole even without a power failure
 		}
 		if err != nil {
@@ -51,19 +56,19 @@ func (l *Log) dropOldest(list []*segment) error {
 func (s *segment) markDeleted() (remove func(), err error) {
 	s.retire()
 	var paths []string
-	for _, suffix := range [...]string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {
+	for _, suffix := range [...]string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {
 		path := s.path(suffix)
-		err := s.fs.Rename(path, path+deletedSuffix)
-		if retriable(err) != nil {
+		err := s.fs.Rename(path, path+logfile.DeletedSuffix)
+		if logio.Retriable(err) {
 			err = s.fs.Remove(path)
 		}
-		if isNotExist(err) {
+		if logio.IsNotExist(err) {
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		paths = append(paths, path+deletedSuffix)
+		paths = append(paths, path+logfile.DeletedSuffix)
 	}
 	return func() { s.removeInPieces(paths) }, nil
 }
@@ -71,8 +76,8 @@ func (s *segment) markDeleted() (remove func(), err error) {
 // markDeletedNow removes the files of a segment without readers.
 func (s *segment) markDeletedNow() {
 	s.retire()
-	for _, suffix := range [...]string{logSuffix, indexSuffix, timeIndexSuffix, txnIndexSuffix} {
-		removeFile(s.fs, s.path(suffix))
+	for _, suffix := range [...]string{logfile.LogSuffix, logfile.IndexSuffix, logfile.TimeIndexSuffix, logfile.TxnIndexSuffix} {
+		logio.RemoveFile(s.fs, s.path(suffix))
 	}
 }
 
@@ -85,7 +90,7 @@ func (l *Log) removeLeftovers(names []string) error {
 		}
 	}
 	for _, name := range names {
-		if err := removeFile(l.fs, filepath.Join(l.dir, name)); err != nil {
+		if err := logio.RemoveFile(l.fs, filepath.Join(l.dir, name)); err != nil {
 			return err
 		}
 	}

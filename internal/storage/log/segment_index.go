@@ -2,8 +2,12 @@ package log
 
 import (
 	"errors"
+	"io"
+	"math"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // beginAppends loads and prepares the indexes of a segment before its first append. The log's mutex is held.
@@ -23,9 +27,9 @@ func (s *segment) beginAppends() error {
 // take no space: they tell a recovery that the segment may have had records, see syncEmptied.
 func (s *segment) prepareIndexes() error {
 	err := s.writeIndexes(false)
-	if err == nil && len(s.tidx.entries) == 0 {
-		s.tidx.exact = false
-		err = cutFile(s.fs, s.path(timeIndexSuffix), timeEntrySize)
+	if err == nil && len(s.tidx.Entries) == 0 {
+		s.tidx.Exact = false
+		err = logio.CutFile(s.fs, s.path(logfile.TimeIndexSuffix), logfile.TimeEntrySize)
 	}
 	s.appending = err == nil
 	return err
@@ -33,13 +37,13 @@ func (s *segment) prepareIndexes() error {
 
 // writeIndexes makes the index files hold the entries and nothing else. Without sync it does not touch a file that already does.
 func (s *segment) writeIndexes(sync bool) error {
-	if x := &s.idx; sync || !x.holds(len(x.entries)) {
-		if err := x.extend(s.fs, s.path(indexSuffix), x.encode(nil, x.written), offsetEntrySize, sync); err != nil {
+	if x := &s.idx; sync || !x.Holds(len(x.Entries)) {
+		if err := x.Extend(s.fs, s.path(logfile.IndexSuffix), x.Encode(nil, x.Written), logfile.OffsetEntrySize, sync); err != nil {
 			return err
 		}
 	}
-	if x := &s.tidx; sync || !x.holds(len(x.entries)) {
-		return x.extend(s.fs, s.path(timeIndexSuffix), x.encode(nil, x.written), timeEntrySize, sync)
+	if x := &s.tidx; sync || !x.Holds(len(x.Entries)) {
+		return x.Extend(s.fs, s.path(logfile.TimeIndexSuffix), x.Encode(nil, x.Written), logfile.TimeEntrySize, sync)
 	}
 	return nil
 }
@@ -48,7 +52,7 @@ func (s *segment) writeIndexes(sync bool) error {
 func (s *segment) saveIndexes() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.loaded || s.idx.written == len(s.idx.entries) && s.tidx.written == len(s.tidx.entries) {
+	if !s.loaded || s.idx.Written == len(s.idx.Entries) && s.tidx.Written == len(s.tidx.Entries) {
 		return nil
 	}
 	return s.writeIndexes(false)
@@ -59,7 +63,7 @@ func (s *segment) largestTimestamp() (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.swept && !s.gone {
-		return s.maxTs.timestampMs, nil
+		return s.MaxTs.TimestampMs, nil
 	}
 	if err := s.load(); err != nil {
 		return 0, err
@@ -67,7 +71,7 @@ func (s *segment) largestTimestamp() (int64, error) {
 	if s.trust.holes && len(s.trust.damaged) > 0 {
 		return 0, s.trust.damaged[0] // it may be there
 	}
-	return s.maxTs.timestampMs, nil
+	return s.MaxTs.TimestampMs, nil
 }
 
 // load reads the index files of a sealed segment, and rebuilds them if they do not match the segment.
@@ -81,7 +85,7 @@ func (s *segment) load() error {
 	}
 	s.swept = false
 	err := s.loadIndexes()
-	if errors.Is(err, ErrCorrupt) || isNotExist(err) {
+	if errors.Is(err, ErrCorrupt) || logio.IsNotExist(err) {
 		err = s.rebuild()
 	}
 	if err != nil {
@@ -92,32 +96,32 @@ func (s *segment) load() error {
 }
 
 func (s *segment) loadIndexes() error {
-	path := s.path(indexSuffix)
-	b, err := readFile(s.fs, path)
+	path := s.path(logfile.IndexSuffix)
+	b, err := logio.ReadFile(s.fs, path)
 	if err != nil {
 		return err
 	}
-	if s.idx, err = decodeOffsetIndex(path, b, s.size.Load()); err != nil {
+	if s.idx, err = logfile.DecodeOffsetIndex(path, b, s.size.Load()); err != nil {
 		return err
 	}
-	path = s.path(timeIndexSuffix)
-	if b, err = readFile(s.fs, path); err != nil {
+	path = s.path(logfile.TimeIndexSuffix)
+	if b, err = logio.ReadFile(s.fs, path); err != nil {
 		return err
 	}
-	if s.tidx, err = decodeTimeIndex(path, b); err != nil {
+	if s.tidx, err = logfile.DecodeTimeIndex(path, b); err != nil {
 		return err
 	}
-	if len(s.tidx.entries) == 0 && s.size.Load() > 0 {
+	if len(s.tidx.Entries) == 0 && s.size.Load() > 0 {
 		// Only a segment without any timestamp has none.
-		return corrupt(s.path(timeIndexSuffix), "the time index is empty")
+		return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "the time index is empty")
 	}
-	s.maxTs = s.tidx.last()
+	s.MaxTs = s.tidx.Last()
 	return s.compareIndexes()
 }
 
 // compareIndexes compares the last index entries with the segment. The others are compared when they are used.
 func (s *segment) compareIndexes() error {
-	if len(s.tidx.entries) == 0 {
+	if len(s.tidx.Entries) == 0 {
 		return nil
 	}
 	f, err := s.acquireLocked()
@@ -125,32 +129,28 @@ func (s *segment) compareIndexes() error {
 		return err
 	}
 	defer f.release()
-	w := record.NewScanner(f, lookChunk)
+	w := record.NewScanner(f, logfile.LookupChunk)
 	defer w.Close()
 	size := s.size.Load()
-	if n := len(s.idx.entries); n > 0 {
-		e := s.idx.entries[n-1]
-		if b, _, err := w.Header(int64(e.position), size); err != nil || b.LastOffset() != s.base+int64(e.offset) {
-			return corrupt(s.path(indexSuffix), "entry %v: no batch there ends at that offset", e)
+	if n := len(s.idx.Entries); n > 0 {
+		e := s.idx.Entries[n-1]
+		if b, _, err := w.Header(int64(e.Position), size); err != nil || b.LastOffset() != s.base+int64(e.Offset) {
+			return logio.Corruptf(s.path(logfile.IndexSuffix), "entry %v: no batch there ends at that offset", e)
 		}
 	}
 	// Retention uses the largest timestamp.
-	last := s.tidx.last()
-	if !s.hasTimestamp(w, s.idx.lookup(int64(last.offset)-1), size, last) {
-		return corrupt(s.path(timeIndexSuffix), "entry %v: no batch that ends at that offset has that timestamp", last)
+	last := s.tidx.Last()
+	if !s.hasTimestamp(w, s.idx.Lookup(int64(last.Offset)-1), size, last) {
+		return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "entry %v: no batch that ends at that offset has that timestamp", last)
 	}
 	// If the time index lost its last entries, a batch after the last entry of the offset index has a larger timestamp.
-	pos := int64(0)
-	if n := len(s.idx.entries); n > 0 {
-		pos = int64(s.idx.entries[n-1].position)
-	}
-	for pos < size {
+	for pos := s.idx.Floor(math.MaxInt64); pos < size; {
 		b, bytes, err := w.Header(pos, size)
 		if err != nil {
 			return nil // for others to find
 		}
-		if b.MaxTimestamp() > last.timestampMs {
-			return corrupt(s.path(timeIndexSuffix), "it ends with %v, and the batch at offset %d has timestamp %d", last, b.BaseOffset(), b.MaxTimestamp())
+		if b.MaxTimestamp() > last.TimestampMs {
+			return logio.Corruptf(s.path(logfile.TimeIndexSuffix), "it ends with %v, and the batch at offset %d has timestamp %d", last, b.BaseOffset(), b.MaxTimestamp())
 		}
 		pos += bytes
 	}
@@ -164,9 +164,9 @@ func (s *segment) rebuild() error {
 		return err
 	}
 	defer f.release()
-	s.idx, s.tidx, s.maxTs, s.sinceIndex = offsetIndex{}, timeIndex{}, timeEntry{timestampMs: -1}, 0
+	s.idx, s.tidx, s.MaxTs, s.SinceIndex = logfile.OffsetIndex{}, logfile.TimeIndex{}, logfile.TimeEntry{TimestampMs: -1}, 0
 	s.trust.holes, s.swept = false, false
-	w := record.NewScanner(f, scanChunk)
+	w := record.NewScanner(f, logfile.ScanChunk)
 	defer w.Close()
 	limit := s.size.Load()
 	for pos := int64(0); pos < limit; {
@@ -175,33 +175,78 @@ func (s *segment) rebuild() error {
 			continue
 		}
 		b, bytes, err := w.Check(pos, limit)
-		if Retriable(err) || isDiskFailure(err) { // that says nothing about the records
+		if logio.Retriable(err) || logio.IsDiskFailure(err) { // that says nothing about the records
 			return err
 		}
 		if err != nil {
-			return corrupt(s.path(logSuffix), "while the index was built again: position %d: %v", pos, err)
+			return logio.Corruptf(s.path(logfile.LogSuffix), "while the index was built again: position %d: %v", pos, err)
 		}
-		s.noteLocked(b, int(bytes), pos, s.interval)
+		s.indexBatchLocked(b, int(bytes), pos, s.interval)
 		pos += bytes
 	}
-	s.tidx.add(s.maxTs.timestampMs, s.maxTs.offset)
+	s.tidx.Add(s.MaxTs.TimestampMs, s.MaxTs.Offset)
 	return s.writeIndexes(true)
 }
 
 // findMaxTimestamp searches for a larger timestamp after the last entry of the time index.
 func (s *segment) findMaxTimestamp(f *segmentFile, limit int64) error {
-	s.maxTs = s.tidx.last()
-	w := record.NewScanner(f, scanChunk)
-	defer w.Close()
-	for pos := s.idx.lookup(int64(max(s.maxTs.offset, 0))); pos < limit; {
-		b, size, err := w.Header(pos, limit)
-		if err != nil {
-			return err
+	s.MaxTs = s.tidx.Last()
+	_, err := logfile.EachHeader(f, logfile.ScanChunk, s.idx.Lookup(int64(max(s.MaxTs.Offset, 0))), limit, func(b record.Batch) bool {
+		if b.MaxTimestamp() > s.MaxTs.TimestampMs {
+			s.MaxTs = logfile.TimeEntry{TimestampMs: b.MaxTimestamp(), Offset: int32(b.LastOffset() - s.base)}
 		}
-		if b.MaxTimestamp() > s.maxTs.timestampMs {
-			s.maxTs = timeEntry{b.MaxTimestamp(), int32(b.LastOffset() - s.base)}
-		}
-		pos += size
+		return true
+	})
+	return err
+}
+
+// lastHeader returns the header of the batch that ends at a position above 0. It does not load the indexes, and leaves no file open.
+// mu is held, or the log is being opened.
+func (s *segment) lastHeader(end int64) (record.Batch, error) {
+	if s.file == nil {
+		defer s.closeIdle()
 	}
-	return nil
+	f, err := s.acquireUnused()
+	if err != nil {
+		return nil, err
+	}
+	defer f.release()
+	var last record.Batch
+	_, err = logfile.EachHeader(f, logfile.LookupChunk, s.indexedBefore(end), end, func(b record.Batch) bool {
+		last = append(last[:0], b...)
+		return true
+	})
+	if err == nil && last == nil {
+		err = io.EOF
+	}
+	return last, err
+}
+
+// indexedBefore returns the position of a batch before a position near the end of the segment; 0 if the index has none.
+func (s *segment) indexedBefore(end int64) int64 {
+	if s.loaded {
+		return s.idx.Floor(end - 1)
+	}
+	var entry [logfile.OffsetEntrySize]byte
+	if s.readLastEntry(logfile.IndexSuffix, entry[:]) {
+		if position := int64(logfile.DecodeOffsetEntry(entry[:]).Position); position >= 0 && position < end {
+			return position
+		}
+	}
+	return 0
+}
+
+// readLastEntry fills entry with the end of an index file, and reports whether that worked.
+func (s *segment) readLastEntry(suffix string, entry []byte) bool {
+	f, err := s.fs.Open(s.path(suffix))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil || size < int64(len(entry)) {
+		return false
+	}
+	n, _ := f.ReadAt(entry, size-int64(len(entry)))
+	return n == len(entry)
 }

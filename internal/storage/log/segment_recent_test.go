@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logtest"
 )
 
 // TestReadersOfTheEndLookIntoNoFile: where the last batches lie is known from their appends.
@@ -14,7 +15,7 @@ func TestReadersOfTheEndLookIntoNoFile(t *testing.T) {
 	l := f.open()
 	const n = 3 * recentBatches
 	for i := range n {
-		f.append(l, batch(fmt.Sprint(i)))
+		f.append(l, logtest.Batch(fmt.Sprint(i)))
 	}
 	reads := 0
 	fault.Hook = func(op vfs.Op, _ string) error {
@@ -23,7 +24,7 @@ func TestReadersOfTheEndLookIntoNoFile(t *testing.T) {
 		}
 		return nil
 	}
-	size := len(batch("00"))
+	size := len(logtest.Batch("00"))
 	for _, c := range []struct {
 		offset, limit int64
 		maxBytes      int
@@ -60,12 +61,12 @@ func TestReadersOfTheEndLookIntoNoFile(t *testing.T) {
 	} else {
 		s.Close()
 	}
-	f.append(l, batch("another"))
+	f.append(l, logtest.Batch("another"))
 	f.expect(l, n-6, fmt.Sprintf("%d:%d", n-6, n-6), fmt.Sprintf("%d:another", n-5))
 	// A segment that is rolled is looked for as every other.
 	if err := l.Roll(); err != nil {
 		t.Fatal(err)
 	}
-	f.append(l, batch("next"))
+	f.append(l, logtest.Batch("next"))
 	f.expect(l, n-5, fmt.Sprintf("%d:another", n-5), fmt.Sprintf("%d:next", n-4))
 }

@@ -13,7 +13,7 @@ func (l *Log) segmentFor(size int, info *AppendInfo, cfg *Config, nowMs int64) (
 	case s.written == 0:
 		return s, nil
 	case s.written > int64(cfg.SegmentBytes-size):
-	case l.waited(s, info.MaxTimestampMs, nowMs) > cfg.segmentMs()-s.jitterMs:
+	case l.segmentAgeMs(s, info.MaxTimestampMs, nowMs) > cfg.segmentMs()-s.jitterMs:
 	case s.full(cfg):
 	default:
 		return s, nil
@@ -21,9 +21,9 @@ func (l *Log) segmentFor(size int, info *AppendInfo, cfg *Config, nowMs int64) (
 	return l.roll(max(info.FirstOffset, l.next), cfg)
 }
 
-// waited returns the age of a segment: by its timestamps if it has some, so that a copied log is rolled like the original;
+// segmentAgeMs returns the age of a segment: by its timestamps if it has some, so that a copied log is rolled like the original;
 // otherwise by the clock.
-func (l *Log) waited(s *segment, maxTimestampMs, nowMs int64) int64 {
+func (l *Log) segmentAgeMs(s *segment, maxTimestampMs, nowMs int64) int64 {
 	if s.firstTs >= 0 && maxTimestampMs >= 0 {
 		return maxTimestampMs - s.firstTs
 	}
@@ -58,14 +58,14 @@ func (s *segment) firstAppendMs() int64 {
 func (s *segment) full(cfg *Config) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.idx.full(cfg.SegmentIndexBytes) || s.tidx.full(cfg.SegmentIndexBytes)
+	return s.idx.Full(cfg.SegmentIndexBytes) || s.tidx.Full(cfg.SegmentIndexBytes)
 }
 
 // roll seals the active segment and creates one at base. After an error the old one stays active. mu is held.
 func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	old := l.active()
 	if old.base == base {
-		return nil, fmt.Errorf("%w: segment %d of %s cannot be rolled at its own base offset", errBroken, base, l.dir)
+		return nil, fmt.Errorf("%w: segment %d of %s cannot be rolled at its own base offset", ErrBroken, base, l.dir)
 	}
 	if err := l.syncFirstName(); err != nil {
 		return nil, err
@@ -73,11 +73,10 @@ func (l *Log) roll(base int64, cfg *Config) (*segment, error) {
 	if err := l.trimForRoll(old, base); err != nil {
 		return nil, err
 	}
-	s, err := createSegment(l.fs, l.o.files, l.dir, base, cfg, l.now())
+	s, err := createSegment(l.fs, l.o.Files, l.dir, base, cfg, l.now())
 	if err != nil {
 		return nil, err
 	}
-	s.jitterMs = jitter(cfg)
 	l.flush.dirty.Store(true)
 	if err := l.sealForRoll(old, base); err != nil {
 		s.markDeletedNow()
@@ -119,7 +118,7 @@ func (l *Log) prepareRoll(s *segment, before int64, cfg *Config) {
 func (l *Log) syncFirstNameEarly() error {
 	l.structure.Lock() // the directory stays where it is
 	defer l.structure.Unlock()
-	if err := l.gone(); err != nil {
+	if err := l.checkUsable(); err != nil {
 		return err
 	}
 	if err := l.syncFirstName(); err != nil {
@@ -153,7 +152,6 @@ func (l *Log) sealForRoll(old *segment, base int64) error {
 		}
 		old.flushed = true
 	}
-	l.producers.end = base
 	return l.takeSnapshot(base)
 }
 

@@ -1,6 +1,9 @@
 package log
 
-import "gregor/internal/base/vfs"
+import (
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logio"
+)
 
 // With flush.messages=1 small appends overwrite zeros that are already in the file, so an fsync writes only the records. When a
 // file grows, the fsync also writes its size and block map: that takes 1.5 times as long, and three times as long on a file
@@ -30,7 +33,7 @@ func (s *segment) zeroAhead(f vfs.File, bytes int, cfg *Config) error {
 	}
 	if _, err := f.WriteAt(zeros[:to-end], end); err != nil {
 		s.zeroedTo = 0
-		if terr := f.Truncate(s.written); terr == nil && isNoSpace(err) {
+		if terr := f.Truncate(s.written); terr == nil && logio.IsNoSpace(err) {
 			return nil // there may be room for the records
 		}
 		return err

@@ -10,12 +10,14 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 )
 
 // sizes are of a segment's file, and of what is written in it.
 func sizes(t *testing.T, f *fixture, base int64, l *Log) (file, written int64) {
 	t.Helper()
-	info, err := f.fs.Stat(segmentPath(f.opts.Dir, base, logSuffix))
+	info, err := f.fs.Stat(logfile.SegmentPath(f.opts.Dir, base, logfile.LogSuffix))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,7 +31,7 @@ func TestZerosAhead(t *testing.T) {
 	l := f.open()
 	grown, last := 0, int64(0)
 	for i := range 2000 {
-		f.append(l, batch(fmt.Sprint(i)))
+		f.append(l, logtest.Batch(fmt.Sprint(i)))
 		file, written := sizes(t, f, 0, l)
 		if file < written || file > 2*written+zeroBlock || file%zeroBlock != 0 {
 			t.Fatalf("%d bytes are written in a file of %d", written, file)
@@ -42,12 +44,12 @@ func TestZerosAhead(t *testing.T) {
 		t.Error("the file grew", grown, "times")
 	}
 	for l.Size() <= last {
-		f.append(l, batch(strings.Repeat("x", 3*maxZeroedAppend)))
+		f.append(l, logtest.Batch(strings.Repeat("x", 3*maxZeroedAppend)))
 	}
 	if file, written := sizes(t, f, 0, l); file != written {
 		t.Errorf("zeros were written behind a large batch: %d bytes, %d of them written", file, written)
 	}
-	f.append(l, batch("and a small one"))
+	f.append(l, logtest.Batch("and a small one"))
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +62,7 @@ func TestZerosAhead(t *testing.T) {
 func TestNoZerosAhead(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	f.append(l, batch("a"))
+	f.append(l, logtest.Batch("a"))
 	if file, written := sizes(t, f, 0, l); file != written {
 		t.Error(file, written)
 	}
@@ -72,8 +74,8 @@ func TestZerosAfterACrash(t *testing.T) {
 	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
 	l := f.open()
-	f.append(l, batch("a"))
-	f.append(l, batch("b"))
+	f.append(l, logtest.Batch("a"))
+	f.append(l, logtest.Batch("b"))
 	for what, left := range map[string]*vfstest.Mem{"power failure": disk.Crash(nil), "killed": disk} {
 		said := &bytes.Buffer{}
 		after := &fixture{t: t, fs: left, clock: f.clock, opts: f.opts}
@@ -87,7 +89,7 @@ func TestZerosAfterACrash(t *testing.T) {
 		if file, written := sizes(t, after, 0, l); file != written {
 			t.Errorf("%s: a file of %d bytes, %d of them written", what, file, written)
 		}
-		f.append(l, batch("c"))
+		f.append(l, logtest.Batch("c"))
 		after.expect(l, 0, "0:a", "1:b", "2:c")
 	}
 }
@@ -99,7 +101,7 @@ func TestZerosComeBack(t *testing.T) {
 	disk := f.fs.(*vfstest.Mem)
 	f.opts.Config.FlushMessages = 1
 	l := f.open()
-	f.append(l, producerBatchOf(1, 0, 0, "a"))
+	f.append(l, logtest.ProducerBatch(1, 0, 0, "a"))
 	f.opts.RecoveryPoint, f.opts.SameBoot = l.RecoveryPoint(), true
 	fault := f.faulty()
 	made, dead := false, false
@@ -111,19 +113,19 @@ func TestZerosComeBack(t *testing.T) {
 			}
 		}
 		if dead && op.Changes() {
-			return errPower
+			return logtest.ErrPower
 		}
-		made = op == vfs.OpCreate && strings.HasSuffix(name, logSuffix)
+		made = op == vfs.OpCreate && strings.HasSuffix(name, logfile.LogSuffix)
 		return nil
 	}
 	l = f.open()
-	if err := l.Roll(); !errors.Is(err, errPower) {
+	if err := l.Roll(); !errors.Is(err, logtest.ErrPower) {
 		t.Fatal(err)
 	}
 	after := &fixture{t: t, clock: f.clock, opts: f.opts}
 	after.opts.FS, after.opts.SameBoot = disk.Crash(nil), false
 	after.fs = after.opts.FS
-	if _, err := after.fs.Stat(segmentPath(f.opts.Dir, 1, logSuffix)); err != nil {
+	if _, err := after.fs.Stat(logfile.SegmentPath(f.opts.Dir, 1, logfile.LogSuffix)); err != nil {
 		t.Fatal("there is no second segment:", err)
 	}
 	after.expect(after.open(), 0, "0:a")
@@ -136,8 +138,8 @@ func TestNoRoomForZeros(t *testing.T) {
 	f.opts.Config.FlushMessages = 1
 	l := f.open()
 	disk.SetLimit(disk.Used() + 300)
-	f.append(l, batch("a"))
-	f.append(l, batch("b"))
+	f.append(l, logtest.Batch("a"))
+	f.append(l, logtest.Batch("b"))
 	f.expect(l, 0, "0:a", "1:b")
 	if file, written := sizes(t, f, 0, l); file != written {
 		t.Error(file, written)

@@ -6,6 +6,9 @@ import (
 	"slices"
 
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/producer"
 )
 
 // TruncateTo truncates the log so that it ends at an offset: a follower has records that its leader does not have. It removes
@@ -73,7 +76,7 @@ func (l *Log) truncate(list []*segment, i int, offset int64, drop func([]*segmen
 
 // truncationNotBegun handles an error before a truncation has changed the log. After a temporary one the log stays in use.
 func (l *Log) truncationNotBegun(err error) error {
-	if retriable(err) != nil {
+	if logio.Retriable(err) {
 		return l.writeFailed(err)
 	}
 	return l.truncateFailed(err)
@@ -126,8 +129,8 @@ func (l *Log) truncateSegments(list []*segment, i int, position, end int64, drop
 func (l *Log) lowerPoint(end int64) error {
 	l.truncations++
 	l.flush.lower(end)
-	if l.compaction.upTo.Load() > end {
-		l.compaction.upTo.Store(end)
+	if l.compactedTo.Load() > end {
+		l.compactedTo.Store(end)
 	}
 	if l.o.Lowered != nil {
 		return l.o.Lowered(l)
@@ -153,33 +156,19 @@ func (l *Log) lowerEnd(end int64) {
 // positionOf finds the batch that holds an offset, or the first one after it. It returns its position, where the log ends after
 // a truncation there, and the offset after the last remaining record of the segment. The last two differ in a compacted log.
 func (s *segment) positionOf(offset int64) (position, end, last int64, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err := s.load(); err != nil {
-		return 0, 0, 0, err
-	}
-	f, err := s.acquireLocked()
-	if err != nil {
-		return 0, 0, 0, err
-	}
-	defer f.release()
-	w := record.NewScanner(f, lookChunk)
-	defer w.Close()
-	limit := max(s.written, s.size.Load())
-	last = s.base
-	for position = s.idx.lookup(offset - 1 - s.base); position < limit; {
-		var b record.Batch
-		var bytes int64
-		if b, bytes, err = w.Header(position, limit); err != nil {
-			return 0, 0, 0, corruptBatch(s, err)
-		}
+	end, last = offset, s.base
+	position, err = s.headersNear(offset-1, s.writtenBytes(), func(b record.Batch) bool {
 		if b.LastOffset() >= offset {
-			return position, min(offset, b.BaseOffset()), last, nil
+			end = min(offset, b.BaseOffset())
+			return false
 		}
 		last = b.NextOffset()
-		position += bytes
+		return true
+	})
+	if err != nil {
+		return 0, 0, 0, corruptBatch(s, err)
 	}
-	return position, offset, last, nil
+	return position, end, last, nil
 }
 
 // TruncateFullyAndStartAt empties the log and continues at an offset. A follower uses it when its log ends before the leader's
@@ -214,14 +203,13 @@ func (l *Log) restartAt(offset int64, drop func([]*segment) error) error {
 	if err := drop(list); err != nil {
 		return l.truncateFailed(err)
 	}
-	s, err := createSegment(l.fs, l.o.files, l.dir, offset, l.config.Load(), l.now())
+	s, err := createSegment(l.fs, l.o.Files, l.dir, offset, l.config.Load(), l.now())
 	if err != nil {
 		return l.truncateFailed(err)
 	}
-	s.jitterMs = jitter(l.config.Load())
 	l.setSegments([]*segment{s})
 	err = errors.Join(l.epochs.store(nil), l.removeSnapshots(func(int64) bool { return true }))
-	l.producers.reset(offset)
+	l.producers.Reset()
 	l.publishTxns()
 	l.next = offset
 	l.truncations++
@@ -254,7 +242,7 @@ func (l *Log) reloadProducers(end int64) error {
 	if err := l.restoreProducers(end, l.highWatermark.Load()); err != nil {
 		return err
 	}
-	l.producers.replicated(l.highWatermark.Load())
+	l.producers.MarkReplicated(l.highWatermark.Load())
 	l.publishTxns()
 	return nil
 }
@@ -267,7 +255,7 @@ func (l *Log) restoreProducers(end, highWatermark int64) error {
 	if err != nil {
 		return err
 	}
-	if highWatermark < from && l.producers.transactional() {
+	if highWatermark < from && l.producers.HasMarkers() {
 		found, err := l.markersBetween(highWatermark, from)
 		if err == nil && found {
 			err = l.findUnreplicated(highWatermark, from)
@@ -282,12 +270,12 @@ func (l *Log) restoreProducers(end, highWatermark int64) error {
 // findUnreplicated finds the transactions that ended between two offsets.
 func (l *Log) findUnreplicated(highWatermark, end int64) error {
 	state := l.producers
-	l.producers = producers{}
+	l.producers = producer.Table{}
 	from, err := l.restoreSnapshot(highWatermark)
 	if err == nil {
 		err = l.replayProducers(from, end)
 	}
-	state.unreplicated = l.producers.unreplicated
+	state.TakeUnreplicated(&l.producers)
 	l.producers = state
 	return err
 }
@@ -296,7 +284,7 @@ func (l *Log) findUnreplicated(highWatermark, end int64) error {
 func (l *Log) markersBetween(from, end int64) (found bool, err error) {
 	list := *l.segments.Load()
 	for i := max(floor(list, from), 0); i < len(list) && list[i].base < end && !found && err == nil; i++ {
-		err = l.walkHeaders(list[i], from, end, func(b record.Batch, _ *record.Scanner, _, _ int64) error {
+		err = walkBatches(list[i], list[i].writtenBytes(), from, end, func(b record.Batch, _ *record.Scanner, _, _ int64) error {
 			found = found || b.IsControl()
 			return nil
 		})
@@ -308,22 +296,11 @@ func (l *Log) markersBetween(from, end int64) (found bool, err error) {
 func (l *Log) replayProducers(from, end int64) error {
 	list := *l.segments.Load()
 	for i := max(floor(list, from), 0); i < len(list) && list[i].base < end && from < end; i++ {
-		if err := l.replaySegment(list[i], from, end); err != nil {
+		if err := walkBatches(list[i], list[i].writtenBytes(), from, end, replayer(&l.producers, list[i], ignoreAborted)); err != nil {
 			return err
 		}
 	}
-	l.producers.end = end
 	return nil
-}
-
-func (l *Log) replaySegment(s *segment, from, end int64) error {
-	return l.replayInto(&l.producers, s, max(s.written, s.size.Load()), from, end, func(completedTxn, int64) error { return nil })
-}
-
-// walkHeaders calls do with the header of each batch between two offsets in a segment. The first batch may start before from:
-// the log start may be inside a batch, whose transaction is open all the same. mu is held.
-func (l *Log) walkHeaders(s *segment, from, end int64, do func(b record.Batch, w *record.Scanner, pos, limit int64) error) error {
-	return walkBatches(s, max(s.written, s.size.Load()), from, end, do)
 }
 
 // positionNear returns the position of a batch at or before an offset; 0 if the index is not in memory.
@@ -333,7 +310,7 @@ func (s *segment) positionNear(offset int64) int64 {
 	if offset <= s.base || !s.loaded {
 		return 0
 	}
-	return s.idx.lookup(offset - s.base)
+	return s.idx.Lookup(offset - s.base)
 }
 
 // walkBatches is walkHeaders for the bytes below limit. It needs no lock.
@@ -343,7 +320,7 @@ func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *
 		return err
 	}
 	defer f.release()
-	w := record.NewScanner(f, scanChunk)
+	w := record.NewScanner(f, logfile.ScanChunk)
 	defer w.Close()
 	own := s.trust.from.Load()
 	for pos := s.positionNear(from); pos < limit; {
@@ -367,4 +344,28 @@ func walkBatches(s *segment, limit, from, end int64, do func(b record.Batch, w *
 		pos += bytes
 	}
 	return nil
+}
+
+// gap is a range of offsets without records.
+type gap struct{ from, to int64 }
+
+// noteGap stores the gap at the end of a truncated log. It is called before the truncation lowers the recovery point. mu is
+// held.
+func (l *Log) noteGap(from, to int64) {
+	if g := l.gap.Load(); g != nil && l.RecoveryPoint() <= g.to {
+		from = min(from, g.from)
+	}
+	l.gap.Store(&gap{from, to})
+}
+
+// beforeGap lowers an offset in the gap that a truncation left to the end of the last record.
+//
+// After a truncation inside a gap of a compacted log, the records end before the log end offset,
+// and a restart would continue at the end of the records. If the checkpointed recovery point lay
+// above that, records appended later would wrongly count as flushed.
+func (l *Log) beforeGap(offset int64) int64 {
+	if g := l.gap.Load(); g != nil && offset <= g.to {
+		return min(offset, g.from)
+	}
+	return offset
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // A process may be killed after a truncation has cut a file, and before it has synced that. The next start sees the short file in the
@@ -19,7 +21,7 @@ const truncatingFile = "gregor-truncating" + vfs.TmpSuffix
 // truncation that frees it.
 func (l *Log) markTruncation() error {
 	f, err := l.fs.Create(filepath.Join(l.dir, truncatingFile))
-	if isNoSpace(err) {
+	if logio.IsNoSpace(err) {
 		return nil
 	}
 	if err != nil {
@@ -30,7 +32,7 @@ func (l *Log) markTruncation() error {
 
 // unmarkTruncation is called when the truncation is on disk.
 func (l *Log) unmarkTruncation() {
-	_ = removeFile(l.fs, filepath.Join(l.dir, truncatingFile)) // a mark that stays costs the next start two syncs
+	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, truncatingFile)) // a mark that stays costs the next start two syncs
 }
 
 // syncInterruptedTruncation syncs what a truncation of the last process has done. names are the files in the log's directory, sorted.
@@ -43,8 +45,8 @@ func (l *Log) syncInterruptedTruncation(names []fs.DirEntry) error {
 		return err
 	}
 	for _, e := range slices.Backward(names) {
-		if _, suffix, ok := parseSegmentName(e.Name()); ok && suffix == logSuffix {
-			return syncFile(l.fs, filepath.Join(l.dir, e.Name()))
+		if _, suffix, ok := logfile.ParseSegmentName(e.Name()); ok && suffix == logfile.LogSuffix {
+			return logio.SyncFile(l.fs, filepath.Join(l.dir, e.Name()))
 		}
 	}
 	return nil
@@ -64,7 +66,7 @@ func (l *Log) markSettingAside() error {
 }
 
 func (l *Log) unmarkSettingAside() {
-	_ = removeFile(l.fs, filepath.Join(l.dir, settingAsideFile)) // a mark that stays only keeps more records
+	_ = logio.RemoveFile(l.fs, filepath.Join(l.dir, settingAsideFile)) // a mark that stays only keeps more records
 }
 
-func (l *Log) wasSettingAside() bool { return exists(l.fs, filepath.Join(l.dir, settingAsideFile)) }
+func (l *Log) wasSettingAside() bool { return vfs.Exists(l.fs, filepath.Join(l.dir, settingAsideFile)) }

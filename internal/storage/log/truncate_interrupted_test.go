@@ -6,6 +6,8 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
 )
 
 func TestTruncationThatAKillInterruptsSurvivesAPowerFailure(t *testing.T) {
@@ -17,13 +19,13 @@ func TestTruncationThatAKillInterruptsSurvivesAPowerFailure(t *testing.T) {
 		t.Fatal(err)
 	}
 	disk.Hook = func(op vfs.Op, name string) error {
-		if op == vfs.OpSync && strings.HasSuffix(name, logSuffix) {
-			return errPower
+		if op == vfs.OpSync && strings.HasSuffix(name, logfile.LogSuffix) {
+			return logtest.ErrPower
 		}
 		return nil
 	}
-	expectError(t, l.TruncateTo(1), errPower)
-	l.abandon()
+	logtest.ExpectError(t, l.TruncateTo(1), logtest.ErrPower)
+	l.Maintenance().Abandon()
 
 	f.opts.FS, f.opts.SameBoot = mem, true
 	f.expect(f.open(), 0, "0:0")

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
 )
 
 // A follower removes what its leader does not have. If those records were committed, the leader is an empty or an older copy,
@@ -58,7 +60,7 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 	}
 	end := l.next
 	aside := l.newAsideDir()
-	err := aside.create(asideNote{Reason: reason, LogStartOffset: l.start.Load(), HighWatermark: l.highWatermark.Load()}, list[i+1:])
+	err := aside.create(logfile.AsideNote{Reason: reason, LogStartOffset: l.start.Load(), HighWatermark: l.highWatermark.Load()}, list[i+1:])
 	if err == nil && split {
 		err = aside.copyFrom(list[i], position, first)
 	}
@@ -68,7 +70,7 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 	if err != nil {
 		aside.discard()
 		return fmt.Errorf("the truncation of %s waits, because the records from offset %d on may be committed and cannot be set aside; free some space, for example with %s: %w",
-			l.dir, first, RemoveSetAsideCommand, l.writeFailed(err))
+			l.dir, first, logfile.RemoveSetAsideCommand, l.writeFailed(err))
 	}
 	if i < 0 {
 		err = l.truncateAll(offset, aside.take)
@@ -83,7 +85,7 @@ func (l *Log) truncateAndKeep(list []*segment, offset int64, reason string) erro
 		l.unmarkSettingAside()
 	}
 	l.slog.Warn("records set aside before a truncation: they may have been acknowledged, but the leader does not have them",
-		"dir", aside.path, "from", first, "to", end, "reason", reason, "remove_with", RemoveSetAsideCommand)
+		"dir", aside.path, "from", first, "to", end, "reason", reason, "remove_with", logfile.RemoveSetAsideCommand)
 	return err
 }
 
@@ -94,29 +96,29 @@ type asideDir struct {
 }
 
 func (l *Log) newAsideDir() asideDir {
-	return asideDir{l: l, path: newRetiredPath(filepath.Dir(l.dir), Name{l.o.Topic, l.o.Partition}, strayDirSuffix)}
+	return asideDir{l: l, path: logfile.NewRetiredPath(filepath.Dir(l.dir), l.Name(), logfile.StrayDirSuffix)}
 }
 
 // create makes the directory, and syncs the segments that take will move into it. The note is on disk before the topic id, so
 // that a part of a log is never taken for a stray log that can come back.
-func (a asideDir) create(note asideNote, whole []*segment) error {
+func (a asideDir) create(note logfile.AsideNote, whole []*segment) error {
 	l := a.l
 	for _, s := range whole {
 		if _, err := s.trim(); err != nil {
 			return err
 		}
-		if err := syncFile(l.fs, s.path(logSuffix)); err != nil {
+		if err := logio.SyncFile(l.fs, s.path(logfile.LogSuffix)); err != nil {
 			return err
 		}
 	}
-	if err := makeDir(l.fs, a.path); err != nil {
+	if err := vfs.MakeDir(l.fs, a.path); err != nil {
 		return err
 	}
 	note.Topic, note.Partition = l.o.Topic, l.o.Partition
-	if err := note.write(l.fs, a.path); err != nil || l.id == [16]byte{} {
+	if err := note.Write(l.fs, a.path); err != nil || l.id == [16]byte{} {
 		return err
 	}
-	return vfs.ReplaceFile(l.fs, filepath.Join(a.path, partitionMetadataFile), encodePartitionMetadata(l.id), vfs.Synced)
+	return vfs.ReplaceFile(l.fs, filepath.Join(a.path, logfile.PartitionMetadataFile), logfile.EncodePartitionMetadata(l.id), vfs.Synced)
 }
 
 // copyBytes is how much copyFrom reads and writes at a time.
@@ -124,7 +126,7 @@ const copyBytes = 1 << 20
 
 // copyFrom copies the batches of a segment from a position on, as a segment with a base offset.
 func (a asideDir) copyFrom(s *segment, position, base int64) error {
-	bytes := max(s.written, s.size.Load()) - position
+	bytes := s.writtenBytes() - position
 	if bytes <= 0 {
 		return nil
 	}
@@ -137,21 +139,16 @@ func (a asideDir) copyFrom(s *segment, position, base int64) error {
 		return err
 	}
 	defer from.release()
-	path := segmentPath(a.path, base, logSuffix)
-	err = updateFile(a.l.fs, path+vfs.TmpSuffix, func(to vfs.File) error {
-		_, err := io.CopyBuffer(io.NewOffsetWriter(to, 0), io.NewSectionReader(from, position, bytes), make([]byte, min(bytes, copyBytes)))
-		if err != nil {
-			return err
-		}
-		return syncOpen(to)
-	})
+	to, err := vfs.CreateAtomic(a.l.fs, logfile.SegmentPath(a.path, base, logfile.LogSuffix), vfs.AtomicOptions{})
 	if err != nil {
 		return err
 	}
-	if err := a.l.fs.Rename(path+vfs.TmpSuffix, path); err != nil {
+	defer to.Abort()
+	buffer := make([]byte, min(bytes, copyBytes))
+	if _, err := io.CopyBuffer(to, io.NewSectionReader(from, position, bytes), buffer); err != nil {
 		return err
 	}
-	return a.l.fs.SyncDir(a.path)
+	return to.Commit()
 }
 
 // take is dropSegments, but moves the records here. The last segment goes first, so that a crash leaves no hole in the log. The
@@ -164,7 +161,7 @@ func (a asideDir) take(list []*segment) error {
 	slices.SortFunc(list, func(x, y *segment) int { return cmp.Compare(y.base, x.base) })
 	for _, s := range list {
 		s.retire()
-		if err := a.l.fs.Rename(s.path(logSuffix), segmentPath(a.path, s.base, logSuffix)); err != nil {
+		if err := a.l.fs.Rename(s.path(logfile.LogSuffix), logfile.SegmentPath(a.path, s.base, logfile.LogSuffix)); err != nil {
 			return err
 		}
 	}
@@ -177,7 +174,7 @@ func (a asideDir) take(list []*segment) error {
 // discard removes the directory while the log still has all its records.
 func (a asideDir) discard() {
 	if a.l.fs.RemoveAll(a.path) != nil { // without a free descriptor
-		name := Name{a.l.o.Topic, a.l.o.Partition}
-		_ = a.l.fs.Rename(a.path, newRetiredPath(filepath.Dir(a.path), name, deleteDirSuffix)) // for the next start
+		name := a.l.Name()
+		_ = a.l.fs.Rename(a.path, logfile.NewRetiredPath(filepath.Dir(a.path), name, logfile.DeleteDirSuffix)) // for the next start
 	}
 }

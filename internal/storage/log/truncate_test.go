@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"testing"
 
+	"gregor/internal/base/vfs"
 	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logio"
+	"gregor/internal/storage/log/logtest"
 )
 
 func TestTruncate(t *testing.T) {
@@ -24,7 +27,7 @@ func TestTruncate(t *testing.T) {
 			if l.EndOffset() != end || l.HighWatermark() != min(end, 7) || l.RecoveryPoint() != end {
 				t.Fatal(l.EndOffset(), l.HighWatermark(), l.RecoveryPoint())
 			}
-			f.append(l, batchAt(f.clock.ms, "x", "y"))
+			f.append(l, logtest.BatchAt(f.clock.Ms, "x", "y"))
 			var want []string
 			for i := range end {
 				want = append(want, fmt.Sprintf("%d:%d", i, i))
@@ -48,34 +51,34 @@ func TestTruncate(t *testing.T) {
 func TestTruncateInsideBatch(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	f.append(l, batch("a"))
-	f.append(l, batch("b", "c", "d"))
+	f.append(l, logtest.Batch("a"))
+	f.append(l, logtest.Batch("b", "c", "d"))
 	if err := l.TruncateTo(3); err != nil {
 		t.Fatal(err)
 	}
 	if l.EndOffset() != 1 {
 		t.Fatal(l.EndOffset())
 	}
-	f.append(l, batch("e"))
+	f.append(l, logtest.Batch("e"))
 	f.expect(l, 0, "0:a", "1:e")
 }
 
 func TestTruncateFully(t *testing.T) {
 	f := newFixture(t)
 	l := f.rolled(3)
-	f.append(l, producerBatchOf(1, 0, 0, "p"))
+	f.append(l, logtest.ProducerBatch(1, 0, 0, "p"))
 	if err := l.TruncateFullyAndStartAt(100); err != nil {
 		t.Fatal(err)
 	}
 	if l.StartOffset() != 100 || l.EndOffset() != 100 || l.HighWatermark() != 100 || len(l.Producers()) != 0 || l.LatestEpoch() != -1 {
 		t.Fatal(l.StartOffset(), l.EndOffset(), l.HighWatermark(), l.Producers(), l.LatestEpoch())
 	}
-	f.append(l, batch("x"))
+	f.append(l, logtest.Batch("x"))
 	f.expect(l, 100, "100:x")
 	if err := l.TruncateFullyAndStartAt(0); err != nil {
 		t.Fatal(err)
 	}
-	f.append(l, batch("y"))
+	f.append(l, logtest.Batch("y"))
 	f.expect(l, 0, "0:y")
 	l = f.open()
 	f.expect(l, 0, "0:y")
@@ -85,7 +88,7 @@ func TestFollower(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
 	put := func(offset int64, epoch int32, values ...string) error {
-		b := batch(values...)
+		b := logtest.Batch(values...)
 		b.SetBaseOffset(offset)
 		b.SetLeaderEpoch(epoch)
 		_, err := l.AppendFollower(b)
@@ -96,13 +99,13 @@ func TestFollower(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	expectError(t, put(10, 3, "x"), ErrUnexpectedOffset)
+	logtest.ExpectError(t, put(10, 3, "x"), ErrUnexpectedOffset)
 	f.expect(l, 0, "5:a", "6:b", "7:c", "10:d")
 	f.expect(l, 8, "10:d")
-	bad := batch("x")
+	bad := logtest.Batch("x")
 	bad[len(bad)-1] ^= 1
 	_, err := l.AppendFollower(bad)
-	expectError(t, err, ErrCorrupt)
+	logtest.ExpectError(t, err, ErrCorrupt)
 	// An offset that does not fit the segment's 32 bits starts another.
 	if err := put(5_000_000_000, 3, "far"); err != nil {
 		t.Fatal(err)
@@ -133,7 +136,7 @@ func TestFollower(t *testing.T) {
 }
 
 func batchAtOffset(offset int64) record.Batch {
-	b := batch("o")
+	b := logtest.Batch("o")
 	b.SetBaseOffset(offset)
 	b.SetLeaderEpoch(3)
 	return b
@@ -144,7 +147,7 @@ func TestEpochs(t *testing.T) {
 	l := f.open()
 	put := func(epoch int32) {
 		t.Helper()
-		if _, err := l.AppendLeader(batch("x"), epoch, Client); err != nil {
+		if _, err := l.AppendLeader(logtest.Batch("x"), epoch, Client); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -152,13 +155,13 @@ func TestEpochs(t *testing.T) {
 		put(epoch)
 	}
 	file := func() string {
-		b, err := readFile(f.fs, "/data/t-0/leader-epoch-checkpoint")
+		b, err := logio.ReadFile(f.fs, "/data/t-0/leader-epoch-checkpoint")
 		if err != nil {
 			t.Fatal(err)
 		}
 		return string(b)
 	}
-	if exists(f.fs, "/data/t-0/leader-epoch-checkpoint") {
+	if vfs.Exists(f.fs, "/data/t-0/leader-epoch-checkpoint") {
 		t.Fatal("the epochs of records that were not flushed are on disk")
 	}
 	if err := l.Flush(l.EndOffset()); err != nil {
@@ -196,20 +199,20 @@ func TestEpochs(t *testing.T) {
 func TestEpochsAfterKill(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	f.append(l, batch("a"))
+	f.append(l, logtest.Batch("a"))
 	if err := l.AssignEpoch(5, 1); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.Flush(1); err != nil {
 		t.Fatal(err)
 	}
-	l.abandon()
+	l.Maintenance().Abandon()
 	l = f.open()
 	for offset, epoch := range []int32{1: 3, 2: 7, 3: 7} {
 		if epoch == 0 {
 			continue
 		}
-		b := batch("b")
+		b := logtest.Batch("b")
 		b.SetBaseOffset(int64(offset))
 		b.SetLeaderEpoch(epoch)
 		if _, err := l.AppendFollower(b); err != nil {
@@ -220,7 +223,7 @@ func TestEpochsAfterKill(t *testing.T) {
 	if want != "[{0 0} {3 1} {7 2}]" {
 		t.Fatal(want)
 	}
-	l.abandon()
+	l.Maintenance().Abandon()
 	f.opts.RecoveryPoint = 1
 	l = f.open()
 	defer l.Close()
@@ -237,7 +240,7 @@ func TestTimestamps(t *testing.T) {
 		t.Fatal(offset, ts, epoch, err)
 	}
 	for i, ts := range []int64{100, 300, 200, 500, 400, 500} {
-		f.append(l, batchAt(ts, "x"))
+		f.append(l, logtest.BatchAt(ts, "x"))
 		if i == 2 {
 			if err := l.Roll(); err != nil {
 				t.Fatal(err)
@@ -286,12 +289,12 @@ func TestLogAppendTime(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.LogAppendTime = true
 	l := f.open()
-	f.clock.ms += 5
-	info := f.append(l, batchAt(7, "a", "b"))
-	if info.LogAppendTimeMs != testEpochMs+5 || info.MaxTimestampMs != testEpochMs+5 {
+	f.clock.Ms += 5
+	info := f.append(l, logtest.BatchAt(7, "a", "b"))
+	if info.LogAppendTimeMs != logtest.EpochMs+5 || info.MaxTimestampMs != logtest.EpochMs+5 {
 		t.Fatalf("%+v", info)
 	}
-	if offset, ts, _, err := l.OffsetForTimestamp(testEpochMs); offset != 0 || ts != testEpochMs+5 || err != nil {
+	if offset, ts, _, err := l.OffsetForTimestamp(logtest.EpochMs); offset != 0 || ts != logtest.EpochMs+5 || err != nil {
 		t.Fatal(offset, ts, err)
 	}
 	f.expect(l, 0, "0:a", "1:b")
@@ -309,26 +312,26 @@ func TestRefused(t *testing.T) {
 		_, err := l.AppendLeader(b, 0, Client)
 		return err
 	}
-	bad := batch("x")
+	bad := logtest.Batch("x")
 	bad[len(bad)-1] ^= 1
-	expectError(t, try(bad), ErrCorrupt)
-	expectError(t, try(nil), ErrInvalidRecord)
-	expectError(t, try(batch("x")[:65]), record.ErrTruncated)
-	expectError(t, try(batchAt(testEpochMs+2*3600_000, "x")), ErrInvalidTimestamp)
+	logtest.ExpectError(t, try(bad), ErrCorrupt)
+	logtest.ExpectError(t, try(nil), ErrInvalidRecord)
+	logtest.ExpectError(t, try(logtest.Batch("x")[:65]), record.ErrTruncated)
+	logtest.ExpectError(t, try(logtest.BatchAt(logtest.EpochMs+2*3600_000, "x")), ErrInvalidTimestamp)
 	set(func(c *Config) { c.TimestampBeforeMaxMs = 10 })
-	expectError(t, try(batchAt(testEpochMs-11, "x")), ErrInvalidTimestamp)
+	logtest.ExpectError(t, try(logtest.BatchAt(logtest.EpochMs-11, "x")), ErrInvalidTimestamp)
 	set(func(c *Config) { c.MaxMessageBytes = 62 })
-	expectError(t, try(batch("x")), ErrTooLarge)
+	logtest.ExpectError(t, try(logtest.Batch("x")), ErrTooLarge)
 	set(func(c *Config) { c.SegmentBytes = 62 })
-	expectError(t, try(batch("x")), ErrTooLargeForSegment)
+	logtest.ExpectError(t, try(logtest.Batch("x")), ErrTooLargeForSegment)
 	set(func(c *Config) { c.CleanupCompact = true })
-	expectError(t, try(producerBatchOf(1, 0, 0, "no key")), ErrInvalidRecord)
-	expectError(t, try(record.EndTxnBatch(1, 0, true, 0, testEpochMs)), ErrInvalidRecord)
+	logtest.ExpectError(t, try(logtest.ProducerBatch(1, 0, 0, "no key")), ErrInvalidRecord)
+	logtest.ExpectError(t, try(record.EndTxnBatch(1, 0, true, 0, logtest.EpochMs)), ErrInvalidRecord)
 	if l.EndOffset() != 0 {
 		t.Fatal(l.EndOffset())
 	}
 	set(func(*Config) {})
-	f.append(l, batch("fine"))
+	f.append(l, logtest.Batch("fine"))
 	f.expect(l, 0, "0:fine")
 }
 
@@ -336,7 +339,7 @@ func TestCompressionType(t *testing.T) {
 	f := newFixture(t)
 	f.opts.Config.CompressionType = "gzip"
 	l := f.open()
-	f.append(l, batch("a", "b"))
+	f.append(l, logtest.Batch("a", "b"))
 	f.expect(l, 0, "0:a", "1:b")
 	s, err := l.Read(0, 2, 1000, true)
 	if err != nil {
@@ -354,7 +357,7 @@ func TestCompressionType(t *testing.T) {
 func TestForgottenEpochStaysForgotten(t *testing.T) {
 	f := newFixture(t)
 	l := f.open()
-	f.append(l, batch("a"))
+	f.append(l, logtest.Batch("a"))
 	if err := l.AssignEpoch(5, 1); err != nil {
 		t.Fatal(err)
 	}
@@ -366,7 +369,7 @@ func TestForgottenEpochStaysForgotten(t *testing.T) {
 	if got := l.LatestEpoch(); got != 0 {
 		t.Fatalf("latest epoch %d after opening, want 0", got)
 	}
-	b := batch("b")
+	b := logtest.Batch("b")
 	b.SetBaseOffset(1)
 	b.SetLeaderEpoch(0)
 	if _, err := l.AppendFollower(b); err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 )
 
 // Acks values of a Produce request.
@@ -28,13 +29,13 @@ type Appended struct {
 // the caller, or NoEpoch. With AcksAll it refuses the records when too few replicas are in sync. To wait for the commit use
 // [Partition.AwaitCommit]. The batches are changed in place.
 func (p *Partition) Append(records []byte, acks int16, epoch int32, origin log.Origin) (Appended, error) {
-	return p.AppendGuarded(records, acks, epoch, origin, log.Unverified)
+	return p.AppendGuarded(records, acks, epoch, origin, producer.Unverified)
 }
 
 // AppendGuarded is like Append, but checks transactional batches against the guard from
 // [Manager.Verify]. It returns log.ErrInvalidTxnState if the transaction has ended since the
 // verification.
-func (p *Partition) AppendGuarded(records []byte, acks int16, epoch int32, origin log.Origin, guard log.Guard) (Appended, error) {
+func (p *Partition) AppendGuarded(records []byte, acks int16, epoch int32, origin log.Origin, guard producer.Guard) (Appended, error) {
 	return p.append(acks, epoch, appendArgs{records: records, origin: origin, guard: guard})
 }
 
@@ -59,7 +60,7 @@ func (p *Partition) AppendMarker(m log.Marker, epoch int32) (Appended, error) {
 
 // AppendOwn is Append with acks=all, for records that this broker produces itself.
 func (p *Partition) AppendOwn(records []byte) (Appended, error) {
-	return p.appendUnlessHung(NoEpoch, appendArgs{records: slices.Clone(records), origin: log.Client, guard: log.Unverified})
+	return p.appendUnlessHung(NoEpoch, appendArgs{records: slices.Clone(records), origin: log.Client, guard: producer.Unverified})
 }
 
 // AppendAndWait appends records that this broker produces itself, with acks=all, and blocks until they are committed
@@ -103,7 +104,7 @@ func (p *Partition) appendUnlessHung(epoch int32, a appendArgs) (Appended, error
 type appendArgs struct {
 	records []byte
 	origin  log.Origin
-	guard   log.Guard
+	guard   producer.Guard
 	marker  *log.Marker
 	at      *int64 // at, if not nil, is the offset that the batch must get.
 	refusal error

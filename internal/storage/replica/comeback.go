@@ -2,7 +2,7 @@ package replica
 
 import (
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/protocol/ident"
 )
 
 // comebackOf returns how a replica's topic was restored from the trash, or nil if it was not.
@@ -16,13 +16,13 @@ func (m *Manager) comebackOf(p *Partition) *metadata.Comeback {
 // namesFor returns the log names that the job of a step must lock. If a topic is restored from the
 // trash under a new name, its former name is included, so that the job waits until the log has been
 // moved away from that name.
-func (m *Manager) namesFor(s *step) []log.Name {
-	names := []log.Name{s.p.name()}
+func (m *Manager) namesFor(s *step) []ident.TopicPartition {
+	names := []ident.TopicPartition{s.p.name()}
 	if s.to.Comeback == nil || s.p.log.Load() != nil {
 		return names
 	}
 	if c := m.comebackOf(s.p); c != nil && c.FormerName != s.p.topic {
-		names = append(names, log.Name{Topic: c.FormerName, Partition: s.p.index})
+		names = append(names, ident.TopicPartition{Topic: c.FormerName, Partition: s.p.index})
 	}
 	return names
 }
@@ -37,5 +37,5 @@ func (m *Manager) leaveFormerName(p *Partition) error {
 	if l := m.o.Dirs.Get(c.FormerName, p.index); l == nil || l.TopicID() != p.id {
 		return nil
 	}
-	return m.o.Dirs.MoveToTrash(log.Name{Topic: c.FormerName, Partition: p.index})
+	return m.o.Dirs.MoveToTrash(ident.TopicPartition{Topic: c.FormerName, Partition: p.index})
 }

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 )
 
 // leadership is a sequence of leader epochs between which this replica had no other role. It
@@ -56,12 +57,12 @@ func (c CoordinatorLog) append(leaderEpoch int32, a appendArgs) (lastOffset int6
 
 // Append appends batches as the leader of an epoch. It returns the last offset.
 func (c CoordinatorLog) Append(leaderEpoch int32, batch []byte) (lastOffset int64, err error) {
-	return c.AppendGuarded(leaderEpoch, batch, log.Unverified)
+	return c.AppendGuarded(leaderEpoch, batch, producer.Unverified)
 }
 
 // AppendGuarded is like Append, but checks transactional batches against the guard from
-// [Manager.Verify]. log.Unverified skips the check.
-func (c CoordinatorLog) AppendGuarded(leaderEpoch int32, batch []byte, guard log.Guard) (lastOffset int64, err error) {
+// [Manager.Verify]. producer.Unverified skips the check.
+func (c CoordinatorLog) AppendGuarded(leaderEpoch int32, batch []byte, guard producer.Guard) (lastOffset int64, err error) {
 	return c.append(leaderEpoch, appendArgs{records: batch, origin: log.Coordinator, guard: guard})
 }
 

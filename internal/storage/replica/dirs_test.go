@@ -17,6 +17,8 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/producer"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -32,7 +34,7 @@ type manyDirs struct {
 	fails       atomic.Pointer[string] // the directory that does
 	short       atomic.Pointer[func(op vfs.Op, name string) error]
 	hangTimeout time.Duration // for the next open
-	dirs        *log.Dirs
+	dirs        *logdirs.Dirs
 	manager     *Manager
 	image       *metadata.Image
 
@@ -67,8 +69,8 @@ func withDirs(t *testing.T, do func(d *manyDirs)) {
 func (d *manyDirs) open() {
 	d.t.Helper()
 	var err error
-	d.dirs, err = log.OpenDirs(log.DirsOptions{Paths: []string{"/a", "/b", "/c"}, ClusterID: "c", NodeID: node, FS: d.fault, HangTimeout: d.hangTimeout,
-		Offline:   func(log.Dir, error) { d.manager.DirsFailed() },
+	d.dirs, err = logdirs.Open(logdirs.Options{Paths: []string{"/a", "/b", "/c"}, ClusterID: "c", NodeID: node, FS: d.fault, HangTimeout: d.hangTimeout,
+		Offline:   func(logdirs.Dir, error) { d.manager.DirsFailed() },
 		LogFailed: func(string, int32, error) { d.manager.DirsFailed() }})
 	if err != nil {
 		d.t.Fatal(err)
@@ -461,7 +463,7 @@ func TestMoveFollowsTheLog(t *testing.T) {
 		put := func(epoch int32, n int) {
 			t.Helper()
 			for range n {
-				if _, err := l.AppendGuarded(batch("e", "f", "g"), epoch, log.Coordinator, log.Unverified); err != nil {
+				if _, err := l.AppendGuarded(batch("e", "f", "g"), epoch, log.Coordinator, producer.Unverified); err != nil {
 					t.Fatal(err)
 				}
 			}

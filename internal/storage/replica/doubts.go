@@ -8,10 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"gregor/internal/base/health"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // Doubt is an open transaction whose marker may be missing from this log, for example after an
@@ -21,7 +22,7 @@ import (
 // in its log.
 type Doubt struct {
 	Partition *Partition
-	Producer  log.ProducerState
+	Producer  producer.State
 	// WrittenAs is the name under which the transaction coordinator knows the topic.
 	WrittenAs string
 	// FirstEpoch is the leader epoch of the transaction's first record, or a later epoch if the log
@@ -59,13 +60,13 @@ func (d *Doubt) Age() time.Duration { return d.Partition.manager.now().Sub(d.rai
 // Review settles the doubt if the transaction has received a marker. It reports whether the doubt
 // is still unsettled and its leader still leads. It also returns false if the disk hangs.
 func (d *Doubt) Review() (isOpen bool) {
-	open, err := OnDisk(d.Partition, func() ([]log.ProducerState, error) {
+	open, err := OnDisk(d.Partition, func() ([]producer.State, error) {
 		return d.leader.log.load().OpenTransactionsBelow(d.Producer.CurrentTxnStartOffset + 1), nil
 	})
 	if err != nil {
 		return false
 	}
-	if !slices.ContainsFunc(open, func(p log.ProducerState) bool { return p.ProducerID == d.Producer.ProducerID }) {
+	if !slices.ContainsFunc(open, func(p producer.State) bool { return p.ProducerID == d.Producer.ProducerID }) {
 		d.Settle()
 	}
 	return !d.isOver()

@@ -7,6 +7,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 )
 
 // transactionWorld has an open transaction of producer 1 in t.
@@ -34,21 +35,21 @@ func TestNothingJoinsATransactionThatIsInDoubt(t *testing.T) {
 	w := recoveredWorld(t)
 	w.electFirst() // each leader has the doubt
 	p := w.partition(1, "t")
-	wantRefused := func(producer int64, want bool) {
+	wantRefused := func(producerID int64, want bool) {
 		t.Helper()
 		agree := func(_ Verification, done func([]error)) { done(nil) }
 		for _, verify := range []func(Verification, func([]error)){nil, agree} {
 			p.manager.o.Verify = verify
 			var refusal error
-			p.manager.Verify("x", false, []Opening{{Partition: p, ProducerID: producer, Append: func(_ log.Guard, err error) { refusal = err }}})
+			p.manager.Verify("x", false, []Opening{{Partition: p, ProducerID: producerID, Append: func(_ producer.Guard, err error) { refusal = err }}})
 			if errors.Is(refusal, ErrNotVerified) != want {
-				t.Errorf("the records of producer %d get %v", producer, refusal)
+				t.Errorf("the records of producer %d get %v", producerID, refusal)
 			}
 		}
 		for _, epoch := range []int16{0, 2} {
-			err := p.CheckMarker(log.Marker{ProducerID: producer, ProducerEpoch: epoch, TransactionVersion: int8(epoch), Commit: true})
+			err := p.CheckMarker(log.Marker{ProducerID: producerID, ProducerEpoch: epoch, TransactionVersion: int8(epoch), Commit: true})
 			if (err != nil) != want {
-				t.Errorf("the commit of producer %d in epoch %d gets %v", producer, epoch, err)
+				t.Errorf("the commit of producer %d in epoch %d gets %v", producerID, epoch, err)
 			}
 		}
 	}

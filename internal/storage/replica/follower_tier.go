@@ -7,7 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica/fetcher"
 )
 
@@ -219,14 +221,14 @@ func (m *Manager) mayHaveLastCopies(l *log.Log) bool {
 
 // deleteAfterLook removes a log, but keeps its files until their copies have been verified in the
 // object store.
-func (m *Manager) deleteAfterLook(name log.Name) error {
+func (m *Manager) deleteAfterLook(name ident.TopicPartition) error {
 	defer m.reviewSetAside()
-	return m.o.Dirs.SetAside(name, log.ReasonAwaitsCopies)
+	return m.o.Dirs.SetAside(name, logdirs.ReasonAwaitsCopies)
 }
 
 // setLastCopiesAside calls deleteAfterLook for the tiered logs of replicas that were reassigned to
 // other brokers. It returns the names of the remaining logs, which can be deleted at once.
-func (m *Manager) setLastCopiesAside(removed []log.Name) (others []log.Name) {
+func (m *Manager) setLastCopiesAside(removed []ident.TopicPartition) (others []ident.TopicPartition) {
 	for _, name := range removed {
 		l := m.o.Dirs.Get(name.Topic, name.Partition)
 		if l == nil || !m.mayHaveLastCopies(l) || m.current.Load().TopicByID(l.TopicID()) == nil {

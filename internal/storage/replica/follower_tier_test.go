@@ -11,6 +11,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/replica/fetcher"
 	"gregor/test/kit"
 
@@ -247,7 +248,7 @@ func TestHoleThatTheRemoteTierCoversIsNotFetched(t *testing.T) {
 	w.settle()
 	w.brokers[2].dirs.SetBrokerEpoch(1)
 	b := w.stop(2)
-	w.must(b.fs.Remove(fmt.Sprintf("/d/%s/%020d.log", log.PartitionDirName("t", 0), 2)))
+	w.must(b.fs.Remove(fmt.Sprintf("/d/%s/%020d.log", logfile.PartitionDirName("t", 0), 2)))
 	w.offloadTo(1, 6)
 	b.start()
 	w.wantHole(2, true)
@@ -267,7 +268,7 @@ func TestFollowerWithoutItsFirstLocalSegmentHasNoGap(t *testing.T) {
 			w.settle()
 			w.brokers[2].dirs.SetBrokerEpoch(1)
 			b := w.stop(2)
-			w.must(b.fs.Remove(fmt.Sprintf("/d/%s/%020d.log", log.PartitionDirName("t", 0), 4)))
+			w.must(b.fs.Remove(fmt.Sprintf("/d/%s/%020d.log", logfile.PartitionDirName("t", 0), 4)))
 			w.must(w.partition(1, "t").RaiseStart(leaderStart, NoEpoch))
 			b.start()
 			w.wantHole(2, true)

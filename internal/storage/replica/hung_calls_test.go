@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 )
 
 // withWatchedDirs has the topic t with a partition in each of /a, /b and /c.
@@ -47,8 +48,8 @@ func TestTransactionOpensBesideAnAppendThatHangs(t *testing.T) {
 		stuck, opened := make(chan struct{}), make(chan error, 1)
 		defer close(stuck)
 		d.manager.Verify("x", true, []Opening{
-			{Partition: d.partition("t", 0), ProducerID: 1, Append: func(log.Guard, error) { <-stuck }},
-			{Partition: d.partition("t", 1), ProducerID: 1, Append: func(_ log.Guard, err error) { opened <- err }},
+			{Partition: d.partition("t", 0), ProducerID: 1, Append: func(producer.Guard, error) { <-stuck }},
+			{Partition: d.partition("t", 1), ProducerID: 1, Append: func(_ producer.Guard, err error) { opened <- err }},
 		})
 		time.Sleep(3 * time.Second)
 		if len(opened) == 0 || <-opened != nil {

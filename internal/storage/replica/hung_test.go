@@ -221,9 +221,9 @@ func TestJobsForOneNameKeepTheirOrder(t *testing.T) {
 		r.add(laneKey{dir: d.dirID("/a")}, func() {
 			<-thaw
 			ran <- "deletion"
-		}, log.Name{Topic: "t"})
-		r.add(laneKey{dir: d.dirID("/b")}, func() { ran <- "namesake" }, log.Name{Topic: "T"})
-		r.add(laneKey{dir: d.dirID("/b")}, func() { ran <- "other" }, log.Name{Topic: "u"})
+		}, ident.TopicPartition{Topic: "t"})
+		r.add(laneKey{dir: d.dirID("/b")}, func() { ran <- "namesake" }, ident.TopicPartition{Topic: "T"})
+		r.add(laneKey{dir: d.dirID("/b")}, func() { ran <- "other" }, ident.TopicPartition{Topic: "u"})
 		d.manager.workers.run(r, time.Second)
 		close(thaw)
 		if got := []string{<-ran, <-ran, <-ran}; !slices.Equal(got, []string{"other", "deletion", "namesake"}) {

@@ -8,6 +8,8 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logio"
 )
 
 // This file matches the replicas in the metadata with the logs on disk.
@@ -68,7 +70,7 @@ func (m *Manager) findLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 // existingLog returns the replica's log if it exists on disk, or nil. A log of another topic with
 // the same name is deleted or marked as stray.
 func (m *Manager) existingLog(p *Partition, mp *metadata.Partition) (*log.Log, error) {
-	if err := m.o.Dirs.Select(log.Placement{Name: p.name(), TopicID: p.id, Dir: mp.Dir(m.o.NodeID), Sole: len(mp.Replicas) == 1}); err != nil {
+	if err := m.o.Dirs.Select(logdirs.Placement{TopicPartition: p.name(), TopicID: p.id, Dir: mp.Dir(m.o.NodeID), Sole: len(mp.Replicas) == 1}); err != nil {
 		return nil, err
 	}
 	l := m.o.Dirs.Get(p.topic, p.index)
@@ -136,10 +138,10 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 		}
 	}
 	l, err := m.o.Dirs.Create(p.topic, p.id, p.index, dir, p.config.Load().Log)
-	if log.Retriable(err) && !dir.IsReserved() {
+	if logio.Retriable(err) && !dir.IsReserved() {
 		m.preferred.set(p.name(), dir) // Keep the chosen directory for the next attempt.
 	}
-	if errors.Is(err, log.ErrExists) {
+	if errors.Is(err, logdirs.ErrExists) {
 		l = m.o.Dirs.Get(p.topic, p.index)
 		if l != nil {
 			return l, nil
@@ -151,7 +153,7 @@ func (m *Manager) makeLog(p *Partition, mp *metadata.Partition) (*log.Log, error
 // deleteRemoved ends the replicas that a metadata change has removed from this broker, and deletes
 // their logs in one batch.
 func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
-	var online, offline []log.Name
+	var online, offline []ident.TopicPartition
 	for _, s := range removed {
 		if s.p.log.Load() != nil {
 			online = append(online, s.p.name())
@@ -187,9 +189,9 @@ func (m *Manager) deleteRemoved(removed []*step, fromSnapshot bool) {
 func (m *Manager) markStrays(image *metadata.Image) {
 	names := m.o.Dirs.NotOpen()
 	for l := range m.o.Dirs.All() {
-		names = append(names, log.Name{Topic: l.Topic(), Partition: l.Partition()})
+		names = append(names, ident.TopicPartition{Topic: l.Topic(), Partition: l.Partition()})
 	}
-	m.markAsStray(slices.DeleteFunc(names, func(name log.Name) bool {
+	m.markAsStray(slices.DeleteFunc(names, func(name ident.TopicPartition) bool {
 		mp := image.Partition(name.Topic, name.Partition)
 		return name.Topic == ident.MetadataTopic || mp != nil && slices.Contains(mp.Replicas, m.o.NodeID)
 	}))
@@ -197,7 +199,7 @@ func (m *Manager) markStrays(image *metadata.Image) {
 
 // markAsStray marks the named logs as stray, which keeps their files. Logs of topics whose deletion
 // the metadata records are deleted instead.
-func (m *Manager) markAsStray(names []log.Name) {
+func (m *Manager) markAsStray(names []ident.TopicPartition) {
 	defer m.reviewSetAside()
 	names, err := m.deleteIfDeleted(names...)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -123,7 +124,7 @@ func (m *Manager) isGivenUp(p *Partition, mp *metadata.Partition) bool {
 
 // prepareReplacing writes the checkpoints once for all lost replicas that are about to get a new log, instead of once for each.
 func (m *Manager) prepareReplacing(steps []*step) {
-	var names []log.Name
+	var names []ident.TopicPartition
 	for _, s := range steps {
 		if s.p.log.Load() == nil && (m.mayRefill(s.to) || m.isGivenUp(s.p, s.to)) {
 			names = append(names, s.p.name())

@@ -7,7 +7,8 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logfile"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -75,9 +76,9 @@ func (w *world) wantLost(id int32, want bool) {
 	}
 }
 
-func (b *testBroker) setAside() (list []log.SetAside) {
+func (b *testBroker) setAside() (list []logfile.SetAside) {
 	for _, path := range b.paths {
-		in, err := log.ListSetAside(b.fs, path)
+		in, err := logfile.ListSetAside(b.fs, path)
 		b.w.must(err)
 		list = append(list, in...)
 	}
@@ -218,7 +219,7 @@ func TestPartitionComesUpAfterAPowerFailureBeforeItsFirstFlush(t *testing.T) {
 func TestFullerCopyOfASoleReplicaIsServed(t *testing.T) {
 	w := worldWithDirs(t, 1)
 	b := w.stop(1)
-	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{"/d"}, NodeID: 1, FS: b.fs, Stepped: true})
+	dirs, err := logdirs.Open(logdirs.Options{Paths: []string{"/d"}, NodeID: 1, FS: b.fs, Stepped: true})
 	w.must(err)
 	_, err = dirs.Create("t", id("t"), 0, metadata.DirUnassigned, nil)
 	w.must(err)

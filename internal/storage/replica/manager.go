@@ -13,8 +13,10 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica/fetcher"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,31 +39,31 @@ type TopicConfig struct {
 	Validation *metadata.Validation
 }
 
-// Logs holds the logs of this broker's partitions: [log.Dirs].
+// Logs holds the logs of this broker's partitions: [logdirs.Dirs].
 type Logs interface {
 	Get(topic string, partition int32) *log.Log
 	Create(topic string, id [16]byte, partition int32, dir [16]byte, c *log.Config) (*log.Log, error)
-	Plan(name log.Name, wanted [16]byte) [16]byte
-	Unplan(name log.Name)
+	Plan(name ident.TopicPartition, wanted [16]byte) [16]byte
+	Unplan(name ident.TopicPartition)
 	Watchdog(dir [16]byte) *vfs.Watchdog
-	Delete(logs ...log.Name) error
-	Abandon(names ...log.Name) error
+	Delete(logs ...ident.TopicPartition) error
+	Abandon(names ...ident.TopicPartition) error
 	MarkStray(topic string, partition int32) error
-	MarkStrays(names ...log.Name) error
-	MoveToTrash(names ...log.Name) error
-	SetTrash(t log.Trash)
+	MarkStrays(names ...ident.TopicPartition) error
+	MoveToTrash(names ...ident.TopicPartition) error
+	SetTrash(t logdirs.Trash)
 	HasStray(topicID [16]byte, partition int32) bool
-	PrepareReplacing(names ...log.Name)
-	SetAside(name log.Name, reason string) error
-	ReviewSetAside(rules log.AsideRules)
-	Select(p log.Placement) error
-	Restore(name log.Name, topicID [16]byte) error
-	Missing(name log.Name, topicID [16]byte) bool
+	PrepareReplacing(names ...ident.TopicPartition)
+	SetAside(name ident.TopicPartition, reason string) error
+	ReviewSetAside(rules logdirs.AsideRules)
+	Select(p logdirs.Placement) error
+	Restore(name ident.TopicPartition, topicID [16]byte) error
+	Missing(name ident.TopicPartition, topicID [16]byte) bool
 	DirMayBeMissing() bool
 	RememberMissingDir()
 	ForgetMissingDir()
 	HasDir(id [16]byte) bool
-	NotOpen() []log.Name
+	NotOpen() []ident.TopicPartition
 	All() iter.Seq[*log.Log]
 	DirOf(l *log.Log) [16]byte
 	Full() [][16]byte
@@ -222,7 +224,7 @@ func NewManager(o Options) *Manager {
 	}
 	m := &Manager{o: o, logger: o.Logger, topics: make(map[string]*topic), byID: make(map[metadata.UUID]*topic)}
 	m.tiered.set = make(map[*Partition]struct{})
-	m.workers = workers{manager: m, last: map[log.Name]*job{}, lanes: map[laneKey]*lane{}}
+	m.workers = workers{manager: m, last: map[ident.TopicPartition]*job{}, lanes: map[laneKey]*lane{}}
 	m.start()
 	return m
 }

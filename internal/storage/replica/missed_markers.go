@@ -3,6 +3,7 @@ package replica
 import (
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 )
 
 // A log can miss the marker of a transaction if the log was in the trash, if the metadata was
@@ -11,7 +12,7 @@ import (
 
 // openTxn is a transaction that is open in a log.
 type openTxn struct {
-	log.ProducerState
+	producer.State
 	// firstEpoch is the leader epoch of the transaction's first record, or a later epoch if that
 	// record was deleted.
 	firstEpoch int32
@@ -85,7 +86,7 @@ func (p *Partition) appendMissedMarkers(l *log.Log, mp *metadata.Partition, open
 			}
 		case mayBeSkipped, mayBeOlder, t.precedes(mp.CleanSince()):
 			doubts = append(doubts, &Doubt{
-				Partition: p, Producer: t.ProducerState, WrittenAs: writtenAs, FirstEpoch: t.firstEpoch, MayBeSkipped: mayBeSkipped, FromTrash: fromTrash,
+				Partition: p, Producer: t.State, WrittenAs: writtenAs, FirstEpoch: t.firstEpoch, MayBeSkipped: mayBeSkipped, FromTrash: fromTrash,
 			})
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
 )
 
 // A replica moves to another log directory of its broker (KIP-113) by way of a copy, the future
@@ -26,7 +25,7 @@ import (
 func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) error {
 	p, err := m.Partition(topic, partition)
 	if err != nil {
-		m.preferred.set(log.Name{Topic: topic, Partition: partition}, dir)
+		m.preferred.set(ident.TopicPartition{Topic: topic, Partition: partition}, dir)
 		return fmt.Errorf("%w: %s-%d", ErrReplicaNotHere, topic, partition)
 	}
 	if p.diskHangs() || m.o.Dirs.Watchdog(dir).Hung() {
@@ -68,31 +67,31 @@ func (m *Manager) MoveReplica(topic string, partition int32, dir metadata.UUID) 
 // Kafka, a restart forgets them.
 type preferredDirs struct {
 	mu   sync.Mutex
-	dirs map[log.Name]metadata.UUID
+	dirs map[ident.TopicPartition]metadata.UUID
 }
 
 // maxPreferred limits the size of preferredDirs, because clients can name replicas that are never
 // created.
 const maxPreferred = 100_000
 
-func (p *preferredDirs) set(name log.Name, dir metadata.UUID) {
+func (p *preferredDirs) set(name ident.TopicPartition, dir metadata.UUID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.dirs == nil || len(p.dirs) >= maxPreferred {
-		p.dirs = make(map[log.Name]metadata.UUID)
+		p.dirs = make(map[ident.TopicPartition]metadata.UUID)
 	}
 	p.dirs[name] = dir
 }
 
 // of returns the requested directory of a replica, or the zero id.
-func (p *preferredDirs) of(name log.Name) metadata.UUID {
+func (p *preferredDirs) of(name ident.TopicPartition) metadata.UUID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.dirs[name]
 }
 
 // take is like of, but also removes the entry.
-func (p *preferredDirs) take(name log.Name) metadata.UUID {
+func (p *preferredDirs) take(name ident.TopicPartition) metadata.UUID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	dir := p.dirs[name]

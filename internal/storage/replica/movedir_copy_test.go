@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 )
 
 // copyOf returns a complete future log in /b, for which no move runs yet.
@@ -42,7 +43,7 @@ func TestCopyDoesNotContinueTruncatedRecords(t *testing.T) {
 		l, f := p.Log(), d.copyOf(p)
 		err := l.TruncateTo(10)
 		for err == nil && l.EndOffset() < 30 {
-			_, err = l.AppendGuarded(batch("new"), 1, log.Coordinator, log.Unverified)
+			_, err = l.AppendGuarded(batch("new"), 1, log.Coordinator, producer.Unverified)
 		}
 		_, copyErr := copyOnce(l, f)
 		if err := errors.Join(err, copyErr); err != nil {
@@ -60,7 +61,7 @@ func TestOldCopyOfACompactedLogBeginsAgain(t *testing.T) {
 		compacted := *p.Log().Config()
 		compacted.CleanupCompact = true
 		f := d.copyOf(p)
-		if _, err := f.AppendGuarded(batch("only in the copy"), 0, log.Coordinator, log.Unverified); err != nil {
+		if _, err := f.AppendGuarded(batch("only in the copy"), 0, log.Coordinator, producer.Unverified); err != nil {
 			d.t.Fatal(err)
 		}
 		d.fill(p, 0, 5)

@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/test/kit"
 )
 
@@ -200,7 +201,7 @@ func requestAt(t *testing.T, at int, prepare switchCase) (held bool) {
 
 // beforePromote calls a function between the comparison of the two logs and their exchange.
 type beforePromote struct {
-	*log.Dirs
+	*logdirs.Dirs
 	do func()
 }
 

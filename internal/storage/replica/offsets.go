@@ -1,8 +1,6 @@
 package replica
 
-import (
-	"gregor/internal/storage/log"
-)
+import "gregor/internal/storage/log/producer"
 
 // The special timestamps of ListOffsets, which select an offset by its meaning and not by a time.
 const (
@@ -134,7 +132,7 @@ func (p *Partition) EndOffsetForEpoch(asked, current int32) (EpochEnd, error) {
 }
 
 // Producers lists the recent producers of the partition as this replica knows them, leader or not.
-func (p *Partition) Producers() ([]log.ProducerState, error) {
+func (p *Partition) Producers() ([]producer.State, error) {
 	l := p.log.Load()
 	switch r := p.role.Load(); {
 	case r.gone:

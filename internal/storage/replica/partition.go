@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
 )
 
@@ -186,7 +187,9 @@ func (p *Partition) checkEpoch(r *role, epoch int32) error {
 
 func (p *Partition) errorf(err error) error { return fmt.Errorf("%w: %s-%d", err, p.topic, p.index) }
 
-func (p *Partition) name() log.Name { return log.Name{Topic: p.topic, Partition: p.index} }
+func (p *Partition) name() ident.TopicPartition {
+	return ident.TopicPartition{Topic: p.topic, Partition: p.index}
+}
 
 // compare orders partitions by name and number.
 func (p *Partition) compare(o *Partition) int {

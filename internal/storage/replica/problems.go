@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // ReportProblems reports what is wrong with the replicas. Their logs report their own problems.
@@ -25,7 +26,7 @@ func (m *Manager) ReportProblems(report health.Report) {
 }
 
 // subject returns the name of the replica in health reports.
-func (p *Partition) subject() string { return log.PartitionDirName(p.topic, p.index) }
+func (p *Partition) subject() string { return logfile.PartitionDirName(p.topic, p.index) }
 
 // noteOffline records the error for which the replica goes offline or stays offline.
 func (p *Partition) noteOffline(cause error) { p.offlineCause.Store(&cause) }

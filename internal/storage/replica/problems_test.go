@@ -12,6 +12,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 	"gregor/internal/storage/replica/fetcher"
 	"gregor/test/kit"
 	"gregor/test/kit/problems"
@@ -68,7 +69,7 @@ func TestLogThatIsNewerThanTheMetadataIsAProblem(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.AppendGuarded(batch("a"), 1, log.Coordinator, log.Unverified); err != nil {
+	if _, err := l.AppendGuarded(batch("a"), 1, log.Coordinator, producer.Unverified); err != nil {
 		t.Fatal(err)
 	}
 	f.publish(&metadata.TopicRecord{Name: "t", TopicID: id("t")}, place("t", 0, node, node))

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/protocol/ident"
 )
 
 // Publish applies a metadata change: it deletes and creates replicas, and changes their roles. Work
@@ -260,8 +260,8 @@ func byDir(steps []*step) iter.Seq2[metadata.UUID, []*step] {
 	}
 }
 
-func namesOf(steps []*step) []log.Name {
-	names := make([]log.Name, len(steps))
+func namesOf(steps []*step) []ident.TopicPartition {
+	names := make([]ident.TopicPartition, len(steps))
 	for i, s := range steps {
 		names[i] = s.p.name()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // ReadOptions are the arguments of a read.
@@ -55,7 +56,7 @@ type ReadResult struct {
 	// Diverging is set, and Slice is empty, if the reader's log has diverged from this log.
 	Diverging *EpochEnd
 	// Aborted lists the aborted transactions in Slice, for read_committed.
-	Aborted []log.AbortedTxn
+	Aborted []logfile.AbortedTxn
 	// Preferred is set, and Slice is empty, if the client should read from that replica instead.
 	Preferred *int32
 	// Pending is set if the records are on their way from the remote tier; then Slice is empty. The waiters of the partition are not

@@ -16,6 +16,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 )
 
 const node int32 = 1
@@ -24,7 +25,7 @@ const node int32 = 1
 type fixture struct {
 	t       testing.TB
 	manager *Manager
-	dirs    *log.Dirs
+	dirs    *logdirs.Dirs
 	image   *metadata.Image
 
 	mu     sync.Mutex
@@ -43,7 +44,7 @@ func openFixture(t testing.TB, dir, cluster string) *fixture {
 
 func openFixtureOn(t testing.TB, disk vfs.FS, dir, cluster string) *fixture {
 	t.Helper()
-	dirs, err := log.OpenDirs(log.DirsOptions{Paths: []string{dir}, ClusterID: cluster, NodeID: node, FS: disk})
+	dirs, err := logdirs.Open(logdirs.Options{Paths: []string{dir}, ClusterID: cluster, NodeID: node, FS: disk})
 	if err != nil {
 		t.Fatal(err)
 	}

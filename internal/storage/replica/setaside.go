@@ -5,14 +5,16 @@ import (
 	"slices"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 )
 
 // deleteIfDeleted deletes the open logs of topics whose deletion the metadata records, and returns
 // the remaining names. A log that is not open is deleted later, by the review of stray logs.
-func (m *Manager) deleteIfDeleted(names ...log.Name) (others []log.Name, err error) {
+func (m *Manager) deleteIfDeleted(names ...ident.TopicPartition) (others []ident.TopicPartition, err error) {
 	image := m.current.Load()
-	var deleted []log.Name
+	var deleted []ident.TopicPartition
 	for _, name := range names {
 		if l := m.o.Dirs.Get(name.Topic, name.Partition); l != nil && image.WasDeleted(l.TopicID()) {
 			deleted = append(deleted, name)
@@ -30,12 +32,12 @@ func (m *Manager) deleteIfDeleted(names ...log.Name) (others []log.Name, err err
 // the metadata shows to be unnecessary.
 func (m *Manager) reviewSetAside() { m.o.Dirs.ReviewSetAside(m.asideRule) }
 
-// asideRule implements [log.AsideRules].
-func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule log.AsideRule) {
+// asideRule implements [logdirs.AsideRules].
+func (m *Manager) asideRule(topicID [16]byte, partition int32) (rule logdirs.AsideRule) {
 	image := m.current.Load()
 	t := image.TopicByID(topicID)
 	if t == nil || partition < 0 || int(partition) >= len(t.Partitions) {
-		return log.AsideRule{Deleted: image.WasDeleted(topicID) || t == nil && m.trash.wasPurged(topicID)}
+		return logdirs.AsideRule{Deleted: image.WasDeleted(topicID) || t == nil && m.trash.wasPurged(topicID)}
 	}
 	if t.Partitions[partition].IsComingBack() {
 		return rule

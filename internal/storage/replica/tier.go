@@ -9,6 +9,8 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Tier is the remote tier (KIP-405), which stores the records between a log's start offset and its
@@ -27,8 +29,8 @@ type Tier interface {
 	// LostEnd checks that the store contains the records in [from, end), which have the given
 	// leader epochs. It returns the offset after the last record whose copy is lost, or 0 if no
 	// copy is lost.
-	LostEnd(ctx context.Context, l *log.Log, epochs []log.EpochStart, from, end int64) (int64, error)
-	log.RemoteCopies
+	LostEnd(ctx context.Context, l *log.Log, epochs []logfile.EpochStart, from, end int64) (int64, error)
+	logdirs.RemoteCopies
 	// Newest returns the newest record that any leader is known to have copied, even a record that
 	// an unclean election has since dropped, or offset -1. It never blocks.
 	Newest(topic string, id metadata.UUID, index int32) (offset int64, epoch int32, err error)

@@ -7,6 +7,8 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/producer"
 )
 
 // The remote tier counts as a replica (decision 42). A leader whose log may lack records that the
@@ -170,7 +172,7 @@ func (ld *leader) replaceLog(l *log.Log, state log.RemoteState, keepFrom int64) 
 // endTransactions writes the markers that were lost with the end of the log. A segment is copied
 // only after all its transactions have ended, so no coordinator will send these markers again. A
 // transaction with an unknown outcome is aborted, because a commit could expose aborted records.
-func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []log.CutTransaction, err error) {
+func (ld *leader) endTransactions(l *log.Log, how log.Resumption) (cut []producer.CutTransaction, err error) {
 	end := l.EndOffset()
 	for _, producer := range l.OpenTransactionsBelow(how.DecidedBelow) {
 		marker := log.Marker{
@@ -212,7 +214,7 @@ func (p *Partition) ReportRemoteEpoch(remote, leaderEpoch int32) {
 
 // SettleStart calls [log.Log.SettleStart] on l. It returns ErrStorage if l is no longer the
 // replica's log.
-func (p *Partition) SettleStart(l *log.Log, examined, start int64, earlier []log.EpochStart) error {
+func (p *Partition) SettleStart(l *log.Log, examined, start int64, earlier []logfile.EpochStart) error {
 	_, err := OnDisk(p, func() (none struct{}, err error) {
 		p.roleMu.RLock()
 		defer p.roleMu.RUnlock()

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -233,7 +234,7 @@ func TestRestoredPartitionServesWhenItsISRHasContinued(t *testing.T) {
 	state, err := w.tier.StateAt(t.Context(), nil, 3, 0)
 	w.must(err)
 	newer := state
-	newer.Epochs = []log.EpochStart{{Epoch: 5}}
+	newer.Epochs = []logfile.EpochStart{{Epoch: 5}}
 	if p.Resume(log.Resumption{After: &newer}, 5) == nil || p.Waits() == nil {
 		t.Fatal("the leader continues after records of its own epoch")
 	}

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // fakeTier is a remote tier in memory, for one partition.
@@ -27,7 +28,7 @@ type fakeTier struct {
 
 type remoteSegment struct {
 	base, end int64
-	epochs    []log.EpochStart // from the log start on
+	epochs    []logfile.EpochStart // from the log start on
 	producers []byte
 	batches   []record.Batch
 }
@@ -38,7 +39,7 @@ func (s *remoteSegment) has(offset int64, epoch int32) bool {
 	})
 }
 
-func (t *fakeTier) LostEnd(_ context.Context, _ *log.Log, _ []log.EpochStart, from, end int64) (int64, error) {
+func (t *fakeTier) LostEnd(_ context.Context, _ *log.Log, _ []logfile.EpochStart, from, end int64) (int64, error) {
 	if from < t.lostEnd && t.lostEnd <= end {
 		return t.lostEnd, t.err
 	}
@@ -201,7 +202,7 @@ func (w *world) copyTo(leader int32, end int64) {
 		bytes, err := io.ReadAll(c.Records)
 		w.must(errors.Join(err, c.Records.Close()))
 		s := remoteSegment{base: c.Base, end: c.End, producers: c.Indexes.Producers}
-		s.epochs, err = log.ParseEpochs("the copy", c.Indexes.Epochs)
+		s.epochs, err = logfile.DecodeEpochCheckpoint("the copy", c.Indexes.Epochs)
 		w.must(err)
 		for len(bytes) > 0 {
 			var b record.Batch

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/logreport"
 	"gregor/internal/storage/log"
 )
@@ -29,7 +30,7 @@ type logNews struct {
 	open []metadata.OpenTxn // open lists the open transactions if Fate is logreport.Listed.
 }
 
-// Deleted implements [log.Trash].
+// Deleted implements [logdirs.Trash].
 func (t *trash) Deleted(id [16]byte) (name string, deletedMs int64, ok bool) {
 	topic := t.manager.current.Load().Trashed(id)
 	if topic == nil || topic.Held {
@@ -38,7 +39,7 @@ func (t *trash) Deleted(id [16]byte) (name string, deletedMs int64, ok bool) {
 	return topic.Name, topic.DeletedMs, true
 }
 
-// GaveUp implements [log.Trash].
+// GaveUp implements [logdirs.Trash].
 func (t *trash) GaveUp(id [16]byte, partition int32) {
 	t.tell(t.manager.current.Load(), logreport.TrashedLog{TopicID: id, Partition: partition, Fate: logreport.GivenUp})
 }
@@ -136,7 +137,7 @@ func (t *trash) keep(image *metadata.Image, removed []*step) {
 // moveIn moves logs to the trash. After an error a log stays in place, where a restore or the next
 // start finds it. But if the disk is too full even for the move, the logs are deleted to free
 // space.
-func (t *trash) moveIn(names ...log.Name) {
+func (t *trash) moveIn(names ...ident.TopicPartition) {
 	m := t.manager
 	err := m.o.Dirs.MoveToTrash(names...)
 	if errors.Is(err, log.ErrNoSpace) {
@@ -147,9 +148,9 @@ func (t *trash) moveIn(names ...log.Name) {
 	}
 }
 
-func (t *trash) giveUp(names []log.Name) error {
+func (t *trash) giveUp(names []ident.TopicPartition) error {
 	m := t.manager
-	var doomed []log.Name
+	var doomed []ident.TopicPartition
 	for _, name := range names {
 		l := m.o.Dirs.Get(name.Topic, name.Partition)
 		if l == nil {
@@ -168,11 +169,11 @@ func (t *trash) giveUp(names []log.Name) error {
 // including topics that have since been restored under another name. It runs for the first image,
 // before any replica opens its log.
 func (t *trash) catchUp(image *metadata.Image) {
-	var names []log.Name
+	var names []ident.TopicPartition
 	for l := range t.manager.o.Dirs.All() {
 		topic := image.TopicByID(l.TopicID())
 		if image.Trashed(l.TopicID()) != nil || topic != nil && topic.Comeback != nil && topic.Name != l.Topic() {
-			names = append(names, log.Name{Topic: l.Topic(), Partition: l.Partition()})
+			names = append(names, ident.TopicPartition{Topic: l.Topic(), Partition: l.Partition()})
 			t.listTransactions(l, image.Trashed(l.TopicID()).Partition(l.Partition()))
 		}
 	}

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 )
 
 func (w *world) deleteIntoTrash() {
@@ -60,7 +62,7 @@ func TestALogComesBackFromTheTrashUnderAnotherName(t *testing.T) {
 func TestAReplicaThatLacksItsTrashGetsNoEmptyLog(t *testing.T) {
 	w := worldWithDirs(t, 1)
 	b := w.brokers[1]
-	w.must(b.dirs.Delete(log.Name{Topic: "t"}))
+	w.must(b.dirs.Delete(ident.TopicPartition{Topic: "t"}))
 	w.deleteIntoTrash()
 	w.restoreAs("t")
 	w.deliver(1)
@@ -90,9 +92,9 @@ func TestRetentionWaitsAfterARestore(t *testing.T) {
 func TestARestoredLeaderEndsOnlyTransactionsFromBeforeTheDeletion(t *testing.T) {
 	w := worldWithDirs(t, 1)
 	b := w.brokers[1]
-	begin := func(producer int64) {
+	begin := func(producerID int64) {
 		l := b.dirs.Get("t", 0)
-		_, err := l.AppendGuarded(txnBatch(producer, 0, 0), l.LatestEpoch(), log.Coordinator, log.Unverified)
+		_, err := l.AppendGuarded(txnBatch(producerID, 0, 0), l.LatestEpoch(), log.Coordinator, producer.Unverified)
 		w.must(err)
 	}
 	wantOpen := func(want ...int64) {

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 )
 
 // Verification asks a transaction's coordinator whether partitions belong to the producer's ongoing transaction (KIP-890), with
@@ -34,7 +34,7 @@ type Opening struct {
 	// answered. For one producer and partition, the calls are made in the order of the Verify
 	// calls, and do not overlap. The error is log.ErrInvalidProducerEpoch, ErrNotVerified, or an
 	// error of Partition.Append.
-	Append func(guard log.Guard, err error)
+	Append func(guard producer.Guard, err error)
 }
 
 // Verify calls Append for each batch when its transaction is known to be open. All batches belong to one producer epoch of
@@ -43,7 +43,7 @@ func (m *Manager) Verify(transactionalID string, add bool, batches []Opening) {
 	if m.o.Verify == nil || !add && m.o.Verified != nil && !m.o.Verified() {
 		for i := range batches {
 			_, err := batches[i].Partition.leadFor(batches[i].ProducerID)
-			batches[i].Append(log.Unverified, err)
+			batches[i].Append(producer.Unverified, err)
 		}
 		return
 	}
@@ -125,8 +125,8 @@ type heldKey struct {
 type heldQueue struct {
 	p       *Partition
 	key     heldKey
-	guard   log.Guard
-	waiting []func(log.Guard, error)
+	guard   producer.Guard
+	waiting []func(producer.Guard, error)
 }
 
 // holdOpening appends a batch that needs no verification, or else adds it to its queue. It returns the queue if the caller must
@@ -164,7 +164,7 @@ func (p *Partition) hold(o *Opening, add bool) (*heldQueue, error) {
 		o.Append(0, nil)
 		return nil, nil
 	}
-	q := &heldQueue{p: p, key: key, guard: guard, waiting: []func(log.Guard, error){o.Append}}
+	q := &heldQueue{p: p, key: key, guard: guard, waiting: []func(producer.Guard, error){o.Append}}
 	if p.held.queues == nil {
 		p.held.queues = make(map[heldKey]*heldQueue)
 	}

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -43,7 +44,7 @@ func (x *transactions) produce(epoch int16, sequence int32, topics ...string) {
 	var batches []Opening
 	for _, topic := range topics {
 		p := x.partition(topic, 0)
-		batches = append(batches, Opening{Partition: p, ProducerID: 1, ProducerEpoch: epoch, Sequence: sequence, Append: func(g log.Guard, err error) {
+		batches = append(batches, Opening{Partition: p, ProducerID: 1, ProducerEpoch: epoch, Sequence: sequence, Append: func(g producer.Guard, err error) {
 			if err == nil {
 				_, err = p.AppendGuarded(txnBatch(1, epoch, sequence), AcksLeader, NoEpoch, log.Client, g)
 			}

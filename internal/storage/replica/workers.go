@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log/logdirs"
 )
 
 // workers runs the parts of a metadata change that may wait for a disk. Each log directory has its
@@ -20,7 +21,7 @@ type workers struct {
 
 	mu sync.Mutex
 	// last maps each case-folded log name to its newest unfinished job.
-	last  map[log.Name]*job
+	last  map[ident.TopicPartition]*job
 	lanes map[laneKey]*lane
 }
 
@@ -42,7 +43,7 @@ type lane struct {
 const workersPerLane = 16
 
 type job struct {
-	names []log.Name
+	names []ident.TopicPartition
 	lane  laneKey
 	do    func()
 	round *round // round is nil for the placeholder job of lockReplica.
@@ -63,10 +64,10 @@ type round struct {
 	done       chan struct{} // closed when no job is awaited any more
 }
 
-func (r *round) add(lane laneKey, do func(), names ...log.Name) {
+func (r *round) add(lane laneKey, do func(), names ...ident.TopicPartition) {
 	j := &job{lane: lane, do: do, round: r}
 	for _, name := range names {
-		j.names = append(j.names, name.Folded())
+		j.names = append(j.names, logdirs.Folded(name))
 	}
 	r.jobs = append(r.jobs, j)
 }
@@ -120,7 +121,7 @@ func (w *workers) start(r *round, skipLate bool) bool {
 
 // isLate reports whether a new job cannot be expected to end soon. mu is held.
 func (w *workers) isLate(j *job) bool {
-	followsOverdue := slices.ContainsFunc(j.names, func(name log.Name) bool { return w.last[name] != nil && w.last[name].overdue })
+	followsOverdue := slices.ContainsFunc(j.names, func(name ident.TopicPartition) bool { return w.last[name] != nil && w.last[name].overdue })
 	return followsOverdue || w.laneOf(j).overdue > 0 || w.manager.o.Dirs.Watchdog(j.lane.dir).Hung()
 }
 
@@ -233,10 +234,10 @@ func (w *workers) finish(j *job) (last, lastAwaited bool) {
 }
 
 // awaitedDir returns the directory of the newest unfinished job for a name, or zero.
-func (w *workers) awaitedDir(name log.Name) metadata.UUID {
+func (w *workers) awaitedDir(name ident.TopicPartition) metadata.UUID {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if j := w.last[name.Folded()]; j != nil {
+	if j := w.last[logdirs.Folded(name)]; j != nil {
 		return j.lane.dir
 	}
 	return metadata.UUID{}
@@ -247,7 +248,7 @@ func (w *workers) awaitedDir(name log.Name) metadata.UUID {
 // lock. A running job holds it implicitly.
 func (m *Manager) lockReplica(p *Partition) (unlock func()) {
 	turn := make(chan struct{})
-	j := &job{names: []log.Name{p.name().Folded()}, lane: laneKey{dir: p.dir()}, do: func() { close(turn) }}
+	j := &job{names: []ident.TopicPartition{logdirs.Folded(p.name())}, lane: laneKey{dir: p.dir()}, do: func() { close(turn) }}
 	// Wait for a running Publish, so that the jobs for the current image are queued first, and so
 	// that the first Publish has found all lost logs.
 	m.publishing.Lock()

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica/fetcher"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -55,7 +56,7 @@ type testBroker struct {
 	up    bool
 	epoch int64
 
-	dirs    *log.Dirs
+	dirs    *logdirs.Dirs
 	manager *Manager
 	image   *metadata.Image
 	seen    int // steps of the metadata
@@ -150,7 +151,7 @@ func (b *testBroker) start() {
 	if b.diskHook != nil {
 		disk = &vfs.Fault{FS: b.fs, Hook: b.diskHook}
 	}
-	b.dirs, err = log.OpenDirs(log.DirsOptions{Paths: b.paths, ClusterID: w.cluster, NodeID: b.id, FS: disk, Clock: w.now, Stepped: true})
+	b.dirs, err = logdirs.Open(logdirs.Options{Paths: b.paths, ClusterID: w.cluster, NodeID: b.id, FS: disk, Clock: w.now, Stepped: true})
 	if err != nil {
 		w.t.Fatal(err)
 	}

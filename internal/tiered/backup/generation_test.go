@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/catalog"
@@ -23,7 +23,7 @@ func save(t *testing.T, w *Writer, at time.Time, epoch, since int32, offset int6
 	f.Broker = w.o.Broker
 	f.Logs[0].Copied = offset
 	f.Shards[0].End = offset
-	f.Logs[0].Lineage = catalog.Lineage{Epochs: []log.EpochStart{{Epoch: since}}, End: offset}
+	f.Logs[0].Lineage = catalog.Lineage{Epochs: []logfile.EpochStart{{Epoch: since}}, End: offset}
 	f.Shards[0].Lineage = f.Logs[0].Lineage
 	w.o.Look = func(context.Context) *Sight { return sightOf(f) }
 	return w.write(t.Context())

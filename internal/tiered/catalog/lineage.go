@@ -4,7 +4,7 @@ import (
 	"math"
 	"sort"
 
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 )
 
@@ -14,8 +14,8 @@ import (
 // same epoch at an offset have the same record there, and the same records before it. After an unclean election, the store may
 // have segments of a history that was given up. The first part of such a segment can still belong to the lineage.
 type Lineage struct {
-	Epochs     []log.EpochStart // ascending
-	Start, End int64            // the log start, and the offset after the last record
+	Epochs     []logfile.EpochStart // ascending
+	Start, End int64                // the log start, and the offset after the last record
 }
 
 // LineageOf returns the lineage of a log.
@@ -41,11 +41,11 @@ func (l Lineage) Has(s tiered.Segment) bool { return l.ValidEnd(s) > s.Last }
 func (l Lineage) ValidEnd(s tiered.Segment) int64 { return l.validEnd(s.First, s.Last, s.Epochs) }
 
 func (l Lineage) validEndOf(e *entry) int64 {
-	var room [1]log.EpochStart
+	var room [1]logfile.EpochStart
 	return l.validEnd(e.first, e.last, e.epochs(&room))
 }
 
-func (l Lineage) validEnd(first, last int64, epochs []log.EpochStart) int64 {
+func (l Lineage) validEnd(first, last int64, epochs []logfile.EpochStart) int64 {
 	if len(epochs) == 0 || len(l.Epochs) == 0 {
 		return first
 	}
@@ -67,7 +67,7 @@ func (l Lineage) validEnd(first, last int64, epochs []log.EpochStart) int64 {
 }
 
 // epochAt returns the epoch of an offset or -1, and where the next epoch starts. It passes over epochs without records.
-func epochAt(epochs []log.EpochStart, offset int64) (epoch int32, end int64) {
+func epochAt(epochs []logfile.EpochStart, offset int64) (epoch int32, end int64) {
 	next := sort.Search(len(epochs), func(i int) bool { return epochs[i].Start > offset })
 	end = math.MaxInt64
 	if next < len(epochs) {

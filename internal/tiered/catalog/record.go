@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/metadata/codec"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 )
 
@@ -125,7 +125,7 @@ func writeAddition(e *codec.Encoder, s tiered.Segment) {
 	}
 }
 
-func writeEpoch(e *codec.Encoder, epoch log.EpochStart) {
+func writeEpoch(e *codec.Encoder, epoch logfile.EpochStart) {
 	e.Int32(epoch.Epoch)
 	e.Int64(epoch.Start)
 	e.Tags()
@@ -213,8 +213,8 @@ func readAddition(d *codec.Decoder, s *tiered.Segment) {
 	})
 }
 
-func readEpoch(d *codec.Decoder) log.EpochStart {
-	var epoch log.EpochStart
+func readEpoch(d *codec.Decoder) logfile.EpochStart {
+	var epoch logfile.EpochStart
 	epoch.Epoch = d.Int32()
 	epoch.Start = d.Int64()
 	d.Tags(codec.NoTags)
@@ -222,10 +222,10 @@ func readEpoch(d *codec.Decoder) log.EpochStart {
 }
 
 // byEpoch sorts epochs in place. Kafka reads them into a map, so the last entry of an epoch counts.
-func byEpoch(epochs []log.EpochStart) []log.EpochStart {
+func byEpoch(epochs []logfile.EpochStart) []logfile.EpochStart {
 	slices.Reverse(epochs)
-	slices.SortStableFunc(epochs, func(a, b log.EpochStart) int { return cmp.Compare(a.Epoch, b.Epoch) })
-	return slices.CompactFunc(epochs, func(a, b log.EpochStart) bool { return a.Epoch == b.Epoch })
+	slices.SortStableFunc(epochs, func(a, b logfile.EpochStart) int { return cmp.Compare(a.Epoch, b.Epoch) })
+	return slices.CompactFunc(epochs, func(a, b logfile.EpochStart) bool { return a.Epoch == b.Epoch })
 }
 
 // readCustom returns nil for null, but not for custom metadata of no bytes.

@@ -3,7 +3,7 @@ package catalog
 import (
 	"iter"
 
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 )
 
@@ -21,7 +21,7 @@ type digest struct {
 }
 
 func (e *entry) digest() digest {
-	var room [1]log.EpochStart
+	var room [1]logfile.EpochStart
 	epochs := e.epochs(&room)
 	return digest{
 		first:        e.first,
@@ -74,7 +74,7 @@ func (d *digest) segment(p tiered.Partition) tiered.Segment {
 		Last:          d.last,
 		MaxTimestamp:  d.maxTimestamp,
 		Size:          d.size,
-		Epochs:        []log.EpochStart{{Epoch: d.highestEpoch, Start: d.first}},
+		Epochs:        []logfile.EpochStart{{Epoch: d.highestEpoch, Start: d.first}},
 		TxnIndexEmpty: !d.hasAborts,
 		State:         tiered.CopyFinished,
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/test/kit"
 )
@@ -36,7 +36,7 @@ func TestRunsStandForTheirSegments(t *testing.T) {
 				l.End = max(l.End-1, 0)
 			case 2:
 				epoch++
-				l.Epochs = append(l.Epochs, log.EpochStart{Epoch: int32(epoch), Start: l.End})
+				l.Epochs = append(l.Epochs, logfile.EpochStart{Epoch: int32(epoch), Start: l.End})
 			case 3:
 				epoch++ // another history
 			}

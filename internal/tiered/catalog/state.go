@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 )
 
@@ -184,7 +184,7 @@ func (p *partitionState) count(e *entry, sign int) {
 // isReplaced reports whether other finished segments have all records of one. Its deletion then gives up no record, and says nothing
 // about earlier ones: a leader deletes a lost copy after it has made a new one.
 func (p *partitionState) isReplaced(e *entry) bool {
-	var room [1]log.EpochStart
+	var room [1]logfile.EpochStart
 	own := Lineage{Epochs: e.epochs(&room), Start: e.first, End: e.last + 1}
 	end := e.first
 	p.reaching(e.first, func(other *entry) bool {
@@ -202,7 +202,7 @@ func (p *partitionState) isReplaced(e *entry) bool {
 // noteDeletion remembers how far each epoch of a finished segment reached.
 func (p *partitionState) noteDeletion(e *entry) {
 	ends := slices.Clone(p.deletedEnds)
-	var room [1]log.EpochStart
+	var room [1]logfile.EpochStart
 	epochs := e.epochs(&room)
 	for i, epoch := range epochs {
 		end := e.last + 1

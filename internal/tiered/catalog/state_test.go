@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/test/kit"
 )
@@ -20,10 +20,10 @@ import (
 var orders = tiered.Partition{Topic: "orders", TopicID: metadata.UUID{7}}
 
 // epochs takes pairs of an epoch and its start.
-func epochs(pairs ...int64) []log.EpochStart {
-	var all []log.EpochStart
+func epochs(pairs ...int64) []logfile.EpochStart {
+	var all []logfile.EpochStart
 	for pair := range slices.Chunk(pairs, 2) {
-		all = append(all, log.EpochStart{Epoch: int32(pair[0]), Start: pair[1]})
+		all = append(all, logfile.EpochStart{Epoch: int32(pair[0]), Start: pair[1]})
 	}
 	return all
 }

@@ -7,7 +7,7 @@ import (
 	"sort"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 )
 
@@ -40,7 +40,7 @@ type entry struct {
 
 // rareFields is never changed, because views share it.
 type rareFields struct {
-	epochs []log.EpochStart
+	epochs []logfile.EpochStart
 	custom []byte
 	topic  string // the name in its keys, if that is not the one of its view
 }
@@ -85,11 +85,11 @@ func (e *entry) setRare(rare rareFields) {
 }
 
 // epochs returns the epochs of the segment. It uses room if there is only one.
-func (e *entry) epochs(room *[1]log.EpochStart) []log.EpochStart {
+func (e *entry) epochs(room *[1]logfile.EpochStart) []logfile.EpochStart {
 	if e.rare != nil && e.rare.epochs != nil {
 		return e.rare.epochs
 	}
-	room[0] = log.EpochStart{Epoch: e.epoch, Start: e.first}
+	room[0] = logfile.EpochStart{Epoch: e.epoch, Start: e.first}
 	return room[:]
 }
 
@@ -101,7 +101,7 @@ func (e *entry) segment(p tiered.Partition) tiered.Segment {
 		Last:          e.last,
 		MaxTimestamp:  e.maxTimestamp,
 		Size:          int64(e.size),
-		Epochs:        e.epochs(new([1]log.EpochStart)),
+		Epochs:        e.epochs(new([1]logfile.EpochStart)),
 		TxnIndexEmpty: e.txnIndexEmpty,
 		State:         e.state,
 		Broker:        e.broker,

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/test/kit"
 )
@@ -16,7 +16,7 @@ import (
 func lifeOfSegments(random *rand.Rand, p tiered.Partition) (records []Record) {
 	for i := range int64(8) {
 		s := tiered.Segment{Partition: p, ID: metadata.UUID{1, byte(i)}, First: 10 * i, Last: 10*i + 9}
-		s.Epochs = []log.EpochStart{{Epoch: int32(i / 3), Start: s.First}}
+		s.Epochs = []logfile.EpochStart{{Epoch: int32(i / 3), Start: s.First}}
 		records = append(records, Record{Kind: AddSegment, Segment: s})
 		for s.State = tiered.CopyFinished; s.State <= tiered.DeleteFinished; s.State++ {
 			if random.IntN(20) > 0 {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 )
 
@@ -133,7 +133,7 @@ func (v View) Find(l Lineage, offset int64) (tiered.Segment, bool) {
 // FindInEpoch returns a finished segment that has an offset in an epoch, for a caller that has no lineage. Among several, it
 // returns the one that ends first, because nothing is known of the records after that offset.
 func (v View) FindInEpoch(offset int64, epoch int32) (tiered.Segment, bool) {
-	return v.Find(Lineage{Epochs: []log.EpochStart{{Epoch: epoch, Start: offset}}, Start: offset, End: offset + 1}, offset)
+	return v.Find(Lineage{Epochs: []logfile.EpochStart{{Epoch: epoch, Start: offset}}, Start: offset, End: offset + 1}, offset)
 }
 
 // From yields the finished segments that have a record of the lineage at or above offset. They may overlap and leave gaps, and

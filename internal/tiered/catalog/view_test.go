@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 )
 
@@ -105,7 +105,7 @@ func TestDeletionsCountForALogWhoseStartIsOlderThanItsEpochs(t *testing.T) {
 	whole := []tiered.State{tiered.CopyStarted, tiered.CopyFinished, tiered.DeleteStarted, tiered.DeleteFinished}
 	update(t, state, segment(1, 0, 9, 1, 0), whole...)
 	update(t, state, segment(2, 10, 19, 2, 10), tiered.CopyStarted, tiered.CopyFinished)
-	for _, first := range [][]log.EpochStart{epochs(1, 10), epochs(2, 10), epochs(2, 15)} {
+	for _, first := range [][]logfile.EpochStart{epochs(1, 10), epochs(2, 10), epochs(2, 15)} {
 		if got := state.View(orders).DeletedEnd(Lineage{Epochs: first, End: 100}); got != 10 {
 			t.Errorf("with the epochs %v: deleted below %d, want 10", first, got)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/trash"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
@@ -23,7 +23,7 @@ import (
 
 func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 	p := tiered.Partition{Topic: "events", TopicID: metadata.UUID{1: 1}}
-	s := tiered.Segment{Partition: p, ID: metadata.UUID{1: 2}, Last: 9, Epochs: []log.EpochStart{{}}}
+	s := tiered.Segment{Partition: p, ID: metadata.UUID{1: 2}, Last: 9, Epochs: []logfile.EpochStart{{}}}
 	for _, c := range []struct {
 		name      string
 		writtenAt string // the prefix; the one that is checked is "x"

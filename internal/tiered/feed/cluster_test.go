@@ -19,7 +19,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/test/kit"
@@ -37,7 +37,7 @@ var (
 
 func segment(i int, state tiered.State) tiered.Segment {
 	first := int64(i) * 10
-	s := tiered.Segment{Partition: orders, First: first, Last: first + 9, Epochs: []log.EpochStart{{Start: first}}, State: state}
+	s := tiered.Segment{Partition: orders, First: first, Last: first + 9, Epochs: []logfile.EpochStart{{Start: first}}, State: state}
 	binary.BigEndian.PutUint64(s.ID[8:], uint64(i))
 	return s
 }

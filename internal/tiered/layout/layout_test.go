@@ -22,6 +22,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/test/kit"
@@ -68,7 +69,7 @@ func golden(t testing.TB) source {
 			Last:         57,
 			MaxTimestamp: 1700000000000,
 			Size:         728,
-			Epochs:       []log.EpochStart{{Epoch: 0, Start: 45}},
+			Epochs:       []logfile.EpochStart{{Epoch: 0, Start: 45}},
 			State:        tiered.CopyFinished,
 			Broker:       6,
 			EventMs:      1700000000007,

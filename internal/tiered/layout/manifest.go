@@ -13,6 +13,7 @@ import (
 
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 )
 
@@ -267,7 +268,7 @@ func (m *Manifest) setSegment(j *segmentJSON) error {
 			return fmt.Errorf("its leader epoch %d cannot start at offset %d", epoch, start)
 		}
 		previous = start
-		s.Epochs = append(s.Epochs, log.EpochStart{Epoch: epoch, Start: start})
+		s.Epochs = append(s.Epochs, logfile.EpochStart{Epoch: epoch, Start: start})
 	}
 	m.Segment = s
 	m.Described = true

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 )
 
@@ -95,8 +96,8 @@ func (b *Bucket) Verify(ctx context.Context, s tiered.Segment) error {
 func checkIndexes(s tiered.Segment, indexes log.SegmentIndexes) error {
 	_, offsetsErr := log.ParseOffsetIndex(Offsets.String(), indexes.Offsets, s.First, s.Size)
 	_, timesErr := log.ParseTimeIndex(Times.String(), indexes.Times, s.First)
-	_, abortedErr := log.ParseAborted(Transactions.String(), indexes.Transactions, s.First)
-	_, epochsErr := log.ParseEpochs(Epochs.String(), indexes.Epochs)
+	_, abortedErr := logfile.DecodeTxnIndex(Transactions.String(), indexes.Transactions, s.First)
+	_, epochsErr := logfile.DecodeEpochCheckpoint(Epochs.String(), indexes.Epochs)
 	producersErr := log.CheckProducers(Producers.String(), indexes.Producers)
 	return errors.Join(offsetsErr, timesErr, abortedErr, epochsErr, producersErr)
 }

@@ -11,7 +11,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
@@ -50,7 +50,7 @@ func segmentAt(i int64) tiered.Segment {
 		ID:        metadata.UUID{1: 8, 2: byte(i)},
 		First:     10 * i,
 		Last:      10*i + 9,
-		Epochs:    []log.EpochStart{{}},
+		Epochs:    []logfile.EpochStart{{}},
 		EventMs:   time.Now().UnixMilli(),
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 )
@@ -13,18 +14,18 @@ import (
 // laterAborts is what the search for a segment's transactions has found in the remote segments after it. Each read goes on where
 // the last has stopped, so none needs all those segments in the cache at once, or visits them again.
 type laterAborts struct {
-	txns   []log.AbortedTxn // that begin before the end of the segment; never changed in place
-	from   int64            // the end of the segment
-	upTo   int64            // the markers from there up to this offset were searched
-	epoch  int32            // of the record before upTo: if the log has the same, it has the same markers
-	stable int64            // no transaction that begins below this offset has a later marker
+	txns   []logfile.AbortedTxn // that begin before the end of the segment; never changed in place
+	from   int64                // the end of the segment
+	upTo   int64                // the markers from there up to this offset were searched
+	epoch  int32                // of the record before upTo: if the log has the same, it has the same markers
+	stable int64                // no transaction that begins below this offset has a later marker
 }
 
 // abortedIn returns the aborted transactions that have records from the offset of a read up to end. A transaction is listed in the
 // segment of its marker. If some are undecided at end, that may be any later segment, remote or local.
 //
 // If a segment that may have such a marker cannot be read, the read fails. Otherwise it could show aborted records.
-func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]log.AbortedTxn, log.Pending, error) {
+func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]logfile.AbortedTxn, log.Pending, error) {
 	txns, done := log.AppendAborted(nil, markersBetween(c.aborted, rd.Offset, rd.validEnd), rd.Offset, end)
 	if done || !undecided {
 		return txns, nil, nil
@@ -36,7 +37,7 @@ func (r *Reader) abortedIn(rd *read, c *contents, end int64, undecided bool) ([]
 	if later.from != rd.validEnd || later.epoch != rd.lineage.EpochAt(later.upTo-1) {
 		later = laterAborts{from: rd.validEnd, upTo: rd.validEnd}
 	}
-	var local []log.AbortedTxn
+	var local []logfile.AbortedTxn
 	for {
 		pending, err := r.searchLater(rd, &later, end)
 		if pending != nil || err != nil {
@@ -119,7 +120,7 @@ func (r *Reader) searchLater(rd *read, later *laterAborts, end int64) (log.Pendi
 	return nil, gapAt(rd.log, view, lineage, later.upTo)
 }
 
-func (l *laterAborts) add(index []log.AbortedTxn) {
+func (l *laterAborts) add(index []logfile.AbortedTxn) {
 	l.txns = slices.Clip(l.txns)
 	for _, t := range index {
 		if t.FirstOffset < l.from {
@@ -131,7 +132,7 @@ func (l *laterAborts) add(index []log.AbortedTxn) {
 
 // markersBetween returns the entries of a transaction index whose markers are from one offset up to another. A segment may overlap
 // with the one before it, and its last records may be of a history that was given up.
-func markersBetween(index []log.AbortedTxn, from, end int64) []log.AbortedTxn {
+func markersBetween(index []logfile.AbortedTxn, from, end int64) []logfile.AbortedTxn {
 	index = index[:sort.Search(len(index), func(i int) bool { return index[i].LastOffset >= end })]
 	return index[sort.Search(len(index), func(i int) bool { return index[i].LastOffset >= from }):]
 }

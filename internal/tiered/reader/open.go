@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/logging"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 )
@@ -115,7 +116,7 @@ func (r *Reader) loadContents(ctx context.Context, s tiered.Segment, wanted []la
 	}
 	offsets, offsetsErr := log.ParseOffsetIndex(layout.Offsets.String(), indexes.Offsets, s.First, s.Size)
 	times, timesErr := log.ParseTimeIndex(layout.Times.String(), indexes.Times, s.First)
-	aborted, abortedErr := log.ParseAborted(layout.Transactions.String(), indexes.Transactions, s.First)
+	aborted, abortedErr := logfile.DecodeTxnIndex(layout.Transactions.String(), indexes.Transactions, s.First)
 	if err := errors.Join(offsetsErr, timesErr, abortedErr); err != nil {
 		return nil, opened.BadIndex(err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/layout"
@@ -82,7 +83,7 @@ func TestOffsetsThatWereCompactedAwayArePassed(t *testing.T) {
 	})
 }
 
-func must(batches []record.Batch, _ []log.AbortedTxn, err error) []record.Batch {
+func must(batches []record.Batch, _ []logfile.AbortedTxn, err error) []record.Batch {
 	if err != nil {
 		panic(err)
 	}

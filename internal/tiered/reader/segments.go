@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/layout"
 )
@@ -15,7 +16,7 @@ const (
 	segmentOverhead = 1 << 10
 	// segmentIdleTime is how long a segment that nobody reads stays in the cache.
 	segmentIdleTime = 2 * time.Minute
-	// abortedTxnBytes is the size of a log.AbortedTxn.
+	// abortedTxnBytes is the size of a logfile.AbortedTxn.
 	abortedTxnBytes = 32
 )
 
@@ -34,7 +35,7 @@ type contents struct {
 	*layout.Opened
 	offsets log.OffsetIndex
 	times   log.TimeIndex
-	aborted []log.AbortedTxn
+	aborted []logfile.AbortedTxn
 	bytes   int64 // of memory
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
@@ -107,13 +108,13 @@ func (r *Reader) loadState(ctx context.Context, s tiered.Segment) (log.RemoteSta
 	if err := r.confirm(ctx, s, opened, indexes, layout.Epochs); err != nil {
 		return log.RemoteState{}, err
 	}
-	epochs, epochsErr := log.ParseEpochs(layout.Epochs.String(), indexes.Epochs)
+	epochs, epochsErr := logfile.DecodeEpochCheckpoint(layout.Epochs.String(), indexes.Epochs)
 	producersErr := log.CheckProducers(layout.Producers.String(), indexes.Producers)
 	if err := errors.Join(epochsErr, producersErr); err != nil {
 		return log.RemoteState{}, opened.BadIndex(err)
 	}
 	end := s.Last + 1
-	epochs = slices.DeleteFunc(epochs, func(e log.EpochStart) bool { return e.Start >= end })
+	epochs = slices.DeleteFunc(epochs, func(e logfile.EpochStart) bool { return e.Start >= end })
 	// With other epochs the replica would not recognize its own remote segments.
 	if lineage := (catalog.Lineage{Epochs: epochs, End: end}); !lineage.Has(s) {
 		return log.RemoteState{}, opened.BadIndex(errors.New("its leader epochs are not those of the segment"))

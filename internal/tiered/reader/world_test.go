@@ -16,6 +16,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -103,9 +104,9 @@ type testLog struct {
 	partition       tiered.Partition
 	start, localEnd int64
 	end             int64
-	epochs          []log.EpochStart
+	epochs          []logfile.EpochStart
 	batches         []record.Batch
-	aborted         []log.AbortedTxn
+	aborted         []logfile.AbortedTxn
 	open            map[int64]int64 // the first offset of each producer's transaction
 	beforeAborted   func()          // is called once, before LocalAborted looks
 }
@@ -113,19 +114,19 @@ type testLog struct {
 func (w *world) newLog(topic string, index int32) *testLog {
 	p := tiered.Partition{Topic: topic, Index: index}
 	copy(p.TopicID[:], topic)
-	return &testLog{w: w, partition: p, epochs: []log.EpochStart{{}}, open: map[int64]int64{}}
+	return &testLog{w: w, partition: p, epochs: []logfile.EpochStart{{}}, open: map[int64]int64{}}
 }
 
-func (l *testLog) RemoteTopic() string      { return l.partition.Topic }
-func (l *testLog) TopicID() [16]byte        { return l.partition.TopicID }
-func (l *testLog) Partition() int32         { return l.partition.Index }
-func (l *testLog) StartOffset() int64       { return l.start }
-func (l *testLog) LocalStartOffset() int64  { return l.localEnd }
-func (l *testLog) EndOffset() int64         { return l.end }
-func (l *testLog) Epochs() []log.EpochStart { return l.epochs }
-func (l *testLog) epoch() int32             { return l.epochs[len(l.epochs)-1].Epoch }
+func (l *testLog) RemoteTopic() string          { return l.partition.Topic }
+func (l *testLog) TopicID() [16]byte            { return l.partition.TopicID }
+func (l *testLog) Partition() int32             { return l.partition.Index }
+func (l *testLog) StartOffset() int64           { return l.start }
+func (l *testLog) LocalStartOffset() int64      { return l.localEnd }
+func (l *testLog) EndOffset() int64             { return l.end }
+func (l *testLog) Epochs() []logfile.EpochStart { return l.epochs }
+func (l *testLog) epoch() int32                 { return l.epochs[len(l.epochs)-1].Epoch }
 
-func (l *testLog) LocalAborted(from, end int64) ([]log.AbortedTxn, error) {
+func (l *testLog) LocalAborted(from, end int64) ([]logfile.AbortedTxn, error) {
 	if before := l.beforeAborted; before != nil {
 		l.beforeAborted = nil
 		before()
@@ -162,7 +163,7 @@ func (l *testLog) endTransaction(producer int64, commit bool) {
 	marker.SetBaseOffset(l.end)
 	marker.SetLeaderEpoch(l.epoch())
 	l.batches = append(l.batches, marker)
-	txn := log.AbortedTxn{ProducerID: producer, FirstOffset: l.open[producer], LastOffset: l.end, LastStableOffset: l.end + 1}
+	txn := logfile.AbortedTxn{ProducerID: producer, FirstOffset: l.open[producer], LastOffset: l.end, LastStableOffset: l.end + 1}
 	delete(l.open, producer)
 	for _, first := range l.open {
 		txn.LastStableOffset = min(txn.LastStableOffset, first)
@@ -174,7 +175,7 @@ func (l *testLog) endTransaction(producer int64, commit bool) {
 }
 
 func (l *testLog) elect(epoch int32) {
-	l.epochs = append(l.epochs, log.EpochStart{Epoch: epoch, Start: l.end})
+	l.epochs = append(l.epochs, logfile.EpochStart{Epoch: epoch, Start: l.end})
 }
 
 // truncate removes the records from an offset on, as an unclean election does.
@@ -224,7 +225,7 @@ func (l *testLog) describe(first, end int64) (tiered.Segment, *log.SegmentCopy, 
 	for i, e := range l.epochs {
 		c.Indexes.Epochs = fmt.Appendf(c.Indexes.Epochs, "%d %d\n", e.Epoch, e.Start)
 		if e.Start < end && (i+1 == len(l.epochs) || l.epochs[i+1].Start > first) {
-			s.Epochs = append(s.Epochs, log.EpochStart{Epoch: e.Epoch, Start: max(e.Start, first)})
+			s.Epochs = append(s.Epochs, logfile.EpochStart{Epoch: e.Epoch, Start: max(e.Start, first)})
 		}
 	}
 	c.Indexes.Producers = emptySnapshot()
@@ -275,7 +276,7 @@ func (l *testLog) query(offset int64, maxBytes int) log.RemoteRead {
 }
 
 // read waits for records, as a long poll does.
-func (l *testLog) read(q log.RemoteRead) ([]record.Batch, []log.AbortedTxn, error) {
+func (l *testLog) read(q log.RemoteRead) ([]record.Batch, []logfile.AbortedTxn, error) {
 	ctx, cancel := context.WithTimeout(l.w.t.Context(), 10*time.Minute)
 	defer cancel()
 	for {

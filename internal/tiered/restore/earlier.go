@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/base/words"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
@@ -169,7 +169,7 @@ func continues(s tiered.Segment, last *tiered.Segment, saved *backup.Log) bool {
 
 // replaces reports whether a segment has records of a later epoch below the end that a log had reached in an epoch.
 func replaces(s tiered.Segment, end int64, epoch int32) bool {
-	return slices.ContainsFunc(s.Epochs, func(e log.EpochStart) bool { return e.Epoch > epoch && e.Start < end })
+	return slices.ContainsFunc(s.Epochs, func(e logfile.EpochStart) bool { return e.Epoch > epoch && e.Start < end })
 }
 
 // segmentsOfTime returns the segments of the history that a partition had at Options.At.

@@ -9,7 +9,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/record"
 	"gregor/internal/registry/subjects"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
@@ -150,7 +150,7 @@ func TestGroupsSkipNoRecordThatHasReplacedOneOfTheirs(t *testing.T) {
 	for savedEnd, want := range map[int64]int64{15: 10, 10: 14} {
 		var p Partition
 		source := partitionSource{segments: []tiered.Segment{segment(0, 9, 1), last}, saved: &backup.Log{LeaderEpoch: 1, End: savedEnd}}
-		p.fill(source, ending{last: last, epochs: []log.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 10}}}, false)
+		p.fill(source, ending{last: last, epochs: []logfile.EpochStart{{Epoch: 1}, {Epoch: 2, Start: 10}}}, false)
 		groups := groupsOf(&Topic{Partitions: []*Partition{&p}}, []backup.Group{{Offsets: []backup.Offset{{Offset: 14}}}})
 		if got := groups[0].Offsets[0]; got != want {
 			t.Errorf("if the saved log ends at %d, the group goes on at %d, want %d", savedEnd, got, want)

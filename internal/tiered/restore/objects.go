@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/producer"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -55,8 +56,8 @@ func describe(ctx context.Context, bucket *layout.Bucket, stored *inventory.Stor
 // ending is the state after the last segment of a partition.
 type ending struct {
 	last      tiered.Segment
-	epochs    []log.EpochStart
-	producers []log.ProducerState
+	epochs    []logfile.EpochStart
+	producers []producer.State
 	committed []int64
 }
 
@@ -69,9 +70,9 @@ func readEnding(ctx context.Context, bucket *layout.Bucket, last tiered.Segment)
 			return err
 		}
 		e.committed = opened.Committed()
-		e.epochs, err = log.ParseEpochs(name, indexes.Epochs)
+		e.epochs, err = logfile.DecodeEpochCheckpoint(name, indexes.Epochs)
 		if err == nil {
-			e.producers, err = log.ParseProducers(name, indexes.Producers)
+			e.producers, err = producer.ParseStates(name, indexes.Producers)
 		}
 		if err == nil && (catalog.Lineage{Epochs: e.epochs}).EpochAt(last.Last) != resume.LastEpoch(last) {
 			err = fmt.Errorf("the leader epochs in %s are not those of the segment", name)

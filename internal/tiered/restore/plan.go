@@ -6,7 +6,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/registry/subjects"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/producer"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
@@ -137,7 +137,7 @@ type Partition struct {
 	// CommittedTransactions were committed after End, and are so again. They lack the records that they had after End.
 	CommittedTransactions int `json:"committedTransactions"`
 	// CutTransactions names those of both kinds.
-	CutTransactions []log.CutTransaction `json:"cutTransactions,omitempty"`
+	CutTransactions []producer.CutTransaction `json:"cutTransactions,omitempty"`
 
 	name           tiered.Partition
 	segments       []tiered.Segment // by offset

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
@@ -25,11 +25,11 @@ import (
 )
 
 func segment(first, last int64, epoch int32) tiered.Segment {
-	return tiered.Segment{First: first, Last: last, MaxTimestamp: last, Epochs: []log.EpochStart{{Epoch: epoch, Start: first}}}
+	return tiered.Segment{First: first, Last: last, MaxTimestamp: last, Epochs: []logfile.EpochStart{{Epoch: epoch, Start: first}}}
 }
 
 func TestChainCoversTheLineage(t *testing.T) {
-	epochs := []log.EpochStart{{Epoch: 0, Start: 0}, {Epoch: 2, Start: 25}}
+	epochs := []logfile.EpochStart{{Epoch: 0, Start: 0}, {Epoch: 2, Start: 25}}
 	last := segment(25, 39, 2)
 	for _, c := range []struct {
 		name   string

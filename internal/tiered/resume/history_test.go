@@ -6,7 +6,7 @@ import (
 
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/catalog"
@@ -19,7 +19,7 @@ var orders = tiered.Partition{Topic: "orders", TopicID: metadata.UUID{9}}
 func lineage(start, end int64, pairs ...int64) catalog.Lineage {
 	l := catalog.Lineage{Start: start, End: end}
 	for i := 0; i < len(pairs); i += 2 {
-		l.Epochs = append(l.Epochs, log.EpochStart{Epoch: int32(pairs[i]), Start: pairs[i+1]})
+		l.Epochs = append(l.Epochs, logfile.EpochStart{Epoch: int32(pairs[i]), Start: pairs[i+1]})
 	}
 	return l
 }

@@ -8,6 +8,7 @@ import (
 	"gregor/internal/base/health"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
@@ -17,7 +18,7 @@ import (
 type Replica interface {
 	Resume(how log.Resumption, leaderEpoch int32) error
 	ReportRemoteEpoch(remote, leaderEpoch int32)
-	SettleStart(l *log.Log, examined, start int64, earlier []log.EpochStart) error
+	SettleStart(l *log.Log, examined, start int64, earlier []logfile.EpochStart) error
 }
 
 // Wait describes a leader that waits.

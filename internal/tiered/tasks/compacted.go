@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered/layout"
 )
 
@@ -49,7 +50,7 @@ func (t *Tasks) adoptEpochs(ctx context.Context, l *log.Log, f facts, copied int
 	if err != nil {
 		return false, fmt.Errorf("cannot read the leader epochs of the copy at offset %d: %w", s.First, err)
 	}
-	epochs, err := log.ParseEpochs(layout.Epochs.String(), indexes.Epochs)
+	epochs, err := logfile.DecodeEpochCheckpoint(layout.Epochs.String(), indexes.Epochs)
 	if err != nil {
 		return false, opened.BadIndex(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/metadata"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/test/kit"
@@ -20,7 +21,7 @@ const planNowMs = 1_000_000
 func remote(first, last int64, epoch int32) tiered.Segment {
 	return tiered.Segment{
 		Partition: orders, ID: ident.NewUUID(), First: first, Last: last, MaxTimestamp: last, Size: last - first + 1,
-		Epochs: []log.EpochStart{{Epoch: epoch, Start: first}}, State: tiered.CopyFinished, Broker: 1,
+		Epochs: []logfile.EpochStart{{Epoch: epoch, Start: first}}, State: tiered.CopyFinished, Broker: 1,
 	}
 }
 
@@ -48,7 +49,7 @@ func viewOf(t testing.TB, segments ...tiered.Segment) catalog.View {
 func leaderFacts(view catalog.View) facts {
 	return facts{
 		view: view, role: Role{Leads: true, Epoch: 5}, mode: copying, config: tieredConfig(), nowMs: planNowMs,
-		lineage:    catalog.Lineage{Epochs: []log.EpochStart{{Epoch: 1}}, End: 100},
+		lineage:    catalog.Lineage{Epochs: []logfile.EpochStart{{Epoch: 1}}, End: 100},
 		localStart: 50, localBytes: 50, highWatermark: 100, stable: 100,
 		expiredEnd: func(_ *log.Config, from, _ int64) int64 { return from },
 	}
@@ -66,7 +67,7 @@ func history(start int64, epochs ...int64) func(*facts) {
 		f.lineage.Start = start
 		f.lineage.Epochs = nil
 		for pair := range slices.Chunk(epochs, 2) {
-			f.lineage.Epochs = append(f.lineage.Epochs, log.EpochStart{Epoch: int32(pair[0]), Start: pair[1]})
+			f.lineage.Epochs = append(f.lineage.Epochs, logfile.EpochStart{Epoch: int32(pair[0]), Start: pair[1]})
 		}
 	}
 }
@@ -268,10 +269,10 @@ func newRandomWorld(t *testing.T, random *rand.Rand) randomWorld {
 	return w
 }
 
-func epochStartsOf(epochs []int32, first, end int64) (starts []log.EpochStart) {
+func epochStartsOf(epochs []int32, first, end int64) (starts []logfile.EpochStart) {
 	for offset := first; offset < end; offset++ {
 		if offset == first || epochs[offset] != epochs[offset-1] {
-			starts = append(starts, log.EpochStart{Epoch: epochs[offset], Start: offset})
+			starts = append(starts, logfile.EpochStart{Epoch: epochs[offset], Start: offset})
 		}
 	}
 	return starts

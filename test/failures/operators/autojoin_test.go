@@ -7,7 +7,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -15,7 +15,7 @@ const autoJoin = "controller.quorum.auto.join.enable=true"
 
 func (n *node) directoryID() string {
 	n.t.Helper()
-	meta, err := log.ReadMetaProperties(vfs.OS{}, n.dataDir())
+	meta, err := logfile.ReadMetaProperties(vfs.OS{}, n.dataDir())
 	kit.Must(n.t, err)
 	return metadata.UUID(meta.DirectoryID).String()
 }

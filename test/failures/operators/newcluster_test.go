@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/base/vfs"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -64,7 +64,7 @@ func TestControllerFormatsAllItsDirectories(t *testing.T) {
 	up(n)
 	stop(n)
 	for _, dir := range dirs {
-		if meta, err := log.ReadMetaProperties(vfs.OS{}, dir); err != nil || meta == nil || meta.ClusterID != ownID {
+		if meta, err := logfile.ReadMetaProperties(vfs.OS{}, dir); err != nil || meta == nil || meta.ClusterID != ownID {
 			t.Errorf("got %+v, %v from %s, want cluster %s", meta, err, dir, ownID)
 		}
 	}

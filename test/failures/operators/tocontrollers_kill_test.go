@@ -19,7 +19,7 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/network/peer"
 	"gregor/internal/node/tocontrollers"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -99,7 +99,7 @@ func (c *tutorialCluster) usedFiles() map[string]string {
 	content := map[string]string{}
 	for _, n := range c.brokers {
 		maps.Copy(content, contentOf(c.t, n.dataDir()))
-		meta, err := log.ReadMetaProperties(vfs.OS{}, n.dataDir())
+		meta, err := logfile.ReadMetaProperties(vfs.OS{}, n.dataDir())
 		kit.Must(c.t, err)
 		content[filepath.Join(n.dataDir(), "meta.properties")] = fmt.Sprint(*meta) // the file also has the time
 	}

@@ -61,8 +61,8 @@ var mutations = []mutation{
 	{"the logs of a missing disk begin again at offset 0", "unmounted-disk,dropped-log-dir", "single,controller-and-broker", slices.Concat(
 		electLostReplica, change("controller/completeness.go", "if !slices.ContainsFunc(c.replicas, c.mayHaveAll) {", "if false {"))},
 	{"a removed partition directory is not noticed", "removed-partition", "combined,controller-and-brokers", slices.Concat(
-		change("storage/log/dirs_missing.go", "if hadRecords && places[key] == 0 {", "if false && hadRecords {"),
-		change("storage/log/dirs_last_run.go", " && !dir.changed.Load()", ""))},
+		change("storage/log/logdirs/missing.go", "if hadRecords && places[key] == 0 {", "if false && hadRecords {"),
+		change("storage/log/logdirs/last_run.go", " && !dir.changed.Load()", ""))},
 
 	{"a clone takes the place of its broker", "cloned-broker", "controller-and-broker,controller-and-brokers", slices.Concat(
 		withoutCases("cloneOfRunningBroker"),
@@ -93,8 +93,8 @@ var mutations = []mutation{
 	{"sessions follow the wall clock", "clock-step", "",
 		change("base/clock/clock.go", "return originMs + c.now().Sub(c.origin).Milliseconds()", "return c.WallMs()")},
 	{"a log that could not be created stays in the way", "few-descriptors", "", slices.Concat(
-		change("storage/log/dirs.go", "err = d.clearLeftover(place, key, id)", "err = nil"),
-		change("storage/log/dirs_remove.go", "if d.fs.RemoveAll(path) == nil {", "if _ = d.fs.RemoveAll(path); true {"))},
+		change("storage/log/logdirs/dirs.go", "err = d.clearLeftover(place, key, id)", "err = nil"),
+		change("storage/log/logdirs/remove.go", "if d.fs.RemoveAll(path) == nil {", "if _ = d.fs.RemoveAll(path); true {"))},
 
 	{"a reassignment ends before its new replicas are in sync", "balance,decommission", "",
 		change("controller/partitionchange.go", "!containsAll(isr, needed) {", "!containsAll(replicas, needed) {")},

@@ -28,7 +28,7 @@ var outageMutations = []mutation{
 	{"records that were never committed are set aside", "crashed-leader", "",
 		change("storage/replica/follower.go", "if f.neverCommitted(l, to) {", "if false && f.neverCommitted(l, to) {")},
 	{"set-aside data never expires", "unclean-election", "",
-		change("storage/log/setaside_review.go", "if !rule.Expires ||", "if true || !rule.Expires ||")},
+		change("storage/log/logdirs/set_aside_review.go", "if !rule.Expires ||", "if true || !rule.Expires ||")},
 	{"a repair makes a second copy", "removed-segments", "",
 		change("storage/replica/follower_hole.go", "err := l.FillHole(records, f.epoch)", "err := log.ErrNoFit; if false { err = l.FillHole(records, f.epoch) }")},
 	{"the scrub takes a truncation for damage", "crashed-leader", "",

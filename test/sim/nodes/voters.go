@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"path"
 
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -82,7 +82,7 @@ func findReplica(replicas []quorumReplica, m *machine) (found *quorumReplica) {
 // the controller with its present one.
 func (w *world) makeVoter(m *machine) {
 	w.await(fmt.Sprintf("%v cannot be made a voter", m), func() error {
-		meta, err := log.ReadMetaProperties(m.disk, m.metadataDir())
+		meta, err := logfile.ReadMetaProperties(m.disk, m.metadataDir())
 		if err != nil || meta == nil {
 			return fmt.Errorf("its metadata directory is not formatted (%v)", err)
 		}

@@ -114,6 +114,8 @@ var pure = []struct {
 		"the preview, the run, and a run that goes on after a crash must all come to the same plan"},
 	{"internal/admin/balance/auto/policy", nil,
 		"the time comes in with each call, so days of failures can be tested at once"},
+	{"internal/storage/log/producer", nil,
+		"all replicas must come to the same producers from the same batches"},
 	{"internal/tiered/catalog", nil,
 		"all brokers and tools must come to the same segments from the same records"},
 	{"internal/coordinator/share/flight", nil,

@@ -56,7 +56,7 @@ var ownership = []mutation{
 	{"overlook a switch from before the start", "tiered/tasks/grace.go",
 		"f.view.Len() > 0", "false",
 		"internal/tiered/tasks", "TestLateDeletionOfALeaderThatWritesNoNoticeLosesNothing"},
-	{"remove a moved replica whose copy is lost", "storage/log/setaside_review.go",
+	{"remove a moved replica whose copy is lost", "storage/log/logdirs/set_aside_review.go",
 		"!known.copiesSeen.Load()", "false",
 		"internal/storage/replica", "TestReplicaThatIsMovedAwayStaysUntilItsCopiesAreSeen"},
 	{"count a replaced copy as deleted", "tiered/catalog/state.go",

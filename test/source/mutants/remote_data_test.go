@@ -192,10 +192,10 @@ var remoteData = []mutation{{
 	test: "TestNewReplicaSkipsNoRecordWhoseCopyIsLost",
 }, {
 	name: "groups use up the reserve",
-	file: "storage/log/dirs_space.go",
+	file: "storage/log/logdirs/space.go",
 	old:  " && !usedUp.Load()",
 	new:  " && usedUp != nil",
-	pkg:  "internal/storage/log",
+	pkg:  "internal/storage/log/logdirs",
 	test: "TestGroupsLeaveTheLastPartOfTheReserveToTheWritesThatFreeSpace",
 }, {
 	name: "an upload ends without asking who owns the prefix",

@@ -137,7 +137,7 @@ var resumption = []mutation{{
 }, {
 	name: "a restart forgets the start in the files of Apache Kafka",
 	file: "storage/log/remote_doubt.go",
-	old:  "start := note.overruled",
+	old:  "start := note.Overruled",
 	new:  "start := int64(0)",
 	pkg:  "internal/storage/log",
 	test: "TestOverruledStartOutlastsRestarts",

@@ -4,7 +4,7 @@ package mutants
 var schemas = []mutation{{
 	name: "a decision about schemas is appended at another offset",
 	file: "storage/log/append.go",
-	old:  "t.at != nil && *t.at != end",
+	old:  "at != nil && *at != end",
 	new:  "false",
 	pkg:  "internal/storage/log",
 	test: "TestAppendAtAppendsOnlyAtTheEnd",

@@ -34,7 +34,7 @@ import (
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/registry/store"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logdirs"
 	"gregor/internal/storage/replica"
 )
 
@@ -62,7 +62,7 @@ type Broker struct {
 	Address      func() string
 	Server       *server.Server
 	Replicas     *replica.Manager
-	Dirs         *log.Dirs
+	Dirs         *logdirs.Dirs
 	Syncs        *timing.Histogram
 	Groups       *group.Service
 	Transactions *txn.Service

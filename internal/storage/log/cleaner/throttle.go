@@ -5,6 +5,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"gregor/internal/base/clock"
 )
 
 // Throttle limits the rate of reads and writes of all cleanings of a node together.
@@ -35,28 +37,13 @@ func (t *Throttle) Wait(ctx context.Context, n int) error {
 	if t.free.Before(now) {
 		t.free = now
 	}
-	wait := t.free.Sub(now)
+	until := t.free
 	t.free = t.free.Add(time.Duration(min(float64(n)/rate, 3600) * float64(time.Second)))
 	t.mu.Unlock()
-	return sleep(ctx, t, wait)
-}
-
-func sleep(ctx context.Context, t *Throttle, wait time.Duration) error {
-	if wait <= 0 {
-		return ctx.Err()
-	}
-	timer := time.NewTimer(min(wait, maxWait))
-	defer timer.Stop()
-	for began := time.Now(); ; {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-timer.C:
+	for left := until.Sub(now); left > 0 && clock.Sleep(ctx, min(left, maxWait)); left = time.Until(until) {
+		if rate := t.rate(); rate <= 0 || rate >= math.MaxInt64 {
+			break
 		}
-		left := wait - time.Since(began)
-		if left <= 0 || t.rate() <= 0 || t.rate() >= math.MaxInt64 {
-			return nil
-		}
-		timer.Reset(min(left, maxWait))
 	}
+	return ctx.Err()
 }

@@ -1,6 +1,7 @@
 package cleaner
 
 import (
+	"cmp"
 	"slices"
 
 	"gregor/internal/protocol/record"
@@ -37,7 +38,7 @@ func (t *Transactions) Add(list []Aborted) {
 		return
 	}
 	t.waiting = append(t.waiting, list...)
-	slices.SortFunc(t.waiting, func(a, b Aborted) int { return int(min(max(a.FirstOffset-b.FirstOffset, -1), 1)) })
+	slices.SortFunc(t.waiting, func(a, b Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 }
 
 // Kept returns and forgets the transactions whose abort markers were read and are kept.

@@ -10,14 +10,14 @@ import (
 	"strings"
 
 	"gregor/internal/base/vfs"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // ReportAside says that a log was set aside, in the server's log and in the copy.
 func ReportAside(fsys vfs.FS, logger *slog.Logger, name, why string) {
-	_ = log.WriteSetAsideReason(fsys, name, why) // the copy is listed without it too
+	_ = logfile.WriteSetAsideReason(fsys, name, why) // the copy is listed without it too
 	logger.Warn("set a copy of the metadata log aside", "copy", name, "cause", why,
-		"action", "if the cluster has all its topics, remove the copy with "+log.RemoveSetAsideCommand+"; "+
+		"action", "if the cluster has all its topics, remove the copy with "+logfile.RemoveSetAsideCommand+"; "+
 			"otherwise stop the controllers, and give it to gregor recover --config FILE with --from")
 }
 

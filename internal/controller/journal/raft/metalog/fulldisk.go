@@ -10,7 +10,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/base/vfs"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logio"
 )
 
 const (
@@ -72,11 +72,11 @@ func (d *RetryingDisk) do(op func() error) error { return d.retry(op(), op) }
 
 // retry calls again for as long as the error says that the disk is full.
 func (d *RetryingDisk) retry(err error, again func() error) error {
-	if !log.IsDiskFull(err) || !d.started.Load() {
+	if !logio.IsDiskFull(err) || !d.started.Load() {
 		return err
 	}
 	d.beginWait(err)
-	for log.IsDiskFull(err) && clock.Sleep(d.ctx, spaceRetry) {
+	for logio.IsDiskFull(err) && clock.Sleep(d.ctx, spaceRetry) {
 		err = again()
 	}
 	d.endWait(err)

@@ -8,7 +8,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Rebuilt is a metadata log that `gregor recover` has made.
@@ -32,7 +32,7 @@ func Rebuild(fsys vfs.FS, dir string, r Rebuilt) error {
 	if _, err := fsys.Stat(logDir); !errors.Is(err, fs.ErrNotExist) {
 		aside, err := CopyAside(fsys, logDir)
 		if err == nil {
-			err = log.WriteSetAsideReason(fsys, aside, r.Reason)
+			err = logfile.WriteSetAsideReason(fsys, aside, r.Reason)
 		}
 		if err != nil {
 			return fmt.Errorf("cannot set a copy of %s aside: %w. The log is unchanged. If the disk is full, make room for the copy", logDir, err)
@@ -84,7 +84,7 @@ func SetAsideBeforeRecovery(fsys vfs.FS, path string, epoch int32) (string, erro
 	if err := fsys.SyncDir(aside); err != nil {
 		return "", err
 	}
-	return aside, log.WriteSetAsideReason(fsys, aside, "gregor recover has replaced this metadata")
+	return aside, logfile.WriteSetAsideReason(fsys, aside, "gregor recover has replaced this metadata")
 }
 
 // removeAllBefore removes the segments, from the last to the first so that a crash leaves no gap, and the other snapshots.

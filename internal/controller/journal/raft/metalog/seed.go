@@ -8,7 +8,7 @@ import (
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/controller/journal"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // Seed gives a voter of a static quorum a log that has only a snapshot, completely or not at all. All voters must get the same. Their
@@ -53,7 +53,7 @@ func SetAside(fsys vfs.FS, dir, reason string) error {
 	if _, err := fsys.Stat(logDir); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err := log.WriteSetAsideReason(fsys, logDir, reason); err != nil {
+	if err := logfile.WriteSetAsideReason(fsys, logDir, reason); err != nil {
 		return err
 	}
 	if err := fsys.Rename(logDir, AsideName(logDir)+"-stray"); err != nil {

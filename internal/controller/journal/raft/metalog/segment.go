@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"gregor/internal/base/vfs"
-	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 )
 
 // segment is one file of the log with its two indexes, which are rebuilt when the segment is opened.
@@ -17,7 +17,7 @@ type segment struct {
 	base  int64 // offset of the first record
 	log   vfs.File
 	size  int64
-	index *log.IndexWriter
+	index *logfile.IndexWriter
 }
 
 func segmentName(base int64, suffix string) string { return fmt.Sprintf("%020d%s", base, suffix) }
@@ -60,7 +60,7 @@ func (s *segment) open(fsys vfs.FS, dir string) (err error) {
 	if s.size, err = s.log.Size(); err != nil {
 		return err
 	}
-	s.index, err = log.CreateIndexes(fsys, dir, s.base)
+	s.index, err = logfile.CreateIndexes(fsys, dir, s.base)
 	return err
 }
 

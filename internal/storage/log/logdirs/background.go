@@ -1,0 +1,445 @@
+package logdirs
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/wake"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
+
+// background runs the periodic work: flushes, retention, checkpoints, removal of deleted files and of idle producers. Each
+// directory has its own goroutines for all of that, so that a slow or hung disk holds up no other.
+type background struct {
+	d      *Dirs
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+	begun  chan struct{} // closed when OpenDirs has succeeded
+
+	mu      sync.Mutex
+	stopped bool
+
+	flushMs  atomic.Bool  // a log has or had a flush.ms; until then flushDue need not visit the logs
+	sweeping atomic.Int32 // directories whose sweepers are at work
+
+	periodic []*periodic // when stepped
+}
+
+// dirWork is the background work of one directory.
+type dirWork struct {
+	wg   sync.WaitGroup
+	turn chan struct{} // full while work of inTurn runs
+
+	removes []removal          // not sorted; guarded by background.mu
+	flushes map[*log.Log]int64 // the logs to flush soon, and up to which offset; guarded by background.mu
+
+	wakeRemover, wakeFlusher, wakeSweeper chan struct{}
+
+	provisional int // logs without their topics' settings at the last retention check; only that check uses it
+}
+
+// periodic is a task that [Dirs.Step] repeats.
+type periodic struct {
+	due time.Time
+	do  func() (next time.Duration)
+}
+
+type removal struct {
+	due time.Time
+	do  func()
+}
+
+func (b *background) start(d *Dirs) {
+	b.d = d
+	b.ctx, b.cancel = context.WithCancel(context.Background())
+	b.begun = make(chan struct{})
+	for _, dir := range d.dirs {
+		dir.watchdog = d.newWatchdog(dir)
+		dir.work.turn = make(chan struct{}, 1)
+		dir.work.flushes = map[*log.Log]int64{}
+		dir.work.wakeRemover = make(chan struct{}, 1)
+		dir.work.wakeFlusher = make(chan struct{}, 1)
+		dir.work.wakeSweeper = make(chan struct{}, 1)
+	}
+	d.files.OnOverLimit = func() {
+		for _, dir := range d.dirs {
+			wake.Up(dir.work.wakeSweeper)
+		}
+	}
+}
+
+// begin starts the periodic work after the logs are loaded.
+func (b *background) begin() {
+	close(b.begun)
+	for _, dir := range b.d.dirs {
+		b.beginIn(dir)
+	}
+	b.d.cleaner.begin(b.d)
+	if b.d.o.Scrub != nil && !b.d.o.Stepped {
+		b.run(b.scrubber)
+	}
+}
+
+func (b *background) beginIn(dir *logDir) {
+	d, o := b.d, &b.d.o
+	if !o.Stepped {
+		b.runIn(dir, func() { b.remover(dir) })
+		b.runIn(dir, func() { b.flusher(dir) })
+		b.runIn(dir, func() { b.sweeper(dir) })
+	}
+	b.every(dir, o.FlushCheckInterval, func() { b.flushDue(dir) })
+	b.every(dir, o.HighWatermarkInterval, func() {
+		d.probe(dir)
+		b.checkpoint(dir, logfile.HighWatermarkCheckpoint)
+	})
+	watch := func() {
+		dir.spaceMu.Lock()
+		defer dir.spaceMu.Unlock()
+		d.watchSpace(dir)
+	}
+	b.runIn(dir, watch)
+	b.every(dir, spaceInterval, watch)
+	b.every(dir, o.CheckpointInterval, func() {
+		b.saveIndexes(dir)
+		b.checkpoint(dir, logfile.RecoveryPointCheckpoint)
+		d.pruneNewIDs(dir)
+	})
+	b.every(dir, o.StartCheckpointInterval, func() {
+		b.saveFollowedStarts(dir)
+		b.checkpoint(dir, logfile.LogStartCheckpoint)
+	})
+	b.repeat(dir, min(o.InitialTaskDelay, o.RetentionCheckInterval), func() time.Duration { return b.retention(dir) })
+	b.every(dir, fullRetentionInterval, func() { b.retentionIfFull(dir) })
+	b.every(dir, max(o.RetentionCheckInterval, minIdle), func() { b.releaseIdle(dir) })
+	b.every(dir, o.ProducerCheckInterval, func() { b.eachLog(dir, func(l *log.Log) { l.Maintenance().ExpireProducers() }) })
+}
+
+// awaitBegin waits until OpenDirs has succeeded, and returns false if it has failed. A stepped task runs on its caller's
+// goroutine, so it does not wait.
+func (b *background) awaitBegin() bool {
+	if b.d.o.Stepped {
+		return true
+	}
+	select {
+	case <-b.begun:
+	case <-b.ctx.Done():
+	}
+	select {
+	case <-b.begun:
+		return true
+	default:
+		return false
+	}
+}
+
+// run starts a goroutine that stop waits for. After stop it does nothing.
+func (b *background) run(do func()) { b.runAmong(&b.wg, do) }
+
+func (b *background) runAmong(wg *sync.WaitGroup, do func()) {
+	if b.d.o.Stepped {
+		do()
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.stopped {
+		wg.Go(do)
+	}
+}
+
+// runIn is run for work that needs only the disk of one directory.
+func (b *background) runIn(dir *logDir, do func()) { b.runAmong(&dir.work.wg, do) }
+
+// inTurn is runIn for work that reads much: only one runs at a time on a disk. The work must end when its context does.
+func (b *background) inTurn(dir *logDir, work func(context.Context)) {
+	b.runIn(dir, func() {
+		select {
+		case dir.work.turn <- struct{}{}:
+			work(b.ctx)
+			<-dir.work.turn
+		case <-b.ctx.Done():
+		}
+	})
+}
+
+// interrupt tells all work to end, and does not wait.
+func (b *background) interrupt() {
+	b.mu.Lock()
+	b.stopped = true
+	b.mu.Unlock()
+	b.cancel()
+}
+
+func (b *background) stop() {
+	b.interrupt()
+	b.wg.Wait()
+	for _, dir := range b.d.dirs {
+		dir.work.wg.Wait()
+	}
+}
+
+// every runs work of a directory in each interval. dir may be nil when the directories are stepped.
+func (b *background) every(dir *logDir, interval time.Duration, do func()) {
+	b.repeat(dir, interval, func() time.Duration {
+		do()
+		return interval
+	})
+}
+
+// repeat runs work after the time first. The work returns the time from its start to that of its next run.
+func (b *background) repeat(dir *logDir, first time.Duration, do func() time.Duration) {
+	if b.d.o.Stepped {
+		b.periodic = append(b.periodic, &periodic{b.d.o.Clock().Add(first), do})
+		return
+	}
+	b.runIn(dir, func() {
+		timer := time.NewTimer(first)
+		defer timer.Stop()
+		for {
+			select {
+			case <-b.ctx.Done():
+				return
+			case <-timer.C:
+				began := time.Now()
+				next := do()
+				timer.Reset(next - time.Since(began))
+			}
+		}
+	})
+}
+
+// eachLog visits the logs of a directory until the work is interrupted.
+func (b *background) eachLog(dir *logDir, do func(*log.Log)) {
+	for _, p := range b.d.list(dir) {
+		if b.ctx.Err() != nil {
+			return
+		}
+		do(p.l)
+	}
+}
+
+func (b *background) checkpoint(dir *logDir, kind logfile.CheckpointKind) {
+	if dir.offline() != nil {
+		return
+	}
+	if err := b.d.writeCheckpoint(dir, kind); err != nil {
+		b.d.checkpointFailed(dir, err)
+	}
+}
+
+func (b *background) saveIndexes(dir *logDir) {
+	b.eachLog(dir, func(l *log.Log) {
+		if err := l.Maintenance().SaveIndexes(); b.d.needsWarning(dir, err) {
+			b.d.slog.Warn("cannot write indexes", "dir", l.Dir(), "error", err)
+		}
+	})
+}
+
+// saveFollowedStarts prepares the checkpoint of the log starts, which counts only as far as the leader epochs confirm it.
+func (b *background) saveFollowedStarts(dir *logDir) {
+	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().SaveFollowedStart()) })
+}
+
+// retention deletes old segments, and returns when to do so again.
+func (b *background) retention(dir *logDir) (next time.Duration) {
+	b.d.reviewSoon(dir)
+	logs, provisional := 0, 0
+	b.eachLog(dir, func(l *log.Log) {
+		logs++
+		if l.Config().IsProvisional() {
+			provisional++
+		}
+		if err := l.Maintenance().CheckRetention(b.ctx); logio.IsNoSpace(err) {
+			b.d.logDiskFull(dir, err)
+		} else if err != nil {
+			b.d.slog.Warn("retention failed", "dir", l.Dir(), "error", err)
+		}
+	})
+	if provisional > 0 && provisional != dir.work.provisional {
+		b.d.slog.Info("retention and compaction wait for the settings of topics", "logs", provisional, "dir", dir.path)
+	}
+	dir.work.provisional = provisional
+	if logs > 0 && provisional == logs { // the broker still waits for the metadata, so this was not the first check yet
+		return min(max(b.d.o.InitialTaskDelay, time.Second), b.d.o.RetentionCheckInterval)
+	}
+	return b.d.o.RetentionCheckInterval
+}
+
+// minIdle is the shortest time after which a segment counts as idle. An idle one is synced and closed, and its next reader verifies it
+// again, so a short log.retention.check.interval.ms must not decide that.
+const minIdle = 10 * time.Second
+
+// releaseIdle releases the segments that were not used since its last call.
+func (b *background) releaseIdle(dir *logDir) {
+	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().Sweep()) })
+}
+
+// sweeper closes idle files when too many are open: first those that were not used since the last sweep, then those that are
+// not used right now.
+func (b *background) sweeper(dir *logDir) {
+	for {
+		select {
+		case <-b.ctx.Done():
+			return
+		case <-dir.work.wakeSweeper:
+		}
+		files := &b.d.files
+		b.sweeping.Add(1)
+		for round := 0; round < 2 && files.NearLimit(); round++ {
+			b.sweep(dir)
+		}
+		// Those who are woken in vain ask for the next sweep at once, which would spin while a slower disk has the open files.
+		if b.sweeping.Add(-1) == 0 || !files.Full() {
+			files.Swept()
+		}
+	}
+}
+
+// sweep closes the idle files of a directory. It syncs them first, with one sync of the whole disk if possible.
+func (b *background) sweep(dir *logDir) {
+	var idle []log.IdleFile
+	for _, p := range b.d.list(dir) {
+		if b.ctx.Err() != nil {
+			return
+		}
+		if f, is := p.l.Maintenance().SweepSealed(); is {
+			idle = append(idle, f)
+		}
+	}
+	synced := len(idle) > 1 && dir.late.TrySync()
+	for _, f := range idle {
+		if b.ctx.Err() != nil {
+			return
+		}
+		if !synced {
+			b.reportFlush(dir, f.Log, f.Log.Flush(f.Log.EndOffset()))
+		}
+		f.Close(synced)
+	}
+}
+
+// removeAfter runs a removal after a delay. When the directories are closed before that, the next start removes the files, which it
+// recognizes by their names.
+func (b *background) removeAfter(dir *logDir, delay time.Duration, do func()) {
+	b.mu.Lock()
+	dir.work.removes = append(dir.work.removes, removal{b.d.o.Clock().Add(delay), do})
+	b.mu.Unlock()
+	wake.Up(dir.work.wakeRemover)
+}
+
+func (b *background) remover(dir *logDir) {
+	timer := time.NewTimer(time.Hour)
+	defer timer.Stop()
+	for {
+		timer.Reset(b.removeDue(dir))
+		select {
+		case <-b.ctx.Done():
+			return
+		case <-dir.work.wakeRemover:
+		case <-timer.C:
+		}
+	}
+}
+
+// removeDue runs the removals that are due, and returns how long to wait for the next one.
+func (b *background) removeDue(dir *logDir) time.Duration {
+	now := b.d.o.Clock()
+	next := now.Add(time.Hour)
+	var due []func()
+	b.mu.Lock()
+	dir.work.removes = slices.DeleteFunc(dir.work.removes, func(r removal) bool {
+		if !r.due.After(now) {
+			due = append(due, r.do)
+			return true
+		}
+		if r.due.Before(next) {
+			next = r.due
+		}
+		return false
+	})
+	b.mu.Unlock()
+	for _, do := range due {
+		if b.ctx.Err() != nil {
+			break // the next start finds them: see removeAfter
+		}
+		do()
+	}
+	return next.Sub(b.d.o.Clock())
+}
+
+// flushSoon schedules a flush of a log up to an offset, because segments below it were rolled.
+func (b *background) flushSoon(dir *logDir, l *log.Log, offset int64) {
+	b.mu.Lock()
+	dir.work.flushes[l] = max(dir.work.flushes[l], offset)
+	b.mu.Unlock()
+	wake.Up(dir.work.wakeFlusher)
+}
+
+// flusher flushes the rolled segments of one directory, so that a slow disk holds up no other.
+func (b *background) flusher(dir *logDir) {
+	for {
+		select {
+		case <-b.ctx.Done():
+			return
+		case <-dir.work.wakeFlusher:
+			for l, offset := range b.takeFlushes(dir) {
+				if b.ctx.Err() != nil {
+					return
+				}
+				b.reportFlush(dir, l, l.Maintenance().FlushRolled(b.ctx, offset))
+			}
+		}
+	}
+}
+
+func (b *background) takeFlushes(dir *logDir) map[*log.Log]int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	logs := dir.work.flushes
+	dir.work.flushes = map[*log.Log]int64{}
+	return logs
+}
+
+// flushDue flushes the logs with flush.ms.
+func (b *background) flushDue(dir *logDir) {
+	if !b.flushMs.Load() {
+		return
+	}
+	now := b.d.o.Clock()
+	b.eachLog(dir, func(l *log.Log) { b.reportFlush(dir, l, l.Maintenance().FlushIfDue(now)) })
+}
+
+// reportFlush logs why a flush failed. The flush is repeated: for a rolled segment with the next one, otherwise in the next
+// interval.
+func (b *background) reportFlush(dir *logDir, l *log.Log, err error) {
+	if b.d.needsWarning(dir, err) {
+		b.d.slog.Warn("flush failed", "dir", l.Dir(), "error", err)
+	}
+}
+
+// Step runs the background work that is due: flushes, checkpoints, retention, removals. It is for directories that are Stepped.
+// It handles the logs in the order of their names, so that simulations are repeatable.
+func (d *Dirs) Step() {
+	b := &d.background
+	for _, dir := range d.dirs {
+		logs := b.takeFlushes(dir)
+		for _, p := range d.list(dir) {
+			if offset, ok := logs[p.l]; ok {
+				b.reportFlush(dir, p.l, p.l.Maintenance().FlushRolled(b.ctx, offset))
+			}
+		}
+		b.removeDue(dir)
+	}
+	now := d.o.Clock()
+	for _, p := range b.periodic {
+		if !p.due.After(now) {
+			p.due = now.Add(p.do())
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package logdirs
+
+import (
+	"cmp"
+	"fmt"
+
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log"
+)
+
+// Plan returns the id of the directory whose disk the work on a partition will need, without touching a disk; zero if all are offline.
+// That is where its log is, or else the directory with the id wanted, or else the best one. Until Unplan, Create keeps to that choice.
+func (d *Dirs) Plan(name ident.TopicPartition, wanted [16]byte) [16]byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	key := name
+	if dir := cmp.Or(d.logs[key].dir, d.broken[key].dir, d.making[key], d.planned[key]); dir != nil {
+		return dir.id
+	}
+	dir, err := d.choose(wanted)
+	if err != nil {
+		dir, err = d.choose([16]byte{})
+	}
+	if err != nil {
+		return [16]byte{}
+	}
+	d.planned[key] = dir
+	dir.planned++
+	return dir.id
+}
+
+// Unplan forgets the choice of Plan.
+func (d *Dirs) Unplan(name ident.TopicPartition) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.takePlan(name)
+}
+
+// takePlan forgets the choice of Plan, and returns it if the directory is still online. mu is held.
+func (d *Dirs) takePlan(key ident.TopicPartition) (id [16]byte) {
+	dir := d.planned[key]
+	if dir == nil {
+		return id
+	}
+	delete(d.planned, key)
+	dir.planned--
+	if dir.offline() != nil {
+		return id
+	}
+	return dir.id
+}
+
+// choose returns the directory for a new log. mu is held.
+func (d *Dirs) choose(id [16]byte) (*logDir, error) {
+	var best *logDir
+	for _, dir := range d.dirs {
+		if id != [16]byte{} {
+			if dir.id == id {
+				return dir, dir.offline()
+			}
+			continue
+		}
+		if dir.offline() == nil && (best == nil || d.isBetter(dir, best)) {
+			best = dir
+		}
+	}
+	if best == nil && id != [16]byte{} {
+		return nil, fmt.Errorf("%w: this node has no log directory with the id %s", log.ErrDirOffline, ident.UUID(id).String())
+	}
+	if best == nil {
+		return nil, fmt.Errorf("%w: all log directories have failed", log.ErrDirOffline)
+	}
+	return best, nil
+}
+
+// isBetter compares two places for a new log. All are cordoned only while the controller does not know it yet. mu is held.
+func (d *Dirs) isBetter(a, b *logDir) bool {
+	return cmp.Or(
+		compareBool(d.isCordoned(a), d.isCordoned(b)),
+		compareBool(a.watchdog.Hung(), b.watchdog.Hung()),
+		compareBool(a.noSpace.Load() != nil, b.noSpace.Load() != nil),
+		cmp.Compare(a.logs+a.planned, b.logs+b.planned),
+	) < 0
+}

@@ -1,0 +1,241 @@
+package logdirs
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/cleaner"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
+
+// CleanerConfig is the configuration of a node's cleaner. A change takes effect with the next log.
+type CleanerConfig struct {
+	Disabled       bool          // log.cleaner.enable is false
+	Threads        int           // log.cleaner.threads: logs that are compacted at the same time
+	DedupeBytes    int64         // log.cleaner.dedupe.buffer.size: limit for the offset maps of all threads together
+	LoadFactor     float64       // log.cleaner.io.buffer.load.factor
+	IOBytes        int           // log.cleaner.io.buffer.size: write buffers of all threads together
+	BytesPerSecond float64       // log.cleaner.io.max.bytes.per.second, read and written; 0: no limit
+	Backoff        time.Duration // log.cleaner.backoff.ms: pause when no log needs cleaning
+}
+
+// DefaultCleanerConfig is Kafka's default.
+func DefaultCleanerConfig() CleanerConfig {
+	return CleanerConfig{Threads: 1, DedupeBytes: 128 << 20, LoadFactor: 0.9, IOBytes: 512 << 10, Backoff: 15 * time.Second}
+}
+
+// cleanerPool is the cleaner of a node. One goroutine chooses the dirtiest log, others clean.
+type cleanerPool struct {
+	d        *Dirs
+	throttle *cleaner.Throttle
+	stats    cleanerCounters
+}
+
+func (d *Dirs) cleanerConfig() CleanerConfig {
+	if d.o.Cleaner == nil {
+		return DefaultCleanerConfig()
+	}
+	return d.o.Cleaner()
+}
+
+func (p *cleanerPool) begin(d *Dirs) {
+	p.d = d
+	p.stats.noteSearch(d.o.Clock(), 0)
+	p.throttle = cleaner.NewThrottle(func() float64 { return d.cleanerConfig().BytesPerSecond })
+	b := &d.background
+	if d.o.Stepped {
+		p.throttle = nil
+		backoff := d.cleanerConfig().Backoff
+		b.every(nil, backoff, func() {
+			for target, dirt := p.dirtiest(); target.l != nil; target, dirt = p.dirtiest() {
+				p.clean(target, dirt, d.cleanerConfig())
+			}
+		})
+		return
+	}
+	b.run(p.run)
+}
+
+// run cleans up to log.cleaner.threads logs at the same time.
+func (p *cleanerPool) run() {
+	b := &p.d.background
+	running, done := 0, make(chan struct{})
+	timer := time.NewTimer(p.d.cleanerConfig().Backoff)
+	defer timer.Stop()
+	for {
+		select {
+		case <-b.ctx.Done():
+			for ; running > 0; running-- {
+				<-done
+			}
+			return
+		case <-done:
+			running--
+		case <-timer.C:
+		}
+		cfg := p.d.cleanerConfig()
+		for running < cfg.Threads && b.ctx.Err() == nil {
+			target, dirt := p.dirtiest()
+			if target.l == nil {
+				break
+			}
+			running++
+			go func() {
+				target.dir.watchdog.Await(func() { p.clean(target, dirt, cfg) }) // a hung disk keeps no thread
+				done <- struct{}{}
+			}()
+		}
+		timer.Reset(max(cfg.Backoff, time.Millisecond))
+	}
+}
+
+// dirtiest returns the log with the largest dirty ratio among those that need cleaning, and marks it as running. The caller
+// cleans it.
+func (p *cleanerPool) dirtiest() (placed, log.Dirtiness) {
+	d := p.d
+	config := d.cleanerConfig()
+	if config.Disabled {
+		return placed{}, log.Dirtiness{}
+	}
+	now := d.o.Clock()
+	var best placed
+	var most log.Dirtiness
+	largestRatio := 0.0
+	for _, target := range d.current() {
+		if !target.l.Config().CleanupCompact {
+			target.cleanFailure.Store(nil)
+			continue
+		}
+		var dirt log.Dirtiness
+		var due bool
+		if !target.dir.watchdog.Try(func() { dirt, due = p.measure(target, config, now) }) {
+			continue
+		}
+		largestRatio = max(largestRatio, dirt.Ratio())
+		if due && (best.l == nil || dirt.Ratio() > most.Ratio()) {
+			best, most = target, dirt
+		}
+	}
+	p.stats.noteSearch(now, largestRatio)
+	if best.l != nil {
+		best.compacting.Store(true)
+	}
+	return best, most
+}
+
+// measure returns the dirty part of a log that may be cleaned now, and whether it should be.
+func (p *cleanerPool) measure(target placed, config CleanerConfig, now time.Time) (dirt log.Dirtiness, due bool) {
+	l, cfg := target.l, target.l.Config()
+	if cfg.IsProvisional() || l.Err() != nil || target.compacting.Load() {
+		return log.Dirtiness{}, false
+	}
+	if !cfg.CleanupCompact || l.Segments() == 1 {
+		target.cleanFailure.Store(nil)
+		return log.Dirtiness{}, false
+	}
+	// As in Kafka, compaction waits for a move to another directory. It could remove the tombstone of a value that is already copied.
+	if f := p.d.Future(l.Topic(), l.Partition()); f != nil && f.Err() == nil {
+		return log.Dirtiness{}, false
+	}
+	conditions := l.Maintenance().CleanConditions()
+	if f := target.cleanFailure.Load(); f != nil && !f.mayRetry(conditions, config, now.UnixMilli()) {
+		return log.Dirtiness{}, false
+	}
+	dirt, err := l.Maintenance().Dirtiness(now)
+	if err != nil {
+		p.failed(target, conditions, config, err)
+		return log.Dirtiness{}, false
+	}
+	if !dirt.Due(cfg) {
+		target.cleanFailure.Store(nil)
+		return dirt, false
+	}
+	return dirt, true
+}
+
+// clean cleans one log and saves how far.
+func (p *cleanerPool) clean(target placed, dirt log.Dirtiness, cfg CleanerConfig) {
+	d, l := p.d, target.l
+	defer target.compacting.Store(false)
+	ctx := d.background.ctx
+	if d.o.Stepped {
+		ctx = context.Background()
+	}
+	began := time.Now()
+	conditions := l.Maintenance().CleanConditions()
+	threads := max(cfg.Threads, 1)
+	done, err := l.Maintenance().Clean(ctx, dirt, log.CleanOptions{MapBytes: cfg.DedupeBytes / int64(threads), LoadFactor: cfg.LoadFactor, Chunk: min(cfg.IOBytes/threads, 16<<20), Throttle: p.throttle})
+	if err != nil {
+		p.failed(target, conditions, cfg, err)
+		return
+	}
+	target.cleanFailure.Store(nil)
+	p.stats.compacted(done, time.Since(began))
+	d.slog.Info("log compacted", "topic", l.Topic(), "partition", l.Partition(), "from", done.From, "to", done.To,
+		"bytes_before", done.BytesBefore, "bytes_after", done.BytesAfter, "records_read", done.ReadRecords, "records_kept", done.KeptRecords,
+		"map_bytes", done.MapBytes, "ms", time.Since(began).Milliseconds())
+	if done.InvalidRecords > 0 {
+		d.slog.Warn("records without a key were removed from a compacted log", "topic", l.Topic(), "partition", l.Partition(), "records", done.InvalidRecords)
+	}
+	if d.Get(l.Topic(), l.Partition()) == l {
+		d.background.checkpoint(target.dir, logfile.CleanerCheckpoint)
+	}
+}
+
+// cleanFailure is why the last compaction of a log has failed.
+type cleanFailure struct {
+	err       error
+	retryAtMs int64               // for a temporary error; otherwise 0
+	under     log.CleanConditions // any other error would only recur while these are the same
+	config    CleanerConfig
+}
+
+// mayRetry reports whether another compaction is worth a try.
+func (f *cleanFailure) mayRetry(now log.CleanConditions, config CleanerConfig, nowMs int64) bool {
+	if f.retryAtMs != 0 {
+		return nowMs >= f.retryAtMs
+	}
+	return now != f.under || config != f.config
+}
+
+// compactionFailure returns why a log that should be compacted is not; nil if there is no such failure.
+func (p placed) compactionFailure() *cleanFailure {
+	f := p.cleanFailure.Load()
+	if f == nil || !p.l.Config().CleanupCompact || p.l.Segments() == 1 {
+		return nil
+	}
+	return f
+}
+
+// failed notes why a log was not compacted. under are the conditions from before the attempt, so that no change is missed.
+func (p *cleanerPool) failed(target placed, under log.CleanConditions, config CleanerConfig, err error) {
+	l := target.l
+	if errors.Is(err, log.ErrCleanStopped) || errors.Is(err, context.Canceled) || errors.Is(err, log.ErrClosed) || errors.Is(err, log.ErrDirOffline) {
+		return
+	}
+	p.stats.failures.Add(1)
+	if logio.Retriable(err) {
+		p.d.slog.Warn("compaction failed; trying again", "topic", l.Topic(), "partition", l.Partition(), "error", err)
+		target.cleanFailure.Store(&cleanFailure{err: err, retryAtMs: p.d.o.Clock().Add(config.Backoff).UnixMilli()})
+		return
+	}
+	p.d.slog.Error("compaction failed; the log is not compacted until it is repaired or the settings of the cleaner change",
+		"topic", l.Topic(), "partition", l.Partition(), "dir", l.Dir(), "error", err)
+	target.cleanFailure.Store(&cleanFailure{err: err, under: under, config: config})
+	if errors.Is(err, log.ErrCorrupt) && len(l.Damages()) == 0 {
+		p.findDamage(l)
+	}
+}
+
+// findDamage reads a log in which the cleaner has met a bad batch. Only a range that is known is repaired, and the scrub may not reach
+// it for days.
+func (p *cleanerPool) findDamage(l *log.Log) {
+	b := &p.d.background
+	b.run(func() {
+		err := l.Maintenance().Scrub(0, func(_ int64, read func() error) error { return read() }, func(n int) error { return p.throttle.Wait(b.ctx, n) })
+		p.d.logScrubFailure(l, err)
+	})
+}

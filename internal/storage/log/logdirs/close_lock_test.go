@@ -1,0 +1,26 @@
+package logdirs
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"gregor/test/kit"
+)
+
+func TestDirectoryOfAnOpenMetadataLogStaysLocked(t *testing.T) {
+	kit.Bubble(t, func(t *testing.T) {
+		f := newSteppedFixture(t)
+		f.o.MetadataDir = "/b"
+		d := f.open()
+		closed := make(chan struct{})
+		d.KeepMetadataDirLocked(closed)
+		f.close(d)
+		if _, err := Lock(f.o); !errors.Is(err, ErrLocked) {
+			t.Errorf("a second start got %v, want ErrLocked", err)
+		}
+		close(closed)
+		synctest.Wait()
+		f.close(f.open())
+	})
+}

@@ -1,0 +1,180 @@
+package logdirs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log/logfile"
+)
+
+// A partition can be in several log directories: a disk was away while the replica was created again, or somebody has copied
+// it. The start opens none of the copies, because only the metadata says which one is right.
+
+// Placement is what the metadata says about a replica on this node.
+type Placement struct {
+	ident.TopicPartition
+	TopicID [16]byte
+	Dir     [16]byte // the id of its log directory; anything else if that is unknown
+	Sole    bool     // the partition has no other replica
+}
+
+// Select prepares the use of a replica's log if the start has not opened it. Logs of other topics with the same name become
+// stray logs. Of several copies it opens the best one, and sets the others aside. Get and Broken then tell the result.
+func (d *Dirs) Select(p Placement) error {
+	d.mu.Lock()
+	_, broken := d.broken[p.TopicPartition]
+	several := len(d.notOpen.copies[p.TopicPartition]) > 0
+	d.mu.Unlock()
+	if !broken && !several {
+		return nil
+	}
+	defer d.moving.lock(p.TopicPartition)()
+	if several {
+		return d.selectCopy(p)
+	}
+	b, err := d.brokenOf(p.Topic, p.Partition)
+	if err != nil {
+		return nil // it was opened meanwhile, or its directory has failed
+	}
+	b.wantedID = p.TopicID
+	d.mu.Lock()
+	d.broken[p.TopicPartition] = b
+	d.mu.Unlock()
+	if errors.Is(b.err, errIDInDoubt) {
+		_, _ = d.reopen(p.TopicPartition) // Get and Broken tell the result
+		return nil
+	}
+	if id, err := logfile.ReadTopicID(d.fs, b.path); err != nil || isOfTopic(id, p.TopicID) {
+		return nil // Broken says what is wrong
+	}
+	return d.setAside(logfile.ReasonStray, p.TopicPartition)
+}
+
+// isOfTopic reports whether a log with a topic id belongs to a topic. A log without one belongs to the topic of its name.
+func isOfTopic(id, topic [16]byte) bool { return id == topic || id == [16]byte{} }
+
+// candidate is one of the copies of a partition.
+type candidate struct {
+	brokenLog
+	logfile.Summary
+	ofTopic bool
+	inDoubt bool // see errIDInDoubt
+}
+
+// selectCopy sets all copies aside except the best one, and opens that. After an error or a crash, the copies that are left
+// give the same result. moving is held.
+func (d *Dirs) selectCopy(p Placement) error {
+	list, err := d.candidates(p)
+	if err != nil {
+		return err
+	}
+	best := slices.MaxFunc(list, p.compare)
+	for _, c := range list {
+		reason := logfile.ReasonStray
+		if c.ofTopic && c.path == best.path {
+			continue
+		}
+		if c.ofTopic {
+			reason = fmt.Sprintf("the partition was also in %s, and that copy is served", best.dir.path)
+		}
+		if err := d.setCopyAside(p.TopicPartition, c.brokenLog, reason); err != nil {
+			return err
+		}
+	}
+	if !best.ofTopic {
+		return nil
+	}
+	d.mu.Lock()
+	delete(d.notOpen.copies, p.TopicPartition)
+	d.broken[p.TopicPartition] = best.brokenLog
+	d.mu.Unlock()
+	_, err = d.reopen(p.TopicPartition)
+	return err
+}
+
+func (d *Dirs) candidates(p Placement) ([]candidate, error) {
+	d.mu.Lock()
+	copies := slices.Clone(d.notOpen.copies[p.TopicPartition])
+	d.mu.Unlock()
+	if len(copies) == 0 {
+		return nil, fmt.Errorf("%w: %s", logfile.ErrNotFound, logfile.PartitionDirName(p.Topic, p.Partition))
+	}
+	var list []candidate
+	for _, b := range copies {
+		b.wantedID = p.TopicID
+		c, err := d.candidateOf(b)
+		if err != nil {
+			return nil, fmt.Errorf("comparing the copies of %s: %w", logfile.PartitionDirName(p.Topic, p.Partition), err)
+		}
+		list = append(list, c)
+	}
+	// A copy whose id is in doubt gives way to the topic's records, but not to an empty log.
+	if slices.ContainsFunc(list, func(c candidate) bool { return c.ofTopic && !c.inDoubt && c.End > 0 }) {
+		for i, c := range list {
+			list[i].ofTopic = c.ofTopic && !c.inDoubt
+		}
+	}
+	return list, nil
+}
+
+func (d *Dirs) candidateOf(b brokenLog) (candidate, error) {
+	c := candidate{brokenLog: b}
+	err := d.restoreLostID(b)
+	c.inDoubt = errors.Is(err, errIDInDoubt)
+	if err != nil && !c.inDoubt {
+		return c, err
+	}
+	id, err := logfile.ReadTopicID(d.fs, b.path)
+	if err != nil {
+		return c, err
+	}
+	c.ofTopic = isOfTopic(id, b.wantedID)
+	c.Summary, err = logfile.Summarize(d.fs, b.path)
+	return c, err
+}
+
+// compare orders copies, the best one last.
+//
+// With other replicas, the order is that of an election: the later leader epoch, then the longer log. The copy that the
+// metadata names has followed the leader last, so it loses only if it has not caught up with the other one.
+//
+// A sole replica was created again at offset 0 while its disk was away. Its later epoch does not show that it has the earlier
+// records, so the longer log wins.
+func (p Placement) compare(a, b candidate) int {
+	epoch := cmp.Compare(a.LastEpoch, b.LastEpoch)
+	if p.Sole {
+		epoch = 0
+	}
+	return cmp.Or(compareBool(a.ofTopic, b.ofTopic), epoch, cmp.Compare(a.End, b.End),
+		compareBool(a.dir.id == p.Dir, b.dir.id == p.Dir), cmp.Compare(b.path, a.path))
+}
+
+func compareBool(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return 1
+	}
+	return -1
+}
+
+// setCopyAside sets one of several copies aside. moving is held.
+func (d *Dirs) setCopyAside(name ident.TopicPartition, b brokenLog, reason string) error {
+	l := removedLog{TopicPartition: name, dir: b.dir, path: b.path, offsets: b.offsets}
+	if err := d.writeNote(&l, reason); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	rest := slices.DeleteFunc(d.notOpen.copies[name], func(c brokenLog) bool { return c.path == b.path })
+	d.notOpen.copies[name] = rest
+	if len(rest) == 0 {
+		delete(d.notOpen.copies, name)
+	}
+	b.dir.logs--
+	d.mu.Unlock()
+	return d.retire(b.dir, []removedLog{l})
+}

@@ -1,0 +1,202 @@
+package logdirs
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logtest"
+)
+
+// countingDisk counts the operations in the directories of the topic t, and the checkpoints that are replaced.
+type countingDisk struct {
+	*syncingDisk
+	ops         map[vfs.Op]int
+	checkpoints []string
+}
+
+func newCountingDisk(mem *vfstest.Mem) *countingDisk {
+	d := &countingDisk{syncingDisk: newSyncingDisk(mem), ops: map[vfs.Op]int{}}
+	d.Hook = func(op vfs.Op, name string) error {
+		d.count(op, name)
+		return nil
+	}
+	return d
+}
+
+func (d *countingDisk) count(op vfs.Op, name string) {
+	switch {
+	case op == vfs.OpRead:
+	case strings.HasPrefix(filepath.ToSlash(name), "/d/t-"):
+		d.ops[op]++
+	case op == vfs.OpRename:
+		d.checkpoints = append(d.checkpoints, strings.TrimSuffix(filepath.Base(name), vfs.TmpSuffix))
+	}
+}
+
+func (d *countingDisk) Stat(name string) (fs.FileInfo, error) {
+	d.count("stat", name)
+	return d.mem.Stat(name)
+}
+
+func (d *countingDisk) ReadDir(name string) ([]fs.DirEntry, error) {
+	d.count("list", name)
+	return d.mem.ReadDir(name)
+}
+
+// expect compares the operations since its last call with limits for each of manyLogs logs.
+func (d *countingDisk) expect(t *testing.T, step string, most map[vfs.Op]int) {
+	t.Helper()
+	for _, op := range slices.Sorted(maps.Keys(d.ops)) {
+		if d.ops[op] > most[op]*manyLogs {
+			t.Errorf("%s: %s %d times for %d logs, want at most %d for each", step, op, d.ops[op], manyLogs, most[op])
+		}
+	}
+	clear(d.ops)
+}
+
+func openStepped(t *testing.T, fsys vfs.FS) *Dirs {
+	t.Helper()
+	d, err := Open(Options{Paths: []string{"/d"}, FS: fsys, NodeID: 1, ClusterID: "c", Stepped: true, ProducerExpirationMs: 1 << 60})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+// Each step in the life of a partition takes only the file operations that it needs, and a power failure after the stop loses
+// neither records nor epochs nor producers.
+func TestFileOperationsOfAPartition(t *testing.T) {
+	for producers, batch := range [][]byte{logtest.BenchBatch(1, 100), logtest.ProducerBatch(7, 0, 0, "a")} {
+		t.Run(fmt.Sprint("producers=", producers), func(t *testing.T) {
+			disk := newCountingDisk(vfstest.NewMem(nil))
+			d := openStepped(t, disk)
+			for i := range int32(manyLogs) {
+				if _, err := d.Create("t", [16]byte{1}, i, [16]byte{}, log.DefaultConfig()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			disk.expect(t, "create", map[vfs.Op]int{"stat": 3, "list": 1, "mkdir": 1, "create": 4, "write": 1, "remove": 1})
+			for l := range d.All() {
+				if _, err := appendLeader(l, slices.Clone(batch), 3, log.Client); err != nil {
+					t.Fatal(err)
+				}
+			}
+			disk.expect(t, "first append", map[vfs.Op]int{"stat": 1, "open": 2, "truncate": 1, "write": 1}) // the stat is in newIDs.write
+			if err := d.Close(); err != nil {
+				t.Fatal(err)
+			}
+			disk.expect(t, "stop", map[vfs.Op]int{"open": 1, "create": 1 + producers, "write": 2 + producers})
+
+			disk = newCountingDisk(disk.mem.Crash(nil))
+			d = openStepped(t, disk)
+			disk.expect(t, "start", map[vfs.Op]int{"stat": 1, "list": 1, "open": 5 + 2*producers})
+			if slices.Contains(disk.checkpoints, logfile.RecoveryPointCheckpointFile) {
+				t.Errorf("the start has replaced %v, though no recovery point has changed", disk.checkpoints)
+			}
+			for l := range d.All() {
+				if l.EndOffset() != 1 || l.LatestEpoch() != 3 || len(l.Producers()) != producers {
+					t.Fatalf("%s has end %d, epoch %d, producers %v", l.Dir(), l.EndOffset(), l.LatestEpoch(), l.Producers())
+				}
+				if err := l.AssignEpoch(4, 1); err != nil {
+					t.Fatal(err)
+				}
+			}
+			disk.expect(t, "election", nil)
+
+			crash(d)
+			defer openStepped(t, disk).Close()
+			if n := disk.ops[vfs.OpSync]; n > 0 {
+				t.Errorf("the start after a kill has synced %d files one by one", n)
+			}
+		})
+	}
+}
+
+// piecewiseDisk notes the pieces that are synced.
+type piecewiseDisk struct {
+	vfs.FS
+	pieces []int64
+	err    error
+}
+
+func (d *piecewiseDisk) SyncPiece(_ string, position int64) error {
+	d.pieces = append(d.pieces, position)
+	return d.err
+}
+
+func (d *piecewiseDisk) RemoveInPieces(name string) error { return d.Remove(name) }
+
+// A rolled segment goes to the disk in pieces, and a piece that fails counts as a failed fsync.
+func TestRolledSegmentIsSyncedInPieces(t *testing.T) {
+	for _, failure := range []error{nil, syscall.ENOSPC} {
+		disk := &piecewiseDisk{FS: vfstest.NewMem(nil), err: failure}
+		d := openStepped(t, disk)
+		l, err := d.Create("t", [16]byte{1}, 0, [16]byte{}, log.DefaultConfig())
+		for err == nil && l.Size() <= vfs.PieceBytes {
+			_, err = appendLeader(l, logtest.BenchBatch(1, 900_000), 0, log.Client)
+		}
+		if err == nil {
+			err = roll(l)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.background.reportFlush(d.dirs[0], l, l.Maintenance().FlushRolled(t.Context(), l.EndOffset()))
+		flushed := l.RecoveryPoint() == l.EndOffset()
+		if len(disk.pieces) != 1 || flushed != (failure == nil) || flushed != (l.Err() == nil) {
+			t.Errorf("with the error %v: pieces %v, flushed %v, log offline: %v", failure, disk.pieces, flushed, l.Err())
+		}
+		d.Close()
+	}
+}
+
+// A follower takes over its leader's start without a file operation. The start survives from the next checkpoint or stop on.
+func TestFollowedStartIsSavedLater(t *testing.T) {
+	periodic := func(d *Dirs) error {
+		for _, p := range d.background.periodic {
+			p.do()
+		}
+		return nil
+	}
+	for name, save := range map[string]func(*Dirs) error{"periodic": periodic, "checkpoint": (*Dirs).Checkpoint, "stop": (*Dirs).Close} {
+		t.Run(name, func(t *testing.T) {
+			disk := newCountingDisk(vfstest.NewMem(nil))
+			d := openStepped(t, disk)
+			cfg := log.DefaultConfig()
+			cfg.RetentionMs = -1
+			l, err := d.Create("t", [16]byte{1}, 0, [16]byte{}, cfg)
+			if err == nil {
+				_, err = appendLeader(l, logtest.BenchBatch(3, 100), 0, log.Client)
+			}
+			if err == nil {
+				err = l.Flush(3)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			clear(disk.ops)
+			if err := l.FollowStart(2); err != nil {
+				t.Fatal(err)
+			}
+			disk.expect(t, "follow", nil)
+			if err := save(d); err != nil {
+				t.Fatal(err)
+			}
+			after := openStepped(t, disk.mem.Crash(nil))
+			defer after.Close()
+			if start := after.list(nil)[0].l.StartOffset(); start != 2 {
+				t.Errorf("the log starts at %d, want 2", start)
+			}
+		})
+	}
+}

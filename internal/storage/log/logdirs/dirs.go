@@ -1,0 +1,452 @@
+package logdirs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
+
+var (
+	// ErrLocked: another process uses the log directory.
+	ErrLocked = errors.New("log directory in use")
+	// ErrExists: the partition already has a log on this node.
+	ErrExists = errors.New("log exists")
+)
+
+// Options are the options of LockDirs and OpenDirs. Durations of 0 mean Kafka's default.
+type Options struct {
+	Paths     []string // log.dirs
+	ClusterID string   // written to meta.properties; empty: taken from there
+	NodeID    int32
+	// ZooKeeper says that the cluster's metadata is in ZooKeeper. Then meta.properties has version 0, as Apache Kafka 3.9
+	// writes it.
+	ZooKeeper bool
+	// MetadataDir is the directory of the metadata log. If it is one of Paths, LockDirs creates it when it is missing, so that
+	// the caller can format and use it before Open. Other missing directories are created by Open.
+	MetadataDir string
+
+	Config *log.Config // the broker's defaults; logs are loaded with a provisional copy, see Config.Provisional
+	Clock  func() time.Time
+	FS     vfs.FS
+	Logger *slog.Logger
+
+	RecoveryThreads         int                  // num.recovery.threads.per.data.dir; 0: 2
+	ProducerExpirationMs    int64                // producer.id.expiration.ms
+	ProducerCheckInterval   time.Duration        // producer.id.expiration.check.interval.ms
+	RetentionCheckInterval  time.Duration        // log.retention.check.interval.ms
+	InitialTaskDelay        time.Duration        // log.initial.task.delay.ms
+	CheckpointInterval      time.Duration        // log.flush.offset.checkpoint.interval.ms
+	StartCheckpointInterval time.Duration        // log.flush.start.offset.checkpoint.interval.ms
+	HighWatermarkInterval   time.Duration        // replica.high.watermark.checkpoint.interval.ms
+	FlushCheckInterval      time.Duration        // how often flush.ms is checked
+	Cleaner                 func() CleanerConfig // nil: Kafka's defaults
+	MaxOpenFiles            int64                // limit of open segment files; 0: half of the process's limit
+	Reserve                 func() int64         // free bytes of each disk that clients may not use; nil, or below 0: 1 %, up to 1 GB
+	Cordoned                func() []string      // paths of directories that get no new logs unless a request names them; nil: none
+	Ballast                 int64                // size of a file in each directory that is deleted when the disk is full; 0: none
+
+	// Scrub returns the read rate of the scrub in bytes per second for all directories, 0 for no scrub, and the time between
+	// the starts of two passes. nil: no scrub.
+	Scrub func() (bytesPerSecond int64, interval time.Duration)
+
+	// HangTimeout is log.dir.hang.timeout.ms; 0: no disk ever counts as hung. See [vfs.Watchdog], which uses WatchdogFS, or else FS.
+	HangTimeout time.Duration
+	WatchdogFS  vfs.FS
+	// HangChanged is called on its own goroutine when a disk has begun or ceased to hang.
+	HangChanged func(hung bool)
+
+	// Tiered says that the broker has tiered storage; see Options.Tiered.
+	Tiered bool
+
+	// Stepped says that there are no background goroutines: the caller calls Step. Simulations use it.
+	Stepped bool
+
+	// Offline is called once for each directory that fails, on its own goroutine. It is not called if OpenDirs fails,
+	// which waits for these goroutines. So it may wait until OpenDirs has returned.
+	Offline func(d Dir, err error)
+
+	// LogFailed is called on its own goroutine for each log that fails while its directory works. Reopen may bring the log
+	// back.
+	LogFailed func(topic string, partition int32, err error)
+}
+
+// Dir describes one log directory.
+type Dir struct {
+	Path        string
+	ID          [16]byte // directory.id of meta.properties
+	Err         error    // why it is offline; nil: in use
+	Hung        bool     // its disk does not answer at present
+	Free, Total int64    // bytes of its file system; -1 if unknown
+	Logs        int
+	Cordoned    bool // takes no new logs unless it is named
+}
+
+// Dirs holds the log directories of one node, their logs and the background work. It is safe for concurrent use. OpenDirs
+// returns it; the caller must call Close.
+type Dirs struct {
+	o           Options
+	fs          vfs.FS
+	slog        *slog.Logger
+	dirs        []*logDir
+	clusterID   string
+	brokerEpoch atomic.Int64
+	last        lastRun
+	files       log.OpenFiles
+	loadConfig  *log.Config // of logs that are loaded from disk; provisional
+
+	moving nameLocks // held to create, open, rename or delete the directory of a log
+
+	mu      sync.Mutex // guards the maps; no log is called with it held
+	logs    map[ident.TopicPartition]placed
+	futures map[ident.TopicPartition]placed // copies on their way to another directory
+	broken  map[ident.TopicPartition]brokenLog
+	making  map[ident.TopicPartition]*logDir // logs that Create is about to make
+	planned map[ident.TopicPartition]*logDir // see Plan
+	notOpen notOpen
+
+	damaged        map[*log.Log]struct{} // guarded by mu; see Damaged
+	repairedRanges atomic.Int64
+
+	refusals health.Recent // writes that a full disk has refused
+	failures health.Recent // of other work with files
+
+	metadataClosed <-chan struct{} // see KeepMetadataDirLocked
+
+	stopWatchdogs func()
+	background    background
+	cleaner       cleanerPool
+	scrubbing     scrubState
+}
+
+// notOpen is what the directories have, or should have, besides open and broken logs. Dirs.mu guards the maps.
+type notOpen struct {
+	copies  map[ident.TopicPartition][]brokenLog  // of partitions in several directories: see dirs_copies.go
+	missing map[ident.TopicPartition]brokenLog    // see dirs_missing.go
+	strays  map[ident.TopicIDPartition][]strayLog // see dirs_stray.go
+
+	dirMissing atomic.Bool           // see DirMayBeMissing
+	trash      atomic.Pointer[Trash] // see SetTrash
+}
+
+// placed is an open log together with its log directory. The zero value means that there is no log.
+type placed struct {
+	l   *log.Log
+	dir *logDir
+	*logState
+}
+
+// logState is what the background work remembers about an open log.
+type logState struct {
+	// checkpointed holds the log's entries in the checkpoint files. logDir.checkpoints guards it.
+	checkpointed logfile.Offsets
+	// compacting is true while a thread of the cleaner works on the log.
+	compacting atomic.Bool
+	// cleanFailure is nil unless the last compaction failed.
+	cleanFailure atomic.Pointer[cleanFailure]
+}
+
+func (d *logDir) place(l *log.Log) placed { return placed{l, d, &logState{checkpointed: noOffsets}} }
+
+// brokenLog is a partition whose log could not be opened. Its files are not changed.
+type brokenLog struct {
+	path                 string
+	dir                  *logDir
+	err                  error
+	offsets              logfile.Offsets     // for the checkpoints; -1: none
+	clean                bool                // see Options.CleanShutdown
+	writtenByThisProcess bool                // this process has written to it
+	atStop               logfile.SegmentList // see Options.atStop
+	minEnd               int64               // the log was in use with this high watermark, so it must reach it
+
+	wantedID [16]byte // the topic id in the metadata; zero before Select
+}
+
+// errNotOpened is the error of a brokenLog that nobody has tried to open yet.
+var errNotOpened = errors.New("the log has not been opened yet")
+
+// noOffsets is for a log without checkpointed offsets.
+var noOffsets = logfile.Offsets{-1, -1, -1, -1}
+
+// logDir is one log directory.
+type logDir struct {
+	path     string
+	id       [16]byte
+	lock     vfs.Lock
+	meta     *logfile.MetaProperties // as it was found; nil: the directory was not formatted
+	sameBoot bool                    // was recovered since the machine booted: see recover_sync.go
+
+	dirHistory
+
+	aside    asideReview
+	work     dirWork
+	watchdog *vfs.Watchdog
+
+	pagesLost    bool        // see Options.PagesLost
+	notSynced    atomic.Bool // a log could not be synced after the recovery
+	bootRecorded atomic.Bool // the lock file has the current boot id
+
+	err atomic.Pointer[error]
+
+	dirSpace
+
+	planned int // see Plan; Dirs.mu guards it
+	logs    int // open, broken or being created; Dirs.mu guards it
+
+	fs   vfs.FS          // of its logs
+	late *logio.LateSync // nil if the file system cannot sync a whole disk
+
+	checkpoints sync.Mutex                   // guards written, and Log.checkpointed of the logs here
+	written     [logfile.CheckpointKinds]int // entries of each file; -1 before it is written
+}
+
+// pathOf is the path of a partition's directory.
+func (d *logDir) pathOf(key ident.TopicPartition) string {
+	return filepath.Join(d.path, key.String())
+}
+
+func (d *logDir) offline() error {
+	if err := d.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// ClusterID is the cluster id from meta.properties, or from the options at the first start.
+func (d *Dirs) ClusterID() string { return d.clusterID }
+
+// Dirs lists all directories, also offline ones.
+func (d *Dirs) Dirs() []Dir {
+	list := make([]Dir, 0, len(d.dirs))
+	for _, dir := range d.dirs {
+		list = append(list, d.describe(dir))
+	}
+	return list
+}
+
+// Offline lists the ids of failed directories. A directory that could not be read at the start has no id.
+func (d *Dirs) Offline() [][16]byte {
+	return d.idsWhere(func(dir *logDir) bool { return dir.offline() != nil })
+}
+
+// Cordoned lists the ids of the directories that get no new logs.
+func (d *Dirs) Cordoned() [][16]byte { return d.idsWhere(d.isCordoned) }
+
+func (d *Dirs) isCordoned(dir *logDir) bool {
+	return d.o.Cordoned != nil && slices.Contains(d.o.Cordoned(), dir.path)
+}
+
+func (d *Dirs) describe(dir *logDir) Dir {
+	out := Dir{Path: dir.path, ID: dir.id, Err: dir.offline(), Free: -1, Total: -1, Cordoned: d.isCordoned(dir)}
+	d.mu.Lock()
+	out.Logs = dir.logs
+	d.mu.Unlock()
+	out.Hung = dir.watchdog.Hung()
+	if out.Err == nil {
+		out.Free, out.Total = d.spaceOf(dir)
+	}
+	return out
+}
+
+// Get returns a log, or nil if this node has none or has not opened it (see Broken and Select). It also returns a log whose directory
+// failed: its methods return ErrDirOffline.
+func (d *Dirs) Get(topic string, partition int32) *log.Log {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.logs[ident.TopicPartition{Topic: topic, Partition: partition}].l
+}
+
+// Broken returns why a partition's log could not be opened, or why it failed while its directory works; nil if there is no such
+// log.
+func (d *Dirs) Broken(topic string, partition int32) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	key := ident.TopicPartition{Topic: topic, Partition: partition}
+	if p := d.logs[key]; p.l != nil && p.dir.offline() == nil {
+		return p.l.Err()
+	}
+	return d.broken[key].err
+}
+
+// All lists the logs in no order.
+func (d *Dirs) All() iter.Seq[*log.Log] {
+	return func(yield func(*log.Log) bool) {
+		for _, p := range d.current() {
+			if !yield(p.l) {
+				return
+			}
+		}
+	}
+}
+
+// current returns the logs of all directories, without future ones.
+func (d *Dirs) current() []placed {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	list := slices.Collect(maps.Values(d.logs))
+	if d.o.Stepped {
+		sortPlaced(list)
+	}
+	return list
+}
+
+// list returns the logs of one directory, or of all, with the future ones.
+func (d *Dirs) list(dir *logDir) []placed {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	list := make([]placed, 0, len(d.logs))
+	for _, logs := range []map[ident.TopicPartition]placed{d.logs, d.futures} {
+		for _, p := range logs {
+			if dir == nil || p.dir == dir {
+				list = append(list, p)
+			}
+		}
+	}
+	if d.o.Stepped {
+		sortPlaced(list)
+	}
+	return list
+}
+
+func sortPlaced(list []placed) {
+	slices.SortFunc(list, func(a, b placed) int { return strings.Compare(a.l.Dir(), b.l.Dir()) })
+}
+
+// DirOf returns the id of the directory that holds a log; zero if the log is not in these directories.
+func (d *Dirs) DirOf(l *log.Log) [16]byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	key := l.Name()
+	for _, p := range []placed{d.logs[key], d.futures[key]} {
+		if p.l == l {
+			return p.dir.id
+		}
+	}
+	return [16]byte{}
+}
+
+// Create creates a log: in the directory with the id dir, or if that is zero in the directory with the fewest logs that is not
+// cordoned. The log is not on disk before its first flush. Errors: ErrExists; ErrDirOffline if the directory, or all, are
+// offline; the error of a log on disk that cannot be opened; ErrNoSpace.
+func (d *Dirs) Create(topic string, id [16]byte, partition int32, dir [16]byte, c *log.Config) (*log.Log, error) {
+	key := ident.TopicPartition{Topic: topic, Partition: partition}
+	defer d.moving.lock(key)()
+	place, err := d.reserve(key, dir)
+	if err != nil {
+		return nil, err
+	}
+	l, err := d.make(place, key, id, c)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.making, key)
+	if err != nil {
+		place.logs--
+		return nil, err
+	}
+	d.logs[key] = place.place(l)
+	return l, nil
+}
+
+// reserve chooses the directory of a new log, and reserves the partition for this caller.
+func (d *Dirs) reserve(key ident.TopicPartition, dir [16]byte) (*logDir, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, found := d.logs[key]
+	if _, making := d.making[key]; found || making {
+		return nil, fmt.Errorf("%w: %s", ErrExists, key.String())
+	}
+	if broken, is := d.broken[key]; is {
+		return nil, broken.err
+	}
+	if copies := d.notOpen.copies[key]; len(copies) > 0 {
+		return nil, copies[0].err
+	}
+	place, err := d.choose(cmp.Or(dir, d.takePlan(key)))
+	if err == nil {
+		err = d.checkCaseOfUnopened(place, key)
+	}
+	if err == nil {
+		d.making[key] = place
+		place.logs++
+	}
+	return place, err
+}
+
+// make creates a log, or opens the one of its topic that is already there.
+func (d *Dirs) make(place *logDir, key ident.TopicPartition, id [16]byte, c *log.Config) (*log.Log, error) {
+	if err := d.forgetMissing(key); err != nil {
+		return nil, err
+	}
+	var err error
+	if id == [16]byte{} {
+		err = d.checkCase(place, key)
+	} else {
+		err = d.clearLeftover(place, key, id)
+	}
+	if err != nil {
+		return nil, d.handleError(place, err)
+	}
+	l, err := d.makeIn(place, place.pathOf(key), key, id, c)
+	if err == nil {
+		place.run.add(l.Dir())
+	}
+	return l, err
+}
+
+func (d *Dirs) makeIn(place *logDir, path string, key ident.TopicPartition, id [16]byte, c *log.Config) (*log.Log, error) {
+	_, err := d.fs.Stat(path)
+	fresh := logio.IsNotExist(err)
+	l, err := log.Open(d.options(place, path, key, id, c))
+	if err != nil && fresh {
+		d.discardUnfinished(place, key, path)
+	}
+	return l, d.handleError(place, err)
+}
+
+func (d *Dirs) options(dir *logDir, path string, key ident.TopicPartition, id [16]byte, c *log.Config) log.Options {
+	return log.Options{
+		Dir: path, Topic: key.Topic, Partition: key.Partition, TopicID: id, Config: c,
+		Clock: d.o.Clock, FS: dir.fs, Logger: d.slog, ProducerExpirationMs: d.o.ProducerExpirationMs, Tiered: d.o.Tiered,
+		Later:    func(delay time.Duration, do func()) { d.background.removeAfter(dir, delay, do) },
+		InTurn:   func(work func(context.Context)) { d.background.inTurn(dir, work) },
+		Watchdog: dir.watchdog,
+		NoteID: func(topicID [16]byte) func() error {
+			end := dir.newIDs.note(path, topicID)
+			return func() error { return dir.newIDs.sync(dir.fs, filepath.Dir(path), end) }
+		},
+		Files:      &d.files,
+		AnyFlushMs: &d.background.flushMs,
+		Repaired:   &d.repairedRanges,
+		Flusher:    func(l *log.Log, offset int64) { d.background.flushSoon(dir, l, offset) },
+		Lowered:    func(*log.Log) error { return d.checkpointLowered(dir) },
+		Full:       func(_ *log.Log, err error) { d.logDiskFull(dir, err) },
+		Damaged:    func(l *log.Log) { d.noteDamaged(l) },
+		Room:       d.spaceCheck(dir, key.Topic),
+		Failed: func(l *log.Log, err error) {
+			if d.failsDir(dir, err) {
+				d.fail(dir, err)
+			} else if dir.offline() == nil {
+				d.logFailed(l, err)
+			}
+		},
+		FoundLoss:     func() { dir.lastRunFile.setSince(-1) },
+		GotIdentity:   func() { dir.run.add(path) },
+		EpochsOverdue: func(change int) { d.countOverdueEpochs(dir, change) },
+	}
+}

@@ -1,0 +1,43 @@
+package logdirs
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+)
+
+func TestRetentionOnAFullDiskLeavesNoFalseHole(t *testing.T) {
+	for _, spaceReturns := range []bool{false, true} {
+		f := stoppedWithFourSegments(t)
+		hook := f.refusing()
+		l := f.open().Get("t", 0)
+		c := log.DefaultConfig()
+		c.RetentionMs = -1
+		l.SetConfig(c)
+		full := true
+		*hook = func(op vfs.Op, name string) error {
+			if full && op == vfs.OpCreate && strings.HasPrefix(name, filepath.Join(l.Dir(), logfile.EpochCheckpointFile)) {
+				return vfs.ErrNoSpace
+			}
+			return nil
+		}
+		f.must(l.FollowStart(2))
+		if n, err := l.DeleteOldSegments(); n != 1 || err != nil {
+			t.Fatalf("deleted %d segments with %v, want 1", n, err)
+		}
+		full = false
+		var want log.Hole
+		if spaceReturns { // then a real hole is noticed again
+			_, err := l.DeleteOldSegments()
+			f.must(err)
+			f.moveSegments("/a/t-0", "/away", 2)
+			want = log.Hole{From: 2, To: 4}
+		}
+		f.disk.Kill()
+		f.openWithHole(want)
+	}
+}

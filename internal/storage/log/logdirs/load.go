@@ -1,0 +1,226 @@
+package logdirs
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
+
+// loadDirs loads the logs of all directories. Errors: a shortage of the system; that of a directory if all have failed.
+func (d *Dirs) loadDirs() error {
+	places, err := d.finishMoves()
+	if err != nil {
+		return err
+	}
+	errs := make([]error, len(d.dirs))
+	logio.Parallel(len(d.dirs), d.dirThreads(), func(i int) {
+		if d.dirs[i].offline() == nil {
+			errs[i] = d.loadDir(d.dirs[i], places)
+		}
+	})
+	return cmp.Or(errors.Join(errs...), d.anyOnline())
+}
+
+// loadDir loads the logs of one directory. places counts the logs of each partition in all directories. It returns a shortage
+// of the system; another error takes the directory offline.
+func (d *Dirs) loadDir(dir *logDir, places map[ident.TopicPartition]int) error {
+	begun := d.o.Clock()
+	n, err := d.loadLogs(dir, places)
+	if err == nil {
+		err = d.syncRecoveredLogs(dir)
+	}
+	if err == nil {
+		// A later partition of the same name must not inherit the entry of one that is gone.
+		err = d.checkpoint(dir)
+	}
+	if err == nil {
+		// After a kill, an id may still be only in the page cache. Without the same boot id, the recovery has flushed each log with records.
+		if !dir.sameBoot {
+			d.forgetNewIDs(dir)
+		}
+		err = d.writeBoot(dir)
+	}
+	if logio.IsShortage(err) {
+		return fmt.Errorf("loading log directory %s: %w", dir.path, logio.AsRetriable(err))
+	}
+	if err != nil && !errors.Is(err, log.ErrNoSpace) {
+		d.fail(dir, err)
+		return nil
+	}
+	// An empty directory counts as clean.
+	d.slog.Info("logs loaded", "dir", dir.path, "logs", n, "clean", dir.clean || n == 0, "ms", d.o.Clock().Sub(begun).Milliseconds())
+	return nil
+}
+
+func (d *Dirs) loadLogs(dir *logDir, places map[ident.TopicPartition]int) (int, error) {
+	keys, futures, err := d.listLogs(dir)
+	if err != nil {
+		return 0, err
+	}
+	c, err := d.readCheckpoints(dir)
+	if err != nil {
+		return 0, err
+	}
+	if err := d.restoreLostIDs(dir, keys, c); err != nil {
+		return 0, err
+	}
+	here := map[ident.TopicPartition]bool{}
+	for _, key := range slices.AppendSeq(slices.Clone(keys), maps.Keys(futures)) {
+		here[key] = true
+	}
+	threads := d.loadThreads(dir, len(keys))
+	d.readIdentities(dir, keys, threads)
+	d.findMissing(dir, c, here, places)
+	logio.Parallel(len(keys), threads, func(i int) {
+		key := keys[i]
+		b := brokenLog{path: dir.pathOf(key), dir: dir, offsets: c.of(key), clean: dir.clean}
+		b.atStop = dir.atStop[filepath.Base(b.path)]
+		if places[key] > 1 {
+			d.foundCopy(key, b)
+			return
+		}
+		l, err := d.openWith(key, b)
+		d.loaded(key, b, l, err)
+	})
+	for key, path := range futures {
+		l, err := d.openWith(key, brokenLog{path: path, dir: dir, offsets: c.of(key), clean: dir.clean})
+		d.loadedFuture(dir, key, path, l, err)
+	}
+	d.adoptCheckpoints(dir, c)
+	return len(keys), dir.offline()
+}
+
+const (
+	// manyLogs is the number of logs from which a start spends most of its time waiting for small reads and syncs.
+	manyLogs = 100
+	// cleanLoadThreads is how many of them are loaded at the same time after a clean stop.
+	cleanLoadThreads = 8
+)
+
+// loadThreads is how many logs of a directory are loaded at the same time. num.recovery.threads.per.data.dir limits the reading of
+// whole segments. A closed log needs only a few blocks, and a disk reads many of those at once.
+func (d *Dirs) loadThreads(dir *logDir, logs int) int {
+	if d.o.Stepped || !dir.clean || logs < manyLogs {
+		return d.o.RecoveryThreads
+	}
+	return max(d.o.RecoveryThreads, cleanLoadThreads)
+}
+
+// listLogs returns the logs of a directory, and the paths of its future logs. It handles the directories that are not served.
+func (d *Dirs) listLogs(dir *logDir) (keys []ident.TopicPartition, futures map[ident.TopicPartition]string, err error) {
+	names, err := d.fs.ReadDir(dir.path)
+	if err != nil {
+		return nil, nil, err
+	}
+	futures = map[ident.TopicPartition]string{}
+	for _, e := range names {
+		name := e.Name()
+		path := filepath.Join(dir.path, name)
+		topic, partition, ok := logfile.ParsePartitionDirName(name)
+		switch {
+		case !e.IsDir() || name == logfile.MetadataTopicDir:
+		case strings.HasSuffix(name, logfile.DeleteDirSuffix):
+			d.removeDirAfter(dir, 0, path)
+		case strings.HasSuffix(name, logfile.StrayDirSuffix):
+			if err := d.foundSetAside(dir, path); err != nil {
+				return nil, nil, err
+			}
+		case strings.HasSuffix(name, logfile.FutureDirSuffix):
+			if key, ok := d.futureKey(path); ok {
+				futures[key] = path
+			}
+		case ok:
+			keys = append(keys, ident.TopicPartition{Topic: topic, Partition: partition})
+		}
+	}
+	return keys, futures, nil
+}
+
+// openWith opens a log that is on disk, with what the checkpoints and the directory say about it.
+func (d *Dirs) openWith(key ident.TopicPartition, b brokenLog) (*log.Log, error) {
+	o := d.options(b.dir, b.path, key, [16]byte{}, d.loadConfig)
+	o.RecoveryPoint = max(b.offsets[logfile.RecoveryPointCheckpoint], 0)
+	o.LogStartOffset = max(b.offsets[logfile.LogStartCheckpoint], 0)
+	o.StartCheckpointed = b.offsets[logfile.LogStartCheckpoint] >= 0
+	o.Foreign = b.dir.noBoot && !b.writtenByThisProcess
+	o.HighWatermark = max(b.offsets[logfile.HighWatermarkCheckpoint], 0)
+	o.CleanShutdown, o.SameBoot = b.clean, b.dir.sameBoot || b.writtenByThisProcess
+	o.PagesLost = b.dir.pagesLost && !b.writtenByThisProcess
+	o.Unconfirmed = b.dir.unconfirmed
+	o.AtStop = b.atStop
+	o.EpochsShowStart = b.dir.epochsShowStart && !b.writtenByThisProcess
+	o.MovedIn = b.dir.isMovedIn(b)
+	o.MustExist = true
+	o.HadRecords = o.RecoveryPoint > 0 || o.HighWatermark > 0 && (o.CleanShutdown || o.SameBoot) // a power failure can lose files
+	if err := d.restoreLostID(b); err != nil {
+		return nil, fmt.Errorf("restoring the topic id of %s: %w", b.path, err)
+	}
+	if offset := b.offsets[logfile.CleanerCheckpoint]; offset >= 0 {
+		o.CompactedTo = &offset
+	}
+	return log.Open(o)
+}
+
+// loadedFuture adds a future log. One that cannot be opened is deleted: it is only a copy.
+func (d *Dirs) loadedFuture(dir *logDir, key ident.TopicPartition, path string, l *log.Log, err error) {
+	if err == nil {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.futures[key].l == nil {
+			d.futures[key] = dir.place(l)
+			dir.logs++
+			return
+		}
+		l.Maintenance().Abandon()
+	} else if d.failsDir(dir, err) {
+		d.fail(dir, err)
+		return
+	}
+	d.slog.Warn("removing an unfinished copy of a log", "dir", path, "error", fmt.Sprint(err))
+	d.removeDirAfter(dir, 0, path)
+}
+
+// loaded adds a log, or notes why it could not be opened.
+func (d *Dirs) loaded(key ident.TopicPartition, b brokenLog, l *log.Log, err error) {
+	switch {
+	case errors.Is(err, log.ErrNoLog):
+		d.noteMissing(key, b)
+		return
+	case d.failsDir(b.dir, err):
+		d.fail(b.dir, err)
+		return
+	case errors.Is(err, errIDInDoubt):
+		d.slog.Info("a log has lost its topic id in a power failure; it stays closed until the metadata is known", "dir", b.path)
+	case err != nil:
+		d.slog.Error("cannot open a log; the replica is offline", "dir", b.path, "error", err)
+	default:
+		d.compareWithCheckpoints(b.dir, l, b.offsets)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	b.dir.logs++
+	if err == nil {
+		d.logs[key] = b.dir.place(l)
+		return
+	}
+	b.err = err
+	d.broken[key] = b
+}
+
+// foundCopy notes a log whose partition is in another directory too.
+func (d *Dirs) foundCopy(key ident.TopicPartition, b brokenLog) {
+	b.err = fmt.Errorf("%w: %s is also in another log directory", logfile.ErrInconsistent, b.path)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.notOpen.copies[key] = append(d.notOpen.copies[key], b)
+	b.dir.logs++
+}

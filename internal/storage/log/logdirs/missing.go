@@ -1,0 +1,201 @@
+package logdirs
+
+import (
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
+
+// A log is missing if it had records, this node has not removed it, and it is gone. It keeps its entries in the checkpoints. So
+// every later start knows that it is missing, and it has its log start offset again when the operator puts it back.
+
+// missingIdentity is the identity of a missing log in the run file.
+const missingIdentity = "missing"
+
+// Missing reports whether a partition's log had records and is gone, although this node has not removed it. That ends with
+// Create, Restore, Delete or MarkStray. A log is not missing if it only became a stray log, which Restore brings back.
+func (d *Dirs) Missing(name ident.TopicPartition, topicID [16]byte) bool {
+	d.mu.Lock()
+	m, missing := d.notOpen.missing[name]
+	d.mu.Unlock()
+	if !missing {
+		return false
+	}
+	s, found, err := d.fullestStray(name, topicID)
+	return err != nil || !found || s.End < max(m.offsets[logfile.RecoveryPointCheckpoint], m.offsets[logfile.HighWatermarkCheckpoint])
+}
+
+// findMissing looks for logs that were removed or replaced while the broker was down. here has the partitions with a log or a
+// future log in this directory, and places counts the logs of each partition in all directories.
+func (d *Dirs) findMissing(dir *logDir, c checkpoints, here map[ident.TopicPartition]bool, places map[ident.TopicPartition]int) {
+	// The value says whether the log may have had records. The name of a log is on disk before a checkpoint gives it records
+	// (see syncNewNames), so a power failure cannot make it look missing.
+	listed := map[ident.TopicPartition]bool{}
+	for _, kind := range [...]logfile.CheckpointKind{logfile.RecoveryPointCheckpoint, logfile.HighWatermarkCheckpoint} {
+		for key, offset := range c[kind] {
+			listed[key] = listed[key] || offset > 0
+		}
+	}
+	if dir.lastRun != nil {
+		for name, identity := range dir.lastRun.logs {
+			topic, partition, ok := logfile.ParsePartitionDirName(name)
+			if !ok {
+				continue
+			}
+			// After a kill the checkpoints may be older than the first records.
+			key := ident.TopicPartition{Topic: topic, Partition: partition}
+			listed[key] = listed[key] || !dir.clean || identity == missingIdentity
+			if d.identityAtStart(dir, key) != identity {
+				dir.noteChanged()
+			}
+		}
+	}
+	for key, hadRecords := range listed {
+		if here[key] || key.String() == logfile.MetadataTopicDir {
+			continue
+		}
+		dir.noteChanged()
+		if hadRecords && places[key] == 0 {
+			d.noteMissing(key, brokenLog{path: dir.pathOf(key), dir: dir, offsets: c.of(key)})
+		}
+	}
+}
+
+func (d *Dirs) noteMissing(key ident.TopicPartition, m brokenLog) {
+	m.dir.noteChanged()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.notOpen.missing[key] = m
+}
+
+// forgetMissing removes a missing log from the checkpoints, so that the next log of the partition does not inherit its offsets.
+func (d *Dirs) forgetMissing(key ident.TopicPartition) error {
+	d.mu.Lock()
+	m, missing := d.notOpen.missing[key]
+	delete(d.notOpen.missing, key)
+	d.mu.Unlock()
+	if !missing || m.dir.offline() != nil {
+		return nil
+	}
+	if m.offsets != noOffsets {
+		if err := d.checkpoint(m.dir); err != nil {
+			d.noteMissing(key, m)
+			return err
+		}
+	}
+	m.dir.run.remove(m.path)
+	d.noteRecovered(m.dir, m.path)
+	return nil
+}
+
+// PrepareReplacing removes those of some logs that are missing from the checkpoints, all at once. It only saves time: otherwise the
+// end of each would write checkpoints that list all the others. They stay Missing until then. Nobody may create one of them meanwhile.
+func (d *Dirs) PrepareReplacing(names ...ident.TopicPartition) {
+	byDir := map[*logDir]map[ident.TopicPartition]brokenLog{}
+	d.mu.Lock()
+	for _, name := range names {
+		m, missing := d.notOpen.missing[name]
+		if !missing || m.offsets == noOffsets {
+			continue
+		}
+		if byDir[m.dir] == nil {
+			byDir[m.dir] = map[ident.TopicPartition]brokenLog{}
+		}
+		byDir[m.dir][name] = m
+		m.offsets = noOffsets
+		d.notOpen.missing[name] = m
+	}
+	d.mu.Unlock()
+	for _, dir := range d.dirs {
+		if len(byDir[dir]) == 0 || d.checkpoint(dir) == nil {
+			continue
+		}
+		d.mu.Lock()
+		maps.Copy(d.notOpen.missing, byDir[dir]) // forgetMissing tries again, and returns the error
+		d.mu.Unlock()
+	}
+}
+
+// NotOpen lists the partitions that have no open log here, but files or entries in the checkpoints: logs that are broken,
+// missing, or in several directories, and future logs without a log.
+func (d *Dirs) NotOpen() []ident.TopicPartition {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	keys := slices.Collect(maps.Keys(d.broken))
+	keys = slices.AppendSeq(keys, maps.Keys(d.notOpen.missing))
+	keys = slices.AppendSeq(keys, maps.Keys(d.notOpen.copies))
+	keys = slices.AppendSeq(keys, maps.Keys(d.futures))
+	var names []ident.TopicPartition
+	for _, key := range keys {
+		if d.logs[key].l == nil {
+			names = append(names, key)
+		}
+	}
+	slices.SortFunc(names, ident.TopicPartition.Compare)
+	return slices.Compact(names)
+}
+
+// DirMayBeMissing reports whether this node may have had logs of which no directory has a trace: a directory is new or was emptied, or
+// the caller knows that one is gone. It stays true, also after a restart, until ForgetMissingDir.
+func (d *Dirs) DirMayBeMissing() bool { return d.notOpen.dirMissing.Load() }
+
+// RememberMissingDir makes DirMayBeMissing true. It is called when the metadata names a directory that this node does not have.
+func (d *Dirs) RememberMissingDir() {
+	if d.notOpen.dirMissing.Swap(true) {
+		return
+	}
+	for _, dir := range d.dirs {
+		path := filepath.Join(dir.path, logfile.DirMissingFile)
+		if dir.offline() != nil {
+			continue
+		}
+		if err := vfs.ReplaceFile(d.fs, path, nil, vfs.Synced); err != nil {
+			d.slog.Warn("cannot write a file; the next start may not know that a log directory is missing", "file", path, "error", err)
+		}
+	}
+}
+
+// ForgetMissingDir is called when every replica of this node has a log again.
+func (d *Dirs) ForgetMissingDir() {
+	if !d.notOpen.dirMissing.Swap(false) {
+		return
+	}
+	for _, dir := range d.dirs {
+		path := filepath.Join(dir.path, logfile.DirMissingFile)
+		if dir.offline() != nil || !vfs.Exists(d.fs, path) {
+			continue
+		}
+		if err := errors.Join(logio.RemoveFile(d.fs, path), d.fs.SyncDir(dir.path)); err != nil {
+			d.slog.Warn("cannot remove a file; the next start does it", "file", path, "error", err)
+		}
+	}
+}
+
+// findMissingDir creates the empty file that keeps DirMayBeMissing true. The first checkpoint, which ends the time in which
+// the directory looks new, syncs its name.
+func (d *Dirs) findMissingDir(dir *logDir, known bool) error {
+	path := filepath.Join(dir.path, logfile.DirMissingFile)
+	if dir.isNew {
+		dir.noteChanged() // rm * leaves the marker of a clean shutdown, whose name begins with a dot
+	}
+	if vfs.Exists(d.fs, path) {
+		d.notOpen.dirMissing.Store(true)
+		return nil
+	}
+	if !dir.isNew && !known {
+		return nil
+	}
+	d.notOpen.dirMissing.Store(true)
+	return vfs.WriteFile(d.fs, path, nil, vfs.Unsynced)
+}
+
+// HasDir reports whether this node has a log directory with an id, online or not.
+func (d *Dirs) HasDir(id [16]byte) bool {
+	return slices.ContainsFunc(d.dirs, func(dir *logDir) bool { return dir.id == id })
+}

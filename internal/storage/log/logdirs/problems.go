@@ -1,0 +1,150 @@
+package logdirs
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logio"
+)
+
+// refusalLasts is how long a disk counts as full after it has refused a write. Producers, followers and checkpoints all try again
+// sooner.
+const refusalLasts = 10 * time.Second
+
+// ReportProblems reports what is wrong with the directories and their logs. It takes no lock of a log, so it does not wait for a disk.
+func (d *Dirs) ReportProblems(report health.Report) {
+	for _, dir := range d.dirs {
+		if err := dir.offline(); err != nil {
+			report(health.Problem{Kind: health.LogDirOffline, Subject: dir.path, Detail: err.Error()})
+		} else if dir.watchdog.Hung() {
+			detail := fmt.Sprintf("a write of one byte has not ended within %v (log.dir.hang.timeout.ms)", d.o.HangTimeout)
+			report(health.Problem{Kind: health.LogDirHung, Subject: dir.path, Detail: detail})
+		} else if err := dir.noSpace.Load(); err != nil {
+			report(health.Problem{Kind: health.DiskFull, Subject: dir.path, Detail: (*err).Error()})
+		}
+	}
+	now := d.o.Clock()
+	for _, p := range d.current() {
+		if p.l.Err() == nil {
+			p.l.Maintenance().ReportProblems(now, report)
+			if f := p.compactionFailure(); f != nil {
+				report(health.Problem{Kind: health.CompactionFailed, Subject: p.l.Name().String(), Detail: f.err.Error()})
+			}
+		}
+	}
+	for _, p := range d.damagedBeyondOpening() {
+		report(p)
+	}
+	d.refusals.Report(report)
+	d.failures.Report(report)
+	d.reportScrub(report)
+}
+
+// damagedBeyondOpening returns a problem for each log that damage keeps from being opened.
+func (d *Dirs) damagedBeyondOpening() (found []health.Problem) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for key, b := range d.broken {
+		if errors.Is(b.err, log.ErrCorrupt) && b.dir.offline() == nil {
+			found = append(found, health.Problem{Kind: health.DamagedRecords, Subject: key.String(), Detail: b.err.Error()})
+		}
+	}
+	return found
+}
+
+// DamageStats are the figures of the damage in all open logs.
+type DamageStats struct {
+	Ranges, Bytes  int64 // not repaired
+	RepairedRanges int64 // by this process
+}
+
+// DamageStats returns the figures of the damage.
+func (d *Dirs) DamageStats() DamageStats {
+	stats := DamageStats{RepairedRanges: d.repairedRanges.Load()}
+	for l := range d.All() {
+		for _, damage := range l.Maintenance().Status().Damage {
+			stats.Ranges++
+			stats.Bytes += damage.End - damage.Position
+		}
+	}
+	return stats
+}
+
+// noteFailure notes that background work with the files of a log directory has failed, and will be repeated.
+func (d *Dirs) noteFailure(dirPath string, err error) {
+	switch {
+	case errors.Is(err, log.ErrDirOffline): // the directory or the replica has a problem of its own
+	case logio.IsNoSpace(err), errors.Is(err, log.ErrNoSpace):
+		d.refusals.Note(health.DiskFull, dirPath, err.Error())
+	default:
+		d.failures.Note(health.FileOperationFailed, dirPath, err.Error())
+	}
+}
+
+// needsWarning notes the result of background work, and reports whether the caller must log it. What concerns the whole disk is logged
+// once for the disk, and not for each log.
+func (d *Dirs) needsWarning(dir *logDir, err error) bool {
+	switch {
+	case err == nil, errors.Is(err, log.ErrClosed), errors.Is(err, log.ErrDirOffline):
+		return false
+	case logio.IsNoSpace(err):
+		d.logDiskFull(dir, err)
+		return false
+	}
+	d.noteFailure(dir.path, err)
+	return true
+}
+
+func (d *Dirs) checkpointFailed(dir *logDir, err error) {
+	if d.needsWarning(dir, err) {
+		d.slog.Warn("cannot write a checkpoint", "dir", dir.path, "error", err)
+	}
+}
+
+func (d *Dirs) noteDamaged(l *log.Log) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.damaged == nil {
+		d.damaged = map[*log.Log]struct{}{}
+	}
+	d.damaged[l] = struct{}{}
+}
+
+// Damaged lists the logs with known damage.
+func (d *Dirs) Damaged() (list []*log.Log) {
+	d.mu.Lock()
+	noted := slices.Collect(maps.Keys(d.damaged))
+	d.mu.Unlock()
+	for _, l := range noted {
+		d.mu.Lock()
+		if d.logs[l.Name()].l != l {
+			delete(d.damaged, l)
+			l = nil
+		}
+		d.mu.Unlock()
+		switch {
+		case l == nil:
+		case len(l.Damages()) > 0:
+			list = append(list, l)
+		default:
+			d.forgetDamaged(l)
+		}
+	}
+	return list
+}
+
+// forgetDamaged removes a log without damage from the list. If new damage is found at the same time, the log is added again.
+func (d *Dirs) forgetDamaged(l *log.Log) {
+	l.Maintenance().RememberDamage()
+	d.mu.Lock()
+	delete(d.damaged, l)
+	d.mu.Unlock()
+	if len(l.Damages()) > 0 {
+		d.noteDamaged(l)
+	}
+}

@@ -1,0 +1,154 @@
+package logdirs
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
+
+// The run file of a log directory, .gregor_run, says which files the last process had. It counts only in the boot in which it
+// was written, so it is never synced. A process writes it when it has loaded the logs, and then appends to it:
+//
+//	boot ID          the boot id of the machine
+//	dirs WORD        stands for all log directories of the node, and for the identities of their meta.properties
+//	since EPOCH      see Dirs.IntactSince; the last such line counts
+//	log NAME WORD    a partition's directory, and the identity of its partition.metadata
+//	gone NAME        the process has removed that directory
+
+// runRecord is the content of a run file.
+type runRecord struct {
+	dirs  string
+	since int64
+	logs  map[string]string
+}
+
+// logIdentity tells a partition's directory from its copies. Its partition.metadata is written once.
+func logIdentity(fsys vfs.FS, path string) string {
+	return logio.IdentityOf(fsys, filepath.Join(path, logfile.PartitionMetadataFile))
+}
+
+// decodeRun returns nil for a file that is damaged, or of another boot.
+func decodeRun(b []byte, boot string) *runRecord {
+	rest, ok := strings.CutPrefix(string(b), "boot "+boot+"\n")
+	if !ok || boot == "" {
+		return nil
+	}
+	r := &runRecord{since: -1, logs: map[string]string{}}
+	for line := range strings.Lines(rest) {
+		f := strings.Fields(line)
+		switch {
+		case !strings.HasSuffix(line, "\n"):
+			return nil
+		case len(f) == 2 && f[0] == "dirs":
+			r.dirs = f[1]
+		case len(f) == 2 && f[0] == "since":
+			since, err := strconv.ParseInt(f[1], 10, 64)
+			if err != nil {
+				return nil
+			}
+			r.since = since
+		case len(f) == 3 && f[0] == "log":
+			r.logs[f[1]] = f[2]
+		case len(f) == 2 && f[0] == "gone":
+			delete(r.logs, f[1])
+		default:
+			return nil
+		}
+	}
+	return r
+}
+
+// resume reads the run file of the last process, so that lines can be added. It returns nil if there is none that counts.
+func (f *runFile) resume(fsys vfs.FS, dir string) *runRecord {
+	path := filepath.Join(dir, logfile.RunFileName)
+	b, err := logio.ReadFile(fsys, path)
+	if logio.IsNotExist(err) {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.fs, f.path, f.size = fsys, path, int64(len(b))
+	if err != nil {
+		f.discard()
+		return nil
+	}
+	return decodeRun(b, fsys.BootID())
+}
+
+// release ends the writes to the file.
+func (f *runFile) release() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.fs = nil
+}
+
+// runFile is a run file that this process writes. Its zero value writes nothing. After an error the file is removed, so that the next
+// start knows nothing instead of something wrong.
+type runFile struct {
+	mu   sync.Mutex
+	fs   vfs.FS // nil: there is no file
+	path string
+	size int64
+}
+
+// begin replaces the file of the last process.
+func (f *runFile) begin(fsys vfs.FS, dir string, r runRecord) {
+	b := fmt.Appendf(nil, "boot %s\ndirs %s\nsince %d\n", fsys.BootID(), r.dirs, r.since)
+	for name, identity := range r.logs {
+		b = fmt.Appendf(b, "log %s %s\n", name, identity)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.fs, f.path, f.size = fsys, filepath.Join(dir, logfile.RunFileName), int64(len(b))
+	if err := vfs.ReplaceFile(fsys, f.path, b, vfs.Unsynced); err != nil {
+		f.discard()
+	}
+}
+
+func (f *runFile) setSince(epoch int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.append(fmt.Sprintf("since %d\n", epoch))
+}
+
+// add notes a partition's directory, before records are appended to it.
+func (f *runFile) add(path string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.fs != nil {
+		f.append(fmt.Sprintf("log %s %s\n", filepath.Base(path), logIdentity(f.fs, path)))
+	}
+}
+
+// remove notes that a partition's directory is about to be renamed.
+func (f *runFile) remove(path string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.append(fmt.Sprintf("gone %s\n", filepath.Base(path)))
+}
+
+func (f *runFile) append(line string) {
+	if f.fs == nil {
+		return
+	}
+	err := logio.UpdateFile(f.fs, f.path, func(file vfs.File) error {
+		_, err := file.WriteAt([]byte(line), f.size)
+		return err
+	})
+	f.size += int64(len(line))
+	if err != nil {
+		f.discard()
+	}
+}
+
+// discard needs neither space nor a descriptor.
+func (f *runFile) discard() {
+	_ = logio.RemoveFile(f.fs, f.path) // on a disk that has failed
+	f.fs = nil
+}

@@ -1,0 +1,241 @@
+package logdirs
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"gregor/internal/protocol/ident"
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
+
+// Set-aside data may be the last copy of acknowledged records, so a lack of space never removes it. Only the metadata does, by saying
+// that nobody wants the records any more, or that other brokers have them. For the trash see dirs_trash.go.
+
+// AsideRule is what the metadata says about the set-aside data of a partition. The zero value keeps everything.
+type AsideRule struct {
+	Deleted bool // the topic was deleted
+
+	Expires     bool // the topic deletes its records after RetentionMs
+	RetentionMs int64
+
+	// Other brokers have all committed records of a stray log whose last record has a leader epoch from MovedFrom to below MovedTo.
+	MovedFrom, MovedTo int32
+	// Copies is nil without tiered storage. Else those brokers count on the store for some of the records.
+	Copies RemoteCopies
+}
+
+// AsideRules returns the present rule for a partition. It is called on any goroutine, and must not wait.
+type AsideRules func(topicID [16]byte, partition int32) AsideRule
+
+// asideReview is the state of the reviews of one log directory.
+type asideReview struct {
+	rules    atomic.Pointer[AsideRules]
+	requests atomic.Int64             // not yet served; whoever raises it from 0 starts the reviews
+	known    map[string]*asideRecords // by path; only the running review uses it
+	awaited  []awaitedCopies          // the same
+	checking atomic.Bool              // see lookAtCopies
+}
+
+// asideRecords is what the reviews have read of a directory, so that they need not read it again.
+type asideRecords struct {
+	summary  *logfile.Summary
+	newestMs int64 // some record is at least so new
+
+	copiesSeen atomic.Bool
+}
+
+// ReviewSetAside removes the set-aside data that the rules give up: soon, and then at each check of the retention. It does not wait.
+func (d *Dirs) ReviewSetAside(rules AsideRules) {
+	for _, dir := range d.dirs {
+		dir.aside.rules.Store(&rules)
+		d.reviewSoon(dir)
+	}
+}
+
+func (d *Dirs) reviewSoon(dir *logDir) {
+	if dir.aside.rules.Load() == nil || dir.aside.requests.Add(1) > 1 {
+		return
+	}
+	d.background.runIn(dir, func() {
+		for served := int64(1); served > 0; served = dir.aside.requests.Add(-served) {
+			d.review(dir)
+		}
+	})
+}
+
+func (d *Dirs) review(dir *logDir) {
+	if dir.offline() != nil {
+		return
+	}
+	paths, _ := logfile.SetAsidePaths(d.fs, dir.path) // a write will report a failed disk
+	known := make(map[string]*asideRecords, len(paths))
+	for _, path := range paths {
+		if d.background.ctx.Err() != nil {
+			return
+		}
+		known[path] = dir.aside.known[path]
+		if known[path] == nil {
+			known[path] = &asideRecords{}
+		}
+		err := d.reviewOne(dir, path, known[path])
+		if err != nil && !logio.IsNotExist(err) && !errors.Is(err, logfile.ErrNotFound) { // else it has come back, or the operator has removed it
+			d.noteFailure(dir.path, err)
+		}
+	}
+	dir.aside.known = known
+	d.checkCopies(dir, dir.aside.awaited)
+	dir.aside.awaited = nil
+}
+
+func (d *Dirs) reviewOne(dir *logDir, path string, known *asideRecords) error {
+	id, err := logfile.ReadTopicID(d.fs, path)
+	if err != nil || id == [16]byte{} {
+		return err
+	}
+	note, err := logfile.ReadAsideNote(d.fs, path)
+	if err != nil {
+		return err
+	}
+	if l := d.Get(note.Topic, note.Partition); l != nil && !l.Maintenance().AwaitTruncation() {
+		return nil
+	}
+	rules := *dir.aside.rules.Load()
+	rule := rules(id, note.Partition)
+	isReplaced, err := d.isReplaced(path, note, rule, known)
+	if err != nil {
+		return err
+	}
+	if isReplaced && rule.Copies != nil && !known.copiesSeen.Load() {
+		dir.aside.awaited = append(dir.aside.awaited, awaitedCopies{ident.TopicIDPartition{TopicID: id, Partition: note.Partition}, rule.Copies, known})
+		isReplaced = false
+	}
+	why, err := d.removalReason(path, isReplaced, rule, known)
+	if err != nil || why == "" || rules(id, note.Partition) != rule { // reading the records may have taken long
+		return err
+	}
+	doomed, err := logfile.RetireSetAside(d.fs, dir.path, filepath.Base(path))
+	if err != nil {
+		return err
+	}
+	d.forgetStray(ident.TopicIDPartition{TopicID: id, Partition: note.Partition}, path)
+	d.slog.Info("removing set-aside data", "topic", note.Topic, "partition", note.Partition, "dir", path, "reason", why)
+	d.removeUntilGone(dir, doomed, false)
+	return nil
+}
+
+func (d *Dirs) forgetStray(key ident.TopicIDPartition, path string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.notOpen.strays[key] = slices.DeleteFunc(d.notOpen.strays[key], func(s strayLog) bool { return s.path == path })
+	if len(d.notOpen.strays[key]) == 0 {
+		delete(d.notOpen.strays, key)
+	}
+}
+
+// isReplaced reports whether the present replicas, with their remote part, have all committed records of a directory.
+func (d *Dirs) isReplaced(path string, note logfile.AsideNote, rule AsideRule, known *asideRecords) (bool, error) {
+	awaitsCopies := note.Reason == ReasonAwaitsCopies && rule.Copies != nil
+	mayBeMoved := note.ComesBack && rule.MovedFrom < rule.MovedTo
+	if !awaitsCopies && !mayBeMoved {
+		return false, nil
+	}
+	if known.summary == nil {
+		s, err := logfile.Summarize(d.fs, path)
+		if err != nil {
+			return false, err
+		}
+		known.summary = &s
+	}
+	s := known.summary
+	return awaitsCopies || s.Bytes == 0 || rule.MovedFrom <= s.LastEpoch && s.LastEpoch < rule.MovedTo, nil
+}
+
+// removalReason says why a directory may be removed, or returns "".
+func (d *Dirs) removalReason(path string, isReplaced bool, rule AsideRule, known *asideRecords) (string, error) {
+	if rule.Deleted {
+		return "the topic was deleted", nil
+	}
+	if isReplaced {
+		return "the replica was moved to other brokers, or copied again", nil
+	}
+	keepFromMs := d.o.Clock().UnixMilli() - rule.RetentionMs
+	if !rule.Expires || known.newestMs >= keepFromMs {
+		return "", nil
+	}
+	names, err := d.fs.ReadDir(path)
+	if err != nil {
+		return "", err
+	}
+	for _, e := range slices.Backward(names) {
+		if _, suffix, ok := logfile.ParseSegmentName(e.Name()); !ok || suffix != logfile.LogSuffix {
+			continue
+		}
+		known.newestMs, err = d.ageOfFile(filepath.Join(path, e.Name()))
+		if err != nil || known.newestMs >= keepFromMs {
+			return "", err
+		}
+	}
+	return "the records are older than the topic's retention", nil
+}
+
+// ageOfFile returns the largest timestamp in a segment file. The time of the file stands in for timestamps that are missing or damaged.
+func (d *Dirs) ageOfFile(path string) (newestMs int64, err error) {
+	info, err := d.fs.Stat(path)
+	if err != nil {
+		return 0, err
+	}
+	whole, err := logfile.EachHeaderOf(d.fs, path, func(b record.Batch) error {
+		newestMs = max(newestMs, b.MaxTimestamp())
+		return d.background.ctx.Err()
+	})
+	if !whole || newestMs == 0 {
+		newestMs = max(newestMs, info.ModTime().UnixMilli())
+	}
+	return newestMs, err
+}
+
+// The other replicas of a tiered partition have only its recent records. A log that is no longer needed may have older ones, whose
+// copies the store has lost. So it is set aside, and removed when the store has shown those copies. That outlasts a restart.
+
+// ReasonAwaitsCopies is the reason for [Dirs.SetAside] with which a log is removed as soon as its copies were seen.
+const ReasonAwaitsCopies = "the replica was moved away or copied again, and the remote store has not shown all copies of its records"
+
+// RemoteCopies looks at the remote store. Its values must be comparable.
+type RemoteCopies interface {
+	// CheckCopies returns nil if the store has each copy that is listed for the records between two offsets.
+	CheckCopies(ctx context.Context, topicID [16]byte, partition int32, from, end int64) error
+}
+
+// awaitedCopies is a directory that only waits for a look at the store.
+type awaitedCopies struct {
+	ident.TopicIDPartition
+	store RemoteCopies
+	known *asideRecords
+}
+
+// checkCopies looks beside the reviews, so that a store which hangs delays no other removal. A later review repeats what has failed.
+func (d *Dirs) checkCopies(dir *logDir, list []awaitedCopies) {
+	if len(list) == 0 || dir.aside.checking.Swap(true) {
+		return
+	}
+	d.background.runIn(dir, func() {
+		hasSeen := false
+		for _, a := range list {
+			s := a.known.summary
+			if a.store.CheckCopies(d.background.ctx, a.TopicID, a.Partition, s.Start, s.End) == nil {
+				hasSeen = true
+				a.known.copiesSeen.Store(true)
+				d.reviewSoon(dir)
+			}
+		}
+		dir.aside.checking.Store(false)
+		if hasSeen {
+			d.reviewSoon(dir) // for the logs that were set aside meanwhile
+		}
+	})
+}

@@ -1,0 +1,310 @@
+package logdirs
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
+
+// strayLog is a directory that may come back.
+type strayLog struct {
+	dir  *logDir
+	path string
+
+	fromTrash    bool
+	emptyInTrash bool // see asideNote.Empty
+}
+
+func strayOf(dir *logDir, path string, note logfile.AsideNote) strayLog {
+	return strayLog{dir: dir, path: path, fromTrash: note.Reason == logfile.ReasonTrash, emptyInTrash: note.Empty}
+}
+
+// MarkStray removes a log that the cluster does not place on this node. Its files are kept in a directory named -stray, until
+// Restore brings them back. Error: ErrNotFound. After a temporary error the log may still be there.
+func (d *Dirs) MarkStray(topic string, partition int32) error {
+	return d.SetAside(ident.TopicPartition{Topic: topic, Partition: partition}, logfile.ReasonStray)
+}
+
+// SetAside removes a log and keeps its files, for a reason that the operator can read. It does not come back. The errors are
+// those of MarkStray.
+func (d *Dirs) SetAside(name ident.TopicPartition, reason string) error {
+	defer d.moving.lock(name)()
+	d.mu.Lock()
+	_, missing := d.notOpen.missing[name]
+	hasFuture := d.futures[name].l != nil
+	d.mu.Unlock()
+	if !missing && !hasFuture && len(d.filesOf(name)) == 0 {
+		return fmt.Errorf("%w: %s", logfile.ErrNotFound, name.String())
+	}
+	return d.setAside(reason, name)
+}
+
+// MarkStrays is MarkStray for many logs, with one checkpoint. It ignores names without a log. An error about one log does not
+// stop the others.
+func (d *Dirs) MarkStrays(names ...ident.TopicPartition) error {
+	defer d.moving.lock(names...)()
+	return d.setAside(logfile.ReasonStray, names...)
+}
+
+// Abandon is MarkStrays for logs whose names must become free. Like Delete, it only needs to rename their directories, because a stray log
+// can do without its note. If even the topic id cannot be read now, the log can come back only after the next start.
+func (d *Dirs) Abandon(names ...ident.TopicPartition) error {
+	defer d.moving.lock(names...)()
+	return d.removeWith(names, func(l *removedLog) error {
+		_ = d.writeNote(l, logfile.ReasonStray)
+		return l.dir.offline()
+	})
+}
+
+// setAside sets logs aside. moving is held.
+func (d *Dirs) setAside(reason string, names ...ident.TopicPartition) error {
+	return d.removeWith(names, func(l *removedLog) error { return d.writeNote(l, reason) })
+}
+
+func (d *Dirs) removeWith(names []ident.TopicPartition, prepare func(*removedLog) error) error {
+	d.PrepareReplacing(names...)
+	var errs []error
+	byDir := map[*logDir][]removedLog{}
+	for _, name := range names {
+		list := d.filesOf(name)
+		if err := prepareAll(list, prepare); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", name.String(), err))
+			continue
+		}
+		errs = append(errs, d.deleteFuture(name.Topic, name.Partition), d.forgetMissing(name))
+		d.takeOut(name)
+		for _, l := range list {
+			byDir[l.dir] = append(byDir[l.dir], l)
+		}
+	}
+	for _, dir := range d.dirs {
+		if list := byDir[dir]; len(list) > 0 {
+			errs = append(errs, d.retire(dir, list))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func prepareAll(list []removedLog, prepare func(*removedLog) error) error {
+	for i := range list {
+		if err := prepare(&list[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeNote prepares a log for being set aside. It stores the offsets that the checkpoints are about to forget, and syncs the
+// log, which nobody will do later. l has its note and its new name even after an error.
+func (d *Dirs) writeNote(l *removedLog, reason string) error {
+	l.retired = logfile.NewRetiredPath(l.dir.path, l.TopicPartition, logfile.StrayDirSuffix)
+	l.note = &logfile.AsideNote{Topic: l.Topic, Partition: l.Partition, Reason: reason, ComesBack: reason == logfile.ReasonStray || reason == logfile.ReasonTrash}
+	if err := l.dir.offline(); err != nil {
+		return err
+	}
+	if l.log != nil {
+		if err := l.log.Flush(l.log.EndOffset()); logio.Retriable(err) {
+			return err
+		}
+		l.offsets = l.log.Maintenance().Status().Offsets
+	}
+	l.note.Empty = reason == logfile.ReasonTrash && l.log != nil && l.log.EndOffset() == 0
+	l.note.LogStartOffset = max(l.offsets[logfile.LogStartCheckpoint], 0)
+	l.note.RecoveryPoint = max(l.offsets[logfile.RecoveryPointCheckpoint], 0)
+	l.note.HighWatermark = max(l.offsets[logfile.HighWatermarkCheckpoint], 0)
+	if l.note.Empty { // no flush has synced its id
+		if err := logio.SyncFileIfThere(d.fs, filepath.Join(l.path, logfile.PartitionMetadataFile)); err != nil {
+			return d.handleError(l.dir, err)
+		}
+	}
+	if l.log == nil {
+		if err := d.noteLostID(l); err != nil {
+			return d.handleError(l.dir, err)
+		}
+	}
+	var err error
+	if l.topicID, err = logfile.ReadTopicID(d.fs, l.path); err == nil {
+		err = l.note.Write(d.fs, l.path)
+	}
+	return d.handleError(l.dir, err)
+}
+
+// foundSetAside reports a directory that the start has found, and remembers it if it may come back.
+func (d *Dirs) foundSetAside(dir *logDir, path string) error {
+	var note logfile.AsideNote
+	var id [16]byte
+	err := logio.RetryBriefly(func() (err error) {
+		if note, err = logfile.ReadAsideNote(d.fs, path); err == nil {
+			id, err = logfile.ReadTopicID(d.fs, path)
+		}
+		return err
+	})
+	if logio.Retriable(err) || d.failsDir(dir, err) {
+		return err // without it an empty log might be served in its place
+	}
+	if err != nil {
+		d.slog.Warn("cannot read a directory that was set aside", "dir", path, "error", err)
+		return nil
+	}
+	if note.LostID != "" && id == [16]byte{} {
+		d.warnOfLostID(path, note)
+		return nil
+	}
+	bytes, _ := logfile.SizeOf(d.fs, path) // only for the message
+	if !note.ComesBack || id == [16]byte{} || logfile.PartitionDirName(note.Topic, note.Partition) == logfile.MetadataTopicDir {
+		d.slog.Warn("set-aside data found; it is kept but not served", "dir", path, "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
+		return nil
+	}
+	if note.Reason != logfile.ReasonTrash {
+		d.slog.Warn("stray log directory found; its files are kept but not served", "dir", path, "bytes", bytes, "remove_with", logfile.RemoveSetAsideCommand)
+	}
+	d.rememberStray(ident.TopicIDPartition{TopicID: id, Partition: note.Partition}, strayOf(dir, path, note))
+	return nil
+}
+
+func (d *Dirs) rememberStray(key ident.TopicIDPartition, s strayLog) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.notOpen.strays[key] = append(d.notOpen.strays[key], s)
+}
+
+// strayCandidate is a stray log with what it holds.
+type strayCandidate struct {
+	strayLog
+	logfile.Summary
+}
+
+// fullestStray returns the longest stray log of a partition, unless it never had records and is not one of the trash.
+func (d *Dirs) fullestStray(name ident.TopicPartition, topicID [16]byte) (best strayCandidate, found bool, err error) {
+	d.mu.Lock()
+	list := slices.Clone(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: name.Partition}])
+	d.mu.Unlock()
+	for _, s := range list {
+		sum, err := logfile.Summarize(d.fs, s.path)
+		if logio.IsNotExist(err) { // it has come back before, or the operator has removed it
+			continue
+		}
+		if err != nil {
+			return best, false, d.handleError(s.dir, err)
+		}
+		if sum.End > best.End || !found && s.emptyInTrash || found && sum.End == best.End && s.path < best.path {
+			best, found = strayCandidate{s, sum}, true
+		}
+	}
+	return best, found, nil
+}
+
+// Restore brings back the stray log of a topic id, if the partition has no log or one that never had records. A future log
+// whose log is gone counts as a stray log. Get and Broken then tell the result.
+func (d *Dirs) Restore(name ident.TopicPartition, topicID [16]byte) error {
+	if !d.mayRestore(name, topicID) {
+		return nil
+	}
+	defer d.moving.lock(name)()
+	if !d.mayRestore(name, topicID) {
+		return nil
+	}
+	if err := d.strayLoneFuture(name); err != nil {
+		return err
+	}
+	s, found, err := d.fullestStray(name, topicID)
+	if !found {
+		return err
+	}
+	if err := d.delete([]ident.TopicPartition{name}); err != nil {
+		return err
+	}
+	if err := d.bringBack(name, s.strayLog); err != nil {
+		return d.handleError(s.dir, err)
+	}
+	d.forgetStray(ident.TopicIDPartition{TopicID: topicID, Partition: name.Partition}, s.path)
+	if s.fromTrash {
+		d.slog.Info("log restored from the trash", "topic", name.Topic, "partition", name.Partition, "was", s.path, "log_end", s.End)
+	} else {
+		d.slog.Warn("stray log is served again: the metadata places it on this broker", "topic", name.Topic, "partition", name.Partition, "was", s.path, "log_end", s.End)
+	}
+	l, err := d.reopen(name)
+	d.recheckDamage(l)
+	return err
+}
+
+func (d *Dirs) mayRestore(name ident.TopicPartition, topicID [16]byte) bool {
+	d.mu.Lock()
+	key := name
+	l := d.logs[key].l
+	_, broken := d.broken[key]
+	taken := broken || len(d.notOpen.copies[key]) > 0
+	offered := len(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: name.Partition}]) > 0 || l == nil && d.futures[key].l != nil
+	d.mu.Unlock()
+	return offered && !taken && (l == nil || l.EndOffset() == 0)
+}
+
+// strayLoneFuture makes a stray log of a future log whose log is gone. It has the first records of that log, and may be all that
+// is left of them. moving is held.
+func (d *Dirs) strayLoneFuture(name ident.TopicPartition) error {
+	d.mu.Lock()
+	f, current := d.futures[name], d.logs[name]
+	d.mu.Unlock()
+	if f.l == nil || current.l != nil {
+		return nil
+	}
+	l := removedLog{TopicPartition: name, dir: f.dir, log: f.l, path: f.l.Dir()}
+	if err := d.writeNote(&l, logfile.ReasonStray); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	delete(d.futures, name)
+	f.dir.logs--
+	d.mu.Unlock()
+	return d.retire(f.dir, []removedLog{l})
+}
+
+// bringBack gives a stray log its old name, and leaves it to reopen. The checkpoints get its offsets first: otherwise a start
+// after a crash would serve the records below its log start offset. moving is held.
+func (d *Dirs) bringBack(key ident.TopicPartition, s strayLog) error {
+	note, err := logfile.ReadAsideNote(d.fs, s.path)
+	if err != nil {
+		return err
+	}
+	// With writtenByThisProcess, damage is not taken for a torn write, and is not cut.
+	b := brokenLog{path: s.dir.pathOf(key), dir: s.dir, err: errNotOpened, offsets: noOffsets, writtenByThisProcess: true}
+	b.offsets[logfile.LogStartCheckpoint] = note.LogStartOffset
+	b.offsets[logfile.RecoveryPointCheckpoint] = note.RecoveryPoint
+	b.offsets[logfile.HighWatermarkCheckpoint] = note.HighWatermark
+	if err := d.clearLeftover(s.dir, key, [16]byte{}); err != nil {
+		return err
+	}
+	d.mu.Lock()
+	d.broken[key] = b
+	s.dir.logs++
+	d.mu.Unlock()
+	err = d.rewriteCheckpoints(s.dir)
+	if err == nil {
+		err = d.fs.Rename(s.path, b.path)
+	}
+	if err != nil {
+		d.takeOut(key)
+		return err
+	}
+	return d.syncNamesOf(s.dir)
+}
+
+// StraysIn yields the topic id and the partition of each stray log in a directory. The loop must not call the Dirs.
+func (d *Dirs) StraysIn(path string) iter.Seq2[[16]byte, int32] {
+	return func(yield func([16]byte, int32) bool) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		for key, logs := range d.notOpen.strays {
+			isHere := slices.ContainsFunc(logs, func(s strayLog) bool { return s.dir.path == path })
+			if isHere && !yield(key.TopicID, key.Partition) {
+				return
+			}
+		}
+	}
+}

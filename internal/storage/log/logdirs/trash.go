@@ -1,0 +1,133 @@
+package logdirs
+
+import (
+	"cmp"
+	"errors"
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log/logfile"
+)
+
+// The logs of a topic in the trash are stray logs. They are the only set-aside data that a lack of space removes, and only while the
+// metadata says that they are in the trash: a note on the disk does not know that the topic has been restored.
+
+// Trash is what the metadata says about deleted topics. Its methods are called with locks held, and must not wait.
+type Trash interface {
+	// Deleted returns the name of a topic of the trash and the time of its deletion, or false for any other topic.
+	Deleted(topicID [16]byte) (name string, deletedMs int64, ok bool)
+	// GaveUp is told of each log that was removed to make room.
+	GaveUp(topicID [16]byte, partition int32)
+}
+
+// SetTrash lets full disks remove the logs of the trash.
+func (d *Dirs) SetTrash(t Trash) { d.notOpen.trash.Store(&t) }
+
+// MoveToTrash is MarkStrays for the logs of deleted topics. These come back even if they are empty, because only that shows that the
+// partition had no records.
+func (d *Dirs) MoveToTrash(names ...ident.TopicPartition) error {
+	defer d.moving.lock(names...)()
+	return d.setAside(logfile.ReasonTrash, names...)
+}
+
+// HasStray reports whether this process has found or made a stray log of a partition. It touches no disk.
+func (d *Dirs) HasStray(topicID [16]byte, partition int32) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.notOpen.strays[ident.TopicIDPartition{TopicID: topicID, Partition: partition}]) > 0
+}
+
+// trashedTopic is what one log directory has of a topic of the trash.
+type trashedTopic struct {
+	id        [16]byte
+	name      string
+	deletedMs int64
+	logs      []trashedLog
+}
+
+type trashedLog struct {
+	partition int32
+	path      string
+}
+
+// wantedBytes returns the free space below which the trash gives way. A disk with a small reserve would be full between two checks, so
+// it is at least the default reserve.
+func (dir *logDir) wantedBytes(reserve, total int64) int64 {
+	if dir.noSpace.Load() != nil {
+		reserve += reserve / 4 // see watchSpace
+	}
+	return max(reserve, min(total/reserveShare, maxReserve))
+}
+
+// evictTrash removes topics of the trash, the oldest first, until a disk has the wanted free bytes. It returns the free bytes. Appends wait
+// for it instead of being refused.
+func (d *Dirs) evictTrash(dir *logDir, free, wanted int64) int64 {
+	trash := d.notOpen.trash.Load()
+	if free >= wanted || trash == nil {
+		return free
+	}
+	for _, t := range d.trashIn(dir, *trash) {
+		if free >= wanted {
+			break
+		}
+		doomed := d.evictTopic(dir, t, *trash)
+		if len(doomed) > 0 {
+			d.slog.Warn("log directory nearly full: removing a deleted topic from the trash, so that records are not refused; it can no longer be restored from this disk",
+				"topic", t.name, "topic_id", ident.UUID(t.id).String(), "partitions", len(doomed), "dir", dir.path, "free", free)
+		}
+		for _, path := range doomed {
+			if free >= wanted {
+				d.removeDirAfter(dir, 0, path)
+				continue
+			}
+			d.removeUntilGone(dir, path, false)
+			if now, _, err := d.fs.FreeBytes(dir.path); err == nil {
+				free = now
+			}
+		}
+	}
+	return free
+}
+
+// evictTopic gives the logs of a topic the names of deleted ones, and returns their paths.
+func (d *Dirs) evictTopic(dir *logDir, t *trashedTopic, trash Trash) (doomed []string) {
+	for _, l := range t.logs {
+		if _, _, still := trash.Deleted(t.id); !still {
+			break
+		}
+		path, err := logfile.RetireSetAside(d.fs, dir.path, filepath.Base(l.path))
+		if path != "" {
+			doomed = append(doomed, path)
+		} else if !errors.Is(err, logfile.ErrNotFound) {
+			continue
+		}
+		d.forgetStray(ident.TopicIDPartition{TopicID: t.id, Partition: l.partition}, l.path)
+		trash.GaveUp(t.id, l.partition)
+	}
+	return doomed
+}
+
+// trashIn returns the trash of a directory, the oldest deletion first. It leaves out logs that never had records.
+func (d *Dirs) trashIn(dir *logDir, trash Trash) (topics []*trashedTopic) {
+	byID := map[[16]byte][]trashedLog{}
+	d.mu.Lock()
+	for key, strays := range d.notOpen.strays {
+		for _, s := range strays {
+			if s.dir == dir && !s.emptyInTrash {
+				byID[key.TopicID] = append(byID[key.TopicID], trashedLog{key.Partition, s.path})
+			}
+		}
+	}
+	d.mu.Unlock()
+	for id, logs := range byID {
+		if name, deletedMs, ok := trash.Deleted(id); ok {
+			slices.SortFunc(logs, func(a, b trashedLog) int { return cmp.Compare(a.path, b.path) })
+			topics = append(topics, &trashedTopic{id, name, deletedMs, logs})
+		}
+	}
+	slices.SortFunc(topics, func(a, b *trashedTopic) int {
+		return cmp.Or(cmp.Compare(a.deletedMs, b.deletedMs), slices.Compare(a.id[:], b.id[:]))
+	})
+	return topics
+}

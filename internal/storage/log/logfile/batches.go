@@ -1,0 +1,76 @@
+package logfile
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
+)
+
+const (
+	ScanChunk   = 64 << 10 // for reading a whole file
+	LookupChunk = 4 << 10  // for finding a place that the index says is near
+)
+
+// EachHeader calls do with the headers of the batches between two positions, for as long as do returns true. It returns the position
+// at which it has stopped. It checks no checksum.
+func EachHeader(f io.ReaderAt, chunk int, position, end int64, do func(record.Batch) bool) (int64, error) {
+	w := record.NewScanner(f, chunk)
+	defer w.Close()
+	for position < end {
+		b, bytes, err := w.Header(position, end)
+		if err != nil || !do(b) {
+			return position, err
+		}
+		position += bytes
+	}
+	return position, nil
+}
+
+// EachHeaderOf is eachHeader for a whole file. whole is false if it has stopped at a header that is damaged.
+func EachHeaderOf(fsys vfs.FS, path string, do func(record.Batch) error) (whole bool, err error) {
+	f, err := fsys.Open(path)
+	if err != nil {
+		return false, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return false, err
+	}
+	reached, readErr := EachHeader(f, ScanChunk, 0, size, func(b record.Batch) bool {
+		err = do(b)
+		return err == nil
+	})
+	if readErr != nil && !record.IsBadBatch(readErr) {
+		return false, readErr
+	}
+	return reached == size, err
+}
+
+// IsZeroed reports whether a range contains only zeros.
+func IsZeroed(f io.ReaderAt, from, to int64) bool {
+	buf := make([]byte, min(to-from, ScanChunk))
+	for from < to {
+		n, err := f.ReadAt(buf[:min(int64(len(buf)), to-from)], from)
+		if n == 0 || err != nil && !errors.Is(err, io.EOF) || bytes.Count(buf[:n], []byte{0}) != n {
+			return false
+		}
+		from += int64(n)
+	}
+	return true
+}
+
+// FindBatch looks for an intact batch anywhere from a position on that may be one of a segment: it has at least an offset.
+func FindBatch(f io.ReaderAt, from, size, minOffset, base int64) (at, offset int64, found bool, err error) {
+	s := record.NewScanner(f, ScanChunk)
+	defer s.Close()
+	at, found, err = s.Find(from, size, func(b record.Batch) bool {
+		offset = b.BaseOffset()
+		return offset >= minOffset && offset-base <= math.MaxInt32
+	})
+	return at, offset, found, err
+}

@@ -1,0 +1,52 @@
+package logfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"path/filepath"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logio"
+)
+
+// CleanShutdown is the content of .kafka_cleanshutdown, the marker of a log directory whose logs were all closed. It is
+// JSON since Kafka 3.7 (KIP-966); the empty file of an older version is a marker too.
+type CleanShutdown struct {
+	Version     int   `json:"version"`
+	BrokerEpoch int64 `json:"brokerEpoch"`
+}
+
+func (c CleanShutdown) Encode() []byte {
+	b, err := json.Marshal(c)
+	if err != nil {
+		panic(err) // two numbers
+	}
+	return b
+}
+
+// decodeCleanShutdown never fails: what counts is that the file exists. The epoch is -1 if it cannot be read.
+func decodeCleanShutdown(b []byte) CleanShutdown {
+	c := CleanShutdown{BrokerEpoch: -1}
+	if err := json.NewDecoder(bytes.NewReader(b)).Decode(&c); err != nil {
+		return CleanShutdown{BrokerEpoch: -1}
+	}
+	return c
+}
+
+// RemoveCleanShutdown removes a directory's marker, so that the next start notices a crash.
+func RemoveCleanShutdown(fsys vfs.FS, dir string) error {
+	if err := fsys.Remove(filepath.Join(dir, CleanShutdownFile)); err != nil {
+		return err
+	}
+	return fsys.SyncDir(dir)
+}
+
+// ReadCleanShutdown reads a log directory's marker of a clean shutdown, and leaves it there. The epoch is -1 if there is no marker,
+// or if it has none.
+func ReadCleanShutdown(fsys vfs.FS, dir string) (brokerEpoch int64, found bool, err error) {
+	b, err := logio.ReadFile(fsys, filepath.Join(dir, CleanShutdownFile))
+	if logio.IsNotExist(err) {
+		return -1, false, nil
+	}
+	return decodeCleanShutdown(b).BrokerEpoch, err == nil, err
+}

@@ -1,0 +1,178 @@
+package logfile
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/ident"
+	"gregor/internal/storage/log/logio"
+)
+
+// MetaProperties is the content of meta.properties, which says which node a log directory belongs to. Version 1 is for nodes
+// with controllers, version 0 for brokers on ZooKeeper. Apache Kafka 3.9 keeps an existing directory id in version 0, but does
+// not create one.
+type MetaProperties struct {
+	Version     int
+	ClusterID   string
+	NodeID      int32 // -1 if the file has none
+	DirectoryID [16]byte
+}
+
+// maxMetaBytes is the largest valid file.
+const maxMetaBytes = 64 << 10
+
+// DecodeMetaProperties reads a Java properties file. Version 0, of a ZooKeeper cluster, has broker.id for node.id.
+// Error: ErrCorrupt.
+func DecodeMetaProperties(path string, b []byte) (MetaProperties, error) {
+	m, err := parseMetaProperties(path, b)
+	if err != nil {
+		err = fmt.Errorf("%w; write it again with version=1 (0 on ZooKeeper), the cluster.id and node.id (broker.id) of this node, and its old directory.id", err)
+	}
+	return m, err
+}
+
+func parseMetaProperties(path string, b []byte) (MetaProperties, error) {
+	m := MetaProperties{NodeID: -1}
+	if len(b) > maxMetaBytes {
+		return m, logio.Corruptf(path, "%d bytes are too many", len(b))
+	}
+	values := map[string]string{}
+	lines := bufio.NewScanner(bytes.NewReader(b))
+	for lines.Scan() {
+		line := strings.TrimSpace(lines.Text())
+		if line == "" || line[0] == '#' || line[0] == '!' {
+			continue
+		}
+		key, value, ok := strings.Cut(line, "=")
+		if !ok {
+			return m, logio.Corruptf(path, "line %q is not key=value", line)
+		}
+		values[strings.TrimSpace(key)] = strings.TrimSpace(value)
+	}
+	if err := lines.Err(); err != nil {
+		return m, logio.Corruptf(path, "%v", err)
+	}
+	var err error
+	if m.Version, err = strconv.Atoi(values["version"]); err != nil || m.Version < 0 || m.Version > 1 {
+		return m, logio.Corruptf(path, "version=%s is unknown, 0 or 1 was expected", values["version"])
+	}
+	m.ClusterID = values["cluster.id"]
+	id, ok := values["node.id"]
+	if !ok {
+		id, ok = values["broker.id"]
+	}
+	if ok {
+		n, err := strconv.ParseInt(id, 10, 32)
+		if err != nil || n < 0 {
+			return m, logio.Corruptf(path, "node.id=%s is not a number from 0 on", id)
+		}
+		m.NodeID = int32(n)
+	}
+	if id, ok := values["directory.id"]; ok {
+		if m.DirectoryID, err = ParseID(id); err != nil {
+			return m, logio.Corruptf(path, "directory.id: %v", err)
+		}
+	}
+	return m, nil
+}
+
+// nodeIDKey is the name of the node's id, by version.
+var nodeIDKey = [2]string{"broker.id", "node.id"}
+
+// Encode makes the file's content.
+func (m MetaProperties) Encode(now time.Time) []byte {
+	b := fmt.Appendf(nil, "#\n#%s\n", now.UTC().Format("Mon Jan 02 15:04:05 MST 2006"))
+	b = fmt.Appendf(b, "cluster.id=%s\n", m.ClusterID)
+	b = fmt.Appendf(b, "directory.id=%s\n", ident.UUID(m.DirectoryID).String())
+	b = fmt.Appendf(b, "%s=%d\n", nodeIDKey[m.Version], m.NodeID)
+	return fmt.Appendf(b, "version=%d\n", m.Version)
+}
+
+// CheckEngine returns ErrInconsistent for a directory of a node whose metadata is elsewhere, in ZooKeeper or on controllers.
+// Its topics would be unknown here, and its logs would be marked as stray.
+func (m MetaProperties) CheckEngine(path string, zooKeeper bool) error {
+	switch {
+	case zooKeeper && m.Version != 0:
+		return fmt.Errorf("%w: %s belongs to a node that uses controllers and not ZooKeeper; remove zookeeper.connect, or use another directory in log.dirs",
+			ErrInconsistent, path)
+	case !zooKeeper && m.Version == 0:
+		return fmt.Errorf("%w: %s belongs to a broker that uses ZooKeeper; set zookeeper.connect, or use another directory in log.dirs", ErrInconsistent, path)
+	}
+	return nil
+}
+
+// MetaPropertiesPath is the path of a log directory's meta.properties.
+func MetaPropertiesPath(dir string) string { return filepath.Join(dir, MetaPropertiesFile) }
+
+// ReadMetaProperties reads a log directory's meta.properties; nil if the directory was never formatted. It locks and writes
+// nothing.
+func ReadMetaProperties(fsys vfs.FS, dir string) (*MetaProperties, error) {
+	path := MetaPropertiesPath(dir)
+	b, err := logio.ReadFile(fsys, path)
+	if logio.IsNotExist(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	m, err := DecodeMetaProperties(path, b)
+	if err != nil {
+		return nil, err
+	}
+	return &m, nil
+}
+
+// Format creates a log directory for a node and a cluster, with a new directory id, as OpenDirs does for an empty one.
+func Format(fsys vfs.FS, dir, clusterID string, nodeID int32) error {
+	return FormatAs(fsys, dir, clusterID, nodeID, [16]byte{})
+}
+
+// FormatAs is Format with a directory id; zero is a new one.
+func FormatAs(fsys vfs.FS, dir, clusterID string, nodeID int32, directoryID [16]byte) error {
+	if err := vfs.MakeDir(fsys, dir); err != nil {
+		return err
+	}
+	vfs.SyncAbove(fsys, dir)
+	m := MetaProperties{Version: 1, ClusterID: clusterID, NodeID: nodeID, DirectoryID: directoryID}
+	if directoryID == [16]byte{} {
+		m.DirectoryID = ident.NewUUID()
+	}
+	return WriteMetaProperties(fsys, dir, m)
+}
+
+// WriteMetaProperties replaces the meta.properties of a directory, atomically and durably.
+func WriteMetaProperties(fsys vfs.FS, dir string, m MetaProperties) error {
+	return vfs.ReplaceFile(fsys, MetaPropertiesPath(dir), m.Encode(time.Now()), vfs.Synced)
+}
+
+// Map is the content by key.
+func (m MetaProperties) Map() map[string]string {
+	values := map[string]string{"version": strconv.Itoa(m.Version), "cluster.id": m.ClusterID}
+	if m.DirectoryID != [16]byte{} {
+		values["directory.id"] = ident.UUID(m.DirectoryID).String()
+	}
+	if m.NodeID >= 0 {
+		values[nodeIDKey[m.Version]] = strconv.Itoa(int(m.NodeID))
+	}
+	return values
+}
+
+// LockPath is the path of a directory's lock file.
+func LockPath(dir string) string { return filepath.Join(dir, LockFile) }
+
+// Origins returns what tells a log directory from its copies: the origins of two files that stay. Either may be replaced one day, as
+// Apache Kafka does with the lock. The directory itself would not do, because all machines of one image may have it.
+func Origins(fsys vfs.FS, dir string) (origins []vfs.Origin) {
+	for _, name := range []string{MetaPropertiesFile, LockFile} {
+		if origin, err := vfs.OriginOf(fsys, filepath.Join(dir, name)); err == nil {
+			origins = append(origins, origin)
+		}
+	}
+	return origins
+}

@@ -1,0 +1,75 @@
+package logfile
+
+import (
+	"path/filepath"
+	"slices"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/protocol/record"
+)
+
+// Summary is what a partition's directory holds, found without opening the log, which would change it.
+type Summary struct {
+	Start, End int64 // the base offset of the first segment, and the offset after the last batch that can be read
+	LastEpoch  int32 // of that batch; -1 if there is none
+	Bytes      int64 // of the segments
+}
+
+func Summarize(fsys vfs.FS, dir string) (Summary, error) {
+	s := Summary{LastEpoch: -1}
+	names, err := fsys.ReadDir(dir)
+	if err != nil {
+		return s, err
+	}
+	var bases []int64
+	for _, e := range names {
+		if base, suffix, ok := ParseSegmentName(e.Name()); ok && suffix == LogSuffix {
+			info, err := e.Info()
+			if err != nil {
+				return s, err
+			}
+			bases = append(bases, base)
+			s.Bytes += info.Size()
+		}
+	}
+	if len(bases) == 0 {
+		return s, nil
+	}
+	s.Start, s.End = slices.Min(bases), slices.Max(bases)
+	slices.Sort(bases)
+	for _, base := range slices.Backward(bases) {
+		end, epoch, err := LastBatchOf(fsys, SegmentPath(dir, base, LogSuffix))
+		if err != nil || end >= 0 {
+			s.End, s.LastEpoch = max(s.End, end), epoch
+			return s, err
+		}
+	}
+	return s, nil
+}
+
+// LastBatchOf returns the offset after the last batch of a file whose header can be read, and its leader epoch; -1, -1 if there
+// is none.
+func LastBatchOf(fsys vfs.FS, path string) (end int64, epoch int32, err error) {
+	end, epoch = -1, -1
+	_, err = EachHeaderOf(fsys, path, func(b record.Batch) error {
+		end, epoch = b.NextOffset(), b.LeaderEpoch()
+		return nil
+	})
+	return end, epoch, err
+}
+
+// ReadTopicID returns the topic id of a partition's directory; zero if it has none that can be decoded.
+func ReadTopicID(fsys vfs.FS, dir string) ([16]byte, error) {
+	return inspectFile(fsys, filepath.Join(dir, PartitionMetadataFile), DecodePartitionMetadata)
+}
+
+// SizeOf returns the bytes of the files in a directory.
+func SizeOf(fsys vfs.FS, dir string) (bytes int64, err error) {
+	names, err := fsys.ReadDir(dir)
+	for _, e := range names {
+		if info, err := e.Info(); err == nil && !e.IsDir() {
+			bytes += info.Size()
+		}
+	}
+	return bytes, err
+}

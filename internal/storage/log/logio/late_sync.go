@@ -1,0 +1,154 @@
+package logio
+
+import (
+	"cmp"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gregor/internal/base/vfs"
+)
+
+// LateSync is the file system of one log directory. While the logs are closed, or synced after a recovery, it replaces their
+// fsyncs with a single sync of the whole disk.
+// Ten thousand logs with new records would need fifty thousand fsyncs, which take half a minute.
+type LateSync struct {
+	vfs.FS
+	disk vfs.Disk
+	late atomic.Bool
+
+	mu     sync.Mutex
+	failed error // the disk reports an error only once
+}
+
+func (l *LateSync) syncDisk() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.failed = errors.Join(l.failed, l.disk.Sync())
+	return l.failed
+}
+
+// SyncsLater reports whether a sync of the whole disk will follow, so that single files need none.
+func SyncsLater(fsys vfs.FS) bool {
+	l, ok := fsys.(*LateSync)
+	return ok && l.late.Load()
+}
+
+type lateSyncFile struct {
+	vfs.File
+	fs *LateSync
+}
+
+// NewLateSync returns the file system unchanged if it cannot sync a whole disk.
+func NewLateSync(fsys vfs.FS, dir string) (vfs.FS, *LateSync) {
+	opener, ok := fsys.(interface {
+		OpenDisk(name string) (vfs.Disk, error)
+	})
+	if !ok {
+		return fsys, nil
+	}
+	// It is opened now, because it reports errors since the opening.
+	disk, err := opener.OpenDisk(dir)
+	if err != nil {
+		return fsys, nil
+	}
+	l := &LateSync{FS: fsys, disk: disk}
+	return l, l
+}
+
+// Begin is called when nobody writes to the logs. It syncs the disk, as required before a log renames a
+// snapshot or raises its recovery point. After that, fsyncs are delayed, unless the disk had an error or does not report errors
+// reliably. It works on nil.
+func (l *LateSync) Begin() {
+	if l != nil && l.syncDisk() == nil {
+		l.late.Store(l.disk.Reliable())
+	}
+}
+
+// WriteMeanwhile syncs the disk while the logs are closed, so that the last sync has less to write. The caller calls stop
+// before end.
+func (l *LateSync) WriteMeanwhile() (stop func()) {
+	if l == nil || !l.late.Load() {
+		return func() {}
+	}
+	done := make(chan struct{})
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		tick := time.NewTicker(200 * time.Millisecond)
+		defer tick.Stop()
+		for {
+			select {
+			case <-done:
+				return
+			case <-tick.C:
+				_ = l.syncDisk() // end reports an error
+			}
+		}
+	})
+	return func() {
+		close(done)
+		wg.Wait()
+	}
+}
+
+// End does the delayed sync. It works on nil.
+func (l *LateSync) End() error {
+	if l == nil || !l.late.Swap(false) {
+		return nil
+	}
+	return l.syncDisk()
+}
+
+// Close is end for the last time.
+func (l *LateSync) Close() error {
+	if l == nil {
+		return nil
+	}
+	return cmp.Or(l.End(), l.disk.Close())
+}
+
+func (l *LateSync) file(f vfs.File, err error) (vfs.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return &lateSyncFile{f, l}, nil
+}
+
+// Open implements vfs.FS, like the others.
+func (l *LateSync) Open(name string) (vfs.File, error) { return l.file(l.FS.Open(name)) }
+
+func (l *LateSync) OpenWrite(name string) (vfs.File, error) { return l.file(l.FS.OpenWrite(name)) }
+
+func (l *LateSync) Reopen(name string) (vfs.File, error) { return l.file(l.FS.Reopen(name)) }
+
+func (l *LateSync) Create(name string) (vfs.File, error) { return l.file(l.FS.Create(name)) }
+
+// ReadSmall implements vfs.SmallReader.
+func (l *LateSync) ReadSmall(name string) ([]byte, error) { return vfs.ReadSmall(l.FS, name) }
+
+// SyncPiece implements vfs.Piecewise.
+func (l *LateSync) SyncPiece(name string, position int64) error {
+	return vfs.InPieces(l.FS).SyncPiece(name, position)
+}
+
+// RemoveInPieces implements vfs.Piecewise.
+func (l *LateSync) RemoveInPieces(name string) error { return vfs.InPieces(l.FS).RemoveInPieces(name) }
+
+func (l *LateSync) SyncDir(name string) error {
+	if l.late.Load() {
+		return nil
+	}
+	return l.FS.SyncDir(name)
+}
+
+func (f *lateSyncFile) Sync() error {
+	if f.fs.late.Load() {
+		return nil
+	}
+	return f.File.Sync()
+}
+
+// TrySync syncs the whole disk if the disk reports errors reliably, and reports whether all files
+// are now durable. l may be nil.
+func (l *LateSync) TrySync() bool { return l != nil && l.disk.Reliable() && l.syncDisk() == nil }

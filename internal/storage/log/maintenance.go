@@ -1,0 +1,159 @@
+package log
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gregor/internal/base/health"
+	"gregor/internal/storage/log/logfile"
+)
+
+// Maintenance is the view of a log for package logdirs, which owns the log. Its methods checkpoint,
+// compact, scrub, move and abandon the log. They take the log's locks themselves, and never hand
+// out a lock or a segment. A replica needs none of them.
+type Maintenance struct{ *Log }
+
+// Maintenance returns the methods for the owner of the log.
+func (l *Log) Maintenance() Maintenance { return Maintenance{l} }
+
+// Status is the state of a log that its directory needs for its decisions.
+type Status struct {
+	// Offsets are the offsets with which the log could be opened again.
+	Offsets logfile.Offsets
+	// CommittedEnd is the end offset that the log must reach when it is opened again.
+	CommittedEnd int64
+	// NeverFlushed is true while the name of the log's directory may not be durable.
+	NeverFlushed bool
+	// LostRecords is true if Open removed a torn write or records after a gap, or found a hole.
+	LostRecords bool
+	// NeedsSync is true until SyncRecovered has been called, if Open left it any work.
+	NeedsSync bool
+	// HasSuspects is true while RecheckSuspects has segments to read.
+	HasSuspects bool
+	// Damage lists the damaged ranges that reach above the log start offset.
+	Damage []Damage
+}
+
+// Status returns the current status. It takes no lock, so it never waits for the disk.
+func (l Maintenance) Status() Status {
+	return Status{
+		Offsets: logfile.Offsets{
+			logfile.HighWatermarkCheckpoint: l.HighWatermark(), logfile.RecoveryPointCheckpoint: l.RecoveryPoint(),
+			logfile.LogStartCheckpoint: l.StartOffset(), logfile.CleanerCheckpoint: l.compactedTo.Load(),
+		},
+		CommittedEnd: l.beforeGap(l.HighWatermark()),
+		NeverFlushed: l.flush.neverFlushed.Load(),
+		LostRecords:  l.cut,
+		NeedsSync:    l.recovered,
+		HasSuspects:  l.damage.suspects.Load() != nil,
+		Damage:       l.unrepaired(),
+	}
+}
+
+// CheckpointOffset returns the log's entry for a checkpoint file, or -1 if the log needs none. It
+// takes no lock, so Options.Lowered may call it.
+func (l Maintenance) CheckpointOffset(kind logfile.CheckpointKind) int64 {
+	switch kind {
+	case logfile.HighWatermarkCheckpoint:
+		return l.HighWatermark()
+	case logfile.RecoveryPointCheckpoint:
+		return l.beforeGap(l.RecoveryPoint())
+	case logfile.LogStartCheckpoint:
+		return l.checkpointedStart()
+	}
+	return l.compactedTo.Load()
+}
+
+// SaveEpochs brings leader-epoch-checkpoint up to date.
+func (l Maintenance) SaveEpochs() error { return l.epochs.save() }
+
+// AwaitTruncation waits for a running truncation, which may still be setting records aside. It
+// reports whether the log is usable.
+func (l Maintenance) AwaitTruncation() bool { return l.checkUsable() == nil }
+
+// CheckCopy returns ErrUnexpectedOffset unless a future log has all the offsets that it needs to
+// replace this log.
+func (l Maintenance) CheckCopy(future *Log) error {
+	if have, want := future.EndOffset(), l.EndOffset(); have != want {
+		return fmt.Errorf("%w: the copy %s ends at %d and its log at %d, so the log stays", ErrUnexpectedOffset, future.Dir(), have, want)
+	}
+	// Without its first records the copy would have the remote ones deleted, or would count on some that were never copied.
+	if l.remote.possible.Load() && (future.StartOffset() > l.StartOffset() || future.LocalStartOffset() > l.LocalStartOffset()) {
+		return fmt.Errorf("%w: the copy %s starts at %d, locally at %d, and its log at %d and %d, so the log stays", ErrUnexpectedOffset,
+			future.Dir(), future.StartOffset(), future.LocalStartOffset(), l.StartOffset(), l.LocalStartOffset())
+	}
+	return nil
+}
+
+// TakeOver continues where a closed log with the same records has stopped: with all that a copy of the records does not show.
+//
+// But the copy counts as never compacted. A compaction that ran while the move began has removed values that the copy has. If their
+// tombstones were in the clean part, they would expire without removing these values.
+func (l Maintenance) TakeOver(closed *Log) {
+	l.unconfirmed.Store(closed.unconfirmed.Load())
+	// No other goroutine can reach l yet, so holding the locks of two logs cannot deadlock.
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	closed.mu.Lock()
+	l.producers.TakeVerifications(&closed.producers)
+	closed.mu.Unlock()
+	l.remote.copied.Store(closed.Copied())
+	if epoch := closed.LatestEpoch(); epoch > l.LatestEpoch() { // it has no records yet, but followers ask where the epochs before it end
+		l.epochs.assign(epoch, l.EndOffset())
+	}
+}
+
+// checkpointedStart is the log start for the checkpoint; -1 if the first segment tells it. With tiered storage it never does: Apache
+// Kafka then takes a missing line for 0.
+func (l *Log) checkpointedStart() int64 {
+	start := l.StartOffset()
+	// An empty log has no leader epochs, so without its line the next start would suspect a remote part.
+	emptied := l.o.Tiered && start > 0 && start == l.EndOffset()
+	if start > (*l.segments.Load())[0].base || l.remote.possible.Load() || emptied {
+		return start
+	}
+	return -1
+}
+
+func (l Maintenance) ReportProblems(now time.Time, report health.Report) {
+	add := func(kind health.Kind, detail string) {
+		report(health.Problem{Kind: kind, Subject: l.Name().String(), Detail: detail})
+	}
+	if detail := l.describeDamage(); detail != "" {
+		add(health.DamagedRecords, detail)
+	}
+	if h, found := l.Hole(); found {
+		add(health.ReplicaLost, fmt.Sprintf("segments were removed from %s: offsets %d to %d", l.Dir(), h.From, h.To-1))
+	}
+	if detail := l.describeTieringMismatch(); detail != "" {
+		add(health.TieringMismatch, detail)
+	}
+	if err := l.retention.failure.Load(); err != nil {
+		add(health.RetentionFailed, (*err).Error())
+	}
+	if f := l.retention.future.Load(); f != nil && f.stillBlocks(l.Log, now) {
+		add(health.FutureTimestamp, f.String())
+	}
+}
+
+// describeDamage returns "" for a log without known damage.
+func (l *Log) describeDamage() string {
+	if list := l.unrepaired(); len(list) > 0 {
+		d := list[0]
+		detail := fmt.Sprintf("offsets %d to %d in %s at position %d: %v", d.Offset, d.EndOffset-1, d.File, d.Position, d.Cause)
+		if len(list) > 1 {
+			detail += fmt.Sprintf(" (the first of %d ranges)", len(list))
+		}
+		return detail
+	}
+	if list := l.suspectSegments(); len(list) > 0 {
+		return list[0].path(logfile.LogSuffix) + " was damaged before the last start, and is being read again"
+	}
+	return ""
+}
+
+// unrepaired returns the damage that readers can meet: not that of records which were deleted.
+func (l *Log) unrepaired() []Damage {
+	return slices.DeleteFunc(l.Damages(), func(d Damage) bool { return d.EndOffset <= l.StartOffset() })
+}

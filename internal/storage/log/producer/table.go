@@ -1,0 +1,301 @@
+package producer
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sort"
+
+	"gregor/internal/protocol/record"
+	"gregor/internal/storage/log/logfile"
+)
+
+// Table is the state of all producers of a log. The log's mutex guards it.
+//
+// A batch takes two steps: check changes copies in pending, and commit stores them after the batch was written. The next check
+// discards the copies of a failed append.
+type Table struct {
+	byID map[int64]*entry
+
+	// Transactions by first offset, ascending. A transaction whose marker is above the high watermark still limits the last
+	// stable offset.
+	ongoing      []openTxn
+	unreplicated []endedTxn // also ascending by marker, see awaitReplication
+
+	// verifying holds the producers whose first batch of a transaction waits for the coordinator's answer.
+	verifying map[int64]*verification
+	lastGuard Guard
+	verified  []int64 // producers whose verification the pending append ends
+
+	pending   []entry
+	pendingAt map[int64]int  // indexes of pending from fewPending on, by producer id
+	completed []completedTxn // by the batches of the pending append
+	started   []openTxn
+}
+
+type openTxn struct{ producerID, firstOffset int64 }
+
+type endedTxn struct{ firstOffset, markerOffset int64 }
+
+func (ps *Table) Reset() {
+	// Verifications end here, but no guard is used twice.
+	*ps = Table{byID: map[int64]*entry{}, lastGuard: ps.lastGuard, pending: ps.pending[:0], completed: ps.completed[:0], started: ps.started[:0]}
+}
+
+// Begin discards the changes of a failed append.
+func (ps *Table) Begin() {
+	ps.pending, ps.completed, ps.started, ps.verified = ps.pending[:0], ps.completed[:0], ps.started[:0], ps.verified[:0]
+	ps.pendingAt = nil
+}
+
+// Duplicate returns the earlier batch that an incoming one repeats.
+func (ps *Table) Duplicate(b record.Batch) (Batch, bool) {
+	p := ps.byID[b.ProducerID()]
+	if p == nil {
+		return Batch{}, false
+	}
+	return p.duplicate(b)
+}
+
+// Check applies a batch with a producer id, for a given offset, to the pending state. mark is its marker if it is a control
+// batch.
+func (ps *Table) Check(b record.Batch, t AppendOptions) error {
+	offset := b.BaseOffset()
+	p := ps.pendingCopy(b.ProducerID())
+	if !b.IsControl() {
+		if !t.Replicated && b.IsTransactional() {
+			if err := ps.checkVerified(p, b, t, offset); err != nil {
+				return err
+			}
+		}
+		if t.FromClient && len(ps.verifying) > 0 {
+			if err := ps.checkNotOvertaking(p, b, offset); err != nil {
+				return err
+			}
+		}
+		was := p.txnFirstOffset
+		if err := p.appendData(b, t, offset); err != nil {
+			return err
+		}
+		if was < 0 && p.txnFirstOffset >= 0 {
+			ps.started = append(ps.started, openTxn{p.id, offset})
+		}
+		ps.verified = append(ps.verified, p.id)
+		return nil
+	}
+	mark, ok, err := readMarker(b)
+	if !ok {
+		return err // its records were removed by compaction, or it is of another kind
+	}
+	txn, ok, err := p.appendMarker(b, mark, t, offset)
+	if err == nil && ok {
+		ps.completed = append(ps.completed, txn)
+	}
+	if ps.endsVerification(b, t) {
+		ps.verified = append(ps.verified, p.id)
+	}
+	return err
+}
+
+// fewPending is how many pending producers are searched without a map. The append of a follower may have thousands.
+const fewPending = 32
+
+// pendingCopy returns the pending copy of a producer.
+func (ps *Table) pendingCopy(id int64) *entry {
+	for i := range min(len(ps.pending), fewPending) {
+		if ps.pending[i].id == id {
+			return &ps.pending[i]
+		}
+	}
+	if len(ps.pending) >= fewPending {
+		if i, ok := ps.pendingAt[id]; ok {
+			return &ps.pending[i]
+		}
+		if ps.pendingAt == nil {
+			ps.pendingAt = map[int64]int{}
+		}
+		ps.pendingAt[id] = len(ps.pending)
+	}
+	if p := ps.byID[id]; p != nil {
+		ps.pending = append(ps.pending, *p)
+	} else {
+		ps.pending = append(ps.pending, newEntry(id))
+	}
+	return &ps.pending[len(ps.pending)-1]
+}
+
+// Commit stores the pending state. end is the log's end after the append. aborted is called for each aborted transaction, in
+// the order of the markers, with the last stable offset at that time.
+func (ps *Table) Commit(aborted func(txn logfile.AbortedTxn) error) error {
+	for i := range ps.pending {
+		p := &ps.pending[i]
+		if old := ps.byID[p.id]; old != nil {
+			*old = *p
+		} else {
+			c := *p
+			ps.byID[p.id] = &c
+		}
+	}
+	ps.endVerifications()
+	ps.ongoing = append(ps.ongoing, ps.started...)
+	for _, txn := range ps.completed {
+		i := sort.Search(len(ps.ongoing), func(i int) bool { return ps.ongoing[i].firstOffset >= txn.firstOffset })
+		if i < len(ps.ongoing) && ps.ongoing[i].firstOffset == txn.firstOffset {
+			ps.ongoing = slices.Delete(ps.ongoing, i, i+1)
+		}
+		if txn.aborted {
+			lso := txn.lastOffset + 1
+			if len(ps.ongoing) > 0 {
+				lso = min(lso, ps.ongoing[0].firstOffset)
+			}
+			entry := logfile.AbortedTxn{ProducerID: txn.producerID, FirstOffset: txn.firstOffset, LastOffset: txn.lastOffset, LastStableOffset: lso}
+			if err := aborted(entry); err != nil {
+				return err
+			}
+		}
+		ps.awaitReplication(txn)
+	}
+	ps.Begin()
+	return nil
+}
+
+// awaitReplication lets an ended transaction limit the last stable offset. Those that began after it and ended before it can never
+// be the limit, and are dropped.
+func (ps *Table) awaitReplication(txn completedTxn) {
+	n := len(ps.unreplicated)
+	for n > 0 && ps.unreplicated[n-1].firstOffset > txn.firstOffset {
+		n--
+	}
+	if n < len(ps.unreplicated) {
+		ps.unreplicated = slices.Clip(ps.unreplicated[:n]) // readers have the old entries
+	}
+	ps.unreplicated = append(ps.unreplicated, endedTxn{txn.firstOffset, txn.lastOffset})
+}
+
+// MarkReplicated removes ended transactions whose marker is below the high watermark.
+func (ps *Table) MarkReplicated(highWatermark int64) {
+	ps.unreplicated = unreplicatedAt(ps.unreplicated, highWatermark)
+}
+
+func unreplicatedAt(ended []endedTxn, highWatermark int64) []endedTxn {
+	return ended[sort.Search(len(ended), func(i int) bool { return ended[i].markerOffset >= highWatermark }):]
+}
+
+// UnstableTxns is what a reader needs to find the first unstable offset for any high watermark. It is immutable.
+type UnstableTxns struct {
+	logStart  int64
+	firstOpen int64
+	ended     []endedTxn
+}
+
+// UnstableTxns returns nil if the first unstable offset does not depend on the high watermark.
+func (ps *Table) UnstableTxns(logStart int64) *UnstableTxns {
+	if len(ps.unreplicated) == 0 {
+		return nil
+	}
+	return &UnstableTxns{logStart, ps.FirstOpen(), ps.unreplicated}
+}
+
+func (u *UnstableTxns) FirstAt(highWatermark int64) int64 {
+	first := u.firstOpen
+	if ended := unreplicatedAt(u.ended, highWatermark); len(ended) > 0 {
+		first = min(first, ended[0].firstOffset)
+	}
+	return max(first, u.logStart)
+}
+
+// FirstOpen is the first offset of an open transaction; MaxInt64 if none.
+func (ps *Table) FirstOpen() int64 {
+	if len(ps.ongoing) == 0 {
+		return math.MaxInt64
+	}
+	return ps.ongoing[0].firstOffset
+}
+
+// FirstUnstable is the first offset of a transaction that is open or not yet replicated; MaxInt64 if none.
+func (ps *Table) FirstUnstable() int64 {
+	first := ps.FirstOpen()
+	if len(ps.unreplicated) > 0 {
+		first = min(first, ps.unreplicated[0].firstOffset)
+	}
+	return first
+}
+
+// HasMarkers reports whether the log has a marker of any known producer.
+func (ps *Table) HasMarkers() bool {
+	for _, p := range ps.byID {
+		if p.coordinatorEpoch >= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// Expire removes producers without an open transaction that have written nothing since a time.
+func (ps *Table) Expire(beforeMs int64) {
+	for id, p := range ps.byID {
+		if p.txnFirstOffset < 0 && p.lastTimestampMs <= beforeMs {
+			delete(ps.byID, id)
+		}
+	}
+	for id, v := range ps.verifying {
+		if v.atMs <= beforeMs {
+			delete(ps.verifying, id)
+		}
+	}
+}
+
+// Snapshot returns the state for a snapshot file, by producer id.
+func (ps *Table) Snapshot() []logfile.SnapshotEntry {
+	list := slices.AppendSeq(make([]logfile.SnapshotEntry, 0, len(ps.byID)), ps.All)
+	slices.SortFunc(list, func(a, b logfile.SnapshotEntry) int { return cmp.Compare(a.ProducerID, b.ProducerID) })
+	return list
+}
+
+// Restore loads the state of a snapshot, without expired producers.
+func (ps *Table) Restore(entries []logfile.SnapshotEntry, expiredBeforeMs int64) {
+	ps.Reset()
+	for _, e := range entries {
+		p := restoredEntry(e)
+		if p.txnFirstOffset < 0 && p.lastTimestampMs <= expiredBeforeMs {
+			continue
+		}
+		ps.byID[p.id] = &p
+		if p.txnFirstOffset >= 0 {
+			ps.ongoing = append(ps.ongoing, openTxn{p.id, p.txnFirstOffset})
+		}
+	}
+	slices.SortFunc(ps.ongoing, func(a, b openTxn) int { return cmp.Compare(a.firstOffset, b.firstOffset) })
+}
+
+// Replay applies a batch that is already in the log.
+func (ps *Table) Replay(b record.Batch, aborted func(logfile.AbortedTxn) error) error {
+	ps.Begin()
+	if b.HasProducerID() {
+		if err := ps.Check(b, AppendOptions{Replicated: true}); err != nil {
+			return err
+		}
+	}
+	return ps.Commit(aborted)
+}
+
+// Len returns the number of producers.
+func (ps *Table) Len() int { return len(ps.byID) }
+
+// All yields the state of each producer, in no particular order.
+func (ps *Table) All(yield func(logfile.SnapshotEntry) bool) {
+	for _, p := range ps.byID {
+		if !yield(p.snapshot()) {
+			return
+		}
+	}
+}
+
+// AbortsPending reports whether the batches checked since Begin abort a transaction.
+func (ps *Table) AbortsPending() bool {
+	return slices.ContainsFunc(ps.completed, func(txn completedTxn) bool { return txn.aborted })
+}
+
+// TakeUnreplicated copies the ended transactions that still limit the last stable offset from
+// another table of the same log. A snapshot does not contain these transactions.
+func (ps *Table) TakeUnreplicated(other *Table) { ps.unreplicated = other.unreplicated }

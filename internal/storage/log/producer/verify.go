@@ -1,0 +1,126 @@
+package producer
+
+import (
+	"fmt"
+
+	"gregor/internal/protocol/record"
+)
+
+// Guard allows the append that opens a transaction of a producer in this partition, after the coordinator has confirmed that
+// the partition belongs to the producer's transaction (KIP-890). It becomes invalid when a batch or the marker of that
+// transaction is written. So an append that is delayed until after the abort cannot open a transaction that nobody would end.
+// The zero Guard opens nothing.
+type Guard uint64
+
+// Unverified is the Guard of an append without verification: it is switched off, or the caller is the coordinator.
+const Unverified Guard = 1
+
+// verification is the state of a producer between the question to the coordinator and the append.
+type verification struct {
+	guard Guard
+	atMs  int64
+	epoch int16
+	adds  bool // the coordinator adds the partition to the transaction: a producer of transactions version 2
+
+	// lowestSequence is the lowest sequence number of a waiting batch. Later batches must not be written before it, or it would
+	// be out of order for ever.
+	lowestSequence int32
+}
+
+func (ps *Table) StartVerification(id int64, epoch int16, sequence int32, adds bool, nowMs int64) (Guard, error) {
+	if p := ps.byID[id]; p != nil {
+		if epoch < p.epoch {
+			return 0, fmt.Errorf("%w: producer %d has epoch %d, the last seen is %d", ErrInvalidProducerEpoch, id, epoch, p.epoch)
+		}
+		if p.txnFirstOffset >= 0 && p.epoch == epoch {
+			return 0, nil
+		}
+	}
+	v := ps.verifying[id]
+	if v == nil {
+		if ps.verifying == nil {
+			ps.verifying = map[int64]*verification{}
+		}
+		ps.lastGuard++
+		v = &verification{guard: Unverified + ps.lastGuard, atMs: nowMs, epoch: epoch, adds: adds, lowestSequence: sequence}
+		ps.verifying[id] = v
+	}
+	switch {
+	case epoch > v.epoch:
+		v.epoch, v.lowestSequence = epoch, sequence
+	case epoch == v.epoch:
+		v.lowestSequence = min(v.lowestSequence, sequence)
+	}
+	return v.guard, nil
+}
+
+// TakeVerifications continues the verifications of a closed log with the same records. Each table
+// numbers its own guards, so the numbering continues too. Otherwise a late append with a guard of
+// the old log could open a later transaction.
+func (ps *Table) TakeVerifications(old *Table) {
+	ps.verifying, ps.lastGuard = old.verifying, old.lastGuard
+	old.verifying = nil
+}
+
+// AppendOptions select the checks of an append. A batch that is neither FromClient nor Replicated
+// was built by a coordinator in this process.
+type AppendOptions struct {
+	// FromClient enables the checks of sequence numbers.
+	FromClient bool
+	// Replicated disables all checks, because a leader has already accepted the batch.
+	Replicated bool
+	// Guard must be valid if the batch opens a transaction.
+	Guard Guard
+	// TransactionVersion is the KIP-890 version of the transaction that a marker ends.
+	TransactionVersion int8
+}
+
+// checkVerified refuses a transactional batch that the coordinator may not know of. p is the producer's state before the
+// append.
+func (ps *Table) checkVerified(p *entry, b record.Batch, t AppendOptions, offset int64) error {
+	if p.txnFirstOffset >= 0 && p.epoch == b.ProducerEpoch() || t.Guard == Unverified {
+		return nil
+	}
+	if err := p.checkEpoch(b, t, offset); err != nil {
+		return err
+	}
+	if v := ps.verifying[p.id]; t.Guard == 0 || v == nil || v.guard != t.Guard {
+		return fmt.Errorf("%w: Record was not part of an ongoing transaction", ErrInvalidTxnState)
+	}
+	return nil
+}
+
+// checkNotOvertaking refuses a client's batch that overtakes one which waits for verification. In transactions version 2 it also refuses
+// a first batch of an unknown producer with a sequence number above 0.
+func (ps *Table) checkNotOvertaking(p *entry, b record.Batch, offset int64) error {
+	v := ps.verifying[p.id]
+	if v == nil {
+		return nil
+	}
+	switch first := b.BaseSequence(); {
+	case v.adds && first != 0 && p.n == 0:
+		return fmt.Errorf("%w: producer %d at offset %d: %d (incoming seq. number), 0 is expected since no state of the producer is known",
+			ErrOutOfOrderSequence, p.id, offset, first)
+	case first > v.lowestSequence:
+		return fmt.Errorf("%w: producer %d at offset %d: %d (incoming seq. number), %d (earliest seen sequence)",
+			ErrOutOfOrderSequence, p.id, offset, first, v.lowestSequence)
+	}
+	return nil
+}
+
+// endsVerification reports whether a marker ends the transaction that a waiting batch belongs to. In transactions version 2 the
+// marker has a later epoch than its transaction; a waiting batch with the marker's epoch belongs to the next transaction, which
+// waits for this marker.
+func (ps *Table) endsVerification(marker record.Batch, t AppendOptions) bool {
+	v := ps.verifying[marker.ProducerID()]
+	return v != nil && (t.TransactionVersion < 2 || v.epoch < marker.ProducerEpoch())
+}
+
+// endVerifications ends the verification of producers whose transaction is now open or has ended.
+func (ps *Table) endVerifications() {
+	if len(ps.verifying) > 0 {
+		for _, id := range ps.verified {
+			delete(ps.verifying, id)
+		}
+	}
+}

@@ -1,0 +1,174 @@
+package log
+
+import (
+	"errors"
+	"hash/crc32"
+	"io/fs"
+	"slices"
+	"sort"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/storage/log/logfile"
+	"gregor/internal/storage/log/logio"
+)
+
+// txnIndex is a segment's transaction index. It is read at first use, because few segments have one, and then kept in memory.
+type txnIndex struct {
+	list      []logfile.AbortedTxn
+	loaded    bool
+	unwritten int  // number of entries at the end that are not yet in the file
+	dirty     bool // changed since the last sync
+	verified  bool // the list matches the batches; while it is not loaded: a file with the checksum sum does
+	sum       uint32
+	saved     txnChecksum // until useSavedChecksum
+}
+
+// checksum returns the crc32c of the file that has the list.
+func (x *txnIndex) checksum() uint32 {
+	if !x.loaded {
+		return x.sum
+	}
+	return crc32.Checksum(logfile.EncodeTxnIndex(x.list), logfile.Castagnoli)
+}
+
+// unload releases the memory of a list that is on disk.
+func (x *txnIndex) unload() {
+	if x.loaded && !x.dirty {
+		*x = txnIndex{verified: x.verified, sum: x.checksum()}
+	}
+}
+
+func (x *txnIndex) load(fsys vfs.FS, path string, base int64) error {
+	if x.loaded {
+		return nil
+	}
+	b, err := logio.ReadFile(fsys, path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	x.list, err = logfile.DecodeTxnIndex(path, b, base)
+	x.verified = x.verified && err == nil && crc32.Checksum(b, logfile.Castagnoli) == x.sum
+	if err != nil {
+		return err
+	}
+	x.loaded = true
+	return nil
+}
+
+// ready loads the list before an abort marker is written, because add must not fail after that. A damaged file is emptied; its
+// entries are rebuilt before somebody uses them.
+func (x *txnIndex) ready(fsys vfs.FS, path string, base int64) error {
+	err := x.load(fsys, path, base)
+	if errors.Is(err, ErrCorrupt) {
+		if err = logio.CutFile(fsys, path, 0); err == nil {
+			x.list, x.unwritten, x.loaded = nil, 0, true
+		}
+	}
+	return err
+}
+
+// add appends an entry to the list and the file. After a temporary error, the file gets the entry with the next one or with the
+// next sync, and so before the recovery point passes it. A crash before that rebuilds the index.
+func (x *txnIndex) add(fsys vfs.FS, path string, base int64, t logfile.AbortedTxn) error {
+	if err := x.ready(fsys, path, base); err != nil {
+		return err
+	}
+	x.list = append(x.list, t)
+	x.unwritten++
+	x.dirty = true
+	if err := x.write(fsys, path); err != nil && !logio.Retriable(err) {
+		return err
+	}
+	return nil
+}
+
+// write appends the missing entries to the file.
+func (x *txnIndex) write(fsys vfs.FS, path string) error {
+	if x.unwritten == 0 {
+		return nil
+	}
+	has := len(x.list) - x.unwritten
+	b := logfile.EncodeTxnIndex(x.list[has:])
+	err := logio.UpdateFile(fsys, path, func(f vfs.File) error {
+		if has == 0 { // it may have old entries
+			if err := f.Truncate(0); err != nil {
+				return err
+			}
+		}
+		_, err := f.WriteAt(b, int64(has)*logfile.AbortedTxnSize)
+		return err
+	})
+	if err == nil {
+		x.unwritten = 0
+	}
+	return err
+}
+
+// truncateTo removes the transactions whose marker is at or above an offset.
+func (x *txnIndex) truncateTo(fsys vfs.FS, path string, base, offset int64) error {
+	if err := x.load(fsys, path, base); err != nil && !errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	i := sort.Search(len(x.list), func(i int) bool { return x.list[i].LastOffset >= offset })
+	if i == len(x.list) && x.loaded {
+		return nil
+	}
+	has := min(i, len(x.list)-x.unwritten)
+	x.list, x.unwritten, x.loaded, x.dirty = x.list[:i], i-has, true, true
+	if _, err := fsys.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return logio.CutFile(fsys, path, int64(has)*logfile.AbortedTxnSize)
+}
+
+func (x *txnIndex) sync(fsys vfs.FS, path string) error {
+	if !x.dirty {
+		return nil
+	}
+	if err := x.write(fsys, path); err != nil {
+		return err
+	}
+	if err := logio.SyncFile(fsys, path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	x.dirty = false
+	return nil
+}
+
+// overlapping adds the entries that a reader of [from, to) needs. done says that no later segment can have another.
+func (x *txnIndex) overlapping(dst []logfile.AbortedTxn, from, to int64) (_ []logfile.AbortedTxn, done bool) {
+	first, _ := slices.BinarySearchFunc(x.list, from, compareMarker)
+	for _, t := range x.list[first:] {
+		if t.FirstOffset < to {
+			dst = append(dst, t)
+		}
+		if t.LastStableOffset >= to {
+			return dst, true
+		}
+	}
+	return dst, false
+}
+
+// loadTxns reads the transaction index unless it is in memory. mu is held. Errors: errGone, ErrCorrupt.
+func (s *segment) loadTxns() error {
+	switch {
+	case s.gone:
+		return errGone
+	case s.txn.loaded:
+		return nil
+	}
+	s.useSavedChecksum()
+	return s.txn.load(s.fs, s.path(logfile.TxnIndexSuffix), s.base)
+}
+
+// aborted adds a segment's entries that a reader of [from, to) needs. done says that no later segment can have another. Error:
+// errGone if the segment was deleted.
+func (s *segment) aborted(dst []logfile.AbortedTxn, from, to int64) (_ []logfile.AbortedTxn, done bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.loadTxns(); err != nil {
+		return nil, false, err
+	}
+	dst, done = s.txn.overlapping(dst, from, to)
+	return dst, done, nil
+}
