@@ -1,4 +1,4 @@
-package vfs
+package vfs_test
 
 import (
 	"bytes"
@@ -13,6 +13,9 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // step is one operation. Those on an open file or a lock count back from the one that was opened last.
@@ -27,12 +30,12 @@ type step struct {
 // side is one of the two file systems that are compared, with all that was opened in it. Closed files and locks stay in the lists.
 type side struct {
 	fsys interface {
-		FS
-		OpenDisk(name string) (Disk, error)
+		vfs.FS
+		OpenDisk(name string) (vfs.Disk, error)
 	}
 	root  string
-	files []File
-	locks []Lock
+	files []vfs.File
+	locks []vfs.Lock
 	steps int
 }
 
@@ -41,7 +44,7 @@ func kind(err error) string {
 	if err == nil {
 		return "no error"
 	}
-	var locked *LockedError
+	var locked *vfs.LockedError
 	if errors.As(err, &locked) {
 		return fmt.Sprintf("%s is locked by %d", filepath.Base(locked.Path), locked.PID)
 	}
@@ -124,7 +127,7 @@ func (s *side) do(st step) string {
 	return s.doWithFile(fromEnd(s.files, st.Back), st)
 }
 
-func (s *side) doWithFile(f File, st step) string {
+func (s *side) doWithFile(f vfs.File, st step) string {
 	switch st.Op {
 	case "ReadAt":
 		p := bytes.Repeat([]byte{'?'}, st.Bytes)
@@ -153,7 +156,7 @@ func (s *side) doWithFile(f File, st step) string {
 
 func fromEnd[T any](all []T, back int) T { return all[len(all)-1-back%len(all)] }
 
-func (s *side) opened(f File, err error) string {
+func (s *side) opened(f vfs.File, err error) string {
 	if err == nil {
 		s.files = append(s.files, f)
 	}
@@ -183,8 +186,8 @@ var prelude = []step{{Op: "MkdirAll", Name: "a/a"}, {Op: "Create", Name: "a/b"},
 
 // compare takes the same steps in memory and in a new directory below dir.
 func compare(t failer, dir string, steps []step) {
-	m := NewMem(nil)
-	disk := &side{fsys: OS{}, root: must(os.MkdirTemp(dir, ""))}
+	m := vfstest.NewMem(nil)
+	disk := &side{fsys: vfs.OS{}, root: must(os.MkdirTemp(dir, ""))}
 	mem := &side{fsys: m, root: "/root"}
 	defer disk.closeAll()
 	check(m.MkdirAll(mem.root))
@@ -196,7 +199,7 @@ func compare(t failer, dir string, steps []step) {
 			wantEqual(t, fmt.Sprintf("step %d, %+v, in memory, beside Linux", i, st), mem.do(st), disk.do(st))
 		}
 	}
-	wantEqual(t, "the files in memory, beside Linux", tree(m, mem.root), tree(OS{}, disk.root))
+	wantEqual(t, "the files in memory, beside Linux", tree(m, mem.root), tree(vfs.OS{}, disk.root))
 	wantEqual(t, "the open files in memory, beside Linux", mem.closeAll(), disk.closeAll())
 	check(m.RemoveAll(mem.root))
 	wantEqual(t, "the used bytes without any file", m.Used(), 0)

@@ -1,4 +1,4 @@
-package vfs
+package vfs_test
 
 import (
 	"maps"
@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // naiveNode is a file or directory with a page cache in which each byte is a page. It shares no code with Mem.
@@ -15,7 +18,7 @@ type naiveNode struct {
 	cache, disk []byte
 	dirty       []bool // for each byte of cache
 	shrunk      bool   // since the last sync
-	file        File
+	file        vfs.File
 
 	names, namesOnDisk map[string]*naiveNode // nil for a file
 }
@@ -64,7 +67,7 @@ func (n *naiveNode) syncAll() {
 
 // explains reports whether a power failure can leave of n what is found at a path. A nil n stands for nothing. If lucky is false,
 // only what was synced may be there. Otherwise each name and each byte may also be the new one.
-func (n *naiveNode) explains(fsys FS, name string, lucky bool) bool {
+func (n *naiveNode) explains(fsys vfs.FS, name string, lucky bool) bool {
 	info, err := fsys.Stat(name)
 	if n == nil || err != nil {
 		return n == nil && err != nil
@@ -102,7 +105,7 @@ var modelNames = []string{"f", "g", "d"}
 
 // crashModel takes the same steps in a Mem and in the naive model.
 type crashModel struct {
-	mem    *Mem
+	mem    *vfstest.Mem
 	root   *naiveNode
 	files  []*naiveNode // also those that have lost their names
 	writes byte
@@ -156,13 +159,13 @@ func (c *crashModel) sync(t *rapid.T) {
 	n.sync()
 }
 
-func (c *crashModel) loseSync(t *rapid.T) {
+func (c *crashModel) LoseSync(t *rapid.T) {
 	n := c.drawFile(t)
 	if n.shrunk {
 		t.Skip("nothing says whether the bytes that were cut off come back")
 	}
-	f := &faultFile{File: n.file, f: &Fault{Hook: func(Op, string) error { return &LostSync{ErrFault} }}}
-	wantError(t, "the lost sync", f.Sync(), ErrFault)
+	f := vfs.WithHook(n.file, func(vfs.Op, string) error { return &vfs.LostSync{Err: vfs.ErrFault} })
+	wantError(t, "the lost sync", f.Sync(), vfs.ErrFault)
 	clear(n.dirty)
 }
 
@@ -214,7 +217,7 @@ func TestCrashAgainstNaiveModel(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))
 		t.Repeat(map[string]func(*rapid.T){
 			"create": c.create, "write": c.write, "write more": c.write, "truncate": c.truncate, "rename": c.rename, "remove": c.remove,
-			"mkdir": c.mkdir, "sync": c.sync, "lose a sync": c.loseSync, "sync a directory": c.syncDir, "sync the disk": c.syncDisk,
+			"mkdir": c.mkdir, "sync": c.sync, "lose a sync": c.LoseSync, "sync a directory": c.syncDir, "sync the disk": c.syncDisk,
 			"": func(t *rapid.T) {
 				if after := mem.Crash(nil); !c.root.explains(after, "/", false) {
 					t.Fatalf("a power failure without luck left %q, want exactly what was synced", tree(after, "/"))

@@ -1,4 +1,4 @@
-package vfs
+package vfs_test
 
 import (
 	"maps"
@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // outcomes returns the different states that many power failures leave, sorted.
-func outcomes(crash func(*rand.Rand) *Mem) []string {
+func outcomes(crash func(*rand.Rand) *vfstest.Mem) []string {
 	rnd, seen := rand.New(rand.NewPCG(1, 2)), map[string]bool{}
 	for range 150 {
 		seen[tree(crash(rnd), "/")] = true
@@ -22,57 +25,57 @@ func outcomes(crash func(*rand.Rand) *Mem) []string {
 func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		history func(m *Mem, f File)
+		history func(m *vfstest.Mem, f vfs.File)
 		want    []string
 	}{
-		{"an append", func(_ *Mem, f File) { must(f.WriteAt([]byte("12"), 3)) }, []string{"f=old", "f=old1", "f=old12", "f=old\x00\x00"}},
-		{"an overwrite", func(_ *Mem, f File) { must(f.WriteAt([]byte("new"), 0)) }, []string{"f=old", "f=new"}},
-		{"a truncation", func(_ *Mem, f File) { check(f.Truncate(1)) }, []string{"f=old", "f=o"}},
-		{"an extension", func(_ *Mem, f File) { check(f.Truncate(4)) }, []string{"f=old", "f=old\x00"}},
-		{"a synced overwrite", func(m *Mem, _ File) { check(WriteFile(m, "f", []byte("new"), Synced)) }, []string{"f=new"}},
-		{"a synced file in an unsynced directory", func(m *Mem, _ File) {
-			check(WriteFile(m, "g", []byte("x"), Synced))
+		{"an append", func(_ *vfstest.Mem, f vfs.File) { must(f.WriteAt([]byte("12"), 3)) }, []string{"f=old", "f=old1", "f=old12", "f=old\x00\x00"}},
+		{"an overwrite", func(_ *vfstest.Mem, f vfs.File) { must(f.WriteAt([]byte("new"), 0)) }, []string{"f=old", "f=new"}},
+		{"a truncation", func(_ *vfstest.Mem, f vfs.File) { check(f.Truncate(1)) }, []string{"f=old", "f=o"}},
+		{"an extension", func(_ *vfstest.Mem, f vfs.File) { check(f.Truncate(4)) }, []string{"f=old", "f=old\x00"}},
+		{"a synced overwrite", func(m *vfstest.Mem, _ vfs.File) { check(vfs.WriteFile(m, "f", []byte("new"), vfs.Synced)) }, []string{"f=new"}},
+		{"a synced file in an unsynced directory", func(m *vfstest.Mem, _ vfs.File) {
+			check(vfs.WriteFile(m, "g", []byte("x"), vfs.Synced))
 		}, []string{"f=old", "f=old g=x"}},
-		{"an unsynced file in a synced directory", func(m *Mem, _ File) {
-			check(WriteFile(m, "g", []byte("x"), Unsynced))
+		{"an unsynced file in a synced directory", func(m *vfstest.Mem, _ vfs.File) {
+			check(vfs.WriteFile(m, "g", []byte("x"), vfs.Unsynced))
 			check(m.SyncDir("/"))
 		}, []string{"f=old g=", "f=old g=x", "f=old g=\x00"}},
-		{"a synced directory in an unsynced one", func(m *Mem, _ File) {
+		{"a synced directory in an unsynced one", func(m *vfstest.Mem, _ vfs.File) {
 			check(m.MkdirAll("d"))
-			check(ReplaceFile(m, "d/g", []byte("x"), Synced))
+			check(vfs.ReplaceFile(m, "d/g", []byte("x"), vfs.Synced))
 		}, []string{"f=old", "d/ d/g=x f=old"}},
-		{"a removal", func(m *Mem, _ File) { check(m.Remove("f")) }, []string{"f=old", ""}},
-		{"a synced removal", func(m *Mem, _ File) {
+		{"a removal", func(m *vfstest.Mem, _ vfs.File) { check(m.Remove("f")) }, []string{"f=old", ""}},
+		{"a synced removal", func(m *vfstest.Mem, _ vfs.File) {
 			check(m.Remove("f"))
 			check(m.SyncDir("/"))
 		}, []string{""}},
-		{"a creation and then a removal", func(m *Mem, _ File) {
-			check(WriteFile(m, "g", []byte("x"), Synced))
+		{"a creation and then a removal", func(m *vfstest.Mem, _ vfs.File) {
+			check(vfs.WriteFile(m, "g", []byte("x"), vfs.Synced))
 			check(m.Remove("f"))
 		}, []string{"f=old", "f=old g=x", "g=x", ""}},
-		{"a rename", func(m *Mem, _ File) { check(m.Rename("f", "g")) }, []string{"f=old", "g=old"}},
-		{"two renames", func(m *Mem, _ File) {
+		{"a rename", func(m *vfstest.Mem, _ vfs.File) { check(m.Rename("f", "g")) }, []string{"f=old", "g=old"}},
+		{"two renames", func(m *vfstest.Mem, _ vfs.File) {
 			check(m.Rename("f", "g"))
 			check(m.Rename("g", "h"))
 		}, []string{"f=old", "h=old"}},
-		{"changes of two names after their rename was synced", func(m *Mem, _ File) {
+		{"changes of two names after their rename was synced", func(m *vfstest.Mem, _ vfs.File) {
 			check(m.Rename("f", "g"))
 			check(m.SyncDir("/"))
-			check(WriteFile(m, "f", []byte("x"), Synced))
+			check(vfs.WriteFile(m, "f", []byte("x"), vfs.Synced))
 			check(m.Remove("g"))
 		}, []string{"g=old", "f=x g=old", "f=x", ""}},
-		{"a rename into another directory", func(m *Mem, _ File) {
+		{"a rename into another directory", func(m *vfstest.Mem, _ vfs.File) {
 			check(m.MkdirAll("d"))
 			check(m.SyncDir("/"))
 			check(m.Rename("f", "d/f"))
 		}, []string{"d/ f=old", "d/ d/f=old", "d/ d/f=old f=old", "d/"}},
-		{"a replacement without syncs", func(m *Mem, _ File) {
-			check(ReplaceFile(m, "f", []byte("x"), Unsynced))
+		{"a replacement without syncs", func(m *vfstest.Mem, _ vfs.File) {
+			check(vfs.ReplaceFile(m, "f", []byte("x"), vfs.Unsynced))
 		}, []string{"f=old", "f=x", "f=", "f=\x00"}},
-		{"a replacement with syncs", func(m *Mem, _ File) { check(ReplaceFile(m, "f", []byte("x"), Synced)) }, []string{"f=x"}},
-		{"a sync of the disk", func(m *Mem, _ File) {
+		{"a replacement with syncs", func(m *vfstest.Mem, _ vfs.File) { check(vfs.ReplaceFile(m, "f", []byte("x"), vfs.Synced)) }, []string{"f=x"}},
+		{"a sync of the disk", func(m *vfstest.Mem, _ vfs.File) {
 			check(m.MkdirAll("d"))
-			check(WriteFile(m, "d/g", []byte("x"), Unsynced))
+			check(vfs.WriteFile(m, "d/g", []byte("x"), vfs.Unsynced))
 			check(m.Remove("f"))
 			check(must(m.OpenDisk("d")).Sync())
 		}, []string{"d/ d/g=x"}},
@@ -90,11 +93,11 @@ func TestCrashLosesWhatWasNotSynced(t *testing.T) {
 
 // TestCrashKeepsBlocksInAnyOrder checks that each of two overwritten blocks survives as a whole, and independently of the other.
 func TestCrashKeepsBlocksInAnyOrder(t *testing.T) {
-	for block, crash := range map[int]func(*Mem, *rand.Rand) *Mem{64: (*Mem).Crash, 512: (*Mem).CrashSectors} {
+	for block, crash := range map[int]func(*vfstest.Mem, *rand.Rand) *vfstest.Mem{64: (*vfstest.Mem).Crash, 512: (*vfstest.Mem).CrashSectors} {
 		a, b := strings.Repeat("a", block), strings.Repeat("b", block)
 		m, f := memWith("f", a+a)
 		must(f.WriteAt([]byte(b+b), 0))
-		got := outcomes(func(rnd *rand.Rand) *Mem { return crash(m, rnd) })
+		got := outcomes(func(rnd *rand.Rand) *vfstest.Mem { return crash(m, rnd) })
 		if want := []string{"f=" + a + a, "f=" + a + b, "f=" + b + a, "f=" + b + b}; !slices.Equal(got, want) {
 			t.Errorf("with blocks of %d bytes power failures left %q, want %q", block, got, want)
 		}
@@ -103,9 +106,9 @@ func TestCrashKeepsBlocksInAnyOrder(t *testing.T) {
 
 // TestCrashRepeatsWithItsSeed checks that a seed decides what survives, so that a failed test can be replayed.
 func TestCrashRepeatsWithItsSeed(t *testing.T) {
-	m := NewMem(nil)
+	m := vfstest.NewMem(nil)
 	for _, name := range strings.Fields("a b c d e f g h i j k l") {
-		check(WriteFile(m, name, []byte("content"), Unsynced))
+		check(vfs.WriteFile(m, name, []byte("content"), vfs.Unsynced))
 	}
 	after := func() string { return tree(m.Crash(rand.New(rand.NewPCG(7, 7))), "/") }
 	first := after()

@@ -1,51 +1,23 @@
-// Package vfs is the small part of a file system that the log needs, so that a test can put another one underneath:
-// Mem keeps on a crash only what was synced, Fault fails the nth write, runs out of space, or gives I/O errors.
+// Package vfs is the interface through which a node reaches its files. [OS] is the real file system.
+// Tests use vfstest.Mem, which keeps only synced data after a simulated power failure, and [Fault],
+// which injects errors.
 //
-// Names are ordinary paths of the operating system. Errors are those of package os (fs.ErrNotExist and so on are found
-// with errors.Is).
+// Names are ordinary paths of the operating system. Errors are the errors of package os, so
+// errors.Is finds fs.ErrNotExist and the like.
 //
-// # How Mem differs from a real file system
+// # Durability
 //
-// Mem answers as Linux does, and a test compares the two with random operations. These differences are deliberate:
+// A write survives the end of the process at once, but a power failure only after a sync. The
+// content and the name of a file are synced separately: File.Sync covers the content, and
+// FS.SyncDir covers creations, renames and removals in one directory. Callers must assume that
+// unsynced changes reach the disk in any order, or never. [CreateAtomic] and [MakeDir] perform the
+// syncs in the right order.
 //
-//   - Open refuses a directory, and SyncDir refuses a file. Linux allows both, but they are mistakes of the caller.
-//   - There are no links, permissions, descriptors or working directory. A path is cleaned as text, and begins at the root.
-//   - A directory has the size 0, and the time at which it was made.
-//   - Space is counted in bytes, for each file up to the last byte that was written, holes included. Directories take none, and
-//     the owner in a lock file is written also on a full disk. The error of a full disk is ErrNoSpace and not ENOSPC. The result
-//     of Crash has no limit.
-//   - The files of a process can still be used after Kill. The test must stop using them.
+// A failed sync must not simply be retried: Linux may have marked the pages as clean, so that the
+// second sync succeeds without writing them. See [Rewrite].
 //
-// A power failure is harsher than on ext4 or XFS, so that a missing sync is noticed:
+// # Disks that hang
 //
-//   - The sync of a file does not make its name durable, and the sync of a directory makes nothing durable but its own entries.
-//   - Changes of different names survive independently and in any order, unless a rename in their directory links them.
-//   - A rename from one directory to another is a change in each. Until both are synced, the file may survive under both
-//     names or under none.
-//
-// It is milder in one way: each name and each byte survives as it was at the last sync or as it is now, never as it was in
-// between. A file that has shrunk since its sync gets no mixture of old and new blocks. A test sees the states in between if it
-// crashes after every operation.
-//
-// Files:
-//
-//	vfs.go       the interfaces
-//	errors.go    the errors of this package
-//	files.go     reading, writing and replacing whole files
-//	rewrite.go   syncing what an earlier process wrote
-//	probe*.go    whether a lock is held, without taking it
-//	owner.go     the content of a lock file
-//	private.go   files that only their owner may read
-//	identity*.go what tells a file from its copies; origin*.go: also after changes and restarts
-//	disk*.go     syncing a whole disk
-//	pieces*.go   syncing and removing a large file without holding up the disk
-//	os*.go       the operating system's file system
-//	names*.go    the names that it treats specially or refuses
-//	timed.go     the same, with the duration of each sync
-//	mem.go       the file system in memory, and its power failures
-//	mem_lock.go  its locks
-//	mem_lost.go  its failed syncs
-//	memdisk.go   its sync of the whole disk
-//	fault.go     injected errors; freeze.go: injected hangs
-//	watchdog.go  notices a disk that hangs; without.go: keeps all calls away from one
+// Any call can block for ever, and cannot be cancelled. [Watchdog] detects such a disk, and
+// [Without] keeps further calls away from it.
 package vfs

@@ -179,8 +179,8 @@ func (f *faultFile) Truncate(size int64) error {
 
 func (f *faultFile) Sync() error {
 	if err := f.f.ask(OpSync, f.Name()); err != nil {
-		if lost := (*LostSync)(nil); errors.As(err, &lost) {
-			f.File.(*memFile).loseSync()
+		if _, lost := errors.AsType[*LostSync](err); lost {
+			f.File.(interface{ LoseSync() }).LoseSync()
 		}
 		return err
 	}

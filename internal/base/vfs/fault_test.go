@@ -1,14 +1,17 @@
-package vfs
+package vfs_test
 
 import (
 	"fmt"
 	"io/fs"
 	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // failing returns a hook that fails one kind of operation.
-func failing(kind Op, err error) func(Op, string) error {
-	return func(op Op, _ string) error {
+func failing(kind vfs.Op, err error) func(vfs.Op, string) error {
+	return func(op vfs.Op, _ string) error {
 		if op == kind {
 			return err
 		}
@@ -22,29 +25,29 @@ func errorOf[T any](_ T, err error) error { return err }
 // operation, and that the operation is done as without Fault otherwise.
 func TestFaultAsksBeforeEachOperation(t *testing.T) {
 	for _, c := range []struct {
-		op      Op
+		op      vfs.Op
 		name    string
 		changes bool
-		do      func(FS, File, Lock) error
+		do      func(vfs.FS, vfs.File, vfs.Lock) error
 	}{
-		{OpOpen, "f", false, func(s FS, _ File, _ Lock) error { return errorOf(s.Open("f")) }},
-		{OpOpen, "f", false, func(s FS, _ File, _ Lock) error { return errorOf(s.Reopen("f")) }},
-		{OpOpen, "f", false, func(s FS, _ File, _ Lock) error { return errorOf(s.OpenWrite("f")) }},
-		{OpCreate, "g", true, func(s FS, _ File, _ Lock) error { return errorOf(s.OpenWrite("g")) }},
-		{OpCreate, "f", true, func(s FS, _ File, _ Lock) error { return errorOf(s.Create("f")) }},
-		{OpRemove, "f", true, func(s FS, _ File, _ Lock) error { return s.Remove("f") }},
-		{OpRemove, "f", true, func(s FS, _ File, _ Lock) error { return s.RemoveAll("f") }},
-		{OpRename, "f", true, func(s FS, _ File, _ Lock) error { return s.Rename("f", "g") }},
-		{OpMkdir, "d", true, func(s FS, _ File, _ Lock) error { return s.MkdirAll("d") }},
-		{OpSyncDir, "/", true, func(s FS, _ File, _ Lock) error { return s.SyncDir("/") }},
-		{OpRead, "f", false, func(_ FS, f File, _ Lock) error { return errorOf(f.ReadAt(make([]byte, 1), 0)) }},
-		{OpWrite, "f", true, func(_ FS, f File, _ Lock) error { return errorOf(f.WriteAt([]byte("x"), 0)) }},
-		{OpTruncate, "f", true, func(_ FS, f File, _ Lock) error { return f.Truncate(1) }},
-		{OpSync, "f", true, func(_ FS, f File, _ Lock) error { return f.Sync() }},
-		{OpWrite, "lock", true, func(_ FS, _ File, l Lock) error { return l.NoteBoot("boot") }},
+		{vfs.OpOpen, "f", false, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return errorOf(s.Open("f")) }},
+		{vfs.OpOpen, "f", false, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return errorOf(s.Reopen("f")) }},
+		{vfs.OpOpen, "f", false, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return errorOf(s.OpenWrite("f")) }},
+		{vfs.OpCreate, "g", true, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return errorOf(s.OpenWrite("g")) }},
+		{vfs.OpCreate, "f", true, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return errorOf(s.Create("f")) }},
+		{vfs.OpRemove, "f", true, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return s.Remove("f") }},
+		{vfs.OpRemove, "f", true, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return s.RemoveAll("f") }},
+		{vfs.OpRename, "f", true, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return s.Rename("f", "g") }},
+		{vfs.OpMkdir, "d", true, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return s.MkdirAll("d") }},
+		{vfs.OpSyncDir, "/", true, func(s vfs.FS, _ vfs.File, _ vfs.Lock) error { return s.SyncDir("/") }},
+		{vfs.OpRead, "f", false, func(_ vfs.FS, f vfs.File, _ vfs.Lock) error { return errorOf(f.ReadAt(make([]byte, 1), 0)) }},
+		{vfs.OpWrite, "f", true, func(_ vfs.FS, f vfs.File, _ vfs.Lock) error { return errorOf(f.WriteAt([]byte("x"), 0)) }},
+		{vfs.OpTruncate, "f", true, func(_ vfs.FS, f vfs.File, _ vfs.Lock) error { return f.Truncate(1) }},
+		{vfs.OpSync, "f", true, func(_ vfs.FS, f vfs.File, _ vfs.Lock) error { return f.Sync() }},
+		{vfs.OpWrite, "lock", true, func(_ vfs.FS, _ vfs.File, l vfs.Lock) error { return l.NoteBoot("boot") }},
 	} {
 		t.Run(string(c.op), func(t *testing.T) {
-			state := func(m *Mem) string { return tree(m, "/") + ", synced: " + tree(m.Crash(nil), "/") }
+			state := func(m *vfstest.Mem) string { return tree(m, "/") + ", synced: " + tree(m.Crash(nil), "/") }
 			m, f := memWith("f", "old")
 			must(f.WriteAt([]byte("new"), 0))
 			plain, plainFile := memWith("f", "old")
@@ -53,14 +56,14 @@ func TestFaultAsksBeforeEachOperation(t *testing.T) {
 
 			var asked string
 			var answer error
-			fault := &Fault{FS: m, Hook: func(op Op, name string) error {
+			fault := &vfs.Fault{FS: m, Hook: func(op vfs.Op, name string) error {
 				asked += fmt.Sprintln(op, name)
 				return answer
 			}}
 			f = must(fault.Reopen("f"))
 			lock, before := must(fault.Lock("lock")), state(m)
-			asked, answer = "", ErrFault
-			wantError(t, "the refused operation", c.do(fault, f, lock), ErrFault)
+			asked, answer = "", vfs.ErrFault
+			wantError(t, "the refused operation", c.do(fault, f, lock), vfs.ErrFault)
 			wantEqual(t, "the questions to the hook", asked, fmt.Sprintln(c.op, c.name))
 			wantEqual(t, "the state after the refused operation", state(m), before)
 
@@ -75,7 +78,7 @@ func TestFaultAsksBeforeEachOperation(t *testing.T) {
 
 // TestFaultPassesErrorsOn checks that the caller gets the errors of the file system below.
 func TestFaultPassesErrorsOn(t *testing.T) {
-	fault := &Fault{FS: NewMem(nil), Hook: failing("", nil)}
+	fault := &vfs.Fault{FS: vfstest.NewMem(nil), Hook: failing("", nil)}
 	wantError(t, "opening a missing file", errorOf(fault.Open("f")), fs.ErrNotExist)
 	must(fault.Lock("lock"))
 	wantLocked(t, errorOf(fault.Lock("lock")), "lock")
@@ -85,9 +88,9 @@ func TestFaultPassesErrorsOn(t *testing.T) {
 func TestShortWrite(t *testing.T) {
 	for n, want := range map[int]string{0: "ab", 2: "a12", 9: "a123"} {
 		m, _ := memWith("f", "ab")
-		f := must((&Fault{FS: m, Hook: failing(OpWrite, &ShortWrite{n, ErrNoSpace})}).Reopen("f"))
+		f := must((&vfs.Fault{FS: m, Hook: failing(vfs.OpWrite, &vfs.ShortWrite{N: n, Err: vfs.ErrNoSpace})}).Reopen("f"))
 		got, err := f.WriteAt([]byte("123"), 1)
-		wantError(t, "the write", err, ErrNoSpace)
+		wantError(t, "the write", err, vfs.ErrNoSpace)
 		wantEqual(t, "the text of the error", err.Error(), "write f: no space left on device")
 		wantEqual(t, "the written bytes", got, min(n, 3))
 		wantEqual(t, "the file", content(m, "f"), want)
@@ -99,19 +102,19 @@ func TestSyncAfterAFailedSync(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		failure error
-		repair  func(File) error
+		repair  func(vfs.File) error
 		want    string
 	}{
-		{"a plain error", ErrFault, File.Sync, "f=o1234"},
-		{"a lost sync", &LostSync{ErrFault}, File.Sync, "f=old\x00\x00"},
-		{"a part is written again", &LostSync{ErrFault}, func(f File) error { return Rewrite(f, 2, 4) }, "f=ol23\x00"},
-		{"all is written again", &LostSync{ErrFault}, func(f File) error { return Rewrite(f, 0, 5) }, "f=o1234"},
+		{"a plain error", vfs.ErrFault, vfs.File.Sync, "f=o1234"},
+		{"a lost sync", &vfs.LostSync{Err: vfs.ErrFault}, vfs.File.Sync, "f=old\x00\x00"},
+		{"a part is written again", &vfs.LostSync{Err: vfs.ErrFault}, func(f vfs.File) error { return vfs.Rewrite(f, 2, 4) }, "f=ol23\x00"},
+		{"all is written again", &vfs.LostSync{Err: vfs.ErrFault}, func(f vfs.File) error { return vfs.Rewrite(f, 0, 5) }, "f=o1234"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m, f := memWith("f", "old")
 			must(f.WriteAt([]byte("1234"), 1))
-			err := must((&Fault{FS: m, Hook: failing(OpSync, c.failure)}).Reopen("f")).Sync()
-			wantError(t, "the first sync", err, ErrFault)
+			err := must((&vfs.Fault{FS: m, Hook: failing(vfs.OpSync, c.failure)}).Reopen("f")).Sync()
+			wantError(t, "the first sync", err, vfs.ErrFault)
 			wantEqual(t, "the text of the error", err.Error(), "sync f: input/output error (injected)")
 			check(c.repair(f))
 			wantEqual(t, "the file while the machine runs", content(m, "f"), "o1234")

@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -72,11 +73,7 @@ func WriteFile(fsys FS, path string, content []byte, durability Durability) erro
 	if err == nil && durability == Synced {
 		err = f.Sync()
 	}
-	closeErr := f.Close()
-	if err == nil {
-		err = closeErr
-	}
-	return err
+	return cmp.Or(err, f.Close())
 }
 
 // SmallReader is a file system that reads a small file at less cost than a File has. A start reads several for each partition.

@@ -1,4 +1,4 @@
-package vfs
+package vfs_test
 
 import (
 	"errors"
@@ -7,6 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // failer is a test of package testing or of rapid.
@@ -42,14 +45,14 @@ func wantEqual[T comparable](t failer, what string, got, want T) {
 	}
 }
 
-func content(fsys FS, name string) string {
+func content(fsys vfs.FS, name string) string {
 	f := must(fsys.Open(name))
 	defer f.Close()
 	return string(must(io.ReadAll(io.NewSectionReader(f, 0, must(f.Size())))))
 }
 
 // tree describes all that is below a directory, as in "d/ d/f=content".
-func tree(fsys FS, root string) string {
+func tree(fsys vfs.FS, root string) string {
 	var all []string
 	var walk func(dir string)
 	walk = func(dir string) {
@@ -68,14 +71,14 @@ func tree(fsys FS, root string) string {
 }
 
 // onBoth runs a test in an empty directory of the operating system, and in one in memory.
-func onBoth(t *testing.T, test func(t *testing.T, fsys FS, dir string)) {
-	t.Run("OS", func(t *testing.T) { test(t, OS{}, t.TempDir()) })
-	t.Run("Mem", func(t *testing.T) { test(t, NewMem(nil), "/") })
+func onBoth(t *testing.T, test func(t *testing.T, fsys vfs.FS, dir string)) {
+	t.Run("OS", func(t *testing.T) { test(t, vfs.OS{}, t.TempDir()) })
+	t.Run("Mem", func(t *testing.T) { test(t, vfstest.NewMem(nil), "/") })
 }
 
 // memWith returns a file system with one durable file, which is open for writing.
-func memWith(name, text string) (*Mem, File) {
-	m := NewMem(nil)
-	check(ReplaceFile(m, name, []byte(text), Synced))
+func memWith(name, text string) (*vfstest.Mem, vfs.File) {
+	m := vfstest.NewMem(nil)
+	check(vfs.ReplaceFile(m, name, []byte(text), vfs.Synced))
 	return m, must(m.Reopen(name))
 }

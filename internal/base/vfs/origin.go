@@ -14,12 +14,8 @@ func OriginOf(fsys FS, name string) (Origin, error) {
 	if err != nil {
 		return Origin{}, err
 	}
-	if inMemory, ok := info.(fileInfo); ok {
-		origin := Origin{Inode: uint64(inMemory.firstID)}
-		if inMemory.dir {
-			origin.BornNs = inMemory.mod.UnixNano() // Mem never changes the time of a directory
-		}
-		return origin, nil
+	if simulated, ok := info.(simulatedInfo); ok {
+		return simulated.Origin(), nil
 	}
 	return osOrigin(name, info)
 }

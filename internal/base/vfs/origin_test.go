@@ -1,17 +1,20 @@
-package vfs
+package vfs_test
 
 import (
 	"errors"
 	"path/filepath"
 	"testing"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 func TestAFileKeepsItsOriginAndACopyHasAnother(t *testing.T) {
-	for root, fsys := range map[string]FS{t.TempDir(): OS{}, "/": NewMem(nil)} {
+	for root, fsys := range map[string]vfs.FS{t.TempDir(): vfs.OS{}, "/": vfstest.NewMem(nil)} {
 		at := func(name string) string { return filepath.Join(root, name) }
-		write := func(name string) Origin {
-			writeErr := errors.Join(fsys.MkdirAll(filepath.Dir(at(name))), WriteFile(fsys, at(name), []byte("v"), Synced))
-			origin, err := OriginOf(fsys, at(name))
+		write := func(name string) vfs.Origin {
+			writeErr := errors.Join(fsys.MkdirAll(filepath.Dir(at(name))), vfs.WriteFile(fsys, at(name), []byte("v"), vfs.Synced))
+			origin, err := vfs.OriginOf(fsys, at(name))
 			if err := errors.Join(writeErr, err); err != nil {
 				t.Fatal(err)
 			}
@@ -21,7 +24,7 @@ func TestAFileKeepsItsOriginAndACopyHasAnother(t *testing.T) {
 		if err := errors.Join(fsys.SyncDir(at("data")), fsys.Rename(at("data"), at("renamed")), fsys.SyncDir(root)); err != nil {
 			t.Fatal(err)
 		}
-		if mem, ok := fsys.(*Mem); ok {
+		if mem, ok := fsys.(*vfstest.Mem); ok {
 			fsys = mem.Crash(nil)
 		}
 		if same, copied := write("renamed/file"), write("data/file"); same != first || copied.Same(first) {

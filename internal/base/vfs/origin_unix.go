@@ -11,7 +11,7 @@ import (
 func osOrigin(name string, info fs.FileInfo) (Origin, error) {
 	st, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return Origin{}, pathError("stat", name, errors.ErrUnsupported)
+		return Origin{}, &fs.PathError{Op: "stat", Path: name, Err: errors.ErrUnsupported}
 	}
 	return Origin{Inode: st.Ino, BornNs: bornNs(name), Device: uint64(st.Dev)}, nil
 }

@@ -18,7 +18,7 @@ func osOrigin(name string, stat fs.FileInfo) (Origin, error) {
 	defer f.Close()
 	var info syscall.ByHandleFileInformation
 	if err := syscall.GetFileInformationByHandle(syscall.Handle(f.Fd()), &info); err != nil {
-		return Origin{}, pathError("stat", name, err)
+		return Origin{}, &fs.PathError{Op: "stat", Path: name, Err: err}
 	}
 	return Origin{Inode: uint64(info.FileIndexHigh)<<32 | uint64(info.FileIndexLow), Device: uint64(info.VolumeSerialNumber)}, nil
 }

@@ -1,4 +1,4 @@
-package vfs
+package vfs_test
 
 import (
 	"io"
@@ -8,13 +8,15 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"gregor/internal/base/vfs"
 )
 
 // TestDescriptorServesSendfile checks that the descriptor of a removed file can be sent from, and that no child process inherits it.
 func TestDescriptorServesSendfile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "f")
-	check(WriteFile(OS{}, name, []byte("0123456789"), Unsynced))
-	f := must(OS{}.Open(name))
+	check(vfs.WriteFile(vfs.OS{}, name, []byte("0123456789"), vfs.Unsynced))
+	f := must(vfs.OS{}.Open(name))
 	defer f.Close()
 	check(os.Remove(name))
 	fd, ok := f.Fd()
@@ -36,27 +38,27 @@ func TestLockConflictsWithJava(t *testing.T) {
 	defer java.Close()
 	posix := func(kind int16) error { return unix.FcntlFlock(java.Fd(), unix.F_SETLK, &unix.Flock_t{Type: kind}) }
 
-	lock := must(OS{}.Lock(name))
+	lock := must(vfs.OS{}.Lock(name))
 	wantError(t, "a POSIX lock beside ours", posix(unix.F_WRLCK), unix.EAGAIN)
 	check(lock.Close())
 	check(posix(unix.F_WRLCK))
-	wantLocked(t, errorOf(OS{}.Lock(name)), name)
+	wantLocked(t, errorOf(vfs.OS{}.Lock(name)), name)
 }
 
 // TestSyncReachesTheKernel checks that Sync and SyncDir make their system calls, which a pipe refuses, and report the error.
 func TestSyncReachesTheKernel(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "pipe")
 	check(unix.Mkfifo(name, 0o600))
-	f := must(OS{}.Reopen(name))
+	f := must(vfs.OS{}.Reopen(name))
 	defer f.Close()
 	wantError(t, "Sync", f.Sync(), unix.EINVAL)
-	wantError(t, "SyncDir", OS{}.SyncDir(name), unix.EINVAL)
+	wantError(t, "SyncDir", vfs.OS{}.SyncDir(name), unix.EINVAL)
 }
 
 // TestDiskSyncReachesTheKernel checks that the sync of a disk makes its system call and reports the error. It uses /proc, since the
 // sync of a real disk would wait for the writes of all other tests.
 func TestDiskSyncReachesTheKernel(t *testing.T) {
-	d := must(OS{}.OpenDisk("/proc"))
+	d := must(vfs.OS{}.OpenDisk("/proc"))
 	wantEqual(t, "whether a file system that is not known to report errors is reliable", d.Reliable(), false)
 	wantError(t, "the sync", d.Sync(), nil)
 	check(d.Close())
@@ -68,13 +70,13 @@ func TestKernelRelease(t *testing.T) {
 	for release, want := range map[string]bool{
 		"5.8.0": true, "5.10.0-generic": true, "6.1.0-13-amd64": true, "10.0": true, "5.7.19": false, "4.18.0-553.el8": false, "6": false, "": false,
 	} {
-		wantEqual(t, "whether "+release+" is at least 5.8", atLeast(release, 5, 8), want)
+		wantEqual(t, "whether "+release+" is at least 5.8", vfs.AtLeast(release, 5, 8), want)
 	}
 }
 
 // TestBootID checks that the boot id is the kernel's UUID without the end of its line, so that it comes back the same from a lock file.
 func TestBootID(t *testing.T) {
-	if id := (OS{}).BootID(); !regexp.MustCompile(`^[0-9a-f-]{36}$`).MatchString(id) {
+	if id := (vfs.OS{}).BootID(); !regexp.MustCompile(`^[0-9a-f-]{36}$`).MatchString(id) {
 		t.Errorf("got the boot id %q, want a UUID", id)
 	}
 }

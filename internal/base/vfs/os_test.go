@@ -1,17 +1,19 @@
-package vfs
+package vfs_test
 
 import (
 	"io/fs"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"gregor/internal/base/vfs"
 )
 
 // TestOpenFileOutlastsItsName checks on every system that a file can be renamed and removed while it is read, as segments are.
 func TestOpenFileOutlastsItsName(t *testing.T) {
-	onBoth(t, func(t *testing.T, fsys FS, dir string) {
+	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		name := filepath.Join(dir, "f")
-		check(WriteFile(fsys, name, []byte("abc"), Unsynced))
+		check(vfs.WriteFile(fsys, name, []byte("abc"), vfs.Unsynced))
 		f := must(fsys.Open(name))
 		defer f.Close()
 		wantError(t, "the rename", fsys.Rename(name, name+".deleted"), nil)
@@ -25,7 +27,7 @@ func TestOpenFileOutlastsItsName(t *testing.T) {
 
 // TestFreeBytes checks that the free space is a part of the whole.
 func TestFreeBytes(t *testing.T) {
-	onBoth(t, func(t *testing.T, fsys FS, dir string) {
+	onBoth(t, func(t *testing.T, fsys vfs.FS, dir string) {
 		if free, total, err := fsys.FreeBytes(dir); err != nil || free <= 0 || free > total {
 			t.Errorf("got %d of %d bytes free and the error %v, want some and at most all", free, total, err)
 		}
@@ -45,9 +47,9 @@ func TestMemIsStricter(t *testing.T) {
 // TestTimedReportsEachSync checks that each way to open a file for writing reports its syncs, and passes their errors on.
 func TestTimedReportsEachSync(t *testing.T) {
 	syncs := 0
-	fsys, name := Timed{Synced: func(time.Duration) { syncs++ }}, filepath.Join(t.TempDir(), "f")
+	fsys, name := vfs.Timed{Synced: func(time.Duration) { syncs++ }}, filepath.Join(t.TempDir(), "f")
 	wantError(t, "opening a missing file", errorOf(fsys.Reopen(name)), fs.ErrNotExist)
-	for _, open := range []func(string) (File, error){fsys.Create, fsys.OpenWrite, fsys.Reopen} {
+	for _, open := range []func(string) (vfs.File, error){fsys.Create, fsys.OpenWrite, fsys.Reopen} {
 		syncs = 0
 		f := must(open(name))
 		check(f.Sync())

@@ -3,6 +3,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -107,11 +108,7 @@ func (OS) SyncDir(name string) error {
 		return err
 	}
 	err = d.Sync()
-	cerr := d.Close()
-	if err == nil {
-		err = cerr
-	}
-	return err
+	return cmp.Or(err, d.Close())
 }
 
 // FreeBytes implements FS.
@@ -121,4 +118,10 @@ func (OS) FreeBytes(name string) (free, total int64, err error) {
 		return 0, 0, &os.PathError{Op: "statfs", Path: name, Err: err}
 	}
 	return int64(st.Bavail) * int64(st.Bsize), int64(st.Blocks) * int64(st.Bsize), nil
+}
+
+// isSameFile reports whether two descriptors refer to one file.
+func isSameFile(created, reopened uintptr) bool {
+	var a, b unix.Stat_t
+	return unix.Fstat(int(created), &a) == nil && unix.Fstat(int(reopened), &b) == nil && a.Dev == b.Dev && a.Ino == b.Ino
 }

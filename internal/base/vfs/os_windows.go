@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/windows"
+
+	"gregor/internal/base/backoff"
 )
 
 // openFile lets others rename and delete the file while it is open, as the log does with segments that are still read.
@@ -37,17 +39,19 @@ func openFile(name string, flag int, _ os.FileMode) (*os.File, error) {
 // Rename implements FS. Windows refuses while a reader or a virus scanner has the target or a file in the directory open, so Rename
 // tries again for a while.
 func (OS) Rename(oldName, newName string) error {
-	for pause := time.Millisecond; ; pause *= 2 {
+	pauses := backoff.Backoff{First: time.Millisecond, Max: time.Minute}
+	for {
 		err := os.Rename(systemPath(oldName), systemPath(newName))
-		if !IsInUse(err) || pause > renamePatience(oldName) {
+		pause := pauses.Next()
+		if !IsInUse(err) || pause > longestRenamePause(oldName) {
 			return err
 		}
 		time.Sleep(pause)
 	}
 }
 
-// renamePatience is shorter for a directory: other partitions wait for its rename, and the log repeats that later.
-func renamePatience(name string) time.Duration {
+// longestRenamePause is shorter for a directory: other partitions wait for its rename, and the log repeats that later.
+func longestRenamePause(name string) time.Duration {
 	if info, err := os.Stat(systemPath(name)); err == nil && info.IsDir() {
 		return time.Second / 2
 	}
@@ -101,3 +105,7 @@ func (OS) Lock(name string) (Lock, error) {
 
 // BootID implements FS. There is no id of a boot.
 func (OS) BootID() string { return "" }
+
+// isSameFile always returns true: Windows lets nobody rename or remove a file that os.OpenFile has
+// opened, so opening its name again yields the same file.
+func isSameFile(created, reopened uintptr) bool { return true }

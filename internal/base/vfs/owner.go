@@ -1,7 +1,9 @@
 package vfs
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strconv"
 	"strings"
@@ -38,9 +40,7 @@ func ReadOwner(fsys FS, name string) Owner {
 	return ownerOf(f)
 }
 
-func ownerOf(f interface {
-	ReadAt([]byte, int64) (int, error)
-}) Owner {
+func ownerOf(f io.ReaderAt) Owner {
 	var buf [maxOwnerBytes]byte
 	n, _ := f.ReadAt(buf[:], 0)
 	return decodeOwner(buf[:n])
@@ -61,8 +61,8 @@ func newFileLock(f *os.File) (Lock, error) {
 	return fileLock{f}, nil
 }
 
-// ownerText names this process in a lock file of a size. It is padded to cover the old text.
-func ownerText(boot string, size int64) []byte {
+// OwnerText names this process in a lock file of a size. It is padded to cover the old text.
+func OwnerText(boot string, size int64) []byte {
 	b := Owner{os.Getpid(), boot}.encode()
 	for int64(len(b)) < min(size, maxOwnerBytes) {
 		b = append(b, ' ')
@@ -76,6 +76,20 @@ func writeOwner(f *os.File, boot string) error {
 	if info, err := f.Stat(); err == nil {
 		size = info.Size()
 	}
-	_, err := f.WriteAt(ownerText(boot, size), 0)
+	_, err := f.WriteAt(OwnerText(boot, size), 0)
 	return err
+}
+
+// RestoreOwner puts the id of an earlier process back into a lock file that the caller holds and is about to release.
+func RestoreOwner(fsys FS, name string, pid int) error {
+	f, err := fsys.Reopen(name)
+	if err != nil {
+		return err
+	}
+	text := Owner{pid, ownerOf(f).BootID}.encode()
+	_, err = f.WriteAt(text, 0)
+	if err == nil {
+		err = f.Truncate(int64(len(text)))
+	}
+	return errors.Join(err, f.Close())
 }

@@ -1,30 +1,32 @@
-package vfs
+package vfs_test
 
 import (
 	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"gregor/internal/base/vfs"
 )
 
 // A file that is removed in pieces stays whole for whoever can still read it.
 func TestRemoveInPiecesSparesOtherUsers(t *testing.T) {
-	const size = 3 * RemovalBytes
+	const size = 3 * vfs.RemovalBytes
 	dir := t.TempDir()
 	path := func(name string) string { return filepath.Join(dir, name) }
 	for _, name := range []string{"alone", "open", "linked", "target"} {
-		err := errors.Join(os.WriteFile(path(name), []byte("x"), 0o600), os.Truncate(path(name), size), OS{}.SyncPiece(path(name), 0))
+		err := errors.Join(os.WriteFile(path(name), []byte("x"), 0o600), os.Truncate(path(name), size), vfs.OS{}.SyncPiece(path(name), 0))
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	reader, err := OS{}.Open(path("open"))
+	reader, err := vfs.OS{}.Open(path("open"))
 	if err := errors.Join(err, os.Link(path("linked"), path("backup")), os.Symlink(path("target"), path("symbolic"))); err != nil {
 		t.Fatal(err)
 	}
 	defer reader.Close()
 	for _, name := range []string{"alone", "open", "linked", "symbolic"} {
-		err := OS{}.RemoveInPieces(path(name))
+		err := vfs.OS{}.RemoveInPieces(path(name))
 		if _, gone := os.Lstat(path(name)); err != nil || gone == nil {
 			t.Errorf("%s was not removed: %v", name, err)
 		}

@@ -31,10 +31,8 @@ func CheckUnlocked(fsys FS, name string) error {
 }
 
 func isLocked(f File) (locked, known bool) {
-	if file, ok := f.(*memFile); ok {
-		file.m.mu.Lock()
-		defer file.m.mu.Unlock()
-		return file.m.locks[file.n] != nil, true
+	if simulated, ok := f.(interface{ IsLocked() bool }); ok {
+		return simulated.IsLocked(), true
 	}
 	if fd, ok := f.Fd(); ok {
 		return isDescriptorLocked(fd)

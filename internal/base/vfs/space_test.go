@@ -1,8 +1,11 @@
-package vfs
+package vfs_test
 
 import (
 	"testing"
 	"time"
+
+	"gregor/internal/base/vfs"
+	"gregor/internal/base/vfs/vfstest"
 )
 
 // TestFullDisk checks that a write puts in what fits and reports ErrNoSpace, and that the bytes of a file can still be replaced.
@@ -15,11 +18,11 @@ func TestFullDisk(t *testing.T) {
 		want      string
 	}{
 		{"it just fits", 8, 4, 4, nil, "abcd1234"},
-		{"one byte is missing", 7, 4, 3, ErrNoSpace, "abcd123"},
-		{"nothing fits", 4, 4, 0, ErrNoSpace, "abcd"},
-		{"nothing fits behind a hole", 5, 9, 0, ErrNoSpace, "abcd"},
+		{"one byte is missing", 7, 4, 3, vfs.ErrNoSpace, "abcd123"},
+		{"nothing fits", 4, 4, 0, vfs.ErrNoSpace, "abcd"},
+		{"nothing fits behind a hole", 5, 9, 0, vfs.ErrNoSpace, "abcd"},
 		{"an overwrite", 4, 0, 4, nil, "1234"},
-		{"an overwrite that goes on behind the end, above the limit", 1, 2, 2, ErrNoSpace, "ab12"},
+		{"an overwrite that goes on behind the end, above the limit", 1, 2, 2, vfs.ErrNoSpace, "ab12"},
 		{"no limit", 0, 4, 4, nil, "abcd1234"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -55,8 +58,8 @@ func TestSpaceIsFreed(t *testing.T) {
 	check(f.Close())
 	wantFree("after it was closed", 100)
 
-	check(ReplaceFile(m, "g", []byte("12345"), Unsynced))
-	check(ReplaceFile(m, "g", []byte("12"), Unsynced))
+	check(vfs.ReplaceFile(m, "g", []byte("12345"), vfs.Unsynced))
+	check(vfs.ReplaceFile(m, "g", []byte("12"), vfs.Unsynced))
 	wantFree("after a file was replaced", 98)
 	f = must(m.Reopen("g"))
 	check(m.Remove("g"))
@@ -70,7 +73,7 @@ func TestSpaceIsFreed(t *testing.T) {
 // TestMemStampsFiles checks that a file has the time of its last change, by the given clock. Retention by time relies on it.
 func TestMemStampsFiles(t *testing.T) {
 	now := int64(1)
-	m := NewMem(func() time.Time { return time.Unix(now, 0) })
+	m := vfstest.NewMem(func() time.Time { return time.Unix(now, 0) })
 	stamp := func(name string) int64 { return must(m.Stat(name)).ModTime().Unix() }
 	f := must(m.Create("f"))
 	wantEqual(t, "the time of a new file", stamp("f"), 1)

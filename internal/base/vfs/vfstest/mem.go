@@ -1,10 +1,683 @@
-// Package vfstest has a file system in memory for tests.
 package vfstest
 
-import "gregor/internal/base/vfs"
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
 
-// Mem is a file system in memory.
-type Mem = vfs.Mem
+	"gregor/internal/base/vfs"
+)
 
-// NewMem returns an empty Mem.
-var NewMem = vfs.NewMem
+// Mem is a file system in memory that knows what a power failure would leave: of a file the content at its last Sync,
+// of a directory the entries at its last SyncDir. Crash gives that state as a new Mem.
+type Mem struct {
+	mu    sync.Mutex
+	root  *memNode
+	now   func() time.Time
+	files map[*memFile]bool // the files that the process has open
+	locks map[*memNode]*memLock
+	boot  int
+	limit int64 // bytes; 0: no limit
+	used  int64
+}
+
+// memNode is a file or a directory.
+type memNode struct {
+	dir bool
+	mod time.Time
+	id  memID // see Identity; zero until somebody asks
+
+	firstID memID // see Origin; it outlasts a crash
+
+	// A file: data holds the bytes up to the last one written, size may be larger; what is between reads as zeros.
+	data, syncedData []byte
+	size, syncedSize int64
+	lost             []span // of data: marked as clean by a sync that failed, but not on disk; see LostSync
+	opened           int    // how many of Mem.files refer to it
+	removed          bool   // it has no name, so its space is freed when it is no longer open
+	freed            bool   // its content no longer counts in Mem.used
+
+	entries, syncedEntries map[string]*memNode // a directory
+	renamed                map[string]string   // names that were renamed since the last SyncDir, and names of the same renames
+}
+
+// linked finds a name that stands for all names that renames have linked with one.
+func (n *memNode) linked(name string) string {
+	for {
+		to, ok := n.renamed[name]
+		if !ok || to == name {
+			return name
+		}
+		name = to
+	}
+}
+
+// link notes a rename in the directory.
+func (n *memNode) link(from, to string) {
+	if n.renamed == nil {
+		n.renamed = map[string]string{}
+	}
+	if a, b := n.linked(from), n.linked(to); a != b {
+		n.renamed[a] = b
+	}
+}
+
+// NewMem is an empty file system; its root is durable. now stamps the files; nil: time.Now.
+func NewMem(now func() time.Time) *Mem {
+	if now == nil {
+		now = time.Now
+	}
+	return &Mem{root: newMemDir(now()), now: now, files: map[*memFile]bool{}, locks: map[*memNode]*memLock{}}
+}
+
+func newMemDir(now time.Time) *memNode {
+	return &memNode{dir: true, mod: now, entries: map[string]*memNode{}, syncedEntries: map[string]*memNode{}}
+}
+
+// SetLimit makes writes beyond so many bytes of content fail with ErrNoSpace; 0 lifts the limit.
+func (m *Mem) SetLimit(bytes int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.limit = bytes
+}
+
+// Used is the content held, in bytes.
+func (m *Mem) Used() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.used
+}
+
+// Crash is the file system after a power failure now. With rnd nil nothing survives that was not synced. Else each
+// change that was not synced survives or not by chance, a file that grew may keep a part of its new bytes, and of blocks
+// that were written each may survive. A rename in a directory survives as a whole or not at all, as on every
+// journaling file system: what both names say comes from the same time.
+func (m *Mem) Crash(rnd *rand.Rand) *Mem {
+	return m.crash(rnd, 64) // small, so that a batch in a test has several
+}
+
+// CrashSectors is Crash for code that relies on the size of a disk's sectors: blocks have 512 bytes.
+func (m *Mem) CrashSectors(rnd *rand.Rand) *Mem { return m.crash(rnd, 512) }
+
+func (m *Mem) crash(rnd *rand.Rand, block int) *Mem {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	c := NewMem(m.now)
+	c.boot = m.boot + 1
+	seen := map[*memNode]*memNode{}
+	c.root = survivor(m.root, rnd, block, seen)
+	for _, n := range seen {
+		c.used += int64(len(n.data))
+	}
+	return c
+}
+
+func survivor(n *memNode, rnd *rand.Rand, block int, seen map[*memNode]*memNode) *memNode {
+	if s := seen[n]; s != nil {
+		return s
+	}
+	s := &memNode{dir: n.dir, mod: n.mod, firstID: n.firstID}
+	seen[n] = s
+	if n.dir {
+		s.entries, s.syncedEntries = map[string]*memNode{}, map[string]*memNode{}
+		names := map[string]bool{}
+		for name := range n.entries {
+			names[name] = true
+		}
+		for name := range n.syncedEntries {
+			names[name] = true
+		}
+		renames := map[string]bool{} // by linked name: did they survive?
+		for _, name := range slices.Sorted(maps.Keys(names)) {
+			child := n.syncedEntries[name]
+			if rnd != nil && child != n.entries[name] {
+				linked := n.linked(name)
+				survives, decided := renames[linked]
+				if !decided {
+					survives = rnd.IntN(2) == 0
+					renames[linked] = survives
+				}
+				if survives {
+					child = n.entries[name]
+				}
+			}
+			if child != nil {
+				c := survivor(child, rnd, block, seen)
+				s.entries[name], s.syncedEntries[name] = c, c
+			}
+		}
+		return s
+	}
+	data, size := n.syncedData, n.syncedSize
+	if rnd != nil {
+		written := n.written()
+		switch rnd.IntN(4) {
+		case 0:
+			data, size = written, n.size
+		case 1: // torn: the old bytes, and some of the new ones behind them
+			if len(written) > len(n.syncedData) {
+				keep := len(n.syncedData) + rnd.IntN(len(written)-len(n.syncedData)+1)
+				data = append(slices.Clone(n.syncedData), written[len(n.syncedData):keep]...)
+				size = max(n.syncedSize, int64(keep))
+			}
+		case 2: // blocks reached the disk in any order, with the new size or the old one
+			if n.size >= n.syncedSize {
+				if rnd.IntN(2) == 0 {
+					size = n.size
+				}
+				data = n.mixed(rnd, block, size)
+			}
+		}
+	}
+	s.data, s.size = slices.Clone(data), size
+	s.syncedData, s.syncedSize = s.data[:len(s.data):len(s.data)], size
+	return s
+}
+
+// mixed is a file of a size with each of its blocks the old one or the new one. Behind what was synced the old ones are zeros.
+func (n *memNode) mixed(rnd *rand.Rand, block int, size int64) []byte {
+	data := slices.Clone(n.written()[:min(size, int64(len(n.data)))])
+	for at := 0; at < len(data); at += block {
+		b := data[at:min(at+block, len(data))]
+		if rnd.IntN(2) == 0 {
+			clear(b)
+			copy(b, n.syncedData[min(at, len(n.syncedData)):])
+		}
+	}
+	return data
+}
+
+func pathError(op, name string, err error) error {
+	return &fs.PathError{Op: op, Path: name, Err: err}
+}
+
+// split cuts a path into its elements.
+func split(name string) []string {
+	parts := strings.Split(filepath.ToSlash(filepath.Clean(name)), "/")
+	return slices.DeleteFunc(parts, func(p string) bool { return p == "" || p == "." })
+}
+
+// find gives the node of a path.
+func (m *Mem) find(op, name string) (*memNode, error) {
+	n := m.root
+	for _, p := range split(name) {
+		if !n.dir {
+			return nil, pathError(op, name, syscall.ENOTDIR)
+		}
+		n = n.entries[p]
+		if n == nil {
+			return nil, pathError(op, name, fs.ErrNotExist)
+		}
+	}
+	return n, nil
+}
+
+// findDir is find for a directory.
+func (m *Mem) findDir(op, name string) (*memNode, error) {
+	n, err := m.find(op, name)
+	if err == nil && !n.dir {
+		return nil, pathError(op, name, syscall.ENOTDIR)
+	}
+	return n, err
+}
+
+// isBelow reports whether a path lies inside a directory.
+func isBelow(name, dir string) bool {
+	inner, outer := split(name), split(dir)
+	return len(inner) > len(outer) && slices.Equal(inner[:len(outer)], outer)
+}
+
+// parent gives the directory that holds a path's last element.
+func (m *Mem) parent(op, name string) (*memNode, string, error) {
+	parts := split(name)
+	if len(parts) == 0 {
+		return nil, "", pathError(op, name, fs.ErrInvalid)
+	}
+	n := m.root
+	for _, p := range parts[:len(parts)-1] {
+		n = n.entries[p]
+		if n == nil {
+			return nil, "", pathError(op, name, fs.ErrNotExist)
+		}
+		if !n.dir {
+			return nil, "", pathError(op, name, syscall.ENOTDIR)
+		}
+	}
+	return n, parts[len(parts)-1], nil
+}
+
+func (m *Mem) open(name string, create, truncate, write bool) (vfs.File, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	dir, base, err := m.parent("open", name)
+	if err != nil {
+		return nil, err
+	}
+	n := dir.entries[base]
+	switch {
+	case n == nil && !create:
+		return nil, pathError("open", name, fs.ErrNotExist)
+	case n == nil:
+		n = &memNode{mod: m.now()}
+		dir.entries[base] = n
+	case n.dir:
+		return nil, pathError("open", name, syscall.EISDIR)
+	}
+	if truncate {
+		m.truncate(n, 0)
+	}
+	f := &memFile{m: m, n: n, name: name, write: write}
+	m.files[f] = true
+	n.opened++
+	return f, nil
+}
+
+// release takes a file from the process, which has closed it or has ended.
+func (m *Mem) release(f *memFile) {
+	if m.files[f] {
+		delete(m.files, f)
+		f.n.opened--
+		m.freeIfUnused(f.n)
+	}
+}
+
+// freeIfUnused frees the space of a file that has no name and is not open.
+func (m *Mem) freeIfUnused(n *memNode) {
+	if n.removed && n.opened == 0 {
+		m.count(n, -int64(len(n.data)))
+		n.freed = true
+	}
+}
+
+// count notes that the content of a file has grown or shrunk.
+func (m *Mem) count(n *memNode, bytes int64) {
+	if !n.freed {
+		m.used += bytes
+	}
+}
+
+// write puts bytes into a file without regard to the limit.
+func (m *Mem) write(n *memNode, p []byte, off int64) {
+	if len(p) == 0 {
+		return
+	}
+	end := off + int64(len(p))
+	if off < int64(len(n.data)) {
+		n.data = slices.Clone(n.data) // what was synced stays as it was
+	}
+	if grow := end - int64(len(n.data)); grow > 0 {
+		m.count(n, grow)
+		n.data = append(n.data, make([]byte, grow)...)
+	}
+	copy(n.data[off:], p)
+	n.clean(off, end)
+	n.size = max(n.size, end)
+	n.mod = m.now()
+}
+
+func (m *Mem) truncate(n *memNode, size int64) {
+	if size < int64(len(n.data)) {
+		m.count(n, size-int64(len(n.data)))
+		n.data = n.data[:size:size] // capped: syncedData may share the array
+	}
+	n.size = size
+	n.clean(size, 1<<62)
+	n.mod = m.now()
+}
+
+// Open implements FS.
+func (m *Mem) Open(name string) (vfs.File, error) { return m.open(name, false, false, false) }
+
+// OpenWrite implements FS.
+func (m *Mem) OpenWrite(name string) (vfs.File, error) { return m.open(name, true, false, true) }
+
+// Reopen implements FS.
+func (m *Mem) Reopen(name string) (vfs.File, error) { return m.open(name, false, false, true) }
+
+// Create implements FS.
+func (m *Mem) Create(name string) (vfs.File, error) { return m.open(name, true, true, true) }
+
+// Remove implements FS.
+func (m *Mem) Remove(name string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	dir, base, err := m.parent("remove", name)
+	if err != nil {
+		return err
+	}
+	n := dir.entries[base]
+	if n == nil {
+		return pathError("remove", name, fs.ErrNotExist)
+	}
+	if n.dir && len(n.entries) > 0 {
+		return pathError("remove", name, syscall.ENOTEMPTY)
+	}
+	m.forget(n)
+	delete(dir.entries, base)
+	return nil
+}
+
+// RemoveAll implements FS.
+func (m *Mem) RemoveAll(name string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	dir, base, err := m.parent("remove", name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if n := dir.entries[base]; n != nil {
+		m.forget(n)
+		delete(dir.entries, base)
+	}
+	return nil
+}
+
+// forget notes that a file or a tree has lost its name.
+func (m *Mem) forget(n *memNode) {
+	n.removed = true
+	m.freeIfUnused(n)
+	for _, c := range n.entries {
+		m.forget(c)
+	}
+}
+
+// Rename implements FS.
+func (m *Mem) Rename(oldName, newName string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	from, oldBase, err := m.parent("rename", oldName)
+	if err != nil {
+		return err
+	}
+	to, newBase, err := m.parent("rename", newName)
+	if err != nil {
+		return err
+	}
+	n := from.entries[oldBase]
+	if n == nil {
+		return pathError("rename", oldName, fs.ErrNotExist)
+	}
+	switch old := to.entries[newBase]; {
+	case isBelow(newName, oldName):
+		return pathError("rename", newName, syscall.EINVAL)
+	case isBelow(oldName, newName):
+		return pathError("rename", newName, syscall.ENOTEMPTY)
+	case old == nil || old == n:
+	case n.dir && !old.dir:
+		return pathError("rename", newName, syscall.ENOTDIR)
+	case !n.dir && old.dir:
+		return pathError("rename", newName, syscall.EISDIR)
+	case len(old.entries) > 0:
+		return pathError("rename", newName, syscall.ENOTEMPTY)
+	default:
+		m.forget(old)
+	}
+	delete(from.entries, oldBase)
+	to.entries[newBase] = n
+	if from == to {
+		from.link(oldBase, newBase)
+	}
+	return nil
+}
+
+// MkdirAll implements FS.
+func (m *Mem) MkdirAll(name string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n := m.root
+	for _, p := range split(name) {
+		c := n.entries[p]
+		if c == nil {
+			c = newMemDir(m.now())
+			n.entries[p] = c
+		}
+		if !c.dir {
+			return pathError("mkdir", name, syscall.ENOTDIR)
+		}
+		n = c
+	}
+	return nil
+}
+
+// ReadDir implements FS.
+func (m *Mem) ReadDir(name string) ([]fs.DirEntry, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n, err := m.findDir("open", name)
+	if err != nil {
+		return nil, err
+	}
+	var list []fs.DirEntry
+	for _, base := range slices.Sorted(maps.Keys(n.entries)) {
+		list = append(list, fs.FileInfoToDirEntry(memInfo(base, n.entries[base])))
+	}
+	return list, nil
+}
+
+// Stat implements FS.
+func (m *Mem) Stat(name string) (fs.FileInfo, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n, err := m.find("stat", name)
+	if err != nil {
+		return nil, err
+	}
+	return memInfo(filepath.Base(name), n), nil
+}
+
+// SyncDir implements FS.
+func (m *Mem) SyncDir(name string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n, err := m.findDir("sync", name)
+	if err != nil {
+		return err
+	}
+	n.syncedEntries, n.renamed = maps.Clone(n.entries), nil
+	return nil
+}
+
+// Kill is the file system after the process ended: everything written is there, no lock is held, and removed files
+// take no space.
+func (m *Mem) Kill() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	clear(m.locks)
+	for f := range m.files {
+		m.release(f)
+	}
+}
+
+// BootID implements FS: each Crash is another boot.
+func (m *Mem) BootID() string { return "boot-" + strconv.Itoa(m.boot) }
+
+// FreeBytes implements FS.
+func (m *Mem) FreeBytes(name string) (free, total int64, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, err := m.find("statfs", name); err != nil {
+		return 0, 0, err
+	}
+	total = m.limit
+	if total == 0 {
+		total = 1 << 40
+	}
+	return max(total-m.used, 0), total, nil
+}
+
+type memFile struct {
+	m      *Mem
+	n      *memNode
+	name   string
+	write  bool
+	closed bool
+}
+
+func (f *memFile) check(op string) error {
+	if f.closed {
+		return pathError(op, f.name, fs.ErrClosed)
+	}
+	return nil
+}
+
+var errNegativeOffset = errors.New("negative offset")
+
+func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
+	if off < 0 {
+		return 0, pathError("read", f.name, errNegativeOffset)
+	}
+	if len(p) == 0 {
+		return 0, nil
+	}
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	if err := f.check("read"); err != nil {
+		return 0, err
+	}
+	if off >= f.n.size {
+		return 0, io.EOF
+	}
+	n := int(min(int64(len(p)), f.n.size-off))
+	clear(p[:n])
+	if off < int64(len(f.n.data)) {
+		copy(p[:n], f.n.data[off:])
+	}
+	if n < len(p) {
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
+	if off < 0 {
+		return 0, pathError("write", f.name, errNegativeOffset)
+	}
+	if len(p) == 0 {
+		return 0, nil
+	}
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	if err := f.check("write"); err != nil {
+		return 0, err
+	}
+	if !f.write {
+		return 0, pathError("write", f.name, syscall.EBADF)
+	}
+	var full error
+	if f.m.limit > 0 {
+		// Bytes that the file already has can be replaced also if the disk holds more than its limit.
+		fits := int64(len(f.n.data)) + max(f.m.limit-f.m.used, 0) - off
+		if fits < int64(len(p)) {
+			p, full = p[:max(fits, 0)], pathError("write", f.name, vfs.ErrNoSpace)
+		}
+	}
+	f.m.write(f.n, p, off)
+	return len(p), full
+}
+
+func (f *memFile) Truncate(size int64) error {
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	if err := f.check("truncate"); err != nil {
+		return err
+	}
+	if !f.write || size < 0 {
+		return pathError("truncate", f.name, syscall.EINVAL)
+	}
+	f.m.truncate(f.n, size)
+	return nil
+}
+
+func (f *memFile) Sync() error {
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	if err := f.check("sync"); err != nil {
+		return err
+	}
+	data := f.n.written()
+	f.n.syncedData, f.n.syncedSize = data[:len(data):len(data)], f.n.size
+	return nil
+}
+
+func (f *memFile) Size() (int64, error) {
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	if err := f.check("stat"); err != nil {
+		return 0, err
+	}
+	return f.n.size, nil
+}
+
+func (f *memFile) Close() error {
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	if err := f.check("close"); err != nil {
+		return err
+	}
+	f.closed = true
+	f.m.release(f)
+	return nil
+}
+
+func (f *memFile) Name() string        { return f.name }
+func (f *memFile) Fd() (uintptr, bool) { return 0, false }
+
+// memID stands for the inode of a file.
+type memID uint64
+
+type fileInfo struct {
+	name string
+	size int64
+	mod  time.Time
+	dir  bool
+	id   memID
+
+	firstID memID
+}
+
+func memInfo(name string, n *memNode) fs.FileInfo {
+	if n.id == 0 {
+		n.id = memID(rand.Uint64())
+	}
+	if n.firstID == 0 {
+		n.firstID = n.id
+	}
+	return fileInfo{name: name, size: n.size, mod: n.mod, dir: n.dir, id: n.id, firstID: n.firstID}
+}
+
+func (i fileInfo) Name() string       { return i.name }
+func (i fileInfo) Size() int64        { return i.size }
+func (i fileInfo) ModTime() time.Time { return i.mod }
+func (i fileInfo) IsDir() bool        { return i.dir }
+func (i fileInfo) Sys() any           { return i.id }
+func (i fileInfo) Mode() fs.FileMode {
+	if i.dir {
+		return fs.ModeDir | 0o755
+	}
+	return 0o644
+}
+
+// Identity returns the result of vfs.Identity.
+func (i fileInfo) Identity() string { return fmt.Sprintf("%016x", uint64(i.id)) }
+
+// Origin returns the result of vfs.OriginOf.
+func (i fileInfo) Origin() vfs.Origin {
+	origin := vfs.Origin{Inode: uint64(i.firstID)}
+	if i.dir {
+		origin.BornNs = i.mod.UnixNano() // Mem never changes the time of a directory.
+	}
+	return origin
+}

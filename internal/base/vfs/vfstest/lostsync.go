@@ -1,12 +1,12 @@
-package vfs
+package vfstest
 
 import "slices"
 
 // span is a range of bytes.
 type span struct{ from, to int64 }
 
-// loseSync is a sync that fails as Linux's may, see LostSync.
-func (f *memFile) loseSync() {
+// LoseSync is a sync that fails as Linux's may, see LostSync.
+func (f *memFile) LoseSync() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
 	n := f.n

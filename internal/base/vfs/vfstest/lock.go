@@ -1,25 +1,34 @@
-package vfs
+package vfstest
+
+import "gregor/internal/base/vfs"
 
 // memLock is a lock of a Mem. As with the operating system it belongs to the file, whatever becomes of the file's name.
 type memLock struct{ f *memFile }
 
 // Lock implements FS.
-func (m *Mem) Lock(name string) (Lock, error) {
+func (m *Mem) Lock(name string) (vfs.Lock, error) {
 	file, err := m.OpenWrite(name)
 	if err != nil {
 		return nil, err
 	}
-	f, owner := file.(*memFile), ownerOf(file)
+	f, owner := file.(*memFile), vfs.ReadOwner(m, name)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.locks[f.n] != nil {
 		m.release(f)
-		return nil, &LockedError{Path: name, PID: owner.PID}
+		return nil, &vfs.LockedError{Path: name, PID: owner.PID}
 	}
 	l := &memLock{f}
 	m.locks[f.n] = l
-	m.write(f.n, ownerText(owner.BootID, f.n.size), 0)
+	m.write(f.n, vfs.OwnerText(owner.BootID, f.n.size), 0)
 	return l, nil
+}
+
+// IsLocked reports whether the file is locked. vfs.CheckUnlocked calls it.
+func (f *memFile) IsLocked() bool {
+	f.m.mu.Lock()
+	defer f.m.mu.Unlock()
+	return f.m.locks[f.n] != nil
 }
 
 // NoteBoot implements Lock.
@@ -30,7 +39,7 @@ func (l *memLock) NoteBoot(id string) error {
 	if err := l.f.check("write"); err != nil {
 		return err
 	}
-	m.write(n, ownerText(id, n.size), 0)
+	m.write(n, vfs.OwnerText(id, n.size), 0)
 	return nil
 }
 

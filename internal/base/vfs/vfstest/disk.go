@@ -1,11 +1,15 @@
-package vfs
+package vfstest
 
-import "maps"
+import (
+	"maps"
+
+	"gregor/internal/base/vfs"
+)
 
 type memDisk struct{ m *Mem }
 
 // OpenDisk returns the only disk of a Mem.
-func (m *Mem) OpenDisk(name string) (Disk, error) {
+func (m *Mem) OpenDisk(name string) (vfs.Disk, error) {
 	if _, err := m.Stat(name); err != nil {
 		return nil, err
 	}
