@@ -7,10 +7,14 @@ import (
 	"strings"
 )
 
-// IsLoopback reports whether only this machine can reach the listener. It does not ask DNS.
-func (l Listener) IsLoopback() bool {
-	addr, err := netip.ParseAddr(l.Host)
-	return strings.EqualFold(l.Host, "localhost") || err == nil && addr.IsLoopback()
+// IsLoopback reports whether only this machine can reach the listener.
+func (l Listener) IsLoopback() bool { return IsLoopback(l.Host) }
+
+// IsLoopback reports whether a host, given without a port, always means the local machine. It does
+// not ask DNS, because somebody else may control the answer.
+func IsLoopback(host string) bool {
+	addr, err := netip.ParseAddr(host)
+	return strings.EqualFold(host, "localhost") || err == nil && addr.IsLoopback()
 }
 
 // OpenListeners returns the listeners where every client of the network is a super user: User:ANONYMOUS is one, and they let clients in

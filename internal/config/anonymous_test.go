@@ -46,3 +46,14 @@ func TestWarningWhereEverybodyIsASuperUser(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyLocalhostAndLoopbackAddressesAreLoopback(t *testing.T) {
+	for host, want := range map[string]bool{
+		"localhost": true, "LocalHost": true, "127.0.0.2": true, "::1": true, "::ffff:127.0.0.1": true,
+		"": false, "0.0.0.0": false, "localhost.example": false, "127.0.0.1.example": false,
+	} {
+		if got := IsLoopback(host); got != want {
+			t.Errorf("IsLoopback(%q) = %t, want %t", host, got, want)
+		}
+	}
+}

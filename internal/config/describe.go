@@ -2,10 +2,11 @@ package config
 
 import (
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/base/javafloat"
 )
 
 // Entry describes one key of a resource for DescribeConfigs.
@@ -200,39 +201,13 @@ func (k *Key) format(v any) string {
 	case int64:
 		return strconv.FormatInt(v, 10)
 	case float64:
-		return javaDouble(v)
+		return javafloat.Format(v, 64)
 	case []string:
 		return strings.Join(v, ",")
 	case string:
 		return v
 	}
 	return ""
-}
-
-// javaDouble formats a number like Java's Double.toString.
-func javaDouble(f float64) string {
-	switch abs := math.Abs(f); {
-	case math.IsNaN(f):
-		return "NaN"
-	case math.IsInf(f, 0):
-		if f < 0 {
-			return "-Infinity"
-		}
-		return "Infinity"
-	case abs == 0 || abs >= 1e-3 && abs < 1e7:
-		s := strconv.FormatFloat(f, 'f', -1, 64)
-		if !strings.Contains(s, ".") {
-			s += ".0"
-		}
-		return s
-	}
-	s := strconv.FormatFloat(f, 'E', -1, 64)
-	mantissa, exp, _ := strings.Cut(s, "E")
-	if !strings.Contains(mantissa, ".") {
-		mantissa += ".0"
-	}
-	n, _ := strconv.Atoi(exp)
-	return mantissa + "E" + strconv.Itoa(n)
 }
 
 // doc returns a short description of a key. For most keys it has the type, the valid values, and whether the key

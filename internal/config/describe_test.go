@@ -115,14 +115,6 @@ func TestSecretsAreNotShown(t *testing.T) {
 	}
 }
 
-func TestJavaDouble(t *testing.T) {
-	for f, want := range map[float64]string{0.5: "0.5", 1: "1.0", 0: "0.0", 1e7: "1.0E7", 1.25e-4: "1.25E-4", 123456.5: "123456.5"} {
-		if got := javaDouble(f); got != want {
-			t.Errorf("javaDouble(%g) = %s, want %s", f, got, want)
-		}
-	}
-}
-
 // Automatic balancing tells a broker that has it off from one that does not know it by this.
 func TestOwnKeyThatIsNotSetIsDescribedIfItIsAskedFor(t *testing.T) {
 	const key = "balance.auto.enable"

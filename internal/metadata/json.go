@@ -2,9 +2,9 @@ package metadata
 
 import (
 	"encoding/base64"
-	"math"
 	"strconv"
-	"strings"
+
+	"gregor/internal/base/javafloat"
 )
 
 // jsonWriter writes exactly the same JSON as Kafka's tools (Jackson's compact form): fields in the order of the
@@ -48,7 +48,7 @@ func (w *jsonWriter) string(s string)   { w.sep(); w.quote(s) }
 func (w *jsonWriter) int(v int64)       { w.raw(strconv.FormatInt(v, 10)) }
 func (w *jsonWriter) bool(v bool)       { w.raw(strconv.FormatBool(v)) }
 func (w *jsonWriter) uuid(v UUID)       { w.string(v.String()) }
-func (w *jsonWriter) float64(v float64) { w.raw(JavaDouble(v)) }
+func (w *jsonWriter) float64(v float64) { w.raw(string(javafloat.AppendJSON(nil, v, 64))) }
 func (w *jsonWriter) bytes(v []byte)    { w.string(base64.StdEncoding.EncodeToString(v)) }
 
 func (w *jsonWriter) nullString(s *string) {
@@ -99,30 +99,4 @@ func (w *jsonWriter) quote(s string) {
 		}
 	}
 	w.b = append(w.b, '"')
-}
-
-// JavaDouble formats a number like Java's Double.toString: at least one digit after the point, and an exponent
-// outside of 10^-3 to 10^7.
-func JavaDouble(v float64) string {
-	switch abs := math.Abs(v); {
-	case math.IsNaN(v):
-		return `"NaN"`
-	case math.IsInf(v, 1):
-		return `"Infinity"`
-	case math.IsInf(v, -1):
-		return `"-Infinity"`
-	case abs != 0 && (abs < 1e-3 || abs >= 1e7):
-		mantissa, exponent, _ := strings.Cut(strconv.FormatFloat(v, 'E', -1, 64), "E")
-		if !strings.Contains(mantissa, ".") {
-			mantissa += ".0"
-		}
-		n, _ := strconv.Atoi(exponent)
-		return mantissa + "E" + strconv.Itoa(n)
-	default:
-		s := strconv.FormatFloat(v, 'f', -1, 64)
-		if !strings.Contains(s, ".") {
-			s += ".0"
-		}
-		return s
-	}
 }

@@ -175,17 +175,6 @@ func TestRecordsAsKafkaHasThem(t *testing.T) {
 	}
 }
 
-func TestJavaDouble(t *testing.T) {
-	for v, want := range map[float64]string{
-		0: "0.0", 1: "1.0", 12.5: "12.5", 1e7: "1.0E7", 20000000: "2.0E7", 9999999: "9999999.0", 0.001: "0.001",
-		0.0001: "1.0E-4", -1234567890123: "-1.234567890123E12", 1.5e300: "1.5E300",
-	} {
-		if got := JavaDouble(v); got != want {
-			t.Errorf("%v: %s, want %s", v, got, want)
-		}
-	}
-}
-
 func FuzzParse(f *testing.F) {
 	rnd := rand.New(rand.NewPCG(3, 4))
 	for kind := range int16(allTypes) {

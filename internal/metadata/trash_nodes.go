@@ -30,7 +30,7 @@ func HasTrash(features map[string]VersionRange) bool { return features[TrashFeat
 
 // SkipsTrash reports whether a topic is one of those that brokers create again by themselves. An old state of it must not come back.
 func SkipsTrash(topic string) bool {
-	return topic == ident.OffsetsTopic || topic == ident.TransactionsTopic || topic == ident.ShareStateTopic || topic == ident.RemoteLogTopic
+	return ident.IsInternal(topic) || topic == ident.RemoteLogTopic
 }
 
 // TrashRefusal is the answer to a deletion that a node would make final. role is "broker" or "controller".

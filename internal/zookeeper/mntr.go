@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/internal/base/javafloat"
 )
 
 // wordMntr writes the metrics for dashboards, with ZooKeeper's names. Metrics of features that this server does not
@@ -20,7 +22,7 @@ func (l *loop) wordMntr(_ *conn, b *strings.Builder) {
 		{"server_state", "standalone"},
 		{"ephemerals_count", counts.Ephemerals},
 		{"num_alive_connections", len(l.conns)},
-		{"avg_latency", javaDouble(l.latency.average())},
+		{"avg_latency", javafloat.Format(l.latency.average(), 64)},
 		{"min_latency", l.latency.least()},
 		{"max_latency", l.latency.max},
 		{"outstanding_requests", l.s.limiter.waiting()},

@@ -2,8 +2,6 @@ package zookeeper
 
 import (
 	"math"
-	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -41,7 +39,7 @@ func (l *latency) average() float64 {
 	if l.count == 0 {
 		return 0
 	}
-	return float64(l.sum) / float64(l.count)
+	return math.Round(float64(l.sum)/float64(l.count)*1e4) / 1e4 // ZooKeeper rounds to four decimals.
 }
 
 // sizes are the sizes of answers in bytes.
@@ -78,15 +76,6 @@ func (s *connStats) answered(op string, cxid int32, zxid, atMs, ms int64) {
 	}
 	s.lastZxid, s.lastOp, s.lastAtMs, s.lastMs = zxid, op, atMs, ms
 	s.latency.add(ms)
-}
-
-// javaDouble formats a number like Java, with one to four decimals.
-func javaDouble(f float64) string {
-	s := strconv.FormatFloat(math.Round(f*1e4)/1e4, 'f', -1, 64)
-	if !strings.Contains(s, ".") {
-		s += ".0"
-	}
-	return s
 }
 
 // javaDate formats a time like Java's Date.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/base/javafloat"
 	"gregor/internal/zookeeper/tree"
 )
 
@@ -91,7 +92,7 @@ func (l *loop) wordStat(c *conn, b *strings.Builder) {
 
 func (l *loop) server(b *strings.Builder) {
 	s := &l.s.counters
-	fmt.Fprintf(b, "Latency min/avg/max: %d/%s/%d\n", l.latency.least(), javaDouble(l.latency.average()), l.latency.max)
+	fmt.Fprintf(b, "Latency min/avg/max: %d/%s/%d\n", l.latency.least(), javafloat.Format(l.latency.average(), 64), l.latency.max)
 	fmt.Fprintf(b, "Received: %d\nSent: %d\nConnections: %d\n", s.received.Load(), s.sent.Load(), len(l.conns))
 	fmt.Fprintf(b, "Outstanding: %d\nZxid: %s\nMode: standalone\nNode count: %d\n", l.s.limiter.waiting(), hexOf(l.tree.Zxid()), l.nodeCount())
 }
@@ -122,7 +123,7 @@ func (l *loop) describe(c *conn, asking, brief bool) string {
 			fmt.Fprintf(&b, ",lcxid=%s", hexOf(st.lastCxid))
 		}
 		fmt.Fprintf(&b, ",lzxid=%s,lresp=%d,llat=%d,minlat=%d,avglat=%d,maxlat=%d",
-			hexOf(st.lastZxid), st.lastAtMs, st.lastMs, st.latency.least(), int64(st.latency.average()), st.latency.max)
+			hexOf(st.lastZxid), st.lastAtMs, st.lastMs, st.latency.least(), st.latency.sum/max(st.latency.count, 1), st.latency.max)
 	}
 	b.WriteByte(')')
 	return b.String()

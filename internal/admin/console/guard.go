@@ -3,20 +3,14 @@ package console
 import (
 	"context"
 	"net/http"
-	"net/netip"
 	"net/url"
-	"strings"
 	"time"
+
+	"gregor/internal/config"
 )
 
 const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
-
-// IsLoopback reports whether a host without port can only be this machine. It does not ask DNS, whose answers others control.
-func IsLoopback(host string) bool {
-	addr, err := netip.ParseAddr(host)
-	return strings.EqualFold(host, "localhost") || err == nil && addr.IsLoopback()
-}
 
 // ServeHTTP implements http.Handler.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -36,7 +30,7 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// With DNS rebinding another site's name leads here, and to the browser its requests are of the same origin.
 	case c.o.InsecureHost != nil && !c.o.InsecureHost(r):
 		http.Error(w, "The console does not answer under this name. Use localhost or its address, or add the name to web.allowed.hosts.", http.StatusForbidden)
-	case c.open != nil && c.o.InsecureHost == nil && !IsLoopback((&url.URL{Host: r.Host}).Hostname()):
+	case c.open != nil && c.o.InsecureHost == nil && !config.IsLoopback((&url.URL{Host: r.Host}).Hostname()):
 		http.Error(w, "A console without login answers only as localhost. Use that name, or set web.console=login.", http.StatusForbidden)
 	case c.origins.Check(r) != nil || embedded(r):
 		http.Error(w, "This request comes from another site. Open the console itself.", http.StatusForbidden)

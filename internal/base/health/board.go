@@ -98,13 +98,7 @@ func (b *Board) Watch(look func(Report)) (stop func()) {
 }
 
 // Include shows the problems of another board on this one, from now on.
-func (b *Board) Include(other *Board) {
-	b.Watch(func(report Report) {
-		for _, p := range other.Problems() {
-			report(p)
-		}
-	})
-}
+func (b *Board) Include(other *Board) { b.Watch(other.ReportTo) }
 
 // Problems returns all problems, also those within the patience of their kind, sorted by kind and subject. Of two with the same
 // kind and subject it returns the older. It may block for a second.

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"time"
@@ -92,10 +93,7 @@ func (r *Recent) problems() (found []Problem) {
 
 // prune forgets the failures that no longer recur. mu is held.
 func (r *Recent) prune(now time.Time) {
-	lasts := r.Lasts
-	if lasts == 0 {
-		lasts = defaultLasts
-	}
+	lasts := cmp.Or(r.Lasts, defaultLasts)
 	r.pruned = now
 	for kind, failures := range r.failures {
 		maps.DeleteFunc(failures, func(_ string, f recurrence) bool { return now.Sub(f.last) > lasts })

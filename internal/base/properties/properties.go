@@ -6,6 +6,7 @@ package properties
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"unicode/utf16"
 )
@@ -178,15 +179,6 @@ func hex4(s string) (n uint16, ok bool) {
 	if len(s) < 4 {
 		return 0, false
 	}
-	for _, c := range []byte(s[:4]) {
-		switch {
-		case '0' <= c && c <= '9':
-			n = n<<4 | uint16(c-'0')
-		case 'a' <= c|0x20 && c|0x20 <= 'f':
-			n = n<<4 | uint16(c|0x20-'a'+10)
-		default:
-			return 0, false
-		}
-	}
-	return n, true
+	unit, err := strconv.ParseUint(s[:4], 16, 16)
+	return uint16(unit), err == nil
 }

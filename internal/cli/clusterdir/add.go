@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/config"
 )
 
 // Addition is a broker to add.
@@ -214,7 +216,7 @@ func (d draft) hostFor(key string, l Listener, host string) (_ string, isSure bo
 	switch {
 	case key == "listeners" && isNeededByOthers && l.Host == bindHost(d.model.Host()):
 		return bindHost(host), true
-	case l.Host == "" || net.ParseIP(l.Host).IsUnspecified() || hasReference(l.Host) || IsLocal(l.Host) && !isNeededByOthers:
+	case l.Host == "" || net.ParseIP(l.Host).IsUnspecified() || hasReference(l.Host) || config.IsLoopback(l.Host) && !isNeededByOthers:
 		return l.Host, true
 	}
 	return host, sameMachine(l.Host, d.model.Host())

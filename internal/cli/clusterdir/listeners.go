@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"gregor/internal/config"
 )
 
 // Listener is an address as it stands in a file: that of a Kafka listener, or of an HTTP port with its scheme as the name.
@@ -74,14 +76,13 @@ func (n *Node) ForClients() Listener { return n.advertised(ClientsListener) }
 // Host returns the name by which the other nodes know the node's machine.
 func (n *Node) Host() string { return n.advertised(n.Get("inter.broker.listener.name")).Host }
 
-// IsLocal reports whether a host is this machine, wherever the files are.
-func IsLocal(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
-
-func sameMachine(a, b string) bool { return strings.EqualFold(a, b) || IsLocal(a) && IsLocal(b) }
+func sameMachine(a, b string) bool {
+	return strings.EqualFold(a, b) || config.IsLoopback(a) && config.IsLoopback(b)
+}
 
 // bindHost is the host that a node listens at: localhost only, or all addresses of a machine that others know by a name.
 func bindHost(host string) string {
-	if IsLocal(host) {
+	if config.IsLoopback(host) {
 		return host
 	}
 	return ""

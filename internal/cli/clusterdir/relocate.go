@@ -67,7 +67,7 @@ func (c *Cluster) Relocate(n *Node) (former string) {
 	}
 	moves := []move{{former, c.Dir}}
 	for _, dir := range n.Dirs() {
-		moves = append(moves, movesOfData(moves[0], dir, IsLocal(n.Host()))...)
+		moves = append(moves, movesOfData(moves[0], dir, config.IsLoopback(n.Host()))...)
 	}
 	n.follow(moves...)
 	if n.isOfEarlierRelease() {

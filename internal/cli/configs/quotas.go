@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/cli/java"
+	"gregor/internal/base/javafloat"
 	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -109,7 +109,7 @@ func (q describedQuota) print(io tool.IO) {
 		return
 	}
 	for key, value := range q.Quotas {
-		values = append(values, key+"="+java.Float(value, 64))
+		values = append(values, key+"="+javafloat.Format(value, 64))
 	}
 	slices.Sort(values)
 	fmt.Fprintf(io.Out, "Quota configs for %s are %s\n", q.title, strings.Join(values, ", "))

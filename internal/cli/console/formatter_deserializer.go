@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/cli/java"
+	"gregor/internal/base/javafloat"
 )
 
 // deserializer turns bytes into what is printed. It is never called for null.
@@ -27,10 +27,10 @@ func findDeserializer(class string) (deserializer, error) {
 		return sized(name, 8, func(b []byte) string { return strconv.FormatInt(int64(binary.BigEndian.Uint64(b)), 10) }), nil
 	case "FloatDeserializer":
 		return sized(name, 4, func(b []byte) string {
-			return java.Float(float64(math.Float32frombits(binary.BigEndian.Uint32(b))), 32)
+			return javafloat.Format(float64(math.Float32frombits(binary.BigEndian.Uint32(b))), 32)
 		}), nil
 	case "DoubleDeserializer":
-		return sized(name, 8, func(b []byte) string { return java.Float(math.Float64frombits(binary.BigEndian.Uint64(b)), 64) }), nil
+		return sized(name, 8, func(b []byte) string { return javafloat.Format(math.Float64frombits(binary.BigEndian.Uint64(b)), 64) }), nil
 	case "BooleanDeserializer":
 		return sized(name, 1, func(b []byte) string { return strconv.FormatBool(b[0] == 1) }), nil
 	case "UUIDDeserializer":

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/javafloat"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
@@ -110,7 +111,7 @@ func (f *latencyFlags) measure(ctx context.Context, io tool.IO, cl *kgo.Client, 
 			return err
 		}
 		if i%1000 == 0 {
-			fmt.Fprintf(io.Out, "%d\t%s\n", i, java.Float(preciseMs(took), 64))
+			fmt.Fprintf(io.Out, "%d\t%s\n", i, javafloat.Format(preciseMs(took), 64))
 		}
 		latencies = append(latencies, took)
 	}

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"gregor/internal/cli/clusterdir"
+	"gregor/internal/config"
 	"gregor/internal/protocol/ident"
 )
 
@@ -118,7 +119,7 @@ func (c *Cluster) writeKeyStore(file, host string, ca *authority) error {
 // namesFor are the host names and addresses that a node's certificate is for.
 func (c *Cluster) namesFor(host string) []string {
 	names := []string{host}
-	if clusterdir.IsLocal(host) {
+	if config.IsLoopback(host) {
 		names = append(names, "localhost", "127.0.0.1", "::1")
 	}
 	names = append(names, c.Names...)

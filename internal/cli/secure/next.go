@@ -11,6 +11,7 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/cli/clusterdir"
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 )
 
 // sayCreated says how to start a new cluster.
@@ -32,7 +33,7 @@ func (c *Cluster) sayCreated(io tool.IO) error {
 	return c.sayExpiry(c.Nodes, io)
 }
 
-func isRemote(n *clusterdir.Node) bool { return !clusterdir.IsLocal(n.Host()) }
+func isRemote(n *clusterdir.Node) bool { return !config.IsLoopback(n.Host()) }
 
 func (c *Cluster) adminCommand(script string, args ...string) string {
 	login := []string{"--bootstrap-server", c.Bootstrap()[0], "--command-config", tool.FromHere(c.Admin())}

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/javafloat"
 	"gregor/internal/cli/client"
-	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -198,7 +198,7 @@ func (p *producer) finish(cause error) {
 	}
 	p.events.print(newEvent("shutdown_complete"))
 	rate := float64(p.acked) / max(time.Since(p.start), time.Millisecond).Seconds()
-	p.events.print(toolDataEvent{newEvent("tool_data"), p.sent, p.acked, p.flags.throughput.Int64(), json.Number(java.Float(rate, 64))})
+	p.events.print(toolDataEvent{newEvent("tool_data"), p.sent, p.acked, p.flags.throughput.Int64(), json.Number(javafloat.Format(rate, 64))})
 }
 
 // timeoutError is the result of a record for which the tool waits no longer.

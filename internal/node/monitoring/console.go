@@ -72,7 +72,7 @@ func (h *Listener) openToEverybody(v *config.Values, address *url.URL) func(*htt
 // consoleMechanisms returns how the console at an address checks passwords at a listener; nil if it has no login.
 func consoleMechanisms(v *config.Values, address *url.URL, l config.Listener) ([]string, error) {
 	key, mode := consoleAddressKey(v), v.String("web.console")
-	local := console.IsLoopback(address.Hostname())
+	local := config.IsLoopback(address.Hostname())
 	switch {
 	case mode == "open" && !local:
 		return nil, fmt.Errorf("web.console=open lets in everybody who reaches %s=%s; listen on localhost, or set web.console=login; "+

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // ErrBadUUID is wrapped by the errors of ParseUUID.
@@ -34,11 +35,7 @@ func ParseUUID(s string) (UUID, error) {
 	if len(s) > 24 {
 		return UUID{}, fmt.Errorf("%w: %q is longer than 24 characters", ErrBadUUID, s[:24])
 	}
-	trimmed := s
-	for len(trimmed) > 0 && trimmed[len(trimmed)-1] == '=' {
-		trimmed = trimmed[:len(trimmed)-1]
-	}
-	raw, err := encoding.DecodeString(trimmed)
+	raw, err := encoding.DecodeString(strings.TrimRight(s, "="))
 	if err != nil || len(raw) != 16 {
 		return UUID{}, fmt.Errorf("%w: %q, want 22 characters of base64url", ErrBadUUID, s)
 	}
@@ -53,10 +50,5 @@ func (u UUID) IsZero() bool { return u == UUID{} }
 
 // IsReserved reports whether u is one of the first hundred values, which Kafka reserves.
 func (u UUID) IsReserved() bool {
-	for _, b := range u[:15] {
-		if b != 0 {
-			return false
-		}
-	}
-	return u[15] < 100
+	return [15]byte(u[:15]) == [15]byte{} && u[15] < 100
 }

@@ -4,7 +4,7 @@ import "gregor/internal/protocol/ident"
 
 // UsesReserve reports whether a topic may still be written on a disk that counts as full.
 func UsesReserve(topic string) bool {
-	return topic == ident.OffsetsTopic || topic == ident.ShareStateTopic || topic == ident.TransactionsTopic || FreesSpace(topic)
+	return ident.IsInternal(topic) || FreesSpace(topic)
 }
 
 // FreesSpace reports whether a topic must be written before segments can be copied, and so may use the reserve to its end.

@@ -1,6 +1,6 @@
 package logreport
 
-import "encoding/binary"
+import "gregor/internal/base/binlist"
 
 // TrashNews is what a broker tells the controller about topics in the trash. Unlike the reports of logs, it goes into the metadata.
 type TrashNews struct {
@@ -70,45 +70,23 @@ func (n TrashNews) appendTo(b []byte) []byte {
 	if n.IsEmpty() {
 		return b
 	}
-	b = appendList(b, n.Logs)
-	b = appendList(b, n.Open)
-	return appendList(b, n.TxnEnds)
+	b = binlist.Append(b, n.Logs)
+	b = binlist.Append(b, n.Open)
+	return binlist.Append(b, n.TxnEnds)
 }
 
 func (n *TrashNews) readFrom(b []byte) (err error) {
 	if len(b) < 12 { // not even the three counts
 		return nil
 	}
-	n.Logs, b, err = readList[TrashedLog](b)
+	n.Logs, b, err = binlist.Cut[TrashedLog](b)
 	if err != nil {
 		return err
 	}
-	n.Open, b, err = readList[OpenTxn](b)
+	n.Open, b, err = binlist.Cut[OpenTxn](b)
 	if err != nil {
 		return err
 	}
-	n.TxnEnds, _, err = readList[TxnEnd](b)
+	n.TxnEnds, _, err = binlist.Cut[TxnEnd](b)
 	return err
-}
-
-func appendList[T any](b []byte, list []T) []byte {
-	b = binary.BigEndian.AppendUint32(b, uint32(len(list)))
-	b, _ = binary.Append(b, binary.BigEndian, list) // all fields have a fixed size
-	return b
-}
-
-func readList[T any](b []byte) (list []T, rest []byte, err error) {
-	if len(b) < 4 {
-		return nil, nil, errInvalid
-	}
-	count, b := binary.BigEndian.Uint32(b), b[4:]
-	if count == 0 {
-		return nil, b, nil
-	}
-	if int64(count) > int64(len(b)/binary.Size(new(T))) {
-		return nil, nil, errInvalid
-	}
-	list = make([]T, count)
-	size, err := binary.Decode(b, binary.BigEndian, list)
-	return list, b[size:], err
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"gregor/internal/base/javafloat"
 	"gregor/internal/base/words"
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
@@ -56,9 +57,9 @@ func (d *decoder) value(n *node, depth int) {
 	case kindInt, kindLong:
 		d.integer(n.kind)
 	case kindFloat:
-		d.out = jsontree.AppendFloat(d.out, float64(math.Float32frombits(uint32(d.littleEndian(4)))), 32)
+		d.out = javafloat.AppendJSON(d.out, float64(math.Float32frombits(uint32(d.littleEndian(4)))), 32)
 	case kindDouble:
-		d.out = jsontree.AppendFloat(d.out, math.Float64frombits(d.littleEndian(8)), 64)
+		d.out = javafloat.AppendJSON(d.out, math.Float64frombits(d.littleEndian(8)), 64)
 	case kindString:
 		d.string()
 	case kindBytes:

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/javafloat"
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
 )
@@ -32,7 +33,7 @@ func unquoteNumber(typ *node, v *jsontree.Value) *jsontree.Value {
 }
 
 func newFloat(f float64, bits int) *jsontree.Value {
-	return &jsontree.Value{Kind: jsontree.Number, Text: strings.Trim(string(jsontree.AppendFloat(nil, f, bits)), `"`)}
+	return &jsontree.Value{Kind: jsontree.Number, Text: javafloat.Format(f, bits)}
 }
 
 func isFinite(f float64) bool { return !math.IsNaN(f) && !math.IsInf(f, 0) }

@@ -2,9 +2,10 @@ package jsontree
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
+
+	"gregor/internal/base/javafloat"
 )
 
 func (v *Value) appendNumber(out []byte, style Style) []byte {
@@ -17,30 +18,7 @@ func (v *Value) appendNumber(out []byte, style Style) []byte {
 	case style.BigDecimal && finite:
 		return appendBigDecimal(out, v.Text)
 	}
-	return AppendFloat(out, v.Float(), 64)
-}
-
-// AppendFloat appends a number of 32 or 64 bits as Float.toString and Double.toString print it since Java 19. A number that is not
-// finite becomes a string.
-func AppendFloat(out []byte, f float64, bits int) []byte {
-	switch size := math.Abs(f); {
-	case math.IsNaN(f):
-		return append(out, `"NaN"`...)
-	case math.IsInf(f, 1):
-		return append(out, `"Infinity"`...)
-	case math.IsInf(f, -1):
-		return append(out, `"-Infinity"`...)
-	case size < 1e7 && f == math.Trunc(f):
-		return strconv.AppendFloat(out, f, 'f', 1, bits)
-	case size < 1e7 && size >= 1e-3:
-		return strconv.AppendFloat(out, f, 'f', -1, bits)
-	}
-	text := strconv.FormatFloat(f, 'E', -1, bits)
-	if !strings.Contains(text, ".") {
-		text = strconv.FormatFloat(f, 'E', 1, bits)
-	}
-	mantissa, exponent := cutExponent(text)
-	return fmt.Appendf(out, "%sE%d", mantissa, exponent)
+	return javafloat.AppendJSON(out, v.Float(), 64)
 }
 
 // appendBigDecimal follows BigDecimal.toString.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"gregor/internal/base/javafloat"
 	"gregor/internal/registry/jsontree"
 	"gregor/internal/registry/schema"
 )
@@ -162,7 +163,7 @@ func (d *decoder) scalar(s *slot, v datum) {
 	case kind.encoding == asBytes:
 		d.writeString(string(v.bytes))
 	case kind.isFloat():
-		d.out = jsontree.AppendFloat(d.out, kind.float(v.raw), kind.bits)
+		d.out = javafloat.AppendJSON(d.out, kind.float(v.raw), kind.bits)
 	case kind.bits == 64:
 		d.writeString(kind.formatInteger(v.raw))
 	default:

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"gregor/internal/base/binlist"
 )
 
 // BlockSize is the number of bytes of records that one checksum of a trailer covers.
@@ -56,7 +58,7 @@ func (t *trailer) appendTo(dst []byte, s *sealer) []byte {
 		values = binary.BigEndian.AppendUint32(values, sum)
 	}
 	if len(t.committed)+len(t.laterEpochs) > 0 {
-		values = appendList(appendList(values, t.committed), t.laterEpochs)
+		values = binlist.Append(binlist.Append(values, t.committed), t.laterEpochs)
 	}
 	values = binary.BigEndian.AppendUint32(values, checksum(values))
 	return s.seal(append(dst, trailerMagic...), values)
@@ -89,32 +91,14 @@ func decodeTrailer(data []byte, s *sealer, recordBytes int64) (*trailer, error) 
 	for i := range t.blocks {
 		t.blocks[i] = next()
 	}
-	t.committed, values, err = cutList[int64](values)
-	if err == nil {
-		t.laterEpochs, _, err = cutList[int32](values)
+	// Both lists are optional: a list whose count is missing is empty.
+	if len(values) >= 4 {
+		t.committed, values, err = binlist.Cut[int64](values)
+	}
+	if err == nil && len(values) >= 4 {
+		t.laterEpochs, _, err = binlist.Cut[int32](values)
 	}
 	return t, err
-}
-
-func appendList[T int32 | int64](dst []byte, list []T) []byte {
-	dst = binary.BigEndian.AppendUint32(dst, uint32(len(list)))
-	dst, _ = binary.Append(dst, binary.BigEndian, list) // fails only for other types
-	return dst
-}
-
-// cutList reads what appendList has written. A list that is not there is empty.
-func cutList[T int32 | int64](values []byte) (list []T, rest []byte, err error) {
-	if len(values) < 4 {
-		return nil, nil, nil
-	}
-	count := int64(binary.BigEndian.Uint32(values))
-	values = values[4:]
-	if count*int64(binary.Size(T(0))) > int64(len(values)) {
-		return nil, nil, errors.New("a list after its checksums is cut short")
-	}
-	list = make([]T, count)
-	size, err := binary.Decode(values, binary.BigEndian, list)
-	return list, values[size:], err
 }
 
 // blockSummer computes the checksums of the blocks of what is written to it.

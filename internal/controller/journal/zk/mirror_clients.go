@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"gregor/internal/base/javafloat"
 	"gregor/internal/metadata"
 )
 
@@ -118,5 +119,5 @@ func quotaText(key string, v float64) string {
 	case "producer_byte_rate", "consumer_byte_rate", "connection_creation_rate":
 		return strconv.FormatInt(int64(v+1e-6), 10)
 	}
-	return metadata.JavaDouble(v)
+	return javafloat.Format(v, 64)
 }

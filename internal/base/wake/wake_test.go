@@ -1,0 +1,18 @@
+package wake
+
+import (
+	"testing"
+	"testing/synctest"
+)
+
+func TestUpNeverBlocksAndLeavesOneSignal(t *testing.T) {
+	// In a bubble, a call that blocks fails the test at once.
+	synctest.Test(t, func(t *testing.T) {
+		c := make(chan struct{}, 1)
+		Up(c)
+		Up(c)
+		if len(c) != 1 {
+			t.Errorf("got %d signals, want 1", len(c))
+		}
+	})
+}
