@@ -15,7 +15,7 @@ exit /b 127
 :build
 if not exist "%program%" >&2 echo gregor: building "%program%"; the first build takes one or two minutes
 set CGO_ENABLED=0
-rem These are the flags of cmd/gregor/build.sh, except that Go records the version itself.
+rem These are the flags of cmd/gregor/build.sh, except that Go records the commit itself.
 call go -C "%root%" build -trimpath "-gcflags=all=-dwarf=false" "-ldflags=-s -w" -o build\gregor.exe ./cmd/gregor <nul
 if not errorlevel 1 goto run
 >&2 echo gregor: the build failed, see above. It needs the Go version in go.mod and, the first time, network access.

@@ -9,7 +9,8 @@
 set -eu
 
 source=$(cmd/gregor/version.sh)
-GO_LDFLAGS="-X gregor/internal/cli/install.version=${source% *} -X gregor/internal/cli/install.commit=${source#* } ${GO_LDFLAGS:-}"
+package=gregor/internal/base/buildinfo
+GO_LDFLAGS="-X $package.linkedVersion=${source% *} -X $package.linkedCommit=${source#* } ${GO_LDFLAGS:-}"
 
 export CGO_ENABLED=0
 # Decision 22 has the reasons for these flags.

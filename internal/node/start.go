@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/buildinfo"
 	"gregor/internal/base/health"
 	"gregor/internal/config"
 	"gregor/internal/network/listeners"
@@ -60,7 +61,8 @@ func Start(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	n.log.Info("started", "node_id", n.NodeID(), "roles", n.live.Load().Roles().String(), "cluster_id", n.ClusterID(), "listening", fmt.Sprint(n.listeners.Listening()),
-		"advertised", fmt.Sprint(n.listeners.Advertised()), "took", time.Since(began).Round(time.Millisecond))
+		"advertised", fmt.Sprint(n.listeners.Advertised()), "took", time.Since(began).Round(time.Millisecond),
+		"version", buildinfo.Version())
 	return n, nil
 }
 

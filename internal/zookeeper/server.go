@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/buildinfo"
 	"gregor/internal/base/health"
 	"gregor/internal/base/vfs"
 	"gregor/internal/zookeeper/storage"
@@ -158,7 +159,8 @@ func (s *Server) newLoop(ctx context.Context, store *storage.Store) (*loop, erro
 	}
 	counts := l.tree.Counts()
 	s.log.Info("ZooKeeper server started", "address", strings.Join(addresses(s.ports), ", "), "data_dir", s.config.DataDir, "zxid", hexOf(l.tree.Zxid()),
-		"nodes", counts.Nodes, "sessions", counts.Sessions, "replayed", replayed, "took", time.Since(s.started).Round(time.Microsecond))
+		"nodes", counts.Nodes, "sessions", counts.Sessions, "replayed", replayed, "took", time.Since(s.started).Round(time.Microsecond),
+		"version", buildinfo.Version())
 	return l, nil
 }
 

@@ -18,9 +18,6 @@ import (
 	"gregor/packaging/shell/utility"
 )
 
-// imageName has the version as its tag. A tag may not contain a plus.
-func (s *source) imageName() string { return "gregor:" + strings.ReplaceAll(s.version, "+", "_") }
-
 // image builds an archive for `docker load`. User, paths, volumes and command are those of Apache Kafka's image.
 func (s *source) image(arch string, gregor, shell program) ([]byte, error) {
 	licenses, err := thirdPartyLicenses(gregor, shell)
@@ -132,7 +129,8 @@ func (s *source) chart() ([]byte, error) {
 	for i, f := range t {
 		t[i].path = strings.TrimPrefix(f.path, "packaging/helm/")
 		if t[i].path == "gregor/Chart.yaml" {
-			t[i].data = bytes.ReplaceAll(f.data, []byte("0.0.0"), []byte(s.version))
+			fill := strings.NewReplacer(`version: "0.0.0`, `version: "`+s.chartVersion(), "0.0.0", s.version)
+			t[i].data = []byte(fill.Replace(string(f.data)))
 		}
 	}
 	return t.tarGz(s.time)

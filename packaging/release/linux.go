@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 
 	"github.com/goreleaser/nfpm/v2"
 	"github.com/goreleaser/nfpm/v2/deb"
@@ -26,8 +25,7 @@ func (s *source) linuxPackage(format, arch string, home tree) ([]byte, error) {
 	info := &nfpm.Info{
 		Name: "gregor", Arch: arch, Platform: "linux", Section: "net", Priority: "optional", License: "Apache-2.0",
 		Maintainer: "The gregor authors", Description: description, MTime: s.time, DisableGlobbing: true,
-		// With a tilde both systems sort 1.0.0-rc1 before 1.0.0.
-		Version: strings.ReplaceAll(s.version, "-", "~"), VersionSchema: "none", Release: "1",
+		Version: s.linuxVersion(), VersionSchema: "none", Release: "1",
 	}
 	info.Scripts = nfpm.Scripts{
 		PreInstall: linuxFiles + "preinstall", PostInstall: linuxFiles + "postinstall",

@@ -1,12 +1,5 @@
 // Command release builds the packages of gregor. Run it in the root of a clone, as `make dist` does. Its output depends only on the
 // sources, their commit and tag, and the version of Go.
-//
-//	source.go     the version, the files and the programs of a clone
-//	tree.go       lists of files, and tar and zip archives of them
-//	linux.go      deb and rpm
-//	desktop.go    the archives for macOS and Windows
-//	image.go      the container image, the chart and the manifests
-//	inventory.go  the modules in the programs: SBOM and licenses
 package main
 
 import (

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,21 +14,17 @@ import (
 
 // source is the clone in the working directory.
 type source struct {
-	version, commit string
-	time            time.Time // of the commit; every file in a package has it
-	files           tree      // only those that git knows, so that no local file gets into a release
+	versions
+	time  time.Time // of the commit; every file in a package has it
+	files tree      // only those that git knows, so that no local file gets into a release
 }
 
 func readSource() (*source, error) {
-	s := &source{}
-	described, err := output(nil, "cmd/gregor/version.sh")
+	v, err := readVersions()
 	if err != nil {
 		return nil, err
 	}
-	s.version, s.commit, _ = strings.Cut(described, " ")
-	if s.version == "unknown" {
-		return nil, errors.New("git cannot read this directory; build packages in a clone that belongs to you")
-	}
+	s := &source{versions: v}
 	date, err := output(nil, "git", "log", "-1", "--no-show-signature", "--format=%ct")
 	if err != nil {
 		return nil, err

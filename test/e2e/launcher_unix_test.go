@@ -42,6 +42,7 @@ func TestLauncher(t *testing.T) {
 	// As on older versions of macOS, flock and readlink -f fail.
 	files["tools/flock"] = "#!/bin/sh\nexit 127\n"
 	files["tools/readlink"] = "#!/bin/sh\n[ \"$1\" != -f ] && exec " + readlink + " \"$@\"\n"
+	files["internal/base/buildinfo/VERSION"] = "1.2.0\n"
 	files["build/.building"] = "99999999\n" // the lock of a build that was killed
 	for _, name := range []string{"bin/gregor", "bin/kafka-topics.sh", "cmd/gregor/build.sh", "cmd/gregor/version.sh"} {
 		script, err := os.ReadFile(filepath.Join(kit.Root(), name))

@@ -10,11 +10,15 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/internal/base/buildinfo"
 )
 
 // Process adds what the operating system and Go's runtime know. Dashboards ask for the JVM's heap, threads and pauses, so Go's have those
 // names.
 func Process(p *Page) {
+	build := Label("version", buildinfo.Version()).With("commit", buildinfo.Commit())
+	p.Gauge("gregor_build_info", "The version and the commit of this program.").Int(build, 1)
 	p.Gauge("gregor_time_seconds", "The clock of this machine.").Float("", float64(time.Now().UnixMilli())/1e3)
 	samples := []runtimemetrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	runtimemetrics.Read(samples)

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/cli/install"
+	"gregor/internal/base/buildinfo"
 	"gregor/internal/cli/java"
 	"gregor/internal/cli/tool"
 	"gregor/internal/metadata"
@@ -61,7 +61,7 @@ func directoryOf[T any](items iter.Seq[T], entry func(T) (string, node)) node {
 func rootNode(s state) node {
 	return directory(entries{
 		"image": imageNode(s),
-		"local": directory(entries{"version": file(tool.KafkaVersion), "commitId": file(install.Commit())}),
+		"local": directory(entries{"version": file(tool.KafkaVersion), "commitId": file(buildinfo.Commit())}),
 	})
 }
 

@@ -103,6 +103,7 @@ const cloneHere = `git clone --quiet "$1" .; git -C "$1" diff --binary HEAD | gi
 // nextRelease is a later version, with another default configuration.
 var nextRelease = shared("next/build/release/v999.0.0-rc.1", "mkdir next; cd next\n"+cloneHere+`
 	echo '# a new default' | tee -a packaging/linux/server.properties packaging/linux/zookeeper.properties
+	echo 999.0.0-rc.1 >internal/base/buildinfo/VERSION
 	git -c user.name=test -c user.email=test@example.org commit --quiet --no-gpg-sign -am next
 	git tag --no-sign v999.0.0-rc.1
 	echo 'a local change has no effect' >cmd/gregor/main.go

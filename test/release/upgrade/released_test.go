@@ -13,7 +13,7 @@ import (
 
 // release is a version whose data must open.
 type release struct {
-	commit string
+	number, commit string
 	// oldFormat says that it writes format 1 of docs/upgrade.md, and refuses to start once the features are raised.
 	oldFormat bool
 	// hasTiering says that it has tiered storage. The schema registry and the move to controllers came with the same release.
@@ -23,9 +23,9 @@ type release struct {
 
 // releases are all released versions, the oldest first.
 var releases = []release{
-	{commit: "6450c97ef8f84442d4b87d39a8f16b0373e786af", oldFormat: true},
-	{commit: "c09a720542af603a481969bfefac7cf9b1887b59"},
-	{commit: "988d7466ed3488e268cc9e334fcd6451ae406727", hasTiering: true},
+	{number: "0.1.0", commit: "6450c97ef8f84442d4b87d39a8f16b0373e786af", oldFormat: true},
+	{number: "0.2.0", commit: "c09a720542af603a481969bfefac7cf9b1887b59"},
+	{number: "0.3.0", commit: "988d7466ed3488e268cc9e334fcd6451ae406727", hasTiering: true},
 }
 
 func TestMain(m *testing.M) {
@@ -59,7 +59,7 @@ func fromSomeReleases(t *testing.T, applies func(release) bool, test func(t *tes
 		if !applies(old) {
 			continue
 		}
-		t.Run(old.commit[:7], func(t *testing.T) {
+		t.Run(old.number, func(t *testing.T) {
 			t.Parallel()
 			test(t, old)
 		})

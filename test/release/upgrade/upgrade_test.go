@@ -64,7 +64,7 @@ func onClusters(t *testing.T, gate []string, test func(t *testing.T, d *data, cu
 	fromReleases(t, func(t *testing.T, old release) {
 		for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
 			t.Run(name, func(t *testing.T) {
-				if !slices.Contains(gate, old.commit[:7]+"/"+name) {
+				if !slices.Contains(gate, old.number+"/"+name) {
 					kit.SoakOnly(t)
 				}
 				t.Parallel()
@@ -75,7 +75,7 @@ func onClusters(t *testing.T, gate []string, test func(t *testing.T, d *data, cu
 }
 
 func TestRollingUpgrade(t *testing.T) {
-	onClusters(t, []string{"6450c97/zookeeper", "c09a720/controllers", "988d746/controllers"}, func(t *testing.T, d *data, current string) {
+	onClusters(t, []string{"0.1.0/zookeeper", "0.2.0/controllers", "0.3.0/controllers"}, func(t *testing.T, d *data, current string) {
 		l := startLoad(d.site)
 		roll := func(binary, step string) {
 			if d.zoo != nil {
@@ -118,7 +118,7 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 func TestBackupAndRestore(t *testing.T) {
-	onClusters(t, []string{"6450c97/controllers", "c09a720/zookeeper"}, func(t *testing.T, d *data, current string) {
+	onClusters(t, []string{"0.1.0/controllers", "0.2.0/zookeeper"}, func(t *testing.T, d *data, current string) {
 		d.stop()
 		restoreOld, old := d.backUp(), *d
 		d.start(current)

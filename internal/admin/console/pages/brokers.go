@@ -7,12 +7,14 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/buildinfo"
 )
 
 func brokers(ctx context.Context, r *Request, p *view.Page) error {
 	dirs, err := r.Kafka.Disks(ctx, r.state)
 	p.Add(view.Section{
 		Live: "brokers", Note: "Cluster " + r.state.ClusterID,
+		Facts: []view.Fact{view.NewFact(fmt.Sprint("Version of broker ", r.Node.ID), view.Text(buildinfo.Version()))},
 		Table: view.Paged(r.Query, "brokers", "Broker, State, Address, Rack, Leads, Replicas, Records/s", r.state.Brokers, brokerRow),
 	}, view.Section{
 		Live: "disks", Title: "Disks", Problem: problem(err),
