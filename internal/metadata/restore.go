@@ -18,7 +18,7 @@ const RestoreKey = "remote.log.restore"
 // The values to which a restore sets RestoreKey when it has ended. The controller then removes the setting.
 const (
 	RestoreFinished = "finished-by-gregor-tiered-restore"
-	RestoreDone     = "done" // the only one that release 988d7466 knows
+	RestoreDone     = "done" // the only one that release 0.3.0 knows
 )
 
 // Limits of a Restore. They leave the cluster half of all epochs and producer ids.

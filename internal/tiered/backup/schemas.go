@@ -36,7 +36,7 @@ type SchemasCopy struct {
 }
 
 // schemasFolders returns what the keys of a broker's copies begin with, between the prefix and a '-'. Each copy is in both folders.
-// Release 988d7466 reads only the first, but after a rollback it also deletes all earlier copies there.
+// Release 0.3.0 reads only the first, but after a rollback it also deletes all earlier copies there.
 func schemasFolders(cluster metadata.UUID, broker int32) []string {
 	c := owner.Cluster{MetadataTopic: cluster}
 	return []string{c.Key("", fmt.Sprint("schemas-", broker)), c.Key("", fmt.Sprint("kept-schemas-", broker))}

@@ -217,7 +217,7 @@ func (r *restorer) endTransactions(ctx context.Context, partitions []*Partition)
 	})
 }
 
-// olderRefusal is how a controller of release 988d7466 answers [metadata.RestoreFinished].
+// olderRefusal is how a controller of release 0.3.0 answers [metadata.RestoreFinished].
 const olderRefusal = metadata.RestoreKey + " can only be set when a topic is created"
 
 // release opens topics to producers and to retention.
