@@ -168,7 +168,7 @@ func (c *Client) readBrokers(ctx context.Context, s *State) error {
 }
 
 func (c *Client) readTopics(ctx context.Context, s *State) error {
-	resp, err := new(kmsg.MetadataRequest).RequestWith(ctx, c)
+	resp, err := request.AllMetadata(ctx, c)
 	if err != nil {
 		return err
 	}
