@@ -8,7 +8,8 @@ import (
 	"gregor/internal/base/vfs"
 )
 
-// Disk wraps the file system of a node. After Kill it changes nothing, so the files stay as the end of a process leaves them.
+// Disk wraps the file system of a node. After Kill, every operation that would modify a file fails,
+// so the files stay as a killed process would leave them.
 func (p *Process) Disk(below vfs.FS) vfs.FS {
 	return &vfs.Fault{FS: fillable{below, p.machine}, Hook: func(op vfs.Op, _ string) error {
 		if op.Changes() && p.Killed() {
@@ -18,8 +19,9 @@ func (p *Process) Disk(below vfs.FS) vfs.FS {
 	}}
 }
 
-// fillable is a disk that can be full, except for the space that a broker keeps for its own writes. The broker looks at the
-// free space only now and then, so the segments of users' topics also refuse to grow.
+// fillable is a file system that appears full while Machine.DiskFull is set, except for the space
+// that a broker reserves for its internal writes. The broker checks the free space only
+// periodically, so appends to the segments of user topics fail too.
 type fillable struct {
 	vfs.FS
 	machine *Machine
@@ -28,7 +30,8 @@ type fillable struct {
 func (d fillable) FreeBytes(name string) (free, total int64, err error) {
 	free, total, err = d.FS.FreeBytes(name)
 	if d.machine.DiskFull.Load() {
-		free = min(free, 1<<20) // with less, the offsets of groups would be refused too
+		// Leave 1 MiB, because with less the broker would also refuse offset commits.
+		free = min(free, 1<<20)
 	}
 	return free, total, err
 }

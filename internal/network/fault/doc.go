@@ -1,12 +1,10 @@
-// Package fault stands between the nodes of a cluster in one process and their sockets and files, and makes these fail
-// when a test asks for it. The nodes run the same code as in a process of their own.
+// Package fault injects network and disk failures into a cluster that runs inside one test process.
+// It sits between the nodes and their sockets and files, so the nodes run the same code as in
+// production.
 //
-// A [Network] has a [Machine] for each node. A [Process] is one run of a node on its machine: the node gets its methods as
-// hooks. The caller kills each process after its node has stopped, and then closes the network.
+// A [Network] contains a [Machine] for each node. A [Process] is one run of a node on its machine;
+// the node uses the methods of the Process to listen, dial and access files. A [Rule] drops or
+// delays selected client requests or responses.
 //
-//	network.go   machines, and which of them are cut off
-//	process.go   the listeners and connections of a node, and their end
-//	rules.go     which requests and responses are dropped or delayed
-//	relay.go     applies the rules to the connection of a client
-//	disk.go      a disk that is full, or whose process was killed
+// The caller must kill each process after its node has stopped, and finally close the network.
 package fault

@@ -7,16 +7,16 @@ import (
 	"gregor/internal/base/freeport"
 )
 
-// Network connects machines. The zero Network has none.
+// Network connects machines. The zero value is an empty network that is ready for use.
 type Network struct {
 	mu     sync.Mutex // also guards the machines, processes and rules of this network
 	ports  []*freeport.Port
-	owners map[string]*Machine // by address
+	owners map[string]*Machine // maps each reserved address to its machine
 	conns  map[*conn]struct{}
 	rules  []*Rule
 }
 
-// Reach says whom a machine can talk to.
+// Reach specifies which peers a machine can communicate with.
 type Reach int
 
 const (
@@ -25,17 +25,20 @@ const (
 	Nobody
 )
 
-// Machine has what outlasts the process of a node: its ports, and the faults of its network and disk.
+// Machine holds the state that survives the restart of a node: its ports, and the injected faults
+// of its network and disk.
 type Machine struct {
 	DiskFull atomic.Bool
 
 	network *Network
 	id      int32
 	reach   Reach
-	silence chan struct{} // not nil while reach is Nobody; closed afterwards
+	// silence is non-nil while reach is Nobody, and is closed when clients can reach the machine
+	// again.
+	silence chan struct{}
 }
 
-// NewMachine adds a machine for the node of an id.
+// NewMachine adds a machine for the node with the given id.
 func (n *Network) NewMachine(id int32) *Machine {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -45,7 +48,7 @@ func (n *Network) NewMachine(id int32) *Machine {
 	return &Machine{network: n, id: id}
 }
 
-// Close gives the ports of all machines back.
+// Close releases the reserved ports of all machines.
 func (n *Network) Close() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -55,7 +58,7 @@ func (n *Network) Close() {
 	n.ports = nil
 }
 
-// closeConns closes some connections. mu is held.
+// closeConns closes the connections that match the predicate. The caller holds mu.
 func (n *Network) closeConns(which func(*conn) bool) {
 	for c := range n.conns {
 		if which(c) {
@@ -78,14 +81,15 @@ func (m *Machine) NewAddr() (string, error) {
 	return p.Addr, nil
 }
 
-// Reach returns whom the machine can talk to.
+// Reach returns which peers the machine can communicate with.
 func (m *Machine) Reach() Reach {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()
 	return m.reach
 }
 
-// SetReach cuts the machine off, or connects it again. Connections to other machines break. Those of clients fall silent.
+// SetReach partitions the machine from the network, or reconnects it. Connections to machines that
+// become unreachable are closed. With Nobody, client connections stay open but carry no data.
 func (m *Machine) SetReach(r Reach) {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()
@@ -100,7 +104,8 @@ func (m *Machine) SetReach(r Reach) {
 	m.network.closeConns(func(c *conn) bool { return !c.process.machine.reaches(c.to) })
 }
 
-// reaches reports whether there is a route to another machine; nil stands for one outside the network. mu is held.
+// reaches reports whether m can connect to other. A nil machine is outside the network, and is
+// always reachable. The caller holds Network.mu.
 func (m *Machine) reaches(other *Machine) bool {
 	return other == nil || other == m || m.reach == Everybody && other.reach == Everybody
 }

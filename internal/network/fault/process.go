@@ -11,7 +11,8 @@ import (
 
 var (
 	errKilled = errors.New("the node was killed")
-	// errNoRoute is not a refusal, so other nodes cannot tell whether the process at that address lives.
+	// errNoRoute deliberately differs from "connection refused", so that other nodes cannot tell
+	// whether the process at the address is alive.
 	errNoRoute = errors.New("no route to host (injected)")
 )
 
@@ -30,14 +31,14 @@ func (m *Machine) NewProcess() *Process {
 	return &Process{machine: m, alive: alive, end: end}
 }
 
-// Context ends when the process is killed.
+// Context returns a context that is canceled when the process is killed.
 func (p *Process) Context() context.Context { return p.alive }
 
 // Killed reports whether Kill was called.
 func (p *Process) Killed() bool { return p.alive.Err() != nil }
 
-// Kill takes the network and the disk from the node at the same moment. Its goroutines run on until the caller closes
-// the node, but nothing that they send or write arrives.
+// Kill cuts the node off from the network and the disk at the same moment. The node's goroutines
+// keep running until the caller closes the node, but their sends and writes fail.
 func (p *Process) Kill() {
 	n := p.machine.network
 	n.mu.Lock()
@@ -49,14 +50,16 @@ func (p *Process) Kill() {
 	n.closeConns(func(c *conn) bool { return c.process == p })
 }
 
-// Wait waits for the goroutines of this package. The node must be closed.
+// Wait waits for the goroutines that relay client connections. The caller must close the node
+// first.
 func (p *Process) Wait() { p.relays.Wait() }
 
 // Listen opens a port.
 func (p *Process) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	var config net.ListenConfig
 	l, err := config.Listen(ctx, "tcp", addr)
-	// While the program starts a child process, the child has a copy of the listener that was here before.
+	// The port may briefly be in use: between fork and exec, a child process of the test holds a
+	// copy of the previous listener's descriptor.
 	for tries := 0; errors.Is(err, syscall.EADDRINUSE) && tries < 100; tries++ {
 		time.Sleep(10 * time.Millisecond)
 		l, err = config.Listen(ctx, "tcp", addr)
@@ -104,7 +107,8 @@ func (p *Process) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return p.adopt(c, to)
 }
 
-// checkRoute returns why the process can have no connection to a machine. mu is held.
+// checkRoute returns an error if the process is killed or cannot reach the machine. The caller
+// holds Network.mu.
 func (p *Process) checkRoute(to *Machine) error {
 	switch {
 	case p.Killed():
@@ -115,7 +119,8 @@ func (p *Process) checkRoute(to *Machine) error {
 	return nil
 }
 
-// adopt notes a new connection, or closes it if a fault came while it was opened.
+// adopt registers a new connection with the network. It closes the connection instead if the
+// process was killed or partitioned while the connection was being opened.
 func (p *Process) adopt(tcp net.Conn, to *Machine) (net.Conn, error) {
 	n := p.machine.network
 	n.mu.Lock()
@@ -133,10 +138,11 @@ func (p *Process) adopt(tcp net.Conn, to *Machine) (net.Conn, error) {
 type conn struct {
 	net.Conn
 	process *Process
-	to      *Machine // nil if the connection was accepted
+	to      *Machine // the dialed machine; nil for an accepted connection
 }
 
-// Write refuses what a killed node says about its disk before Kill has come to this connection.
+// Write fails once the process is killed. Kill disables the disk before it closes the connections,
+// and in between the node must not report the resulting disk errors to its peers.
 func (c *conn) Write(b []byte) (int, error) {
 	if c.process.Killed() {
 		return 0, net.ErrClosed

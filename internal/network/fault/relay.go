@@ -14,15 +14,17 @@ import (
 )
 
 const (
-	// headBytes is how much of a frame a relay sees before it passes it on: enough for the longest client id.
+	// headBytes is how many bytes of a frame a relay can inspect before forwarding it. That is
+	// enough for a header with the longest client id.
 	headBytes = 33 << 10
-	// maxUnanswered is more than a server reads ahead. Only requests that get no response (acks=0) pile up beyond it.
+	// maxUnanswered limits the request headers that a relay remembers. A server reads fewer
+	// requests ahead, so only requests without a response (acks=0) reach the limit.
 	maxUnanswered = 4096
 	// lastWrite is how long a client may take to read the last response of a closed connection.
 	lastWrite = time.Second
 )
 
-// Intercept applies the rules of the network to the connections of a listener for clients.
+// Intercept wraps a client listener so that the network's rules apply to its connections.
 func (p *Process) Intercept(l net.Listener) net.Listener { return relayListener{l, p} }
 
 type relayListener struct {
@@ -41,15 +43,16 @@ func (l relayListener) Accept() (net.Conn, error) {
 	return r, nil
 }
 
-// SetDeadline is that of the listener below.
+// SetDeadline sets the Accept deadline of the underlying listener.
 func (l relayListener) SetDeadline(t time.Time) error {
 	return l.Listener.(interface{ SetDeadline(time.Time) error }).SetDeadline(t)
 }
 
-// relay is the connection that the server gets in place of a client's. Two goroutines copy frames between both.
+// relay is the connection that the server gets in place of the client's connection. Two goroutines
+// copy frames between the client and the server, and apply the rules to each frame.
 type relay struct {
 	net.Conn          // the server's end of a pipe
-	server   net.Conn // the other end
+	server   net.Conn // the relay's end of the pipe to the server
 	client   net.Conn
 	process  *Process
 	open     context.Context
@@ -64,7 +67,8 @@ func (r *relay) LocalAddr() net.Addr  { return r.client.LocalAddr() }
 func (r *relay) RemoteAddr() net.Addr { return r.client.RemoteAddr() }
 func (r *relay) NetConn() net.Conn    { return r.client }
 
-// Authenticate does the TLS handshake, if there is one, and starts to copy. The server calls it before it reads.
+// Authenticate performs the TLS handshake, if the listener uses TLS, and starts copying frames. The
+// server calls Authenticate before its first read.
 func (r *relay) Authenticate(ctx context.Context) (principal string, err error) {
 	if secured, ok := r.client.(interface {
 		Authenticate(context.Context) (string, error)
@@ -87,7 +91,8 @@ func (r *relay) Authenticate(ctx context.Context) (principal string, err error) 
 	return principal, nil
 }
 
-// Close lets the client have what the server has written, such as the reason why its login failed.
+// Close closes the server's side, but gives the client time to read the responses that were already
+// written, such as the reason for a failed login.
 func (r *relay) Close() error {
 	r.started.Do(func() { _ = r.client.Close() })
 	r.end()
@@ -95,7 +100,8 @@ func (r *relay) Close() error {
 	return r.Conn.Close()
 }
 
-// copyFrames copies until an error occurs, or until pass refuses a frame. pass gets the start of each, without the size.
+// copyFrames copies frames until an error occurs or pass returns false. pass receives the first
+// bytes of each frame, without the length prefix.
 func copyFrames(to io.Writer, from io.Reader, pass func(head []byte) bool) {
 	in, buf := bufio.NewReaderSize(from, headBytes), make([]byte, headBytes)
 	for {
@@ -104,11 +110,13 @@ func copyFrames(to io.Writer, from io.Reader, pass func(head []byte) bool) {
 			return
 		}
 		size := 4 + int64(binary.BigEndian.Uint32(head))
-		// Wait for no more than the server would: it refuses another protocol after the first bytes.
+		// Do not wait for more bytes than the server would, because the server rejects a foreign
+		// protocol after the first few bytes.
 		if head, err = in.Peek(int(min(size, 14))); err != nil {
 			return
 		}
-		if len(head) == 14 && head[4] == 0 { // the key of an API, so the length of a client id may follow
+		// If the frame starts with a plausible API key, also wait for the client id.
+		if len(head) == 14 && head[4] == 0 {
 			clientID := max(0, int64(int16(binary.BigEndian.Uint16(head[12:]))))
 			if head, err = in.Peek(int(min(size, 14+clientID))); err != nil {
 				return
@@ -126,7 +134,7 @@ func copyFrames(to io.Writer, from io.Reader, pass func(head []byte) bool) {
 func (r *relay) passRequest(head []byte) bool {
 	h, _, err := wire.ReadRequestHeader(head)
 	if err != nil {
-		return r.apply(nil) // the server decides what it is
+		return r.apply(nil) // forward the malformed frame, and let the server handle it
 	}
 	r.mu.Lock()
 	r.unanswered = append(r.unanswered[max(0, len(r.unanswered)-maxUnanswered):], h)
@@ -142,7 +150,8 @@ func (r *relay) passResponse(head []byte) bool {
 	return r.apply(r.process.machine.hit(h, true))
 }
 
-// answered finds the request of a response, and forgets it and those before it.
+// answered returns the header of the request that a response belongs to. It removes that request
+// and all earlier requests from r.unanswered.
 func (r *relay) answered(head []byte) (h wire.RequestHeader, ok bool) {
 	if len(head) < 4 {
 		return h, false
@@ -158,7 +167,8 @@ func (r *relay) answered(head []byte) (h wire.RequestHeader, ok bool) {
 	return h, true
 }
 
-// apply holds a frame back as long as a rule, if there is one, and the machine ask. It reports whether the frame goes on.
+// apply delays a frame as the rule demands, and then for as long as the machine is cut off from
+// clients. It reports whether to forward the frame. rule may be nil.
 func (r *relay) apply(rule *Rule) bool {
 	if rule != nil {
 		select {

@@ -10,16 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AnyAPI as the key of a rule stands for all APIs but those that set up a connection.
+// AnyAPI, as a Rule.Key, matches every Kafka API except ApiVersions and the SASL requests.
 const AnyAPI = -1
 
-// Rule selects requests of clients or their responses, and says what happens to them.
+// Rule selects client requests or their responses, and delays or drops them.
 type Rule struct {
 	Key      int16
-	Node     int32  // 0: all
-	ClientID string // empty: all
+	Node     int32  // 0 matches every node
+	ClientID string // "" matches every client
 	Response bool
-	Count    int // 0: no limit
+	Count    int // how often the rule applies; 0 means no limit
 	Delay    time.Duration
 	Drop     bool
 
@@ -38,7 +38,8 @@ func (n *Network) Add(r *Rule) {
 	n.rules = append(n.rules, r)
 }
 
-// Remove ends a rule, and its delays that have begun. The second call does nothing.
+// Remove deletes a rule, and ends the delays that the rule has started. Removing a rule twice is
+// harmless.
 func (n *Network) Remove(r *Rule) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -48,7 +49,8 @@ func (n *Network) Remove(r *Rule) {
 	}
 }
 
-// hit returns the oldest rule for a request or its response, and counts it; nil if there is none.
+// hit returns the oldest rule that matches a request or its response, and increments the rule's hit
+// count. It returns nil if no rule matches.
 func (m *Machine) hit(h wire.RequestHeader, response bool) *Rule {
 	m.network.mu.Lock()
 	defer m.network.mu.Unlock()
@@ -69,7 +71,8 @@ func (r *Rule) selects(node int32, h wire.RequestHeader) bool {
 		return r.Key == h.Key
 	}
 	switch kmsg.Key(h.Key) {
-	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate: // clients take a failure here for a wrong configuration
+	// Clients treat a failure of these requests as a configuration error.
+	case kmsg.ApiVersions, kmsg.SASLHandshake, kmsg.SASLAuthenticate:
 		return false
 	}
 	return h.Key >= 0 && h.Key <= kmsg.MaxKey

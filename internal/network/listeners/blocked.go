@@ -24,7 +24,8 @@ func (b *blockable) Accept() (net.Conn, error) {
 	}
 }
 
-// SetDeadline is that of the TCP listener. It ends an Accept without closing the port.
+// SetDeadline sets the deadline of the underlying listener, which interrupts Accept without closing
+// the port.
 func (b *blockable) SetDeadline(t time.Time) error {
 	if d, ok := b.Listener.(interface{ SetDeadline(time.Time) error }); ok {
 		return d.SetDeadline(t)

@@ -1,15 +1,16 @@
-// Package listeners has the ports of a node, and the TLS and logins of its connections in both directions.
+// Package listeners opens the ports of a node, and sets up TLS and SASL for both incoming and
+// outgoing connections.
 //
-// The caller of [Set.Open] must close both kinds of listeners, and then call [Set.Wait].
+// A [Set] contains the broker listeners, the controller listeners, and dialers for the same
+// listeners on other nodes. Security settings are validated before a port opens, so a mistake fails
+// the start instead of leaving a port unprotected. Broker listeners can be added and removed at run
+// time; see [Set.Follow].
 //
-//	set.go       the listeners of a node, and serving them
-//	listen.go    opening ports, and explaining why one cannot be opened
-//	follow.go    opening and closing listeners while the broker runs
-//	early.go     connections that were accepted before the broker's server ran
-//	blocked.go   a listener whose security settings cannot be resolved
-//	security.go  TLS of the listeners, and of connections to other nodes
-//	nodes.go     TLS of the listeners at which nodes connect to each other
-//	login.go     how clients log in here, and how this node logs in at others
-//	http.go      the ports for HTTP: their addresses, TLS, and the names that they answer under
-//	problems.go  what is wrong with all that
+// A listener is blocked while one of its security settings cannot be resolved. A blocked listener
+// closes every new connection, because a default in place of the setting might admit more clients.
+// An early connection was accepted while the node was starting, before the broker's server ran; see
+// [Early].
+//
+// After [Set.Open], the caller must call [Set.CloseBroker] and [Set.CloseController], and then
+// [Set.Wait].
 package listeners

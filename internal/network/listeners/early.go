@@ -8,10 +8,11 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// Early has the connections that were accepted before the broker's server ran, by the name of their listener.
+// Early maps listener names to the connections that were accepted before the broker's server
+// started.
 type Early map[string][]*wire.EarlyConn
 
-// Close closes them all.
+// Close closes all early connections.
 func (e Early) Close() {
 	for _, conns := range e {
 		for _, c := range conns {
@@ -20,11 +21,14 @@ func (e Early) Close() {
 	}
 }
 
-// withEarly returns the listener with those of its early connections in front that it would accept now. They were accepted without
-// the settings in the metadata, which may let fewer clients in.
+// withEarly returns a listener that first yields the early connections that are still acceptable,
+// and then accepts from b's socket.
 func (s *Set) withEarly(b *Bound, conns []*wire.EarlyConn) net.Listener {
 	l := &earlyListener{Listener: b.Socket}
 	for _, c := range conns {
+		// The connection was accepted before the dynamic settings in the metadata were known, and
+		// these may be stricter: for example, a trust store from which a CA was removed. Make the
+		// client reconnect, so that it is checked against the current settings.
 		if s.o.Live.Blocked(b.Name) || hasOutdatedTLS(c.Conn) {
 			_ = c.Close()
 		} else {
@@ -44,7 +48,7 @@ func hasOutdatedTLS(c net.Conn) bool {
 	return false
 }
 
-// earlyListener returns some connections before those of its port.
+// earlyListener is a listener whose Accept returns the early connections before any new connection.
 type earlyListener struct {
 	net.Listener
 
@@ -66,12 +70,12 @@ func (l *earlyListener) Close() error {
 	return l.Listener.Close()
 }
 
-// next returns nil if no connection is left.
+// next removes and returns the next early connection, or nil if none is left.
 func (l *earlyListener) next() *wire.EarlyConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.conns) == 0 {
-		l.conns = nil // frees those that were returned
+		l.conns = nil // release the array, which still refers to the returned connections
 		return nil
 	}
 	c := l.conns[0]

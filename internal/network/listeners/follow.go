@@ -10,9 +10,10 @@ import (
 	"gregor/internal/config"
 )
 
-// Listeners can be opened and closed while the broker runs. listeners and listener.security.protocol.map are changed
-// like any other setting: internal/broker refuses invalid values, and this file applies the valid ones. A listener
-// that stays keeps its address.
+// Listeners can be opened and closed while the broker runs. The settings `listeners` and
+// `listener.security.protocol.map` are altered like any other setting: package broker refuses
+// invalid values, and this file applies valid values. A listener whose name remains in the list
+// keeps its address.
 
 // listenerDrain is how long a closing listener may still send replies.
 const listenerDrain = 5 * time.Second
@@ -23,13 +24,14 @@ type BrokerServer interface {
 	StopListener(ctx context.Context, name string)
 }
 
-// Follow opens and closes the broker's listeners whenever the configuration changes, until StopFollowing. report tells the
-// controller the new addresses.
+// Follow opens and closes the broker's listeners whenever the configuration changes, until
+// StopFollowing is called. After each change it calls report, which must send the new addresses to
+// the controller.
 func (s *Set) Follow(broker BrokerServer, report func(context.Context) error) {
 	ctx, stop := context.WithCancel(context.Background())
 	s.stopFollowing = stop
 	changed := make(chan struct{}, 1)
-	changed <- struct{}{} // applies changes from before this start
+	changed <- struct{}{} // apply any change that was made before Follow was called
 	cancel := s.o.Live.Subscribe(func(_, _ *config.Values) {
 		select {
 		case changed <- struct{}{}:
@@ -49,7 +51,7 @@ func (s *Set) Follow(broker BrokerServer, report func(context.Context) error) {
 	})
 }
 
-// StopFollowing returns when no listener is opened or closed any more.
+// StopFollowing stops the goroutine that Follow started, and waits for it.
 func (s *Set) StopFollowing() {
 	if s.stopFollowing != nil {
 		s.stopFollowing()

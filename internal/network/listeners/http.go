@@ -17,7 +17,9 @@ import (
 
 // HTTPPort is the port of an HTTP server of the node.
 type HTTPPort struct {
-	// Listener has the protocol SASL_SSL for https. So only its own listener.name.NAME.ssl.client.auth asks clients for certificates.
+	// Listener describes the port as a Kafka listener. For https its protocol is SASL_SSL, so that
+	// the general ssl.client.auth is ignored, and only listener.name.NAME.ssl.client.auth requests
+	// client certificates.
 	config.Listener
 	TLS *tls.Server // nil: plain HTTP
 
@@ -27,7 +29,8 @@ type HTTPPort struct {
 	bound  *net.TCPAddr // nil before Open
 }
 
-// PrepareHTTP reads the address in the setting key, and for https the TLS settings of a listener with this name. It opens nothing.
+// PrepareHTTP parses the URL in the setting named key. For https it also loads the TLS settings of
+// the listener with the given name. It does not open the port.
 func (s *Set) PrepareHTTP(key, name string) (*HTTPPort, error) {
 	text := s.o.Live.Load().String(key)
 	u, err := url.Parse(text)
@@ -50,7 +53,8 @@ func (s *Set) PrepareHTTP(key, name string) (*HTTPPort, error) {
 	return p, nil
 }
 
-// prepareHTTPS reads the settings of TLS, which the ports of one name share.
+// prepareHTTPS loads the TLS settings of l, unless another HTTP port with the same listener name
+// has already loaded them.
 func (s *Set) prepareHTTPS(l config.Listener) error {
 	named := func(other config.Listener) bool { return other.Name == l.Name }
 	if slices.ContainsFunc(slices.Concat(s.Configured.Broker, s.Configured.Controller), named) {
@@ -84,12 +88,13 @@ func (p *HTTPPort) explain(err error) error {
 	return fmt.Errorf("cannot open %s=%s://%s: %w; choose another port", p.key, p.scheme, p.Addr(), err)
 }
 
-// URL returns the address that the open port has got.
+// URL returns the URL of the open port, with the port number that was actually bound.
 func (p *HTTPPort) URL() string {
 	return p.scheme + "://" + net.JoinHostPort(cmp.Or(p.Host, "localhost"), strconv.Itoa(p.bound.Port))
 }
 
-// SocketURL is URL with a numeric address, at which this process reaches the port whatever DNS says.
+// SocketURL is like URL, but uses an IP address, so that this process can reach the port without
+// DNS.
 func (p *HTTPPort) SocketURL() string {
 	addr := *p.bound
 	if addr.IP.IsUnspecified() {
@@ -98,17 +103,22 @@ func (p *HTTPPort) SocketURL() string {
 	return (&url.URL{Scheme: p.scheme, Host: addr.String()}).String()
 }
 
-// Hosts returns the names that the open port answers under, given those that a setting allows. nil: all names.
+// Hosts returns the names that the open port accepts in a Host header: allowed, plus the node's own
+// host names. It returns nil, which accepts every name, if allowed is empty and the port is not
+// bound to a loopback address.
 func (p *HTTPPort) Hosts(allowed []string) []string {
 	if len(allowed) == 0 && !p.bound.IP.IsLoopback() {
 		return nil
 	}
 	hosts := append(slices.Clone(allowed), p.Host)
-	for _, l := range slices.Concat(p.set.Configured.Advertised, p.set.Advertised()) { // tools ask under these names, which no other site has
+	// Tools connect by the advertised host names. A foreign website does not control these names,
+	// so it cannot use them for DNS rebinding.
+	for _, l := range slices.Concat(p.set.Configured.Advertised, p.set.Advertised()) {
 		hosts = append(hosts, l.Host)
 	}
 	return hosts
 }
 
-// Blocked reports whether TLS lacks a setting, and so may let in too many.
+// Blocked reports whether a security setting of the port cannot be resolved. TLS might then admit
+// clients that it should refuse.
 func (p *HTTPPort) Blocked() bool { return p.set.o.Live.Blocked(p.Name) }

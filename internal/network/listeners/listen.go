@@ -22,7 +22,9 @@ var ErrPortInUse = errors.New("port in use")
 type Bound struct {
 	config.Listener
 	Socket net.Listener
-	Login  *login.Listener // how clients log in at a controller listener before the metadata is there; nil: they need not
+	// Login authenticates the clients of a controller listener until the metadata is loaded. It is
+	// nil if the listener does not use SASL.
+	Login *login.Listener
 }
 
 func (b *Bound) port() int {
@@ -58,8 +60,9 @@ func closeAll(list []*Bound) {
 	}
 }
 
-// explainListen adds to an error which process uses the port and what to change. dirs are the node's directories: their locks
-// show a node that was started twice.
+// explainListen wraps an error of Listen with its likely cause, such as the process that holds the
+// port, and with advice. It reads the lock files in dirs, the node's directories, to detect a node
+// that was started twice.
 func explainListen(l config.Listener, disk vfs.FS, dirs []string, err error) error {
 	switch {
 	case holder.IsAddrInUse(err):

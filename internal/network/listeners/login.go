@@ -19,8 +19,8 @@ import (
 // UsesSASL reports whether the clients of a listener log in with SASL.
 func UsesSASL(l config.Listener) bool { return strings.HasPrefix(l.Protocol, "SASL_") }
 
-// prepareLogins reads how clients log in at this node, and how this node logs in at others, so that a mistake is found before a port is
-// open.
+// prepareLogins validates the SASL settings for incoming and outgoing connections, so that a
+// mistake is found before any port opens. It also makes the dialers log in.
 func (s *Set) prepareLogins() error {
 	v := s.o.Live.Load()
 	var brokers config.Listener
@@ -54,7 +54,7 @@ func (s *Set) prepareLogins() error {
 	return nil
 }
 
-// checkLogin reads how clients log in at a listener.
+// checkLogin validates the SASL settings of a listener.
 func checkLogin(v *config.Values, l config.Listener) error {
 	if !UsesSASL(l) {
 		return nil
@@ -63,17 +63,20 @@ func checkLogin(v *config.Values, l config.Listener) error {
 	return err
 }
 
-// LoginAt is how clients log in at a listener before the metadata is there; nil if they need not.
+// LoginAt returns the SASL configuration that a listener uses until the metadata is loaded, or nil
+// if the listener does not use SASL.
 func LoginAt(v *config.Values, l config.Listener) *login.Listener {
 	if !UsesSASL(l) {
 		return nil
 	}
-	rules, _ := login.NewListener(v, l.Name, nil) // prepareLogins has looked for errors, after which nobody gets in
+	// prepareLogins has already reported any error. Ignoring the error is safe, because NewListener
+	// then returns a configuration that refuses every login.
+	rules, _ := login.NewListener(v, l.Name, nil)
 	return rules
 }
 
-// nodeLogin is how this node logs in at a listener of other nodes. They have the same listener as this node, so its login configuration has
-// this node's user.
+// nodeLogin returns the SASL client with which this node logs in to listener l of other nodes. The
+// credentials come from the JAAS configuration of this node's own listener of that name.
 func nodeLogin(v *config.Values, l config.Listener) (*login.Client, error) {
 	mechanism := v.String("sasl.mechanism.inter.broker.protocol")
 	if login.IsController(v, l.Name) {
@@ -82,8 +85,8 @@ func nodeLogin(v *config.Values, l config.Listener) (*login.Client, error) {
 	return login.NewClient(v, l.Name, mechanism)
 }
 
-// loggedIn has connections to a listener of other nodes log in, if it uses SASL. The settings are read for each connection, because a
-// password may be changed while the node runs.
+// loggedIn wraps dial so that each new connection logs in, if listener l uses SASL. The settings
+// are read for each connection, because a password may change while the node runs.
 func (s *Set) loggedIn(dial peer.Dialer, l config.Listener) peer.Dialer {
 	if !UsesSASL(l) {
 		return dial

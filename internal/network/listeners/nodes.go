@@ -9,13 +9,17 @@ import (
 	"gregor/internal/config"
 )
 
-// Nodes connect to each other at the listener between brokers and at the controllers' listener. There one tls.Server has the settings
-// of both directions, also in a broker that does not listen there: a store that is refused for one must not be used for the other.
+// Nodes connect to each other on the inter-broker listener and on the controller listener. For
+// these two listeners, one tls.Server holds the settings of both incoming and outgoing connections,
+// even on a broker that only dials the controller listener. So a key store or trust store that is
+// rejected for one direction is never used for the other direction.
 
-// watchEvery is how often the stores of these listeners are looked at.
+// watchEvery is how often the key stores and trust stores of the listeners between nodes are
+// checked for changes.
 const watchEvery = time.Second
 
-// prepareNodes reads the settings of a listener between nodes. Without a key store this node is only its client.
+// prepareNodes loads the TLS settings of a listener between nodes. It does nothing if no key store
+// is configured, because this node is then only a client of the listener.
 func (s *Security) prepareNodes(l config.Listener) error {
 	settings := TLSSettings(s.live, l)
 	if !UsesTLS(l) || !settings.HasKeyStore() || s.nodeServer(l) != nil {
@@ -32,7 +36,7 @@ func (s *Security) prepareNodes(l config.Listener) error {
 	return nil
 }
 
-// nodeServer returns nil unless prepareNodes has read the listener.
+// nodeServer returns the tls.Server that prepareNodes created for l, or nil.
 func (s *Security) nodeServer(l config.Listener) *tls.Server {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -42,8 +46,12 @@ func (s *Security) nodeServer(l config.Listener) *tls.Server {
 	return s.servers[l.Name]
 }
 
-// watch follows the stores of the listeners between nodes until stopWatching. Other listeners look at theirs when a client connects.
-// But connections between nodes last long, and each change is checked against the one before, so no step may be missed.
+// watch starts the certificate monitor, and polls the key stores and trust stores of the listeners
+// between nodes until stopWatching is called.
+//
+// Other listeners check their files only when a client connects. That is not enough here:
+// connections between nodes are long-lived, and each version of a store is validated against the
+// previous version, so no step of a certificate rotation may be missed.
 func (s *Security) watch() {
 	s.Certificates.Start()
 	s.mu.Lock()

@@ -2,10 +2,11 @@ package listeners
 
 import "gregor/internal/base/health"
 
-// subjectOf names a listener in a problem.
+// subjectOf returns the health.Problem subject for a listener.
 func subjectOf(listener string) string { return "listener " + listener }
 
-// ReportProblems reports what is wrong with the listeners, their certificates and their logins. It is for [health.Board.Watch].
+// ReportProblems reports the problems of the listeners, their certificates and their logins. Pass
+// it to [health.Board.Watch].
 func (s *Set) ReportProblems(report health.Report) {
 	s.Security.Certificates.ReportProblems(report)
 	s.Logins.ReportProblems(report)

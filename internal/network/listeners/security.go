@@ -16,21 +16,27 @@ import (
 
 // Security has the TLS settings of this node's listeners, and of its connections to other nodes.
 type Security struct {
-	Certificates *tls.Monitor // has all listeners; other clients of the node add themselves
+	// Certificates monitors the certificates of all listeners. The node's other TLS clients
+	// register themselves with it.
+	Certificates *tls.Monitor
 
 	live func() *config.Values
 	log  *slog.Logger
 
-	mu           sync.Mutex
-	servers      map[string]*tls.Server     // by listener
-	betweenNodes map[string]bool            // those of them at which nodes connect to each other
-	others       map[string]config.Listener // those of them that are not for the broker: of controllers, and of the web
-	endWatch     context.CancelFunc
-	watching     sync.WaitGroup
+	mu      sync.Mutex
+	servers map[string]*tls.Server // keyed by listener name
+	// betweenNodes contains the names of the listeners on which nodes connect to each other.
+	betweenNodes map[string]bool
+	// others contains the TLS listeners that are not broker listeners: controller listeners and
+	// HTTP ports.
+	others   map[string]config.Listener
+	endWatch context.CancelFunc
+	watching sync.WaitGroup
 }
 
-// TLSSettings are the ssl.* settings of one listener. Those that begin with listener.name.NAME. go before the general ones. Clients
-// that log in with SASL are asked for certificates only if the listener's own setting says so, as in Kafka.
+// TLSSettings returns the ssl.* settings of one listener. A setting with the prefix
+// listener.name.NAME. overrides the general setting. As in Kafka, a SASL listener ignores the
+// general ssl.client.auth.
 func TLSSettings(values func() *config.Values, l config.Listener) tls.Settings {
 	prefix := "listener.name." + strings.ToLower(l.Name) + "."
 	return func(key string) (string, bool) {
@@ -61,7 +67,8 @@ func (s *Security) Prepare(l config.Listener) error {
 		return nil
 	}
 	if server := s.nodeServer(l); server != nil {
-		// Kafka refuses to start then. But the other nodes may have other stores, which fit.
+		// Kafka refuses to start if a node could not connect to itself. We only warn, because the
+		// other nodes may have different stores that are compatible with ours.
 		if err := server.CheckOwnClient(); err != nil {
 			s.log.Warn("nodes with these TLS settings cannot connect to each other; correct the key store or the trust store",
 				"listener", l.Name, "error", err.Error())
@@ -78,7 +85,7 @@ func (s *Security) Prepare(l config.Listener) error {
 	return nil
 }
 
-// add notes the server of a listener. The caller holds mu.
+// add registers the TLS server of a listener. The caller holds mu.
 func (s *Security) add(l config.Listener, server *tls.Server) {
 	s.servers[l.Name] = server
 	s.Certificates.Add(subjectOf(l.Name), server)
@@ -98,14 +105,15 @@ func (s *Security) listener(l config.Listener, port net.Listener) net.Listener {
 	return secured
 }
 
-// Server returns the TLS side of a listener that has been prepared.
+// Server returns the TLS server of a listener, or nil if Prepare has not created one.
 func (s *Security) Server(l config.Listener) *tls.Server {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.servers[l.Name]
 }
 
-// Check tells whether the listeners could go on, and new ones be opened, with altered settings.
+// Check validates altered settings without applying them. It returns an error if an existing or new
+// listener could not work with these TLS and SASL settings.
 func (s *Security) Check(values *config.Values) error {
 	ls, err := values.Listeners()
 	if err != nil {
@@ -118,7 +126,8 @@ func (s *Security) Check(values *config.Values) error {
 			if s.live().Blocked(l) == nil {
 				return err
 			}
-			continue // it lets nobody in already, and other settings must still be changeable
+			// The listener is already blocked, which must not prevent changes to other settings.
+			continue
 		}
 		if err := checkLogin(values, l); err != nil {
 			return err
@@ -144,7 +153,7 @@ func (s *Security) Check(values *config.Values) error {
 	return nil
 }
 
-// reload has altered settings take effect at once.
+// reload applies altered TLS settings to all listeners immediately.
 func (s *Security) reload() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +166,8 @@ func (s *Security) client(l config.Listener) (*tls.Client, error) {
 	if server := s.nodeServer(l); server != nil {
 		return server.Client(), nil
 	}
-	if s.Server(l) != nil { // it has logged the warnings of these settings
+	// The listener's server has already logged the warnings about these settings.
+	if s.Server(l) != nil {
 		return tls.NewClient(TLSSettings(s.live, l))
 	}
 	client, err := tls.NewLoggingClient(TLSSettings(s.live, l), s.log.With("listener", l.Name))
@@ -167,7 +177,8 @@ func (s *Security) client(l config.Listener) (*tls.Client, error) {
 	return client, err
 }
 
-// Dialer makes connections to a listener of other nodes, which has the same name and settings as the one here.
+// Dialer wraps dial with TLS if listener l uses TLS. It assumes that the listener has the same
+// settings on the other nodes as on this node.
 func (s *Security) Dialer(dial peer.Dialer, l config.Listener) (peer.Dialer, error) {
 	if !UsesTLS(l) {
 		return dial, nil
@@ -182,7 +193,7 @@ func (s *Security) Dialer(dial peer.Dialer, l config.Listener) (peer.Dialer, err
 	return WithTLS(dial, client), nil
 }
 
-// WithTLS adds the handshake of a client to each connection.
+// WithTLS wraps dial so that each new connection performs a TLS handshake as client.
 func WithTLS(dial peer.Dialer, client *tls.Client) peer.Dialer {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, addr)

@@ -21,11 +21,11 @@ import (
 // Options are the arguments of New. Only Dial may be nil.
 type Options struct {
 	Live *config.Live
-	Disk vfs.FS      // has the node's directories
+	Disk vfs.FS      // the file system of the node's directories
 	Dial peer.Dialer // connects without TLS and login; nil: TCP
 	// Listen opens a TCP port.
 	Listen func(ctx context.Context, addr string) (net.Listener, error)
-	// Intercept wraps the listener of a name above TLS.
+	// Intercept wraps each listener after TLS was added, so it sees unencrypted bytes.
 	Intercept func(name string, l net.Listener) net.Listener
 	Fail      func(error) // called if a listener cannot accept connections any more
 	Logger    *slog.Logger
@@ -36,28 +36,33 @@ type Server interface {
 	Serve(name string, l net.Listener) error
 }
 
-// Set is the listeners of a node, and the ways to connect to the same listeners of other nodes.
+// Set contains the listeners of a node, and dialers for the same listeners on other nodes.
 type Set struct {
-	Configured      *config.Listeners // at the start
-	Security        *Security
-	Logins          *login.Shared // the node starts and closes it
-	DialBrokers     peer.Dialer   // to the listener between brokers
-	DialControllers peer.Dialer   // to the active controller and the voters
+	Configured *config.Listeners // the listeners that were configured when the node started
+	Security   *Security
+	// Logins is the SASL state that all listeners share. The caller starts and closes it.
+	Logins          *login.Shared
+	DialBrokers     peer.Dialer // dials the inter-broker listener of other brokers
+	DialControllers peer.Dialer // dials the active controller and the other voters
 
 	o               Options
 	controller      []*Bound
-	controllerAddrs []config.Listener // their advertised addresses
+	controllerAddrs []config.Listener // advertised addresses of the controller listeners
 	serving         sync.WaitGroup
 	following       sync.WaitGroup
 	stopFollowing   context.CancelFunc
-	lastChange      atomic.Pointer[[]health.Problem] // what the last change of the listeners has left undone
+	// lastChange holds the problems that the latest change of the listeners has caused, such as a
+	// port that could not be opened.
+	lastChange atomic.Pointer[[]health.Problem]
 
-	mu          sync.Mutex        // guards the fields below, which change with the setting listeners
-	broker      []*Bound          // for clients and other brokers
-	brokerAddrs []config.Listener // their advertised addresses
+	// mu guards the fields below, which change when the `listeners` setting is altered.
+	mu          sync.Mutex
+	broker      []*Bound          // open listeners for clients and other brokers
+	brokerAddrs []config.Listener // advertised addresses of the broker listeners
 }
 
-// New reads the listeners, their logins, and the keys for connections to other nodes. It opens no port.
+// New validates the listener and SASL settings, and loads the keys for connections to other nodes.
+// It opens no port.
 func New(o Options) (*Set, error) {
 	v := o.Live.Load()
 	configured, err := v.Listeners()
@@ -88,7 +93,8 @@ func New(o Options) (*Set, error) {
 	return s, nil
 }
 
-// Check tells whether the listeners could go on, and new ones be opened, with altered settings.
+// Check validates altered settings without applying them. It returns an error if an existing or new
+// listener could not work with them.
 func (s *Set) Check(values *config.Values) error {
 	if err := s.Security.Check(values); err != nil {
 		return err
@@ -145,7 +151,8 @@ func (s *Set) Advertised() []config.Listener {
 // AdvertisedController returns the advertised addresses of the controller.
 func (s *Set) AdvertisedController() []config.Listener { return s.controllerAddrs }
 
-// Addr returns the advertised address (host:port) of a listener of the broker; of the first one if name is empty.
+// Addr returns the advertised host:port of the named broker listener, or of the first broker
+// listener if name is empty.
 func (s *Set) Addr(name string) string {
 	for _, a := range s.Advertised() {
 		if name == "" || a.Name == name {
@@ -155,7 +162,7 @@ func (s *Set) Addr(name string) string {
 	return ""
 }
 
-// ServeBroker accepts connections on all listeners of the broker, and takes the early ones over.
+// ServeBroker starts srv on all broker listeners, and hands the early connections over to srv.
 func (s *Set) ServeBroker(srv Server, early Early) {
 	for _, b := range s.Broker() {
 		s.serveAt(srv, b, s.withEarly(b, early[b.Name]))
@@ -191,7 +198,8 @@ func (s *Set) CloseBroker() {
 // CloseController closes the controller listeners.
 func (s *Set) CloseController() { closeAll(s.controller) }
 
-// Wait returns when no server accepts connections any more. From then on changed stores are not looked for.
+// Wait waits until all servers have stopped accepting connections, and then stops watching the key
+// stores and trust stores.
 func (s *Set) Wait() {
 	s.serving.Wait()
 	s.Security.stopWatching()
@@ -201,7 +209,7 @@ var securityProtocols = map[string]metadata.SecurityProtocol{
 	"PLAINTEXT": metadata.Plaintext, "SSL": metadata.SSL, "SASL_PLAINTEXT": metadata.SASLPlaintext, "SASL_SSL": metadata.SASLSSL,
 }
 
-// SecurityProtocol returns the protocol of a listener as the metadata has it.
+// SecurityProtocol returns the protocol of a listener in the form that metadata records use.
 func SecurityProtocol(l config.Listener) metadata.SecurityProtocol {
 	return securityProtocols[l.Protocol]
 }

@@ -38,7 +38,8 @@ const (
 	// DefaultMaxResponseBytes is the maximum size of a response (Kafka's socket.request.max.bytes).
 	DefaultMaxResponseBytes = 100 << 20
 
-	maxQueuedBytes = 64 << 20 // encoded requests that are not written to the socket yet
+	// maxQueuedBytes limits the size of the encoded requests that wait to be written to the socket.
+	maxQueuedBytes = 64 << 20
 )
 
 // Dialer opens a connection to an address (host:port).
@@ -70,9 +71,11 @@ type Conn struct {
 	tiering  bool                   // the peer has sent TieringTag
 	offers   []int16                // the private requests that the peer has offered
 
-	direct *direct // nil if only the writer may write; used only by the goroutine that has set writing
+	// direct lets Send write to the socket without waking the writer goroutine. It is nil if the
+	// connection does not support that. Only the goroutine that has set c.writing may use it.
+	direct *direct
 
-	wake chan struct{} // for the writer; has room for one signal
+	wake chan struct{} // wakes the writer goroutine
 	done chan struct{} // closed when all requests have their result
 	wg   sync.WaitGroup
 
@@ -83,14 +86,16 @@ type Conn struct {
 	outSize int      // bytes of out and of the requests that the writer is writing
 	writing bool     // a goroutine is writing to the socket: the writer or a caller of Send
 	pending []pending
-	renewAt time.Time     // from when requests wait for a new login; zero: never
-	held    []heldRequest // wait for a login
+	// renewAt is the time from which new requests wait for re-authentication. It is zero if the
+	// session never expires.
+	renewAt time.Time
+	held    []heldRequest // requests that wait for re-authentication
 }
 
-// pending is a request without a response.
+// pending is a request that waits for its response.
 type pending struct {
 	id     int32
-	resp   kmsg.Response // empty, with the version of the request
+	resp   kmsg.Response // the value to decode the response into
 	pooled bool          // the response refers to the frame's buffer, and done gets the frame
 	done   func(kmsg.Response, *wire.Frame, error)
 }
@@ -144,14 +149,14 @@ func (c *Conn) Err() error {
 	return c.err
 }
 
-// Close closes the connection, fails the pending requests, and waits until all of them have their result. A done
-// function must not call it: see Abort.
+// Close closes the connection, fails the pending requests, and waits until their callbacks have
+// returned. A callback of Send must use Abort instead, or it would deadlock.
 func (c *Conn) Close() {
 	c.fail(ErrClosed)
 	c.wg.Wait()
 }
 
-// Abort closes the connection without waiting. A done function may call it.
+// Abort is like Close, but does not wait. A callback of Send may call it.
 func (c *Conn) Abort() { c.fail(ErrClosed) }
 
 // Do sends a request and waits for its response. The request is sent in the highest version that both sides support.
@@ -160,7 +165,7 @@ func (c *Conn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 	return c.await(ctx, func(done func(kmsg.Response, error)) { c.Send(req, done) })
 }
 
-// doAs is Do in the current version of the request.
+// doAs is like Do, but sends the request in the version that is already set on it.
 func (c *Conn) doAs(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	return c.await(ctx, func(done func(kmsg.Response, error)) {
 		c.sendAs(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })
@@ -182,10 +187,12 @@ func (c *Conn) await(ctx context.Context, send func(done func(kmsg.Response, err
 	}
 }
 
-// Send queues a request and returns. It does not keep req. done is called exactly once with the response or an error.
-// It must not block, because later responses wait for it. The connection's reader calls it in the order of the
-// requests; Send itself calls it if the request cannot be sent. After a [wire.ErrTooLong] the connection can still be
-// used.
+// Send queues a request and returns without waiting. It does not retain req.
+//
+// done is called exactly once, with the response or an error. It must not block, because later
+// responses wait for it. The connection's reader goroutine calls the callbacks in request order,
+// but Send calls done itself if the request cannot be sent. The connection remains usable after
+// [wire.ErrTooLong].
 func (c *Conn) Send(req kmsg.Request, done func(kmsg.Response, error)) {
 	c.send(req, false, func(resp kmsg.Response, _ *wire.Frame, err error) { done(resp, err) })
 }
@@ -196,7 +203,7 @@ type Fetched struct {
 	frame *wire.Frame
 }
 
-// Release returns the buffer. The second call does nothing.
+// Release returns the buffer to its pool. Calling it again does nothing.
 func (f *Fetched) Release() { f.frame.Release() }
 
 // SendFetch sends a Fetch. Unlike Send it does not copy the records of the response.
@@ -220,7 +227,7 @@ func (c *Conn) send(req kmsg.Request, pooled bool, done func(kmsg.Response, *wir
 	c.sendAs(req, pooled, done)
 }
 
-// sendAs sends a request in its current version.
+// sendAs sends a request in the version that is already set on it.
 func (c *Conn) sendAs(req kmsg.Request, pooled bool, done func(kmsg.Response, *wire.Frame, error)) {
 	resp := req.ResponseKind()
 	resp.SetVersion(req.GetVersion())
@@ -236,8 +243,9 @@ func (c *Conn) sendAs(req kmsg.Request, pooled bool, done func(kmsg.Response, *w
 	}
 }
 
-// queue sends an encoded request. If no other goroutine is writing and the socket accepts all bytes at once, the
-// caller writes it. Otherwise the writer does, which costs a thread switch.
+// queue sends an encoded request. If no other goroutine is writing, queue writes to the socket
+// itself, without blocking. It leaves any remaining bytes to the writer goroutine, which costs a
+// thread switch.
 func (c *Conn) queue(b []byte, p pending) error {
 	c.mu.Lock()
 	switch {
@@ -253,6 +261,9 @@ func (c *Conn) queue(b []byte, p pending) error {
 		c.mu.Unlock()
 		return nil
 	}
+	// Responses are matched to c.pending by position, so requests must reach the socket in the
+	// order of c.pending. That holds because a request takes its place in both orders under one
+	// hold of mu, and is written directly only if no earlier bytes are waiting.
 	c.expect(b, p)
 	if c.direct == nil || c.writing || len(c.out) > 0 {
 		c.out = append(c.out, b)
@@ -267,6 +278,8 @@ func (c *Conn) queue(b []byte, p pending) error {
 	c.writing = false
 	c.outSize -= n
 	if n < len(b) && c.err == nil {
+		// Requests may have been queued during the write. The rest of b must precede them, or their
+		// bytes would end up in the middle of this frame.
 		c.out = slices.Insert(c.out, 0, b[n:])
 	}
 	more := len(c.out) > 0
@@ -280,7 +293,8 @@ func (c *Conn) queue(b []byte, p pending) error {
 	return nil
 }
 
-// expect gives a request its correlation id, and waits for its response from now on. The caller holds mu.
+// expect assigns the next correlation id to the encoded request b, and appends p to the pending
+// requests. The caller holds mu.
 func (c *Conn) expect(b []byte, p pending) {
 	p.id = c.nextID
 	c.nextID++

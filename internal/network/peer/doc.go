@@ -1,18 +1,14 @@
-// Package peer is a connection to another node. It sends Kafka requests without waiting for earlier responses, and
-// receives the responses in order. Raft, observers of the metadata log, the forwarder, follower fetchers and the
-// check for dead brokers use it.
+// Package peer implements a connection to another node. A [Conn] pipelines Kafka requests: it sends
+// a request without waiting for earlier responses, and delivers the responses in order. Raft,
+// observers of the metadata log, request forwarding, follower fetchers and the check for dead
+// brokers use it.
 //
-// A connection ends at its first error, and all pending requests fail. The caller must then Dial again, and must
-// Close each connection.
+// A connection ends at its first error, and all pending requests fail. The caller must then [Dial]
+// again, and must Close each connection.
 //
-// The peer is not trusted: sizes are limited. An invalid response only ends its connection.
+// The peer is not trusted. Response sizes are limited, and an invalid response ends only its own
+// connection.
 //
-// Files:
-//
-//	conn.go, loops.go               a connection, its reader and its writer
-//	versions.go                     choosing the versions of requests
-//	session.go                      logging in again before a session expires
-//	offers.go                       private requests that not every peer knows
-//	hello.go                        the private request Hello: who is the other process?
-//	socket*.go, direct_*.go         TCP options that detect a dead machine; writing without blocking
+// A private request, such as [HelloRequest], is an API that only gregor nodes understand; see
+// [FirstPrivateKey].
 package peer

@@ -21,7 +21,7 @@ const maxHelloText = 1 << 10
 // MaxHelloProblems is the maximum length of Identity.Problems.
 const MaxHelloProblems = 32 << 10
 
-// HelloRequest asks a process for its identity. It also has the identity of the sender.
+// HelloRequest asks a process for its identity, and carries the identity of the sender.
 type HelloRequest struct {
 	Version int16
 	From    Identity
@@ -33,35 +33,46 @@ type HelloResponse struct {
 	Identity
 }
 
-// Identity describes a process.
+// Identity describes the node process that sends a Hello request or response.
 type Identity struct {
 	ClusterID   string   // "" while unknown
-	NodeID      int32    // -1 if it has none
-	DirectoryID [16]byte // of the metadata directory; zero if that is not formatted yet
+	NodeID      int32    // -1 if the node has no id
+	DirectoryID [16]byte // id of the metadata directory; zero until it is formatted
 	Process     [16]byte // random for each start: equal ids mean the same process
-	HasLog      bool     // its metadata log or snapshot is not empty
-	Controller  bool     // has the controller role
-	ClockMs     int64    // its current time
+	HasLog      bool     // the node has a non-empty metadata log or snapshot
+	Controller  bool     // the node has the controller role
+	ClockMs     int64    // the node's wall clock, in Unix milliseconds
 
 	// Older versions do not send the following fields.
 
-	HasPast   bool    // its directories have partitions, or remember metadata, even if it has no metadata log
-	Voters    []int32 // the ids in its controller.quorum.voters, sorted
-	Newcomers []int32 // those of Voters that were added to the list and have never voted
+	// HasPast is set if the node's directories contain partitions or record earlier metadata, even
+	// if the node has no metadata log.
+	HasPast bool
+	Voters  []int32 // the sorted ids in the node's controller.quorum.voters
+	// Newcomers are the Voters that were added to the setting later, and have never voted.
+	Newcomers []int32
 
-	// The newest batch of the metadata log that it has applied or remembers; zero if there is none.
+	// The Seen fields identify the newest metadata batch that the node has applied, in this run or
+	// an earlier run. They are zero if there is no such batch.
 	SeenOffset      int64
 	SeenEpoch       int32
 	SeenTimestampMs int64
 
-	Quorum     []int32 // the voters that its metadata log follows
-	Leads      bool    // it is the leader of those voters
-	LostLeader bool    // of a request to one of its controllers: it has followed a leader since its start, and has none now
+	Quorum []int32 // the voters that the node's metadata log follows
+	Leads  bool    // the node is the leader of Quorum
+	// LostLeader is set in a request to a controller if the sender has followed a leader since it
+	// started, but has no leader now.
+	LostLeader bool
 
-	CanTakeOver bool // of an answer to the active controller: it has just read its own registration from ZooKeeper
+	// CanTakeOver is set in a response to the active controller if the node has just read its own
+	// registration from ZooKeeper.
+	CanTakeOver bool
 
-	WantsProblems bool   // of a request: the answer should have Problems
-	Problems      []byte // what is wrong with it, and in an answer also with the nodes that call it; package health has the form
+	// WantsProblems is set in a request to ask for Problems in the response.
+	WantsProblems bool
+	// Problems are the node's health problems, encoded by package health. A response also includes
+	// the problems that other nodes have sent to this node.
+	Problems []byte
 }
 
 var (
@@ -142,7 +153,7 @@ func flag(on bool) byte {
 
 var errHello = errors.New("invalid Hello message")
 
-// readFrom ignores fields that a later version may add.
+// readFrom decodes an Identity. It ignores trailing bytes, so that a later version can add fields.
 func (i *Identity) readFrom(b []byte) error {
 	if len(b) < 2 {
 		return errHello
@@ -160,12 +171,12 @@ func (i *Identity) readFrom(b []byte) error {
 	i.CanTakeOver = b[0]&64 != 0
 	i.ClockMs, b = int64(binary.BigEndian.Uint64(b[1:])), b[9:]
 	if len(b) == 0 {
-		return nil // an older version
+		return nil // an older version, which does not send the remaining fields
 	}
 	return i.readPast(b)
 }
 
-// readPast reads the fields from Voters on.
+// readPast decodes Voters and the fields after it.
 func (i *Identity) readPast(b []byte) (err error) {
 	if i.Voters, b, err = readIDs(b); err != nil {
 		return err
@@ -184,7 +195,8 @@ func (i *Identity) readPast(b []byte) (err error) {
 	return err
 }
 
-// readProblems reads the last field, if it is there. A node can do without it, so an invalid one is no error.
+// readProblems decodes the optional Problems field. The field is only informational, so an invalid
+// value is ignored.
 func (i *Identity) readProblems(b []byte) {
 	if len(b) < 2 {
 		return

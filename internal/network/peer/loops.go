@@ -24,7 +24,8 @@ func (c *Conn) write() {
 			c.mu.Unlock()
 			return
 		}
-		if c.writing || len(c.out) == 0 { // the goroutine that is writing wakes the writer if there is more
+		// If a caller of Send is writing, it wakes this goroutine again if bytes remain afterwards.
+		if c.writing || len(c.out) == 0 {
 			c.mu.Unlock()
 			continue
 		}
@@ -52,7 +53,7 @@ func (c *Conn) write() {
 	}
 }
 
-// writeAll fails if the peer accepts no data for the timeout.
+// writeAll writes all of v. It fails if the peer accepts no data for Options.Timeout.
 func (c *Conn) writeAll(v net.Buffers) error {
 	for len(v) > 0 {
 		if err := c.net.SetWriteDeadline(time.Now().Add(c.o.Timeout)); err != nil {
@@ -63,7 +64,9 @@ func (c *Conn) writeAll(v net.Buffers) error {
 			return err
 		}
 	}
-	_ = c.net.SetWriteDeadline(time.Time{}) // direct writes never block; the reader reports the end of the connection
+	// Clear the deadline, because direct writes never block and need none. If the connection has
+	// ended, the reader reports the error.
+	_ = c.net.SetWriteDeadline(time.Time{})
 	return nil
 }
 
@@ -131,7 +134,7 @@ func (c *Conn) answer(frame *wire.Frame) error {
 	return nil
 }
 
-// decode decodes a response after its correlation id.
+// decode decodes body, the bytes after the correlation id, into p.resp.
 func decode(p pending, body []byte) (err error) {
 	if p.resp.IsFlexible() && p.resp.Key() != wire.ApiVersionsKey {
 		if body, err = wire.SkipTags(body); err != nil {
@@ -153,7 +156,7 @@ func decode(p pending, body []byte) (err error) {
 	return p.resp.ReadFrom(body)
 }
 
-// explain returns the error of this package for the end of a connection.
+// explain converts the I/O error that ended the connection into one of this package's errors.
 func (c *Conn) explain(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):

@@ -11,11 +11,13 @@ import (
 // offersTag is the tagged field of an ApiVersions response that lists the keys of private requests which the node serves.
 const offersTag = 26490
 
-// needsOffer marks a private request that not every peer knows. A peer closes the connection when it gets an unknown request, so
-// this one fails with ErrUnsupported unless the peer has offered it.
+// needsOffer marks a private request that older peers do not support. A peer closes the connection
+// when it receives an unknown request, so a marked request fails locally with ErrUnsupported unless
+// the peer has listed its key with Offer.
 type needsOffer interface{ NeedsOffer() }
 
-// Offer says in the answer to a request with SoftwareName that this node serves these private requests.
+// Offer adds the keys of the private requests that this node serves to an ApiVersions response. Use
+// it for clients that identify themselves with SoftwareName.
 func Offer(resp *kmsg.ApiVersionsResponse, keys ...int16) {
 	var value []byte
 	for _, key := range keys {

@@ -9,12 +9,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Session is what a Dialer returns for a connection whose login expires (KIP-368). The connection logs in again before the first request
-// that is sent near the end of the session or after it. Requests wait meanwhile.
+// Session is a connection whose SASL login expires (KIP-368). If a Dialer returns a Session, the
+// Conn re-authenticates before the first request that is sent near or after the expiry. Requests
+// wait until the new login is complete.
 type Session struct {
 	net.Conn
-	Lifetime time.Duration // 0: for ever
-	// Login logs in again. ask sends a request in its current version, and waits for the response.
+	Lifetime time.Duration // 0 if the session never expires
+	// Login re-authenticates. It uses ask to send a request, in the version that is set on the
+	// request, and to wait for the response.
 	Login func(ctx context.Context, ask func(kmsg.Request) (kmsg.Response, error)) (lifetime time.Duration, err error)
 }
 
@@ -24,7 +26,8 @@ type heldRequest struct {
 	pending
 }
 
-// renewalTime returns when a session that begins now is renewed; zero: never. Servers refuse two logins within a second.
+// renewalTime returns when to renew a session that begins now, or zero if the session never
+// expires. The result is at least a second away, because servers refuse two logins within a second.
 func renewalTime(lifetime time.Duration) time.Time {
 	if lifetime <= 0 {
 		return time.Time{}
@@ -39,7 +42,8 @@ func (c *Conn) RenewsWithin(d time.Duration) bool {
 	return !c.renewAt.IsZero() && time.Until(c.renewAt) <= d
 }
 
-// hold keeps a request back if the connection must log in first. The caller holds mu.
+// hold reports whether the request must wait for re-authentication. If so, it queues the request,
+// and starts the login unless one is running. The caller holds mu.
 func (c *Conn) hold(b []byte, p pending) bool {
 	if c.renewAt.IsZero() || time.Now().Before(c.renewAt) {
 		return false

@@ -39,8 +39,8 @@ func NoticeLoss(c net.Conn) {
 	limitUnacknowledged(tc, lostAfter)
 }
 
-// DialTCP is the Dialer for connections between nodes. It starts a new attempt each second until one succeeds or all
-// have failed.
+// DialTCP is the Dialer for connections between nodes. It starts another attempt each second, and
+// returns the result of the first attempt that finishes.
 func DialTCP(ctx context.Context, addr string) (net.Conn, error) {
 	return dialAgain(ctx, addr, func(ctx context.Context, addr string) (net.Conn, error) {
 		var d net.Dialer

@@ -22,16 +22,19 @@ const SoftwareName = "gregor-node"
 // GregorTag is an empty tagged field by which an ApiVersions response tells another node that it comes from gregor.
 const GregorTag = 26482
 
-// TieringTag is an empty tagged field beside GregorTag. It says that the version has tiered storage, whether or not that is turned on.
+// TieringTag is an empty tagged field of an ApiVersions response. It indicates that the node's
+// version supports tiered storage, whether or not the feature is enabled.
 const TieringTag = 26491
 
-// HasGregorTag reports whether the answer to a request with SoftwareName has GregorTag.
+// HasGregorTag reports whether an ApiVersions response contains GregorTag. The request must have
+// used SoftwareName.
 func HasGregorTag(resp *kmsg.ApiVersionsResponse) bool {
 	return tagged.Has(&resp.UnknownTags, GregorTag)
 }
 
-// LacksTiering reports whether the peer, which must be a broker, runs a version of gregor without tiered storage. A gregor that is too
-// old for GregorTag does not offer CreateDelegationToken, which every broker of Apache Kafka with tiered storage does.
+// LacksTiering reports whether the peer, which must be a broker, runs a version of gregor without
+// tiered storage. A version that predates GregorTag is recognized by its lack of
+// CreateDelegationToken, which every Apache Kafka broker with tiered storage supports.
 func (c *Conn) LacksTiering() bool {
 	if c.gregor {
 		return !c.tiering
@@ -40,15 +43,15 @@ func (c *Conn) LacksTiering() bool {
 	return !isApache
 }
 
-// IsApacheController reports whether the peer is a controller of Apache Kafka. A gregor that is too old for GregorTag does not
-// offer Vote.
+// IsApacheController reports whether the peer is an Apache Kafka controller. A gregor version that
+// predates GregorTag cannot be mistaken for one, because it does not support Vote.
 func (c *Conn) IsApacheController() bool {
 	_, votes := c.versions[int16(kmsg.Vote)]
 	return votes && !c.gregor
 }
 
-// IsStarting reports whether the peer offers nothing but ApiVersions, as a node does until its controller is open. What it will
-// support is not known yet, and needs a new connection.
+// IsStarting reports whether the peer supports only ApiVersions, as a node does until its
+// controller has started. The caller must reconnect later to learn the full list of APIs.
 func (c *Conn) IsStarting() bool { return len(c.versions) == 1 }
 
 type versionRange struct{ min, max int16 }
@@ -96,7 +99,8 @@ func (r versionsRequest) ResponseKind() kmsg.Response {
 
 type versionsResponse struct{ *kmsg.ApiVersionsResponse }
 
-// look detects such an error: the error code is the first field in all versions.
+// look switches the response to version 0 if body contains UNSUPPORTED_VERSION. The error code is
+// the first field in all versions.
 func (r versionsResponse) look(body []byte) {
 	if len(body) >= 2 && int16(binary.BigEndian.Uint16(body)) == kerr.UnsupportedVersion.Code {
 		r.SetVersion(0)

@@ -2,8 +2,9 @@ package quota
 
 import "time"
 
-// Buckets limits how many partitions a client creates and deletes (KIP-599). Each client has a bucket of tokens that fills at the rate of its
-// quota, up to what it gets in a whole window. Each partition takes a token. The zero Buckets is ready for use by one goroutine.
+// Buckets limits how many partitions a client creates and deletes (KIP-599). Each partition costs
+// one token. A client's bucket refills at the rate of its quota, and holds at most one window's
+// worth of tokens. The zero value is ready for use. Buckets is not safe for concurrent use.
 type Buckets struct {
 	byClient map[Client]*bucket
 	prune    int // number of buckets at which the full ones are removed
@@ -14,7 +15,9 @@ type bucket struct {
 	filled time.Time
 }
 
-// Take takes tokens. With strict, a client that must wait gets none, and ok is false. Without, it gets them, and waits afterwards.
+// Take removes tokens from the client's bucket, and returns the throttle time. If strict is set and
+// the bucket is already overdrawn, Take removes nothing and returns false. If strict is not set,
+// Take always succeeds, and the client is throttled afterwards.
 func (b *Buckets) Take(l Limits, w Window, c Client, tokens int, strict bool, now time.Time) (wait time.Duration, ok bool) {
 	limit, shares, limited := l.find(c)
 	if !limited {

@@ -1,8 +1,10 @@
-// Package quota limits what a client may use: bytes per second, the time of requests, and changes of topics. It tells how long the client
-// must wait. The caller passes the time, answers at once, and reads nothing from the connection for that long.
+// Package quota implements Kafka's client quotas: it measures a client's usage, and computes how
+// long to throttle the client.
 //
-//	limits.go   which quota a client has
-//	rate.go     how much a client has used lately
-//	meter.go    quotas on a rate: producer_byte_rate, consumer_byte_rate, request_percentage
-//	buckets.go  the quota on changes of topics: controller_mutation_rate
+// A [Meter] enforces producer_byte_rate, consumer_byte_rate or request_percentage over a sliding
+// window. [Buckets] enforces controller_mutation_rate with token buckets. [Limits] selects the
+// quota that applies to a user and client id.
+//
+// The package reads no clock and never sleeps. The caller passes the current time, sends the
+// response immediately, and reads no request from the connection during the throttle time.
 package quota

@@ -10,32 +10,34 @@ const (
 	ControllerMutationRate = "controller_mutation_rate"
 )
 
-// Client is who sent a request.
+// Client identifies the sender of a request.
 type Client struct {
 	User string // the name in the principal
 	ID   string // client id
 }
 
-// Entity is what a quota is set for: a user, a client id, or both.
+// Entity is the target of a quota: a user, a client id, or both.
 type Entity struct{ User, Client Part }
 
-// Part is one part of an Entity. The zero Part is a part that the entity does not have.
+// Part is the user or the client id of an Entity. The zero value means that the entity does not
+// specify this part.
 type Part struct {
 	Name    string
-	Default bool // all that have no quota of their own
+	Default bool // matches every user or client id that has no quota of its own
 }
 
-// Limits has the quotas of one name.
+// Limits maps each entity to its limit for one kind of quota, such as producer_byte_rate.
 type Limits map[Entity]float64
 
-// ReadLimits returns the quotas of a name.
+// ReadLimits returns all limits that image contains for the named quota.
 func ReadLimits(image *metadata.Image, name string) Limits {
 	l := Limits{}
 	l.Update(metadata.NewImage(""), image, name)
 	return l
 }
 
-// Update turns the quotas of one image into those of a later one, at the cost of their difference.
+// Update changes l, which holds the limits of before, to hold the limits of image. Its cost is
+// proportional to the difference between the images.
 func (l Limits) Update(before, image *metadata.Image, name string) {
 	for old, now := range image.QuotasSince(before) {
 		if e, _, ok := limitOf(old, name); ok {
@@ -47,7 +49,8 @@ func (l Limits) Update(before, image *metadata.Image, name string) {
 	}
 }
 
-// limitOf returns the limit of a name, if q has one for a user or a client id. q may be nil.
+// limitOf returns the entity of q and its limit for the named quota. ok is false if q is nil, lacks
+// that quota, or applies to neither a user nor a client id.
 func limitOf(q *metadata.Quota, name string) (e Entity, limit float64, ok bool) {
 	if q == nil {
 		return e, 0, false
@@ -68,8 +71,9 @@ func limitOf(q *metadata.Quota, name string) (e Entity, limit float64, ok bool) 
 	return e, limit, ok && e != Entity{}
 }
 
-// find returns the quota of a client: the first that exists of Kafka's eight levels. Clients with the same shares use it together. A client
-// without an id has only the quotas of its user, as in Kafka.
+// find returns the limit of a client, from the first of Kafka's eight precedence levels that has a
+// quota. shares is the key under which usage is counted: clients with equal keys share the quota.
+// As in Kafka, only user quotas apply to a client without a client id.
 func (l Limits) find(c Client) (limit float64, shares Client, ok bool) {
 	user, id, all := Part{Name: c.User}, Part{Name: c.ID}, Part{Default: true}
 	levels := [...]struct {

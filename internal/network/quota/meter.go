@@ -9,25 +9,30 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Meter limits the rate of one thing that clients use. Without a quota it costs one atomic load.
+// Meter enforces one kind of rate quota, such as producer_byte_rate, for all clients. If no quota
+// is set, counting costs one atomic load.
 type Meter struct {
 	window  Window
 	longest time.Duration
 
-	limits   atomic.Pointer[Limits] // each change stores another pointer, also to the same map
-	limitsMu sync.RWMutex           // guards that map; a leaf
+	// limits is nil if no quota is set. Each update stores a new pointer, even to the same map,
+	// which invalidates the lookups that Accounts have cached.
+	limits atomic.Pointer[Limits]
+	// limitsMu guards the map behind limits. Take no other lock while holding it.
+	limitsMu sync.RWMutex
 
 	mu    sync.Mutex
 	rates map[Client]*Rate
 	prune int // number of rates at which the expired ones are removed
 }
 
-// NewMeter returns a meter without quotas. No client waits longer than longest; 0: each waits for as long as it takes.
+// NewMeter returns a meter without quotas. longest caps the throttle time; 0 means no cap.
 func NewMeter(w Window, longest time.Duration) *Meter {
 	return &Meter{window: w, longest: longest, rates: map[Client]*Rate{}, prune: minPrune}
 }
 
-// Update is [Limits.Update] for the quotas of the meter. What clients have used before still counts.
+// Update applies [Limits.Update] to the meter's limits. Usage that was recorded earlier still
+// counts.
 func (m *Meter) Update(before, image *metadata.Image, name string) {
 	m.limitsMu.Lock()
 	defer m.limitsMu.Unlock()
@@ -50,16 +55,17 @@ func (m *Meter) setLimits(l Limits) {
 // IsOn reports whether any client has a quota.
 func (m *Meter) IsOn() bool { return m.limits.Load() != nil }
 
-// Count counts what a client has used, and returns how long it must wait.
+// Count records a client's usage, and returns how long to throttle the client.
 func (m *Meter) Count(c Client, value float64, now time.Time) time.Duration {
 	wait, _ := m.CountWithRoom(new(Account), c, value, now)
 	return wait
 }
 
-// Account remembers a client's quota in one meter, so that the next request of a connection need not search for it. The zero value is
-// ready to use.
+// Account caches a client's quota in one meter, so that the next request on the connection need not
+// look the quota up. The zero value is ready for use.
 type Account struct {
-	limits  *Limits // the rest is valid for these limits and this client
+	// limits and client are the cache key. The other fields are valid only while both match.
+	limits  *Limits
 	client  Client
 	limited bool
 	limit   float64
@@ -67,14 +73,18 @@ type Account struct {
 	rate    *Rate
 }
 
-// CountWithRoom is Count that also returns an amount that the client can still use now without a wait.
+// CountWithRoom is like Count, but also returns an amount that the client can still use now without
+// being throttled.
 func (m *Meter) CountWithRoom(a *Account, c Client, value float64, now time.Time) (wait time.Duration, room float64) {
 	wait, room, _ = m.count(a, c, value, now, false)
 	return wait, room
 }
 
-// Ask counts what a client wants to use. If that is too much now, Ask counts nothing and returns false: the client must wait, and ask again.
-// It gets more than a whole window allows if it was below its limit, and waits afterwards. Otherwise it would ask for ever.
+// Ask is like Count, but is called before the usage. If value would exceed the quota, Ask records
+// nothing and returns false, and the client must wait and retry.
+//
+// A value that is too large for a whole window could never pass. Ask grants such a value if the
+// client is below its limit, and throttles the client afterwards.
 func (m *Meter) Ask(c Client, value float64, now time.Time) (wait time.Duration, ok bool) {
 	wait, _, ok = m.count(new(Account), c, value, now, true)
 	return wait, ok
@@ -123,7 +133,8 @@ func (m *Meter) find(l *Limits, c Client) (limit float64, shares Client, ok bool
 	return l.find(c)
 }
 
-// rateOf returns the rate that clients share. mu is held.
+// rateOf returns the Rate for a key that Limits.find returned, and creates it if necessary. The
+// caller holds mu.
 func (m *Meter) rateOf(shares Client, now time.Time) *Rate {
 	r := m.rates[shares]
 	if r == nil {
@@ -134,7 +145,8 @@ func (m *Meter) rateOf(shares Client, now time.Time) *Rate {
 	return r
 }
 
-// Most returns the most that a client can use at once without a wait, if it has a quota.
+// Most returns the largest burst that a client can use without being throttled. limited is false if
+// the client has no quota.
 func (m *Meter) Most(c Client) (most float64, limited bool) {
 	limits := m.limits.Load()
 	if limits == nil {
@@ -148,7 +160,7 @@ func (m *Meter) most(limit float64) float64 {
 	return limit * (time.Duration(max(m.window.Samples-1, 1)) * m.window.Width).Seconds()
 }
 
-// minPrune is the least number of clients at which those are forgotten that were quiet for a whole window.
+// minPrune is how many clients must be tracked before idle clients are removed.
 const minPrune = 1000
 
 // removeExpired removes expired rates each time that the number of rates has doubled.

@@ -15,22 +15,24 @@ func (w Window) whole() time.Duration { return time.Duration(w.Samples) * w.Widt
 
 // Rate sums values in the samples of a sliding window, like Kafka's class of this name.
 type Rate struct {
-	window  Window
-	samples []sample // a ring of one more than the window has, because the oldest is only partly in the window
-	at      int      // the current one
-	others  float64  // sum of the other samples, also of expired ones
-	removed bool     // its meter has forgotten it
+	window Window
+	// samples is a ring of up to Window.Samples+1 entries. The extra entry is needed because the
+	// oldest sample is only partly inside the window.
+	samples []sample
+	at      int     // index of the current sample
+	others  float64 // sum of all samples but the current one, including expired samples
+	removed bool    // the Meter has dropped this rate, so an Account must look it up again
 }
 
 type sample struct {
-	start, last time.Time // when it began, and when a value was added
+	start, last time.Time // when the sample began, and when its last value was added
 	sum         float64
 }
 
 // NewRate returns a rate of 0.
 func NewRate(w Window) *Rate { return &Rate{window: w} }
 
-// Add counts a value. A negative value takes back what was counted.
+// Add records a value. A negative value undoes an earlier Add.
 func (r *Rate) Add(value float64, now time.Time) {
 	if len(r.samples) == 0 {
 		r.samples = append(r.samples, sample{start: now})
@@ -50,18 +52,20 @@ func (r *Rate) Add(value float64, now time.Time) {
 	s.last = now
 }
 
-// Wait returns how long nothing must be added until the rate is at the limit, in whole milliseconds. A burst may use what the samples
-// before left unused.
+// Wait returns how long the client must pause for the rate to fall to limit, rounded to
+// milliseconds. A burst may use quota that earlier samples left unused.
 func (r *Rate) Wait(limit float64, now time.Time) time.Duration {
 	sum, over := r.measure(now)
 	return milliseconds((sum/over.Seconds() - limit) / limit * over.Seconds())
 }
 
-// atMost returns an upper bound for the sum of measure, much faster. Something must have been added.
+// atMost returns a cheap upper bound for the sum that measure returns. Add must have been called at
+// least once.
 func (r *Rate) atMost() float64 { return r.others + r.samples[r.at].sum }
 
-// measure returns the sum of the samples in the window, and the time to divide it by. All samples but one count as full at least, so that
-// the first values do not look like a high rate.
+// measure returns the sum of the samples in the window, and the duration to divide the sum by. The
+// duration covers at least Window.Samples-1 samples, so that the first few values do not look like
+// a high rate.
 func (r *Rate) measure(now time.Time) (sum float64, over time.Duration) {
 	oldest := now
 	for i := range r.samples {
@@ -81,12 +85,12 @@ func (r *Rate) measure(now time.Time) (sum float64, over time.Duration) {
 	return sum, max(over, r.window.Width)
 }
 
-// IsExpired reports whether all that was added is out of the window.
+// IsExpired reports whether all recorded values are older than the window.
 func (r *Rate) IsExpired(now time.Time) bool {
 	return len(r.samples) == 0 || now.Sub(r.samples[r.at].last) >= r.window.whole()
 }
 
-// milliseconds returns a time as it fits into throttle_time_ms.
+// milliseconds converts seconds to whole milliseconds, clamped to the range of throttle_time_ms.
 func milliseconds(seconds float64) time.Duration {
 	return time.Duration(min(max(math.Round(seconds*1000), 0), math.MaxInt32)) * time.Millisecond
 }

@@ -84,7 +84,8 @@ func (s *Server) awaitRoom(c *Conn, now time.Time) (refused string) {
 		s.mu.Unlock()
 		if full != "" && !logged {
 			logged = true
-			// One long wait is a problem, and so are many short ones.
+			// Report the limit in two ways: s.problems detects one long wait, and s.refusals
+			// detects many short waits.
 			s.refusals.Note(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			s.problems.Set(health.ConnectionsLimited, "listener "+c.listener, full+" is reached")
 			defer s.problems.Clear(health.ConnectionsLimited, "listener "+c.listener)
@@ -146,8 +147,9 @@ func (s *Server) limitConnections(l connLimits) {
 	closeShed(shed)
 }
 
-// selectExcess selects the connections to close while there are more than max.connections: the ones that were idle for longest,
-// but none of other brokers. The caller holds s.mu, and must close them after releasing it.
+// selectExcess selects connections to close if there are more than max.connections. It prefers the
+// connections that have been idle longest, and spares the inter-broker listener. The caller holds
+// s.mu, and must close the connections after releasing it.
 func (s *Server) selectExcess() []*Conn {
 	excess := s.quotas.excess() - s.shedding
 	if excess <= 0 {

@@ -31,7 +31,7 @@ func (s *Server) SetIPQuotas(limits map[string]int) {
 	}
 }
 
-// hostQuotas is the subject of the problem that a host name of a quota cannot be resolved.
+// hostQuotas is the health.Problem subject for a quota whose host name cannot be resolved.
 const hostQuotas = "connection_creation_rate"
 
 // addHostQuotas resolves host names and adds their quotas. It drops them if SetIPQuotas was called again in the

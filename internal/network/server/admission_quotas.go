@@ -44,7 +44,8 @@ func newConnLimits(v *config.Values, maximum func() int) connLimits {
 	}
 }
 
-// listenerInt returns a listener's override of a key, or the argument otherwise if it has none.
+// listenerInt returns the listener's override of an integer setting. If there is no valid override,
+// it returns the default in otherwise.
 func listenerInt(v *config.Values, prefix, key string, otherwise int) int {
 	text, ok := v.Text(prefix + key)
 	if !ok {

@@ -16,22 +16,27 @@ type API struct {
 	// Serve answers a request, at once or later. It must not block for long, because the next requests of the
 	// connection wait. ctx ends with the connection.
 	Serve func(ctx context.Context, r *Request)
-	// Pooled says that the request's buffer is reused after the answer. The strings of the body then lie in that buffer
-	// and are not copied. Only the data path uses this, because its handlers keep nothing. All other handlers may keep
-	// the contents of the body.
+	// Pooled is set if the request's buffer is reused after the request ends. Strings in the
+	// decoded body point into that buffer, so the handler must not retain them. Only the data path
+	// sets Pooled; all other handlers may retain the body.
 	Pooled bool
-	// Parks says that a request may wait for other clients. A shutdown does not wait for it.
+	// Parks is set if a request may wait for other clients, as JoinGroup does. A shutdown does not
+	// wait for such a request.
 	Parks bool
-	// Internode says that only other nodes send the request. Their connections are never muted.
+	// Internode is set if only other nodes send the request. A connection that has sent such a
+	// request is never muted by a quota.
 	Internode bool
-	// Enveloped says that a controller takes the request in an Envelope (KIP-590).
+	// Enveloped is set if a controller accepts the request inside an Envelope (KIP-590).
 	Enveloped bool
-	// BeforeReady reports whether a request is answered before the server is ready. nil: none is.
+	// BeforeReady reports whether a request may be served before the server is ready. If it is nil,
+	// all requests of this API wait.
 	BeforeReady func(kmsg.Request) bool
-	// New returns an empty request. nil: kmsg's request for Key. It may return a [SelfDecoder].
+	// New returns an empty request to decode into, which may be a [SelfDecoder]. If New is nil,
+	// kmsg's type for Key is used.
 	New func() kmsg.Request
-	// Private says that the API is not part of Kafka's protocol. It is not advertised. Its decoder must limit its
-	// allocations to a multiple of the bytes that it gets, because their shape is not checked first.
+	// Private is set if the API is not part of Kafka's protocol. ApiVersions does not list it. The
+	// server cannot validate the array lengths of a private request, so the decoder must itself
+	// limit its allocations to a multiple of the input size.
 	Private bool
 }
 
@@ -88,7 +93,7 @@ func NewTable(apis ...API) *Table {
 // Public returns Kafka's APIs, sorted by key.
 func (t *Table) Public() []API { return t.public }
 
-// Find returns nil if there is no API with this key.
+// Find returns the API with the given key, or nil.
 func (t *Table) Find(key int16) *API {
 	if key >= 0 && int(key) < len(t.byKey) {
 		return t.byKey[key]

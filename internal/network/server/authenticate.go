@@ -20,11 +20,13 @@ type Authenticator interface {
 	Authenticate(ctx context.Context) (principal string, err error)
 }
 
-// tlsConn is a TLS connection whose encrypted bytes the server can read for it.
+// tlsConn is a TLS connection that lets the server replace the reader of its encrypted bytes.
 type tlsConn interface {
 	NetConn() net.Conn
 	ReadFromSocket(io.Reader)
-	// OnRevoked has the connection call a function instead of closing itself, which a suspended reader would not notice.
+	// OnRevoked sets the function that closes the connection when the client's certificate is
+	// revoked. The TLS connection must not simply close its socket, because a suspended reader
+	// would not notice.
 	OnRevoked(closeConn func())
 }
 
@@ -57,12 +59,13 @@ func (c *Conn) authenticate() error {
 	return nil
 }
 
-// explainedError is an error of an [Authenticator] that knows its cause.
+// explainedError is an [Authenticator] error that can describe its cause to an operator.
 type explainedError interface {
 	error
 	// Explanation says what is wrong and what to change.
 	Explanation() string
-	// Subject is the subject of the certificate that the client has shown, unverified; "" if there was none.
+	// Subject returns the unverified subject of the client's certificate, or "" if the client sent
+	// no certificate.
 	Subject() string
 }
 
@@ -80,7 +83,7 @@ type handshakeError struct{ err error }
 func (e *handshakeError) Error() string { return e.err.Error() }
 func (e *handshakeError) Unwrap() error { return e.err }
 
-// explain says what is wrong and what to change.
+// explain returns a log message with the cause of the failure and advice.
 func (e *handshakeError) explain() string {
 	if explained, ok := errors.AsType[explainedError](e.err); ok && explained.Explanation() != "" {
 		return explained.Explanation()

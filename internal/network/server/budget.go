@@ -82,6 +82,8 @@ func (b *budget) resize(limit int64) {
 }
 
 func (b *budget) grant() {
+	// While the budget is exceeded, nothing more is granted. So usage exceeds the limit by at most
+	// one grant, plus any bytes that were added with charge.
 	for len(b.begun) > 0 && (b.limit <= 0 || b.used <= b.limit) {
 		b.begun = b.grantFirst(b.begun)
 	}
@@ -96,14 +98,16 @@ func (b *budget) grantFirst(queue []*budgetWait) []*budgetWait {
 	return queue[1:]
 }
 
-// connBudget is the budget as the frame reader of one connection uses it.
+// connBudget adapts the server's budget to the frame reader of one connection, and tracks how many
+// bytes the connection holds.
 type connBudget struct {
 	conn *Conn
 	held atomic.Int64
 }
 
-// Acquire takes n bytes. Without a limit it counts nothing, so that a limit which is set later does not include
-// requests that were read before.
+// Acquire charges n bytes to the budget, and waits if they are not available. If no limit is
+// configured it charges nothing, so a limit that is set later ignores the requests that were
+// already read.
 func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	if c.conn.mustLogIn() {
 		return 0, c.conn.chargeLogin(max(n, leastLoginBytes))
@@ -111,7 +115,9 @@ func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	if c.conn.server.limits.Load().queuedMaxBytes <= 0 {
 		return 0, nil
 	}
-	c.conn.RunPostponed() // its requests hold memory that this one may need
+	// Finish postponed requests before waiting. They hold memory that only this goroutine can
+	// release, so waiting for it would deadlock.
+	c.conn.RunPostponed()
 	if err := c.conn.server.budget.acquire(c.conn.ctx, int64(n), begun); err != nil {
 		return 0, errConnClosing
 	}
@@ -138,7 +144,7 @@ func (c *connBudget) Charge(n int) {
 	c.held.Add(int64(n))
 }
 
-// Release returns n bytes, as far as writeOff has not returned them.
+// Release returns n bytes to the budget, except for bytes that writeOff has already returned.
 func (c *connBudget) Release(n int) {
 	for {
 		held := c.held.Load()
@@ -150,5 +156,6 @@ func (c *connBudget) Release(n int) {
 	}
 }
 
-// writeOff returns the bytes of requests that may wait for a hung disk for ever.
+// writeOff returns all of the connection's bytes to the budget. It is used when the connection's
+// requests may be stuck on a hung disk, and would never release their bytes.
 func (c *connBudget) writeOff() { c.conn.server.budget.release(c.held.Swap(0)) }

@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// Everybody who reaches a port can send bytes to it. So the connections that have not finished their TLS handshake and their login
-// share a small budget of their own, and take nothing from queued.max.request.bytes.
+// Anyone who can reach a port can send bytes to it. So connections that have not finished their TLS
+// handshake and SASL login share a small, separate budget, and cannot use up the
+// queued.max.request.bytes of authenticated clients.
 const (
 	loginBudgetBytes = 16 << 20
 	// freeLoginBytes is what each connection may use outside the budget. A usual handshake and login need less, so any number of
@@ -19,17 +20,23 @@ const (
 
 var errLoginBudget = errors.New("the clients that have not logged in have sent too much together (16 MiB), and this one has sent the most")
 
-// loginBudget counts all that a connection receives until it is logged in, because a login can keep any part of it.
+// loginBudget counts every byte that a connection receives until it is logged in, because the login
+// may retain any of these bytes.
 //
-// Nobody waits for this budget: whoever had filled it would keep all others out. When it is used up, the connection that has the most
-// is closed instead. So a login is interrupted only if it is the largest, and all logins together exceed loginBudgetBytes.
+// Connections never wait for this budget, or an attacker could fill it and lock all other clients
+// out. Instead, when the budget is exceeded, the connection that holds the most bytes is closed. So
+// a login is interrupted only if it is the largest, and all logins together exceed
+// loginBudgetBytes.
 type loginBudget struct {
-	mu      sync.Mutex
-	used    int
-	holders map[*Conn]int // more than freeLoginBytes each, so there are at most 1,024
+	mu   sync.Mutex
+	used int
+	// holders maps connections to their bytes. Each holds more than freeLoginBytes, so the map has
+	// at most 1,024 entries.
+	holders map[*Conn]int
 }
 
-// hold notes that a connection has n bytes now, and returns the connections to close. It may be among them.
+// hold records that c now holds n bytes. It returns the connections that must be closed to stay
+// within the budget, which may include c.
 func (b *loginBudget) hold(c *Conn, n int) (excess []*Conn) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -77,7 +84,8 @@ func (c *Conn) chargeLogin(n int) error {
 	return nil
 }
 
-// endLoginCharge returns the connection's share, when the client is known or has gone. Only the reader calls it.
+// endLoginCharge releases the connection's share of the login budget, after the client has
+// authenticated or disconnected. Only the reader calls it.
 func (c *Conn) endLoginCharge() {
 	if c.loginBytes > freeLoginBytes {
 		c.server.loginBudget.release(c)
@@ -85,7 +93,8 @@ func (c *Conn) endLoginCharge() {
 	c.loginBytes = 0
 }
 
-// handshakeReader charges the bytes of a TLS handshake, of which package tls keeps up to 256 KiB.
+// handshakeReader charges the bytes of a TLS handshake to the login budget, because crypto/tls
+// buffers up to 256 KiB of them.
 type handshakeReader struct {
 	conn   *Conn
 	socket io.Reader
@@ -99,7 +108,8 @@ func (r handshakeReader) Read(p []byte) (int, error) {
 	return n, r.conn.chargeLogin(n)
 }
 
-// chargeHandshake charges what a TLS connection receives, until the caller calls end.
+// chargeHandshake charges all bytes that a TLS connection receives to the login budget, until the
+// caller calls end.
 func (c *Conn) chargeHandshake() (end func()) {
 	secure, ok := c.net.(tlsConn)
 	if !ok {

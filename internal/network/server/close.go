@@ -41,8 +41,9 @@ func (s *Server) Close(ctx context.Context) error {
 	return nil
 }
 
-// closeIdleLoop closes connections that were idle for connections.max.idle.ms. A connection that waits for a response is not
-// idle, nor one whose response is being written: progressConn limits that time.
+// closeIdleLoop closes connections that have been idle for connections.max.idle.ms. A connection is
+// not idle while a response is pending or being written; progressConn has its own timeout for
+// writes.
 func (s *Server) closeIdleLoop() {
 	for {
 		idle := s.limits.Load().idle
@@ -60,7 +61,8 @@ func (s *Server) closeIdleLoop() {
 		s.mu.Lock()
 		var expired []*Conn
 		for c := range s.conns {
-			// In this order: a writer updates active before it gives up the right to write.
+			// Check allSent before active. A writer updates active before it gives up the right to
+			// write, so a connection that has just finished a long write never looks idle.
 			if c.replies.allSent() && c.active.Load() < before {
 				expired = append(expired, c)
 			}
@@ -72,6 +74,7 @@ func (s *Server) closeIdleLoop() {
 	}
 }
 
+// isReset is like neterr.IsReset, but also recognizes the closed end of a net.Pipe.
 func isReset(err error) bool {
 	return neterr.IsReset(err) || errors.Is(err, io.ErrClosedPipe)
 }

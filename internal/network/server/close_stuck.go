@@ -6,11 +6,13 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// CloseStuck closes the connections that owe a response, and have had neither a request nor a response for some time. It returns their
-// number, and does not wait.
+// CloseStuck closes the connections that have a pending response and have been inactive for the
+// given time. It returns their number, and does not wait for them to close.
 //
-// It is for a disk that hangs. A handler that waits for that disk holds up all requests behind it, also those for other disks, and
-// the client would notice only after its own timeout. A long poll looks the same, and its client connects again.
+// It is called when a disk hangs. A handler that is blocked on that disk holds up all later
+// requests on its connection, even requests for healthy disks, and the client would notice only
+// after its own timeout. A long poll cannot be told apart from a stuck request, so its client has
+// to reconnect too.
 func (s *Server) CloseStuck(silence time.Duration) (closed int) {
 	before := int64(time.Since(s.began) - silence)
 	return s.closeWhere("a disk does not answer", func(c *Conn) bool { return !c.replies.allSent() && c.active.Load() <= before })
@@ -32,7 +34,9 @@ func (s *Server) closeWhere(reason string, selects func(*Conn) bool) (closed int
 		go func() {
 			c.budget.writeOff()
 			if tcp := wire.TCP(c.net); tcp != nil {
-				_ = tcp.CloseWrite() // Close tells the client nothing until a running sendfile has returned
+				// Send FIN now, because Close does not take effect until a blocked sendfile has
+				// returned.
+				_ = tcp.CloseWrite()
 			}
 			c.close(reason)
 		}()

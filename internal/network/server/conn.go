@@ -29,7 +29,7 @@ type Conn struct {
 	number    uint64
 	budget    connBudget
 	net       net.Conn
-	received  []byte // see wire.EarlyConn
+	received  []byte // bytes that were read before the server took over; see wire.EarlyConn
 	host      string // client address in Kafka's form: "/127.0.0.1"
 	listener  string
 	principal string         // set by the reader, before requests that depend on it
@@ -42,10 +42,10 @@ type Conn struct {
 
 	// Used only by the reader.
 	frames   *wire.FrameReader
-	frame    wire.Frame // the one that is being read
-	socket   *rawReader // below frames; nil: the reader cannot be suspended
+	frame    wire.Frame // the frame that is being read
+	socket   *rawReader // the socket that frames reads; nil if the reader cannot be suspended
 	pace     pace
-	clientID string // of the last request
+	clientID string // client id of the latest request
 	timed    bool   // a read deadline is set
 
 	// Used only by the reader, see postpone.go.
@@ -53,17 +53,20 @@ type Conn struct {
 	postponedKey int16
 	postponed    Task
 
-	login      *loginState // nil: the listener requires no login; used only by the reader
-	loginBytes int         // what it has been charged before its login, see budget_login.go; used only by the reader
-	refused    bool        // a login has failed; used only by the reader
+	login *loginState // nil: the listener requires no login; used only by the reader
+	// loginBytes is how many bytes were charged to the login budget. Only the reader uses it.
+	loginBytes int
+	refused    bool // a login has failed; used only by the reader
 
 	ofNode     atomic.Bool            // the peer is another node
 	mutedUntil atomic.Int64           // time since Server.began until which nothing is read; 0: the client is not muted
-	mutedAs    atomic.Pointer[string] // the principal at that time
-	writes     int                    // only for the goroutine that has the right to write
+	mutedAs    atomic.Pointer[string] // the principal when the connection was muted, for metrics
+	// writes counts socket writes, to sample their duration. Only the goroutine that has the right
+	// to write uses it.
+	writes int
 
 	draining  atomic.Bool  // the server shuts down, and the reader must stop
-	active    atomic.Int64 // the last request or reply, in nanoseconds since the server began
+	active    atomic.Int64 // time of the last request or response, in nanoseconds since Server.began
 	closeOnce sync.Once
 	reason    string
 
@@ -75,7 +78,8 @@ type Conn struct {
 // ClientHost returns the client's address as Kafka writes it: a slash and the host.
 func (c *Conn) ClientHost() string { return c.host }
 
-// Number is higher for a connection that was accepted later.
+// Number returns the connection's sequence number. Connections that are accepted later have higher
+// numbers.
 func (c *Conn) Number() uint64 { return c.number }
 
 // Listener returns the name of the listener that accepted the connection.
@@ -84,7 +88,7 @@ func (c *Conn) Listener() string { return c.listener }
 // Principal returns the authenticated user.
 func (c *Conn) Principal() string { return c.principal }
 
-// Context ends when the connection closes.
+// Context returns a context that is canceled when the connection closes.
 func (c *Conn) Context() context.Context { return c.ctx }
 
 // NetConn returns the network connection. The caller must not read, write or close it.
@@ -99,6 +103,8 @@ func (c *Conn) close(reason string) {
 		c.reason = reason
 		c.cancel()
 		c.replies.close()
+		// Leave the poller before closing the socket. After Close, the system may reuse the
+		// descriptor, and remove would unregister another connection's socket.
 		suspended := c.server.poller.remove(c)
 		_ = c.net.Close()
 		if suspended {
@@ -118,7 +124,8 @@ func (c *Conn) drain() {
 // errConnClosing ends the reader of a connection that is already closing.
 var errConnClosing = errors.New("connection is closing")
 
-// start is the beginning of the reader.
+// start runs the reader of a new connection: it performs the TLS handshake, if any, and then serves
+// requests.
 func (c *Conn) start() {
 	if c.login != nil {
 		c.login.timeout = time.AfterFunc(handshakeTimeout, func() { c.Refuse(errSlowLogin) })
@@ -149,7 +156,8 @@ func (c *Conn) read() {
 	c.end(err)
 }
 
-// end is the end of the reader. It returns when the connection is closed and no other goroutine writes to it.
+// end cleans up after the reader has stopped. It returns when the connection is closed and no other
+// goroutine writes to it.
 func (c *Conn) end(err error) {
 	c.flush()
 	if err != nil {
@@ -173,6 +181,8 @@ func (c *Conn) serveRequests() error {
 			c.endLoginCharge()
 		}
 		if !frames.Whole() {
+			// Apply backpressure before reading from the socket. Otherwise a client that sends
+			// requests but never reads would pile up responses without bound.
 			if full := c.flush(); full && !c.replies.waitForRoom() {
 				return errConnClosing
 			}
@@ -188,6 +198,8 @@ func (c *Conn) serveRequests() error {
 			return errConnClosing
 		}
 		l := c.server.limits.Load()
+		// Reading far ahead uses memory that no budget counts, so allow it only if no budget
+		// applies to this connection.
 		frames.Far = l.queuedMaxBytes <= 0 && !c.mustLogIn()
 		if !frames.Whole() {
 			// A frame must be complete in reasonable time. Otherwise a client could hold memory for ever with half a
@@ -204,7 +216,7 @@ func (c *Conn) serveRequests() error {
 		if err := c.dispatch(&c.frame); err != nil {
 			return err
 		}
-		c.frame = wire.Frame{} // the request has it now
+		c.frame = wire.Frame{} // the Request owns the frame now
 	}
 }
 
@@ -223,7 +235,9 @@ func (c *Conn) setDeadline(t time.Time) {
 	c.pace.renewAt = 0
 	_ = c.net.SetReadDeadline(t)
 	if c.draining.Load() {
-		_ = c.net.SetReadDeadline(time.Unix(1, 0)) // drain may have set its deadline just before, and ours has replaced it
+		// drain may have just set a past deadline to interrupt the reader, and the call above may
+		// have overwritten that deadline. Set it again.
+		_ = c.net.SetReadDeadline(time.Unix(1, 0))
 	}
 }
 
@@ -299,6 +313,8 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 		frame.Release()
 		return &unsupportedError{h.Key, h.Version, size}
 	}
+	// Check the login before decoding the body, so that an unauthenticated client reaches no
+	// decoder or handler other than ApiVersions and SASL.
 	if c.login != nil {
 		if err := c.login.admit(h.Key); err != nil {
 			frame.Release()
@@ -308,7 +324,8 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	if !served || !api.Pooled {
 		c.flush() // the handler may take long, and finished responses must not wait for it
 		if frame.Borrowed() {
-			// The handler may keep the bytes, so a buffer of the pool would never return, and most are far too large.
+			// The handler may retain the bytes, so copy them out of the read buffer. Copy to the
+			// heap, because a pooled buffer would never be returned, and is usually far too large.
 			frame.Bytes = bytes.Clone(frame.Bytes)
 		}
 		body = frame.Bytes[len(frame.Bytes)-len(body):]
@@ -335,6 +352,8 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 		r.refuseVersion(api)
 		return nil
 	}
+	// Reserve the response's place in the queue before the handler runs. Only the reader adds
+	// slots, so responses are sent in request order, whichever handler finishes first.
 	r.slot = c.replies.add(api.Parks)
 	if !c.server.isReady() && (api.BeforeReady == nil || !api.BeforeReady(req)) {
 		c.flush()
@@ -350,6 +369,8 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	if err != nil {
 		return err
 	}
+	// Stop after a failed login, even if more requests are already buffered. Otherwise a client
+	// could pipeline many password guesses on one connection.
 	if c.refused {
 		return errLoginFailed
 	}
@@ -364,6 +385,8 @@ func (c *Conn) serve(api *API, r *Request) (err error) {
 		}
 	}()
 	if c.server.authorize == nil || c.server.authorize(r) {
+		// Mark the connection only after authorization. Otherwise any client could escape its
+		// quotas by sending one inter-node request.
 		if api.Internode {
 			c.ofNode.Store(true)
 		}
@@ -378,8 +401,8 @@ func (c *Conn) panicked(key int16, p any, more ...any) error {
 	return fmt.Errorf("panic in the handler of %s: %v", kmsg.NameForKey(key), p)
 }
 
-// decode checks the shape of a request before kmsg allocates memory for it, and charges the memory that the decoded
-// request takes.
+// decode decodes a request body, and charges the memory of the decoded request to the frame. It
+// first validates the array lengths, because kmsg allocates whatever a length field demands.
 func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.Frame) (kmsg.Request, error) {
 	req := api.request()
 	req.SetVersion(h.Version)
@@ -402,7 +425,9 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 	if err != nil {
 		return nil, err
 	}
-	if c.mustLogIn() { // its bytes are charged already, but unknown tagged fields grow thirtyfold
+	// The raw bytes are already charged to the login budget. Also charge the growth from decoding,
+	// which is thirtyfold for unknown tagged fields.
+	if c.mustLogIn() {
 		if err := c.chargeLogin(max(size-len(body), 0)); err != nil {
 			return nil, err
 		}

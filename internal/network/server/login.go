@@ -13,22 +13,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Login is how the clients of a listener log in with SASL.
+// Login is the SASL configuration of a listener.
 type Login interface {
-	// Mechanisms are those that clients may use.
+	// Mechanisms returns the enabled SASL mechanisms.
 	Mechanisms() []string
-	// Begin begins a login with one of them.
+	// Begin starts a login with one of the enabled mechanisms.
 	Begin(mechanism string) sasl.Server
-	// Session is how long a client may stay without logging in again; 0: for ever.
+	// Session returns how long a client may stay connected without re-authenticating, or 0 for no
+	// limit.
 	Session(mechanism string) time.Duration
 	// MaxRequestBytes is the size of the largest request before a client is logged in.
 	MaxRequestBytes() int
 }
 
 var (
-	// ErrNoLogin is a SaslHandshake or SaslAuthenticate that this connection has no use for.
+	// ErrNoLogin is returned for a SaslHandshake or SaslAuthenticate that the connection does not
+	// expect in its current state.
 	ErrNoLogin = errors.New("no login is expected on this connection now")
-	// ErrMechanism is a SASL mechanism that the listener does not have.
+	// ErrMechanism is returned for a SASL mechanism that is not enabled on the listener.
 	ErrMechanism = errors.New("SASL mechanism not enabled")
 
 	errNotLoggedIn = errors.New("the client must log in before it sends this request")
@@ -45,15 +47,19 @@ type loginState struct {
 	rules     Login
 	mechanism string
 	exchange  sasl.Server // nil: no login is going on
-	raw       bool        // the client sends its messages without requests around them: SaslHandshake version 0
-	began     time.Time   // the login that is going on, or the last one
-	done      bool        // a login has succeeded
-	token     bool        // with a delegation token
-	timeout   *time.Timer // closes the connection unless the first login ends in time
-	expires   time.Time   // of the session; zero: never
+	// raw is set if the client sends bare SASL tokens instead of SaslAuthenticate requests, as it
+	// does after SaslHandshake version 0.
+	raw     bool
+	began   time.Time   // start of the current or latest login
+	done    bool        // a login has succeeded
+	token   bool        // the client logged in with a delegation token
+	timeout *time.Timer // closes the connection unless the first login ends in time
+	expires time.Time   // when the session expires; zero means never
 }
 
-// admit checks whether a request may be served now. Until a login is complete, only its own requests are allowed (KIP-43, KIP-368).
+// admit returns an error if the state of the login does not allow a request with this API key.
+// Before the first login only ApiVersions and SaslHandshake are allowed, during a login only
+// SaslAuthenticate, and after the session has expired only SaslHandshake (KIP-43, KIP-368).
 func (l *loginState) admit(key int16) error {
 	switch {
 	case l.exchange != nil:
@@ -70,8 +76,9 @@ func (l *loginState) admit(key int16) error {
 	return nil
 }
 
-// BeginLogin begins a first login or a re-authentication, and returns the enabled mechanisms. With raw the client sends its messages as
-// they are, in place of requests. Only for the handler of SaslHandshake, before it returns.
+// BeginLogin starts a first login or a re-authentication, and returns the enabled mechanisms. If
+// raw is set, the client will send bare SASL tokens instead of requests. Only the SaslHandshake
+// handler may call BeginLogin, and only before the handler returns.
 func (c *Conn) BeginLogin(mechanism string, raw bool) (mechanisms []string, err error) {
 	l := c.login
 	now := time.Now()
@@ -97,14 +104,19 @@ func (c *Conn) BeginLogin(mechanism string, raw bool) (mechanisms []string, err 
 	return mechanisms, nil
 }
 
-// ContinueLogin takes a message of the client and returns the answer. When the client is logged in, session is how long it may stay; 0: for
-// ever. Only for the handler of SaslAuthenticate, before it returns. After an error it must call [Request.ReplyRefused].
+// ContinueLogin processes one SASL message from the client, and returns the answer. Once the login
+// is complete, session is the time until the client must re-authenticate, or 0 for no limit.
+//
+// Only the SaslAuthenticate handler may call ContinueLogin, and only before the handler returns.
+// After an error, the handler must call [Request.ReplyRefused].
 func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Duration, err error) {
 	l := c.login
 	if l == nil || l.exchange == nil {
 		return nil, 0, ErrNoLogin
 	}
 	answer, user, err := l.exchange.Next(message)
+	// Re-authentication must not change the principal (KIP-368). Requests that are still pending
+	// were authorized for the first user.
 	if err == nil && user != "" && l.done && "User:"+user != c.principal {
 		err = fmt.Errorf("%w: the connection belongs to %s, and cannot change to User:%s", sasl.ErrRefused, c.principal, user)
 	}
@@ -112,7 +124,9 @@ func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Durati
 	if err != nil && problem == nil {
 		problem = err
 	}
-	if problem != nil && (err == nil || l.exchange.Terms().Problem == nil) { // once for each login
+	// Report each failed login once. A mechanism that sets Terms.Problem sends an error challenge
+	// first, and returns the error only for the client's next message.
+	if problem != nil && (err == nil || l.exchange.Terms().Problem == nil) {
 		c.loginFailed(LoginResult{Mechanism: l.mechanism, Claimed: l.exchange.Claimed(), Again: l.done, Err: problem})
 	}
 	if err != nil {
@@ -121,7 +135,9 @@ func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Durati
 	if user == "" {
 		return answer, 0, nil
 	}
-	if !l.done { // later the principal stays the same, and others may read it
+	// Set the principal only at the first login. It never changes afterwards, so other goroutines
+	// can read it without a lock.
+	if !l.done {
 		c.principal = "User:" + user
 		l.timeout.Stop()
 	}
@@ -157,8 +173,9 @@ func (c *Conn) Mechanism() string {
 	return c.login.mechanism
 }
 
-// ReplyRefused answers a client that could not log in, after connection.failed.authentication.delay.ms, and closes the connection. It
-// waits, so that passwords cannot be tried quickly. Only on the goroutine that called the handler.
+// ReplyRefused sends the response to a failed login, and then closes the connection. It first
+// sleeps for connection.failed.authentication.delay.ms, to slow down password guessing. It must be
+// called on the handler's goroutine.
 func (r *Request) ReplyRefused(resp kmsg.Response) {
 	r.Conn.server.stats.FailedLogins.Add(1)
 	c := r.Conn
@@ -166,7 +183,8 @@ func (r *Request) ReplyRefused(resp kmsg.Response) {
 	r.Reply(resp)
 }
 
-// delayAfterFailedLogin makes the client wait. The connection ends when its handler returns.
+// delayAfterFailedLogin sleeps for connection.failed.authentication.delay.ms, and marks the
+// connection to be closed when the current handler returns.
 func (c *Conn) delayAfterFailedLogin() {
 	t := time.NewTimer(c.server.limits.Load().failedLoginDelay)
 	defer t.Stop()
@@ -177,7 +195,8 @@ func (c *Conn) delayAfterFailedLogin() {
 	c.refused = true
 }
 
-// loginMessage handles a message that came without a request around it. It is answered in the same way.
+// loginMessage handles a bare SASL token, which has no request header, and answers with a bare
+// token.
 func (c *Conn) loginMessage(frame *wire.Frame) error {
 	r := &Request{Conn: c, frame: *frame, slot: c.replies.add(false)}
 	answer, _, err := c.ContinueLogin(slices.Clone(r.frame.Bytes))
@@ -192,7 +211,8 @@ func (c *Conn) loginMessage(frame *wire.Frame) error {
 	return nil
 }
 
-// nextFrame reads a request. Before the client has logged in it must be small.
+// nextFrame reads the next request frame. Until the client has logged in,
+// sasl.server.max.receive.size also limits the frame's size.
 func (c *Conn) nextFrame(frames *wire.FrameReader, frame *wire.Frame, limit int) error {
 	if c.login == nil || c.login.done {
 		return frames.Next(frame, limit)

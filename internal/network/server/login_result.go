@@ -3,13 +3,16 @@ package server
 // CertificateMechanism is the mechanism of a [LoginResult] for a TLS handshake, as Kafka names it.
 const CertificateMechanism = "SSL"
 
-// LoginResult is the end of a login with SASL, or of a TLS handshake that failed or in which the client showed a certificate.
+// LoginResult is the outcome of a SASL login or a TLS handshake. A handshake has a result only if
+// it failed, or if a client certificate provided the principal.
 type LoginResult struct {
 	Mechanism string
-	Claimed   string // who the client said it is: a user, the id of a token, or the subject of a certificate; may be ""
-	ClientID  string // of the request with the last message; "" for a handshake
-	Again     bool   // the connection had logged in before (KIP-368)
-	Err       error  // nil: the client is now [Conn.Principal]
+	// Claimed is the identity that the client claimed: a user name, a token id or a certificate
+	// subject. It may be empty.
+	Claimed  string
+	ClientID string // client id of the latest request; "" for a TLS handshake
+	Again    bool   // the connection had logged in before (KIP-368)
+	Err      error  // nil: the client is now [Conn.Principal]
 }
 
 // TokenID returns the id of the delegation token with which the client has logged in, or "".
@@ -43,7 +46,7 @@ func (c *Conn) reportLogin(result LoginResult) {
 	}
 }
 
-// clip shortens what a client says about itself, for the log.
+// clip truncates a client-supplied string for the log.
 func clip(text string) string {
 	const most = 100
 	if len(text) > most {

@@ -7,8 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A client that exceeds a quota is answered at once, and told to wait (throttle_time_ms). Its connection is muted for that time: the server
-// reads no more requests from it, whether the client waits or not (KIP-219). The reader waits, so a muted connection needs nothing but a timer.
+// A client that exceeds a quota gets its response immediately, with a throttle_time_ms. Its
+// connection is muted for that time: the server reads no more requests from it, whether or not the
+// client backs off (KIP-219). Muting only makes the connection's reader sleep on a timer.
 
 // TimeQuota limits the time that the server works for each client (request_percentage).
 type TimeQuota interface {
@@ -18,8 +19,8 @@ type TimeQuota interface {
 	Count(r *Request, took time.Duration) time.Duration
 }
 
-// Mute reads no more requests from the client for this time. Requests that were already read are answered. It does nothing to another node,
-// whose heartbeats must arrive.
+// Mute stops reading requests from the client for d. Requests that were already read are still
+// answered. Connections from other nodes are never muted, because their heartbeats must arrive.
 func (c *Conn) Mute(d time.Duration) {
 	if c.ofNode.Load() {
 		return
@@ -36,7 +37,7 @@ func (c *Conn) Mute(d time.Duration) {
 
 // waitMuted returns when the client may send requests again. It returns false if the connection closes, also for a shutdown.
 func (c *Conn) waitMuted() bool {
-	c.flush() // from now on workers write the responses that are still missing
+	c.flush() // while the reader sleeps, workers write the remaining responses
 	for {
 		until := c.mutedUntil.Load()
 		d := time.Duration(until) - time.Since(c.server.began)
@@ -56,7 +57,8 @@ func (c *Conn) waitMuted() bool {
 	}
 }
 
-// workTimer measures how long a request takes until it is answered, or until its handler returns and it waits for others. nil measures nothing.
+// workTimer measures the time that a request counts against request_percentage: until the request
+// is answered or its handler returns, whichever comes first. A nil workTimer measures nothing.
 type workTimer struct {
 	began time.Time
 	took  atomic.Int64 // nanoseconds; 0: still running
@@ -75,8 +77,8 @@ func (w *workTimer) end() {
 	}
 }
 
-// CountWork counts the time of the request against the client's quota, and returns how long the client must wait. The Reply functions do it
-// if the handler has not.
+// CountWork charges the request's processing time to the client's quota, and returns the throttle
+// time. The Reply methods call CountWork if the handler has not.
 func (r *Request) CountWork() time.Duration {
 	w := r.work
 	if w == nil {
@@ -87,11 +89,11 @@ func (r *Request) CountWork() time.Duration {
 	return r.Conn.server.quota.Count(r, time.Duration(w.took.Load()))
 }
 
-// FreeWork says that the time of the request counts for no quota.
+// FreeWork exempts the request from the request_percentage quota.
 func (r *Request) FreeWork() { r.work = nil }
 
-// throttled mutes the client for the throttle time of its response. It returns this time, which is longer if the client has exceeded its quota
-// on the time of requests.
+// throttled mutes the connection, and returns the throttle time for the response. That time is the
+// larger of ms and the throttle time of the request_percentage quota.
 func (r *Request) throttled(ms int32) int32 {
 	if r.work != nil {
 		ms = max(ms, int32(r.CountWork().Milliseconds()))
@@ -104,7 +106,7 @@ func (r *Request) throttled(ms int32) int32 {
 	return ms
 }
 
-// throttle does the same for a response of kmsg.
+// throttle is like throttled, but reads and updates the throttle time in resp.
 func (r *Request) throttle(resp kmsg.Response) {
 	t, ok := resp.(kmsg.ThrottleResponse)
 	if !ok {

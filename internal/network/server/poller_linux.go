@@ -7,15 +7,20 @@ import (
 	"time"
 )
 
-// poller watches the sockets of all suspended readers with one epoll instance. Its goroutine waits for that instance in Go's own poller,
-// so it takes no thread. The zero value is ready for use.
+// poller watches the sockets of all suspended readers with one epoll instance. Its goroutine waits
+// for that instance in Go's network poller, so it occupies no thread. The zero value is ready for
+// use.
 //
-// A reader is resumed exactly once, by whoever takes it out of suspended. No event is missed:
-//   - The registration is level-triggered, so it reports bytes that came between the reader's last read and add.
-//   - Conn.close ends the context before it calls remove. So either add sees that and refuses, or remove finds the connection.
+// A reader is resumed exactly once, by the goroutine that removes it from p.suspended. No event is
+// missed:
+//   - The registration is level-triggered, so it reports bytes that arrived between the reader's
+//     last read and the call of add.
+//   - Conn.close cancels the connection's context before it calls remove. So either add sees the
+//     cancellation and fails, or remove finds the connection.
 //
-// A socket is closed only after remove, so a descriptor in suspended is never that of another file. A late event may name a descriptor
-// that a newer connection has got; its reader finds no bytes, and is suspended again.
+// A socket is closed only after remove, so a descriptor in p.suspended never belongs to another
+// file. A late event may name a descriptor that a newer connection has reused. That is harmless:
+// the new reader finds no bytes, and is suspended again.
 type poller struct {
 	wg sync.WaitGroup
 
@@ -23,7 +28,7 @@ type poller struct {
 	epoll       *os.File // nil until the first add
 	epollFD     int
 	suspended   map[int32]*Conn // by descriptor
-	descriptors map[*Conn]int32 // the reverse
+	descriptors map[*Conn]int32 // the inverse of suspended
 }
 
 // add arranges to resume the reader of a connection when its socket is readable. It returns false if that is not possible.
@@ -43,7 +48,8 @@ func (p *poller) add(c *Conn) bool {
 	return true
 }
 
-// remove reports whether the reader was suspended. Then the caller must resume it.
+// remove stops watching c, and reports whether its reader was suspended. If so, the caller must
+// resume the reader.
 func (p *poller) remove(c *Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -72,11 +78,11 @@ func (p *poller) open() error {
 	if err != nil {
 		return err
 	}
-	_ = syscall.SetNonblock(fd, true) // has Go poll the file
+	_ = syscall.SetNonblock(fd, true) // makes os.NewFile register the file with Go's network poller
 	epoll := os.NewFile(uintptr(fd), "epoll")
 	raw, err := epoll.SyscallConn()
 	if err == nil {
-		err = epoll.SetReadDeadline(time.Time{}) // fails unless Go polls it
+		err = epoll.SetReadDeadline(time.Time{}) // fails if the file is not in Go's network poller
 	}
 	if err != nil {
 		_ = epoll.Close()
@@ -109,7 +115,7 @@ func (p *poller) resumeReadable(epollFD uintptr) (done bool) {
 	}
 }
 
-// close ends the poller. All readers have ended.
+// close stops the poller. All readers must have ended.
 func (p *poller) close() {
 	if p.epoll != nil {
 		_ = p.epoll.Close()

@@ -2,7 +2,7 @@
 
 package server
 
-// poller takes no connection on this system, so each reader keeps its goroutine.
+// poller is a stub on this system, so readers are never suspended and keep their goroutines.
 type poller struct{}
 
 func (*poller) add(*Conn) bool    { return false }

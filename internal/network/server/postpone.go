@@ -1,19 +1,24 @@
 package server
 
-// A client often sends several requests at once. Their handler may postpone a part of its work until the reader has seen them
-// all, and then do it once. Nothing waits for more requests: only those that are already in memory count.
+// A client often pipelines several requests. Their handler may postpone part of its work until the
+// reader has dispatched all of them, and then do that work in one batch. This adds no waiting,
+// because only requests that are already in memory are batched.
 
-// MayPostpone reports whether the handler may call Postpone, and whether that can be of use.
+// MayPostpone reports whether the handler may call Postpone, and there is another request to batch
+// with.
 func (r *Request) MayPostpone() bool {
 	c := r.Conn
-	return (c.more || c.postponed != nil) && r.frame.Borrowed() && r.work == nil // measured work must be done by its own request
+	// A request whose time is measured for a quota must do its own work.
+	return (c.more || c.postponed != nil) && r.frame.Borrowed() && r.work == nil
 }
 
-// Postpone has the reader run a task before it reads, waits, or calls the handler of another API. Body stays valid until then. A
-// connection has one such task.
+// Postpone schedules t to run before the reader next reads from the socket, waits, or calls the
+// handler of another API. r.Body stays valid until t has run. A connection has at most one
+// postponed task.
 func (r *Request) Postpone(t Task) { r.Conn.postponed, r.Conn.postponedKey = t, r.Key }
 
-// RunPostponed runs that task now, if there is one. Call it only on the reader's goroutine, which also runs the handlers.
+// RunPostponed runs the task that was passed to Postpone, if there is one. Call it only on the
+// reader's goroutine, which also runs the handlers.
 func (c *Conn) RunPostponed() {
 	t := c.postponed
 	if t == nil {

@@ -9,11 +9,14 @@ import (
 // Limits for the pending responses of one connection. The reader stops reading from a client that does not read its
 // responses.
 const (
-	maxPending      = 1024    // requests whose response is not sent yet
-	maxPendingBytes = 4 << 20 // memory of finished responses: ranges of files do not count, records of the remote tier do
+	maxPending = 1024 // requests whose response is not sent yet
+	// maxPendingBytes limits the memory of finished responses. File ranges do not count, but
+	// records from tiered storage do, because they are in memory.
+	maxPendingBytes = 4 << 20
 )
 
-// outgoing is an encoded response: bytes, and for Fetch the ranges of files between them.
+// outgoing is an encoded response. A Fetch response also has parts, which are file ranges with
+// records, each followed by more encoded bytes.
 type outgoing struct {
 	buf   []byte // pooled buffer that holds head and the bytes in parts
 	head  []byte // empty: nothing to send
@@ -44,8 +47,9 @@ type replyQueue struct {
 	bytes       int
 	taken       int // bytes of the responses that are being written
 	closed      bool
-	// corked: the reader is processing requests, and will write the finished responses before it waits. writing: a
-	// goroutine has the right to write. draining: drain was called.
+	// corked is set while the reader is processing requests, and will itself write the finished
+	// responses before it waits. writing is set while a goroutine has the right to write. draining
+	// is set once drain was called.
 	corked, writing, draining bool
 
 	room sync.Cond // signalled when the reader may continue, or when the queue closes
@@ -112,14 +116,19 @@ func (q *replyQueue) finish(id slotID, out outgoing) (kept, write bool) {
 	if q.draining {
 		q.idle.Broadcast()
 	}
+	// No finished response is left unsent. If it is not at the front, it is written together with
+	// the earlier responses. If the queue is corked, uncork finds it. If a goroutine is writing,
+	// its next call of take finds it, because take gives up the right to write under the same lock.
+	// In all other cases the caller must write.
 	if id == q.first && !q.corked && !q.writing {
 		q.writing, write = true, true
 	}
 	return true, write
 }
 
-// uncork tells the queue that the reader is about to wait. write is true if the reader must write first, as for finish.
-// full is true if the reader must not read more requests.
+// uncork records that the reader is about to wait. If write is true, the reader has gained the
+// right to write, and must call Conn.write first. If full is true, the reader must not read more
+// requests.
 func (q *replyQueue) uncork() (write, full bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -149,6 +158,8 @@ func (q *replyQueue) take(dst []outgoing, limit int) (_ []outgoing, ok bool) {
 		q.idle.Broadcast()
 		return dst, false
 	}
+	// Take responses only from the front, and stop at the first unfinished slot. Clients rely on
+	// getting responses in request order.
 	for len(dst) < cap(dst) && q.frontDone() && q.taken <= limit {
 		s := q.at(q.first)
 		q.first++
@@ -238,7 +249,8 @@ func (q *replyQueue) drain() {
 	}
 }
 
-// busy reports whether a response may still be sent soon. Responses behind a parked request may not.
+// busy reports whether drain must keep waiting: the reader or a writer is active, or a request that
+// is not parked is unfinished.
 func (q *replyQueue) busy() bool {
 	if q.corked || q.writing || q.frontDone() {
 		return true

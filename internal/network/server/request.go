@@ -23,15 +23,18 @@ type Request struct {
 
 	frame  wire.Frame
 	pooled bool
-	began  time.Duration // see Server.count
-	slot   slotID        // its position in the order of responses
-	work   *workTimer    // nil: its time is not measured
-	// Amend completes the response before Reply sends it; nil: nothing is missing.
+	began  time.Duration // start time if the request is sampled for metrics, otherwise 0
+	slot   slotID        // the request's position in the reply queue
+	work   *workTimer    // nil if the request's time is not charged to a quota
+	// Amend, if not nil, is called by Reply to complete the response before it is sent.
 	Amend func(kmsg.Response)
-	// Observe is called once when the request ends, also if its client is gone: with the complete response, or with nil if there is
-	// none. It must not block, and may be nil. If it returns a function, Reply sends the response after that has run on a worker.
+	// Observe, if not nil, is called once when the request ends, even if the client has
+	// disconnected. It receives the complete response, or nil if there is none, and must not block.
+	// If it returns a wait function, Reply runs that function on a worker before sending the
+	// response.
 	Observe func(kmsg.Response) (wait func())
-	// MayBlock says that the goroutine that ends the request may block until the client has read the response.
+	// MayBlock allows the goroutine that ends the request to write the response itself, which can
+	// block until the client reads.
 	MayBlock bool
 }
 
@@ -146,9 +149,10 @@ func (r *Request) Park() kmsg.Request {
 	return body
 }
 
-// HoldConn runs wait, during which the connection's next requests are not read. It is for a handler whose work must come before theirs,
-// and that rarely waits, and not for long. Earlier requests are finished and answered meanwhile, and the time counts for no quota. Only
-// the handler itself may call it, while nothing else can end the request.
+// HoldConn calls wait, and reads no further request from the connection until wait returns. It is
+// for a handler that must finish before later requests start, and that waits only rarely and
+// briefly. Earlier requests are still answered, and the wait is not charged to a quota. Only the
+// handler may call HoldConn, and only while no other goroutine can end the request.
 func (r *Request) HoldConn(wait func()) {
 	r.Conn.flush()
 	began := time.Now()
@@ -170,7 +174,8 @@ func (r *Request) Release() {
 	}
 }
 
-// ReadInner decodes a request that is contained in this one, within the same limits.
+// ReadInner decodes a request that is embedded in r, as in an Envelope, and charges its memory to
+// r.
 func (r *Request) ReadInner(api *API, h wire.RequestHeader, body []byte) (kmsg.Request, error) {
 	return r.Conn.decode(api, h, body, &r.frame)
 }
@@ -207,6 +212,8 @@ func (r *Request) finish(out outgoing) {
 	case write && r.MayBlock:
 		r.Conn.write()
 	case write && !r.Conn.server.Do(r.Conn):
-		r.Conn.write() // the server is closed, and so are its connections: write only returns the right to write
+		// The server and its connections are closed, so write does not block. It only gives up the
+		// right to write.
+		r.Conn.write()
 	}
 }

@@ -20,20 +20,21 @@ type Options struct {
 	Config *config.Live
 	// APIs is the table of served APIs.
 	APIs *Table
-	// Ready is closed when the server may answer clients. Until then it answers only what [API.BeforeReady] allows, and the others
-	// wait. nil: ready at once.
+	// Ready is closed when the server may answer clients. Until then, requests wait unless
+	// [API.BeforeReady] allows them. If Ready is nil, the server is ready immediately.
 	Ready <-chan struct{}
 	// MaxConnections returns a limit that applies in addition to max.connections. nil: no additional limit.
 	MaxConnections func() int
 	// NewState creates the value of [Conn.State] for each connection. nil: no value.
 	NewState func() any
-	// Login returns how the clients of a listener log in, or nil if they need not. nil: no listener asks for it.
+	// Login returns the SASL configuration of a listener, or nil if the listener does not use SASL.
+	// If Login is nil, no listener uses SASL.
 	Login func(listener string) Login
 	// OnLogin is called on the reader of a connection when a login has succeeded or failed. It must not block, and may be nil.
 	OnLogin func(*Conn, LoginResult)
-	// Authorize runs before the handler, and removes the parts of a request that are denied. If all are denied, it ends the request and
-	// returns false. nil:
-	// everybody may do everything.
+	// Authorize runs before the handler, and removes the denied parts of a request. If the whole
+	// request is denied, Authorize ends it and returns false. If Authorize is nil, all requests are
+	// allowed.
 	Authorize func(*Request) bool
 	// Quota limits the time that the server works for a client. nil: there is no limit.
 	Quota  TimeQuota
@@ -50,16 +51,16 @@ type Server struct {
 	onLogin        func(*Conn, LoginResult)
 	authorize      func(*Request) bool
 	quota          TimeQuota
-	began          time.Time // the clock of Conn.mutedUntil
+	began          time.Time // origin of the monotonic times in Conn and Request
 	log            *slog.Logger
 	problems       health.Board
-	refusals       health.Recent // of connections, because of a limit
+	refusals       health.Recent // connections that a limit has recently refused or delayed
 
 	pool        wire.Pool
 	copies      copyBuffers
 	shapes      *wire.Shapes
 	limits      atomic.Pointer[limits]
-	lastNumber  atomic.Uint64 // of a connection
+	lastNumber  atomic.Uint64 // Conn.Number of the newest connection
 	budget      *budget
 	loginBudget loginBudget
 	poller      poller
@@ -191,7 +192,8 @@ func (s *Server) Serve(name string, l net.Listener) error {
 	}
 }
 
-// ReportProblems reports the listeners that take no connections. It is for [health.Board.Watch].
+// ReportProblems reports listeners that fail to accept connections or have reached a limit. Pass it
+// to [health.Board.Watch].
 func (s *Server) ReportProblems(report health.Report) {
 	s.problems.ReportTo(report)
 	s.refusals.Report(report)
@@ -242,7 +244,7 @@ func (s *Server) IsClosing() bool {
 	return s.closing
 }
 
-// Context ends when the server is closed.
+// Context returns a context that is canceled when the server is closed.
 func (s *Server) Context() context.Context { return s.ctx }
 
 func (s *Server) isReady() bool {

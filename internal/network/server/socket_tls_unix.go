@@ -8,14 +8,16 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// tlsReader makes a [wire.PooledReader] of a TLS connection, whose own Read returns only one record of at most 16 KB.
+// tlsReader adapts a TLS connection to [wire.PooledReader]. It combines several reads, because each
+// Read of crypto/tls returns only one record of at most 16 KB.
 type tlsReader struct {
 	io.Reader
 	socket *rawReader
 	first  [1]byte
 }
 
-// ReadPooled waits for one record, and adds those that have arrived.
+// ReadPooled waits for one TLS record, and then also reads all further records that have already
+// arrived.
 func (r *tlsReader) ReadPooled(pool wire.Buffers) ([]byte, int, error) {
 	n, err := r.Read(r.first[:])
 	if n == 0 {
@@ -29,5 +31,7 @@ func (r *tlsReader) ReadPooled(pool wire.Buffers) ([]byte, int, error) {
 		n += more
 	}
 	r.socket.noWait = false
-	return buf, n, nil // the next read returns a real error again
+	// Drop err. Either it only means that no more bytes have arrived, or the next read returns it
+	// again.
+	return buf, n, nil
 }

@@ -36,7 +36,8 @@ func frameSource(c net.Conn) io.Reader {
 	return r
 }
 
-// socketOf returns the socket below a result of frameSource, or nil if it has none.
+// socketOf returns the socket that a result of frameSource reads from, or nil if there is no raw
+// socket.
 func socketOf(source io.Reader) *rawReader {
 	if secure, ok := source.(*tlsReader); ok {
 		return secure.socket
@@ -56,11 +57,13 @@ type rawReader struct {
 	err  error
 	pool wire.Buffers // nil: the caller provided buf
 
-	noWait  bool // Read fails with a timeout instead of waiting; package tls can go on after that
-	emptied bool // the last Read took all that had arrived
+	// noWait makes Read fail with a timeout instead of blocking. A TLS connection remains usable
+	// after such an error.
+	noWait  bool
+	emptied bool // the last Read emptied the socket's buffer
 }
 
-// setWaiting says whether reads wait for bytes, or fail with a timeout if the socket has none.
+// setWaiting sets whether a read of an empty socket blocks, or fails with a timeout.
 func (r *rawReader) setWaiting(wait bool) {
 	r.noWait = !wait
 	r.emptied = false

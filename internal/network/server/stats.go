@@ -7,12 +7,13 @@ import (
 	"gregor/internal/base/timing"
 )
 
-// Stats is what a server has done since its start.
+// Stats contains the counters of a server since it started.
 type Stats struct {
 	APIs [maxCountedKey + 1]APIStats // by key; the last one is for all private APIs
-	Send timing.Histogram            // writes to sockets, a sample
+	Send timing.Histogram            // durations of a sample of the socket writes
 
-	// Bytes and responses of the APIs that are not pooled: on a controller listener, of all.
+	// Received, Sent and Responses count the bytes and responses of the APIs that are not
+	// [API.Pooled]. On a controller listener, that covers all APIs.
 	Received, Sent, Responses atomic.Int64
 
 	Throttled, ThrottledMs atomic.Int64 // responses that told a client to wait
@@ -21,7 +22,8 @@ type Stats struct {
 	codes codeFinder
 }
 
-// APIStats is what a server has done for one API. All times begin when the request has been read.
+// APIStats contains the counters of one API. All durations are measured from the moment when the
+// request was read.
 type APIStats struct {
 	Requests                   atomic.Int64
 	Decoded, Handled, Answered timing.Histogram
@@ -30,13 +32,14 @@ type APIStats struct {
 
 const maxCountedKey = 100
 
-// sampleEvery is how many requests of the data path share one reading of the clock. It is prime, so that it meets all steps of a client's
-// cycle.
+// sampleEvery is the sampling interval for timing data path requests, which saves clock reads. It
+// is prime, so that the samples do not always hit the same step of a client's repeating pattern.
 const sampleEvery = 31
 
 func (s *Stats) of(key int16) *APIStats { return &s.APIs[min(uint16(key), maxCountedKey)] }
 
-// count counts a request. It returns the time if the request is one whose stages are measured, otherwise 0.
+// count adds a request to the counters. It returns the time since s.began if the request is sampled
+// for timing, and otherwise 0.
 func (s *Server) count(api *API, size int) time.Duration {
 	n := s.stats.of(int16(api.Key)).Requests.Add(1)
 	if !api.Pooled {
@@ -47,7 +50,8 @@ func (s *Server) count(api *API, size int) time.Duration {
 	return time.Since(s.began)
 }
 
-// reached counts the time of a stage. began is the result of count.
+// reached records how long a sampled request took to reach a stage. began is the result of
+// Server.count.
 func (s *Server) reached(stage *timing.Histogram, began time.Duration) {
 	if began != 0 {
 		stage.Add(time.Since(s.began) - began)
@@ -57,7 +61,8 @@ func (s *Server) reached(stage *timing.Histogram, began time.Duration) {
 // Stats returns the counters of the server.
 func (s *Server) Stats() *Stats { return &s.stats }
 
-// Connections returns how many connections each listener has, and how many of each principal wait because of a quota.
+// Connections returns the number of connections for each listener, and the number of throttled
+// connections for each principal.
 func (s *Server) Connections() (byListener, muted map[string]int) {
 	byListener, muted = map[string]int{}, map[string]int{}
 	now := int64(time.Since(s.began))

@@ -75,8 +75,9 @@ func (e *ErrorCounts) addFetch(resp *wire.FetchResponse) {
 	}
 }
 
-// codeFields says where a type has error codes. It is used to count the errors of all other APIs centrally, so that no handler can
-// forget that.
+// codeFields lists the error code fields of a response type. The server uses it to count errors by
+// reflection, so that no handler can forget to count. Produce and Fetch have faster code of their
+// own.
 type codeFields struct {
 	codes  []int // indexes of the fields that are error codes
 	nested []nestedCodes
@@ -88,8 +89,8 @@ type nestedCodes struct {
 	fields *codeFields
 }
 
-// findCodeFields returns nil if the type has no error code. outer are the structs that contain it, which ends the search in a type that
-// contains itself.
+// findCodeFields finds the error code fields of t, and returns nil if there are none. outer
+// contains the enclosing struct types, to stop the search in a recursive type.
 func findCodeFields(t reflect.Type, outer map[reflect.Type]bool) *codeFields {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()

@@ -6,12 +6,15 @@ import (
 	"time"
 )
 
-// Most of the memory of a connection is the stack of its reader. So the reader of a connection that is not busy is suspended between two
-// requests: it gives up its goroutine, and the poller resumes it on a worker when bytes arrive or the connection closes. That costs a few
-// system calls, so the reader of a busy connection keeps its goroutine. So does one whose socket the poller cannot watch.
+// Most of a connection's memory is the stack of its reader. So the reader of a quiet connection is
+// suspended between requests: it gives up its goroutine, and the poller resumes it on a worker when
+// bytes arrive or the connection closes. Suspending costs a few system calls, so the reader of a
+// busy connection keeps its goroutine. A reader also keeps its goroutine if the poller cannot watch
+// its socket.
 const (
-	// busyWaits is how often bytes must arrive without a pause until the connection is busy. A client needs less to log in and find
-	// its topics, so many clients that connect at once share a few stacks.
+	// busyWaits is how many times bytes must arrive without a pause before a connection counts as
+	// busy. A client needs fewer round trips to log in and fetch metadata, so a crowd of connecting
+	// clients shares a few stacks.
 	busyWaits = 8
 	// pauseAfter is the silence that counts as a pause. It is longer than the usual long poll. The reader of a busy connection notices a
 	// pause after at most twice this time.
@@ -21,11 +24,12 @@ const (
 // errNoRequest means that no byte of the next request has arrived, and that the reader is to be suspended.
 var errNoRequest = errors.New("no request has arrived")
 
-// pace tells whether a connection is busy. Its times count from Server.began.
+// pace tracks how often requests arrive, to decide whether a connection is busy. Its times are
+// relative to Server.began.
 type pace struct {
 	waits   int           // how often bytes have arrived since the last pause, up to busyWaits
 	arrived time.Duration // when bytes last arrived
-	renewAt time.Duration // from when the read deadline that notices a pause must be set again
+	renewAt time.Duration // when to extend the read deadline that detects a pause
 }
 
 func (p *pace) isBusy() bool { return p.waits == busyWaits }
@@ -40,10 +44,12 @@ func (p *pace) noteArrival(now time.Duration) {
 	p.arrived = now
 }
 
-// awaitRequest returns when the first byte of the next request is in memory, or with errNoRequest.
+// awaitRequest waits until the first byte of the next request is in memory. It returns errNoRequest
+// if the reader should be suspended instead.
 //
-// errNoRequest comes only from a read of the socket. The frame reader and TLS read it only when they have handed over all that they can,
-// so no request is left in a buffer where the poller would not see it.
+// errNoRequest results only from a read of the socket. The frame reader and TLS read the socket
+// only after they have delivered all buffered data, so no request can be left in a buffer where the
+// poller would not see it.
 func (c *Conn) awaitRequest() error {
 	if c.socket == nil {
 		c.clearDeadline()
@@ -67,7 +73,8 @@ func (c *Conn) awaitRequest() error {
 	return errNoRequest
 }
 
-// suspend hands the connection to the poller. After true the caller is no longer the reader, and must not use its state.
+// suspend hands the connection to the poller. If it returns true, another goroutine may already
+// have become the reader, so the caller must not touch the reader's fields.
 func (c *Conn) suspend() bool {
 	c.replies.shrink()
 	if c.server.poller.add(c) {

@@ -7,8 +7,9 @@ import (
 	"unsafe"
 )
 
-// A socket never blocks, so the scheduler need not know of these calls. It would give the processor to another thread during a slow
-// one, which costs a tenth of the time of small requests.
+// Reads and writes use RawSyscall, because the sockets are non-blocking. With a normal system call,
+// Go's scheduler would hand the processor to another thread whenever the call is slow, which costs
+// a tenth of the time of small requests.
 
 func readSocket(fd uintptr, b []byte) (int, error)  { return direct(syscall.SYS_READ, fd, b) }
 func writeSocket(fd uintptr, b []byte) (int, error) { return direct(syscall.SYS_WRITE, fd, b) }

@@ -11,7 +11,7 @@ type workers struct {
 // Task is the work of a worker.
 type Task interface{ Run() }
 
-// taskFunc makes a Task of a function.
+// taskFunc adapts a function to Task.
 type taskFunc func()
 
 // Run implements [Task].

@@ -12,14 +12,14 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// Limits for one write: the number of responses, where joined ones count as one, and the bytes of their heads.
+// Limits for one socket write: the number of response buffers, and their size without file ranges.
 const (
 	maxReplies    = 16
 	maxReplyBytes = 256 << 10
 )
 
-// write writes finished responses in the order of the requests, all that are ready with one system call, until none is
-// ready. The caller has the right to write, and may block until the client reads.
+// write sends finished responses in request order until none is ready, and batches them into few
+// system calls. The caller must have the right to write. write may block until the client reads.
 func (c *Conn) write() {
 	var some [maxReplies]outgoing
 	for {
@@ -61,9 +61,9 @@ func (c *Conn) sendFailed(err error) {
 	c.close("write failed")
 }
 
-// progressConn fails with a timeout if the client reads nothing for that long. A slow client that reads a little each
-// time is served for as long as it needs. Where possible, a deadline is set only if the socket does not take all bytes
-// at once.
+// progressConn is a connection whose writes fail only if the client reads nothing for the whole
+// timeout. A slow client that keeps making progress is served for as long as it needs. Where
+// possible, a deadline is set only if the socket does not accept all bytes at once.
 type progressConn struct {
 	net.Conn
 	timeout func() time.Duration
@@ -99,7 +99,7 @@ func (w *progressConn) renew() error {
 	return w.SetWriteDeadline(time.Now().Add(w.timeout()))
 }
 
-// replies writes the heads of all responses, and then the ranges of files of the last one. The others have none.
+// replies writes a batch of responses. Only the last response of the batch may contain file ranges.
 func (w *progressConn) replies(batch []outgoing) error {
 	if len(batch) == 0 {
 		return nil
@@ -201,7 +201,8 @@ type progressRaw struct {
 
 // Write calls f, which must not block, until it returns true. Each wait for the socket may take as long as the timeout.
 func (r progressRaw) Write(f func(fd uintptr) (done bool)) error {
-	if r.w.timed { // by an earlier wait, so the deadline may have passed
+	// Clear the deadline of an earlier write, which may have passed by now.
+	if r.w.timed {
 		if err := r.w.SetWriteDeadline(time.Time{}); err != nil {
 			return err
 		}

@@ -7,10 +7,13 @@ import (
 	"sync/atomic"
 )
 
-// A large buffer saves a sixth of the processor time of a consumer. Only a few exist, because a slow client holds its buffer.
+// Sizes of the copy buffers. A large buffer saves a sixth of the CPU time for serving a consumer.
+// Only largeCopies of them are used at a time, because a slow client holds on to its buffer.
 const (
-	smallCopy   = 64 << 10
-	largeCopy   = 250 << 10 // encrypted, it fits into four packets of 64 KB, the largest that the system makes
+	smallCopy = 64 << 10
+	// largeCopy is chosen so that the encrypted buffer fits into four 64 KB packets, the largest
+	// that the kernel builds.
+	largeCopy   = 250 << 10
 	largeCopies = 16
 )
 
@@ -20,7 +23,7 @@ type copyBuffers struct {
 	used         atomic.Int32
 }
 
-// get returns a buffer, and the pool for put.
+// get returns a buffered writer, and the pool that the caller must pass to put.
 func (c *copyBuffers) get(to io.Writer) (*bufio.Writer, *sync.Pool) {
 	pool, size := &c.small, smallCopy
 	if c.used.Add(1) <= largeCopies {

@@ -8,17 +8,19 @@ import (
 	"sync"
 )
 
-// connections keeps the number of connections at a limit, by closing an old one for each new one. If new ones had to wait
-// instead, any 100 clients could make the health checks fail, and a supervisor would restart a healthy node.
+// connections limits the number of HTTP connections. At the limit, it closes an old connection for
+// each new connection. If new connections had to wait instead, any 100 clients could make the
+// health checks fail, and a supervisor would restart a healthy node.
 type connections struct {
 	limit int
 
 	mu      sync.Mutex
 	open    map[net.Conn]*connection
-	changes uint64 // counts the changes of all connections, as a clock
+	changes uint64 // logical clock that advances with each state change of a connection
 }
 
-// maxCandidates bounds the work for a new connection. Of more connections than these, a random part is compared.
+// maxCandidates bounds the work of choosing a connection to close. If more connections are open,
+// only a random subset is compared.
 const maxCandidates = 128
 
 func newConnections(limit int) *connections {
@@ -26,10 +28,10 @@ func newConnections(limit int) *connections {
 }
 
 type connection struct {
-	cancel  context.CancelFunc // ends its requests
+	cancel  context.CancelFunc // cancels the connection's requests
 	host    string
-	idle    bool   // it is between two requests
-	changed uint64 // when it was accepted, or its last request began or ended
+	idle    bool   // the connection is between two requests
+	changed uint64 // value of connections.changes at the last state change
 }
 
 // accept is the server's ConnContext function. The server calls it with each new connection before it accepts the next.
@@ -37,7 +39,8 @@ func (c *connections) accept(ctx context.Context, conn net.Conn) context.Context
 	ctx, cancel := context.WithCancel(ctx)
 	excess := c.add(conn, cancel)
 	if secure, ok := excess.(*tls.Conn); ok {
-		excess = secure.NetConn() // the Close of TLS waits for a client that does not read
+		// Close the socket directly, because tls.Conn.Close blocks if the client does not read.
+		excess = secure.NetConn()
 	}
 	if excess != nil {
 		_ = excess.Close()
@@ -45,7 +48,8 @@ func (c *connections) accept(ctx context.Context, conn net.Conn) context.Context
 	return ctx
 }
 
-// add returns the connection to close, or nil.
+// add registers a new connection. If the limit is reached, it returns an older connection, which
+// the caller must close.
 func (c *connections) add(conn net.Conn, cancel context.CancelFunc) (excess net.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -77,8 +81,9 @@ func (c *connections) note(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// leastNeeded chooses among the connections of the host that has the most, so that one host cannot push out the others. It takes an
-// idle one if there is any, and the one that has not changed for longest.
+// leastNeeded returns the connection to close. It picks from the host with the most connections, so
+// that one host cannot push out the others. Within that host it prefers idle connections, and then
+// the least recently active connection.
 func (c *connections) leastNeeded() (chosen net.Conn) {
 	count := map[string]int{}
 	candidates := make([]net.Conn, 0, maxCandidates)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// errorLog takes the lines that package http logs.
+// errorLog forwards the log output of net/http to a slog.Logger.
 type errorLog struct{ *slog.Logger }
 
 // Write logs one line. Errors that clients cause are logged at the debug level: anybody who reaches the port could fill the log

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// AllowsHost reports whether the Host header of a request has a name that is allowed. With DNS rebinding the name of another site leads to
-// this listener, and a browser lets that site read the answers. Addresses and localhost cannot be rebound, so they always work.
+// AllowsHost reports whether the Host header of a request is allowed. The check prevents DNS
+// rebinding, in which a foreign website points its own name at this listener so that a browser lets
+// it read the responses. IP addresses and localhost cannot be rebound, so they are always allowed.
 func AllowsHost(allowed []string, r *http.Request) bool {
 	host := strings.TrimSuffix((&url.URL{Host: r.Host}).Hostname(), ".")
 	is := func(name string) bool { return strings.EqualFold(name, host) }

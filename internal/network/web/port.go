@@ -17,7 +17,7 @@ type PortOptions struct {
 	TLS            *tls.Config // nil: plain HTTP
 	MaxConnections int
 	Logger         *slog.Logger
-	Problems       *health.Board // learns if the listener fails; it may be nil
+	Problems       *health.Board // receives a problem if the listener fails; may be nil
 }
 
 // Port is a running HTTP server with a limit on its connections.
@@ -27,7 +27,8 @@ type Port struct {
 	served chan struct{}
 }
 
-// ServePort starts a server that has its handler and its timeouts. The caller must call Close.
+// ServePort starts server on l. The caller must have set the server's handler and timeouts, and
+// must call Close.
 func ServePort(l net.Listener, server *http.Server, o PortOptions) *Port {
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &Port{server: server, cancel: cancel, served: make(chan struct{})}
@@ -53,7 +54,7 @@ func ServePort(l net.Listener, server *http.Server, o PortOptions) *Port {
 func (p *Port) Drain(limit time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	_ = p.server.Shutdown(ctx) // Close ends the rest
+	_ = p.server.Shutdown(ctx) // after a timeout, Close ends the remaining requests
 }
 
 // Close closes the listener and all connections.

@@ -1,12 +1,13 @@
-// Package web is the HTTP listener of a node.
+// Package web implements the HTTP listener of a node.
 //
 //	/metrics         for Prometheus
 //	/health, /ready  for supervisors and load balancers
-//	/debug/          profiles and the last log lines, if they are enabled (debug.go)
-//	all other paths  the console, if it is enabled (package console)
+//	/debug/          profiles and the last log lines, if enabled
+//	all other paths  the console, if enabled
 //
-// port.go runs an HTTP server, also for the schema registry.
-// connections.go limits the connections, and hosts.go the names under which the listener answers.
+// Connections and concurrent requests are limited, so that HTTP clients cannot exhaust the node's
+// memory or file descriptors. Health checks still get through when these limits are reached. The
+// schema registry uses [ServePort] to limit its connections in the same way.
 package web
 
 import (
@@ -32,9 +33,11 @@ type Console interface {
 
 // Options are the arguments of Serve. The functions are called from any goroutine.
 type Options struct {
-	// Metrics fills a page. Calls do not overlap. nil: the listener is only for the console.
+	// Metrics writes the node's metrics to a page. Calls never overlap. If Metrics is nil, the
+	// listener serves only the console.
 	Metrics func(context.Context, *metrics.Page)
-	// Health and Ready return why the answer is no. restart asks whether a node of the cluster may be stopped.
+	// Health and Ready return nil if the node is healthy or ready, and otherwise the reason. If
+	// restart is set, Ready checks whether a node of the cluster can safely be stopped.
 	Health func() error
 	Ready  func(restart bool) error
 	// Logs returns the last lines of the log. nil: there is no /debug/.
@@ -42,21 +45,23 @@ type Options struct {
 	Logger *slog.Logger
 	// TLS makes it an https listener. nil: plain HTTP.
 	TLS *tls.Config
-	// Blocked reports whether TLS lacks a setting, and so may let in too many. Then only health checks are answered. It may be nil.
+	// Blocked, if not nil, reports whether a security setting cannot be resolved. TLS might then
+	// admit clients that it should refuse, so only health checks are answered.
 	Blocked func() bool
 	// Hosts are the names that requests may use, besides localhost and addresses. nil: all names.
 	Hosts []string
-	// Problems learns if the listener fails; it may be nil.
+	// Problems, if not nil, receives a problem when the listener fails.
 	Problems *health.Board
 }
 
 // Limits, so that HTTP clients cannot take the broker's file descriptors and memory.
 const (
 	maxConnections = 100
-	maxRequests    = maxConnections // at once; only HTTP/2 can have more requests than connections
-	maxStreams     = 16             // requests at once on one connection with HTTP/2
-	maxPages       = 2              // of metrics, in memory at once
-	ioTimeout      = 10 * time.Second
+	// maxRequests limits concurrent requests. Only HTTP/2 can have more requests than connections.
+	maxRequests = maxConnections
+	maxStreams  = 16 // concurrent requests on one HTTP/2 connection
+	maxPages    = 2  // metrics pages that are in memory at the same time
+	ioTimeout   = 10 * time.Second
 )
 
 // Server serves one listener.
@@ -70,7 +75,7 @@ type Server struct {
 	closed   bool // guarded by scraping
 }
 
-// Serve starts to answer. The caller must call Close.
+// Serve starts an HTTP server on l. The caller must call Close.
 func Serve(l net.Listener, o Options) *Server {
 	s := &Server{o: o, pages: make(chan struct{}, maxPages)}
 	server := &http.Server{
@@ -111,13 +116,14 @@ func (s *Server) routes() http.Handler {
 	return checkHost(s.o.Hosts, all)
 }
 
-// isProbe reports whether a request is a health check. These are outside the limit of requests: they must get through, and their answers
-// are small.
+// isProbe reports whether a request is a health check. Health checks are exempt from maxRequests,
+// because they must get through and their responses are small.
 func isProbe(r *http.Request) bool {
 	return r.URL.Path == "/health" || r.URL.Path == "/ready" && !r.URL.Query().Has("restart")
 }
 
-// limitRequests aborts the requests beyond maxRequests. An answer would keep them in memory for as long as the client does not read it.
+// limitRequests aborts the requests that exceed maxRequests. It sends no error response, because
+// that would keep the request in memory for as long as the client does not read.
 func limitRequests(next http.Handler) http.Handler {
 	places := make(chan struct{}, maxRequests)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -131,7 +137,7 @@ func limitRequests(next http.Handler) http.Handler {
 	})
 }
 
-// SetConsole starts to serve a console, which the server then closes.
+// SetConsole starts serving a console. The server closes the console in Drain.
 func (s *Server) SetConsole(c Console) { s.console.Store(&c) }
 
 // Drain closes the console and ends scrapes, so that the node can stop its parts. Health checks go on.
@@ -164,7 +170,7 @@ func (s *Server) other(w http.ResponseWriter, r *http.Request) {
 
 func text(w http.ResponseWriter, status int, body string) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(ioTimeout))
-	http.Error(w, body, status) // plain text, which browsers do not take for anything else
+	http.Error(w, body, status) // sends text/plain with nosniff, so browsers never render it as HTML
 }
 
 func verdict(w http.ResponseWriter, err error) {
@@ -187,7 +193,7 @@ func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", page.ContentType())
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(ioTimeout))
-	_, _ = page.WriteTo(w) // the client has gone
+	_, _ = page.WriteTo(w) // an error means that the client has disconnected
 }
 
 func (s *Server) fill(ctx context.Context, page *metrics.Page) {
