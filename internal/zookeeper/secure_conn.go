@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/tls"
+	"gregor/internal/base/neterr"
 )
 
 // secureConn is a connection to a port with TLS. Until begin only the reader may use it, except to close it.
@@ -126,7 +127,6 @@ func (c *secureConn) linger() {
 func explainTLS(err error) string {
 	var (
 		unknown x509.UnknownAuthorityError
-		remote  *net.OpError
 		timeout net.Error
 	)
 	switch {
@@ -134,7 +134,7 @@ func explainTLS(err error) string {
 		return "the client does not use TLS; it must do so at secureClientPort, or connect to clientPort"
 	case errors.As(err, &unknown):
 		return "the client's certificate is signed by an authority that ssl.trustStore does not have"
-	case errors.As(err, &remote) && remote.Op == "remote error":
+	case neterr.TLSAlert(err) != nil:
 		return "the client refuses the connection, perhaps because it does not trust the certificate in ssl.keyStore: " + err.Error()
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return "the client did not finish the handshake in time"

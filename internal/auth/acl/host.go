@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"strconv"
@@ -49,12 +50,8 @@ func ParseRange(text string) (netip.Prefix, error) {
 	if !strings.Contains(address, ":") {
 		parts := strings.Split(address, ".")
 		for i, part := range parts {
-			trimmed := strings.TrimLeft(part, "0")
 			if part != "" {
-				parts[i] = trimmed
-				if trimmed == "" {
-					parts[i] = "0"
-				}
+				parts[i] = cmp.Or(strings.TrimLeft(part, "0"), "0")
 			}
 		}
 		address = strings.Join(parts, ".")

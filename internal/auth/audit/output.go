@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/backoff"
 	"gregor/internal/base/health"
 )
 
@@ -75,13 +76,15 @@ func (o *output) start(node int32, to Destination) {
 
 // drain writes until the queue is empty or ctx ends.
 func (o *output) drain(ctx context.Context) {
-	pause, warned, warnAt := firstPause, false, time.Now().Add(quietFailure)
+	retries := backoff.Backoff{First: firstPause, Max: lastPause}
+	warned, warnAt := false, time.Now().Add(quietFailure)
 	for ctx.Err() == nil {
 		batch := o.queue.first(o.node, batchBytes)
 		if len(batch) == 0 {
 			return
 		}
-		if pause == firstPause { // a write that never returns is a problem too
+		// Report the problem before the write, in case the write never returns.
+		if retries.Failures() == 0 {
 			o.faults.Set(health.AuditLogFailing, o.name, "the destination does not answer")
 		}
 		err := o.write(ctx, batch)
@@ -90,18 +93,15 @@ func (o *output) drain(ctx context.Context) {
 			if warned {
 				o.log.Info("writing the audit log works again", "destination", o.name)
 			}
-			pause, warned, warnAt = firstPause, false, time.Now().Add(quietFailure)
+			retries.Reset()
+			warned, warnAt = false, time.Now().Add(quietFailure)
 			continue
 		}
 		if now := time.Now(); now.After(warnAt) && ctx.Err() == nil {
 			o.log.Warn("cannot write the audit log: events wait in memory, and are dropped when the queue is full", "destination", o.name, "error", err.Error())
 			warned, warnAt = true, now.Add(warnEvery)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
-		pause = min(2*pause, lastPause)
+		retries.Wait(ctx)
 	}
 }
 
@@ -127,11 +127,11 @@ func (o *output) flush(ctx context.Context) {
 	if o.destination == nil || o.closed {
 		return
 	}
-	patience := stopPatience
+	timeout := stopPatience
 	if deadline, ok := ctx.Deadline(); ok {
-		patience = min(patience, time.Until(deadline)/5)
+		timeout = min(timeout, time.Until(deadline)/5)
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	o.queue.await(o.node, ctx.Done())
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/base/logging"
+	"gregor/internal/base/wake"
 )
 
 // lane is a part of a queue with a room of its own, so that events of one lane never take the place of another's.
@@ -93,14 +94,7 @@ func (q *queue) appendLocked(e entry) {
 	q.entries = append(q.entries, e)
 	q.used[e.holder.lane] += e.size
 	q.held[e.holder] += e.size
-	q.signal()
-}
-
-func (q *queue) signal() {
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	wake.Up(q.wake)
 }
 
 // count notes dropped events for a later event of the type Dropped.
@@ -118,7 +112,7 @@ func (q *queue) countLocked(key dropKey, times int) {
 		key.source = logging.Source{}
 	}
 	q.drops[key] += times
-	q.signal()
+	wake.Up(q.wake)
 }
 
 // noteDropsLocked turns the counts of drops into events.

@@ -2,6 +2,7 @@ package keystore
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/asn1"
 	"fmt"
 	"strconv"
@@ -169,10 +170,7 @@ func (b *bagReader) ownCertificate(key labels) *certificate {
 			byAlias = c.value
 		}
 	}
-	if byID != nil {
-		return byID
-	}
-	return byAlias
+	return cmp.Or(byID, byAlias)
 }
 
 func (b *bagReader) entries() *entries {

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"gregor/internal/base/properties"
 )
 
 // spellings are the passwords that the text of a setting may stand for, the most likely first:
@@ -20,7 +22,8 @@ import (
 func spellings(password string) []string {
 	trimmed := strings.TrimFunc(password, func(r rune) bool { return r <= ' ' })
 	var all []string
-	for _, p := range []string{trimmed, password, bytesAsLetters(trimmed), bytesAsLetters(password), sevenBits(trimmed)} {
+	latin1 := properties.DecodeLatin1[string]
+	for _, p := range []string{trimmed, password, latin1(trimmed), latin1(password), sevenBits(trimmed)} {
 		if !slices.Contains(all, p) {
 			all = append(all, p)
 		}
@@ -45,14 +48,6 @@ func (r *reader) keyPasswords() []string {
 	return spellings(r.KeyPassword)
 }
 
-func bytesAsLetters(text string) string {
-	letters := make([]rune, len(text))
-	for i := range len(text) {
-		letters[i] = rune(text[i])
-	}
-	return string(letters)
-}
-
 func sevenBits(text string) string {
 	out := []byte(text)
 	for i := range out {
@@ -64,7 +59,7 @@ func sevenBits(text string) string {
 // utf16Bytes is a password as Java has it, high bytes first. Text that is not UTF-8 is ISO 8859-1.
 func utf16Bytes(password string) []byte {
 	if !utf8.ValidString(password) {
-		password = bytesAsLetters(password)
+		password = properties.DecodeLatin1(password)
 	}
 	var out []byte
 	for _, unit := range utf16.Encode([]rune(password)) {

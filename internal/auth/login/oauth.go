@@ -42,7 +42,7 @@ func (s settings) onLoopback() bool {
 // get the general settings for signed ones: those are for the other listeners, as in Kafka.
 func (s settings) forChecker() oauth.Settings {
 	name, handler := s.text(oauth.ServerHandler)
-	if name == oauth.ServerHandler || !oauth.ChecksNoSignature(handler) {
+	if name == oauth.ServerHandler || !oauth.IsUnsecuredHandler(handler) {
 		return s.lookup
 	}
 	return func(key string) (string, bool) {

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/backoff"
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 )
 
@@ -54,13 +56,13 @@ type keys struct {
 	hadKeys atomic.Bool            // some set has had a usable key
 	reading sync.Mutex             // one read at a time, so that an old answer never replaces a newer one
 
-	mu          sync.Mutex    // guards the fields below, and is never held during a request
-	failed      error         // why the last read gave no usable key
-	failedSince time.Time     // zero unless reads fail
-	file        os.FileInfo   // as it was before the last read
-	demanded    chan struct{} // closed when the read that a login has begun is over; nil: there is none
-	nextDemand  time.Time     // no login begins a read before it
-	demandPause time.Duration // after the last read on demand, if that failed
+	mu            sync.Mutex      // guards the fields below, and is never held during a request
+	failed        error           // why the last read gave no usable key
+	failedSince   time.Time       // zero unless reads fail
+	file          os.FileInfo     // as it was before the last read
+	demanded      chan struct{}   // closed when the read that a login has begun is over; nil: there is none
+	nextDemand    time.Time       // no login begins a read before it
+	demandRetries backoff.Backoff // pauses after failed on-demand reads
 }
 
 type keySet struct {
@@ -75,9 +77,9 @@ type timing struct {
 	maxBackoff time.Duration
 }
 
-// after returns the pause after one more failure.
-func (t timing) after(pause time.Duration) time.Duration {
-	return min(max(2*pause, t.backoff), t.maxBackoff)
+// retries returns a new backoff for the pauses after failed requests.
+func (t timing) retries() backoff.Backoff {
+	return backoff.Backoff{First: t.backoff, Max: t.maxBackoff}
 }
 
 func newKeys(s Settings, options map[string]string) (*keys, error) {
@@ -96,6 +98,7 @@ func newKeys(s Settings, options map[string]string) (*keys, error) {
 		return nil, err
 	}
 	k.timing.backoff = max(k.timing.backoff, time.Millisecond) // zero would never grow
+	k.demandRetries = k.timing.retries()
 	k.id = fmt.Sprint(address, k.timing)
 	if !isFile(address) {
 		if k.client, k.warnings, err = newHTTP(s, options); err != nil {
@@ -120,19 +123,17 @@ func (k *keys) close() {
 }
 
 func (k *keys) follow() {
-	var backoff time.Duration
+	retries := k.timing.retries()
 	for {
 		k.reading.Lock()
 		err := k.read()
 		k.reading.Unlock()
-		backoff = k.timing.after(backoff)
-		pause := min(backoff, k.timing.refresh)
+		pause := min(retries.Next(), k.timing.refresh)
 		if err == nil {
-			backoff, pause = 0, k.timing.refresh
+			retries.Reset()
+			pause = k.timing.refresh
 		}
-		select {
-		case <-time.After(max(pause, minPause)):
-		case <-k.ctx.Done():
+		if !clock.Sleep(k.ctx, max(pause, minPause)) {
 			return
 		}
 	}
@@ -198,10 +199,9 @@ func (k *keys) readOnDemand(old *keySet) {
 	k.demanded = nil
 	switch {
 	case err != nil:
-		k.demandPause = k.timing.after(k.demandPause)
-		k.nextDemand = time.Now().Add(k.demandPause)
+		k.nextDemand = time.Now().Add(k.demandRetries.Next())
 	case outdated:
-		k.demandPause = 0
+		k.demandRetries.Reset()
 		k.nextDemand = time.Now().Add(k.timing.maxBackoff)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/internal/base/properties"
 )
 
 // Settings returns the value of a setting, and whether it has one. For Java's properties, whose names do not begin with "sasl.", it
@@ -43,15 +45,7 @@ func (s Settings) get(name string) string {
 	return cmp.Or(strings.TrimSpace(value), defaults[name])
 }
 
-func (s Settings) list(name string) (list []string) {
-	for item := range strings.SplitSeq(s.get(name), ",") {
-		item = strings.TrimSpace(item)
-		if item != "" {
-			list = append(list, item)
-		}
-	}
-	return list
-}
+func (s Settings) list(name string) []string { return properties.List(s.get(name)) }
 
 func (s Settings) number(name string) (int64, error) {
 	n, err := strconv.ParseInt(s.get(name), 10, 64)
@@ -106,5 +100,5 @@ func (s Settings) class(setting string) (string, error) {
 // come.
 func (s Settings) unsecured(handler, address string) (bool, error) {
 	class, err := s.class(handler)
-	return strings.HasPrefix(class, "internals.unsecured.") || class == "" && s.get(address) == "", err
+	return IsUnsecuredHandler(class) || class == "" && s.get(address) == "", err
 }

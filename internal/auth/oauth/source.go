@@ -1,6 +1,7 @@
 package oauth
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -185,10 +186,7 @@ func newEndpoint(s Settings, options map[string]string, address *url.URL) (*endp
 		return nil, errors.New("sasl.oauthbearer.assertion.* is not supported; use sasl.oauthbearer.client.credentials.client.id and .client.secret")
 	}
 	either := func(setting, name string) string {
-		if value := s.get(setting); value != "" {
-			return value
-		}
-		return strings.TrimSpace(options[name])
+		return cmp.Or(s.get(setting), strings.TrimSpace(options[name]))
 	}
 	e := &endpoint{
 		address: address, id: either("sasl.oauthbearer.client.credentials.client.id", "clientId"),
@@ -228,8 +226,5 @@ func (e *endpoint) token(ctx context.Context) (string, error) {
 	if err := json.Unmarshal([]byte(text), &answer); err != nil || answer.Access+answer.ID == "" {
 		return "", fmt.Errorf("the answer of %s has no access_token", e.address.Redacted())
 	}
-	if answer.Access == "" {
-		return strings.TrimSpace(answer.ID), nil
-	}
-	return strings.TrimSpace(answer.Access), nil
+	return strings.TrimSpace(cmp.Or(answer.Access, answer.ID)), nil
 }

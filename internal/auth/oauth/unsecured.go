@@ -1,6 +1,7 @@
 package oauth
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -39,10 +40,9 @@ func newUnsecured(s Settings, options map[string]string) (*unsecured, error) {
 	return u, nil
 }
 
-// ChecksNoSignature reports whether a class is Kafka's handler for tokens without a signature.
-func ChecksNoSignature(handler string) bool {
-	return strings.HasSuffix(strings.TrimSpace(handler), ".OAuthBearerUnsecuredValidatorCallbackHandler")
-}
+// IsUnsecuredHandler reports whether class names one of Kafka's callback handlers for unsigned
+// tokens. It does not validate the name: NewChecker and NewSource refuse unknown classes.
+func IsUnsecuredHandler(class string) bool { return strings.Contains(class, "internals.unsecured.") }
 
 // IsForSignedTokens reports whether that handler of Kafka ignores a setting which says whose tokens are accepted.
 func IsForSignedTokens(key string) bool {
@@ -75,10 +75,7 @@ func refuseChecksOfSignatures(s Settings) error {
 }
 
 func option(options map[string]string, name, def string) string {
-	if value := strings.TrimSpace(options[name]); value != "" {
-		return value
-	}
-	return def
+	return cmp.Or(strings.TrimSpace(options[name]), def)
 }
 
 func (u *unsecured) check(token string, now time.Time) (user string, expires time.Time, err error) {

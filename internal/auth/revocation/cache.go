@@ -67,11 +67,11 @@ func (c *cache[V]) get(ctx context.Context, key string, maxAge time.Duration, fe
 			c.fetch(ctx, s, fetch)
 			return s.value, s.err
 		case s.value != nil && age < 2*watchMaxAge:
-			patience := slowAfter - time.Since(s.began)
-			if patience <= 0 {
+			remaining := slowAfter - time.Since(s.began)
+			if remaining <= 0 {
 				return s.value, s.err // recent enough not to wait for a slow server
 			}
-			slow = time.After(patience)
+			slow = time.After(remaining)
 		}
 		c.await(ctx, s.fetching, slow)
 	}

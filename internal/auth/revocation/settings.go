@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/proxy"
+	"gregor/internal/base/properties"
 )
 
 // gregor's own settings.
@@ -92,8 +93,8 @@ type reader struct {
 
 func readPolicy(lookup func(key string) (string, bool)) (*policy, error) {
 	r := &reader{lookup: lookup}
-	p := &policy{locations: r.list(locationKey), ocsp: r.text(responderKey) != ""}
-	for _, source := range r.list(fetchKey) {
+	p := &policy{locations: properties.List(r.text(locationKey)), ocsp: r.text(responderKey) != ""}
+	for _, source := range properties.List(r.text(fetchKey)) {
 		switch strings.ToLower(source) {
 		case "crl":
 			p.points = true
@@ -174,16 +175,6 @@ func (r *reader) responder(asked bool) responderPolicy {
 func (r *reader) text(key string) string {
 	value, _ := r.lookup(key)
 	return strings.TrimSpace(value)
-}
-
-func (r *reader) list(key string) (items []string) {
-	for item := range strings.SplitSeq(r.text(key), ",") {
-		item = strings.TrimSpace(item)
-		if item != "" {
-			items = append(items, item)
-		}
-	}
-	return items
 }
 
 // boolean refuses other words than true and false. Java takes "yes" for false, and would leave a check out.

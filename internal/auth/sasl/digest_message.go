@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"gregor/internal/base/properties"
 )
 
 // DIGEST-MD5 (RFC 2831), as ZooKeeper uses it: only to log in, without encryption. Its messages are directives with commas between them:
@@ -86,11 +88,7 @@ func digestText(message []byte) string {
 	if utf8.Valid(message) {
 		return string(message)
 	}
-	runes := make([]rune, len(message))
-	for i, c := range message {
-		runes[i] = rune(c)
-	}
-	return string(runes)
+	return properties.DecodeLatin1(message)
 }
 
 // latin1 is how names and passwords are hashed: as Latin-1 if that has all their characters, and else as UTF-8.

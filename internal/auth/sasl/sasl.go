@@ -62,8 +62,7 @@ func refuse(format string, args ...any) error { return &refusal{fmt.Sprintf(form
 // Explain is what the client is told of an error of [Server.Next]: Kafka's words. They are the same whether the user does not exist or
 // the password is wrong.
 func Explain(err error, mechanism string) string {
-	var r *refusal
-	if errors.As(err, &r) {
+	if r, ok := errors.AsType[*refusal](err); ok {
 		return r.reason
 	}
 	return "Authentication failed during authentication due to invalid credentials with SASL mechanism " + mechanism

@@ -5,6 +5,7 @@ import (
 	"crypto/pbkdf2"
 	"crypto/sha256"
 	"crypto/sha512"
+	"crypto/subtle"
 	"fmt"
 	"hash"
 )
@@ -64,8 +65,6 @@ func digest(newHash func() hash.Hash, b []byte) []byte {
 // xor returns a with the bits of b flipped. Both have one length.
 func xor(a, b []byte) []byte {
 	x := make([]byte, len(a))
-	for i := range a {
-		x[i] = a[i] ^ b[i]
-	}
+	subtle.XORBytes(x, a, b)
 	return x
 }

@@ -2,12 +2,15 @@ package tls
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/asn1"
 	"encoding/hex"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"gregor/internal/base/properties"
 )
 
 // attribute is one part of a distinguished name.
@@ -55,10 +58,7 @@ func writeAttribute(b *strings.Builder, a attribute) {
 	text, ok := textOf(a.Value)
 	keyword := keywords[id]
 	if keyword == "" || !ok {
-		if keyword == "" {
-			keyword = id
-		}
-		b.WriteString(keyword + "=#" + hex.EncodeToString(a.Value.FullBytes))
+		b.WriteString(cmp.Or(keyword, id) + "=#" + hex.EncodeToString(a.Value.FullBytes))
 		return
 	}
 	b.WriteString(keyword + "=")
@@ -73,11 +73,7 @@ func textOf(v asn1.RawValue) (text string, ok bool) {
 	case asn1.TagUTF8String, asn1.TagPrintableString, asn1.TagIA5String, asn1.TagGeneralString, asn1.TagNumericString:
 		return string(v.Bytes), utf8.Valid(v.Bytes)
 	case asn1.TagT61String: // Latin-1, in practice
-		runes := make([]rune, len(v.Bytes))
-		for i, c := range v.Bytes {
-			runes[i] = rune(c)
-		}
-		return string(runes), true
+		return properties.DecodeLatin1(v.Bytes), true
 	case asn1.TagBMPString:
 		_, err := asn1.Unmarshal(v.FullBytes, &text)
 		return text, err == nil

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"slices"
 	"strings"
 	"unicode"
@@ -89,19 +88,15 @@ func (e *HandshakeError) Error() string {
 
 // explain adds to a client's error of crypto/tls what to do about it.
 func explain(err error) string {
-	var (
-		noTLS  tls.RecordHeaderError
-		remote *net.OpError
-	)
 	switch {
 	case errors.As(err, new(*refusal)):
 		return err.Error()
-	case errors.As(err, &noTLS):
+	case errors.As(err, new(tls.RecordHeaderError)):
 		return "it does not speak TLS at this port; use security.protocol=PLAINTEXT or another port"
 	case errors.Is(err, io.EOF), neterr.IsReset(err):
 		return "it closed the connection; probably this port does not use TLS: use security.protocol=PLAINTEXT (SASL_PLAINTEXT with a login) or another port"
-	case errors.As(err, &remote) && remote.Op == "remote error": // an alert
-		alert := strings.TrimPrefix(remote.Err.Error(), "tls: ")
+	case neterr.TLSAlert(err) != nil:
+		alert := strings.TrimPrefix(neterr.TLSAlert(err).Error(), "tls: ")
 		if strings.Contains(alert, "protocol version") {
 			return "it refuses the connection: " + alert + "; compare ssl.enabled.protocols and ssl.protocol with its own"
 		}
@@ -113,8 +108,7 @@ func explain(err error) string {
 // explainAlert says why a server may have refused the certificate of a client with these keys. An alert has no text, but the client can
 // look at its own certificates. Other errors stay as they are.
 func explainAlert(err error, keys []tls.Certificate) error {
-	alert, ok := errors.AsType[*net.OpError](err)
-	if !ok || alert.Op != "remote error" || !strings.Contains(alert.Err.Error(), "certificate") {
+	if alert := neterr.TLSAlert(err); alert == nil || !strings.Contains(alert.Error(), "certificate") {
 		return err
 	}
 	reason := "the server refuses the client's certificate; it may not trust its authority, and its log has the cause"
@@ -165,8 +159,7 @@ var clientCauses = [][2]string{
 // Explanation says what is wrong and what to do, in one of a few fixed texts. It is "" if the handshake has only broken off.
 func (e *clientError) Explanation() string {
 	const prefix = "TLS handshake with the client failed: "
-	var r *refusal
-	if errors.As(e.err, &r) {
+	if r, ok := errors.AsType[*refusal](e.err); ok {
 		return prefix + r.reason
 	}
 	if errors.As(e.err, new(*revocation.RevokedError)) {

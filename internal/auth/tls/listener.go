@@ -7,19 +7,22 @@ import (
 	"io"
 	"net"
 	"sync"
-	"time"
+
+	"gregor/internal/protocol/wire"
 )
 
 // Listener accepts TLS connections on a listener of TCP.
 type Listener struct {
-	net.Listener
+	wire.DeadlineListener
 	// UserFromLogin is true if clients log in with SASL. Then a certificate only lets them in, and names no user.
 	UserFromLogin bool
 	server        *Server
 }
 
 // NewListener has the server secure what l accepts.
-func NewListener(l net.Listener, s *Server) *Listener { return &Listener{Listener: l, server: s} }
+func NewListener(l net.Listener, s *Server) *Listener {
+	return &Listener{DeadlineListener: wire.DeadlineListener{Listener: l}, server: s}
+}
 
 // Accept returns a [Conn]. It does not wait for the handshake.
 func (l *Listener) Accept() (net.Conn, error) {
@@ -30,14 +33,6 @@ func (l *Listener) Accept() (net.Conn, error) {
 	secured := l.server.Accept(conn)
 	secured.userFromLogin = l.UserFromLogin
 	return secured, nil
-}
-
-// SetDeadline is that of the TCP listener.
-func (l *Listener) SetDeadline(t time.Time) error {
-	if d, ok := l.Listener.(interface{ SetDeadline(time.Time) error }); ok {
-		return d.SetDeadline(t)
-	}
-	return nil
 }
 
 // Conn is the server's end of a connection.

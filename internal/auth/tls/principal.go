@@ -62,10 +62,11 @@ func (p *PrincipalRules) apply(name string) (string, error) {
 		if r.pattern == nil {
 			return name, nil
 		}
-		if ok, err := r.pattern.Matches(name); err != nil || !ok {
-			if err != nil {
-				return "", err
-			}
+		matches, err := r.pattern.Matches(name)
+		if err != nil {
+			return "", err
+		}
+		if !matches {
 			continue
 		}
 		user, err := r.rewrite.Replace(name, r.to)

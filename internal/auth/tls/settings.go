@@ -1,6 +1,7 @@
 package tls
 
 import (
+	"cmp"
 	"strings"
 )
 
@@ -52,12 +53,7 @@ func (s Settings) secret(key string) string {
 	return value
 }
 
-func (s Settings) kind(key string) string {
-	if kind := s.text(key); kind != "" {
-		return kind
-	}
-	return "JKS"
-}
+func (s Settings) kind(key string) string { return cmp.Or(s.text(key), "JKS") }
 
 func (s Settings) keyStore() *store {
 	return &store{

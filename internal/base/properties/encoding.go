@@ -28,11 +28,16 @@ func Decode(data []byte) (string, error) {
 	if utf8.Valid(data) {
 		return string(data), nil
 	}
-	runes := make([]rune, len(data))
-	for i, c := range data {
-		runes[i] = rune(c)
+	return DecodeLatin1(data), nil
+}
+
+// DecodeLatin1 converts ISO 8859-1 text to UTF-8.
+func DecodeLatin1[T string | []byte](text T) string {
+	runes := make([]rune, len(text))
+	for i := range runes {
+		runes[i] = rune(text[i])
 	}
-	return string(runes), nil
+	return string(runes)
 }
 
 // utf16Order returns the byte order of a UTF-16 file and its text without the byte-order mark, or nil. Without a

@@ -25,10 +25,12 @@ const (
 )
 
 // Intercept wraps a client listener so that the network's rules apply to its connections.
-func (p *Process) Intercept(l net.Listener) net.Listener { return relayListener{l, p} }
+func (p *Process) Intercept(l net.Listener) net.Listener {
+	return relayListener{wire.DeadlineListener{Listener: l}, p}
+}
 
 type relayListener struct {
-	net.Listener
+	wire.DeadlineListener
 	process *Process
 }
 
@@ -41,11 +43,6 @@ func (l relayListener) Accept() (net.Conn, error) {
 	r.Conn, r.server = net.Pipe()
 	r.open, r.end = context.WithCancel(l.process.alive)
 	return r, nil
-}
-
-// SetDeadline sets the Accept deadline of the underlying listener.
-func (l relayListener) SetDeadline(t time.Time) error {
-	return l.Listener.(interface{ SetDeadline(time.Time) error }).SetDeadline(t)
 }
 
 // relay is the connection that the server gets in place of the client's connection. Two goroutines

@@ -2,14 +2,14 @@ package listeners
 
 import (
 	"net"
-	"time"
 
 	"gregor/internal/config"
+	"gregor/internal/protocol/wire"
 )
 
 // blockable is a port that closes all new connections while a security setting of its listener cannot be resolved.
 type blockable struct {
-	net.Listener
+	wire.DeadlineListener
 	name string
 	live *config.Live
 }
@@ -22,13 +22,4 @@ func (b *blockable) Accept() (net.Conn, error) {
 		}
 		_ = conn.Close()
 	}
-}
-
-// SetDeadline sets the deadline of the underlying listener, which interrupts Accept without closing
-// the port.
-func (b *blockable) SetDeadline(t time.Time) error {
-	if d, ok := b.Listener.(interface{ SetDeadline(time.Time) error }); ok {
-		return d.SetDeadline(t)
-	}
-	return nil
 }

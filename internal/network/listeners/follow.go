@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
+	"gregor/internal/base/wake"
 	"gregor/internal/config"
 )
 
@@ -32,12 +34,7 @@ func (s *Set) Follow(broker BrokerServer, report func(context.Context) error) {
 	s.stopFollowing = stop
 	changed := make(chan struct{}, 1)
 	changed <- struct{}{} // apply any change that was made before Follow was called
-	cancel := s.o.Live.Subscribe(func(_, _ *config.Values) {
-		select {
-		case changed <- struct{}{}:
-		default:
-		}
-	})
+	cancel := s.o.Live.Subscribe(func(_, _ *config.Values) { wake.Up(changed) })
 	s.following.Go(func() {
 		defer cancel()
 		for {
@@ -72,11 +69,11 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 	named := func(name string) func(config.Listener) bool {
 		return func(l config.Listener) bool { return l.Name == name }
 	}
-	var stay []*Bound
+	var kept []*Bound
 	var closed []string
 	for _, b := range open {
 		if slices.ContainsFunc(want.Broker, named(b.Name)) || b.Name == s.Configured.InterBroker {
-			stay = append(stay, b)
+			kept = append(kept, b)
 			continue
 		}
 		closed = append(closed, b.String())
@@ -86,7 +83,7 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 		cancel()
 	}
 	var opened []string
-	var undone []health.Problem
+	var problems []health.Problem
 	for _, l := range want.Broker {
 		if slices.ContainsFunc(open, func(b *Bound) bool { return b.Name == l.Name }) {
 			continue
@@ -95,40 +92,37 @@ func (s *Set) updateListeners(ctx context.Context, broker BrokerServer, report f
 		if err != nil {
 			s.o.Logger.Error("cannot open a listener; correct the cause and set listeners again", "listener", l.String(), "error", err.Error())
 			s.Security.Certificates.Remove(subjectOf(l.Name))
-			undone = append(undone, health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(l.Name), Detail: err.Error() + "; correct that, and set listeners again"})
+			problems = append(problems, health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(l.Name), Detail: err.Error() + "; correct that, and set listeners again"})
 			continue
 		}
-		stay = append(stay, more...)
+		kept = append(kept, more...)
 		opened = append(opened, l.String())
 	}
-	s.lastChange.Store(&undone)
+	s.lastChange.Store(&problems)
 	if len(closed)+len(opened) == 0 {
 		return
 	}
 	s.mu.Lock()
-	s.broker = stay
+	s.broker = kept
 	s.brokerAddrs = advertised(slices.DeleteFunc(slices.Clone(want.Advertised), func(l config.Listener) bool {
-		return !slices.ContainsFunc(stay, func(b *Bound) bool { return b.Name == l.Name })
-	}), stay)
+		return !slices.ContainsFunc(kept, func(b *Bound) bool { return b.Name == l.Name })
+	}), kept)
 	s.mu.Unlock()
-	for _, b := range stay {
+	for _, b := range kept {
 		if !slices.Contains(open, b) {
-			s.serve(broker, b)
+			s.serve(broker, b, b.Socket)
 		}
 	}
 	s.o.Logger.Info("listeners changed", "opened", fmt.Sprint(opened), "closed", fmt.Sprint(closed), "advertised", fmt.Sprint(s.Advertised()))
 	unreported := health.Problem{Kind: health.ListenerUnavailable, Subject: "changed listeners", Detail: "the controller does not know them yet", Since: time.Now()}
-	s.lastChange.Store(new(append(slices.Clone(undone), unreported)))
-	defer s.lastChange.Store(&undone)
+	s.lastChange.Store(new(append(slices.Clone(problems), unreported)))
+	defer s.lastChange.Store(&problems)
 	for ctx.Err() == nil {
 		err := report(ctx)
 		if err == nil {
 			return
 		}
 		s.o.Logger.Warn("could not report the changed listeners to the controller, so clients cannot find them yet; retrying", "error", err.Error())
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-		}
+		clock.Sleep(ctx, time.Second)
 	}
 }

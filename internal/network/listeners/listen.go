@@ -13,6 +13,7 @@ import (
 	"gregor/internal/base/holder"
 	"gregor/internal/base/vfs"
 	"gregor/internal/config"
+	"gregor/internal/protocol/wire"
 )
 
 // ErrPortInUse is returned if another process listens at an address.
@@ -49,7 +50,8 @@ func (s *Set) listen(ctx context.Context, listeners []config.Listener) (list []*
 		if err != nil {
 			return list, explainListen(l, s.o.Disk, s.o.Live.Load().Directories(), err)
 		}
-		list = append(list, &Bound{Listener: l, Socket: s.o.Intercept(l.Name, s.Security.listener(l, &blockable{opened, l.Name, s.o.Live}))})
+		port := &blockable{wire.DeadlineListener{Listener: opened}, l.Name, s.o.Live}
+		list = append(list, &Bound{Listener: l, Socket: s.o.Intercept(l.Name, s.Security.listener(l, port))})
 	}
 	return list, nil
 }
@@ -79,8 +81,7 @@ func explainListen(l config.Listener, disk vfs.FS, dirs []string, err error) err
 	case errors.Is(err, syscall.EACCES):
 		return fmt.Errorf("listeners: %s: no permission to listen at port %d; use a port above 1023: %w", l, l.Port, err)
 	}
-	var dns *net.DNSError
-	if errors.As(err, &dns) {
+	if errors.As(err, new(*net.DNSError)) {
 		return fmt.Errorf("listeners: %s: host %s cannot be resolved; use a name or an address of this machine: %w", l, l.Host, err)
 	}
 	return fmt.Errorf("listeners: %s: %w; the host must be an address of this machine, or empty for all", l, err)

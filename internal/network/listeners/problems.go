@@ -13,8 +13,8 @@ func (s *Set) ReportProblems(report health.Report) {
 	for _, name := range s.o.Live.BlockedListeners() {
 		report(health.Problem{Kind: health.ListenerUnavailable, Subject: subjectOf(name), Detail: "one of its security settings cannot be resolved"})
 	}
-	if undone := s.lastChange.Load(); undone != nil {
-		for _, p := range *undone {
+	if problems := s.lastChange.Load(); problems != nil {
+		for _, p := range *problems {
 			report(p)
 		}
 	}

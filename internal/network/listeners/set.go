@@ -165,20 +165,18 @@ func (s *Set) Addr(name string) string {
 // ServeBroker starts srv on all broker listeners, and hands the early connections over to srv.
 func (s *Set) ServeBroker(srv Server, early Early) {
 	for _, b := range s.Broker() {
-		s.serveAt(srv, b, s.withEarly(b, early[b.Name]))
+		s.serve(srv, b, s.withEarly(b, early[b.Name]))
 	}
 }
 
 // ServeController accepts connections on all controller listeners.
 func (s *Set) ServeController(srv Server) {
 	for _, b := range s.controller {
-		s.serve(srv, b)
+		s.serve(srv, b, b.Socket)
 	}
 }
 
-func (s *Set) serve(srv Server, b *Bound) { s.serveAt(srv, b, b.Socket) }
-
-func (s *Set) serveAt(srv Server, b *Bound, socket net.Listener) {
+func (s *Set) serve(srv Server, b *Bound, socket net.Listener) {
 	s.serving.Go(func() {
 		if err := srv.Serve(b.Name, socket); err != nil && !errors.Is(err, net.ErrClosed) {
 			s.o.Fail(fmt.Errorf("listener %s: %w", b.Listener, err))

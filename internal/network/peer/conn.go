@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/wake"
 	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -268,7 +269,7 @@ func (c *Conn) queue(b []byte, p pending) error {
 	if c.direct == nil || c.writing || len(c.out) > 0 {
 		c.out = append(c.out, b)
 		c.mu.Unlock()
-		c.wakeWriter()
+		wake.Up(c.wake)
 		return nil
 	}
 	c.writing = true
@@ -288,7 +289,7 @@ func (c *Conn) queue(b []byte, p pending) error {
 		c.pool.Put(b)
 	}
 	if more {
-		c.wakeWriter()
+		wake.Up(c.wake)
 	}
 	return nil
 }
@@ -305,13 +306,6 @@ func (c *Conn) expect(b []byte, p pending) {
 	}
 }
 
-func (c *Conn) wakeWriter() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
-
 // fail ends the connection. The reader then fails the pending requests.
 func (c *Conn) fail(err error) {
 	c.mu.Lock()
@@ -325,5 +319,5 @@ func (c *Conn) fail(err error) {
 		return
 	}
 	_ = c.net.Close()
-	c.wakeWriter()
+	wake.Up(c.wake)
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/wake"
 )
 
 // Session is a connection whose SASL login expires (KIP-368). If a Dialer returns a Session, the
@@ -76,5 +78,5 @@ func (c *Conn) renew() {
 	}
 	c.held, c.renewAt = nil, renewalTime(lifetime)
 	c.mu.Unlock()
-	c.wakeWriter()
+	wake.Up(c.wake)
 }

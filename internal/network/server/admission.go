@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/config"
@@ -32,7 +33,7 @@ func (s *Server) admit(c *Conn) bool {
 	if refused != "" {
 		if delay > 0 { // delay the close, so that the address does not reconnect at once
 			s.wg.Go(func() {
-				s.sleep(delay)
+				clock.Sleep(s.ctx, delay)
 				_ = c.net.Close()
 			})
 		}
@@ -112,16 +113,6 @@ func (s *Server) signalRoom() {
 	if s.room != nil {
 		close(s.room)
 		s.room = nil
-	}
-}
-
-// sleep returns after d, or earlier if the server closes.
-func (s *Server) sleep(d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-s.ctx.Done():
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"gregor/internal/base/neterr"
 )
 
 // Anonymous is the principal of a connection that did not authenticate.
@@ -88,13 +90,11 @@ func (e *handshakeError) explain() string {
 	if explained, ok := errors.AsType[explainedError](e.err); ok && explained.Explanation() != "" {
 		return explained.Explanation()
 	}
-	var noTLS tls.RecordHeaderError
-	var remote *net.OpError
-	switch {
-	case errors.As(e.err, &noTLS):
+	switch alert := neterr.TLSAlert(e.err); {
+	case errors.As(e.err, new(tls.RecordHeaderError)):
 		return "the client does not speak TLS, but this listener does; set security.protocol=SSL in the client"
-	case errors.As(e.err, &remote) && remote.Op == "remote error": // an alert
-		return fmt.Sprintf("the client refuses the TLS connection (%v); it must trust the certificate in ssl.keystore", remote.Err)
+	case alert != nil:
+		return fmt.Sprintf("the client refuses the TLS connection (%v); it must trust the certificate in ssl.keystore", alert)
 	}
 	return "TLS handshake with the client failed"
 }

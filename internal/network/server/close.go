@@ -3,11 +3,12 @@ package server
 import (
 	"context"
 	"errors"
-	"io"
+	"maps"
+	"slices"
 	"syscall"
 	"time"
 
-	"gregor/internal/base/neterr"
+	"gregor/internal/base/clock"
 )
 
 // Close stops accepting connections and reading requests. It answers the requests that were already read until ctx
@@ -24,10 +25,7 @@ func (s *Server) Close(ctx context.Context) error {
 		_ = l.Close()
 	}
 	s.signalRoom()
-	conns := make([]*Conn, 0, len(s.conns))
-	for c := range s.conns {
-		conns = append(conns, c)
-	}
+	conns := slices.Collect(maps.Keys(s.conns))
 	s.mu.Unlock()
 
 	s.end(ctx, conns)
@@ -47,11 +45,7 @@ func (s *Server) Close(ctx context.Context) error {
 func (s *Server) closeIdleLoop() {
 	for {
 		idle := s.limits.Load().idle
-		t := time.NewTimer(min(max(idle/4, 10*time.Millisecond), 10*time.Second))
-		select {
-		case <-t.C:
-		case <-s.ctx.Done():
-			t.Stop()
+		if !clock.Sleep(s.ctx, min(max(idle/4, 10*time.Millisecond), 10*time.Second)) {
 			return
 		}
 		s.mu.Lock()
@@ -72,11 +66,6 @@ func (s *Server) closeIdleLoop() {
 			c.close("idle")
 		}
 	}
-}
-
-// isReset is like neterr.IsReset, but also recognizes the closed end of a net.Pipe.
-func isReset(err error) bool {
-	return neterr.IsReset(err) || errors.Is(err, io.ErrClosedPipe)
 }
 
 // isTemporary reports whether Accept may succeed if it is called again.

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/neterr"
 	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -222,7 +223,7 @@ func (c *Conn) serveRequests() error {
 
 // setReadTimeout makes reads fail after the given time. Only the reader calls it, and it sets or clears the deadline before
 // each wait for the client.
-func (c *Conn) setReadTimeout(patience time.Duration) { c.setDeadline(time.Now().Add(patience)) }
+func (c *Conn) setReadTimeout(timeout time.Duration) { c.setDeadline(time.Now().Add(timeout)) }
 
 func (c *Conn) clearDeadline() {
 	if c.timed {
@@ -273,9 +274,12 @@ func (c *Conn) closeAfter(err error) {
 	}
 }
 
-// isDisconnect reports whether an error says only that the connection has ended.
-func isDisconnect(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || isReset(err)
+// isDisconnect reports whether a read error only means that the connection has ended.
+func isDisconnect(err error) bool { return errors.Is(err, io.EOF) || isClosed(err) }
+
+// isClosed reports whether a read or write failed because either side has closed the connection.
+func isClosed(err error) bool {
+	return errors.Is(err, net.ErrClosed) || errors.Is(err, io.ErrClosedPipe) || neterr.IsReset(err)
 }
 
 // Refuse closes the connection of a client whose request cannot be answered, and logs why.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/base/clock"
 	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -186,12 +187,7 @@ func (r *Request) ReplyRefused(resp kmsg.Response) {
 // delayAfterFailedLogin sleeps for connection.failed.authentication.delay.ms, and marks the
 // connection to be closed when the current handler returns.
 func (c *Conn) delayAfterFailedLogin() {
-	t := time.NewTimer(c.server.limits.Load().failedLoginDelay)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-c.ctx.Done():
-	}
+	clock.Sleep(c.ctx, c.server.limits.Load().failedLoginDelay)
 	c.refused = true
 }
 
@@ -214,12 +210,11 @@ func (c *Conn) loginMessage(frame *wire.Frame) error {
 // nextFrame reads the next request frame. Until the client has logged in,
 // sasl.server.max.receive.size also limits the frame's size.
 func (c *Conn) nextFrame(frames *wire.FrameReader, frame *wire.Frame, limit int) error {
-	if c.login == nil || c.login.done {
+	if !c.mustLogIn() {
 		return frames.Next(frame, limit)
 	}
 	err := frames.Next(frame, min(limit, c.login.rules.MaxRequestBytes()))
-	var size *wire.FrameSizeError
-	if errors.As(err, &size) {
+	if size, ok := errors.AsType[*wire.FrameSizeError](err); ok {
 		return &loginSizeError{size}
 	}
 	return err

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/base/clock"
 )
 
 // A client that exceeds a quota gets its response immediately, with a throttle_time_ms. Its
@@ -47,11 +49,7 @@ func (c *Conn) waitMuted() bool {
 			}
 			continue // muted again meanwhile
 		}
-		t := time.NewTimer(d)
-		select {
-		case <-t.C:
-		case <-c.ctx.Done():
-			t.Stop()
+		if !clock.Sleep(c.ctx, d) {
 			return false
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/backoff"
+	"gregor/internal/base/clock"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/config"
@@ -163,7 +165,7 @@ func (s *Server) Serve(name string, l net.Listener) error {
 	defer s.forgetListener(l)
 	subject := "listener " + name
 	defer s.problems.Clear(health.ListenerUnavailable, subject)
-	var backoff time.Duration
+	retries := backoff.Backoff{First: 5 * time.Millisecond, Max: time.Second}
 	for {
 		nc, err := l.Accept()
 		if err != nil {
@@ -175,19 +177,16 @@ func (s *Server) Serve(name string, l net.Listener) error {
 			if !isTemporary(err) {
 				return err
 			}
-			backoff = min(max(2*backoff, 5*time.Millisecond), time.Second)
+			pause := retries.Next()
 			s.problems.Set(health.ListenerUnavailable, subject, err.Error())
-			s.log.Warn("cannot accept a connection", "listener", name, "error", err.Error(), "retry_in", backoff.String())
-			select {
-			case <-time.After(backoff):
-			case <-s.ctx.Done():
-			}
+			s.log.Warn("cannot accept a connection", "listener", name, "error", err.Error(), "retry_in", pause.String())
+			clock.Sleep(s.ctx, pause)
 			continue
 		}
-		if backoff > 0 {
+		if retries.Failures() > 0 {
 			s.problems.Clear(health.ListenerUnavailable, subject)
 		}
-		backoff = 0
+		retries.Reset()
 		s.accept(name, nc)
 	}
 }

@@ -55,7 +55,7 @@ func (c *Conn) sendFailed(err error) {
 		c.close("client does not read")
 		return
 	}
-	if !isReset(err) && !errors.Is(err, net.ErrClosed) {
+	if !isClosed(err) {
 		c.server.log.Warn("closing connection: cannot write a response", "address", c.net.RemoteAddr().String(), "listener", c.listener, "error", err.Error())
 	}
 	c.close("write failed")

@@ -27,12 +27,10 @@ var httpMethods = []string{"GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC
 // describeInvalid describes what is wrong with bytes that are not a valid request. Most often the client speaks another
 // protocol.
 func describeInvalid(err error) string {
-	var handshake *handshakeError
-	if errors.As(err, &handshake) {
+	if handshake, ok := errors.AsType[*handshakeError](err); ok {
 		return handshake.explain()
 	}
-	var size *wire.FrameSizeError
-	if errors.As(err, &size) {
+	if size, ok := errors.AsType[*wire.FrameSizeError](err); ok {
 		first := binary.BigEndian.AppendUint32(nil, uint32(size.Size))
 		switch {
 		case first[0] == 0x16 && first[1] == 3: // record header of a TLS handshake

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/internal/base/clock"
 )
 
 // debug serves the paths that `go tool pprof` expects. Package net/http/pprof is not used: importing it adds them to the default HTTP
@@ -29,10 +31,7 @@ func (s *Server) debug(w http.ResponseWriter, r *http.Request) {
 			text(w, http.StatusConflict, err.Error())
 			return
 		}
-		select {
-		case <-time.After(time.Duration(min(cmp.Or(number("seconds"), 30), 300)) * time.Second):
-		case <-r.Context().Done():
-		}
+		clock.Sleep(r.Context(), time.Duration(min(cmp.Or(number("seconds"), 30), 300))*time.Second)
 		pprof.StopCPUProfile()
 		download(w, &profile)
 	case pprof.Lookup(name) != nil:

@@ -9,6 +9,7 @@ import (
 	"net"
 
 	"gregor/internal/auth/sasl"
+	"gregor/internal/base/neterr"
 	"gregor/internal/zookeeper/proto"
 )
 
@@ -62,9 +63,8 @@ func (c *conn) frame() ([]byte, error) {
 // begin reads the answer to the connect request, and logs in if there is a session.
 func (c *conn) begin() error {
 	first, err := c.frame()
-	var remote *net.OpError
-	if errors.As(err, &remote) && remote.Op == "remote error" { // an alert of TLS 1.3, which comes after the handshake
-		return fmt.Errorf("the ZooKeeper server refuses the client's certificate: %w; it wants one in zookeeper.ssl.keystore that it trusts", remote.Err)
+	if alert := neterr.TLSAlert(err); alert != nil { // TLS 1.3 sends it after the handshake
+		return fmt.Errorf("the ZooKeeper server refuses the client's certificate: %w; it wants one in zookeeper.ssl.keystore that it trusts", alert)
 	}
 	if errors.Is(err, io.EOF) {
 		return fmt.Errorf("the server closed the connection; if this is its port for TLS, set zookeeper.ssl.client.enable=true: %w", err)

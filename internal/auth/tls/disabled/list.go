@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"gregor/internal/base/properties"
 )
 
 // The usages that an entry can name. Others, such as SignedJAR, are valid and never apply.
@@ -56,18 +58,12 @@ func Parse(property, value string) (List, error) {
 }
 
 // Split returns the items of a list in a property of Java, which may stand in quotes.
-func Split(value string) (items []string) {
+func Split(value string) []string {
 	value = strings.TrimSpace(value)
 	if len(value) > 1 && value[0] == '"' && value[len(value)-1] == '"' {
 		value = value[1 : len(value)-1]
 	}
-	for item := range strings.SplitSeq(value, ",") {
-		item = strings.TrimSpace(item)
-		if item != "" {
-			items = append(items, item)
-		}
-	}
-	return items
+	return properties.List(value)
 }
 
 func parseEntry(text string) (entry, error) {
