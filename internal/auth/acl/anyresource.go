@@ -6,8 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// AllowsAny reports whether ACLs allow an operation on some resource of a type, existing or not (KIP-679). Implied operations do not
-// count, as in Kafka. It looks only at ACLs that allow the client this operation, until one of them holds.
+// AllowsAny reports whether the ACLs allow op on at least one resource of the given type, whether
+// or not that resource exists (KIP-679). As in Kafka, implied operations do not count. It scans the
+// client's ALLOW ACLs for op until it finds one that no DENY overrides.
 func (x *Index) AllowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
 	all := &x.byType[kind]
 	if r, ok := all.literal.Get([]byte(anyName)); ok {
@@ -27,7 +28,8 @@ func (x *Index) AllowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceT
 	return false
 }
 
-// holds reports whether an ACL that allows is for the client's address, and no other denies all that it is about.
+// holds reports whether an ALLOW ACL matches the client's address, and no DENY covers its whole
+// resource pattern.
 func (x *Index) holds(acl *metadata.AccessControlEntryRecord, c Client, op kmsg.ACLOperation) bool {
 	tree := x.tree(acl.ResourceType, acl.PatternType)
 	if from := hostsOf(acl.Host); tree == &x.unknown || !from.has(c.Addr) {
@@ -41,7 +43,8 @@ func (x *Index) holds(acl *metadata.AccessControlEntryRecord, c Client, op kmsg.
 	return !denies(same) && !x.byType[acl.ResourceType].eachPrefix(acl.ResourceName, denies)
 }
 
-// exactly looks for rules about an operation, without implied ones.
+// exactly reports whether the rules contain an ALLOW or a DENY of op for the client. It ignores
+// implied operations.
 func (r rules) exactly(c Client, op kmsg.ACLOperation) (allowed, denied bool) {
 	principals := [...]string{c.Principal, everybody}
 	for _, principal := range principals {

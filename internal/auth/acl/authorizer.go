@@ -11,14 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Authorizer decides with the ACLs of the newest metadata. It is a [metadata.Publisher].
+// Authorizer authorizes operations with the ACLs of the latest metadata image. It is a
+// [metadata.Publisher].
 type Authorizer struct {
 	superUsers     map[string]bool
 	allowUnguarded bool
-	index          atomic.Pointer[Index] // nil until there is metadata: then only super users may do something
+	index          atomic.Pointer[Index] // nil until the metadata is loaded
 }
 
-// New returns an authorizer for super.users and allow.everyone.if.no.acl.found.
+// New returns an Authorizer. Its arguments are the values of super.users and
+// allow.everyone.if.no.acl.found.
 func New(superUsers []string, allowUnguarded bool) *Authorizer {
 	a := &Authorizer{superUsers: map[string]bool{}, allowUnguarded: allowUnguarded}
 	for _, user := range superUsers {
@@ -31,6 +33,7 @@ func New(superUsers []string, allowUnguarded bool) *Authorizer {
 func (a *Authorizer) Publish(delta *metadata.Delta, image *metadata.Image) {
 	index := a.index.Load()
 	if index == nil {
+		// An image without records is not loaded metadata, so keep denying.
 		if image.Offset() < 0 {
 			return
 		}
@@ -39,7 +42,8 @@ func (a *Authorizer) Publish(delta *metadata.Delta, image *metadata.Image) {
 	a.index.Store(index.With(delta.ACLs()))
 }
 
-// Index returns the current ACLs. Every decision stays the same for as long as it returns the same.
+// Index returns the current ACLs. A caller may cache decisions for as long as Index returns the
+// same pointer.
 func (a *Authorizer) Index() *Index { return a.index.Load() }
 
 // Reason says why something is allowed or denied.
@@ -50,7 +54,7 @@ type Reason struct {
 	loading   bool
 }
 
-// String is for the log.
+// String describes the reason for a log line.
 func (r Reason) String() string {
 	switch {
 	case r.superUser:
@@ -65,12 +69,14 @@ func (r Reason) String() string {
 	return "no ACL fits"
 }
 
-// Authorize decides about one operation on one resource.
+// Authorize decides whether the client may perform op on the named resource.
 func (a *Authorizer) Authorize(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) Reason {
 	if len(a.superUsers) > 0 && a.superUsers[c.Principal] {
 		return Reason{Allowed: true, superUser: true}
 	}
 	index := a.index.Load()
+	// Deny until the ACLs are loaded, even with allow.everyone.if.no.acl.found. Otherwise every
+	// resource would look unguarded while a node starts.
 	if index == nil {
 		return Reason{loading: true}
 	}
@@ -83,7 +89,8 @@ func (a *Authorizer) judge(d Decision) Reason {
 
 // AuthorizeAny reports whether an operation is allowed on some resource of a type (KIP-679).
 func (a *Authorizer) AuthorizeAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
-	// Kafka asks for this name first. That finds super users, and lets everybody in who may use what has no ACL.
+	// As Kafka does, first try a resource with the fixed name "hardcode". That covers super users
+	// and allow.everyone.if.no.acl.found.
 	if a.Authorize(c, op, kind, "hardcode").Allowed {
 		return true
 	}
@@ -91,7 +98,8 @@ func (a *Authorizer) AuthorizeAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLR
 	return index != nil && index.AllowsAny(c, op, kind)
 }
 
-// AddrOf reads an address as Kafka writes it, with a slash before it.
+// AddrOf parses a client address in Kafka's form, such as "/127.0.0.1". It returns the zero Addr if
+// host is invalid.
 func AddrOf(host string) netip.Addr {
 	addr, err := netip.ParseAddr(strings.TrimPrefix(host, "/"))
 	if err != nil {

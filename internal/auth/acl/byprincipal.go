@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// byPrincipal has ACLs in an order that keeps those of one principal together, and among them those that allow the same.
+// byPrincipal is a B-tree of ACLs, sorted by principal, resource type, operation and permission.
 type byPrincipal struct {
 	*btree.BTreeG[*metadata.AccessControlEntryRecord]
 }
@@ -24,7 +24,8 @@ func newByPrincipal() byPrincipal {
 	})}
 }
 
-// compareRights compares what two ACLs say, except for their hosts and the names of their resources.
+// compareRights orders ACLs by principal, resource type, operation and permission. It ignores hosts
+// and resource patterns.
 func compareRights(a, b *metadata.AccessControlEntryRecord) int {
 	return cmp.Or(
 		cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.ResourceType, b.ResourceType),

@@ -8,23 +8,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Client is who asks, and from where.
+// Client is the principal and address of a request's sender.
 type Client struct {
 	Principal string // "User:alice"
 	Addr      netip.Addr
 }
 
-// everybody is the principal of ACLs that are for all clients.
+// everybody is the wildcard principal, which matches all clients.
 const everybody = "User:*"
 
-// anyName is the name of a literal pattern that fits every resource of its type.
+// anyName is the wildcard name. As a literal pattern it matches every resource of its type.
 const anyName = "*"
 
-// Decision is the answer of an index, and why.
+// Decision is the result of an ACL lookup.
 type Decision struct {
-	// ACL is the one that decided: it allows or denies. nil: none fits.
+	// ACL is the entry that allows or denies the operation, or nil if no entry matches.
 	ACL *metadata.AccessControlEntryRecord
-	// Guarded says that the resource has an ACL, whoever it is for.
+	// Guarded is set if any ACL matches the resource, regardless of principal and operation.
 	Guarded bool
 }
 
@@ -36,10 +36,12 @@ func (d Decision) Allows() bool {
 // Denies reports whether an ACL denies the operation.
 func (d Decision) Denies() bool { return d.ACL != nil && !d.Allows() }
 
-// Decide looks for an ACL that allows or denies an operation on a resource. One that denies wins over all that allow.
+// Decide finds the ACL that allows or denies op on a resource. A DENY overrides every ALLOW.
 func (x *Index) Decide(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) Decision {
 	var d Decision
 	all := &x.byType[kind]
+	// Stop early only at a DENY. After an ALLOW, the wildcard and all prefixes must still be
+	// searched, because any of them may deny the operation.
 	if same, ok := all.literal.Root().Get([]byte(name)); ok && d.look(same, c, op) {
 		return d
 	}
@@ -50,7 +52,8 @@ func (x *Index) Decide(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType
 	return d
 }
 
-// look adds the rules of one pattern, and reports whether one denies the operation.
+// look updates d with the rules of one resource pattern, and reports whether a rule denies the
+// operation.
 func (d *Decision) look(all rules, c Client, op kmsg.ACLOperation) (denied bool) {
 	d.Guarded = d.Guarded || len(all) > 0
 	return d.lookAt(all.of(c.Principal), c.Addr, op) || c.Principal != everybody && d.lookAt(all.of(everybody), c.Addr, op)
@@ -75,8 +78,8 @@ func (d *Decision) lookAt(own rules, from netip.Addr, op kmsg.ACLOperation) (den
 	return false
 }
 
-// implies reports whether permission for one operation is also permission for another. It holds for ACLs that allow: one that denies Read
-// does not deny Describe.
+// implies reports whether permission for the first operation includes permission for op. It applies
+// only to ALLOW ACLs: denying Read does not deny Describe.
 func implies(has, op kmsg.ACLOperation) bool {
 	if has == op || has == kmsg.ACLOperationAll {
 		return true

@@ -1,21 +1,11 @@
-// Package acl decides what a client may do, as Apache Kafka's StandardAuthorizer does.
+// Package acl authorizes operations by the rules of Apache Kafka's StandardAuthorizer.
 //
-// An [Index] has the access control entries (ACLs) of the metadata by the resource that they are for. It is immutable, and
-// [Index.Decide] is a pure function over it. A decision costs what the ACLs of the one resource cost, whatever the others have, and
-// allocates nothing.
+// An [Index] is an immutable set of ACLs, organized by resource and by principal. [Index.Decide] is
+// a pure function that allocates nothing, and its cost depends only on the ACLs of the resource in
+// question. An [Authorizer] keeps an index up to date with the metadata, and applies super.users
+// and allow.everyone.if.no.acl.found.
 //
-// An [Authorizer] is an index that follows the metadata, with the settings super.users and allow.everyone.if.no.acl.found.
-//
-// Where things are:
-//
-//	index.go        the ACLs by resource, and how they change
-//	byprincipal.go  the ACLs by principal
-//	decide.go       one operation on one resource
-//	anyresource.go  one operation on any resource of a type (KIP-679)
-//	subjects.go     one operation on a subject of the schema registry
-//	filter.go       which ACLs a request selects
-//	select.go       finds those in an index
-//	host.go         hosts of ACLs: addresses and ranges of addresses (KIP-1276)
-//	names.go        operations and resource types in Kafka's words
-//	authorizer.go   the settings, and the index in force
+// A DENY always overrides an ALLOW. Until the ACLs are loaded, only super users are allowed. A
+// resource is called guarded if any ACL matches it, for any principal;
+// allow.everyone.if.no.acl.found applies only to unguarded resources.
 package acl

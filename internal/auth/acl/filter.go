@@ -10,11 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Filter selects ACLs, as DescribeAcls and DeleteAcls do. nil stands for any text, and the type Any for any value.
+// Filter selects ACLs for DescribeAcls and DeleteAcls. A nil string or the enum value Any matches
+// everything.
 type Filter struct {
 	ResourceType   kmsg.ACLResourceType
 	ResourceName   *string
-	PatternType    kmsg.ACLResourcePatternType // Match: all patterns that fit the resource of this name
+	PatternType    kmsg.ACLResourcePatternType // Match selects all patterns that apply to ResourceName
 	Principal      *string
 	Host           *string
 	Operation      kmsg.ACLOperation
@@ -46,7 +47,8 @@ func (f *Filter) matchesName(acl *metadata.AccessControlEntryRecord) bool {
 	return *f.ResourceName == acl.ResourceName || acl.ResourceName == anyName
 }
 
-// Unknown reports whether the filter has a type or operation that this version does not know. pattern says that it is about the resource.
+// Unknown reports whether the filter contains an enum value that this version does not know.
+// pattern is true if that value is the resource type or the pattern type.
 func (f *Filter) Unknown() (is, pattern bool) {
 	if f.ResourceType.String() == unknown || f.PatternType.String() == unknown {
 		return true, true

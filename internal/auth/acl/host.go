@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// hosts are the clients that an ACL is for.
+// hosts is the set of client addresses that an ACL applies to.
 type hosts struct {
 	any   bool
-	addrs netip.Prefix // the zero value has no address
+	addrs netip.Prefix // the zero value matches no address
 }
 
-// hostsOf reads the host of an ACL: "*", an address, or a range of addresses. Anything else, such as a name, fits no client, as in
-// Kafka.
+// hostsOf parses the host of an ACL: "*", an IP address, or a CIDR range (KIP-1276). As in Kafka,
+// any other value, such as a host name, matches no client.
 func hostsOf(host string) hosts {
 	if host == "*" {
 		return hosts{any: true}
@@ -36,8 +36,8 @@ func (h *hosts) has(client netip.Addr) bool { return h.any || h.addrs.Contains(c
 
 var errRange = errors.New("want an address, a slash and the number of bits that count, as in 10.1.0.0/16")
 
-// ParseRange reads a range of addresses in CIDR notation. As in Kafka, the bits that do not count may be set, and numbers may begin with
-// zeros.
+// ParseRange parses an address range in CIDR notation. As in Kafka, host bits may be set, and
+// numbers may have leading zeros.
 func ParseRange(text string) (netip.Prefix, error) {
 	if len(text) > maxRange {
 		return netip.Prefix{}, errRange
@@ -63,5 +63,5 @@ func ParseRange(text string) (netip.Prefix, error) {
 	return netip.PrefixFrom(addr, int(n)), nil
 }
 
-// maxRange is longer than any address with its bits.
+// maxRange is an upper bound for the length of a valid CIDR string.
 const maxRange = 64

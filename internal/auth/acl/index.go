@@ -13,21 +13,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Index has ACLs by their resource and by their principal. It is immutable.
+// Index is an immutable set of ACLs that can be searched by resource and by principal.
 type Index struct {
 	byType [numResourceTypes]patterns
-	// unknown has the ACLs whose type of resource or pattern this version does not know. They are listed, and decide nothing.
+	// unknown contains the ACLs whose resource type or pattern type this version does not know.
+	// They can be listed, but affect no decision.
 	unknown     *iradix.Tree[rules]
 	byPrincipal byPrincipal
 }
 
-// patterns is the ACLs of one type of resource, by the name in their pattern.
+// patterns contains the ACLs of one resource type.
 type patterns struct {
-	literal  *iradix.Tree[rules] // for the resource of this name
-	prefixed *iradix.Tree[rules] // for all resources whose names begin with it
+	literal  *iradix.Tree[rules] // keyed by resource name
+	prefixed *iradix.Tree[rules] // keyed by name prefix
 }
 
-// rules are sorted by principal, so that many users of one topic cost little.
+// rules are the ACLs of one resource pattern. They are sorted by principal, so that lookups stay
+// fast if a topic has many users.
 type rules []rule
 
 type rule struct {
@@ -44,7 +46,7 @@ func NewIndex() *Index {
 	return x
 }
 
-// tree returns the place of an ACL.
+// tree returns a pointer to the tree that stores the ACLs of a resource type and pattern type.
 func (x *Index) tree(kind, pattern int8) **iradix.Tree[rules] {
 	if kind < 0 || int(kind) >= len(x.byType) {
 		return &x.unknown
@@ -58,10 +60,12 @@ func (x *Index) tree(kind, pattern int8) **iradix.Tree[rules] {
 	return &x.unknown
 }
 
-// With returns the index after changes: pairs of what an ACL was and what it is, nil for one that does not exist. It costs what the
-// changed resources have, not what the index has. Without changes it returns x. Only one goroutine at a time may call it.
+// With returns a new index with the changes applied, or x if there are none. Each change is a pair
+// of the old and the new ACL, where nil means absent. The cost depends only on the ACLs of the
+// changed resources. With must not be called concurrently.
 func (x *Index) With(changes iter.Seq2[*metadata.AccessControlEntryRecord, *metadata.AccessControlEntryRecord]) *Index {
-	// Many ACLs may have one pattern, so each pattern is sorted once.
+	// Group the changes by resource pattern, so that the rules of each pattern are sorted only
+	// once.
 	type pattern struct {
 		kind, pattern int8
 		name          string

@@ -8,10 +8,10 @@ const ClusterName = "kafka-cluster"
 // TwoPhaseCommit is an operation that kmsg does not know yet (KIP-939).
 const TwoPhaseCommit kmsg.ACLOperation = 15
 
-// unknown is the name of every number that Kafka does not know.
+// unknown is the name that kmsg returns for an undefined enum value.
 const unknown = "UNKNOWN"
 
-// OperationName is an operation in Kafka's words.
+// OperationName returns Kafka's name for an operation, such as "READ".
 func OperationName(op kmsg.ACLOperation) string {
 	if op == TwoPhaseCommit {
 		return "TWO_PHASE_COMMIT"
@@ -24,7 +24,7 @@ const numResourceTypes = int(kmsg.ACLResourceTypeUser) + 1
 
 var resourceTypes = [numResourceTypes]string{"Unknown", "Any", "Topic", "Group", "Cluster", "TransactionalId", "DelegationToken", "User"}
 
-// Resource is a resource as Kafka's audit log names it: "Topic:LITERAL:orders".
+// Resource formats a resource as Kafka's authorizer log does: "Topic:LITERAL:orders".
 func Resource(kind kmsg.ACLResourceType, name string) string {
 	return resourceTypes[kind] + ":LITERAL:" + name
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Select returns the ACLs that a filter selects, in the order of [Compare]. If the filter names a resource, a principal or a type of
-// resource, it costs what that one has.
+// Select returns the ACLs that match a filter, in the order of [Compare]. If the filter specifies a
+// resource name, a principal or a resource type, only that part of the index is scanned.
 func (x *Index) Select(f *Filter) []*metadata.AccessControlEntryRecord {
 	found := slices.DeleteFunc(x.candidates(f), func(acl *metadata.AccessControlEntryRecord) bool { return !f.Matches(acl) })
 	slices.SortFunc(found, Compare)
 	return found
 }
 
-// candidates returns the ACLs that a filter may select, each of them once.
+// candidates returns a superset of the ACLs that match a filter, without duplicates.
 func (x *Index) candidates(f *Filter) []*metadata.AccessControlEntryRecord {
 	if f.ResourceName == nil && f.Principal != nil {
 		return slices.Collect(x.byPrincipal.of(*f.Principal))

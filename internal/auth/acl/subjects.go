@@ -8,8 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SubjectPrefix makes a topic's ACL one of a subject of the schema registry. Apache Kafka could not read a resource type of our own. No
-// topic has a colon in its name, so these ACLs fit no topic, and no prefix of topics fits them.
+// SubjectPrefix marks a topic ACL that applies to a schema registry subject. Subjects have no
+// resource type of their own, because Apache Kafka could not read such ACLs. Topic names cannot
+// contain a colon, so these ACLs match no topic, and no topic prefix matches the name of a
+// subject's ACL.
 const SubjectPrefix = ":subject:"
 
 // TopicOfSubject returns T for the subjects T-key and T-value, and "" for all others. Subjects outside the default context begin with
@@ -25,7 +27,8 @@ func TopicOfSubject(subject string) string {
 	return topic
 }
 
-// AuthorizeSubject decides as if the ACLs of a subject and those of its topic were on one resource.
+// AuthorizeSubject decides whether the client may perform op on a schema registry subject. It
+// combines the ACLs of the subject and of the subject's topic as if they were on one resource.
 func (a *Authorizer) AuthorizeSubject(c Client, op kmsg.ACLOperation, subject string) Reason {
 	if a.superUsers[c.Principal] {
 		return Reason{Allowed: true, superUser: true}
@@ -35,8 +38,10 @@ func (a *Authorizer) AuthorizeSubject(c Client, op kmsg.ACLOperation, subject st
 		return Reason{loading: true}
 	}
 	d := index.decideSubject(c, op, subject)
-	// The registry looks in other contexts for what the default one lacks. So whoever could write :.c:S for want of ACLs could give
-	// schemas to the readers of S. The ACLs of S only close that subject; they allow nothing in it.
+	// The registry searches other contexts for a schema that the default context lacks. So if
+	// subject S has ACLs but ":.ctx:S" has none, allow.everyone.if.no.acl.found would let anyone
+	// plant schemas for the readers of S. To prevent that, the ACLs of S also make ":.ctx:S"
+	// guarded, although they grant no access to it.
 	if inContext, ok := strings.CutPrefix(subject, ":."); ok && !d.Guarded {
 		_, bare, _ := strings.Cut(inContext, ":")
 		d.Guarded = index.decideWithTopic(c, op, bare).Guarded
@@ -44,8 +49,9 @@ func (a *Authorizer) AuthorizeSubject(c Client, op kmsg.ACLOperation, subject st
 	return a.judge(d)
 }
 
-// decideSubject adds two implications to Kafka's. A producer looks schemas up, so Write allows Read. Clients ask for the compatibility
-// level, so Read allows DescribeConfigs. As in Kafka, they hold only for ACLs that allow.
+// decideSubject is like decideWithTopic, but adds two implied operations. Write implies Read,
+// because producers look up schemas. Read implies DescribeConfigs, because clients read the
+// compatibility level. As in Kafka, only ALLOW ACLs imply other operations.
 func (x *Index) decideSubject(c Client, op kmsg.ACLOperation, subject string) Decision {
 	d := x.decideWithTopic(c, op, subject)
 	if d.ACL != nil {

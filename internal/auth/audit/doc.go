@@ -1,17 +1,16 @@
-// Package audit records who did what: logins, denials and changes, as lines of JSON in a file or a topic. docs/security/audit.md has
-// the fields.
+// Package audit records logins, denied requests and administrative changes as JSON lines in a file
+// or a topic. docs/security/audit.md describes the fields.
 //
-// Recording never blocks. An event passes two limits, and what they drop is counted in a later event. The first is on the rate of the
-// events that any client can cause at no cost, so that these do not push the other events out of the rotated files. The second is the
-// queue of each destination, which fills only while that is slow or fails.
+// Recording an event never blocks. Two limits can drop events instead, and a later event reports
+// how many were dropped:
+//   - A rate limit applies to events that any client can cause cheaply, so that a flood cannot push
+//     other events out of the rotated files.
+//   - Each destination has a bounded queue, which fills only while the destination is slow or
+//     failing. The queue has a separate lane for each category of events.
 //
-//	log.go       Log: the limit on rates, and the start and the stop
-//	event.go     an event, its bounds and its JSON
-//	queue.go     the events that wait for one destination, and who may have how many
-//	receipt.go   how the answer to a change waits until its events are stored
-//	output.go    the goroutine that writes a queue to its destination
-//	file.go      a file as destination, and its rotation
-//	settings.go  the settings audit.log.*
-//	change/      what each request changes, and with which result
-//	topic/       a topic as destination
+// Both limits are divided among sources, where a source is the principal or address that caused an
+// event.
+//
+// Before confirming a change to a client, the caller must wait for the change's [Receipt], so that
+// a crash cannot leave a confirmed change unrecorded.
 package audit

@@ -21,7 +21,7 @@ const (
 	Login   Type = "login"
 	Denial  Type = "denial"
 	Change  Type = "change"
-	Console Type = "console" // a person has sent a form of the console
+	Console Type = "console" // a user has submitted a form in the web console
 	Dropped Type = "dropped"
 	Start   Type = "start"
 	Stop    Type = "stop"
@@ -39,8 +39,9 @@ const (
 	Mixed   Result = "mixed"   // the resources of the event have different results
 )
 
-// ResultOf returns what an error code says about a change. A node that loses its role after it has written a change answers as if it
-// never had the role, and its successor may commit the change.
+// ResultOf maps the error code of a change to a Result. NOT_CONTROLLER and similar codes map to
+// Unknown, because a node also returns them if it loses leadership after writing the change, and
+// its successor may still commit that change.
 func ResultOf(code int16) Result {
 	switch kerr.TypedErrorForCode(code) {
 	case nil:
@@ -61,18 +62,19 @@ func (r Result) Changed() bool { return r != Denied && r != Failed }
 // Client says who caused an event, and from where.
 type Client struct {
 	Principal      string `json:"principal,omitempty"`
-	Token          string `json:"token,omitempty"` // the id of the delegation token of its login
+	Token          string `json:"token,omitempty"` // id of the delegation token that the client logged in with
 	TokenRequester string `json:"token_requester,omitempty"`
 	Address        string `json:"address,omitempty"`
 	Port           int    `json:"port,omitempty"`
 	Listener       string `json:"listener,omitempty"`
 	ClientID       string `json:"client_id,omitempty"`
-	// The broker that has sent the request in an Envelope.
+	// ForwardedBy and ForwardedFrom identify the broker that forwarded the request in an Envelope.
 	ForwardedBy   string `json:"forwarded_by,omitempty"`
 	ForwardedFrom string `json:"forwarded_from,omitempty"`
 }
 
-// Event is one line of the audit log. The Log sets Time, Sequence and Node, and shortens the texts that are not in Resources.
+// Event is one line of the audit log. The Log sets Time, Sequence and Node, and truncates long
+// strings outside of Resources.
 type Event struct {
 	Time     Time   `json:"time"`
 	Node     int32  `json:"node"`
@@ -82,24 +84,27 @@ type Event struct {
 	Client
 
 	Mechanism string `json:"mechanism,omitempty"`
-	Claimed   string `json:"claimed,omitempty"` // who the client of a failed login said it is
+	Claimed   string `json:"claimed,omitempty"` // the identity that a failed login claimed
 	Again     bool   `json:"again,omitempty"`
 
-	Request   string     `json:"request,omitempty"`
-	Automatic bool       `json:"automatic,omitempty"` // the broker has sent the request, because something was missing
+	Request string `json:"request,omitempty"`
+	// Automatic is set if the broker itself issued the request, for example to create a missing
+	// topic.
+	Automatic bool       `json:"automatic,omitempty"`
 	Operation string     `json:"operation,omitempty"`
 	Resources []Resource `json:"resources,omitempty"`
 	Part      int        `json:"part,omitempty"`
 	Parts     int        `json:"parts,omitempty"`
-	// Omitted counts the resources of a very large request that no part lists.
+	// Omitted counts, by result, the resources of a very large request that no event lists.
 	Omitted map[Result]int `json:"omitted,omitempty"`
 
 	Reason string `json:"reason,omitempty"`
 	Times  int    `json:"times,omitempty"`
-	Kind   string `json:"kind,omitempty"` // of the events that were dropped
+	Kind   string `json:"kind,omitempty"` // in a Dropped event, the category of the dropped events
 }
 
-// Resource is one thing that an event is about. Whoever makes it passes each text of a client through [Clip].
+// Resource is an object that an event is about, such as a topic. Its creator must pass every
+// client-supplied string through [Clip].
 type Resource struct {
 	Type      string            `json:"type"`
 	Name      string            `json:"name"`
@@ -109,7 +114,9 @@ type Resource struct {
 	// OmittedSettings counts the settings for which MaxResourceBytes left no room.
 	OmittedSettings int    `json:"omitted_settings,omitempty"`
 	Result          Result `json:"result,omitempty"`
-	Error           string `json:"error,omitempty"` // the name of Kafka's error; its message could quote a secret
+	// Error is the name of the Kafka error code. The error message is not recorded, because it
+	// could quote a secret.
+	Error string `json:"error,omitempty"`
 }
 
 // Setting is the change of one setting or quota.
@@ -119,7 +126,7 @@ type Setting struct {
 	Value     *string `json:"value,omitempty"`
 }
 
-// Time is written in UTC, with a fixed number of digits, so that its texts sort.
+// Time is a time that is encoded in UTC with a fixed width, so that timestamps sort as strings.
 type Time struct{ time.Time }
 
 // MarshalJSON implements [json.Marshaler].
@@ -128,16 +135,18 @@ func (t Time) MarshalJSON() ([]byte, error) {
 }
 
 const (
-	// maxTextBytes is how much of one text an event keeps.
+	// maxTextBytes is the length at which strings in an event are truncated.
 	maxTextBytes = 1024
-	// MaxResourceBytes bounds the size of a resource, and that of the resources of one event. JSON needs up to six bytes for one, so a
-	// line stays far below the default limit of a topic.
+	// MaxResourceBytes limits the size of one resource, and the total size of the resources in one
+	// event. JSON escaping can expand a byte sixfold, which still keeps a line far below a topic's
+	// default max.message.bytes.
 	MaxResourceBytes = 32 << 10
-	// fieldBytes is about what a field needs beside its text, in memory and in JSON.
+	// fieldBytes is the approximate overhead of one field, in memory and in JSON.
 	fieldBytes = 48
 )
 
-// Clip returns a copy of a text that shares no memory with a request. A long text is cut, and then ends with its length.
+// Clip returns a copy of text that shares no memory with the request. A long text is truncated, and
+// its original length is appended.
 func Clip(text string) string {
 	if len(text) <= maxTextBytes {
 		return strings.Clone(text)
@@ -170,7 +179,7 @@ func (r *Resource) Size() int {
 	return size
 }
 
-// clip shortens the texts of the event itself, and estimates its bytes.
+// clip truncates the event's strings, except in Resources, and returns the event's estimated size.
 func (e *Event) clip() (size int) {
 	size = 8 * fieldBytes
 	for _, text := range []*string{&e.Principal, &e.Token, &e.TokenRequester, &e.ClientID, &e.ForwardedBy, &e.Mechanism, &e.Claimed, &e.Request, &e.Reason} {
@@ -183,17 +192,19 @@ func (e *Event) clip() (size int) {
 	return size
 }
 
-// line returns the JSON of an event, without a line end. Bytes that are not UTF-8 become U+FFFD. All characters that do not print are
-// escaped, also those that JSON allows, because some readers end a line at U+0085, and terminals obey others.
+// line encodes the event as JSON, without a newline. Invalid UTF-8 becomes U+FFFD.
 func (e *Event) line() []byte {
 	var plain bytes.Buffer
 	encoder := json.NewEncoder(&plain)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(e); err != nil {
-		panic(err) // an event has only texts and integers
+		panic(err) // cannot happen: an event contains only plain values
 	}
 	line := make([]byte, 0, plain.Len())
 	for _, r := range strings.TrimSuffix(plain.String(), "\n") {
+		// Escape all unprintable characters, even where JSON does not require it. Some readers
+		// treat U+0085 as a line break, and terminals interpret other control characters, so a
+		// client could otherwise forge what the reader sees.
 		if unicode.IsPrint(r) {
 			line = utf8.AppendRune(line, r)
 			continue

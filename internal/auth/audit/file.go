@@ -15,20 +15,21 @@ import (
 	"gregor/internal/base/logging"
 )
 
-// file is a file as a [Destination]. Only a regular file is rotated.
+// file is a [Destination] that appends to a file. Only regular files are rotated.
 type file struct {
 	settings Settings
 	log      *slog.Logger
 	faults   *health.Board
 	// handle is nil after a failed attempt to open the file again. It is atomic because Close may interrupt a Write to a pipe.
 	handle   atomic.Pointer[os.File]
-	stream   bool      // the standard output or error, which is neither opened nor closed
-	torn     bool      // the last line has no end
-	rotateAt time.Time // no rotation is tried before, because one has failed
+	stream   bool      // handle is stdout or stderr, and is never opened or closed
+	torn     bool      // the file ends with an incomplete line
+	rotateAt time.Time // earliest time to retry after a failed rotation
 }
 
-// standardStream returns the stream that a path stands for, or nil. These paths cannot be opened if the stream is a socket, as under
-// systemd, or a pipe of another user, as in some containers.
+// standardStream returns os.Stdout or os.Stderr if path names that stream, and otherwise nil.
+// Opening such a path would fail if the stream is a socket, as under systemd, or another user's
+// pipe, as in some containers.
 func standardStream(path string) *os.File {
 	switch path {
 	case "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1":
@@ -49,9 +50,9 @@ func openFile(s Settings, log *slog.Logger) (*file, error) {
 	return f, f.open()
 }
 
-// open closes the file, and opens what has its path now.
+// open closes the current handle, and opens the configured path again.
 func (f *file) open() error {
-	_ = f.Close() // each write has reported its own error
+	_ = f.Close() // write errors have already been reported
 	// Without O_NONBLOCK a named pipe that nobody reads would hold up the start for ever.
 	handle, err := os.OpenFile(f.settings.File, os.O_WRONLY|os.O_APPEND|os.O_CREATE|syscall.O_NONBLOCK, 0o600)
 	if err != nil {
@@ -63,7 +64,8 @@ func (f *file) open() error {
 	return nil
 }
 
-// endsWithLineEnd is false for a file that cannot be read: an empty line does less harm than two events in one line.
+// endsWithLineEnd reports whether the file ends with a newline. It returns false if the file cannot
+// be read, because an extra empty line does less harm than two events on one line.
 func endsWithLineEnd(path string, size int64) bool {
 	handle, err := os.Open(path)
 	if err != nil {
@@ -75,7 +77,8 @@ func endsWithLineEnd(path string, size int64) bool {
 	return err == nil && last[0] == '\n'
 }
 
-// current returns the file that has the path now. Another program, such as logrotate, may have renamed, removed or emptied it.
+// current returns a handle for the configured path. It reopens the path if another program, such as
+// logrotate, has renamed or removed the file.
 func (f *file) current() (*os.File, fs.FileInfo, error) {
 	if handle := f.handle.Load(); handle != nil {
 		opened, err := handle.Stat()
@@ -111,7 +114,9 @@ func (f *file) Write(_ context.Context, lines [][]byte, durable bool) (int, erro
 		return n, err
 	}
 	n, whole, err := f.appendTo(handle, lines[:max(f.fitting(info.Size(), lines), 1)])
-	if f.torn && whole >= 0 && handle.Truncate(info.Size()+int64(whole)) == nil { // the disk is full
+	// If a full disk has cut a line short, remove the partial line. The line is written again
+	// later.
+	if f.torn && whole >= 0 && handle.Truncate(info.Size()+int64(whole)) == nil {
 		f.torn = false
 	}
 	if durable && err == nil {
@@ -120,7 +125,8 @@ func (f *file) Write(_ context.Context, lines [][]byte, durable bool) (int, erro
 	return n, err
 }
 
-// fitting returns how many of the lines a file of this size has room for. An empty file takes at least one.
+// fitting returns how many of the lines fit into a file of the given size before it must be
+// rotated. At least one line fits into an empty file.
 func (f *file) fitting(size int64, lines [][]byte) int {
 	if f.settings.MaxFileBytes == 0 || time.Now().Before(f.rotateAt) {
 		return len(lines)
@@ -134,8 +140,9 @@ func (f *file) fitting(size int64, lines [][]byte) int {
 	return len(lines)
 }
 
-// appendTo writes lines with one call, and returns how many are complete. whole is the number of written bytes up to the last line end,
-// or -1 if nothing was written. A line that was torn before gets its end first, so that it spoils no other.
+// appendTo writes lines in one call, and returns the number of complete lines written. whole is the
+// number of bytes written up to the last newline, or -1 if nothing was written. If the file ends
+// with an incomplete line, appendTo first adds a newline, so that the next event stays readable.
 func (f *file) appendTo(w io.Writer, lines [][]byte) (n, whole int, err error) {
 	var text []byte
 	if f.torn {
@@ -157,7 +164,7 @@ func (f *file) appendTo(w io.Writer, lines [][]byte) (n, whole int, err error) {
 // rotate renames the file to NAME.1, and each old file to the next number. If that fails the file goes on growing, which loses nothing.
 func (f *file) rotate() {
 	if handle := f.handle.Load(); handle != nil {
-		_ = handle.Sync() // as far as the disk allows; the rotation must go on
+		_ = handle.Sync() // best effort: rotate even if the sync fails
 	}
 	_ = f.Close() // Windows cannot rename an open file
 	err := logging.Rotate(f.settings.File, f.settings.OldFiles)

@@ -12,15 +12,18 @@ import (
 	"gregor/internal/base/logging"
 )
 
-// The shares of one user or address in a minute, for each kind of event.
+// Rate limits for each source and class of event.
 const (
-	denialsPerMinute = 100  // different ones; repetitions are only counted
-	eventsPerMinute  = 1000 // of up to eventBytes; a larger event counts as several
+	denialsPerMinute = 100  // distinct denials; repeats are only counted
+	eventsPerMinute  = 1000 // an event larger than eventBytes counts as several
 	eventBytes       = 1 << 10
 )
 
-// Log is the audit log of a node. It is nil if it is off: callers check that before they make an event. Any goroutine may record
-// events; one goroutine calls the methods that open, flush and close, which do nothing for nil.
+// Log is the audit log of a node. A nil *Log means that auditing is off, and callers must check for
+// nil before recording an event.
+//
+// Any goroutine may record events. The methods that open, flush and close the log must be called
+// from one goroutine, and do nothing on a nil *Log.
 type Log struct {
 	settings    Settings
 	log         *slog.Logger
@@ -29,13 +32,14 @@ type Log struct {
 	denials     *logging.Limiter
 	rates       *logging.Limiter
 
-	mu       sync.Mutex // so that the queues have the events in the order of their numbers
+	mu       sync.Mutex // ensures that events enter the queues in sequence order
 	node     int32
 	sequence uint64
 	opened   bool
 }
 
-// New returns the Log that the settings ask for, or nil. It opens nothing yet.
+// New returns a Log for the settings, or nil if no destination is configured. It does not open the
+// destinations.
 func New(s Settings, log *slog.Logger) *Log {
 	if s.File == "" && s.Topic == "" {
 		return nil
@@ -62,7 +66,8 @@ func (l *Log) Topic() string {
 	return l.settings.Topic
 }
 
-// ReportProblems reports the destinations that fail. It is for [health.Board.Watch], and does nothing for nil.
+// ReportProblems reports failing destinations. Pass it to [health.Board.Watch]. It does nothing on
+// a nil *Log.
 func (l *Log) ReportProblems(report health.Report) {
 	if l == nil {
 		return
@@ -100,13 +105,17 @@ func (l *Log) Login(e Event) {
 	e.Type = Login
 	h := holder{failedLogins, logging.SourceOf("", e.Address)}
 	if e.Result == Success {
-		// The thousands of clients of one application log in within a minute when a broker starts, so each address has a share.
+		// Limit successful logins per principal and address. A limit per principal would be too
+		// tight, because thousands of clients of one application reconnect within a minute when a
+		// broker starts.
 		h = holder{logins, logging.Source{Principal: e.Principal, Address: h.source.Address}}
 	}
 	l.limited(e, h, laneNames[h.lane])
 }
 
-// MayDeny reports whether a denial is to be recorded with [Log.Denial], and for how many it stands: see [logging.Limiter.Allow].
+// MayDeny applies the rate limit for denials. It reports whether the caller should record this
+// denial with [Log.Denial], and how many occurrences the event represents. See
+// [logging.Limiter.Allow].
 func (l *Log) MayDeny(source logging.Source, class, text string) (times int, ok bool) {
 	return l.denials.Allow(source, class, text)
 }
@@ -117,7 +126,7 @@ func (l *Log) Denial(e Event) {
 	l.add(entry{&e, holder{refusals, sourceOf(&e)}, e.clip()})
 }
 
-// Console records what a person has done in the console.
+// Console records an action of a user in the web console.
 func (l *Log) Console(e Event) {
 	e.Type = Console
 	if e.Result.Changed() {
@@ -127,10 +136,13 @@ func (l *Log) Console(e Event) {
 	}
 }
 
-// Change records a request that changes something, in as many events as its resources need. It keeps e.Resources.
+// Change records a request that changes the cluster, split into several events if it has many
+// resources. It retains e.Resources.
 //
-// Only the queue limits changes that were made. frequent says that ordinary applications may send this request all the time; then it
-// has a limited rate, like the changes that were refused. The receipt is nil for both, so that they wait for no disk.
+// Successful changes are not rate-limited, unless frequent is set, which means that ordinary
+// applications may send this request all the time. Refused changes are always rate-limited. Change
+// returns a nil Receipt for frequent and refused changes, so that their responses do not wait for a
+// disk.
 func (l *Log) Change(e Event, frequent bool) *Receipt {
 	receipt := newReceipt(l.outputs[0])
 	e.Type = Change
@@ -166,8 +178,9 @@ func (l *Log) change(e Event, made, frequent bool, receipt *Receipt) {
 	}
 }
 
-// split divides resources among events. If one is not enough, those that were changed come first, so that refused ones, which anybody
-// can name, do not use up their room in the queue.
+// split divides resources into parts that each fit into one event. If there are several parts,
+// changed and refused resources go into separate parts, changed resources first. So a client cannot
+// crowd real changes out of the queue by naming many resources that get refused.
 func split(resources []Resource) (parts [][]Resource) {
 	total := 0
 	for i := range resources {
@@ -205,7 +218,7 @@ func commonResult(resources []Resource) (result Result) {
 
 func sourceOf(e *Event) logging.Source { return logging.SourceOf(e.Principal, e.Address) }
 
-// limited adds an event if its source has not caused too many of the class in this minute.
+// limited adds an event, unless its source has exceeded this minute's rate limit for the class.
 func (l *Log) limited(e Event, h holder, class string) {
 	size := e.clip()
 	if l.rates.Spend(h.source, class, 1+size/eventBytes) {
@@ -235,7 +248,8 @@ func (l *Log) leftOut(left logging.LeftOut) {
 	}
 }
 
-// Stopping records that the node begins to stop, and waits a short time for the topic, which needs the parts of the broker.
+// Stopping records that the node is stopping, and briefly waits until the queued events are in the
+// audit topic. Call it while the broker can still write to the topic.
 func (l *Log) Stopping(ctx context.Context) {
 	if l == nil || !l.opened {
 		return
@@ -248,14 +262,15 @@ func (l *Log) Stopping(ctx context.Context) {
 	}
 }
 
-// CloseTopic writes what is left for the topic, and closes it.
+// CloseTopic flushes the events that are queued for the topic, and closes that destination.
 func (l *Log) CloseTopic(ctx context.Context) {
 	if l != nil && l.topic != nil {
 		l.topic.close(ctx)
 	}
 }
 
-// Close writes what is left, and closes the destinations. It waits a short time for them even if the node has no time left.
+// Close flushes the queued events, and closes the destinations. It waits briefly for them even if
+// the node's shutdown deadline has passed.
 func (l *Log) Close() {
 	if l == nil {
 		return
@@ -273,8 +288,8 @@ type Stats struct {
 	Destination string // "file" or "topic"
 	Written     int64
 	Waiting     int64
-	Limited     int64 // dropped because their source caused too many
-	Lost        int64 // dropped because the queue or the destination had no room
+	Limited     int64 // events that a rate limit has dropped
+	Lost        int64 // events that did not fit into the queue or the destination
 }
 
 // Stats returns the counters of each destination.

@@ -15,8 +15,9 @@ import (
 
 // Destination stores lines. One goroutine calls Write.
 type Destination interface {
-	// Write stores the first n lines, at least one unless it returns an error. The others are passed again later. The lines have no
-	// line ends. durable asks that they outlast a power failure.
+	// Write stores the first n lines, where n is at least 1 unless err is set. The caller passes
+	// the remaining lines again later. The lines have no trailing newlines. If durable is set, they
+	// must survive a power failure.
 	Write(ctx context.Context, lines [][]byte, durable bool) (n int, err error)
 	// Close may be called during a Write.
 	Close() error
@@ -31,10 +32,11 @@ const (
 	// After an error the pause before the next attempt doubles from firstPause to lastPause.
 	firstPause = 20 * time.Millisecond
 	lastPause  = time.Second
-	// quietFailure is how long a destination may fail before the log says so: a topic has no leader for a moment in each election.
+	// quietFailure is how long a destination may fail before a warning is logged. Short failures
+	// are normal, because a topic is briefly without a leader during each election.
 	quietFailure = 5 * time.Second
 	warnEvery    = time.Minute
-	// stopPatience is the longest that a stop waits for a destination, each time.
+	// stopPatience limits each wait for a destination during shutdown.
 	stopPatience = 3 * time.Second
 )
 
@@ -121,8 +123,9 @@ func (o *output) write(ctx context.Context, batch []entry) error {
 	return err
 }
 
-// flush waits a short time until the events so far are written. It leaves most of the time of ctx to the rest of the stop, which has to
-// hand over partitions and answer clients.
+// flush waits briefly until the queued events are written. It uses at most a fifth of the time that
+// ctx has left, because the rest of the shutdown must still hand over partitions and answer
+// clients.
 func (o *output) flush(ctx context.Context) {
 	if o.destination == nil || o.closed {
 		return
@@ -136,7 +139,8 @@ func (o *output) flush(ctx context.Context) {
 	o.queue.await(o.node, ctx.Done())
 }
 
-// close writes what is left, and ends the goroutine. The queue still takes events.
+// close flushes the queue, and stops the writer goroutine. Later events are still queued, for
+// logUnwritten.
 func (o *output) close(ctx context.Context) {
 	if o.destination == nil || o.closed {
 		return
@@ -149,11 +153,12 @@ func (o *output) close(ctx context.Context) {
 	}
 	select {
 	case <-o.ended:
-	case <-time.After(stopPatience): // nothing can interrupt a write to a standard output that nobody reads
+	case <-time.After(stopPatience): // a write to an unread stdout cannot be interrupted
 	}
 }
 
-// logUnwritten counts in the node's log the events that are left after close. Changes are too valuable to be only counted.
+// logUnwritten reports the events that are still queued after close in the node's log. Changes and
+// drop counts are logged in full; other events are only counted.
 func (o *output) logUnwritten() {
 	left := 0
 	for _, e := range o.queue.first(o.node, math.MaxInt) {

@@ -11,7 +11,8 @@ import (
 	"gregor/internal/base/wake"
 )
 
-// lane is a part of a queue with a room of its own, so that events of one lane never take the place of another's.
+// lane is a category of events that has its own byte limit in a queue, so that one category cannot
+// displace another.
 type lane int
 
 const (
@@ -36,16 +37,17 @@ const (
 	tooLarge  = "too large for the destination"
 )
 
-// maxDropCounts bounds the sources whose drops a queue counts by name until it can write them.
+// maxDropCounts limits the size of queue.drops. Beyond it, drops are counted without their source.
 const maxDropCounts = 1000
 
-// entry is an event in a queue. The event does not change, because two queues may have it.
+// entry is a queued event. The event must not be modified, because two queues may share it.
 type entry struct {
 	event  *Event
 	holder holder
 	size   int
 }
 
+// holder identifies the lane and source that an entry's bytes are charged to.
 type holder struct {
 	lane   lane
 	source logging.Source
@@ -56,17 +58,17 @@ type dropKey struct {
 	kind, reason string
 }
 
-// queue has the events that one destination has not stored yet, in their order.
+// queue holds, in order, the events that one destination has not stored yet.
 type queue struct {
-	wake chan struct{} // has room for one signal: there is something to write
+	wake chan struct{} // wakes the writer goroutine
 
 	mu       sync.Mutex
 	entries  []entry
-	used     [lanes]int     // bytes
-	held     map[holder]int // bytes
+	used     [lanes]int     // queued bytes of each lane
+	held     map[holder]int // queued bytes of each source in each lane
 	drops    map[dropKey]int
-	removed  int64         // entries that have left the queue
-	dropped  int64         // events that found no room in it, or in the destination
+	removed  int64         // total number of entries that have left the queue
+	dropped  int64         // total number of events that did not fit into the queue or the destination
 	progress chan struct{} // closed and replaced when entries leave
 }
 
@@ -74,14 +76,14 @@ func newQueue() *queue {
 	return &queue{wake: make(chan struct{}, 1), held: map[holder]int{}, drops: map[dropKey]int{}, progress: make(chan struct{})}
 }
 
-// add appends an entry, or counts it as dropped.
-//
-// A source may hold only as many bytes as its lane has left free. So one source that floods takes half of the lane, and n of them take
-// n/(n+1). There is always room for a source that holds little, and no event has to be taken out again.
+// add appends an entry, or counts it as dropped if there is no room.
 func (q *queue) add(e entry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	lane := e.holder.lane
+	// A source may hold only as many bytes as are still free in its lane. So one flooding source
+	// gets half of the lane, and n flooding sources get n/(n+1) of it. Room remains for a source
+	// that holds little, and no queued event ever has to be evicted.
 	if lane != notes && q.held[e.holder]+e.size > laneBytes[lane]-q.used[lane] {
 		q.dropped++
 		q.countLocked(dropKey{e.holder.source, laneNames[lane], queueFull}, 1)
@@ -97,7 +99,7 @@ func (q *queue) appendLocked(e entry) {
 	wake.Up(q.wake)
 }
 
-// count notes dropped events for a later event of the type Dropped.
+// count records dropped events, which a later Dropped event reports.
 func (q *queue) count(key dropKey, times int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -129,11 +131,13 @@ func compareDrops(a, b dropKey) int {
 	return cmp.Or(cmp.Compare(a.source.String(), b.source.String()), cmp.Compare(a.kind, b.kind), cmp.Compare(a.reason, b.reason))
 }
 
-// first returns the oldest entries, of about so many bytes, and leaves them in the queue.
+// first returns the oldest entries, up to about the given total size, without removing them.
 func (q *queue) first(node int32, bytes int) []entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.used[notes] == 0 { // while earlier notes wait, the counts go on growing and take no more room
+	// Add Dropped events only when the previous batch has been written. Until then only the
+	// counters grow, which keeps the unlimited notes lane small.
+	if q.used[notes] == 0 {
 		q.noteDropsLocked(node)
 	}
 	n := 0
@@ -166,14 +170,16 @@ func (q *queue) remove(n int) {
 func (q *queue) reject(e entry) {
 	q.mu.Lock()
 	q.dropped++
-	if e.holder.lane != notes { // a note about a note would be rejected too
+	// Do not count a rejected note, because the Dropped event about it would be rejected too.
+	if e.holder.lane != notes {
 		q.countLocked(dropKey{e.holder.source, laneNames[e.holder.lane], tooLarge}, 1)
 	}
 	q.mu.Unlock()
 	q.remove(1)
 }
 
-// await returns when all that the queue has now, and the counts of its drops, have left it, or when done is closed.
+// await queues the pending Dropped events, and waits until all currently queued entries have left
+// the queue or done is closed.
 func (q *queue) await(node int32, done <-chan struct{}) {
 	q.mu.Lock()
 	q.noteDropsLocked(node)
@@ -182,7 +188,7 @@ func (q *queue) await(node int32, done <-chan struct{}) {
 	q.awaitRemoved(goal, done)
 }
 
-// awaitRemoved reports whether so many entries have left the queue before done was closed.
+// awaitRemoved waits until q.removed reaches goal. It returns false if done is closed first.
 func (q *queue) awaitRemoved(goal int64, done <-chan struct{}) bool {
 	for {
 		q.mu.Lock()
@@ -200,7 +206,8 @@ func (q *queue) awaitRemoved(goal int64, done <-chan struct{}) bool {
 	}
 }
 
-// totals returns how many entries the queue has ever taken, and how many events it has dropped.
+// totals returns how many entries the queue has accepted in total, and how many events it has
+// dropped.
 func (q *queue) totals() (taken, dropped int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// storePatience is the longest that the answer to a change waits for its events.
+// storePatience limits how long the response to a change waits for its audit events to be stored.
 const storePatience = time.Second
 
-// Receipt stands for the events of a change that was made, which may still be only in memory.
+// Receipt tracks the audit events of a successful change until they are stored.
 type Receipt struct {
-	to     *output // one stored copy is enough
+	to     *output // the destination to wait for; one stored copy is enough
 	events []*Event
-	goal   int64 // the events are stored when so many entries have left the queue
-	lost   int64 // how many events the queue had dropped before
+	goal   int64 // value of queue.removed at which all events have left the queue
+	lost   int64 // value of queue.dropped before the events were added
 }
 
 func newReceipt(to *output) *Receipt {
@@ -21,24 +21,27 @@ func newReceipt(to *output) *Receipt {
 	return &Receipt{to: to, lost: lost}
 }
 
-// include adds an event that the queue has just been given.
+// include adds an event that was just queued to the receipt.
 func (r *Receipt) include(e *Event) {
 	r.events = append(r.events, e)
 	r.goal, _ = r.to.queue.totals()
 }
 
-// Wait returns when a crash can no longer lose the events. The caller confirms the change only after that. A destination that fails
-// must not stop the administration of the cluster, so after a short time the events go into the node's log instead. Wait does nothing
-// for nil.
+// Wait waits until the events are stored. The caller must confirm the change to the client only
+// afterwards. A failing destination must not block the administration of the cluster, so after a
+// short timeout Wait writes the events to the node's log instead. It does nothing on a nil
+// *Receipt.
 func (r *Receipt) Wait() {
 	if r == nil {
 		return
 	}
-	// The time counts from the oldest event, so nobody waits for a destination that is already known to be behind.
+	// Measure the timeout from the oldest queued event, so that requests do not wait for a
+	// destination that is already behind.
 	ctx, cancel := context.WithDeadline(context.Background(), r.to.queue.oldest().Add(storePatience))
 	defer cancel()
 	haveLeft := r.to.queue.awaitRemoved(r.goal, ctx.Done())
 	_, lost := r.to.queue.totals()
+	// If any event was dropped in the meantime, it may have been one of ours.
 	if haveLeft && lost == r.lost {
 		return
 	}

@@ -12,13 +12,13 @@ import (
 
 // Settings say where a node writes its audit log.
 type Settings struct {
-	File         string // "": none
+	File         string // empty if no file is written
 	MaxFileBytes int64  // 0: the file is not rotated
 	OldFiles     int
-	Topic        string // "": none
+	Topic        string // empty if no topic is written
 }
 
-// ReadSettings returns the settings of a node, or why it cannot follow them. It writes nothing.
+// ReadSettings reads and validates the audit.log.* settings. It creates no file.
 func ReadSettings(v *config.Values, log *slog.Logger) (Settings, error) {
 	s := Settings{
 		File: v.String("audit.log.file"), MaxFileBytes: v.Int64("audit.log.file.max.bytes"), OldFiles: v.Int("audit.log.file.old.files"),

@@ -42,20 +42,22 @@ func NewAcceptor(s Settings, modules []sasl.LoginModule) (*Acceptor, error) {
 	return &Acceptor{id, rules, &Replays{}}, nil
 }
 
-// Keep takes over the logins that an older acceptor has seen. old may be nil.
+// Keep takes over the replay cache of the acceptor that a replaces. old may be nil.
 func (a *Acceptor) Keep(old *Acceptor) {
 	if old != nil {
 		a.replays = old.replays
 	}
 }
 
-// Share has a new acceptor remember its logins together with others, so that a login at one cannot be played again at another.
+// Share makes a new acceptor use a shared replay cache, so that a login at one acceptor cannot be
+// replayed at another.
 func (a *Acceptor) Share(replays *Replays) { a.replays = replays }
 
-// OnKeytab has a new acceptor tell how each attempt to read its keytab for a login has ended.
+// OnKeytab registers a callback that receives the result of each keytab read during a login. Call
+// it before the acceptor is used.
 func (a *Acceptor) OnKeytab(read func(error)) { a.id.keytabRead = read }
 
-// Begin begins a login.
+// Begin starts the server side of a login.
 func (a *Acceptor) Begin() sasl.Server {
 	s := &serverLogin{Acceptor: a}
 	s.step = s.checkTicket
@@ -100,8 +102,12 @@ func (s *serverLogin) checkTicket(message []byte) ([]byte, error) {
 		return nil, err
 	}
 	defaults := s.id.config.LibDefaults
-	ticket := &req.Ticket.DecryptedEncPart // only the ticket says who the client is: the client itself writes the authenticator
+	// Take the client's name from the ticket, which the KDC has sealed. The client writes the
+	// authenticator itself, and could put any name there.
+	ticket := &req.Ticket.DecryptedEncPart
 	s.principal = ticket.CName.PrincipalNameString() + "@" + ticket.CRealm
+	// Check for a replay only after verification, so that a client without a valid ticket cannot
+	// fill the cache.
 	if err := s.replays.add(req.EncryptedAuthenticator.Cipher, time.Now(), defaults.Clockskew); err != nil {
 		return nil, err
 	}
@@ -143,8 +149,9 @@ func (a *Acceptor) verifyRequest(req *messages.APReq) error {
 	return nil
 }
 
-// ownAddress returns an address that a ticket is for, if it names any. gokrb5 wants the client to have one of them. Kafka does not ask,
-// and behind NAT or a load balancer nobody could tell.
+// ownAddress returns the first client address in a ticket, if there is one. Passing it to gokrb5
+// disables that library's address check. Kafka does not check the address either, and behind NAT or
+// a load balancer the check could not work.
 func ownAddress(t messages.Ticket, key *keytab.Keytab) types.HostAddress {
 	if t.DecryptEncPart(key, nil) != nil || len(t.DecryptedEncPart.CAddr) == 0 {
 		return types.HostAddress{}
@@ -152,7 +159,8 @@ func ownAddress(t messages.Ticket, key *keytab.Keytab) types.HostAddress {
 	return t.DecryptedEncPart.CAddr[0]
 }
 
-// mutualReply proves to the client that this server could read its ticket.
+// mutualReply builds the AP-REP message, which proves to the client that this server could decrypt
+// the ticket.
 func mutualReply(req *messages.APReq) ([]byte, error) {
 	a := &req.Authenticator
 	proof, err := asn1.Marshal(messages.EncAPRepPart{CTime: a.CTime, Cusec: a.Cusec, SequenceNumber: a.SeqNumber})
@@ -175,7 +183,8 @@ func (s *serverLogin) offer([]byte) ([]byte, error) {
 	return s.sign(serverSide)
 }
 
-// finish ignores the authorization id in the message, as Kafka does.
+// finish verifies the client's last message. As in Kafka, the authorization id in the message is
+// ignored.
 func (s *serverLogin) finish(message []byte) ([]byte, error) {
 	s.step = nil
 	return []byte{}, s.verify(clientSide, message)

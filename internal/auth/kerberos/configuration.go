@@ -15,18 +15,18 @@ import (
 	"github.com/jcmturner/gokrb5/v8/config"
 )
 
-// The system properties of Java that stand in for krb5.conf, or go before it.
+// Java system properties that override the default realm and its KDCs in krb5.conf.
 const (
 	realmKey = "java.security.krb5.realm"
 	kdcKey   = "java.security.krb5.kdc"
 )
 
-// configuration is krb5.conf, with what Java's properties change.
+// configuration is the content of krb5.conf, with the overrides from Java's system properties.
 type configuration struct {
-	*config.Config // what gokrb5 reads of it
+	*config.Config // the settings that gokrb5 uses
 	profile        *section
-	noReferrals    bool // a KDC may not send this client on to another realm
-	caseSensitive  bool // the names in a keytab must have the case of the principal
+	noReferrals    bool // refuse a KDC's referral to another realm
+	caseSensitive  bool // match principal names in the keytab case-sensitively
 }
 
 func readConfiguration(s Settings) (*configuration, error) {
@@ -58,7 +58,8 @@ func readConfiguration(s Settings) (*configuration, error) {
 	return c, nil
 }
 
-// readDefaults reads the section libdefaults. Tickets are never renewed, passed on or stored, so nothing about that is read.
+// readDefaults reads the libdefaults section. It ignores the settings for renewing, forwarding and
+// storing tickets, because this package does none of these.
 func (c *configuration) readDefaults(s *section) error {
 	d := &c.LibDefaults
 	d.DefaultRealm = s.value("default_realm")
@@ -70,7 +71,8 @@ func (c *configuration) readDefaults(s *section) error {
 		return slices.DeleteFunc(ids, func(id int32) bool { return !slices.Contains(d.PermittedEnctypeIDs, id) })
 	}
 	d.DefaultTktEnctypeIDs = requested("default_tkt_enctypes")
-	d.DefaultTGSEnctypeIDs = slices.DeleteFunc(requested("default_tgs_enctypes"), func(id int32) bool { return !isAES(id) }) // see session.sign
+	// Request only AES session keys, because session.sign supports no other type.
+	d.DefaultTGSEnctypeIDs = slices.DeleteFunc(requested("default_tgs_enctypes"), func(id int32) bool { return !isAES(id) })
 	d.Canonicalize = s.boolean("canonicalize", false) && !c.noReferrals
 	d.NoAddresses = s.boolean("noaddresses", true) && s.boolean("no_addresses", true)
 	for _, word := range listItems(s.value("extra_addresses")) {
@@ -80,7 +82,7 @@ func (c *configuration) readDefaults(s *section) error {
 	}
 	d.DNSLookupKDC = s.boolean("dns_lookup_kdc", s.boolean("dns_fallback", true))
 	if limit, err := strconv.Atoi(s.value("udp_preference_limit")); err == nil {
-		d.UDPPreferenceLimit = max(limit, 1) // 1: only TCP
+		d.UDPPreferenceLimit = max(limit, 1) // a limit of 1 makes gokrb5 use only TCP
 	}
 	if lifetime, ok := parseDuration(s.value("ticket_lifetime")); ok && lifetime > 0 {
 		d.TicketLifetime = lifetime
@@ -109,7 +111,8 @@ func listItems(list string) []string {
 	return strings.FieldsFunc(list, func(c rune) bool { return c == ',' || unicode.IsSpace(c) })
 }
 
-// The forms of a time. Their groups are days, hours, minutes and seconds.
+// durationForms match the duration syntaxes of krb5.conf. Their capture groups are days, hours,
+// minutes and seconds.
 var durationForms = []*regexp.Regexp{
 	regexp.MustCompile(`^(?:(\d{1,4})-)?(\d{1,6}):(\d\d?)(?::(\d\d?))?$`),
 	regexp.MustCompile(`^(?:(\d{1,4})d(?:ays?)?)?(?:(\d{1,6})h(?:ours?)?)?(?:(\d{1,7})m(?:in|inutes?)?)?(?:(\d{1,9})s(?:ec|econds?)?)?$`),
@@ -131,7 +134,7 @@ func parseDuration(text string) (d time.Duration, ok bool) {
 			continue
 		}
 		for i, unit := range []time.Duration{24 * time.Hour, time.Hour, time.Minute, time.Second} {
-			n, _ := strconv.Atoi(groups[i+1]) // 0 if it is left out
+			n, _ := strconv.Atoi(groups[i+1]) // an absent unit yields 0
 			d += time.Duration(n) * unit
 		}
 		return d, true
@@ -139,7 +142,8 @@ func parseDuration(text string) (d time.Duration, ok bool) {
 	return 0, false
 }
 
-// kdcsOfProperty splits Java's list, which has colons between the hosts. A number is the port of the host before it.
+// kdcsOfProperty splits java.security.krb5.kdc, a colon-separated list of hosts. A numeric item is
+// the port of the preceding host.
 func kdcsOfProperty(list string) (kdcs []string) {
 	for _, word := range listItems(strings.ReplaceAll(list, ":", " ")) {
 		if _, err := strconv.ParseUint(word, 10, 16); err == nil && len(kdcs) > 0 {
@@ -151,11 +155,12 @@ func kdcsOfProperty(list string) (kdcs []string) {
 	return kdcs
 }
 
-// kdcAddresses gives each KDC a port. It leaves out those that gokrb5 cannot reach: HTTPS proxies and sockets in the file system.
+// kdcAddresses converts KDC entries to host:port. It skips HTTPS proxies and Unix sockets, which
+// gokrb5 cannot use.
 func kdcAddresses(kdcs []string) (addresses []string) {
 	for _, kdc := range kdcs {
 		kdc = strings.TrimSuffix(kdc, "*")
-		kdc = strings.TrimPrefix(strings.TrimPrefix(kdc, "tcp/"), "udp/") // of Heimdal
+		kdc = strings.TrimPrefix(strings.TrimPrefix(kdc, "tcp/"), "udp/") // Heimdal's syntax
 		if strings.Contains(kdc, "/") {
 			continue
 		}
@@ -167,8 +172,9 @@ func kdcAddresses(kdcs []string) (addresses []string) {
 	return addresses
 }
 
-// checkKDCs returns an error if a realm has KDCs in krb5.conf, and none of them can be used. They are not looked for in DNS then, because
-// a proxy may be there to keep the requests in TLS.
+// checkKDCs returns an error if krb5.conf lists KDCs for the realm, but none is usable. Falling
+// back to DNS would be wrong, because the operator may have configured an HTTPS proxy to keep the
+// requests inside TLS.
 func (c *configuration) checkKDCs(realm string) error {
 	usable := slices.ContainsFunc(c.Realms, func(r config.Realm) bool { return r.Realm == realm && len(r.KDC) > 0 })
 	if !usable && c.profile.sub("realms").sub(realm).value("kdc") != "" {
@@ -177,7 +183,8 @@ func (c *configuration) checkKDCs(realm string) error {
 	return nil
 }
 
-// realmOf returns the realm that the section domain_realm gives to a host or its nearest domain; "" if there is none.
+// realmOf looks up a host, or its closest parent domain, in the domain_realm section. It returns ""
+// if there is no entry.
 func (c *configuration) realmOf(host string) string {
 	domains := c.profile.sub("domain_realm")
 	for name := host; name != ""; {

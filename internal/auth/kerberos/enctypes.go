@@ -9,10 +9,10 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 )
 
-// enctype is a type of encryption that gokrb5 has.
+// enctype is an encryption type that gokrb5 supports.
 type enctype struct {
 	id     int32
-	family string // all but aes are weak, as in Java
+	family string // as in Java, every family except "aes" counts as weak
 	names  []string
 }
 
@@ -26,8 +26,9 @@ var enctypes = []enctype{
 	{etypeID.RC4_HMAC, "rc4", []string{"arcfour-hmac", "rc4-hmac", "arcfour-hmac-md5"}},
 }
 
-// parseEnctypes reads a list such as "DEFAULT -rc4 aes256-sha2". An empty one is DEFAULT. Words for types that gokrb5 lacks add nothing,
-// so the result is never more than the list allows.
+// parseEnctypes parses a list such as "DEFAULT -rc4 aes256-sha2". An empty list means DEFAULT.
+// Types that gokrb5 does not support are ignored, so the result never allows more than the list
+// does.
 func parseEnctypes(list string, allowWeak bool) []int32 {
 	var ids []int32
 	for _, word := range listItems(strings.ToLower(cmp.Or(list, "default"))) {
@@ -58,7 +59,8 @@ func enctypeName(id int32) string {
 	return fmt.Sprintf("number %d", id)
 }
 
-// checkEnctype returns an error if krb5.conf does not permit the type of some key.
+// checkEnctype returns an error if krb5.conf does not permit the encryption type. what names the
+// key in that error.
 func (c *configuration) checkEnctype(what string, id int32) error {
 	if slices.Contains(c.LibDefaults.PermittedEnctypeIDs, id) {
 		return nil

@@ -11,7 +11,9 @@ import (
 	"strings"
 )
 
-// keytabPath is the keytab of the login module. Without one it is the first that exists of krb5.conf's, the system's and the user's.
+// keytabPath returns the keyTab option of the login module. Without that option, it returns the
+// first existing file in default_keytab_name or, if that is not set, of /etc/krb5.keytab and
+// ~/krb5.keytab.
 func (id identity) keytabPath() string {
 	if name := id.options["keyTab"]; name != "" {
 		return filePath(name)
@@ -27,7 +29,8 @@ func (id identity) keytabPath() string {
 	return paths[max(slices.IndexFunc(paths, exists), 0)]
 }
 
-// cachePath is the file with the tickets of kinit. Like Java, this package cannot read the other kinds of caches.
+// cachePath returns the path of the ticket cache that kinit writes. Like Java, this package
+// supports only file caches.
 func (id identity) cachePath() (string, error) {
 	name := cmp.Or(id.options["ticketCache"], os.Getenv("KRB5CCNAME"))
 	if name == "" {
@@ -44,7 +47,8 @@ func (id identity) cachePath() (string, error) {
 	return filePath(name), nil
 }
 
-// filePath is the path in a name such as FILE:/etc/kafka.keytab or file:///etc/kafka%20one.keytab.
+// filePath extracts the path from a name such as FILE:/etc/kafka.keytab or
+// file:///etc/kafka%20one.keytab.
 func filePath(name string) string {
 	for _, kind := range []string{"FILE:", "WRFILE:", "ANY:FILE:", "SRVTAB:"} {
 		if len(name) < len(kind) || !strings.EqualFold(name[:len(kind)], kind) {
@@ -62,7 +66,7 @@ func filePath(name string) string {
 	return name
 }
 
-// expand replaces the parameters that krb5.conf may have in the names of files.
+// expand replaces parameters such as %{uid} in a file name from krb5.conf.
 func expand(name string) string {
 	uid := strconv.Itoa(os.Getuid())
 	return strings.NewReplacer("%{uid}", uid, "%{USERID}", uid, "%{euid}", strconv.Itoa(os.Geteuid()), "%{TEMP}", os.TempDir(),

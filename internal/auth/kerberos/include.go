@@ -12,31 +12,34 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// ConfigKey names krb5.conf: a system property of Java, and a setting of gregor.
+// ConfigKey is the Java system property, and gregor setting, that contains the path of krb5.conf.
 const ConfigKey = "java.security.krb5.conf"
 
 const defaultProfile = "/etc/krb5.conf"
 
-// The limits for krb5.conf with all that it includes.
+// Limits for krb5.conf and its included files together.
 const (
 	maxProfileBytes = 4 << 20
 	maxProfileFiles = 1000
 )
 
-// includedName matches the files of a directory that count. Those that editors and package managers leave behind do not.
+// includedName matches the file names that includedir reads. It excludes the backup files of
+// editors and package managers.
 var includedName = regexp.MustCompile(`^(?:[a-zA-Z0-9_-]+|[^.].*\.conf)$`)
 
 // profileReader reads files into one profile.
 type profileReader struct {
 	root    *section
-	reading []os.FileInfo // the file that is being read, and those that include it
+	reading []os.FileInfo // the stack of files being read, to detect include cycles
 	files   int
 	bytes   int
 }
 
-// readProfile reads the file of the setting, or else the files in KRB5_CONFIG, or else the usual one.
+// readProfile reads the file that ConfigKey names, or else the files in KRB5_CONFIG, or else
+// /etc/krb5.conf.
 //
-// Only the usual one may be missing, and some of a list. A file that somebody has named may ask for protection.
+// The default file may be missing, and so may some files of a list. But if no explicitly named file
+// exists, readProfile fails, because that file might contain security restrictions.
 func readProfile(s Settings) (*section, error) {
 	r := &profileReader{root: newSection()}
 	namedBy, paths := ConfigKey, []string{s(ConfigKey)}

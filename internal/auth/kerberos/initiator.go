@@ -16,10 +16,10 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 )
 
-// Initiator logs in at servers, with a keytab or with the tickets of kinit.
+// Initiator logs in to servers, using a keytab or the ticket cache of kinit.
 type Initiator struct {
 	id         identity
-	renewAfter float64 // share of a ticket's lifetime
+	renewAfter float64 // fraction of a ticket's lifetime after which a new ticket is requested
 	tickets    *tickets
 }
 
@@ -53,7 +53,8 @@ func (i *Initiator) Keep(old *Initiator) {
 	}
 }
 
-// Begin begins a login at a host. It asks the KDC if it has no ticket for it.
+// Begin starts a login to a host. It contacts the KDC unless a recent ticket for the host is
+// cached.
 func (i *Initiator) Begin(host string) (sasl.Client, error) {
 	t, err := i.ticketFor(strings.ToLower(strings.TrimSuffix(host, ".")))
 	if err != nil {
@@ -84,7 +85,8 @@ func (c *clientLogin) showTicket() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The checksum has no channel binding, only its length, and the flags (RFC 4121, 4.1.1).
+	// The GSSAPI checksum consists of the length of the channel binding, an all-zero binding, and
+	// the flags (RFC 4121, 4.1.1).
 	a.Cksum = types.Checksum{CksumType: chksumtype.GSSAPI, Checksum: []byte{0: 16, 20: gssapi.ContextFlagInteg, 23: 0}}
 	c.session = session{c.ticket.key, uint32(a.SeqNumber)}
 	req, err := messages.NewAPReq(c.ticket.Ticket, c.key, a)

@@ -14,7 +14,8 @@ import (
 
 const maxKeytabBytes = 16 << 20
 
-// keys reads the keys of this identity from the keytab. It is read for each use, so that keys can be changed without a restart.
+// keys reads this identity's keys from the keytab. The file is read on each use, so keys can be
+// rotated without a restart.
 func (id identity) keys() (*keytab.Keytab, error) {
 	if !id.has("useKeyTab") || id.principal == "" {
 		return nil, errors.New(`Krb5LoginModule needs the options useKeyTab=true, keyTab="FILE" and principal="NAME"`)
@@ -25,11 +26,13 @@ func (id identity) keys() (*keytab.Keytab, error) {
 		return nil, fmt.Errorf("the keytab cannot be read: %w", err)
 	}
 	all := keytab.New()
-	if guarded(func() error { return all.Unmarshal(data) }) != nil { // the error would show the keys
+	// Discard the error of Unmarshal, because its text can contain key material.
+	if guarded(func() error { return all.Unmarshal(data) }) != nil {
 		return nil, fmt.Errorf("%s is not a keytab, or is damaged", path)
 	}
 	own := id.ownKeys(all, func(a, b string) bool { return a == b })
-	if len(own.Entries) == 0 && !id.config.caseSensitive { // as in Java, for Active Directory
+	// Like Java, fall back to ignoring case, because Active Directory names are case-insensitive.
+	if len(own.Entries) == 0 && !id.config.caseSensitive {
 		own = id.ownKeys(all, strings.EqualFold)
 	}
 	if len(own.Entries) == 0 {
@@ -38,7 +41,8 @@ func (id identity) keys() (*keytab.Keytab, error) {
 	return own, nil
 }
 
-// ownKeys returns the keys whose names are the same as that of this identity, and gives them its spelling.
+// ownKeys returns the keytab entries whose principal matches this identity. Unless the identity is
+// "*", it rewrites their names to the identity's spelling.
 func (id identity) ownKeys(all *keytab.Keytab, same func(a, b string) bool) *keytab.Keytab {
 	own := keytab.New()
 	for _, e := range all.Entries {
@@ -56,10 +60,13 @@ func (id identity) ownKeys(all *keytab.Keytab, same func(a, b string) bool) *key
 	return own
 }
 
-// keyFor returns a keytab with just the key that a ticket should be encrypted with, under the name and version in the ticket.
+// keyFor returns a keytab that contains only the key for decrypting t, labelled with the ticket's
+// service name and key version.
 //
-// Those two are not protected, so they only choose among the keys of this identity, and the key must still decrypt the ticket. If no key
-// has the version, the newest is tried, as in Java: keytabs made for Active Directory often have another number than the KDC.
+// The name and version in a ticket are not authenticated. That is safe, because they only select
+// among this identity's own keys, and the selected key must still decrypt the ticket. If no key has
+// the version, the newest key is used, as in Java: keytabs for Active Directory often have a
+// different version number than the KDC.
 func (id identity) keyFor(t *messages.Ticket) (*keytab.Keytab, error) {
 	keys, err := id.keys()
 	if id.keytabRead != nil {

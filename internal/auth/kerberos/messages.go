@@ -15,7 +15,8 @@ import (
 
 var errMalformed = errors.New("invalid Kerberos data")
 
-// The first message of each side begins with the object identifier of Kerberos 5, and the kind of what follows (RFC 4121, 4.1).
+// The first message of each side begins with the Kerberos 5 object identifier, followed by a token
+// id (RFC 4121, 4.1).
 const (
 	mechanismID = "\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02"
 	requestKind = mechanismID + "\x01\x00"
@@ -36,14 +37,14 @@ func unframe(kind string, message []byte) ([]byte, error) {
 	return body, nil
 }
 
-// session is what both sides know after the first message. With it each side signs that it wants no security layer. That ends the login,
-// and proves that the side has the key.
+// session is the state that client and server share after the first message. To end the login, each
+// side signs a "no security layer" message with the session key, which proves that it has that key.
 type session struct {
 	key      types.EncryptionKey
 	sequence uint32
 }
 
-// side is the client or the server, as a signed message names it.
+// side contains the flags and key usage that mark a signed message as the client's or the server's.
 type side struct {
 	flags byte
 	usage uint32
@@ -58,7 +59,8 @@ var (
 const noLayer = 1
 
 func (s session) sign(by side) ([]byte, error) {
-	if !isAES(s.key.KeyType) { // the older types have another format of signed messages
+	// The older encryption types use a different token format.
+	if !isAES(s.key.KeyType) {
 		return nil, fmt.Errorf("the session key has the encryption type %s; only AES is supported", enctypeName(s.key.KeyType))
 	}
 	token := gssapi.WrapToken{Flags: by.flags, SndSeqNum: uint64(s.sequence), Payload: []byte{noLayer, 0, 0, 0}}
@@ -73,14 +75,15 @@ func (s session) verify(by side, message []byte) error {
 	if len(message) <= gssapi.HdrLen {
 		return errMalformed
 	}
-	// Windows rotates what follows the header (RFC 4121, 4.2.5).
+	// Undo the rotation that Windows applies to the bytes after the header (RFC 4121, 4.2.5).
 	head, body := message[:gssapi.HdrLen], message[gssapi.HdrLen:]
 	rotated := int(binary.BigEndian.Uint16(head[6:])) % len(body)
 	var token gssapi.WrapToken
 	if err := token.Unmarshal(slices.Concat(head, body[rotated:], body[:rotated]), by == serverSide); err != nil {
 		return errMalformed
 	}
-	if ok, _ := token.Verify(s.key, by.usage); !ok { // the error would show the right signature
+	// Discard the error of Verify, because its text contains the correct signature.
+	if ok, _ := token.Verify(s.key, by.usage); !ok {
 		return errors.New("the other side does not have the session key")
 	}
 	if len(token.Payload) < 4 || token.Payload[0]&noLayer == 0 {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// A profile is the format of krb5.conf:
+// A profile is a file in the format of krb5.conf:
 //
 //	includedir /etc/krb5.conf.d
 //	[realms]
@@ -15,24 +15,26 @@ import (
 //	        kdc = kdc1.example.com
 //	    }
 //
-// This file reads all that MIT Kerberos or Java reads. Both differ in details, and a file that is valid for one means the same here.
+// MIT Kerberos and Java differ in details of the syntax. This parser accepts every file that either
+// of them accepts, with the same meaning.
 
-// maxNesting limits the braces within braces.
+// maxNesting limits the depth of nested braces.
 const maxNesting = 32
 
-// section is a whole profile, one of its sections, or what stands in braces. Those of one name are merged, also across files.
+// section is a whole profile, a [section], or a block in braces. Sections with the same name are
+// merged, even across files.
 type section struct {
-	values      map[string][]string // in the order of the files
+	values      map[string][]string // all values of each name, in file order
 	sections    map[string]*section
-	finalValues map[string]bool // a * after the name: later values of that name are ignored
-	final       bool            // a * after the section: later sections of its name are ignored
+	finalValues map[string]bool // names marked with *, whose later values are ignored
+	final       bool            // marked with *, so later sections with this name are ignored
 }
 
 func newSection() *section {
 	return &section{values: map[string][]string{}, sections: map[string]*section{}, finalValues: map[string]bool{}}
 }
 
-// sub returns a section within this one, which is empty if there is none.
+// sub returns the named subsection, or an empty section if there is none.
 func (s *section) sub(name string) *section {
 	if found := s.sections[name]; found != nil {
 		return found
@@ -40,7 +42,8 @@ func (s *section) sub(name string) *section {
 	return &section{}
 }
 
-// value returns the first value of a name, which is the one that counts; "" if there is none.
+// value returns the first value of a name, which takes precedence over later values. It returns ""
+// if there is none.
 func (s *section) value(name string) string {
 	if values := s.values[name]; len(values) > 0 {
 		return values[0]
@@ -48,7 +51,8 @@ func (s *section) value(name string) string {
 	return ""
 }
 
-// enter returns the section that the next lines are added to. After a final one, that is a section that nobody reads.
+// enter returns the subsection to add the following lines to. If that subsection is already final,
+// it returns a throwaway section, so the lines are ignored.
 func (s *section) enter(name string, final bool) *section {
 	found := s.sections[name]
 	switch {
@@ -67,12 +71,13 @@ type profileParser struct {
 	root    *section
 	include func(path string, isDirectory bool) error
 
-	open      []*section // the current section, and then the braces that are open in it
-	inUse     bool       // this package reads the current section
-	valueless string     // the name in the line before, if that had no value: a { may follow
+	open      []*section // the current section, followed by its open brace blocks
+	inUse     bool       // this package uses the current section's settings
+	valueless string     // the previous line's name if it had no value, since "{" may follow
 }
 
-// parseProfile adds the text of a file to root, and calls include for the files that it names. No error shows the text.
+// parseProfile parses a file into root, and calls include for each include directive. Errors never
+// quote the file's content.
 func parseProfile(text string, root *section, include func(path string, isDirectory bool) error) error {
 	p := &profileParser{root: root, include: include}
 	number := 0
@@ -101,7 +106,7 @@ func (p *profileParser) line(line string) error {
 		return errors.New("the settings come from a module of MIT Kerberos, which this program cannot load; write them into the file")
 	case line[0] == '[':
 		return p.heading(line)
-	case p.open == nil: // what stands before the first section is a comment
+	case p.open == nil: // text before the first section is ignored
 		return nil
 	case line[0] == '{' && valueless != "":
 		if err := p.openBrace(valueless); err != nil {
@@ -122,7 +127,8 @@ func (p *profileParser) line(line string) error {
 
 func (p *profileParser) current() *section { return p.open[len(p.open)-1] }
 
-// mistake is an error in the sections that have a meaning here. In the others it is for their programs to judge.
+// mistake returns a syntax error if this package uses the current section. Errors in other sections
+// are ignored, because those sections belong to other programs.
 func (p *profileParser) mistake(text string) error {
 	if !p.inUse {
 		return nil
@@ -182,7 +188,8 @@ func withoutComment(written string) string {
 	return written
 }
 
-// valueOf reads a value, which is not empty. Double quotes have the escapes of MIT Kerberos, and single quotes are Java's.
+// valueOf unquotes a non-empty value. It supports double quotes with the escapes of MIT Kerberos,
+// and single quotes as in Java.
 func valueOf(written string) string {
 	if inner, _, closed := strings.Cut(written[1:], "'"); written[0] == '\'' && closed {
 		return strings.TrimSpace(inner)

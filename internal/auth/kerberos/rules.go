@@ -12,9 +12,10 @@ import (
 
 const rulesKey = "sasl.kerberos.principal.to.local.rules"
 
-// rule is RULE:[parts:format](pattern)s/from/to/g/L, where all after the brackets is optional. The zero value is DEFAULT.
+// rule is a parsed RULE:[parts:format](pattern)s/from/to/g/L. Everything after the square brackets
+// is optional. The zero value is the rule DEFAULT.
 type rule struct {
-	parts   int    // of the principals that it is for: 1 for ann@REALM, 2 for kafka/host@REALM
+	parts   int    // number of components to match: 1 for ann@REALM, 2 for kafka/host@REALM
 	format  string // $0 is the realm, $1 the first part
 	pattern *javaregex.Pattern
 	replace func(text, to string) (string, error)
@@ -52,7 +53,7 @@ func parseRules(list string) (rules []rule, err error) {
 	return rules, nil
 }
 
-// userName applies the first rule that fits a principal.
+// userName maps a Kerberos principal to a user name with the first matching rule.
 func userName(rules []rule, parts []string, realm, defaultRealm string) (string, error) {
 	if len(parts) != 1 && len(parts) != 2 {
 		return "", errors.New("the principal must be NAME@REALM or NAME/HOST@REALM")

@@ -15,15 +15,16 @@ import (
 // Settings returns the text of one of Kafka's settings or Java's properties; "" if it is not set.
 type Settings func(name string) string
 
-// anyPrincipal lets a server be each principal of its service that the keytab has.
+// anyPrincipal, as the principal option, lets a server accept tickets for any principal of its
+// service in the keytab.
 const anyPrincipal = "*"
 
-// identity is who this process is for Kerberos.
+// identity is the Kerberos principal and configuration of this process.
 type identity struct {
-	options   map[string]string // of the login module
+	options   map[string]string // options of the Krb5LoginModule
 	config    *configuration
-	service   string // the first part of the servers' principals
-	principal string // as it is written; name and realm are its parts
+	service   string // the service name, such as "kafka"
+	principal string // the principal as configured; name and realm are parsed from it
 	name      types.PrincipalName
 	realm     string
 
@@ -58,7 +59,8 @@ func (id identity) String() string {
 
 func (id identity) has(option string) bool { return strings.EqualFold(id.options[option], "true") }
 
-// guarded calls f, which decodes foreign bytes with gokrb5. That library panics on some that are too short.
+// guarded calls f, and turns a panic into errMalformed. gokrb5 panics on some truncated input, so
+// untrusted bytes must be decoded inside guarded.
 func guarded(f func() error) (err error) {
 	defer func() {
 		if recover() != nil {

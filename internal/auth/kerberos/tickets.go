@@ -21,7 +21,7 @@ type ticket struct {
 	messages.Ticket
 	key            types.EncryptionKey
 	client         types.PrincipalName
-	realm          string // of the client
+	realm          string // the client's realm
 	renew, expires time.Time
 }
 
@@ -30,7 +30,8 @@ type tickets struct {
 	byHost map[string]ticket
 }
 
-// ticketFor returns a ticket for the service at a host. While the KDC does not answer, the last one is used until it expires.
+// ticketFor returns a service ticket for a host. If the KDC is unavailable, it returns the cached
+// ticket until that ticket expires.
 func (i *Initiator) ticketFor(host string) (ticket, error) {
 	i.tickets.mu.Lock()
 	defer i.tickets.mu.Unlock()
@@ -53,8 +54,9 @@ func (i *Initiator) ticketFor(host string) (ticket, error) {
 	return t, nil
 }
 
-// request gets a ticket for the service at a host. As Java does, it first asks the KDC of its own realm, which may refer it to another.
-// Then it tries the realm that krb5.conf gives to the host, which must trust the own one directly.
+// request gets a service ticket for a host. Like Java, it first asks the KDC of the client's realm,
+// which may refer it to another realm. If that fails, it tries the realm that krb5.conf maps the
+// host to, which must trust the client's realm directly.
 func (id identity) request(host string) (ticket, error) {
 	if len(id.config.LibDefaults.DefaultTGSEnctypeIDs) == 0 {
 		return ticket{}, errors.New("permitted_enctypes and default_tgs_enctypes in krb5.conf leave no type of AES, and only those are supported")
@@ -80,7 +82,8 @@ func (id identity) request(host string) (ticket, error) {
 	return t, nil
 }
 
-// exchange shows a ticket-granting ticket to the KDC of a realm, and gets a ticket for a service.
+// exchange presents a ticket-granting ticket to a realm's KDC, and returns a ticket for the
+// service.
 func (id identity) exchange(kdc *client.Client, realm string, granting ticket, service types.PrincipalName) (ticket, error) {
 	if err := errors.Join(id.config.checkKDCs(realm), id.config.checkEnctype("the ticket-granting ticket", granting.key.KeyType)); err != nil {
 		return ticket{}, err
@@ -96,7 +99,8 @@ func (id identity) exchange(kdc *client.Client, realm string, granting ticket, s
 	return t, id.config.checkEnctype("the session key", t.key.KeyType)
 }
 
-// login returns a ticket-granting ticket: that of kinit if the login module allows it, or else a new one.
+// login returns a ticket-granting ticket, from kinit's cache if useTicketCache is set, and
+// otherwise or as a fallback by using the keytab.
 func (id identity) login() (*client.Client, ticket, error) {
 	if id.has("useTicketCache") {
 		if kdc, t, err := id.fromCache(); err == nil || !id.has("useKeyTab") {
@@ -116,9 +120,12 @@ func (id identity) login() (*client.Client, ticket, error) {
 	return kdc, ticket{Ticket: r.Ticket, key: r.DecryptedEncPart.Key}, err
 }
 
-// firstRequest asks for a ticket-granting ticket, with the types of encryption that krb5.conf allows. Those of the keytab come first, since
-// the KDC encrypts its answer with the first that it has a key for; the others may serve for the session key. Keys of types that are not
-// allowed are removed from the keytab, so that no answer of a KDC can have one used.
+// firstRequest builds the AS-REQ for a ticket-granting ticket, with the encryption types that
+// krb5.conf allows. The types in the keytab come first, because the KDC encrypts its reply with the
+// first type for which it has a key. The other types can still be used for the session key.
+//
+// firstRequest also removes the keys of forbidden types from keys, so that no KDC reply can cause
+// their use.
 func (id identity) firstRequest(keys *keytab.Keytab) (messages.ASReq, error) {
 	if err := id.config.checkKDCs(id.realm); err != nil {
 		return messages.ASReq{}, err

@@ -9,14 +9,17 @@ import (
 	"gregor/internal/base/words"
 )
 
-// An error that has a command ends with it, after "run: ", so that it can be copied. The commands ask for passwords, and never contain one.
+// An error that suggests a command ends with "run: " and the command, so that it is easy to copy.
+// The commands prompt for passwords, and never contain one.
 
-// unsupportedError is a way of protecting a store or a key that openssl may know, but this package does not.
+// unsupportedError reports an encryption or MAC scheme that this package does not support, but that
+// openssl may be able to convert.
 type unsupportedError string
 
 func (e unsupportedError) Error() string { return string(e) }
 
-// convert refuses a file, and names the command that makes a usable one beside it. The command has a %s for each of the two files.
+// convert returns an error with a command that writes a converted copy next to the store's file.
+// command is a format string that receives the source and target paths.
 func (r *reader) convert(cause, extension, settings, command string) error {
 	from := words.Path(r.Path)
 	if from == "" {
@@ -32,7 +35,8 @@ func (r *reader) convertToPEM(cause, command string) error {
 	return r.convert(cause, ".pem", " with "+r.Names.Type+"=PEM", command)
 }
 
-// convertPKCS12 names the command that takes the keys or the certificates out of a PKCS12 store.
+// convertPKCS12 returns an error with the command that extracts the keys or certificates of a
+// PKCS12 store to PEM.
 func (r *reader) convertPKCS12(cause string) error {
 	command := "openssl pkcs12"
 	if r.needsLegacy {
@@ -44,14 +48,15 @@ func (r *reader) convertPKCS12(cause string) error {
 	return r.convert(cause, ".pem", " with "+r.Names.Type+"=PEM, if all certificates in it are to be trusted", command+" -nokeys -in %s -out %s")
 }
 
-// withConversion adds a command to an error about an unsupported protection. It returns other errors as they are.
+// withConversion adds a conversion command to an unsupportedError. It returns other errors
+// unchanged.
 func (r *reader) withConversion(err error) error {
 	var unsupported unsupportedError
 	switch {
 	case !errors.As(err, &unsupported):
 		return err
 	case r.form == formPKCS12:
-		r.needsLegacy = true // an algorithm that is not known here may be among openssl's old ones
+		r.needsLegacy = true // an unknown algorithm may need openssl's legacy provider
 		return r.convertPKCS12(err.Error())
 	case r.form != formPEM:
 		return err
@@ -69,7 +74,8 @@ func (r *reader) refuseBCFKS() error {
 			" -providerclass org.bouncycastle.jcajce.provider.BouncyCastleFipsProvider -providerpath bc-fips.jar")
 }
 
-// refuseDamagedBlock names the command that leaves the block out, if the block has lines of its own in a file.
+// refuseDamagedBlock returns the error for a damaged PEM block. For a multi-line block in a trust
+// store file, the error includes a command that removes the block.
 func (r *reader) refuseDamagedBlock(b block) error {
 	cause := fmt.Sprintf("the block %s in line %d is damaged: %v", b.label, b.firstLine, b.err)
 	if r.Path == "" || r.wantsKeys || b.lastLine <= b.firstLine {

@@ -2,14 +2,15 @@ package keystore
 
 import "bytes"
 
-// aliases are the entries of a store by their names. Of two with the same name Java keeps the later one. So does this: keytool does not
-// list the earlier one, and what the operator cannot see must not be trusted.
+// aliases contains the entries of a store by alias. As in Java, a later entry replaces an earlier
+// entry with the same alias. keytool does not list the earlier entry, and a certificate that the
+// operator cannot see must not be trusted.
 type aliases struct {
 	index map[string]int
 	all   []aliasEntry
 }
 
-// aliasEntry is a private key, a trusted certificate, or with neither a secret key.
+// aliasEntry is a private key or a trusted certificate. If both fields are nil, it is a secret key.
 type aliasEntry struct {
 	key     *keyEntry
 	trusted *certificate

@@ -20,7 +20,8 @@ const (
 	oidJavaTrust    = "2.16.840.1.113894.746875.1.1" // Java's mark of a trusted certificate
 )
 
-// maxKeys limits the private keys of a store, because each is compared with all its certificates.
+// maxKeys limits the number of private keys in a store, because each key is compared with all
+// certificates.
 const maxKeys = 1000
 
 type safeBag struct {
@@ -32,7 +33,7 @@ type safeBag struct {
 	} `asn1:"set,optional"`
 }
 
-// labels are the attributes of a bag that Java looks at.
+// labels are the PKCS12 bag attributes that Java uses.
 type labels struct {
 	alias   string
 	keyID   []byte
@@ -57,12 +58,13 @@ func (bag safeBag) labels() (l labels, err error) {
 	return l, nil
 }
 
-// bagReader makes entries of bags by Java's rules. They decide which certificate is a key's own, and so what a trust store trusts.
+// bagReader converts PKCS12 bags into store entries by Java's rules. These rules determine which
+// certificate belongs to a key, and therefore which certificates a trust store trusts.
 type bagReader struct {
 	*reader
 	named        aliases
 	unnamed      int // how many entries got a number as their alias
-	shrouded     int // how many encrypted private keys there were
+	shrouded     int // number of encrypted private keys read so far
 	keys         []labeled[keyEntry]
 	unmarked     []labeled[certificate]
 	certificates []*certificate
@@ -73,7 +75,8 @@ type labeled[T any] struct {
 	value *T
 }
 
-// implicitKeyID joins a store's first key with the first certificate of a safe after it, if neither has an id.
+// implicitKeyID is the default localKeyID. It links a store's first key to the first certificate of
+// a later safe, if neither has an id.
 const implicitKeyID = "01"
 
 func (b *bagReader) readSafe(data []byte) error {
@@ -155,7 +158,8 @@ func (b *bagReader) addCertificate(data []byte, l labels, firstOfSafe bool) erro
 	return nil
 }
 
-// ownCertificate is the certificate with the key's id and alias, or else the last with its id, or else the last with its alias.
+// ownCertificate returns the certificate that belongs to a key. It prefers a match of both id and
+// alias, then the last match by id, and then the last match by alias.
 func (b *bagReader) ownCertificate(key labels) *certificate {
 	var byID, byAlias *certificate
 	for _, c := range b.unmarked {

@@ -8,7 +8,7 @@ import (
 const (
 	tagOctetString = 0x04
 	tagSequence    = 0x30
-	constructed    = 0x20 // the bit of a tag
+	constructed    = 0x20 // the tag bit that marks a constructed value
 
 	maxDepth    = 32
 	maxElements = 500_000
@@ -16,7 +16,7 @@ const (
 
 var errBER = errors.New("its ASN.1 structure is damaged or cut off")
 
-// unmarshalBER is asn1.Unmarshal for BER. It ignores what follows the first value, as Java does.
+// unmarshalBER is like asn1.Unmarshal, but accepts BER. Like Java, it ignores trailing bytes.
 func unmarshalBER(ber []byte, value any) error {
 	der, _, err := toDER(ber)
 	if err != nil {
@@ -28,14 +28,16 @@ func unmarshalBER(ber []byte, value any) error {
 	return nil
 }
 
-// isOneSequence reports whether data is a SEQUENCE and nothing else. It tells what was decrypted with the right password from noise.
+// isOneSequence reports whether data is exactly one ASN.1 SEQUENCE. That distinguishes correctly
+// decrypted data from the noise that a wrong password yields.
 func isOneSequence(data []byte) bool {
 	_, rest, err := toDER(data)
 	return err == nil && len(rest) == 0 && data[0] == tagSequence
 }
 
-// toDER rewrites the first value of ber so that encoding/asn1 reads it: lengths become definite and minimal, and an OCTET STRING in
-// pieces becomes one. Windows, NSS and Bouncy Castle write such stores.
+// toDER rewrites the first value of ber so that encoding/asn1 can parse it: lengths become definite
+// and minimal, and chunked OCTET STRINGs are joined. Windows, NSS and Bouncy Castle write stores
+// that need this.
 func toDER(ber []byte) (der, rest []byte, err error) {
 	d := berDecoder{elementsLeft: maxElements}
 	tag, content, rest, err := d.element(ber, 0)
@@ -90,7 +92,8 @@ func (d *berDecoder) element(ber []byte, depth int) (tag byte, content, rest []b
 	return tag, content, rest, nil
 }
 
-// berHeader reads a tag and a length, which is -1 if it is indefinite. No store has tags of several bytes.
+// berHeader parses a tag and a length. An indefinite length is returned as -1. Multi-byte tags are
+// rejected, because no store uses them.
 func berHeader(ber []byte) (tag byte, length int, rest []byte, ok bool) {
 	if len(ber) < 2 || ber[0] == 0 || ber[0]&0x1f == 0x1f {
 		return 0, 0, nil, false

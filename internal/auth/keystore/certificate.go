@@ -18,20 +18,22 @@ const maxChain = 32
 
 var errNoCertificate = errors.New("it is not a certificate")
 
-// certificate is a certificate of a store. Java reads some that crypto/x509 refuses; those can still be shown as part of a chain.
+// certificate is a certificate in a store. It may be one that Java accepts but crypto/x509 cannot
+// parse, which can still be sent as part of a chain.
 type certificate struct {
 	raw             []byte
-	name            string // the subject, for people
-	subject, issuer string // in a form that can be compared
+	name            string // the subject, formatted for messages
+	subject, issuer string // canonical forms for comparison; see readName
 	keyAlgorithm    string
-	parsed          *x509.Certificate // nil if err says why
+	parsed          *x509.Certificate // nil if parsing failed with err
 	err             error
 
-	// What openssl's settings in a block TRUSTED CERTIFICATE rule out.
+	// notForServers and notForClients are the restrictions from an openssl TRUSTED CERTIFICATE
+	// block.
 	notForServers, notForClients bool
 }
 
-// outline is the parts that every certificate has (RFC 5280, 4.1).
+// outline contains the mandatory fields of a certificate (RFC 5280, 4.1).
 type outline struct {
 	Signed struct {
 		Version   int `asn1:"optional,explicit,tag:0"`
@@ -68,7 +70,8 @@ func readCertificate(data []byte) (c *certificate, rest []byte, err error) {
 	return c, rest, nil
 }
 
-// readName returns a name as text, and in a form that ignores case, blanks and the types of strings, as Java's comparison does.
+// readName returns a distinguished name as display text and in canonical form. Like Java's
+// comparison, the canonical form ignores case, repeated spaces and ASN.1 string types.
 func readName(der []byte) (text, canonical string) {
 	var name pkix.RDNSequence
 	if _, err := asn1.Unmarshal(der, &name); err != nil {
@@ -78,11 +81,13 @@ func readName(der []byte) (text, canonical string) {
 	return text, strings.ToLower(strings.Join(strings.Fields(text), " "))
 }
 
-// parseWithAnySerial parses a certificate whose serial number may be negative. crypto/x509 refuses those unless the main module has
-// the setting x509negativeserial=1, as ours has, but a program that embeds a broker may not.
+// parseWithAnySerial is like x509.ParseCertificate, but accepts a negative serial number.
+// crypto/x509 accepts one only with GODEBUG x509negativeserial=1, which gregor's main module sets,
+// but a program that embeds a broker may not.
 //
-// It parses a copy with a positive number, and then restores the byte. The Raw fields of the result are parts of that copy, so they
-// have the signed bytes again.
+// It parses a copy in which the first byte of the serial number is made positive, and then restores
+// that byte. The Raw fields of the result point into the copy, so they contain the signed bytes
+// again.
 func parseWithAnySerial(der []byte) (*x509.Certificate, error) {
 	var (
 		parts  outline
@@ -95,7 +100,7 @@ func parseWithAnySerial(der []byte) (*x509.Certificate, error) {
 	if _, err := asn1.Unmarshal(parts.Signed.Serial.FullBytes, &number); err != nil || number.Sign() >= 0 {
 		return x509.ParseCertificate(der)
 	}
-	serial := parts.Signed.Serial.Bytes // a part of der
+	serial := parts.Signed.Serial.Bytes // points into der
 	first := serial[0]
 	serial[0] = 1
 	c, err := x509.ParseCertificate(der)
@@ -107,13 +112,14 @@ func parseWithAnySerial(der []byte) (*x509.Certificate, error) {
 	return c, nil
 }
 
-// isFor reports whether the certificate has the public key of a private key.
+// isFor reports whether the certificate's public key belongs to the private key.
 func (c *certificate) isFor(key crypto.Signer) bool {
 	public, ok := key.Public().(interface{ Equal(crypto.PublicKey) bool })
 	return ok && c.parsed != nil && public.Equal(c.parsed.PublicKey)
 }
 
-// isChain reports whether each certificate is followed by one with the name of its issuer, and none by itself.
+// isChain reports whether each certificate is followed by its issuer, judged by name, and is not
+// immediately repeated.
 func isChain(certs []*certificate) bool {
 	for i := 1; i < len(certs); i++ {
 		if certs[i-1].issuer != certs[i].subject || bytes.Equal(certs[i-1].raw, certs[i].raw) {
@@ -123,7 +129,7 @@ func isChain(certs []*certificate) bool {
 	return true
 }
 
-// buildChain returns the leaf and then each issuer that is among all.
+// buildChain returns leaf followed by its chain of issuers, as far as the slice all contains them.
 func buildChain(leaf *certificate, all []*certificate) []*certificate {
 	chain := []*certificate{leaf}
 	for at := leaf; !at.isSelfSigned() && len(chain) < maxChain; {
@@ -141,7 +147,8 @@ func (c *certificate) isSelfSigned() bool {
 	return c.subject == c.issuer && (issuers == nil || own == nil || bytes.Equal(own, issuers))
 }
 
-// findIssuer goes by the name. Key identifiers tell apart the certificates of an authority that has changed its key.
+// findIssuer returns the certificate whose subject is c's issuer, or nil. Key identifiers
+// distinguish the certificates of a CA that has changed its key.
 func (c *certificate) findIssuer(all []*certificate) *certificate {
 	_, wanted := c.keyIDs()
 	var withoutID *certificate

@@ -24,8 +24,9 @@ const (
 // A decrypter returns the plain text, or nil if the key is evidently wrong.
 type decrypter func(key, iv, data []byte) []byte
 
-// decrypt opens a private key or a part of a PKCS12 store with one of the passwords. Both are a SEQUENCE, which tells the right one.
-// The old ciphers are only read, to open the files that people have.
+// decrypt decrypts a private key or a PKCS12 safe by trying each password. A password is correct if
+// the result is a valid SEQUENCE. Weak ciphers are supported only so that existing files can be
+// read.
 func (r *reader) decrypt(algorithm pkix.AlgorithmIdentifier, data []byte, passwords []string) ([]byte, error) {
 	for _, password := range passwords {
 		var (
@@ -50,7 +51,7 @@ func (r *reader) decrypt(algorithm pkix.AlgorithmIdentifier, data []byte, passwo
 	return nil, ErrPassword
 }
 
-// decryptPBES2 is RFC 8018, 6.2.
+// decryptPBES2 implements PBES2 decryption (RFC 8018, 6.2).
 func (r *reader) decryptPBES2(der, data []byte, password string) ([]byte, error) {
 	var wrapped struct { // old versions of Java wrote the name of the algorithm twice
 		Algorithm  asn1.ObjectIdentifier
@@ -83,8 +84,8 @@ func (r *reader) decryptPBES2(der, data []byte, password string) ([]byte, error)
 	return cbc(newCipher)(key, parameters.Cipher.Parameters.Bytes, data), nil
 }
 
-// oldScheme is an encryption whose parameters are a salt and a number of iterations: PBES1 (RFC 8018, 6.1), those of PKCS12
-// (RFC 7292, C), and that of JCEKS.
+// oldScheme is a password-based encryption scheme whose only parameters are a salt and an iteration
+// count: PBES1 (RFC 8018, 6.1), the PKCS12 schemes (RFC 7292, C), or the JCEKS scheme.
 type oldScheme struct {
 	derive  func(password string, salt []byte, iterations int) (key, iv []byte)
 	decrypt decrypter

@@ -19,7 +19,8 @@ const (
 
 var errDamagedStore = errors.New("the store is damaged or cut off; restore it, and copy it as a binary file")
 
-// jksEntries reads a JKS or JCEKS store: a magic number, a version, the entries, and a hash of the password and all that.
+// jksEntries parses a JKS or JCEKS store, which consists of a magic number, a version, the entries,
+// and a hash of the password and the preceding bytes.
 func (r *reader) jksEntries(data []byte) (*entries, error) {
 	in := cryptobyte.String(data)
 	var version, count uint32
@@ -34,7 +35,8 @@ func (r *reader) jksEntries(data []byte) (*entries, error) {
 			entry aliasEntry
 			ok    bool
 		)
-		if !in.ReadUint32(&kind) || !in.ReadUint16LengthPrefixed(&alias) || !in.Skip(8) { // the date
+		// The 8 skipped bytes are the entry's creation date.
+		if !in.ReadUint32(&kind) || !in.ReadUint16LengthPrefixed(&alias) || !in.Skip(8) {
 			return nil, errDamagedStore
 		}
 		switch kind {
@@ -50,7 +52,7 @@ func (r *reader) jksEntries(data []byte) (*entries, error) {
 		}
 		named.put(r, string(alias), entry)
 	}
-	// Without a password Java does not check the store either.
+	// Like Java, skip the integrity check if no password is set.
 	if r.Password != "" {
 		if err := r.checkJKS(data[:len(data)-len(in)], in); err != nil {
 			return nil, err
@@ -115,7 +117,8 @@ func (r *reader) wrongStorePassword() error {
 	return fmt.Errorf("%w in %s, or the store is damaged", ErrPassword, r.Names.Password)
 }
 
-// decryptJKSKey opens a key of a JKS store: a salt, the key XOR a chain of hashes, and a hash that tells whether the password is right.
+// decryptJKSKey decrypts a JKS private key, and returns nil if the password is wrong. data consists
+// of a salt, the key XORed with a stream of chained hashes, and a checksum.
 func decryptJKSKey(data []byte, password string) []byte {
 	if len(data) < 2*sha1.Size {
 		return nil

@@ -30,7 +30,8 @@ const (
 	maxScryptBlocks = 64 << 20 / 128
 )
 
-// spend counts the iterations of a derivation before it is made.
+// spend charges a key derivation's iterations against the limits. It is called before the
+// derivation, so that a crafted file cannot use unbounded CPU time.
 func (r *reader) spend(iterations int) error {
 	switch {
 	case iterations < 1:
@@ -92,7 +93,7 @@ func hashOf(h hash.Hash, parts ...[]byte) []byte {
 	return h.Sum(nil)
 }
 
-// rehash replaces sum with the hash of sum and suffix, so many times.
+// rehash applies sum = h(sum + suffix) the given number of times. It overwrites sum.
 func rehash(h hash.Hash, sum, suffix []byte, times int) []byte {
 	for range times {
 		h.Reset()
@@ -159,14 +160,14 @@ func (r *reader) deriveScrypt(der []byte, password string, size int) ([]byte, er
 	return scrypt.Key([]byte(password), p.Salt, p.Cost, p.BlockSize, p.Parallelism, size)
 }
 
-// What PKCS12 derives bytes for.
+// The purpose ids of the PKCS12 key derivation (RFC 7292, B.3).
 const (
 	purposeKey = 1
 	purposeIV  = 2
 	purposeMAC = 3
 )
 
-// derivePKCS12 is the derivation of RFC 7292, B.2.
+// derivePKCS12 implements the key derivation of RFC 7292, B.2.
 func derivePKCS12(newHash func() hash.Hash, purpose byte, password string, salt []byte, iterations, size int) []byte {
 	h := newHash()
 	blockSize := h.BlockSize()
@@ -179,7 +180,7 @@ func derivePKCS12(newHash func() hash.Hash, purpose byte, password string, salt 
 		if len(out) >= size {
 			return out[:size]
 		}
-		// Each block of the input is a number, to which the repeated sum and 1 are added.
+		// Treat each input block as a big-endian integer, and add addend+1 to it.
 		addend := fillBlocks(sum, blockSize)
 		for number := range slices.Chunk(input, blockSize) {
 			carry := 1
@@ -192,7 +193,7 @@ func derivePKCS12(newHash func() hash.Hash, purpose byte, password string, salt 
 	}
 }
 
-// fillBlocks repeats data up to the end of its last block.
+// fillBlocks repeats data until its length is a multiple of blockSize.
 func fillBlocks(data []byte, blockSize int) []byte {
 	out := make([]byte, (len(data)+blockSize-1)/blockSize*blockSize)
 	for i := range out {
@@ -201,7 +202,8 @@ func fillBlocks(data []byte, blockSize int) []byte {
 	return out
 }
 
-// deriveJCEKS is Java's PBEWithMD5AndTripleDES. Each half of a salt of 8 bytes gives half of the key and the IV.
+// deriveJCEKS implements the key derivation of Java's PBEWithMD5AndTripleDES. Each half of the
+// 8-byte salt yields half of the output, which is split into key and IV.
 func deriveJCEKS(password string, salt []byte, iterations int) (key, iv []byte) {
 	first, second := slices.Clone(salt[:len(salt)/2]), salt[len(salt)/2:]
 	if bytes.Equal(first, second) {

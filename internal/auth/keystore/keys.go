@@ -9,7 +9,8 @@ import (
 	"slices"
 )
 
-// Keys returns the private keys in the order of their aliases, each with its chain and its Leaf. Without an error there is at least one.
+// Keys returns the private keys, sorted by alias, each with its chain and its Leaf. If err is nil,
+// there is at least one key.
 func (s Store) Keys() (pairs []tls.Certificate, warnings []string, err error) {
 	r := s.reader(true)
 	all, err := r.read()
@@ -71,7 +72,8 @@ func (r *reader) keyPair(entry keyEntry) (tls.Certificate, error) {
 	return pair, nil
 }
 
-// certificateOf finds the certificate of a key: the one that the store assigns to it, or else the first with its public key.
+// certificateOf returns the certificate for a key. It prefers the certificate that the store links
+// to the key, and otherwise takes the first certificate with the matching public key.
 func certificateOf(key crypto.Signer, entry keyEntry) (*certificate, error) {
 	if len(entry.certificates) == 0 {
 		return nil, errors.New("the store holds no certificate for it")
@@ -94,8 +96,9 @@ func certificateOf(key crypto.Signer, entry keyEntry) (*certificate, error) {
 	return nil, fmt.Errorf("it does not belong to the certificate %q", meant.name)
 }
 
-// chain is the certificates that a key shows. JKS and PEM have them in an order, which is kept if it is a chain: it may go on after
-// a root, with a certificate that another root has signed. PKCS12 has no order.
+// chain returns the certificate chain to present for leaf. JKS and PEM store certificates in order,
+// and that order is kept if it forms a chain, because it may continue past a root with a
+// cross-signed certificate. PKCS12 has no order, so its chain is always rebuilt.
 func (r *reader) chain(leaf *certificate, all []*certificate) []*certificate {
 	if r.form != formPKCS12 && all[0] == leaf && isChain(all) {
 		return all

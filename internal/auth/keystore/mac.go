@@ -9,7 +9,8 @@ import (
 
 const oidPBMAC1 = "1.2.840.113549.1.5.14"
 
-// The sizes of a key of PBMAC1 (RFC 9579). With a shorter one a MAC could be forged without the password.
+// Limits for the size of a PBMAC1 key (RFC 9579). With a shorter key, a MAC could be forged without
+// the password.
 const (
 	minMACKeyBytes = 20
 	maxMACKeyBytes = 64

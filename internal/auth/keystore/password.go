@@ -10,15 +10,15 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// spellings are the passwords that the text of a setting may stand for, the most likely first:
+// spellings returns the variants of a configured password to try, the most likely first:
+//   - trimmed of white space, because Kafka trims every value;
+//   - unchanged, for a password that really begins or ends with white space;
+//   - both of these with their UTF-8 bytes read as Latin-1. Kafka reads properties files that way,
+//     and openssl 1.0 and some libraries treat passwords that way when they write a store;
+//   - with the high bit of each byte cleared, as Java 25 does for the old PKCS12 ciphers.
 //
-//   - without blanks and line ends around it, because Kafka trims every value;
-//   - as it is, for a store whose password really has them;
-//   - each with one letter for each byte of its UTF-8. Kafka reads a properties file as ISO 8859-1, and openssl 1.0 and some
-//     libraries make the same of a password when they write a store;
-//   - with only seven bits of each byte, which is what Java 25 gives to the old ciphers of PKCS12.
-//
-// An empty password has two forms in PKCS12, with and without a terminator. A zero byte stands for the second, as in Java.
+// PKCS12 has two encodings of the empty password, with and without a terminator. As in Java, "\x00"
+// stands for the second.
 func spellings(password string) []string {
 	trimmed := strings.TrimFunc(password, func(r rune) bool { return r <= ' ' })
 	var all []string
@@ -42,7 +42,8 @@ func (r *reader) keyPasswords() []string {
 	case r.KeyPassword == "":
 		return spellings(r.Password)
 	case r.form == formPKCS12:
-		// keytool ignores -keypass for PKCS12, so people set a key password that the key does not have.
+		// Also try the store's password. keytool ignores -keypass for PKCS12, so users often
+		// configure a key password that was never applied.
 		return append(spellings(r.KeyPassword), spellings(r.Password)...)
 	}
 	return spellings(r.KeyPassword)
@@ -56,7 +57,8 @@ func sevenBits(text string) string {
 	return string(out)
 }
 
-// utf16Bytes is a password as Java has it, high bytes first. Text that is not UTF-8 is ISO 8859-1.
+// utf16Bytes encodes a password as big-endian UTF-16, as Java does. A password that is not valid
+// UTF-8 is read as Latin-1.
 func utf16Bytes(password string) []byte {
 	if !utf8.ValidString(password) {
 		password = properties.DecodeLatin1(password)
@@ -68,7 +70,7 @@ func utf16Bytes(password string) []byte {
 	return out
 }
 
-// pkcs12Bytes is a password as PKCS12 has it (RFC 7292, B.1).
+// pkcs12Bytes encodes a password for the PKCS12 key derivation (RFC 7292, B.1).
 func pkcs12Bytes(password string) []byte {
 	if password == "\x00" {
 		return nil

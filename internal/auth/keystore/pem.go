@@ -8,13 +8,14 @@ import (
 	"sync"
 )
 
-// block is a block of PEM text, or with only data a private key of another store.
+// block is a PEM block. A private key from a JKS or PKCS12 store is represented as a block with
+// only data set.
 type block struct {
-	label   string // "CERTIFICATE"
+	label   string // for example "CERTIFICATE"
 	dekInfo string // the cipher and the IV of openssl's traditional encryption
 	data    []byte
 	err     error // why the block is damaged
-	// commented says that a # stands before the block.
+	// commented is set if the BEGIN line is commented out with #.
 	commented           bool
 	firstLine, lastLine int
 }
@@ -24,16 +25,18 @@ const maxBlocks = 25_000
 
 var (
 	pemBoundary = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`-(BEGIN|END)\s*([A-Z][A-Z0-9#.\s]{0,60})-`) })
-	// pemEscape is a line break as YAML, JSON and variables leave it, or the end of a continued line.
+	// pemEscape matches an escaped line break or tab, as left behind by YAML, JSON and environment
+	// variables, and a line continuation.
 	pemEscape = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\\+[nrt\s]`) })
-	// pemEncryption is the headers of an encrypted key. It does not rely on line breaks, which may have vanished.
+	// pemEncryption matches the headers of an encrypted key, even if the line breaks were lost.
 	pemEncryption = sync.OnceValue(func() *regexp.Regexp {
 		return regexp.MustCompile(`^\s*Proc-Type:\s*4,ENCRYPTED\s*DEK-Info:\s*([\w-]+,(?:[[:xdigit:]]{32}|[[:xdigit:]]{16}))`)
 	})
 )
 
-// parsePEM finds the blocks of a text. Unlike encoding/pem it does not need line breaks, which continued lines of a properties file lose,
-// and it returns a damaged block instead of skipping it.
+// parsePEM returns the PEM blocks in text. Unlike encoding/pem, it does not require line breaks,
+// which are lost in the continued lines of a properties file. It also returns damaged blocks
+// instead of skipping them.
 func parsePEM(text string) []block {
 	var (
 		blocks   []block

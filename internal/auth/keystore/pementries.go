@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// The purposes that openssl's settings of a trusted certificate name.
+// The key usages that can appear in the trust settings of an openssl TRUSTED CERTIFICATE block.
 const (
 	oidServerAuth = "1.3.6.1.5.5.7.3.1"
 	oidClientAuth = "1.3.6.1.5.5.7.3.2"
 	oidAnyUsage   = "2.5.29.37.0"
 )
 
-// pemEntries makes the entries of PEM text. Blocks of other kinds, such as EC PARAMETERS, do not matter.
+// pemEntries converts PEM blocks into store entries. It ignores blocks that are neither keys nor
+// certificates, such as EC PARAMETERS.
 func (r *reader) pemEntries(withCertificates, withKey []block) (*entries, error) {
 	certs, err := r.pemCertificates(withCertificates)
 	if err != nil {
@@ -56,7 +57,8 @@ func (r *reader) pemCertificates(blocks []block) ([]*certificate, error) {
 		if b.err != nil {
 			return nil, r.refuseDamagedBlock(b)
 		}
-		if more, err := pkcs7Certificates(b.data); err == nil { // Windows gives it the label CERTIFICATE
+		// Try PKCS7 whatever the label is, because Windows labels PKCS7 bundles as CERTIFICATE.
+		if more, err := pkcs7Certificates(b.data); err == nil {
 			bundled = append(bundled, more...)
 			continue
 		}
@@ -70,7 +72,8 @@ func (r *reader) pemCertificates(blocks []block) ([]*certificate, error) {
 		}
 		certs = append(certs, c)
 	}
-	// Kafka does not read PKCS7. A trust store that works there must not trust more here.
+	// Kafka ignores PKCS7 blocks. A trust store that works in Kafka must not trust more
+	// certificates in gregor.
 	if !r.wantsKeys && len(certs) > 0 && len(bundled) > 0 {
 		r.warn("its PKCS7 blocks are not trusted, as in Apache Kafka; to trust them, replace them with what openssl pkcs7 -print_certs prints")
 		return certs, nil
@@ -78,8 +81,8 @@ func (r *reader) pemCertificates(blocks []block) ([]*certificate, error) {
 	return append(certs, bundled...), nil
 }
 
-// restrict applies the settings that openssl writes after a certificate: the purposes for which alone it is trusted, and those for
-// which it is rejected.
+// restrict applies the trust settings that openssl appends to a certificate: a list of allowed
+// usages and a list of rejected usages.
 func (c *certificate) restrict(der []byte) error {
 	if len(der) == 0 {
 		return nil
@@ -99,7 +102,8 @@ func (c *certificate) restrict(der []byte) error {
 	return nil
 }
 
-// pkcs7Certificates returns the certificates of a SignedData (RFC 5652, 5.1), in which authorities hand out chains.
+// pkcs7Certificates returns the certificates in a PKCS7 SignedData (RFC 5652, 5.1), a format in
+// which CAs distribute chains.
 func pkcs7Certificates(data []byte) ([]*certificate, error) {
 	var (
 		info   contentInfo

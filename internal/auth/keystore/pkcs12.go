@@ -40,7 +40,8 @@ func beginsAsPKCS12(data []byte) bool {
 	return ok && tag == tagSequence && bytes.HasPrefix(rest, []byte{2, 1, 3})
 }
 
-// isBCFKS looks for the two parts of such a store: the encrypted entries, and their MAC with its parameters.
+// isBCFKS reports whether data has the structure of a Bouncy Castle BCFKS store: encrypted entries,
+// followed by a MAC with its parameters.
 func isBCFKS(data []byte) bool {
 	var store struct {
 		Entries encryptedKey
@@ -72,7 +73,7 @@ func (r *reader) readPKCS12(data []byte) (*entries, error) {
 	if err := unmarshalBER(file.Content.Content.Bytes, &content); err != nil {
 		return nil, err
 	}
-	// Without a password Java does not check the store either.
+	// Like Java, skip the integrity check if no password is set.
 	if file.MAC.FullBytes != nil && r.Password != "" {
 		if err := r.checkMAC(file.MAC.FullBytes, content); err != nil {
 			return nil, err
@@ -102,7 +103,7 @@ func (r *reader) readPKCS12(data []byte) (*entries, error) {
 	return all, nil
 }
 
-// openSafe returns the bags of one part of a store.
+// openSafe returns the encoded bags of one safe of a PKCS12 store, and decrypts them if necessary.
 func (r *reader) openSafe(safe contentInfo) (plain []byte, err error) {
 	if safe.Type.String() == oidData {
 		err = unmarshalBER(safe.Content.Bytes, &plain)
@@ -116,7 +117,8 @@ func (r *reader) openSafe(safe contentInfo) (plain []byte, err error) {
 		return nil, err
 	}
 	data := encrypted.Content.Data.Bytes
-	if encrypted.Content.Data.IsCompound { // an OCTET STRING in pieces, under another tag
+	// The data may be a chunked OCTET STRING with an implicit tag. Join the chunks.
+	if encrypted.Content.Data.IsCompound {
 		if err := unmarshalBER(appendElement(nil, tagOctetString|constructed, data), &data); err != nil {
 			return nil, err
 		}

@@ -38,7 +38,8 @@ type plainKey struct {
 	Key       []byte
 }
 
-// privateKey decrypts a key if necessary, and parses it. Its content tells its form, because the label of a PEM block is often wrong.
+// privateKey decrypts a key if necessary, and parses it. It detects the format from the content,
+// because PEM labels are often wrong.
 func (r *reader) privateKey(b block) (crypto.Signer, error) {
 	switch b.label {
 	case "DSA PRIVATE KEY":
@@ -72,7 +73,8 @@ func (r *reader) privateKey(b block) (crypto.Signer, error) {
 	return nil, fmt.Errorf("%w; if the key's password differs from the store's, set %s", err, r.Names.KeyPassword)
 }
 
-// decryptTraditional opens a key that openssl has encrypted in its own old way, which the header DEK-Info describes.
+// decryptTraditional decrypts a key in openssl's legacy PEM encryption, which the DEK-Info header
+// describes.
 func decryptTraditional(b block, passwords []string) ([]byte, error) {
 	encrypted := &pem.Block{Headers: map[string]string{"DEK-Info": b.dekInfo}, Bytes: b.data}
 	for _, password := range passwords {
@@ -89,7 +91,8 @@ func decryptTraditional(b block, passwords []string) ([]byte, error) {
 	return nil, ErrPassword
 }
 
-// parsePrivateKey parses a key in the form PKCS8, PKCS1 or SEC1, and refuses one that TLS cannot use.
+// parsePrivateKey parses a PKCS8, PKCS1 or SEC1 key. It returns an error for a key that TLS cannot
+// use.
 func parsePrivateKey(ber []byte) (crypto.Signer, error) {
 	der, _, err := toDER(ber)
 	if err != nil {
@@ -123,7 +126,7 @@ func parseTraditional(der []byte) (crypto.Signer, error) {
 	if _, err := asn1.Unmarshal(der, &sec1); err != nil {
 		return parseRSA(der)
 	}
-	key, _ := x509.ParseECPrivateKey(der) // checkCurve tells why there is none
+	key, _ := x509.ParseECPrivateKey(der) // if parsing fails, checkCurve reports the cause
 	return checkCurve(key, sec1.Curve.Bytes)
 }
 
@@ -152,7 +155,7 @@ func checkCurve(key *ecdsa.PrivateKey, parameters []byte) (crypto.Signer, error)
 	}
 	name := curve.String()
 	switch name {
-	case "1.2.840.10045.3.1.7", "1.3.132.0.34", "1.3.132.0.35": // the curves that TLS has
+	case "1.2.840.10045.3.1.7", "1.3.132.0.34", "1.3.132.0.35": // a supported curve, so the key must be damaged
 		return nil, errNoKey
 	case "1.3.132.0.10":
 		name = "secp256k1"

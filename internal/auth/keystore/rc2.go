@@ -17,11 +17,12 @@ const rc2Table = "" +
 	"\x2d\x5d\xfa\x98\xe3\x8a\x92\xae\x05\xdf\x29\x10\x67\x6c\xba\xc9\xd3\x00\xe6\xcf\xe1\x9e\xa8\x2c\x63\x16\x01\x3f\x58\xe2\x89\xa9" +
 	"\x0d\x38\x34\x1b\xab\x33\xff\xb0\xbb\x48\x0c\x5f\xb9\xb1\xcd\x2e\xc5\xf3\xdb\x47\xe5\xa5\x9c\x77\x0a\xa6\x20\x68\xfe\x7f\xc1\xad"
 
-// rc2 is the expanded key of the cipher of RFC 2268, with which Java 8 and openssl 1 encrypt the certificates of a PKCS12 store.
-// Go's libraries do not export theirs.
+// rc2 is an expanded key of the RC2 cipher (RFC 2268), with which Java 8 and openssl 1 encrypt the
+// certificates in a PKCS12 store. Go's libraries do not export an implementation.
 type rc2 [64]uint16
 
-// newRC2 makes a cipher whose effective key length is that of the key, as in all schemes with a password.
+// newRC2 returns an RC2 cipher whose effective key length equals the length of key, as in all
+// password-based schemes.
 func newRC2(key []byte) (cipher.Block, error) {
 	var expanded [128]byte
 	n := copy(expanded[:], key)
@@ -45,7 +46,8 @@ func (*rc2) BlockSize() int { return 8 }
 // Encrypt is only there for cipher.Block: this package writes no store.
 func (*rc2) Encrypt(_, _ []byte) { panic("keystore: RC2 only decrypts") }
 
-// Decrypt undoes 16 rounds of mixing, and the mashing before the sixth and the twelfth.
+// Decrypt reverses RC2's 16 mixing rounds, and the mashing rounds that precede the sixth and the
+// twelfth mixing round.
 func (c *rc2) Decrypt(dst, src []byte) {
 	var words [4]uint16
 	for i := range words {

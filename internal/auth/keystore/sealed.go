@@ -2,7 +2,7 @@ package keystore
 
 import "golang.org/x/crypto/cryptobyte"
 
-// The marks of Java's object serialization that a sealed key has.
+// The type codes of Java object serialization that occur in a sealed JCEKS key.
 const (
 	serialMagic     = 0xaced0005
 	serialNull      = 0x70
@@ -14,8 +14,8 @@ const (
 	serialEnd       = 0x78
 )
 
-// skipSealedObject skips a secret key of a JCEKS store. It has no length, but is a serialized Java object whose fields are strings and
-// arrays of bytes.
+// skipSealedObject skips a secret key in a JCEKS store. The entry has no length prefix, so it must
+// be parsed: it is a serialized Java object whose fields are strings and byte arrays.
 func skipSealedObject(in *cryptobyte.String) bool {
 	var (
 		magic uint32
@@ -46,10 +46,12 @@ func skipClasses(in *cryptobyte.String) (fields int, ok bool) {
 			return fields, true
 		case mark == serialReference:
 			return fields, in.Skip(4)
-		case mark != serialClass || !in.ReadUint16LengthPrefixed(&name) || !in.Skip(8+1) || !in.ReadUint16(&count): // version and flags
+		// The 8+1 skipped bytes are the serialVersionUID and the flags.
+		case mark != serialClass || !in.ReadUint16LengthPrefixed(&name) || !in.Skip(8+1) || !in.ReadUint16(&count):
 			return 0, false
 		}
-		for range count { // a field has a letter for its type, a name, and the name of its class
+		// Each field consists of a type code, a field name and a class name.
+		for range count {
 			if !in.Skip(1) || !in.ReadUint16LengthPrefixed(&name) || !skipString(in) {
 				return 0, false
 			}

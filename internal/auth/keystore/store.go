@@ -12,20 +12,21 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// MaxBytes is the size of the largest store. All public authorities together take less than half a megabyte.
+// MaxBytes limits the size of a store. For comparison, all public CAs together take less than half
+// a megabyte.
 const MaxBytes = 8 << 20
 
-// ErrPassword is a store or a private key that the given password does not open.
+// ErrPassword is returned if the password of a store or private key is wrong.
 var ErrPassword = errors.New("wrong password")
 
 // Store is a key store or a trust store, as its settings describe it.
 type Store struct {
-	Type        string // JKS, JCEKS, PKCS12 or PEM, in any case; "" for any of them
+	Type        string // JKS, JCEKS, PKCS12 or PEM (case-insensitive); "" accepts any format
 	Path        string
-	Password    string // as it stands in the settings; "" if there is none
-	KeyPassword string // of the private keys; "" if it is the store's
+	Password    string // the store's password, untrimmed; "" if there is none
+	KeyPassword string // password of the private keys; "" means the same as Password
 
-	// PEM text, which is read if there is no Path.
+	// Certificates and PrivateKey are PEM text. They are used if Path is empty.
 	Certificates string
 	PrivateKey   string
 
@@ -37,7 +38,7 @@ type Names struct {
 	Type, Password, KeyPassword string
 }
 
-// The forms of a store.
+// The supported store formats.
 const (
 	formJKS    = "JKS"
 	formJCEKS  = "JCEKS"
@@ -45,11 +46,12 @@ const (
 	formPEM    = "PEM"
 )
 
-// entries is what a store holds. Its private keys are still encrypted.
+// entries is the parsed content of a store. The private keys are still encrypted.
 type entries struct {
 	keys    []keyEntry
 	trusted []*certificate
-	// unmarked are the certificates of a PKCS12 store that lack Java's mark of trust.
+	// unmarked are the certificates of a PKCS12 store that lack Java's trusted-certificate
+	// attribute.
 	unmarked []*certificate
 	// locked says that a part of a PKCS12 store was skipped, because no password was given.
 	locked bool
@@ -61,13 +63,13 @@ type keyEntry struct {
 	key   block
 	// own is the certificate that the store assigns to the key. It is nil if the store assigns none.
 	own *certificate
-	// certificates are those from which the chain is made.
+	// certificates are the candidates for the key's chain.
 	certificates []*certificate
-	// unknownToJava marks a key that stands in a PKCS12 store without encryption.
+	// unknownToJava marks an unencrypted key in a PKCS12 store, which Java ignores.
 	unknownToJava bool
 }
 
-// reader is one reading of a store.
+// reader holds the state for reading a store once.
 type reader struct {
 	Store
 	wantsKeys bool
@@ -87,7 +89,7 @@ func (r *reader) warn(format string, args ...any) {
 	r.warnings = append(r.warnings, fmt.Sprintf(format, args...))
 }
 
-// read reads the entries from the file or the text of the settings.
+// read parses the store's file, or the inline PEM text if there is no file.
 func (r *reader) read() (*entries, error) {
 	switch strings.ToUpper(r.Type) {
 	case "BCFKS":
@@ -109,7 +111,8 @@ func (r *reader) read() (*entries, error) {
 	return r.parse(data)
 }
 
-// parse reads the content of a file. The content tells the form, because Java opens JKS and PKCS12 under either type.
+// parse parses the content of a store file. It detects the format from the content, because Java
+// opens both JKS and PKCS12 files under either type setting.
 func (r *reader) parse(data []byte) (*entries, error) {
 	var blocks []block
 	switch {
@@ -144,7 +147,8 @@ func (r *reader) parse(data []byte) (*entries, error) {
 	return r.jksEntries(data)
 }
 
-// decodeText decodes a text file. If that fails the bytes serve as they are: PEM is ASCII, and what stands between its blocks does not matter.
+// decodeText converts a text file to UTF-8. If that fails it returns the raw bytes, because PEM is
+// ASCII and text between the blocks is ignored.
 func decodeText(data []byte) string {
 	text, err := properties.Decode(data)
 	if err != nil {
@@ -153,7 +157,8 @@ func decodeText(data []byte) string {
 	return text
 }
 
-// refuseUnknownForm names the files that people mistake for a store.
+// refuseUnknownForm returns the error for a file that is not a store. It recognizes common
+// mistakes, such as a DER certificate, and suggests a conversion.
 func (r *reader) refuseUnknownForm(data []byte) error {
 	if _, err := x509.ParseCertificate(data); err == nil {
 		return r.convertToPEM("it is a certificate in DER form, not a store", "openssl x509 -inform DER -in %s -out %s")

@@ -7,12 +7,14 @@ import (
 	"slices"
 )
 
-// Trusted returns the certificates to trust for peers of one kind: x509.ExtKeyUsageServerAuth or x509.ExtKeyUsageClientAuth.
+// Trusted returns the certificates to trust for servers (x509.ExtKeyUsageServerAuth) or for clients
+// (x509.ExtKeyUsageClientAuth).
 //
-// As in Java, these are the entries of trusted certificates and the own certificate of each private key, but never the authorities in a
-// key's chain. Of PEM text they are all certificates, as in Kafka.
+// As in Java, these are the trusted certificate entries and the leaf certificate of each private
+// key, but never the CAs in a key's chain. As in Kafka, all certificates in PEM text are trusted.
 //
-// A store that trusts nobody is an error. The list is empty only if all that the store trusts is for the other kind of peer.
+// A store without trusted certificates is an error. The result is empty only if all certificates
+// are restricted to the other usage.
 func (s Store) Trusted(usage x509.ExtKeyUsage) (certs []*x509.Certificate, warnings []string, err error) {
 	r := s.reader(false)
 	all, err := r.read()
@@ -69,7 +71,7 @@ func (r *reader) trustedCertificates(all *entries, usage x509.ExtKeyUsage) ([]*x
 		"openssl crl2pkcs7 -nocrl -certfile %s | openssl pkcs7 -print_certs -out %s")
 }
 
-// anchors is what Java trusts of a store.
+// anchors returns the certificates that Java would use as trust anchors.
 func (all *entries) anchors() []*certificate {
 	anchors := slices.Clone(all.trusted)
 	var ofPlainKeys []*certificate
@@ -83,7 +85,8 @@ func (all *entries) anchors() []*certificate {
 		}
 	}
 	if len(anchors) == 0 {
-		// Java cannot use such a store at all, so this widens no set-up that works there.
+		// Java cannot use such a store at all, so this fallback adds no trust to any setup that
+		// works in Java.
 		return ofPlainKeys
 	}
 	return anchors
@@ -99,7 +102,8 @@ func (r *reader) refuseEmptyTrust(all *entries) error {
 	return errors.New("it holds no certificate")
 }
 
-// warnOfUntrusted names certificates that are in the store without being trusted, because people expect otherwise.
+// warnOfUntrusted warns about certificates that are in the store but are not trusted, because users
+// tend to expect that they are.
 func (r *reader) warnOfUntrusted(all *entries, anchors []*certificate) {
 	trusted := map[string]bool{}
 	for _, c := range anchors {

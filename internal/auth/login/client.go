@@ -23,19 +23,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ErrLogin is a login that another node refused.
+// ErrLogin is returned if the other node refuses the login.
 var ErrLogin = errors.New("login failed")
 
-// Client is how this node logs in at other nodes.
+// Client logs this node in to other nodes.
 type Client struct {
 	mechanism   string
 	credentials sasl.Credentials
-	tokens      *oauth.Source       // of OAUTHBEARER
-	tickets     *kerberos.Initiator // of GSSAPI
+	tokens      *oauth.Source       // set for OAUTHBEARER
+	tickets     *kerberos.Initiator // set for GSSAPI
 }
 
-// NewClient finds the user and password of this node for connections to a listener: those of the login configuration that the listener has
-// here. mechanism is sasl.mechanism.inter.broker.protocol or sasl.mechanism.controller.protocol.
+// NewClient returns a Client for connections to the named listener of other nodes. It takes the
+// credentials from the JAAS configuration of this node's listener of that name. mechanism is the
+// value of sasl.mechanism.inter.broker.protocol or sasl.mechanism.controller.protocol.
 func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 	if !slices.Contains(sasl.Mechanisms, mechanism) {
 		return nil, fmt.Errorf("SASL mechanism %s for connections to listener %s is not supported; use %s", mechanism, listener, strings.Join(sasl.Mechanisms, ", "))
@@ -70,7 +71,8 @@ func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 	return &Client{mechanism: mechanism, credentials: c}, nil
 }
 
-// Keep takes over the token or tickets of an older client, if they are still good.
+// Keep takes over the cached token or tickets of the client that c replaces, if the credentials are
+// unchanged. old may be nil.
 func (c *Client) Keep(old *Client) {
 	if c.tokens != nil && old != nil {
 		c.tokens.Keep(old.tokens)
@@ -80,7 +82,7 @@ func (c *Client) Keep(old *Client) {
 	}
 }
 
-// begin begins a login.
+// begin starts the SASL exchange of the configured mechanism.
 func (c *Client) begin(ctx context.Context, host string) (sasl.Client, error) {
 	if c.tickets != nil {
 		return c.tickets.Begin(host)
@@ -95,11 +97,12 @@ func (c *Client) begin(ctx context.Context, host string) (sasl.Client, error) {
 	return sasl.NewOAuthClient(token, c.tokens.Extensions)
 }
 
-// timeout is for a login that ctx does not limit.
+// timeout limits a login whose context has no deadline.
 const timeout = 30 * time.Second
 
-// Login logs in over a new connection to a host, and returns how long the session lasts; 0: for ever. The caller closes the connection
-// after an error. The error is an [ErrLogin] if the other node refused.
+// Login logs in over a new connection to host. It returns the session lifetime, or 0 if the session
+// never expires. The error wraps [ErrLogin] if the other node refused. After an error, the caller
+// must close the connection.
 func (c *Client) Login(ctx context.Context, conn net.Conn, host string) (session time.Duration, err error) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -116,7 +119,8 @@ func (c *Client) Login(ctx context.Context, conn net.Conn, host string) (session
 	return session, err
 }
 
-// Exchange is Login on a connection that the caller owns. ask sends a request and waits for its response.
+// Exchange is like Login, but leaves the I/O to the caller: ask must send a request and wait for
+// its response.
 func (c *Client) Exchange(ctx context.Context, host string, ask func(kmsg.Request) (kmsg.Response, error)) (session time.Duration, err error) {
 	hello := kmsg.NewPtrSASLHandshakeRequest()
 	hello.Version, hello.Mechanism = 1, c.mechanism
@@ -157,10 +161,10 @@ func (c *Client) Exchange(ctx context.Context, host string, ask func(kmsg.Reques
 	return session, err
 }
 
-// user names the user of this node in an error.
+// user returns " for user NAME" for an error message, or "".
 func (c *Client) user() string {
 	if c.credentials.User == "" {
-		return "" // it is in the token or ticket
+		return "" // OAUTHBEARER and GSSAPI carry the user in the token or ticket
 	}
 	return " for user " + c.credentials.User
 }
@@ -168,7 +172,7 @@ func (c *Client) user() string {
 // maxResponse is the size of the largest response to a login.
 const maxResponse = 512 << 10
 
-// requests sends one request after the other.
+// requests is a minimal synchronous Kafka client for the requests of a login.
 type requests struct {
 	conn   net.Conn
 	format *kmsg.RequestFormatter
@@ -205,7 +209,7 @@ func (r *requests) ask(req kmsg.Request) (kmsg.Response, error) {
 	return resp, resp.ReadFrom(body)
 }
 
-// unanswered explains why there is no response.
+// unanswered wraps a read error with the likely reason why the other node sent no response.
 func unanswered(err error) error {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):

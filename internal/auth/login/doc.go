@@ -1,13 +1,11 @@
-// Package login joins the exchanges of [gregor/internal/auth/sasl] to a cluster: which mechanisms a listener has, where passwords are
-// kept, and how a node logs in at another one.
+// Package login connects the SASL mechanisms to a node's settings and to the cluster's metadata.
 //
-//	listener.go  how the clients of a listener log in: its settings
-//	modules.go   which login modules apply to a listener
-//	scram.go     the SCRAM users in the metadata
-//	scram_models.go  which real user is imitated in the answers for an unknown name
-//	oauth.go     the settings of OAUTHBEARER
-//	shared.go    what all servers of a node share: the keys of identity providers, and the Kerberos logins that they have seen
-//	tokens.go    logins with delegation tokens
-//	password.go  plain passwords that arrive over HTTP
-//	client.go    how this node logs in at other nodes
+// A [Listener] holds the mechanisms and credentials with which the clients of one listener log in.
+// A [Client] logs this node in to other nodes. [Shared] holds the state that spans listeners and
+// configuration changes: the keys of OAuth providers, and the Kerberos replay cache. The caller
+// passes each new Listener to [Shared.Attach].
+//
+// Invalid settings never open a listener: they yield a Listener without mechanisms. A failed login
+// does not reveal whether the user exists, because an unknown SCRAM user gets a decoy credential
+// that imitates a real user, its model.
 package login

@@ -14,19 +14,20 @@ import (
 	"gregor/internal/metadata"
 )
 
-// Listener is how the clients of one listener log in. It does not change.
+// Listener is the SASL configuration of one listener. It does not change once it is in use.
 type Listener struct {
 	mechanisms []string
-	passwords  map[string]string // of PLAIN
+	passwords  map[string]string // PLAIN passwords by user name
 	sessions   map[string]time.Duration
 	scram      map[string]*scramUsers
-	checkToken sasl.TokenCheck    // of OAUTHBEARER
+	checkToken sasl.TokenCheck    // validates OAUTHBEARER tokens
 	kerberos   *kerberos.Acceptor // nil: the listener does not have GSSAPI
 	maxMessage int
 }
 
-// NewListener reads the settings of a listener with protocol SASL_PLAINTEXT or SASL_SSL. After an error the listener lets nobody in. image
-// has the SCRAM users; nil: the metadata is not there yet.
+// NewListener reads the settings of a SASL_PLAINTEXT or SASL_SSL listener. On error it still
+// returns a Listener, which refuses every login. image provides the SCRAM users, and is nil if the
+// metadata is not loaded yet.
 func NewListener(v *config.Values, name string, image func() *metadata.Image) (*Listener, error) {
 	l := &Listener{sessions: map[string]time.Duration{}, scram: map[string]*scramUsers{}}
 	if err := v.Blocked(config.Listener{Name: name, Protocol: "SASL_PLAINTEXT"}); err != nil {
@@ -93,24 +94,28 @@ func NewListener(v *config.Values, name string, image func() *metadata.Image) (*
 		}
 		l.scram[mechanism] = users
 	}
+	// Enable the mechanisms last, so that every error return above yields a Listener without
+	// mechanisms.
 	l.mechanisms = enabled
 	return l, nil
 }
 
-// Mechanisms are those that clients may use.
+// Mechanisms returns the enabled SASL mechanisms.
 func (l *Listener) Mechanisms() []string { return l.mechanisms }
 
 // Has reports whether clients may use a mechanism.
 func (l *Listener) Has(mechanism string) bool { return slices.Contains(l.mechanisms, mechanism) }
 
-// Keep takes over what the same listener knew before its settings were read again: the Kerberos logins that must not be replayed.
+// Keep takes over the Kerberos replay cache of the Listener that l replaces after a change of
+// settings. old may be nil.
 func (l *Listener) Keep(old *Listener) {
 	if l.kerberos != nil && old != nil {
 		l.kerberos.Keep(old.kerberos)
 	}
 }
 
-// Session is how long a client may stay without logging in again (connections.max.reauth.ms); 0: for ever.
+// Session returns the mechanism's connections.max.reauth.ms, or 0 if clients never need to
+// re-authenticate.
 func (l *Listener) Session(mechanism string) time.Duration { return l.sessions[mechanism] }
 
 // MaxRequestBytes is the size of the largest request before a client is logged in.
@@ -138,13 +143,14 @@ func IsController(v *config.Values, listener string) bool {
 	return slices.ContainsFunc(v.List("controller.listener.names"), func(name string) bool { return strings.EqualFold(name, listener) })
 }
 
-// settings reads keys for one listener and, with a mechanism, for that one there.
+// settings looks up the SASL settings of one listener and, if mechanism is set, of one mechanism on
+// that listener.
 type settings struct {
 	v                   *config.Values
 	listener, mechanism string
 }
 
-// prefix is where Kafka looks first.
+// prefix returns the most specific key prefix, such as "listener.name.external.plain.".
 func (s settings) prefix() string {
 	prefix := "listener.name." + strings.ToLower(s.listener) + "."
 	if s.mechanism != "" {

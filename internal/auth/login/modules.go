@@ -12,7 +12,8 @@ import (
 
 var errNoModules = errors.New("is not set, and there is no login configuration file")
 
-// modules are the login modules that apply: those of the setting, or else of the login configuration file.
+// modules returns the validated JAAS login modules from sasl.jaas.config or, if that is not set,
+// from the JAAS file.
 func (s settings) modules() ([]sasl.LoginModule, error) {
 	props := s.v.Static()
 	modules, where, err := s.findModules(props)
@@ -48,7 +49,8 @@ func isScram(mechanism string) bool {
 	return mechanism == sasl.ScramSHA256 || mechanism == sasl.ScramSHA512
 }
 
-// isAbsent reports whether an error of modules says only that there are none. A server of SCRAM needs none.
+// isAbsent reports whether an error from settings.modules only means that no module is configured.
+// A SCRAM server needs no module.
 func isAbsent(err error) bool {
 	return errors.Is(err, errNoModules) || errors.Is(err, loginconfig.ErrNoSection) || errors.Is(err, fs.ErrNotExist)
 }

@@ -11,8 +11,7 @@ import (
 	"gregor/internal/config"
 )
 
-// tokenChecker reads how a listener checks tokens. As in Kafka, those without a signature need the login module of OAUTHBEARER: a forgotten
-// login configuration must not open a listener to the network. On loopback, where that is for development, the module is optional.
+// tokenChecker returns the OAUTHBEARER token checker for the listener's settings.
 func (s settings) tokenChecker() (*oauth.Checker, error) {
 	modules, err := s.modules()
 	options, err := oauthOptions(modules, err)
@@ -24,6 +23,9 @@ func (s settings) tokenChecker() (*oauth.Checker, error) {
 		return nil, err
 	}
 	hasModule := slices.ContainsFunc(modules, func(m sasl.LoginModule) bool { return m.Class == sasl.OAuthModule })
+	// As in Kafka, unsigned tokens require an explicit OAuthBearerLoginModule. Anyone can forge
+	// such a token, so a forgotten setting must not open the listener to the network. On a loopback
+	// listener, which is used for development, the module is optional.
 	if checker.Unsecured() && !hasModule && !s.onLoopback() {
 		return nil, fmt.Errorf("sasl.enabled.mechanisms has OAUTHBEARER, but sasl.oauthbearer.jwks.endpoint.url is not set. Set it to the keys of "+
 			"your identity provider, or for tokens that everybody can make set %ssasl.jaas.config to %q", s.prefix(), sasl.OAuthModule+" required;")
@@ -38,8 +40,9 @@ func (s settings) onLoopback() bool {
 	})
 }
 
-// forChecker is lookup for the tokens of clients. A listener whose own setting names the handler for tokens without a signature does not
-// get the general settings for signed ones: those are for the other listeners, as in Kafka.
+// forChecker returns the settings for validating client tokens. If a listener-specific setting
+// selects the unsecured handler, the unprefixed settings for signed tokens are hidden. As in Kafka,
+// those settings then apply only to the other listeners.
 func (s settings) forChecker() oauth.Settings {
 	name, handler := s.text(oauth.ServerHandler)
 	if name == oauth.ServerHandler || !oauth.IsUnsecuredHandler(handler) {
@@ -62,7 +65,8 @@ func (s settings) lookup(key string) (string, bool) {
 	return value, value != ""
 }
 
-// CheckTokenFile returns an error if this node logs in with the token in a file, and the file has none.
+// CheckTokenFile returns an error if this node reads its OAuth token from a file, and the file
+// contains no well-formed token.
 func (c *Client) CheckTokenFile() error {
 	if c.tokens == nil {
 		return nil
@@ -70,7 +74,8 @@ func (c *Client) CheckTokenFile() error {
 	return c.tokens.CheckFile()
 }
 
-// oauthOptions are the options of the first login module for OAUTHBEARER. There may be none: the settings are enough.
+// oauthOptions returns the options of the first OAuthBearerLoginModule. A missing module is not an
+// error, because the settings alone are sufficient.
 func oauthOptions(modules []sasl.LoginModule, err error) (map[string]string, error) {
 	if err != nil && !errors.Is(err, errNoModules) {
 		return nil, err
@@ -83,7 +88,9 @@ func oauthOptions(modules []sasl.LoginModule, err error) (map[string]string, err
 	return map[string]string{}, nil
 }
 
-// refuseHandlers refuses Java classes that would check the passwords of PLAIN and SCRAM. Those for OAUTHBEARER may be set for all mechanisms.
+// refuseHandlers returns an error if a custom Java callback handler is configured, because gregor
+// cannot run it. Kafka's own OAUTHBEARER handlers are accepted, since they may be set for all
+// mechanisms at once.
 func (s settings) refuseHandlers() error {
 	for _, key := range []string{oauth.ServerHandler, oauth.LoginHandler} {
 		if name, class := s.text(key); class != "" && !oauth.IsKnown(key, class) && !config.Lookup(config.ScopeBroker, key).IsBuiltIn(class) {

@@ -9,14 +9,16 @@ import (
 	"gregor/internal/metadata"
 )
 
-// ErrPassword is the same whether the user does not exist or the password is wrong.
+// ErrPassword is returned both for an unknown user and for a wrong password.
 var ErrPassword = errors.New("wrong user or password")
 
 // HasPasswords reports whether the listener has a mechanism with passwords.
 func (l *Listener) HasPasswords() bool { return l.Has(sasl.Plain) || len(l.scram) > 0 }
 
-// CheckPassword returns as who a client could log in with a name and a password, by any mechanism of the listener. They may be the id
-// and the HMAC of a delegation token. It takes milliseconds, and a refusal takes as long for a user as for an unknown name.
+// CheckPassword verifies a name and a plain password against the listener's PLAIN and SCRAM users,
+// and returns the authenticated user. The name and password may also be the id and HMAC of a
+// delegation token. The check takes milliseconds, and takes as long for a wrong password as for an
+// unknown name.
 func (l *Listener) CheckPassword(name, password string) (user string, terms sasl.Terms, err error) {
 	if l.Has(sasl.Plain) {
 		_, user, err := l.Begin(sasl.Plain).Next([]byte("\x00" + name + "\x00" + password))
@@ -36,7 +38,8 @@ func (l *Listener) CheckPassword(name, password string) (user string, terms sasl
 	return "", terms, ErrPassword
 }
 
-// checkPassword returns no user if the password is wrong.
+// checkPassword verifies a plain password against the SCRAM credential. It returns an empty user if
+// the password is wrong.
 func (u *scramUsers) checkPassword(name, password string) (user string, terms sasl.Terms) {
 	secret := u.tokens.secret
 	isToken := secret != "" && subtle.ConstantTimeCompare([]byte(password), []byte(token.Password(secret, name))) == 1
@@ -48,15 +51,18 @@ func (u *scramUsers) checkPassword(name, password string) (user string, terms sa
 	return user, sasl.Terms{ExpiresMs: expiresMs, Token: isToken}
 }
 
-// PasswordVersion is all that CheckPassword knows of one name. While it stays equal, so do the answers, until their terms expire. That
-// holds across the Listeners of a broker, because records of the metadata never change and the secret of tokens is static.
+// PasswordVersion identifies the credentials that CheckPassword uses for one name. A caller may
+// cache a result while the version stays equal and the result's Terms have not expired. Versions
+// from different Listeners of a broker are comparable, because metadata records are immutable and
+// the token secret is static.
 type PasswordVersion struct {
 	plain string
 	scram [2]*metadata.UserScramCredentialRecord
 	token *metadata.DelegationTokenRecord
 }
 
-// PasswordVersion returns the current version for a name. It computes no hash. The listener must have the metadata.
+// PasswordVersion returns the current version of a name's credentials, without computing a hash.
+// The Listener must have been created with a metadata image.
 func (l *Listener) PasswordVersion(name string) PasswordVersion {
 	version := PasswordVersion{plain: l.passwords[name]}
 	for mechanism, users := range l.scram {

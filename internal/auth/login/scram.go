@@ -9,21 +9,22 @@ import (
 	"gregor/internal/metadata"
 )
 
-// scramNumbers are the mechanisms in records and requests.
+// scramNumbers maps SCRAM mechanisms to their numbers in metadata records and requests.
 var scramNumbers = map[string]int8{sasl.ScramSHA256: 1, sasl.ScramSHA512: 2}
 
 // scramUsers are the users of one SCRAM mechanism.
 type scramUsers struct {
 	mechanism string
 	image     func() *metadata.Image // nil: the metadata is not there yet
-	// node is the user of this node, which other nodes share. Controllers accept it too, because they must connect to each other before
-	// they can read the metadata. nil: only the metadata counts.
+	// node is this node's own credential, which the other nodes share. Controller listeners accept
+	// it, because controllers must connect to each other before they can read the users from the
+	// metadata. It is nil on other listeners.
 	node   *nodeUser
 	tokens tokens
 	models scramModels
 }
 
-// nodeUser is the user and password of this node, as a server stores them.
+// nodeUser is this node's own user name and SCRAM credential.
 type nodeUser struct {
 	name   string
 	stored func() sasl.ScramCredential
@@ -31,17 +32,21 @@ type nodeUser struct {
 
 func newNodeUser(mechanism string, c sasl.Credentials) *nodeUser {
 	return &nodeUser{c.User, sync.OnceValue(func() sasl.ScramCredential {
-		unknown := sasl.Decoy(mechanism, "", c.User, stored(&noUsers))                             // another form of salt would show that this user exists
-		own, _ := sasl.NewScramCredential(mechanism, c.Password, unknown.Salt, unknown.Iterations) // the mechanism is known
+		// Use the salt that an unknown user would get. A salt in another format would reveal that
+		// this user exists.
+		unknown := sasl.Decoy(mechanism, "", c.User, stored(&noUsers))
+		own, _ := sasl.NewScramCredential(mechanism, c.Password, unknown.Salt, unknown.Iterations) // fails only for an unknown mechanism
 		return own
 	})}
 }
 
-// noUsers is the model for unknown users while there is no other, with a salt and iterations like those of Kafka's tools. No client sees
-// this salt, so its decoys need no other secret.
+// noUsers is the credential that decoys imitate while no real user exists. Its salt and iterations
+// resemble the output of Kafka's tools. Clients never see this random salt, so its decoys need no
+// other secret.
 var noUsers = metadata.UserScramCredentialRecord{Salt: []byte(strings.ToLower(rand.Text())), Iterations: sasl.MinIterations}
 
-// find is a [sasl.ScramLookup]. The secret of its decoys is the id of the cluster, which a listener tells only after a login.
+// find implements [sasl.ScramLookup]. Decoys use the cluster id as their secret, because a SASL
+// listener reveals that id only after a login.
 func (u *scramUsers) find(name string, token bool) (c sasl.ScramCredential, user string, expiresMs int64) {
 	if token && u.tokens.secret != "" {
 		return u.tokens.find(u.mechanism, name)
@@ -55,7 +60,7 @@ func (u *scramUsers) find(name string, token bool) (c sasl.ScramCredential, user
 		}
 		found = image.ScramCredential(number, name)
 	}
-	// A decoy is made for users that exist too, so that both take the same time.
+	// Compute the decoy even if the user exists, so that timing does not reveal which users exist.
 	decoy := sasl.Decoy(u.mechanism, secret, name, stored(like))
 	switch {
 	case token:

@@ -9,16 +9,19 @@ import (
 	"gregor/internal/metadata"
 )
 
-// scramModels chooses the real user whose iterations and form of salt a client sees when it names a user that does not exist.
+// scramModels chooses, for an unknown user name, the real user whose iteration count and salt
+// format the decoy imitates.
 //
-// Each real user gives the name a score, and the highest score wins (rendezvous hashing). So every number of iterations is as frequent among
-// unknown names as among users, all nodes choose the same, and a new or changed user changes the answers for its own share of the names
-// only. The scores depend on the id of the cluster, which strangers lack, and on no password: see [sasl.Decoy].
+// It uses rendezvous hashing: each real user gives the name a score, and the highest score wins. So
+// iteration counts have the same distribution among unknown names as among real users, and all
+// nodes choose the same user. Adding or changing a user affects only that user's share of the
+// names. The scores depend on the cluster id, which unauthenticated clients do not know, and on no
+// password; see [sasl.Decoy].
 type scramModels struct {
 	known atomic.Pointer[scramModelList]
 }
 
-// scramModelList is the users of one mechanism, in a form that is fast to go through.
+// scramModelList caches the users of one mechanism with their precomputed hash seeds.
 type scramModelList struct {
 	version metadata.ScramVersion
 	models  []scramModel
@@ -29,7 +32,7 @@ type scramModel struct {
 	user *metadata.UserScramCredentialRecord
 }
 
-// choose returns nil if the mechanism has no user.
+// choose returns the user to imitate for name, or nil if the mechanism has no users.
 func (m *scramModels) choose(image *metadata.Image, mechanism int8, name string) (chosen *metadata.UserScramCredentialRecord) {
 	seed := seedOf(name)
 	var highest uint64

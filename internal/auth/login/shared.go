@@ -17,25 +17,27 @@ import (
 	"gregor/internal/config"
 )
 
-// Shared is what all servers of a node have in common for logins. Each listener has one checker of tokens, which follows the settings and
-// fetches its keys before the first client comes. And a login with Kerberos at one listener cannot be played again at another.
+// Shared is the SASL state that all servers of a node share. It holds one OAuth token checker for
+// each listener, which follows setting changes and fetches its keys before the first client
+// connects. It also holds the Kerberos replay cache, so that a login on one listener cannot be
+// replayed on another.
 type Shared struct {
 	live    *config.Live
 	log     *slog.Logger
 	replays kerberos.Replays
 
-	// These are for Problems, which must not wait for mu: that is held while files are read.
+	// ReportProblems reads these fields without mu, because mu is held during file reads.
 	faults  health.Board
 	inForce atomic.Pointer[map[string]*oauth.Checker]
 
 	mu          sync.Mutex
-	values      *config.Values // those that byListener was read from
+	values      *config.Values // the settings from which byListener was built
 	byListener  map[string]*oauth.Checker
 	signed      map[string]bool // the listeners that have checked signatures since the start
 	unsubscribe func()          // nil unless keys are being fetched
 }
 
-// NewShared reads the settings, and the keys that are in files. It asks no provider.
+// NewShared reads the settings and any JWKS files. It does not contact an identity provider.
 func NewShared(live *config.Live, log *slog.Logger) (*Shared, error) {
 	s := &Shared{live: live, log: log, values: live.Load(), signed: map[string]bool{}}
 	checkers, err := s.read(s.values, log)
@@ -57,7 +59,7 @@ func (s *Shared) Start() {
 	}
 }
 
-// Close returns when no provider is asked any more.
+// Close stops fetching keys, and waits for the background requests to end.
 func (s *Shared) Close() {
 	s.mu.Lock()
 	unsubscribe := s.unsubscribe
@@ -71,7 +73,7 @@ func (s *Shared) Close() {
 	}
 }
 
-// Ready returns why a listener cannot accept tokens yet.
+// Ready returns an error if a listener cannot accept OAuth tokens yet, because it has no keys.
 func (s *Shared) Ready() error {
 	checkers := s.current()
 	for _, name := range slices.Sorted(maps.Keys(checkers)) {
@@ -82,7 +84,7 @@ func (s *Shared) Ready() error {
 	return nil
 }
 
-// Check returns why changed settings must be refused.
+// Check validates altered OAUTHBEARER settings without applying them.
 func (s *Shared) Check(v *config.Values) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +92,8 @@ func (s *Shared) Check(v *config.Values) error {
 	return err
 }
 
-// Attach has a new listener use what is shared. With s == nil it keeps what it has.
+// Attach makes a new Listener use the shared replay cache and token checker. It does nothing if s
+// or l is nil.
 func (s *Shared) Attach(name string, l *Listener) {
 	if s == nil || l == nil {
 		return
@@ -104,7 +107,8 @@ func (s *Shared) Attach(name string, l *Listener) {
 	l.checkToken = func(token string) (string, int64, error) { return s.CheckToken(name, token, true) }
 }
 
-// CheckToken is the [sasl.TokenCheck] of a listener. Without allowUnsigned it refuses all tokens if the listener checks no signatures.
+// CheckToken validates an OAuth token with the listener's current checker. If the listener accepts
+// unsigned tokens and allowUnsigned is false, it refuses every token.
 func (s *Shared) CheckToken(listener, token string, allowUnsigned bool) (user string, expiresMs int64, err error) {
 	checker := s.current()[listener]
 	switch {
@@ -116,7 +120,8 @@ func (s *Shared) CheckToken(listener, token string, allowUnsigned bool) (user st
 	return checker.Check(token)
 }
 
-// current returns the checkers for the settings that are in force. Nobody changes the map.
+// current returns the checkers for the current settings, and rebuilds them if the settings have
+// changed. The caller must not modify the map.
 func (s *Shared) current() map[string]*oauth.Checker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,7 +137,8 @@ func (s *Shared) current() map[string]*oauth.Checker {
 	return s.byListener
 }
 
-// read makes the checkers for some settings. A listener whose settings are wrong keeps the one that it has.
+// read creates the checkers for the settings v. A listener whose new settings are invalid keeps its
+// current checker.
 func (s *Shared) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Checker, error) {
 	ls, err := v.Listeners()
 	if err != nil {
@@ -158,15 +164,16 @@ func (s *Shared) read(v *config.Values, log *slog.Logger) (map[string]*oauth.Che
 	return checkers, errors.Join(errs...)
 }
 
-// open makes the checker of one listener.
-//
-// A listener that has checked signatures never stops doing so. To refuse the request is not enough for that: a change may be made at a
-// controller or in ZooKeeper, or be in the metadata already when the node starts with its properties file.
+// open creates the token checker of one listener.
 func (s *Shared) open(v *config.Values, listener string, log *slog.Logger) (*oauth.Checker, error) {
 	checker, err := settings{v, listener, sasl.OAuthBearer}.tokenChecker()
 	if err != nil {
 		return nil, err
 	}
+	// A listener that has checked signatures must never stop doing so, or anyone could log in as
+	// any user. Refusing the AlterConfigs request on this node is not enough: the change may be
+	// made on a controller or in ZooKeeper, or may already be in the metadata when the node starts
+	// from its properties file. So the check is here, where settings take effect.
 	if checker.Unsecured() && s.signed[listener] {
 		return nil, errors.New("it checks the signatures of tokens, and a change at run time cannot turn that off; " +
 			"for tokens that everybody can make, open a listener with another name")
@@ -194,14 +201,16 @@ func (s *Shared) use(checkers map[string]*oauth.Checker) {
 	s.inForce.Store(&checkers)
 }
 
-// NoteSettings takes the result of reading the SASL settings of all listeners again. s may be nil.
+// NoteSettings reports or clears the health problem for a reload of the listeners' SASL settings,
+// whose result is err. s may be nil.
 func (s *Shared) NoteSettings(err error) {
 	if s != nil {
 		s.faults.Track(health.SettingNotApplied, "SASL settings", err)
 	}
 }
 
-// ReportProblems is for [health.Board.Watch].
+// ReportProblems reports problems with keytabs, OAuth keys and SASL settings. Pass it to
+// [health.Board.Watch].
 func (s *Shared) ReportProblems(report health.Report) {
 	s.faults.ReportTo(report)
 	for name, checker := range *s.inForce.Load() {

@@ -10,17 +10,19 @@ import (
 	"gregor/internal/metadata"
 )
 
-// tokens are the delegation tokens in the metadata. Their HMACs are the passwords of SCRAM.
+// tokens looks up delegation tokens in the metadata. A token's HMAC is its SCRAM password.
 type tokens struct {
-	secret string // delegation.token.secret.key; "": there are no tokens
+	secret string // delegation.token.secret.key; "" disables tokens
 	image  func() *metadata.Image
 }
 
-// find returns what a server stores of the password of a token, and its owner, as who the client logs in. An id that does not exist gets
-// a salt too, but costs no iterations, so that strangers cannot keep the processor busy. The time tells them nothing that they can use:
-// ids are 128 random bits.
+// find returns the SCRAM credential of a token, and its owner, who becomes the client's principal.
+// An unknown id gets a salt too, but skips the key derivation, so that unauthenticated clients
+// cannot keep the CPU busy. The timing difference is harmless, because ids are 128 random bits and
+// cannot be guessed.
 func (t tokens) find(mechanism, id string) (c sasl.ScramCredential, user string, expiresMs int64) {
-	// The salt is the same at every login and on every node. If it came from the secret, strangers could test their guesses against it.
+	// The salt must be the same for every login and on every node. It must not depend on the
+	// secret, or clients could use it to test guesses of the secret offline.
 	sum := sha256.Sum256([]byte("salt of " + id))
 	salt := sum[:16]
 	var r *metadata.DelegationTokenRecord
@@ -36,7 +38,9 @@ func (t tokens) find(mechanism, id string) (c sasl.ScramCredential, user string,
 	}
 	expiresMs = min(r.ExpirationTimestamp, r.MaxTimestamp)
 	owner, isUser := strings.CutPrefix(r.Owner, "User:")
-	if !isUser || time.Now().UnixMilli() > expiresMs { // it is removed later, when the controller looks for expired tokens
+	// Check the expiry here, because an expired token stays in the metadata until the controller's
+	// next cleanup.
+	if !isUser || time.Now().UnixMilli() > expiresMs {
 		return c, "", 0
 	}
 	return c, owner, expiresMs

@@ -1,10 +1,7 @@
-// Package loginconfig finds the login modules (JAAS) of a broker, a tool or ZooKeeper, where Java finds them. Package sasl knows their
-// syntax.
+// Package loginconfig finds the JAAS login modules of a broker, a tool or ZooKeeper in the same
+// places as Java does. Package sasl parses their syntax. Modules and options that would need a
+// foreign Java class are refused, because ignoring them would check less than the operator expects.
 //
-// Its functions take the properties of the process, with Java's options in them (see config.AddJava). No error has the value of an
-// option.
-//
-//	files.go    which files there are, and their sections
-//	expand.go   ${name} in them
-//	modules.go  which modules and options are accepted
+// The functions take the properties of the process, including Java's options (see config.AddJava).
+// Errors never contain the value of an option, which may be a password.
 package loginconfig

@@ -13,7 +13,8 @@ import (
 
 const literalAdvice = "if the text is meant literally, set policy.expandProperties=false"
 
-// expandOptions fills in the system properties of a file's modules. Kafka does not do so in the setting sasl.jaas.config.
+// expandOptions replaces ${name} in the options of modules from a JAAS file. As in Kafka, it is not
+// applied to sasl.jaas.config.
 func expandOptions(modules []sasl.LoginModule, system map[string]string) error {
 	for _, m := range modules {
 		for _, name := range optionNames(m) {
@@ -35,15 +36,16 @@ func expandOption(text string, system map[string]string) (string, error) {
 	if value == "" && text != "" {
 		return "", errors.New("its system property is empty")
 	}
-	// The property's own value may come from a template, as in a unit of systemd, which replaces no variable in Environment.
+	// The property's value may itself contain an unreplaced placeholder. For example, systemd does
+	// not expand variables in Environment= lines.
 	if shown, found := properties.Placeholder(value); found {
 		return "", fmt.Errorf("%s is not replaced; fill in the value where the file or Java's options are made; %s", shown, literalAdvice)
 	}
 	return value, nil
 }
 
-// expand replaces each ${name} by the system property of that name. As in Java, ${{...}} and a ${ that is not closed stay as they
-// are, and what is filled in is not searched again.
+// expand replaces each ${name} by the system property of that name. As in Java, it leaves ${{...}}
+// and an unclosed ${ unchanged, and does not expand recursively.
 func expand(text string, system map[string]string) (string, error) {
 	var out strings.Builder
 	for {
@@ -72,7 +74,8 @@ func expand(text string, system map[string]string) (string, error) {
 	}
 }
 
-// unknownProperty shows the name only if it cannot be a part of a random password.
+// unknownProperty returns the error for an undefined ${name}. The error includes the name only if
+// the name cannot be part of a random password.
 func unknownProperty(name string) error {
 	shown, _ := properties.Placeholder("${" + name + "}")
 	if strings.Contains(name, ":") {
@@ -81,7 +84,8 @@ func unknownProperty(name string) error {
 	return fmt.Errorf("%s is not a system property; define it with -DNAME=VALUE in KAFKA_OPTS", shown)
 }
 
-// systemProperty returns a property of Java's options, or one of those that Java defines itself and that mean something without it.
+// systemProperty looks up a property in Java's options. It also provides the built-in properties
+// that are meaningful without a JVM, such as user.home.
 func systemProperty(system map[string]string, name string) (string, bool) {
 	if value, ok := system[name]; ok && name != "/" {
 		return value, true

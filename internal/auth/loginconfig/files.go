@@ -19,14 +19,15 @@ import (
 // ErrNoFile says that there is no login configuration file.
 var ErrNoFile = errors.New("there is no login configuration file")
 
-// ErrNoSection is wrapped if the files do not have a section.
+// ErrNoSection is wrapped in the error if no file contains the requested section.
 var ErrNoSection = errors.New("has no section")
 
-// maxFileBytes is enough for 100,000 users of PLAIN.
+// maxFileBytes limits the size of a JAAS file. It is enough for 100,000 PLAIN users.
 const maxFileBytes = 16 << 20
 
-// Section returns the modules of the first of the named sections that has any, with the system properties filled in. where names
-// the file and the section for errors. The caller checks the modules, as [Check] does for Kafka.
+// Section returns the modules of the first non-empty section among names, with system properties
+// expanded. where identifies the file and section for error messages. The caller must validate the
+// modules, for example with [Check].
 func Section(props map[string]string, names ...string) (modules []sasl.LoginModule, where string, err error) {
 	system := config.SystemProperties(props)
 	all, err := findFiles(props, system)
@@ -67,8 +68,9 @@ func Section(props map[string]string, names ...string) (modules []sasl.LoginModu
 // file is a login configuration file, and the property that names it.
 type file struct{ key, path string }
 
-// findFiles returns the file of java.security.auth.login.config and, unless an equals sign stands before that, those of
-// login.config.url.1, 2 and so on. Without any it returns the one in the home directory.
+// findFiles returns the file in java.security.auth.login.config, followed by the files in
+// login.config.url.1, login.config.url.2 and so on. If the first path starts with "=", only that
+// file is used. If no file is configured, it falls back to ~/.java.login.config.
 func findFiles(props, system map[string]string) ([]file, error) {
 	var files []file
 	allowed, set := props["policy.allowSystemProperty"]
@@ -110,7 +112,8 @@ func findFiles(props, system map[string]string) ([]file, error) {
 	return files, nil
 }
 
-// homeFile finds nothing without Java's options, so an embedded broker does not depend on the machine.
+// homeFile returns ~/.java.login.config. It takes the home directory only from Java's options, so
+// that an embedded broker does not depend on files in the user's home.
 func homeFile(system map[string]string) ([]file, error) {
 	home, ok := system["user.home"]
 	path := filepath.Join(home, ".java.login.config")

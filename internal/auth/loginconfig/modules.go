@@ -15,18 +15,19 @@ const (
 	disallowedKey = "org.apache.kafka.disallowed.login.modules"
 )
 
-// ErrUnknownModule is wrapped for a login module that would have to be loaded.
+// ErrUnknownModule is wrapped in the error for a login module that gregor does not implement.
 var ErrUnknownModule = errors.New("this program cannot load Java classes")
 
-// known are the modules of Kafka, ZooKeeper and Kerberos. Their flags (required, requisite, sufficient, optional) decide nothing: none
-// of them checks a client. They only hold the users of a server, and the credentials that this process logs in with.
+// known lists the supported login modules. Their control flags (required, requisite, sufficient,
+// optional) have no effect, because these modules do not authenticate clients themselves. They only
+// hold a server's users and this process's credentials.
 var known = []string{
 	sasl.PlainModule, sasl.ScramModule, sasl.OAuthModule, sasl.DigestModule,
 	"com.sun.security.auth.module.Krb5LoginModule", "com.ibm.security.auth.module.Krb5LoginModule",
 }
 
-// foreignOptions begin the options, in lower case, that only the handlers of other products read. Kafka's own modules ignore them, so
-// that a listener would check less than its operator believes.
+// foreignOptions lists lower-case prefixes of options that only third-party handlers read. They are
+// refused, because ignoring them would make a listener check less than its operator believes.
 var foreignOptions = []string{
 	"oauth.",                                                                     // Strimzi
 	"publickeypath", "metadataserverurls", "credentials_provider", "config_path", // Confluent
@@ -34,8 +35,8 @@ var foreignOptions = []string{
 	"awsprofilename", "awsrolearn", // Amazon MSK
 }
 
-// Check refuses the modules of a broker or a client of Kafka that are forbidden, or that ask for something that this program does
-// not do. An error that wraps [ErrUnknownModule] says that nothing else is wrong.
+// Check validates the login modules of a Kafka broker or client. It refuses disallowed modules and
+// unsupported options. If the error wraps [ErrUnknownModule], all other checks have passed.
 func Check(props map[string]string, modules []sasl.LoginModule) error {
 	for _, m := range modules {
 		if err := checkAllowed(props, m); err != nil {
@@ -58,7 +59,8 @@ func Check(props map[string]string, modules []sasl.LoginModule) error {
 	return nil
 }
 
-// checkAllowed applies Kafka's lists. If that of the allowed modules is set, the other one does not count.
+// checkAllowed applies Kafka's lists of allowed and disallowed login modules. If the allowed list
+// is set, the disallowed list is ignored.
 func checkAllowed(props map[string]string, m sasl.LoginModule) error {
 	lists := func(text string) bool {
 		return slices.ContainsFunc(strings.Split(text, ","), func(class string) bool { return strings.TrimSpace(class) == strings.TrimSpace(m.Class) })

@@ -9,21 +9,23 @@ import (
 	"strings"
 )
 
-// The lists of what the settings may name. They are system properties of Java, and so bind those who can change settings at run time.
-// Without a list everything is allowed.
+// Allow lists for the URLs and files that the settings may refer to. They are Java system
+// properties, so they also restrict users who can alter settings at run time. If no list is set,
+// everything is allowed.
 const (
 	AllowedURLs  = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 	allowedFiles = "org.apache.kafka.sasl.oauthbearer.allowed.files"
 )
 
-// address reads the URL of a server or of a file.
+// address parses the http, https or file URL in the named setting, and checks it against the allow
+// lists.
 func (s Settings) address(name string) (*url.URL, error) {
 	u, err := url.Parse(s.get(name))
 	if err != nil || !isFile(u) && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
 		return nil, fmt.Errorf("%s is not a URL with http, https or file, such as https://login.example.com/keys or file:///etc/kafka/keys.json", name)
 	}
-	// Kafka asks only the list of URLs about a file: URL, and allows nothing without that list. So where it is missing, the list of
-	// files counts.
+	// Kafka checks a file: URL only against the URL list, and refuses it if that list is not set.
+	// Here an unset list allows everything, so fall back to the file list.
 	list, entry := AllowedURLs, s.get(name)
 	if _, set := s(AllowedURLs); !set && isFile(u) {
 		list, entry = allowedFiles, filePath(u)
@@ -34,7 +36,8 @@ func (s Settings) address(name string) (*url.URL, error) {
 	return u, nil
 }
 
-// allows reports whether a list is not set, or has exactly this entry. An empty list allows nothing, and * everything.
+// allows reports whether the named allow list permits entry. An unset list or "*" permits
+// everything, and an empty list permits nothing.
 func (s Settings) allows(list, entry string) bool {
 	_, set := s(list)
 	entries := s.list(list)
@@ -43,13 +46,14 @@ func (s Settings) allows(list, entry string) bool {
 
 func isFile(u *url.URL) bool { return u.Scheme == "file" }
 
-// filePath is the file of a URL. Escapes such as %20 are decoded. Kafka does not decode them, so a file with exactly that name goes first.
+// filePath returns the path of a file: URL, with escapes such as %20 decoded. Kafka does not decode
+// escapes, so if a file with the undecoded name exists, that file is used.
 func filePath(u *url.URL) string {
-	written := u.Opaque // of file:keys.json
+	written := u.Opaque // set for a relative URL such as file:keys.json
 	if written == "" {
 		written = u.EscapedPath()
 	}
-	if rest := strings.TrimPrefix(written, "/"); filepath.VolumeName(rest) != "" { // of file:///C:/keys.json
+	if rest := strings.TrimPrefix(written, "/"); filepath.VolumeName(rest) != "" { // a Windows URL such as file:///C:/keys.json
 		written = rest
 	}
 	decoded, err := url.PathUnescape(written)

@@ -9,13 +9,14 @@ import (
 	"gregor/internal/base/health"
 )
 
-// Checker checks the tokens of clients. To make one only reads the settings. One that serves a listener is opened, started and closed.
+// Checker validates client tokens. NewChecker only reads the settings. To serve a listener, call
+// Open and Start, and finally Close.
 type Checker struct {
-	unsecured *unsecured // one of the two is nil
+	unsecured *unsecured // exactly one of unsecured and signed is set
 	signed    *signed
 }
 
-// NewChecker reads how the tokens of clients are checked. options are those of the login configuration.
+// NewChecker returns a Checker for the settings and the options of the JAAS login module.
 func NewChecker(s Settings, options map[string]string) (*Checker, error) {
 	isUnsecured, err := s.unsecured(ServerHandler, keysURL)
 	if err != nil {
@@ -36,7 +37,7 @@ func NewChecker(s Settings, options map[string]string) (*Checker, error) {
 // Unsecured reports whether tokens need no signature, so that everybody can make one.
 func (c *Checker) Unsecured() bool { return c.signed == nil }
 
-// keys returns nil if there is no checker, or it has no keys.
+// keys returns the checker's key source, or nil if c is nil or accepts unsigned tokens.
 func (c *Checker) keys() *keys {
 	if c == nil || c.signed == nil {
 		return nil
@@ -44,8 +45,9 @@ func (c *Checker) keys() *keys {
 	return c.signed.keys
 }
 
-// Open takes over the keys of the checker before it, if they come from the same address. Otherwise it reads them if they are in a file,
-// which must have a usable key. It asks no provider, and does not change old, which may be nil.
+// Open prepares the checker's keys without contacting the provider. It takes over the keys of old,
+// the previous checker, if they come from the same address. A new JWKS file is read immediately,
+// and must contain a usable key. old may be nil, and is not modified.
 func (c *Checker) Open(old *Checker, log *slog.Logger) error {
 	own, before := c.keys(), old.keys()
 	switch {
@@ -85,14 +87,15 @@ func (c *Checker) Start() {
 	}
 }
 
-// Close ends what Start has begun, unless the checker after it has taken that over. next may be nil.
+// Close stops the background refresh, unless next, the checker that replaces c, has taken it over.
+// next may be nil.
 func (c *Checker) Close(next *Checker) {
 	if k := c.keys(); k != nil && k != next.keys() {
 		k.close()
 	}
 }
 
-// Ready returns why no token can be accepted yet; nil once there have been keys.
+// Ready returns an error until the checker has loaded a usable key for the first time.
 func (c *Checker) Ready() error {
 	if k := c.keys(); k != nil && !k.hadKeys.Load() {
 		return k.missing()
@@ -100,7 +103,8 @@ func (c *Checker) Ready() error {
 	return nil
 }
 
-// Problem says what is wrong with the checks. It has no subject, and waits for no provider.
+// Problem returns the checker's current health problem, if any, without waiting for the provider.
+// The caller sets the Subject.
 func (c *Checker) Problem() (p health.Problem, found bool) {
 	k := c.keys()
 	if k == nil {
@@ -113,7 +117,7 @@ func (c *Checker) Problem() (p health.Problem, found bool) {
 	return p, found
 }
 
-// Check is a sasl.TokenCheck.
+// Check validates a token, and returns its user and expiry time. It implements sasl.TokenCheck.
 func (c *Checker) Check(token string) (user string, expiresMs int64, err error) {
 	check := c.unsecured.check
 	if c.signed != nil {

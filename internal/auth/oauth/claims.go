@@ -11,16 +11,16 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// expectations are what the claims of a token must say, with a signature or without.
+// expectations are the claims that both signed and unsigned tokens must contain.
 type expectations struct {
-	audience []string // one of them must be in the token; nil: any
-	issuer   string   // "": any
-	scope    string   // the name of the claim
-	scopes   []string // all of them must be in the token
+	audience []string // the token must name one of these audiences; nil accepts any
+	issuer   string   // "" accepts any issuer
+	scope    string   // name of the claim that lists the scopes
+	scopes   []string // the token must have all of these scopes
 }
 
-// newExpectations reads the settings, and the options of the login configuration. scope is the claim of scopes, unless an option names
-// another.
+// newExpectations reads the required claims from the settings and JAAS options. scope is the
+// default name of the scope claim.
 func newExpectations(s Settings, options map[string]string, scope string) expectations {
 	return expectations{
 		audience: s.list(audienceKey),
@@ -35,6 +35,8 @@ func (e expectations) check(claims jwt.MapClaims) error {
 		return fmt.Errorf("the token is from another issuer: %.100q, not %q (%s)", issuer, e.issuer, issuerKey)
 	}
 	audience, _ := claims.GetAudience()
+	// A token without an audience fails too. Otherwise a token that the provider issued for another
+	// service could be used to log in here.
 	if e.audience != nil && !slices.ContainsFunc(audience, func(a string) bool { return slices.Contains(e.audience, a) }) {
 		return fmt.Errorf("the token is for somebody else: %.100q, not %q (%s)", []string(audience[:min(len(audience), 10)]), e.audience, audienceKey)
 	}
@@ -50,7 +52,7 @@ func (e expectations) check(claims jwt.MapClaims) error {
 	return nil
 }
 
-// scopeOf reads a claim that is a text with blanks between the scopes, or a list of texts.
+// scopeOf parses a scope claim, which is either a space-separated string or an array of strings.
 func scopeOf(claim any) (map[string]bool, error) {
 	scopes := map[string]bool{}
 	switch claim := claim.(type) {

@@ -1,16 +1,11 @@
-// Package oauth has the tokens of logins with OAUTHBEARER: JSON Web Tokens (JWT) of an identity provider.
+// Package oauth validates and obtains the JSON Web Tokens (JWT) of SASL/OAUTHBEARER, with Kafka's
+// settings and JAAS options.
 //
-// A server checks them with the provider's public keys (JWKS). A client gets them from the provider, or from a file. There are also tokens
-// without a signature, for development, as in Kafka. The settings and the options of the login configuration are Kafka's.
+// On a server, a [Checker] verifies tokens with the identity provider's keys (JWKS), which it
+// refreshes in the background. On a client, a [Source] gets tokens from the provider or from a
+// file. Requests to the provider are limited in time and size.
 //
-//	settings.go   settings, their defaults, and the names of Kafka's Java classes
-//	address.go    the URLs of keys and tokens, and the lists of those that are allowed
-//	checker.go    how a server checks tokens
-//	signed.go     tokens with a signature
-//	claims.go     the issuer, the audience and the scopes that a token must have
-//	keys.go       when the provider's keys are read
-//	jwks.go       the format of a set of keys, and which keys may verify which tokens
-//	source.go     how a client gets its token
-//	unsecured.go  tokens without a signature: how a client makes and a server checks them
-//	http.go       requests to the provider, with limits for time and size
+// As in Kafka, there are also unsecured tokens for development, which have no signature. A
+// configuration that accepts them but also contains settings for signed tokens is refused where it
+// looks like a mistake.
 package oauth

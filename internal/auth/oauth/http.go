@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	// maxAnswer is the size of the largest answer of a provider, and of the largest file.
+	// maxAnswer limits the size of a provider's response, and of a key or token file.
 	maxAnswer    = 1 << 20
 	maxRedirects = 10
 )
 
-// newHTTP returns a client for requests to a provider. The options of the login configuration may have settings of TLS, and
-// the warnings are about those.
+// newHTTP returns an HTTP client for the identity provider, and warnings about its TLS settings.
+// The JAAS options may contain ssl.* settings.
 func newHTTP(s Settings, options map[string]string) (client *http.Client, warnings []string, err error) {
 	connect, err := s.milliseconds("sasl.login.connect.timeout.ms")
 	if err != nil {
@@ -53,12 +53,13 @@ func newHTTP(s Settings, options map[string]string) (client *http.Client, warnin
 	}, secure.Warnings(), nil
 }
 
-// tlsSettings has Kafka's ssl.* settings from the options, as in Kafka: those of the listeners are about other peers. Java's properties
-// are those of the process, so no option can turn off what they ask for.
+// tlsSettings returns the TLS settings for the identity provider. As in Kafka, ssl.* settings come
+// from the JAAS options, because the listeners' settings concern other peers. Java's properties
+// come from the process, so an option cannot lift their restrictions.
 func tlsSettings(s Settings, options map[string]string) (tls.Settings, error) {
 	own := map[string]string{}
 	maps.Copy(own, options)
-	delete(own, "ssl.endpoint.identification.algorithm") // Kafka always compares the host of a provider
+	delete(own, "ssl.endpoint.identification.algorithm") // Kafka always verifies the provider's host name
 	for property, key := range map[string]string{"https.protocols": "ssl.enabled.protocols", "https.cipherSuites": "ssl.cipher.suites"} {
 		allowed := s.list(property)
 		if allowed == nil {
@@ -81,7 +82,8 @@ func tlsSettings(s Settings, options map[string]string) (tls.Settings, error) {
 	}, nil
 }
 
-// checkRedirect lets a provider lead only to where the settings could, and never out of TLS.
+// checkRedirect allows a redirect only to a URL that the allow list permits, and never from https
+// to http.
 func (s Settings) checkRedirect(next *http.Request, before []*http.Request) error {
 	switch {
 	case len(before) > maxRedirects:
@@ -94,11 +96,12 @@ func (s Settings) checkRedirect(next *http.Request, before []*http.Request) erro
 	return nil
 }
 
-// ask sends a request and reads the whole answer. Errors do not show it, because it may have a token.
+// ask sends a request, and returns the response body. Errors never quote the body, because it may
+// contain a token.
 func ask(client *http.Client, req *http.Request) (string, error) {
 	resp, err := client.Do(req)
 	if err != nil {
-		client.CloseIdleConnections() // also one that is still being made, which would outlast the request
+		client.CloseIdleConnections() // also cancels a pending dial, which would outlive the request
 		return "", err
 	}
 	defer resp.Body.Close()

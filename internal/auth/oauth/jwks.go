@@ -21,18 +21,19 @@ const (
 	maxRSABits = 16384
 )
 
-// errNotForSignatures is a key that the provider publishes for another purpose, as Keycloak always does.
+// errNotForSignatures marks a key that is published for another purpose, such as the encryption key
+// in every Keycloak JWKS.
 var errNotForSignatures = errors.New("it is not meant for signatures")
 
 // key is a key of a provider that verifies tokens (RFC 7517).
 type key struct {
 	id         string
-	algorithms []string // of the tokens that it may verify
-	material   any      // as the package jwt wants it
+	algorithms []string // the token algorithms that this key may verify
+	material   any      // the key in the form that package jwt expects
 }
 
-// fits reports whether a token with this header may be verified with the key. Its x5t is not compared: providers write that in
-// different ways, and the signature decides.
+// fits reports whether the key may verify a token with this header. The x5t thumbprint is ignored,
+// because providers encode it inconsistently, and the signature check is what matters.
 func (k key) fits(header map[string]any) bool {
 	algorithm, _ := header["alg"].(string)
 	if id := header["kid"]; id != nil && id != any(k.id) {
@@ -41,8 +42,9 @@ func (k key) fits(header map[string]any) bool {
 	return slices.Contains(k.algorithms, algorithm)
 }
 
-// parseKeySet reads a JWKS. Keys that cannot be used are left out, and skipped says why for each. Secret keys count only if the set is
-// private, because everybody who can read one can sign with it. No error shows the text, which may be of any file.
+// parseKeySet parses a JWKS. Unusable keys are skipped, each with a reason in skipped. Symmetric
+// keys are accepted only if private is set, because anyone who can read such a key can sign tokens.
+// Errors do not quote text that is not a JWKS, because it could be the content of any file.
 func parseKeySet(text string, private bool) (usable []key, skipped []error, err error) {
 	var set map[string]any
 	if json.Unmarshal([]byte(text), &set) != nil {
@@ -67,7 +69,7 @@ func parseKeySet(text string, private bool) (usable []key, skipped []error, err 
 	return usable, skipped, nil
 }
 
-// jwk is the members of one entry of a set.
+// jwk is one JSON Web Key of a set, as decoded JSON.
 type jwk map[string]any
 
 func (j jwk) text(name string) string {
@@ -75,7 +77,8 @@ func (j jwk) text(name string) string {
 	return text
 }
 
-// bytes reads a member in base64. Providers write it with either alphabet, and with or without padding.
+// bytes decodes a base64 member. It accepts the standard and URL alphabets, with or without
+// padding, because providers differ.
 func (j jwk) bytes(name string) ([]byte, error) {
 	b, err := decodeBase64(j.text(name))
 	if err != nil || len(b) == 0 {
@@ -88,7 +91,7 @@ func decodeBase64(text string) ([]byte, error) {
 	return base64.RawURLEncoding.DecodeString(strings.NewReplacer("+", "-", "/", "_", "=", "", " ", "").Replace(text))
 }
 
-// number reads a member that is a number. It may have zeros in front, or lack them.
+// number decodes a base64 member as a big-endian integer, with or without leading zeros.
 func (j jwk) number(name string) (*big.Int, error) {
 	b, err := j.bytes(name)
 	return new(big.Int).SetBytes(b), err
@@ -110,7 +113,7 @@ func (j jwk) key(private bool) (key, error) {
 		return key{}, err
 	}
 	if named := j.text("alg"); named != "" {
-		if named == "Ed25519" { // the name of RFC 9864
+		if named == "Ed25519" { // RFC 9864's name for EdDSA with this curve
 			named = "EdDSA"
 		}
 		if !slices.Contains(k.algorithms, named) {
@@ -124,7 +127,8 @@ func (j jwk) key(private bool) (key, error) {
 	return k, nil
 }
 
-// checkPurpose refuses a key that says, in one of three ways, that it is for something else than signatures.
+// checkPurpose returns an error if the key's use, key_ops or alg member shows that it is not for
+// signatures.
 func (j jwk) checkPurpose() error {
 	if use := j["use"]; use != nil && use != any("sig") {
 		return fmt.Errorf("%w (use)", errNotForSignatures)
@@ -141,8 +145,9 @@ func (j jwk) checkPurpose() error {
 	return nil
 }
 
-// certificate is the first one of x5c; nil if there is none that can be read. It only carries the key: the provider's address is what is
-// trusted, so nobody checks who has signed it or when it ends.
+// certificate returns the first certificate in x5c, or nil if there is none or it cannot be parsed.
+// It only serves as a container for the key. Trust comes from the JWKS address, so the
+// certificate's issuer and expiry are not checked.
 func (j jwk) certificate() *x509.Certificate {
 	chain, _ := j["x5c"].([]any)
 	if len(chain) == 0 {
@@ -207,7 +212,7 @@ func (j jwk) ecdsaKey() (*ecdsa.PublicKey, error) {
 		return nil, fmt.Errorf("its curve %.50q is not supported", j.text("crv"))
 	}
 	size := (curve.Params().BitSize + 7) / 8
-	point := []byte{4} // the form with both coordinates
+	point := []byte{4} // prefix of the uncompressed point encoding
 	for _, name := range []string{"x", "y"} {
 		coordinate, err := j.number(name)
 		if err != nil {
@@ -236,8 +241,9 @@ func (j jwk) ed25519Key() (ed25519.PublicKey, error) {
 	return x, err
 }
 
-// algorithmsOf lists the algorithms that a key is strong enough for. Each kind of key has its own, so no token can have a public key used
-// as the secret of HS256.
+// algorithmsOf returns the algorithms that fit a key's type and size. Binding algorithms to key
+// types prevents the attack in which a token declares HS256, and uses a public key as the HMAC
+// secret.
 func algorithmsOf(material any) ([]string, error) {
 	switch material := material.(type) {
 	case *rsa.PublicKey:

@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	// maxJoin is how long a login waits for a request that another login has made.
+	// maxJoin is how long a login waits for a JWKS request that another login has started.
 	maxJoin = 2 * time.Second
 	// minPause is the shortest time between two scheduled requests, whatever the settings say.
 	minPause = 50 * time.Millisecond
-	// maxReported is how many skipped keys of one set are named.
+	// maxReported limits how many skipped keys of one JWKS are reported.
 	maxReported = 10
 )
 
@@ -33,35 +33,38 @@ var (
 	errNoUsableKey = errors.New("it has no key that can verify tokens")
 )
 
-// keys are the keys of a provider (JWKS), from a URL or a file.
+// keys holds an identity provider's JWKS, and keeps it up to date from a URL or a file.
 //
-// A URL is read on a schedule by one goroutine, and on demand when no key verifies a token. A file is read when a login finds it changed.
-// Each set that can be read replaces the one before, even an empty one, so removed keys stop working. Otherwise the last set stays.
+// One goroutine fetches a URL periodically, and a login fetches it on demand if no known key
+// verifies the token. A file is read again when a login finds that it has changed. Every set that
+// can be parsed replaces the previous set, even if it is empty, so that removed keys stop working.
+// After any other failure the previous set stays in use.
 //
-// A login whose key is known takes no lock that is held during a request, so neither the provider nor other logins can stall it.
+// A login whose key is known takes no lock that is held during an HTTP request, so neither the
+// provider nor other logins can stall it.
 type keys struct {
 	address  *url.URL
 	client   *http.Client // nil for a file
-	warnings []string     // about the settings of TLS
+	warnings []string     // warnings about the TLS settings
 	timing   timing
-	id       string // equal for keys that are read in the same way
+	id       string // fingerprint of the settings; equal ids can share one keys value
 	log      *slog.Logger
 
-	ctx       context.Context // ends with close
+	ctx       context.Context // canceled by close
 	cancel    context.CancelFunc
 	started   sync.Once
 	following sync.WaitGroup
 
-	current atomic.Pointer[keySet] // nil: none has been read
-	hadKeys atomic.Bool            // some set has had a usable key
+	current atomic.Pointer[keySet] // nil until the first set is read
+	hadKeys atomic.Bool            // a usable key has been loaded at least once
 	reading sync.Mutex             // one read at a time, so that an old answer never replaces a newer one
 
 	mu            sync.Mutex      // guards the fields below, and is never held during a request
 	failed        error           // why the last read gave no usable key
 	failedSince   time.Time       // zero unless reads fail
-	file          os.FileInfo     // as it was before the last read
-	demanded      chan struct{}   // closed when the read that a login has begun is over; nil: there is none
-	nextDemand    time.Time       // no login begins a read before it
+	file          os.FileInfo     // the JWKS file's state just before the last read
+	demanded      chan struct{}   // closed when the running on-demand read ends; nil if none runs
+	nextDemand    time.Time       // earliest time for the next on-demand read
 	demandRetries backoff.Backoff // pauses after failed on-demand reads
 }
 
@@ -70,10 +73,10 @@ type keySet struct {
 	skipped []error
 }
 
-// timing says when the provider is asked.
+// timing contains the refresh interval and the retry backoff for JWKS requests.
 type timing struct {
 	refresh    time.Duration
-	backoff    time.Duration // after the first failure
+	backoff    time.Duration // pause after the first failure
 	maxBackoff time.Duration
 }
 
@@ -97,7 +100,7 @@ func newKeys(s Settings, options map[string]string) (*keys, error) {
 	if k.timing.maxBackoff, err = s.milliseconds("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"); err != nil {
 		return nil, err
 	}
-	k.timing.backoff = max(k.timing.backoff, time.Millisecond) // zero would never grow
+	k.timing.backoff = max(k.timing.backoff, time.Millisecond) // doubling zero would never increase the pause
 	k.demandRetries = k.timing.retries()
 	k.id = fmt.Sprint(address, k.timing)
 	if !isFile(address) {
@@ -110,7 +113,7 @@ func newKeys(s Settings, options map[string]string) (*keys, error) {
 	return k, nil
 }
 
-// start begins to read the keys of a URL on schedule, unless that has begun.
+// start starts the periodic refresh of a JWKS URL, unless it is already running.
 func (k *keys) start() {
 	if !isFile(k.address) {
 		k.started.Do(func() { k.following.Go(k.follow) })
@@ -139,12 +142,13 @@ func (k *keys) follow() {
 	}
 }
 
-// latest returns the set that a login begins with; nil if there is none.
+// latest returns the current key set, or nil if there is none. It first reloads a JWKS file that
+// has changed.
 func (k *keys) latest() *keySet {
 	if isFile(k.address) && k.fileHasChanged() {
 		k.reading.Lock()
 		if k.fileHasChanged() {
-			_ = k.read() // it is logged, and the last set stays
+			_ = k.read() // read logs its errors
 		}
 		k.reading.Unlock()
 	}
@@ -161,13 +165,15 @@ func (k *keys) fileHasChanged() bool {
 	return !os.SameFile(now, k.file) || !now.ModTime().Equal(k.file.ModTime()) || now.Size() != k.file.Size() || now.Mode() != k.file.Mode()
 }
 
-// newerThan looks for a newer set, for a token that the old one does not verify. It returns the old one if there is none.
-//
-// Anybody can send such tokens. So all logins together begin one request at a time, and after it none for the longest backoff, or after a
-// failure for the growing one. Until then they are refused at once.
+// newerThan tries to fetch a newer key set after old has failed to verify a token. It returns the
+// current set, which may still be old.
 func (k *keys) newerThan(old *keySet) *keySet {
 	k.mu.Lock()
 	running := k.demanded
+	// Anyone can send a token with an unknown key, which must not turn into a flood of requests to
+	// the provider. So only one on-demand request runs at a time. The next may start after the
+	// maximum backoff, or after a growing backoff if the request failed. Until then, such tokens
+	// are refused immediately.
 	begin := running == nil && !isFile(k.address) && !time.Now().Before(k.nextDemand)
 	if begin {
 		k.demanded = make(chan struct{})
@@ -188,7 +194,7 @@ func (k *keys) newerThan(old *keySet) *keySet {
 func (k *keys) readOnDemand(old *keySet) {
 	var err error
 	k.reading.Lock()
-	outdated := k.current.Load() == old // else the schedule has just read a set
+	outdated := k.current.Load() == old // false if the periodic refresh has just loaded a set
 	if outdated {
 		err = k.read()
 	}
@@ -237,13 +243,13 @@ func (k *keys) text() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if !info.Mode().IsRegular() { // to open a pipe could take for ever
+	if !info.Mode().IsRegular() { // opening a pipe could block forever
 		return "", fmt.Errorf("%s is not a regular file", filePath(k.address))
 	}
 	return readFile(k.address)
 }
 
-// replace makes the keys of a text the current ones.
+// replace parses a JWKS, and makes it the current set.
 func (k *keys) replace(text string) error {
 	usable, skipped, err := parseKeySet(text, isFile(k.address))
 	if err != nil {
@@ -268,7 +274,8 @@ func (k *keys) replace(text string) error {
 	return nil
 }
 
-// report logs the result of a read if it is of another kind than the last one. The caller holds k.mu.
+// report logs the result of a read if the state has changed between working, failing and having no
+// usable key. The caller holds k.mu.
 func (k *keys) report(err error) {
 	wasFailing := k.failed != nil && !errors.Is(k.failed, errNotAnswered)
 	if err == nil {
@@ -288,14 +295,15 @@ func (k *keys) report(err error) {
 	}
 }
 
-// missing explains why there is no usable key.
+// missing returns an error that explains why there is no usable key.
 func (k *keys) missing() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return fmt.Errorf("there are no keys to check tokens with (%s): %w", keysURL, cmp.Or(k.failed, errNoUsableKey))
 }
 
-// problem says why tokens are refused that should be accepted.
+// problem returns a health problem if the keys cannot be refreshed, or if a signing key was
+// skipped.
 func (k *keys) problem() (p health.Problem, found bool) {
 	set := k.current.Load()
 	k.mu.Lock()

@@ -11,17 +11,18 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// Settings returns the value of a setting, and whether it has one. For Java's properties, whose names do not begin with "sasl.", it
-// must return the value of the whole process, which neither a listener nor a change at run time can replace.
+// Settings looks up a setting, and reports whether it is set. For Java properties, whose names do
+// not begin with "sasl.", it must return the process-wide value, ignoring listener prefixes and
+// dynamic changes.
 type Settings func(name string) (value string, ok bool)
 
-// The settings that say where keys and tokens are.
+// The settings with the URLs of the JWKS and of the token endpoint.
 const (
 	keysURL  = "sasl.oauthbearer.jwks.endpoint.url"
 	tokenURL = "sasl.oauthbearer.token.endpoint.url"
 )
 
-// The settings that say whose tokens are accepted.
+// The settings with the required issuer and audience of a token.
 const (
 	issuerKey   = "sasl.oauthbearer.expected.issuer"
 	audienceKey = "sasl.oauthbearer.expected.audience"
@@ -55,7 +56,8 @@ func (s Settings) number(name string) (int64, error) {
 	return n, nil
 }
 
-// maxMilliseconds is thirty years. Longer times are cut to it, so that they can be added and doubled.
+// maxMilliseconds, about thirty years, caps configured durations so that adding and doubling them
+// cannot overflow.
 const maxMilliseconds = 1e12
 
 func (s Settings) milliseconds(name string) (time.Duration, error) {
@@ -73,7 +75,7 @@ const (
 
 const javaPackage = "org.apache.kafka.common.security.oauthbearer."
 
-// classes are Kafka's own classes for each setting. This package does what they do.
+// classes lists, for each setting, the Kafka classes whose behavior this package implements.
 var classes = map[string][]string{
 	ServerHandler:  {"OAuthBearerValidatorCallbackHandler", "secured.OAuthBearerValidatorCallbackHandler", "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"},
 	LoginHandler:   {"OAuthBearerLoginCallbackHandler", "secured.OAuthBearerLoginCallbackHandler", "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler"},
@@ -81,7 +83,7 @@ var classes = map[string][]string{
 	validatorClass: {"DefaultJwtValidator", "BrokerJwtValidator", "ClientJwtValidator"},
 }
 
-// IsKnown reports whether a class of a setting is one of Kafka's own for OAUTHBEARER.
+// IsKnown reports whether class is one of Kafka's built-in OAUTHBEARER classes for the setting.
 func IsKnown(setting, class string) bool {
 	name, ok := strings.CutPrefix(strings.TrimSpace(class), javaPackage)
 	return ok && slices.Contains(classes[setting], name)
@@ -96,8 +98,9 @@ func (s Settings) class(setting string) (string, error) {
 	return strings.TrimPrefix(class, javaPackage), nil
 }
 
-// unsecured reports whether tokens have no signature: Kafka's default, unless a handler is set or, here, a URL from which keys or tokens
-// come.
+// unsecured reports whether tokens are unsigned, given the names of the handler setting and the URL
+// setting. Unsigned tokens are Kafka's default if no handler is set. Unlike in Kafka, setting the
+// URL is enough to select signed tokens.
 func (s Settings) unsecured(handler, address string) (bool, error) {
 	class, err := s.class(handler)
 	return IsUnsecuredHandler(class) || class == "" && s.get(address) == "", err

@@ -14,10 +14,11 @@ type signed struct {
 	keys     *keys
 	expected expectations
 	skew     time.Duration
-	sub      string // the name of the claim
+	sub      string // name of the claim that contains the user
 }
 
-// algorithms are those that some key may verify. Each key has its own list too.
+// algorithms lists all accepted signature algorithms. Each key is further restricted to
+// key.algorithms.
 var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "HS256", "HS384", "HS512"}
 
 func newSigned(s Settings, options map[string]string) (*signed, error) {
@@ -59,7 +60,7 @@ func (c *signed) check(token string, now time.Time) (user string, expires time.T
 	if err != nil || issued == nil {
 		return "", expires, errors.New("the token does not say when it was issued (claim iat)")
 	}
-	until, _ := claims.GetExpirationTime() // it has been checked
+	until, _ := claims.GetExpirationTime() // verify has already required a valid exp claim
 	begins, _ := claims.GetNotBefore()
 	if until.Before(issued.Time) || begins != nil && until.Before(begins.Time) {
 		return "", expires, errors.New("the token expires before it becomes valid (claims exp, iat and nbf)")
@@ -75,7 +76,8 @@ func (c *signed) check(token string, now time.Time) (user string, expires time.T
 	return user, until.Time, nil
 }
 
-// verify checks the signature and the times of a token. wantsOtherKey says that a newer set of keys might verify it.
+// verify checks the signature and validity period of a token. wantsOtherKey is true if the check
+// failed, but a newer key set might verify the token.
 func (c *signed) verify(text string, set *keySet, now time.Time) (claims jwt.MapClaims, wantsOtherKey bool, err error) {
 	parser := jwt.NewParser(jwt.WithValidMethods(algorithms), jwt.WithLeeway(c.skew), jwt.WithExpirationRequired(), jwt.WithIssuedAt(),
 		jwt.WithStrictDecoding(), jwt.WithTimeFunc(func() time.Time { return now }))
@@ -91,8 +93,9 @@ func (c *signed) verify(text string, set *keySet, now time.Time) (claims jwt.Map
 	return claims, needsKey && err != nil && !errors.Is(err, jwt.ErrTokenInvalidClaims), err
 }
 
-// candidates are the keys that may have signed a token. There are several if it names none, or if keys share a name. Keys and addresses
-// in the header itself (jwk, jku, x5c, x5u) are never used.
+// candidates returns the keys that may have signed a token. There can be several if the token has
+// no key id, or if keys share an id. Keys and URLs in the token's own header (jwk, jku, x5c, x5u)
+// are never used, because the sender controls them.
 func (c *signed) candidates(set *keySet, header map[string]any) (fitting jwt.VerificationKeySet, err error) {
 	if set == nil || len(set.usable) == 0 {
 		return fitting, c.keys.missing()

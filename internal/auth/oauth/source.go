@@ -15,19 +15,20 @@ import (
 	"time"
 )
 
-// retryTokenAfter is how long the last token is used without another request, after one has failed.
+// retryTokenAfter is how long the cached token is used after a failed refresh, before the next
+// attempt.
 const retryTokenAfter = 10 * time.Second
 
-// Source gets the token that a client logs in with, and a new one before it expires.
+// Source provides the token with which a client logs in, and refreshes the token before it expires.
 type Source struct {
-	// Extensions are more values that the client sends.
+	// Extensions are the SASL extensions that the client sends with the token.
 	Extensions map[string]string
 
-	id     string // where the tokens come from
+	id     string // identifies the token's origin and credentials, for Keep
 	inFile bool
 	fetch  func(ctx context.Context) (string, error)
-	window float64       // part of a token's life after which there is a new one
-	buffer time.Duration // and how long before its end at the latest
+	window float64       // fraction of a token's lifetime after which it is refreshed
+	buffer time.Duration // refresh at least this long before the token expires
 
 	mu      sync.Mutex
 	token   string
@@ -35,7 +36,7 @@ type Source struct {
 	expires time.Time
 }
 
-// NewSource reads how a client gets its token: the settings, and the options of the login configuration.
+// NewSource returns a Source for the settings and the options of the JAAS login module.
 func NewSource(s Settings, options map[string]string) (*Source, error) {
 	src := &Source{Extensions: map[string]string{}}
 	unsecured, err := s.unsecured(LoginHandler, tokenURL)
@@ -95,7 +96,7 @@ func NewSource(s Settings, options map[string]string) (*Source, error) {
 	return src, nil
 }
 
-// CheckFile returns an error if the tokens come from a file, and it has none.
+// CheckFile returns an error if the source is a file that contains no well-formed token.
 func (s *Source) CheckFile() error {
 	if !s.inFile {
 		return nil
@@ -110,7 +111,8 @@ func (s *Source) CheckFile() error {
 	return nil
 }
 
-// Keep takes over the token of another source, if it gets its tokens in the same way.
+// Keep takes over the cached token of old, if both sources have the same address and credentials.
+// old may be nil.
 func (s *Source) Keep(old *Source) {
 	if old == nil || old == s || s.id == "" || s.id != old.id {
 		return
@@ -123,7 +125,8 @@ func (s *Source) Keep(old *Source) {
 	s.token, s.renew, s.expires = token, renew, expires
 }
 
-// Token returns a valid token. If there is no new one in time, it is the last one until its end. A file is read each time.
+// Token returns the current token, and refreshes it if that is due. If the refresh fails, it
+// returns the cached token until that token expires. A token file is read on every call.
 func (s *Source) Token(ctx context.Context) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +160,7 @@ func (s *Source) Token(ctx context.Context) (string, error) {
 	return s.token, nil
 }
 
-// endOf reads when a token expires. Only the server can check it.
+// endOf returns the expiry time of a token, without verifying the token.
 func endOf(token string) (time.Time, error) {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
@@ -174,7 +177,7 @@ func endOf(token string) (time.Time, error) {
 	return expires, nil
 }
 
-// endpoint is where a provider gives tokens to clients that have an id and a secret (RFC 6749, 4.4).
+// endpoint is a provider's token endpoint for the client credentials grant (RFC 6749, 4.4).
 type endpoint struct {
 	address           *url.URL
 	client            *http.Client

@@ -20,12 +20,12 @@ const (
 // unsecured checks tokens without a signature, as Kafka's OAuthBearerUnsecuredValidatorCallbackHandler.
 type unsecured struct {
 	expected expectations
-	sub      string // the name of the claim
+	sub      string // name of the claim that contains the user
 	skew     time.Duration
 }
 
-// newUnsecured reads the options unsecuredValidator... of the login configuration. It refuses settings that show that somebody expects
-// signatures to be checked.
+// newUnsecured reads the unsecuredValidator* JAAS options. It returns an error if other settings
+// suggest that the operator expects signatures to be checked.
 func newUnsecured(s Settings, options map[string]string) (*unsecured, error) {
 	if err := refuseChecksOfSignatures(s); err != nil {
 		return nil, err
@@ -44,7 +44,8 @@ func newUnsecured(s Settings, options map[string]string) (*unsecured, error) {
 // tokens. It does not validate the name: NewChecker and NewSource refuse unknown classes.
 func IsUnsecuredHandler(class string) bool { return strings.Contains(class, "internals.unsecured.") }
 
-// IsForSignedTokens reports whether that handler of Kafka ignores a setting which says whose tokens are accepted.
+// IsForSignedTokens reports whether key is a token validation setting that Kafka's unsecured
+// handler ignores.
 func IsForSignedTokens(key string) bool {
 	return key == keysURL || key == issuerKey || key == audienceKey || key == validatorClass
 }
@@ -62,7 +63,9 @@ func refuseChecksOfSignatures(s Settings) error {
 	switch {
 	case class == "BrokerJwtValidator":
 		asked = validatorClass
-	case s.get(ServerHandler) != "": // the handler for unsigned tokens has been chosen by name, and the claims are checked
+	// If the operator has explicitly chosen the unsecured handler, issuer and audience may be set,
+	// and are checked.
+	case s.get(ServerHandler) != "":
 	case s.get(issuerKey) != "":
 		asked = issuerKey
 	case s.get(audienceKey) != "":
@@ -164,7 +167,7 @@ func makeUnsecured(options map[string]string, now time.Time) (string, error) {
 	return base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`)) + "." + base64.RawURLEncoding.EncodeToString(text) + ".", err
 }
 
-// listOf reads a list: its first character separates the others.
+// listOf parses a list claim whose first character is the separator, such as "|a|b".
 func listOf(text string) []string {
 	if len(text) <= 1 {
 		return []string{}

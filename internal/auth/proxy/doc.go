@@ -1,7 +1,5 @@
-// Package proxy finds the way to an HTTP server: directly, or through the proxy that Java's system properties name. Every HTTP client of
-// a server or a tool takes its transport from here. Kafka's and ZooKeeper's protocols never use a proxy, as in Java.
-//
-//	routes.go     which proxy a host is reached through
-//	transport.go  connections through an HTTP proxy
-//	socks.go      connections through a SOCKS proxy
+// Package proxy connects HTTP clients to servers, either directly or through the HTTP or SOCKS
+// proxy that Java's system properties configure. HTTP clients in servers and tools get their
+// transport from [Routes.Transport]. As in Java, the Kafka and ZooKeeper protocols never use a
+// proxy.
 package proxy

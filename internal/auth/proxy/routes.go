@@ -23,10 +23,10 @@ func Keys() []string {
 // loopbackHosts are reached directly, unless http.nonProxyHosts is set and empty.
 const loopbackHosts = "localhost|127.*|[::1]|0.0.0.0|[::0]"
 
-// Routes say which proxy a host is reached through. The zero value reaches every host directly.
+// Routes selects the proxy for each host. The zero value connects directly to every host.
 type Routes struct {
-	proxies map[string]*url.URL // by the scheme of the request; their own scheme is http, socks4 or socks5
-	direct  []string            // patterns of hosts, in lower case
+	proxies map[string]*url.URL // keyed by request scheme; each proxy is http, socks4 or socks5
+	direct  []string            // lower-case patterns of the hosts that bypass the proxy
 	system  func(*http.Request) (*url.URL, error)
 }
 
@@ -50,7 +50,8 @@ func New(lookup func(key string) (value string, ok bool)) (*Routes, error) {
 	}
 	hosts, set := s("http.nonProxyHosts")
 	if !set || hosts != "" {
-		// Quotes are left over when a value was written for a shell and no shell has read it.
+		// Strip quotes, which remain if the value was quoted for a shell but never passed through
+		// one.
 		for pattern := range strings.SplitSeq(strings.Trim(hosts, `"' `)+"|"+loopbackHosts, "|") {
 			r.direct = append(r.direct, strings.ToLower(strings.TrimSpace(pattern)))
 		}
@@ -61,7 +62,8 @@ func New(lookup func(key string) (value string, ok bool)) (*Routes, error) {
 	return r, nil
 }
 
-// proxyFor takes the first of SCHEME.proxyHost, proxyHost and socksProxyHost. The first two borrow each other's port.
+// proxyFor returns the proxy from SCHEME.proxyHost, proxyHost or socksProxyHost, whichever is set
+// first. SCHEME.proxyPort and proxyPort are fallbacks for each other.
 func (s settings) proxyFor(scheme string) (*url.URL, error) {
 	own, common := scheme+".proxy", "proxy"
 	defaultPort := 80
@@ -95,7 +97,8 @@ func (s settings) socksProxy() (*url.URL, error) {
 	return proxy, nil
 }
 
-// address has the host of the first prefix, and the port of the first prefix that has one.
+// address builds a proxy URL from the Host property of the first prefix, and the first Port
+// property that is set.
 func (s settings) address(scheme string, defaultPort int, prefixes ...string) (*url.URL, error) {
 	host := strings.Trim(s.text(prefixes[0]+"Host"), "[]")
 	if strings.ContainsAny(host, "/@ ") || strings.Contains(host, ":") && net.ParseIP(host) == nil {
@@ -151,7 +154,7 @@ func (r *Routes) systemProxyTo(target *url.URL) (*url.URL, error) {
 	return nil, fmt.Errorf("the variable %s_proxy names a proxy with %s://; use http:// or socks5://", target.Scheme, found.Scheme)
 }
 
-// matches compares a host with a pattern, in which only a first and a last * stand for any text.
+// matches reports whether host matches pattern, in which a leading or trailing * is a wildcard.
 func matches(pattern, host string) bool {
 	rest, anyStart := strings.CutPrefix(pattern, "*")
 	rest, anyEnd := strings.CutSuffix(rest, "*")

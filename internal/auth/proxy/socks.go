@@ -12,7 +12,7 @@ import (
 	socks "golang.org/x/net/proxy"
 )
 
-// dialSOCKS5 leaves it to the proxy to look up the name of the host.
+// dialSOCKS5 connects to target through a SOCKS 5 proxy, which resolves the host name.
 func dialSOCKS5(ctx context.Context, dialer *net.Dialer, proxy, target *url.URL) (net.Conn, error) {
 	var login *socks.Auth
 	if proxy.User != nil {
@@ -26,14 +26,15 @@ func dialSOCKS5(ctx context.Context, dialer *net.Dialer, proxy, target *url.URL)
 	return through.(socks.ContextDialer).DialContext(ctx, "tcp", target.Host)
 }
 
-// The numbers of SOCKS 4.
+// Constants of the SOCKS 4 protocol.
 const (
 	socks4Version = 4
 	socks4Connect = 1
 	socks4Granted = 90
 )
 
-// dialSOCKS4 looks up the name of the host itself, because this version knows only IPv4 addresses.
+// dialSOCKS4 connects to target through a SOCKS 4 proxy. It resolves the host name locally, because
+// SOCKS 4 supports only IPv4 addresses.
 func dialSOCKS4(ctx context.Context, dialer *net.Dialer, proxy, target *url.URL) (net.Conn, error) {
 	addresses, err := net.DefaultResolver.LookupNetIP(ctx, "ip4", target.Hostname())
 	if err != nil {

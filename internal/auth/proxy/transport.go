@@ -11,17 +11,17 @@ import (
 	"net/url"
 )
 
-// maxHeaderBytes limits the header of an answer, of a proxy or a server.
+// maxHeaderBytes limits the response header of a proxy or server.
 const maxHeaderBytes = 64 << 10
 
-// Handshake makes a connection to a host a secure one, and verifies the host.
+// Handshake performs a TLS handshake on conn, and verifies the host's certificate.
 type Handshake func(ctx context.Context, conn net.Conn, host string) (net.Conn, error)
 
-// Transport returns a transport that follows the routes. It keeps no connection open, so there is nothing to close. The dialer's timeout
-// also limits the exchange with a proxy and the handshake.
+// Transport returns an HTTP transport that uses the routes. It keeps no idle connections, so it
+// need not be closed. The dialer's timeout also limits the proxy negotiation and the TLS handshake.
 //
-// Every https connection is secured by handshake. That is why the tunnels are made here: behind a proxy of its own, net/http would
-// leave DialTLSContext out and trust the authorities of the system.
+// Every https connection goes through handshake. To guarantee that, this package builds the tunnels
+// itself: if net/http handled the proxy, it would skip DialTLSContext and trust the system's CAs.
 func (r *Routes) Transport(dialer *net.Dialer, handshake Handshake) *http.Transport {
 	return &http.Transport{
 		DisableKeepAlives:      true,
@@ -65,7 +65,8 @@ func (r *Routes) dial(ctx context.Context, dialer *net.Dialer, target *url.URL) 
 	if err != nil {
 		return nil, err
 	}
-	// Plain requests are sent to an HTTP proxy as they are. The target is then the proxy itself.
+	// Plain HTTP needs no tunnel through an HTTP proxy. In that case net/http has already passed
+	// the proxy's address as target.
 	if proxy == nil || proxy.Scheme == "http" && target.Scheme == "http" {
 		return dialer.DialContext(ctx, "tcp", target.Host)
 	}
@@ -84,7 +85,7 @@ func (r *Routes) dial(ctx context.Context, dialer *net.Dialer, target *url.URL) 
 	return conn, nil
 }
 
-// dialTunnel connects to a proxy, and has request ask it for a tunnel.
+// dialTunnel connects to a proxy, and calls request to negotiate the tunnel.
 func dialTunnel(ctx context.Context, dialer *net.Dialer, proxy *url.URL, request func(net.Conn) error) (net.Conn, error) {
 	conn, err := dialer.DialContext(ctx, "tcp", proxy.Host)
 	if err != nil {
@@ -111,7 +112,8 @@ func requestTunnel(conn net.Conn, proxy, target *url.URL) error {
 	if err := req.Write(conn); err != nil {
 		return err
 	}
-	// The reader can be dropped with its buffer: a TLS server sends nothing before the client does.
+	// Discarding the buffered reader loses no bytes, because a TLS server sends nothing before the
+	// client does.
 	resp, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxHeaderBytes)), req)
 	if err != nil {
 		return err

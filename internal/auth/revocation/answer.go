@@ -14,22 +14,23 @@ import (
 	"golang.org/x/crypto/ocsp"
 )
 
-// maxEnclosed is how many certificates of an answer are tried as its signer.
+// maxEnclosed limits how many certificates in an OCSP response are tried as its signer.
 const maxEnclosed = 10
 
-// answer is what a responder has said about one certificate. Its signature has been verified.
+// answer is the status of one certificate, from an OCSP response whose signature has been verified.
 type answer struct {
 	status                 int // ocsp.Good, ocsp.Revoked or ocsp.Unknown
 	thisUpdate, nextUpdate time.Time
 	revokedAt              time.Time
 	reason                 int
-	algorithm              x509.SignatureAlgorithm // which later settings may forbid
+	algorithm              x509.SignatureAlgorithm // kept because changed settings may forbid the algorithm later
 }
 
 func (a *answer) checkTime(now time.Time, skew time.Duration) error {
 	until := a.nextUpdate
 	if until.IsZero() {
-		// Such an answer tells the state when it was made. Without any skew it must still last as long as it is not asked for again.
+		// Without nextUpdate, a response is valid only at thisUpdate. Even with a clock skew of
+		// zero, it must remain valid for as long as it is cached.
 		until = a.thisUpdate.Add(max(handshakeMaxAge-skew, 0))
 	}
 	if a.thisUpdate.After(now.Add(skew)) || now.After(until.Add(skew)) {
@@ -38,7 +39,7 @@ func (a *answer) checkTime(now time.Time, skew time.Duration) error {
 	return nil
 }
 
-// The parts of a response (RFC 6960, 4.2.1) that package ocsp does not show.
+// The parts of an OCSP response (RFC 6960, 4.2.1) that package ocsp does not expose.
 type (
 	envelope struct {
 		Status asn1.Enumerated
@@ -66,7 +67,8 @@ type (
 
 var errMalformedAnswer = errors.New("the answer is damaged, or is not an OCSP response")
 
-// readAnswer verifies that a response is about the certificate, and that its issuer stands behind it.
+// readAnswer parses an OCSP response. It verifies that the response is about q.cert, and is signed
+// by the issuer or an authorized responder.
 func (r *responders) readAnswer(q *question, encoded, nonce []byte) (*answer, error) {
 	bare, enclosed, err := takeCertificates(encoded)
 	if err != nil {
@@ -100,7 +102,8 @@ func (r *responders) readAnswer(q *question, encoded, nonce []byte) (*answer, er
 	return &answer{response.Status, response.ThisUpdate, response.NextUpdate, response.RevokedAt, response.RevocationReason, algorithm}, nil
 }
 
-// takeCertificates returns a response without its certificates, and these. Package ocsp would take the first of them for the signer.
+// takeCertificates removes the embedded certificates from an OCSP response, and returns them
+// separately. Otherwise package ocsp would assume that the first certificate is the signer.
 func takeCertificates(encoded []byte) (bare []byte, enclosed []*x509.Certificate, err error) {
 	var outer envelope
 	if _, err := asn1.Unmarshal(encoded, &outer); err != nil {
@@ -127,7 +130,8 @@ func takeCertificates(encoded []byte) (bare []byte, enclosed []*x509.Certificate
 	return bare, enclosed, err
 }
 
-// isAbout compares the issuer of the response that package ocsp has chosen, which is the first with the serial number.
+// isAbout reports whether the chosen response names q's issuer. Package ocsp picks the first
+// response with a matching serial number, but serial numbers are unique only within one issuer.
 func (d *responseData) isAbout(q *question, chosen *ocsp.Response) bool {
 	encoded, err := ocsp.CreateRequest(q.cert, q.issuer, &ocsp.RequestOptions{Hash: chosen.IssuerHash})
 	if err != nil {
@@ -145,7 +149,8 @@ func (d *responseData) isAbout(q *question, chosen *ocsp.Response) bool {
 	return false
 }
 
-// checkSigner accepts the signature of the issuer, of a responder that the settings name, or of one that the issuer has appointed.
+// checkSigner verifies that the response is signed by the issuer, by a responder from the settings,
+// or by a responder that the issuer has delegated to.
 func (r *responders) checkSigner(q *question, response *ocsp.Response, enclosed []*x509.Certificate) (x509.SignatureAlgorithm, error) {
 	trusted := append([]*x509.Certificate{q.issuer}, r.signers...)
 	err := fmt.Errorf("the answer has no valid signature of %q or of its responder", q.cert.Issuer)
@@ -165,7 +170,8 @@ func (r *responders) checkSigner(q *question, response *ocsp.Response, enclosed 
 	return x509.UnknownSignatureAlgorithm, err
 }
 
-// signedWith returns the algorithm with which a certificate's key has signed a response. Those that package ocsp cannot name are tried.
+// signedWith reports whether signer has signed the response, and with which algorithm. If package
+// ocsp does not recognize the algorithm, it tries RSA-PSS and Ed25519.
 func signedWith(response *ocsp.Response, signer *x509.Certificate) (x509.SignatureAlgorithm, bool) {
 	algorithms := []x509.SignatureAlgorithm{response.SignatureAlgorithm}
 	if response.SignatureAlgorithm == x509.UnknownSignatureAlgorithm {
@@ -179,12 +185,14 @@ func signedWith(response *ocsp.Response, signer *x509.Certificate) (x509.Signatu
 	return x509.UnknownSignatureAlgorithm, false
 }
 
-// checkAppointed returns why a certificate may not answer for the issuer. Without the usage, any client could declare itself good.
+// checkAppointed returns an error unless the issuer has delegated OCSP signing to responder.
 func (q *question) checkAppointed(responder *x509.Certificate) error {
 	now := time.Now()
 	switch {
 	case q.issuer.CheckSignature(responder.SignatureAlgorithm, responder.RawTBSCertificate, responder.Signature) != nil:
 		return fmt.Errorf("the answer is signed by %q, which has no certificate of %q", responder.Subject, q.cert.Issuer)
+	// Without this check, any holder of a certificate from the same CA could sign a response that
+	// declares its own revoked certificate good.
 	case !slices.Contains(responder.ExtKeyUsage, x509.ExtKeyUsageOCSPSigning):
 		return fmt.Errorf("the answer is signed by %q, whose certificate lacks the extended key usage OCSPSigning", responder.Subject)
 	case now.Before(responder.NotBefore) || now.After(responder.NotAfter):

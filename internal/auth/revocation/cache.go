@@ -9,39 +9,42 @@ import (
 )
 
 const (
-	// handshakeMaxAge is how long a handshake uses what was fetched without asking again. Java does the same for lists.
+	// handshakeMaxAge is how long handshakes use a cached CRL or OCSP response before fetching it
+	// again. Java does the same for CRLs.
 	handshakeMaxAge = 30 * time.Second
-	// watchMaxAge is the same for connections that are open. They are many, and would otherwise keep a responder busy.
+	// watchMaxAge is the maximum cache age for rechecking open connections. It is longer, because
+	// many connections would otherwise keep a responder busy.
 	watchMaxAge = 5 * time.Minute
-	// offline stands for a maximum age where nothing may be fetched.
+	// offline is a special maximum age that forbids all network requests.
 	offline time.Duration = -1
-	// retryAfter is how long a failure is remembered if nothing was ever fetched.
+	// retryAfter is the minimum time for which a failed fetch is cached.
 	retryAfter = 10 * time.Second
-	// slowAfter is how long after the beginning of a fetch others wait for it, if they could use a recent value.
+	// slowAfter is how long a fetch may run before other callers stop waiting for it, and use a
+	// recent cached value instead.
 	slowAfter = time.Second
-	// slotBytes is about the memory of a slot without its value.
+	// slotBytes is the approximate size of a cache slot without its value.
 	slotBytes = 1 << 10
 )
 
-// cache keeps the last value that was fetched for each key, also when later fetches fail. One caller at a time fetches a key.
-// When it is full, it forgets the keys that were used longest ago.
+// cache is an LRU cache that keeps the last successfully fetched value of each key, even if later
+// fetches fail. Only one caller at a time fetches a key.
 type cache[V any] struct {
 	maxBytes  int
 	sizeBytes func(V) int
 
 	mu        sync.Mutex
-	slots     map[string]*lru.Element // of *slot[V]
-	byUse     lru.List                // the latest first
+	slots     map[string]*lru.Element // each element holds a *slot[V]
+	byUse     lru.List                // most recently used first
 	usedBytes int
 }
 
 type slot[V any] struct {
 	key       string
 	value     *V    // nil before the first success
-	err       error // of the last fetch
+	err       error // error of the last fetch
 	fetched   time.Time
-	fetching  chan struct{} // closed when the fetch ends; nil without one
-	began     time.Time     // of that fetch
+	fetching  chan struct{} // closed when the running fetch ends; nil if none runs
+	began     time.Time     // start of the running fetch
 	sizeBytes int
 }
 
@@ -49,10 +52,11 @@ func newCache[V any](maxBytes int, sizeBytes func(V) int) *cache[V] {
 	return &cache[V]{maxBytes: maxBytes, sizeBytes: sizeBytes, slots: map[string]*lru.Element{}}
 }
 
-// fetchFunc gets a new value. The one before may be nil.
+// fetchFunc fetches a new value. before is the cached value, or nil.
 type fetchFunc[V any] func(ctx context.Context, before *V) (*V, error)
 
-// get returns the last value of a key, if there is one, and the error of the last fetch. It fetches if that was longer ago than maxAge.
+// get returns the cached value of a key, if any, and the error of the last fetch. It fetches first
+// if the last fetch is older than maxAge.
 func (c *cache[V]) get(ctx context.Context, key string, maxAge time.Duration, fetch fetchFunc[V]) (*V, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,7 +82,8 @@ func (c *cache[V]) get(ctx context.Context, key string, maxAge time.Duration, fe
 	return nil, ctx.Err()
 }
 
-// await releases the lock while it waits.
+// await waits until done, slow or ctx fires. The caller holds c.mu, which is released during the
+// wait.
 func (c *cache[V]) await(ctx context.Context, done <-chan struct{}, slow <-chan time.Time) {
 	c.mu.Unlock()
 	defer c.mu.Lock()
@@ -89,11 +94,11 @@ func (c *cache[V]) await(ctx context.Context, done <-chan struct{}, slow <-chan 
 	}
 }
 
-// fetch releases the lock while it fetches.
-//
-// The caller's deadline does not end the fetch, which has its own limits. A client could otherwise delay its handshake until just
-// before the deadline, and the failure would be remembered for everybody. A cancellation ends it, and then nothing is remembered.
+// fetch fetches the value of a slot. The caller holds c.mu, which is released during the fetch.
 func (c *cache[V]) fetch(ctx context.Context, s *slot[V], fetch fetchFunc[V]) {
+	// Ignore the caller's deadline; the fetch has its own timeouts. Otherwise a client could delay
+	// its handshake until just before the deadline, and the resulting failure would be cached for
+	// all clients. Cancellation does abort the fetch, but then nothing is cached.
 	detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() {
@@ -120,7 +125,7 @@ func (c *cache[V]) fetch(ctx context.Context, s *slot[V], fetch fetchFunc[V]) {
 	}
 }
 
-// use returns the slot of a key, which is now the latest.
+// use returns the slot of a key, creating it if necessary, and marks it as most recently used.
 func (c *cache[V]) use(key string) *slot[V] {
 	if element := c.slots[key]; element != nil {
 		c.byUse.MoveToFront(element)
@@ -132,7 +137,8 @@ func (c *cache[V]) use(key string) *slot[V] {
 	return s
 }
 
-// resize makes room for a slot. Slots that are being fetched stay, so that no second fetch of their keys begins.
+// resize sets the size of a slot, and evicts the least recently used slots if the cache is too
+// large. Slots with a running fetch are kept, so that no second fetch of their keys can start.
 func (c *cache[V]) resize(s *slot[V], sizeBytes int) {
 	c.usedBytes += sizeBytes - s.sizeBytes
 	s.sizeBytes = sizeBytes

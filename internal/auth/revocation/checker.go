@@ -19,19 +19,21 @@ import (
 // warnEvery is how often a Checker repeats a warning.
 const warnEvery = time.Minute
 
-// faultLasts is how long a server counts as failing after the last warning. It is asked only when a certificate is checked.
+// faultLasts is how long a CRL or OCSP server is reported as failing after the last warning. The
+// problem has to time out, because servers are contacted only when a certificate is checked.
 const faultLasts = 5 * warnEvery
 
-// Options are what a Checker needs from the TLS settings around it.
+// Options contains the parts of the TLS configuration that a Checker needs.
 type Options struct {
 	Log *slog.Logger
 	// Trusted are the certificates of the trust store.
 	Trusted []*x509.Certificate
 	// FormatName writes the subject or the issuer of a certificate as Java does.
 	FormatName func(raw []byte) string
-	// CheckAlgorithm returns why a signature of a list or an answer is too weak.
+	// CheckAlgorithm returns an error if the signature of a CRL or OCSP response is too weak.
 	CheckAlgorithm func(algorithm x509.SignatureAlgorithm, signer *x509.Certificate) error
-	// Previous is the Checker that the new one replaces, or nil. Its lists and answers stay in use.
+	// Previous is the Checker that is being replaced, or nil. The new Checker takes over its
+	// caches.
 	Previous *Checker
 }
 
@@ -45,16 +47,17 @@ type Checker struct {
 	responders  *responders
 
 	mu     sync.Mutex
-	warned map[string]warning // by message
+	warned map[string]warning // the last occurrence of each warning, by message
 }
 
-// warning is the last time that a warning was written.
+// warning records when a warning was last logged, and its cause.
 type warning struct {
 	at    time.Time
 	cause string
 }
 
-// New reads the settings and the files that they name. It returns nil if they ask for no checks.
+// New reads the settings and the CRL files that they name. It returns nil if revocation checks are
+// disabled.
 func New(settings func(key string) (value string, ok bool), o Options) (*Checker, error) {
 	p, err := readPolicy(settings)
 	if err != nil || !p.hasSource() {
@@ -95,7 +98,7 @@ func New(settings func(key string) (value string, ok bool), o Options) (*Checker
 	return c, nil
 }
 
-// Warnings says what is wrong with the settings, although they can be used.
+// Warnings returns messages about settings that are valid but probably unintended.
 func (c *Checker) Warnings() (texts []string) {
 	if c == nil {
 		return nil
@@ -114,14 +117,16 @@ func (c *Checker) Warnings() (texts []string) {
 
 // Peer is the other end of a TLS connection.
 type Peer struct {
-	// Chains are the verified chains of its certificate, at least one. Each ends with a certificate of the trust store, which is not checked.
+	// Chains contains at least one verified chain of the peer's certificate. Each chain ends with a
+	// trust anchor, which is not checked for revocation.
 	Chains [][]*x509.Certificate
 	// Staple is the OCSP answer that a server has sent about its own certificate, or nil.
 	Staple []byte
 }
 
-// Check returns the chain with which a peer may connect, or else a *RevokedError, an *UnknownError or the error of ctx.
-// A fetch that it has begun may outlast the deadline of ctx, but not its cancellation.
+// Check returns a chain of the peer that passes the revocation checks. Otherwise it returns a
+// *RevokedError, an *UnknownError or the error of ctx. A fetch that Check has started may run past
+// the deadline of ctx, but ends if ctx is canceled.
 func (c *Checker) Check(ctx context.Context, peer Peer) ([]*x509.Certificate, error) {
 	if c == nil {
 		return peer.Chains[0], nil
@@ -135,7 +140,8 @@ func (c *Checker) Check(ctx context.Context, peer Peer) ([]*x509.Certificate, er
 	return chain, err
 }
 
-// CheckOffline is Check without any request and any warning. A source that could be asked is taken to know nothing against the peer.
+// CheckOffline is like Check, but makes no network request and logs no warning. It assumes that any
+// remote source would report the certificate as good.
 func (c *Checker) CheckOffline(chains [][]*x509.Certificate) error {
 	if c == nil {
 		return nil
@@ -147,7 +153,8 @@ func (c *Checker) CheckOffline(chains [][]*x509.Certificate) error {
 	return err
 }
 
-// checkPeer needs one chain that is good as a whole. Without one a revocation goes first, because soft failure does not excuse it.
+// checkPeer returns the first chain in which all certificates are good. If there is none, it
+// prefers a RevokedError to an UnknownError, because soft failure must not excuse a revocation.
 func (c *Checker) checkPeer(ctx context.Context, peer Peer, maxAge time.Duration) ([]*x509.Certificate, error) {
 	var worst error
 	for _, chain := range peer.Chains {
@@ -155,7 +162,8 @@ func (c *Checker) checkPeer(ctx context.Context, peer Peer, maxAge time.Duration
 		if err == nil {
 			return chain, nil
 		}
-		// A caller that has run out of time has not asked every source. That is no soft failure, because a client can bring it about.
+		// If ctx has ended, some sources were not asked. Do not return an UnknownError, or a
+		// revoked client could get in under soft failure by stalling its handshake.
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("the check for revocation was not finished: %w (%v)", ctx.Err(), err)
 		}
@@ -166,7 +174,8 @@ func (c *Checker) checkPeer(ctx context.Context, peer Peer, maxAge time.Duration
 	return nil, worst
 }
 
-// checkChain begins at the top, so that no address is fetched which a revoked authority has written into a certificate.
+// checkChain checks the certificates of one chain. It starts next to the root, so that it never
+// fetches a URL that a revoked CA has put into a certificate.
 func (c *Checker) checkChain(ctx context.Context, chain []*x509.Certificate, staple []byte, maxAge time.Duration) error {
 	var unknown error
 	for i := len(chain) - 2; i >= 0; i-- {
@@ -191,25 +200,26 @@ func (c *Checker) checkChain(ctx context.Context, chain []*x509.Certificate, sta
 	return unknown
 }
 
-// question is whether one certificate is revoked.
+// question contains the inputs for checking the revocation status of one certificate.
 type question struct {
 	cert, issuer   *x509.Certificate
-	issuerName     string // see nameKey
+	issuerName     string // the issuer's name in the form of nameKey
 	issuerIsAnchor bool
 	staple         []byte
-	maxAge         time.Duration // of what was fetched before
+	maxAge         time.Duration // how old a cached CRL or OCSP response may be
 	checkAlgorithm func(x509.SignatureAlgorithm, *x509.Certificate) error
 }
 
-// cacheKey has the issuer in it, so that a certificate of one authority cannot change what is known about those of another.
+// cacheKey returns the cache key for a URL. The key includes the issuer, so that a certificate from
+// one CA cannot affect the cached results for another CA.
 func (q *question) cacheKey(address string) string {
 	issuer := sha256.Sum256(slices.Concat(q.issuer.RawSubject, q.issuer.RawSubjectPublicKeyInfo))
 	return string(issuer[:]) + address + " "
 }
 
-// find asks the sources. A revocation in a file always counts. Then come OCSP and the distribution points, in Java's order. A file
-// shows a certificate to be good only if they cannot tell, because they know of later revocations. The same goes for a staple, which
-// the peer has chosen.
+// find determines the status of one certificate. A revocation in a local CRL file or a stapled OCSP
+// response always counts. Next it asks OCSP responders and then distribution points, in Java's
+// order.
 func (c *Checker) find(ctx context.Context, q *question) finding {
 	var local finding
 	if c.files != nil {
@@ -229,6 +239,9 @@ func (c *Checker) find(ctx context.Context, q *question) finding {
 	if c.policy.points && !f.settled() {
 		c.askPoints(ctx, q, &f)
 	}
+	// Accept a "good" from a file, a staple or an earlier fetch only after the remote sources were
+	// asked. These sources may know of a later revocation, and the peer chooses which staple to
+	// send.
 	if ctx.Err() == nil {
 		f.covered |= f.coveredBefore | local.covered
 	}
@@ -248,14 +261,15 @@ func (c *Checker) warn(message string, args ...any) {
 	}
 }
 
-// Reload reads the files of lists that have changed. A check does that too.
+// Reload reads the CRL files again if they have changed. Check also does that.
 func (c *Checker) Reload() {
 	if c != nil && c.files != nil {
 		c.files.refresh()
 	}
 }
 
-// Faults says which lists are outdated or unreadable, and which servers have failed lately. It waits for no file and no server.
+// Faults describes the CRLs that are outdated or unreadable, and the servers that have failed
+// recently. It does no I/O.
 func (c *Checker) Faults() (faults []string) {
 	if c == nil {
 		return nil

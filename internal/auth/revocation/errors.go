@@ -12,7 +12,7 @@ type RevokedError struct {
 	Certificate *x509.Certificate
 	At          time.Time
 	Reason      int    // as in RFC 5280, 5.3.1
-	Source      string // who says so
+	Source      string // the CRL or OCSP response that reports the revocation
 }
 
 func (e *RevokedError) Error() string {
@@ -22,7 +22,7 @@ func (e *RevokedError) Error() string {
 // UnknownError says that no source could tell whether a certificate of a peer's chain is revoked.
 type UnknownError struct {
 	Certificate *x509.Certificate
-	Causes      []string // why not, for each source
+	Causes      []string // why each source could not decide
 }
 
 func (e *UnknownError) Error() string {
@@ -33,10 +33,10 @@ func (e *UnknownError) Error() string {
 	return fmt.Sprintf("cannot check whether %s is revoked: %s; %s", describe(e.Certificate), strings.Join(e.Causes, "; "), advice)
 }
 
-// The reasons of a revocation that change what it means.
+// Revocation reason codes that need special handling.
 const (
-	reasonHold    = 6 // it may be taken back
-	reasonRemoved = 8 // a delta list takes it back
+	reasonHold    = 6 // certificateHold: the revocation may be lifted later
+	reasonRemoved = 8 // removeFromCRL: a delta CRL lifts an earlier revocation
 )
 
 func reasonName(reason int) string {
@@ -50,7 +50,7 @@ func reasonName(reason int) string {
 	return names[reason]
 }
 
-// describe names a certificate. Its serial number is written as openssl writes it.
+// describe identifies a certificate in a message, with the serial number in openssl's format.
 func describe(c *x509.Certificate) string {
 	return fmt.Sprintf("the certificate %q with serial number %X", c.Subject, c.SerialNumber.Bytes())
 }

@@ -19,7 +19,8 @@ import (
 // maxFetchTime limits a whole request, however steadily its answer arrives.
 const maxFetchTime = time.Minute
 
-// timeouts are those of a connection, and of each read from it. 0 leaves only maxFetchTime.
+// timeouts limits the time to connect and the time for each read. Zero means that only maxFetchTime
+// applies.
 type timeouts struct{ connect, read time.Duration }
 
 // fetcher makes HTTP requests with limits of time and size.
@@ -36,8 +37,9 @@ func newFetcher(routes *proxy.Routes, t timeouts, maxBytes int64, trusted []*x50
 	return &fetcher{&http.Client{Transport: transport, Timeout: maxFetchTime}, maxBytes}
 }
 
-// handshakeTrusting accepts a server of the trust store or of the system. Whether its certificate is revoked is not asked, which could
-// go on without end. Nothing rests on it: lists and answers have their own signatures.
+// handshakeTrusting returns a TLS handshake that trusts the given certificates and the system's
+// CAs. It does not check the server for revocation, which could recurse forever. That is safe,
+// because CRLs and OCSP responses carry their own signatures.
 func handshakeTrusting(trusted []*x509.Certificate) proxy.Handshake {
 	return func(ctx context.Context, conn net.Conn, host string) (net.Conn, error) {
 		roots, err := x509.SystemCertPool()
@@ -64,7 +66,7 @@ func withReadTimeout(dial dialFunc, timeout time.Duration) dialFunc {
 	}
 }
 
-// timedConn fails a read that gets nothing for some time.
+// timedConn is a connection with a timeout for each read.
 type timedConn struct {
 	net.Conn
 	timeout time.Duration
@@ -79,9 +81,10 @@ func (c *timedConn) Read(b []byte) (int, error) {
 
 var errNotModified = errors.New("it answers 304 Not Modified")
 
-// do returns the body and the header of a successful answer. Its errors do not repeat the address.
+// do sends a request, and returns the body and header of a 200 response. Its errors omit the URL,
+// which the caller adds.
 func (f *fetcher) do(req *http.Request) ([]byte, http.Header, error) {
-	defer f.client.CloseIdleConnections() // also one that is still being made, which would outlast the request
+	defer f.client.CloseIdleConnections() // also cancels a pending dial, which would outlive the request
 	resp, err := f.client.Do(req)
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		err = failed.Err
@@ -111,7 +114,7 @@ func isHTTP(address string) bool {
 	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
 }
 
-// redacted is an address for messages, without its password.
+// redacted returns a URL with its password hidden, for messages.
 func redacted(address string) string {
 	u, err := url.Parse(address)
 	if err != nil {

@@ -17,32 +17,33 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// lookEvery is how often the files are looked at, when a certificate is checked.
+// lookEvery is the minimum interval between two checks of the CRL files for changes.
 const lookEvery = time.Second
 
-// files has the lists of ssl.crl.location, and follows the changes of their files.
+// files holds the CRLs from ssl.crl.location, and reloads them when their files change.
 type files struct {
 	locations []string
 	log       *slog.Logger
 	byIssuer  atomic.Pointer[map[string][]*list]
-	faults    atomic.Pointer[[]string] // what the last look has found wrong
+	faults    atomic.Pointer[[]string] // problems that the last scan found
 
 	mu       sync.Mutex // held while files are read; guards what follows
 	looked   time.Time
 	paths    map[string][]string // the files of each location
 	read     map[string]*file    // by path
 	inUse    []*list
-	reported map[string]bool // the warnings of the last look
+	reported map[string]bool // warnings of the last scan, which are not logged again
 }
 
-// file is one file at its last change.
+// file is the cached result of reading one CRL file.
 type file struct {
 	info  fs.FileInfo
-	lists []*list // from before, if err is set
+	lists []*list // if err is set, the CRLs from the last successful read
 	err   error
 }
 
-// openFiles reads the lists for the first time, when every fault is an error.
+// openFiles reads the CRL files for the first time. Unlike a reload, it fails if any file cannot be
+// read.
 func openFiles(locations []string, log *slog.Logger) (*files, error) {
 	f := &files{locations: locations, log: log, paths: map[string][]string{}}
 	if faults := f.look(); len(faults) > 0 {
@@ -52,13 +53,15 @@ func openFiles(locations []string, log *slog.Logger) (*files, error) {
 	return f, nil
 }
 
-// of returns the lists of an issuer. While one caller reads changed files, the others get the lists from before.
+// of returns the CRLs of an issuer. While one caller reloads changed files, other callers get the
+// previous CRLs.
 func (f *files) of(issuer string) []*list {
 	f.refresh()
 	return (*f.byIssuer.Load())[issuer]
 }
 
-// refresh looks at the files if that is due, and nobody else does.
+// refresh scans the files for changes, unless the last scan was recent or another goroutine is
+// scanning.
 func (f *files) refresh() {
 	if !f.mu.TryLock() {
 		return
@@ -69,7 +72,8 @@ func (f *files) refresh() {
 	}
 }
 
-// look reads the files that have changed. What cannot be read keeps its lists from before, which still expire.
+// look reads the files that have changed. A file that cannot be read keeps its previous CRLs, which
+// still expire as usual.
 func (f *files) look() (faults []error) {
 	read := map[string]*file{}
 	for _, location := range f.locations {
@@ -120,7 +124,8 @@ func (f *files) publish(read map[string]*file) {
 	f.byIssuer.Store(&byIssuer)
 }
 
-// report warns of each fault and of each list that is out of date or in the last tenth of its time, once for as long as it lasts.
+// report logs a warning for each read error, and for each CRL that has expired or is in the last
+// tenth of its validity. It does not repeat a warning while the cause persists.
 func (f *files) report(faults []error) {
 	reported := map[string]bool{}
 	warn := func(message, cause string) {
@@ -148,7 +153,8 @@ func (f *files) report(faults []error) {
 	f.faults.Store(new(slices.Sorted(maps.Keys(reported))))
 }
 
-// filesAt returns a file, or the files of a directory. Hidden ones are left out: editors and Kubernetes keep their own there.
+// filesAt returns the files in a directory, or location itself if it is a file. It skips hidden
+// files, which editors and Kubernetes create for their own use.
 func filesAt(location string) (paths []string, err error) {
 	info, err := os.Stat(location)
 	if err != nil {
@@ -166,7 +172,8 @@ func filesAt(location string) (paths []string, err error) {
 	return paths, err
 }
 
-// readFile returns before itself if nothing has changed. A directory may also have certificates, keys and other files.
+// readFile reads the CRLs in a file. If the file is unchanged, it returns the cached result before.
+// If inDirectory is set, files of other kinds, such as certificates and keys, are ignored.
 func readFile(path string, before *file, inDirectory bool) *file {
 	if before == nil {
 		before = &file{}
@@ -187,7 +194,7 @@ func readFile(path string, before *file, inDirectory bool) *file {
 	}
 	data, err := properties.ReadRegularFile(path, maxListBytes)
 	if err != nil {
-		return &file{lists: before.lists, err: err} // without info, so that it is tried again
+		return &file{lists: before.lists, err: err} // leave info unset, so that the next scan retries
 	}
 	lists, err := parseLists(data, path)
 	switch {

@@ -18,10 +18,12 @@ import (
 	der "golang.org/x/crypto/cryptobyte/asn1"
 )
 
-// maxListBytes is the size of the largest file or download with lists. A million entries take about 50 MB, and 70 MB as PEM.
+// maxListBytes limits the size of a CRL file or download. A million entries take about 50 MB as
+// DER, and 70 MB as PEM.
 const maxListBytes = 128 << 20
 
-// The extensions of lists and of their entries that this package knows, as the content of their object identifiers.
+// The object identifiers of the supported CRL and CRL entry extensions, as DER without tag and
+// length.
 const (
 	oidIssuerAltName     = "\x55\x1d\x12"
 	oidNumber            = "\x55\x1d\x14"
@@ -38,20 +40,23 @@ var (
 	errMalformed = errors.New("it is damaged, or is not a revocation list")
 )
 
-// list is one revocation list. Its signature is verified when the issuer of a certificate is at hand.
+// list is a parsed CRL. Its signature is verified later, when a peer's chain provides the issuer's
+// certificate.
 type list struct {
-	header *x509.RevocationList // all but the entries
-	source string               // the file or the address
-	issuer string               // see nameKey
+	header *x509.RevocationList // the CRL without its entries
+	source string               // the file path or URL
+	issuer string               // the issuer's name in the form of nameKey
 	signed []byte
 	scope  scope
 	delta  bool
-	// unsupported says why a certificate that is not in the list may still be revoked, or is "".
+	// unsupported, if not empty, names an unsupported feature of this CRL. Such a CRL can prove
+	// that a certificate is revoked, but not that it is good.
 	unsupported string
 
 	entries cryptobyte.String
-	// offsets has the place in entries for the hash of each serial number. If a hash is taken, the next free number stands for it.
-	// It has no pointers, so the garbage collector does not walk it.
+	// offsets maps the hash of each serial number to its position in entries. Collisions are
+	// resolved by linear probing. The map contains no pointers, so the garbage collector does not
+	// scan it.
 	offsets map[uint64]uint32
 	seed    maphash.Seed
 
@@ -61,7 +66,7 @@ type list struct {
 
 // entry is one revoked certificate.
 type entry struct {
-	serial []byte // the content of the DER integer
+	serial []byte // the DER integer without tag and length
 	at     time.Time
 	reason int
 
@@ -91,12 +96,14 @@ func parseLists(data []byte, source string) ([]*list, error) {
 	return lists, nil
 }
 
-// isDER reports whether data begins like a sequence of more than 127 bytes, or like a shorter one with a sequence in it. No text does.
+// isDER reports whether data starts like a DER SEQUENCE: with a long-form length, or with a short
+// length and a nested SEQUENCE. Text never starts that way.
 func isDER(data []byte) bool {
 	return len(data) > 4 && data[0] == 0x30 && (data[1] > 0x80 && data[1] <= 0x84 || data[2] == 0x30 && int(data[1]) == len(data)-2)
 }
 
-// isOtherDER reports whether data begins with a whole element that lacks the time of a list: a certificate, a key or a PKCS12 store.
+// isOtherDER reports whether data is DER but not a CRL, for example a certificate, a key or a
+// PKCS12 store. A CRL is recognized by its thisUpdate field.
 func isOtherDER(data cryptobyte.String) bool {
 	var outer, fields cryptobyte.String
 	if !data.ReadASN1(&outer, der.SEQUENCE) {
@@ -125,10 +132,13 @@ func splitDER(data []byte) (encoded [][]byte, err error) {
 	return encoded, nil
 }
 
-// splitPEM takes the lists from a text with any line ends and indentation. Package pem would skip a damaged block without a word.
+// splitPEM decodes the CRL blocks in PEM text, with any line endings and indentation. It avoids
+// encoding/pem, which silently skips damaged blocks.
 func splitPEM(text []byte) (encoded [][]byte, err error) {
 	if bytes.IndexByte(text, 0) >= 0 {
-		text = bytes.ReplaceAll(text, []byte{0}, nil) // PEM is ASCII, so this reads UTF-16, also where it was appended to another file
+		// PEM is ASCII, so dropping zero bytes decodes UTF-16, even if only a part of the file is
+		// UTF-16.
+		text = bytes.ReplaceAll(text, []byte{0}, nil)
 	}
 	const kind = " X509 CRL"
 	markers := bytes.Count(text, []byte("-BEGIN"+kind)) + bytes.Count(text, []byte("-END"+kind))
@@ -151,8 +161,9 @@ func splitPEM(text []byte) (encoded [][]byte, err error) {
 	return encoded, nil
 }
 
-// parseList leaves all but the entries to package x509, which gets the list without them and as version 2. That package refuses
-// version 1, which openssl writes by default, and takes several hundred bytes for each entry.
+// parseList parses a DER-encoded CRL. It indexes the entries itself, and gives crypto/x509 a copy
+// without entries, relabelled as version 2. That package would need several hundred bytes per
+// entry, and rejects version 1, which openssl writes by default.
 func parseList(encoded cryptobyte.String) (*list, error) {
 	var outer, signed, fields, algorithm, issuer cryptobyte.String
 	if !encoded.ReadASN1(&outer, der.SEQUENCE) || !outer.ReadASN1Element(&signed, der.SEQUENCE) {
@@ -193,7 +204,8 @@ func parseList(encoded cryptobyte.String) (*list, error) {
 	return l, nil
 }
 
-// nameKey is the same for two forms of a name, such as those in a certificate and in a list that different programs have made.
+// nameKey normalizes a distinguished name for comparison, because a certificate and a CRL may
+// encode the same name differently.
 func nameKey(name pkix.Name) string { return strings.ToLower(name.String()) }
 
 func (l *list) readExtensions() bool {
@@ -318,8 +330,9 @@ func (e *entry) readExtension(extensions *cryptobyte.String) bool {
 	return true
 }
 
-// checkSignature verifies the list once for each key, because that reads all of it. The keys are those of verified authorities with
-// the name of the list's issuer, so they are few.
+// checkSignature verifies the CRL's signature. It caches the result for each key, because
+// verification hashes the whole CRL. The cache stays small, since only verified CAs with the CRL's
+// issuer name get here.
 func (l *list) checkSignature(issuer *x509.Certificate) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -331,7 +344,7 @@ func (l *list) checkSignature(issuer *x509.Certificate) error {
 	return err
 }
 
-// checkTime returns why the list does not tell the state at a time.
+// checkTime returns an error if the CRL is not valid at the given time.
 func (l *list) checkTime(now time.Time) error {
 	switch next := l.header.NextUpdate; {
 	case l.postdated(now):
@@ -346,5 +359,5 @@ func (l *list) checkTime(now time.Time) error {
 
 func (l *list) postdated(now time.Time) bool { return l.header.ThisUpdate.After(now.Add(clockSkew)) }
 
-// sizeBytes is about the memory that the list takes.
+// sizeBytes estimates the memory that the CRL uses.
 func (l *list) sizeBytes() int { return len(l.signed) + 2*len(l.header.Raw) + 32*len(l.offsets) }

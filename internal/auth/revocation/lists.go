@@ -9,18 +9,20 @@ import (
 	"time"
 )
 
-// finding is what the sources have said about one certificate so far.
+// finding accumulates the results of the revocation sources for one certificate.
 type finding struct {
 	revoked *RevokedError
-	covered reasons  // it is not revoked for any of these
-	causes  []string // why sources could not tell
-	// coveredBefore is what a source has said that now fails. It counts only when all others have been asked.
+	covered reasons  // the revocation reasons that have been ruled out
+	causes  []string // why sources could not decide
+	// coveredBefore is like covered, but comes from the cached data of sources that are now
+	// failing. It counts only after all other sources have been asked.
 	coveredBefore reasons
 }
 
 func (f *finding) settled() bool { return f.revoked != nil || f.covered == allReasons }
 
-// addFetched has read add what was last fetched from a source. fetchErr is the error of the last attempt.
+// addFetched calls read, which adds a source's cached data to f. If the source's last fetch failed
+// with fetchErr, the ruled-out reasons go to coveredBefore instead of covered.
 func (f *finding) addFetched(fetchErr error, read func()) {
 	covered := f.covered
 	read()
@@ -34,11 +36,13 @@ func (f *finding) addCause(format string, args ...any) {
 	f.causes = append(f.causes, fmt.Sprintf(format, args...))
 }
 
-// consult adds what lists of the certificate's issuer say, for some reasons.
+// consult looks the certificate up in the CRLs, and updates f. The CRLs can rule out only the
+// revocation reasons in asked.
 //
-// The two answers need different proof. An entry counts in every list that the issuer has signed and not replaced, even if that
-// list has expired or is not fully understood: otherwise soft failure would let a revoked certificate in. The lack of an entry
-// counts only in a list that is current, fully understood, and meant for this certificate.
+// "Revoked" needs less proof than "good". An entry counts in any CRL that the issuer has signed and
+// not superseded, even if the CRL has expired or has unsupported features. Otherwise soft failure
+// would admit a revoked certificate. The absence of an entry counts only in a CRL that is current,
+// fully supported, and covers this certificate.
 func (q *question) consult(lists []*list, asked reasons, f *finding) {
 	now := time.Now()
 	var signed []*list
@@ -69,10 +73,11 @@ func (q *question) consult(lists []*list, asked reasons, f *finding) {
 	}
 }
 
-// inEffect is false for a revocation that an authority has announced for later.
+// inEffect reports whether a revocation date has been reached, allowing for clock skew.
 func inEffect(revokedAt, now time.Time) bool { return !revokedAt.After(now.Add(clockSkew)) }
 
-// checkSigner returns why a list is not the word of the certificate's issuer. As in Java, the key usage of a trust anchor is not asked.
+// checkSigner returns an error unless the certificate's issuer has signed the CRL. As in Java, the
+// key usage of a trust anchor is not checked.
 func (q *question) checkSigner(l *list) error {
 	if l.issuer != q.issuerName {
 		return fmt.Errorf("was issued by %q, not by %q", l.header.Issuer, q.cert.Issuer)
@@ -86,7 +91,8 @@ func (q *question) checkSigner(l *list) error {
 	return nil
 }
 
-// checkConclusive returns why a certificate that is not in a list may still be revoked.
+// checkConclusive returns an error if a certificate's absence from the CRL does not prove that the
+// certificate is good.
 func (q *question) checkConclusive(l *list, now time.Time) error {
 	if l.unsupported != "" {
 		return errors.New(l.unsupported)
@@ -97,16 +103,17 @@ func (q *question) checkConclusive(l *list, now time.Time) error {
 	return l.checkTime(now)
 }
 
-// sameSeries reports whether two lists are editions of the same list.
+// sameSeries reports whether two CRLs have the same issuer, signing key and scope.
 func (l *list) sameSeries(other *list) bool {
 	return l.issuer == other.issuer && l.scope.encoded == other.scope.encoded && bytes.Equal(l.header.AuthorityKeyId, other.header.AuthorityKeyId)
 }
 
-// sameKind is sameSeries for two complete lists, or two delta lists.
+// sameKind is like sameSeries, but also requires that both CRLs are full CRLs or both are delta
+// CRLs.
 func (l *list) sameKind(other *list) bool { return l.sameSeries(other) && l.delta == other.delta }
 
-// replaces reports whether l is a later edition of another list, and in force. A later time is enough, because the numbers begin
-// again when an authority is restored. The number decides within one second.
+// replaces reports whether l supersedes other and is already valid. It compares thisUpdate first,
+// because CRL numbers restart when a CA is restored. The CRL number only breaks ties.
 func (l *list) replaces(other *list, now time.Time) bool {
 	if !l.sameSeries(other) || l.delta && !other.delta || l.postdated(now) {
 		return false
@@ -119,7 +126,8 @@ func (l *list) replaces(other *list, now time.Time) bool {
 	return byTime > 0 || byTime == 0 && byNumber > 0
 }
 
-// rolledBack returns those of the lists in use for which a source now has only earlier editions. They stay in use.
+// rolledBack returns the CRLs in inUse for which read contains only older versions. The caller
+// keeps using them, so that an old CRL cannot undo a revocation.
 func rolledBack(inUse, read []*list, now time.Time) (kept []*list) {
 	for _, old := range inUse {
 		earlier, later := false, false

@@ -20,20 +20,20 @@ import (
 
 const (
 	maxAnswerBytes = 1 << 20
-	// maxAnswersBytes limits the memory of all answers. It is enough for about 25,000 certificates.
+	// maxAnswersBytes limits the OCSP response cache. It is enough for about 25,000 certificates.
 	maxAnswersBytes = 32 << 20
 	nonceBytes      = 16
 )
 
-// responders asks OCSP responders, and keeps their answers.
+// responders queries OCSP responders, and caches their responses.
 type responders struct {
 	responderPolicy
-	signers []*x509.Certificate // of the trust store; they may sign every answer
+	signers []*x509.Certificate // trust store certificates that may sign responses for any issuer
 	fetcher *fetcher
 	answers *cache[answer]
 }
 
-// findSigners returns the certificates of a trust store that ocsp.responderCert* name.
+// findSigners returns the trust store certificates that match the ocsp.responderCert* properties.
 func (p *responderPolicy) findSigners(trusted []*x509.Certificate, formatName func(raw []byte) string) (signers []*x509.Certificate) {
 	is := func(raw []byte, name string) bool {
 		plain := strings.NewReplacer(" ", "", `"`, "", `\`, "")
@@ -47,7 +47,8 @@ func (p *responderPolicy) findSigners(trusted []*x509.Certificate, formatName fu
 	return signers
 }
 
-// readStaple adds what the answer says that a server has sent with its certificate.
+// readStaple verifies an OCSP response that a server has stapled to its certificate, and adds the
+// result to f.
 func (r *responders) readStaple(q *question, staple []byte, f *finding) {
 	const source = "the OCSP answer in the handshake"
 	a, err := r.readAnswer(q, staple, nil)
@@ -58,7 +59,8 @@ func (r *responders) readStaple(q *question, staple []byte, f *finding) {
 	r.apply(q, a, source, f)
 }
 
-// ask asks the responder of the settings, or else those of the certificate in their order, until the question is settled.
+// ask queries the configured OCSP responder, or else the responders in the certificate in order,
+// until the status is known.
 func (r *responders) ask(ctx context.Context, q *question, f *finding) {
 	addresses := q.cert.OCSPServer
 	if r.address != "" {
@@ -89,7 +91,8 @@ func (r *responders) ask(ctx context.Context, q *question, f *finding) {
 	}
 }
 
-// apply adds what a verified answer says. A revocation is final unless it is a hold, so it counts also in an answer that is out of date.
+// apply adds a verified OCSP response to f. A revocation other than certificateHold is permanent,
+// so it counts even if the response has expired.
 func (r *responders) apply(q *question, a *answer, source string, f *finding) {
 	now := time.Now()
 	unusable := cmp.Or(a.checkTime(now, r.skew), q.checkAlgorithm(a.algorithm, q.issuer))
@@ -127,8 +130,10 @@ func (r *responders) request(ctx context.Context, q *question, address string, b
 	return a, a.checkReplaces(before, time.Now().Add(r.skew))
 }
 
-// checkReplaces returns why an answer may not take the place of the one before. Anybody on the way can send an old answer again, so only
-// a later one takes a revocation back. An answer from after latest is of a wrong clock, and keeps no other out.
+// checkReplaces returns an error if a must not replace the cached response before. An attacker on
+// the network can replay old responses, so only a newer response can lift a revocation. A cached
+// response that is dated after latest comes from a wrong clock, so its date does not block other
+// responses.
 func (a *answer) checkReplaces(before *answer, latest time.Time) error {
 	wasRevoked := before.status == ocsp.Revoked
 	switch {
@@ -146,7 +151,8 @@ func (a *answer) checkReplaces(before *answer, latest time.Time) error {
 
 func nonceID() asn1.ObjectIdentifier { return asn1.ObjectIdentifier{1, 3, 6, 1, 5, 5, 7, 48, 1, 2} }
 
-// encodeRequest returns a request, and the value of its nonce if the settings ask for one. Package ocsp knows no nonces.
+// encodeRequest returns an OCSP request, and its nonce if nonces are enabled. It adds the nonce
+// itself, because package ocsp does not support nonces.
 func (r *responders) encodeRequest(q *question) (encoded, nonce []byte, err error) {
 	encoded, err = ocsp.CreateRequest(q.cert, q.issuer, nil)
 	if err != nil || !r.nonce {
@@ -163,7 +169,7 @@ func (r *responders) encodeRequest(q *question) (encoded, nonce []byte, err erro
 	}
 	nonce = make([]byte, 2+nonceBytes)
 	nonce[0], nonce[1] = asn1.TagOctetString, nonceBytes
-	_, _ = rand.Read(nonce[2:]) // it never fails
+	_, _ = rand.Read(nonce[2:]) // rand.Read never fails
 	request.Content.Extensions = []pkix.Extension{{Id: nonceID(), Value: nonce}}
 	encoded, err = asn1.Marshal(request)
 	return encoded, nonce, err

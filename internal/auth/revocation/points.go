@@ -13,11 +13,11 @@ import (
 // maxDownloadsBytes limits the memory of all lists from distribution points.
 const maxDownloadsBytes = 256 << 20
 
-// download is the lists of one issuer at one address.
+// download contains the CRLs of one issuer that were fetched from one URL.
 type download struct {
 	lists     []*list
 	digest    [sha256.Size]byte
-	condition http.Header // asks for the lists only if they have changed
+	condition http.Header // headers for the next conditional GET
 }
 
 func (d download) sizeBytes() (n int) {
@@ -27,7 +27,7 @@ func (d download) sizeBytes() (n int) {
 	return n
 }
 
-// askPoints consults the distribution points of the certificate in their order, until the question is settled.
+// askPoints consults the certificate's CRL distribution points in order, until the status is known.
 func (c *Checker) askPoints(ctx context.Context, q *question, f *finding) {
 	asked := false
 	for _, p := range pointsOf(q.cert) {
@@ -61,8 +61,8 @@ func (c *Checker) askPoints(ctx context.Context, q *question, f *finding) {
 	}
 }
 
-// download fetches the lists at an address. Anybody on the way can answer plain HTTP, so only lists that the issuer has signed are
-// kept, and no earlier edition takes the place of a later one.
+// download fetches the CRLs at a URL. An attacker on the network can forge plain HTTP responses, so
+// only CRLs that the issuer has signed are kept, and an older CRL never replaces a newer CRL.
 func (c *Checker) download(ctx context.Context, q *question, address string, before *download) (*download, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -98,7 +98,8 @@ func (c *Checker) download(ctx context.Context, q *question, address string, bef
 	if len(rolledBack(before.lists, d.lists, now)) > 0 {
 		return nil, errors.New("it has an older list than before")
 	}
-	// A delta list or another partition is no new edition. If it displaced a list, any earlier edition of that could follow.
+	// Keep each valid CRL that the response does not supersede. Otherwise an attacker could evict
+	// it by serving a delta CRL or a CRL with another scope, and then replay an old version.
 	for _, old := range before.lists {
 		if old.checkTime(now) == nil && !slices.ContainsFunc(d.lists, old.sameKind) {
 			d.lists = append(d.lists, old)
@@ -107,8 +108,10 @@ func (c *Checker) download(ctx context.Context, q *question, address string, bef
 	return d, nil
 }
 
-// conditionFor returns the header with which to ask for changes of an answer. Servers make both validators of the time of a file, in
-// whole seconds. So they are not used for a file that was only just written: a second change in that second would never be seen.
+// conditionFor returns the headers for a conditional GET, given the previous response's headers.
+// Servers derive both Last-Modified and ETag from the file's time in whole seconds. So neither is
+// used if the file was just written, because a second change within that second would never be
+// noticed.
 func conditionFor(answer http.Header) http.Header {
 	condition := http.Header{}
 	modified, err := http.ParseTime(answer.Get("Last-Modified"))

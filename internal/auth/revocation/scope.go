@@ -15,7 +15,7 @@ type reasons uint16
 
 const allReasons reasons = 0x1fe
 
-// The kinds of names that are compared by more than their bytes.
+// The GeneralName tags that need special handling.
 const (
 	tagDirectoryName = der.Tag(0xa4)
 	tagURI           = der.Tag(0x86)
@@ -37,9 +37,10 @@ type point struct {
 	reasons reasons
 }
 
-// scope is the issuing distribution point of a list: an authority may divide its revocations among several lists.
+// scope is the issuing distribution point extension of a CRL, with which a CA divides its
+// revocations among several CRLs.
 type scope struct {
-	encoded  string // "" for a list of everything
+	encoded  string // the raw extension; "" if the CRL covers everything
 	names    []name
 	reasons  reasons
 	indirect bool
@@ -60,7 +61,7 @@ func (s *scope) read(value cryptobyte.String) bool {
 		fields.Empty()
 }
 
-// covers returns the reasons for which the certificate would be in a list of this scope, if it were revoked.
+// covers returns the revocation reasons for which a CRL with this scope would list the certificate.
 func (s *scope) covers(c *x509.Certificate) (covered reasons) {
 	if s.onlyAttributes || s.onlyUsers && c.IsCA || s.onlyAuthorities && !c.IsCA {
 		return 0
@@ -77,7 +78,8 @@ func (s *scope) covers(c *x509.Certificate) (covered reasons) {
 	return covered
 }
 
-// pointsOf returns the distribution points of a certificate. Package x509 leaves out their reasons, and names that are no URIs.
+// pointsOf returns the CRL distribution points of a certificate. It parses them itself, because
+// crypto/x509 omits their reasons and non-URI names.
 func pointsOf(c *x509.Certificate) []point {
 	for _, e := range c.Extensions {
 		if e.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 31}) {
@@ -87,7 +89,8 @@ func pointsOf(c *x509.Certificate) []point {
 	return nil
 }
 
-// parsePoints leaves out a point that it cannot read. No list then counts because of that point.
+// parsePoints parses the cRLDistributionPoints extension. It skips malformed points, so they cannot
+// make any CRL apply.
 func parsePoints(value cryptobyte.String) (points []point) {
 	var all, fields cryptobyte.String
 	if !value.ReadASN1(&all, der.SEQUENCE) {
@@ -102,7 +105,8 @@ func parsePoints(value cryptobyte.String) (points []point) {
 	return points
 }
 
-// readNames reads an optional DistributionPointName. One that is relative to the issuer stays one name, of a kind of its own.
+// readNames reads an optional DistributionPointName. A nameRelativeToCRLIssuer is kept as one
+// opaque name with its own tag.
 func readNames(fields *cryptobyte.String, names *[]name) bool {
 	first := der.Tag(0).Constructed().ContextSpecific()
 	if !fields.PeekASN1Tag(first) {

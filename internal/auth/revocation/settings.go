@@ -41,7 +41,8 @@ const (
 	javaStaplesKey          = "jdk.tls.client.enableStatusRequestExtension"
 )
 
-// Keys returns the settings that New reads. When one changes, the caller needs a new Checker. A Checker follows its files by itself.
+// Keys returns the settings that New reads. If any of them changes, the caller must create a new
+// Checker. A Checker notices changes of its CRL files by itself.
 func Keys() []string {
 	return append(proxy.Keys(), locationKey, fetchKey, responderKey, softFailKey, scopeKey,
 		javaCheckKey, javaPointsKey, javaLeafOnlyKey, javaListTimeoutKey, javaListReadTimeoutKey,
@@ -50,35 +51,37 @@ func Keys() []string {
 }
 
 const (
-	// clockSkew is how far the clock of an authority may be from this one, as in Java.
+	// clockSkew is the tolerated difference between a CA's clock and the local clock, as in Java.
 	clockSkew = 15 * time.Minute
 	// defaultTimeout is shorter than Java's 15 s, so that a second source can be asked before a client gives up after 10 s.
 	defaultTimeout = 5 * time.Second
 )
 
-// policy is what the settings ask for.
+// policy contains the parsed revocation settings.
 type policy struct {
 	locations []string
 	points    bool // distribution points are fetched
 	ocsp      bool
 	softFail  bool
 	leafOnly  bool
-	staples   bool // an OCSP answer that a server sends in its handshake counts
-	// withoutJavaSwitch says that Java's properties name a source, but that Java would check nothing.
+	staples   bool // accept OCSP responses that a server staples to its handshake
+	// withoutJavaSwitch is set if only Java properties enable a source, and
+	// com.sun.net.ssl.checkRevocation is unset, so that Java would check nothing.
 	withoutJavaSwitch bool
 
 	listTimeouts timeouts
 	responder    responderPolicy
 }
 
-// responderPolicy is how OCSP responders are asked.
+// responderPolicy contains the OCSP settings.
 type responderPolicy struct {
-	address  string // "" for the one in each certificate
+	address  string // responder URL; "" means the URL in each certificate
 	nonce    bool
 	skew     time.Duration
 	timeouts timeouts
 
-	// A certificate of the trust store that may sign every answer has this subject, or else this issuer and serial number.
+	// subject, or else issuer and serial, identify a trust store certificate that may sign any OCSP
+	// response.
 	subject, issuer string
 	serial          *big.Int
 }
@@ -124,10 +127,11 @@ func readPolicy(lookup func(key string) (string, bool)) (*policy, error) {
 	return p, r.err
 }
 
-// addJavaSources adds the sources that Java's properties name.
+// addJavaSources enables the revocation sources that Java's properties configure.
 //
-// Java checks only with checkRevocation=true. Who names a source without it wants revoked certificates kept out, but has never found
-// out whether every peer can be checked. So the source is used, with soft failure.
+// Java checks only if checkRevocation=true. An operator who configures a source without that
+// property wants revoked certificates refused, but has never tested whether every peer can be
+// checked. So in that case the source is used with soft failure.
 func (r *reader) addJavaSources(p *policy) {
 	if !r.boolean(javaCheckKey, true) {
 		return
@@ -177,7 +181,8 @@ func (r *reader) text(key string) string {
 	return strings.TrimSpace(value)
 }
 
-// boolean refuses other words than true and false. Java takes "yes" for false, and would leave a check out.
+// boolean reads a boolean setting, and refuses any value but true and false. Java would treat "yes"
+// as false, and silently skip a check.
 func (r *reader) boolean(key string, unset bool) bool {
 	text := strings.ToLower(r.text(key))
 	if text == "" {

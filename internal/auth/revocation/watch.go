@@ -11,9 +11,10 @@ import (
 // watchEvery is how often the peer of an open connection is checked.
 const watchEvery = 10 * time.Second
 
-// Watch checks the peer of an open connection again and again, each time with the Checker that current returns, and calls revoked
-// once if its certificate is revoked. A source that fails ends no connection. Between two checks there is only a timer.
-// The caller calls stop when the connection is closed; revoked may do so.
+// Watch periodically rechecks the peer of an open connection with the Checker that current returns.
+// It calls revoked once if the certificate is revoked, but not if its status is unknown. No
+// goroutine runs between checks. The caller must call stop when the connection closes, and may do
+// so from revoked.
 func Watch(current func() *Checker, chains [][]*x509.Certificate, revoked func(*RevokedError)) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &watch{current: current, peer: Peer{Chains: chains}, revoked: revoked}

@@ -11,12 +11,12 @@ type digestClient struct {
 	credentials Credentials
 	nonce       string
 
-	verify string // what the server must answer at the end
+	verify string // the expected rspauth in the server's final message
 	steps  int
 }
 
-// NewDigestClient begins a login with DIGEST-MD5 at a ZooKeeper server. nonce is random text without quotes, which must be new for each
-// one.
+// NewDigestClient starts a DIGEST-MD5 login to a ZooKeeper server. nonce must be fresh random text
+// without quotes.
 func NewDigestClient(c Credentials, nonce string) Client {
 	return &digestClient{credentials: c, nonce: nonce}
 }
@@ -35,12 +35,12 @@ func (c *digestClient) Next(challenge []byte) (message []byte, done bool, err er
 		err = errors.New("the login is over")
 	}
 	if err != nil {
-		c.steps = 3 // whatever follows is too late
+		c.steps = 3 // make all further calls fail
 	}
 	return message, done, err
 }
 
-// prove answers the server's nonce with a hash that only who knows the password can make.
+// prove answers the server's challenge with a hash that proves knowledge of the password.
 func (c *digestClient) prove(challenge []byte) ([]byte, error) {
 	values, err := directives(challenge)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 //
 // The hash is weak by today's standards: anyone who sees a login can guess passwords. Use it over TLS.
 
-// Java's ZooKeeper has these names fixed on both sides.
+// The realm and URI that Apache ZooKeeper hard-codes in both client and server.
 const (
 	digestRealm = "zk-sasl-md5"
 	digestURI   = "zookeeper/zk-sasl-md5"
@@ -28,7 +28,8 @@ const maxDigestBytes = 4096
 
 var errDigest = errors.New("not a DIGEST-MD5 message")
 
-// directives reads a message. No directive may be there twice, except realm in a server's challenge, of which the first counts.
+// directives parses a DIGEST-MD5 message. Duplicate directives are an error, except for realm,
+// whose first value is used.
 func directives(message []byte) (map[string]string, error) {
 	if len(message) > maxDigestBytes {
 		return nil, fmt.Errorf("%w: it is longer than %d bytes", errDigest, maxDigestBytes)
@@ -57,7 +58,7 @@ func directives(message []byte) (map[string]string, error) {
 	}
 }
 
-// directiveValue reads a word, or a text in quotes, and the end of the directive.
+// directiveValue parses a quoted or unquoted value, and returns the rest of the message.
 func directiveValue(text string) (value, rest string, err error) {
 	if !strings.HasPrefix(text, `"`) {
 		value, rest, _ = strings.Cut(text, ",")
@@ -91,7 +92,8 @@ func digestText(message []byte) string {
 	return properties.DecodeLatin1(message)
 }
 
-// latin1 is how names and passwords are hashed: as Latin-1 if that has all their characters, and else as UTF-8.
+// latin1 encodes a name or password for hashing: as Latin-1 if all its characters fit, and
+// otherwise as UTF-8.
 func latin1(text string) []byte {
 	b := make([]byte, 0, len(text))
 	for _, r := range text {
@@ -107,13 +109,14 @@ func quoted(text string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 }
 
-// digestLogin has what both sides know after the client's message.
+// digestLogin contains the values from which both sides compute their proofs.
 type digestLogin struct {
 	user, realm, nonce, cnonce, uri string
-	authzid                         string // who the client wants to act as; "" if it does not say
+	authzid                         string // the authorization id that the client requests, or ""
 }
 
-// response proves that one knows the password. The client's begins with AUTHENTICATE, the server's with nothing.
+// response computes the proof of the password. method is "AUTHENTICATE" for the client's proof, and
+// "" for the server's proof.
 func (l digestLogin) response(method, password string) string {
 	sum := func(parts ...[]byte) []byte {
 		h := md5.New()
@@ -135,5 +138,5 @@ func (l digestLogin) response(method, password string) string {
 
 const (
 	digestMethod = "AUTHENTICATE"
-	firstUse     = "00000001" // how often the nonce was used
+	firstUse     = "00000001" // the nonce count; each nonce is used only once
 )

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// digestServer has two steps: an empty message for a nonce, then the client's proof for the server's.
+// digestServer is the server side of DIGEST-MD5. It answers the client's empty first message with a
+// nonce, and the client's proof with its own proof.
 type digestServer struct {
 	nonce    string
 	password func(user string) (string, bool)
@@ -16,8 +17,8 @@ type digestServer struct {
 	steps   int
 }
 
-// NewDigestServer begins a login with DIGEST-MD5 at a ZooKeeper server. nonce is random text without quotes, which must be new for each
-// one. password finds the password of a user.
+// NewDigestServer starts the server side of a DIGEST-MD5 login for ZooKeeper. nonce must be fresh
+// random text without quotes. password looks up a user's password.
 func NewDigestServer(nonce string, password func(user string) (string, bool)) Server {
 	return &digestServer{nonce: nonce, password: password}
 }
@@ -38,13 +39,13 @@ func (s *digestServer) Next(message []byte) (answer []byte, user string, err err
 		err = errors.New("the login is over")
 	}
 	if err != nil {
-		s.steps = 2 // whatever follows is too late
+		s.steps = 2 // make all further calls fail
 		return nil, "", fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return answer, user, nil
 }
 
-// check reads the client's proof.
+// check verifies the client's proof, and returns the server's proof.
 func (s *digestServer) check(message []byte) (answer []byte, user string, err error) {
 	values, err := directives(message)
 	if err != nil {
@@ -68,6 +69,8 @@ func (s *digestServer) check(message []byte) (answer []byte, user string, err er
 		return nil, "", fmt.Errorf("the client wants qop=%.100q, but only auth is supported; use TLS for encryption", qop)
 	}
 	password, known := s.password(l.user)
+	// Compute the hash for unknown users too, so that timing does not reveal which users exist.
+	// They must still fail, or the empty password would log them in.
 	if subtle.ConstantTimeCompare([]byte(values["response"]), []byte(l.response(digestMethod, password))) != 1 || !known {
 		return nil, "", errors.New("wrong user or password")
 	}

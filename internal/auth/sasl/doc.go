@@ -1,18 +1,10 @@
-// Package sasl is how clients log in: SASL with the mechanisms PLAIN (RFC 4616), SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802), and
-// DIGEST-MD5 (RFC 2831) for ZooKeeper.
+// Package sasl implements both sides of the SASL mechanisms PLAIN (RFC 4616), SCRAM-SHA-256 and
+// SCRAM-SHA-512 (RFC 5802), OAUTHBEARER (RFC 7628), and DIGEST-MD5 (RFC 2831) for ZooKeeper. It
+// also parses Java's login configuration (JAAS).
 //
-// It is pure: messages come in and go out as bytes. Whoever owns the connection sends them, in SaslAuthenticate requests.
+// A [Server] or [Client] is the state machine of one login. It does no I/O and has no randomness:
+// the caller transports the messages, and must supply a fresh nonce for each login.
 //
-//	sasl.go                        what a server and a client do in turn, whatever the mechanism
-//	plain.go                       PLAIN
-//	scram.go                       what is stored of a password, and the signatures that prove that one knows it
-//	scram_server.go                a server's exchange
-//	scram_decoy.go                 what a client gets to see of a user that does not exist
-//	scram_client.go                a client's exchange
-//	scram_message.go               the attributes of SCRAM's messages
-//	digest_server.go               a ZooKeeper server's exchange
-//	digest_client.go               the exchange of a client of ZooKeeper
-//	digest_message.go              the attributes of DIGEST-MD5's messages
-//	jaas.go                        Java's login configuration (JAAS), as a setting and as a file
-//	settings.go                    which login configuration applies to a listener or a client
+// An unknown user and a wrong password look the same to the client. Errors are meant for the
+// server's log; send the client only the text from [Explain].
 package sasl

@@ -6,16 +6,17 @@ import (
 	"strings"
 )
 
-// Java's login configuration (JAAS) names login modules and their options:
+// Java's login configuration (JAAS) lists login modules and their options:
 //
 //	org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="secret";
 //
-// A setting has one module. A file has sections with names, KafkaServer { ... }; and KafkaClient { ... };, and in them one module or
-// more. Errors say where something is wrong and never show it, because it may be a part of a password.
+// The setting sasl.jaas.config contains one module. A file contains named sections, such as
+// KafkaServer { ... };, each with one or more modules. Parse errors give a position but never quote
+// the text, which may be part of a password.
 
 // LoginModule is one entry of a login configuration.
 type LoginModule struct {
-	Class   string // of Java
+	Class   string // the Java class name
 	Options map[string]string
 }
 
@@ -75,12 +76,12 @@ func ParseJAASFile(text string) (map[string][]LoginModule, error) {
 	return sections, nil
 }
 
-// The kinds of tokens that are not a character.
+// Token kinds. A punctuation token uses its own character as its kind.
 const (
 	tokenEnd    = 0
 	tokenWord   = 'w'
 	tokenQuoted = 'q'
-	tokenBad    = '!' // value says why
+	tokenBad    = '!' // a lexical error, whose message is in jaasParser.value
 )
 
 type jaasParser struct {
@@ -105,7 +106,8 @@ func (p *jaasParser) errorf(format string, args ...any) error {
 	return fmt.Errorf("line %d, column %d: %s", line, column, fmt.Sprintf(format, args...))
 }
 
-// module reads Class flag name=value ... ; the first token is there already, and afterwards the one behind the semicolon is.
+// module parses "Class flag name=value ... ;". It starts at the current token, and advances to the
+// token after the semicolon.
 func (p *jaasParser) module() (LoginModule, error) {
 	m := LoginModule{Class: p.value, Options: map[string]string{}}
 	if !p.isText() {
@@ -135,7 +137,8 @@ func (p *jaasParser) module() (LoginModule, error) {
 	return m, nil
 }
 
-// next reads a token. Java's rules: blanks separate, /, // and /* */ are comments, a quote ends on its line.
+// next reads the next token. As in Java, white space separates tokens, "/", "//" and "/* */" start
+// comments, and a quoted string must end on its line.
 func (p *jaasParser) next() {
 	p.skip()
 	p.starts, p.value = p.at, ""
@@ -155,7 +158,8 @@ func (p *jaasParser) next() {
 			p.at++
 		}
 		p.kind, p.value = tokenWord, p.text[p.starts:p.at]
-		if strings.Contains(p.value, "//") || strings.Contains(p.value, "/*") { // a comment, or a part of the value?
+		// It would be ambiguous whether a comment starts here or the value continues.
+		if strings.Contains(p.value, "//") || strings.Contains(p.value, "/*") {
 			p.kind, p.value = tokenBad, "a value with // or /* must be in quotes, and a comment needs a blank before it"
 		}
 	}
@@ -178,7 +182,9 @@ func (p *jaasParser) skip() {
 			if end < 4 {
 				end = len(rest)
 			}
-		case strings.HasPrefix(rest, "//"), rest[0] == '/' && p.kind != '=': // a value may be a path without quotes, which Java does not allow
+		// After "=", a single slash starts an unquoted path and not a comment. Java does not allow
+		// such values.
+		case strings.HasPrefix(rest, "//"), rest[0] == '/' && p.kind != '=':
 			end = strings.IndexAny(rest, "\r\n")
 			if end < 0 {
 				end = len(rest)
@@ -222,7 +228,8 @@ func (p *jaasParser) quoted(quote byte) {
 	p.kind, p.value = tokenBad, "a quote is not closed"
 }
 
-// octal reads up to three digits, of at most 0377 together, and stays on the last one.
+// octal reads an octal escape of up to three digits and at most 0377. It leaves p.at on the last
+// digit.
 func (p *jaasParser) octal() rune {
 	n := rune(p.text[p.at] - '0')
 	for digits := 1; digits < 3 && p.at+1 < len(p.text); digits++ {

@@ -13,19 +13,22 @@ import (
 // OAuthBearer is the mechanism of logins with a token of an identity provider (RFC 7628).
 const OAuthBearer = "OAUTHBEARER"
 
-// TokenCheck finds out whose token it is and when it expires, in Unix milliseconds. The error is for the log; see [TokenError].
+// TokenCheck validates a token, and returns its user and its expiry in Unix milliseconds. The error
+// is only logged, unless it is a [TokenError].
 type TokenCheck func(token string) (user string, expiresMs int64, err error)
 
-// TokenError is a reason that the client may know too.
+// TokenError is a token validation error whose Status and Scope are sent to the client.
 type TokenError struct {
-	Status string // of RFC 7628: "insufficient_scope"
-	Scope  string // that the token needs
-	Reason string // for the log
+	Status string // an RFC 7628 status, such as "insufficient_scope"
+	Scope  string // the required scope
+	Reason string // the message for the server's log
 }
 
 func (e *TokenError) Error() string { return e.Reason }
 
-// oauthServer has one step if the token is valid. If not, the client gets a reason as JSON, and must answer before it is refused.
+// oauthServer is the server side of OAUTHBEARER. A valid token needs one step. For an invalid
+// token, the server sends a JSON error challenge, and fails the login after the client has
+// acknowledged it.
 type oauthServer struct {
 	check    TokenCheck
 	claimed  string
@@ -65,7 +68,8 @@ func (s *oauthServer) Next(message []byte) (answer []byte, user string, err erro
 	return []byte{}, user, nil
 }
 
-// reasonJSON is what a client is told of its token: Kafka's words, and nothing else.
+// reasonJSON returns the error challenge for a refused token. It uses Kafka's wording, and reveals
+// no further details.
 func reasonJSON(err error) []byte {
 	var known *TokenError
 	if !errors.As(err, &known) {
@@ -81,7 +85,9 @@ var (
 	extensionValue = regexp.MustCompile(`^[\x21-\x7E \t\r\n]+$`)
 )
 
-// readBearer reads n,a=user,^Aauth=Bearer TOKEN^Aname=value^A^A: the authorization id, the token and extensions, which Kafka does not use.
+// readBearer parses the client's first message, "n,a=user,^Aauth=Bearer TOKEN^Aname=value^A^A", and
+// returns the authorization id and the token. Extensions are checked for syntax and otherwise
+// ignored, as in Kafka.
 func readBearer(message []byte) (id, token string, err error) {
 	if !utf8.Valid(message) {
 		return "", "", fmt.Errorf("%w: it is not text", errBearer)
@@ -122,7 +128,8 @@ func readBearer(message []byte) (id, token string, err error) {
 
 type oauthClient struct{ first []byte }
 
-// NewOAuthClient begins a login with a token. extensions are more values for the server, which Kafka's own does not use.
+// NewOAuthClient starts an OAUTHBEARER login. extensions are extra name-value pairs for the server,
+// which Kafka ignores by default.
 func NewOAuthClient(token string, extensions map[string]string) (Client, error) {
 	if !bearerToken.MatchString("Bearer " + token) {
 		return nil, errors.New("the token has characters that are not allowed")
@@ -145,5 +152,5 @@ func (c *oauthClient) Next(challenge []byte) (message []byte, done bool, err err
 	case len(challenge) == 0:
 		return nil, true, nil
 	}
-	return []byte{1}, false, nil // the server has a reason to refuse the token, and says so after this
+	return []byte{1}, false, nil // acknowledge the error challenge; the server then fails the login
 }

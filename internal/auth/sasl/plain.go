@@ -8,7 +8,8 @@ import (
 	"unicode/utf8"
 )
 
-// plainServer is PLAIN's only step: authorization id, user and password, with a zero byte between them.
+// plainServer is the server side of PLAIN. The only message contains the authorization id, user and
+// password, separated by zero bytes.
 type plainServer struct {
 	password func(user string) (string, bool)
 	claimed  string
@@ -38,7 +39,8 @@ func (s *plainServer) Next(message []byte) (answer []byte, user string, err erro
 	if len(parts[2]) == 0 {
 		return nil, "", refuse("Authentication failed: password not specified")
 	}
-	// Hashes have one length, so the time does not depend on the password, nor on whether there is one.
+	// Compare fixed-size hashes, so that the comparison's timing reveals neither the password's
+	// length nor whether the user exists.
 	want, known := s.password(user)
 	given, stored := sha256.Sum256(parts[2]), sha256.Sum256([]byte(want))
 	if same := subtle.ConstantTimeCompare(given[:], stored[:]) == 1; !same || !known {

@@ -10,10 +10,10 @@ const (
 	Plain       = "PLAIN"
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
-	GSSAPI      = "GSSAPI" // in package kerberos
+	GSSAPI      = "GSSAPI" // implemented in package kerberos
 )
 
-// Mechanisms are all that a listener can have.
+// Mechanisms lists the mechanisms that a Kafka listener supports.
 var Mechanisms = []string{Plain, ScramSHA256, ScramSHA512, OAuthBearer, GSSAPI}
 
 // Server is a server's side of one login.
@@ -21,37 +21,42 @@ type Server interface {
 	// Next takes a message from the client and returns the answer. The client is logged in when user is not "". After an error the
 	// exchange is over.
 	Next(message []byte) (answer []byte, user string, err error)
-	// Claimed is the user that the client says it is, for the log; "" until it has said so.
+	// Claimed returns the unverified user name that the client has sent, or "" if it has not sent
+	// one yet. It is for logging.
 	Claimed() string
-	// Terms are those of a login that has succeeded.
+	// Terms returns the conditions of a successful login.
 	Terms() Terms
 }
 
-// Terms are the conditions of a login.
+// Terms describes the credential with which a client has logged in.
 type Terms struct {
 	ExpiresMs int64 // when the credential of the client expires, in Unix milliseconds; 0: never
-	Token     bool  // the credential is a delegation token, with which the client may not get another one
-	// Problem is why the next message will be refused: a client with a bad token of OAUTHBEARER gets a reason before.
+	Token     bool  // the credential is a delegation token, so the client may not create tokens
+	// Problem is set if the login has failed, but Next has not returned the error yet. OAUTHBEARER
+	// first sends an error challenge for a bad token.
 	Problem error
 }
 
 // Client is a client's side of one login.
 type Client interface {
-	// Next takes a message from the server, nil at first, and returns the next one to send. done says that the server has proved all it
-	// has to; there is nothing more to send if message is nil.
+	// Next processes a message from the server, which is nil in the first call, and returns the
+	// next message to send, or nil if there is none. done is true when the client needs no further
+	// message from the server.
 	Next(challenge []byte) (message []byte, done bool, err error)
 }
 
-// Credentials are a client's user and password. Token says that they are the id and the HMAC of a delegation token.
+// Credentials are a client's user and password. If Token is set, they are the id and HMAC of a
+// delegation token.
 type Credentials struct {
 	User, Password string
 	Token          bool
 }
 
-// ErrRefused is a login that the server does not accept. Its text is for the server's log.
+// ErrRefused is wrapped by all errors of a refused login. The text of these errors is meant for the
+// server's log.
 var ErrRefused = errors.New("login refused")
 
-// refusal is an ErrRefused with a reason that the client may know too.
+// refusal is an ErrRefused whose reason is safe to send to the client.
 type refusal struct{ reason string }
 
 func (r *refusal) Error() string { return r.reason }
@@ -59,8 +64,8 @@ func (r *refusal) Unwrap() error { return ErrRefused }
 
 func refuse(format string, args ...any) error { return &refusal{fmt.Sprintf(format, args...)} }
 
-// Explain is what the client is told of an error of [Server.Next]: Kafka's words. They are the same whether the user does not exist or
-// the password is wrong.
+// Explain returns the message to send to the client for an error from [Server.Next], in Kafka's
+// wording. The message is the same for an unknown user and for a wrong password.
 func Explain(err error, mechanism string) string {
 	if r, ok := errors.AsType[*refusal](err); ok {
 		return r.reason
@@ -68,7 +73,7 @@ func Explain(err error, mechanism string) string {
 	return "Authentication failed during authentication due to invalid credentials with SASL mechanism " + mechanism
 }
 
-// NewClient begins a login. nonce is random text without commas, which must be new for each one.
+// NewClient starts a PLAIN or SCRAM login. nonce must be fresh random text without commas.
 func NewClient(mechanism string, c Credentials, nonce string) (Client, error) {
 	switch {
 	case mechanism == Plain && c.Token:

@@ -18,13 +18,14 @@ const (
 	MaxIterations = 16384
 )
 
-// ScramCredential is what a server stores of a password: enough to check a login, not enough to log in.
+// ScramCredential is the stored form of a password. It is sufficient to verify a login, but not to
+// log in.
 type ScramCredential struct {
 	Salt, StoredKey, ServerKey []byte
 	Iterations                 int32
 }
 
-// NewScramCredential derives what is stored of a password.
+// NewScramCredential derives the stored credential from a password.
 func NewScramCredential(mechanism, password string, salt []byte, iterations int32) (ScramCredential, error) {
 	newHash := scramHashes[mechanism]
 	if newHash == nil {
@@ -37,7 +38,7 @@ func NewScramCredential(mechanism, password string, salt []byte, iterations int3
 	return SaltedCredential(mechanism, salted, salt, iterations), nil
 }
 
-// SaltedCredential derives what is stored of a password that is salted already.
+// SaltedCredential derives the stored credential from an already salted password.
 func SaltedCredential(mechanism string, salted, salt []byte, iterations int32) ScramCredential {
 	newHash := scramHashes[mechanism]
 	return ScramCredential{
@@ -62,7 +63,7 @@ func digest(newHash func() hash.Hash, b []byte) []byte {
 	return h.Sum(nil)
 }
 
-// xor returns a with the bits of b flipped. Both have one length.
+// xor returns a XOR b. Both slices must have the same length.
 func xor(a, b []byte) []byte {
 	x := make([]byte, len(a))
 	subtle.XORBytes(x, a, b)

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// maxServerIterations is up to how much work a server may ask for: about a second. Kafka's own limit for what it stores is lower.
+// maxServerIterations limits the work that a server can demand of this client to about a second. It
+// is higher than Kafka's MaxIterations.
 const maxServerIterations = 1_000_000
 
 type scramClient struct {
@@ -18,14 +19,14 @@ type scramClient struct {
 	nonce       string
 
 	bare   string // the first message without its header
-	verify []byte // what the server must answer at the end
+	verify []byte // the expected signature in the server's final message
 	steps  int
 }
 
 func (c *scramClient) Next(challenge []byte) (message []byte, done bool, err error) {
 	defer func() {
 		if err != nil {
-			done, c.steps = false, 3 // whatever follows is too late
+			done, c.steps = false, 3 // make all further calls fail
 		}
 	}()
 	c.steps++
@@ -45,7 +46,8 @@ func (c *scramClient) Next(challenge []byte) (message []byte, done bool, err err
 	return nil, false, errors.New("the login is over")
 }
 
-// prove answers the server's salt with a signature that only who knows the password can make.
+// prove processes the server's first message, and returns the client's final message, which proves
+// knowledge of the password.
 func (c *scramClient) prove(first string) ([]byte, error) {
 	values, _, err := attributes(first, "rsi")
 	if err != nil {
@@ -74,7 +76,7 @@ func (c *scramClient) prove(first string) ([]byte, error) {
 	return []byte(final + ",p=" + encode64(proof)), nil
 }
 
-// check makes sure that the server knows the user too.
+// check verifies the server's signature, which proves that the server has the user's credential.
 func (c *scramClient) check(final string) error {
 	if reason, failed := strings.CutPrefix(final, "e="); failed {
 		return fmt.Errorf("the server refuses the login: %.100q", reason)

@@ -5,11 +5,13 @@ import (
 	"strings"
 )
 
-// Decoy is what a client gets to see of a user that does not exist, so that nobody can find out by asking which ones do. It has the
-// iterations of a real credential and a salt of the same form, which changes when that credential's does: with a new password.
+// Decoy returns a fake credential for a user that does not exist, so that clients cannot probe for
+// user names. It has the same iteration count and salt format as the real credential like, and its
+// salt changes when that credential gets a new password.
 //
-// secret is a text that all nodes have and strangers do not. It must not come from a password, and neither are the keys of the real
-// credential used: a stranger could compute the salt for each guess, and so find the password without any further login.
+// secret must be known to all nodes, but not to unauthenticated clients. It must not be derived
+// from a password, and for the same reason the keys of like are not used: an attacker could compute
+// the decoy's salt for each guess, and so crack the password offline.
 func Decoy(mechanism, secret, user string, like ScramCredential) ScramCredential {
 	newHash := scramHashes[mechanism]
 	seed := sign(newHash, []byte(secret), string(like.Salt))
@@ -17,12 +19,12 @@ func Decoy(mechanism, secret, user string, like ScramCredential) ScramCredential
 	for len(random) < len(like.Salt) {
 		random = append(random, sign(newHash, seed, string(random))...)
 	}
-	// Nobody knows a password for a stored key that is no hash.
+	// This key is not derived from any password, so no password matches it.
 	key := sign(newHash, seed, "key "+user)
 	return ScramCredential{Salt: saltLike(like.Salt, random), StoredKey: key, ServerKey: key, Iterations: like.Iterations}
 }
 
-// The characters of salts that are text.
+// The alphabets of common textual salts.
 const (
 	hexSalt    = "0123456789abcdef"
 	base32Salt = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567"
@@ -30,8 +32,8 @@ const (
 	base64Salt = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 )
 
-// saltLike turns random bytes into a salt that the maker of another one could have made. There are at least 32 bytes, and as many as
-// that salt has.
+// saltLike converts random bytes into a salt with the same format as like. random must have at
+// least 32 bytes, and at least len(like).
 func saltLike(like, random []byte) []byte {
 	consistsOf := func(characters string) bool { return strings.Trim(string(like), characters) == "" }
 	if consistsOf(javaSalt) && len(like) >= 24 && len(like) <= 26 { // Kafka's tools write a number of 130 bits in base 36

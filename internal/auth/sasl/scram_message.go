@@ -13,7 +13,8 @@ import (
 
 var errMessage = errors.New("not a SCRAM message")
 
-// attributes takes the attributes with these names from the front of a message. more is what follows them.
+// attributes parses the leading attributes of a SCRAM message, one for each letter in names. more
+// is the rest of the message.
 func attributes(message, names string) (values []string, more string, err error) {
 	for _, name := range names {
 		var attribute string
@@ -27,10 +28,10 @@ func attributes(message, names string) (values []string, more string, err error)
 	return values, message, nil
 }
 
-// saslName writes a user's name so that it has no comma and no equals sign.
+// saslName escapes commas and equals signs in a user name.
 func saslName(user string) string { return strings.NewReplacer("=", "=3D", ",", "=2C").Replace(user) }
 
-// userName reads a saslName.
+// userName is the inverse of saslName.
 func userName(name string) (string, error) {
 	var b strings.Builder
 	for rest := name; rest != ""; {
@@ -71,7 +72,7 @@ func isNonce(s string) bool {
 
 func decode64(text string) ([]byte, error) {
 	b, err := base64.StdEncoding.Strict().DecodeString(text)
-	if err != nil || strings.ContainsAny(text, "\r\n") { // which the decoder passes over
+	if err != nil || strings.ContainsAny(text, "\r\n") { // the decoder would silently skip line breaks
 		return nil, fmt.Errorf("%w: an attribute is not base64", errMessage)
 	}
 	return b, nil

@@ -9,12 +9,14 @@ import (
 	"strings"
 )
 
-// ScramLookup finds what is stored of the user, or of the delegation token, that a client names. user is who it logs in as, which for a
-// token is the owner. If there is no such user, user is "" and the credential is one that nobody can use, such as a [Decoy]. expiresMs is
-// when a token expires.
+// ScramLookup returns the stored credential for a user name or, if token is set, for a delegation
+// token id. user is the resulting principal name, which for a token is its owner. For an unknown
+// name, user is "" and c is an unusable credential such as a [Decoy]. expiresMs is the expiry time
+// of a token.
 type ScramLookup func(name string, token bool) (c ScramCredential, user string, expiresMs int64)
 
-// scramServer has two steps: the client's name for a salt, then its proof for the server's.
+// scramServer is the server side of SCRAM. It answers the client's name with a salt, and the
+// client's proof with its own signature.
 type scramServer struct {
 	newHash func() hash.Hash
 	nonce   string
@@ -22,15 +24,16 @@ type scramServer struct {
 
 	claimed    string
 	credential ScramCredential
-	user       string // "": the login will fail at its end, as it does with a wrong password
+	user       string // "" for an unknown user, who fails only in the last step
 	terms      Terms
-	header     string // the first message's, about channel binding
-	said       string // the first message of each side, as they are signed
-	combined   string // both nonces
+	header     string // the GS2 header of the client's first message
+	said       string // the first messages of both sides, which the proofs sign
+	combined   string // the client's nonce followed by the server's nonce
 	steps      int
 }
 
-// NewScramServer begins a login with SCRAM. nonce is random text without commas, which must be new for each one.
+// NewScramServer starts the server side of a SCRAM login. nonce must be fresh random text without
+// commas.
 func NewScramServer(mechanism, nonce string, lookup ScramLookup) Server {
 	return &scramServer{newHash: scramHashes[mechanism], nonce: nonce, lookup: lookup}
 }
@@ -51,13 +54,14 @@ func (s *scramServer) Next(message []byte) (answer []byte, user string, err erro
 		err = errors.New("the login is over")
 	}
 	if err != nil {
-		s.steps = 2 // whatever follows is too late
+		s.steps = 2 // make all further calls fail
 		return nil, "", fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return answer, user, nil
 }
 
-// first reads n,,n=user,r=nonce: the user's name, and answers with the salt.
+// first parses the client's first message, "n,,n=user,r=nonce", and returns the combined nonce, the
+// salt and the iteration count.
 func (s *scramServer) first(message string) ([]byte, error) {
 	binding, rest, _ := strings.Cut(message, ",")
 	id, bare, ok := strings.Cut(rest, ",")
@@ -98,7 +102,8 @@ func (s *scramServer) first(message string) ([]byte, error) {
 	return []byte(answer), nil
 }
 
-// final reads c=header,r=nonces,p=proof, and answers with the server's own proof.
+// final verifies the client's final message, "c=header,r=nonces,p=proof", and returns the server's
+// signature.
 func (s *scramServer) final(message string) ([]byte, error) {
 	at := strings.LastIndex(message, ",p=")
 	if at < 0 {
@@ -112,7 +117,8 @@ func (s *scramServer) final(message string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Some clients (librdkafka before 2.10) put their own nonce in front once more, which Kafka allows too.
+	// The server's fresh nonce prevents the replay of a recorded login. Compare only the suffix, as
+	// Kafka does, because librdkafka before 2.10 repeats its own nonce in front.
 	if values[0] != encode64([]byte(s.header)) || !strings.HasSuffix(values[1], s.combined) {
 		return nil, errors.New("the client's second message does not belong to its first")
 	}
@@ -122,6 +128,8 @@ func (s *scramServer) final(message string) ([]byte, error) {
 		return nil, fmt.Errorf("%w: the proof has the wrong length", errMessage)
 	}
 	key := digest(s.newHash, xor(proof, signature))
+	// Refuse an unknown user only now, so that it looks like a wrong password. The check of s.user
+	// also refuses an expired token, whose proof is correct.
 	if subtle.ConstantTimeCompare(key, s.credential.StoredKey) != 1 || s.user == "" {
 		return nil, errors.New("wrong user or password")
 	}

@@ -5,19 +5,21 @@ import (
 	"strings"
 )
 
-// LoginConfigKey names a login configuration file: a system property of Java, and a setting of gregor.
+// LoginConfigKey is the Java system property, and gregor setting, that contains the path of the
+// JAAS file.
 const LoginConfigKey = "java.security.auth.login.config"
 
 // The sections of a login configuration file.
 const (
-	ServerSection = "KafkaServer" // also with the name of a listener before it: external.KafkaServer
+	ServerSection = "KafkaServer" // may have a listener prefix, as in external.KafkaServer
 	ClientSection = "KafkaClient"
 )
 
-// ErrNoCredentials is a login configuration without a user and a password.
+// ErrNoCredentials is returned if no login module contains a user name and a password.
 var ErrNoCredentials = errors.New(`the login configuration has no username and password, such as ` + ScramModule + ` required username="alice" password="...";`)
 
-// CredentialsOf returns the user and password that a client logs in with: those of the first module that has them.
+// CredentialsOf returns the client credentials from the first module that has both a username and a
+// password option.
 func CredentialsOf(modules ...LoginModule) (c Credentials, err error) {
 	for _, m := range modules {
 		user, hasUser := m.Options["username"]

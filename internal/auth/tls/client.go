@@ -14,41 +14,42 @@ import (
 	"gregor/internal/base/health"
 )
 
-// Client is the settings of connections that this process makes. New connections use the settings and stores as they are now.
+// Client secures outgoing connections. Each new connection uses the current settings and stores.
 type Client struct {
 	log    *slog.Logger
-	server *Server // if not nil it has the settings, and the fields below are not used
+	server *Server // if set, provides the configuration in place of the fields below
 
 	settings Settings
 	role     role
 	mu       sync.Mutex
-	tried    state // of the last attempt to read them
+	tried    state // the settings and files at the last attempt to load them
 	current  atomic.Pointer[clientConfig]
-	refused  atomic.Pointer[health.Problem] // see condition
+	refused  atomic.Pointer[health.Problem] // the problem of the last reload, or nil if it succeeded
 }
 
-// clientConfig is what was read at one time.
+// clientConfig is one loaded version of a client's settings and stores.
 type clientConfig struct {
 	*policy
 	verifier        *verifier
 	warnings        warnings
 	keys            []tls.Certificate
 	checkHost       bool
-	ownCertificates bool // see peer
+	ownCertificates bool // set for a self-test; see peer.ownCertificates
 }
 
-// NewClient reads a client's settings, and the stores that they name. With a key store it shows its certificate to servers that ask. It
-// calls s again for each connection.
+// NewClient loads a client's settings and stores. If there is a key store, the client presents its
+// certificate to servers that request one. s is consulted again for each connection.
 func NewClient(s Settings) (*Client, error) {
 	return NewLoggingClient(s, slog.New(slog.DiscardHandler))
 }
 
-// NewLoggingClient is NewClient with a log for its warnings, and for what it notices later.
+// NewLoggingClient is like NewClient, but logs warnings, failed reloads and revocations.
 func NewLoggingClient(s Settings, log *slog.Logger) (*Client, error) {
 	return newClient(s, asClient, log)
 }
 
-// NewHTTPSClient is NewClient for HTTP servers. Without a key store it uses javax.net.ssl.keyStore.
+// NewHTTPSClient is like NewClient, but for connections to HTTP servers. If no key store is set, it
+// uses javax.net.ssl.keyStore.
 func NewHTTPSClient(s Settings) (*Client, error) {
 	return newClient(s, asHTTPSClient, slog.New(slog.DiscardHandler))
 }
@@ -64,10 +65,11 @@ func newClient(s Settings, r role, log *slog.Logger) (*Client, error) {
 	return c, nil
 }
 
-// Warnings says what is wrong with the settings and stores, although they can be used.
+// Warnings returns messages about settings and stores that are usable but questionable.
 func (c *Client) Warnings() []string { return c.latest().warnings.texts }
 
-// latest is the settings and stores as they are now, or as they were when they could last be used.
+// latest returns the current configuration, and reloads it first if the settings or stores have
+// changed. If the reload fails, it returns the last valid configuration.
 func (c *Client) latest() *clientConfig {
 	if c.server != nil {
 		c.server.Reload()
@@ -111,12 +113,15 @@ func readClient(s Settings, r role, h revocationHistory) (read *clientConfig, er
 	}
 	read.checkHost = !set || algorithm != ""
 	read.config.NextProtos = read.suiteHints()
-	read.config.InsecureSkipVerify = true // connect has the verifier do it
+	// This turns off only the verification of crypto/tls. The config is used only by connect, which
+	// installs clientConfig.verify in its place.
+	read.config.InsecureSkipVerify = true
 	return read, nil
 }
 
-// readKeys reads the key store, if there is one. Kafka's clients never show the key of javax.net.ssl.keyStore, which is often there
-// for JMX, and would make them another user.
+// readKeys loads the key store, if there is one. Only HTTPS clients fall back to
+// javax.net.ssl.keyStore, as in Kafka. That store is often set for JMX, and its certificate would
+// give a Kafka client a different principal.
 func (c *clientConfig) readKeys(s Settings) error {
 	store := s.keyStore()
 	isJavas := !store.given() && c.role == asHTTPSClient
@@ -137,14 +142,15 @@ func (c *clientConfig) readKeys(s Settings) error {
 	c.config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		pair := clientKey(pairs, request)
 		if isJavas && request.SupportsCertificate(pair) != nil {
-			return &tls.Certificate{}, nil // nobody has chosen that key for this server
+			return &tls.Certificate{}, nil // send no certificate: the process-wide key is not for this server
 		}
 		return pair, nil
 	}
 	return nil
 }
 
-// verify checks the suite and the certificate of a server, and that it is for the host.
+// verify checks the negotiated cipher suite, the server's certificate chain and, if enabled, its
+// host name.
 func (c *clientConfig) verify(ctx context.Context, state *tls.ConnectionState, host string) error {
 	if err := c.checkSuite(state); err != nil {
 		return err
@@ -183,7 +189,8 @@ func (c *clientConfig) connect(ctx context.Context, conn net.Conn, host string) 
 	}
 	state := secure.ConnectionState()
 	if c.needsExtendedSecret {
-		// Go tells only in this way whether there is one: without it, no keys may be exported.
+		// crypto/tls does not report whether the extended master secret was used, but it refuses to
+		// export keys without one.
 		if _, err := state.ExportKeyingMaterial("EXPERIMENTAL", nil, 1); err != nil {
 			return nil, refuseLegacySecret()
 		}
@@ -191,14 +198,16 @@ func (c *clientConfig) connect(ctx context.Context, conn net.Conn, host string) 
 	return secure, c.checkPeerScheme(&state)
 }
 
-// clientConn closes without a close_notify: see [Conn.Close].
+// clientConn is the client's end of a connection. It closes without a close_notify; see
+// [Conn.Close].
 type clientConn struct {
 	*tls.Conn
-	keys  []tls.Certificate // of which it may have shown one
+	keys  []tls.Certificate // the client's certificates, to explain a server's alert
 	watch revocationWatch
 }
 
-// Read explains the refusal of the client's certificate, which in TLS 1.3 comes after the handshake.
+// Read reads from the connection, and adds an explanation if the server has rejected the client's
+// certificate. In TLS 1.3 that alert arrives after the handshake.
 func (c *clientConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if err != nil {

@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// Go checks the name constraints of an authority only against alternative names. But a user is named by the subject, and a host may be
-// named by the common name. Java checks both, and so does this file.
+// crypto/x509 checks a CA's name constraints only against subject alternative names. But the
+// principal comes from the subject, and a host may be identified by the common name. Java checks
+// the subject and the common name too, and so does this file.
 
 // The tags of a GeneralName (RFC 5280, 4.2.1.6).
 const (
@@ -20,10 +21,12 @@ const (
 	tagAddress   = 7
 )
 
-// subjectConstraints are the constraints of an authority on subjects. Each is the beginning of a canonical name.
+// subjectConstraints are a CA's name constraints on subjects. Each constraint is a prefix of a
+// canonicalName result.
 type subjectConstraints struct {
 	permitted, excluded [][]string
-	// complete is true if the extension has nothing but these and the kinds that Go checks.
+	// complete is true if the extension contains only subject constraints and types that
+	// crypto/x509 checks.
 	complete bool
 }
 
@@ -58,7 +61,7 @@ func parseSubjectConstraints(value []byte) (c subjectConstraints, ok bool) {
 func (c subjectConstraints) allow(subject []byte) bool {
 	name, ok := canonicalName(subject)
 	if ok && len(name) == 0 {
-		return true // RFC 5280, 4.2.1.10
+		return true // constraints do not apply to an empty subject (RFC 5280, 4.2.1.10)
 	}
 	begins := func(base []string) bool { return len(base) <= len(name) && slices.Equal(base, name[:len(base)]) }
 	return ok && (len(c.permitted) == 0 || slices.ContainsFunc(c.permitted, begins)) && !slices.ContainsFunc(c.excluded, begins)
@@ -66,8 +69,9 @@ func (c subjectConstraints) allow(subject []byte) bool {
 
 const outsideConstraints = "its certificate has a name that its authority may not certify (name constraints)"
 
-// checkNameConstraints applies the constraints of each authority of a chain to the subjects below it. Java ignores those of the trusted
-// certificate. Here its constraints on subjects count if they are critical.
+// checkNameConstraints applies the name constraints of each CA in a chain to the subjects below
+// that CA. Java ignores the constraints of the trust anchor; here the anchor's subject constraints
+// apply if the extension is critical.
 func checkNameConstraints(chain []*x509.Certificate) error {
 	leaf := chain[0]
 	for i := 1; i < len(chain); i++ {
@@ -91,8 +95,9 @@ func checkNameConstraints(chain []*x509.Certificate) error {
 	return nil
 }
 
-// checkHostConstraints applies the constraints of all authorities of a chain to the host to which a client connects. Go's check of the
-// alternative names does not cover that: verifyHost also accepts a common name, and wildcards that Go does not know.
+// checkHostConstraints applies the name constraints of all CAs in a chain to the host that a client
+// connects to. The check in crypto/x509 is not enough, because verifyHost also accepts a common
+// name and partial wildcards.
 func checkHostConstraints(chain []*x509.Certificate, host string) error {
 	forbids := func(authority *x509.Certificate) bool { return !allowsHost(authority, host) }
 	if net.ParseIP(host) == nil && slices.ContainsFunc(chain[1:], forbids) {
@@ -101,7 +106,7 @@ func checkHostConstraints(chain []*x509.Certificate, host string) error {
 	return nil
 }
 
-// isHostName tells whether Java takes a common name for a DNS name.
+// isHostName reports whether Java would treat a common name as a DNS name.
 func isHostName(name string) bool {
 	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-"
 	for label := range strings.SplitSeq(strings.ToLower(name), ".") {
@@ -112,7 +117,7 @@ func isHostName(name string) bool {
 	return net.ParseIP(name) == nil
 }
 
-// allowsHost applies the constraints of an authority on DNS names.
+// allowsHost reports whether a CA's DNS name constraints permit host.
 func allowsHost(authority *x509.Certificate, host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	within := func(domain string) bool {

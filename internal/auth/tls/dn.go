@@ -19,14 +19,15 @@ type attribute struct {
 	Value asn1.RawValue
 }
 
-// keywords are the attributes that RFC 2253 names. The others stand as their object identifiers.
+// keywords maps attribute types to their RFC 2253 names. Other attributes are written as object
+// identifiers.
 var keywords = map[string]string{
 	"2.5.4.3": "CN", "2.5.4.6": "C", "2.5.4.7": "L", "2.5.4.8": "ST", "2.5.4.9": "STREET", "2.5.4.10": "O", "2.5.4.11": "OU",
 	"0.9.2342.19200300.100.1.25": "DC", "0.9.2342.19200300.100.1.1": "UID",
 }
 
-// DN is a distinguished name as Kafka writes it in principals: in the form of RFC 2253, as Java's X500Principal.getName does. raw is the
-// name in a certificate.
+// DN formats a DER-encoded distinguished name as Kafka does in principals: in RFC 2253 form, like
+// Java's X500Principal.getName.
 func DN(raw []byte) string {
 	var sets []asn1.RawValue
 	if _, err := asn1.Unmarshal(raw, &sets); err != nil {
@@ -81,7 +82,8 @@ func textOf(v asn1.RawValue) (text string, ok bool) {
 	return "", false
 }
 
-// escape writes a value with a backslash before special characters, and before blanks at its begin and end.
+// escape writes a value with a backslash before special characters, and before leading and trailing
+// spaces.
 func escape(b *strings.Builder, text string) {
 	begin := len(text) - len(strings.TrimLeft(text, " \r"))
 	end := len(strings.TrimRight(text, " \r"))
@@ -97,8 +99,8 @@ func escape(b *strings.Builder, text string) {
 	}
 }
 
-// canonicalName returns the parts of a distinguished name, the most general first, in a form in which names can be compared: the
-// encoding, the case and repeated blanks do not count (RFC 5280, 7.1).
+// canonicalName returns the components of a distinguished name, the most general first, normalized
+// for comparison. String encoding, case and repeated spaces are ignored (RFC 5280, 7.1).
 func canonicalName(raw []byte) (parts []string, ok bool) {
 	var sets []asn1.RawValue
 	if _, err := asn1.Unmarshal(raw, &sets); err != nil {
@@ -124,10 +126,12 @@ func canonicalName(raw []byte) (parts []string, ok bool) {
 	return parts, true
 }
 
-// maxNameBytes is far more than a real name has. A stranger can send one of 250 KB, and taking that apart costs milliseconds each time.
+// maxNameBytes limits the distinguished names that are normalized or printed. Real names are far
+// shorter, but an attacker can send a name of 250 KB, which takes milliseconds to parse each time.
 const maxNameBytes = 4096
 
-// nameKey is equal for names that are the same. Those above maxNameBytes must have the same bytes.
+// nameKey returns a map key that is equal for equivalent distinguished names. Names longer than
+// maxNameBytes are compared byte for byte.
 func nameKey(raw []byte) string {
 	if len(raw) > maxNameBytes {
 		return string(raw)

@@ -13,12 +13,14 @@ import (
 )
 
 const (
-	// expiryWarning and expiryError are how long before its end a certificate is a problem.
+	// expiryWarning and expiryError are the remaining lifetimes at which a certificate is reported
+	// as a warning and as an error.
 	expiryWarning = 30 * 24 * time.Hour
 	expiryError   = 7 * 24 * time.Hour
 
-	// maxChosenAuthorities is the size of the largest trust store whose authorities were presumably chosen for this cluster. A larger
-	// one is a public bundle, in which some have always expired. Of those only the ones count that are seen in use.
+	// maxChosenAuthorities is the largest trust store in which all CAs are monitored for expiry. A
+	// larger store is presumably a public bundle, which always contains some expired CAs, so only
+	// its CAs that are seen in use are monitored.
 	maxChosenAuthorities = 20
 )
 
@@ -26,12 +28,12 @@ const (
 type Certificate struct {
 	*x509.Certificate
 	Authority bool
-	// Spare is true for an authority of a trust store that nothing is known to depend on, and that another one outlasts. It may be
-	// left from a change of authorities, so its expiry is never more than a warning.
+	// Spare is true for a trusted CA that is not known to be in use, if another CA in the store
+	// expires later. It may be left over from a CA rotation, so its expiry is only a warning.
 	Spare bool
 }
 
-// Name tells the certificate from all others.
+// Name identifies the certificate by role, subject and serial number.
 func (c Certificate) Name() string {
 	return fmt.Sprintf("%s %s (serial %x)", c.Role(), DN(c.RawSubject), c.SerialNumber)
 }
@@ -44,7 +46,8 @@ func (c Certificate) Role() string {
 	return "certificate"
 }
 
-// Problem returns the problem of a certificate that has expired or soon will. use says who has it.
+// Problem returns a health problem if the certificate has expired or expires soon. use describes
+// where the certificate is used.
 func (c Certificate) Problem(use string, now time.Time) (p health.Problem, found bool) {
 	left := c.NotAfter.Sub(now)
 	if left > expiryWarning {
@@ -69,7 +72,7 @@ func (c Certificate) Problem(use string, now time.Time) (p health.Problem, found
 	return p, true
 }
 
-// ChainOf returns the certificates of a chain that begins with the certificate of a peer.
+// ChainOf converts a peer's chain, leaf first, into Certificates.
 func ChainOf(certs []*x509.Certificate) (chain []Certificate) {
 	for i, c := range certs {
 		chain = append(chain, Certificate{Certificate: c, Authority: i > 0})
@@ -77,7 +80,7 @@ func ChainOf(certs []*x509.Certificate) (chain []Certificate) {
 	return chain
 }
 
-// expiries knows the certificates of one reading of the stores.
+// expiries tracks the certificates of one loaded key store and trust store for expiry monitoring.
 type expiries struct {
 	own     []Certificate
 	trusted []*trustedAuthority
@@ -86,12 +89,13 @@ type expiries struct {
 
 type trustedAuthority struct {
 	cert      *x509.Certificate
-	outlasted bool // by another one of its store
-	chosen    bool // see maxChosenAuthorities
+	outlasted bool // another certificate in the trust store expires later
+	chosen    bool // the store is in use, and no larger than maxChosenAuthorities
 	needed    atomic.Bool
 }
 
-// newExpiries sorts out the certificates of a key store and a trust store. checksPeers is false if the trust store is not used.
+// newExpiries selects the certificates to monitor from a key store and a trust store. checksPeers
+// is false if the trust store is not used.
 func newExpiries(keys []tls.Certificate, trusted []*x509.Certificate, checksPeers bool) *expiries {
 	e := &expiries{byRaw: map[string]*trustedAuthority{}}
 	var shown []*x509.Certificate
@@ -128,7 +132,8 @@ func hasIssued(authority, c *x509.Certificate) bool {
 	return authority.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
 }
 
-// isRenewedIn reports whether the same name and key are trusted for longer.
+// isRenewedIn reports whether trusted contains a certificate with the same subject and key as c
+// that expires later.
 func isRenewedIn(trusted []*x509.Certificate, c *x509.Certificate) bool {
 	return slices.ContainsFunc(trusted, func(other *x509.Certificate) bool {
 		sameKey := bytes.Equal(other.RawSubjectPublicKeyInfo, c.RawSubjectPublicKeyInfo)
@@ -136,7 +141,8 @@ func isRenewedIn(trusted []*x509.Certificate, c *x509.Certificate) bool {
 	})
 }
 
-// hasSuccessor reports whether the key store has a certificate that is shown in place of this one when it has expired.
+// hasSuccessor reports whether the key store contains a certificate that takes over when leaf
+// expires.
 func hasSuccessor(leaf *x509.Certificate, keys []tls.Certificate) bool {
 	noChanges := func(string) (string, bool) { return "", false }
 	return slices.ContainsFunc(keys, func(other tls.Certificate) bool {
@@ -146,7 +152,7 @@ func hasSuccessor(leaf *x509.Certificate, keys []tls.Certificate) bool {
 	})
 }
 
-// noteChain notes the authority that has vouched for a peer. e may be nil.
+// noteChain marks the trust anchor of a peer's chain as being in use. e may be nil.
 func (e *expiries) noteChain(chain []*x509.Certificate) {
 	if e == nil {
 		return

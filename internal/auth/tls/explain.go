@@ -17,9 +17,9 @@ import (
 // maxDetail limits the text that a peer can put into an error through its certificate.
 const maxDetail = 500
 
-// refusal is why this side does not accept the other one.
+// refusal is an error that explains why a handshake with a peer was refused.
 type refusal struct {
-	reason string // says what to do, and has nothing that the peer has chosen
+	reason string // the cause and advice; contains no text that the peer controls
 	detail string
 	cause  error
 }
@@ -48,12 +48,13 @@ func (r *refusal) because(cause error) *refusal {
 
 func (r *refusal) Error() string { return r.reason + " (" + r.detail + ")" }
 
-// Is and As find the cause. There is no Unwrap, so that callers who print the innermost error print this one.
+// Is and As match the cause. refusal has no Unwrap method, so that callers that print the innermost
+// error print the refusal and its advice.
 func (r *refusal) Is(target error) bool { return errors.Is(r.cause, target) }
 
 func (r *refusal) As(target any) bool { return errors.As(r.cause, target) }
 
-// shortName is a distinguished name for a message.
+// shortName formats a peer's distinguished name for a message, with a bounded length.
 func shortName(raw []byte) string {
 	if len(raw) > maxNameBytes {
 		return fmt.Sprintf("a name of %d bytes", len(raw))
@@ -61,7 +62,7 @@ func shortName(raw []byte) string {
 	return printable(DN(raw))
 }
 
-// printable shortens a text of a peer, and replaces its control characters.
+// printable truncates a peer-supplied string, and replaces its control characters.
 func printable(text string) string {
 	if len(text) > maxDetail {
 		text = text[:maxDetail] + "..."
@@ -86,7 +87,7 @@ func (e *HandshakeError) Error() string {
 	return fmt.Sprintf("TLS handshake with %s failed: %s", e.Host, explain(e.Err))
 }
 
-// explain adds to a client's error of crypto/tls what to do about it.
+// explain describes a client's handshake error, with advice on how to fix it.
 func explain(err error) string {
 	switch {
 	case errors.As(err, new(*refusal)):
@@ -105,8 +106,9 @@ func explain(err error) string {
 	return err.Error()
 }
 
-// explainAlert says why a server may have refused the certificate of a client with these keys. An alert has no text, but the client can
-// look at its own certificates. Other errors stay as they are.
+// explainAlert adds the likely cause to a server's alert about the client's certificate. An alert
+// carries no details, so the cause is inferred from the client's own keys. Other errors are
+// returned unchanged.
 func explainAlert(err error, keys []tls.Certificate) error {
 	if alert := neterr.TLSAlert(err); alert == nil || !strings.Contains(alert.Error(), "certificate") {
 		return err
@@ -124,7 +126,8 @@ func explainAlert(err error, keys []tls.Certificate) error {
 	return refuse(reason, "%v", err).because(err)
 }
 
-// signedWithSHA1 reports whether a chain has such a signature. That of a root does not count, because nobody checks it.
+// signedWithSHA1 reports whether a chain contains a SHA-1 signature. A root's self-signature is
+// ignored, because peers do not verify it.
 func signedWithSHA1(pair tls.Certificate) bool {
 	return slices.ContainsFunc(pair.Certificate, func(raw []byte) bool {
 		c, err := x509.ParseCertificate(raw)
@@ -132,7 +135,7 @@ func signedWithSHA1(pair tls.Certificate) bool {
 	})
 }
 
-// clientError says why a client did not get through its handshake with a server.
+// clientError is the server-side error for a failed handshake with a client.
 type clientError struct {
 	subject string
 	err     error
@@ -142,10 +145,11 @@ func (e *clientError) Error() string { return e.err.Error() }
 
 func (e *clientError) Unwrap() error { return e.err }
 
-// Subject is the name in the certificate that the client has shown, "" if there was none. It is not verified.
+// Subject returns the unverified subject of the client's certificate, or "" if the client sent no
+// certificate.
 func (e *clientError) Subject() string { return e.subject }
 
-// clientCauses are the words for those errors of crypto/tls that have no type, by a part of their text.
+// clientCauses maps substrings of untyped crypto/tls errors to explanations.
 var clientCauses = [][2]string{
 	{"didn't provide a certificate", "it has shown no certificate, but ssl.client.auth is required; give it an ssl.keystore with one of an authority that this listener trusts"},
 	{"unsupported versions", "it offers no protocol that this listener allows; compare ssl.enabled.protocols on both sides"},
@@ -156,7 +160,8 @@ var clientCauses = [][2]string{
 	{"unsupported public key", "its certificate has a kind of key that is not supported; issue one with RSA, ECDSA or Ed25519"},
 }
 
-// Explanation says what is wrong and what to do, in one of a few fixed texts. It is "" if the handshake has only broken off.
+// Explanation returns the cause of the failure and advice, as one of a few fixed texts. It returns
+// "" if the cause is unknown, for example after a disconnect.
 func (e *clientError) Explanation() string {
 	const prefix = "TLS handshake with the client failed: "
 	if r, ok := errors.AsType[*refusal](e.err); ok {

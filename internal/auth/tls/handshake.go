@@ -8,23 +8,24 @@ import (
 	"time"
 )
 
-// extendedMasterSecret is the number of that extension of a ClientHello (RFC 7627).
+// extendedMasterSecret is the id of the extended_master_secret extension in a ClientHello (RFC
+// 7627).
 const extendedMasterSecret = 23
 
 // serverHandshake is the server's side of one handshake. Only the goroutine of the handshake uses it.
 type serverHandshake struct {
 	server *serverConfig
 	ctx    context.Context
-	// issuers is the client's verified chain without its own certificate: first that of the ticket that it offers, and then that of
-	// this connection.
+	// issuers is the client's verified chain without the leaf. unwrapSession restores it from a
+	// session ticket, and verify sets it for the next ticket.
 	issuers []*x509.Certificate
 	shown   *x509.Certificate // the client's certificate, verified or not
 	// checkedAfterwards is true if the caller of the handshake checks the client's signature scheme at the end.
 	checkedAfterwards bool
-	ownCertificates   bool // see peer
+	ownCertificates   bool // set for a self-test; see peer.ownCertificates
 }
 
-// handshakeKey finds the handshake in the context of one that shakeHands has begun.
+// handshakeKey is the context key under which shakeHands stores the serverHandshake.
 type handshakeKey struct{}
 
 // shakeHands does the server's side of a handshake, and the checks that are possible only at its end.
@@ -54,7 +55,7 @@ func (c *serverConfig) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error
 	h.server, h.ctx = c, hello.Context()
 	restore := c.hideSuites(hello)
 	if out, ok := hello.Conn.(*gatherer); ok {
-		out.beforeNextWrite = restore // the server's first message has the suite that it has chosen
+		out.beforeNextWrite = restore // the server has chosen the suite by the time of its first write
 	}
 	gets13 := c.config.MaxVersion == tls.VersionTLS13 && slices.Contains(hello.SupportedVersions, tls.VersionTLS13)
 	legacySecret := !gets13 && !slices.Contains(hello.Extensions, extendedMasterSecret)
@@ -62,6 +63,8 @@ func (c *serverConfig) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error
 		return nil, refuseLegacySecret()
 	}
 	noTickets := legacySecret && !c.resumesLegacySecret
+	// The shared config has no VerifyConnection callback, and crypto/tls verifies no certificate
+	// here. So it may be used only if no client certificate is requested.
 	if c.config.ClientAuth == tls.NoClientCert && c.suites13 == nil && !noTickets {
 		return c.config, nil
 	}
@@ -75,13 +78,16 @@ func refuseLegacySecret() error {
 	return refuse("it uses TLS 1.2 without the extended master secret; update it", "jdk.tls.allowLegacyMasterSecret=false")
 }
 
-// verify is called in every handshake, also in one that resumes a session.
+// verify checks the cipher suite and the client's certificate. It is the VerifyConnection callback,
+// so it also runs when a session is resumed.
 func (h *serverHandshake) verify(state tls.ConnectionState) error {
 	if err := h.server.checkSuite(&state); err != nil {
 		return err
 	}
+	// Verify every certificate that is presented, even with ssl.client.auth=requested, because its
+	// subject becomes the client's principal.
 	if len(state.PeerCertificates) == 0 {
-		return nil // package tls has refused the client if a certificate is required
+		return nil // if a certificate is required, crypto/tls has already refused the client
 	}
 	h.shown = state.PeerCertificates[0]
 	p := peer{certs: state.PeerCertificates, keyUsage: x509.KeyUsageDigitalSignature, ownCertificates: h.ownCertificates}
@@ -99,10 +105,10 @@ func (h *serverHandshake) verify(state tls.ConnectionState) error {
 	return h.server.checkPeerScheme(&state)
 }
 
-// wrapSession makes a ticket that has the client's chain.
+// wrapSession creates a session ticket that contains the client's verified chain.
 //
-// The keys of tickets belong to one serverConfig. So after any change of the settings or stores old tickets cannot be read, and their
-// clients get a full handshake under the new rules.
+// Each serverConfig has its own ticket keys. So after any change of the settings or stores, old
+// tickets cannot be decrypted, and their clients must do a full handshake under the new rules.
 func (h *serverHandshake) wrapSession(state tls.ConnectionState, session *tls.SessionState) ([]byte, error) {
 	session.Extra = nil
 	if len(state.PeerCertificates) > 0 {
@@ -113,18 +119,21 @@ func (h *serverHandshake) wrapSession(state tls.ConnectionState, session *tls.Se
 	return h.server.config.EncryptTicket(state, session)
 }
 
-// unwrapSession reads a ticket. Go stops at the first ticket that it accepts, so h.issuers is that of the session which is resumed.
+// unwrapSession decrypts a session ticket, and restores h.issuers from it. crypto/tls stops at the
+// first ticket that it accepts, so h.issuers belongs to the resumed session.
 func (h *serverHandshake) unwrapSession(ticket []byte, state tls.ConnectionState) (*tls.SessionState, error) {
 	session, err := h.server.config.DecryptTicket(ticket, state)
 	if session == nil {
 		return nil, err
 	}
-	h.issuers = nil // the session itself has the client's certificate, and Go checks that it has not expired
+	// The leaf certificate is part of the session, and crypto/tls checks its expiry. The issuers
+	// are checked here.
+	h.issuers = nil
 	for i, raw := range session.Extra {
 		c, err := x509.ParseCertificate(raw)
 		isAnchor := i == len(session.Extra)-1
 		if err != nil || !isAnchor && !validAt(c, time.Now()) {
-			return nil, nil // the client may have a newer chain for a full handshake
+			return nil, nil // force a full handshake, in which the client may send a newer chain
 		}
 		h.issuers = append(h.issuers, c)
 	}

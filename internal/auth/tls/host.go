@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// verifyHost checks that a certificate is for a host. One without alternative DNS names may have a name, but no address, as its
-// common name.
+// verifyHost checks that a certificate is valid for host. If the certificate has no DNS SANs, its
+// common name may match a host name, but never an IP address.
 func verifyHost(c *x509.Certificate, host string) error {
 	err := c.VerifyHostname(host)
 	if err == nil {

@@ -26,11 +26,12 @@ func (s *Server) HTTPS() *tls.Config {
 	}}
 }
 
-// HTTP1 is HTTPS without HTTP/2.
+// HTTP1 is like HTTPS, but does not offer HTTP/2.
 func (s *Server) HTTP1() *tls.Config { return s.outer }
 
-// VerifyClient checks the certificates of a client as a handshake with this server would now. The client must have proved, in a
-// handshake with any server, that it has the key of the first one.
+// VerifyClient verifies a client's certificates against this server's current settings. The client
+// must already have proved, in a handshake with any server, that it has the private key of
+// certs[0].
 func (s *Server) VerifyClient(ctx context.Context, certs []*x509.Certificate) error {
 	s.refresh(time.Now())
 	_, err := s.current.Load().verifier.verify(ctx, peer{certs: certs, keyUsage: x509.KeyUsageDigitalSignature})

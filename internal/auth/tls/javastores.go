@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// javaStore names the properties of one of Java's stores for the whole process.
+// javaStore contains the property names of one of Java's process-wide stores.
 type javaStore struct{ path, kind, password string }
 
 var (
@@ -13,7 +13,8 @@ var (
 	javaKeyStore   = javaStore{"javax.net.ssl.keyStore", "javax.net.ssl.keyStoreType", "javax.net.ssl.keyStorePassword"}
 )
 
-// javaStore returns a store that is not given if the property names no file.
+// javaStore returns the store that Java's properties describe. If they name no file, the store's
+// given method returns false.
 func (s Settings) javaStore(j javaStore) *store {
 	path := s.text(j.path)
 	if path == "" || path == "NONE" {
@@ -22,7 +23,7 @@ func (s Settings) javaStore(j javaStore) *store {
 	return &store{setting: j.path, path: path, kind: s.text(j.kind), password: s.secret(j.password)}
 }
 
-// checkJavaStoreType refuses a store that is no file, such as a hardware token.
+// checkJavaStoreType refuses store types that are not files, such as hardware tokens.
 func (s Settings) checkJavaStoreType(j javaStore) error {
 	kind := s.text(j.kind)
 	switch strings.ToUpper(kind) {

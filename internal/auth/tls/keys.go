@@ -13,7 +13,8 @@ import (
 	"gregor/internal/auth/tls/disabled"
 )
 
-// ownKeys reads a key store, and leaves out the keys that the policy forbids. It fails if the store cannot be read.
+// ownKeys loads a key store, and skips the keys that the policy forbids. forbidden explains the
+// last skipped key. err is set if the store cannot be read.
 func (p *policy) ownKeys(store *store, w *warnings) (pairs []tls.Certificate, forbidden, err error) {
 	all, err := store.keyPairs()
 	if err != nil {
@@ -45,7 +46,8 @@ func (p *policy) checkOwnKey(public any) error {
 	return nil
 }
 
-// bestKey returns the first of the keys that do best in the tests. An earlier test weighs more than all later ones.
+// bestKey returns the key that does best in the tests, or the first such key in a tie. Each test
+// outweighs all later tests together.
 func bestKey(pairs []tls.Certificate, tests ...func(*tls.Certificate) bool) *tls.Certificate {
 	best, bestScore := 0, -1
 	for i := range pairs {
@@ -71,7 +73,8 @@ func isFor(usage x509.ExtKeyUsage) func(*tls.Certificate) bool {
 	}
 }
 
-// serverKey chooses among several keys. A client that connects to an address sends no name, so then the address counts.
+// serverKey chooses the certificate to present to a client. A client that connects by IP address
+// sends no server name, so the local address is matched instead.
 func serverKey(pairs []tls.Certificate, hello *tls.ClientHelloInfo) *tls.Certificate {
 	host := hello.ServerName
 	if host == "" {
@@ -87,8 +90,9 @@ func serverKey(pairs []tls.Certificate, hello *tls.ClientHelloInfo) *tls.Certifi
 		func(pair *tls.Certificate) bool { return verifyHost(pair.Leaf, host) == nil })
 }
 
-// clientKey chooses the key for a server that asks for one, and names the authorities that it trusts. Java sends nothing if no key
-// fits. This client sends one all the same, so that the server says what is wrong with it and does not take the client as anonymous.
+// clientKey chooses the certificate to present to a server. If no certificate fits the server's
+// request, Java sends none. This client sends one anyway, so that the server reports the problem
+// instead of treating the client as anonymous.
 func clientKey(pairs []tls.Certificate, request *tls.CertificateRequestInfo) *tls.Certificate {
 	if len(pairs) == 1 {
 		return &pairs[0]

@@ -11,15 +11,16 @@ import (
 	"gregor/internal/protocol/wire"
 )
 
-// Listener accepts TLS connections on a listener of TCP.
+// Listener wraps a TCP listener with TLS.
 type Listener struct {
 	wire.DeadlineListener
-	// UserFromLogin is true if clients log in with SASL. Then a certificate only lets them in, and names no user.
+	// UserFromLogin is set if clients log in with SASL. A client certificate is then still
+	// verified, but does not determine the principal.
 	UserFromLogin bool
 	server        *Server
 }
 
-// NewListener has the server secure what l accepts.
+// NewListener returns a listener that secures the connections of l with s.
 func NewListener(l net.Listener, s *Server) *Listener {
 	return &Listener{DeadlineListener: wire.DeadlineListener{Listener: l}, server: s}
 }
@@ -42,11 +43,12 @@ type Conn struct {
 	server *Server
 	watch  revocationWatch
 
-	accepted      *serverConfig // what was in force when it was accepted
+	accepted      *serverConfig // the server's configuration when the connection was accepted
 	userFromLogin bool
 }
 
-// Accept makes a connection a secure one. The handshake happens in Authenticate, or with the first read or write.
+// Accept wraps an accepted connection with TLS. The handshake runs in Authenticate, or with the
+// first read or write.
 func (s *Server) Accept(conn net.Conn) *Conn {
 	out := &gatherer{Conn: conn, in: conn}
 	return &Conn{Conn: tls.Server(out, s.outer), out: out, server: s, accepted: s.current.Load()}
@@ -59,7 +61,9 @@ func (c *Conn) IsOutdated() bool { return c.accepted != c.server.current.Load() 
 func (c *Conn) HandshakeContext(ctx context.Context) error {
 	err := shakeHands(ctx, c.Conn, &serverHandshake{})
 	if errors.As(err, new(*refusal)) {
-		_ = c.Close() // Go may take the handshake as complete
+		// crypto/tls may consider the handshake complete, because some checks run after it. Close
+		// the connection so that it cannot be used.
+		_ = c.Close()
 	}
 	return err
 }
@@ -87,7 +91,7 @@ func (c *Conn) Authenticate(ctx context.Context) (principal string, err error) {
 	return "User:" + name, nil
 }
 
-// Write encrypts b, and hands all of it to the system at once.
+// Write encrypts b, and writes all resulting TLS records to the socket in one call.
 func (c *Conn) Write(b []byte) (int, error) {
 	pool := c.server.buffers.of(len(b))
 	c.out.hold(pool)
@@ -97,37 +101,41 @@ func (c *Conn) Write(b []byte) (int, error) {
 		err = ferr
 	}
 	if err != nil {
-		n = 0 // nobody knows what has arrived, and a connection that failed once stays failed
+		n = 0 // the number of bytes sent is unknown, and the write cannot be resumed
 	}
 	return n, err
 }
 
-// NetConn is the TCP connection below.
+// NetConn returns the underlying TCP connection.
 func (c *Conn) NetConn() net.Conn { return c.out.Conn }
 
-// ReadFromSocket replaces the reader of NetConn. Only the goroutine that reads may call it.
+// ReadFromSocket makes the connection read its encrypted bytes from r instead of NetConn. Only the
+// reading goroutine may call it.
 func (c *Conn) ReadFromSocket(r io.Reader) { c.out.in = r }
 
-// Close ends the connection at once. It sends no close_notify, which would wait for a peer that does not read: Kafka's frames have a
-// length, so nobody takes half of one for a whole.
+// Close closes the connection immediately. It sends no close_notify, which would block if the peer
+// does not read. Truncation is still detected, because Kafka's frames have a length prefix.
 func (c *Conn) Close() error {
 	c.watch.end()
 	return c.out.Conn.Close()
 }
 
-// gatherer collects the records that one Write makes: package tls writes each by itself, 16 KB at a time.
+// gatherer batches the TLS records of one Write into one socket write. crypto/tls would write each
+// record of 16 KB separately.
 type gatherer struct {
 	net.Conn
 	in io.Reader
 
-	// mu keeps the order when the reader has to write too, for example when the peer changes the key.
+	// mu keeps records in order when the reading goroutine writes too, for example to answer a key
+	// update.
 	mu   sync.Mutex
-	held *[]byte // nil: write at once
+	held *[]byte // the current batch; nil if writes go straight to the socket
 
 	beforeNextWrite func() // only the handshake sets it
 }
 
-// buffers hold what is encrypted and not sent. Those that have grown for a large write are kept apart, so that they stay few.
+// buffers pools the buffers of gatherers. Buffers for large writes have their own pool, so that
+// only a few buffers grow large.
 type buffers struct{ small, large sync.Pool }
 
 func (b *buffers) of(bytes int) *sync.Pool {

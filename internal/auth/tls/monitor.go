@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// monitorEvery is how often a Monitor has the stores read again. Without it, a listener that no client connects to would go on
-	// reporting a certificate that was renewed long ago.
+	// monitorEvery is how often a Monitor checks the stores for changes. Without that, a listener
+	// without new connections would keep reporting a certificate that was renewed long ago.
 	monitorEvery = 5 * time.Second
-	// remindEvery is how often the log tells of the same certificate.
+	// remindEvery is how often the expiry warning for a certificate is repeated.
 	remindEvery = 24 * time.Hour
 )
 
@@ -23,18 +23,19 @@ const (
 type Endpoint interface {
 	// Reload reads the settings and stores again if they have changed.
 	Reload()
-	// condition must not wait for a disk.
+	// condition returns the endpoint's current state. It must not wait for a disk.
 	condition() condition
 }
 
-// condition is what an Endpoint has read last.
+// condition is the state of an Endpoint after its last reload.
 type condition struct {
 	verifiers []*verifier
 	warnings  []string
-	refused   *health.Problem // changed stores that are not in force; nil if there are none
+	refused   *health.Problem // the problem of the last reload, or nil if it succeeded
 }
 
-// refusalOf returns the problem of stores that could not be read again, or nil if err is nil. It keeps the age of the one before.
+// refusalOf converts a reload error into a health problem, and returns nil if err is nil. It keeps
+// the Since time of the previous problem, before.
 func refusalOf(err error, before *health.Problem) *health.Problem {
 	if err == nil {
 		return nil
@@ -46,7 +47,8 @@ func refusalOf(err error, before *health.Problem) *health.Problem {
 	return p
 }
 
-// Monitor knows what is wrong with the certificates of a process. Without an Endpoint it does nothing.
+// Monitor reports expiring certificates, failed reloads and failing revocation checks for the TLS
+// endpoints of a process. It is idle until an Endpoint is added.
 type Monitor struct {
 	log *slog.Logger
 
@@ -64,7 +66,8 @@ func NewMonitor(log *slog.Logger) *Monitor {
 	return &Monitor{log: log, endpoints: map[string]Endpoint{}}
 }
 
-// Add watches an Endpoint in place of an earlier one with the same use.
+// Add starts monitoring an Endpoint. use describes it, as in "listener SSL", and replaces any
+// Endpoint with the same description.
 func (m *Monitor) Add(use string, e Endpoint) {
 	m.mu.Lock()
 	m.endpoints[use] = e
@@ -79,7 +82,8 @@ func (m *Monitor) Remove(use string) {
 	delete(m.endpoints, use)
 }
 
-// Start follows the stores, and warns once a day of each certificate that expires soon, until Stop.
+// Start starts reloading changed stores periodically, and warning once a day about each certificate
+// that expires soon.
 func (m *Monitor) Start() {
 	m.mu.Lock()
 	m.started = true
@@ -87,7 +91,7 @@ func (m *Monitor) Start() {
 	m.remind()
 }
 
-// Stop returns when no store is read any more.
+// Stop stops the monitor, and waits for a running reload.
 func (m *Monitor) Stop() {
 	m.looking.Lock()
 	defer m.looking.Unlock()
@@ -121,7 +125,7 @@ func (m *Monitor) look() {
 	m.remind()
 }
 
-// remind logs the warnings that are due, and schedules the next look.
+// remind logs the expiry warnings that are due, and schedules the next check of the stores.
 func (m *Monitor) remind() {
 	now := time.Now()
 	problems := m.expiring(now)
@@ -147,13 +151,13 @@ func (m *Monitor) remind() {
 	m.timer.Reset(monitorEvery)
 }
 
-// Used is a certificate, and all that use it.
+// Used is a certificate with the descriptions of the endpoints that use it.
 type Used struct {
 	Certificate
 	Uses []string
 }
 
-// Certificates returns each certificate once.
+// Certificates returns the monitored certificates of all endpoints, without duplicates.
 func (m *Monitor) Certificates() (all []Used) {
 	endpoints, _ := m.watched()
 	for _, use := range slices.Sorted(maps.Keys(endpoints)) {
@@ -187,7 +191,7 @@ func (m *Monitor) expiring(now time.Time) (problems []health.Problem) {
 	return problems
 }
 
-// ReportProblems is for [health.Board.Watch].
+// ReportProblems reports the problems of all endpoints. Pass it to [health.Board.Watch].
 func (m *Monitor) ReportProblems(report health.Report) {
 	for _, p := range m.expiring(time.Now()) {
 		report(p)

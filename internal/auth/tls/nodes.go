@@ -11,8 +11,9 @@ import (
 	"slices"
 )
 
-// NewNodeServer is NewServer for a listener at which the nodes of a cluster connect to each other. Its settings also make the client
-// for the same listener of other nodes, and change for both at once. A change is refused if it would cut this node off.
+// NewNodeServer is like NewServer, but for a listener on which the nodes of a cluster connect to
+// each other. The same settings also configure [Server.Client], and changes apply to both sides at
+// once. A change is refused if it would cut this node off from the others.
 func NewNodeServer(s Settings, log *slog.Logger) (*Server, error) {
 	return newServer(s, log, true)
 }
@@ -23,7 +24,8 @@ func (s Settings) HasKeyStore() bool { return s.keyStore().given() }
 // Client returns the client of a server from NewNodeServer.
 func (s *Server) Client() *Client { return &Client{server: s, log: s.log} }
 
-// CheckOwnClient tells whether a server from NewNodeServer and a node with the same settings accept each other.
+// CheckOwnClient returns an error if two nodes with the current settings could not connect to each
+// other. s must come from NewNodeServer.
 func (s *Server) CheckOwnClient() error {
 	current := s.current.Load()
 	return tryHandshake(current.client, current)
@@ -42,13 +44,15 @@ func (e *cutOffError) Error() string {
 		"trust stores of all nodes, then change their key stores, and then remove the old one", e.direction, e.err)
 }
 
-// Kafka's rule is that new settings must work with themselves, and with the old ones in both directions, because nodes change one after
-// the other.
+// Kafka requires that new TLS settings work with themselves, and with the old settings in both
+// directions, because nodes are updated one at a time.
 //
-// That presumes that the other nodes are like this one. If the old settings do not work with themselves they prove nothing: each
-// node may trust only the others, or the old certificate has expired, and then it must be possible to renew it.
+// That test assumes that the other nodes have the same settings as this node. It proves nothing if
+// even the old settings fail against themselves: each node may trust only the other nodes, or the
+// old certificate has expired and must be renewable.
 
-// checkAmongNew tells whether two nodes with the next settings can connect.
+// checkAmongNew returns an error if two nodes with the next settings could not connect, although
+// two nodes with the old settings could, apart from expiry.
 func checkAmongNew(old, next *serverConfig) error {
 	after := tryHandshake(next.client, next)
 	if after == nil {
@@ -62,7 +66,8 @@ func checkAmongNew(old, next *serverConfig) error {
 	return nil
 }
 
-// checkWithOld tells whether a node with the next settings and one with the old can connect.
+// checkWithOld returns an error if a node with the next settings and a node with the old settings
+// could not connect in both directions.
 func checkWithOld(old, next *serverConfig) error {
 	if tryHandshake(old.client, old) != nil {
 		return nil
@@ -101,14 +106,14 @@ func tryHandshake(client *clientConfig, server *serverConfig) error {
 
 // memoryConn is one end of a connection in memory. Unlike with net.Pipe, both ends may write at once, as when one sends an alert.
 type memoryConn struct {
-	net.Conn // one end of a net.Pipe, for what a handshake does not need: addresses and deadlines
+	net.Conn // an unused net.Pipe end, which supplies the remaining methods
 	in       <-chan []byte
 	out      chan<- []byte
 	unread   []byte
 }
 
 func memoryPipe() (near, far *memoryConn) {
-	const maxWrites = 64 // more than a handshake has
+	const maxWrites = 64 // more writes than a handshake makes, so Write never blocks
 	there, back := make(chan []byte, maxWrites), make(chan []byte, maxWrites)
 	a, b := net.Pipe()
 	return &memoryConn{Conn: a, in: back, out: there}, &memoryConn{Conn: b, in: there, out: back}
@@ -132,5 +137,5 @@ func (c *memoryConn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// closeWrite lets the other end read to the end. The writer calls it once, after its last Write.
+// closeWrite signals EOF to the other end. The writer calls it once, after its last Write.
 func (c *memoryConn) closeWrite() { close(c.out) }

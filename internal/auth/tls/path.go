@@ -11,35 +11,37 @@ import (
 	"time"
 )
 
-// This file runs only for certificates that x509.Verify has refused. It finds the chains that Java accepts beyond those:
+// This file handles the certificates that x509.Verify has rejected. It finds the additional chains
+// that Java accepts, which may have:
+//   - SHA-1 signatures, if a setting allows them;
+//   - an issuer name whose case or encoding differs from the subject in the issuer's certificate;
+//   - an expired trust anchor, because the trust store vouches for the key regardless of dates;
+//   - critical extensions that this package checks, but crypto/x509 does not.
 //
-//   - signatures with SHA-1, if a setting allows them;
-//   - an issuer's name that is written in another case or encoding than in the issuer's certificate;
-//   - a trusted authority whose certificate has expired: the trust store says that its key is trusted, and has no dates;
-//   - critical extensions that this package checks and Go does not.
-//
-// For all other certificates it finds the cause of the refusal, of which Go mostly says only that the authority is unknown.
+// If there is no such chain, it finds the precise cause, where crypto/x509 mostly reports just an
+// unknown authority.
 
 // maxSignatureChecks limits the work that a peer can cause with many certificates of one name.
 const maxSignatureChecks = 20
 
-// pathSearch looks for a chain from the certificate of one peer to a trusted one.
+// pathSearch is a depth-first search for a chain from a peer's certificate to a trust anchor.
 type pathSearch struct {
 	verifier *verifier
 	sent     map[string][]*x509.Certificate // the peer's other certificates, by nameKey
 	checks   int
-	cause    error // of the refusal of the longest path
+	cause    error // why the longest path so far was rejected
 	longest  int
 }
 
-// search returns a chain, or why there is none. refused is the error of x509.Verify.
+// search returns a valid chain for certs, or an error that explains why there is none. refused is
+// the error from x509.Verify.
 func (v *verifier) search(certs []*x509.Certificate, refused error) ([]*x509.Certificate, error) {
 	leaf := certs[0]
 	if !validAt(leaf, time.Now()) {
 		return nil, refuseDates(leaf, "its certificate")
 	}
 	if slices.ContainsFunc(v.anchors[nameKey(leaf.RawSubject)], leaf.Equal) {
-		return certs[:1], nil // the trust store has this very certificate
+		return certs[:1], nil // the leaf itself is in the trust store
 	}
 	s := &pathSearch{verifier: v, sent: bySubject(certs[1:])}
 	if chain := s.extend(certs[:1]); chain != nil {
@@ -126,7 +128,8 @@ func checkSignature(c, parent *x509.Certificate) error {
 	return nil
 }
 
-// checkRSASize names the cause for a key that Go and Java refuse.
+// checkRSASize returns a descriptive error for an RSA key below 1024 bits, which both Go and Java
+// reject.
 func checkRSASize(c *x509.Certificate) error {
 	key, ok := c.PublicKey.(*rsa.PublicKey)
 	if ok && key.N.BitLen() < 1024 {
@@ -136,7 +139,8 @@ func checkRSASize(c *x509.Certificate) error {
 	return nil
 }
 
-// validate judges a chain whose signatures are right, and whose last certificate is trusted.
+// validate checks a chain that ends at a trust anchor, and whose signatures the caller has
+// verified.
 func (v *verifier) validate(chain []*x509.Certificate) error {
 	now := time.Now()
 	for i, c := range chain {
@@ -165,12 +169,12 @@ func isAuthority(c *x509.Certificate) bool {
 	return c.BasicConstraintsValid && c.IsCA && (c.KeyUsage == 0 || c.KeyUsage&x509.KeyUsageCertSign != 0)
 }
 
-// verifyStandIns has x509.Verify make all its checks of a chain, except those of the signatures, which the caller has made.
+// verifyStandIns runs all checks of x509.Verify on a chain except for the signatures, which the
+// caller has verified.
 //
-// It gives Verify copies of the certificates that all have one throwaway key and a signature of that key. So dates, the length of the
-// path, usages, name constraints, policies, critical extensions and whatever Go learns to check remain Go's work. With such copies
-// Verify could link any two certificates whose names fit, so the names are replaced by the positions in the chain: the only chain that
-// it can find is the given one.
+// It passes Verify copies of the certificates that all have the same throwaway key and a signature
+// by that key. So crypto/x509 still checks dates, path length, usages, name constraints, policies,
+// critical extensions, and anything that it adds in future.
 func verifyStandIns(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.Time) error {
 	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	signature := ed25519.Sign(key, nil)
@@ -181,9 +185,13 @@ func verifyStandIns(chain []*x509.Certificate, usage x509.ExtKeyUsage, now time.
 		c := &copies[i]
 		c.PublicKeyAlgorithm, c.PublicKey = x509.Ed25519, key.Public()
 		c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature = x509.PureEd25519, nil, signature
+		// With a shared key, Verify could link any two certificates whose names match. Replace the
+		// names by positions in the chain, so that the given chain is the only one that Verify can
+		// build.
 		c.RawSubject, c.RawIssuer = []byte{byte(i)}, []byte{byte(i + 1)}
 		c.UnhandledCriticalExtensions = uncheckedExtensions(original, i == 0)
-		if i == len(chain)-1 { // validate has decided that it may sign
+		// validate has already accepted the trust anchor as a signer, so make its copy a valid CA.
+		if i == len(chain)-1 {
 			c.NotBefore, c.NotAfter, c.KeyUsage = now, now, x509.KeyUsageCertSign
 			if !c.IsCA {
 				c.BasicConstraintsValid, c.IsCA, c.MaxPathLen = true, true, -1
@@ -212,7 +220,7 @@ func uncheckedExtensions(c *x509.Certificate, isLeaf bool) (ids []asn1.ObjectIde
 	return ids
 }
 
-// explainChain puts an error of x509.Verify into words.
+// explainChain converts an error from x509.Verify into a refusal with advice.
 func explainChain(leaf *x509.Certificate, usage x509.ExtKeyUsage, err error) error {
 	var invalid x509.CertificateInvalidError
 	if errors.As(err, &invalid) && invalid.Reason == x509.IncompatibleUsage {
@@ -223,7 +231,9 @@ func explainChain(leaf *x509.Certificate, usage x509.ExtKeyUsage, err error) err
 	}
 	var unknown x509.UnknownAuthorityError
 	text := err.Error()
-	if errors.As(err, &unknown) { // the authority is known here, and Go has the true cause in brackets
+	// The CA is known at this point. Drop the misleading "unknown authority" prefix, and keep the
+	// real cause that follows it.
+	if errors.As(err, &unknown) {
 		text = strings.TrimPrefix(text, x509.UnknownAuthorityError{}.Error()+" ")
 	}
 	return refuse("its certificate breaks a rule of its authority, or has a critical extension that is not supported", "%s: %s", shortName(leaf.RawSubject), text)

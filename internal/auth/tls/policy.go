@@ -10,7 +10,7 @@ import (
 	"gregor/internal/auth/tls/disabled"
 )
 
-// role is the side of a connection that this process has.
+// role specifies whether this process is the server or the client of a connection.
 type role int
 
 const (
@@ -19,7 +19,8 @@ const (
 	asHTTPSClient
 )
 
-// roleProperties are the properties that Java has once for servers and once for clients.
+// roleProperties contains the names of the Java properties that exist separately for servers and
+// clients.
 type roleProperties struct{ protocols, suites, schemes, maxChainLength string }
 
 func (r role) properties() roleProperties {
@@ -33,15 +34,17 @@ func (r role) properties() roleProperties {
 	}
 }
 
-// policy is what the settings allow in a handshake. It is the same for servers and clients.
+// policy contains the protocol versions and algorithms that the settings allow in a handshake. Both
+// servers and clients use it.
 type policy struct {
 	role     role
-	config   *tls.Config   // has the versions, the suites of TLS 1.2 and the groups
-	suites13 []uint16      // nil: all suites of TLS 1.3
+	config   *tls.Config   // the allowed versions, TLS 1.2 cipher suites and key exchange groups
+	suites13 []uint16      // the allowed TLS 1.3 cipher suites; nil allows all
 	disabled disabled.List // jdk.tls.disabledAlgorithms
-	// listedSchemes are the signatures that a property lists, for handshakes and certificates. Nil means all.
+	// listedSchemes are the signature schemes in jdk.tls.*.SignatureSchemes, which apply to
+	// handshakes and certificates. Nil allows all.
 	listedSchemes []scheme
-	// schemes are the signatures that a handshake may have. Nil means all.
+	// schemes are the signature schemes that are allowed in a handshake. Nil allows all.
 	schemes []tls.SignatureScheme
 	// needsExtendedSecret refuses TLS 1.2 without the extended master secret (RFC 7627).
 	needsExtendedSecret bool
@@ -66,8 +69,9 @@ func readPolicy(s Settings, r role, w *warnings) (*policy, error) {
 	return p, nil
 }
 
-// disabledAlgorithms reads one of Java's lists. The disabled curves always count, also if the list does not include them: who sets
-// them wants them off.
+// disabledAlgorithms parses one of Java's lists of disabled algorithms, with otherwise as its
+// default. It always adds jdk.disabled.namedCurves, even without an include entry, because an
+// operator who sets that property wants the curves disabled.
 func (s Settings) disabledAlgorithms(property, otherwise string) (disabled.List, error) {
 	value, set := s(property)
 	if !set {
@@ -82,7 +86,8 @@ func (s Settings) disabledAlgorithms(property, otherwise string) (disabled.List,
 	return append(list, curves...), err
 }
 
-// firstList returns the list of Kafka's setting, or else that of Java's property, which is only a default. key is "" if neither is set.
+// firstList returns the items of a Kafka setting or, if that is not set, of the Java property that
+// serves as its default. key is the name that was used, or "" if neither is set.
 func (s Settings) firstList(setting, property string, w *warnings) (key string, names []string) {
 	names, defaults := disabled.Split(s.text(setting)), disabled.Split(s.text(property))
 	switch {
@@ -96,7 +101,8 @@ func (s Settings) firstList(setting, property string, w *warnings) (key string, 
 	return setting, names
 }
 
-// usable returns what choose makes of the names of a list. It warns of those that choose refuses, and fails if none is left.
+// usable converts each name with choose. It warns about the names that choose rejects, and returns
+// an error if it rejects all of them.
 func usable[T any](key string, names []string, advice string, w *warnings, choose func(name string) (T, error)) ([]T, error) {
 	var chosen []T
 	var refused []string
@@ -117,7 +123,8 @@ func usable[T any](key string, names []string, advice string, w *warnings, choos
 	return chosen, nil
 }
 
-// allowed fails, in the words that usable needs, if jdk.tls.disabledAlgorithms forbids one of the uses.
+// allowed returns an error if jdk.tls.disabledAlgorithms forbids any of the uses. The error text is
+// worded to follow the algorithm's name.
 func (p *policy) allowed(uses ...disabled.Use) error {
 	for _, use := range uses {
 		if err := p.disabled.Check(use); err != nil {
@@ -127,7 +134,7 @@ func (p *policy) allowed(uses ...disabled.Use) error {
 	return nil
 }
 
-// flag reads true or false, in any case.
+// flag reads a case-insensitive boolean setting.
 func (s Settings) flag(key string, otherwise bool) (bool, error) {
 	switch value := s.text(key); strings.ToLower(value) {
 	case "":

@@ -9,10 +9,12 @@ import (
 	"gregor/internal/base/javaregex"
 )
 
-// PrincipalRules are ssl.principal.mapping.rules: how the name in a client's certificate becomes the name of a user.
+// PrincipalRules is the parsed ssl.principal.mapping.rules, which maps the subject of a client
+// certificate to a user name.
 type PrincipalRules struct{ rules []rule }
 
-// rule rewrites the names that its pattern matches as a whole. The one without a pattern is DEFAULT, which takes every name as it is.
+// rule rewrites the subjects that fully match its pattern. A rule without a pattern is DEFAULT,
+// which returns every subject unchanged.
 type rule struct {
 	pattern *javaregex.Pattern
 	rewrite *javaregex.Rewriter
@@ -21,10 +23,10 @@ type rule struct {
 	upper   bool
 }
 
-// oneRule is a rule and what separates it from the next one.
+// oneRule matches one rule and the separator after it.
 var oneRule = regexp.MustCompile(`^\s*(?:(DEFAULT)|RULE:((?:\\.|[^\\/])*)/((?:\\.|[^\\/])*)/([LU]?))\s*(?:,|$)`)
 
-// ParsePrincipalRules reads the setting. "" is DEFAULT.
+// ParsePrincipalRules parses ssl.principal.mapping.rules. An empty text means DEFAULT.
 func ParsePrincipalRules(text string) (*PrincipalRules, error) {
 	if strings.TrimSpace(text) == "" {
 		text = "DEFAULT"
@@ -54,7 +56,7 @@ func ParsePrincipalRules(text string) (*PrincipalRules, error) {
 	}
 }
 
-// Name is the name of the user that a certificate is for. The first rule that matches counts.
+// Name returns the user name for a certificate, according to the first matching rule.
 func (p *PrincipalRules) Name(c *x509.Certificate) (string, error) { return p.apply(DN(c.RawSubject)) }
 
 func (p *PrincipalRules) apply(name string) (string, error) {

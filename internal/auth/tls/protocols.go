@@ -16,13 +16,16 @@ var (
 	errInsecure = errors.New("is not supported, because it is not secure")
 )
 
-// oldProtocols are those that Java knows and this package does not speak, in lower case.
+// oldProtocols lists, in lower case, the obsolete protocols that Java knows and this package does
+// not support.
 var oldProtocols = []string{"sslv2hello", "sslv2", "sslv3", "tlsv1", "tlsv1.1"}
 
 func (p *policy) readVersions(s Settings, w *warnings) error {
 	key, names := s.firstList("ssl.enabled.protocols", p.role.properties().protocols, w)
 	if key == "" {
-		key, names, w = "TLS", []string{"TLSv1.2", "TLSv1.3"}, &warnings{} // nobody has asked for one that is disabled
+		// Discard warnings about the default list, because the operator did not ask for its
+		// entries.
+		key, names, w = "TLS", []string{"TLSv1.2", "TLSv1.3"}, &warnings{}
 	}
 	versions, err := usable(key, names, "allow TLSv1.2 or TLSv1.3", w, func(name string) (uint16, error) {
 		use := disabled.Use{Names: []string{name}}
@@ -43,7 +46,8 @@ func (p *policy) readVersions(s Settings, w *warnings) error {
 	return nil
 }
 
-// readContextProtocol reads ssl.protocol. In Java it is the newest version that a client offers, and means nothing to a server.
+// readContextProtocol reads ssl.protocol. As in Java, it caps the version that a client offers, and
+// has no effect on a server.
 func (p *policy) readContextProtocol(s Settings, w *warnings) error {
 	name := s.text("ssl.protocol")
 	switch lower := strings.ToLower(name); {
@@ -60,7 +64,8 @@ func (p *policy) readContextProtocol(s Settings, w *warnings) error {
 	return nil
 }
 
-// readSuites chooses cipher suites. A list without a suite of a version turns that version off.
+// readSuites determines the allowed cipher suites. If the list contains no suite for a TLS version,
+// that version is disabled.
 func (p *policy) readSuites(s Settings, w *warnings) error {
 	key, names := s.firstList("ssl.cipher.suites", p.role.properties().suites, w)
 	if key == "" && len(p.disabled) == 0 {
@@ -72,7 +77,8 @@ func (p *policy) readSuites(s Settings, w *warnings) error {
 			names = append(names, suite.Name)
 		}
 	}
-	// That is no suite, but a signal against an attack on renegotiation, which is always refused.
+	// Ignore this pseudo-suite. It only signals secure renegotiation, and renegotiation is always
+	// refused.
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV" })
 	suites, err := usable(key, names, "allow a suite such as TLS_AES_256_GCM_SHA384", w, p.suite)
 	if err != nil {
@@ -101,7 +107,8 @@ func (p *policy) readSuites(s Settings, w *warnings) error {
 	return nil
 }
 
-// suite finds a cipher suite by its standard name. Java writes some with SSL_ in front, and IBM's Java all.
+// suite looks up a cipher suite by its standard name. It also accepts the prefix SSL_, which Java
+// uses for some suites and IBM's Java for all.
 func (p *policy) suite(name string) (uint16, error) {
 	if rest, ok := strings.CutPrefix(name, "SSL_"); ok {
 		name = "TLS_" + rest
@@ -119,7 +126,8 @@ func (p *policy) suite(name string) (uint16, error) {
 	return 0, errUnknown
 }
 
-// group is a way to exchange keys. A group with ML-KEM also uses a curve, and is disabled with it.
+// group is a TLS key exchange group. A hybrid ML-KEM group also uses a curve, and is disabled if
+// that curve is disabled.
 type group struct {
 	name  string
 	id    tls.CurveID

@@ -11,13 +11,15 @@ import (
 	"gregor/internal/auth/revocation"
 )
 
-// revocationHistory is what the revocation checks of new settings take over from those before.
+// revocationHistory carries the logger and the previous revocation checker, with its caches, across
+// a reload.
 type revocationHistory struct {
 	log      *slog.Logger
 	previous *revocation.Checker
 }
 
-// revocationState changes when a setting of the revocation checks does. They follow their files by themselves.
+// revocationState returns a fingerprint of the revocation settings. It excludes the CRL files,
+// which the checker reloads by itself.
 func (s Settings) revocationState() string {
 	var state strings.Builder
 	for _, key := range revocation.Keys() {
@@ -46,8 +48,10 @@ func (s *Server) revocationHistory() revocationHistory {
 	return h
 }
 
-// checkOwnRevocation refuses settings of a listener between nodes under which this node's own certificate is revoked, or can never be
-// checked. It is only for requests. To refuse settings that are stored already would leave their checks out.
+// checkOwnRevocation returns an error if, under the next settings of a listener between nodes, this
+// node's own certificate would be revoked or impossible to check. It applies only to requests that
+// alter settings. Refusing settings that are already stored would leave their revocation checks
+// off.
 func checkOwnRevocation(old, next *serverConfig) error {
 	err := tryRevocation(next)
 	if err == nil || tryRevocation(old) != nil {
@@ -56,7 +60,7 @@ func checkOwnRevocation(old, next *serverConfig) error {
 	return fmt.Errorf("nodes connect to each other at this listener, and with the new settings they could not: %w", err)
 }
 
-// tryRevocation is tryHandshake with those checks for revocation that need no network.
+// tryRevocation is like tryHandshake, but includes the revocation checks that need no network.
 func tryRevocation(c *serverConfig) error {
 	checking := func(v verifier) *verifier {
 		v.checksOwn = true
@@ -77,8 +81,8 @@ func (v *verifier) checkOwn(chains [][]*x509.Certificate) error {
 	return nil
 }
 
-// OnRevoked names the function that closes the connection when the client's certificate is revoked. If that has happened already,
-// it calls the function at once.
+// OnRevoked sets the function that closes the connection when the client's certificate is revoked.
+// If the certificate is already revoked, OnRevoked calls the function immediately.
 func (c *Conn) OnRevoked(closeConn func()) {
 	c.watch.mu.Lock()
 	c.watch.closeConn = closeConn
@@ -89,7 +93,8 @@ func (c *Conn) OnRevoked(closeConn func()) {
 	}
 }
 
-// watchRevocation has the connection closed when the client's certificate is revoked.
+// watchRevocation starts periodic checks that close the connection if the client's certificate is
+// revoked.
 func (c *Conn) watchRevocation(certs []*x509.Certificate) error {
 	return c.watch.begin(c.NetConn(), certs, func() *verifier { return c.server.current.Load().verifier }, c.server.log)
 }
@@ -112,7 +117,7 @@ type revocationWatch struct {
 	stop      func() // nil if there is nothing to stop
 }
 
-// begin does nothing if the settings ask for no checks.
+// begin starts watching the peer's certificates. It does nothing if revocation checks are disabled.
 func (w *revocationWatch) begin(conn net.Conn, certs []*x509.Certificate, current func() *verifier, log *slog.Logger) error {
 	v := current()
 	if v.revocation == nil {

@@ -15,34 +15,37 @@ import (
 	"gregor/internal/base/health"
 )
 
-// checkEvery is how often a server looks whether its settings or stores have changed. It looks when a client connects.
+// checkEvery is the minimum interval at which new connections make a server check its settings and
+// stores for changes.
 const checkEvery = time.Second
 
-// retryEvery is how often stores are tried again that were refused because a certificate was not valid yet.
+// retryEvery is how often a reload is retried if it failed because of a certificate's validity
+// dates.
 const retryEvery = 10 * time.Second
 
 const keptOldSettings = "changed TLS settings or stores cannot be used; the old ones stay in force"
 
-// Server is the TLS side of a listener. New connections use the settings and stores as they are now.
+// Server secures the connections of a listener. Each new connection uses the current settings and
+// stores.
 type Server struct {
 	buffers      buffers
 	settings     Settings
 	betweenNodes bool
 	outer        *tls.Config
 	current      atomic.Pointer[serverConfig]
-	refused      atomic.Pointer[health.Problem] // see condition
+	refused      atomic.Pointer[health.Problem] // the problem of the last reload, or nil if it succeeded
 	log          *slog.Logger
 
 	mu      sync.Mutex                // held while stores are read
-	tried   state                     // of the last attempt to read them
-	retry   time.Time                 // when to try the same state again; zero for never
-	checked atomic.Pointer[time.Time] // nil before the first connection
+	tried   state                     // the settings and files at the last attempt to load them
+	retry   time.Time                 // when to retry a failed reload without any change; zero means never
+	checked atomic.Pointer[time.Time] // when refresh last checked for changes; nil at first
 }
 
-// serverConfig is what was read at one time.
+// serverConfig is one loaded version of a server's settings and stores.
 type serverConfig struct {
 	*policy
-	values   [len(keys)]string // of the settings
+	values   [len(keys)]string // the setting values that this config was loaded from
 	pairs    []tls.Certificate
 	leaves   []*x509.Certificate
 	rules    *PrincipalRules
@@ -50,7 +53,7 @@ type serverConfig struct {
 	warnings warnings
 	// resumesLegacySecret allows tickets for TLS 1.2 without the extended master secret.
 	resumesLegacySecret bool
-	client              *clientConfig // nil unless the listener is between nodes
+	client              *clientConfig // nil unless the server comes from NewNodeServer
 }
 
 // NewServer reads the settings of a listener, and the stores that they name. It calls s again from time to time, on any goroutine.
@@ -112,7 +115,7 @@ func readServer(s Settings, h revocationHistory) (read *serverConfig, err error)
 		return nil, err
 	}
 	c := read.config
-	c.ClientCAs = read.verifier.roots // only to name them to clients
+	c.ClientCAs = read.verifier.roots // only advertised to clients; serverHandshake.verify does the checks
 	switch auth := s.text("ssl.client.auth"); strings.ToLower(auth) {
 	case "", "none":
 	case "requested":
@@ -123,7 +126,7 @@ func readServer(s Settings, h revocationHistory) (read *serverConfig, err error)
 		return nil, fmt.Errorf("ssl.client.auth is %q, but must be none, requested or required", auth)
 	}
 	read.verifier.expiries = newExpiries(read.pairs, read.verifier.trusted, c.ClientAuth != tls.NoClientCert)
-	c.DynamicRecordSizingDisabled = true // small first records are for browsers
+	c.DynamicRecordSizingDisabled = true // small initial records help only browsers
 	if err := read.readResumption(s); err != nil {
 		return nil, err
 	}
@@ -148,8 +151,9 @@ func (c *serverConfig) readKeys(s Settings) error {
 	return nil
 }
 
-// readResumption decides whether there are session tickets. Their lifetime cannot be set, so a setting for it turns them off. So does
-// a limit on the signatures of clients, because Go sends a ticket before that can be checked.
+// readResumption decides whether to issue session tickets. A configured ticket lifetime disables
+// them, because crypto/tls cannot enforce it. A restriction on client signature schemes disables
+// them too, because crypto/tls sends the ticket before the scheme can be checked.
 func (c *serverConfig) readResumption(s Settings) error {
 	tickets, err := s.flag("jdk.tls.server.enableSessionTicketExtension", true)
 	if err != nil {
@@ -161,7 +165,8 @@ func (c *serverConfig) readResumption(s Settings) error {
 	return err
 }
 
-// refresh calls Reload once a second at most. Connections that come meanwhile get the stores before.
+// refresh calls Reload at most once per checkEvery. Other handshakes do not wait for the reload,
+// but use the previous configuration.
 func (s *Server) refresh(now time.Time) {
 	last := s.checked.Load()
 	due := last == nil || now.Sub(*last) >= checkEvery
@@ -170,7 +175,8 @@ func (s *Server) refresh(now time.Time) {
 	}
 }
 
-// Reload reads the settings and stores again if anything has changed. If they cannot be used, the ones before stay in force.
+// Reload loads the settings and stores again if anything has changed. If they are invalid, the
+// previous configuration stays in use.
 func (s *Server) Reload() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -182,7 +188,8 @@ func (s *Server) Reload() {
 	s.tried, s.retry = now, time.Time{}
 	read, err := s.read(s.settings)
 	s.refused.Store(refusalOf(err, s.refused.Load()))
-	if errors.Is(err, errDates) { // the clock of the authority may be ahead
+	// A new certificate may become valid soon, if the CA's clock is ahead.
+	if errors.Is(err, errDates) {
 		s.retry = time.Now().Add(retryEvery)
 	}
 	if err != nil {
@@ -193,7 +200,8 @@ func (s *Server) Reload() {
 	}
 	old := s.current.Swap(read)
 	read.warnings.log(s.log, old.warnings)
-	// Nobody can be told to take changed files back, and a restart would use them too. Changed settings have passed Check.
+	// Only warn if changed files are incompatible with the old files. There is no request to
+	// refuse, and a restart would load them anyway. Changed settings have already passed Check.
 	if onlyFiles := read.values == old.values; onlyFiles && s.betweenNodes {
 		if err := checkWithOld(old, read); err != nil {
 			s.log.Warn("the changed TLS stores are in force, but new connections between nodes fail until all nodes have them", "error", err.Error())
@@ -202,9 +210,9 @@ func (s *Server) Reload() {
 	s.log.Info("TLS settings and stores reloaded", "subject", DN(read.leaves[0].RawSubject), "valid_until", read.leaves[0].NotAfter)
 }
 
-// Check tells whether the server could use other settings.
+// Check validates new settings without applying them.
 func (s *Server) Check(settings Settings) error {
-	s.Reload() // they would replace the files as they are now
+	s.Reload() // compare the new settings against the current files
 	next, err := s.read(settings)
 	if err != nil || !s.betweenNodes {
 		return err
@@ -216,7 +224,8 @@ func (s *Server) Check(settings Settings) error {
 	return checkOwnRevocation(old, next)
 }
 
-// checkSuccessors is Kafka's rule for certificates that replace others while the broker runs: clients must find the same names.
+// checkSuccessors enforces Kafka's rule for replacing certificates at run time: each old
+// certificate needs a successor with the same subject and at least the same alternative names.
 func checkSuccessors(old, next []*x509.Certificate, s Settings) error {
 	for _, c := range old {
 		follows := func(successor *x509.Certificate) bool { return checkSuccessor(c, successor, s) == nil }

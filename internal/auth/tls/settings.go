@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// Settings gives the value of one of Kafka's ssl.* settings, and whether somebody has set it.
+// Settings looks up one of Kafka's ssl.* settings or a Java property, and reports whether it is
+// explicitly set.
 type Settings func(key string) (value string, ok bool)
 
-// Properties are settings from a properties file.
+// Properties returns Settings that are backed by a map.
 func Properties(props map[string]string) Settings {
 	return func(key string) (string, bool) {
 		value, ok := props[key]
@@ -16,7 +17,8 @@ func Properties(props map[string]string) Settings {
 	}
 }
 
-// keys are the settings of Kafka that this package reads. Java's properties do not change while a process runs.
+// keys lists the Kafka settings whose change triggers a reload. Java's properties are omitted,
+// because they cannot change at run time.
 var keys = [...]string{
 	"ssl.allow.dn.changes", "ssl.allow.san.changes", allowSHA1, "ssl.cipher.suites", "ssl.client.auth", "ssl.enabled.protocols",
 	"ssl.endpoint.identification.algorithm", "ssl.key.password", "ssl.keystore.certificate.chain", "ssl.keystore.key", "ssl.keystore.location",
@@ -24,7 +26,7 @@ var keys = [...]string{
 	"ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type",
 }
 
-// state is the settings and the files of the stores at one time. It changes when any of them does.
+// state is a comparable snapshot of the settings and the store files, used to detect changes.
 type state struct {
 	values     [len(keys)]string
 	stamps     [4]stamp
@@ -47,7 +49,7 @@ func (s Settings) text(key string) string {
 	return strings.TrimSpace(value)
 }
 
-// secret is a value whose blanks belong to it.
+// secret is like text, but does not trim white space.
 func (s Settings) secret(key string) string {
 	value, _ := s(key)
 	return value

@@ -12,13 +12,13 @@ import (
 	"gregor/internal/auth/tls/disabled"
 )
 
-// scheme is a kind of signature, as TLS, certificates and Java name it.
+// scheme is a signature scheme, with its identifiers in TLS, X.509 and Java.
 type scheme struct {
 	name            string
 	id              tls.SignatureScheme
 	inCertificate   x509.SignatureAlgorithm
 	algorithm, hash string
-	curve           int // of the key in TLS 1.3
+	curve           int // the ECDSA curve size that TLS 1.3 requires, or 0
 }
 
 var schemes = []scheme{
@@ -36,7 +36,8 @@ var schemes = []scheme{
 	{"rsa_pkcs1_sha1", tls.PKCS1WithSHA1, x509.SHA1WithRSA, "RSA", "SHA1", 0},
 }
 
-// schemeOf returns the kind of a certificate's signature. Signatures of other kinds are never accepted.
+// schemeOf returns the scheme of a certificate's signature, or false if the scheme is unknown and
+// therefore never accepted.
 func schemeOf(c *x509.Certificate) (scheme, bool) {
 	i := slices.IndexFunc(schemes, func(s scheme) bool { return s.inCertificate == c.SignatureAlgorithm })
 	if i < 0 {
@@ -51,7 +52,8 @@ func (s scheme) use(usages ...string) disabled.Use {
 	return use
 }
 
-// signsHandshakes tells whether a key can sign a handshake of a version in this way.
+// signsHandshakes reports whether key can sign a handshake with this scheme in the given TLS
+// version.
 func (s scheme) signsHandshakes(key any, version uint16) bool {
 	if s.hash == "SHA1" {
 		return false
@@ -89,7 +91,7 @@ func (p *policy) readSchemes(s Settings, w *warnings) (err error) {
 			uses = append(uses, disabled.Curve(s.curve))
 		}
 		switch {
-		case s.hash == "SHA1": // never in a handshake
+		case s.hash == "SHA1": // SHA-1 is never allowed in a handshake
 		case p.allowed(uses...) == nil && (p.listedSchemes == nil || slices.Contains(p.listedSchemes, s)):
 			allowed = append(allowed, s.id)
 		default:
@@ -102,7 +104,8 @@ func (p *policy) readSchemes(s Settings, w *warnings) (err error) {
 	return nil
 }
 
-// lists tells whether the listed schemes allow a certificate's signature. For Java the hash of RSASSA-PSS does not count here.
+// lists reports whether p.listedSchemes allows s as a certificate signature. As in Java, any listed
+// RSASSA-PSS scheme allows all RSASSA-PSS hashes.
 func (p *policy) lists(s scheme) bool {
 	same := func(listed scheme) bool {
 		return listed == s || listed.algorithm == "RSASSA-PSS" && s.algorithm == "RSASSA-PSS"
@@ -110,10 +113,12 @@ func (p *policy) lists(s scheme) bool {
 	return p.listedSchemes == nil || slices.ContainsFunc(p.listedSchemes, same)
 }
 
-// checkPeerScheme refuses a peer that has signed the handshake in a way that is not allowed.
+// checkPeerScheme returns an error if the peer has signed the handshake with a scheme that is not
+// allowed.
 //
-// Go cannot be told which signatures to accept, and has the one that it got only in a field that is not exported, and only when the
-// handshake has ended. Without that field every signature that the peer's key could make must be allowed.
+// crypto/tls has no option to restrict the peer's schemes. It records the scheme only in an
+// unexported field, and only after the handshake. If that field is missing or unset, the check
+// fails closed: every scheme that the peer's key could use must be allowed.
 func (p *policy) checkPeerScheme(state *tls.ConnectionState) error {
 	if p.schemes == nil || len(state.PeerCertificates) == 0 {
 		return nil

@@ -15,13 +15,13 @@ import (
 // store is a key store or a trust store, as its settings name it.
 type store struct {
 	setting     string // "ssl.keystore" or "ssl.truststore", or one of Java's: "javax.net.ssl.keyStore"
-	kind        string // JKS, JCEKS, PKCS12 or PEM, in any case; "" for any
+	kind        string // JKS, JCEKS, PKCS12 or PEM (case-insensitive); "" accepts any format
 	path        string
 	password    string
-	keyPassword string // of the private key, "" if it is the store's
-	certs, key  string // in PEM form, instead of a file
+	keyPassword string // password of the private key; "" means the store's password
+	certs, key  string // inline PEM text, as an alternative to path
 
-	warnings []string // what keyPairs and trusted have left out, and why
+	warnings []string // warnings collected while loading the store
 }
 
 func (s *store) given() bool { return s.path != "" || s.certs != "" || s.key != "" }
@@ -57,7 +57,8 @@ func (s *store) content() keystore.Store {
 	}
 }
 
-// keyPairs is the private keys of the store, each with its chain and its Leaf: at least one, in the order of their aliases.
+// keyPairs loads the store's private keys, sorted by alias, each with its chain and Leaf. On
+// success there is at least one.
 func (s *store) keyPairs() ([]tls.Certificate, error) {
 	pairs, warnings, err := s.content().Keys()
 	if err != nil {
@@ -70,7 +71,7 @@ func (s *store) keyPairs() ([]tls.Certificate, error) {
 	return pairs, nil
 }
 
-// trusted is the certificates that the store trusts for peers with the given usage.
+// trusted loads the certificates that the store trusts for peers with the given usage.
 func (s *store) trusted(usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	if s.path != "" && s.certs != "" {
 		return nil, s.wrong(errors.New("ssl.truststore.certificates is set too, so it is not clear whom to trust; remove one of the two"))
@@ -83,8 +84,9 @@ func (s *store) trusted(usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	return certs, nil
 }
 
-// checkNoTrustStore is for settings that give no trust store. It refuses them if they were meant to give one, as Kafka does: a variable
-// that was empty must not make everybody trusted whom the system trusts. A server that asks for no certificate trusts nobody anyway.
+// checkNoTrustStore is called if no trust store is configured. Like Kafka, it returns an error if
+// the settings suggest that one was intended: an empty variable in a template must not result in
+// trusting all of the system's CAs. A server that requests no client certificates is exempt.
 func (s Settings) checkNoTrustStore(usage x509.ExtKeyUsage) error {
 	auth := strings.ToLower(s.text("ssl.client.auth"))
 	if usage == x509.ExtKeyUsageClientAuth && (auth == "" || auth == "none") {
@@ -101,7 +103,7 @@ func (s Settings) checkNoTrustStore(usage x509.ExtKeyUsage) error {
 	return nil
 }
 
-// stamp changes when the store's file does.
+// stamp is the size and modification time of a store's file, used to detect changes.
 type stamp struct {
 	size     int64
 	modified time.Time

@@ -6,9 +6,10 @@ import (
 	"slices"
 )
 
-// Go has no setting for the suites of TLS 1.3: its client offers all three, and its server takes the first that it likes. The promise
-// that only allowed suites are used rests on checkSuite alone, which ends every other handshake. The rest of this file helps
-// handshakes to end well.
+// crypto/tls cannot restrict the TLS 1.3 cipher suites: its client offers all three, and its server
+// picks by its own preference. Only checkSuite enforces the restriction, by failing a handshake
+// that has chosen a forbidden suite. The rest of this file steers handshakes towards an allowed
+// suite.
 
 var allSuites13 = []uint16{tls.TLS_AES_128_GCM_SHA256, tls.TLS_AES_256_GCM_SHA384, tls.TLS_CHACHA20_POLY1305_SHA256}
 
@@ -24,8 +25,9 @@ func (p *policy) checkSuite(state *tls.ConnectionState) error {
 		"%s", tls.CipherSuiteName(state.CipherSuite))
 }
 
-// suiteHints returns the names of application protocols by which a client tells a server of this package which of the suites that it
-// must offer it does not want. Kafka and ZooKeeper ignore such names. HTTP servers might not, so they get none.
+// suiteHints returns ALPN protocol names that tell a gregor server which TLS 1.3 suites this client
+// forbids, although crypto/tls offers them. Kafka and ZooKeeper ignore unknown ALPN names. HTTP
+// servers might not, so they get no hints.
 func (p *policy) suiteHints() (names []string) {
 	if p.suites13 == nil || p.role != asClient || p.config.MaxVersion < tls.VersionTLS13 {
 		return nil
@@ -40,11 +42,12 @@ func (p *policy) suiteHints() (names []string) {
 
 func hintAgainst(suite uint16) string { return fmt.Sprintf("gregor-not-%04x", suite) }
 
-// hideSuites overwrites the suites in a ClientHello that either side does not allow. The slice is the one from which Go's server then
-// chooses. The handshake is still authenticated as the client sent it, because its hash is made from the bytes of the message.
+// hideSuites overwrites the TLS 1.3 suites in hello that either side forbids. crypto/tls then
+// chooses from the same slice. The handshake stays valid, because the transcript hash is computed
+// from the original message bytes.
 //
-// If the server asks for a second ClientHello, Go compares it with the first. So restore, unless it is nil, should be called when the
-// server has chosen. Without that such a handshake fails.
+// If restore is not nil, call it once the server has chosen a suite. Otherwise a handshake with a
+// HelloRetryRequest fails, because crypto/tls compares the second ClientHello with the first.
 func (p *policy) hideSuites(hello *tls.ClientHelloInfo) (restore func()) {
 	if p.suites13 == nil && len(hello.SupportedProtos) == 0 {
 		return nil

@@ -28,8 +28,9 @@ func validAt(c *x509.Certificate, now time.Time) bool {
 	return !now.Before(c.NotBefore) && !now.After(c.NotAfter)
 }
 
-// checkUsage tells whether the certificate of a server or a client is meant for that, and its key for what the handshake does with it.
-// Go looks only at the extended key usage, and Java at three extensions.
+// checkUsage returns an error if a certificate is not meant for its side of the handshake. Like
+// Java, it checks the extended key usage, the key usage and nsCertType, whereas crypto/x509 checks
+// only the first.
 func checkUsage(c *x509.Certificate, usage x509.ExtKeyUsage, keyUsage x509.KeyUsage) error {
 	side, name, netscapeBit := "server", "serverAuth", 1
 	if usage == x509.ExtKeyUsageClientAuth {

@@ -14,30 +14,31 @@ import (
 // allowSHA1 is the setting that accepts certificates which are signed with SHA-1.
 const allowSHA1 = "ssl.allow.sha1.signatures"
 
-// defaultDisabledInChains is what remains to be checked of Java's default for jdk.certpath.disabledAlgorithms. The rest of it, such
-// as MD5 and short keys, is always refused.
+// defaultDisabledInChains is the part of Java's default jdk.certpath.disabledAlgorithms that needs
+// an explicit check. The other entries, such as MD5 and short keys, are always rejected.
 const defaultDisabledInChains = "SHA1 jdkCA & usage TLSServer"
 
-// verifier decides whether the certificates of a peer are trusted. Servers and clients have no other way to that decision.
+// verifier decides whether a peer's certificates are trusted. All servers and clients make that
+// decision through it.
 type verifier struct {
-	usage x509.ExtKeyUsage // what the peer's certificate must be for
+	usage x509.ExtKeyUsage // the extended key usage that the peer's certificate needs
 
-	trustStore string                         // its setting, for messages
-	roots      *x509.CertPool                 // nil: those of the system
-	trusted    []*x509.Certificate            // those of roots
-	anchors    map[string][]*x509.Certificate // the same by nameKey
+	trustStore string                         // name of the trust store's setting, for messages
+	roots      *x509.CertPool                 // nil means the system's CAs
+	trusted    []*x509.Certificate            // the certificates in roots
+	anchors    map[string][]*x509.Certificate // the certificates in roots, by nameKey of their subject
 	expiries   *expiries
 
 	policy           *policy
-	disabled         disabled.List // of TLS and of chains
+	disabled         disabled.List // jdk.tls.disabledAlgorithms plus jdk.certpath.disabledAlgorithms
 	maxChainLength   int
 	allowSHA1        bool
 	allowNonCAAnchor bool
 	revocation       *revocation.Checker // nil if the settings ask for no checks
-	checksOwn        bool                // see tryRevocation
+	checksOwn        bool                // include offline revocation checks in a self-test
 }
 
-// newVerifier reads what the settings say about the peers of one side.
+// newVerifier loads the trust store and the verification settings for the role in p.
 func newVerifier(s Settings, p *policy, h revocationHistory, w *warnings) (v *verifier, err error) {
 	v = &verifier{usage: x509.ExtKeyUsageServerAuth, policy: p}
 	if p.role == asServer {
@@ -49,7 +50,7 @@ func newVerifier(s Settings, p *policy, h revocationHistory, w *warnings) (v *ve
 	if v.allowSHA1, err = s.flag(allowSHA1, false); err != nil {
 		return nil, err
 	}
-	_, isSet := s("jdk.security.allowNonCaAnchor") // Java takes it as true without a value
+	_, isSet := s("jdk.security.allowNonCaAnchor") // Java treats an empty value as true
 	if v.allowNonCAAnchor, err = s.flag("jdk.security.allowNonCaAnchor", isSet); err != nil {
 		return nil, err
 	}
@@ -97,18 +98,19 @@ func (v *verifier) readTrust(s Settings, w *warnings) (err error) {
 	return nil
 }
 
-// peer is what a handshake has learnt about the other side.
+// peer contains the information about the other side of a handshake that verify needs.
 type peer struct {
-	certs    []*x509.Certificate // as it has sent them, its own first
-	resumed  []*x509.Certificate // the chain that was verified when its session began, nil in a full handshake
+	certs    []*x509.Certificate // the certificates that the peer sent, leaf first
+	resumed  []*x509.Certificate // the verified chain of a resumed session; nil in a full handshake
 	staple   []byte              // the OCSP answer that a server has sent
-	keyUsage x509.KeyUsage       // what the handshake does with its key
-	// ownCertificates is true if this node only tries its settings. That asks nobody whether a certificate is revoked: the result
-	// must not depend on the network, and nothing is let in.
+	keyUsage x509.KeyUsage       // the key usage that this handshake needs of the peer's key
+	// ownCertificates is true in a self-test, where the node tries its settings in an in-memory
+	// handshake. A self-test skips online revocation checks, because its result must not depend on
+	// the network, and it admits no real peer.
 	ownCertificates bool
 }
 
-// verify returns the chain from the peer's certificate to a trusted one.
+// verify verifies a peer's certificates, and returns a chain from the leaf to a trust anchor.
 func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, error) {
 	chains, err := v.chains(p)
 	if err != nil {
@@ -131,10 +133,12 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 	if p.ownCertificates {
 		return accepted[0], v.checkOwn(accepted)
 	}
-	if len(accepted) == 1 { // otherwise the peer depends on none of them alone
+	// With several valid chains, the peer does not depend on any single CA.
+	if len(accepted) == 1 {
 		v.expiries.noteChain(accepted[0])
 	}
-	// This comes last, because it fetches the addresses in the certificates.
+	// Check revocation last, because it fetches URLs from the certificates. An untrusted peer must
+	// not be able to make this node send requests.
 	return v.revocation.Check(ctx, revocation.Peer{Chains: accepted, Staple: p.staple})
 }
 
@@ -161,8 +165,8 @@ func (v *verifier) chains(p peer) ([][]*x509.Certificate, error) {
 	return [][]*x509.Certificate{chain}, nil
 }
 
-// accept has the checks that Java makes and Go does not. The chain begins with the peer's certificate and ends with the trusted one.
-// These checks run for resumed sessions too.
+// accept performs the checks that Java makes and crypto/x509 does not, on a chain from leaf to
+// trust anchor. It also runs for resumed sessions.
 func (v *verifier) accept(chain []*x509.Certificate, keyUsage x509.KeyUsage) error {
 	if err := checkRSASize(chain[0]); err != nil {
 		return err
@@ -181,7 +185,8 @@ func (v *verifier) accept(chain []*x509.Certificate, keyUsage x509.KeyUsage) err
 	return v.checkAlgorithms(chain)
 }
 
-// checkAlgorithms applies Java's lists to all keys of a chain, and to all signatures except that of the trusted certificate.
+// checkAlgorithms applies Java's algorithm restrictions to all keys in a chain, and to all
+// signatures except the trust anchor's own.
 func (v *verifier) checkAlgorithms(chain []*x509.Certificate) error {
 	const reason = "its certificate or that of an authority has a key or a signature that Java's properties disable; issue a new one"
 	side := disabled.TLSServer
@@ -210,7 +215,8 @@ func (v *verifier) checkAlgorithms(chain []*x509.Certificate) error {
 	return nil
 }
 
-// checkStatusSignature judges the signature of a list of revoked certificates, or of an OCSP answer.
+// checkStatusSignature returns an error if a CRL or OCSP response is signed with a forbidden
+// algorithm or key.
 func (v *verifier) checkStatusSignature(algorithm x509.SignatureAlgorithm, signer *x509.Certificate) error {
 	s, known := schemeOf(&x509.Certificate{SignatureAlgorithm: algorithm})
 	if !known {
@@ -228,7 +234,8 @@ func (v *verifier) checkStatusSignature(algorithm x509.SignatureAlgorithm, signe
 	return nil
 }
 
-// trustedBySystem stands for Java's question whether an authority is one of those that come with the JDK.
+// trustedBySystem reports whether the system trusts c. It approximates Java's jdkCA condition,
+// which matches the CAs that ship with the JDK.
 func trustedBySystem(c *x509.Certificate) bool {
 	_, err := c.Verify(x509.VerifyOptions{CurrentTime: c.NotBefore.Add(time.Second), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	return err == nil

@@ -6,10 +6,11 @@ import (
 	"slices"
 )
 
-// warnings collects what is wrong with settings and stores that can be used all the same.
+// warnings collects messages about settings and stores that are usable but questionable.
 type warnings struct{ texts []string }
 
-// add notes a warning: a sentence that names the setting, what it costs and what to do.
+// add records a warning, unless it is a duplicate. The text should name the setting, the
+// consequence and the remedy.
 func (w *warnings) add(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if !slices.Contains(w.texts, text) {
@@ -23,7 +24,7 @@ func (w *warnings) addAll(texts []string) {
 	}
 }
 
-// log writes the warnings that the settings before did not have.
+// log logs the warnings that are new compared to before.
 func (w *warnings) log(log *slog.Logger, before warnings) {
 	for _, text := range w.texts {
 		if !slices.Contains(before.texts, text) {

@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// binding describes an ACL, or a filter, in which null stands for anything.
+// binding adds the fields of an ACL or ACL filter to the resource. A null principal or host, which
+// matches anything, is omitted.
 func (res *resource) binding(f kmsg.DeleteACLsRequestFilter) {
 	res.Name = audit.Clip(orEmpty(f.ResourceName))
 	res.value("resource_type", f.ResourceType.String())
@@ -42,7 +43,9 @@ var DeletedACLs = kind(func(r *Record, req *kmsg.DeleteACLsRequest) {
 		r.ask(position("acl_filter", i), func(res *resource) { res.binding(f) })
 	}
 }, func(r *Record, resp *kmsg.DeleteACLsResponse) {
-	for _, result := range resp.Results { // first, because filters that remove nothing succeed too, and would take their room
+	// Record the deleted ACLs before the filters. Filters that match nothing succeed too, and could
+	// use up the space.
+	for _, result := range resp.Results {
 		for _, m := range result.MatchingACLs {
 			r.report(named("acl", ""), m.ErrorCode, func(res *resource) {
 				res.binding(kmsg.DeleteACLsRequestFilter{
@@ -76,7 +79,8 @@ var ScramUsers = kind(func(r *Record, req *kmsg.AlterUserSCRAMCredentialsRequest
 	}
 })
 
-// token is the key of the one token of a request. Its name is its id; its HMAC is its password.
+// token is the key for the single delegation token of a request. Events name a token by its id, and
+// never contain its HMAC, which is the password.
 var token = named("token", "")
 
 // NewToken is the Kind of CreateDelegationToken.
@@ -122,7 +126,8 @@ func (r *Record) askToken(hmac []byte) {
 	})
 }
 
-// answerToken calls describe only after a success. It may be nil.
+// answerToken sets the result of the request's token. On success it adds the expiry time, and calls
+// describe unless that is nil.
 func (r *Record) answerToken(code int16, expiresMs int64, describe func(*resource)) {
 	r.answer(token, code, func(res *resource) {
 		if code != 0 {

@@ -1,10 +1,7 @@
-// Package change says what each of Kafka's requests changes, and with which result, as the resources of an audit event. Each row of
-// the broker's tables of APIs names a [Kind] of this package, or [None].
+// Package change extracts from Kafka requests and responses which resources were changed, and with
+// which result, for the audit log.
 //
-//	record.go    Kind, and Record: the resources of one request, joined with the results in its response
-//	topics.go    topics, partitions, records and transactions
-//	settings.go  settings and quotas
-//	access.go    ACLs, SCRAM users and delegation tokens
-//	groups.go    groups, their members and their offsets
-//	cluster.go   features, voters and registrations
+// Each row of the broker's API tables names a [Kind] from this package, or [None]. The broker calls
+// [Kind.Begin] with the request before authorization, and [Record.End] with the response. Values
+// that may be secrets are hidden, and the memory for one request is bounded.
 package change

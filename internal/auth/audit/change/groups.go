@@ -19,8 +19,9 @@ var DeletedGroups = kind(func(r *Record, req *kmsg.DeleteGroupsRequest) {
 	}
 })
 
-// RemovedMembers is the Kind of LeaveGroup. A member that leaves by itself sends its own id, and is not recorded. Admin clients name a
-// static member by its instance, and Java's gives a reason that says who it is.
+// RemovedMembers is the Kind of LeaveGroup. Only removals by an administrator are recorded, not
+// members that leave on their own. An admin request is recognized by several members, by an empty
+// member id, or by the reason that Java's admin client sends.
 var RemovedMembers = frequent(kind(func(r *Record, req *kmsg.LeaveGroupRequest) {
 	byAdmin := func(m kmsg.LeaveGroupRequestMember) bool {
 		return m.MemberID == "" || strings.Contains(orEmpty(m.Reason), "by an admin")
@@ -39,7 +40,8 @@ var RemovedMembers = frequent(kind(func(r *Record, req *kmsg.LeaveGroupRequest) 
 	}
 }))
 
-// ResetOffsets is the Kind of OffsetCommit. The caller leaves out the commits of consumers.
+// ResetOffsets is the Kind of OffsetCommit. The caller must not use it for the ordinary commits of
+// consumers.
 var ResetOffsets = frequent(kind(func(r *Record, req *kmsg.OffsetCommitRequest) {
 	r.group = req.Group
 	for _, t := range req.Topics {

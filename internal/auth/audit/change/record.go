@@ -11,21 +11,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Kind describes the requests of one API.
+// Kind extracts the audited resources from the requests and responses of one API.
 type Kind struct {
-	// Frequent says that ordinary applications may send such requests all the time.
+	// Frequent is set if ordinary applications may send such requests all the time, so that their
+	// events are rate-limited.
 	Frequent bool
 
 	asked    func(*Record, kmsg.Request)
 	answered func(*Record, kmsg.Response)
 }
 
-// None is the Kind of requests that change nothing, or only what applications and nodes change in their ordinary work: records,
-// members of groups, transactions, and the state of replicas.
+// None is the Kind of requests that are not audited. They either change nothing, or make only
+// routine changes to records, group membership, transactions or replica state.
 var None = new(Kind)
 
-// kind makes a Kind of two functions. asked adds the resources of a request, or none if it is not to be recorded. answered gives them
-// their results.
+// kind builds a Kind from two functions. asked adds the resources of a request, or none if the
+// request should not be recorded. answered sets their results from the response.
 func kind[Q kmsg.Request, R kmsg.Response](asked func(*Record, Q), answered func(*Record, R)) *Kind {
 	return &Kind{
 		asked:    func(r *Record, req kmsg.Request) { asked(r, req.(Q)) },
@@ -38,35 +39,40 @@ func frequent(k *Kind) *Kind {
 	return k
 }
 
-// Context is what a request does not say itself.
+// Context provides the information that is needed to resolve the ids in a request.
 type Context struct {
 	Image *metadata.Image
 	// TokenID returns the id of the delegation token that has an HMAC, or "".
 	TokenID func(hmac []byte) string
 }
 
-// maxBytes bounds the resources that a Record takes from a request, and again those that it takes only from the response.
+// maxBytes limits the size of the resources that a Record keeps from a request. The same limit
+// applies separately to the resources that it adds from the response.
 const maxBytes = 4 << 20
 
-// Record has the resources of one request. It shares no memory with the request, which its handler may change.
+// Record collects the resources of one request. It shares no memory with the request, which the
+// handler may modify.
 //
-// A request may name millions of resources, so those beyond maxBytes are not kept. That is no way to hide a change behind made-up
-// names: the response names each resource again, and those that were changed get a room of their own, without the values of the
-// request. What is left then is counted by its result.
+// A request may name millions of resources, so resources beyond maxBytes are skipped. A client
+// cannot use that to hide a change behind made-up names: the response lists each resource again,
+// and skipped resources that were changed are then added within a second budget, without the
+// request's values. Any remaining resources are counted by result.
 type Record struct {
 	kind    *Kind
 	context Context
-	group   string // of a request about the offsets or members of one group
+	group   string // the group id, if the request concerns one group's offsets or members
 
 	resources []audit.Resource
-	waiting   map[key][]int // the resources that have no result yet, in their order
+	waiting   map[key][]int // indexes of the resources that have no result yet
 	room      int
-	skipped   int // resources of the request that were not kept, and that the response has not named yet
-	omitted   map[audit.Result]int
-	code      *int16 // of the response as a whole; nil: it has none
+	// skipped counts the request's resources that were not kept, and that the response has not
+	// listed yet.
+	skipped int
+	omitted map[audit.Result]int
+	code    *int16 // the response's top-level error code, or nil
 }
 
-// key finds the result of a resource in the response.
+// key matches a resource in the request with its result in the response.
 type key struct {
 	kind, name string
 	number     int32 // the partition, or the position in the request
@@ -93,7 +99,8 @@ func (k *Kind) Begin(c Context, req kmsg.Request) *Record {
 	return r
 }
 
-// End returns the resources with their results, and counts those that it leaves out. resp is nil if the request has no response.
+// End returns the resources with their results, and the number of omitted resources for each
+// result. resp is nil if the request got no response.
 func (r *Record) End(resp kmsg.Response) ([]audit.Resource, map[audit.Result]int) {
 	r.room = maxBytes
 	if resp != nil {
@@ -112,13 +119,14 @@ func (r *Record) End(resp kmsg.Response) ([]audit.Resource, map[audit.Result]int
 	return r.resources, r.omitted
 }
 
-// resource is a resource that is being described.
+// resource is an audit.Resource under construction.
 type resource struct {
 	audit.Resource
 	settingBytes int
 }
 
-// ask adds a resource of the request. describe adds its values; it is not called if there is no room, and may be nil.
+// ask adds a resource from the request, or counts it as skipped if the budget is used up. describe,
+// if not nil, fills in the resource's values.
 func (r *Record) ask(k key, describe func(*resource)) {
 	if r.room <= 0 {
 		r.skipped++
@@ -144,8 +152,9 @@ func (r *Record) add(k key, describe func(*resource)) *audit.Resource {
 	return &r.resources[len(r.resources)-1]
 }
 
-// answer gives a resource its result. If the request names it several times, the results count in their order, and the last one for all
-// that are left. describe adds values of the response, and may be nil.
+// answer sets the result of a resource. If the request names the resource several times, results
+// are assigned in order, and duplicates without a result of their own get the first result.
+// describe, if not nil, adds values from the response.
 func (r *Record) answer(k key, code int16, describe func(*resource)) {
 	waiting := r.waiting[k]
 	if len(waiting) == 0 {
@@ -162,13 +171,14 @@ func (r *Record) answer(k key, code int16, describe func(*resource)) {
 	r.resources[waiting[0]] = res.Resource
 	for _, i := range waiting[1:] {
 		if r.resources[i].Result != "" {
-			break // an earlier answer has passed here
+			break // an earlier call has already set all remaining duplicates
 		}
 		setResult(&r.resources[i], code)
 	}
 }
 
-// report adds a resource that only the response names, if it was changed and there is room. Otherwise it is counted.
+// report adds a resource that is known only from the response. If the resource was not changed or
+// the budget is used up, it is only counted.
 func (r *Record) report(k key, code int16, describe func(*resource)) {
 	if result := audit.ResultOf(code); !result.Changed() || r.room <= 0 {
 		r.omit(result, 1)
@@ -177,10 +187,11 @@ func (r *Record) report(k key, code int16, describe func(*resource)) {
 	setResult(r.add(k, describe), code)
 }
 
-// answerRest gives the result of the whole response to the resources that have none of their own.
+// answerRest sets the error code for all resources that get no result of their own.
 func (r *Record) answerRest(code int16) { r.code = &code }
 
-// refuseRest is answerRest for a response in which only an error counts for all resources.
+// refuseRest is like answerRest, but ignores code 0. It is for responses whose top-level success
+// does not mean that each resource succeeded.
 func (r *Record) refuseRest(code int16) {
 	if code != 0 {
 		r.answerRest(code)
@@ -197,7 +208,8 @@ func (r *Record) omit(result audit.Result, n int) {
 	r.omitted[result] += n
 }
 
-// topicName returns the name of a topic that a request names by its name, or by its id. An unknown id stands for itself.
+// topicName resolves a topic that a request identifies by name or by id. For an unknown id it
+// returns the id as a string.
 func (r *Record) topicName(name string, id [16]byte) string {
 	if name != "" || id == [16]byte{} {
 		return name
@@ -237,7 +249,8 @@ func (res *resource) optional(name string, text *string) {
 // maxListed bounds the elements of a list in a value.
 const maxListed = 100
 
-// list returns the texts of the first elements, with a separator between them, and the number of all if there are more.
+// list formats up to maxListed elements, and joins them with separator. If there are more, it
+// appends the total count.
 func list[T any](elements []T, separator string, text func(T) string) string {
 	var joined []byte
 	for i, e := range elements[:min(len(elements), maxListed)] {
@@ -254,7 +267,7 @@ func list[T any](elements []T, separator string, text func(T) string) string {
 
 func id(n int32) string { return strconv.Itoa(int(n)) }
 
-// orEmpty returns "" for null.
+// orEmpty returns *text, or "" if text is nil.
 func orEmpty(text *string) string {
 	if text == nil {
 		return ""

@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// hidden stands for a value that may be a secret, as in Kafka's logs.
+// hidden replaces a value that may be a secret, as in Kafka's logs.
 const hidden = "[hidden]"
 
-// shown returns the value of a setting as the audit log may have it.
+// shown returns the value of a setting, or "[hidden]" if the setting may be a secret.
 func shown(scope config.Scope, name string, value *string) *string {
 	if value != nil && config.MayBeSecret(scope, name) {
 		return new(hidden)
@@ -53,7 +53,8 @@ func configured(kind kmsg.ConfigResourceType, name string) key {
 	return named(nameOf(kind, configTypes), name)
 }
 
-// shownOf is shown for any type of resource. The names of loggers are not fixed, but their levels are.
+// shownOf is like shown, but accepts any type of config resource. For a logger it reveals only
+// valid log levels, and for an unknown type nothing.
 func shownOf(kind kmsg.ConfigResourceType, name string, value *string) *string {
 	if scope, ok := configScopes[kind]; ok {
 		return shown(scope, name, value)
@@ -126,7 +127,8 @@ var Quotas = kind(func(r *Record, req *kmsg.AlterClientQuotasRequest) {
 	}
 })
 
-// quotaEntity names an entity such as `client-id=default,user="ann"`. The response may have the parts in another order.
+// quotaEntity returns the key for a quota entity, such as `client-id=default,user="ann"`. It sorts
+// the parts, because the response may list them in a different order.
 func quotaEntity[E kmsg.AlterClientQuotasRequestEntryEntity | kmsg.AlterClientQuotasResponseEntryEntity](entity []E) key {
 	var parts []string
 	for _, e := range entity[:min(len(entity), maxListed)] {

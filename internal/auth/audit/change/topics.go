@@ -41,7 +41,8 @@ var NewTopics = kind(func(r *Record, req *kmsg.CreateTopicsRequest) {
 	}
 })
 
-// size adds the numbers of a new topic that are known. A request has -1 for the default.
+// size adds the partition count and replication factor of a new topic. It omits -1, which requests
+// the default.
 func (res *resource) size(partitions int32, replicationFactor int16) {
 	if partitions > 0 {
 		res.number("partitions", int64(partitions))
@@ -72,7 +73,9 @@ var DeletedTopics = kind(func(r *Record, req *kmsg.DeleteTopicsRequest) {
 }, func(r *Record, resp *kmsg.DeleteTopicsResponse) {
 	for _, t := range resp.Topics {
 		k := named("topic", r.topicName(orEmpty(t.Topic), t.TopicID))
-		if byID := named("topic", metadata.UUID(t.TopicID).String()); len(r.waiting[byID]) > 0 { // this node did not know the topic yet
+		// If this node did not know the topic when the request arrived, the resource is keyed by
+		// its id.
+		if byID := named("topic", metadata.UUID(t.TopicID).String()); len(r.waiting[byID]) > 0 {
 			k = byID
 		}
 		r.answer(k, t.ErrorCode, func(res *resource) { res.topicID(t.TopicID) })
@@ -120,7 +123,8 @@ var Reassignments = kind(func(r *Record, req *kmsg.AlterPartitionAssignmentsRequ
 	}
 })
 
-// Elections is the Kind of ElectLeaders. A request for all partitions is about the cluster, and its response names the partitions.
+// Elections is the Kind of ElectLeaders. A request for all partitions is recorded as the cluster
+// resource, plus the partitions that the response lists.
 var Elections = kind(func(r *Record, req *kmsg.ElectLeadersRequest) {
 	describe := func(res *resource) {
 		res.value("election", nameOf(req.ElectionType, map[int8]string{0: "preferred", 1: "unclean"}))
@@ -148,7 +152,7 @@ var Elections = kind(func(r *Record, req *kmsg.ElectLeadersRequest) {
 	}
 })
 
-// nameOf returns the name of a number of the protocol, or the number if it has none.
+// nameOf returns the name of a protocol enum value, or its number if the value is unknown.
 func nameOf[N ~int8](n N, names map[N]string) string {
 	if name, ok := names[n]; ok {
 		return name
@@ -192,8 +196,8 @@ var DeletedRecords = kind(func(r *Record, req *kmsg.DeleteRecordsRequest) {
 	}
 })
 
-// Markers is the Kind of WriteTxnMarkers, with which an administrator aborts a transaction. The caller leaves out the requests of
-// transaction coordinators.
+// Markers is the Kind of WriteTxnMarkers, with which an administrator aborts a transaction. The
+// caller must not use it for requests from transaction coordinators.
 var Markers = kind(func(r *Record, req *kmsg.WriteTxnMarkersRequest) {
 	for _, m := range req.Markers {
 		marker := "abort"

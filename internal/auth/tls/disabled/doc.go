@@ -1,6 +1,6 @@
-// Package disabled reads Java's lists of disabled algorithms, jdk.tls.disabledAlgorithms and jdk.certpath.disabledAlgorithms, and
-// tells whether they forbid a use of an algorithm.
+// Package disabled parses and applies Java's lists of disabled algorithms,
+// jdk.tls.disabledAlgorithms and jdk.certpath.disabledAlgorithms.
 //
-//	list.go   the grammar, and the decision
-//	names.go  the names under which Java knows suites, curves, keys and signatures
+// The caller describes a cipher suite, curve, key or signature as a [Use], which contains all names
+// under which Java knows it, and passes the Use to [List.Check].
 package disabled

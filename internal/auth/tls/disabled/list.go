@@ -20,16 +20,18 @@ const (
 	CertificateSignature = "CertificateSignature"
 )
 
-// Use is an algorithm in the circumstances in which it is used.
+// Use describes an algorithm and the context in which it is used.
 type Use struct {
-	Names   []string // of the algorithm and of its parts
-	KeyBits int      // 0 unless it is a key
+	Names   []string // Java's names for the algorithm and its components
+	KeyBits int      // the key size, or 0 if the Use is not a key or curve
 	Usages  []string
-	// PublicAuthority tells whether the chain ends at an authority that comes with the system. Nil means no.
+	// PublicAuthority reports whether the chain ends at one of the system's CAs. A nil function
+	// means false.
 	PublicAuthority func() bool
 }
 
-// List is the entries of one or more properties. The empty list forbids nothing.
+// List contains the entries of one or more disabledAlgorithms properties. An empty List forbids
+// nothing.
 type List []entry
 
 // entry forbids an algorithm where all its conditions hold.
@@ -57,7 +59,7 @@ func Parse(property, value string) (List, error) {
 	return list, nil
 }
 
-// Split returns the items of a list in a property of Java, which may stand in quotes.
+// Split splits a comma-separated Java property, whose whole value may be in double quotes.
 func Split(value string) []string {
 	value = strings.TrimSpace(value)
 	if len(value) > 1 && value[0] == '"' && value[len(value)-1] == '"' {

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// Suite is the use of a cipher suite, given by its standard name. An entry may name the suite, its key exchange, its cipher or its hash.
+// Suite returns the Use for a cipher suite's standard name. A list entry can match the suite, its
+// key exchange, its cipher or its hash.
 func Suite(name string) Use {
 	names := []string{name}
 	exchange, rest, before13 := strings.Cut(strings.TrimPrefix(name, "TLS_"), "_WITH_")
@@ -33,10 +34,10 @@ func Suite(name string) Use {
 	return Use{Names: append(append(names, hashNames(hash)...), "Hmac"+hash)}
 }
 
-// hashNames gives both ways to write a hash such as SHA256.
+// hashNames returns both spellings of a hash, such as SHA256 and SHA-256.
 func hashNames(hash string) []string { return []string{hash, strings.Replace(hash, "SHA", "SHA-", 1)} }
 
-// Curve is the use of one of NIST's prime curves, given by its size.
+// Curve returns the Use for the NIST prime curve of the given size.
 func Curve(bits int) Use {
 	size := strconv.Itoa(bits)
 	names := []string{"EC", "secp" + size + "r1", "NIST P-" + size}
@@ -51,10 +52,10 @@ func Curve(bits int) Use {
 	return Use{Names: names, KeyBits: bits}
 }
 
-// X25519 is the use of that curve in a key exchange.
+// X25519 returns the Use for the X25519 key exchange.
 func X25519() Use { return Use{Names: []string{"XDH", "x25519"}, KeyBits: 255} }
 
-// Key is the use of a public key.
+// Key returns the Use for a public key.
 func Key(public any) Use {
 	switch key := public.(type) {
 	case *rsa.PublicKey:
@@ -67,8 +68,8 @@ func Key(public any) Use {
 	return Use{}
 }
 
-// Signature is the use of a signature. scheme is its name in TLS, algorithm is RSA, RSASSA-PSS, ECDSA or Ed25519, and hash is empty
-// for the last.
+// Signature returns the Use for a signature. scheme is its TLS name. algorithm is RSA, RSASSA-PSS,
+// ECDSA or Ed25519, and hash is empty for Ed25519.
 func Signature(scheme, algorithm, hash string) Use {
 	names := []string{scheme, algorithm}
 	switch algorithm {

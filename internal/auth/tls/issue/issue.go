@@ -1,4 +1,5 @@
-// Package issue makes keys and their certificates.
+// Package issue generates ECDSA P-256 keys with CA or host certificates, and encodes them as PEM
+// stores.
 package issue
 
 import (
@@ -18,13 +19,14 @@ type Pair struct {
 	Key  *ecdsa.PrivateKey
 }
 
-// Authority makes a pair that signs itself, and can sign those of hosts.
+// Authority generates a self-signed CA that can sign host certificates.
 func Authority(name string, from, until time.Time) (*Pair, error) {
 	return sign(nil, &x509.Certificate{Subject: pkix.Name{CommonName: name}, NotBefore: from, NotAfter: until,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign, IsCA: true, MaxPathLenZero: true})
 }
 
-// Host makes a pair for a server or a client with these names or addresses. With a nil authority it signs itself.
+// Host generates a certificate for a server or client with the given host names or IP addresses. If
+// authority is nil, the certificate is self-signed.
 func Host(authority *Pair, subject pkix.Name, names []string, from, until time.Time) (*Pair, error) {
 	cert := &x509.Certificate{Subject: subject, NotBefore: from, NotAfter: until,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
@@ -47,7 +49,8 @@ func sign(authority *Pair, cert *x509.Certificate) (*Pair, error) {
 		authority = &Pair{cert, key}
 	}
 	cert.BasicConstraintsValid = true
-	raw, err := x509.CreateCertificate(rand.Reader, cert, authority.Cert, key.Public(), authority.Key) // with a random serial number
+	// CreateCertificate picks a random serial number.
+	raw, err := x509.CreateCertificate(rand.Reader, cert, authority.Cert, key.Public(), authority.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -55,18 +58,18 @@ func sign(authority *Pair, cert *x509.Certificate) (*Pair, error) {
 	return &Pair{cert, key}, err
 }
 
-// CertPEM returns the certificate: the content of a trust store of the type PEM.
+// CertPEM returns the certificate as PEM, which can serve as a trust store.
 func (p *Pair) CertPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.Cert.Raw})
 }
 
-// KeyPEM returns the key, without a password.
+// KeyPEM returns the unencrypted private key as PEM.
 func (p *Pair) KeyPEM() ([]byte, error) {
 	raw, err := x509.MarshalPKCS8PrivateKey(p.Key)
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: raw}), err
 }
 
-// KeyStore returns both: the content of a key store of the type PEM.
+// KeyStore returns the private key and the certificate as a PEM key store.
 func (p *Pair) KeyStore() ([]byte, error) {
 	key, err := p.KeyPEM()
 	return append(key, p.CertPEM()...), err
