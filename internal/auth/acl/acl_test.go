@@ -65,7 +65,7 @@ func TestDecide(t *testing.T) {
 	}{
 		{client("User:ann", "10.1.2.4"), read, topic, "orders", true},
 		{client("User:ann", "10.1.2.3"), read, topic, "orders", false},
-		{client("User:ann", "10.1.2.3"), describe, topic, "orders", true}, // Read implies Describe, but to deny Read does not deny it
+		{client("User:ann", "10.1.2.3"), describe, topic, "orders", true}, // denying Read does not deny Describe
 		{client("User:ann", "10.1.2.4"), write, topic, "orders", false},
 		{client("User:ann", "10.1.2.4"), read, topic, "orders2", false},
 		{client("User:ann", "10.1.2.4"), read, group, "orders", false},
@@ -77,7 +77,7 @@ func TestDecide(t *testing.T) {
 		{client("User:root", "::1"), write, topic, "any", true},
 		{client("User:root", "::2"), write, topic, "any", false},
 		{client("User:x", "::2"), kmsg.ACLOperationDescribeConfigs, group, "g", true},
-		{client("User:bob", "::2"), read, topic, "orders", false}, // the prefix "*" is a star, not every name
+		{client("User:bob", "::2"), read, topic, "orders", false}, // in a prefixed pattern, "*" is not a wildcard
 		{client("User:bob", "::2"), read, topic, "*x", true},
 	} {
 		if got := x.Decide(c.who, c.op, c.kind, c.name).Allows(); got != c.want {
@@ -86,7 +86,7 @@ func TestDecide(t *testing.T) {
 	}
 }
 
-// naive is the rules of Kafka's documentation over a list.
+// naive implements the rules of Kafka's documentation by scanning a list of ACLs.
 type naive []*entry
 
 func (n naive) fits(e *entry, c Client) bool {
@@ -124,15 +124,15 @@ func (n naive) decide(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType,
 	return allowed && !denied, denied, guarded
 }
 
-// allowsAny tries every name that an ACL could be about, and one that begins with each. Without implied operations that is what KIP-679
-// means.
+// allowsAny implements KIP-679 by brute force: it tries the name of every ACL, and a longer name
+// with that prefix. Implied operations do not count.
 func (n naive) allowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
 	names := []string{"\x00"}
 	for _, e := range n {
 		names = append(names, e.ResourceName, e.ResourceName+"\x00")
 	}
 	for _, name := range names {
-		if name == "*" { // is every name; a resource cannot be called so
+		if name == "*" { // the wildcard is not a valid resource name
 			continue
 		}
 		if allowed, _, _ := n.decide(c, op, kind, name); allowed {

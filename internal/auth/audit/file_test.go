@@ -107,7 +107,7 @@ func (d *fullDisk) Write(b []byte) (int, error) {
 	return n, nil
 }
 
-// Wherever the disk gets full, each event is later in a line of its own.
+// At whichever byte the disk becomes full, each event ends up on its own line.
 func TestFullDisk(t *testing.T) {
 	for room := range 8 {
 		f, disk, lines := new(file), &fullDisk{room: room}, bytes.Fields([]byte("one two"))

@@ -22,7 +22,7 @@ import (
 type memory struct {
 	mu       sync.Mutex
 	broken   bool
-	maxBytes int // of a line; 0: any
+	maxBytes int // maximum size of a line; 0 means no limit
 	lines    [][]byte
 }
 
@@ -235,7 +235,8 @@ func TestUnavailableTopicLeavesTheStopItsTime(t *testing.T) {
 	})
 }
 
-// Whatever a client sends, an event is one bounded line of JSON in which each character prints, and a text that fits comes back.
+// For any client input, an event is one bounded line of printable JSON, and a short string is
+// preserved.
 func FuzzLine(f *testing.F) {
 	for _, text := range []string{"a\nb\r\"}\n{\"type\":\"stop\"}", "\xff\xc0", "\u0085\u2028\u202e\x7f\x1b[2J\U000e0001", "Zoë <&> 😀", strings.Repeat("€", 5000)} {
 		f.Add(text)

@@ -27,7 +27,8 @@ func TestConfirmedChangeIsStored(t *testing.T) {
 	})
 }
 
-// The node's log has the confirmed changes that the destination does not take, and only the first of them waits.
+// If the destination does not accept confirmed changes, they go to the node's log, and only the
+// first change waits.
 func TestConfirmedChangeIsLoggedIfTheDestinationFails(t *testing.T) {
 	for name, to := range map[string]*memory{"broken": {broken: true}, "too small": {maxBytes: 100}} {
 		kit.Bubble(t, func(t *testing.T) {

@@ -56,7 +56,8 @@ func setUp(t *testing.T, keys *keytab.Keytab, lines string, options map[string]s
 	return settingsOf(append(properties, ConfigKey, conf)...), []sasl.LoginModule{{Class: "com.sun.security.auth.module.Krb5LoginModule", Options: all}}
 }
 
-// firstMessage is what ann sends first. change may alter her authenticator and the clear part of her ticket.
+// firstMessage returns the first login message of the user ann. change may alter the authenticator
+// and the unencrypted part of the ticket.
 func firstMessage(t *testing.T, keys *keytab.Keytab, service string, enctype int32, change func(*messages.Ticket, *types.Authenticator)) []byte {
 	ann, now := types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, "ann"), time.Now().UTC()
 	issued, key, errTicket := messages.NewTicket(ann, realm, types.NewPrincipalName(nametype.KRB_NT_SRV_HST, service), realm, types.NewKrbFlags(),
@@ -96,7 +97,7 @@ func TestAcceptorHonoursKrb5ConfAndItsOptions(t *testing.T) {
 		what, lines string
 		options     map[string]string
 		properties  []string
-		service     string // of the ticket; "": kafka
+		service     string // the ticket's service; "" means kafka
 		enctype     int32
 		change      func(*messages.Ticket, *types.Authenticator)
 		want        string // "" or what the error says
@@ -131,7 +132,8 @@ func TestAcceptorHonoursKrb5ConfAndItsOptions(t *testing.T) {
 	}
 }
 
-// These are found before any KDC is asked. The realm has none, and DNS is turned off.
+// These errors are detected without contacting a KDC. The realm has no KDC, and DNS lookups are
+// off.
 func TestInitiatorSaysWhyItCannotLogIn(t *testing.T) {
 	t.Setenv("KRB5CCNAME", "KCM:1000")
 	keys := manyKeys(t)

@@ -23,7 +23,7 @@ func write(t testing.TB, path, text string) string {
 	return path
 }
 
-// settingsOf are pairs of a name and a value.
+// settingsOf builds Settings from alternating names and values.
 func settingsOf(pairs ...string) Settings {
 	return func(name string) string {
 		if at := slices.Index(pairs, name); at >= 0 {

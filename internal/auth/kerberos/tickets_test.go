@@ -54,7 +54,7 @@ func (k referringKDC) issue(req messages.KDCReqBody, service types.PrincipalName
 	return messages.KDCRepFields{PVNO: iana.PVNO, MsgType: kind, CRealm: realm, CName: req.CName, Ticket: ticket, EncPart: sealed}, errors.Join(err, errSeal)
 }
 
-// startKDC returns the lines of krb5.conf that lead to it.
+// startKDC starts a fake KDC, and returns the krb5.conf lines that point to it.
 func startKDC(t *testing.T, keys *keytab.Keytab) string {
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {

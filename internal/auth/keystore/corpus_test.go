@@ -34,8 +34,9 @@ func TestCorpus(t *testing.T) {
 	}
 }
 
-// beyondRepair are files that Java opens and that no command makes usable: a key with the certificate of another, with which no handshake
-// succeeds in Java either, and an authority on a curve that Go does not have.
+// beyondRepair lists files that Java opens, but that no conversion makes usable: a key with another
+// key's certificate, which fails in Java's handshake too, and a CA on a curve that Go does not
+// support.
 var beyondRepair = []string{"key-of-another.pem", "keytool-trust-brainpool.jks"}
 
 // A trust store that works in Apache Kafka trusts no more here.

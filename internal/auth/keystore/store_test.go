@@ -55,7 +55,7 @@ func TestNegativeSerialWithoutGODEBUG(t *testing.T) {
 	}
 }
 
-// With its password a store gives no other certificates after any byte was changed or its end cut off.
+// If the password is set, a modified or truncated store never yields different certificates.
 func TestChangedStoreGivesNothingElse(t *testing.T) {
 	for _, name := range []string{"keytool-trust.jks", "keytool-trust-plain.p12", "go-trust-pbmac1.p12"} {
 		data := corpusFile(t, name)

@@ -66,7 +66,8 @@ func TestUnknownNamesLookLikeAllKindsOfUsers(t *testing.T) {
 		t.Errorf("another node answers differently for %d names", n)
 	}
 
-	// If all unknown names changed with one password, the names that stay would be the real ones.
+	// If one password change altered the answers for all unknown names, the unchanged names would
+	// be exposed as real users.
 	image = withUser(t, image, "user4", "key4", 4096)
 	if n := differences(first, answers(node)); n < names/10 || n > names*3/10 {
 		t.Errorf("%d of %d names have changed with a fifth user, want about a fifth", n, names)

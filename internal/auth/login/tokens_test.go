@@ -8,7 +8,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// A delegation token logs its owner in until the earlier of its two ends, and not later, although it is still in the metadata.
+// A delegation token works until its expiry or its maximum lifetime, whichever comes first, even if
+// it stays in the metadata for longer.
 func TestExpiredTokenLogsNobodyIn(t *testing.T) {
 	now := time.Now()
 	past, soon, late := now.Add(-time.Hour).UnixMilli(), now.Add(time.Hour).UnixMilli(), now.Add(2*time.Hour).UnixMilli()

@@ -47,7 +47,7 @@ func TestAllowedURLsAndFiles(t *testing.T) {
 	}
 }
 
-// get asks a URL as a provider is asked.
+// get requests a URL with the HTTP client for identity providers.
 func get(t *testing.T, url string, props, options map[string]string) error {
 	t.Helper()
 	client, _, err := newHTTP(settingsOf(props), options)

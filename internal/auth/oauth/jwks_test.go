@@ -25,7 +25,7 @@ type object = map[string]any
 
 var b64 = base64.RawURLEncoding.EncodeToString
 
-// with returns an object with changed members; nil takes one out.
+// with returns a copy of o with the changes applied. A nil value deletes the member.
 func with(o, changes object) object {
 	o = maps.Clone(o)
 	maps.Copy(o, changes)

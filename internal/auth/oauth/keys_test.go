@@ -21,7 +21,7 @@ import (
 	"gregor/test/kit"
 )
 
-// falseServer answers for a provider without a network, so that the time can be false too.
+// falseServer is an in-memory identity provider, so that tests can use a simulated clock.
 type falseServer struct {
 	mu     sync.Mutex
 	answer string // "": it is down
@@ -73,7 +73,7 @@ func (s *falseServer) started(t *testing.T, old *Checker, props map[string]strin
 	return c
 }
 
-// pass lets false time pass.
+// pass advances the simulated clock.
 func pass(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()

@@ -42,7 +42,7 @@ func (p provider) keys() string {
 	return fmt.Sprintf(`{"keys":[{"kty":"EC","crv":"P-256","use":"sig","alg":"ES256","kid":%q,"x":%q,"y":%q}]}`, p.id, part(public[1:33]), part(public[33:]))
 }
 
-// token is a good one, with these claims changed; nil takes one out.
+// token returns a valid token with the given claims changed. A nil value deletes the claim.
 func (p provider) token(t testing.TB, changes jwt.MapClaims) string {
 	t.Helper()
 	now := time.Now().Unix()

@@ -214,7 +214,7 @@ func newRigWith(t *testing.T, o revocation.Options, settings ...string) *rig {
 	return r
 }
 
-// The beginnings of what a check may find.
+// The prefixes of the possible results of a check.
 const (
 	good    = "good"
 	revoked = "revoked: "
@@ -240,7 +240,8 @@ func peer(chains ...*identity) (p revocation.Peer) {
 	return p
 }
 
-// expect checks a certificate. want is one of the three beginnings, and then a part of the error.
+// expect checks a certificate. want is one of the three result prefixes, followed by a part of the
+// error text.
 func (r *rig) expect(who *identity, want string) {
 	r.t.Helper()
 	r.expectPeer(peer(who), want)

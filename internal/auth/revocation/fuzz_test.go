@@ -21,7 +21,7 @@ func FuzzLists(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) { expectKeptOut(t, ann, fetchLists, listURL, data) })
 }
 
-// FuzzAnswer holds the same for the answers of a responder.
+// FuzzAnswer checks that no forged OCSP response makes a revoked certificate good.
 func FuzzAnswer(f *testing.F) {
 	ca := newAuthority("ca")
 	ann := ca.issue("ann")

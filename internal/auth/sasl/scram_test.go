@@ -112,7 +112,7 @@ func TestScramUsers(t *testing.T) {
 	}
 }
 
-// A client that somebody else wrote logs in.
+// The server accepts an independent SCRAM implementation.
 func TestScramOtherClient(t *testing.T) {
 	for mechanism, auth := range map[string]scram.Auth{ScramSHA256: {User: "a=b", Pass: "a=b-secret"}, ScramSHA512: {User: "a=b", Pass: "a=b-secret"}} {
 		client := auth.AsSha256Mechanism()

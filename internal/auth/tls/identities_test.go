@@ -92,7 +92,8 @@ func (i *identity) storePEM() string {
 	return text
 }
 
-// settingsOf shows own and trusts the authority, unless they are nil. A server with them requires a certificate.
+// settingsOf returns settings that present own and trust authority; either may be nil. A server
+// with these settings requires a client certificate.
 func settingsOf(own, authority *identity, more ...string) map[string]string {
 	all := map[string]string{}
 	if own != nil {
@@ -105,7 +106,8 @@ func settingsOf(own, authority *identity, more ...string) map[string]string {
 	return all
 }
 
-// showing is a peer of another program that shows own, if that is not nil, and accepts everybody.
+// showing returns the config of a foreign peer that presents own, unless that is nil, and accepts
+// any certificate.
 func showing(own *identity) *tls.Config {
 	config := &tls.Config{InsecureSkipVerify: true, ServerName: "localhost"}
 	if own != nil {

@@ -199,7 +199,8 @@ func TestAResumedSessionIsCheckedForRevocation(t *testing.T) {
 	}
 }
 
-// Nobody could undo such a change at a listener that refuses everybody. One that is stored already must count all the same.
+// A request must not make nodes refuse each other, because the change could not be undone. Settings
+// that are already stored apply anyway.
 func TestARequestCannotMakeNodesRefuseEachOther(t *testing.T) {
 	ca := newRevokingAuthority(t)
 	member, own := ca.member("node")

@@ -83,7 +83,7 @@ func TestStores(t *testing.T) {
 	for keyName, keys := range serverStores {
 		for trustName, trust := range trustStores {
 			if keyName != "PEM" && trustName != "PEM" && !kit.Soak() {
-				continue // the gate has each form once, and the soak every pair
+				continue // normal runs test each format once, and soak runs every pair
 			}
 			t.Run(keyName+"/"+trustName, func(t *testing.T) {
 				all := props("ssl.client.auth", "required")

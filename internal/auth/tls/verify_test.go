@@ -59,7 +59,7 @@ func constrainedTo(list int, organization string, critical bool) change {
 	return withExtension(oidNameConstraints, critical, wrap(asn1.ClassUniversal, asn1.TagSequence, wrap(asn1.ClassContextSpecific, list, subtree)))
 }
 
-// inVersion1 is a root again, without the version and the extensions.
+// inVersion1 re-encodes a root as an X.509 version 1 certificate, without extensions.
 func inVersion1(root *identity) *identity {
 	var fields []asn1.RawValue
 	kit.MustGet(asn1.Unmarshal(root.cert.RawTBSCertificate, &fields))

@@ -13,7 +13,8 @@ import (
 	"gregor/test/kit"
 )
 
-// A client that was let in with the settings of the file must not get past those of the metadata.
+// A client that was admitted under the static settings must not bypass the dynamic settings in the
+// metadata.
 func TestEarlyConnectionsEndWithTheirTLSSettings(t *testing.T) {
 	ca := kit.NewAuthority(t)
 	v, _, err := config.ParseBroker(map[string]string{

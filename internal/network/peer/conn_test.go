@@ -215,7 +215,7 @@ func TestEndOfConnectionTellsEveryRequest(t *testing.T) {
 						t.Errorf("a request was told %v, want %v", err, end.want)
 					}
 				}
-				// And what comes afterwards.
+				// Later requests fail with the same error.
 				if _, err := c.Do(t.Context(), heartbeatOf(1)); !errors.Is(err, end.want) {
 					t.Errorf("a later request got %v, want %v", err, end.want)
 				}
@@ -262,7 +262,7 @@ func TestIdleConnectionStays(t *testing.T) {
 	})
 }
 
-// A peer that reads nothing must not make this node's memory grow, nor block who sends.
+// A peer that reads nothing must neither make this node's memory grow nor block the senders.
 func TestPeerThatDoesNotRead(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, _ := connect(t, peer.Options{})
@@ -293,7 +293,8 @@ func TestPeerThatDoesNotRead(t *testing.T) {
 	})
 }
 
-// Over a socket who sends writes at once; what the socket does not take the writer sends, in the order of the requests.
+// On a real socket, Send writes directly. The writer goroutine sends the remaining bytes, in
+// request order.
 func TestSendOverASocket(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -329,7 +330,7 @@ func TestSendOverASocket(t *testing.T) {
 	for range 64 {
 		metadata.Topics = append(metadata.Topics, topic)
 	}
-	const n = 60 // megabytes, which no socket buffers
+	const n = 60 // more megabytes than any socket buffer holds
 	told := make(chan error, 2*n)
 	var senders sync.WaitGroup
 	for i := range int32(2) {

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What the kernel is told is what makes a lost connection end in time; test/failures/faults measures that.
+// The socket options for detecting a lost connection are set. test/failures/faults measures their
+// effect.
 func TestConnectionsNoticeLoss(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

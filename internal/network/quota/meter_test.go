@@ -26,7 +26,7 @@ func TestMeter(t *testing.T) {
 	if wait := m.Count(bob, 1000, begin); wait != 0 {
 		t.Errorf("bob waits %v", wait)
 	}
-	m.setLimits(ofAll(160)) // at once, with what was used before
+	m.setLimits(ofAll(160)) // applies immediately, and earlier usage still counts
 	if wait := m.Count(ann, 0, begin); wait != 0 {
 		t.Errorf("with a higher quota ann waits %v", wait)
 	}
@@ -70,7 +70,7 @@ func TestMeterLongestWait(t *testing.T) {
 	}
 }
 
-// Clients that come and go need no memory for ever.
+// The meter frees the memory of clients that have become idle.
 func TestMeterForgets(t *testing.T) {
 	m := NewMeter(kafkas, 0)
 	m.setLimits(ofAll(1))

@@ -9,7 +9,7 @@ import (
 
 func TestFewClientsGetALargeCopyBuffer(t *testing.T) {
 	var buffers copyBuffers
-	for round := range 2 { // the second needs those of the first back
+	for round := range 2 { // the second round reuses the buffers of the first
 		held, bytes := map[*bufio.Writer]*sync.Pool{}, 0
 		for range largeCopies + 5 {
 			out, pool := buffers.get(io.Discard)
