@@ -45,7 +45,7 @@ func added(all ...*entry) iter.Seq2[*entry, *entry] {
 
 func client(principal, addr string) Client { return Client{principal, netip.MustParseAddr(addr)} }
 
-func TestDecide(t *testing.T) {
+func TestDecideFollowsKafkasRules(t *testing.T) {
 	x := NewIndex().With(added(
 		newEntry(1, topic, "orders", literal, "User:ann", "*", read, allow),
 		newEntry(2, topic, "orders", literal, "User:ann", "10.1.2.3", read, deny),
@@ -306,7 +306,7 @@ func BenchmarkDecide(b *testing.B) {
 	}
 }
 
-func TestParseRange(t *testing.T) {
+func TestRangesAreParsedAsInKafka(t *testing.T) {
 	for text, want := range map[string]string{
 		"10.1.2.3/8": "10.1.2.3/8", "010.000.0.001/08": "10.0.0.1/8", "0.0.0.0/0": "0.0.0.0/0", "10.0.0.1/32": "10.0.0.1/32",
 		"fe80::/10": "fe80::/10", "::/0": "::/0",

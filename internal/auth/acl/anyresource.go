@@ -12,14 +12,14 @@ import (
 func (x *Index) AllowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType) bool {
 	all := &x.byType[kind]
 	if r, ok := all.literal.Get([]byte(anyName)); ok {
-		if allowed, denied := r.exactly(c, op); denied || allowed {
+		if allowed, denied := r.matchExactly(c, op); denied || allowed {
 			return !denied
 		}
 	}
-	for _, principal := range [...]string{c.Principal, everybody} {
+	for _, principal := range [...]string{c.Principal, anyPrincipal} {
 		for _, allowed := range [...]kmsg.ACLOperation{op, kmsg.ACLOperationAll} {
 			for acl := range x.byPrincipal.allowing(principal, allowed, kind) {
-				if x.holds(acl, c, op) {
+				if x.isEffective(acl, c, op) {
 					return true
 				}
 			}
@@ -28,25 +28,25 @@ func (x *Index) AllowsAny(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceT
 	return false
 }
 
-// holds reports whether an ALLOW ACL matches the client's address, and no DENY covers its whole
+// isEffective reports whether an ALLOW ACL matches the client's address, and no DENY covers its whole
 // resource pattern.
-func (x *Index) holds(acl *metadata.AccessControlEntryRecord, c Client, op kmsg.ACLOperation) bool {
+func (x *Index) isEffective(acl *metadata.AccessControlEntryRecord, c Client, op kmsg.ACLOperation) bool {
 	tree := x.tree(acl.ResourceType, acl.PatternType)
 	if from := hostsOf(acl.Host); tree == &x.unknown || !from.has(c.Addr) {
 		return false
 	}
 	denies := func(r rules) bool {
-		_, denied := r.exactly(c, op)
+		_, denied := r.matchExactly(c, op)
 		return denied
 	}
 	same, _ := (*tree).Get([]byte(acl.ResourceName))
 	return !denies(same) && !x.byType[acl.ResourceType].eachPrefix(acl.ResourceName, denies)
 }
 
-// exactly reports whether the rules contain an ALLOW or a DENY of op for the client. It ignores
+// matchExactly reports whether the rules contain an ALLOW or a DENY of op for the client. It ignores
 // implied operations.
-func (r rules) exactly(c Client, op kmsg.ACLOperation) (allowed, denied bool) {
-	principals := [...]string{c.Principal, everybody}
+func (r rules) matchExactly(c Client, op kmsg.ACLOperation) (allowed, denied bool) {
+	principals := [...]string{c.Principal, anyPrincipal}
 	for _, principal := range principals {
 		for _, one := range r.of(principal) {
 			if has := kmsg.ACLOperation(one.acl.Operation); has != op && has != kmsg.ACLOperationAll || !one.hosts.has(c.Addr) {

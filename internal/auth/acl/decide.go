@@ -14,8 +14,8 @@ type Client struct {
 	Addr      netip.Addr
 }
 
-// everybody is the wildcard principal, which matches all clients.
-const everybody = "User:*"
+// anyPrincipal is the wildcard principal, which matches all clients.
+const anyPrincipal = "User:*"
 
 // anyName is the wildcard name. As a literal pattern it matches every resource of its type.
 const anyName = "*"
@@ -42,24 +42,24 @@ func (x *Index) Decide(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType
 	all := &x.byType[kind]
 	// Stop early only at a DENY. After an ALLOW, the wildcard and all prefixes must still be
 	// searched, because any of them may deny the operation.
-	if same, ok := all.literal.Root().Get([]byte(name)); ok && d.look(same, c, op) {
+	if same, ok := all.literal.Root().Get([]byte(name)); ok && d.addPattern(same, c, op) {
 		return d
 	}
-	if any, ok := all.literal.Root().Get([]byte(anyName)); ok && name != anyName && d.look(any, c, op) {
+	if any, ok := all.literal.Root().Get([]byte(anyName)); ok && name != anyName && d.addPattern(any, c, op) {
 		return d
 	}
-	all.eachPrefix(name, func(r rules) bool { return d.look(r, c, op) })
+	all.eachPrefix(name, func(r rules) bool { return d.addPattern(r, c, op) })
 	return d
 }
 
-// look updates d with the rules of one resource pattern, and reports whether a rule denies the
+// addPattern updates d with the rules of one resource pattern, and reports whether a rule denies the
 // operation.
-func (d *Decision) look(all rules, c Client, op kmsg.ACLOperation) (denied bool) {
+func (d *Decision) addPattern(all rules, c Client, op kmsg.ACLOperation) (denied bool) {
 	d.Guarded = d.Guarded || len(all) > 0
-	return d.lookAt(all.of(c.Principal), c.Addr, op) || c.Principal != everybody && d.lookAt(all.of(everybody), c.Addr, op)
+	return d.addRules(all.of(c.Principal), c.Addr, op) || c.Principal != anyPrincipal && d.addRules(all.of(anyPrincipal), c.Addr, op)
 }
 
-func (d *Decision) lookAt(own rules, from netip.Addr, op kmsg.ACLOperation) (denied bool) {
+func (d *Decision) addRules(own rules, from netip.Addr, op kmsg.ACLOperation) (denied bool) {
 	for i := range own {
 		r := &own[i]
 		if !r.hosts.has(from) {

@@ -108,7 +108,7 @@ func (d *fullDisk) Write(b []byte) (int, error) {
 }
 
 // At whichever byte the disk becomes full, each event ends up on its own line.
-func TestFullDisk(t *testing.T) {
+func TestFullDiskNeverJoinsTwoEvents(t *testing.T) {
 	for room := range 8 {
 		f, disk, lines := new(file), &fullDisk{room: room}, bytes.Fields([]byte("one two"))
 		n, _, err := f.appendTo(disk, lines)

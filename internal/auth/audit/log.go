@@ -103,12 +103,12 @@ func (l *Log) OpenTopic(to Destination) { l.topic.start(l.node, to) }
 // Login records a login that has succeeded or failed.
 func (l *Log) Login(e Event) {
 	e.Type = Login
-	h := holder{failedLogins, logging.SourceOf("", e.Address)}
+	h := account{failedLogins, logging.SourceOf("", e.Address)}
 	if e.Result == Success {
 		// Limit successful logins per principal and address. A limit per principal would be too
 		// tight, because thousands of clients of one application reconnect within a minute when a
 		// broker starts.
-		h = holder{logins, logging.Source{Principal: e.Principal, Address: h.source.Address}}
+		h = account{logins, logging.Source{Principal: e.Principal, Address: h.source.Address}}
 	}
 	l.limited(e, h, laneNames[h.lane])
 }
@@ -123,16 +123,16 @@ func (l *Log) MayDeny(source logging.Source, class, text string) (times int, ok 
 // Denial records a denial that MayDeny has allowed.
 func (l *Log) Denial(e Event) {
 	e.Type, e.Result = Denial, Denied
-	l.add(entry{&e, holder{refusals, sourceOf(&e)}, e.clip()})
+	l.add(entry{&e, account{refusals, sourceOf(&e)}, e.clip()})
 }
 
 // Console records an action of a user in the web console.
 func (l *Log) Console(e Event) {
 	e.Type = Console
 	if e.Result.Changed() {
-		l.limited(e, holder{changes, sourceOf(&e)}, "forms of the console")
+		l.limited(e, account{changes, sourceOf(&e)}, "forms of the console")
 	} else {
-		l.limited(e, holder{refusals, sourceOf(&e)}, "refused forms of the console")
+		l.limited(e, account{refusals, sourceOf(&e)}, "refused forms of the console")
 	}
 }
 
@@ -169,11 +169,11 @@ func (l *Log) change(e Event, made, frequent bool, receipt *Receipt) {
 	source := sourceOf(&e)
 	switch {
 	case !made:
-		l.limited(e, holder{refusals, source}, "refused "+e.Request)
+		l.limited(e, account{refusals, source}, "refused "+e.Request)
 	case frequent:
-		l.limited(e, holder{changes, source}, e.Request)
+		l.limited(e, account{changes, source}, e.Request)
 	default:
-		l.add(entry{&e, holder{changes, source}, e.clip()})
+		l.add(entry{&e, account{changes, source}, e.clip()})
 		receipt.include(&e)
 	}
 }
@@ -219,7 +219,7 @@ func commonResult(resources []Resource) (result Result) {
 func sourceOf(e *Event) logging.Source { return logging.SourceOf(e.Principal, e.Address) }
 
 // limited adds an event, unless its source has exceeded this minute's rate limit for the class.
-func (l *Log) limited(e Event, h holder, class string) {
+func (l *Log) limited(e Event, h account, class string) {
 	size := e.clip()
 	if l.rates.Spend(h.source, class, 1+size/eventBytes) {
 		l.add(entry{&e, h, size})
@@ -228,7 +228,7 @@ func (l *Log) limited(e Event, h holder, class string) {
 
 func (l *Log) note(t Type) {
 	e := &Event{Type: t}
-	l.add(entry{e, holder{lane: notes}, e.clip()})
+	l.add(entry{e, account{lane: notes}, e.clip()})
 }
 
 func (l *Log) add(e entry) {

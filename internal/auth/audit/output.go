@@ -29,15 +29,15 @@ var ErrTooLarge = errors.New("the event is too large for the destination")
 const (
 	batchBytes = 64 << 10
 
-	// After an error the pause before the next attempt doubles from firstPause to lastPause.
+	// After an error the pause before the next attempt doubles from firstPause to maxPause.
 	firstPause = 20 * time.Millisecond
-	lastPause  = time.Second
+	maxPause   = time.Second
 	// quietFailure is how long a destination may fail before a warning is logged. Short failures
 	// are normal, because a topic is briefly without a leader during each election.
 	quietFailure = 5 * time.Second
 	warnEvery    = time.Minute
-	// stopPatience limits each wait for a destination during shutdown.
-	stopPatience = 3 * time.Second
+	// stopTimeout limits each wait for a destination during shutdown.
+	stopTimeout = 3 * time.Second
 )
 
 // output is a queue with the goroutine that writes it to its destination.
@@ -78,10 +78,10 @@ func (o *output) start(node int32, to Destination) {
 
 // drain writes until the queue is empty or ctx ends.
 func (o *output) drain(ctx context.Context) {
-	retries := backoff.Backoff{First: firstPause, Max: lastPause}
+	retries := backoff.Backoff{First: firstPause, Max: maxPause}
 	warned, warnAt := false, time.Now().Add(quietFailure)
 	for ctx.Err() == nil {
-		batch := o.queue.first(o.node, batchBytes)
+		batch := o.queue.peek(o.node, batchBytes)
 		if len(batch) == 0 {
 			return
 		}
@@ -112,7 +112,7 @@ func (o *output) write(ctx context.Context, batch []entry) error {
 	for i, e := range batch {
 		lines[i] = e.event.line()
 	}
-	durable := slices.ContainsFunc(batch, func(e entry) bool { return e.holder.lane == changes })
+	durable := slices.ContainsFunc(batch, func(e entry) bool { return e.account.lane == changes })
 	n, err := o.destination.Write(ctx, lines, durable)
 	if errors.Is(err, ErrTooLarge) {
 		o.queue.reject(batch[0])
@@ -130,7 +130,7 @@ func (o *output) flush(ctx context.Context) {
 	if o.destination == nil || o.closed {
 		return
 	}
-	timeout := stopPatience
+	timeout := stopTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/5)
 	}
@@ -153,7 +153,7 @@ func (o *output) close(ctx context.Context) {
 	}
 	select {
 	case <-o.ended:
-	case <-time.After(stopPatience): // a write to an unread stdout cannot be interrupted
+	case <-time.After(stopTimeout): // a write to an unread stdout cannot be interrupted
 	}
 }
 
@@ -161,11 +161,11 @@ func (o *output) close(ctx context.Context) {
 // drop counts are logged in full; other events are only counted.
 func (o *output) logUnwritten() {
 	left := 0
-	for _, e := range o.queue.first(o.node, math.MaxInt) {
-		if e.holder.lane == changes || e.event.Type == Dropped {
+	for _, e := range o.queue.peek(o.node, math.MaxInt) {
+		if e.account.lane == changes || e.event.Type == Dropped {
 			o.log.Warn("audit event was not written", "destination", o.name, "event", string(e.event.line()))
 		}
-		if e.holder.lane != notes {
+		if e.account.lane != notes {
 			left++
 		}
 	}

@@ -42,13 +42,13 @@ const maxDropCounts = 1000
 
 // entry is a queued event. The event must not be modified, because two queues may share it.
 type entry struct {
-	event  *Event
-	holder holder
-	size   int
+	event   *Event
+	account account
+	size    int
 }
 
-// holder identifies the lane and source that an entry's bytes are charged to.
-type holder struct {
+// account identifies the lane and source that an entry's bytes are charged to.
+type account struct {
 	lane   lane
 	source logging.Source
 }
@@ -64,8 +64,8 @@ type queue struct {
 
 	mu       sync.Mutex
 	entries  []entry
-	used     [lanes]int     // queued bytes of each lane
-	held     map[holder]int // queued bytes of each source in each lane
+	used     [lanes]int      // queued bytes of each lane
+	held     map[account]int // queued bytes of each source in each lane
 	drops    map[dropKey]int
 	removed  int64         // total number of entries that have left the queue
 	dropped  int64         // total number of events that did not fit into the queue or the destination
@@ -73,20 +73,20 @@ type queue struct {
 }
 
 func newQueue() *queue {
-	return &queue{wake: make(chan struct{}, 1), held: map[holder]int{}, drops: map[dropKey]int{}, progress: make(chan struct{})}
+	return &queue{wake: make(chan struct{}, 1), held: map[account]int{}, drops: map[dropKey]int{}, progress: make(chan struct{})}
 }
 
 // add appends an entry, or counts it as dropped if there is no room.
 func (q *queue) add(e entry) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	lane := e.holder.lane
+	lane := e.account.lane
 	// A source may hold only as many bytes as are still free in its lane. So one flooding source
 	// gets half of the lane, and n flooding sources get n/(n+1) of it. Room remains for a source
 	// that holds little, and no queued event ever has to be evicted.
-	if lane != notes && q.held[e.holder]+e.size > laneBytes[lane]-q.used[lane] {
+	if lane != notes && q.held[e.account]+e.size > laneBytes[lane]-q.used[lane] {
 		q.dropped++
-		q.countLocked(dropKey{e.holder.source, laneNames[lane], queueFull}, 1)
+		q.countLocked(dropKey{e.account.source, laneNames[lane], queueFull}, 1)
 		return
 	}
 	q.appendLocked(e)
@@ -94,8 +94,8 @@ func (q *queue) add(e entry) {
 
 func (q *queue) appendLocked(e entry) {
 	q.entries = append(q.entries, e)
-	q.used[e.holder.lane] += e.size
-	q.held[e.holder] += e.size
+	q.used[e.account.lane] += e.size
+	q.held[e.account] += e.size
 	wake.Up(q.wake)
 }
 
@@ -122,7 +122,7 @@ func (q *queue) noteDropsLocked(node int32) {
 	for _, key := range slices.SortedFunc(maps.Keys(q.drops), compareDrops) {
 		e := &Event{Time: Time{time.Now()}, Node: node, Type: Dropped, Kind: key.kind, Reason: key.reason, Times: q.drops[key]}
 		e.Principal, e.Address = key.source.Principal, key.source.Address
-		q.appendLocked(entry{e, holder{lane: notes}, e.clip()})
+		q.appendLocked(entry{e, account{lane: notes}, e.clip()})
 	}
 	clear(q.drops)
 }
@@ -131,8 +131,8 @@ func compareDrops(a, b dropKey) int {
 	return cmp.Or(cmp.Compare(a.source.String(), b.source.String()), cmp.Compare(a.kind, b.kind), cmp.Compare(a.reason, b.reason))
 }
 
-// first returns the oldest entries, up to about the given total size, without removing them.
-func (q *queue) first(node int32, bytes int) []entry {
+// peek returns the oldest entries, up to about the given total size, without removing them.
+func (q *queue) peek(node int32, bytes int) []entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	// Add Dropped events only when the previous batch has been written. Until then only the
@@ -153,10 +153,10 @@ func (q *queue) remove(n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, e := range q.entries[:n] {
-		q.used[e.holder.lane] -= e.size
-		q.held[e.holder] -= e.size
-		if q.held[e.holder] == 0 {
-			delete(q.held, e.holder)
+		q.used[e.account.lane] -= e.size
+		q.held[e.account] -= e.size
+		if q.held[e.account] == 0 {
+			delete(q.held, e.account)
 		}
 	}
 	clear(q.entries[:n])
@@ -171,8 +171,8 @@ func (q *queue) reject(e entry) {
 	q.mu.Lock()
 	q.dropped++
 	// Do not count a rejected note, because the Dropped event about it would be rejected too.
-	if e.holder.lane != notes {
-		q.countLocked(dropKey{e.holder.source, laneNames[e.holder.lane], tooLarge}, 1)
+	if e.account.lane != notes {
+		q.countLocked(dropKey{e.account.source, laneNames[e.account.lane], tooLarge}, 1)
 	}
 	q.mu.Unlock()
 	q.remove(1)

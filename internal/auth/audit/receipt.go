@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// storePatience limits how long the response to a change waits for its audit events to be stored.
-const storePatience = time.Second
+// storeTimeout limits how long the response to a change waits for its audit events to be stored.
+const storeTimeout = time.Second
 
 // Receipt tracks the audit events of a successful change until they are stored.
 type Receipt struct {
@@ -37,7 +37,7 @@ func (r *Receipt) Wait() {
 	}
 	// Measure the timeout from the oldest queued event, so that requests do not wait for a
 	// destination that is already behind.
-	ctx, cancel := context.WithDeadline(context.Background(), r.to.queue.oldest().Add(storePatience))
+	ctx, cancel := context.WithDeadline(context.Background(), r.to.queue.oldest().Add(storeTimeout))
 	defer cancel()
 	haveLeft := r.to.queue.awaitRemoved(r.goal, ctx.Done())
 	_, lost := r.to.queue.totals()

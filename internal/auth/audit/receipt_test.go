@@ -15,7 +15,7 @@ func TestConfirmedChangeIsStored(t *testing.T) {
 		defer l.Close()
 		to := &memory{broken: true}
 		l.OpenTopic(to)
-		time.AfterFunc(storePatience/4, func() {
+		time.AfterFunc(storeTimeout/4, func() {
 			to.mu.Lock()
 			defer to.mu.Unlock()
 			to.broken = false
@@ -42,8 +42,8 @@ func TestConfirmedChangeIsLoggedIfTheDestinationFails(t *testing.T) {
 					t.Errorf("%s: the node's log lacks the deletion of %s:\n%s", name, topic, out)
 				}
 			}
-			if took := time.Since(began); took > storePatience {
-				t.Errorf("%s: three changes have waited %v, want at most %v", name, took, storePatience)
+			if took := time.Since(began); took > storeTimeout {
+				t.Errorf("%s: three changes have waited %v, want at most %v", name, took, storeTimeout)
 			}
 			if l.Change(deletion("bob", Denied, "payments"), false) != nil {
 				t.Error("a refused change waits")

@@ -79,7 +79,7 @@ func (s *serverLogin) Next(message []byte) (answer []byte, user string, err erro
 	if s.step == nil {
 		return nil, "", fmt.Errorf("%w: the login is over", sasl.ErrRefused)
 	}
-	err = guarded(func() (err error) {
+	err = catchPanic(func() (err error) {
 		answer, err = s.step(message)
 		return err
 	})

@@ -48,7 +48,7 @@ func summary(s Settings) string {
 	return fmt.Sprint(c.LibDefaults.DefaultRealm, " ", kdcs, " ", c.LibDefaults.PermittedEnctypeIDs, " ", c.LibDefaults.Clockskew)
 }
 
-func TestFilesOfRealSystemsInAllEncodings(t *testing.T) {
+func TestFilesOfRealSystemsAreReadInAllEncodings(t *testing.T) {
 	for name, want := range map[string]string{
 		"debian":          "EXAMPLE.COM [kdc1.example.com:88 kdc2.example.com:88] [18 17 20 19] 5m0s",
 		"rhel":            "EXAMPLE.COM [kdc1.example.com:88] [20 18] 5m0s",
@@ -70,7 +70,7 @@ func TestFilesOfRealSystemsInAllEncodings(t *testing.T) {
 	}
 }
 
-func TestSyntaxOfProfiles(t *testing.T) {
+func TestProfilesAreParsedAsInMITAndJava(t *testing.T) {
 	const a = "[libdefaults]|default_realm = A|"
 	for text, want := range map[string]string{ // | ends a line
 		"a note|  [ LibDefaults ] |\tdefault_realm\t=\tA\t":                  "A []",
@@ -101,7 +101,7 @@ func TestSyntaxOfProfiles(t *testing.T) {
 	}
 }
 
-func TestIncludes(t *testing.T) {
+func TestIncludedFilesAreRead(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name, text string) string { return write(t, filepath.Join(dir, name), text) }
 	for _, name := range []string{"b.conf", "a-1_A", ".hidden.conf", "c.conf~", "c.rpmnew", "sub/d"} {
@@ -135,7 +135,7 @@ func TestIncludes(t *testing.T) {
 	}
 }
 
-func TestRealmAndKDCsOfJavasProperties(t *testing.T) {
+func TestJavaPropertiesSetRealmAndKDCs(t *testing.T) {
 	conf := "testdata/cloudera.conf"
 	if got, want := summary(settingsOf(ConfigKey, conf, realmKey, "B", kdcKey, "a:b:1088")), "B [a:88 b:1088] [18] 5m0s"; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -145,7 +145,7 @@ func TestRealmAndKDCsOfJavasProperties(t *testing.T) {
 	}
 }
 
-func TestListsOfEnctypes(t *testing.T) {
+func TestEnctypeListsSelectOnlyAllowedTypes(t *testing.T) {
 	for list, want := range map[string]string{ // without and with allow_weak_crypto
 		"":                                 "[18 17 20 19] [18 17 20 19 16 23]",
 		"DEFAULT -aes128-cts -des3":        "[18 20 19] [18 20 19 23]",
@@ -158,7 +158,7 @@ func TestListsOfEnctypes(t *testing.T) {
 	}
 }
 
-func TestDurationsAndBooleans(t *testing.T) {
+func TestDurationsAndBooleansAreReadInAllSpellings(t *testing.T) {
 	for text, seconds := range map[string]time.Duration{
 		"0300": 300, "+30": 30, "0x12C": 300, "5m": 300, "1D 2h3m 4s": 93784, "10:30": 37800, "0:01:30": 90, "1-00:00:01": 86401, "2 minutes": 120,
 		"": -1, "-5": -1, "1 month": -1, "99999999999": -1,
@@ -176,7 +176,7 @@ func TestDurationsAndBooleans(t *testing.T) {
 	}
 }
 
-func TestRealmOfAHost(t *testing.T) {
+func TestHostGetsTheRealmOfItsClosestDomain(t *testing.T) {
 	c := configuration{profile: newSection()}
 	if err := parseProfile("[domain_realm]\n.a.example = A\nx.a.example = X\nb.example = B", c.profile, nil); err != nil {
 		t.Fatal(err)

@@ -65,7 +65,7 @@ func play(c sasl.Client, s sasl.Server, onTheWay func([]byte)) (user string, err
 	return user, err
 }
 
-func TestLogin(t *testing.T) {
+func TestOnlyAValidTicketLogsIn(t *testing.T) {
 	a, err := newAcceptor(t, "kafka/host", 0)
 	if err != nil {
 		t.Fatal(err)
@@ -101,7 +101,7 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-func TestWrongKeytab(t *testing.T) {
+func TestWrongKeytabIsRefused(t *testing.T) {
 	if _, err := newAcceptor(t, "kafka/other", 0); !strings.Contains(fmt.Sprint(err), "has no key of kafka/other@"+realm) {
 		t.Errorf("another principal: %v", err)
 	}
@@ -110,7 +110,7 @@ func TestWrongKeytab(t *testing.T) {
 	}
 }
 
-func TestRules(t *testing.T) {
+func TestRulesMapPrincipalsToUsers(t *testing.T) {
 	rules, err := parseRules(`RULE:[1:$1@$0](.*@A\.COM)s/@.*///L, RULE:[2:$1-$2](app-.*)s/\./_/g,RULE:[2:$2](db.*)s/\./_/U,RULE:[1:$1@$0](raw.*),DEFAULT`)
 	if err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ func (id identity) keys() (*keytab.Keytab, error) {
 	}
 	all := keytab.New()
 	// Discard the error of Unmarshal, because its text can contain key material.
-	if guarded(func() error { return all.Unmarshal(data) }) != nil {
+	if catchPanic(func() error { return all.Unmarshal(data) }) != nil {
 		return nil, fmt.Errorf("%s is not a keytab, or is damaged", path)
 	}
 	own := id.ownKeys(all, func(a, b string) bool { return a == b })

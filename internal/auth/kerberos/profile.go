@@ -120,16 +120,16 @@ func (p *profileParser) line(line string) error {
 		p.open = p.open[:len(p.open)-1]
 		return nil
 	case line[0] == '}':
-		return p.mistake("a } has no matching {")
+		return p.syntaxError("a } has no matching {")
 	}
 	return p.relation(line)
 }
 
 func (p *profileParser) current() *section { return p.open[len(p.open)-1] }
 
-// mistake returns a syntax error if this package uses the current section. Errors in other sections
+// syntaxError returns a syntax error if this package uses the current section. Errors in other sections
 // are ignored, because those sections belong to other programs.
-func (p *profileParser) mistake(text string) error {
+func (p *profileParser) syntaxError(text string) error {
 	if !p.inUse {
 		return nil
 	}
@@ -164,7 +164,7 @@ func (p *profileParser) relation(line string) error {
 	tag, written, found := strings.Cut(line, "=")
 	tag, written = strings.TrimSpace(tag), strings.TrimSpace(written)
 	if !found || tag == "" {
-		return p.mistake("it must have the form name = value")
+		return p.syntaxError("it must have the form name = value")
 	}
 	switch withoutComment(written) {
 	case "{":

@@ -59,9 +59,9 @@ func (id identity) String() string {
 
 func (id identity) has(option string) bool { return strings.EqualFold(id.options[option], "true") }
 
-// guarded calls f, and turns a panic into errMalformed. gokrb5 panics on some truncated input, so
-// untrusted bytes must be decoded inside guarded.
-func guarded(f func() error) (err error) {
+// catchPanic calls f, and turns a panic into errMalformed. gokrb5 panics on some truncated input, so
+// untrusted bytes must be decoded inside catchPanic.
+func catchPanic(f func() error) (err error) {
 	defer func() {
 		if recover() != nil {
 			err = errMalformed

@@ -40,7 +40,7 @@ func (i *Initiator) ticketFor(host string) (ticket, error) {
 		return t, nil
 	}
 	var fresh ticket
-	err := guarded(func() (err error) {
+	err := catchPanic(func() (err error) {
 		fresh, err = i.id.request(host)
 		return err
 	})

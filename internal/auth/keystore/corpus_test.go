@@ -11,7 +11,7 @@ import (
 )
 
 // Each file of the corpus gives the keys, the trusted certificates or the refusal that the table has for it.
-func TestCorpus(t *testing.T) {
+func TestCorpusMatchesItsVerdicts(t *testing.T) {
 	for _, c := range corpus.Cases(t) {
 		t.Run(c.String(), func(t *testing.T) {
 			t.Parallel()

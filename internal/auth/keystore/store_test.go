@@ -32,7 +32,7 @@ func wantError(t *testing.T, err error, part string) {
 }
 
 // A program that embeds a broker does not get the godebug line of our go.mod. Its stores work all the same.
-func TestNegativeSerialWithoutGODEBUG(t *testing.T) {
+func TestNegativeSerialIsReadWithoutGODEBUG(t *testing.T) {
 	t.Setenv("GODEBUG", "x509negativeserial=0")
 	s := Store{Path: corpusPath("key-negative-serial.pem")}
 	pairs, _, err := s.Keys()
@@ -90,7 +90,7 @@ func TestCertificateInBERIsLeftOut(t *testing.T) {
 }
 
 // Damage to PEM text is an error with its line, wherever a certificate or the key may have been.
-func TestDamagedPEM(t *testing.T) {
+func TestDamagedPEMIsReportedWithItsLine(t *testing.T) {
 	good := string(corpusFile(t, "plain.pem"))
 	for _, c := range []struct{ old, new, want string }{
 		{"-----BEGIN PRIVATE KEY-----", "", "PRIVATE KEY in line 5 is damaged: it has no BEGIN line"},
@@ -107,7 +107,7 @@ func TestDamagedPEM(t *testing.T) {
 }
 
 // A certificate with a # before its BEGIN line is not trusted. A comment that ends up in the same line does not hide one.
-func TestCommentsInPEM(t *testing.T) {
+func TestCommentedOutCertificateIsNotTrusted(t *testing.T) {
 	text := string(corpusFile(t, "trust.pem"))
 	for prefix, want := range map[string]int{"#": 1, "# ": 1, "# Our root ": 2, "#\n": 2} {
 		certs, warnings, err := Store{Certificates: prefix + text}.Trusted(x509.ExtKeyUsageServerAuth)
@@ -118,7 +118,7 @@ func TestCommentsInPEM(t *testing.T) {
 }
 
 // No file takes unbounded time or memory.
-func TestLimits(t *testing.T) {
+func TestNoStoreTakesUnboundedTimeOrMemory(t *testing.T) {
 	large := filepath.Join(t.TempDir(), "large")
 	if err := errors.Join(os.WriteFile(large, nil, 0o600), os.Truncate(large, MaxBytes+1)); err != nil {
 		t.Fatal(err)
@@ -170,7 +170,7 @@ func TestShortKeyOfMACIsRefused(t *testing.T) {
 }
 
 // Stores of old versions of Java have the name of PBES2 once more around its parameters.
-func TestPBES2OfOldJava(t *testing.T) {
+func TestPBES2OfOldJavaIsDecrypted(t *testing.T) {
 	first, _ := pem.Decode(corpusFile(t, "encrypted-aes256-sha256.pem"))
 	var key encryptedKey
 	if err := unmarshalBER(first.Bytes, &key); err != nil {

@@ -38,7 +38,7 @@ func plainLogin(l *Listener, user, password string) bool {
 }
 
 // The login configuration of a listener is in its setting, or else in a file, which has a section for the listener or one for all.
-func TestPlainUsers(t *testing.T) {
+func TestPlainUsersComeFromTheSettingOrTheFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "jaas.conf")
 	if err := os.WriteFile(file, []byte(`KafkaServer { `+plainModule+`user_file="secret"; }; clients.KafkaServer { `+plainModule+`user_section="secret"; };`), 0o600); err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func TestPlainUsers(t *testing.T) {
 	}
 }
 
-func TestListenerSettings(t *testing.T) {
+func TestListenerSettingsAreValidated(t *testing.T) {
 	const jaas = "listener.name.clients.plain.sasl.jaas.config"
 	l, err := NewListener(parse(t, map[string]string{
 		"sasl.enabled.mechanisms": "GSSAPI", "listener.name.clients.sasl.enabled.mechanisms": "SCRAM-SHA-256,PLAIN", jaas: plainModule + "user_a=b;",
@@ -107,7 +107,7 @@ func TestListenerSettings(t *testing.T) {
 }
 
 // A SCRAM user is in the metadata. Controllers also accept the user that the nodes themselves log in with, who may not be there yet.
-func TestScramUsers(t *testing.T) {
+func TestScramUsersComeFromTheMetadataOrTheNode(t *testing.T) {
 	password := func(name string) *metadata.UserScramCredentialRecord {
 		c, err := sasl.NewScramCredential(sasl.ScramSHA256, name+"-secret", []byte("salt"), sasl.MinIterations)
 		if err != nil {

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// maxAnswer limits the size of a provider's response, and of a key or token file.
-	maxAnswer    = 1 << 20
-	maxRedirects = 10
+	// maxResponseBytes limits the size of a provider's response, and of a key or token file.
+	maxResponseBytes = 1 << 20
+	maxRedirects     = 10
 )
 
 // newHTTP returns an HTTP client for the identity provider, and warnings about its TLS settings.
@@ -130,11 +130,11 @@ func readFile(u *url.URL) (string, error) {
 
 // readText reads text in any of the usual encodings, with or without a byte order mark.
 func readText(r io.Reader) (string, error) {
-	b, err := io.ReadAll(io.LimitReader(r, maxAnswer+1))
+	b, err := io.ReadAll(io.LimitReader(r, maxResponseBytes+1))
 	if err != nil {
 		return "", err
 	}
-	if len(b) > maxAnswer {
+	if len(b) > maxResponseBytes {
 		return "", errors.New("it has more than 1 MB")
 	}
 	return properties.Decode(b)

@@ -18,7 +18,7 @@ import (
 	"gregor/test/kit"
 )
 
-func TestAllowedURLsAndFiles(t *testing.T) {
+func TestAllowListsRestrictURLsAndFiles(t *testing.T) {
 	for _, test := range []struct {
 		url     string
 		lists   map[string]string

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	// maxJoin is how long a login waits for a JWKS request that another login has started.
-	maxJoin = 2 * time.Second
+	// maxFetchWait is how long a login waits for a JWKS request that another login has started.
+	maxFetchWait = 2 * time.Second
 	// minPause is the shortest time between two scheduled requests, whatever the settings say.
 	minPause = 50 * time.Millisecond
 	// maxReported limits how many skipped keys of one JWKS are reported.
@@ -185,7 +185,7 @@ func (k *keys) newerThan(old *keySet) *keySet {
 	case running != nil:
 		select {
 		case <-running:
-		case <-time.After(maxJoin):
+		case <-time.After(maxFetchWait):
 		}
 	}
 	return k.current.Load()

@@ -117,7 +117,7 @@ func TestRemovedKeysStopWorkingAndFailuresKeepTheLast(t *testing.T) {
 		first, second, server := newProvider(t, "one"), newProvider(t, "two"), &falseServer{}
 		server.set(first.keys(), false)
 		c := server.started(t, nil, nil)
-		for _, broken := range []string{"", "no JSON", `{"error":"x"}`, strings.Repeat(" ", maxAnswer) + second.keys()} {
+		for _, broken := range []string{"", "no JSON", `{"error":"x"}`, strings.Repeat(" ", maxResponseBytes) + second.keys()} {
 			server.set(broken, false)
 			c = server.started(t, c, map[string]string{"sasl.login.read.timeout.ms": fmt.Sprint(len(broken) + 1)})
 			if server.requests() == 0 || !accepts(t, c, first) || c.Ready() != nil {
@@ -176,12 +176,12 @@ func TestProviderThatHangsStallsOnlyUnknownKeys(t *testing.T) {
 		if !accepts(t, c, known) || time.Since(began) != 0 {
 			t.Errorf("a known key is refused, or has waited %v", time.Since(began))
 		}
-		if accepts(t, c, stranger) || time.Since(began) != maxJoin {
-			t.Errorf("a second unknown key has waited %v, want %v", time.Since(began), maxJoin)
+		if accepts(t, c, stranger) || time.Since(began) != maxFetchWait {
+			t.Errorf("a second unknown key has waited %v, want %v", time.Since(began), maxFetchWait)
 		}
 		c.Close(nil)
 		asking.Wait()
-		if time.Since(began) != maxJoin {
+		if time.Since(began) != maxFetchWait {
 			t.Errorf("Close has not ended the request, which took %v", time.Since(began))
 		}
 	})
@@ -242,7 +242,7 @@ func TestFilesAndAnswersAreReadAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
-func TestFileOfKeys(t *testing.T) {
+func TestKeyFileIsValidatedAndReloaded(t *testing.T) {
 	first, second, dir := newProvider(t, "one"), newProvider(t, "two"), t.TempDir()
 	open := func(url string) (*Checker, error) {
 		c := checker(t, url, nil)

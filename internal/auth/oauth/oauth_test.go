@@ -86,7 +86,7 @@ func write(t testing.TB, path, text string) string {
 	return "file://" + path
 }
 
-func TestSignedTokens(t *testing.T) {
+func TestOnlyValidSignedTokensAreAccepted(t *testing.T) {
 	p, other := newProvider(t, "one"), newProvider(t, "one")
 	c := checker(t, write(t, filepath.Join(t.TempDir(), "keys.json"), p.keys()), nil)
 	now := time.Now().Unix()
@@ -124,7 +124,7 @@ func TestSignedTokens(t *testing.T) {
 	}
 }
 
-func TestSettings(t *testing.T) {
+func TestInvalidSettingsAreRefused(t *testing.T) {
 	const server, login = ServerHandler, LoginHandler
 	for _, test := range []struct {
 		props map[string]string
@@ -181,7 +181,7 @@ func unsecuredToken(t testing.TB, user string) string {
 	return token
 }
 
-func TestUnsecuredTokens(t *testing.T) {
+func TestClaimsOfUnsecuredTokensAreChecked(t *testing.T) {
 	now := time.Now()
 	for _, test := range []struct {
 		login, server map[string]string
@@ -223,7 +223,7 @@ func TestUnsecuredTokens(t *testing.T) {
 }
 
 // A client asks the provider once, again before the token expires, and goes on with the last one if there is no answer.
-func TestSource(t *testing.T) {
+func TestSourceCachesAndRefreshesItsToken(t *testing.T) {
 	p := newProvider(t, "one")
 	var asked atomic.Int32
 	var life atomic.Int64

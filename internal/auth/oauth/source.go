@@ -103,7 +103,7 @@ func (s *Source) CheckFile() error {
 	}
 	token, err := s.fetch(context.Background())
 	if err == nil {
-		_, err = endOf(token)
+		_, err = expiryOf(token)
 	}
 	if err != nil {
 		return fmt.Errorf("%s=%s: %w", tokenURL, s.id, err)
@@ -143,7 +143,7 @@ func (s *Source) Token(ctx context.Context) (string, error) {
 	token, err := s.fetch(ctx)
 	var expires time.Time
 	if err == nil {
-		expires, err = endOf(token)
+		expires, err = expiryOf(token)
 	}
 	switch {
 	case err == nil:
@@ -160,8 +160,8 @@ func (s *Source) Token(ctx context.Context) (string, error) {
 	return s.token, nil
 }
 
-// endOf returns the expiry time of a token, without verifying the token.
-func endOf(token string) (time.Time, error) {
+// expiryOf returns the expiry time of a token, without verifying the token.
+func expiryOf(token string) (time.Time, error) {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
 		return time.Time{}, errors.New("the token is not a JSON Web Token, which has three parts with dots between them")

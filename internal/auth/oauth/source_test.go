@@ -36,7 +36,7 @@ func TestAProviderThatHangsLeavesTimeToLogInWithTheLastToken(t *testing.T) {
 	})
 }
 
-func TestTokenFile(t *testing.T) {
+func TestTokenIsReadFromAFile(t *testing.T) {
 	p, path := newProvider(t, "one"), filepath.Join(t.TempDir(), "token")
 	s, err := NewSource(settingsOf(map[string]string{tokenURL: "file://" + path}), nil)
 	if err != nil {

@@ -161,7 +161,7 @@ func (r *responders) checkSigner(q *question, response *ocsp.Response, enclosed 
 		}
 		err = q.checkAlgorithm(algorithm, signer)
 		if err == nil && i >= len(trusted) {
-			err = q.checkAppointed(signer)
+			err = q.checkDelegated(signer)
 		}
 		if err == nil {
 			return algorithm, nil
@@ -185,8 +185,8 @@ func signedWith(response *ocsp.Response, signer *x509.Certificate) (x509.Signatu
 	return x509.UnknownSignatureAlgorithm, false
 }
 
-// checkAppointed returns an error unless the issuer has delegated OCSP signing to responder.
-func (q *question) checkAppointed(responder *x509.Certificate) error {
+// checkDelegated returns an error unless the issuer has delegated OCSP signing to responder.
+func (q *question) checkDelegated(responder *x509.Certificate) error {
 	now := time.Now()
 	switch {
 	case q.issuer.CheckSignature(responder.SignatureAlgorithm, responder.RawTBSCertificate, responder.Signature) != nil:

@@ -17,8 +17,8 @@ import (
 	"gregor/internal/base/properties"
 )
 
-// lookEvery is the minimum interval between two checks of the CRL files for changes.
-const lookEvery = time.Second
+// scanEvery is the minimum interval between two checks of the CRL files for changes.
+const scanEvery = time.Second
 
 // files holds the CRLs from ssl.crl.location, and reloads them when their files change.
 type files struct {
@@ -28,7 +28,7 @@ type files struct {
 	faults    atomic.Pointer[[]string] // problems that the last scan found
 
 	mu       sync.Mutex // held while files are read; guards what follows
-	looked   time.Time
+	scanned  time.Time
 	paths    map[string][]string // the files of each location
 	read     map[string]*file    // by path
 	inUse    []*list
@@ -46,7 +46,7 @@ type file struct {
 // read.
 func openFiles(locations []string, log *slog.Logger) (*files, error) {
 	f := &files{locations: locations, log: log, paths: map[string][]string{}}
-	if faults := f.look(); len(faults) > 0 {
+	if faults := f.scan(); len(faults) > 0 {
 		return nil, fmt.Errorf("%s: %w", locationKey, faults[0])
 	}
 	f.report(nil)
@@ -67,14 +67,14 @@ func (f *files) refresh() {
 		return
 	}
 	defer f.mu.Unlock()
-	if time.Since(f.looked) >= lookEvery {
-		f.report(f.look())
+	if time.Since(f.scanned) >= scanEvery {
+		f.report(f.scan())
 	}
 }
 
-// look reads the files that have changed. A file that cannot be read keeps its previous CRLs, which
+// scan reads the files that have changed. A file that cannot be read keeps its previous CRLs, which
 // still expire as usual.
-func (f *files) look() (faults []error) {
+func (f *files) scan() (faults []error) {
 	read := map[string]*file{}
 	for _, location := range f.locations {
 		paths, err := filesAt(location)
@@ -99,7 +99,7 @@ func (f *files) look() (faults []error) {
 	if f.read == nil || !maps.Equal(read, f.read) {
 		f.publish(read)
 	}
-	f.looked = time.Now()
+	f.scanned = time.Now()
 	return faults
 }
 

@@ -34,7 +34,7 @@ func (by *identity) version1(next time.Time, serials ...*big.Int) []byte {
 	return kit.MustGet(asn1.Marshal([]any{asn1.RawValue{FullBytes: signed}, algorithm, asn1.BitString{Bytes: signature, BitLength: 8 * len(signature)}}))
 }
 
-func TestWhatAListShows(t *testing.T) {
+func TestListDecidesBetweenGoodRevokedAndUnknown(t *testing.T) {
 	ca, impostor := newAuthority("ca"), newAuthority("ca")
 	ann, bob := ca.issue("ann"), ca.issue("bob")
 	yes, tomorrow := []byte{0xff}, time.Now().Add(24*time.Hour).UTC()

@@ -28,7 +28,7 @@ func madeIn(d time.Duration) func(*ocsp.Response) {
 	return func(r *ocsp.Response) { r.ThisUpdate, r.NextUpdate = r.ThisUpdate.Add(d), r.NextUpdate.Add(d) }
 }
 
-func TestWhatAnAnswerShows(t *testing.T) {
+func TestAnswerDecidesBetweenGoodRevokedAndUnknown(t *testing.T) {
 	ca, other := newAuthority("ca"), newAuthority("other")
 	ann := ca.issue("ann")
 	namesake := other.issue("ann", func(c *x509.Certificate) { c.SerialNumber = ann.cert.SerialNumber })

@@ -13,8 +13,8 @@ func digestPassword(user string) (string, bool) {
 	return password, ok
 }
 
-// TestDigestExample is the example of RFC 2831.
-func TestDigestExample(t *testing.T) {
+// TestDigestMatchesTheRFCExample is the example of RFC 2831.
+func TestDigestMatchesTheRFCExample(t *testing.T) {
 	l := digestLogin{user: "chris", realm: "elwood.innosoft.com", nonce: "OA6MG9tEQGm2hh", cnonce: "OA6MHXh6VqTrRk", uri: "imap/elwood.innosoft.com"}
 	if got := l.response(digestMethod, "secret"); got != "d388dad90d4bbd760a152321f2143af7" {
 		t.Errorf("the client proves %s", got)
@@ -24,7 +24,7 @@ func TestDigestExample(t *testing.T) {
 	}
 }
 
-func TestDigest(t *testing.T) {
+func TestDigestNeedsTheRightPassword(t *testing.T) {
 	for user, password := range digestUsers {
 		got, err := exchange(NewDigestClient(Credentials{User: user, Password: password}, clientNonce), NewDigestServer("n", digestPassword))
 		if got != user || err != nil {
@@ -40,8 +40,8 @@ func TestDigest(t *testing.T) {
 	}
 }
 
-// TestDigestOfJava has the client's message of Java's ZooKeeper, which also says whom it wants to act as.
-func TestDigestOfJava(t *testing.T) {
+// TestDigestServerAcceptsJavasClient has the client's message of Java's ZooKeeper, which also says whom it wants to act as.
+func TestDigestServerAcceptsJavasClient(t *testing.T) {
 	l := digestLogin{user: "alice", realm: digestRealm, nonce: "n", cnonce: "c", uri: digestURI, authzid: "alice"}
 	message := `charset=utf-8,username="alice",realm="zk-sasl-md5",nonce="n",nc=00000001,cnonce="c",digest-uri="zookeeper/zk-sasl-md5",maxbuf=65536,response=` +
 		l.response(digestMethod, "alice-secret") + `,qop=auth,authzid="alice"`
@@ -76,8 +76,8 @@ func TestDigestOfJava(t *testing.T) {
 	}
 }
 
-// TestDigestClient gives the client servers that it must not trust.
-func TestDigestClient(t *testing.T) {
+// TestDigestClientRefusesBadServers gives the client servers that it must not trust.
+func TestDigestClientRefusesBadServers(t *testing.T) {
 	for challenge, want := range map[string]string{
 		`realm="r",algorithm=md5-sess`:                       "no nonce",
 		`realm="r",nonce="n",algorithm=sha`:                  `"sha"`,

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestParseJAAS(t *testing.T) {
+func TestJAASSettingYieldsItsOptions(t *testing.T) {
 	for text, want := range map[string]map[string]string{
 		PlainModule + ` required username="alice" password="secret";`:                    {"username": "alice", "password": "secret"},
 		ScramModule + ` REQUIRED username='a b' password='x"y=z;';`:                      {"username": "a b", "password": `x"y=z;`},
@@ -24,7 +24,7 @@ func TestParseJAAS(t *testing.T) {
 }
 
 // An error says where the mistake is, and shows nothing of a password.
-func TestParseJAASErrors(t *testing.T) {
+func TestJAASErrorsGiveThePositionButNoPassword(t *testing.T) {
 	for text, want := range map[string]string{
 		"":               "no login module",
 		"// only a note": "no login module",
@@ -47,7 +47,7 @@ func TestParseJAASErrors(t *testing.T) {
 	}
 }
 
-func TestParseJAASFile(t *testing.T) {
+func TestJAASFileYieldsItsSections(t *testing.T) {
 	sections, err := ParseJAASFile(`
 /* Kafka's own example, and one with two modules. */
 KafkaServer {

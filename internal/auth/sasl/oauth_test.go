@@ -17,7 +17,7 @@ func known(token string) (string, int64, error) {
 	return "", 0, errors.New("the secret reason")
 }
 
-func TestOAuth(t *testing.T) {
+func TestOAuthNeedsAValidToken(t *testing.T) {
 	for _, test := range []struct{ token, user, told string }{
 		{"alice.", "alice", ""},
 		{"nobody.", "", `{"status":"invalid_token"}`},
@@ -38,7 +38,7 @@ func TestOAuth(t *testing.T) {
 	}
 }
 
-func TestOAuthMessages(t *testing.T) {
+func TestMalformedOAuthMessagesAreRefused(t *testing.T) {
 	for _, test := range []struct {
 		message string
 		ok      bool

@@ -10,7 +10,7 @@ func passwords(user string) (string, bool) {
 	return p, ok
 }
 
-func TestPlain(t *testing.T) {
+func TestPlainNeedsTheRightPassword(t *testing.T) {
 	for _, test := range []struct {
 		message string
 		user    string // "": refused
@@ -38,7 +38,7 @@ func TestPlain(t *testing.T) {
 	}
 }
 
-func TestPlainClient(t *testing.T) {
+func TestPlainClientSendsItsCredentials(t *testing.T) {
 	c, err := NewClient(Plain, Credentials{User: "alice", Password: "alice-secret"}, "")
 	if err != nil {
 		t.Fatal(err)

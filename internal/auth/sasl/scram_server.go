@@ -27,7 +27,7 @@ type scramServer struct {
 	user       string // "" for an unknown user, who fails only in the last step
 	terms      Terms
 	header     string // the GS2 header of the client's first message
-	said       string // the first messages of both sides, which the proofs sign
+	transcript string // the first messages of both sides, which the proofs sign
 	combined   string // the client's nonce followed by the server's nonce
 	steps      int
 }
@@ -98,7 +98,7 @@ func (s *scramServer) first(message string) ([]byte, error) {
 	}
 	s.combined = values[1] + s.nonce
 	answer := fmt.Sprintf("r=%s,s=%s,i=%d", s.combined, encode64(s.credential.Salt), s.credential.Iterations)
-	s.said = bare + "," + answer
+	s.transcript = bare + "," + answer
 	return []byte(answer), nil
 }
 
@@ -122,7 +122,7 @@ func (s *scramServer) final(message string) ([]byte, error) {
 	if values[0] != encode64([]byte(s.header)) || !strings.HasSuffix(values[1], s.combined) {
 		return nil, errors.New("the client's second message does not belong to its first")
 	}
-	signed := s.said + "," + message[:at]
+	signed := s.transcript + "," + message[:at]
 	signature := sign(s.newHash, s.credential.StoredKey, signed)
 	if len(proof) != len(signature) {
 		return nil, fmt.Errorf("%w: the proof has the wrong length", errMessage)

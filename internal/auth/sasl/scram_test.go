@@ -50,7 +50,7 @@ func stored(t testing.TB, mechanism string, users ...string) ScramLookup {
 	}
 }
 
-func TestScramExample(t *testing.T) {
+func TestScramMatchesTheRFCExample(t *testing.T) {
 	server := NewScramServer(ScramSHA256, serverNonce, stored(t, ScramSHA256))
 	client, err := NewClient(ScramSHA256, Credentials{User: "user", Password: "pencil"}, clientNonce)
 	if err != nil {
@@ -87,7 +87,7 @@ func exchange(client Client, server Server) (user string, err error) {
 	return user, err
 }
 
-func TestScramUsers(t *testing.T) {
+func TestScramNeedsTheRightPassword(t *testing.T) {
 	users := []string{"alice", "comma, equals=", "=2C=3D", "Ελένη", "line\nbreak"}
 	for _, mechanism := range []string{ScramSHA256, ScramSHA512} {
 		lookup := stored(t, mechanism, users...)
@@ -113,7 +113,7 @@ func TestScramUsers(t *testing.T) {
 }
 
 // The server accepts an independent SCRAM implementation.
-func TestScramOtherClient(t *testing.T) {
+func TestScramAcceptsAnIndependentClient(t *testing.T) {
 	for mechanism, auth := range map[string]scram.Auth{ScramSHA256: {User: "a=b", Pass: "a=b-secret"}, ScramSHA512: {User: "a=b", Pass: "a=b-secret"}} {
 		client := auth.AsSha256Mechanism()
 		if mechanism == ScramSHA512 {
@@ -135,7 +135,7 @@ func TestScramOtherClient(t *testing.T) {
 }
 
 // Old versions of librdkafka send their own nonce twice in the final message.
-func TestScramNonceTwice(t *testing.T) {
+func TestScramAcceptsARepeatedClientNonce(t *testing.T) {
 	lookup := stored(t, ScramSHA256)
 	credential, _, _ := lookup("user", false)
 	server := NewScramServer(ScramSHA256, serverNonce, lookup)
@@ -155,7 +155,7 @@ func TestScramNonceTwice(t *testing.T) {
 }
 
 // A user that does not exist gets the same messages as a wrong password, and the same salt each time.
-func TestScramUnknownUser(t *testing.T) {
+func TestScramUnknownUserLooksLikeAWrongPassword(t *testing.T) {
 	lookup := stored(t, ScramSHA256, "alice")
 	try := func(name string) (first string, told string) {
 		server := NewScramServer(ScramSHA256, serverNonce, lookup)
@@ -195,7 +195,7 @@ func TestSaltOfUnknownUserLooksLikeARealOne(t *testing.T) {
 	}
 }
 
-func TestScramBadMessages(t *testing.T) {
+func TestMalformedScramMessagesAreRefused(t *testing.T) {
 	first := func(message string) error {
 		_, _, err := NewScramServer(ScramSHA256, serverNonce, stored(t, ScramSHA256)).Next([]byte(message))
 		return err

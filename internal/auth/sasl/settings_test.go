@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestLoginModules(t *testing.T) {
+func TestLoginModulesYieldCredentials(t *testing.T) {
 	plain, err := ParseJAAS(PlainModule + ` required username=admin password=a user_admin=a user_alice=b;`)
 	if err != nil {
 		t.Fatal(err)

@@ -30,11 +30,11 @@ type Client struct {
 // clientConfig is one loaded version of a client's settings and stores.
 type clientConfig struct {
 	*policy
-	verifier        *verifier
-	warnings        warnings
-	keys            []tls.Certificate
-	checkHost       bool
-	ownCertificates bool // set for a self-test; see peer.ownCertificates
+	verifier  *verifier
+	warnings  warnings
+	keys      []tls.Certificate
+	checkHost bool
+	selfTest  bool // see peer.selfTest
 }
 
 // NewClient loads a client's settings and stores. If there is a key store, the client presents its
@@ -124,14 +124,14 @@ func readClient(s Settings, r role, h revocationHistory) (read *clientConfig, er
 // give a Kafka client a different principal.
 func (c *clientConfig) readKeys(s Settings) error {
 	store := s.keyStore()
-	isJavas := !store.given() && c.role == asHTTPSClient
+	isJavas := !store.isSet() && c.role == asHTTPSClient
 	if isJavas {
 		if err := s.checkJavaStoreType(javaKeyStore); err != nil {
 			return err
 		}
 		store = s.javaStore(javaKeyStore)
 	}
-	if !store.given() {
+	if !store.isSet() {
 		return nil
 	}
 	pairs, _, err := c.ownKeys(store, &c.warnings)
@@ -155,7 +155,7 @@ func (c *clientConfig) verify(ctx context.Context, state *tls.ConnectionState, h
 	if err := c.checkSuite(state); err != nil {
 		return err
 	}
-	p := peer{certs: state.PeerCertificates, staple: state.OCSPResponse, keyUsage: x509.KeyUsageDigitalSignature, ownCertificates: c.ownCertificates}
+	p := peer{certs: state.PeerCertificates, staple: state.OCSPResponse, keyUsage: x509.KeyUsageDigitalSignature, selfTest: c.selfTest}
 	if state.Version < tls.VersionTLS13 && strings.HasPrefix(tls.CipherSuiteName(state.CipherSuite), "TLS_RSA_") {
 		p.keyUsage = x509.KeyUsageKeyEncipherment
 	}

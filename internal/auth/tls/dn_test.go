@@ -7,7 +7,7 @@ import (
 )
 
 // The wanted texts are those of Java 17's X500Principal.getName.
-func TestDN(t *testing.T) {
+func TestDNIsFormattedAsInJava(t *testing.T) {
 	for _, c := range []struct {
 		name pkix.Name
 		want string

@@ -18,21 +18,21 @@ type serverHandshake struct {
 	ctx    context.Context
 	// issuers is the client's verified chain without the leaf. unwrapSession restores it from a
 	// session ticket, and verify sets it for the next ticket.
-	issuers []*x509.Certificate
-	shown   *x509.Certificate // the client's certificate, verified or not
+	issuers    []*x509.Certificate
+	clientCert *x509.Certificate // the client's certificate, verified or not
 	// checkedAfterwards is true if the caller of the handshake checks the client's signature scheme at the end.
 	checkedAfterwards bool
-	ownCertificates   bool // set for a self-test; see peer.ownCertificates
+	selfTest          bool // see peer.selfTest
 }
 
-// handshakeKey is the context key under which shakeHands stores the serverHandshake.
+// handshakeKey is the context key under which runHandshake stores the serverHandshake.
 type handshakeKey struct{}
 
-// shakeHands does the server's side of a handshake, and the checks that are possible only at its end.
-func shakeHands(ctx context.Context, conn *tls.Conn, h *serverHandshake) error {
+// runHandshake does the server's side of a handshake, and the checks that are possible only at its end.
+func runHandshake(ctx context.Context, conn *tls.Conn, h *serverHandshake) error {
 	h.checkedAfterwards = true
 	err := conn.HandshakeContext(context.WithValue(ctx, handshakeKey{}, h))
-	if err == nil && h.shown != nil {
+	if err == nil && h.clientCert != nil {
 		state := conn.ConnectionState()
 		err = h.server.checkPeerScheme(&state)
 	}
@@ -40,8 +40,8 @@ func shakeHands(ctx context.Context, conn *tls.Conn, h *serverHandshake) error {
 		return nil
 	}
 	failed := &clientError{err: err}
-	if h.shown != nil {
-		failed.subject = shortName(h.shown.RawSubject)
+	if h.clientCert != nil {
+		failed.subject = shortName(h.clientCert.RawSubject)
 	}
 	return failed
 }
@@ -54,7 +54,7 @@ func (c *serverConfig) forClient(hello *tls.ClientHelloInfo) (*tls.Config, error
 	}
 	h.server, h.ctx = c, hello.Context()
 	restore := c.hideSuites(hello)
-	if out, ok := hello.Conn.(*gatherer); ok {
+	if out, ok := hello.Conn.(*batchingConn); ok {
 		out.beforeNextWrite = restore // the server has chosen the suite by the time of its first write
 	}
 	gets13 := c.config.MaxVersion == tls.VersionTLS13 && slices.Contains(hello.SupportedVersions, tls.VersionTLS13)
@@ -89,8 +89,8 @@ func (h *serverHandshake) verify(state tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
 		return nil // if a certificate is required, crypto/tls has already refused the client
 	}
-	h.shown = state.PeerCertificates[0]
-	p := peer{certs: state.PeerCertificates, keyUsage: x509.KeyUsageDigitalSignature, ownCertificates: h.ownCertificates}
+	h.clientCert = state.PeerCertificates[0]
+	p := peer{certs: state.PeerCertificates, keyUsage: x509.KeyUsageDigitalSignature, selfTest: h.selfTest}
 	if state.DidResume {
 		p.resumed = slices.Concat(p.certs[:1], h.issuers)
 	}

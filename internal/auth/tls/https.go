@@ -54,7 +54,7 @@ func (p httpsPort) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &gatherer{Conn: conn, in: conn}, nil
+	return &batchingConn{Conn: conn, in: conn}, nil
 }
 
 // forbiddenInHTTP2 tells whether a suite of TLS 1.2 lacks an ephemeral key or authenticated encryption (RFC 9113, 9.2.2).

@@ -14,7 +14,7 @@ var (
 )
 
 // javaStore returns the store that Java's properties describe. If they name no file, the store's
-// given method returns false.
+// isSet method returns false.
 func (s Settings) javaStore(j javaStore) *store {
 	path := s.text(j.path)
 	if path == "" || path == "NONE" {

@@ -39,7 +39,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 // Conn is the server's end of a connection.
 type Conn struct {
 	*tls.Conn
-	out    *gatherer
+	out    *batchingConn
 	server *Server
 	watch  revocationWatch
 
@@ -50,7 +50,7 @@ type Conn struct {
 // Accept wraps an accepted connection with TLS. The handshake runs in Authenticate, or with the
 // first read or write.
 func (s *Server) Accept(conn net.Conn) *Conn {
-	out := &gatherer{Conn: conn, in: conn}
+	out := &batchingConn{Conn: conn, in: conn}
 	return &Conn{Conn: tls.Server(out, s.outer), out: out, server: s, accepted: s.current.Load()}
 }
 
@@ -59,7 +59,7 @@ func (c *Conn) IsOutdated() bool { return c.accepted != c.server.current.Load() 
 
 // HandshakeContext does the handshake. Its error has the methods Explanation and Subject, for the log.
 func (c *Conn) HandshakeContext(ctx context.Context) error {
-	err := shakeHands(ctx, c.Conn, &serverHandshake{})
+	err := runHandshake(ctx, c.Conn, &serverHandshake{})
 	if errors.As(err, new(*refusal)) {
 		// crypto/tls may consider the handshake complete, because some checks run after it. Close
 		// the connection so that it cannot be used.
@@ -120,9 +120,9 @@ func (c *Conn) Close() error {
 	return c.out.Conn.Close()
 }
 
-// gatherer batches the TLS records of one Write into one socket write. crypto/tls would write each
+// batchingConn batches the TLS records of one Write into one socket write. crypto/tls would write each
 // record of 16 KB separately.
-type gatherer struct {
+type batchingConn struct {
 	net.Conn
 	in io.Reader
 
@@ -134,7 +134,7 @@ type gatherer struct {
 	beforeNextWrite func() // only the handshake sets it
 }
 
-// buffers pools the buffers of gatherers. Buffers for large writes have their own pool, so that
+// buffers pools the buffers of batchingConns. Buffers for large writes have their own pool, so that
 // only a few buffers grow large.
 type buffers struct{ small, large sync.Pool }
 
@@ -145,9 +145,9 @@ func (b *buffers) of(bytes int) *sync.Pool {
 	return &b.small
 }
 
-func (g *gatherer) Read(b []byte) (int, error) { return g.in.Read(b) }
+func (g *batchingConn) Read(b []byte) (int, error) { return g.in.Read(b) }
 
-func (g *gatherer) hold(pool *sync.Pool) {
+func (g *batchingConn) hold(pool *sync.Pool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.held, _ = pool.Get().(*[]byte)
@@ -156,7 +156,7 @@ func (g *gatherer) hold(pool *sync.Pool) {
 	}
 }
 
-func (g *gatherer) Write(b []byte) (int, error) {
+func (g *batchingConn) Write(b []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.beforeNextWrite != nil {
@@ -170,7 +170,7 @@ func (g *gatherer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func (g *gatherer) flush(pool *sync.Pool) error {
+func (g *batchingConn) flush(pool *sync.Pool) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	held := g.held

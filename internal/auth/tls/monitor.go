@@ -58,7 +58,7 @@ type Monitor struct {
 	timer     *time.Timer // nil until there is an Endpoint
 	reminded  map[string]time.Time
 
-	looking sync.Mutex // held while stores are read, so that Stop can wait; taken before mu
+	reloading sync.Mutex // held while stores are read, so that Stop can wait; taken before mu
 }
 
 // NewMonitor returns a Monitor that does not look at any file until Start.
@@ -93,8 +93,8 @@ func (m *Monitor) Start() {
 
 // Stop stops the monitor, and waits for a running reload.
 func (m *Monitor) Stop() {
-	m.looking.Lock()
-	defer m.looking.Unlock()
+	m.reloading.Lock()
+	defer m.reloading.Unlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.started = false
@@ -109,9 +109,9 @@ func (m *Monitor) watched() (endpoints map[string]Endpoint, started bool) {
 	return maps.Clone(m.endpoints), m.started
 }
 
-func (m *Monitor) look() {
-	m.looking.Lock()
-	defer m.looking.Unlock()
+func (m *Monitor) reloadAll() {
+	m.reloading.Lock()
+	defer m.reloading.Unlock()
 	endpoints, started := m.watched()
 	if !started {
 		return
@@ -145,7 +145,7 @@ func (m *Monitor) remind() {
 	}
 	m.reminded = reminded
 	if m.timer == nil {
-		m.timer = time.AfterFunc(monitorEvery, m.look)
+		m.timer = time.AfterFunc(monitorEvery, m.reloadAll)
 		return
 	}
 	m.timer.Reset(monitorEvery)

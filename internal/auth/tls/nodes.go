@@ -19,7 +19,7 @@ func NewNodeServer(s Settings, log *slog.Logger) (*Server, error) {
 }
 
 // HasKeyStore tells whether the settings name a key store.
-func (s Settings) HasKeyStore() bool { return s.keyStore().given() }
+func (s Settings) HasKeyStore() bool { return s.keyStore().isSet() }
 
 // Client returns the client of a server from NewNodeServer.
 func (s *Server) Client() *Client { return &Client{server: s, log: s.log} }
@@ -88,10 +88,10 @@ func tryHandshake(client *clientConfig, server *serverConfig) error {
 	go func() {
 		defer far.closeWrite()
 		config := &tls.Config{GetConfigForClient: server.forClient}
-		served <- shakeHands(context.Background(), tls.Server(far, config), &serverHandshake{ownCertificates: true})
+		served <- runHandshake(context.Background(), tls.Server(far, config), &serverHandshake{selfTest: true})
 	}()
 	withoutHost := *client
-	withoutHost.checkHost, withoutHost.ownCertificates = false, true
+	withoutHost.checkHost, withoutHost.selfTest = false, true
 	_, clientErr := withoutHost.connect(context.Background(), near, "")
 	near.closeWrite()
 	serverErr := <-served

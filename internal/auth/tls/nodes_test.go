@@ -12,7 +12,7 @@ import (
 )
 
 // Changed settings of a listener between nodes must work with the old ones in both directions.
-func TestChangeBetweenNodes(t *testing.T) {
+func TestChangeBetweenNodesMustWorkWithOldSettings(t *testing.T) {
 	old, next := newAuthority(nil, "old"), newAuthority(nil, "next")
 	trustBoth := []string{"ssl.truststore.certificates", certificatesPEM(old, next)}
 	ofOld, ofNext := newIdentity(old, "node"), newIdentity(next, "node")
@@ -54,7 +54,7 @@ func TestNodeCatchesUpWithDynamicSettings(t *testing.T) {
 }
 
 // A file that would cut the node off is used neither by its server nor by its client. One that is not valid yet is used when it is.
-func TestChangedFileBetweenNodes(t *testing.T) {
+func TestFileThatWouldCutTheNodeOffIsNotUsed(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		root := newAuthority(nil, "root")
 		first := newIdentity(root, "node")
@@ -90,7 +90,7 @@ func TestChangedFileBetweenNodes(t *testing.T) {
 
 // Files that work with themselves are used, as a restart would use them. Otherwise the node would go on trusting an authority that was
 // removed, and showing a certificate until it has expired.
-func TestBothFilesChangeBetweenNodes(t *testing.T) {
+func TestFilesThatWorkWithEachOtherAreUsed(t *testing.T) {
 	old, next := newIdentity(nil, "node"), newIdentity(nil, "node")
 	path := filepath.Join(t.TempDir(), "node.pem")
 	writeStore(t, path, old.storePEM())

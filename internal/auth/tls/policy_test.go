@@ -33,7 +33,7 @@ func only12(suites ...uint16) func(*tls.Config) {
 }
 
 // A listener uses what its lists allow and nothing else, and warns of entries that it cannot use.
-func TestWhatAListenerAllows(t *testing.T) {
+func TestListenerUsesOnlyAllowedAlgorithms(t *testing.T) {
 	own := newIdentity(nil, "server")
 	usual := func(*tls.Config) {}
 	for _, c := range []struct {
@@ -107,7 +107,7 @@ func TestWarningIsLoggedOnce(t *testing.T) {
 	}
 }
 
-func TestWhatAClientAllows(t *testing.T) {
+func TestClientUsesOnlyAllowedAlgorithms(t *testing.T) {
 	root := newAuthority(nil, "root")
 	own := newIdentity(root, "server")
 	for _, c := range []struct {
@@ -128,7 +128,7 @@ func TestWhatAClientAllows(t *testing.T) {
 }
 
 // A client with one suite of TLS 1.3 gets it from a server of this package, and leaves a server that chooses another.
-func TestClientWithOneSuiteOfTLS13(t *testing.T) {
+func TestClientEnforcesItsTLS13Suite(t *testing.T) {
 	root := newAuthority(nil, "root")
 	own := newIdentity(root, "server")
 	client := mustClient(t, settingsOf(nil, root, "ssl.cipher.suites", aes256))
@@ -139,7 +139,7 @@ func TestClientWithOneSuiteOfTLS13(t *testing.T) {
 	wantError(t, "a server that prefers another suite", err, "set the same suites on both sides")
 }
 
-func TestSignatureSchemes(t *testing.T) {
+func TestSignatureSchemesAreEnforced(t *testing.T) {
 	own := certify(nil, "both", shortRSAKey())
 	schemes := func(side, list string) map[string]string {
 		return settingsOf(own, own, "jdk.tls."+side+".SignatureSchemes", list)
@@ -171,7 +171,7 @@ func TestTicketsCanBeTurnedOff(t *testing.T) {
 }
 
 // Of several keys each side shows one that the other can use.
-func TestChoiceAmongKeys(t *testing.T) {
+func TestEachSidePresentsAKeyThatThePeerCanUse(t *testing.T) {
 	root, other := newAuthority(nil, "root"), newAuthority(nil, "other")
 	forOutside := func(c *x509.Certificate) { c.DNSNames = []string{"outside.test"} }
 	forClients := func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} }
@@ -205,7 +205,7 @@ func TestChoiceAmongKeys(t *testing.T) {
 }
 
 // The listener of an HTTP server chooses an allowed suite too, also if it must ask for a second ClientHello.
-func TestHTTPSWithOneSuiteOfTLS13(t *testing.T) {
+func TestHTTPSChoosesAnAllowedTLS13Suite(t *testing.T) {
 	server := quietServer(t, settingsOf(newIdentity(nil, "server"), nil, "ssl.cipher.suites", aes256, "jdk.tls.namedGroups", "secp384r1"))
 	near, far := memoryPipe()
 	go func() {

@@ -6,7 +6,7 @@ import (
 )
 
 // The names are those of Apache Kafka 4.4.0's SslPrincipalMapper. A wanted text that begins with "!" is part of an error.
-func TestPrincipalRules(t *testing.T) {
+func TestPrincipalRulesMatchKafka(t *testing.T) {
 	for _, c := range [][3]string{
 		{"", "CN=x,O=y", "CN=x,O=y"},
 		{"RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/,DEFAULT", "CN=serviceuser,OU=ServiceUsers,O=Unknown", "serviceuser"},

@@ -24,7 +24,7 @@ type store struct {
 	warnings []string // warnings collected while loading the store
 }
 
-func (s *store) given() bool { return s.path != "" || s.certs != "" || s.key != "" }
+func (s *store) isSet() bool { return s.path != "" || s.certs != "" || s.key != "" }
 
 func (s *store) isJavas() bool { return strings.HasPrefix(s.setting, "javax.") }
 
@@ -39,7 +39,7 @@ func (s *store) source() string {
 	return s.setting + ".location=" + s.path
 }
 
-func (s *store) wrong(err error) error { return fmt.Errorf("%s: %w", s.source(), err) }
+func (s *store) wrapError(err error) error { return fmt.Errorf("%s: %w", s.source(), err) }
 
 func (s *store) warn(warnings ...string) {
 	for _, warning := range warnings {
@@ -62,7 +62,7 @@ func (s *store) content() keystore.Store {
 func (s *store) keyPairs() ([]tls.Certificate, error) {
 	pairs, warnings, err := s.content().Keys()
 	if err != nil {
-		return nil, s.wrong(err)
+		return nil, s.wrapError(err)
 	}
 	if s.path != "" && (s.key != "" || s.certs != "") {
 		s.warn("ssl.keystore.key and ssl.keystore.certificate.chain are not used, because there is a file; remove one of the two")
@@ -74,11 +74,11 @@ func (s *store) keyPairs() ([]tls.Certificate, error) {
 // trusted loads the certificates that the store trusts for peers with the given usage.
 func (s *store) trusted(usage x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	if s.path != "" && s.certs != "" {
-		return nil, s.wrong(errors.New("ssl.truststore.certificates is set too, so it is not clear whom to trust; remove one of the two"))
+		return nil, s.wrapError(errors.New("ssl.truststore.certificates is set too, so it is not clear whom to trust; remove one of the two"))
 	}
 	certs, warnings, err := s.content().Trusted(usage)
 	if err != nil {
-		return nil, s.wrong(err)
+		return nil, s.wrapError(err)
 	}
 	s.warn(warnings...)
 	return certs, nil

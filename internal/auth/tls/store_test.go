@@ -15,7 +15,7 @@ func corpusFile(name string) string {
 }
 
 // A key store that serves as a trust store lets in its own certificate, and no other of its authority. The log says so.
-func TestKeyStoreAsTrustStore(t *testing.T) {
+func TestKeyStoreAsTrustStoreTrustsOnlyItsOwnCertificate(t *testing.T) {
 	for _, name := range []string{"openssl-default.p12", "keytool.p12", "keytool.jks", "keytool.jceks"} {
 		var log kit.Buffer
 		server := mustServer(t, &log, props("ssl.client.auth", "required",

@@ -76,7 +76,7 @@ var trustStores = map[string]map[string]string{
 }
 
 // Every form of store that people have works at either end, also for the certificates of clients.
-func TestStores(t *testing.T) {
+func TestEveryStoreFormatWorksAtBothEnds(t *testing.T) {
 	inline := props("ssl.keystore.type", "PEM", "ssl.keystore.certificate.chain", read(t, "server.pem"), "ssl.keystore.key", read(t, "server.pem"))
 	serverStores["in the properties"] = inline
 	trustStores["in the properties"] = props("ssl.truststore.type", "PEM", "ssl.truststore.certificates", read(t, "ca.pem"))
@@ -109,7 +109,7 @@ func TestStores(t *testing.T) {
 }
 
 // What is wrong with a store or a setting is named, with the setting.
-func TestWrongSettings(t *testing.T) {
+func TestWrongSettingsAreRefusedByName(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty")
 	if err := os.WriteFile(empty, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -167,7 +167,7 @@ func mustClient(t *testing.T, settings map[string]string) *Client {
 }
 
 // A client that cannot connect is told the cause.
-func TestHandshakeErrors(t *testing.T) {
+func TestHandshakeErrorsNameTheCause(t *testing.T) {
 	pem := props("ssl.keystore.location", file("server.pem"), "ssl.keystore.type", "PEM", "ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM")
 	server := mustServer(t, new(kit.Buffer), pem)
 	trust := props("ssl.truststore.location", file("ca.pem"), "ssl.truststore.type", "PEM")
@@ -207,7 +207,7 @@ func TestHandshakeErrors(t *testing.T) {
 }
 
 // A store whose file has changed is used for the next connections, unless it is for somebody else.
-func TestStoresChange(t *testing.T) {
+func TestChangedStoreIsUsedForNewConnections(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "server.pem")
 	write := func(text string, at time.Time) {
 		t.Helper()

@@ -73,7 +73,7 @@ func newVerifier(s Settings, p *policy, h revocationHistory, w *warnings) (v *ve
 func (v *verifier) readTrust(s Settings, w *warnings) (err error) {
 	store := s.trustStore()
 	v.trustStore = store.setting
-	if !store.given() {
+	if !store.isSet() {
 		if err := s.checkNoTrustStore(v.usage); err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func (v *verifier) readTrust(s Settings, w *warnings) (err error) {
 		}
 		store, v.trustStore = s.javaStore(javaTrustStore), javaTrustStore.path
 	}
-	if !store.given() {
+	if !store.isSet() {
 		w.add("%s=NONE trusts no certificate; set ssl.truststore.location", javaTrustStore.path)
 	} else if v.trusted, err = store.trusted(v.usage); err != nil {
 		return err
@@ -104,10 +104,10 @@ type peer struct {
 	resumed  []*x509.Certificate // the verified chain of a resumed session; nil in a full handshake
 	staple   []byte              // the OCSP answer that a server has sent
 	keyUsage x509.KeyUsage       // the key usage that this handshake needs of the peer's key
-	// ownCertificates is true in a self-test, where the node tries its settings in an in-memory
+	// selfTest is true in a self-test, where the node tries its settings in an in-memory
 	// handshake. A self-test skips online revocation checks, because its result must not depend on
 	// the network, and it admits no real peer.
-	ownCertificates bool
+	selfTest bool
 }
 
 // verify verifies a peer's certificates, and returns a chain from the leaf to a trust anchor.
@@ -130,7 +130,7 @@ func (v *verifier) verify(ctx context.Context, p peer) ([]*x509.Certificate, err
 	if accepted == nil {
 		return nil, first
 	}
-	if p.ownCertificates {
+	if p.selfTest {
 		return accepted[0], v.checkOwn(accepted)
 	}
 	// With several valid chains, the peer does not depend on any single CA.

@@ -137,7 +137,7 @@ func TestNoCheckOfAChainIsLost(t *testing.T) {
 }
 
 // Certificates that Java accepts are accepted where that is safe, and otherwise the cause is named.
-func TestCertificatesThatJavaAccepts(t *testing.T) {
+func TestCertificatesThatJavaAcceptsAreAcceptedIfSafe(t *testing.T) {
 	root := newAuthority(nil, "root")
 	middle := newAuthority(root, "middle")
 	leaf, plain, oldRoot := newIdentity(middle, "ann"), newIdentity(nil, "plain root"), newAuthority(nil, "old root", expired)
@@ -162,7 +162,7 @@ func TestCertificatesThatJavaAccepts(t *testing.T) {
 	})
 }
 
-func TestDisabledAlgorithmsInCertificates(t *testing.T) {
+func TestDisabledAlgorithmsInCertificatesAreRefused(t *testing.T) {
 	const inChains = "jdk.certpath.disabledAlgorithms"
 	root, rsaRoot := newAuthority(nil, "root"), certify(nil, "root", shortRSAKey(), asAuthority)
 	leaf, belowRSA, p384 := newIdentity(root, "ann"), newIdentity(rsaRoot, "ann"), certify(root, "ann", curveKey(elliptic.P384()))
@@ -179,7 +179,7 @@ func TestDisabledAlgorithmsInCertificates(t *testing.T) {
 	})
 }
 
-func TestNameOfTheServer(t *testing.T) {
+func TestServerCertificateMustMatchTheHost(t *testing.T) {
 	for _, c := range []struct {
 		commonName string
 		names      []string
@@ -199,7 +199,7 @@ func TestNameOfTheServer(t *testing.T) {
 }
 
 // Java's trust store counts where Kafka's is not set, and is never replaced by the system's.
-func TestJavaTrustStore(t *testing.T) {
+func TestJavaTrustStoreIsTheFallback(t *testing.T) {
 	root, other := newAuthority(nil, "root"), newAuthority(nil, "other")
 	path := filepath.Join(t.TempDir(), "ca.pem")
 	writeStore(t, path, certificatesPEM(root))
@@ -221,7 +221,7 @@ func TestJavaTrustStore(t *testing.T) {
 }
 
 // Only a client of HTTPS shows the key of Java's key store.
-func TestJavaKeyStore(t *testing.T) {
+func TestOnlyHTTPSClientsUseJavasKeyStore(t *testing.T) {
 	root := newAuthority(nil, "root")
 	path := filepath.Join(t.TempDir(), "own.pem")
 	writeStore(t, path, newIdentity(root, "ann").storePEM())

@@ -3,7 +3,7 @@ package token
 import "testing"
 
 // The HMAC is HmacSHA512 in Java, and openssl dgst -sha512 -hmac.
-func TestPassword(t *testing.T) {
+func TestPasswordIsHMACSHA512OfTheID(t *testing.T) {
 	const want = "FL1vSEX7VEqrydUg4RDY3QX30fR6PfXOUDjvpbBvVXnrLgkDC+WHZv3oA4upXjzIQYbuRZGL7wt08931nOp8dw=="
 	if got := Password("the secret of all tokens", "lE46rfFaTC2yvCVHfafFOQ"); got != want {
 		t.Errorf("%s, want %s", got, want)

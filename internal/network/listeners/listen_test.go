@@ -38,7 +38,7 @@ func newSet(t *testing.T) *Set {
 	return s
 }
 
-func TestPortHolder(t *testing.T) {
+func TestErrorNamesTheHolderOfAPort(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -63,7 +63,7 @@ func TestPortHolder(t *testing.T) {
 	}
 }
 
-func TestListenErrors(t *testing.T) {
+func TestListenErrorsAreExplained(t *testing.T) {
 	for _, c := range []struct {
 		l    config.Listener
 		want string

@@ -263,7 +263,7 @@ func TestIdleConnectionStays(t *testing.T) {
 }
 
 // A peer that reads nothing must neither make this node's memory grow nor block the senders.
-func TestPeerThatDoesNotRead(t *testing.T) {
+func TestPeerThatDoesNotReadBlocksNoSender(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, _ := connect(t, peer.Options{})
 		req := kmsg.NewPtrMetadataRequest()
@@ -295,7 +295,7 @@ func TestPeerThatDoesNotRead(t *testing.T) {
 
 // On a real socket, Send writes directly. The writer goroutine sends the remaining bytes, in
 // request order.
-func TestSendOverASocket(t *testing.T) {
+func TestPartialWritesKeepRequestsInOrder(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -431,7 +431,7 @@ func TestFetchedKeepsItsRecordsUntilRelease(t *testing.T) {
 }
 
 // An old peer answers our version of ApiVersions in version 0.
-func TestPeerThatKnowsOnlyOldApiVersions(t *testing.T) {
+func TestDialFallsBackToApiVersionsZero(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
@@ -475,7 +475,7 @@ func TestDialGivesUp(t *testing.T) {
 	})
 }
 
-func TestIsRefused(t *testing.T) {
+func TestRefusedConnectionIsRecognized(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -493,7 +493,7 @@ func TestIsRefused(t *testing.T) {
 }
 
 // A response whose counts lie costs neither memory nor time.
-func TestLyingResponse(t *testing.T) {
+func TestResponseWithFalseCountsCostsLittle(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		c, r := connect(t, peer.Options{})
 		go func() {

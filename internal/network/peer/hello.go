@@ -173,11 +173,11 @@ func (i *Identity) readFrom(b []byte) error {
 	if len(b) == 0 {
 		return nil // an older version, which does not send the remaining fields
 	}
-	return i.readPast(b)
+	return i.readOptionalFields(b)
 }
 
-// readPast decodes Voters and the fields after it.
-func (i *Identity) readPast(b []byte) (err error) {
+// readOptionalFields decodes Voters and the fields after it.
+func (i *Identity) readOptionalFields(b []byte) (err error) {
 	if i.Voters, b, err = readIDs(b); err != nil {
 		return err
 	}

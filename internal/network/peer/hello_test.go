@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestHello(t *testing.T) {
+func TestHelloSurvivesARoundTrip(t *testing.T) {
 	id := Identity{ClusterID: "c", NodeID: -1, DirectoryID: [16]byte{1}, Process: [16]byte{2}, Controller: true, ClockMs: -5,
 		HasPast: true, Voters: []int32{1, 2, 3}, Newcomers: []int32{3}, SeenOffset: 7, SeenEpoch: 2, SeenTimestampMs: 9, Quorum: []int32{2}}
 	for _, more := range []string{"", "later fields"} {
@@ -17,8 +17,8 @@ func TestHello(t *testing.T) {
 	}
 }
 
-// TestHelloOfAnOlderVersion: a message that ends after the clock is read, and says nothing of voters.
-func TestHelloOfAnOlderVersion(t *testing.T) {
+// TestHelloOfAnOlderVersionIsRead: a message that ends after the clock is read, and says nothing of voters.
+func TestHelloOfAnOlderVersionIsRead(t *testing.T) {
 	id := Identity{ClusterID: "c", NodeID: 2, HasLog: true, ClockMs: 5}
 	old := (&HelloResponse{Identity: id}).AppendTo(nil)[:2+1+4+16+16+1+8]
 	var resp HelloResponse

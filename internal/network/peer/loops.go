@@ -142,7 +142,7 @@ func decode(p pending, body []byte) (err error) {
 		}
 	}
 	if r, ok := p.resp.(versionsResponse); ok {
-		r.look(body)
+		r.detectVersionZero(body)
 	}
 	if p.resp.Key() < FirstPrivateKey {
 		// kmsg allocates memory for an array according to its length field, so check that first.

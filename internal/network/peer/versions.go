@@ -99,9 +99,9 @@ func (r versionsRequest) ResponseKind() kmsg.Response {
 
 type versionsResponse struct{ *kmsg.ApiVersionsResponse }
 
-// look switches the response to version 0 if body contains UNSUPPORTED_VERSION. The error code is
+// detectVersionZero switches the response to version 0 if body contains UNSUPPORTED_VERSION. The error code is
 // the first field in all versions.
-func (r versionsResponse) look(body []byte) {
+func (r versionsResponse) detectVersionZero(body []byte) {
 	if len(body) >= 2 && int16(binary.BigEndian.Uint16(body)) == kerr.UnsupportedVersion.Code {
 		r.SetVersion(0)
 	}

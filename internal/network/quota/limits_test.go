@@ -3,7 +3,7 @@ package quota
 import "testing"
 
 // Each of Kafka's eight levels goes before the next ones. The levels with a client id count for each id of a user on its own.
-func TestPrecedence(t *testing.T) {
+func TestQuotasFollowKafkasPrecedence(t *testing.T) {
 	ann, app, all := Part{Name: "ann"}, Part{Name: "app"}, Part{Default: true}
 	client := Client{"ann", "app"}
 	levels := []struct {
@@ -32,7 +32,7 @@ func TestPrecedence(t *testing.T) {
 }
 
 // Quotas of client ids do not hold for a client without one.
-func TestClientWithoutID(t *testing.T) {
+func TestClientWithoutIDHasOnlyUserQuotas(t *testing.T) {
 	all := Part{Default: true}
 	l := Limits{{all, all}: 1, {Client: all}: 2, {Part{Name: "ann"}, all}: 3}
 	if limit, _, ok := l.find(Client{User: "ann"}); ok {

@@ -13,7 +13,7 @@ import (
 // is set, counting costs one atomic load.
 type Meter struct {
 	window  Window
-	longest time.Duration
+	maxWait time.Duration
 
 	// limits is nil if no quota is set. Each update stores a new pointer, even to the same map,
 	// which invalidates the lookups that Accounts have cached.
@@ -26,9 +26,9 @@ type Meter struct {
 	prune int // number of rates at which the expired ones are removed
 }
 
-// NewMeter returns a meter without quotas. longest caps the throttle time; 0 means no cap.
-func NewMeter(w Window, longest time.Duration) *Meter {
-	return &Meter{window: w, longest: longest, rates: map[Client]*Rate{}, prune: minPrune}
+// NewMeter returns a meter without quotas. maxWait caps the throttle time; 0 means no cap.
+func NewMeter(w Window, maxWait time.Duration) *Meter {
+	return &Meter{window: w, maxWait: maxWait, rates: map[Client]*Rate{}, prune: minPrune}
 }
 
 // Update applies [Limits.Update] to the meter's limits. Usage that was recorded earlier still
@@ -117,8 +117,8 @@ func (m *Meter) count(a *Account, c Client, value float64, now time.Time, mayRef
 		return 0, limit*over.Seconds() - sum, true
 	}
 	wait = r.Wait(limit, now)
-	if m.longest > 0 {
-		wait = min(wait, m.longest)
+	if m.maxWait > 0 {
+		wait = min(wait, m.maxWait)
 	}
 	if mayRefuse && wait > 0 {
 		r.Add(-value, now)

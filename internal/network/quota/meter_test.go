@@ -11,7 +11,7 @@ import (
 
 func ofAll(limit float64) Limits { return Limits{{User: Part{Default: true}}: limit} }
 
-func TestMeter(t *testing.T) {
+func TestMeterThrottlesAboveTheQuota(t *testing.T) {
 	m, ann, bob := NewMeter(kafkas, 0), Client{"ann", "a"}, Client{"bob", "a"}
 	if m.IsOn() || m.Count(ann, 1e12, begin) != 0 {
 		t.Error("there is a limit without a quota")
@@ -37,7 +37,7 @@ func TestMeter(t *testing.T) {
 }
 
 // A client that asks gets nothing above its limit, and is not charged for it.
-func TestMeterAsk(t *testing.T) {
+func TestRefusedAskIsNotCharged(t *testing.T) {
 	m, ann := NewMeter(kafkas, 0), Client{User: "ann"}
 	m.setLimits(ofAll(100))
 	if most, ok := m.Most(ann); most != 1000 || !ok {
@@ -62,7 +62,7 @@ func TestMeterAsk(t *testing.T) {
 	}
 }
 
-func TestMeterLongestWait(t *testing.T) {
+func TestThrottleTimeIsCapped(t *testing.T) {
 	m := NewMeter(kafkas, time.Second)
 	m.setLimits(ofAll(1))
 	if wait := m.Count(Client{User: "ann"}, 1e6, begin); wait != time.Second {
@@ -71,7 +71,7 @@ func TestMeterLongestWait(t *testing.T) {
 }
 
 // The meter frees the memory of clients that have become idle.
-func TestMeterForgets(t *testing.T) {
+func TestMeterForgetsIdleClients(t *testing.T) {
 	m := NewMeter(kafkas, 0)
 	m.setLimits(ofAll(1))
 	for i := range kit.Size(10_000, 100_000) {

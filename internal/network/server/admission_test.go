@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestConnectionsPerIP(t *testing.T) {
+func TestConnectionsPerIPAreLimited(t *testing.T) {
 	ts := start(t, map[string]string{"max.connections.per.ip": "3"})
 	for range 3 {
 		ask(ts.dial())
@@ -26,7 +26,7 @@ func TestConnectionsPerIP(t *testing.T) {
 }
 
 // A connection above max.connections waits until another one closes, or until the limit is raised.
-func TestMaxConnections(t *testing.T) {
+func TestConnectionAboveTheLimitWaits(t *testing.T) {
 	ts := start(t, map[string]string{"max.connections": "2"})
 	first := ts.dial()
 	ask(first)
@@ -94,7 +94,7 @@ func TestMaxConnectionsExemptsBrokers(t *testing.T) {
 }
 
 // A listener can have its own limits.
-func TestListenerMaxConnections(t *testing.T) {
+func TestListenerHasItsOwnConnectionLimit(t *testing.T) {
 	ts, at := twoListeners(t, map[string]string{"listener.name.plaintext.max.connections": "1"})
 	first := at("PLAINTEXT")
 	ask(first)
@@ -113,7 +113,7 @@ func TestListenerMaxConnections(t *testing.T) {
 }
 
 // If an address opens connections too fast, the next one is closed after a delay. Other addresses can connect.
-func TestAddressConnectionRate(t *testing.T) {
+func TestAddressAboveItsRateIsDisconnected(t *testing.T) {
 	ts := start(t, map[string]string{"quota.window.num": "2"})
 	ts.SetIPQuotas(map[string]int{"localhost": 3, "10.1.2.3": 1})
 	kit.Until(t, "the name is resolved", func() bool {
@@ -135,7 +135,7 @@ func TestAddressConnectionRate(t *testing.T) {
 }
 
 // Connections above max.connection.creation.rate wait, and are then served.
-func TestBrokerConnectionRate(t *testing.T) {
+func TestConnectionsAboveTheBrokersRateWait(t *testing.T) {
 	ts, at := twoListeners(t, map[string]string{"quota.window.num": "2", "max.connection.creation.rate": "2"})
 	for range 2 {
 		ask(at("PLAINTEXT"))
@@ -152,7 +152,7 @@ func TestBrokerConnectionRate(t *testing.T) {
 }
 
 // A listener can have its own rate.
-func TestListenerConnectionRate(t *testing.T) {
+func TestListenerHasItsOwnConnectionRate(t *testing.T) {
 	ts, at := twoListeners(t, map[string]string{"quota.window.num": "2", "listener.name.inside.max.connection.creation.rate": "2"})
 	for range 20 {
 		ask(at("PLAINTEXT"))

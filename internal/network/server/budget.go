@@ -110,7 +110,7 @@ type connBudget struct {
 // already read.
 func (c *connBudget) Acquire(n int, begun bool) (held int, err error) {
 	if c.conn.mustLogIn() {
-		return 0, c.conn.chargeLogin(max(n, leastLoginBytes))
+		return 0, c.conn.chargeLogin(max(n, minLoginCharge))
 	}
 	if c.conn.server.limits.Load().queuedMaxBytes <= 0 {
 		return 0, nil

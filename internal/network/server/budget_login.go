@@ -14,8 +14,8 @@ const (
 	// freeLoginBytes is what each connection may use outside the budget. A usual handshake and login need less, so any number of
 	// clients can reconnect at once. max.connections limits this memory.
 	freeLoginBytes = 16 << 10
-	// leastLoginBytes is the minimum charge for a request, because its answer needs memory until the client reads it.
-	leastLoginBytes = 1 << 10
+	// minLoginCharge is the minimum charge for a request, because its answer needs memory until the client reads it.
+	minLoginCharge = 1 << 10
 )
 
 var errLoginBudget = errors.New("the clients that have not logged in have sent too much together (16 MiB), and this one has sent the most")

@@ -9,7 +9,7 @@ import (
 
 // Requests that already hold a part of the memory budget go first. If they waited behind others, none of them could
 // finish.
-func TestBudgetOrderAndCancel(t *testing.T) {
+func TestRequestsThatHoldMemoryGoFirst(t *testing.T) {
 	b := newBudget(100)
 	background := context.Background()
 	ctx, cancel := context.WithCancel(background)

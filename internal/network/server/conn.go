@@ -59,7 +59,7 @@ type Conn struct {
 	loginBytes int
 	refused    bool // a login has failed; used only by the reader
 
-	ofNode     atomic.Bool            // the peer is another node
+	fromNode   atomic.Bool            // the peer is another node
 	mutedUntil atomic.Int64           // time since Server.began until which nothing is read; 0: the client is not muted
 	mutedAs    atomic.Pointer[string] // the principal when the connection was muted, for metrics
 	// writes counts socket writes, to sample their duration. Only the goroutine that has the right
@@ -348,7 +348,7 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	} else {
 		r = new(Request)
 	}
-	c.server.reached(&stats.Decoded, began)
+	c.server.recordStage(&stats.Decoded, began)
 	r.Body, r.pooled, r.began = req, served && api.Pooled, began
 	r.Key, r.Version, r.CorrelationID, r.ClientID, r.Conn, r.frame, r.work = h.Key, h.Version, h.CorrelationID, h.ClientID, c, *frame, work
 	if !served {
@@ -369,7 +369,7 @@ func (c *Conn) dispatch(frame *wire.Frame) error {
 	}
 	err = c.serve(api, r)
 	work.end()
-	c.server.reached(&stats.Handled, began)
+	c.server.recordStage(&stats.Handled, began)
 	if err != nil {
 		return err
 	}
@@ -392,7 +392,7 @@ func (c *Conn) serve(api *API, r *Request) (err error) {
 		// Mark the connection only after authorization. Otherwise any client could escape its
 		// quotas by sending one inter-node request.
 		if api.Internode {
-			c.ofNode.Store(true)
+			c.fromNode.Store(true)
 		}
 		api.Serve(c.ctx, r)
 	}

@@ -80,7 +80,7 @@ func TestBadInputIsLoggedOnce(t *testing.T) {
 
 // Half-open connections, in the middle of a length or of a frame, use little memory and are closed when they were idle
 // for too long.
-func TestHalfOpenConnections(t *testing.T) {
+func TestHalfOpenConnectionsAreCheapAndTimeOut(t *testing.T) {
 	n := kit.Size(300, 2000)
 	ts := start(t, map[string]string{"connections.max.idle.ms": "20000"}) // enough time to open all of them
 	var before, after runtime.MemStats
@@ -170,7 +170,7 @@ func TestHalfFramesReleaseTheBudget(t *testing.T) {
 }
 
 // The system sizes the receive buffer, unless socket.receive.buffer.bytes is set.
-func TestReceiveBuffer(t *testing.T) {
+func TestSystemSizesTheReceiveBufferByDefault(t *testing.T) {
 	b := start(t, nil)
 	for _, want := range []int{-1, 65536} {
 		values := b.live.Load()
@@ -186,7 +186,7 @@ func TestReceiveBuffer(t *testing.T) {
 	}
 }
 
-func TestRandomBytes(t *testing.T) {
+func TestServerSurvivesRandomBytes(t *testing.T) {
 	t.Parallel()
 	ts := start(t, map[string]string{"connections.max.idle.ms": "3000"})
 	t.Logf("seed %d", kit.Seed())
@@ -209,7 +209,7 @@ func TestRandomBytes(t *testing.T) {
 }
 
 // With connections.max.idle.ms=-1 a connection may be idle, and a request may take any time to arrive.
-func TestNoIdleTimeout(t *testing.T) {
+func TestIdleTimeoutCanBeTurnedOff(t *testing.T) {
 	ts := start(t, map[string]string{"connections.max.idle.ms": "-1"})
 	kit.Do[*kmsg.ProduceResponse](ts.dial(), produce(1<<20))
 	kit.Bubble(t, func(t *testing.T) {

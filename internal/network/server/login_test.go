@@ -24,7 +24,7 @@ func (onlyAlice) Begin(string) sasl.Server {
 }
 
 // A client may log in again after a second, with the same mechanism.
-func TestLoginAgainAfter(t *testing.T) {
+func TestClientMayLogInAgainAfterASecond(t *testing.T) {
 	var rules Login = onlyAlice{}
 	var results []LoginResult
 	s := &Server{login: func(string) Login { return rules }, log: slog.New(slog.DiscardHandler)}
@@ -80,7 +80,7 @@ func (p pipes) Accept() (net.Conn, error) {
 }
 
 // A client that never logs in cannot keep its connection.
-func TestStalledLogin(t *testing.T) {
+func TestStalledLoginIsDisconnected(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		values, _, err := config.ParseBroker(map[string]string{"node.id": "1"})
 		if err != nil {

@@ -24,7 +24,7 @@ type TimeQuota interface {
 // Mute stops reading requests from the client for d. Requests that were already read are still
 // answered. Connections from other nodes are never muted, because their heartbeats must arrive.
 func (c *Conn) Mute(d time.Duration) {
-	if c.ofNode.Load() {
+	if c.fromNode.Load() {
 		return
 	}
 	c.mutedAs.Store(new(c.principal))

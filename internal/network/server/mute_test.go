@@ -25,7 +25,7 @@ func (ts *testServer) only() (c *Conn) {
 }
 
 // Requests of a muted client wait, also those that were already read.
-func TestMute(t *testing.T) {
+func TestRequestsOfAMutedClientWait(t *testing.T) {
 	ts := start(t, nil)
 	muted := ts.dial()
 	ask(muted)
@@ -125,7 +125,7 @@ func (s *slow) IsOn() bool { return s.on }
 func (s *slow) Count(*Request, time.Duration) time.Duration { return 100 * time.Millisecond }
 
 // The throttle time of a response is the longest that applies, and the connection is muted for it.
-func TestThrottleTime(t *testing.T) {
+func TestLongestThrottleTimeApplies(t *testing.T) {
 	ts := start(t, nil)
 	quota := &slow{}
 	ts.quota = quota

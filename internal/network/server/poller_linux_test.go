@@ -72,7 +72,7 @@ func TestBusyConnectionIsSuspendedAfterAPause(t *testing.T) {
 }
 
 // A connection becomes busy by requests in quick succession, and not by rare ones.
-func TestPace(t *testing.T) {
+func TestFrequentRequestsMarkAConnectionBusy(t *testing.T) {
 	for every, want := range map[time.Duration]bool{time.Millisecond: true, 500 * time.Millisecond: true, 3 * time.Second: false} {
 		var p pace
 		for i := range time.Duration(2 * busyWaits) {

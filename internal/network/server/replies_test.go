@@ -78,7 +78,7 @@ func TestRepliesKeepTheirOrder(t *testing.T) {
 
 // While the reader processes requests, it writes the finished responses itself before it waits. While it waits, the
 // goroutine that finishes a response writes.
-func TestRightToWrite(t *testing.T) {
+func TestExactlyOneGoroutineGetsTheRightToWrite(t *testing.T) {
 	q := queue()
 	first, second, third := q.add(false), q.add(false), q.add(false)
 	if _, write := q.finish(first, reply("1")); write {
@@ -125,7 +125,7 @@ func TestSecondResponsePanics(t *testing.T) {
 }
 
 // waitUntilClosed waits for the goroutine that has the right to write.
-func TestWaitUntilClosed(t *testing.T) {
+func TestWaitUntilClosedWaitsForTheWriter(t *testing.T) {
 	kit.Bubble(t, func(t *testing.T) {
 		q := queue()
 		q.finish(q.add(false), reply("1"))
@@ -149,7 +149,7 @@ func TestWaitUntilClosed(t *testing.T) {
 }
 
 // The reader of a socket behaves like net.Conn.
-func TestFrameSource(t *testing.T) {
+func TestFrameSourceBehavesLikeNetConn(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -198,7 +198,7 @@ func (r *Request) finish(out outgoing) {
 	r.observe(nil)
 	s := r.Conn.server
 	if r.began != 0 {
-		s.reached(&s.stats.of(r.Key).Answered, r.began)
+		s.recordStage(&s.stats.of(r.Key).Answered, r.began)
 		if !r.pooled {
 			s.stats.Responses.Add(1)
 			s.stats.Sent.Add(int64(len(out.head)))

@@ -32,36 +32,30 @@ func (c *heldConn) Write(b []byte) (int, error) {
 
 // Records that have arrived come at once. Half a record does not hold them back, and is not lost.
 func TestTLSSourceReadsWhatHasArrived(t *testing.T) {
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	store := kit.NewAuthority(t).Issue("server", time.Now().Add(time.Hour))
 	secure, err := tls.NewServer(tls.Properties(map[string]string{"ssl.keystore.type": "PEM", "ssl.keystore.location": store}), slog.New(slog.DiscardHandler))
-	must(err)
+	kit.Must(t, err)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(err)
+	kit.Must(t, err)
 	defer l.Close()
 	socket, err := net.Dial("tcp", l.Addr().String())
-	must(err)
+	kit.Must(t, err)
 	defer socket.Close()
 	c, err := tls.NewListener(l, secure).Accept()
-	must(err)
+	kit.Must(t, err)
 	defer c.Close()
-	must(c.SetDeadline(time.Now().Add(time.Minute)))
+	kit.Must(t, c.SetDeadline(time.Now().Add(time.Minute)))
 	out, shaken := &heldConn{Conn: socket}, make(chan error, 1)
 	client := stdtls.Client(out, &stdtls.Config{InsecureSkipVerify: true})
 	go func() { shaken <- client.Handshake() }()
-	must(c.(*tls.Conn).Handshake())
-	must(<-shaken)
+	kit.Must(t, c.(*tls.Conn).Handshake())
+	kit.Must(t, <-shaken)
 
 	source, buffers := frameSource(c).(wire.PooledReader), wire.NewFrameReader(nil, new(wire.Pool), nil)
 	arrives := func(n int, want string) {
 		t.Helper()
 		_, err := socket.Write(out.held.Next(n))
-		must(err)
+		kit.Must(t, err)
 		if buf, n, err := source.ReadPooled(buffers); string(buf[:n]) != want || err != nil {
 			t.Fatalf("read %q and %v, want %q", buf[:n], err, want)
 		}
@@ -71,12 +65,12 @@ func TestTLSSourceReadsWhatHasArrived(t *testing.T) {
 		texts := []string{rand.Text()[:26], rand.Text()[:26], rand.Text()[:26]}
 		for _, text := range texts {
 			_, err := io.WriteString(client, text)
-			must(err)
+			kit.Must(t, err)
 		}
 		arrives(out.held.Len()-late, texts[0]+texts[1])
 		arrives(late, texts[2])
 	}
-	must(socket.Close())
+	kit.Must(t, socket.Close())
 	if _, n, err := source.ReadPooled(buffers); n != 0 || err == nil {
 		t.Errorf("after the end: %d bytes, %v", n, err)
 	}

@@ -50,9 +50,9 @@ func (s *Server) count(api *API, size int) time.Duration {
 	return time.Since(s.began)
 }
 
-// reached records how long a sampled request took to reach a stage. began is the result of
+// recordStage records how long a sampled request took to reach a stage. began is the result of
 // Server.count.
-func (s *Server) reached(stage *timing.Histogram, began time.Duration) {
+func (s *Server) recordStage(stage *timing.Histogram, began time.Duration) {
 	if began != 0 {
 		stage.Add(time.Since(s.began) - began)
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // All tasks run at the same time. Some of their goroutines are kept for later tasks. A closed server refuses tasks.
-func TestWorkers(t *testing.T) {
+func TestWorkersRunEveryAcceptedTask(t *testing.T) {
 	s := start(t, nil)
 	const n = 3 * maxIdleWorkers
 	for range 3 {

@@ -33,7 +33,7 @@ func (c *Conn) write() {
 			began = time.Since(c.server.began)
 		}
 		err := c.out.replies(batch)
-		c.server.reached(&c.server.stats.Send, began)
+		c.server.recordStage(&c.server.stats.Send, began)
 		for i := range batch {
 			batch[i].free(&c.server.pool)
 		}

@@ -55,7 +55,7 @@ func (c *connections) add(conn net.Conn, cancel context.CancelFunc) (excess net.
 	defer c.mu.Unlock()
 	c.changes++
 	if len(c.open) >= c.limit {
-		excess = c.leastNeeded()
+		excess = c.chooseToClose()
 		c.open[excess].cancel() // a request that has not read its body would not notice the end of its connection
 		delete(c.open, excess)
 	}
@@ -81,10 +81,10 @@ func (c *connections) note(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// leastNeeded returns the connection to close. It picks from the host with the most connections, so
+// chooseToClose returns the connection to close. It picks from the host with the most connections, so
 // that one host cannot push out the others. Within that host it prefers idle connections, and then
 // the least recently active connection.
-func (c *connections) leastNeeded() (chosen net.Conn) {
+func (c *connections) chooseToClose() (chosen net.Conn) {
 	count := map[string]int{}
 	candidates := make([]net.Conn, 0, maxCandidates)
 	for conn, it := range c.open {

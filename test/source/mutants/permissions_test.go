@@ -3,7 +3,7 @@ package mutants
 // permissions has mistakes that let a client in, or let it do or see more than it may.
 var permissions = []mutation{
 	{"let an exact ACL that allows win over a prefix that denies", "auth/acl/decide.go",
-		"ok && d.look(same, c, op) {", "ok && (d.look(same, c, op) || d.Allows()) {",
+		"ok && d.addPattern(same, c, op) {", "ok && (d.addPattern(same, c, op) || d.Allows()) {",
 		"internal/auth/acl", "TestIndexAgainstNaive"},
 	{"allow everyone until the ACLs are loaded", "auth/acl/authorizer.go",
 		"return Reason{loading: true}", "return Reason{Allowed: a.allowUnguarded, loading: true}",

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestWhatAnEntryForbids(t *testing.T) {
+func TestEntryForbidsOnlyMatchingUses(t *testing.T) {
 	const cbc, chacha = "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA", "TLS_CHACHA20_POLY1305_SHA256"
 	sha1 := func(usage string, public bool) Use {
 		use := Signature("rsa_pkcs1_sha1", "RSA", "SHA1")
@@ -37,7 +37,7 @@ func TestWhatAnEntryForbids(t *testing.T) {
 }
 
 // An entry that is not understood might ask for protection, so it is refused, as in Java.
-func TestInvalidEntries(t *testing.T) {
+func TestInvalidEntriesAreRefused(t *testing.T) {
 	for _, entry := range []string{"TLSv1 TLSv1.1", "RSA keySize<2048", "RSA keySize = 2048", "RSA keySize < many", "SHA1 denyAfter 2019-13-01", "SHA1 jdkCA &", "*_CBC_*", "include other"} {
 		if _, err := Parse("property", "MD5, "+entry); err == nil || !strings.Contains(err.Error(), entry) {
 			t.Errorf("%q: the error is %v, want one with the entry", entry, err)
